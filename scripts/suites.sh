@@ -6,10 +6,7 @@
 # `N passed, N failed`. A suite that says neither, or exits non-zero without a failure of its own,
 # counts as one failed test: nothing passes by silence. What failed is told again at the end, first
 # with what it said, then in a line each: a reader who has only the last lines can name it.
-#
-# A test that a suite has tried twice, with a line `AGAIN NAME`, is named too; more of them than AGAIN_MAX are a failure.
 set -u
-AGAIN_MAX=3
 
 # The failed tests of a log, each with what it said, but the last lines when it names none.
 what_failed() {
@@ -41,7 +38,6 @@ run_suite() { # LOGS NAME=COMMAND: NAME.log, NAME.counts, and of failures NAME.f
         names "$of.log" | sed "s/^/failed: $name: /" >"$of.failed"
         [ -s "$of.failed" ] || echo "failed: $name (exit $status)" >"$of.failed"
     fi
-    sed -nE "s/^AGAIN +(.*)/tried twice: $name: \1/p" "$of.log" >"$of.again"
     echo "suite $name: $ok ok, $bad bad, $(($(date +%s) - began)) s"
     echo "$ok $bad" >"$of.counts"
 }
@@ -60,12 +56,6 @@ printf '%s\0' "$@" | xargs -0 -n 1 -P "${AT_ONCE:-1}" "$0" --one "$logs"
 passed=$(cat "$logs"/*.counts | awk '{ n += $1 } END { print n + 0 }')
 failed=$(cat "$logs"/*.counts | awk '{ n += $2 } END { print n + 0 }')
 failed=$((failed + $# - $(cat "$logs"/*.counts | wc -l)))
-cat "$logs"/*.again
-again=$(cat "$logs"/*.again | wc -l)
-if [ "$again" -gt $AGAIN_MAX ]; then
-    failed=$((failed + 1))
-    echo "failed: $again tests were tried twice, $AGAIN_MAX may be" >"$logs/again.failed"
-fi
-[ $failed = 0 ] || cat "$logs"/*.failures "$logs"/*.failed 2>/dev/null
+[ $failed = 0 ] || cat "$logs"/*.failures "$logs"/*.failed
 echo "$passed passed, $failed failed"
 [ $failed = 0 ]

@@ -396,7 +396,7 @@ def state_of(client, arn):
         return "GONE"
 
 
-def attempt(test, bad="FAIL"):
+def run_one(test):
     """True when it passes."""
     began = time.monotonic()
     try:
@@ -404,26 +404,8 @@ def attempt(test, bad="FAIL"):
         print(f"ok    {test.__name__} ({time.monotonic() - began:.1f} s){': ' + note if note else ''}", flush=True)
         return True
     except Exception:  # a failure of any kind is the test's
-        print(f"{bad}  {test.__name__} ({time.monotonic() - began:.1f} s)\n{traceback.format_exc()}", flush=True)
+        print(f"FAIL  {test.__name__} ({time.monotonic() - began:.1f} s)\n{traceback.format_exc()}", flush=True)
         return False
-
-
-def has_crashed():
-    """A broker or controller of klamm's, by itself."""
-    return bool(getattr(sys.modules.get("nodes"), "crashed", None))
-
-
-def run_one(test):
-    """True when it passes. Where Apache Kafka takes part, its processes and tools fail at times on a busy machine: such
-    a test is tried twice, unless klamm crashed. scripts/suites.sh names it, and allows few."""
-    if "interop" not in Path(sys.argv[0]).resolve().parts:
-        return attempt(test)
-    if attempt(test, "AGAIN"):
-        return True
-    if has_crashed():
-        print(f"FAIL  {test.__name__}: a node of klamm's crashed", flush=True)
-        return False
-    return attempt(test)
 
 
 def long(test):
