@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "common/loop.h"
+#include "tests/lib/wait.h"
 
 static struct loop *loop;
 static int order[16], order_n;
@@ -51,8 +52,7 @@ static void timers_fire_in_order_of_their_time_and_cleared_ones_do_not(void **st
     }
     loop_timer_clear(loop, &t[2].timer);
     loop_timer_clear(loop, &t[2].timer);
-    while (order_n < 4)
-        assert_ok(loop_turn(loop, 100));
+    TURN_UNTIL(loop, order_n >= 4);
     assert_int_equal(order[0], 0);
     assert_int_equal(order[1], 1);
     assert_int_equal(order[2], 2);
@@ -84,8 +84,7 @@ static void a_timer_without_a_delay_leaves_the_others_their_turn(void **state)
     loop_timer_in(loop, &always, 0);
     assert_ok(loop_turn(loop, 100));
     assert_int_equal(order_n, 1);
-    while (order_n < 3)
-        assert_ok(loop_turn(loop, 100));
+    TURN_UNTIL(loop, order_n >= 3);
     loop_timer_clear(loop, &always);
 }
 

@@ -16,13 +16,14 @@ static char *certify(const char *csr, bool other, long seconds)
     X509_REQ *request = PEM_read_bio_X509_REQ(in, NULL, NULL, NULL);
     EVP_PKEY *issuer = EVP_EC_gen("P-256");
     X509 *x = X509_new();
+    time_t now = time(NULL);
     char *p, *text;
     long n;
 
     assert_non_null(request);
     X509_set_pubkey(x, other ? issuer : X509_REQ_get0_pubkey(request));
-    X509_gmtime_adj(X509_getm_notBefore(x), 0);
-    X509_gmtime_adj(X509_getm_notAfter(x), seconds);
+    X509_time_adj(X509_getm_notBefore(x), 0, &now);
+    X509_time_adj(X509_getm_notAfter(x), seconds, &now);
     X509_sign(x, issuer, EVP_sha256());
     PEM_write_bio_X509(out, x);
     n = BIO_get_mem_data(out, &p);
@@ -41,6 +42,7 @@ static void the_key_stays_and_certificates_come_and_go(void **state)
     OWNED_MEM char *csr = NULL, *again = NULL, *first = NULL, *second = NULL;
     struct pki_validity v;
     struct why reason;
+    time_t began = time(NULL);
 
     (void)state;
     assert_int_equal(pki_validity(dir, &v, &reason), ERR_NOT_FOUND);
@@ -48,7 +50,7 @@ static void the_key_stays_and_certificates_come_and_go(void **state)
     first = certify(csr, false, 100);
     assert_ok(pki_keep(dir, first, &reason));
     assert_ok(pki_validity(dir, &v, &reason));
-    assert_true(llabs(v.not_before_s - (int64_t)time(NULL)) < 10);
+    assert_in_range(v.not_before_s, began, time(NULL));
     assert_int_equal(v.not_after_s - v.not_before_s, 100);
     assert_ok(pki_request(dir, "node-a", &again, &reason));
     second = certify(again, false, 200);

@@ -24,6 +24,7 @@
 #include "tests/lib/batches.h"
 #include "tests/lib/cold.h"
 #include "tests/lib/test.h"
+#include "tests/lib/wait.h"
 
 /* A real broker 1 with a log directory and a listener, an image with brokers 1, 2, 3, a topic
  * "t" of one partition that it leads, and a controller that takes every AlterPartition. Who
@@ -226,10 +227,7 @@ static void came_up(void *ctx)
 
 static void turn_until(struct node *n, const int *count, int wanted)
 {
-    int64_t until = clock_mono_ms() + WAIT_MS;
-
-    while (*count < wanted && clock_mono_ms() < until)
-        assert_ok(loop_turn(n->loop, 5));
+    TURN_UNTIL(n->loop, *count >= wanted);
     assert_int_equal(*count, wanted);
 }
 
@@ -290,8 +288,8 @@ static struct node *start(int32_t isr_n, int32_t *isr)
     create_topic(n, isr_n, isr);
     n->producer = dial(n);
     n->follower = dial(n);
-    while (log_may_append(partition(n)->log) == ERR_BUSY) /* another thread makes its files */
-        assert_ok(loop_turn(n->loop, 5));
+    TURN_UNTIL(n->loop, log_may_append(partition(n)->log) != ERR_BUSY); /* another thread creates its files */
+    assert_ok(log_may_append(partition(n)->log));
     return n;
 }
 

@@ -6,6 +6,7 @@
 #include "common/clock.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/fault_fs.h"
+#include "tests/lib/wait.h"
 
 enum { LOGS = 100, DEADLINE_MS = 20000 };
 
@@ -238,16 +239,14 @@ static void what_flush_messages_wants_flushed_is_settled_then(void **state)
     log_set_flusher(l = open_log(&h.fs, dir), f);
     log_reconfigure(l, &c);
     append(l, 100);
-    while (log_flushing(l)) /* its files are made */
-        assert_ok(loop_turn(loop, 100));
+    TURN_UNTIL(loop, !log_flushing(l)); /* its files are made */
     for (int i = 2; i <= 5; i++) {
         append(l, 100);
         assert_int_equal(log_settled_offset(l), i < 3 ? i : 2);
         assert_ok(loop_turn(loop, 0));
     }
     pthread_mutex_unlock(&h.gate);
-    while (log_flushing(l))
-        assert_ok(loop_turn(loop, 100));
+    TURN_UNTIL(loop, !log_flushing(l));
     assert_int_equal(log_recovery_point(l), 3); /* two are left: nobody waits for them */
     assert_int_equal(log_settled_offset(l), 5);
     assert_ok(log_close(l, true));

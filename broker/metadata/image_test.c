@@ -1,6 +1,7 @@
 #include "broker/metadata/image.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "api/kafka/msg/access_control_entry_record.h"
@@ -324,7 +325,10 @@ static void fifty_thousand_partitions_load_quickly(void **state)
         topic(i, name, n, 10);
     }
     assert_int_equal(image_partitions_n(i), 50000);
-    assert_true(clock() - began < 2 * CLOCKS_PER_SEC);
+    if (getenv("KLAMM_SPEED")) /* make slow SUITES=speed */
+        assert_true(clock() - began < 2 * CLOCKS_PER_SEC);
+    else
+        print_message("left to the speed suite: the CPU time of loading 50,000 partitions\n");
     image_free(i);
 }
 

@@ -2,8 +2,10 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -476,23 +478,24 @@ static void a_port_in_use_is_named(void **state)
 static void a_request_in_two_pieces_need_not_wait_for_a_late_acknowledgement(void **state)
 {
     struct server s = start();
-    int fd, slow = 0;
+    int fd, delayed = 0;
 
     (void)state;
     serve(&s, 60000);
     fd = dial(&s);
     for (int i = 0; i < 40; i++) {
-        int64_t from = clock_mono_ms();
         OWNED_BUF out = { 0 };
         uint8_t in[18];
+        int unacknowledged = 0;
 
         put_request(&out, i, 10);
         send_all(&s, fd, out.p, 9);
+        assert_int_equal(ioctl(fd, SIOCOUTQ, &unacknowledged), 0);
+        delayed += unacknowledged > 0;
         send_all(&s, fd, out.p + 9, out.n - 9);
         assert_int_equal(read_back(&s, fd, in, sizeof(in)), sizeof(in));
-        slow += clock_mono_ms() - from > 20;
     }
-    assert_in_range(slow, 0, 20);
+    assert_in_range(delayed, 0, 20);
     close(fd);
     stop(&s);
 }
