@@ -1,10 +1,12 @@
 #!/bin/bash
-# Breaks the code under test, one line at a time, and wants the simulators to notice each.
+# Breaks the code under test, one line at a time, and requires a simulator or a unit test to detect each.
 #
-#   tests/sim/mutants.sh BUILD_DIR [NAME...]      (the simulators are built: make sims)
+#   tests/sim/mutants.sh BUILD_DIR [NAME...]      (after make all sims; without names, every mutant runs)
 # A mutant is compiled alone and linked before the libraries, so that its code takes the original's
 # place. It counts as found when a seed below its bound breaks a rule or trips an INVARIANT. Where that
 # takes long, SEED/BOUND names a seed that found it, which is tried first.
+# A `rare` line names a unit test program instead, which must pass with the original file and fail with
+# the mutant.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 build=$1
@@ -18,13 +20,20 @@ broken() { # mutant, seconds, first seed, the one after the last
     timeout "$2" "$1" "$3" "$4" 2>&1 | grep -E '^seed|invariant' | tr '\n' ' '
 }
 
-one_mutant() { # name, simulator, seeds, file, sed expression
-    local mutant=$work/$1 said
-    sed "$5" "$4" >"$mutant.c"
-    if cmp -s "$4" "$mutant.c"; then
-        echo "FAIL  mutant $1: the expression changes nothing in $4"
+write_mutant() { # name, file, sed expression
+    if ! sed "$3" "$2" >"$work/$1.c"; then
+        echo "FAIL  mutant $1: sed failed on $2"
         return 1
     fi
+    if cmp -s "$2" "$work/$1.c"; then
+        echo "FAIL  mutant $1: the expression changes nothing in $2"
+        return 1
+    fi
+}
+
+check_with_simulator() { # name, simulator, seeds, file, sed expression
+    local mutant=$work/$1 said
+    write_mutant "$1" "$4" "$5" || return 1
     if ! make -s B="$build" MUTANT="$mutant.c" SIM="$2" OUT="$mutant" sim-mutant; then
         echo "FAIL  mutant $1: it does not build"
         return 1
@@ -40,16 +49,66 @@ one_mutant() { # name, simulator, seeds, file, sed expression
     echo "mutant $1: $said"
 }
 
-# As many at once as there are processors.
-mutant() {
-    case "$wanted" in "  " | *" $1 "*) ;; *) return ;; esac
-    while [ "$(jobs -pr | wc -l)" -ge "$(nproc)" ]; do wait -n; done
-    { one_mutant "$@" >"$work/$1.out" 2>&1; echo $? >"$work/$1.status"; } &
+link_unit_test() { # unit test, source file that replaces its library object, program
+    make -s B="$build" UNIT="$1" MUTANT="$2" OUT="$3" unit-mutant
 }
 
-# One that hardly any life comes to, or that other lines make up for by now; a unit test has it. Only by name.
-rare() {
-    case "$wanted" in *" $1 "*) mutant "$@" ;; esac
+# Writes the output to PROGRAM.log and removes the program. Returns 124 after a timeout.
+run_unit_test() { # program
+    local status=0
+    timeout 300 "$1" >"$1.log" 2>&1 || status=$?
+    rm "$1"
+    return $status
+}
+
+# Prints the failed test cases and violated invariants of a unit test log on one line.
+list_failures() { # log
+    sed -nE 's/^\[  FAILED  \] ([[:alnum:]_]+)$/\1/p; /^\[/!{/invariant/p}' "$1" | sort -u | paste -sd ' '
+}
+
+check_with_unit_test() { # name, unit test, file, sed expression
+    local mutant=$work/$1 original=$work/$1.original status=0 failures
+    write_mutant "$1" "$3" "$4" || return 1
+    # The original is linked like the mutant, so that the two programs differ only in the mutation.
+    if ! link_unit_test "$2" "$3" "$original"; then
+        echo "FAIL  mutant $1: $2 does not build without the mutation"
+        return 1
+    fi
+    if ! run_unit_test "$original"; then
+        echo "FAIL  mutant $1: $2 does not pass without the mutation: $(list_failures "$original.log")"
+        return 1
+    fi
+    if ! link_unit_test "$2" "$mutant.c" "$mutant"; then
+        echo "FAIL  mutant $1: it does not build"
+        return 1
+    fi
+    run_unit_test "$mutant" || status=$?
+    failures=$(list_failures "$mutant.log")
+    if [ $status = 124 ]; then
+        echo "FAIL  mutant $1: $2 timed out"
+        return 1
+    fi
+    if [ $status = 0 ] || [ -z "$failures" ]; then
+        echo "FAIL  mutant $1: $2 reports no failure (exit status $status)"
+        return 1
+    fi
+    echo "mutant $1: $2: $failures"
+}
+
+# As many at once as there are processors.
+start_check() { # check function, name, further arguments of the function
+    case "$wanted" in "  " | *" $2 "*) ;; *) return ;; esac
+    while [ "$(jobs -pr | wc -l)" -ge "$(nproc)" ]; do wait -n; done
+    { "$@" >"$work/$2.out" 2>&1; echo $? >"$work/$2.status"; } &
+}
+
+mutant() { # name, simulator, seeds, file, sed expression
+    start_check check_with_simulator "$@"
+}
+
+# A defect that the simulators rarely reach, or that other code masks in a whole cluster.
+rare() { # name, unit test, file, sed expression
+    start_check check_with_unit_test "$@"
 }
 
 election=broker/raft/raft_election.c
@@ -99,9 +158,9 @@ mutant leaves-without-the-controllers-word cluster_sim 100000 $leader \
     '/^static unsigned propose_leaves/,/^}/s/l->proposal_n = 0;/l->proposal_n = 0; for (int32_t i = 0; i < l->replicas_n; i++) if (must_leave(l, \&l->replicas[i], c)) { l->replicas[i].committed = l->replicas[i].maximal = false; l->committed_n--; l->maximal_n--; }/'
 mutant reverts-what-may-be-taken cluster_sim 366/100000 $leader \
     '/case KF_ERR_INVALID_UPDATE_VERSION:/d; s/case KF_ERR_INELIGIBLE_REPLICA:/case KF_ERR_INELIGIBLE_REPLICA: case KF_ERR_INVALID_UPDATE_VERSION:/'
-rare joins-a-dead-incarnation cluster_sim 100000 $leader \
+rare joins-a-dead-incarnation broker/replica/leader_test $leader \
     's/r->broker_epoch == reg->epoch/true/; s/r->id, r->broker_epoch >= 0 ? r->broker_epoch : -1 }/r->id, -1 }/'
-rare names-the-incarnation-of-now cluster_sim 100000 $leader \
+rare names-the-incarnation-of-now broker/replica/leader_test $leader \
     's/if (l->proposal\[i\].id == l->self)/l->proposal[i].epoch = leader_replica(l, l->proposal[i].id) ? leader_replica(l, l->proposal[i].id)->broker_epoch : -1; for (int32_t i = 0; i < l->proposal_n; i++) if (l->proposal[i].id == l->self)/'
 mutant high-watermark-with-a-small-isr cluster_sim 100000 $leader \
     's/if (l->committed_n < leader_min_isr(l))/if (false)/'
@@ -109,9 +168,9 @@ mutant no-truncation-by-epoch cluster_sim 100000 $follower \
     's/return a->diverging_epoch >= 0 ? diverges(l, a) : act(FOLLOWER_TAKE);/return act(FOLLOWER_TAKE);/'
 mutant truncates-to-the-high-watermark cluster_sim 100000 $follower \
     's/return cut_or_begin(l, least(least(a->local_end, a->diverging_end), l->end), a->leader_start);/return cut_to(l, l->high_watermark);/'
-rare believes-what-the-leader-has-deleted cluster_sim 100000 $follower \
+rare believes-what-the-leader-has-deleted broker/replica/follower_test $follower \
     's/if (leader_start >= 0 \&\& offset <= leader_start)/if (false)/'
-rare hears-the-dead cluster_sim 100000 $leader \
+rare hears-the-dead broker/replica/leader_test $leader \
     's/(r->broker_epoch > f->broker_epoch ||/(false ||/'
 mutant high-watermark-above-its-end cluster_sim 100000 $follower \
     's/return leader < 0 ? l->high_watermark : least(leader, l->end);/return leader < 0 ? l->high_watermark : leader;/'
@@ -119,7 +178,7 @@ mutant elects-outside-the-isr cluster_sim 100000 broker/controller/election.c \
     's/(in(d->isr, id) || (d->isr.n == 0 \&\& in(d->elr, id)))/true/'
 mutant the-last-leads-for-the-longest cluster_sim 15593/100000 broker/controller/election.c \
     's/if (!c->asks_ends ||/if (d->c->longest || !c->asks_ends ||/'
-rare a-stray-epoch-is-the-longest cluster_sim 100000 broker/controller/election.c \
+rare a-stray-epoch-is-the-longest broker/controller/election_test broker/controller/election.c \
     's/if (!stray \&\& /if (/'
 mutant takes-an-isr-of-the-fenced cluster_sim 123/100000 broker/controller/partitions.c \
     's/if (!b || b->fenced || b->in_controlled_shutdown ||/if (!b ||/'
@@ -142,15 +201,15 @@ mutant forgets-topics-that-grew group_sim 202/20000 broker/group/consumer_time.c
     's/if (written)$/if (true)/'
 mutant takes-the-converted-for-assigned group_sim 939/5000 broker/group/consumer_migrate.c \
     's/consumer_put_epoch(s->out, group->id, c->generation, 0);/{ struct consumer_info t = { 0 }; t.topics = all->infos[0].topics; t.topics_n = all->infos[0].topics_n; consumer_put_epoch(s->out, group->id, c->generation, consumer_hash(s, \&consumer_none, NULL, \&t)); }/'
-rare keeps-who-was-out group_sim 20000 broker/group/consumer_classic.c \
+rare keeps-who-was-out broker/group/consumer_test broker/group/consumer_classic.c \
     's/return !b->m \&\& !b->replaced \&\& q->member_id.n.*/return false;/'
 mutant answers-before-it-is-replicated group_sim 5000 broker/group/groups.c \
     's/call->required = call->failed ? call->required : end;/call->required = -1;/'
 mutant a-lost-answer-is-not-told-again group_sim 76/5000 broker/group/streams_heartbeat.c \
     '/^static bool must_hear_again/,/^}/s/if (!b->m || !b->owned)/if (true)/'
-rare any-generation-commits group_sim 5000 $offset_commit \
+rare any-generation-commits broker/group/classic_test $offset_commit \
     's/if (q->generation_id_or_member_epoch != c->generation)/if (false)/'
-rare any-member-epoch-commits group_sim 5000 $offset_commit \
+rare any-member-epoch-commits broker/group/consumer_test $offset_commit \
     's/epoch < m->now.epoch \&\& is_owned_since(s, m, q, call)/true/'
 
 decide=broker/txn/decide.c
@@ -167,18 +226,18 @@ mutant completes-without-its-markers txn_sim 5000 broker/txn/txns.c \
     's/return t->partitions_n == 0;/t->partitions_n = 0; return true;/'
 mutant begins-without-the-coordinator txn_sim 20000 $producers \
     's/return b->transactional \&\& !(p/return false \&\& !(p/'
-rare tickets-outlive-the-marker txn_sim 40000 $producers \
+rare tickets-outlive-the-marker broker/replica/producer_state_test $producers \
     '/^bool producer_marker_apply/,/^}/s/void_ticket(s, m->producer_id);//'
 mutant hears-an-old-coordinator txn_sim 10446/40000 $producers \
     's/m->coordinator_epoch < p->coordinator_epoch ? PRODUCER_OLD_COORDINATOR/false ? PRODUCER_OLD_COORDINATOR/'
 mutant takes-late-markers txn_sim 90/40000 $producers \
     's/return m->version >= TXN_V2 .*/return false;/'
-rare takes-old-epochs txn_sim 20000 $producers 's/if (p \&\& b->epoch < p->epoch)/if (false)/'
+rare takes-old-epochs broker/replica/producer_state_test $producers 's/if (p \&\& b->epoch < p->epoch)/if (false)/'
 mutant takes-a-batch-twice txn_sim 5000 $producers \
     's/if (b->first_sequence < 0)$/if (true)/; /^static bool follows/,/^}/s/return b->first_sequence == .*/return true;/; /^enum producer_verdict producer_decide/,/^}/s/if (old)/if (false)/'
 mutant stable-before-it-is-replicated txn_sim 5000 $producers 's/if (t->last >= high_watermark)/if (false)/'
 mutant aborted-offsets-count txn_sim 5000 broker/group/txn_offsets.c 's/if (commit)$/if (true)/'
-rare offsets-are-told-before-they-are-stable txn_sim 20000 broker/group/offset_fetch.c \
+rare offsets-are-told-before-they-are-stable broker/group/txn_offsets_test broker/group/offset_fetch.c \
     's/if (!call->stable)/if (true)/'
 
 share_write=broker/share/share_write.c
@@ -220,12 +279,12 @@ reconcile=controlplane/reconcile
 plan=$reconcile/plan.c
 update=controlplane/fleet/update.c
 mutant touches-while-another-is-away fleet_sim 400 $plan 's/is_useless(o, p) || others_run(p)/true/'
-rare forgets-what-was-placed-anew fleet_sim 4000 $plan \
+rare forgets-what-was-placed-anew controlplane/reconcile/plan_test $plan \
     '/^static bool is_of_update/,/^}/s/p->revision >= .*/plan_has_touched(o, p);/'
-rare two-that-failed-wait-for-each-other fleet_sim 279/4000 $plan 's/is_useless(o, p) || others_run(p)/others_run(p)/'
+rare two-that-failed-wait-for-each-other controlplane/reconcile/plan_test $plan 's/is_useless(o, p) || others_run(p)/others_run(p)/'
 mutant undone-while-another-is-away fleet_sim 400 $plan 's/(!hurt || plan_names(hurt, p->node_id))/true/'
-rare undoes-what-it-has-not-done fleet_sim 400 $plan '/^void plan_undo/,/^}/s/if (!is_of_update(o, p))/if (!plan_covers(o, p))/'
-rare told-before-it-is-touched fleet_sim 4000 $plan \
+rare undoes-what-it-has-not-done controlplane/reconcile/plan_test $plan '/^void plan_undo/,/^}/s/if (!is_of_update(o, p))/if (!plan_covers(o, p))/'
+rare told-before-it-is-touched controlplane/fleet/wanted_test $plan \
     '/^json_t \*plan_spec_of/,/^}/s/if (o \&\& /if (false \&\& /'
 mutant removed-before-drained fleet_sim 400 $plan 's/if (!is_over(c, o, "wish", &done))/if (is_over(c, o, "wish", \&done), done = true, false)/; s/empty ? PLAN_REMOVE : PLAN_RETURN/PLAN_REMOVE/'
 mutant removed-though-not-drained fleet_sim 400 $plan 's/    if (!done)$/    if (false)/; s/empty ? PLAN_REMOVE : PLAN_RETURN/PLAN_REMOVE/'
@@ -236,12 +295,12 @@ mutant what-is-stopped-is-launched fleet_sim 400 agent/supervise/supervise.c 's/
 mutant seen-stopped-before-the-stop fleet_sim 307/4000 controlplane/fleet/members.c 's/        p->seen = SEEN_STARTING;//'
 mutant a-stale-report-counts fleet_sim 400 $reconcile/cluster.c 's/if (revision != p->revision || p->seen == SEEN_GONE)/if (p->seen == SEEN_GONE)/'
 mutant gone-without-a-tombstone fleet_sim 400 $reconcile/cluster.c 's/return seen != SEEN_GONE || p->wanted == WANTED_GONE;/return true;/'
-rare a-late-report-counts fleet_sim 4000 $reconcile/node.c 's/if (report <= n->report)/if (false)/'
+rare a-late-report-counts controlplane/reconcile/node_test $reconcile/node.c 's/if (report <= n->report)/if (false)/'
 mutant any-agent-is-heard fleet_sim 400 $reconcile/node.c '/^bool reconcile_is_agent_of/,/^}/s/return .*/return n \&\& installation;/'
 mutant a-node-is-given-up-that-is-there fleet_sim 400 $reconcile/node.c 's/if (!r->silent_since_ms)/if (false)/'
-rare the-removed-count-as-running fleet_sim 279/4000 controlplane/fleet/act.c 's/    stop_counting_on(a, n);/    if (false) stop_counting_on(a, n);/'
+rare the-removed-count-as-running controlplane/fleet/act_test controlplane/fleet/act.c 's/    stop_counting_on(a, n);/    if (false) stop_counting_on(a, n);/'
 mutant asks-an-old-backups-questions fleet_sim 400 controlplane/fleet/act.c 's/bool again = act_is_newer(a, p, s), /bool again = false \&\& act_is_newer(a, p, s), /'
-rare revisions-come-twice fleet_sim 31/400 controlplane/store/store.c 's/if (!e \&\& s->revision < clock_wall_ms())/if (false)/'
+rare revisions-come-twice controlplane/store/store_test controlplane/store/store.c 's/if (!e \&\& s->revision < clock_wall_ms())/if (false)/'
 mutant a-restart-is-not-kept fleet_sim 400 $update '/p->restart = p->revision;/{n;s/store_put_process(a->store, p);//}'
 mutant seen-as-before-the-touch fleet_sim 400 $update 's/p->seen = SEEN_STARTING;.*//'
 mutant undone-but-not-in-the-spec fleet_sim 400 $update \
@@ -260,7 +319,7 @@ mutant cleaned-though-it-was-cut compaction_sim 9949/10000 broker/log/clean.c 's
 mutant an-empty-marker-tells-no-epoch compaction_sim 500/4000 broker/log/clean_run.c 's/f.bare_marker && !bears &&/f.bare_marker \&\&/'
 mutant a-copy-joins-another-log compaction_sim 1000 broker/log/lookup.c 's/mine == its;/true;/'
 mutant an-old-snapshot-after-a-cut compaction_sim 10426/4000 broker/server/producers_read.c 's/p->producers_files ? end : //'
-rare markers-below-the-start-are-not-read compaction_sim 4000 broker/server/producers_read.c \
+rare markers-below-the-start-are-not-read broker/server/producers_test broker/server/producers_read.c \
     '/^static err_t read_some/,/^}/s/log_kept_offset(p->log)/log_start_offset(p->log)/'
 
 wait
