@@ -1,4 +1,4 @@
-# klamm - the one build file. `make help` lists the targets.
+# klamm's build. `make help` lists the targets; tests/suites.mk defines the test suites.
 #
 # Modes live side by side: `make MODE=debug|asan|tsan|rel`. Every area becomes one
 # static library, every main.c one program, every x_test.c one test program.
@@ -36,7 +36,7 @@ PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agen
 LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/log_dir_future_test controlplane/store/store_fault_test)
 TESTS    := $(LONGEST) $(filter-out $(LONGEST),$(TEST_SRC:%.c=$B/%))
 
-.PHONY: FORCE all help run programs terraform install package test slow soak suites unit lint clean deps fuzz fuzz-targets sim sims sim-mutant
+.PHONY: FORCE all help run programs terraform install package test check slow soak list-suites suites sanitized unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
 # Objects stay: make would count those of tests and tools as intermediate.
 .PRECIOUS: $B/%.o
 all: $(PROGRAMS) $(TESTS)
@@ -151,65 +151,17 @@ sim-mutant:
 	    $(or $(SIM_SHARED.$(SIM)),$(SIM_SHARED)) -Wl,--start-group $(or $(SIM_LIBS.$(SIM)),$B/libbroker.a) \
 	    $(BASE) -Wl,--end-group $(SIM_FLAGS.$(SIM)) $(KLAMM_LDLIBS)
 
+# The same for one unit test program, such as UNIT=broker/replica/leader_test.
+unit-mutant:
+	@$(CC) $(KLAMM_CFLAGS) -w -o $(OUT) $(MUTANT) $B/$(UNIT).o -Wl,--start-group $B/libtest.a \
+	    $B/lib$(firstword $(subst /, ,$(UNIT))).a $(BASE) -Wl,--end-group $(KLAMM_LDLIBS) -lcmocka
+
 fuzz-targets: $(FUZZ)
 
 fuzz: ## SECONDS=60: look for crashes with libFuzzer (clang)
 	@scripts/fuzz.sh run $(or $(SECONDS),60)
 
-# What `make test` runs, each NAME=COMMAND, two at a time; `make test` stays under ten minutes.
-SUITES := integration='KLAMM_BUILD=$(CURDIR)/$B tests/integration/run.sh' \
-          unit='scripts/unit.sh $(TESTS)' lint=tests/lint/all.sh \
-          sim='$(MAKE) -s -j$$(nproc) sims && tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 compaction=1-300 fleet=1-12' \
-          rest=tests/integration/rest/run.sh
-
-# What .ci/run adds: Apache Kafka as judge, and the long runs of the integration tests. Two suites run at a time:
-# these come first, for they take the longest, and bare-debian leaves as much behind it as it takes.
-SLOW   := integration-all='KLAMM_BUILD=$(CURDIR)/$B tests/integration/run.sh --full' \
-          interop-codec=tests/interop/codec/run.sh interop-log=tests/interop/log/run.sh \
-          interop-metadata=tests/interop/metadata/run.sh interop-clients=tests/interop/clients/run.sh \
-          interop-config='$(MAKE) -s $B/tests/interop/config/config_tool && KLAMM_BUILD=$(CURDIR)/$B tests/interop/config/run.sh' \
-          interop-tools='KLAMM_BUILD=$(CURDIR)/$B tests/interop/tools/run.sh' \
-          interop-replication='KLAMM_BUILD=$(CURDIR)/$B tests/interop/replication/run.sh' \
-          sim-long='$(MAKE) -s -j$$(nproc) sims && tests/sim/run.sh $B \
-              raft=10001-27000 cluster=10001-15400 group=1001-1530 txn=1001-4800 share=1001-1600 compaction=1001-3200 \
-              fleet=1001-1080' \
-          interop-applications='KLAMM_BUILD=$(CURDIR)/$B tests/interop/applications/run.sh' \
-          interop-groups='KLAMM_BUILD=$(CURDIR)/$B tests/interop/groups/run.sh' \
-          interop-txn='KLAMM_BUILD=$(CURDIR)/$B tests/interop/txn/run.sh' \
-          interop-records='$(MAKE) -s $B/tests/interop/records/records_tool && KLAMM_BUILD=$(CURDIR)/$B tests/interop/records/run.sh' \
-          interop-security='KLAMM_BUILD=$(CURDIR)/$B tests/interop/security/run.sh' \
-          interop-sasl='KLAMM_BUILD=$(CURDIR)/$B tests/interop/sasl/run.sh' \
-          interop-iam='$(MAKE) -s $B/tests/interop/iam/seal_tool && KLAMM_BUILD=$(CURDIR)/$B tests/interop/iam/run.sh' \
-          interop-acls='KLAMM_BUILD=$(CURDIR)/$B tests/interop/acls/run.sh' \
-          interop-share='KLAMM_BUILD=$(CURDIR)/$B tests/interop/share/run.sh' \
-          interop-tls='$(MAKE) -s $B/tests/interop/tls/principal_tool && KLAMM_BUILD=$(CURDIR)/$B tests/interop/tls/run.sh' \
-          sim-mutants='$(MAKE) -s -j$$(nproc) sims && tests/sim/mutants.sh $B' \
-          faults='KLAMM_BUILD=$(CURDIR)/$B tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7' \
-          faults-mixed='KLAMM_BUILD=$(CURDIR)/$B tests/faults/run.sh --faults 12 --seed 7 \
-              --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache' \
-          power-model='tests/faults/run.sh disk' \
-          fuzz='$(MAKE) -s -j$$(nproc) MODE=asan fuzz-targets && scripts/fuzz.sh replay build/asan' \
-          power-cuts='KLAMM_BUILD=$(CURDIR)/$B tests/faults/run.sh power --cuts 15 --seed 7' \
-          bare-debian=tests/bare/run.sh \
-          interop-quorum='KLAMM_BUILD=$(CURDIR)/$B tests/interop/quorum/run.sh' \
-          upgrade='KLAMM_BUILD=$(CURDIR)/$B tests/upgrade/run.sh' \
-          terraform='KLAMM_BUILD=$(CURDIR)/$B tests/terraform/run.sh' \
-          console='KLAMM_BUILD=$(CURDIR)/$B tests/console/run.sh' \
-          hosts='$(MAKE) -s $B/tests/hosts/switch $B/tests/bench/load && KLAMM_BUILD=$(CURDIR)/$B tests/hosts/run.sh'
-
-# Hours by hand, before a release: other seeds each day.
-DAY     = $(shell expr $$(date +%j) \* 1000000)
-SOAK    = systemd='KLAMM_BUILD=$(CURDIR)/$B tests/systemd/run.sh' \
-          sim='$(MAKE) -s -j$$(nproc) sims && tests/sim/run.sh $B $(foreach s,raft=400000 cluster=120000 group=12000 txn=80000 \
-              share=12000 compaction=80000 fleet=5000,$(firstword $(subst =, ,$s))=$(DAY)-$(shell expr $(DAY) + $(lastword $(subst =, ,$s))))' \
-          faults='KLAMM_BUILD=$(CURDIR)/$B tests/faults/run.sh --faults 300 --kinds process,network,disk --seed $(DAY)' \
-          faults-mixed='KLAMM_BUILD=$(CURDIR)/$B tests/faults/run.sh --faults 100 --seed $(DAY) \
-              --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache' \
-          power-cuts='KLAMM_BUILD=$(CURDIR)/$B tests/faults/run.sh power --cuts 200 --seed $(DAY)' \
-          rolls='KLAMM_BUILD=$(CURDIR)/$B KLAMM_FULL=1 tests/interop/security/run.sh' \
-          console='KLAMM_BUILD=$(CURDIR)/$B KLAMM_FULL=1 tests/console/run.sh' \
-          hosts-upgrade='$(MAKE) -s $B/tests/hosts/switch $B/tests/bench/load && KLAMM_BUILD=$(CURDIR)/$B tests/hosts/run.sh upgrade' \
-          copy='KLAMM_BUILD=$(CURDIR)/$B KLAMM_COPY_RECORDS=10000000 KLAMM_COPY_KILLS=120 tests/integration/run.sh copy_job_test.py'
+include tests/suites.mk
 
 unit: $(TESTS) ## build and run the unit tests
 	@scripts/unit.sh $(TESTS)
@@ -246,25 +198,40 @@ package: ## VERSION=: packages for this Debian, in build/packages
 	@$(MAKE) --no-print-directory -j$$(nproc) MODE=$(INSTALL_MODE) programs
 	@scripts/package.sh $(INSTALL_MODE) build/packages $(VERSION)
 
-# The libraries must be there before make reads on: test and run start make anew.
-test: ## everything a change must pass: installs what it lacks, builds, tests
+# Each target installs packages first, so the build and the suites run in a second make.
+test: ## SUITES=: install missing packages, build, and run the quick suites
 	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory -j$$(nproc) all
-	@$(MAKE) --no-print-directory suites
+	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(TEST_SUITES))"
 
-# All that suites build in $B is there before two of them run at a time.
-slow: ## the slower suites: interop with Apache Kafka (Java, Maven), long integration runs
+check: ## SUITES=: the longer checks that CI runs after make test (linters, sanitizers, faults, upgrades)
+	@scripts/deps.sh check
+	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(CHECK_SUITES))"
+
+slow: ## SUITES="terraform hosts": the suites that CI does not run (CONTRIBUTING.md)
 	@scripts/deps.sh interop
-	@$(MAKE) --no-print-directory -j$$(nproc) all sims $(patsubst %.c,$B/%,$(wildcard tests/interop/*/*.c))
-	@AT_ONCE=2 scripts/suites.sh $B $(SLOW)
+	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(SLOW_SUITES))"
 
-soak: ## hours of faults, power cuts and simulated lives, with seeds of the day, and services under systemd
+soak: ## SUITES=: hours of faults, power cuts and simulation with the day's seeds, and services under systemd
 	@scripts/deps.sh soak
-	@$(MAKE) --no-print-directory -j$$(nproc) all
-	@scripts/suites.sh $B $(SOAK)
+	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(SOAK_SUITES))" AT_ONCE=1
 
+list-suites: ## the names that SUITES accepts
+	@printf '%s\n' 'test: $(TEST_SUITES)' 'check: $(CHECK_SUITES)' 'slow: $(SLOW_SUITES)' 'soak: $(SOAK_SUITES)'
+
+# Everything is built before the first suite starts, so that no two suites write the same file.
+AT_ONCE ?= 2
+UNKNOWN_SUITES = $(filter-out $(ALL_SUITES),$(SUITES))
+suite_args = $(foreach s,$(1),$s='$(suite.$s)')
 suites:
-	@AT_ONCE=2 scripts/suites.sh $B $(SUITES)
+	$(if $(SUITES),,$(error SUITES is empty; `make list-suites` prints the names))
+	$(if $(UNKNOWN_SUITES),$(error no suite named $(UNKNOWN_SUITES); `make list-suites` prints the names))
+	@$(MAKE) --no-print-directory -j$$(nproc) programs $(foreach s,$(SUITES),$(needs.$s))
+	@KLAMM_BUILD=$(abspath $B) KLAMMD=$(abspath $B)/klammd AT_ONCE=$(AT_ONCE) scripts/suites.sh $B \
+	    $(call suite_args,$(filter-out $(EXCLUSIVE_SUITES),$(SUITES))) \
+	    --exclusive $(call suite_args,$(filter $(EXCLUSIVE_SUITES),$(SUITES)))
+
+sanitized:
+	@$(MAKE) --no-print-directory MODE=asan B=build/asan $(TESTS:$B/%=build/asan/%) fuzz-targets
 
 clean:
 	rm -rf build

@@ -6,7 +6,8 @@
 #   scripts/deps.sh terraform      what the Terraform provider is built with
 #   scripts/deps.sh package        the above, and what make package needs
 #   scripts/deps.sh test           what build has, and what make test needs
-#   scripts/deps.sh interop        the above, and what the slower suites need (Java, Maven, clang)
+#   scripts/deps.sh check          the above, and what make check needs (linters, Java, Maven, Go, Node.js)
+#   scripts/deps.sh interop        the above, and what the slower suites need (clang, Chromium, debootstrap)
 #   scripts/deps.sh soak           the above, and a virtual machine
 set -eu
 
@@ -14,27 +15,29 @@ build="gcc make pkg-config ca-certificates libc6-dev libevent-dev libcurl4-opens
  libyaml-dev libsqlite3-dev libssl-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev"
 test="$build libcmocka-dev librdkafka-dev python3 python3-venv kcat procps git xfsprogs"
 package="debhelper dpkg-dev"
-interop="$test $package lintian clang libclang-rt-14-dev iproute2 debootstrap nftables chromium fonts-dejavu-core"
+check="$test clang-tidy shellcheck iproute2 nftables"
+interop="$check $package lintian clang libclang-rt-14-dev debootstrap chromium fonts-dejavu-core"
 
 case ${1:-build} in
 build) wanted=$build ;;
 terraform) wanted=ca-certificates ;;
 package) wanted="$build $package" ;;
 test) wanted=$test ;;
+check) wanted=$check ;;
 interop) wanted=$interop ;;
 soak) wanted="$interop qemu-system-x86 e2fsprogs" ;;
 *)
-    echo "deps.sh: unknown set '$1': one of build, terraform, package, test, interop, soak" >&2
+    echo "deps.sh: unknown set '$1': one of build, terraform, package, test, check, interop, soak" >&2
     exit 2
     ;;
 esac
 
 # Any Go will do (scripts/go.sh).
-if [ "$1" = terraform ] || [ "$1" = interop ] || [ "$1" = soak ]; then
+if [ "$1" = terraform ] || [ "$1" = check ] || [ "$1" = interop ] || [ "$1" = soak ]; then
     command -v go >/dev/null 2>&1 || wanted="$wanted golang-go"
 fi
 # Java and Maven by what runs, not by package: many machines have a JDK of their own.
-if [ "$1" = interop ] || [ "$1" = soak ]; then
+if [ "$1" = check ] || [ "$1" = interop ] || [ "$1" = soak ]; then
     command -v java >/dev/null 2>&1 && command -v javac >/dev/null 2>&1 || wanted="$wanted default-jdk-headless"
     command -v mvn >/dev/null 2>&1 || wanted="$wanted maven"
     command -v npm >/dev/null 2>&1 || wanted="$wanted nodejs npm"

@@ -1,11 +1,13 @@
 #!/bin/sh
 # Runs test suites and closes with one plain line, `N passed, N failed`.
 #
-#   scripts/suites.sh BUILD_DIR NAME=COMMAND...     one after the other, or AT_ONCE=N at a time
+#   scripts/suites.sh BUILD_DIR NAME=COMMAND... [--exclusive NAME=COMMAND...]
+# Suites run AT_ONCE at a time (default 1). Those after --exclusive run last, with nothing beside them.
 # A suite counts what its closing lines say: cmocka's `[  PASSED  ] N test(s).`, or a plain
 # `N passed, N failed`. A suite that says neither, or exits non-zero without a failure of its own,
 # counts as one failed test: nothing passes by silence. What failed is told again at the end, first
 # with what it said, then in a line each: a reader who has only the last lines can name it.
+# Tests that this machine cannot run (cmocka's `[  SKIPPED ] NAME`, or `SKIP NAME`) are listed before the failures.
 set -u
 
 # The failed tests of a log, each with what it said, but the last lines when it names none.
@@ -38,6 +40,7 @@ run_suite() { # LOGS NAME=COMMAND: NAME.log, NAME.counts, and of failures NAME.f
         names "$of.log" | sed "s/^/failed: $name: /" >"$of.failed"
         [ -s "$of.failed" ] || echo "failed: $name (exit $status)" >"$of.failed"
     fi
+    sed -nE "s/^(\[  SKIPPED \]|SKIP) +([^0-9].*)/skipped: $name: \2/p" "$of.log" | sort -u >"$of.skipped"
     echo "suite $name: $ok ok, $bad bad, $(($(date +%s) - began)) s"
     echo "$ok $bad" >"$of.counts"
 }
@@ -48,14 +51,38 @@ if [ "${1:-}" = --one ]; then
 fi
 logs=$1/logs
 shift
-rm -rf "$logs"
 mkdir -p "$logs"
-printf '%s\0' "$@" | xargs -0 -n 1 -P "${AT_ONCE:-1}" "$0" --one "$logs"
+names=
+for suite in "$@"; do
+    [ "$suite" != --exclusive ] || continue
+    names="$names ${suite%%=*}"
+    rm -f "$logs/${suite%%=*}".*
+done
+for suite in "$@"; do
+    [ "$suite" != --exclusive ] || break
+    printf '%s\0' "$suite"
+done | xargs -0 -r -n 1 -P "${AT_ONCE:-1}" "$0" --one "$logs"
+exclusive=
+for suite in "$@"; do
+    [ -z "$exclusive" ] || "$0" --one "$logs" "$suite" </dev/null
+    [ "$suite" != --exclusive ] || exclusive=yes
+done
 
-# A suite that left no counts has not run.
-passed=$(cat "$logs"/*.counts | awk '{ n += $1 } END { print n + 0 }')
-failed=$(cat "$logs"/*.counts | awk '{ n += $2 } END { print n + 0 }')
-failed=$((failed + $# - $(cat "$logs"/*.counts | wc -l)))
-[ $failed = 0 ] || cat "$logs"/*.failures "$logs"/*.failed
+passed=0
+failed=0
+for name in $names; do
+    if [ ! -s "$logs/$name.counts" ]; then
+        echo "failed: $name (it did not run to its end)" >"$logs/$name.failed"
+        echo "0 1" >"$logs/$name.counts"
+    fi
+    read -r ok bad <"$logs/$name.counts"
+    passed=$((passed + ok))
+    failed=$((failed + bad))
+done
+for report in skipped failures failed; do
+    for name in $names; do
+        [ ! -f "$logs/$name.$report" ] || cat "$logs/$name.$report"
+    done
+done
 echo "$passed passed, $failed failed"
-[ $failed = 0 ]
+[ $failed = 0 ] && [ $passed != 0 ]

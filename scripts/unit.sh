@@ -2,7 +2,7 @@
 # Runs the unit test programs given, all of them and two for each processor at a time, and prints what fails.
 one() {
     if timeout 300 "$1" >"$1.log" 2>&1; then
-        grep -h '^\[  PASSED  \]' "$1.log"
+        grep -hE '^\[  (PASSED |SKIPPED) \]' "$1.log"
         return 0
     fi
     {

@@ -38,10 +38,8 @@ kill -INT -$!
 wait
 grep '^  record ' run.out
 END
-# Packages show in what compiles and in what starts; the whole of the suites runs outside.
-suites="SUITES=lint=tests/lint/all.sh unit='make -s unit' integration='tests/integration/run.sh dev_test.py'"
 claim make_run_brings_up_a_cluster inside "bash /root/run-once.sh"
-claim make_test_finds_all_that_it_needs inside "make test \"$suites\""
+claim make_test_finds_all_that_it_needs inside "make test"
 claim make_package_builds_packages inside "make package MODE=debug"
 claim and_older_ones inside "scripts/package.sh debug build/older 0.0.1"
 . tests/packages/claims.sh

@@ -1,0 +1,86 @@
+# The test suites, included by the Makefile. CONTRIBUTING.md says which to run for a change.
+#
+#   suite.NAME   its command; it ends with `N passed, N failed` and must contain no single quote
+#   needs.NAME   make targets to build first, in addition to the four programs
+#
+# Suites start in the order listed, two at a time, so the longest come first.
+
+# make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
+TEST_SUITES  := integration unit rest sim lint
+CHECK_SUITES := upgrade lint-go unit-asan lint-new lint-console fuzz sim-more faults power-cuts power-model mixed-cluster
+INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
+                  records security sasl iam acls share tls quorum)
+SLOW_SUITES  := integration-all bare-debian sim-mutants sim-long terraform terraform-aws console packages \
+                hosts speed $(INTEROP) faults-mixed migrate
+SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
+ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
+
+# These run with nothing beside them: a starved JVM misses its own timeouts, and speed is measured on an idle machine.
+EXCLUSIVE_SUITES := mixed-cluster $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed
+
+MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
+HOSTS_TOOLS := $B/tests/hosts/switch $B/tests/bench/load
+
+# make test
+suite.integration = tests/integration/run.sh
+suite.unit        = scripts/unit.sh $(TESTS)
+needs.unit        = all
+suite.rest        = tests/integration/rest/run.sh
+suite.sim         = tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 compaction=1-300 fleet=1-12
+needs.sim         = sims
+suite.lint        = tests/lint/all.sh
+
+# make check
+suite.upgrade       = tests/upgrade/run.sh
+suite.lint-go       = tests/lint/go.sh
+suite.lint-new      = tests/lint/new_files.sh
+suite.lint-console  = tests/console/types.sh
+suite.unit-asan     = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
+needs.unit-asan     = sanitized
+suite.fuzz          = scripts/fuzz.sh replay build/asan
+needs.fuzz          = sanitized
+suite.sim-more      = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
+                          compaction=301-1000 fleet=13-60
+needs.sim-more      = sims
+suite.faults        = tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7
+suite.power-cuts    = tests/faults/run.sh power --cuts 15 --seed 7
+suite.power-model   = tests/faults/run.sh disk
+suite.mixed-cluster = tests/interop/replication/run.sh replicas_of_both_kinds_hold_the_same_bytes_under_klamms_controller
+
+# make slow
+$(foreach s,$(INTEROP),$(eval suite.$s = tests/interop/$(s:interop-%=%)/run.sh))
+$(foreach s,$(INTEROP),$(eval needs.$s = $(patsubst %.c,$B/%,$(wildcard tests/interop/$(s:interop-%=%)/*.c))))
+suite.integration-all = tests/integration/run.sh --full
+suite.speed           = tests/speed.sh
+needs.speed           = all
+suite.bare-debian     = tests/bare/run.sh
+suite.packages        = tests/packages/run.sh
+suite.sim-mutants     = tests/sim/mutants.sh $B
+needs.sim-mutants     = all sims
+suite.sim-long        = tests/sim/run.sh $B raft=10001-27000 cluster=10001-15400 group=1001-1530 txn=1001-4800 \
+                            share=1001-1600 compaction=1001-3200 fleet=1001-1080
+needs.sim-long        = sims
+suite.terraform       = tests/terraform/run.sh
+suite.terraform-aws   = tests/interop/terraform/run.sh
+suite.console         = tests/console/run.sh
+suite.hosts           = tests/hosts/run.sh
+needs.hosts           = $(HOSTS_TOOLS)
+suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
+suite.migrate         = tests/faults/run.sh migrate --seed 7
+
+# make soak: hours, before a release, with different seeds each day.
+DAY       = $(shell expr $$(date +%j) \* 1000000)
+day_seeds = $(1)=$(DAY)-$(shell expr $(DAY) + $(2))
+suite.systemd           = tests/systemd/run.sh
+suite.sim-soak          = tests/sim/run.sh $B $(call day_seeds,raft,400000) $(call day_seeds,cluster,120000) \
+                              $(call day_seeds,group,12000) $(call day_seeds,txn,80000) $(call day_seeds,share,12000) \
+                              $(call day_seeds,compaction,80000) $(call day_seeds,fleet,5000)
+needs.sim-soak          = sims
+suite.faults-soak       = tests/faults/run.sh --faults 300 --kinds process,network,disk --seed $(DAY)
+suite.faults-mixed-soak = tests/faults/run.sh --faults 100 --seed $(DAY) $(MIXED)
+suite.power-cuts-soak   = tests/faults/run.sh power --cuts 200 --seed $(DAY)
+suite.rolls             = KLAMM_FULL=1 tests/interop/security/run.sh
+suite.console-soak      = KLAMM_FULL=1 tests/console/run.sh
+suite.hosts-upgrade     = tests/hosts/run.sh upgrade
+needs.hosts-upgrade     = $(HOSTS_TOOLS)
+suite.copy              = KLAMM_COPY_RECORDS=10000000 KLAMM_COPY_KILLS=120 tests/integration/run.sh copy_job_test.py
