@@ -13,9 +13,8 @@ BUILD = Path(os.environ.get("KLAMM_BUILD", ROOT / "build/debug"))
 APACHE = ROOT / "tests/interop/apache.sh"
 JAVA_OPTS = "-Xmx384m -XX:+UseSerialGC -XX:TieredStopAtLevel=1"
 CONTROLLER_PORT, BROKER_PORT = 9093, 9092
-# How a process ends that finds itself in the wrong; the hosts of klamm's that did.
+# Exit statuses of a process that crashed. No test sends these signals.
 CRASHES = [-n for n in (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)]
-crashed = []
 
 # Short enough that a run of hundreds of faults ends; all of them Kafka's own properties.
 COMMON = {
@@ -51,6 +50,8 @@ class Node:
         self.dir = cluster.dir / self.host
         self.process = None
         self.starts = 0
+        self.started_engine = None
+        self.crash = None
 
     def properties(self):
         address = self.cluster.net.address[self.host]
@@ -81,13 +82,14 @@ class Node:
         assert done.returncode == 0, f"{self.host}: format: {done.stdout}{done.stderr}"
 
     def note_crash(self):
-        if self.engine == "klamm" and self.process and self.process.poll() in CRASHES:
-            crashed.append(self.host)
+        if self.started_engine == "klamm" and self.process and self.process.poll() in CRASHES:
+            self.crash = f"{self.host} crashed with {signal.Signals(-self.process.returncode).name}"
 
     def start(self):
         assert not self.running(), self.host
         self.note_crash()
         self.starts += 1
+        self.started_engine = self.engine
         with open(self.dir / "log.txt", "ab") as log:
             self.process = subprocess.Popen(
                 self.cluster.net.command(self.host, self._argv(self.dir / "server.properties")),
@@ -160,14 +162,17 @@ class Cluster:
                 node.start()
 
     def stop(self):
+        """Kills every node. Raises AssertionError if a klamm node has crashed, even if it was restarted since."""
         for node in self.nodes():
-            node.note_crash()
             if node.running():
                 node.signal(signal.SIGCONT)
                 node.signal(signal.SIGKILL)
         for node in self.nodes():
             if node.process:
                 node.process.wait()
+                node.note_crash()
+        crashes = [f"{node.crash}: see {node.dir / 'log.txt'}" for node in self.nodes() if node.crash]
+        assert not crashes, "\n".join(crashes)
 
     def died(self):
         """Nodes that ended without being asked to, with the end of their logs."""
