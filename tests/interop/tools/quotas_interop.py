@@ -41,8 +41,8 @@ def perf_tools_are_held_back_alike():
         apache, klamm = times("apache", tools), times("klamm", tools)
     finally:
         tools.close()
-    for a, k in zip(apache[:2], klamm[:2]):  # on a busy machine Java's tools are slower without a quota too
-        assert 0.75 * expected(MEGABYTES) < k < 2 * max(a, expected(MEGABYTES)), (apache, klamm)
+    for a, k in zip(apache[:2], klamm[:2]):
+        assert k > 0.75 * expected(MEGABYTES) and 0.5 < k / a < 2, (apache, klamm)
     for slow, fast in ((klamm[0], klamm[2]), (klamm[1], klamm[3])):
         assert fast < slow - 1, klamm
     return " ".join(f"{name}: Apache {a:.1f} s, klamm {k:.1f} s;" for name, a, k in
