@@ -15,7 +15,7 @@ a record was sent stands before it). A consumer and a consumer group read along.
 """
 import json
 import logging
-import os
+import random
 import select
 import struct
 import sys
@@ -29,7 +29,7 @@ from group import CLIENT, Group
 IDEMPOTENT, PLAIN = 0, 1
 OPEN_MAX = 2000  # records sent and not yet acknowledged, per producer
 HEADER = struct.Struct(">BIq")
-PADDING = os.urandom(150)
+PADDING = random.Random(7).randbytes(150)
 
 
 class Bumps(logging.Handler):
@@ -291,19 +291,25 @@ class Checker:
 
 
 def create_topic(bootstrap, topic, partitions):
-    deadline = time.monotonic() + 60
-    while True:
+    """Waits until the controller would accept the topic, then creates it with one request."""
+    def create(**options):
         admin = AdminClient({"bootstrap.servers": bootstrap, "log_level": 0, **CLIENT})
         try:
             admin.create_topics([NewTopic(topic, partitions, 3, config={"min.insync.replicas": "2"})],
-                                request_timeout=5)[topic].result(10)
-            return
+                                **options)[topic].result()
         except KafkaException as e:
-            if e.args[0].name() == "TOPIC_ALREADY_EXISTS":
-                return
+            if e.args[0].name() != "TOPIC_ALREADY_EXISTS":
+                raise
+    deadline = time.monotonic() + 60
+    while True:
+        try:
+            create(validate_only=True, request_timeout=5)
+            break
+        except KafkaException:
             if time.monotonic() > deadline:
                 raise
             time.sleep(0.3)
+    create(request_timeout=60)
 
 
 def main():

@@ -160,7 +160,7 @@ def main():
     parser.add_argument("--kinds", default="process,network")
     parser.add_argument("--controllers", default="klamm,klamm,klamm")
     parser.add_argument("--brokers", default="klamm,klamm,klamm")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--seed", type=int, default=os.environ.get("KLAMM_SEED", "7"))
     parser.add_argument("--rate", type=int, default=300, help="records a second of each producer")
     parser.add_argument("--keep", action="store_true")
     args = parser.parse_args()

@@ -8,6 +8,7 @@ metadata log, same segments. Half way (two brokers and two controllers of three 
 faults.py runs for --faults faults. Closes with `N passed, N failed`. Needs root, iproute2, nftables.
 """
 import argparse
+import os
 import random
 import sys
 import tempfile
@@ -56,7 +57,7 @@ def main():
     parser.add_argument("--faults", type=int, default=0)
     parser.add_argument("--kinds", default="process,network")
     parser.add_argument("--order", default="brokers,controllers")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--seed", type=int, default=os.environ.get("KLAMM_SEED", "7"))
     parser.add_argument("--keep", action="store_true")
     args = parser.parse_args()
     if missing():

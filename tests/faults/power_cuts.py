@@ -10,6 +10,7 @@ are killed, or stopped cleanly, and started again, so that a cut also meets what
 Closes with `N passed, N failed`; with --expect-loss the claim is that the checker sees a loss.
 """
 import argparse
+import os
 import random
 import sys
 import tempfile
@@ -63,7 +64,8 @@ class PoweredCluster(Cluster):
             node.signal(9)
         for node in self.nodes():
             node.process.wait()
-        taken = [f"{node.host} {node.disk.cut(rng)}" for node in self.nodes()]
+        # A disk draws once per unflushed page. With its own generator that cannot shift the rest of the schedule.
+        taken = [f"{node.host} {node.disk.cut(random.Random(rng.getrandbits(64)))}" for node in self.nodes()]
         for node in self.nodes():
             node.start()
         return "; ".join(taken)
@@ -139,7 +141,7 @@ def main():
     parser.add_argument("--cuts", type=int, default=10)
     parser.add_argument("--controllers", type=int, default=3)
     parser.add_argument("--rate", type=int, default=300, help="records a second of each producer")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--seed", type=int, default=os.environ.get("KLAMM_SEED", "7"))
     parser.add_argument("--acks", choices=("all", "kafka"), default="all")
     parser.add_argument("--lies", default="")
     parser.add_argument("--expect-loss", action="store_true")

@@ -11,7 +11,7 @@ from confluent_kafka.admin import (
     ResourcePatternType,
     ResourceType,
 )
-from harness import run, until
+from harness import PATIENCE, run, until
 from replication_test import Cluster, write
 
 STANDARD = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -30,16 +30,16 @@ def acl(kind: ResourceType, name: str, what: AclOperation, allowed: bool, patter
 
 def add(admin: AdminClient, *acls: AclBinding) -> None:
     for future in admin.create_acls(list(acls)).values():
-        future.result(10)
+        future.result(10 * PATIENCE)
 
 
 def listed(admin: AdminClient) -> list[AclBinding]:
     every = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None, AclOperation.ANY, AclPermissionType.ANY)
-    return admin.describe_acls(every).result(10)
+    return admin.describe_acls(every).result(10 * PATIENCE)
 
 
 def errors(cluster: Cluster, topic: str) -> set[str]:
-    return {e.name() for e in write(cluster, topic, 3, seconds=5)}
+    return {e.name() for e in write(cluster, topic, 3)}
 
 
 def a_denied_write_is_refused_until_the_acl_goes() -> None:
@@ -60,7 +60,7 @@ def a_denied_write_is_refused_until_the_acl_goes() -> None:
         gone = AclBindingFilter(ResourceType.TOPIC, "t", ResourcePatternType.LITERAL, EVERYBODY, "*", AclOperation.WRITE,
                                 AclPermissionType.DENY)
         admin = c.admin()  # an operation ends with the client that nobody holds
-        assert admin.delete_acls([gone])[gone].result(10) == [denial]
+        assert admin.delete_acls([gone])[gone].result(10 * PATIENCE) == [denial]
         until(lambda: errors(c, "t") == set(), 10, "the write is allowed again")
 
 

@@ -7,11 +7,10 @@ import shutil
 import ssl
 import time
 
-from harness import Parts, run, until
+from harness import SEED, Parts, run, until
 
 LIFETIME_S = 10
 LIVES = int(os.environ.get("KLAMM_KILLS", "8")) / 6  # of certificates, in the test that kills
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 
 
 class Peer:

@@ -6,13 +6,12 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 
-from harness import long, run, until
+from harness import SEED, long, run, until
 from replication_test import WHOLE_SECONDS, Cluster, bounce, read
 from txn_test import SMALL, producer
 from txn_test import read as read_values
 
 KILLS = int(os.environ.get("KLAMM_KILLS", "6"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 QUICK = {**SMALL, "log.cleaner.backoff.ms": 200, "log.segment.delete.delay.ms": 500}
 TOPIC = {"cleanup.policy": "compact", "segment.bytes": "1048576", "min.cleanable.dirty.ratio": "0.1",
          "file.delete.delay.ms": "500", "delete.retention.ms": "1000"}

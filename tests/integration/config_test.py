@@ -7,7 +7,7 @@ import time
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import NewTopic
 
-from harness import run, until
+from harness import PATIENCE, run, until
 import raw
 from nodes import BROKER_PORT
 from raw import text
@@ -84,7 +84,7 @@ def min_insync_replicas_is_what_the_cluster_says_now():
         c.wait_whole("i")
         victim = next(b for b in c.brokers if b is not c.leader("i"))
         victim.kill()
-        until(lambda: len(c.partition("i").isrs) == 2, SOON, "two are in sync", 0.1)
+        until(lambda: len(c.in_sync("i")) == 2, SOON, "two are in sync", 0.1)
         assert not write(c, "i", 10)
         alter(c, "", min_insync_replicas="3")
         until(lambda: fails(c, "i", 100, "_MSG_TIMED_OUT") or fails(c, "i", 100, "NOT_ENOUGH_REPLICAS"), SOON,
@@ -97,18 +97,18 @@ def connections_are_as_many_as_the_broker_may_have_now():
     with Cluster() as c:
         address, held = c.net.address[c.broker(1).host], []
 
-        def answered():
+        def answered(seconds=1):
             """Whether the broker serves one connection more, which is held."""
             s = socket.create_connection((address, 9092), 30)
             held.append(s)
-            s.settimeout(1)
+            s.settimeout(seconds)
             s.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))  # ApiVersions
             try:
                 return s.recv(4) != b""
             except TimeoutError:
                 return False
         until(lambda: c.brokers_up() == 3, SOON, "the brokers are up", 0.1)
-        assert answered()
+        assert answered(SOON * PATIENCE)
         alter(c, "1", max_connections="1")
         until(lambda: not answered(), SOON, "more connections wait", 0.1)
         for s in held:
@@ -138,7 +138,7 @@ def a_cordoned_directory_gets_no_new_replica():
         def unplaceable():
             name, admin = f"d{time.monotonic_ns()}", c.admin()
             try:
-                admin.create_topics([NewTopic(name, 1, 3)])[name].result(5)
+                admin.create_topics([NewTopic(name, 1, 3)])[name].result(10 * PATIENCE)
             except KafkaException as e:
                 return e.args[0].name() == "INVALID_REPLICATION_FACTOR"
             return False
@@ -157,7 +157,7 @@ def a_topic_that_somebody_asks_for_is_made_as_its_broker_says():
             b.start()
         until(lambda: c.brokers_up() == 3, SOON, "the brokers are up again", 0.1)
         assert not write(c, "asked", 10)
-        partitions = c.admin().list_topics("asked", timeout=10).topics["asked"].partitions
+        partitions = c.admin().list_topics("asked", timeout=10 * PATIENCE).topics["asked"].partitions
         assert [len(p.replicas) for p in partitions.values()] == [2, 2, 2], partitions
 
 

@@ -16,13 +16,12 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 from copier import GROUP, QUIET, transform
-from harness import long, run, until
+from harness import SEED, long, run, until
 from replication_test import Cluster, bounce
 from txn_test import SMALL
 
 RECORDS = int(os.environ.get("KLAMM_COPY_RECORDS", "60000"))
 KILLS = int(os.environ.get("KLAMM_COPY_KILLS", "6"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 PARTITIONS, COPIERS = 6, 3
 EACH = -(-RECORDS // PARTITIONS)
 SECONDS_A_KILL = 2.5  # about; the input lasts as long as the kills

@@ -7,11 +7,10 @@ import time
 from botocore.exceptions import BotoCoreError, ClientError
 
 import records
-from harness import (PROCESSES, ZONES, Parts, broker_pids, cluster_request, kill9, process_dirs, processes_of,
+from harness import (PROCESSES, SEED, ZONES, Parts, broker_pids, cluster_request, kill9, process_dirs, processes_of,
                      run, state_of, until)
 
 KILLS = int(os.environ.get("KLAMM_KILLS", "8"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 
 
 def create(parts, client, name):
@@ -47,7 +46,7 @@ def check_clean(parts, arn):
           f"no directory left of {uuid}")
 
 
-def hit(parts, victim):
+def hit(parts, victim, rng):
     """kill -9 of one part, which then starts again as an operator's supervisor would start it; of every second
     broker and controller that runs, which their agents start again; or of all of these."""
     if victim in ("brokers", "all"):
@@ -56,9 +55,9 @@ def hit(parts, victim):
         return
     if victim == "all":
         names = ["klammd", *(f"agent-{z}" for z in ZONES)]
-        random.shuffle(names)
+        rng.shuffle(names)
         for name in names:
-            hit(parts, name)
+            hit(parts, name, rng)
         return
     parts.kill(victim)
     if victim == "klammd":
@@ -72,7 +71,7 @@ def live_and_die(parts, name, victim, at_create, at_delete):
     client = parts.client()
     arn = create(parts, client, name)
     time.sleep(at_create)
-    hit(parts, victim)
+    hit(parts, victim, random.Random(f"{SEED} {name}"))
     until(lambda: state_of(client, arn) == "ACTIVE", 40, f"{name} ACTIVE after {victim} died {at_create:.3f} s in")
     assert len([p for p in process_dirs(parts.dir) if arn.rsplit("/", 1)[1] in str(p)]) == PROCESSES
     bootstrap = client.get_bootstrap_brokers(ClusterArn=arn)["BootstrapBrokerString"]
@@ -80,7 +79,7 @@ def live_and_die(parts, name, victim, at_create, at_delete):
     assert len(records.produce(bootstrap, "t", 3, range(30))) == 30
     delete(parts, client, arn)
     time.sleep(at_delete)
-    hit(parts, victim)
+    hit(parts, victim, random.Random(f"{SEED} {name}"))
     until(lambda: state_of(client, arn) == "GONE", 40, f"{name} gone after {victim} died {at_delete:.3f} s in")
     check_clean(parts, arn)
 

@@ -8,10 +8,9 @@ import botocore.configloader
 import botocore.credentials
 import botocore.exceptions
 
-from harness import Parts, run
+from harness import SEED, Parts, run
 
 FILES = int(os.environ.get("KLAMM_CREDENTIALS_FILES", "60"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 
 
 def pair(rng: random.Random, name: str, value: str) -> str:

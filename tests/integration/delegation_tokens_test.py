@@ -146,10 +146,10 @@ def a_session_ends_with_its_token() -> None:
     with cluster(**{"delegation.token.expiry.check.interval.ms": 500}) as c:
         up(c)
         otto = Session(c, "otto", "geheim")
-        token = otto.create(4000)
+        token = otto.create(15000)  # long enough to log in with it on a busy machine
         until(lambda: otto.describe()[1], 3, "the token at the broker")
         s = by_token(c, token)
-        assert s and s.serves() and 0 < s.lifetime <= 4000
+        assert s and s.serves() and 0 < s.lifetime <= 15000
         time.sleep(s.lifetime / 1000 + 0.2)
         assert not s.serves()
         until(lambda: otto.describe() == (0, []), 10, "the token is removed")

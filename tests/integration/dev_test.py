@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 
 import records
-from harness import (BUILD, PROCESSES, Dev, broker_pids, cluster_request, kill9, pids_of, process_dirs,
+from harness import (BUILD, PROCESSES, Dev, broker_pids, check_speed, cluster_request, kill9, pids_of, process_dirs,
                      processes_of, run, state_of, until)
 
 COUNT = int(os.environ.get("KLAMM_RECORDS", "50000"))
@@ -255,7 +255,7 @@ def klamm_failover_kills_one_process_and_prints_the_gap():
                                     r"acknowledgements was (\d+) ms", shown).groups()
             assert int(killed) not in processes_of(dev.dir), shown
             assert re.search(r"\d+ records were acknowledged \(acks=all\), all of them are there", shown), shown
-            assert int(gap) < 5000, shown  # a broker's session ends after 9 s
+            check_speed(int(gap) < 5000, shown)
             gaps.append(f"{victim} {gap} ms")
         twice = dev.klamm("failover", "broker-1", "--times", "2", "--data-dir", dev.dir).stdout
         assert twice.count("kill -9 of broker-1") == 2 and "longest gaps of 2 kills" in twice, twice

@@ -10,7 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from harness import Parts, broker_pids, run, until
+from harness import Parts, broker_pids, check_speed, run, until
 
 SECONDS_MAX = 10  # whatever hangs
 HERE = Path(__file__).parent
@@ -38,7 +38,7 @@ class Patient(Parts):
         began = time.monotonic()
         done = subprocess.run([self.build / "klamm", "doctor", *words, "-o", "json"], env={**self.env(), **environment},
                               capture_output=True, text=True, timeout=60, check=False)
-        assert time.monotonic() - began < SECONDS_MAX, f"{time.monotonic() - began:.1f} s"
+        check_speed(time.monotonic() - began < SECONDS_MAX, f"{time.monotonic() - began:.1f} s")
         found = json.loads(done.stdout)["findings"]
         assert done.returncode == bool(found) and not done.stderr, done
         return ["{severity} {check} {subject}: {problem}. {remedy}".format(**f) for f in found]

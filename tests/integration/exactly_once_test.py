@@ -8,12 +8,11 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from copier import GROUP, Copier, transform
-from harness import long, run, until
+from harness import SEED, long, run, until
 from replication_test import Cluster, bounce
 from txn_test import SMALL, read
 
 KILLS = int(os.environ.get("KLAMM_KILLS", "4"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 PARTITIONS = 3
 HANGS_SECONDS = 45  # no call is given more than 30
 

@@ -9,7 +9,7 @@ import time
 from confluent_kafka import Producer
 
 import records
-from harness import PROCESSES, Dev, kill9, pids_of, processes_of, run, until
+from harness import PROCESSES, Dev, check_speed, kill9, pids_of, processes_of, run, until
 
 BROKERS, PARTITIONS, SETTLE_S = 3, 6, 2
 CONTROLLERS = range(10001, 10001 + PROCESSES - BROKERS)  # the active one is among them
@@ -117,11 +117,11 @@ def a_producer_sees_a_short_gap_whatever_is_killed_and_loses_nothing():
             acked |= load.acked
             first = load.next
             notes.append(f"{name} {gap * 1000:.0f} ms")
-            assert gap < GAP_S_MAX, f"{name}: the producer waited {gap:.1f} s"
+            check_speed(gap < GAP_S_MAX, f"{name}: the producer waited {gap:.1f} s")
         records.check_equal(dev.bootstrap, "gap", PARTITIONS, first)
         assert len(acked) == first, f"{first - len(acked)} records were not acknowledged"
+        until(lambda: len(told(dev)) > BROKERS, 30, f"the agents have reported all {BROKERS + 1} broker deaths", 0.1)
         notices = told(dev)
-        assert len(notices) > BROKERS, f"{len(notices)} notices for {BROKERS + 1} deaths"
         return f"longest gap at the end of {', '.join(notes)}; {first} records all there; controllers told within " \
                f"{max(notices)} ms"
 

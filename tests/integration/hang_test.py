@@ -3,6 +3,7 @@ import os
 import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import records
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
@@ -14,7 +15,7 @@ from confluent_kafka.admin import (
     NewTopic,
 )
 from damage_test import BreakableCluster
-from harness import PATIENCE, long, run, until
+from harness import PATIENCE, check_speed, long, run, until
 from moving_test import alter, is_in
 from nodes import BROKER_PORT
 from replication_test import LONG, WHOLE_SECONDS, read, write
@@ -48,7 +49,7 @@ class Client:
     def __init__(self, cluster, partition):
         self.at = TopicPartition(TOPIC, partition)
         common = {"bootstrap.servers": cluster.bootstrap(), "log_level": 0}
-        self.producer = Producer({**common, "acks": "all", "linger.ms": 0, "message.timeout.ms": 4000})
+        self.producer = Producer({**common, "acks": "all", "linger.ms": 0, "message.timeout.ms": 60000})
         self.consumer = Consumer({**common, "group.id": "hang", "enable.auto.commit": False, "fetch.wait.max.ms": 100})
         self.written = 0
         self.offset = None
@@ -68,13 +69,13 @@ class Client:
             self.producer.poll(1)
 
     def read(self):
-        while True:
+        def has_arrived():
             m = self.consumer.poll(1)
-            if m and not m.error() and m.offset() == self.offset:
-                return
+            return m and not m.error() and m.offset() == self.offset
+        until(has_arrived, 20, f"offset {self.offset} of partition {self.at.partition} is read", 0)
 
     def ask(self):
-        self.producer.list_topics(timeout=10)
+        self.producer.list_topics(timeout=10 * PATIENCE)
 
 
 def timed(act):
@@ -88,18 +89,20 @@ def changes(cluster, partition):
     admin = cluster.admin()
     for i in range(PARTITIONS):
         write(cluster, DURABLE, 1, acks="0", partition=i)
-    admin.delete_topics([DURABLE])[DURABLE].result(10)
+    admin.delete_topics([DURABLE])[DURABLE].result(10 * PATIENCE)
     at = TopicPartition(TOPIC, partition, 1)
-    admin.create_topics([NewTopic("meanwhile", 4, replica_assignment=[[1]] * 4)])["meanwhile"].result(10)
+    admin.create_topics([NewTopic("meanwhile", 4, replica_assignment=[[1]] * 4)])["meanwhile"].result(10 * PATIENCE)
     records.delete_before(admin, at)
-    admin.delete_topics(["meanwhile"])["meanwhile"].result(10)
+    admin.delete_topics(["meanwhile"])["meanwhile"].result(10 * PATIENCE)
 
 
-def measure(clients, seconds):
-    """{what: how long each took} while `clients` go on for so long."""
+def measure(clients, seconds, is_done=lambda: True):
+    """{request: durations} of at least one round, for `seconds` and until `is_done()`.
+
+    Callers release the device only afterwards, so a request that waits for the device never gets its answer."""
     times = {"metadata": [], "write": [], "read": []}
     end = time.monotonic() + seconds
-    while time.monotonic() < end:
+    while not times["read"] or time.monotonic() < end or not is_done():
         for client in clients:
             times["metadata"].append(timed(client.ask))
             times["write"].append(timed(client.write))
@@ -114,7 +117,8 @@ def judge(cluster, broker, times):
     assert "first_thread_waits" not in told, told[told.index("first_thread_waits"):][:3000]
     for what, seconds in times.items():
         seconds.sort()
-        assert seconds[len(seconds) // 2] < USUAL * PATIENCE and seconds[-1] < WORST * PATIENCE, (what, seconds[-5:])
+        check_speed(seconds[len(seconds) // 2] < USUAL * PATIENCE and seconds[-1] < WORST * PATIENCE,
+                    (what, seconds[-5:]))
     return ", ".join(f"{what} {s[len(s) // 2] * 1000:.1f} ms, at most {s[-1] * 1000:.0f}" for what, s in times.items())
 
 
@@ -218,9 +222,9 @@ def a_follower_whose_log_is_cut_holds_up_nobody_else():
             times = {"metadata": []}
             end = time.monotonic() + HANG_SECONDS
             client = AdminClient({"bootstrap.servers": f"{c.net.address[first.host]}:{BROKER_PORT}", "log_level": 0})
-            client.list_topics(timeout=10)
-            while time.monotonic() < end:
-                times["metadata"].append(timed(lambda: client.list_topics(timeout=10)))
+            client.list_topics(timeout=10 * PATIENCE)
+            while not times["metadata"] or time.monotonic() < end:
+                times["metadata"].append(timed(lambda: client.list_topics(timeout=10 * PATIENCE)))
                 time.sleep(0.02)
         finally:
             (first.dir / "broken").unlink()
@@ -240,15 +244,19 @@ def write_keys(cluster, topic, partition, count):
     assert p.flush(100) == 0
 
 
-def hung(c, broker, clients, acts, begin, what="more", then=""):
-    """What `clients` saw while the device hung; `begin` is called in it, and what it returns is waited for later."""
+def hung(c, broker, clients, acts, begin=lambda: None, what="more", then="", while_hung=lambda: None):
+    """Hangs the device and reports the latencies that `clients` saw meanwhile.
+
+    `while_hung` runs first, and the device is held until it returns. `begin` runs next and may outlast the hang."""
     broker.breaks(acts, what, then=then)
-    try:
-        began = in_background(begin)
-        times = measure(clients, HANG_SECONDS)
-    finally:
-        (broker.dir / "broken").unlink()
-    until(lambda: began, WHOLE_SECONDS, f"{begin.__name__} ends", 0.1)
+    with ThreadPoolExecutor(1) as pool:
+        try:
+            first, second = pool.submit(while_hung), pool.submit(begin)
+            times = measure(clients, HANG_SECONDS, first.done)
+        finally:
+            (broker.dir / "broken").unlink()
+    first.result()
+    second.result()
     not_fenced(c)
     return judge(c, broker, times)
 
@@ -267,13 +275,16 @@ def topics_come_and_go_on_a_device_that_hangs():
         def topics_change():
             admin = c.admin()
             admin.create_topics([NewTopic(f"new{n}", PARTITIONS, replica_assignment=[[1]] * PARTITIONS) for n in range(50)])[
-                "new0"].result(10)
-            admin.delete_topics(["old"])["old"].result(10)
+                "new0"].result(10 * PATIENCE)
+            admin.delete_topics(["old"])["old"].result(10 * PATIENCE)
             here = until(lambda: partitions_in(broker, "data", "new0"), WHOLE_SECONDS, "partitions on the other device")
             assert not any(write(c, "new0", 10, partition=i) for i in here)
             assert not partitions_in(broker, "more", "new0"), "the device did not hang"
-            return [write(c, "new0", 10, partition=i) for i in range(PARTITIONS)]
-        said = hung(c, broker, clients, NAMES, topics_change)
+
+        def write_to_all_partitions():
+            for i in range(PARTITIONS):
+                write(c, "new0", 10, partition=i)
+        said = hung(c, broker, clients, NAMES, write_to_all_partitions, while_hung=topics_change)
         until(lambda: not partitions_in(broker, "more", "old"), WHOLE_SECONDS, "the deleted ones are gone", 0.1)
         assert all(len(read(c, "new0", i, least=10)) >= 10 for i in range(PARTITIONS))
         return said
@@ -298,7 +309,7 @@ def the_first_abort_in_a_segment_waits_for_no_device():
             p.abort_transaction(100)
             assert read_values(c, TOPIC, first) == [b"good"]
             assert not list((broker.dir / f"more/{TOPIC}-{first}").glob("*.txnindex")), "the device did not hang"
-        said = hung(c, broker, clients, NAMES, one_is_aborted)
+        said = hung(c, broker, clients, NAMES, while_hung=one_is_aborted)
         until(lambda: list((broker.dir / f"more/{TOPIC}-{first}").glob("*.txnindex")), WHOLE_SECONDS, "the index is there", 0.1)
         broker.kill()
         broker.start()
@@ -321,7 +332,7 @@ def compaction_ends_on_a_device_that_hangs():
 
         def it_is_compacted():
             admin = c.admin()
-            admin.incremental_alter_configs([wanted])[wanted].result(10)
+            admin.incremental_alter_configs([wanted])[wanted].result(10 * PATIENCE)
             until(lambda: f"log_cleaned log={broker.dir}/more/keys-{slow}" in broker.log_text(), WHOLE_SECONDS, "the end", 0.1)
             assert not (broker.dir / "broken").exists(), "the device did not hang"
         said = hung(c, broker, clients, RENAMES, it_is_compacted)
@@ -365,8 +376,8 @@ def a_broker_whose_only_disk_hangs_serves_what_is_in_memory():
         def much_happens():
             admin = c.admin()
             for n in range(20):
-                admin.create_topics([NewTopic(f"new{n}", 1, replica_assignment=[[1]])])[f"new{n}"].result(10)
-            admin.delete_topics(["new0"])["new0"].result(10)
+                admin.create_topics([NewTopic(f"new{n}", 1, replica_assignment=[[1]])])[f"new{n}"].result(10 * PATIENCE)
+            admin.delete_topics(["new0"])["new0"].result(10 * PATIENCE)
             c.controllers[0].kill()  # the next one has a new epoch
             c.controllers[0].start()
             until(lambda: c.brokers_up() == 1, WHOLE_SECONDS, "the controller is back", 0.1)
@@ -426,7 +437,7 @@ def old_segments_go_though_their_indexes_have_left_memory():
         entry = ConfigEntry("retention.ms", "1000", incremental_operation=AlterConfigOpType.SET)
         wanted = ConfigResource(ConfigResource.Type.TOPIC, TOPIC, incremental_configs=[entry])
         admin = c.admin()  # an operation ends with the client that nobody holds
-        admin.incremental_alter_configs([wanted])[wanted].result(10)
+        admin.incremental_alter_configs([wanted])[wanted].result(10 * PATIENCE)
         until(lambda: records.watermarks(c.bootstrap(), TOPIC, 0, 3) == (COLD_RECORDS, COLD_RECORDS), WHOLE_SECONDS,
               "all records are gone", 0.1)
 

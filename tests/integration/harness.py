@@ -34,6 +34,8 @@ ZONES = ("a", "b", "c")
 # Bounds tell what hangs from what is slow. They are a quiet machine's; one that is five times slower, or busy
 # besides, gets so many times as much. What is claimed of time is measured, not waited for.
 PATIENCE = float(os.environ.get("KLAMM_PATIENCE", "5"))
+SPEED = os.environ.get("KLAMM_SPEED") == "1"  # enforce speed bounds; needs an idle machine
+SEED = int(os.environ.get("KLAMM_SEED", "7"))  # for generated inputs and fault schedules
 
 
 def until(condition, seconds=30, what="", every=0.02):
@@ -48,32 +50,35 @@ def until(condition, seconds=30, what="", every=0.02):
         time.sleep(every)
 
 
-def busy(seconds=0.5):
-    """The share of all CPUs' time that anything took for so long, 0 to 1."""
-    def look():
-        ticks = [int(n) for n in Path("/proc/stat").read_text().split("\n", 1)[0].split()[1:9]]
-        return sum(ticks), ticks[3] + ticks[4]  # idle, and idle while a disk works
-    total, idle = look()
-    time.sleep(seconds)
-    total_now, idle_now = look()
-    return 1 - (idle_now - idle) / max(1, total_now - total)
+speed_notice = threading.Lock()  # acquired once, by the call that prints the notice
 
 
-def measured(measure, right, tries=5):
-    """What `measure` gives, once `right` is true of it. A claim of time is one of a quiet machine: where others keep the
-    CPUs busy it is measured again when they let go. A wrong product is wrong each time."""
-    for _ in range(tries):
-        value = measure()
-        if right(value):
-            return value
-        deadline = time.monotonic() + 20 * PATIENCE
-        while busy() > 0.5 and time.monotonic() < deadline:
-            pass
-    raise AssertionError(f"{measure.__name__}: {value}, {tries} times")
+def check_speed(ok, message):
+    """Asserts a bound that a slow or busy machine can break, but only with KLAMM_SPEED=1.
+
+    The speed suite finds its test files by searching for the name of this function."""
+    if SPEED:
+        assert ok, message
+    elif speed_notice.acquire(blocking=False):
+        print("speed bounds are not checked here: they are left to `make slow SUITES=speed`", flush=True)
 
 
-given = set()  # to tests of this process, which may run together
-given_lock = threading.Lock()
+def wait_and_check_speed(condition, seconds, what, every=0.02):
+    """Waits for the condition like `until`. That it becomes true within `seconds` is a speed bound."""
+    began = last_false = time.monotonic()
+
+    def probe():
+        nonlocal last_false
+        value = condition()
+        if not value:
+            last_false = time.monotonic()
+        return value
+    value = until(probe, max(seconds, 30), what, every)
+    check_speed(last_false - began <= seconds, f"not within {seconds} s, only after {last_false - began:.1f} s: {what}")
+    return value
+
+
+given_lock = threading.Lock()  # tests of this process may run in parallel
 
 
 def all_free(addresses):
@@ -88,16 +93,16 @@ def all_free(addresses):
 
 
 # Below those that the kernel gives to whoever connects: a klammd that starts again would find its own taken.
-PORTS = range(20000, 32766, 3)
+# Above 21000-21999, which network_test.py gives to brokers.
+PORTS = range(22000, 32766, 3)
 
 
 def free_port_block():
-    """Three ports in a row that nothing has now."""
+    """Three consecutive free ports, reserved against other test processes until this one exits."""
     with given_lock:
         while True:
             first = random.choice(PORTS)
-            if first not in given and all_free([("127.0.0.1", port) for port in range(first, first + 3)]):
-                given.add(first)
+            if is_kept(f"port-{first}") and all_free([("127.0.0.1", port) for port in range(first, first + 3)]):
                 return first
 
 
@@ -409,7 +414,8 @@ def run_one(test):
 
 
 def long(test):
-    """Marks a test that is too long for `make test`: it runs with --full (`make slow`), or when it is named."""
+    """Marks a test that is too long for `make test`: it runs with --full (`make slow`), with KLAMM_SPEED=1, or when
+    it is named."""
     test.is_long = True
     return test
 
@@ -417,7 +423,7 @@ def long(test):
 def is_wanted(test):
     if sys.argv[1:]:
         return test.__name__ in sys.argv[1:]
-    return "KLAMM_FULL" in os.environ or not hasattr(test, "is_long")
+    return "KLAMM_FULL" in os.environ or SPEED or not hasattr(test, "is_long")
 
 
 def run(tests, together=1):

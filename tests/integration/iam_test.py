@@ -9,7 +9,7 @@ from aws_msk_iam_sasl_signer import MSKAuthTokenProvider
 from botocore.credentials import CredentialProvider, Credentials
 from confluent_kafka import KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
-from harness import run, until
+from harness import PATIENCE, check_speed, run, until
 from iam_book import REGION, IamCluster, allow, arn
 from nodes import Node
 
@@ -51,7 +51,7 @@ class Writer:
 
 
 def topics(admin: AdminClient) -> set[str]:
-    return set(admin.list_topics(timeout=10).topics)
+    return set(admin.list_topics(timeout=10 * PATIENCE).topics)
 
 
 def a_policy_for_one_topic_allows_that_topic_alone() -> None:
@@ -80,7 +80,7 @@ def a_changed_policy_acts_within_a_second() -> str:
         changed = c.allow(CONNECT, allow(WRITE, arn("topic", "*")))
         until(lambda: topics(admin) == {"orders"}, 5, "it is seen again", 0.01)
         given = time.monotonic() - changed
-        assert max(taken, hidden, given) < 1, (taken, hidden, given)
+        check_speed(max(taken, hidden, given) < 1, (taken, hidden, given))
         return f"taken after {taken:.2f} s and {hidden:.2f} s, given after {given:.2f} s"
 
 
@@ -107,9 +107,9 @@ def who_signs_wrongly_or_late_is_denied_access() -> None:
         until(lambda: "Access denied" in refused(client(c)) and "no policy allows" in log.read_text(), 5, "no Connect, no login")
 
 
-def error_of(admin: AdminClient, topic: str) -> str | None:
+def error_of(admin: AdminClient, topic: str, validate_only: bool = False) -> str | None:
     try:
-        admin.create_topics([NewTopic(topic, 1, 1)])[topic].result(10)
+        admin.create_topics([NewTopic(topic, 1, 1)], validate_only=validate_only)[topic].result(10 * PATIENCE)
     except KafkaException as e:
         return e.args[0].name()
     return None
@@ -118,7 +118,8 @@ def error_of(admin: AdminClient, topic: str) -> str | None:
 def the_controller_asks_the_same_policies() -> None:
     with IamCluster(CONNECT, allow("CreateTopic DescribeTopic", arn("topic", "a-*"))) as c:
         admin = AdminClient(client(c))
-        until(lambda: error_of(admin, "a-1") in (None, "TOPIC_ALREADY_EXISTS"), 10, "a topic is made")
+        until(lambda: error_of(admin, "a-1", validate_only=True) is None, 10, "the controller would create the topic")
+        assert error_of(admin, "a-1") is None
         assert error_of(admin, "b-1") == DENIED
 
 

@@ -5,7 +5,7 @@ import time
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import ConfigResource, NewTopic
 
-from harness import run, until
+from harness import PATIENCE, run, until
 from replication_test import WHOLE_SECONDS, Cluster
 
 GROUPS = "__consumer_offsets"
@@ -34,7 +34,7 @@ def policy(cluster: Cluster, topic: str) -> dict[str, str]:
     """What of EXPECTED the topic has."""
     resource = ConfigResource(ConfigResource.Type.TOPIC, topic)
     admin = cluster.admin()  # an operation ends with the client that nobody holds
-    found = admin.describe_configs([resource])[resource].result(10)
+    found = admin.describe_configs([resource])[resource].result(10 * PATIENCE)
     return {key: found[key].value for key in EXPECTED[topic]}
 
 
@@ -63,7 +63,7 @@ def who_only_looks_for_one_gets_it_as_coordinators_want_it() -> None:
         ready(cluster)
         for topic, expected in EXPECTED.items():
             def partitions(name: str = topic) -> int:
-                return len(cluster.admin().list_topics(name, timeout=5).topics[name].partitions)
+                return len(cluster.admin().list_topics(name, timeout=10 * PATIENCE).topics[name].partitions)
             assert until(partitions, 10, f"{topic} is there", 0.1) == 7
             assert policy(cluster, topic) == expected
 
@@ -73,7 +73,7 @@ def one_made_like_any_other_keeps_what_was_committed() -> None:
         ready(cluster)
         admin = cluster.admin()
         for made in admin.create_topics([NewTopic("t", 1, 1), NewTopic(GROUPS, 1, 1)]).values():
-            made.result(10)
+            made.result(10 * PATIENCE)
         commit(cluster, 5)
         restart(cluster)
         until(lambda: policy(cluster, GROUPS) == EXPECTED[GROUPS], 10, "the topic is compacted", 0.1)

@@ -5,9 +5,9 @@ import random
 import struct
 import time
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, Producer, TopicPartition
 
-from harness import long, run, until
+from harness import PATIENCE, long, run, until, wait_and_check_speed
 import raw
 from nodes import BROKER_PORT
 from replication_test import KILLS, SEED, TOPIC, WHOLE_SECONDS, Client, Cluster, log_bytes, read, set_on_brokers, write
@@ -126,12 +126,12 @@ def moving(cluster, rng, partitions):
         return "down"
 
 
-def rate_is_set(cluster, value):
-    """False while a broker that has just come back is not found by the client."""
+def all_brokers_list_each_other(cluster):
+    """Whether a new client finds all brokers, whichever one it asks first: Metadata, version 1, without topics."""
     try:
-        set_on_brokers(cluster, RATE, value)
-        return True
-    except KafkaException:
+        return all(raw.ask(cluster.net.address[b.host], BROKER_PORT, 3, 1, struct.pack(">i", 0)).take("i") == len(cluster.brokers)
+                   for b in cluster.brokers)
+    except (OSError, struct.error):
         return False
 
 
@@ -144,9 +144,10 @@ def killed_while_moving(extra, kills):
             set_on_brokers(c, RATE, "400000")
             for _ in range(kills):
                 until_time = time.monotonic() + rng.uniform(0.2, 1.2)
+                moves = random.Random(rng.getrandbits(64))  # the number of moves must not shift the schedule of kills
                 while time.monotonic() < until_time:
-                    asked += moving(c, rng, 6) == "NONE"
-                    time.sleep(rng.uniform(0, 0.05))
+                    asked += moving(c, moves, 6) == "NONE"
+                    time.sleep(moves.uniform(0, 0.05))
                 victims = rng.sample(c.brokers, rng.choice((1, 1, 3)))
                 for node in victims:
                     node.kill()
@@ -155,7 +156,8 @@ def killed_while_moving(extra, kills):
                 if rng.random() < 0.5:
                     until(lambda: client.ask("health")["healthy"], WHOLE_SECONDS, "the cluster is whole again", 0.1)
             until(lambda: client.ask("health")["healthy"], WHOLE_SECONDS, "the cluster is whole in the end", 0.1)
-            until(lambda: rate_is_set(c, "100000000"), WHOLE_SECONDS, "the brokers take the rate")
+            until(lambda: all_brokers_list_each_other(c), WHOLE_SECONDS, "every broker lists all brokers", 0.1)
+            set_on_brokers(c, RATE, "100000000")
             until(lambda: not any(future for b in c.brokers for _, _, future in described(b).values()), WHOLE_SECONDS,
                   "all moves have ended", 0.2)
             result = client.ask("finish")
@@ -190,14 +192,14 @@ def a_move_keeps_to_its_rate_and_goes_on_after_a_restart():
         to = other(was)
         assert alter(node, to, "slow", [0]) == "NONE"
         began = time.monotonic()
-        time.sleep(1.5)
+        until(lambda: (copied(node, to, "slow", 0) or 0) >= 1000000, 20, "the first megabyte is copied")
         size, lag, future = described(node)[to, "slow", 0]
         assert future and 0 < size < 5000000 and 0 < lag < 6000, (size, lag, future)
         assert described(node)[was, "slow", 0][2] is False
         node.kill()
         node.start()
         until(lambda: copied(node, to, "slow", 0) is not None, 20, "the move goes on")
-        until(lambda: copied(node, to, "slow", 0) >= size, 0.8, "what was copied is there")  # at 1 MB/s
+        wait_and_check_speed(lambda: copied(node, to, "slow", 0) >= size, 0.8 * PATIENCE, "the partial copy is kept")
         until(lambda: is_in(node, to, "slow", 0), 30, "the replica is there", 0.1)
         took = time.monotonic() - began
         assert took > 3, took
@@ -233,7 +235,7 @@ def aborted_transactions_are_not_read_from_the_copy():
         for n in range(20):
             producer.begin_transaction()
             for _ in range(50):
-                producer.produce("txn", (b"good" if n % 2 else b"evil") + os.urandom(1000))
+                producer.produce("txn", (b"good" if n % 2 else b"evil") + random.Random(SEED + n).randbytes(1000))
             producer.flush(20)
             producer.commit_transaction(20) if n % 2 else producer.abort_transaction(20)
         to = other(place(node, "txn", 0))
@@ -257,7 +259,7 @@ def committed(cluster, topic):
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": "r", "log_level": 0,
                          "enable.auto.commit": False, "isolation.level": "read_committed", "enable.partition.eof": True})
     consumer.assign([TopicPartition(topic, 0, 0)])
-    found, deadline = [], time.monotonic() + 30
+    found, deadline = [], time.monotonic() + 30 * PATIENCE
     while time.monotonic() < deadline:
         for m in consumer.consume(1000, 0.5):
             if m.error() and m.error().name() == "_PARTITION_EOF":

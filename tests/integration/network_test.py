@@ -8,8 +8,8 @@ import sys
 
 import records
 from confluent_kafka.admin import AdminClient
-from harness import ZONES, Parts, run, state_of, until
-from nodes_test import lose
+from harness import PATIENCE, ZONES, Parts, run, state_of, until
+from nodes_test import lose, may_remove
 from secured_test import active, request, tls, ways
 
 
@@ -27,7 +27,7 @@ def start(parts, nodes):
 
 
 def in_sync(config, topic):
-    return len(AdminClient(config).list_topics(topic, timeout=10).topics[topic].partitions[0].isrs)
+    return len(AdminClient(config).list_topics(topic, timeout=10 * PATIENCE).topics[topic].partitions[0].isrs)
 
 
 def hosts_of(bootstrap):
@@ -45,8 +45,8 @@ def brokers_keep_their_ports_on_another_node():
 
         parts.start_agent("a", "agent-spare", at(parts, 9))
         lose(parts, "agent-a")
-        until(lambda: parts.klamm("node", "remove", "agent-a", "--data-is-lost", ok=False).returncode == 0, 30, "agent-a is removed",
-              0.2)
+        until(lambda: may_remove(parts, "agent-a"), 30, "agent-a may be removed", 0.2)
+        parts.klamm("node", "remove", "agent-a", "--data-is-lost")
         until(lambda: state_of(parts.client(), arn) == "ACTIVE", 60, "it is ACTIVE again", 0.1)
         after = ways(parts, arn)["Tls"]
         moved = [port for port, host in hosts_of(after).items() if host != hosts_of(before)[port]]

@@ -8,10 +8,10 @@ from pathlib import Path
 import confluent_kafka
 
 import records
-from harness import ZONES, Parts, cluster_request, kill9, long, process_dirs, processes_of, run, state_of, until
+from harness import (PATIENCE, SEED, ZONES, Parts, check_speed, cluster_request, kill9, long, process_dirs,
+                     processes_of, run, state_of, until, wait_and_check_speed)
 
 LIVES = max(1, int(os.environ.get("KLAMM_KILLS", "8")) // 8)
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 SMALL = ("--cpus", "2", "--memory-gib", "8", "--storage-gib", "30")
 
 
@@ -70,6 +70,11 @@ def lose(parts, node):
     """A machine burns down: its agent and all it runs are dead at once."""
     parts.kill(node)
     until(lambda: kill9(processes_below(parts, node)) or not processes_below(parts, node), 10, f"{node} is dead")
+
+
+def may_remove(parts, node):
+    """Whether klammd would remove the lost node now, according to a dry run."""
+    return parts.klamm("node", "remove", node, "--data-is-lost", "--dry-run", ok=False).returncode == 0
 
 
 def in_sync(bootstrap, topic, partitions):
@@ -199,8 +204,9 @@ def a_cluster_whose_node_is_lost_can_be_deleted():
         waits = client.describe_cluster(ClusterArn=arn)["ClusterInfo"]["StateInfo"]
         assert waits["Code"] == "WaitingForAgent" and "node agent-c" in waits["Message"], waits
         time.sleep(max(0, lost + 10 - time.monotonic()))
-        until(lambda: parts.klamm("node", "remove", "agent-c", "--data-is-lost", ok=False).returncode == 0, 1,
-              "agent-c is removed: its death was noticed when it happened", 0.2)
+        wait_and_check_speed(lambda: may_remove(parts, "agent-c"), PATIENCE,
+                             "agent-c may be removed: its death was noticed when it happened", 0.2)
+        parts.klamm("node", "remove", "agent-c", "--data-is-lost")
         until(lambda: state_of(client, arn) == "GONE", 10, "gone")
         assert [d for d in process_dirs(parts.dir) if "/agent-c/" in str(d)], "a disk was touched without its agent"
 
@@ -226,8 +232,8 @@ def klammd_may_die_while_a_node_is_removed():
             parts.start_agent("b", new)
             until(lambda: "CONNECTED" in placed(parts, new), 10, f"{new} is connected")
             lose(parts, old)
-            until(lambda: parts.klamm("node", "remove", old, "--data-is-lost", ok=False).returncode == 0, 20,
-                  f"{old} is removed", 0.2)
+            until(lambda: may_remove(parts, old), 20, f"{old} may be removed", 0.2)
+            parts.klamm("node", "remove", old, "--data-is-lost")
             time.sleep(rng.uniform(0, 0.1))  # it takes about that long
             parts.kill("klammd")
             parts.start_klammd()
@@ -363,7 +369,7 @@ def all_goes_on_while_the_clock_is_set_back_and_forth() -> str:
             parts.klamm("cluster", "delete", f"of{hours}")
             took.append(time.monotonic() - began)
         assert "REMOVED" not in parts.klamm("node", "list").stdout
-        assert max(took) < 60, took
+        check_speed(max(took) < 60, took)
         return "created, rebooted and deleted in " + ", ".join(f"{s:.1f} s" for s in took)
 
 

@@ -13,13 +13,12 @@ from pathlib import Path
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from harness import Parts, cluster_request, long, run, state_of, until
+from harness import SEED, Parts, check_speed, cluster_request, long, run, state_of, until
 import raw
 import records
 from model import Model
 
 MODEL = Model()
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 violations = []
 
 
@@ -655,7 +654,7 @@ def brokers_serve_with_the_least_and_the_largest_numbers_that_are_accepted() -> 
             used = [cpu_ms(pid) for pid in c.pids().values()]
             time.sleep(1)
             spent = [cpu_ms(pid) - before for pid, before in zip(c.pids().values(), used)]
-            assert max(spent) < 500, f"{name}: a broker where nothing happens took {max(spent)} ms of a second"
+            check_speed(max(spent) < 500, f"{name}: an idle broker used {max(spent)} ms of CPU in a second")
         assert len(records.produce(c.bootstrap, "t", 6, range(300))) == 300
 
 

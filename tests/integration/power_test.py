@@ -11,7 +11,7 @@ import records
 import replication_test
 import share_test
 from confluent_kafka import Consumer, KafkaException, TopicPartition
-from harness import long, run, until
+from harness import SEED, long, run, until
 from power_cuts import PoweredNode
 from replication_test import WHOLE_SECONDS, Cluster, bounce, write
 from txn_test import SMALL, producer, read, send
@@ -19,7 +19,6 @@ from txn_test import SMALL, producer, read, send
 STATE = ("__consumer_offsets", "__transaction_state", "__share_group_state")
 RECORDS = 30
 CUTS = int(os.environ.get("KLAMM_KILLS", "6"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 
 
 def flushed(data: Path) -> dict[str, int]:

@@ -6,7 +6,7 @@ import time
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 
-from harness import long, measured, run, until
+from harness import PATIENCE, check_speed, long, run, until
 import raw
 import records
 from nodes import BROKER_PORT
@@ -19,6 +19,19 @@ CONFIG = {"quota.window.num": WINDOW_SECONDS + 1, "min.insync.replicas": 1, "off
 PLAIN = {"compression.type": "none", "batch.size": 200000}
 
 
+def described_quota(cluster, entity, key):
+    """The value that the first broker has for this quota, or None: DescribeClientQuotas, version 0."""
+    answer = raw.ask(cluster.net.address[cluster.brokers[0].host], BROKER_PORT, 48, 0, struct.pack(">i?", 0, False))
+    assert (answer.take("i"), answer.take("h")) == (0, 0), answer.data
+    answer.text()
+    for _ in range(answer.take("i")):
+        names = {answer.text(): answer.text() or None for _ in range(answer.take("i"))}
+        values = {answer.text(): answer.take("d") for _ in range(answer.take("i"))}
+        if names == entity:
+            return values.get(key)
+    return None
+
+
 def alter_quota(cluster, entity, key, value):
     """`entity` {"user": name or None, ...}; a value of None takes the quota away."""
     body = struct.pack(">ii", 1, len(entity))
@@ -27,7 +40,7 @@ def alter_quota(cluster, entity, key, value):
     body += struct.pack(">i", 1) + text(key) + struct.pack(">d?", value or 0, value is None) + b"\0"
     answer = raw.ask(cluster.net.address[cluster.brokers[0].host], BROKER_PORT, 49, 0, body)
     assert (answer.take("i"), answer.take("i"), answer.take("h")) == (0, 1, 0), answer.data
-    time.sleep(0.3)
+    until(lambda: described_quota(cluster, entity, key) == value, WHOLE_SECONDS, f"the broker has {key}={value}")
 
 
 def seconds(act):
@@ -49,7 +62,7 @@ def consuming(cluster, megabytes, client):
         consumer.assign([TopicPartition("q", 0, 0)])
         left = int(1000 * megabytes)
         while left:
-            found = consumer.consume(min(left, 1000), 10)
+            found = consumer.consume(min(left, 1000), 10 * PATIENCE)
             assert found and not found[0].error()
             left -= len(found)
         consumer.close()
@@ -66,11 +79,9 @@ def expected(megabytes):
 
 def check(send, megabytes):
     """Seconds that `slow` takes, who has a quota, beside those of `fast`. Too quick is wrong however busy the machine is."""
-    def both():
-        slow = send("slow")
-        assert slow > 0.75 * expected(megabytes), slow
-        return slow, send("fast")
-    slow, fast = measured(both, lambda t: t[0] < 2 * expected(megabytes) + 3 and t[1] < 0.7 * t[0])
+    slow, fast = send("slow"), send("fast")
+    assert slow > 0.75 * expected(megabytes), slow
+    check_speed(slow < 2 * expected(megabytes) + 3 and fast < 0.7 * slow, (slow, fast))
     return f"{megabytes} MB in {slow:.1f} s at 1 MB/s, {fast:.1f} s without a quota"
 
 
@@ -86,7 +97,8 @@ def a_client_over_its_rate_waits_and_others_do_not():
         assert slow > 0.5 * expected(6), slow  # nobody answers, and it is held back all the same
         for key in ("producer_byte_rate", "consumer_byte_rate"):
             alter_quota(c, {"client-id": "slow"}, key, None)
-        measured(lambda: producing(c, 6, "slow"), lambda took: took < 0.7 * expected(6))
+        took = producing(c, 6, "slow")
+        check_speed(took < 0.7 * expected(6), f"{took:.1f} s after the quota was removed")
         return "; ".join(told)
 
 
@@ -97,7 +109,8 @@ def users_and_defaults_come_in_kafkas_order():
         alter_quota(c, {"client-id": None}, "producer_byte_rate", RATE)
         assert producing(c, 5, "any") > 0.75 * expected(5)
         alter_quota(c, {"user": "ANONYMOUS"}, "producer_byte_rate", 100 * RATE)
-        measured(lambda: producing(c, 5, "other"), lambda took: took < 0.7 * expected(5))
+        took = producing(c, 5, "other")
+        check_speed(took < 0.7 * expected(5), f"{took:.1f} s with the user's higher quota")
         alter_quota(c, {"user": "ANONYMOUS", "client-id": "held"}, "producer_byte_rate", RATE)
         assert producing(c, 5, "held") > 0.75 * expected(5)
 
@@ -120,8 +133,10 @@ def change(cluster, name, value):
     resource = ConfigResource(ConfigResource.Type.BROKER, "1", incremental_configs=[ConfigEntry(
         name, value, incremental_operation=AlterConfigOpType.SET)])
     admin = cluster.admin()
-    admin.incremental_alter_configs([resource])[resource].result(10)
-    time.sleep(0.3)
+    admin.incremental_alter_configs([resource])[resource].result(10 * PATIENCE)
+    broker = ConfigResource(ConfigResource.Type.BROKER, "1")
+    until(lambda: admin.describe_configs([broker])[broker].result(10 * PATIENCE)[name].value == value, WHOLE_SECONDS,
+          f"the broker has {name}={value}")
 
 
 @long
@@ -130,15 +145,18 @@ def all_clients_share_what_the_network_of_a_broker_takes():
     with Cluster({**CONFIG, **limits}, brokers=("klamm", "klamm")) as c:
         c.topic("q", replicas=[[1, 2]])
         # Each alone would not be held back.
-        slow = measured(lambda: producing(c, 2.5, "a") + producing(c, 2.5, "b"), lambda took: took < 2 * expected(5) + 3)
+        slow = producing(c, 2.5, "a") + producing(c, 2.5, "b")
+        check_speed(slow < 2 * expected(5) + 3, slow)
         assert slow > 0.75 * expected(5), slow
         # It was acknowledged by the follower too, which fetched it at more than a consumer may.
         # With the time between the two, in which the quota recovers.
         fetched = seconds(lambda: (consuming(c, 0.25, "d"), consuming(c, 0.25, "e")))
-        assert 0.75 * 10 * (0.5 - WINDOW_SECONDS / 10) < fetched < 20, fetched
+        assert 0.75 * 10 * (0.5 - WINDOW_SECONDS / 10) < fetched, fetched
+        check_speed(fetched < 20, fetched)
         for way in ("ingress", "egress"):
             change(c, NETWORK % way, str(100 * RATE))
-        at_once = measured(lambda: producing(c, 5, "f") + consuming(c, 5, "g"), lambda took: took < 0.7 * expected(5))
+        at_once = producing(c, 5, "f") + consuming(c, 5, "g")
+        check_speed(at_once < 0.7 * expected(5), at_once)
     return f"5 MB in at 1 MB/s in {slow:.1f} s, 0.5 MB out at 0.1 MB/s in {fetched:.1f} s, 5 in and out without in " \
            f"{at_once:.1f} s"
 

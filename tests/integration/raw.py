@@ -44,7 +44,7 @@ class Reader:
 def ask(address, port, api, version, body, tags=b""):
     """The answer, read as far as its correlation id."""
     message = struct.pack(">hhih", api, version, 7, 4) + b"test" + tags + body
-    with socket.create_connection((address, port), 10) as s:
+    with socket.create_connection((address, port), 60) as s:
         s.sendall(struct.pack(">i", len(message)) + message)
         f = s.makefile("rb")
         answer = Reader(f.read(struct.unpack(">i", f.read(4))[0]))

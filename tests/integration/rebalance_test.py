@@ -10,7 +10,7 @@ import time
 from confluent_kafka.admin import ConfigResource
 
 import records
-from harness import BUILD, long, run, until
+from harness import BUILD, PATIENCE, long, run, until
 from replication_test import SEED, TOPIC, WHOLE_SECONDS, Client, Cluster
 
 PARTITIONS, FILLED = 6, 24
@@ -28,7 +28,7 @@ def zone(broker):
 
 def placed(cluster):
     """{(topic, partition): replicas} as every broker says it."""
-    topics = cluster.admin().list_topics(timeout=5).topics
+    topics = cluster.admin().list_topics(timeout=10 * PATIENCE).topics
     return {(name, p.id): p for name, topic in topics.items() for p in topic.partitions.values()}
 
 
@@ -60,12 +60,12 @@ def carry_out(cluster, kills, rng, *words):
     """Runs the rebalance to its end, killed and started again so often; what it printed."""
     out = open(cluster.dir / "rebalance.out", "w+")
     killed = 0
-    deadline = time.monotonic() + 120
+    deadline = time.monotonic() + 120 * PATIENCE
     while True:
         assert time.monotonic() < deadline, (cluster.dir / "rebalance.out").read_text()[-2000:]
         process = subprocess.Popen(command(cluster, "--rate-mib", RATE_MIB, *words), stdout=out, stderr=out)
         try:
-            code = process.wait(rng.uniform(0.1, 1.5) if killed < kills else 100)
+            code = process.wait(rng.uniform(0.1, 1.5) if killed < kills else 100 * PATIENCE)
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
@@ -81,12 +81,12 @@ def carry_out(cluster, kills, rng, *words):
 
 def throttles(cluster):
     """What is left of them, of any topic or broker."""
-    wanted = [ConfigResource(ConfigResource.Type.TOPIC, name) for name in cluster.admin().list_topics(timeout=5).topics]
+    wanted = [ConfigResource(ConfigResource.Type.TOPIC, name) for name in cluster.admin().list_topics(timeout=10 * PATIENCE).topics]
     wanted += [ConfigResource(ConfigResource.Type.BROKER, str(b.id)) for b in cluster.brokers]
     admin = cluster.admin()
     found = []
     for resource in wanted:  # a broker tells of itself alone
-        entries = admin.describe_configs([resource])[resource].result(10)
+        entries = admin.describe_configs([resource])[resource].result(10 * PATIENCE)
         found += [f"{resource.name} {name}={e.value}" for name, e in entries.items()
                   if name in THROTTLES and e.value not in (None, "", "9223372036854775807")]
     return found

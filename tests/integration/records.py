@@ -7,6 +7,7 @@ import zlib
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+import raw
 from harness import PATIENCE, until
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -168,15 +169,23 @@ def check_equal(bootstrap, topic, partitions, count, seed=1):
     return digest
 
 
-def delete_before(admin, at, tries=5):
-    """Deletes what lies before `at`; the low watermark. librdkafka 2.16 may lose its question who leads when it leaves the
-    connection that it began with, and says after its timeout that time is over."""
-    for left in range(tries)[::-1]:
-        try:
-            return admin.delete_records([at])[at].result(20).low_watermark
-        except KafkaException as e:
-            if e.args[0].code() != KafkaError._TIMED_OUT or not left:
-                raise
+def delete_before(admin, at):
+    """Deletes the records before `at` and returns the low watermark.
+
+    DeleteRecords (version 1) goes straight to the leader: librdkafka 2.16 can lose its own leader query when it closes the
+    bootstrap connection, and the call then times out."""
+    def find_leader():
+        metadata = admin.list_topics(at.topic, timeout=10 * PATIENCE)
+        partition = metadata.topics[at.topic].partitions.get(at.partition)
+        return partition and metadata.brokers.get(partition.leader)
+    leader = until(find_leader, 30, f"a leader of {at.topic}-{at.partition}", 0.1)
+    body = struct.pack(">i", 1) + raw.text(at.topic) + struct.pack(">iiqi", 1, at.partition, at.offset, 50000)
+    answer = raw.ask(leader.host, leader.port, 21, 1, body)
+    answer.take("i")  # throttle time
+    assert (answer.take("i"), answer.text(), answer.take("i"), answer.take("i")) == (1, at.topic, 1, at.partition), answer.data
+    low_watermark, error = answer.take("q"), answer.take("h")
+    assert error == 0, KafkaError(error)
+    return low_watermark
 
 
 def through(config, topic, number=10):

@@ -2,6 +2,7 @@
 is accounted for, and in the end the logs of all replicas are the same bytes.
 
 The cluster and the accounting client are those of tests/faults, on loopback addresses instead of hosts."""
+import itertools
 import os
 import random
 import shutil
@@ -15,14 +16,13 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-from harness import PATIENCE, long, random_subnet, run, until
+from harness import PATIENCE, SEED, check_speed, long, random_subnet, run, until
 import raw
 import records
 from faults import Client
 from nodes import BROKER_PORT, Cluster as Nodes, Node
 
 KILLS = int(os.environ.get("KLAMM_KILLS", "6"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 WHOLE_SECONDS = 40
 TOPIC = "accounted"
 SHORT = {"broker.session.timeout.ms": 1500, "broker.heartbeat.interval.ms": 200, "replica.lag.time.max.ms": 1000}
@@ -80,17 +80,17 @@ class Cluster(Nodes):
         until(lambda: self.brokers_up() == len(self.brokers), WHOLE_SECONDS, "all brokers are up", 0.1)
         admin = self.admin()  # an operation ends with the client that nobody holds
 
-        def made():
+        def create(**options):
+            """The error, or None. A broker that forwards the request again after an election finds that the topic exists."""
+            placed = {"replica_assignment": replicas} if replicas else {"replication_factor": 3}
             try:
-                placed = {"replica_assignment": replicas} if replicas else {"replication_factor": 3}
-                admin.create_topics([NewTopic(name, partitions, config=config or {}, **placed)],
-                                    request_timeout=5)[name].result(30)
-                return True
+                admin.create_topics([NewTopic(name, partitions, config=config or {}, **placed)], **options)[name].result()
+                return None
             except KafkaException as e:
-                return e.args[0].name() == "TOPIC_ALREADY_EXISTS"
-            except TimeoutError:
-                return False
-        until(made, 20, f"topic {name}", 0.1)
+                return None if e.args[0].name() == "TOPIC_ALREADY_EXISTS" else e.args[0]
+        until(lambda: create(validate_only=True, request_timeout=5) is None, 20, f"the controller would create {name}", 0.1)
+        error = create(request_timeout=20 * PATIENCE)
+        assert error is None, f"topic {name}: {error}"
         for b in self.brokers:
             until(lambda: raw.knows(self.net.address[b.host], BROKER_PORT, name), WHOLE_SECONDS, f"{name} at {b.id}", 0.01)
 
@@ -144,13 +144,16 @@ def log_bytes(directory):
     return b"".join(p.read_bytes() for p in sorted(directory.glob("*.log")))
 
 
+write_numbers = itertools.count()  # each call of write() has its own payloads, so that diverged logs differ
+
+
 def write(cluster, topic, count, size=200, acks="all", seconds=30, partition=0, **config):
     """Values written one after the other; those not acknowledged within the time raise."""
-    failed = []
+    failed, rng = [], random.Random(f"{SEED} {next(write_numbers)}")
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": acks, "linger.ms": 2, "log_level": 0,
                          "message.timeout.ms": int(seconds * 1000), "retry.backoff.ms": 20, **config})
     for i in range(count):
-        producer.produce(topic, b"%020d" % i + os.urandom(size), partition=partition,
+        producer.produce(topic, b"%020d" % i + rng.randbytes(size), partition=partition,
                          on_delivery=lambda e, m: failed.append(e) if e else None)
         producer.poll(0)
     assert producer.flush(seconds + 10) == 0
@@ -325,7 +328,7 @@ def set_on_brokers(cluster, name, value):
     for b in cluster.brokers:
         entry = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
         wanted = ConfigResource(ConfigResource.Type.BROKER, str(b.id), incremental_configs=[entry])
-        admin.incremental_alter_configs([wanted])[wanted].result(10)
+        admin.incremental_alter_configs([wanted])[wanted].result(10 * PATIENCE)
 
 
 def refill(side, unlimited):
@@ -351,9 +354,8 @@ def refill(side, unlimited):
 
 @long
 def a_throttled_replica_that_is_behind_is_copied_at_the_rate():
-    # A throttle that held everybody would do so each time; a slow machine is slow by chance.
-    free = next((took for took in (refill("leader", True) for _ in range(3)) if took < 3), None)
-    assert free, "5 MB take 3 s though nothing limits them"
+    free = refill("leader", True)
+    check_speed(free < 3, f"5 MB took {free:.1f} s without a throttle")
     leader, follower = refill("leader", False), refill("follower", False)
     assert leader > 3 and follower > 3, (free, leader, follower)
     return f"{free:.1f} s free, {leader:.1f} s by the leader's rate, {follower:.1f} s by the follower's"

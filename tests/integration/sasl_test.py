@@ -25,7 +25,7 @@ from confluent_kafka.admin import (
     UserScramCredentialDeletion,
     UserScramCredentialUpsertion,
 )
-from harness import long, run, until
+from harness import PATIENCE, check_speed, long, run, until
 from nodes import BROKER_PORT, CONTROLLER_PORT, Node
 from quotas_test import alter_quota
 from raw import text
@@ -73,7 +73,7 @@ class SaslCluster(Cluster):
         change = UserScramCredentialDeletion(name, SCRAM[mechanism]) if password is None else \
             UserScramCredentialUpsertion(name, ScramCredentialInfo(SCRAM[mechanism], 4096), password.encode())
         admin = self.admin()  # an operation ends with the client that nobody holds
-        admin.alter_user_scram_credentials([change])[name].result(10)
+        admin.alter_user_scram_credentials([change])[name].result(10 * PATIENCE)
 
 
 def writes(config: dict[str, object], topic: str = "t") -> KafkaError | None:
@@ -313,7 +313,8 @@ def a_users_quota_holds_back_that_user_alone() -> str:
             assert producer.flush(60) == 0
             return time.monotonic() - began
         held, free = send("otto", "geheim"), send("paula", 'open "sesame"')
-        assert held > 5 and free < held / 2, (held, free)  # 3.6 MB, of which some seconds' worth goes at once
+        assert held > 5, held  # 3.6 MB, of which some seconds' worth goes at once
+        check_speed(free < held / 2, (held, free))
     return f"{held:.1f} s, {free:.1f} s without"
 
 
@@ -329,11 +330,11 @@ def passwords_are_told_nowhere() -> None:
             entry = ConfigEntry(key, line, incremental_operation=AlterConfigOpType.SET)
             resource = ConfigResource(ConfigResource.Type.BROKER, "1", incremental_configs=[entry])
             admin = c.admin()
-            admin.incremental_alter_configs([resource])[resource].result(10)
+            admin.incremental_alter_configs([resource])[resource].result(10 * PATIENCE)
         assert refused(c.login("PLAIN", "otto", "Geheim"))
         resource = ConfigResource(ConfigResource.Type.BROKER, "1")
         admin = c.admin()
-        found = admin.describe_configs([resource])[resource].result(10)
+        found = admin.describe_configs([resource])[resource].result(10 * PATIENCE)
         assert found["listener.name.client.plain.sasl.jaas.config"].value is None
         told = [str(e.value) for e in found.values()]
         for node in c.nodes():

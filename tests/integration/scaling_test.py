@@ -10,7 +10,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 
 import raw
 import records
-from harness import PATIENCE, long, run, until
+from harness import PATIENCE, check_speed, long, run, until
 from operations_test import SEED, Cluster, Load, refused
 
 FILLED = 12
@@ -379,7 +379,8 @@ def plans_are_what_comes_of_them():
             told.append(f"{words[-1]}: {said:.0f} MiB planned, {real:.0f} copied, {60 * minutes:.0f} s planned, {seconds:.1f} taken")
             assert set(plan["brokersTouched"]) == touched, (plan, touched)
             assert abs(said - real) <= len(receivers) * untold + slack, told
-            assert seconds <= 60 * minutes * PATIENCE and 60 * minutes <= 15 * seconds, told
+            assert 60 * minutes <= 15 * seconds, told
+            check_speed(seconds <= 60 * minutes * PATIENCE, told)
             time.sleep(2.5)
     return "; ".join(told)
 

@@ -11,7 +11,7 @@ from botocore.credentials import CredentialProvider, Credentials
 from confluent_kafka import KafkaError, KafkaException, Producer
 from confluent_kafka.admin import (AclBinding, AclOperation, AclPermissionType, AdminClient, ResourcePatternType,
                                    ResourceType)
-from harness import PATIENCE, Parts, cluster_request, long, run, state_of, until
+from harness import PATIENCE, Parts, cluster_request, long, run, state_of, until, wait_and_check_speed
 from service_test import Traffic
 
 
@@ -124,7 +124,7 @@ def refusal(config):
     """The error of a client that is refused, by its credentials or in the handshake; None when it is let in."""
     errors = []
     admin = AdminClient({**config, "error_cb": errors.append})
-    until = time.monotonic() + 2 * PATIENCE
+    until = time.monotonic() + 20 * PATIENCE
     while time.monotonic() < until:
         try:
             admin.list_topics(timeout=0.2)
@@ -160,14 +160,15 @@ def secrets_are_users_of_a_cluster_while_they_are_associated():
         took = time.monotonic() - began
         assert [(u["SecretArn"], u["ErrorCode"]) for u in told["UnprocessedScramSecrets"]] == [
             (other, "InvalidSecretArn"), (alice + "x", "InvalidSecretArn")], told
+        each_broker = found["SaslScram"].split(",")
         for name, password in (("alice", "one"), ("bob", "two")):  # at once, at all brokers
-            for broker in found["SaslScram"].split(","):
+            for broker in each_broker:
                 assert enters(scram(parts, broker, name, password)), (name, broker)
         records.through(scram(parts, found["SaslScram"], "alice", "one"), "t")
         assert sorted(client.list_scram_secrets(ClusterArn=arn)["SecretArnList"]) == sorted([alice, bob])
         secrets.put_secret_value(SecretId=alice, SecretString=json.dumps({"username": "alice", "password": "new"}))
-        time.sleep(1)  # as long as it may take
-        assert enters(scram(parts, found["SaslScram"], "alice", "new"))
+        wait_and_check_speed(lambda: all(enters(scram(parts, broker, "alice", "new")) for broker in each_broker),
+                             1, "every broker accepts the new password")
         assert not enters(scram(parts, found["SaslScram"], "alice", "one"))
         told = client.batch_disassociate_scram_secret(ClusterArn=arn, SecretArnList=[bob])
         assert told["UnprocessedScramSecrets"] == [], told
@@ -294,15 +295,18 @@ def a_user_may_do_what_the_policies_say():
         for name in ("orders", "bills"):
             records.through(signed(parts, found["SaslIam"], admin_key), name)
         policy(allow("DescribeTopic WriteData", f"{topics}/orders"))
-        time.sleep(1)
+
+        def accepted():
+            """For each broker, whether it accepts alice's key."""
+            return (enters(signed(parts, broker, key)) for broker in found["SaslIam"].split(","))
+        wait_and_check_speed(lambda: all(accepted()), 1, "every broker has the policy")
         alice = Producer(signed(parts, found["SaslIam"], key, **{"topic.metadata.refresh.interval.ms": 100}))
         assert records.error_of(alice, "orders") is None and records.error_of(alice, "bills") == "TOPIC_AUTHORIZATION_FAILED"
         since = policy(allow("DescribeTopic", f"{topics}/orders"))
-        until(lambda: records.error_of(alice, "orders"), 1, "what was taken back counts", 0)
+        wait_and_check_speed(lambda: records.error_of(alice, "orders"), PATIENCE, "the revoked permission is refused", 0)
         taken = time.monotonic() - since
         iam.update_access_key(UserName="alice", AccessKeyId=key["AccessKeyId"], Status="Inactive")
-        time.sleep(1)
-        assert not enters(signed(parts, found["SaslIam"], key))
+        wait_and_check_speed(lambda: not any(accepted()), 1, "every broker refuses the inactive key")
         return f"a policy counts after {taken * 1000:.0f} ms"
 
 

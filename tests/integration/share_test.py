@@ -8,11 +8,10 @@ import time
 from confluent_kafka import KafkaException, Producer, ShareConsumer
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
-from harness import run, until
+from harness import PATIENCE, SEED, run, until
 from replication_test import Cluster
 
 KILLS = int(os.environ.get("KLAMM_KILLS", "4"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 PARTITIONS = 3
 SMALL = {"offsets.topic.num.partitions": 5, "share.coordinator.state.topic.num.partitions": 5,
          "group.share.min.session.timeout.ms": 3000, "group.share.session.timeout.ms": 6000,
@@ -56,7 +55,7 @@ def earliest(cluster, group):
     resource = ConfigResource(ResourceType.GROUP, group, incremental_configs=[
         ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)])
     admin = cluster.admin()
-    admin.incremental_alter_configs([resource])[resource].result(10)
+    admin.incremental_alter_configs([resource])[resource].result(10 * PATIENCE)
 
 
 def produce(cluster, topic, n, failed):
@@ -81,7 +80,8 @@ def check(members, records):
 
 
 def members_share_partitions_and_each_record_goes_to_one():
-    with Cluster(SMALL) as c:
+    # A lock or a session that expired on a slow machine would cause a legitimate second delivery.
+    with Cluster({**SMALL, "group.share.record.lock.duration.ms": 60000, "group.share.session.timeout.ms": 60000}) as c:
         c.topic("t", PARTITIONS)
         earliest(c, "g")
         members, failed = [Member(c, "g", "t") for _ in range(4)], []

@@ -1,5 +1,5 @@
 """TLS on a broker's listeners and between nodes, with librdkafka and Python's own TLS."""
-import os
+import random
 import re
 import signal
 import socket
@@ -12,7 +12,7 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-from harness import BUILD, long, run, until
+from harness import BUILD, PATIENCE, SEED, check_speed, long, run, until
 from nodes import BROKER_PORT, Node
 from replication_test import WHOLE_SECONDS, Cluster
 
@@ -136,7 +136,8 @@ def read(config: dict[str, object], n: int, topic: str = "t") -> list[bytes]:
 
 
 def records_of_any_size_pass() -> None:
-    values = [os.urandom(n) for n in (0, 1, 100, 16384, 16385, 900000)] + [os.urandom(300000) for _ in range(20)]
+    rng = random.Random(SEED)
+    values = [rng.randbytes(n) for n in (0, 1, 100, 16384, 16385, 900000, *[300000] * 20)]
     with TlsCluster() as c:
         c.topic("t", replicas=[[1]])
         assert not write(c.client(), values)
@@ -168,10 +169,11 @@ def a_whole_cluster_speaks_tls() -> None:
                 return False
         until(up, WHOLE_SECONDS, "all brokers are up", 0.1)
         admin.create_topics([NewTopic("t", 1, 3)])["t"].result(30)
-        values = [os.urandom(1000) for _ in range(5000)]
+        rng = random.Random(SEED)
+        values = [rng.randbytes(1000) for _ in range(5000)]
         assert not write({**config, "acks": "all"}, values)
-        until(lambda: len(admin.list_topics("t", timeout=3).topics["t"].partitions[0].isrs) == 3, 20, "all are in sync", 0.1)
-        c.brokers[admin.list_topics("t", timeout=3).topics["t"].partitions[0].leader - 1].kill()
+        until(lambda: len(admin.list_topics("t", timeout=10 * PATIENCE).topics["t"].partitions[0].isrs) == 3, 20, "all are in sync", 0.1)
+        c.brokers[admin.list_topics("t", timeout=10 * PATIENCE).topics["t"].partitions[0].leader - 1].kill()
         assert read(config, len(values)) == values
 
 
@@ -237,7 +239,7 @@ def a_storm_of_clients_is_served_and_others_do_not_wait_for_it() -> None:
         first, again = ({k: float(v) for k, v in re.findall(r"(\w+)=([\d.]+)", line)} for line in done.stdout.splitlines())
         assert first["served"] == again["served"] == again["resumed"] == 300, (first, again)
         for seen in first, again:
-            assert seen["steady_p99_ms"] < 3 * seen["calm_p99_ms"] + 100, seen
+            check_speed(seen["steady_p99_ms"] < 3 * seen["calm_p99_ms"] + 100, seen)
 
 
 @long

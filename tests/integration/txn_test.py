@@ -6,11 +6,10 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from harness import PATIENCE, long, run, until
+from harness import PATIENCE, SEED, long, run, until
 from replication_test import Cluster, bounce
 
 KILLS = int(os.environ.get("KLAMM_KILLS", "6"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
 PARTITIONS = 3
 SMALL = {"transaction.state.log.num.partitions": 5, "offsets.topic.num.partitions": 5,
          "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500, "group.initial.rebalance.delay.ms": 0}

@@ -1,4 +1,5 @@
 """Clients of another VPC: let in by a VPC connection, at listeners of their own, and by nothing else."""
+import contextlib
 import json
 import socket
 import ssl
@@ -6,7 +7,7 @@ import ssl
 import boto3
 import records
 from botocore.exceptions import ClientError
-from harness import Parts, run, until
+from harness import PATIENCE, Parts, run, until, wait_and_check_speed
 from secured_test import active, administrator, refuses, request, signed, tls, ways
 from service_test import Traffic
 
@@ -31,16 +32,17 @@ def connected(parts, arn, **authentication):
 
 
 def is_shown_out(broker, source="127.0.0.1"):
-    """Whether the connection ends before anything is said."""
+    """Whether the broker closes the connection instead of answering a TLS ClientHello."""
     host, port = broker.split(":")
-    with socket.create_connection((host, int(port)), 5, source_address=(source, 0)) as s:
-        s.settimeout(1)
+    hello = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), hello, server_hostname=host).do_handshake()
+    with socket.create_connection((host, int(port)), 20 * PATIENCE, source_address=(source, 0)) as s:
         try:
+            s.sendall(hello.read())
             return s.recv(1) == b""
-        except ConnectionResetError:
+        except (ConnectionResetError, BrokenPipeError):
             return True
-        except TimeoutError:
-            return False
 
 
 def refused(call, *words, **arguments):
@@ -74,7 +76,7 @@ def clients_of_another_vpc_come_by_a_connection():
         far = client.create_vpc_connection(**connection(arn, "vpc-far"))["VpcConnectionArn"]
         assert is_shown_out(brokers[0])
         made = client.create_vpc_connection(Tags={"team": "a"}, **connection(arn))["VpcConnectionArn"]
-        until(lambda: not any(is_shown_out(b) for b in brokers), 2, "the brokers let it in")
+        wait_and_check_speed(lambda: not any(is_shown_out(b) for b in brokers), 2 * PATIENCE, "the brokers let it in")
         records.through(signed(parts, found["VpcConnectivitySaslIam"], administrator(parts)), "u")
         told = client.describe_vpc_connection(Arn=made)
         assert (told["State"], told["TargetClusterArn"], told["Subnets"], told["Tags"]) == (
@@ -83,7 +85,7 @@ def clients_of_another_vpc_come_by_a_connection():
         assert client.list_tags_for_resource(ResourceArn=made)["Tags"] == {"team": "a", "cost": "b"}
         assert {v["VpcConnectionArn"] for v in client.list_vpc_connections()["VpcConnections"]} == {far, made}
         client.reject_client_vpc_connection(ClusterArn=arn, VpcConnectionArn=made)
-        until(lambda: all(is_shown_out(b) for b in brokers), 2, "it is rejected")
+        wait_and_check_speed(lambda: all(is_shown_out(b) for b in brokers), 2 * PATIENCE, "it is rejected")
         states = {v["VpcConnectionArn"]: v["State"] for v in client.list_client_vpc_connections(ClusterArn=arn)["ClientVpcConnections"]}
         assert states == {far: "AVAILABLE", made: "REJECTED"}, states
         assert client.delete_vpc_connection(Arn=made)["State"] == "DELETING"
@@ -151,7 +153,7 @@ def brokers_have_names_in_the_domain_of_other_vpcs():
         assert (name, port) == (f"b-1.scram.named.{uuid[:6]}.kafka.example.org", "14002"), first
         parts.client().create_vpc_connection(**connection(arn, "vpc-test", "SASL_SCRAM"))
         address = ways(parts, arn)["SaslScram"].split(",")[0].split(":")[0]
-        until(lambda: not is_shown_out(f"{address}:{port}", address), 2, "the broker lets it in")
+        wait_and_check_speed(lambda: not is_shown_out(f"{address}:{port}", address), 2 * PATIENCE, "the broker lets it in")
         trust = ssl.create_default_context(cafile=tls(parts, "")["ssl.ca.location"])
         # From an address of the cluster's own VPC; the name is what the certificate is checked for.
         plain = socket.create_connection((address, int(port)), 5, source_address=(address, 0))

@@ -16,7 +16,7 @@ import time
 
 import yaml
 
-from klammd import KEY, REGION, Klammd, run_tests, wait_until
+from klammd import KEY, REGION, SEED, Klammd, run_tests, wait_until
 
 K = None  # the klammd under test
 KLAMM = None
@@ -649,8 +649,9 @@ def test_events_tell_each_thing_once_though_klammd_is_killed():
     follower = subprocess.Popen([KLAMM, "events", "e", "-f", "--last", "0"], env=env(), stdout=subprocess.PIPE, text=True)
     last = events("e")[-1]["number"]
     operation = klamm("cluster", "reboot", "e", "1", "2", "3", "--no-wait").stdout.strip()
+    rng = random.Random(SEED)
     for _ in range(4):
-        time.sleep(random.random() / 20)
+        time.sleep(rng.random() / 20)
         K.kill()
         K.start()
     klamm("operation", "wait", operation)

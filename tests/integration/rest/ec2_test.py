@@ -1,7 +1,6 @@
 """EC2 beside MSK, as terraform-provider-aws and boto3 call it: the VPC, security groups, rules, tags, pages.
 
     ec2_test.py KLAMMD [TEST...]"""
-import random
 import sys
 
 import rest_test
@@ -159,7 +158,6 @@ def test_lists_come_in_pages_whose_tokens_hold():
 
 
 def main():
-    random.seed()
     rest_test.K = Klammd(sys.argv[1])
     return run_tests(rest_test.K, globals(), sys.argv[2:], rest_test.violations)
 

@@ -14,6 +14,10 @@ import tempfile
 import threading
 import time
 import traceback
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+from harness import PATIENCE, SEED, check_speed  # noqa: E402, F401 (the REST tests import them from here)
 
 REGION, ACCOUNT, KEY = "us-east-1", "123456789012", "AKIDKLAMMTEST"
 SUBNETS = {"subnet-a": "us-east-1a", "subnet-b": "us-east-1b", "subnet-c": "us-east-1c", "subnet-a2": "us-east-1a"}
@@ -38,6 +42,7 @@ credentials:
 
 
 def wait_until(what, test, seconds=20):
+    seconds *= PATIENCE
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         value = test()
@@ -97,7 +102,7 @@ class Klammd:
         for a in self.agents:
             a.stopped = True
         self.process.terminate()
-        status = self.process.wait(20)
+        status = self.process.wait(20 * PATIENCE)
         log = self.log()
         shutil.rmtree(self.dir)
         assert status == 0, "klammd ended with %d:\n%s" % (status, log[-3000:])
@@ -109,7 +114,7 @@ class Klammd:
     def add_agents(self):
         # A token is made while klammd is down: the store has one writer.
         self.process.terminate()
-        self.process.wait(20)
+        self.process.wait(20 * PATIENCE)
         tokens = [self.token() for _ in range(3)]
         self.start()
         for token, letter in zip(tokens, "abc"):

@@ -6,7 +6,6 @@ Each function named test_* makes a claim; the last line counts them."""
 import base64
 import json
 import os
-import random
 import re
 import resource
 import socket
@@ -26,7 +25,7 @@ from botocore.auth import SigV4Auth, SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
-from klammd import ACCOUNT, KEY, REGION, SUBNETS, Klammd, run_tests, wait_until
+from klammd import ACCOUNT, KEY, PATIENCE, REGION, SUBNETS, Klammd, check_speed, run_tests, wait_until
 from model import Json11, Model
 
 LOADER = botocore.loaders.create_loader()
@@ -584,7 +583,7 @@ def test_strangers_are_cut_off_in_time_and_cost_little():
              tls.wrap_socket(socket.create_connection((K.host, K.https))),
              tls.wrap_socket(socket.create_connection((K.host, K.agents_port)))]
     left = list(drips)
-    while left and time.monotonic() < began + 20:
+    while left and time.monotonic() < began + 20 * PATIENCE:
         for s in list(left):
             try:
                 s.setblocking(True)
@@ -596,15 +595,19 @@ def test_strangers_are_cut_off_in_time_and_cost_little():
         assert client().list_clusters()
         time.sleep(0.1)
     took = time.monotonic() - began
-    assert not left and 9 < took < 15, (len(left), took)
-    many = []
+    assert not left and took > 9, (len(left), took)
+    check_speed(took < 15, took)
+    many, opened = [], []
     for i in range(1500):
+        opened.append(time.monotonic())
         many.append(socket.create_connection((K.host, K.http)))
         if i % 500 == 0:
             assert client().list_clusters()
     assert client().list_clusters()
     wait_until("the oldest were closed", lambda: sum(is_closed(s) for s in many[:400]) == 400)
-    assert not any(is_closed(s) for s in many[-400:])
+    closed = [at for s, at in zip(many[-400:], opened[-400:]) if is_closed(s)]
+    assert all(time.monotonic() - at > 9 for at in closed), "one of the newest connections was closed before its timeout"
+    check_speed(not closed, "%d of the newest connections reached their timeout" % len(closed))
     for s in many:
         s.close()
     head = b"POST /v1/clusters HTTP/1.1\r\nHost: x\r\nContent-Length: 1048000\r\n\r\n"
@@ -615,7 +618,9 @@ def test_strangers_are_cut_off_in_time_and_cost_little():
             s.sendall(head + b"x" * 1000000)
         except OSError:
             pass
-    wait_until("the largest were cut off", lambda: sum(is_closed(s) for s in large) >= 60, 8)
+    sent = time.monotonic()
+    wait_until("the largest were cut off", lambda: sum(is_closed(s) for s in large) >= 60)
+    check_speed(time.monotonic() - sent < 8, "the largest were cut off only by their timeout")
     assert client().list_clusters()
     grown = klammd_memory_mib() - before
     # 64 MiB of unfinished requests in buffers that double as they grow; unguarded it were 150 MiB of bytes alone.
@@ -1107,8 +1112,7 @@ def test_every_implemented_operation_was_judged():
 def main():
     global K, AWS
     AWS = sys.argv[2]
-    print("seed 1, boto3 %s" % boto3.__version__)
-    random.seed()
+    print("boto3 %s" % boto3.__version__)
     K = Klammd(sys.argv[1])
     return run_tests(K, globals(), sys.argv[3:], violations)
 

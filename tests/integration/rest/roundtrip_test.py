@@ -7,7 +7,6 @@ Members and values come from the model, so one that is new in it fails here unti
 import base64
 import itertools
 import json
-import random
 import sys
 import urllib.parse
 
@@ -329,7 +328,6 @@ def test_every_refusal_of_the_table_was_seen():
 
 
 def main():
-    random.seed()
     rest_test.K = Klammd(sys.argv[1])
     return run_tests(rest_test.K, globals(), sys.argv[2:], rest_test.violations)
 

@@ -4,7 +4,6 @@ apply nothing is left to change (terraform.py has the rules), and nothing is eve
     terraform_test.py KLAMMD [TEST...]"""
 import base64
 import json
-import random
 import sys
 import time
 
@@ -297,7 +296,6 @@ def test_a_topic_is_created_read_updated_and_deleted():
 
 
 def main():
-    random.seed()
     rest_test.K = Klammd(sys.argv[1])
     return run_tests(rest_test.K, globals(), sys.argv[2:], rest_test.violations)
 
