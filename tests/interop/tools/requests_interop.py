@@ -1,11 +1,12 @@
 """Single requests to a klamm broker and to an Apache one: what clients may send, and seldom do, is answered alike."""
 import json
 import time
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 from pair import Pair
-from harness import run  # noqa: E402 (pair.py finds it)
+from recorded_suite import ENGINES, run_suite  # noqa: E402 (pair.py finds its imports)
 
 Message = dict[str, Any]
 
@@ -16,6 +17,8 @@ ONE = {f"{topic}.{key}": 1 for topic in ("offsets.topic", "transaction.state.log
                                                                 "auto.create.topics.enable": "true"}
 NOBODY, SOMEBODY = "A" * 22, "AAAAAAAAAAAAAAAAAAAAEQ"  # no id, and one that nothing has
 B = "--bootstrap-server $B"
+COORDINATOR_NOT_READY = (14, 15, 16)
+ASSIGNMENT_INTERVAL_SECONDS = 1  # the default of group.consumer.assignment.interval.ms
 
 # Ids that a cluster draws, and ports.
 VARIES = [(r"^ \(org\.apache.*\)\n?", ""),
@@ -32,15 +35,13 @@ def ask(api: str, body: Message, version: int | None = None, where: str = "$B") 
     return json.loads(answer.split("\n", 1)[1].replace(": ID", ': "ID"').replace(": PORT", ": 0"))
 
 
-def ready(api: str, body: Message, version: int | None = None, seconds: float = 20) -> Message:
-    """The same, once both coordinators are there."""
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        try:
-            return ask(api, body, version)
-        except AssertionError:
-            time.sleep(0.3)
-    return ask(api, body, version)
+def wait_for(what: str, api: str, body: Message, condition: Callable[[Message], bool]) -> None:
+    """Polls each cluster with a read-only request until its answer satisfies `condition`."""
+    def holds(engine: str) -> bool:
+        status, text = pair.tools.run("request", pair.clusters[engine].bootstrap(), api, "-", json.dumps(body))
+        assert status == 0, text
+        return condition(json.loads(text))
+    pair.wait(what, holds)
 
 
 def metadata(*topics: tuple[str | None, str], create: bool = False, version: int | None = None, **more: bool) -> Message:
@@ -52,7 +53,12 @@ def internal_topics_that_a_client_looks_for_are_made_as_coordinators_make_them()
     names = ("__consumer_offsets", "__transaction_state", "__share_group_state")
     for name in names:
         metadata((name, NOBODY), create=True)
-    time.sleep(1)
+    wait_for("the internal topics exist", "Metadata",
+             {"topics": None, "allowAutoTopicCreation": False, "includeTopicAuthorizedOperations": False},
+             lambda answer: set(names) <= {topic["name"] for topic in answer["topics"]})
+    wait_for("the group coordinator has loaded", "DescribeGroups",
+             {"groups": ["g"], "includeAuthorizedOperations": False},
+             lambda answer: answer["groups"][0]["errorCode"] not in COORDINATOR_NOT_READY)
     for name in names:
         told = pair.same("topics", f"{B} --describe --topic {name}", also=VARIES)
         assert "cleanup.policy=compact" in told or "retention.ms=-1" in told, told
@@ -95,7 +101,7 @@ def operations_are_told_where_nobody_forbids_any() -> None:
     for api, field in (("DescribeGroups", "groups"), ("ConsumerGroupDescribe", "groupIds"), ("ShareGroupDescribe", "groupIds"),
                        ("StreamsGroupDescribe", "groupIds")):
         for group in ("g", "nope"):
-            ready(api, {field: [group], "includeAuthorizedOperations": True})
+            ask(api, {field: [group], "includeAuthorizedOperations": True})
 
 
 def nobody_has_to_say_who_he_is() -> None:
@@ -123,9 +129,9 @@ def null_and_empty_values_of_configs_differ() -> None:
 def records_of_a_topic_that_keeps_all_can_be_deleted() -> None:
     pair.same("configs", f"{B} --alter --topic t --add-config cleanup.policy=[]")
     body = {"topics": [{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 0}]}], "timeoutMs": 3000}
-    assert ready("DeleteRecords", body)["topics"][0]["partitions"][0]["errorCode"] == 0
+    assert ask("DeleteRecords", body)["topics"][0]["partitions"][0]["errorCode"] == 0
     pair.same("configs", f"{B} --alter --topic t --add-config cleanup.policy=compact")
-    assert ready("DeleteRecords", body)["topics"][0]["partitions"][0]["errorCode"] == 44
+    assert ask("DeleteRecords", body)["topics"][0]["partitions"][0]["errorCode"] == 44
     pair.same("configs", f"{B} --alter --topic t --delete-config cleanup.policy")
 
 
@@ -158,7 +164,7 @@ def what_names_nothing_is_refused_alike() -> None:
     for cluster in (None, "", "other"):
         ask("RemoveRaftVoter", {"clusterId": cluster, "voterId": 7, "voterDirectoryId": SOMEBODY})
     for protocol, name in (("a", None), (None, "b"), ("a", "b")):
-        ready("SyncGroup", {"groupId": "nope", "generationId": 1, "memberId": "x", "groupInstanceId": None,
+        ask("SyncGroup", {"groupId": "nope", "generationId": 1, "memberId": "x", "groupInstanceId": None,
                             "protocolType": protocol, "protocolName": name, "assignments": []})
     for number, replicas in ((1, [1]), (-1, []), (-1, [1, 1])):
         ask("CreateTopics", {"timeoutMs": 1000, "validateOnly": True, "topics": [
@@ -173,10 +179,14 @@ def what_names_nothing_is_refused_alike() -> None:
 def expressions_find_internal_topics_too() -> None:
     body = {"groupId": "regex", "memberId": SOMEBODY, "instanceId": None, "rackId": None, "rebalanceTimeoutMs": 10000,
             "serverAssignor": None, "topicPartitions": []}
-    ready("ConsumerGroupHeartbeat", {**body, "memberEpoch": 0, "subscribedTopicNames": [], "subscribedTopicRegex": "__c.*|t"})
-    time.sleep(1)
-    ready("ConsumerGroupHeartbeat", {**body, "memberEpoch": 1, "subscribedTopicNames": None, "subscribedTopicRegex": None})
-    told = ready("ConsumerGroupDescribe", {"groupIds": ["regex"], "includeAuthorizedOperations": False})
+    joined = ask("ConsumerGroupHeartbeat",
+                 {**body, "memberEpoch": 0, "subscribedTopicNames": [], "subscribedTopicRegex": "__c.*|t"})
+    wait_for("the regular expression is resolved", "ConsumerGroupDescribe",
+             {"groupIds": ["regex"], "includeAuthorizedOperations": False},
+             lambda answer: answer["groups"][0]["groupEpoch"] > joined["memberEpoch"])
+    time.sleep(ASSIGNMENT_INTERVAL_SECONDS)  # an earlier heartbeat computes no new assignment
+    ask("ConsumerGroupHeartbeat", {**body, "memberEpoch": 1, "subscribedTopicNames": None, "subscribedTopicRegex": None})
+    told = ask("ConsumerGroupDescribe", {"groupIds": ["regex"], "includeAuthorizedOperations": False})
     found = told["groups"][0]["members"][0]["targetAssignment"]["topicPartitions"]
     assert {x["topicName"] for x in found} == {"__consumer_offsets", "t"}, told
 
@@ -190,17 +200,18 @@ def who_takes_no_bytes_gets_no_shared_records() -> None:
                        json.dumps({**body, "memberEpoch": 0, "subscribedTopicNames": ["t"]}))
     began = time.monotonic()
     for size in (0, -1):
-        ready("ShareFetch", {"groupId": "share", "memberId": SOMEBODY, "shareSessionEpoch": 0, "maxWaitMs": 15000, "minBytes": 1,
+        ask("ShareFetch", {"groupId": "share", "memberId": SOMEBODY, "shareSessionEpoch": 0, "maxWaitMs": 15000, "minBytes": 1,
                              "maxBytes": size, "maxRecords": 10, "batchSize": 10, "shareAcquireMode": 0, "isRenewAck": False,
                              "topics": [], "forgottenTopicsData": []})
     assert time.monotonic() - began < 15
 
 
 if __name__ == "__main__":
-    with Pair(1, 1, ONE) as pair:
-        run([internal_topics_that_a_client_looks_for_are_made_as_coordinators_make_them, topics_are_told_by_name_or_by_id,
-             topics_are_deleted_by_name_or_by_id, operations_are_told_where_nobody_forbids_any, nobody_has_to_say_who_he_is,
-             null_and_empty_values_of_configs_differ, records_of_a_topic_that_keeps_all_can_be_deleted,
-             quotas_are_found_by_exact_default_or_any_name, commits_without_a_text_are_commits,
-             elections_say_why_there_was_none, what_names_nothing_is_refused_alike, expressions_find_internal_topics_too,
-             who_takes_no_bytes_gets_no_shared_records])
+    pair = Pair(1, 1, ONE, engines=ENGINES)
+    run_suite("requests", pair, [
+        internal_topics_that_a_client_looks_for_are_made_as_coordinators_make_them, topics_are_told_by_name_or_by_id,
+        topics_are_deleted_by_name_or_by_id, operations_are_told_where_nobody_forbids_any, nobody_has_to_say_who_he_is,
+        null_and_empty_values_of_configs_differ, records_of_a_topic_that_keeps_all_can_be_deleted,
+        quotas_are_found_by_exact_default_or_any_name, commits_without_a_text_are_commits,
+        elections_say_why_there_was_none, what_names_nothing_is_refused_alike, expressions_find_internal_topics_too,
+        who_takes_no_bytes_gets_no_shared_records])

@@ -7,9 +7,13 @@ from confluent_kafka.admin import ConfigResource
 
 from pair import Pair
 from tools import SHORT, forever
-from harness import run, until  # noqa: E402 (pair.py finds it)
+from harness import until  # noqa: E402 (pair.py finds it)
+from metadata_log import wait_for_quorum  # noqa: E402
+from recorded_suite import ENGINES, MODE, run_suite  # noqa: E402
 
 B, C = "--bootstrap-server $B", "--bootstrap-controller $C"
+# No timer may change a leader or an in-sync set in the middle of a test.
+STEADY = {"auto.leader.rebalance.enable": "false", "replica.lag.time.max.ms": 30000}
 pair = None
 
 
@@ -17,17 +21,8 @@ def same(tool, line, *words, **options):
     return pair.same(tool, line, *words, **options)
 
 
-def alike(*words, **options):
-    """The answer of both, or None while they differ."""
-    try:
-        return same(*words, **options)
-    except AssertionError:
-        return None
-
-
-def soon(*words, **options):
-    """For what brokers hear of a little later."""
-    return same(*words, repeats=True, **options)
+def output(engine, tool, line, **options):
+    return pair.one(engine, tool, *line.split(), **options)
 
 
 def says(text, *answers):
@@ -70,7 +65,7 @@ def features_go_up_and_down():
                  "disable --feature eligible.leader.replicas.version", "upgrade --feature eligible.leader.replicas.version=1"):
         says("[0]", same("features", f"{B} {step}"))
         same("features", f"{C} describe")
-    soon("features", f"{B} describe")
+    same("features", f"{B} describe")
 
 
 def quorum_is_described():
@@ -88,13 +83,15 @@ def quorum_is_described():
 
 def kraft_version_goes_up_once():
     """The last of the features: the static quorum becomes a dynamic one, and the quorum tools tell of directories."""
-    # An Apache leader must have heard of every voter first.
-    soon("features", f"{B} upgrade --feature kraft.version=1 --dry-run", within=20)
+    dry_run = f"{B} upgrade --feature kraft.version=1 --dry-run"
+    pair.wait("the leader knows the supported versions of every voter",
+              lambda engine: output(engine, "features", dry_run).startswith("[0]"))
+    same("features", dry_run)
     for step in ("upgrade --release-version 4.3 --dry-run",
                  "upgrade --feature kraft.version=1", "upgrade --feature kraft.version=1", "downgrade --feature kraft.version=0",
                  "upgrade --release-version 4.3"):
         same("features", f"{B} {step}", sort=True)
-    soon("features", f"{B} describe")
+    same("features", f"{B} describe")
     same("features", f"{C} describe")
     quorum_is_described()
     for where in (B, C):
@@ -140,12 +137,16 @@ def topics_grow_and_go():
     says("a\nb.c", same("topics", f"{B} --list"))
 
 
-def records_are_written_read_counted_and_deleted():
-    same("topics", f"{B} --create --topic lines --replica-assignment 1:2:3")
+def create_with_lines(topic):
+    same("topics", f"{B} --create --topic {topic} --replica-assignment 1:2:3")
     lines = "".join(f"key{i}:value {i}\n" for i in range(500))
     for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
-        same("console-producer", f"{B} --topic lines --compression-codec {codec} --reader-property parse.key=true "
+        same("console-producer", f"{B} --topic {topic} --compression-codec {codec} --reader-property parse.key=true "
              "--reader-property key.separator=:", reads=lines)
+
+
+def records_are_written_read_counted_and_deleted():
+    create_with_lines("lines")
     says("Processed a total of 2500 messages", same(
         "console-consumer", f"{B} --topic lines --partition 0 --offset earliest --max-messages 2500 --timeout-ms 20000 "
         "--formatter-property print.key=true --formatter-property print.partition=true "
@@ -186,7 +187,7 @@ def configs_of_topics_are_described_and_altered():
                    "a --add-config cleanup.policy=[]", "a --add-config local.retention.ms=5",
                    "a --add-config min.cleanable.dirty.ratio=0.00001", "a --add-config flush.ms= 7"):
         same("configs", f"{B} --alter --topic {change}")
-    soon("configs", f"{B} --describe --topic a --all")
+    same("configs", f"{B} --describe --topic a --all")
 
 
 def configs_of_nodes_are_described():
@@ -225,7 +226,7 @@ def configs_of_brokers_are_altered():
     same("configs", f"{C} --alter --broker 102 --add-config log.retention.ms=1000")
     own = [(r"^  klamm.*\n", ""), (r"^  (metadata\.)?log\.dirs?=.*\n", "")]
     for which in ("--broker 1", "--broker 1 --all", "--broker-defaults", "--entity-type brokers"):
-        soon("configs", f"{B} --describe {which}", also=own)
+        same("configs", f"{B} --describe {which}", also=own)
     for which in ("--broker 101", "--broker 101 --all", "--broker-defaults"):
         same("configs", f"{C} --describe {which}", also=own)
     same("configs", f"{C} --alter --broker 101 --delete-config log.retention.ms")
@@ -233,7 +234,7 @@ def configs_of_brokers_are_altered():
     same("configs", f"{B} --alter --broker 1 --delete-config log.retention.ms,num.io.threads,my.own.thing,log.segment.bytes,"
          "log.cleanup.policy")
     same("configs", f"{B} --alter --broker-defaults --add-config min.insync.replicas=2")
-    soon("configs", f"{B} --describe --entity-type brokers")
+    same("configs", f"{B} --describe --entity-type brokers")
 
 
 def loggers_are_altered():
@@ -254,15 +255,15 @@ def subscriptions_to_clients_metrics_are_kept():
                  "--alter --client-metrics m1 --add-config match=[client_id=(]",
                  "--alter --client-metrics m1 --add-config nonsense=y", "--alter --client-metrics m1 --add-config interval.ms=x"):
         same("configs", f"{B} {step}")
-    soon("configs", f"{B} --describe --client-metrics m1")
+    same("configs", f"{B} --describe --client-metrics m1")
     same("configs", f"{B} --describe --entity-type client-metrics")
     for step in ("--list", "--describe", "--describe --name m1", "--describe --name m3",
                  "--alter --name m2 --metrics org.c --interval 10000 --match client_id=b"):
         same("client-metrics", f"{B} {step}")
     for step in ("--describe --name m2", "--list", "--delete --name m2"):
-        soon("client-metrics", f"{B} {step}")
+        same("client-metrics", f"{B} {step}")
     same("configs", f"{B} --alter --entity-type client-metrics --entity-name m1 --delete-config interval.ms,metrics,match")
-    soon("client-metrics", f"{B} --list")
+    same("client-metrics", f"{B} --list")
 
 
 def configs_of_groups_are_kept():
@@ -293,7 +294,7 @@ def quotas_and_credentials_are_kept():
                  "--alter --user alice --add-config SCRAM-SHA-256=[iterations=20000,password=secret]"):
         same("configs", f"{B} {step}")
     any_order = [(r"are (.*)$", lambda m: f"are {sorted(m[1].split(', '))}")]
-    soon("configs", f"{B} --describe --entity-type users", sort=True, also=any_order)
+    same("configs", f"{B} --describe --entity-type users", sort=True, also=any_order)
     for which in ("--entity-type clients", "--entity-type ips", "--entity-type users --entity-type clients", "--user alice",
                   "--user bob", "--user-defaults --client x", "--user alice --client x", "--ip 127.0.0.1", "--ip-defaults",
                   "--client-defaults"):
@@ -302,10 +303,11 @@ def quotas_and_credentials_are_kept():
                  "--alter --user bob --delete-config SCRAM-SHA-256", "--alter --ip-defaults --delete-config connection_creation_rate",
                  "--alter --user bob --delete-config producer_byte_rate"):
         same("configs", f"{B} {step}")
-    soon("configs", f"{B} --describe --entity-type users", sort=True, also=any_order)
+    same("configs", f"{B} --describe --entity-type users", sort=True, also=any_order)
     same("configs", f"{B} --describe --entity-type ips", sort=True)
-    for broker in pair.clusters["klamm"].brokers:  # klamm does not enforce them, and says so
-        assert (broker.dir / "log.txt").read_text().count("client_quotas_ignored") == 1
+    if "klamm" in pair.clusters:
+        for broker in pair.clusters["klamm"].brokers:  # klamm does not enforce them, and says so
+            assert (broker.dir / "log.txt").read_text().count("client_quotas_ignored") == 1
 
 
 def acls_and_tokens_are_refused_without_security():
@@ -322,7 +324,7 @@ def acls_and_tokens_are_refused_without_security():
 def groups_are_described_and_configured():
     same("configs", f"{B} --alter --group g1 --add-config consumer.session.timeout.ms=50000")
     for which in ("--group g1", "--group g1 --all", "--entity-type groups", "--group g2", "--group g2 --all"):
-        soon("configs", f"{B} --describe {which}")
+        same("configs", f"{B} --describe {which}")
     same("topics", f"{B} --create --topic queue --replica-assignment 1:2:3")
     same("console-producer", f"{B} --topic queue", reads="".join(f"line {i}\n" for i in range(500)))
     same("console-consumer", f"{B} --topic queue --group g9 --from-beginning --max-messages 10 --timeout-ms 20000",
@@ -339,13 +341,11 @@ def configs_are_told_alike_to_clients():
     def entries(cluster, kind, name):
         resource, admin = ConfigResource(kind, name), cluster.admin()
         found = admin.describe_configs([resource])[resource].result(10)
-        return {k: (e.source, e.is_read_only, e.is_sensitive, e.is_default) for k, e in found.items()
-                if not k.startswith("klamm.")}
+        return sorted((k, e.source, e.is_read_only, e.is_sensitive, e.is_default) for k, e in found.items()
+                      if not k.startswith("klamm."))
     for kind, name in ((ConfigResource.Type.BROKER, "1"), (ConfigResource.Type.TOPIC, "a")):
-        apache, klamm = (entries(pair.clusters[e], kind, name) for e in ("apache", "klamm"))
-        assert set(apache) == set(klamm), set(apache) ^ set(klamm)
-        different = {k: (apache[k], klamm[k]) for k in apache if apache[k] != klamm[k]}
-        assert not different, different
+        pair.same_value(f"DescribeConfigs {kind.name} {name}: source, read-only, sensitive, default",
+                        lambda engine, kind=kind, name=name: entries(pair.clusters[engine], kind, name))
 
 
 def what_is_on_disk_is_read():
@@ -357,8 +357,9 @@ def what_is_on_disk_is_read():
     same("storage", "version-mapping --release-version 4.2")
     batches = [(r"(CreateTime|position|size|crc|producerId|producerEpoch|partitionLeaderEpoch|checksum)(:|=) ?-?\d+", r"\1 N"),
                (r"^Dumping.*", "Dumping")]
+    create_with_lines("dumped")  # the segment of "lines" disappears whenever retention next runs
     for words in ("", "--print-data-log", "--deep-iteration", "--index-sanity-check"):
-        same("dump-log", f"--files $D/broker-1/data/lines-0/00000000000000000000.log {words}", also=batches)
+        same("dump-log", f"--files $D/broker-1/data/dumped-0/00000000000000000000.log {words}", also=batches)
     for path in ("broker-1/data/__cluster_metadata-0", "controller-101/data/__cluster_metadata-0"):
         for words in ("ls /image", "ls /image/topics/byName", "cat /image/topics/byName/a/0/data", "ls /image/cluster",
                       "cat /image/features/metadataVersion", "ls /image/configs"):
@@ -368,6 +369,8 @@ def what_is_on_disk_is_read():
 
 def replicas_are_verified():
     """klamm's alone: on a busy machine the tool has waited for a replica of Apache Kafka's for ever."""
+    if "klamm" not in pair.clusters:
+        return "nothing to record"
     said = forever(SHORT["replica-verification"], "--broker-list", pair.clusters["klamm"].bootstrap(), "--topics-include",
                    "lines|a", "--report-interval-ms", "300", "--time", "-2", until_it_says="max lag is 0 for partition")
     assert "differ" not in said and "Partition" not in said, said
@@ -396,7 +399,7 @@ def eligible_leaders_are_those_who_have_everything():
             until(lambda: re.search(expected, pair.one(engine, "topics", *where.split(), also=any_order)), 40,
                   f"{engine}: {expected}\n{pair.one(engine, 'topics', *where.split())}", 0.3)
         if not klamm:
-            says("Partition: 0", soon("topics", where, also=any_order, within=30))
+            says("Partition: 0", same("topics", where, also=any_order))
 
     def one_by_one_until_none():
         after(lambda c: c.broker(3).kill(), r"Isr: 1,2\tElr: \t")
@@ -418,7 +421,8 @@ def eligible_leaders_are_those_who_have_everything():
         after(return_of(2), r"Leader: none.*Isr: \tElr: 1\tLastKnownElr: 1", r"Leader: 2.*Isr: 2,3\tElr: \tLastKnownElr: $")
         same("leader-election", "--bootstrap-server $4 --election-type preferred --topic e --partition 0")
         after(return_of(1), r"Leader: 1.*Isr: 1,2,3\tElr: \tLastKnownElr: $", r"Leader: 2.*Isr: 1,2,3\tElr: \tLastKnownElr: $")
-        pair.one("klamm", "leader-election", *"--bootstrap-server $4 --election-type preferred --topic e --partition 0".split())
+        if "klamm" in pair.clusters:
+            pair.one("klamm", "leader-election", *"--bootstrap-server $4 --election-type preferred --topic e --partition 0".split())
         after(lambda c: None, r"Leader: 1.*Isr: 1,2,3\tElr: \tLastKnownElr: $")
         one_by_one_until_none()
         same("leader-election", "--bootstrap-server $4 --election-type unclean --topic e --partition 0")
@@ -429,25 +433,24 @@ def eligible_leaders_are_those_who_have_everything():
     finally:
         for cluster in pair.clusters.values():
             return_of(1, 2, 3)(cluster)
-    for engine in pair.clusters:  # who leads is chance otherwise: who came back first
-        until(lambda e=engine: first_replicas_lead(e), 60, f"{engine}: first replicas lead", 0.3)
-
-
-def first_replicas_lead(engine):
-    pair.one(engine, "leader-election", *f"{B} --election-type preferred --all-topic-partitions".split())
-    said = pair.one(engine, "topics", *f"{B} --describe".split())
-    pairs = re.findall(r"Leader: (\S+)\s+Replicas: (\d+)", said)
-    return pairs and all(leader == first for leader, first in pairs)
+    # The leaders now depend on which broker came back first; later tests need them to be predictable.
+    pair.wait("every replica is in sync",
+              lambda engine: output(engine, "topics", f"{B} --describe --under-replicated-partitions") == "[0]\n")
+    for engine in pair.clusters:
+        output(engine, "leader-election", f"{B} --election-type preferred --all-topic-partitions")
+        leaders = re.findall(r"Leader: (\S+)\s+Replicas: (\d+)", output(engine, "topics", f"{B} --describe"))
+        assert leaders and all(leader == first for leader, first in leaders), (engine, leaders)
 
 
 def tools_go_on_without_the_active_controller():
     for engine, cluster in pair.clusters.items():
         leader = re.search(r"LeaderId: +(\d+)", pair.one(engine, "metadata-quorum", *f"{B} describe --status".split()))
         next(c for c in cluster.controllers if c.id == int(leader[1])).kill()
-    says("[0]", soon("topics", f"{B} --create --topic after --replica-assignment 1:2 --if-not-exists", within=30))
-    soon("topics", f"{B} --describe --topic after", within=20)
+        wait_for_quorum(cluster)
+    says("[0]", same("topics", f"{B} --create --topic after --replica-assignment 1:2 --if-not-exists"))
+    same("topics", f"{B} --describe --topic after")
     same("cluster", f"list-endpoints {B}")
-    soon("features", f"{C} describe", within=20)
+    same("features", f"{C} describe")
     for words in ("--status", "--replication"):
         says("[0]", same("metadata-quorum", f"{B} describe {words}", lines=r"^\["))
 
@@ -456,14 +459,15 @@ def a_broker_leaves_for_good():
     """The last test: broker 3 is gone after it."""
     for cluster in pair.clusters.values():
         assert cluster.broker(3).terminate()
+    pair.wait("broker 3 is fenced", lambda engine: pair.clusters[engine].brokers_up() == 3)
     same("cluster", f"list-endpoints {B}")
     same("cluster", f"list-endpoints {B} --include-fenced-brokers")
     for which in ("--under-replicated-partitions", "--unavailable-partitions", "--under-min-isr-partitions",
                   "--at-min-isr-partitions"):
-        soon("topics", f"{B} --describe {which}", also=[(r"Isr: (\S*)", lambda m: f"Isr: {sorted(m[1])}"),
-                                                      (r"Topic: __.*\n", "")], sort=True)
+        same("topics", f"{B} --describe {which}", also=[(r"Isr: (\S*)", lambda m: f"Isr: {sorted(m[1])}"),
+                                                      (r"^\t?Topic: __.*\n", "")], sort=True)
     says("[0]", same("cluster", f"unregister {B} --id 3"))
-    soon("cluster", f"list-endpoints {B} --include-fenced-brokers")
+    same("cluster", f"list-endpoints {B} --include-fenced-brokers")
     says("[1]", same("cluster", f"unregister {B} --id 3"))
 
 
@@ -474,22 +478,29 @@ def plan(name, *partitions, **more):
     return pair.file(f"{name}.json", text)
 
 
-def completed(path):
-    text = alike("reassign", f"{B} --verify --reassignment-json-file", path)
-    return text and "still in progress" not in text and text
+def wait_for_reassignments(pair):
+    pair.wait("no reassignment is in progress", lambda engine: "No partition reassignments found" in pair.one(
+        engine, "reassign", *f"{B} --list".split()))
+
+
+def verify_completed(path):
+    """--verify also removes the throttles, so it runs once, after the wait."""
+    wait_for_reassignments(pair)
+    text = same("reassign", f"{B} --verify --reassignment-json-file", path)
+    assert "still in progress" not in text, text
 
 
 def partitions_are_reassigned():
     same("topics", f"{B} --create --topic r --replica-assignment 1:2,2:3,3:1")
     topics = pair.file("topics.json", '{"topics":[{"topic":"r"}],"version":1}')
     for brokers in ("1,2", "1,2,3", "3,3", "1,9"):
-        soon("reassign", f"{B} --generate --broker-list {brokers} --topics-to-move-json-file", topics,
+        same("reassign", f"{B} --generate --broker-list {brokers} --topics-to-move-json-file", topics,
              also=[(r"Proposed partition reassignment configuration\n.*", "Proposed")])
     moved = plan("moved", (0, [2, 3]), (1, [3, 1]))
     says("Successfully started", same("reassign", f"{B} --execute --throttle 50000000 --reassignment-json-file", moved))
     same("configs", f"{B} --describe --topic r", sort=True)
     same("configs", f"{B} --describe --entity-type brokers")
-    until(lambda: completed(moved), 60, "the partitions have moved", 0.2)
+    verify_completed(moved)
     same("configs", f"{B} --describe --topic r")
     same("configs", f"{B} --describe --entity-type brokers")
     says("No partition reassignments found", same("reassign", f"{B} --list"), same("reassign", f"{C} --list"))
@@ -501,8 +512,8 @@ def partitions_are_reassigned():
     same("reassign", f"{B} --cancel --reassignment-json-file", moved)
     wide = plan("wide", (0, [2, 3, 1]), (2, [1, 2]))
     same("reassign", f"{B} --execute --reassignment-json-file", wide)
-    until(lambda: completed(wide), 60, "replicas came and went", 0.2)
-    soon("topics", f"{B} --describe --topic r", also=[(r"Isr: (\S+)", lambda m: f"Isr: {sorted(m[1])}")])
+    verify_completed(wide)
+    same("topics", f"{B} --describe --topic r", also=[(r"Isr: (\S+)", lambda m: f"Isr: {sorted(m[1])}")])
 
 
 def leaders_are_elected():
@@ -518,16 +529,17 @@ def leaders_are_elected():
 
 
 if __name__ == "__main__":
-    with Pair(int(os.environ.get("KLAMM_CONTROLLERS", "3"))) as pair:
-        run([cluster_is_identified_and_listed, features_are_described_and_refused, features_go_up_and_down,
-             quorum_is_described,
-             topics_are_created_or_refused, topics_are_listed_and_described,
-             topics_grow_and_go, records_are_written_read_counted_and_deleted, performance_tools_run,
-             log_dirs_are_described, configs_of_topics_are_described_and_altered,
-             configs_of_nodes_are_described, configs_of_brokers_are_altered, loggers_are_altered,
-             subscriptions_to_clients_metrics_are_kept, configs_of_groups_are_kept, quotas_and_credentials_are_kept,
-             acls_and_tokens_are_refused_without_security, partitions_are_reassigned, leaders_are_elected, records_are_consumed_at_speed,
-             groups_are_described_and_configured, configs_are_told_alike_to_clients, what_is_on_disk_is_read,
-             replicas_are_verified,
-             kraft_version_goes_up_once, eligible_leaders_are_those_who_have_everything,
-             tools_go_on_without_the_active_controller, a_broker_leaves_for_good])
+    controllers = int(os.environ.get("KLAMM_CONTROLLERS", "3"))
+    assert controllers == 3 or MODE == "live", "the recording has three controllers: KLAMM_CONTROLLERS needs --live"
+    pair = Pair(controllers, extra=STEADY, engines=ENGINES)
+    run_suite("tools", pair, [
+        cluster_is_identified_and_listed, features_are_described_and_refused, features_go_up_and_down,
+        quorum_is_described, topics_are_created_or_refused, topics_are_listed_and_described, topics_grow_and_go,
+        records_are_written_read_counted_and_deleted, performance_tools_run, log_dirs_are_described,
+        configs_of_topics_are_described_and_altered, configs_of_nodes_are_described, configs_of_brokers_are_altered,
+        loggers_are_altered, subscriptions_to_clients_metrics_are_kept, configs_of_groups_are_kept,
+        quotas_and_credentials_are_kept, acls_and_tokens_are_refused_without_security, partitions_are_reassigned,
+        leaders_are_elected, records_are_consumed_at_speed, groups_are_described_and_configured,
+        configs_are_told_alike_to_clients, what_is_on_disk_is_read, replicas_are_verified, kraft_version_goes_up_once,
+        eligible_leaders_are_those_who_have_everything, tools_go_on_without_the_active_controller,
+        a_broker_leaves_for_good])
