@@ -124,7 +124,10 @@ def judge(cluster, broker, times):
 
 def not_fenced(cluster):
     for node in cluster.nodes():
-        assert "fenced" not in (node.dir / "log.txt").read_text(), node.host
+        log = (node.dir / "log.txt").read_text()
+        assert "fenced" not in log, node.host
+        # A session lasts 1.5 s here, so a busy machine can also let one expire.
+        check_speed("broker_session_expired" not in log, f"{node.host} fenced a broker")
 
 
 def a_device_that_hangs_holds_up_its_own_readers_alone():
@@ -189,10 +192,10 @@ def a_roll_and_a_flush_hold_up_their_own_writers_alone():
         until(lambda: rolled and all(waits), WHOLE_SECONDS, "all are answered", 0.1)
         assert rolled == [[]] and waits == [[[]]] * len(flushed), (rolled, waits)
         assert segments(broker, slow[0]) == 2
+        not_fenced(c)
         broker.kill()
         broker.start()
         assert len(read(c, TOPIC, slow[0], least=1400)) == 1400
-        not_fenced(c)
         return judge(c, broker, times)
 
 
