@@ -5,6 +5,7 @@
  *                                                   a second, at most $MESSAGES in a batch
  *   load consume BROKERS TOPIC COUNT [PID]          reads COUNT records from the beginning
  *   load latency BROKERS TOPIC RATE SECONDS SIZE [PID]  end to end, one record at a time
+ *   load stream  BROKERS TOPIC PAYLOAD_FILE SIZE RATE   runs until standard input closes: load_stream.c
  *   load first   BROKERS TOPIC                      one acknowledged record, as soon as may be
  *   load gaps    BROKERS TOPIC PARTITIONS RATE SIZE the longest silence of a partition: load_gaps.c
  *   load topics  BROKERS                            creates topics: load_topics.c
@@ -131,7 +132,7 @@ rd_kafka_t *client_new(rd_kafka_type_t type, rd_kafka_conf_t *c)
     return k;
 }
 
-static rd_kafka_t *producer(const char *brokers, const char *linger)
+rd_kafka_conf_t *make_producer_conf(const char *brokers, const char *linger)
 {
     rd_kafka_conf_t *c = client_conf(brokers);
 
@@ -141,6 +142,13 @@ static rd_kafka_t *producer(const char *brokers, const char *linger)
     set(c, "queue.buffering.max.messages", "2000000");
     set(c, "acks", getenv("ACKS") ? getenv("ACKS") : "1");
     set(c, "topic.metadata.refresh.interval.ms", "-1");
+    return c;
+}
+
+static rd_kafka_t *producer(const char *brokers, const char *linger)
+{
+    rd_kafka_conf_t *c = make_producer_conf(brokers, linger);
+
     rd_kafka_conf_set_dr_msg_cb(c, on_delivery);
     return client_new(RD_KAFKA_PRODUCER, c);
 }
@@ -192,7 +200,7 @@ static void produce(const char *brokers, const char *topic, int64_t n, size_t si
     free(payload);
 }
 
-static rd_kafka_t *consumer(const char *brokers)
+rd_kafka_t *consumer(const char *brokers)
 {
     rd_kafka_conf_t *c = rd_kafka_conf_new();
 
@@ -210,7 +218,7 @@ static rd_kafka_t *consumer(const char *brokers)
 }
 
 /* Every partition of the topic from `offset`, on one queue. */
-static rd_kafka_queue_t *start_all(rd_kafka_t *k, rd_kafka_topic_t *t, int64_t offset)
+rd_kafka_queue_t *start_all(rd_kafka_t *k, rd_kafka_topic_t *t, int64_t offset)
 {
     rd_kafka_queue_t *q = rd_kafka_queue_new(k);
     const struct rd_kafka_metadata *m;
@@ -379,6 +387,8 @@ int main(int argc, char **argv)
     else if (!strcmp(what, "latency") && argc >= 7)
         latency(argv[2], argv[3], (int)number(argv[4]), (int)number(argv[5]), (size_t)number(argv[6]),
                 argc > 7 ? (int)number(argv[7]) : 0);
+    else if (!strcmp(what, "stream") && argc >= 7)
+        run_stream(argv[2], argv[3], argv[4], (size_t)number(argv[5]), (int)number(argv[6]));
     else if (!strcmp(what, "first") && argc >= 4)
         first(argv[2], argv[3]);
     else if (!strcmp(what, "gaps") && argc >= 7)

@@ -19,6 +19,13 @@ int compare_doubles(const void *a, const void *b);
 rd_kafka_conf_t *client_conf(const char *brokers);
 void set(rd_kafka_conf_t *c, const char *name, const char *value);
 rd_kafka_t *client_new(rd_kafka_type_t type, rd_kafka_conf_t *c); /* moves `c` */
+/* The benchmark producer's configuration, without a delivery callback. */
+rd_kafka_conf_t *make_producer_conf(const char *brokers, const char *linger);
+rd_kafka_t *consumer(const char *brokers);
+rd_kafka_queue_t *start_all(rd_kafka_t *k, rd_kafka_topic_t *t, int64_t offset);
+
+/* Produces until standard input closes: see load_stream.c. */
+void run_stream(const char *brokers, const char *topic, const char *payload_path, size_t size, int rate);
 
 /* Commands on stdin, an answer a line on stdout: see load_gaps.c and load_topics.c. */
 void gaps(const char *brokers, const char *topic, int partitions, int rate, size_t size);

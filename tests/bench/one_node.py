@@ -42,6 +42,7 @@ class Server:
         self.command(*(["format", "--cluster-id", CLUSTER_ID, "--config", self.config] if kind == "klamm" else
                        ["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.config]))
         self.process = None
+        self.after_up = lambda: None  # the harness sets its warm-up here
 
     def argv(self, *words):
         return [BUILD / "klamm-broker" if self.kind == "klamm" else APACHE, *words]
@@ -78,6 +79,7 @@ class Server:
         until(self.registered, 60, f"{self.kind} lists itself", 0.02)
         records.create_topic(self.bootstrap, topic, partitions, 60)
         records.wait_for_leaders(self.bootstrap, topic, partitions, 60)
+        self.after_up()
         return self
 
     def cpu(self):

@@ -1,149 +1,134 @@
-"""klamm-broker against Apache Kafka 4.3.0 on the same work in the same run (tests/bench/run.sh calls this).
+"""Compares klamm with a warm Apache Kafka and with the physical limit. Run it through tests/bench/run.sh.
 
-    tests/bench/run.sh [--quick] [--pairs N] [--only klamm|apache] [P1 P4 ... C1 ...]
-
-Each measure alternates klamm Apache Apache klamm, every run in a fresh directory, with the same client
-(load.c, librdkafka). Printed: every pair, and the geometric mean of the ratios klamm / Apache. CPU is user
-plus system time of the servers' processes from /proc/PID/stat. One node: one_node.py; three brokers and three
-controllers with their defaults: replicated.py, failover.py. What begins
-with C is klamm's alone: operations.py.
+Without names, it runs the published workloads (about 25 minutes on an otherwise idle machine), prints a Markdown
+report, and saves it with the raw results as build/bench/full.md and full.json. A selection is saved as partial.*,
+and a smoke test as quick.*. The report describes the method.
 """
 import argparse
-import math
-import os
-import statistics
+import platform
+import shlex
+import shutil
+import signal
 import sys
+import tempfile
 import time
-import traceback
+from pathlib import Path
 
-import disk
-import failover
-import far
-import groups
-import many
-import one_node
-import control
-import operations
-import replicated
-import transactions
-from clusters import load
-import reading
-import records
-import secure
-import secured_test
-from confluent_kafka import Producer
-from harness import Parts, cluster_request, state_of, until
+import diagnostics
+import machine
+import method
+import report
+from clusters import ROOT
+from creation import measure_creations
+from drivers import CLIENT_JAVA_OPTIONS
+from one_node import APACHE, BUILD
+from published import Benchmark
+from results import Results
+from servers import APACHE_JAVA_OPTIONS
+from workloads import WORKLOADS
 
-MEASURES = {**one_node.MEASURES, **replicated.MEASURES, **failover.MEASURES, **groups.MEASURES,
-            **transactions.MEASURES, **disk.MEASURES, **reading.MEASURES, **many.MEASURES, **secure.MEASURES, **far.MEASURES}
+CREATION = "create-cluster"
+PUBLISHED = [*(workload.name for workload in WORKLOADS), CREATION]
+IDLE_CHECK_SECONDS, IDLE_CHECK_ATTEMPTS = 3, 3
+FREE_GIB_NEEDED = 6  # three replicas of 12 partitions, with what arrives between two retention checks
 
 
-def one_run(kind, start, measure, quick):
-    os.sync()  # what the run before has written is not written on this one's time
-    with start(kind) as servers:
-        return measure(servers, quick)
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="tests/bench/run.sh", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+        epilog="published workloads:\n" + "".join(f"  {w.name:<23}{w.title}\n" for w in WORKLOADS)
+               + f"  {CREATION:<23}CreateCluster to the first acknowledged record\n\n"
+               + f"measures that are {diagnostics.LABEL}:\n  {' '.join(diagnostics.NAMES)}")
+    parser.add_argument("--quick", action="store_true", help="a smoke test whose figures must not be published")
+    parser.add_argument("--pairs", type=int, metavar="N", help="pairs of runs (default: 2, or 1 with --quick)")
+    parser.add_argument("--only", choices=("klamm", "apache", "limit"), help="run one kind of server")
+    parser.add_argument("--data-dir", type=Path, default=Path("/dev/shm"), metavar="DIR",
+                        help="where the published workloads keep their data (default: %(default)s)")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="default: all published workloads")
+    args = parser.parse_intermixed_args()
+    if unknown := [name for name in args.names if name not in (*PUBLISHED, *diagnostics.NAMES)]:
+        parser.error(f"unknown workload {', '.join(unknown)}; --help lists them")
+    if args.pairs is None:
+        args.pairs = 1 if args.quick else 2
+    if args.pairs < 1:
+        parser.error("--pairs must be at least 1")
+    if args.only == "limit" and set(args.names) - set(PUBLISHED):
+        parser.error("only the published workloads have a physical limit")
+    args.data_dir = args.data_dir.resolve()
+    return args
 
 
-def compare(name, args):
-    title, start, measure = MEASURES[name]
-    print(f"{name}: {title}", flush=True)
-    runs = {"klamm": [], "apache": []}
-    for n in range(args.pairs or (2 if args.quick else 4)):
-        for kind in ("klamm", "apache") if n % 2 == 0 else ("apache", "klamm"):
-            if args.only in (None, kind):
-                runs[kind].append(one_run(kind, start, measure, args.quick))
-    for key in (runs["klamm"] or runs["apache"])[0]:
-        print(f"  {key:<32} " + (only(key, runs[args.only]) if args.only else paired(key, runs)), flush=True)
+def check_machine_idle() -> None:
+    for _ in range(IDLE_CHECK_ATTEMPTS):
+        utilisation = machine.measure_utilisation(IDLE_CHECK_SECONDS)
+        if utilisation <= method.IDLE_UTILISATION:
+            return
+    sys.exit(f"The machine is {utilisation:.0%} busy, and a run needs at most {method.IDLE_UTILISATION:.0%}. "
+             "Stop the other programs, or use --quick for a smoke test.")
 
 
-def only(key, runs):
-    return "runs " + "  ".join(f"{r[key]:.4g}" for r in runs)
+def check_prerequisites(data_dir: Path) -> None:
+    if not data_dir.is_dir() or shutil.disk_usage(data_dir).free < FREE_GIB_NEEDED << 30:
+        sys.exit(f"{data_dir} is not a directory with {FREE_GIB_NEEDED} GiB free. Choose another with --data-dir.")
+    if not shutil.which("ss"):
+        sys.exit("The ss command is missing. Install the package iproute2.")
 
 
-def paired(key, runs):
-    pairs = [(a[key], b[key]) for a, b in zip(runs["klamm"], runs["apache"])]
-    ratio = math.exp(statistics.fmean(math.log(a / b) for a, b in pairs))
-    return f"ratio {ratio:7.4f}   pairs " + "  ".join(f"{a:.4g}/{b:.4g}" for a, b in pairs)
+def describe_setup(data_dir: Path) -> dict[str, str]:
+    commit = machine.read_first_line("git", "-C", ROOT, "describe", "--always", "--dirty")
+    apache = next(Path(machine.read_first_line(APACHE)).glob("kafka-clients-*.jar"), Path("unknown"))
+    return {
+        "Command": f"`{shlex.join(['tests/bench/run.sh', *sys.argv[1:]])}`",
+        "Date": time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime()),
+        "Hardware": f"{machine.describe_hardware()}; clients and servers share it",
+        "Kernel": f"{platform.system()} {platform.release()}",
+        "Data file system": f"{machine.describe_file_system(data_dir)} "
+                            f"(cluster creation: {machine.describe_file_system(tempfile.gettempdir())})",
+        "klamm": f"{machine.read_first_line(BUILD / 'klamm-broker', '--version')}, commit {commit}",
+        "Apache Kafka": f"{apache.stem.removeprefix('kafka-clients-')}, each node with `{APACHE_JAVA_OPTIONS}`",
+        "Java": f"{machine.read_first_line('java', '--version')}, clients with `{CLIENT_JAVA_OPTIONS}`",
+        "librdkafka": machine.read_first_line("pkg-config", "--modversion", "rdkafka"),
+    }
 
 
-def first_record(bootstrap):
-    records.create_topic(bootstrap, "bench", 1)
-    load("first", bootstrap, "bench")
+def run_published(names: list[str], args: argparse.Namespace) -> list[str]:
+    """Returns the failures."""
+    check_prerequisites(args.data_dir)
+    is_full = set(names) == set(PUBLISHED) and not args.only
+    output = ROOT / "build/bench" / ("quick" if args.quick else "full" if is_full else "partial")
+    results = Results(args.quick, describe_setup(args.data_dir))
+    with tempfile.TemporaryDirectory(prefix="klamm-bench-", dir=args.data_dir) as directory:
+        benchmark = Benchmark(results, Path(directory), output)
+        if CREATION in names and args.only in (None, "klamm"):
+            try:
+                results.creation_seconds = measure_creations(args.quick)[1]
+            except Exception as error:
+                benchmark.record_failure(CREATION, error)
+            benchmark.save_results()
+        benchmark.run_workloads([w for w in WORKLOADS if w.name in names], args.pairs, args.only)
+        results.complete = True
+        benchmark.save_results()
+    print(f"Saved {output}.md and {output}.json", file=sys.stderr)
+    print(report.format_report(results), end="", flush=True)
+    return results.failures
 
 
-def first_secured_record(parts, bootstrap):
-    config = secured_test.tls(parts, bootstrap)
-    records.create_topic(bootstrap, "bench", 1, client=config)
-    producer = Producer({**config, "linger.ms": 0})
-    producer.produce("bench", b"first")
-    assert producer.flush(30) == 0
-
-
-def lives(quick, title, request, first):
-    """CreateCluster to ACTIVE, and to what `first` does, over 20 runs."""
-    active, acknowledged = [], []
-    with Parts() as parts:
-        parts.start()
-        client = parts.client()
-        until(lambda: all("agent_ready" in (parts.dir / f"logs/agent-{z}.log").read_text() for z in "abc"), 20)
-        for n in range(5 if quick else 20):
-            began = time.monotonic()
-            arn = client.create_cluster(**request(f"c{n}"))["ClusterArn"]
-            until(lambda: state_of(client, arn) == "ACTIVE", 60, "ACTIVE", 0.005)
-            active.append(time.monotonic() - began)
-            first(parts, client.get_bootstrap_brokers(ClusterArn=arn))
-            acknowledged.append(time.monotonic() - began)
-            client.delete_cluster(ClusterArn=arn)
-            until(lambda: state_of(client, arn) == "GONE", 60, "gone")
-    print(f"{title}, 3 brokers, {len(active)} runs (Amazon MSK: 15 to 45 minutes)")
-    for name, seconds in (("to ACTIVE", active), ("to the first acknowledged record", acknowledged)):
-        ordered = sorted(seconds)
-        print(f"  {name:<33} p50 {statistics.median(ordered):.3f} s  max {ordered[-1]:.3f} s   "
-              + " ".join(f"{s:.3f}" for s in seconds), flush=True)
-
-
-def c1(quick):
-    lives(quick, "C1: CreateCluster", cluster_request, lambda _, ways: first_record(ways["BootstrapBrokerString"]))
-
-
-def c1_secured(quick):
-    def request(name):
-        return secured_test.request(name, Sasl={"Scram": {"Enabled": True}, "Iam": {"Enabled": True}},
-                                    Unauthenticated={"Enabled": True})
-    lives(quick, "C1-secured: CreateCluster with TLS, SCRAM and IAM", request,
-          lambda parts, ways: first_secured_record(parts, ways["BootstrapBrokerStringTls"]))
-
-
-ALONE = {"C1": c1, "C1-secured": c1_secured, "C2": operations.c2, "C3": operations.c3, "C4": control.c4, "C5": control.c5, "C6": operations.c6}
-
-
-def measured(name, args):
-    """False: it could not be measured, and the others go on."""
-    try:
-        if name in ALONE:
-            ALONE[name](args.quick)
-        else:
-            compare(name, args)
-        return True
-    except Exception:  # of whatever kind
-        traceback.print_exc(file=sys.stdout)
-        return False
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--quick", action="store_true", help="small work, two pairs")
-    parser.add_argument("--pairs", type=int, help="pairs per measure (default 4, quick 2)")
-    parser.add_argument("--only", choices=("klamm", "apache"), help="no pairs: one kind by itself")
-    parser.add_argument("measures", nargs="*", help="default: all")
-    args = parser.parse_args()
-    unknown = set(args.measures) - {*MEASURES, *ALONE}
-    if unknown:
-        parser.error(f"no measure {', '.join(sorted(unknown))}: one of {', '.join([*MEASURES, *ALONE])}")
-    failed = [name for name in args.measures or [*MEASURES, *ALONE] if not measured(name, args)]
-    print(f"{len(failed)} failed" + "".join(f" {name}" for name in failed))
-    return 1 if failed else 0
+def main() -> int:
+    args = parse_arguments()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # stops the servers and removes their data
+    if not args.quick:
+        check_machine_idle()
+    failures = [name for name in args.names if name in diagnostics.NAMES
+                and not diagnostics.run_diagnostic(name, args.pairs, args.only, args.quick)]
+    if names := [name for name in args.names or PUBLISHED if name in PUBLISHED]:
+        failures += run_published(names, args)
+    for failure in failures:
+        print(f"Failed: {failure}", file=sys.stderr)
+    return 1 if failures else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit("Interrupted.")

@@ -1,12 +1,14 @@
 #!/bin/sh
-# Builds klamm in mode rel and the client, then compares with Apache Kafka: see run.py.
-#   tests/bench/run.sh [--quick] [--pairs N] [--only klamm|apache] [P1 P4 ... C1 ...]
+# Builds klamm in release mode and the benchmark clients, then runs the benchmarks. See --help and run.py.
+#   tests/bench/run.sh [--quick] [--pairs N] [--only klamm|apache|limit] [--data-dir DIR] [NAME ...]
 set -eu
 cd "$(dirname "$0")/../.."
 scripts/deps.sh interop
 make -s -j"$(nproc)" MODE=rel CC="${CC:-gcc}" programs build/rel/tests/hosts/switch
 export KLAMM_BUILD="$PWD/build/rel" KLAMM_LOAD="$PWD/build/rel/load"
 ${CC:-gcc} -O2 -std=gnu17 -D_GNU_SOURCE -pthread -I. -o "$KLAMM_LOAD" tests/bench/load*.c -lrdkafka
+${CC:-gcc} -O2 -std=gnu17 -D_GNU_SOURCE -pthread -I. -o "$KLAMM_BUILD/limit" tests/bench/limit*.c \
+    tests/bench/load_progress.c -lssl -lcrypto
 for client in storm pump; do
     tests/bench/client.sh "$KLAMM_BUILD" "$KLAMM_BUILD/$client"
 done

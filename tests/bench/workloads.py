@@ -1,0 +1,65 @@
+"""The published workloads and their timing."""
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from method import Timing
+
+APACHE_FIRST_WARM_UP_SECONDS = 60  # of load on a new JVM, before its first measurement
+EXTRA_WARM_UP_SECONDS = 25  # beyond the minimum, before a run is marked
+WINDOW_SECONDS = 2
+MEASURE_SECONDS = 15
+QUICK_TIMING = Timing(min_warm_up=3, max_warm_up=3, window=1, measure=2)
+LIMIT_TIMING = Timing(min_warm_up=3, max_warm_up=8, window=1, measure=MEASURE_SECONDS)
+
+
+class Kind(Enum):
+    JAVA = auto()  # ProducerPerformance and ConsumerPerformance at a fixed rate
+    FULL_SPEED = auto()  # librdkafka producers
+    LATENCY = auto()  # a librdkafka producer and consumer at a fixed rate, one record per request
+
+
+@dataclass(frozen=True)
+class Workload:
+    name: str
+    title: str
+    kind: Kind
+    nodes: int = 1
+    rate: int | None = None  # records per second; None: full speed
+    record_bytes: int = 1024  # the Java producer sends whole lines of the payload file, which have about this size
+    partitions: int = 12
+    producers: int = 1
+    tls: bool = False
+    client_compression: str | None = None
+    topic_compression: str | None = None
+    no_limit_reason: str | None = None
+
+
+WORKLOADS = (
+    Workload("java-plaintext", "Java clients, 20,000 records/s", Kind.JAVA, rate=20_000),
+    Workload("java-zstd", "Java clients, 10,000 records/s, zstd", Kind.JAVA, rate=10_000, client_compression="zstd"),
+    Workload("java-tls", "Java clients, 20,000 records/s, TLS", Kind.JAVA, rate=20_000, tls=True),
+    Workload("throughput-1kib", "librdkafka at full speed, 1 KiB records", Kind.FULL_SPEED),
+    Workload("throughput-100b", "librdkafka at full speed, 100 B records", Kind.FULL_SPEED, record_bytes=100),
+    Workload("latency", "End to end, 1,000 records/s of 200 B", Kind.LATENCY, rate=1000, record_bytes=200,
+             partitions=1),
+    Workload("broker-gzip", "Two producers at full speed, the broker compresses with gzip", Kind.FULL_SPEED,
+             producers=2, topic_compression="gzip",
+             no_limit_reason="compression dominates the cost, and the limit program only makes system calls"),
+    Workload("replicated-java", "Three nodes, Java clients, 5,000 records/s", Kind.JAVA, nodes=3, rate=5000),
+    Workload("replicated-throughput", "Three nodes, librdkafka at full speed, 1 KiB records", Kind.FULL_SPEED,
+             nodes=3),
+    Workload("replicated-latency", "Three nodes, end to end, 1,000 records/s of 200 B", Kind.LATENCY, nodes=3,
+             rate=1000, record_bytes=200, partitions=1),
+)
+
+
+def choose_timing(workload: Workload, engine: str, loaded_seconds: float, quick: bool) -> Timing:
+    """`loaded_seconds` is how long the running servers have been under load already."""
+    if quick:
+        return QUICK_TIMING
+    if engine == "limit":
+        return LIMIT_TIMING
+    minimum = 10 if workload.kind is Kind.JAVA else 6  # Java clients need time to compile as well
+    if engine == "apache":
+        minimum = max(minimum, APACHE_FIRST_WARM_UP_SECONDS - int(loaded_seconds))
+    return Timing(minimum, minimum + EXTRA_WARM_UP_SECONDS, WINDOW_SECONDS, MEASURE_SECONDS)
