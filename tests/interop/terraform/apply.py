@@ -1,19 +1,23 @@
 """Applies main.tf and iam.tf in steps. After each, a plan has nothing to change.
 
-    apply.py KLAMMD [PLUGINS]"""
+    apply.py KLAMMD PLUGINS"""
 import json
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "integration/rest"))
 from klammd import KEY, REGION, Klammd
+from provider import serve_provider
 from terraform_test import Topics
 
+TOOL = os.environ.get("KLAMM_TERRAFORM", "terraform")
 WITHOUT_IMPORT = ("aws_iam_group_membership", "aws_iam_policy_attachment")  # applied anew, which changes nothing
 DIMENSION = "kafka:broker-storage:VolumeSize"
 
@@ -28,12 +32,23 @@ class Terraform:
         self.env = {k: v for k, v in os.environ.items() if not k.startswith(("AWS_", "TF_"))}
         self.env.update(TF_VAR_endpoint=klammd.endpoint, AWS_ACCESS_KEY_ID=KEY, AWS_SECRET_ACCESS_KEY=klammd.secret,
                         AWS_REGION=REGION, AWS_EC2_METADATA_DISABLED="true", CHECKPOINT_DISABLE="1",
-                        TF_CLI_CONFIG_FILE=str(self.directory / "rc"), NO_PROXY="*")
+                        TF_CLI_CONFIG_FILE=str(self.directory / "rc"), NO_PROXY="*",
+                        AWS_ENDPOINT_URL=klammd.endpoint, AWS_CONFIG_FILE=os.devnull,
+                        AWS_SHARED_CREDENTIALS_FILE=os.devnull)
+
+    @contextmanager
+    def attach_provider(self, plugins: str) -> Iterator[None]:
+        """Starts the provider and initializes the directory. With -plugin-dir, init contacts no registry."""
+        mirror = Path(plugins).resolve()
+        with serve_provider(mirror, self.env) as address:
+            self.env["TF_REATTACH_PROVIDERS"] = address
+            self.run("init", "-no-color", f"-plugin-dir={mirror}")
+            yield
 
     def run(self, *words: str) -> str:
-        done = subprocess.run(["terraform", *words], check=False, cwd=self.directory, env=self.env, capture_output=True,
-                              text=True)
-        assert done.returncode == 0, f"terraform {' '.join(words)}: {done.returncode}\n{done.stdout}\n{done.stderr}"
+        done = subprocess.run([TOOL, *words], check=False, cwd=self.directory, env=self.env, capture_output=True,
+                              text=True, timeout=900)
+        assert done.returncode == 0, f"{TOOL} {' '.join(words)}: {done.returncode}\n{done.stdout}\n{done.stderr}"
         return done.stdout
 
     def apply(self, step: int) -> None:
@@ -88,15 +103,14 @@ def main() -> None:
         with tempfile.TemporaryDirectory(prefix="klamm-tf-") as directory:
             terraform = Terraform(klammd, directory)
             shutil.copy(HERE / "iam.tf", directory)
-            terraform.run("init", *(f"-plugin-dir={Path(p).resolve()}" for p in sys.argv[2:]))
-            terraform.apply(0)
-            terraform.apply(1)
-            terraform.forget()
-            terraform.apply(1)
-            terraform.run("destroy", "-no-color", "-input=false", "-auto-approve")
+            with terraform.attach_provider(sys.argv[2]):
+                terraform.apply(0)
+                terraform.apply(1)
+                terraform.forget()
+                terraform.apply(1)
+                terraform.run("destroy", "-no-color", "-input=false", "-auto-approve")
     finally:
         klammd.stop()
-    print("1 passed, 0 failed")
 
 
 if __name__ == "__main__":

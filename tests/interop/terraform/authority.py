@@ -1,6 +1,6 @@
 """Applies authority.tf: authorities and certificates, which openssl verifies. A plan after it has nothing to change.
 
-    authority.py KLAMMD [PLUGINS]"""
+    authority.py KLAMMD PLUGINS"""
 import json
 import shutil
 import subprocess
@@ -33,14 +33,13 @@ def main() -> None:
             shutil.copy(HERE / "authority.tf", directory / "main.tf")
             openssl(directory, "req", "-new", "-nodes", "-newkey", "rsa:2048", "-subj", "/O=klamm/CN=alice", "-keyout", "alice.key",
                     "-out", "alice.csr")
-            terraform.run("init", *(f"-plugin-dir={Path(p).resolve()}" for p in sys.argv[2:]))
-            terraform.apply(0)
-            verify(directory, json.loads(terraform.run("output", "-json")))
-            terraform.apply(1)
-            terraform.run("destroy", "-no-color", "-input=false", "-auto-approve")
+            with terraform.attach_provider(sys.argv[2]):
+                terraform.apply(0)
+                verify(directory, json.loads(terraform.run("output", "-json")))
+                terraform.apply(1)
+                terraform.run("destroy", "-no-color", "-input=false", "-auto-approve")
     finally:
         klammd.stop()
-    print("1 passed, 0 failed")
 
 
 if __name__ == "__main__":

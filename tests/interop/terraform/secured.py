@@ -1,6 +1,6 @@
 """Applies secured.tf on real brokers. A plan after it has nothing to change, and each client that it makes gets in.
 
-    secured.py KLAMMD [PLUGINS]"""
+    secured.py KLAMMD PLUGINS"""
 import json
 import shutil
 import sys
@@ -60,13 +60,12 @@ def main() -> None:
         shutil.copy(HERE / "secured.tf", terraform.directory / "main.tf")
         openssl(terraform.directory, "req", "-new", "-nodes", "-newkey", "rsa:2048", "-subj", "/CN=carol", "-keyout", "carol.key",
                 "-out", "carol.csr")
-        terraform.run("init", *(f"-plugin-dir={Path(p).resolve()}" for p in sys.argv[2:]))
-        check(parts, terraform, 0)
-        check(parts, terraform, 1)
-        terraform.run("destroy", "-no-color", "-input=false", "-auto-approve")
+        with terraform.attach_provider(sys.argv[2]):
+            check(parts, terraform, 0)
+            check(parts, terraform, 1)
+            terraform.run("destroy", "-no-color", "-input=false", "-auto-approve")
         left = parts.client().list_clusters()["ClusterInfoList"]
         assert left == [], left
-    print("1 passed, 0 failed")
 
 
 if __name__ == "__main__":
