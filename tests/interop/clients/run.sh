@@ -4,6 +4,7 @@
 # KLAMM_BUILD chooses the programs (default build/debug).
 set -u
 cd "$(dirname "$0")/../../.." || exit 2
+tests/interop/require.sh java javac mvn || exit 1
 build=${KLAMM_BUILD:-build/debug}
 tmp=$(mktemp -d /tmp/klamm-interop-clients-XXXXXX)
 port=$((RANDOM % 10000 + 20000))

@@ -6,6 +6,7 @@
 # seed is printed.
 set -u -o pipefail
 cd "$(dirname "$0")/../../.." || exit 2
+tests/interop/require.sh java javac mvn python3 || exit 1
 mode=${KLAMM_MODE:-debug}
 b=build/$mode
 here=tests/interop/codec

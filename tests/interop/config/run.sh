@@ -4,5 +4,6 @@
 #   tests/interop/config/run.sh [FILES [CHANGES]]    how many (3200, 10400): about a minute
 set -u
 cd "$(dirname "$0")"
+../require.sh java javac mvn || exit 1
 python=$(../../integration/venv.sh) || exit 1
 PYTHONDONTWRITEBYTECODE=1 exec "$python" config_interop.py "$@"

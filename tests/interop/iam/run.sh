@@ -3,6 +3,7 @@
 # of klamm. About two minutes.
 set -eu
 cd "$(dirname "$0")"
+../require.sh java javac mvn node npm || exit 1
 jars=${KLAMM_MSK_IAM_DIR:-$(cd ../../.. && pwd)/build/msk-iam}
 if ! cmp -s pom.xml "$jars/pom.xml" || ! cmp -s package.json "$jars/node/package.json"; then
     rm -rf "$jars"

@@ -4,6 +4,7 @@
 # KLAMM_MODE chooses the build (default debug).
 set -u
 cd "$(dirname "$0")/../../.." || exit 2
+tests/interop/require.sh java javac mvn || exit 1
 mode=${KLAMM_MODE:-debug}
 b=build/$mode
 apache=tests/interop/apache.sh

@@ -3,5 +3,6 @@
 # are cut back; in the end the logs are the same bytes. About three minutes.
 set -u
 cd "$(dirname "$0")"
+../require.sh java javac mvn || exit 1
 python=$(../../integration/venv.sh) || exit 1
 PYTHONDONTWRITEBYTECODE=1 exec "$python" replication_interop.py "$@"

@@ -3,5 +3,6 @@
 # cluster of both kinds whose nodes log in at each other. Under two minutes.
 set -u
 cd "$(dirname "$0")" || exit 1
+../require.sh java javac mvn || exit 1
 python=$(../../integration/venv.sh) || exit 1
 PYTHONDONTWRITEBYTECODE=1 exec "$python" sasl_interop.py "$@"

@@ -3,11 +3,9 @@
 # fetches the clients once.
 set -eu
 cd "$(dirname "$0")"
+../require.sh java javac mvn keytool openssl go node npm || exit 1
 build=${KLAMM_BUILD:-$(cd ../../.. && pwd)/build/debug}
 clients=$build/interop-security
-for program in go node npm; do
-    command -v $program >/dev/null || { echo "FAIL  $program is not on PATH: the clients of Go and JavaScript need it"; exit 1; }
-done
 mkdir -p "$clients"
 (cd go && go build -o "$clients/go-client" .)
 cp node/client.js node/package.json "$clients"

@@ -3,5 +3,6 @@
 # and coordinators of both kinds in one cluster. About four minutes.
 set -u
 cd "$(dirname "$0")"
+../require.sh java javac mvn || exit 1
 python=$(../../integration/venv.sh) || exit 1
 PYTHONDONTWRITEBYTECODE=1 exec "$python" share_interop.py "$@"

@@ -3,5 +3,6 @@
 # names of tests as arguments choose.
 set -u
 cd "$(dirname "$0")" || exit 1
+../require.sh java javac mvn keytool openssl || exit 1
 python=$(../../integration/venv.sh) || exit 1
 PYTHONDONTWRITEBYTECODE=1 exec "$python" tls_interop.py "$@"
