@@ -10,6 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "tests/integration"))
+sys.path.insert(0, str(ROOT / "tests/interop/tools"))
 from delegation_tokens_test import (
     CREATE,
     EXPIRE,
@@ -22,6 +23,7 @@ from delegation_tokens_test import (
     by_token,
 )
 from harness import run, until
+from metadata_log import wait_until_applied
 from raw import text
 from sasl_test import NODES, SASL_PORT, SaslCluster, replicates
 
@@ -137,8 +139,11 @@ def token_answers(c: SaslCluster) -> dict[str, object]:
     time.sleep(1.1)
     said["over"] = [who.change(api, short, 1) for who in (paula, otto) for api in (RENEW, EXPIRE)]
     said["ended"] = otto.change(EXPIRE, short, -1)[0]
-    # Apache Kafka's controller answers before it has forgotten the token.
-    said["unknown"] = until(lambda: gone if (gone := otto.change(EXPIRE, short, -1))[0] else None, 10, "the token has gone")
+    # Apache Kafka's controller answers before it has removed the token from its cache.
+    wait_until_applied(c)
+    assert short.id not in [t.id for t in otto.describe()[1]]
+    said["unknown"] = otto.change(EXPIRE, short, -1)
+    assert said["unknown"][0], "a removed token can still be expired"
     return said
 
 
