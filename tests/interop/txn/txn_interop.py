@@ -110,6 +110,8 @@ def the_transactions_tool_says_the_same_of_both_kinds():
         held = [three_transactions(c) for c in pair.clusters.values()]
         failures = []
         for words in TOLD + ENDED:
+            pair.wait("every ended transaction has its markers", lambda engine: "Prepare" not in pair.one(
+                engine, "transactions", "--bootstrap-server", "$B", "list"))
             try:
                 pair.same("transactions", "--bootstrap-server $B", *map(str, words), also=TIMES, sort=words[0] == "list")
             except AssertionError as e:  # the others are compared all the same
