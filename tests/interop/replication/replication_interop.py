@@ -23,12 +23,14 @@ from replication_test import TOPIC, Cluster, account, read, write  # noqa: E402
 KLAMM, APACHE = 1, 2
 WHOLE_SECONDS = 60
 SLOW = {"broker.session.timeout.ms": 6000, "broker.heartbeat.interval.ms": 500, "replica.lag.time.max.ms": 3000}
+# For tests without faults: a pause of the machine must not fence a broker or shrink an in-sync set.
+PATIENT = {"broker.session.timeout.ms": 120000, "replica.lag.time.max.ms": 120000}
 
 
-def pair(controller):
+def pair(controller, extra=None):
     """The nodes of two kinds: a broker of each."""
-    return Cluster({**SLOW, "log.segment.bytes": 1048576, "default.replication.factor": 2}, (controller,),
-                   ("klamm", "apache"))
+    return Cluster({**SLOW, "log.segment.bytes": 1048576, "default.replication.factor": 2, **(extra or {})},
+                   (controller,), ("klamm", "apache"))
 
 
 def both_ways(cluster, topic, **config):
@@ -53,7 +55,7 @@ def dump(cluster, topic):
 
 
 def replicate(controller):
-    with pair(controller) as c:
+    with pair(controller, PATIENT) as c:
         both_ways(c, "same")
         for i in (0, 1):
             for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
