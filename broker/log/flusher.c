@@ -296,8 +296,17 @@ static void end_of_turn(struct loop_task *t)
 {
     struct flusher *f = container_of(t, struct flusher, start);
 
-    while (!list_empty(&f->urgent))
-        begin(f, list_item(f->urgent.next, struct log, flusher_node));
+    while (!list_empty(&f->urgent)) {
+        struct log *l = list_item(f->urgent.next, struct log, flusher_node);
+
+        if (is_urgent(l)) {
+            begin(f, l);
+            continue;
+        }
+        /* A flush that ended later in this turn has served the waiters. */
+        list_remove(&l->flusher_node);
+        log_flusher_note(l);
+    }
 }
 
 /* --- coming and going --- */
