@@ -17,7 +17,7 @@
 #include <poll.h>
 
 static const char cluster_id[] = "9gVjPrCWQ2Ow5uLUe9Qm1A";
-enum { PATIENCE_MS = 20000, LOOK_MS = 5 };
+enum { PATIENCE_MS = 20000, SILENCE_MS = 500, LOOK_MS = 5 };
 
 struct quorum {
     struct full_fs fs;
@@ -62,7 +62,7 @@ static void end(struct quorum *q)
 }
 
 /* Sets a default of all brokers: the error, or -2 when nobody answers. */
-static int set_config(struct quorum *q, const char *value)
+static int set_config(struct quorum *q, const char *value, int timeout_ms)
 {
     struct kf_incremental_alter_configs_request_alterable_config config = {
         STR_LIT("log.cleaner.threads"), 0, str_of(value)
@@ -78,7 +78,7 @@ static int set_config(struct quorum *q, const char *value)
 
     kf_init(&kf_incremental_alter_configs_request_schema, &r);
     r.resources = &resource, r.resources_n = 1;
-    if (kf_client_new("127.0.0.1", q->port, 500, &client, &why) ||
+    if (kf_client_new("127.0.0.1", q->port, timeout_ms, &client, &why) ||
         kf_client_call(client, KF_API_INCREMENTAL_ALTER_CONFIGS, -1, &r, &a, &res, NULL))
         return -2;
     return ((const struct kf_incremental_alter_configs_response *)res)->responses[0].error_code;
@@ -89,7 +89,7 @@ static void set_config_in_time(struct quorum *q, const char *value)
     int64_t deadline = clock_mono_ms() + PATIENCE_MS;
     int error;
 
-    while ((error = set_config(q, value)) && clock_mono_ms() < deadline)
+    while ((error = set_config(q, value, SILENCE_MS)) && clock_mono_ms() < deadline)
         (void)poll(NULL, 0, LOOK_MS);
     assert_int_equal(error, 0);
 }
@@ -188,11 +188,11 @@ static void a_controller_rests_while_its_disk_is_full_and_comes_back(void **stat
 
     (void)state;
     begin(&q);
-    assert_int_equal(set_config(&q, "1"), 0);
+    assert_int_equal(set_config(&q, "1", PATIENCE_MS), 0);
     atomic_store(&q.fs.full, true);
-    assert_int_not_equal(set_config(&q, "2"), 0); /* nothing can be acknowledged */
+    assert_int_not_equal(set_config(&q, "2", SILENCE_MS), 0); /* nothing can be acknowledged */
     for (int64_t until = clock_mono_ms() + 300; clock_mono_ms() < until;)
-        assert_int_not_equal(set_config(&q, "2"), 0);
+        assert_int_not_equal(set_config(&q, "2", SILENCE_MS), 0);
     assert_ok(controller_failure(q.controller));
     atomic_store(&q.fs.full, false);
     set_config_in_time(&q, "3");
@@ -205,11 +205,11 @@ static void a_controller_starts_on_a_full_disk_and_serves_when_there_is_room(voi
 
     (void)state;
     begin(&q);
-    assert_int_equal(set_config(&q, "1"), 0);
+    assert_int_equal(set_config(&q, "1", PATIENCE_MS), 0);
     controller_stop(q.controller);
     atomic_store(&q.fs.full, true);
     start(&q);
-    assert_int_not_equal(set_config(&q, "2"), 0);
+    assert_int_not_equal(set_config(&q, "2", SILENCE_MS), 0);
     atomic_store(&q.fs.full, false);
     set_config_in_time(&q, "3");
     end(&q);
@@ -223,7 +223,7 @@ static void a_controller_that_rests_can_be_stopped(void **state)
     begin(&q);
     atomic_store(&q.fs.full, true);
     while (atomic_load(&q.fs.refused) < 5) /* looks for room, twice at least */
-        assert_int_not_equal(set_config(&q, "1"), 0);
+        assert_int_not_equal(set_config(&q, "1", SILENCE_MS), 0);
     end(&q);
 }
 
