@@ -7,7 +7,8 @@
 # `N passed, N failed`. A suite that says neither, or exits non-zero without a failure of its own,
 # counts as one failed test: nothing passes by silence. What failed is told again at the end, first
 # with what it said, then in a line each: a reader who has only the last lines can name it.
-# Tests that this machine cannot run (cmocka's `[  SKIPPED ] NAME`, or `SKIP NAME`) are listed before the failures.
+# Tests that this machine cannot run (cmocka's `[  SKIPPED ] NAME`, or a line with `NOT SHOWN ON THIS MACHINE`)
+# are listed before the failures.
 set -u
 
 # The failed tests of a log, each with what it said, but the last lines when it names none.
@@ -40,7 +41,7 @@ run_suite() { # LOGS NAME=COMMAND: NAME.log, NAME.counts, and of failures NAME.f
         names "$of.log" | sed "s/^/failed: $name: /" >"$of.failed"
         [ -s "$of.failed" ] || echo "failed: $name (exit $status)" >"$of.failed"
     fi
-    sed -nE "s/^(\[  SKIPPED \]|SKIP) +([^0-9].*)/skipped: $name: \2/p" "$of.log" | sort -u >"$of.skipped"
+    sed -nE "s/^\[  SKIPPED \] ([^0-9].*)/skipped: $name: \1/p; s/.*NOT SHOWN ON THIS MACHINE.*/skipped: $name: &/p" "$of.log" | sort -u >"$of.skipped"
     echo "suite $name: $ok ok, $bad bad, $(($(date +%s) - began)) s"
     echo "$ok $bad" >"$of.counts"
 }
