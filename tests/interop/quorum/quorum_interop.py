@@ -11,9 +11,9 @@ ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "tests/integration"))
 sys.path.insert(0, str(ROOT / "tests/interop/tools"))
 sys.path.insert(0, str(ROOT / "tests/faults"))
-from confluent_kafka import KafkaException  # noqa: E402
 from confluent_kafka.admin import NewTopic  # noqa: E402
 from harness import run, until  # noqa: E402
+from metadata_log import wait_until_applied  # noqa: E402
 from nodes import CONTROLLER_PORT, Node  # noqa: E402
 from replication_test import WHOLE_SECONDS, Cluster, log_bytes, read, write  # noqa: E402
 from tools import Tools  # noqa: E402
@@ -122,16 +122,14 @@ def voters(cluster):
 
 
 def create(cluster, name):
-    """A topic, tried until a controller takes it."""
+    """Creates a topic with one request, once every running node follows an active controller."""
+    wait_until_applied(cluster)
+    until(lambda: cluster.brokers_up() == sum(b.running() for b in cluster.brokers), WHOLE_SECONDS,
+          "the running brokers are unfenced", 0.1)
     admin = cluster.admin()  # an operation ends with the client that nobody holds
-
-    def made():
-        try:
-            admin.create_topics([NewTopic(name, 1, replication_factor=1)], request_timeout=5)[name].result(10)
-            return True
-        except KafkaException as e:
-            return e.args[0].name() == "TOPIC_ALREADY_EXISTS"
-    until(made, WHOLE_SECONDS, f"topic {name}", 0.1)
+    topic = NewTopic(name, 1, replication_factor=1)
+    admin.create_topics([topic], request_timeout=WHOLE_SECONDS, operation_timeout=WHOLE_SECONDS)[name].result()
+    wait_until_applied(cluster)
 
 
 def caught_up(cluster):
@@ -230,12 +228,13 @@ def a_static_quorum_becomes_a_dynamic_one():
                 old.start()
                 caught_up(c)
 
-            def upgraded():
-                status, text = TOOLS.run("features", "--bootstrap-controller", controllers_of(c), "upgrade",
-                                         "--feature", "kraft.version=1")
-                assert status == 0 or "kraft.version" in text or "Timeout" in text, text
-                return status == 0
-            until(upgraded, WHOLE_SECONDS, "kraft.version 1", 0.3)
+            upgrade = ("features", "--bootstrap-controller", controllers_of(c),
+                       "upgrade", "--feature", "kraft.version=1")
+            wait_until_applied(c)
+            until(lambda: TOOLS.run(*upgrade, "--dry-run")[0] == 0, WHOLE_SECONDS,
+                  "the leader knows the supported versions of every voter", 0.3)
+            status, text = TOOLS.run(*upgrade)
+            assert status == 0, text
             until(lambda: all(row[1] != "AAAAAAAAAAAAAAAAAAAAAA" for row in voters(c).values()) and len(voters(c)) == 3,
                   WHOLE_SECONDS, "voters with directory ids", 0.2)
             create(c, "raised")
@@ -271,20 +270,17 @@ def voters_come_and_go_by_apaches_tool():
         until(lambda: c.brokers_up() == 1, 2 * WHOLE_SECONDS, "the broker is up", 0.2)
         until(lambda: sorted(voters(c)) == [101, 102, 103], WHOLE_SECONDS, "the voters are described", 0.2)
         for new, old in ((c.controllers[3], c.controllers[0]), (c.controllers[4], c.controllers[1])):
-            def add():
-                status, text = TOOLS.run("metadata-quorum", "--command-config", new.dir / "server.properties",
-                                         "--bootstrap-controller", controllers_of(c), "add-controller")
-                # UnsupportedVersion: the tool asked the new one, of Apache Kafka's kind, before it had read the metadata.
-                assert status == 0 or re.search("Timeout|TimedOut|timed out|UnsupportedVersion", text), text
-                return status == 0
-            until(add, WHOLE_SECONDS, f"controller {new.id} is a voter", 0.3)
+            wait_until_applied(c)  # the tool may ask any controller, and the leader refuses a voter that lags
+            active(c)
+            status, text = TOOLS.run("metadata-quorum", "--command-config", new.dir / "server.properties",
+                                     "--bootstrap-controller", controllers_of(c), "add-controller")
+            assert status == 0, text
             until(lambda: new.id in voters(c), WHOLE_SECONDS, "it is described", 0.2)
-
-            def remove():
-                status, text = TOOLS.run("metadata-quorum", "--bootstrap-controller", controllers_of(c), "remove-controller",
-                                         "--controller-id", str(old.id), "--controller-directory-id", old.directory_id())
-                return status == 0 or "VoterNotFound" in text
-            until(remove, WHOLE_SECONDS, f"controller {old.id} is no voter", 0.3)
+            wait_until_applied(c)
+            status, text = TOOLS.run("metadata-quorum", "--bootstrap-controller", controllers_of(c),
+                                     "remove-controller", "--controller-id", old.id,
+                                     "--controller-directory-id", old.directory_id())
+            assert status == 0, text
             until(lambda: old.id not in voters(c), WHOLE_SECONDS, "it is not described", 0.2)
             old.kill()
             create(c, f"without{old.id}")
@@ -317,12 +313,9 @@ def a_voter_is_asked_before_it_is_let_in():
         key = f"ReplicaKey(id={new.id}, directoryId={new.directory_id()})"
         assert status and f"New voter {key} is not ready to receive requests" in text, text
         new.start()
-
-        def add():
-            status, text = tool("add-controller")
-            assert status == 0 or "lagging" in text or "not ready" in text, text
-            return status == 0
-        until(add, WHOLE_SECONDS, "it is a voter", 0.3)
+        wait_until_applied(c)
+        status, text = tool("add-controller")
+        assert status == 0, text
         status, text = tool("add-controller")
         assert status and f"The voter id for {key} is already part of the set of voters [" in text, text
         gone = ("remove-controller", "--controller-id", "77", "--controller-directory-id", new.directory_id())
