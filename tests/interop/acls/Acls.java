@@ -45,6 +45,7 @@ public final class Acls {
     static final String[] THERE = {"t1", "t2", "ta", "tb", "u1", "u2"}, TOPICS = {"t1", "t2", "ta", "tb", "u1", "u2", "nope", "u3"};
     static final String[] GROUPS = {"g1", "g2", "ga", "h1", "h2"}, TRANSACTIONS = {"x1", "x2", "xa", "y1"};
     static final int DIFFERENCES_MAX = 12, REQUESTS = 300;
+    static final Set<Integer> COORDINATOR_NOT_READY = Set.of(14, 15, 16);
 
     static Random random;
     static String[] clients;
@@ -452,23 +453,47 @@ public final class Acls {
     static final String ALL_ACLS = "{\"resourceTypeFilter\":1,\"resourceNameFilter\":null,\"patternTypeFilter\":1,\"principalFilter\":null,"
         + "\"hostFilter\":null,\"operation\":1,\"permissionType\":1";
 
-    static JsonNode latest(Cluster c, String admin, String name, String json) throws Exception {
+    static JsonNode latest(Cluster c, String admin, boolean controls, String name, String json) throws Exception {
         ApiMessageType api = api(name);
-        return c.ask(admin, false, new Request(api, api.highestSupportedVersion(false), json, null));
+        return c.ask(admin, controls, new Request(api, api.highestSupportedVersion(false), json, null));
     }
 
-    static int count(Cluster c, String admin) throws Exception {
+    static JsonNode latest(Cluster c, String admin, String name, String json) throws Exception {
+        return latest(c, admin, false, name, json);
+    }
+
+    static int count(Cluster c, String admin, boolean controls) throws Exception {
         int n = 0;
-        for (JsonNode resource : latest(c, admin, "DescribeAcls", ALL_ACLS + "}").get("resources"))
+        for (JsonNode resource : latest(c, admin, controls, "DescribeAcls", ALL_ACLS + "}").get("resources"))
             n += resource.get("acls").size();
         return n;
     }
 
-    /** What is true in the end is waited for, on both. */
-    static void settle(Cluster c, String admin, int acls) throws Exception {
-        for (long end = System.nanoTime() + 20_000_000_000L; count(c, admin) != acls; Thread.sleep(5))
+    static void waitUntil(String what, java.util.concurrent.Callable<Boolean> condition) throws Exception {
+        for (long end = System.nanoTime() + 60_000_000_000L; !condition.call(); Thread.sleep(5))
             if (System.nanoTime() > end)
-                throw new IllegalStateException(c.broker + " has " + count(c, admin) + " ACLs, not " + acls);
+                throw new IllegalStateException("not within 60 s: " + what);
+    }
+
+    /** Waits until the authorizers of the broker and of the controller hold this many ACLs. */
+    static void settle(Cluster c, String admin, int acls) throws Exception {
+        waitUntil(c.broker + " has " + acls + " ACLs", () -> count(c, admin, false) == acls);
+        waitUntil(c.controller + " has " + acls + " ACLs", () -> count(c, admin, true) == acls);
+    }
+
+    /** Waits until the coordinators have loaded and the broker has a block of producer ids. */
+    static void waitForCoordinators(Cluster c, String admin) throws Exception {
+        String[][] probes = {
+            {"DescribeGroups", "{\"groups\":[\"g1\"],\"includeAuthorizedOperations\":false}"},
+            {"DescribeTransactions", "{\"transactionalIds\":[\"x1\"]}"},
+            {"ReadShareGroupStateSummary", "{\"groupId\":\"gone\",\"topics\":[{\"topicId\":\"ID:t1\","
+                + "\"partitions\":[{\"partition\":0,\"leaderEpoch\":0}]}]}"},
+            // The broker requests its first block on demand; the loop ends with the first id that it hands out.
+            {"InitProducerId", "{\"transactionalId\":null,\"transactionTimeoutMs\":60000,\"producerId\":-1,"
+                + "\"producerEpoch\":-1,\"enable2Pc\":false,\"keepPreparedTxn\":false}"}};
+        for (String[] probe : probes)
+            waitUntil(c.broker + " is ready for " + probe[0], () -> latest(c, admin, probe[0], probe[1])
+                .findValues("errorCode").stream().noneMatch(e -> COORDINATOR_NOT_READY.contains(e.asInt())));
     }
 
     /** Those of the last round go but for the admin's own. */
@@ -517,6 +542,7 @@ public final class Acls {
                 }
                 Thread.sleep(20);
             }
+        waitForCoordinators(c, admin);
     }
 
     /** One question of a round, and what both said. */
@@ -549,44 +575,37 @@ public final class Acls {
         }
     }
 
-    /** All questions of one connection, one behind the other without waiting. */
-    static void ask(Cluster c, int which, List<Question> all) {
-        try {
-            Question first = all.get(0);
-            Socket s = c.socket(first.from, first.controls() ? c.controller : c.broker);
+    /**
+     * Pipelines the questions of one connection. A server handles them in order, so if it hangs up on one, it has
+     * not handled the later ones: those go to a new connection.
+     */
+    static void ask(Cluster c, int which, List<Question> all) throws Exception {
+        String from = all.get(0).from, to = all.get(0).controls() ? c.controller : c.broker;
+        for (int next = 0; next < all.size();) {
+            Socket s = c.socket(from, to);
             ByteArrayOutputStream out = new ByteArrayOutputStream();
-            for (Question q : all)
+            for (Question q : all.subList(next, all.size()))
                 out.write(frame(q.request, c));
             s.getOutputStream().write(out.toByteArray());
             DataInputStream in = new DataInputStream(new BufferedInputStream(s.getInputStream()));
-            for (Question q : all)
-                q.said(which, read(q.request, in, c), c);
-        } catch (Exception e) { // the others are asked again, one at a time
-            Question first = all.get(0);
-            c.forget(first.from, first.controls() ? c.controller : c.broker);
+            try {
+                for (; next < all.size(); next++)
+                    all.get(next).said(which, read(all.get(next).request, in, c), c);
+            } catch (java.io.EOFException | java.net.SocketException e) {
+                c.forget(from, to);
+                all.get(next++).said(which, JSON.createObjectNode().put("errorCode", "closed"), c);
+            }
         }
     }
 
-    /** Asked again where they differ: one cluster may not have heard yet of what the other has. */
+    /** Asks each question once. Some create groups or transactions, so both clusters get them in the same order. */
     static void askAll(Cluster[] both, List<Question> all) throws Exception {
-        List<Thread> threads = new ArrayList<>();
         Map<String, List<Question>> byConnection = new TreeMap<>();
         for (Question q : all)
             byConnection.computeIfAbsent(q.from + q.controls(), x -> new ArrayList<>()).add(q);
         for (int i = 0; i < 2; i++)
-            for (List<Question> some : byConnection.values()) {
-                int which = i;
-                threads.add(new Thread(() -> ask(both[which], which, some)));
-            }
-        threads.forEach(Thread::start);
-        for (Thread t : threads)
-            t.join();
-        for (Question q : all)
-            for (int tries = 0; tries < 3 && !q.isSame(); tries++) {
-                Thread.sleep(tries * 50);
-                for (int i = 0; i < 2; i++)
-                    q.said(i, both[i].ask(q.from, q.controls(), q.request), both[i]);
-            }
+            for (List<Question> some : byConnection.values())
+                ask(both[i], i, some);
     }
 
     public static void main(String[] words) throws Exception {
