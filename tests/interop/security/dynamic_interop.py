@@ -67,14 +67,23 @@ class DynamicCluster(Cluster):
         self.fewer = self.certificates.make("fewer", "/CN=broker-1", "DNS:elsewhere")
         self.address = self.net.address[self.brokers[0].host]
 
-    def ask(self, api: int, body: bytes, tags: bytes = b"") -> raw.Reader:
-        """Tried again: a limit of connections may be at work, or the machine."""
-        def answer() -> raw.Reader | None:
-            try:
-                return raw.ask(self.address, BROKER_PORT, api, 0, body, tags)
-            except (OSError, struct.error):
-                return None
-        return until(answer, 30, f"an answer to api {api}", 0.5)
+    def admitted(self) -> socket.socket | None:
+        """A connection that the broker serves, or None while a connection limit keeps it out."""
+        s = socket.socket()
+        s.settimeout(10)
+        try:
+            s.connect((self.address, BROKER_PORT))
+            exchange(s, VERSIONS, b"")
+            return s
+        except (OSError, struct.error):
+            s.close()
+            return None
+
+    def ask(self, api: int, body: bytes) -> raw.Reader:
+        """Sends the request once, on a connection that the broker has admitted."""
+        with until(self.admitted, 30, "the broker admits a connection", 0.5) as s:
+            s.settimeout(60)
+            return exchange(s, api, body)
 
     def change(self, broker: str, values: dict[str, str | None], really: bool = False) -> str:
         """`ok`, or the error's number and words."""
@@ -86,6 +95,16 @@ class DynamicCluster(Cluster):
         error, size = answer.take("h"), answer.take("h")
         said = answer.bytes(size).decode()
         return f"{error} {plain(said.replace(str(self.dir), 'DIR').replace(self.address, 'ADDRESS'))}" if error else "ok"
+
+
+def exchange(s: socket.socket, api: int, body: bytes) -> raw.Reader:
+    """Sends version 0 of a request and returns the response after its correlation id."""
+    message = struct.pack(">hhih", api, 0, 7, 4) + b"test" + body
+    s.sendall(struct.pack(">i", len(message)) + message)
+    with s.makefile("rb") as f:
+        answer = raw.Reader(f.read(struct.unpack(">i", f.read(4))[0]))
+    assert answer.take("i") == 7
+    return answer
 
 
 def plain(said: str) -> str:
