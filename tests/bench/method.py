@@ -7,6 +7,7 @@ import statistics
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
+from itertools import pairwise
 
 WARM_UP_WINDOWS = 3
 WARM_UP_TOLERANCE = 0.15  # between each warm-up window's cost and their mean
@@ -14,9 +15,9 @@ DRIFT_TOLERANCE = 0.10  # between the costs of the two halves of a measurement
 SATURATED_UTILISATION = 0.90  # of all cores
 RATE_TOLERANCE = 0.05  # between the offered and the achieved rate
 LAG_LIMIT_SECONDS = 1.0  # of offered load that the consumer has not received yet
-OTHER_CORES_LIMIT = 0.05  # used by processes outside the benchmark
+OTHER_CORES_LIMIT = 0.10  # used by processes outside the benchmark
 BUSY_THREAD_CORES = 0.80  # a thread this busy limits the rate
-IDLE_UTILISATION = 0.10  # the most at which a run may start
+IDLE_UTILISATION = 0.05  # the most at which a run may start
 
 
 class Mark(StrEnum):
@@ -130,11 +131,14 @@ def evaluate_samples(samples: Sequence[Sample], timing: Timing, offered: float |
     rate = (last.produced - first.produced) / seconds
     lag = None if last.consumed is None else max(0.0, last.produced - last.consumed)
     utilisation = compute_utilisation(last.idle - first.idle, seconds)
-    other_cores = max(0.0, last.other_cpu - first.other_cpu) / seconds
+    # The total falls when a process exits and no visible parent inherits its time.
+    other_cores = sum(max(0.0, b.other_cpu - a.other_cpu) for a, b in pairwise(measured)) / seconds
     latencies = sorted(ms for sample in measured[1:] for ms in sample.latencies_ms)
+    p50_ms = find_percentile(latencies, 50)
+    has_backlog = (p50_ms or 0) > LAG_LIMIT_SECONDS * 1000  # records queued in the producer are not in `lag`
     findings = {
         Mark.SATURATED: is_saturated(utilisation),
-        Mark.NOT_SUSTAINED: offered is not None and not is_sustained(offered, rate, lag),
+        Mark.NOT_SUSTAINED: offered is not None and (has_backlog or not is_sustained(offered, rate, lag)),
         Mark.NOT_STEADY: not has_warmed_up(warm_up, timing) or has_drifted(measured),
         Mark.DISTURBED: other_cores > OTHER_CORES_LIMIT,
     }
@@ -143,7 +147,7 @@ def evaluate_samples(samples: Sequence[Sample], timing: Timing, offered: float |
         server_cores=(last.server_cpu - first.server_cpu) / seconds,
         client_cores=(last.client_cpu - first.client_cpu) / seconds,
         other_cores=other_cores, utilisation=utilisation, consumer_lag=lag,
-        p50_ms=find_percentile(latencies, 50), p99_ms=find_percentile(latencies, 99),
+        p50_ms=p50_ms, p99_ms=find_percentile(latencies, 99),
         bottleneck=find_bottleneck(first, last) if offered is None else None,
         marks=[mark for mark, found in findings.items() if found])
 

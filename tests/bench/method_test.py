@@ -87,8 +87,12 @@ class MarkTest(unittest.TestCase):
     def test_slow_consumer_is_not_sustained(self) -> None:
         self.assertEqual(simulate_run(consumer_rate=900).marks, [Mark.NOT_SUSTAINED])
 
+    def test_standing_backlog_is_not_sustained(self) -> None:
+        samples = [Sample(t, 1000 * t, 0.2 * t, 1000 * t, idle=0.5 * t, latencies_ms=[3000]) for t in range(22)]
+        self.assertEqual(method.evaluate_samples(samples, TIMING, 1000).marks, [Mark.NOT_SUSTAINED])
+
     def test_other_processes_disturb(self) -> None:
-        self.assertEqual(simulate_run(other=0.1).marks, [Mark.DISTURBED])
+        self.assertEqual(simulate_run(other=0.2).marks, [Mark.DISTURBED])
 
     def test_bottleneck(self) -> None:
         for server, client, idle, expected in ((9, 2, 4, "server"), (2, 9, 4, "client"),

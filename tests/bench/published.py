@@ -84,6 +84,7 @@ class Benchmark:
                 run.request_shape = observe_requests(servers, workload)
         finally:
             driver.processes.kill_all()
+            servers.processes.check_running()  # a server's exit explains a failure better than the client's error
         servers.loaded_seconds += run.measurement.warm_up_seconds + run.measurement.seconds
         servers.delete_topic(workload)
 

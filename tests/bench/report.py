@@ -27,9 +27,10 @@ LEGEND = f"""\
   {method.DRIFT_TOLERANCE:.0%} between the halves of the measurement. The pair is left out of the ratio.
 - **{Mark.DISTURBED}**: other processes used more than {method.OTHER_CORES_LIMIT:g} cores. The pair is left out of the
   ratio.
-- The physical limit is one run of `tests/bench/limit.c`, which only receives, appends, forwards, replies and sends
-  to the consumer. Its clients are minimal too, so its latency and its rate exclude the cost of a Kafka client. Its
-  requests are sized as observed on klamm's connections for the Java clients, and as configured otherwise.
+- The physical limit is one run of `tests/bench/limit.c`, measured for {workloads.LIMIT_TIMING.measure} s. It only
+  receives, appends, forwards, replies and sends to the consumer. Its clients are minimal too, so its latency and its
+  rate exclude the cost of a Kafka client. Its requests are sized as observed on klamm's connections for the Java
+  clients, and as configured otherwise.
 - The Java clients are ProducerPerformance and ConsumerPerformance at their defaults, with JSON records of 1 KiB.
   Full-speed runs have no consumer, and use acks=1 on one node. All other runs use acks=all. Topics have 12
   partitions, or one for latency, and a replica on every node.

@@ -1,6 +1,6 @@
 """Compares klamm with a warm Apache Kafka and with the physical limit. Run it through tests/bench/run.sh.
 
-Without names, it runs the published workloads (about 25 minutes on an otherwise idle machine), prints a Markdown
+Without names, it runs the published workloads (23 minutes or more on an otherwise idle machine), prints a Markdown
 report, and saves it with the raw results as build/bench/full.md and full.json. A selection is saved as partial.*,
 and a smoke test as quick.*. The report describes the method.
 """

@@ -2,14 +2,16 @@
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from method import Timing
+from method import WARM_UP_WINDOWS, Timing
 
 APACHE_FIRST_WARM_UP_SECONDS = 60  # of load on a new JVM, before its first measurement
+# The Java clients compile their code at first, and share the cores with Apache Kafka's compiler.
+JAVA_WARM_UP_SECONDS = {"klamm": 10, "apache": 20}
 EXTRA_WARM_UP_SECONDS = 25  # beyond the minimum, before a run is marked
 WINDOW_SECONDS = 2
 MEASURE_SECONDS = 15
 QUICK_TIMING = Timing(min_warm_up=3, max_warm_up=3, window=1, measure=2)
-LIMIT_TIMING = Timing(min_warm_up=3, max_warm_up=8, window=1, measure=MEASURE_SECONDS)
+LIMIT_TIMING = Timing(min_warm_up=3, max_warm_up=9, window=1, measure=6)
 
 
 class Kind(Enum):
@@ -59,7 +61,9 @@ def choose_timing(workload: Workload, engine: str, loaded_seconds: float, quick:
         return QUICK_TIMING
     if engine == "limit":
         return LIMIT_TIMING
-    minimum = 10 if workload.kind is Kind.JAVA else 6  # Java clients need time to compile as well
+    minimum = WARM_UP_WINDOWS * WINDOW_SECONDS
+    if workload.kind is Kind.JAVA:
+        minimum = JAVA_WARM_UP_SECONDS[engine]
     if engine == "apache":
         minimum = max(minimum, APACHE_FIRST_WARM_UP_SECONDS - int(loaded_seconds))
     return Timing(minimum, minimum + EXTRA_WARM_UP_SECONDS, WINDOW_SECONDS, MEASURE_SECONDS)
