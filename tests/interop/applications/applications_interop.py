@@ -206,8 +206,12 @@ class Worker(Application):
 
     def create(self, name, kind, **config):
         config.update({"connector.class": f"org.apache.kafka.connect.file.FileStream{kind}Connector", "tasks.max": "1"})
-        self.wait(lambda: self.call("/connectors", {"name": name, "config": config}) or self.call(f"/connectors/{name}"), 90,
-                  f"{name} is created")
+        self.wait(lambda: self.call("/health"), 90, "the worker has joined its group")
+        assert self.call("/connectors", {"name": name, "config": config}), self.log.read_text()[-4000:]
+
+        def task_states():
+            return [task["state"] for task in (self.call(f"/connectors/{name}/status") or {}).get("tasks", ())]
+        self.wait(lambda: task_states() == ["RUNNING"], 90, f"the task of {name} runs")
 
 
 def kafka_connect_carries_a_file_into_a_topic_and_out_again():

@@ -6,6 +6,7 @@
 # Takes about a minute. Closes with `N passed, N failed`.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
+"$here/../require.sh" java javac mvn || exit 1
 root=$(cd "$here/../../.." && pwd)
 klamm=${KLAMM_BROKER:-$root/build/debug/klamm-broker}
 apache=$root/tests/interop/apache.sh
@@ -76,6 +77,12 @@ END
 
 topics() { "$apache" org.apache.kafka.tools.TopicCommand --bootstrap-server "$@"; }
 listed() { topics "$1:$port" --list | grep -qx "$2"; }
+unfenced() { # IP
+    "$apache" org.apache.kafka.tools.ClusterTool list-endpoints --bootstrap-server "$1:$port" | grep -q "^2 .*$1"
+}
+reaches_controller() { # IP: the broker forwards this request
+    "$apache" org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server "$1:$port" describe --status
+}
 dump() { # FILE: read to the end, every batch valid
     "$apache" org.apache.kafka.tools.DumpLogSegments --cluster-metadata-decoder --files "$1" >"$work/dump.log" 2>&1 &&
         grep -q payload "$work/dump.log" &&
@@ -96,7 +103,8 @@ start_klamm "$work/kc.properties" "$work/kc.log"
 controller=$last
 "$apache" kafka.Kafka "$work/ab.properties" >"$work/ab.log" 2>&1 &
 pids="$pids $!"
-claim "an Apache broker registers and serves" until_holds 60 topics $net.2:$port --create --topic first --partitions 3 --if-not-exists
+claim "the Apache broker is unfenced" until_holds 60 unfenced $net.2
+claim "an Apache broker registers and serves" topics $net.2:$port --create --topic first --partitions 3
 claim "the quorum is described" "$apache" org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-controller $net.1:$port describe --status
 claim "features are described" "$apache" org.apache.kafka.tools.FeatureCommand --bootstrap-controller $net.1:$port describe
 claim "a topic of 200 partitions" topics $net.2:$port --create --topic second --partitions 200
@@ -105,7 +113,8 @@ claim "it grows" topics $net.2:$port --alter --topic first --partitions 5
 kill -9 "$controller"
 start_klamm "$work/kc.properties" "$work/kc2.log"
 controller=$last
-claim "after kill -9 of the controller topics are made" until_holds 30 topics $net.2:$port --create --topic third --if-not-exists
+claim "the broker reaches the restarted controller" until_holds 30 reaches_controller $net.2
+claim "after kill -9 of the controller topics are made" topics $net.2:$port --create --topic third
 claim "and nothing is missing" listed $net.2 second
 claim "a topic is deleted" topics $net.2:$port --delete --topic first
 kill "$controller"
@@ -125,7 +134,8 @@ claim "klamm formats its broker" "$klamm" format --cluster-id $cluster --config 
 pids="$pids $!"
 start_klamm "$work/kb.properties" "$work/kb.log"
 broker=$last
-claim "a klamm broker registers and serves" until_holds 60 topics $net.4:$port --create --topic many --partitions 250 --if-not-exists
+claim "the klamm broker is unfenced" until_holds 60 unfenced $net.4
+claim "a klamm broker registers and serves" topics $net.4:$port --create --topic many --partitions 250
 claim "the controller writes a snapshot" until_holds 20 sh -c "ls $work/ac/__cluster_metadata-0/*1.checkpoint"
 kill "$broker"
 wait "$broker" 2>/dev/null
