@@ -11,7 +11,7 @@ EXTRA_WARM_UP_SECONDS = 25  # beyond the minimum, before a run is marked
 WINDOW_SECONDS = 2
 MEASURE_SECONDS = 15
 QUICK_TIMING = Timing(min_warm_up=3, max_warm_up=3, window=1, measure=2)
-LIMIT_TIMING = Timing(min_warm_up=3, max_warm_up=9, window=1, measure=6)
+LIMIT_TIMING = Timing(min_warm_up=3, max_warm_up=9, window=1, measure=MEASURE_SECONDS)
 
 
 class Kind(Enum):
