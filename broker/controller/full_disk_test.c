@@ -244,7 +244,7 @@ static void an_observer_follows_on_a_full_disk_and_stores_what_it_missed(void **
     before = stored(mine);
     atomic_store(&fs.full, true);
     for (int n = 2; n < 9; n++) {
-        char value[8];
+        char value[16];
 
         snprintf(value, sizeof(value), "%d", n);
         set_config_in_time(&q, value);

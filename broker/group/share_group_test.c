@@ -121,7 +121,7 @@ static void nothing_is_initialised_before_it_is_replicated(void **state)
 static void many_joins_at_once_are_assigned_together(void **state)
 {
     struct group_world w;
-    char id[8];
+    char id[16];
 
     (void)state;
     group_world_open(&w);
@@ -306,7 +306,7 @@ struct member {
 
 static void random_beat(struct group_world *w, struct member *m, int i, struct rng *rng)
 {
-    char id[8];
+    char id[16];
     bool leaves = m->epoch && rng_below(rng, 12) == 0;
     const response *r;
 
@@ -359,7 +359,7 @@ static void finish(struct group_world *w, struct member *m)
     for (int round = 0; round < 12; round++) {
         w->now_ms += 1000;
         for (int i = 0; i < MEMBERS; i++) {
-            char id[8];
+            char id[16];
             const response *r;
 
             snprintf(id, sizeof(id), "m%d", i);

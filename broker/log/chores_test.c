@@ -252,10 +252,12 @@ static void a_full_disk_keeps_no_segment_from_being_removed(void **state)
 /* Closed, and opened anew as one that is not there. */
 static void make_anew(struct one *o)
 {
+    OWNED_MEM char *top = test_dir();
+
     log_set_flusher(o->log, NULL);
     assert_ok(log_close(o->log, false));
     mem_free(o->dir);
-    o->dir = mem_printf("%s/u-0", test_dir());
+    o->dir = mem_printf("%s/u-0", top);
     open_log_of(o, o->flusher);
 }
 

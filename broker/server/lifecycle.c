@@ -1,5 +1,6 @@
 #include "broker/server/lifecycle.h"
 
+#include "common/clock.h"
 #include "common/invariant.h"
 
 #define BIT(s) (1u << (s))
@@ -156,7 +157,7 @@ static unsigned on_timer(struct lifecycle *l, const struct life_event *ev)
         return stop_now(l) | LIFE_GIVE_UP;
     if (l->state == LIFE_STOPPING && ev->now_ms >= l->stop_by_ms)
         return stop_now(l);
-    l->timer_ms = ev->now_ms + l->heartbeat_ms;
+    l->timer_ms = clock_after_ms(ev->now_ms, l->heartbeat_ms);
     if (l->state <= LIFE_REGISTERING && l->timer_ms > l->register_by_ms)
         l->timer_ms = l->register_by_ms;
     return l->state == LIFE_FOLLOWING || l->state == LIFE_STOPPED ? 0 : ask(l);

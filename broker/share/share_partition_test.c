@@ -72,6 +72,13 @@ static struct share_outgoing write_all(struct world *w, bool ok)
     return out;
 }
 
+static void write_and_discard(struct world *w)
+{
+    struct share_outgoing out = write_all(w, true);
+
+    share_batches_done(&out.batches);
+}
+
 static void a_batch_goes_to_one_member_and_is_done_when_written(void **state)
 {
     struct share_outgoing out;
@@ -104,7 +111,7 @@ static void soft_limits_end_at_batches_and_strict_ones_at_records(void **state)
     assert_int_equal(acquire(&w, 1, 11, true, 1)[0].last, 25);
     assert_int_equal(ack(&w, 1, 12, 16, SHARE_ACK_RELEASE), 0);
     assert_int_equal(share_partition_next(w.p, &w.l), 26); /* not before it is written */
-    write_all(&w, true);
+    write_and_discard(&w);
     assert_int_equal(share_partition_next(w.p, &w.l), 12);
     assert_int_equal(acquire(&w, 2, 4, true, 2)[1].last, 15);
     end(&w);
@@ -223,10 +230,10 @@ static void a_full_window_waits(void **state)
     assert_int_equal(w.p->end, 100);
     assert_int_equal(share_partition_next(w.p, &w.l), -1);
     assert_int_equal(ack(&w, 1, 50, 59, SHARE_ACK_ACCEPT), 0);
-    write_all(&w, true);
+    write_and_discard(&w);
     assert_int_equal(share_partition_next(w.p, &w.l), -1);
     assert_int_equal(ack(&w, 1, 0, 0, SHARE_ACK_REJECT), 0);
-    write_all(&w, true);
+    write_and_discard(&w);
     assert_int_equal(share_partition_next(w.p, &w.l), 100);
     end(&w);
 }
@@ -274,7 +281,7 @@ static void what_holds_no_record_is_passed_over(void **state)
     assert_int_equal(w.p->start, 5);
     assert_int_equal(ack(&w, 1, 5, 9, SHARE_ACK_ACCEPT), 0);
     assert_int_equal(ack(&w, 1, 11, 19, SHARE_ACK_ACCEPT), 0);
-    write_all(&w, true);
+    write_and_discard(&w);
     assert_int_equal(w.p->start, 30);
     share_partition_log_begins(w.p, 35);
     share_partition_check(w.p);

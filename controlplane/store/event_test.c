@@ -317,7 +317,7 @@ static void the_keys_of_many_tags_are_counted(void **state)
 
         for (int at = 0; at < 128; at++)
             memcpy(key + 2 * at, "\xc3\xa4", 2);
-        (void)snprintf(key + 2 * 126, 4, "%02d", i);
+        (void)snprintf(key + 2 * 126, 4, "%02u", (unsigned)i % 100);
         json_object_set_new(tags, key, json_string("v"));
     }
     put_tags(s, c, tags);

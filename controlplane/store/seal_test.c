@@ -53,7 +53,7 @@ static void the_key_is_the_same_for_ever(void **state)
         0x9c, 0x3e, 0x25, 0x31, 0x4e, 0xf2, 0x6f, 0x17, 0x6a, 0xdf, 0x2e,
         0x13, 0x23, 0xe7, 0x8d, 0x1d, 0x95, 0xa0, 0x60, 0x85, 0x3f,
     };
-    char *dir = test_dir();
+    OWNED_MEM char *dir = test_dir();
     OWNED_MEM char *pki = mem_printf("%s/pki", dir);
     OWNED_MEM char *path = mem_printf("%s/ca.key", pki);
     uint8_t key[SEAL_KEY_BYTES];

@@ -2,7 +2,7 @@
  * STEP_MS_MAX at most. A test that asserts "this timer has not fired yet" then holds on a machine of any
  * speed, provided that it turns its loop in waits shorter than STEP_MS_MAX.
  *
- * The tests in the Makefile's STALL_FREE_TESTS get it in place of clock_mono_ms, through the linker's --wrap. */
+ * The Makefile's STALL_FREE_TESTS get it in place of clock_mono_ms, through the linker's --wrap. */
 #include <pthread.h>
 #include <stdint.h>
 
