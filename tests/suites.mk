@@ -6,7 +6,7 @@
 # Suites start in the order listed, two at a time, so the longest come first.
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
-TEST_SUITES  := integration unit rest sim lint
+TEST_SUITES  := integration unit rest sim lint bench-method
 CHECK_SUITES := upgrade lint-go unit-asan lint-new lint-console fuzz sim-more faults power-cuts power-model mixed-cluster
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum)
@@ -22,18 +22,19 @@ MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apa
 HOSTS_TOOLS := $B/tests/hosts/switch $B/tests/bench/load
 
 # make test
-suite.integration = tests/integration/run.sh
-suite.unit        = scripts/unit.sh $(TESTS)
-needs.unit        = all
-suite.rest        = tests/integration/rest/run.sh
-suite.sim         = tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 compaction=1-300 fleet=1-12
-needs.sim         = sims
-suite.lint        = tests/lint/all.sh
+suite.integration  = tests/integration/run.sh
+suite.unit         = scripts/unit.sh $(TESTS)
+needs.unit         = all
+suite.rest         = tests/integration/rest/run.sh
+suite.sim          = tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 compaction=1-300 fleet=1-12
+needs.sim          = sims
+suite.lint         = tests/lint/all.sh
+suite.bench-method = python3 -B tests/bench/method_test.py
 
 # make check
 suite.upgrade       = tests/upgrade/run.sh
-suite.lint-go       = tests/lint/go.sh
-suite.lint-new      = tests/lint/new_files.sh
+suite.lint-go       = tests/terraform/checks.sh
+suite.lint-new      = tests/lint/new_files_test.py && tests/lint/new_files.py
 suite.lint-console  = tests/console/types.sh
 suite.unit-asan     = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
 needs.unit-asan     = sanitized
