@@ -17,10 +17,20 @@ def timed(tools, tool, *words):
     return time.monotonic() - began
 
 
+def warm_up(cluster, tools):
+    """Loads the classes of both JVMs and the group coordinator, so that the measured time is the quota's."""
+    cluster.topic("warm", replicas=[[1]])
+    timed(tools, "producer-perf", "--topic", "warm", "--num-records", 1000 * MEGABYTES, "--record-size", 990,
+          "--throughput", -1, "--producer-props", f"bootstrap.servers={cluster.bootstrap()}")
+    timed(tools, "consumer-perf", "--topic", "warm", "--messages", 1000 * MEGABYTES, "--timeout", 60000,
+          "--bootstrap-server", cluster.bootstrap())
+
+
 def times(engine, tools):
     """Seconds of the producer and of the consumer, at 1 MB/s and then without a quota."""
     with Cluster({**CONFIG, "broker.session.timeout.ms": 9000}, (engine,), (engine,)) as c:
         until(lambda: c.brokers_up() == 1, 2 * WHOLE_SECONDS, "the broker is up", 0.2)
+        warm_up(c, tools)
         c.topic("q", replicas=[[1]])
         config = tools.path("client.properties", "client.id=slow\nfetch.max.bytes=300000\nmax.partition.fetch.bytes=300000\n")
         produce = ("producer-perf", "--topic", "q", "--num-records", 1000 * MEGABYTES, "--record-size", 990, "--throughput", -1,
