@@ -7,7 +7,8 @@
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
 TEST_SUITES  := integration unit rest sim lint bench-method
-CHECK_SUITES := upgrade lint-go unit-asan lint-new lint-console fuzz sim-more faults power-cuts power-model mixed-cluster
+CHECK_SUITES := upgrade lint-go unit-asan lint-new lint-console fuzz sim-more faults power-cuts power-model \
+                  mixed-cluster recorded-tools
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-long terraform terraform-aws console packages \
@@ -16,7 +17,7 @@ SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak r
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
 # These run with nothing beside them: a starved JVM misses its own timeouts, and speed is measured on an idle machine.
-EXCLUSIVE_SUITES := mixed-cluster $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed
+EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 HOSTS_TOOLS := $B/tests/hosts/switch $B/tests/bench/load
@@ -32,21 +33,23 @@ suite.lint         = tests/lint/all.sh
 suite.bench-method = python3 -B tests/bench/method_test.py
 
 # make check
-suite.upgrade       = tests/upgrade/run.sh
-suite.lint-go       = tests/terraform/checks.sh
-suite.lint-new      = tests/lint/new_files_test.py && tests/lint/new_files.py
-suite.lint-console  = tests/console/types.sh
-suite.unit-asan     = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
-needs.unit-asan     = sanitized
-suite.fuzz          = scripts/fuzz.sh replay build/asan
-needs.fuzz          = sanitized
-suite.sim-more      = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
+suite.upgrade        = tests/upgrade/run.sh
+suite.lint-go        = tests/terraform/checks.sh
+suite.lint-new       = tests/lint/new_files_test.py && tests/lint/new_files.py
+suite.lint-console   = tests/console/types.sh
+suite.unit-asan      = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
+needs.unit-asan      = sanitized
+suite.fuzz           = scripts/fuzz.sh replay build/asan
+needs.fuzz           = sanitized
+suite.sim-more       = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
                           compaction=301-1000 fleet=13-60
-needs.sim-more      = sims
-suite.faults        = tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7
-suite.power-cuts    = tests/faults/run.sh power --cuts 15 --seed 7
-suite.power-model   = tests/faults/run.sh disk
-suite.mixed-cluster = tests/interop/replication/run.sh replicas_of_both_kinds_hold_the_same_bytes_under_klamms_controller
+needs.sim-more       = sims
+suite.faults         = tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7
+suite.power-cuts     = tests/faults/run.sh power --cuts 15 --seed 7
+suite.power-model    = tests/faults/run.sh disk
+suite.mixed-cluster  = tests/interop/replication/run.sh \
+                          replicas_of_both_kinds_hold_the_same_bytes_under_klamms_controller
+suite.recorded-tools = tests/interop/tools/run.sh --recorded
 
 # make slow
 $(foreach s,$(INTEROP),$(eval suite.$s = tests/interop/$(s:interop-%=%)/run.sh))

@@ -5,7 +5,6 @@ Clients have no name (User:ANONYMOUS) and differ in the addresses that they come
 client would be a connection of Acls.java that has logged in, and its principal one more of those in randomAcl."""
 import json
 import os
-import random
 import subprocess
 import sys
 from pathlib import Path
@@ -16,7 +15,7 @@ from pair import Pair  # noqa: E402
 from harness import random_subnet, run  # noqa: E402 (pair.py finds it)
 
 SECONDS = int(os.environ.get("KLAMM_SECONDS", "45"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
+SEED = int(os.environ.get("KLAMM_SEED", "7"))
 LEAST = 40 * SECONDS  # answers, on a machine that has much else to do
 ONE = {f"{topic}.{key}": 1 for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic")
        for key in ("replication.factor", "num.partitions")}

@@ -17,7 +17,7 @@ import records  # noqa: E402
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition  # noqa: E402
 from harness import Dev, broker_pids, free_port_block, kill9, run, until  # noqa: E402
 
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
+SEED = int(os.environ.get("KLAMM_SEED", "7"))
 LINES = 3000  # before and after what is killed
 PARTITIONS = 3
 

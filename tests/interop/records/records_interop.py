@@ -23,7 +23,7 @@ from pair import Pair  # noqa: E402
 from raw import Reader, text  # noqa: E402
 
 COUNT = int(os.environ.get("KLAMM_BATCHES", "4000"))
-SEED = int(os.environ.get("KLAMM_SEED", random.randrange(1 << 30)))
+SEED = int(os.environ.get("KLAMM_SEED", "7"))
 TOOL = BUILD / "tests/interop/records/records_tool"
 TOPICS = {
     "plain": {},
