@@ -229,7 +229,7 @@ suite_args = $(foreach s,$(1),$s='$(suite.$s)')
 suites:
 	$(if $(SUITES),,$(error SUITES is empty; `make list-suites` prints the names))
 	$(if $(UNKNOWN_SUITES),$(error no suite named $(UNKNOWN_SUITES); `make list-suites` prints the names))
-	@$(MAKE) --no-print-directory -j$$(nproc) programs $(foreach s,$(SUITES),$(needs.$s))
+	@$(MAKE) -s -j$$(nproc) programs $(foreach s,$(SUITES),$(needs.$s))
 	@KLAMM_BUILD=$(abspath $B) KLAMMD=$(abspath $B)/klammd AT_ONCE=$(AT_ONCE) scripts/suites.sh $B \
 	    $(call suite_args,$(filter-out $(EXCLUSIVE_SUITES),$(SUITES))) \
 	    --exclusive $(call suite_args,$(filter $(EXCLUSIVE_SUITES),$(SUITES)))
