@@ -47,11 +47,21 @@ def read_other_cpu_seconds(own_pids: Collection[int]) -> float:
     return ticks / TICKS_PER_SECOND
 
 
-def read_idle_seconds() -> float:
-    """The mean idle time of the usable cores. A tickless kernel measures idle time but only samples busy time."""
+def read_mean_seconds(*columns: int) -> float:
+    """The sum of these columns of /proc/stat, as a mean over the usable cores."""
     cores = {f"cpu{n}" for n in os.sched_getaffinity(0)}
     rows = (line.split() for line in Path("/proc/stat").read_text().splitlines() if line.startswith("cpu"))
-    return sum(int(row[4]) + int(row[5]) for row in rows if row[0] in cores) / TICKS_PER_SECOND / len(cores)
+    return sum(int(row[c]) for row in rows if row[0] in cores for c in columns) / TICKS_PER_SECOND / len(cores)
+
+
+def read_idle_seconds() -> float:
+    """A tickless kernel measures idle time but only samples busy time."""
+    return read_mean_seconds(4, 5)
+
+
+def read_steal_seconds() -> float:
+    """Time in which a virtual core was ready to run and the hypervisor ran something else."""
+    return read_mean_seconds(8)
 
 
 def measure_utilisation(seconds: float) -> float:

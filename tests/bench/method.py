@@ -16,6 +16,8 @@ SATURATED_UTILISATION = 0.90  # of all cores
 RATE_TOLERANCE = 0.05  # between the offered and the achieved rate
 LAG_LIMIT_SECONDS = 1.0  # of offered load that the consumer has not received yet
 OTHER_CORES_LIMIT = 0.10  # used by processes outside the benchmark
+STEAL_LIMIT = 0.05  # of all cores, withheld by the hypervisor
+BACKLOG_P99_MS = 100  # a longer latency is time in a queue, not the cost of a request
 BUSY_THREAD_CORES = 0.80  # a thread this busy limits the rate
 IDLE_UTILISATION = 0.05  # the most at which a run may start
 
@@ -46,6 +48,7 @@ class Sample:
     client_cpu: float = 0.0
     other_cpu: float = 0.0
     idle: float = 0.0  # the mean over the cores
+    steal: float = 0.0  # the mean over the cores
     server_threads: dict[int, float] = field(default_factory=dict)
     client_threads: dict[int, float] = field(default_factory=dict)
     latencies_ms: Sequence[float] = ()  # since the previous sample
@@ -61,6 +64,7 @@ class Measurement:
     client_cores: float
     other_cores: float
     utilisation: float
+    steal: float  # a share of all cores
     consumer_lag: float | None  # records, at the end
     p50_ms: float | None
     p99_ms: float | None
@@ -134,20 +138,21 @@ def evaluate_samples(samples: Sequence[Sample], timing: Timing, offered: float |
     # The total falls when a process exits and no visible parent inherits its time.
     other_cores = sum(max(0.0, b.other_cpu - a.other_cpu) for a, b in pairwise(measured)) / seconds
     latencies = sorted(ms for sample in measured[1:] for ms in sample.latencies_ms)
-    p50_ms = find_percentile(latencies, 50)
-    has_backlog = (p50_ms or 0) > LAG_LIMIT_SECONDS * 1000  # records queued in the producer are not in `lag`
+    steal = (last.steal - first.steal) / seconds
+    p99_ms = find_percentile(latencies, 99)
+    has_backlog = (p99_ms or 0) > BACKLOG_P99_MS  # records queued in the producer are not in `lag`
     findings = {
         Mark.SATURATED: is_saturated(utilisation),
         Mark.NOT_SUSTAINED: offered is not None and (has_backlog or not is_sustained(offered, rate, lag)),
         Mark.NOT_STEADY: not has_warmed_up(warm_up, timing) or has_drifted(measured),
-        Mark.DISTURBED: other_cores > OTHER_CORES_LIMIT,
+        Mark.DISTURBED: other_cores > OTHER_CORES_LIMIT or steal > STEAL_LIMIT,
     }
     return Measurement(
         warm_up_seconds=first.time - samples[0].time, seconds=seconds, records_per_second=rate,
         server_cores=(last.server_cpu - first.server_cpu) / seconds,
         client_cores=(last.client_cpu - first.client_cpu) / seconds,
-        other_cores=other_cores, utilisation=utilisation, consumer_lag=lag,
-        p50_ms=p50_ms, p99_ms=find_percentile(latencies, 99),
+        other_cores=other_cores, utilisation=utilisation, steal=steal, consumer_lag=lag,
+        p50_ms=find_percentile(latencies, 50), p99_ms=p99_ms,
         bottleneck=find_bottleneck(first, last) if offered is None else None,
         marks=[mark for mark, found in findings.items() if found])
 

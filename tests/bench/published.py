@@ -59,8 +59,8 @@ class Benchmark:
     def record_run(self, run: Run) -> None:
         m = run.measurement
         print(f"[{(time.monotonic() - self.start_time) / 60:4.1f} min] {run.workload}, {run.engine}, pair {run.pair}: "
-              f"{m.records_per_second:,.0f} records/s, {m.server_cores:.3f} cores after {m.warm_up_seconds:.0f} s"
-              + "".join(f", {mark}" for mark in m.marks), file=sys.stderr, flush=True)
+              f"{m.records_per_second:,.0f} records/s, {m.server_cores:.3f} cores after {m.warm_up_seconds:.0f} s, "
+              f"{m.steal:.1%} steal" + "".join(f", {mark}" for mark in m.marks), file=sys.stderr, flush=True)
         self.results.runs.append(run)
         self.save_results()
 

@@ -21,12 +21,13 @@ LEGEND = f"""\
   A measurement that would be marked counts as more warm-up, for at most {workloads.EXTRA_WARM_UP_SECONDS} s.
 - **{Mark.SATURATED}**: the machine was at least {method.SATURATED_UTILISATION:.0%} busy. No ratio is given, except for
   CPU per unit of work at full speed: those runs saturate by design, and their cost can still be compared.
-- **{Mark.NOT_SUSTAINED}**: the rate differed from the offered rate by more than {method.RATE_TOLERANCE:.0%}, or the
-  consumer was more than {method.LAG_LIMIT_SECONDS:g} s behind. No ratio is given.
+- **{Mark.NOT_SUSTAINED}**: the rate differed from the offered rate by more than {method.RATE_TOLERANCE:.0%}, the
+  consumer was more than {method.LAG_LIMIT_SECONDS:g} s behind, or p99 exceeded {method.BACKLOG_P99_MS} ms. No ratio is
+  given.
 - **{Mark.NOT_STEADY}**: the warm-up reached its bound, or CPU per record differed by more than
   {method.DRIFT_TOLERANCE:.0%} between the halves of the measurement. The pair is left out of the ratio.
-- **{Mark.DISTURBED}**: other processes used more than {method.OTHER_CORES_LIMIT:g} cores. The pair is left out of the
-  ratio.
+- **{Mark.DISTURBED}**: other processes used more than {method.OTHER_CORES_LIMIT:g} cores, or the hypervisor withheld
+  more than {method.STEAL_LIMIT:.0%} of the machine (steal time). The pair is left out of the ratio.
 - The physical limit is one run of `tests/bench/limit.c`, measured for {workloads.LIMIT_TIMING.measure} s. It only
   receives, appends, forwards, replies and sends to the consumer. Its clients are minimal too, so its latency and its
   rate exclude the cost of a Kafka client. Its requests are sized as observed on klamm's connections for the Java
@@ -125,11 +126,12 @@ def format_conditions(results: Results) -> str:
         m, shape = run.measurement, run.request_shape
         rows.append([run.workload, ENGINES[run.engine], str(run.pair), f"{m.warm_up_seconds:.0f}", f"{m.seconds:.0f}",
                      f"{m.records_per_second:,.0f}", DASH if m.consumer_lag is None else f"{m.consumer_lag:,.0f}",
-                     f"{m.utilisation:.0%}", f"{m.server_cores:.3f} / {m.client_cores:.3f} / {m.other_cores:.3f}",
+                     f"{m.utilisation:.0%}", f"{m.steal:.1%}",
+                     f"{m.server_cores:.3f} / {m.client_cores:.3f} / {m.other_cores:.3f}",
                      m.bottleneck or DASH, f"{shape.size:,} ({shape.source})" if shape else DASH, ", ".join(m.marks)])
     return format_table(["workload", "server", "pair", "warm-up s", "measured s", "records/s", "consumer lag",
-                         "machine busy", "cores: server / clients / other", "limited by", "request bytes", "marks"],
-                        rows)
+                         "machine busy", "steal", "cores: server / clients / other", "limited by", "request bytes",
+                         "marks"], rows)
 
 
 def format_report(results: Results) -> str:

@@ -19,7 +19,7 @@ def take_sample(driver: Driver) -> Sample:
     return Sample(
         time=time.monotonic(), produced=progress.produced, consumed=progress.consumed,
         server_cpu=machine.read_cpu_seconds(servers), client_cpu=machine.read_cpu_seconds(clients),
-        idle=machine.read_idle_seconds(),
+        idle=machine.read_idle_seconds(), steal=machine.read_steal_seconds(),
         other_cpu=machine.read_other_cpu_seconds({os.getpid(), *servers, *clients}),
         server_threads=machine.read_thread_seconds(servers) if full_speed else {},
         client_threads=machine.read_thread_seconds(clients) if full_speed else {},

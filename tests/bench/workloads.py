@@ -7,6 +7,7 @@ from method import WARM_UP_WINDOWS, Timing
 APACHE_FIRST_WARM_UP_SECONDS = 60  # of load on a new JVM, before its first measurement
 # The Java clients compile their code at first, and share the cores with Apache Kafka's compiler.
 JAVA_WARM_UP_SECONDS = {"klamm": 10, "apache": 20}
+APACHE_LATENCY_WARM_UP_SECONDS = 20  # single-record requests take paths that the JVM has not compiled yet
 EXTRA_WARM_UP_SECONDS = 25  # beyond the minimum, before a run is marked
 WINDOW_SECONDS = 2
 MEASURE_SECONDS = 15
@@ -64,6 +65,8 @@ def choose_timing(workload: Workload, engine: str, loaded_seconds: float, quick:
     minimum = WARM_UP_WINDOWS * WINDOW_SECONDS
     if workload.kind is Kind.JAVA:
         minimum = JAVA_WARM_UP_SECONDS[engine]
+    if workload.kind is Kind.LATENCY and engine == "apache":
+        minimum = APACHE_LATENCY_WARM_UP_SECONDS
     if engine == "apache":
         minimum = max(minimum, APACHE_FIRST_WARM_UP_SECONDS - int(loaded_seconds))
     return Timing(minimum, minimum + EXTRA_WARM_UP_SECONDS, WINDOW_SECONDS, MEASURE_SECONDS)
