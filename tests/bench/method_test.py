@@ -91,6 +91,16 @@ class MarkTest(unittest.TestCase):
         samples = [Sample(t, 1000 * t, 0.2 * t, 1000 * t, idle=0.5 * t, latencies_ms=[3000]) for t in range(22)]
         self.assertEqual(method.evaluate_samples(samples, TIMING, 1000).marks, [Mark.NOT_SUSTAINED])
 
+    def test_queueing_in_the_tail_is_not_sustained(self) -> None:
+        samples = [Sample(t, 1000 * t, 0.2 * t, 1000 * t, idle=0.5 * t, latencies_ms=[1] * 9 + [250])
+                   for t in range(22)]
+        self.assertEqual(method.evaluate_samples(samples, TIMING, 1000).marks, [Mark.NOT_SUSTAINED])
+
+    def test_steal_time_disturbs(self) -> None:
+        for steal, marks in ((0.02, []), (0.3, [Mark.DISTURBED])):
+            samples = [Sample(t, 1000 * t, 0.2 * t, 1000 * t, idle=0.5 * t, steal=steal * t) for t in range(22)]
+            self.assertEqual(method.evaluate_samples(samples, TIMING, 1000).marks, marks)
+
     def test_other_processes_disturb(self) -> None:
         self.assertEqual(simulate_run(other=0.2).marks, [Mark.DISTURBED])
 
