@@ -5,7 +5,7 @@ import os
 import signal
 import time
 
-from confluent_kafka import KafkaException
+from confluent_kafka import ElectionType, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 import raw
@@ -51,6 +51,24 @@ def fill(c, mib):
     """A topic of so many MiB a replica of everything, on the brokers that are there now."""
     records.create_topic(c.bootstrap, "filled", FILLED, replicas=3)
     records.fill(c.bootstrap, "filled", FILLED, mib, SEED)
+
+
+def restore_leadership(c, victims):
+    """Elects the killed brokers where they are the preferred replica, and no others.
+
+    A kill can land after the operation's last election. The broker then leads again only after the controller's
+    periodic check, 300 s later, as with Apache Kafka."""
+    def in_sync():
+        try:
+            partitions = placed(c)
+        except KafkaException:
+            return None
+        return partitions if all(len(p.isrs) == 3 for p in partitions.values()) else None
+    partitions = until(in_sync, 20, "every partition has all its replicas in sync", 0.3)
+    displaced = [TopicPartition(*key) for key, p in partitions.items() if p.leader != p.replicas[0] and p.replicas[0] in victims]
+    if displaced:
+        admin = AdminClient({"bootstrap.servers": bootstrap_of(c)})
+        admin.elect_leaders(ElectionType.PREFERRED, displaced).result(10 * PATIENCE)
 
 
 def spread(c, brokers):
@@ -216,6 +234,7 @@ def in_and_out(mib, rate, out_victims, in_victims):
         o = c.finished(arn)
         assert [s["StepName"] for s in o["OperationSteps"]] == ["INITIALIZE_UPDATE", "LAUNCH_BROKERS",
                                                                 "REBALANCE_PARTITIONS", "FINALIZE_UPDATE"], o
+        restore_leadership(c, out_victims)
         full = spread(c, range(1, 7))
         out_s, began = time.monotonic() - began, time.monotonic()
         arn = scale(c, 3, rate)
@@ -235,6 +254,7 @@ def in_and_out(mib, rate, out_victims, in_victims):
         assert c.info()["Provisioned"]["NumberOfBrokerNodes"] == 3
         assert registered(c) == [1, 2, 3] and sorted(c.pids()) == [1, 2, 3]
         until(lambda: directories(c) == [1, 2, 3], 10, f"volumes of brokers that are there: {directories(c)}", 0.1)
+        restore_leadership(c, in_victims)
         spread(c, (1, 2, 3))
         c.finished(scale(c, 6))
         assert registered(c) == [1, 2, 3, 7, 8, 9] and sorted(c.pids()) == [1, 2, 3, 7, 8, 9]
