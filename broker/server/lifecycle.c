@@ -36,7 +36,8 @@ void lifecycle_init(struct lifecycle *l, int64_t now_ms, int64_t heartbeat_ms, i
 {
     *l = (struct lifecycle){
         .state = LIFE_FOLLOWING, .epoch = -1, .heartbeat_ms = heartbeat_ms, .controlled = controlled,
-        .register_by_ms = now_ms + register_ms, .timer_ms = now_ms + register_ms, .fenced = true,
+        .register_by_ms = clock_after_ms(now_ms, register_ms),
+        .timer_ms = clock_after_ms(now_ms, register_ms), .fenced = true,
         .session_ms = session_ms, .heard_ms = now_ms - session_ms,
     };
 }
@@ -101,7 +102,7 @@ static unsigned on_registered(struct lifecycle *l, const struct life_event *ev)
     if (l->state != LIFE_REGISTERING)
         return 0;
     l->epoch = ev->epoch;
-    l->timer_ms = ev->now_ms + l->heartbeat_ms;
+    l->timer_ms = clock_after_ms(ev->now_ms, l->heartbeat_ms);
     move(l, LIFE_CATCHING_UP);
     return on_metadata(l, ev);
 }
@@ -112,11 +113,11 @@ static unsigned on_heartbeat(struct lifecycle *l, const struct life_event *ev)
     l->fenced = ev->fenced;
     if (!ev->fenced)
         l->heard_ms = l->asked_ms;
-    l->timer_ms = ev->now_ms + l->heartbeat_ms;
+    l->timer_ms = clock_after_ms(ev->now_ms, l->heartbeat_ms);
     if (l->state == LIFE_STOPPING) {
         if (ev->may_stop)
             return stop_now(l);
-        l->timer_ms = ev->now_ms + LIFE_STOP_POLL_MS;
+        l->timer_ms = clock_after_ms(ev->now_ms, LIFE_STOP_POLL_MS);
         return 0;
     }
     if (l->state == LIFE_RUNNING && l->awaited)
@@ -144,8 +145,8 @@ static unsigned on_failed(struct lifecycle *l, const struct life_event *ev)
         return stop_now(l);
     if (ev->taken && (l->state == LIFE_CATCHING_UP || l->state == LIFE_UNFENCING || l->state == LIFE_RUNNING))
         register_again(l);
-    l->timer_ms = ev->now_ms + (l->state == LIFE_REGISTERING ? LIFE_REGISTER_RETRY_MS
-                                                             : l->heartbeat_ms);
+    l->timer_ms = clock_after_ms(ev->now_ms, l->state == LIFE_REGISTERING ? LIFE_REGISTER_RETRY_MS
+                                                                          : l->heartbeat_ms);
     return 0;
 }
 
@@ -178,7 +179,7 @@ static unsigned on_stop(struct lifecycle *l, const struct life_event *ev)
     if (l->state != LIFE_RUNNING || !l->controlled)
         return stop_now(l);
     move(l, LIFE_STOPPING);
-    l->stop_by_ms = ev->now_ms + LIFE_STOP_MS_MAX;
+    l->stop_by_ms = clock_after_ms(ev->now_ms, LIFE_STOP_MS_MAX);
     l->timer_ms = ev->now_ms;
     return ask(l);
 }
