@@ -10,7 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from harness import Parts, broker_pids, check_speed, run, until
+from harness import Parts, broker_pids, check_speed, kill_and_wait, run, until
 
 SECONDS_MAX = 10  # whatever hangs
 HERE = Path(__file__).parent
@@ -108,11 +108,9 @@ def what_a_broker_lacks_is_named() -> None:
             expect(found, f"warning version broker {node} of orders", "an older program", f"`klamm cluster reboot orders {node}`")
         expect(found, "warning limits node agent-b: its brokers may open 4096 files each", "LimitNOFILE")
         p.kill("agent-a")
-        for pid in broker_pids(p.dir / "agents/agent-a"):
-            os.kill(pid, signal.SIGKILL)
+        kill_and_wait(broker_pids(p.dir / "agents/agent-a"))
         with socket.socket() as other:
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            until(lambda: not broker_pids(p.dir / "agents/agent-a"), 5, "its brokers have ended")
             other.bind((f"{p.network}.1.11", 9094))
             other.listen()
             p.start_agent("a")

@@ -15,6 +15,7 @@ import os
 import random
 import re
 import secrets
+import select
 import shutil
 import signal
 import socket
@@ -171,6 +172,19 @@ def kill9(pids):
             os.kill(pid, signal.SIGKILL)
         except ProcessLookupError:
             pass
+
+
+def kill_and_wait(pids, seconds=10):
+    """A dying process disappears from pids_of before it closes its files; its pidfd becomes readable afterwards."""
+    for pid in pids:
+        try:
+            pidfd = os.pidfd_open(pid)
+        except ProcessLookupError:
+            continue
+        kill9([pid])
+        has_ended = select.select([pidfd], [], [], seconds * PATIENCE)[0]
+        os.close(pidfd)
+        assert has_ended, f"process {pid} has not ended"
 
 
 def process_dirs(directory):
