@@ -108,7 +108,7 @@ def what_a_broker_lacks_is_named() -> None:
             expect(found, f"warning version broker {node} of orders", "an older program", f"`klamm cluster reboot orders {node}`")
         expect(found, "warning limits node agent-b: its brokers may open 4096 files each", "LimitNOFILE")
         p.kill("agent-a")
-        kill_and_wait(broker_pids(p.dir / "agents/agent-a"))
+        kill_and_wait(broker_pids(p.dir / "agents/agent-a"), 5)
         with socket.socket() as other:
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             other.bind((f"{p.network}.1.11", 9094))

@@ -174,15 +174,16 @@ def kill9(pids):
             pass
 
 
-def kill_and_wait(pids, seconds=10):
+def kill_and_wait(pids, seconds):
     """A dying process disappears from pids_of before it closes its files; its pidfd becomes readable afterwards."""
+    deadline = time.monotonic() + seconds * PATIENCE
     for pid in pids:
         try:
             pidfd = os.pidfd_open(pid)
         except ProcessLookupError:
             continue
         kill9([pid])
-        has_ended = select.select([pidfd], [], [], seconds * PATIENCE)[0]
+        has_ended = select.select([pidfd], [], [], max(0, deadline - time.monotonic()))[0]
         os.close(pidfd)
         assert has_ended, f"process {pid} has not ended"
 
