@@ -20,6 +20,7 @@ enum {
     ADDS_SINCE = 12,        /* transactions of version 2: the leader adds partitions */
     ASK_MAX = 5,
     BLOCKED_MS = 200,       /* by a log that is being made or cut */
+    ROLL_WAIT_MS = 2000,    /* for the next segment's file; after that the active segment grows */
 };
 
 typedef struct kf_produce_request_topic_produce_data topic_in;
@@ -54,6 +55,7 @@ struct produce {
     struct append_wait blocked;    /* a partition's log: it is being made, or cut */
     struct loop_task unblocked;
     bool hangs;                    /* for too long */
+    int64_t roll_due_ms;           /* end of the request's waits for segment rolls; 0: none began */
     struct loop_timer timer;
     bool failed;
 };
@@ -551,32 +553,43 @@ static void blocked_gone(struct request *r)
     loop_timer_clear(p->b->loop, &p->timer);
 }
 
-static bool is_blocked(struct produce *p, const topic_in *in)
+/* Begins to wait for the first partition that cannot take its batch yet. Returns the deadline, or 0. */
+static int64_t blocked_until_ms(struct produce *p, const topic_in *in)
 {
     const struct topic *t = topic_of(p, in);
+    int64_t now_ms = loop_now_ms(p->b->loop);
 
     for (int32_t i = 0; i < in->partition_data_n; i++) {
-        struct partition *part = topic_partition(t, in->partition_data[i].index);
+        const partition_in *data = &in->partition_data[i];
+        struct partition *part = topic_partition(t, data->index);
 
-        if (part && !partition_error(p->b, part) && blocked_wait_begin(part, &p->blocked, unblocked))
-            return true;
+        if (!part || partition_error(p->b, part))
+            continue;
+        if (blocked_wait_begin(part, &p->blocked, unblocked))
+            return now_ms + BLOCKED_MS;
+        if (!roll_wait_begin(part, &p->blocked, (int64_t)data->records.n, unblocked))
+            continue;
+        if (!p->roll_due_ms)
+            p->roll_due_ms = now_ms + ROLL_WAIT_MS;
+        return p->roll_due_ms;
     }
-    return false;
+    return 0;
 }
 
 /* The files of a new partition are there in a moment, or its device hangs: then clients hear of it, and
- * try again. As with ask_coordinator the connection's next request waits too. */
+ * try again. A burst also waits here for the next segment's file, so that segment.bytes holds.
+ * As with ask_coordinator the connection's next request waits too. */
 static bool await_log(struct produce *p)
 {
-    bool blocked = false;
+    int64_t due_ms = 0;
 
-    for (int32_t i = 0; !p->hangs && !blocked && i < p->q->topic_data_n; i++)
-        blocked = is_blocked(p, &p->q->topic_data[i]);
-    if (!blocked)
+    for (int32_t i = 0; !p->hangs && !due_ms && i < p->q->topic_data_n; i++)
+        due_ms = blocked_until_ms(p, &p->q->topic_data[i]);
+    if (!due_ms)
         return false;
     p->unblocked.run = unblocked_at_end_of_turn;
     p->timer.fire = blocked_for_long;
-    loop_timer_in(p->b->loop, &p->timer, BLOCKED_MS);
+    loop_timer_set(p->b->loop, &p->timer, due_ms);
     p->r->parked = p;
     p->r->cancelled = blocked_gone;
     return true;

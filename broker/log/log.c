@@ -160,6 +160,14 @@ static bool can_roll(struct log *l)
     return false;
 }
 
+bool log_roll_pending(struct log *l, int64_t bytes)
+{
+    const struct segment *s = log_active(l);
+    int64_t room = l->config.segment_bytes - s->size;
+
+    return room >= 0 && bytes > room && !segment_empty(s) && !log_may_append(l) && !can_roll(l);
+}
+
 /* The old one is as good as closed: all that is left to do is off this thread. */
 static err_t seal(struct log *l, struct segment *old)
 {

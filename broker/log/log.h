@@ -168,6 +168,11 @@ struct log_client_batch {
  * ERR_BUSY while its files are being made or cut. */
 err_t log_may_append(const struct log *l);
 
+/* Whether `bytes` more would take the active segment past segment.bytes because the flusher has not created
+ * the next segment's file yet. The file has then been requested. A caller that cannot wait may append all the
+ * same: the segment grows, and the answer is false until the log has rolled. */
+bool log_roll_pending(struct log *l, int64_t bytes);
+
 /* Before an append that may come after a silence: when some of what it needs has left memory, log_may_append
  * answers ERR_BUSY until another thread has read it in. Without a flusher nothing happens. */
 void log_wake(struct log *l);

@@ -58,6 +58,16 @@ bool blocked_wait_begin(struct partition *p, struct append_wait *w,
     return true;
 }
 
+bool roll_wait_begin(struct partition *p, struct append_wait *w, int64_t bytes,
+                     void (*done)(struct append_wait *w, int16_t error))
+{
+    list_init(&w->by_partition);
+    if (!log_roll_pending(p->log, bytes))
+        return false;
+    push(&p->blocked, w, 0, done);
+    return true;
+}
+
 void append_wait_cancel(struct append_wait *w)
 {
     list_remove(&w->by_partition);

@@ -32,6 +32,9 @@ bool settle_wait_begin(struct partition *p, struct append_wait *w, int64_t requi
  * after a silence (log_wake). */
 bool blocked_wait_begin(struct partition *p, struct append_wait *w,
                         void (*done)(struct append_wait *w, int16_t error));
+/* The same while log_roll_pending holds for `bytes`. The wait may end early: the caller checks again. */
+bool roll_wait_begin(struct partition *p, struct append_wait *w, int64_t bytes,
+                     void (*done)(struct append_wait *w, int16_t error));
 void append_wait_cancel(struct append_wait *w); /* not waiting is fine; one zeroed is not */
 
 struct deletion_wait {

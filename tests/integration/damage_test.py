@@ -145,8 +145,10 @@ def damage_found_by_a_reader_moves_the_leader_and_is_mended():
         c.wait_whole("read")
         assert not write(c, "read", 6000, 600)
         leader = c.leader("read")
-        flip(segments(leader, "read-0")[1], 0, 61)
-        begin = int(segments(leader, "read-0")[1].stem)
+        sealed = segments(leader, "read-0")[:-1]
+        assert len(sealed) >= 2, f"3.7 MB in {len(sealed) + 1} segments of 1 MiB"
+        flip(sealed[1], 0, 61)
+        begin = int(sealed[1].stem)
         assert len(consumed(c, "read", begin)) == 6000 - begin
         until(lambda: "replica_repaired topic=read partition=0" in leader.log_text(), WHOLE_SECONDS, "it is mended", 0.1)
         c.wait_whole("read")

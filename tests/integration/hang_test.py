@@ -199,6 +199,41 @@ def a_roll_and_a_flush_hold_up_their_own_writers_alone():
         return judge(c, broker, times)
 
 
+def segment_sizes(broker, partition):
+    return [path.stat().st_size for path in sorted((broker.dir / f"data/{TOPIC}-{partition}").glob("*.log"))]
+
+
+def a_burst_does_not_exceed_the_segment_size():
+    """With batches of 0.9 MB, each append needs a file that only the append before it has requested."""
+    with BreakableCluster(OFTEN, brokers=("klamm",)) as c:
+        c.topic(TOPIC, PARTITIONS, replicas=[[1]] * PARTITIONS)
+        for i in range(PARTITIONS):
+            assert not write(c, TOPIC, 6, 900000, acks="1", partition=i, **{"linger.ms": 0})
+            sizes = segment_sizes(c.brokers[0], i)
+            assert len(sizes) == 6 and max(sizes) <= OFTEN["log.segment.bytes"], sizes
+
+
+def a_segment_grows_while_the_next_file_cannot_be_created():
+    with BreakableCluster(OFTEN, brokers=("klamm",)) as c:
+        broker = c.brokers[0]
+        c.topic(TOPIC, replicas=[[1]])
+        assert not write(c, TOPIC, 1, acks="1")
+        broker.breaks(NAMES, "data")
+        try:
+            began = time.monotonic()
+            assert not write(c, TOPIC, 3000, 1000, acks="1")
+            waited, sizes = time.monotonic() - began, segment_sizes(broker, 0)
+        finally:
+            (broker.dir / "broken").unlink()
+        assert waited >= 2 and len(sizes) == 1 and sizes[0] > 3000 * 1000, (waited, sizes)
+        assert len(read(c, TOPIC, least=3001)) == 3001
+
+        def rolls():
+            assert not write(c, TOPIC, 1, acks="1")
+            return len(segment_sizes(broker, 0)) == 2
+        until(rolls, WHOLE_SECONDS, "the log rolls", 0.05)
+
+
 @long
 def a_follower_whose_log_is_cut_holds_up_nobody_else():
     """Records that no other replica has are cut when their leader has lost the lead, and its device hangs."""
@@ -447,6 +482,7 @@ def old_segments_go_though_their_indexes_have_left_memory():
 
 if __name__ == "__main__":
     run([a_device_that_hangs_holds_up_its_own_readers_alone, a_roll_and_a_flush_hold_up_their_own_writers_alone,
+         a_burst_does_not_exceed_the_segment_size, a_segment_grows_while_the_next_file_cannot_be_created,
          a_follower_whose_log_is_cut_holds_up_nobody_else, topics_come_and_go_on_a_device_that_hangs,
          the_first_abort_in_a_segment_waits_for_no_device, compaction_ends_on_a_device_that_hangs,
          a_directory_that_fails_is_closed_though_its_device_hangs,
