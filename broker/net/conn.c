@@ -267,10 +267,13 @@ static size_t make_room(struct conn *c)
     size_t want = frame ? frame : c->last_frame_n + GUESS_SLACK;
     size_t believed = 4 * left > IN_BYTES_MIN ? 4 * left : IN_BYTES_MIN;
 
+    if (c->closing)
+        return 0;
     if (frame && want > believed && want > c->last_frame_n)
         want = believed > c->last_frame_n ? believed : c->last_frame_n;
     if (want < IN_BYTES_MIN)
         want = IN_BYTES_MIN;
+    INVARIANT(want > left);
     if ((!c->in || c->taken + want > c->in->capacity) && !regrow(c, want))
         return 0;
     return want - left;
@@ -338,6 +341,9 @@ static void on_ready(struct loop_watch *w, uint32_t events)
     }
     if (!(events & (EPOLLIN | EPOLLRDHUP)) && !c->tls_more)
         return;
+    /* A request that ended earlier in this turn may have left whole frames in the buffer. */
+    if (c->in && !c->request)
+        cut_frames(c);
     if (c->eof || is_full(c))
         want_events(c, (w->events & EPOLLOUT) | (c->eof || c->blocked || !c->request ? 0 : EPOLLRDHUP));
     else

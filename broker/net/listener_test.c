@@ -500,7 +500,38 @@ static void a_request_in_two_pieces_need_not_wait_for_a_late_acknowledgement(voi
     stop(&s);
 }
 
-TEST_MAIN(TEST(pipelined_requests_are_answered_in_order),
+/* A parked request can end in the same turn in which its socket is readable, before the frames behind it in
+ * the buffer have been handled. Nothing may be read beyond the buffer then. */
+static void a_buffer_full_of_frames_is_not_read_into(void **state)
+{
+    enum { LARGE = 40000, SMALL = 100, COUNT = 800, ANSWER_HEAD = 8 };
+    static uint8_t in[COUNT * (SMALL + ANSWER_HEAD)];
+    struct server s = start();
+    OWNED_BUF out = { 0 };
+    int fd;
+
+    (void)state;
+    serve(&s, 0);
+    fd = dial(&s);
+    put_request(&out, 0, LARGE); /* the next read is as large */
+    send_all(&s, fd, out.p, out.n);
+    assert_int_equal(read_back(&s, fd, in, LARGE + ANSWER_HEAD), LARGE + ANSWER_HEAD);
+    out.n = 0;
+    for (int32_t i = 0; i < COUNT; i++)
+        put_request(&out, i, SMALL);
+    s.park = true;
+    assert_int_equal(send(fd, out.p, out.n, MSG_DONTWAIT), out.n);
+    run_until(&s, &s.seen, 2);
+    s.park = false;
+    answer(s.parked);
+    assert_int_equal(read_back(&s, fd, in, sizeof(in)), sizeof(in));
+    for (size_t i = 0; i < COUNT; i++)
+        assert_int_equal(be32_get(in + i * (SMALL + ANSWER_HEAD) + 4), i);
+    close(fd);
+    stop(&s);
+}
+
+TEST_MAIN(TEST(pipelined_requests_are_answered_in_order), TEST(a_buffer_full_of_frames_is_not_read_into),
           TEST(a_frame_may_come_byte_by_byte_or_be_large),
           TEST(bad_frames_close_their_connection_alone),
           TEST(api_versions_of_the_future_reach_the_handler_without_a_body),
