@@ -76,7 +76,7 @@ class Cluster(Nodes):
             return 0
 
     def topic(self, name, partitions=1, config=None, replicas=None):
-        """Three replicas each, or where `replicas` places them; every broker knows it then."""
+        """Three replicas each, or where `replicas` places them; every broker then knows it and has its files."""
         until(lambda: self.brokers_up() == len(self.brokers), WHOLE_SECONDS, "all brokers are up", 0.1)
         admin = self.admin()  # an operation ends with the client that nobody holds
 
@@ -93,6 +93,12 @@ class Cluster(Nodes):
         assert error is None, f"topic {name}: {error}"
         for b in self.brokers:
             until(lambda: raw.knows(self.net.address[b.host], BROKER_PORT, name), WHOLE_SECONDS, f"{name} at {b.id}", 0.01)
+
+        def logs():
+            """Brokers create them on another thread, after they know the topic."""
+            return sum(any(b.dir.glob(f"*/{name}-{i}/*.log")) for b in self.brokers for i in range(partitions))
+        wanted = sum(map(len, replicas)) if replicas else 3 * partitions
+        until(lambda: logs() == wanted, WHOLE_SECONDS, f"the {wanted} logs of {name}", 0.01)
 
     def partition(self, topic, index=0):
         """The metadata of a partition, or None while no broker can tell."""
