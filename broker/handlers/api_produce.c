@@ -639,6 +639,7 @@ void api_produce(struct broker *b, struct request *r)
     p->q = REQUEST_DECODE(r, kf_produce_request);
     if (!p->q)
         return;
+    r->one_way = p->q->acks == 0;
     p->who = allow_asker(b, r);
     p->m = MESSAGE_NEW(r->arena, kf_produce_response);
     p->m->throttle_time_ms = throttle(b, r);

@@ -325,13 +325,18 @@ static void want_events(struct conn *c, uint32_t events)
     (void)loop_rewatch(c->l->o.loop, &c->watch, events);
 }
 
+static bool cancels_on_close(const struct conn *c)
+{
+    return c->request && !c->request->r.one_way;
+}
+
 static void on_ready(struct loop_watch *w, uint32_t events)
 {
     struct conn *c = container_of(w, struct conn, watch);
 
     if (c->closing)
         return;
-    if ((events & (EPOLLERR | EPOLLHUP)) || ((events & EPOLLRDHUP) && c->request)) {
+    if ((events & (EPOLLERR | EPOLLHUP)) || ((events & EPOLLRDHUP) && cancels_on_close(c))) {
         conn_close(c, "peer is gone");
         return;
     }
@@ -345,7 +350,8 @@ static void on_ready(struct loop_watch *w, uint32_t events)
     if (c->in && !c->request)
         cut_frames(c);
     if (c->eof || is_full(c))
-        want_events(c, (w->events & EPOLLOUT) | (c->eof || c->blocked || !c->request ? 0 : EPOLLRDHUP));
+        want_events(c, (w->events & EPOLLOUT) |
+                           (c->eof || c->blocked || !cancels_on_close(c) ? 0 : EPOLLRDHUP));
     else
         read_some(c);
 }

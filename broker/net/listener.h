@@ -60,6 +60,8 @@ struct request {
     /* Called when the peer goes away while the request is parked (or NULL); afterwards
      * the request is gone and must not be answered. */
     void (*cancelled)(struct request *r);
+    /* Its peer expects no answer (acks=0), so an orderly close does not cancel it or the frames behind it. */
+    bool one_way;
 };
 
 typedef void (*request_fn)(struct request *r);

@@ -1,6 +1,7 @@
 """A device that hangs for seconds: who needs nothing of it is answered as always, and its broker is not fenced."""
 import os
 import signal
+import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -211,6 +212,21 @@ def a_burst_does_not_exceed_the_segment_size():
             assert not write(c, TOPIC, 6, 900000, acks="1", partition=i, **{"linger.ms": 0})
             sizes = segment_sizes(c.brokers[0], i)
             assert len(sizes) == 6 and max(sizes) <= OFTEN["log.segment.bytes"], sizes
+
+
+def a_burst_without_acks_is_appended_though_its_producer_has_closed():
+    """The connection is closed while the second record waits for the next segment's file."""
+    with BreakableCluster(OFTEN, brokers=("klamm",)) as c:
+        broker = c.brokers[0]
+        c.topic(TOPIC, replicas=[[1]])
+        assert not write(c, TOPIC, 1, 500000, acks="1")
+        broker.breaks(NAMES, "data")
+        try:
+            subprocess.run(["kcat", "-P", "-b", c.bootstrap(), "-t", TOPIC, "-p", "0", "-X", "acks=0"],
+                           input=b"x" * 600000 + b"\n", check=True)
+            until(lambda: records.watermarks(c.bootstrap(), TOPIC, 0, 3) == (0, 2), 10, "it is appended", 0.1)
+        finally:
+            (broker.dir / "broken").unlink()
 
 
 def a_segment_grows_while_the_next_file_cannot_be_created():
@@ -483,6 +499,7 @@ def old_segments_go_though_their_indexes_have_left_memory():
 if __name__ == "__main__":
     run([a_device_that_hangs_holds_up_its_own_readers_alone, a_roll_and_a_flush_hold_up_their_own_writers_alone,
          a_burst_does_not_exceed_the_segment_size, a_segment_grows_while_the_next_file_cannot_be_created,
+         a_burst_without_acks_is_appended_though_its_producer_has_closed,
          a_follower_whose_log_is_cut_holds_up_nobody_else, topics_come_and_go_on_a_device_that_hangs,
          the_first_abort_in_a_segment_waits_for_no_device, compaction_ends_on_a_device_that_hangs,
          a_directory_that_fails_is_closed_though_its_device_hangs,
