@@ -265,10 +265,12 @@ class Klamm:
     def __exit__(self, kind, value, trace):
         if kind:
             self.logs()
+        running = processes_of(self.dir)
         # Supervisors first, so that nothing is started again.
         for program in ("/klamm", "/klamm-agent"):
             kill9(pids_of(self.dir, program))
-        until(lambda: kill9(processes_of(self.dir)) or not processes_of(self.dir), 10,
+        kill_and_wait(running, 10)  # their open files would keep a mount busy
+        until(lambda: kill_and_wait(processes_of(self.dir), 10) or not processes_of(self.dir), 10,
               f"end of all processes of {self.dir}")
         # Of brokers that were killed with their agents.
         for path in mounts_of(self.dir):
