@@ -33,6 +33,8 @@
 #include "broker/server/opening.h"
 #include "broker/server/producer_ids.h"
 #include "broker/server/producers.h"
+#include "broker/server/replica_status.h"
+#include "broker/server/scrubbing.h"
 #include "broker/net/conn_limits.h"
 #include "broker/net/request_counters.h"
 #include "broker/server/throttling.h"
@@ -75,8 +77,12 @@ static void on_signal(struct loop_watch *w, uint32_t events)
     struct signalfd_siginfo info;
 
     (void)events;
-    if (read(w->fd, &info, sizeof(info)) == (ssize_t)sizeof(info))
+    if (read(w->fd, &info, sizeof(info)) != (ssize_t)sizeof(info))
+        return;
+    if (info.ssi_signo != SIGUSR1)
         stop(n);
+    else if (n->b.scrubbing && n->b.published)
+        scrubbing_verify(n->b.scrubbing);
 }
 
 /* Blocked before any thread starts, so that all inherit it. */
@@ -87,6 +93,7 @@ static err_t catch_signals(struct node *n, struct why *reterr)
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGUSR1);
     sigaddset(&set, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &set, NULL);
     sigdelset(&set, SIGPIPE);
@@ -438,6 +445,8 @@ static err_t start_broker(struct node *n, struct why *reterr)
     if (!b->cleaning)
         return why(reterr, ERR_NOMEM, "no thread can be started for compaction");
     b->moving = moving_new(b);
+    b->scrubbing = scrubbing_new(b);
+    b->replica_status = replica_status_new(b);
     e = start_authorizer(b->config, &b->authorizer, reterr);
     if (e)
         return e;
@@ -480,6 +489,7 @@ static void stop_broker(struct broker *b)
     b->moving = moving_free(b->moving, &clean);
     b->cleaning = cleaning_free(b->cleaning); /* looks at the flushers */
     flushing_stop(b);
+    b->replica_status = replica_status_free(b->replica_status);
     b->house = house_free(b->house);
     if (b->sessions.lru.next)
         fetch_sessions_done(&b->sessions);
@@ -488,6 +498,7 @@ static void stop_broker(struct broker *b)
         log_dir_close_ahead(b->dirs[i].dir);
     releasing_end(b);
     clean &= broker_close_logs(b);
+    b->scrubbing = scrubbing_free(b->scrubbing); /* the logs call it */
     b->cleaned = cleaned_free(b->cleaned);
     b->producers_reader = producers_reader_free(b->producers_reader);
     b->fetchers = fetchers_free(b->fetchers);

@@ -21,6 +21,8 @@ void look_at_others(struct look *l);
 void look_at_machine(struct look *l);
 /* processes.c: ports that somebody else has, programs that were replaced, certificates. */
 void look_at_processes(struct look *l);
+/* replicas.c: damaged and offline replicas of the running process in `dir`. */
+void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject);
 /* partitions.c: those of the clusters that this node is asked for. */
 void look_at_partitions(struct look *l);
 /* klammd.c: whether klammd is reached, by its certificate and its clock. */

@@ -130,6 +130,7 @@ static void look_at_one(void *ctx, struct wanted_process *w)
         if (spawn_find(dir, &pid, &fd, &launch)) {
             close(fd);
             look_at_program(l, pid, subject, w);
+            look_at_replicas(l, dir, pid, subject);
         } else {
             look_at_ports(l, dir, subject);
         }

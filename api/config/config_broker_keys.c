@@ -188,6 +188,9 @@ const struct config_key config_broker_keys[] = {
     K("klamm.routes.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     /* Not of Kafka: a file with users of SCRAM (scram_file.h). */
     K("klamm.scram.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    /* Not of Kafka: the background check of segments (scrubbing.h). */
+    K("klamm.scrub.bytes.per.second", LONG, CLUSTER_WIDE, 0, MAX, INTERNAL | USED, "4194304", NULL, NULL)
+    K("klamm.scrub.interval.ms", LONG, READ_ONLY, 1000, MAX, INTERNAL | USED, "604800000", NULL, NULL)
     /* Not of Kafka: a file with listeners that are closed while the broker runs (shut_listeners.h). */
     K("klamm.shut.listeners.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     /* Not of Kafka: a file with the number of bytes that each directory of logs may hold. */

@@ -249,6 +249,8 @@ static const struct words all[] = {
     { "klamm.networks.listeners", "Listeners that let in clients of some networks alone." },
     { "klamm.routes.file", "The agent's file that says where nodes are dialled that share an address." },
     { "klamm.scram.file", "A file with users of SCRAM-SHA-512, beside those of the cluster's metadata." },
+    { "klamm.scrub.bytes.per.second", "Bytes per second that the background scrub reads; 0 disables it." },
+    { "klamm.scrub.interval.ms", "Time between the starts of two passes of the background scrub." },
     { "klamm.shut.listeners.file",
       "The agent's file that says which listeners are closed while the broker runs." },
     { "klamm.volume.limit.file",

@@ -216,6 +216,12 @@ int32_t core_doubtful_leader(struct core *c, const struct partition_state *p);
 /* Who has most of `p`, of `n` that have answered; NULL: none has. */
 const struct log_reach *core_longest(struct core *c, const struct partition_state *p,
                                      const struct log_reach *r, int32_t n);
+/* Whether `p` has no leader because all its eligible replicas are damaged, while another replica is not. */
+bool core_needs_substitute(const struct partition_state *p);
+/* The undamaged replica that extends at least as far as every eligible one did, or NULL. Every eligible
+ * replica must be among the `n` answers. */
+const struct log_reach *core_find_substitute(const struct partition_state *p, const struct log_reach *r,
+                                             int32_t n);
 /* Of replicas none of which is known to have everything `replica` has most. False: it does not
  * lead; if it cannot any more, they are to be asked again. */
 bool core_elect_longest(struct call *k, const struct uuid *topic, int32_t partition,

@@ -157,12 +157,50 @@ static void doubt(struct draft *d)
     d->unclean = d->leader >= 0 && d->leader != last;
 }
 
+static bool is_lost_after(const struct draft *d, int32_t id)
+{
+    struct partition_state after = *d->p;
+
+    if (d->c->directories)
+        after.directories = (struct uuid *)(uintptr_t)d->c->directories;
+    return partition_replica_is_lost(&after, id);
+}
+
+/* When all eligible replicas are damaged, a replica that was found to hold as much may lead. */
+static int32_t choose_substitute(const struct draft *d)
+{
+    struct ids eligible = d->with_elr ? d->elr : (struct ids){ d->p->isr, d->p->isr_n };
+
+    for (int32_t i = 0; i < eligible.n; i++)
+        if (!is_lost_after(d, eligible.p[i]))
+            return LEADER_NONE;
+    if (!eligible.n || d->replicas.n == 1)
+        return LEADER_NONE;
+    if (d->c->longest && in(d->replicas, *d->c->longest) && acceptable(d, *d->c->longest))
+        return *d->c->longest;
+    d->k->c->ends_wanted |= d->k->c->asks_ends;
+    return LEADER_NONE;
+}
+
+/* A damaged replica is truncated when it is repaired, and its broker waits until it is not eligible. */
+static void drop_lost_from_elr(struct draft *d)
+{
+    int32_t *ids = arena_array(d->k->a, (size_t)d->elr.n + 1, sizeof(*ids)), n = 0;
+
+    for (int32_t i = 0; i < d->elr.n; i++)
+        if (!is_lost_after(d, d->elr.p[i]))
+            ids[n++] = d->elr.p[i];
+    d->elr = (struct ids){ ids, n };
+}
+
 /* Nobody is known to have everything: the last leader, else, where that is allowed, whoever is up. */
 static int32_t unclean_leader(struct draft *d)
 {
     int32_t last = last_leader(d);
 
     d->unclean = true;
+    if (last == LEADER_NONE)
+        last = choose_substitute(d);
     if (last != LEADER_NONE)
         return last;
     for (int32_t n = 0; n < d->replicas.n && unclean_allowed(d); n++) {
@@ -422,6 +460,8 @@ bool change_put(struct call *k, const struct change *c, struct changed *ret)
     /* Whoever was not elected misses what is acknowledged from now on. */
     if (d.isr.n && (!d.with_elr || enough_in_sync(&d)))
         d.elr.n = 0;
+    if (d.leader != LEADER_NONE)
+        drop_lost_from_elr(&d);
     check_draft(&d);
     fill(&d, &r);
     changes = !empty(&r);
@@ -458,6 +498,49 @@ const struct log_reach *core_longest(struct core *c, const struct partition_stat
             best = &r[i];
     }
     return best;
+}
+
+static bool is_eligible(const struct partition_state *p, int32_t id)
+{
+    return ids_has(p->isr, p->isr_n, id) || ids_has(p->elr, p->elr_n, id);
+}
+
+bool core_needs_substitute(const struct partition_state *p)
+{
+    bool has_candidate = false;
+
+    if (p->leader >= 0 || !(p->isr_n + p->elr_n))
+        return false;
+    for (int32_t i = 0; i < p->replicas_n; i++) {
+        bool lost = partition_replica_is_lost(p, p->replicas[i]);
+
+        if (!lost && is_eligible(p, p->replicas[i]))
+            return false;
+        has_candidate |= !lost;
+    }
+    return has_candidate;
+}
+
+/* Logs that end in the same epoch are prefixes of one log. A later epoch proves nothing: it may hold
+ * uncommitted records in place of committed ones. */
+static bool covers_eligible(const struct partition_state *p, const struct log_reach *candidate,
+                            const struct log_reach *r, int32_t n)
+{
+    int32_t covered = 0;
+
+    for (int32_t i = 0; i < n; i++)
+        covered += is_eligible(p, r[i].replica) && candidate->end >= r[i].end &&
+                   (candidate->epoch == r[i].epoch || candidate->epoch < 0 || r[i].epoch < 0);
+    return covered == p->isr_n + p->elr_n;
+}
+
+const struct log_reach *core_find_substitute(const struct partition_state *p, const struct log_reach *r,
+                                             int32_t n)
+{
+    for (int32_t i = 0; i < n; i++)
+        if (!partition_replica_is_lost(p, r[i].replica) && covers_eligible(p, &r[i], r, n))
+            return &r[i];
+    return NULL;
 }
 
 bool core_elect_longest(struct call *k, const struct uuid *topic, int32_t partition,

@@ -6,6 +6,9 @@
  *   core.ends_wanted --> ListOffsets to every broker of such a partition --all answered, or late-->
  * elected
  *
+ * The replicas are also asked when all eligible ones are damaged: a damaged replica answers with the end that
+ * its log had, and another leads only if it has as much.
+ *
  * Apache Kafka's brokers answer for replicas that do not lead too, to replica -2 (its tools for
  * debugging). */
 #include "broker/controller/shell_internal.h"
@@ -123,6 +126,27 @@ static bool elect(struct controller *c, const struct ends_entry *e, const struct
     return leads;
 }
 
+static int32_t count_up(const struct controller *c, const struct partition_state *p)
+{
+    int32_t n = 0;
+
+    for (int32_t i = 0; i < p->replicas_n; i++)
+        n += is_up(c, p->replicas[i]);
+    return n;
+}
+
+/* A broker that is up but did not answer is asked again later; one that returns causes an election. */
+static void elect_substitute(struct controller *c, const struct ends_entry *e,
+                             const struct partition_state *p)
+{
+    const struct log_reach *substitute = core_find_substitute(p, e->answers, e->answers_n);
+
+    if (substitute)
+        (void)elect(c, e, substitute);
+    else if (e->answers_n < count_up(c, p))
+        c->core.ends_wanted = true;
+}
+
 /* One that is up and has not answered may have most: it is asked again. A last leader that does not
  * answer leads in the end, as with Apache Kafka; so it does when who has most is up and may not. */
 static void elect_longest(struct controller *c, struct ends_entry *e)
@@ -131,6 +155,8 @@ static void elect_longest(struct controller *c, struct ends_entry *e)
     int32_t last = p ? last_leader(c, p) : -1;
     const struct log_reach back = { last, -1, -1 }, *most = &back;
 
+    if (p && core_needs_substitute(p))
+        elect_substitute(c, e, p);
     if (last < 0)
         return;
     if (e->answers_n < p->replicas_n && !is_late(c, last)) {
@@ -293,9 +319,10 @@ static void gather(struct ends_ask *a)
         for (int32_t i = 0; i < t->partitions_n; i++) {
             int32_t last = last_leader(c, &t->partitions[i]);
 
-            if (last < 0)
+            if (last < 0 && !core_needs_substitute(&t->partitions[i]))
                 continue;
-            if (a->entries_n < PARTITIONS_MAX && (is_late(c, last) || all_up(c, &t->partitions[i])))
+            if (a->entries_n < PARTITIONS_MAX &&
+                (last < 0 || is_late(c, last) || all_up(c, &t->partitions[i])))
                 add_entry(a, t, i);
             else
                 c->core.ends_wanted = true;

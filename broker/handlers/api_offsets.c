@@ -145,12 +145,26 @@ static bool repeated(const list_in *in, int32_t n, int32_t i)
     return false;
 }
 
+/* The controller asks how far a damaged log extended before it elects a replica that is not eligible. */
+static bool list_damaged(struct broker *b, const struct request *r, struct str topic, list_out *out)
+{
+    const struct partition *p = topic_partition(replicas_topic(&b->replicas, topic), out->partition_index);
+
+    if (!p || !p->damaged || p->extent.end < 0)
+        return false;
+    out->offset = p->extent.end;
+    out->leader_epoch = r->api_version < LEADER_EPOCH_SINCE ? -1 : p->extent.epoch;
+    return true;
+}
+
 static void list_partition(struct broker *b, const struct request *r, struct str topic,
                            const struct reader *by, const list_in *in, list_out *out)
 {
     struct partition *p;
 
     out->partition_index = in->partition_index;
+    if (by->replica == DEBUGGING && in->timestamp == LATEST && list_damaged(b, r, topic, out))
+        return;
     p = by->replica == DEBUGGING
             ? find_any(b, topic, in->partition_index, &out->error_code)
             : find(b, topic, in->partition_index, in->current_leader_epoch, &out->error_code);

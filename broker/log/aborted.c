@@ -4,6 +4,7 @@
 
 #include "broker/log/log_internal.h"
 #include "broker/log/names.h"
+#include "broker/log/trust.h"
 
 /* Bytes of the segment's index, which no chore is about to change; the file is looked for once. */
 static err_t index_bytes(struct segment *s, int64_t *ret)
@@ -69,7 +70,8 @@ bool log_has_aborted(struct log *l, int64_t offset)
     int64_t size;
 
     for (uint32_t i = log_floor(l, offset); i < l->segments_n; i++)
-        if (l->segments[i]->aborted.chores || index_bytes(l->segments[i], &size) || size)
+        if (l->segments[i]->aborted.chores || l->segments[i]->trust.has_transactions ||
+            index_bytes(l->segments[i], &size) || size)
             return true;
     return false;
 }
@@ -105,16 +107,17 @@ static err_t read_index(struct segment *s, struct buf *ret)
 err_t log_aborted(struct log *l, int64_t offset, int64_t upper, struct buf *ret)
 {
     OWNED_BUF file = { 0 };
+    err_t e = trust_check_aborted(l, offset, upper);
 
+    if (e)
+        return e;
     /* A marker may lie in a later segment than what it aborts: only an entry's last stable
      * offset says that no more can come. */
     for (uint32_t i = log_floor(l, offset); i < l->segments_n; i++) {
-        err_t e;
-
         buf_clear(&file);
         e = read_index(l->segments[i], &file);
         if (e)
-            return e;
+            return e == ERR_CORRUPT ? log_suspect(l, l->segments[i]->base) : e;
         if (txn_index_collect(buf_slice(&file), offset, upper, ret))
             break;
     }

@@ -33,6 +33,9 @@
  * start of the machine the recovery point alone decides: pages above it that were never
  * flushed may be missing in any order, and all from the first bad batch on is cut.
  * With `repair` all damage is cut; the checkpoint of the recovery point is lowered before.
+ * A log that ends below its recovery point, or without a reboot below its high watermark, is
+ * damaged too. Recovery does not trust clean pages of the page cache, because the kernel marks a
+ * page clean when its writeback fails.
  *
  * Owned by one thread (the reactor that leads the partition, or the controller for
  * the metadata log); nothing here locks. The offsets below marked "any thread" may
@@ -102,6 +105,8 @@ struct log_open {
     /* Called before a truncation (or repair) below the recovery point takes effect: a checkpoint
      * that promises more than the log holds would make the next start cry damage. NULL is fine. */
     err_t (*lowered)(void *arg, struct log *l, int64_t recovery_point);
+    /* With `flusher`: called on one of its threads before the directory is created. NULL is fine. */
+    err_t (*before_create)(void *arg);
     void *arg;
 };
 
@@ -116,7 +121,9 @@ struct log_recovered {
 };
 
 /* Opens or creates; recovers (cuts a torn tail, rebuilds indexes) as needed.
- * ERR_CORRUPT with `reterr` when a middle is damaged: never served, never cut silently. */
+ * ERR_CORRUPT with `reterr` when a middle is damaged: never served, never cut silently.
+ * ERR_STALE when only unflushed records below the high watermark are missing, ERR_CONFLICT when the active
+ * segment belongs to another log. */
 err_t log_new(const struct log_open *o, struct log **ret, struct why *reterr);
 /* NULL is fine; frees the log whatever it answers. `clean` makes everything durable
  * (data, indexes, producer snapshot): only after ERR_OK may the directory be called
@@ -227,7 +234,8 @@ void log_span_failed(const struct log_span *s);
 /* Any thread. Leaves an empty span. */
 void log_span_done(struct log_span *s);
 
-/* First offset whose timestamp is >= `timestamp` (ListOffsets); ret_offset -1 when none. */
+/* First offset whose timestamp is >= `timestamp` (ListOffsets); ret_offset -1 when none. ERR_STALE while a
+ * segment waits for its repair (trust.h). */
 err_t log_offset_for_time(struct log *l, int64_t timestamp, int64_t *ret_offset,
                           int64_t *ret_timestamp, int32_t *ret_epoch);
 /* The record with the largest timestamp (ListOffsets -3). */

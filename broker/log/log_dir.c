@@ -30,7 +30,7 @@ static struct part *part_new(struct log_dir *d, struct str key)
     INVARIANT(ok && parsed.kind == DIR_PARTITION);
     p->topic = parsed.topic;
     p->partition = parsed.partition;
-    p->log_start = -1;
+    p->log_start = p->extent.end = -1;
     map_set(&d->parts, key.p, key.n, p);
     return p;
 }
@@ -155,6 +155,18 @@ struct checkpoint_load {
     size_t field;  /* of struct part */
 };
 
+static void note_missing(struct log_dir *d, const char *key, int64_t end)
+{
+    int64_t *known = map_get_str(&d->missing, str_of(key));
+
+    if (!known) {
+        known = mem_new(int64_t);
+        map_set(&d->missing, key, strlen(key), known);
+    }
+    *known = end > *known ? end : *known;
+    d->removals++;
+}
+
 static void take_offset(void *arg, struct str topic, int32_t partition, int64_t offset)
 {
     struct checkpoint_load *load = arg;
@@ -167,9 +179,24 @@ static void take_offset(void *arg, struct str topic, int32_t partition, int64_t 
     p = map_get_str(&load->d->parts, str_of(name.text));
     if (p)
         *(int64_t *)(void *)((char *)p + load->field) = offset;
+    else if (offset > 0)
+        note_missing(load->d, name.text, offset);
 }
 
-/* A checkpoint that cannot be read stops the start: zeros would mean a full scan at best. */
+/* Without a checkpoint every log is scanned, and its leader epochs say where it starts. */
+static void forget_checkpoint(struct log_dir *d, size_t field)
+{
+    void *value;
+
+    for (size_t at = 0; map_next(&d->parts, &at, NULL, &value);) {
+        struct part *p = value;
+
+        *(int64_t *)(void *)((char *)p + field) = field == offsetof(struct part, log_start) ? -1 : 0;
+        p->clean = false;
+    }
+}
+
+/* A checkpoint that does not parse is ignored. One that cannot be read stops the start. */
 static err_t load_checkpoint(struct log_dir *d, const char *name, size_t field, struct why *reterr)
 {
     struct checkpoint_load load = { d, field };
@@ -183,6 +210,13 @@ static err_t load_checkpoint(struct log_dir *d, const char *name, size_t field, 
         return ERR_OK;
     if (!e)
         e = offset_checkpoint_parse(str_make(buf_text(&text), text.n), take_offset, &load, &inner);
+    if (e == ERR_CORRUPT) {
+        (void)why(&d->ignored, e, "%.120s: %.240s", p.text, inner.text);
+        forget_checkpoint(d, field);
+        return ERR_OK;
+    }
+    if (!e && !text.n && field == offsetof(struct part, log_start)) /* Apache Kafka starts with empty ones */
+        forget_checkpoint(d, field);
     return e ? why(reterr, e, "%.120s: %.240s", p.text, inner.text[0] ? inner.text : err_text(e)) : ERR_OK;
 }
 
@@ -230,6 +264,10 @@ static void dir_release(struct log_dir *d)
     while (map_next(&d->parts, &at, &key, &value))
         part_release(value);
     map_done(&d->parts);
+    for (at = 0; map_next(&d->missing, &at, &key, &value);)
+        mem_free(value);
+    map_done(&d->missing);
+    buf_done(&d->starts);
     log_trash_free(d->trash);
     (void)fs_close(d->fs, d->lock_fd);
     pthread_mutex_destroy(&d->lock);
@@ -312,6 +350,11 @@ bool log_dir_was_clean(const struct log_dir *d)
     return d->clean;
 }
 
+const char *log_dir_ignored_checkpoint(const struct log_dir *d)
+{
+    return d->ignored.text[0] ? d->ignored.text : NULL;
+}
+
 int64_t log_dir_broker_epoch(const struct log_dir *d)
 {
     return d->broker_epoch;
@@ -370,6 +413,26 @@ static err_t lines_write(struct log_dir *d, const char *name, struct lines *l)
     return fs_replace(d->fs, p.text, buf_slice(&out), 0644);
 }
 
+/* Precedes the recovery points: one that rose with the log's start promises no records, and only the
+ * start says so. */
+static err_t write_starts(struct log_dir *d, struct lines *starts, bool always)
+{
+    OWNED_BUF text = { 0 };
+    err_t e;
+
+    if (!always && slice_eq(buf_slice(&starts->text), buf_slice(&d->starts))) {
+        buf_done(&starts->text);
+        return ERR_OK;
+    }
+    buf_put(&text, starts->text.p, starts->text.n);
+    e = lines_write(d, CHECKPOINT_LOG_START, starts);
+    if (!e) {
+        buf_clear(&d->starts);
+        buf_put(&d->starts, text.p, text.n);
+    }
+    return e;
+}
+
 /* An open log knows better than what was read at the start. */
 static void part_refresh(struct part *p)
 {
@@ -380,12 +443,15 @@ static void part_refresh(struct part *p)
     p->log_start = log_start_offset(p->log);
 }
 
-static void collect(struct log_dir *d, struct lines *points, struct lines *marks, struct lines *starts)
+/* Returns d->removals as the lines reflect it. */
+static uint64_t collect(struct log_dir *d, struct lines *points, struct lines *marks, struct lines *starts)
 {
+    uint64_t removals;
     void *value;
     size_t at = 0;
 
     pthread_mutex_lock(&d->lock);
+    removals = d->removals;
     while (map_next(&d->parts, &at, NULL, &value)) {
         struct part *p = value;
 
@@ -393,10 +459,11 @@ static void collect(struct log_dir *d, struct lines *points, struct lines *marks
         lines_put(points, p, p->recovery_point);
         if (marks)
             lines_put(marks, p, p->high_watermark);
-        if (starts && p->log_start > 0)
+        if (p->log_start > 0)
             lines_put(starts, p, p->log_start);
     }
     pthread_mutex_unlock(&d->lock);
+    return removals;
 }
 
 static bool all_recovered(struct log_dir *d)
@@ -416,16 +483,19 @@ err_t log_dir_checkpoint(struct log_dir *d)
 {
     struct lines points = { 0 }, marks = { 0 }, starts = { 0 };
     err_t e, first = ERR_OK;
+    uint64_t removals;
 
     if (d->offline)
         return ERR_OK;
     pthread_mutex_lock(&d->writing);
-    collect(d, &points, &marks, &starts);
-    first = lines_write(d, CHECKPOINT_RECOVERY_POINT, &points);
+    removals = collect(d, &points, &marks, &starts);
+    first = write_starts(d, &starts, true);
+    e = lines_write(d, CHECKPOINT_RECOVERY_POINT, &points);
+    first = first ? first : e;
     e = lines_write(d, CHECKPOINT_HIGH_WATERMARK, &marks);
     first = first ? first : e;
-    e = lines_write(d, CHECKPOINT_LOG_START, &starts);
-    first = first ? first : e;
+    if (!first)
+        __atomic_store_n(&d->checkpointed_removals, removals, __ATOMIC_RELAXED);
     if (!first && !d->spoilt && __atomic_load_n(&d->rebooted, __ATOMIC_RELAXED) && all_recovered(d)) {
         first = boot_note(d->fs, d->path);
         __atomic_store_n(&d->rebooted, first != ERR_OK, __ATOMIC_RELAXED);
@@ -436,14 +506,26 @@ err_t log_dir_checkpoint(struct log_dir *d)
 
 static err_t write_points(struct log_dir *d)
 {
-    struct lines points = { 0 };
-    err_t e;
+    struct lines points = { 0 }, starts = { 0 };
+    err_t e, first;
 
     pthread_mutex_lock(&d->writing);
-    collect(d, &points, NULL, NULL);
+    (void)collect(d, &points, NULL, &starts);
+    first = write_starts(d, &starts, false);
     e = lines_write(d, CHECKPOINT_RECOVERY_POINT, &points);
     pthread_mutex_unlock(&d->writing);
-    return e;
+    return first ? first : e;
+}
+
+err_t log_dir_drop_stale_entries(void *arg)
+{
+    struct log_dir *d = arg;
+    bool stale;
+
+    pthread_mutex_lock(&d->lock);
+    stale = d->removals != __atomic_load_n(&d->checkpointed_removals, __ATOMIC_RELAXED);
+    pthread_mutex_unlock(&d->lock);
+    return stale ? log_dir_checkpoint(d) : ERR_OK;
 }
 
 /* A log is about to be cut below its recovery point. An open one has published it already. */
@@ -577,5 +659,6 @@ struct part *log_dir_part_of(struct log_dir *d, const struct log *l)
 
 void log_dir_forget(struct log_dir *d, struct part *p)
 {
+    d->removals += p->recovery_point > 0 || p->high_watermark > 0;
     part_free(d, p);
 }

@@ -17,6 +17,7 @@
 #define KLAMM_BROKER_LOG_LOG_DIR_H
 
 #include "broker/log/boot.h"
+#include "broker/log/extent.h"
 #include "broker/log/log.h"
 #include "broker/log/meta.h"
 #include "common/slice.h"
@@ -42,6 +43,8 @@ struct log_dir *log_dir_new_offline(const struct log_dir_options *o);
 err_t log_dir_free(struct log_dir *d, bool clean, int64_t broker_epoch);
 
 const char *log_dir_path(const struct log_dir *d);
+/* Why a checkpoint was ignored at startup, or NULL. */
+const char *log_dir_ignored_checkpoint(const struct log_dir *d);
 bool log_dir_was_clean(const struct log_dir *d);
 int64_t log_dir_broker_epoch(const struct log_dir *d); /* of the clean shutdown, or -1 */
 
@@ -80,12 +83,21 @@ err_t log_dir_open_partition(struct log_dir *d, struct str topic, int32_t partit
  * (another topic id: ERR_CONFLICT then) or log_dir_close_ahead closes all that nobody took. */
 err_t log_dir_open_ahead(struct log_dir *d, struct str topic, int32_t partition, const struct uuid *topic_id,
                          const struct log_config *config);
-/* One that is damaged: what comes before the damage stays, all else is cut. Looked for where opening would,
- * and from `from` on. Only for who can have it again from elsewhere. */
+/* Opens a damaged log like log_dir_open_ahead and truncates it at the damage. Damage is looked for where
+ * opening would look, and from `from` on. ERR_CONFLICT if the directory belongs to another topic. */
 err_t log_dir_repair_ahead(struct log_dir *d, struct str topic, int32_t partition,
                            const struct uuid *topic_id, const struct log_config *config, int64_t from,
                            struct why *reterr);
 void log_dir_close_ahead(struct log_dir *d);
+
+/* What is known about a log that is not open. */
+struct log_dir_remains {
+    bool missing;              /* the checkpoints found at startup name it, but it has no directory */
+    struct uuid topic_id;      /* zero if partition.metadata is missing or damaged */
+    struct log_extent extent;  /* only after opening failed, or if `missing`; otherwise its end is -1 */
+};
+/* False if neither a directory nor a checkpoint entry exists. Does no I/O. */
+bool log_dir_describe(struct log_dir *d, struct str topic, int32_t partition, struct log_dir_remains *ret);
 /* A second copy of a replica that lives in another directory, on its way here (KIP-113): named -future
  * until it takes the other's place. A directory holds a replica or its future one, and the checkpoints say
  * of either the same, so Apache Kafka reads them too. Opens the one that is there, else makes it: then the

@@ -24,7 +24,9 @@ struct part {
     struct log *log;        /* NULL: not open */
     bool ahead;             /* `log` waits for log_dir_open_partition */
     int64_t recovery_point, high_watermark, log_start;
+    struct log_extent extent; /* once opening has failed; its end is -1 before */
 };
+
 
 struct log_dir {
     struct fs *fs;
@@ -46,6 +48,11 @@ struct log_dir {
     pthread_mutex_t lock;   /* parts and what they hold */
     pthread_mutex_t writing; /* one writer of checkpoints at a time */
     struct map parts;
+    struct map missing;     /* int64_t by part key: checkpointed ends that had no directory at startup */
+    /* While these differ, the checkpoints on disk may describe a log that is gone. */
+    uint64_t removals, checkpointed_removals;
+    struct why ignored;     /* a checkpoint that did not parse at startup; empty if none */
+    struct buf starts;      /* with `writing` held: the entries of the log start checkpoint on disk */
     int open_n;
 };
 
@@ -56,6 +63,8 @@ struct part *log_dir_part_of(struct log_dir *d, const struct log *l);
 /* Its directory has another name now. */
 void log_dir_rename_part(struct part *p, const char *name, bool future);
 void log_dir_forget(struct log_dir *d, struct part *p);
+/* A log's `before_create`: rewrites checkpoints that may describe an earlier log of the same name. */
+err_t log_dir_drop_stale_entries(void *arg);
 /* The next opening looks at all batches from `from` on. */
 err_t log_dir_distrust(struct log_dir *d, struct part *p, int64_t from);
 /* The log's `lowered`: `arg` is the log_dir. */

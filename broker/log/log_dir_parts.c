@@ -49,6 +49,7 @@ static err_t claim(struct log_dir *d, struct str topic, int32_t partition, bool 
     } else if (!p && create) {
         p = log_dir_part(d, topic, partition, true);
         p->absent = true;
+        mem_free(map_remove(&d->missing, p->key, strlen(p->key)));
     }
     if (p && p->future != future)
         e = create ? ERR_EXISTS : ERR_NOT_FOUND;
@@ -80,6 +81,7 @@ static void release(struct log_dir *d, struct part *p, struct log *l, bool forge
     if (l) {
         p->log = l;
         p->unrecovered = p->absent = false;
+        p->extent.end = -1;
         d->open_n++;
     }
     if (forget)
@@ -149,6 +151,30 @@ static err_t settle_topic_id(struct log_dir *d, struct part *p, struct log *l, c
     return ERR_OK;
 }
 
+static void measure_unopened(struct log_dir *d, struct part *p, const char *dir, bool counts_batches)
+{
+    int64_t end = p->recovery_point > p->high_watermark ? p->recovery_point : p->high_watermark;
+    struct log_extent extent;
+
+    if (p->extent.end >= 0)
+        return;
+    extent = log_find_extent(d->fs, dir, end, counts_batches);
+    pthread_mutex_lock(&d->lock);
+    p->extent = extent;
+    pthread_mutex_unlock(&d->lock);
+}
+
+/* Another topic's directory is not opened: recovery would change it. */
+static err_t check_topic_id(const struct part *p, const char *dir, const struct uuid *topic_id,
+                            struct why *reterr)
+{
+    if (uuid_is_zero(&p->topic_id) || uuid_eq(&p->topic_id, topic_id))
+        return ERR_OK;
+    return why(reterr, ERR_CONFLICT,
+               "%s: the directory's topic_id is %s, the topic's is %s: it belongs to another topic", dir,
+               uuid_print(&p->topic_id).text, uuid_print(topic_id).text);
+}
+
 static err_t open_part(struct log_dir *d, struct part *p, const struct uuid *topic_id,
                        const struct log_config *config, bool repair, struct log **ret,
                        struct why *reterr)
@@ -167,17 +193,21 @@ static err_t open_part(struct log_dir *d, struct part *p, const struct uuid *top
                           .no_space = &d->no_space,
                           .trash = d->trash,
                           .lowered = log_dir_lowered,
+                          .before_create = log_dir_drop_stale_entries,
                           .arg = d };
     err_t e;
 
-    e = log_new(&o, ret, reterr);
-    if (e)
-        return e;
-    e = settle_topic_id(d, p, *ret, topic_id, reterr);
-    if (e) {
+    e = check_topic_id(p, dir.text, topic_id, reterr);
+    if (!e && p->absent && !o.flusher && (e = log_dir_drop_stale_entries(d)))
+        (void)why(reterr, e, "%s: the checkpoints cannot be written: %s", d->path, err_text(e));
+    if (!e)
+        e = log_new(&o, ret, reterr);
+    if (!e && (e = settle_topic_id(d, p, *ret, topic_id, reterr))) {
         (void)log_close(*ret, false);
         *ret = NULL;
     }
+    if (e == ERR_CORRUPT || e == ERR_STALE || e == ERR_CONFLICT) /* a foreign segment's end says nothing */
+        measure_unopened(d, p, dir.text, e != ERR_CONFLICT || !uuid_eq(&p->topic_id, topic_id));
     return e;
 }
 
@@ -309,6 +339,23 @@ err_t log_dir_repair_ahead(struct log_dir *d, struct str topic, int32_t partitio
     p->ahead = !e;
     release(d, p, l, false);
     return e;
+}
+
+bool log_dir_describe(struct log_dir *d, struct str topic, int32_t partition, struct log_dir_remains *ret)
+{
+    struct dir_name_text name = dir_name_print(topic, partition, DIR_PARTITION);
+    const struct part *p;
+    const int64_t *end;
+
+    pthread_mutex_lock(&d->lock);
+    p = log_dir_part(d, topic, partition, false);
+    end = map_get_str(&d->missing, str_of(name.text));
+    if (p)
+        *ret = (struct log_dir_remains){ .topic_id = p->topic_id, .extent = p->extent };
+    else if (end)
+        *ret = (struct log_dir_remains){ .missing = true, .extent = { *end, -1 } };
+    pthread_mutex_unlock(&d->lock);
+    return p || end;
 }
 
 err_t log_dir_close_partition(struct log_dir *d, struct log *l, bool clean)

@@ -41,6 +41,8 @@ struct log {
 
     void *owner;
     void (*rolled)(struct log *l, int64_t base);
+    void (*wants_scrub)(void *arg, struct log *l); /* NULL: nothing is checked (trust.h) */
+    void *wants_scrub_arg;
     struct flusher *flusher;    /* NULL: none */
     struct list flusher_node, flusher_logs;
     int64_t flushed_bytes, dirty_since_ms;

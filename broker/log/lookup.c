@@ -3,6 +3,7 @@
 #include "broker/log/log_internal.h"
 
 #include "api/kafka/batch.h"
+#include "broker/log/trust.h"
 #include "common/invariant.h"
 #include "common/limits.h"
 
@@ -86,7 +87,11 @@ err_t log_offset_for_time(struct log *l, int64_t timestamp, int64_t *ret_offset,
         bool loaded = s->index_loaded;
         err_t e;
 
-        e = segment_load(s);
+        e = trust_check_outline(l, s);
+        if (s->trust.health == SEGMENT_SUSPECT)
+            return ERR_STALE;
+        if (!e)
+            e = segment_load(s);
         if (!loaded)
             index_close_files(&s->index);
         if (!e && (segment_empty(s) || s->max_timestamp < timestamp))
@@ -96,8 +101,10 @@ err_t log_offset_for_time(struct log *l, int64_t timestamp, int64_t *ret_offset,
             e = segment_find_time(s, &w, &found);
         if (e == ERR_AGAIN)
             continue;
+        if (e == ERR_CORRUPT || e == ERR_OUT_OF_RANGE) /* or the file is shorter than it was */
+            return log_suspect(l, s->base) == ERR_BUSY ? ERR_STALE : ERR_CORRUPT;
         if (e)
-            return e == ERR_OUT_OF_RANGE ? ERR_CORRUPT : e; /* the file is shorter than it was */
+            return e;
         INVARIANT(found.offset >= l->start && found.timestamp >= timestamp);
         *ret_offset = found.offset;
         *ret_timestamp = found.timestamp;

@@ -1,5 +1,6 @@
 #include "broker/log/log_internal.h"
 
+#include "broker/log/trust.h"
 #include "common/fs_memory.h"
 #include "common/invariant.h"
 
@@ -141,7 +142,8 @@ static err_t keep_present(struct log *l, int64_t offset, int64_t limit_offset, s
     size_t there;
     err_t e;
 
-    if (!span->n || span->recent || !fs_memory_holds())
+    /* Flushed pages can be evicted, however recent they are. */
+    if (!span->n || (span->recent && offset >= l->recovery_point) || !fs_memory_holds())
         return ERR_OK;
     there = fs_memory_span(all.fd, all.position, all.n);
     if (there == all.n)
@@ -163,7 +165,11 @@ err_t log_read(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_of
     if (offset < l->start || offset > l->end)
         return ERR_OUT_OF_RANGE;
     e = read_span(l, offset, max_bytes, limit_offset, at_least_one, ret);
-    return e ? e : keep_present(l, offset, limit_offset, ret);
+    if (!e)
+        e = keep_present(l, offset, limit_offset, ret);
+    if (e == ERR_CORRUPT)
+        return log_suspect(l, offset);
+    return e || offset >= limit_offset || offset == l->end ? e : trust_check_span(l, offset, ret);
 }
 
 int64_t log_kept_offset(const struct log *l)

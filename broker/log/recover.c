@@ -14,14 +14,16 @@
  * recovery point nothing is lost, and Apache Kafka's cleaner leaves the ends of segments out. */
 #include "broker/log/log_internal.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "broker/log/aborted.h"
 #include "broker/log/names.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 
-enum { HOLE_MAX = 1 << 30 };
+enum { HOLE_MAX = 1 << 30, FOLIO_BYTES_MAX = 2 * 1024 * 1024 };
 
 struct recovery {
     struct log *l;
@@ -183,6 +185,18 @@ static void note_epoch(struct recovery *r, const struct segment *s, const struct
     epochs_assign(&r->l->epochs, h->epoch, h->base);
 }
 
+/* Pages whose writeback failed stay in the page cache, clean and correct, while the device lacks them.
+ * Evicting the clean pages makes the scan see the device. Dirty pages stay; their flush reports its own
+ * errors. After a reported error (`rebooted`) a page can be partly dirty, so it is written first. */
+static void evict_unflushed(const struct recovery *r, const struct segment *s, int64_t position)
+{
+    if (r->o->clean)
+        return;
+    if (r->o->rebooted)
+        (void)fdatasync(s->fd);
+    (void)posix_fadvise(s->fd, position - position % FOLIO_BYTES_MAX, 0, POSIX_FADV_DONTNEED);
+}
+
 static err_t scan_segment(struct recovery *r, struct segment *s, int64_t trusted, struct scanned *ret)
 {
     struct scan scan;
@@ -194,6 +208,10 @@ static err_t scan_segment(struct recovery *r, struct segment *s, int64_t trusted
     ret->file_size = s->size;
     if (!e)
         e = scan_begin(r, s, trusted, &scan);
+    if (!e) {
+        evict_unflushed(r, s, scan.pos);
+        scan.buf_n = 0;
+    }
     while (!e && !(e = scan_next(&scan, &h))) {
         e = scan_check_crc(&scan, &h);
         if (!e && !in_order(r, s, &h)) {
@@ -453,7 +471,7 @@ static err_t settle_epochs(struct recovery *r, const struct buf *text)
 }
 
 /* The heads from the last index entry to the end of the file; false when they do not lead there. */
-static bool walk_to_end(struct segment *s, const struct offset_entry *from, int64_t *ret_next)
+static bool walk_to_end(struct segment *s, const struct offset_entry *from, struct head *ret_last)
 {
     uint8_t buf[SCAN_STACK_BYTES];
     struct scan scan;
@@ -469,9 +487,9 @@ static bool walk_to_end(struct segment *s, const struct offset_entry *from, int6
             (next == s->base && from->position && h.last != from->offset))
             return false;
         next = h.last + 1;
+        *ret_last = h;
         scan_skip(&scan, &h);
     }
-    *ret_next = next;
     return e == ERR_AGAIN;
 }
 
@@ -481,6 +499,7 @@ static bool reopen(struct recovery *r)
 {
     struct segment *s = log_active(r->l);
     struct offset_entry last;
+    struct head h = { 0 };
     bool known;
 
     for (uint32_t i = 0; i < r->l->segments_n; i++)
@@ -493,9 +512,16 @@ static bool reopen(struct recovery *r)
     if (segment_open(s))
         return false;
     last = index_peek(&s->index);
-    known = walk_to_end(s, &last, &s->next);
+    known = walk_to_end(s, &last, &h);
     segment_close_files(s);
-    return known;
+    if (!known)
+        return false;
+    s->next = h.last + 1;
+    if (h.epoch < 0 || h.last < r->epochs_start || epochs_of(&r->l->epochs, h.last) == h.epoch)
+        return true;
+    r->epochs_known = false; /* the file is outdated or belongs to another log */
+    epochs_clear(&r->l->epochs);
+    return false;
 }
 
 /* The first segment whose small files may not be as they were written: they are flushed after it was
@@ -582,6 +608,42 @@ static void set_offsets(struct recovery *r)
         l->names_dirty = l->dir_new = true;
 }
 
+/* A truncated or outdated file can end at a batch boundary, so only the checkpoints reveal the loss. */
+static err_t check_end(struct recovery *r)
+{
+    struct segment *s = log_active(r->l);
+    int64_t expected = r->o->recovery_point;
+
+    if (!r->o->rebooted && r->o->high_watermark > expected)
+        expected = r->o->high_watermark;
+    if (r->o->metadata_log || s->next >= expected || r->o->log_start >= expected)
+        return ERR_OK;
+    if (r->o->repair)
+        return take_promise_back(r, s->next);
+    return why(r->reterr, s->next < r->o->recovery_point ? ERR_CORRUPT : ERR_STALE,
+               "%s: the log ends at offset %lld, but its checkpoint is at %lld", r->l->dir,
+               (long long)s->next, (long long)expected);
+}
+
+/* Either sign alone can be harmless: an outdated checkpoint, or a topic that was once compacted. */
+static err_t check_not_foreign(struct recovery *r)
+{
+    struct segment *s = log_active(r->l);
+    uint8_t bytes[HEAD_BYTES];
+    struct head h;
+    bool fits;
+
+    if (!r->o->clean || r->l->config.compact || !r->o->recovery_point || s->next <= r->o->recovery_point ||
+        segment_empty(s) || segment_open(s))
+        return ERR_OK;
+    fits = fs_pread(s->fs, s->fd, bytes, sizeof(bytes), 0) || !head_parse(bytes, &h) || h.base == s->base;
+    segment_close_files(s);
+    return fits ? ERR_OK
+                : why(r->reterr, ERR_CONFLICT,
+                      "%s/%020lld.log begins at offset %lld: it belongs to another log",
+                      r->l->dir, (long long)s->base, (long long)h.base);
+}
+
 static err_t open_existing(struct recovery *r, char **names)
 {
     struct log *l = r->l;
@@ -599,6 +661,10 @@ static err_t open_existing(struct recovery *r, char **names)
         e = load_epochs(r, &epochs_text);
     if (!e && !reopen(r))
         e = scan_all(r);
+    if (!e)
+        e = check_end(r);
+    if (!e)
+        e = check_not_foreign(r);
     if (e)
         return e;
     set_offsets(r);
@@ -636,6 +702,8 @@ static err_t make_later(struct recovery *r)
     l->names_dirty = l->dir_new = true;
     set_offsets(r);
     log_set_flusher(l, r->o->flusher);
+    if (r->o->before_create)
+        (void)log_do_first(l, r->o->before_create, r->o->arg); /* only queued: it cannot fail */
     return chore_make(l, s);
 }
 

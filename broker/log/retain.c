@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "broker/log/names.h"
+#include "broker/log/trust.h"
 #include "common/invariant.h"
 
 /* The largest record timestamp, or when there is none the file's own time. */
@@ -33,6 +34,12 @@ static bool due_by_size(const struct log *l, const struct segment *s)
            l->bytes - l->config.retention_bytes >= s->size;
 }
 
+/* A damaged time index can make a segment look old. */
+static bool has_expired(struct log *l, struct segment *s, int64_t now_ms)
+{
+    return due_by_time(l, s, now_ms) && !trust_check_outline(l, s);
+}
+
 /* The oldest segment may go; the active one only when it holds something. */
 static bool oldest_due(struct log *l, int64_t now_ms, int64_t high_watermark)
 {
@@ -44,7 +51,7 @@ static bool oldest_due(struct log *l, int64_t now_ms, int64_t high_watermark)
         return false;
     if (high_watermark < upper)
         return false;
-    return (l->segments_n > 1 && upper <= l->start) || due_by_size(l, s) || due_by_time(l, s, now_ms);
+    return (l->segments_n > 1 && upper <= l->start) || due_by_size(l, s) || has_expired(l, s, now_ms);
 }
 
 static err_t drop_oldest(struct log *l, int64_t now_ms)
@@ -96,6 +103,8 @@ err_t log_retain_look(struct log *l, int64_t now_ms)
         e = segment_load(l->segments[i]);
         if (!e && !due_by_time(l, l->segments[i], now_ms))
             break;
+        if (!e)
+            e = trust_check_outline(l, l->segments[i]);
     }
     return e;
 }

@@ -29,6 +29,23 @@ struct aborted_wait {
     struct buf entries; /* and these, as in the file, say the rest */
 };
 
+enum segment_health { SEGMENT_GOOD, SEGMENT_UNCHECKED, SEGMENT_PLAUSIBLE, SEGMENT_SUSPECT, SEGMENT_DAMAGED };
+
+/* See trust.h. The zero struct describes a segment that this process has written. */
+struct segment_trust {
+    enum segment_health health;
+    bool urgent;                        /* waits for the scrub */
+    bool has_transactions;              /* a verified batch was transactional */
+    bool has_open_transaction;          /* at its end, since `open_since`; known after a scrub */
+    bool lacks_tail;                    /* its last records are missing */
+    bool differs;                       /* from another replica */
+    bool reported;                      /* its repair has failed */
+    uint8_t attempts;                   /* to compare it with a peer */
+    int64_t bytes, end;                 /* the position and the offset below which `health` applies */
+    int64_t verified_from, verified_to; /* the checksums between these positions are correct */
+    int64_t open_since;
+};
+
 struct segment {
     struct fs *fs;
     const char *dir;              /* the log's path; NULL once the log let go */
@@ -51,6 +68,7 @@ struct segment {
     bool txn_dirty;               /* .txnindex changed since it was synced */
     bool unnamed;                 /* its file gets its name yet (chores.h) */
     int64_t txn_bytes;            /* of .txnindex (aborted.h); -1: not looked for yet */
+    struct segment_trust trust;
     struct aborted_wait aborted;  /* what is yet to be done to that file */
 };
 

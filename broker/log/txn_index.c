@@ -88,8 +88,8 @@ err_t txn_index_truncate(struct fs *fs, const char *dir, int64_t base, int64_t o
     if (!fs_exists(p.text))
         return ERR_OK;
     e = txn_index_read(fs, dir, base, &file, NULL);
-    if (e)
-        return e;
+    if (e) /* a corrupt file stays corrupt, so its next reader has it rebuilt */
+        return e == ERR_CORRUPT ? ERR_OK : e;
     while (txn_entry_get(buf_slice(&file), keep, &t) && t.last_offset < offset)
         keep++;
     e = fs_open(fs, p.text, O_RDWR, 0, &fd);

@@ -76,6 +76,15 @@ static inline bool ids_has(const int32_t *ids, int32_t n, int32_t id)
     return false;
 }
 
+/* Whether broker `id` has reported its replica as damaged, or as lost with its directory. */
+static inline bool partition_replica_is_lost(const struct partition_state *p, int32_t id)
+{
+    for (int32_t i = 0; p->directories && i < p->replicas_n; i++)
+        if (p->replicas[i] == id)
+            return uuid_eq(&p->directories[i], &directory_lost);
+    return false;
+}
+
 struct topic_state {
     char *name;
     struct uuid id;

@@ -27,11 +27,21 @@ struct move;
 struct producers_reader;
 struct producers_reading;
 
+/* Why a replica's log cannot be used as it is. */
+enum replica_damage {
+    DAMAGE_RECORDS,   /* flushed records are corrupt or missing */
+    DAMAGE_UNFLUSHED, /* committed records that were never flushed are missing */
+    DAMAGE_FOREIGN,   /* partition.metadata names another topic, or none */
+    DAMAGE_MISSING,   /* the directory is gone */
+};
+
 struct partition {
     struct topic *topic;
     int32_t index;
     struct log *log;      /* NULL: its directory failed, or it is damaged */
     bool damaged;         /* not opened: a batch that was promised is no good (directories.h) */
+    enum replica_damage damage;
+    struct log_extent extent; /* of the damaged log; its end is -1 if unknown */
     int64_t damaged_from; /* the damage was found by a read of this offset, or later */
     bool repairing;       /* another thread cuts it at the damage (broker/server/repairing.h) */
     bool unreadable;      /* the same, found while it is open: closed at the end of the turn */

@@ -47,6 +47,8 @@ struct node_tls;
 struct authorizer;
 struct sasl_listener;
 struct scram_users;
+struct scrubbing;
+struct replica_status;
 
 struct broker_dir {
     struct log_dir *dir;
@@ -110,6 +112,8 @@ struct broker {
     struct share_sessions *share_sessions;
     struct cleaning *cleaning;
     struct cleaned *cleaned;    /* how far the logs are */
+    struct scrubbing *scrubbing;
+    struct replica_status *replica_status;
     struct moving *moving;      /* replicas between directories */
     struct replicas replicas;
     struct fetch_sessions sessions;

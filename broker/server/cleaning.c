@@ -6,6 +6,7 @@
 
 #include "broker/log/clean.h"
 #include "broker/log/preload.h"
+#include "broker/log/trust.h"
 #include "broker/replica/producer_state.h"
 #include "broker/server/broker.h"
 #include "broker/server/cleaned.h"
@@ -13,6 +14,7 @@
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"
+#include "broker/server/scrubbing.h"
 #include "broker/config/topic_config.h"
 #include "common/clock.h"
 #include "common/log.h"
@@ -115,7 +117,9 @@ static err_t look_at_times(struct cleaning *c, struct partition *p, int64_t firs
 
     do {
         preload_look(&c->absent);
-        e = log_clean_look(p->log, first_dirty, stable);
+        e = log_check_outlines(p->log);
+        if (!e)
+            e = log_clean_look(p->log, first_dirty, stable);
     } while (!preload_looked(c->b->preload, &c->absent, &e));
     return e;
 }
@@ -164,6 +168,7 @@ static bool dirtiest(struct cleaning *c, struct candidate *ret)
 
     while ((p = replicas_next(&c->b->replicas, &at))) {
         if (!p->log || p->move || !p->topic->config.compact || log_broken(p->log) ||
+            scrubbing_is_rewriting(c->b->scrubbing, p) || log_has_damage(p->log) ||
             !look_at(c, p, now_ms, &one) || (any && one.ratio <= ret->ratio))
             continue;
         *ret = one;
@@ -292,7 +297,7 @@ static void take_result(struct cleaning *c, struct clean *job, err_t run)
     }
     tell(c, e, &c->result);
     if (p && e == ERR_CORRUPT)
-        c->subject->damaged = true;
+        c->subject->damaged = true; /* until the scrub has repaired it */
     if (p && e == ERR_IO)
         directories_suspect(c->b, p, e);
     next(c);
@@ -316,6 +321,11 @@ void cleaning_flushed(struct broker *b, const struct partition *p)
 
     if (c && c->settles && c->p == p && log_clean_settled(p->log))
         settled(c);
+}
+
+bool cleaning_is_busy_with(const struct broker *b, const struct partition *p)
+{
+    return b->cleaning && b->cleaning->p == p;
 }
 
 void cleaning_forget(struct broker *b, struct partition *p)

@@ -5,7 +5,7 @@
  *
  * The thread alone reads, writes and syncs; the reactor looks at sizes and renames. It sleeps where
  * log.cleaner.io.max.bytes.per.second says so. Where cleanings ended is kept (cleaned.h).
- * A log with a damaged batch is left alone until the next start, as Kafka's cleaner does.
+ * A log with a damaged batch is left alone until the scrub has repaired it (scrubbing.h).
  *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_CLEANING_H
@@ -25,6 +25,7 @@ struct cleaning *cleaning_new(struct broker *b);
 /* Gives up what is under way and waits for the thread. NULL is fine; returns NULL. */
 struct cleaning *cleaning_free(struct cleaning *c);
 
+bool cleaning_is_busy_with(const struct broker *b, const struct partition *p);
 /* The log of `p` is about to be closed. */
 void cleaning_forget(struct broker *b, struct partition *p);
 

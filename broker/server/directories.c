@@ -1,6 +1,7 @@
 #include "broker/server/directories_internal.h"
 
 #include "api/kafka/msg/assign_replicas_to_dirs.h"
+#include "broker/log/trust.h"
 #include "broker/metadata/record.h"
 #include "broker/server/broker.h"
 #include "broker/server/cleaned.h"
@@ -9,6 +10,8 @@
 #include "broker/server/flushing.h"
 #include "broker/server/producers.h"
 #include "broker/server/repairing.h"
+#include "broker/server/replica_status.h"
+#include "broker/server/scrubbing.h"
 #include "common/invariant.h"
 #include "common/log.h"
 
@@ -105,6 +108,23 @@ static const struct broker_dir *may_lie_in(const struct broker *b, const struct 
     return NULL;
 }
 
+/* An empty log in place of a directory that vanished could lead, and the followers would truncate to it. */
+static err_t check_not_missing(struct broker *b, struct partition *p, const struct partition_state *s,
+                               struct why *reterr)
+{
+    struct log_dir_remains remains;
+
+    for (unsigned i = 0; i < b->dirs_n && !b->published && s->partition_epoch > 0; i++) {
+        if (!log_dir_describe(b->dirs[i].dir, str_of(p->topic->name), p->index, &remains) ||
+            !remains.missing || repairing_is_allowed(b, p, s, DAMAGE_MISSING))
+            continue;
+        p->dir = b->dirs[i].dir;
+        return why(reterr, ERR_CORRUPT, "%s/%s-%d is missing; its checkpoint is at offset %lld",
+                   log_dir_path(p->dir), p->topic->name, p->index, (long long)remains.extent.end);
+    }
+    return ERR_OK;
+}
+
 static err_t create(struct broker *b, struct partition *p, const struct partition_state *s,
                     const struct uuid *assigned, struct broker_dir *wish, struct why *reterr)
 {
@@ -119,23 +139,11 @@ static err_t create(struct broker *b, struct partition *p, const struct partitio
     return d ? open_in(b, d, p, true, reterr) : why(reterr, ERR_IO, "no log directory is online");
 }
 
-/* Somebody else leads, and nobody will let this replica lead before it has caught up. */
-static bool replaceable(const struct broker *b, const struct partition_state *s)
-{
-    int32_t id = b->config->node_id;
-
-    return s->leader >= 0 && s->leader != id && !ids_has(s->isr, s->isr_n, id) &&
-           !ids_has(s->elr, s->elr_n, id);
-}
-
-void directories_tell_damaged(struct partition *p, const char *reason)
+void directories_tell_damaged(struct broker *b, struct partition *p, const char *reason)
 {
     p->damaged = true;
-    log_event(LOG_ERROR, "replica_damaged",
-              "topic=%s partition=%d reason=\"%s\" next=\"it waits until another replica leads and "
-              "it is out "
-              "of the in-sync set, then it fetches anew what is damaged\"",
-              p->topic->name, p->index, reason);
+    replica_status_event(b, p, REPLICA_DAMAGED, "%s; the replica is offline until a complete replica leads",
+                         reason);
 }
 
 /* The replica lies in `d` too: a move between directories was cut between its last two renames, when
@@ -176,8 +184,10 @@ static err_t open_anywhere(struct broker *b, struct partition *p, const struct p
 
     for (i = 0; i < b->dirs_n && e == ERR_NOT_FOUND; i++)
         e = open_in(b, &b->dirs[i], p, false, reterr);
-    if (e == ERR_NOT_FOUND)
-        return create(b, p, s, assigned, wish, reterr);
+    if (e == ERR_NOT_FOUND) {
+        e = check_not_missing(b, p, s, reterr);
+        return e ? e : create(b, p, s, assigned, wish, reterr);
+    }
     for (; !e && i < b->dirs_n; i++)
         if (!b->dirs[i].offline && log_dir_has(b->dirs[i].dir, str_of(p->topic->name), p->index, false))
             settle_double(b, p, &b->dirs[i]);
@@ -194,6 +204,7 @@ static void opened(struct broker *b, struct partition *p)
     log_set_owner(p->log, p);
     p->reader = b->producers_reader;
     p->flushed = log_recovery_point(p->log);
+    scrubbing_adopt(b, p);
     producers_opened(p);
     flushing_bind(b, p);
     cleaned_ends(b, p);
@@ -201,6 +212,26 @@ static void opened(struct broker *b, struct partition *p)
         log_event(LOG_WARN, "log_cut",
                   "topic=%s partition=%d end=%lld bytes=%lld reason=\"recovery\"", p->topic->name,
                   p->index, (long long)r->cut_offset, (long long)r->cut_bytes);
+}
+
+/* Classifies the error of opening. A deleted topic's directory is no damage: it is set aside at once. */
+static void note_damage(struct broker *b, struct partition *p, const struct partition_state *s, err_t e,
+                        const char *reason)
+{
+    struct log_dir_remains remains = { .extent = { -1, -1 } };
+
+    (void)log_dir_describe(p->dir, str_of(p->topic->name), p->index, &remains);
+    p->damage = e == ERR_CONFLICT ? DAMAGE_FOREIGN
+                : e == ERR_STALE  ? DAMAGE_UNFLUSHED
+                : remains.missing ? DAMAGE_MISSING
+                                  : DAMAGE_RECORDS;
+    p->extent = remains.extent;
+    p->damaged_from = INT64_MAX;
+    if (p->damage == DAMAGE_FOREIGN && repairing_is_leftover(b, p) &&
+        repairing_is_allowed(b, p, s, p->damage))
+        repairing_begin(b, p);
+    else
+        directories_tell_damaged(b, p, reason);
 }
 
 void directories_open(struct broker *b, struct partition *p, const struct partition_state *s,
@@ -213,18 +244,17 @@ void directories_open(struct broker *b, struct partition *p, const struct partit
         return;
     if (!p->damaged)
         e = open_anywhere(b, p, s, place, wish, &reason);
-    if (e == ERR_CORRUPT && !p->damaged) {
-        p->damaged_from = INT64_MAX;
-        directories_tell_damaged(p, reason.text);
-    }
-    if (e == ERR_CORRUPT && replaceable(b, s))
+    if ((e == ERR_CORRUPT || e == ERR_STALE || e == ERR_CONFLICT) && !p->damaged)
+        note_damage(b, p, s, e, reason.text);
+    if (p->damaged && repairing_is_allowed(b, p, s, p->damage))
         repairing_begin(b, p);
+    replica_status_changed(b);
     if (!e) {
         opened(b, p);
         return;
     }
     p->log = NULL;
-    if (!p->damaged && !p->unopened)
+    if (!p->damaged && !p->unopened && !p->repairing)
         log_event(LOG_ERROR, "partition_offline", "topic=%s partition=%d error=%s reason=\"%s\"",
                   p->topic->name, p->index, err_name(e), reason.text);
     p->unopened = e == ERR_NO_SPACE || e == ERR_BUSY; /* a copy that is given up may be in its way */
@@ -445,14 +475,16 @@ static bool others_in_sync(const struct broker *b, const struct partition *p)
     return s && (s->isr_n > 1 || (s->isr_n == 1 && s->isr[0] != b->config->node_id));
 }
 
-static void found_damaged(struct broker *b, struct partition *p, int64_t offset)
+bool directories_replace(struct broker *b, struct partition *p, enum replica_damage damage, int64_t offset)
 {
     if (!p->log || p->unreadable || !others_in_sync(b, p) || !directories_known(b))
-        return;
+        return p->unreadable;
     p->unreadable = true;
+    p->damage = damage;
     p->damaged_from = offset;
     b->directories->unreadable = true;
     loop_defer(b->loop, &b->directories->failed);
+    return true;
 }
 
 int16_t directories_read_error(struct broker *b, struct partition *p, int64_t offset, err_t e)
@@ -463,8 +495,11 @@ int16_t directories_read_error(struct broker *b, struct partition *p, int64_t of
         return KF_ERR_NOT_LEADER_OR_FOLLOWER;
     if (e == ERR_OUT_OF_RANGE)
         return KF_ERR_OFFSET_OUT_OF_RANGE;
+    if (e == ERR_CORRUPT && p->log && log_has_health(p->log, SEGMENT_SUSPECT))
+        return KF_ERR_KAFKA_STORAGE_ERROR;
     if (e == ERR_CORRUPT) {
-        found_damaged(b, p, offset);
+        if (p->log && !log_has_damage(p->log))
+            (void)directories_replace(b, p, DAMAGE_RECORDS, offset);
         return KF_ERR_CORRUPT_MESSAGE;
     }
     directories_suspect(b, p, e);

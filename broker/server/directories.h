@@ -56,9 +56,11 @@ void directories_forget(struct partition *p);
 void directories_suspect(struct broker *b, const struct partition *p, err_t e);
 /* Making a replica in `dir`, which is not its own yet, ended with `e`: the same. */
 void directories_dir_suspect(struct broker *b, const struct log_dir *dir, err_t e);
-/* The same of reading at `offset`; returns what the client hears. ERR_CORRUPT: a batch is damaged; when other
- * replicas are in sync this one closes at the end of the turn and is repaired from them, else
- * all that can be read is served on. ERR_OUT_OF_RANGE is the client's. */
+/* Closes the open log of `p` at the end of the turn, and fetches it again from `offset` (DAMAGE_RECORDS) or
+ * completely (DAMAGE_FOREIGN). False if no other replica is in sync. */
+bool directories_replace(struct broker *b, struct partition *p, enum replica_damage damage, int64_t offset);
+/* The same as directories_suspect for a read at `offset`; returns the client's error. ERR_CORRUPT is
+ * retriable while the scrub may repair the segment (scrubbing.h). ERR_OUT_OF_RANGE is the client's. */
 int16_t directories_read_error(struct broker *b, struct partition *p, int64_t offset, err_t e);
 /* What other threads found failing goes offline at the end of the turn. */
 void directories_check(struct broker *b);

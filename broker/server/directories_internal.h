@@ -22,6 +22,6 @@ bool directories_known(const struct broker *b);
 /* The controller is told where `p` lies, or that it is lost. */
 void directories_place_wrong(struct broker *b, struct partition *p);
 /* `p` is damaged: said, and kept in mind until it is repaired. */
-void directories_tell_damaged(struct partition *p, const char *reason);
+void directories_tell_damaged(struct broker *b, struct partition *p, const char *reason);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "broker/server/broker.h"
 #include "broker/server/leading.h"
+#include "broker/server/replica_status.h"
 #include "broker/net/request_counters.h"
 #include "broker/net/request_metrics.h"
 #include "common/metrics_process.h"
@@ -284,6 +285,7 @@ void monitor_page(void *broker, enum monitoring_level level, struct metrics *m)
     put_broker(b, m);
     put_connections(b, m);
     put_replicas(b, m);
+    replica_status_metrics(b, m);
     put_traffic(b, level, m);
     if (level >= MONITORING_BROKER)
         monitor_requests(m, b->counters);

@@ -8,6 +8,7 @@
 #include "broker/server/leading.h"
 #include "broker/server/moving.h"
 #include "broker/server/producers.h"
+#include "broker/server/replica_status.h"
 #include "common/log.h"
 
 static void close_replica(struct broker *b, struct partition *p)
@@ -78,7 +79,9 @@ static void close_unreadable(struct broker *b)
     b->directories->unreadable = false;
     while ((p = replicas_next(&b->replicas, &at))) {
         if (p->unreadable && p->log) {
-            directories_tell_damaged(p, "a batch is no good where it was read");
+            p->extent = (struct log_extent){ log_end_offset(p->log),
+                                             log_epoch_of(p->log, log_end_offset(p->log) - 1) };
+            directories_tell_damaged(b, p, "damaged records cannot be repaired in place");
             close_replica(b, p);
             directories_place_wrong(b, p);
         }
@@ -98,6 +101,7 @@ void offline_take(struct broker *b)
         online += !b->dirs[i].offline;
     }
     if (online) {
+        replica_status_changed(b);
         life_hurry(b);
         return;
     }

@@ -149,6 +149,12 @@ void producers_truncated(struct partition *p)
     p->producers_ready = false;
 }
 
+void producers_distrust(struct partition *p)
+{
+    producers_moved(p);
+    not_noted(p);
+}
+
 /* Where nobody wrote with an id a lost file only costs a look at the log. */
 err_t producers_save(const struct partition *p)
 {

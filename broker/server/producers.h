@@ -49,6 +49,8 @@ void producers_marked(struct partition *p, const struct producer_marker *m);
 void producers_followed(struct partition *p, const uint8_t *bytes, size_t n);
 /* The log was truncated or restarted: what is not in it any more is forgotten. */
 void producers_truncated(struct partition *p);
+/* Batches that were read after a crash have been replaced: the state is read again. */
+void producers_distrust(struct partition *p);
 /* Writes <log end>.snapshot beside the segments; for a clean close. */
 err_t producers_save(const struct partition *p);
 

@@ -6,6 +6,7 @@
 #include "broker/log/names.h"
 #include "broker/log/preload.h"
 #include "broker/log/scan.h"
+#include "broker/log/trust.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
 #include "common/clock.h"
@@ -17,6 +18,8 @@ enum {
     SCAN_BYTES = 64 * 1024 * 1024, /* of one read by who has nothing else to do, */
     STEP_BYTES = 1024 * 1024,      /* and by the loop's thread */
     TURN_MS = 4,
+    EXPIRATION_MS = 24 * 3600 * 1000, /* the default of producer.id.expiration.ms */
+    MARKERS_PASSED_MAX = 4,
     PAUSE_MS = 1,                  /* for everybody else */
 };
 
@@ -46,6 +49,69 @@ static bool is_ahead(const struct producer_state *s, int64_t offset)
     return false;
 }
 
+/* ERR_NOT_FOUND if no batch ends at `offset` any more. */
+static err_t read_head_ending_at(struct partition *p, int64_t offset, struct head *ret)
+{
+    uint8_t bytes[HEAD_BYTES];
+    struct log_span span;
+    err_t e = log_read_kept(p->log, offset, 1, &span);
+
+    if (!e && span.n)
+        e = fs_pread(fs_posix(), span.fd, bytes, sizeof(bytes), span.position);
+    if (!e && (!span.n || !head_parse(bytes, ret) || ret->last != offset))
+        e = ERR_NOT_FOUND;
+    log_span_done(&span);
+    return !e || e == ERR_BUSY ? e : ERR_NOT_FOUND;
+}
+
+static bool knows_batch(const struct producer_state *s, const struct head *h, bool is_last)
+{
+    struct producer_view v;
+
+    if (h->producer_id < 0 || !h->count)
+        return true;
+    if (!producer_state_find(s, h->producer_id, &v))
+        return h->max_timestamp < clock_wall_ms() - EXPIRATION_MS;
+    if (h->attributes & HEAD_ATTR_CONTROL)
+        return !is_last || v.txn_first_offset < 0;
+    return h->base_sequence < 0 || v.last_offset >= h->last || v.epoch != h->producer_epoch;
+}
+
+/* Markers carry no sequence, so this goes back to the last data batch. */
+static err_t check_last_batches(struct partition *p, int64_t offset)
+{
+    struct head h = { .base = offset, .attributes = HEAD_ATTR_CONTROL };
+
+    for (int i = 0; i < MARKERS_PASSED_MAX && (h.attributes & HEAD_ATTR_CONTROL); i++) {
+        err_t e = read_head_ending_at(p, h.base - 1, &h);
+
+        if (e)
+            return e == ERR_BUSY ? e : ERR_OK;
+        if (!knows_batch(&p->producers, &h, !i))
+            return ERR_CORRUPT;
+    }
+    return ERR_OK;
+}
+
+/* A snapshot has a checksum, but neither its offset nor its topic. An outdated or foreign one disagrees
+ * with the last batch below it, or with the last batch that it names. */
+static err_t check_against_log(struct partition *p, int64_t offset)
+{
+    struct producer_view v, newest = { .last_offset = -1 };
+    struct head h;
+    err_t e = check_last_batches(p, offset);
+
+    if (e)
+        return e;
+    for (size_t at = 0; producer_state_next(&p->producers, &at, &v);)
+        if (v.last_offset > newest.last_offset)
+            newest = v;
+    e = read_head_ending_at(p, newest.last_offset, &h);
+    if (e)
+        return e == ERR_BUSY ? e : ERR_OK;
+    return h.producer_id == newest.id ? ERR_OK : ERR_CORRUPT;
+}
+
 static err_t load(struct partition *p, int64_t offset)
 {
     struct path path = producers_snapshot_path(p, offset);
@@ -54,10 +120,10 @@ static err_t load(struct partition *p, int64_t offset)
 
     if (!e)
         e = producer_snapshot_decode(&p->producers, buf_slice(&file));
-    if (!e && is_ahead(&p->producers, offset)) {
+    if (!e)
+        e = is_ahead(&p->producers, offset) ? ERR_CORRUPT : check_against_log(p, offset);
+    if (e)
         producer_state_done(&p->producers);
-        e = ERR_CORRUPT;
-    }
     p->producers.next_offset = e ? 0 : offset;
     return e;
 }
@@ -170,6 +236,8 @@ static err_t begin(struct partition *p, char **names)
 
 static err_t end(struct partition *p, err_t e)
 {
+    if (e == ERR_CORRUPT || e == ERR_OUT_OF_RANGE)
+        (void)log_suspect(p->log, p->producers.next_offset);
     if (e)
         producer_state_done(&p->producers);
     else

@@ -1,8 +1,10 @@
 #include "broker/server/repairing.h"
 
+#include "broker/config/topic_config.h"
 #include "broker/server/broker.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
+#include "broker/server/replica_status.h"
 #include "common/log.h"
 
 /* The partition may go meanwhile. */
@@ -14,17 +16,54 @@ struct repair {
     struct uuid topic_id;
     int32_t index;
     struct log_config config;
+    enum replica_damage damage;
     int64_t from;
     struct why reason;
     err_t error;
 };
 
+bool repairing_is_leftover(const struct broker *b, const struct partition *p)
+{
+    struct log_dir_remains remains;
+
+    return log_dir_describe(p->dir, str_of(p->topic->name), p->index, &remains) &&
+           !uuid_is_zero(&remains.topic_id) && !image_topic_by_id(b->image, &remains.topic_id);
+}
+
+bool repairing_is_allowed(const struct broker *b, const struct partition *p, const struct partition_state *s,
+                          enum replica_damage damage)
+{
+    struct config_levels levels = config_levels(b->config, b->image);
+    int32_t id = b->config->node_id;
+
+    if (s->leader >= 0 && s->leader != id && !ids_has(s->isr, s->isr_n, id) && !ids_has(s->elr, s->elr_n, id))
+        return true;
+    /* A sole replica has no follower that would truncate, and these repairs destroy no record. */
+    if (s->replicas_n == 1 && damage != DAMAGE_RECORDS &&
+        (damage != DAMAGE_FOREIGN || repairing_is_leftover(b, p)))
+        return true;
+    /* The controller prefers any other replica, so it must know first that this one is damaged. */
+    return s->leader < 0 && (s->replicas_n == 1 || partition_replica_is_lost(s, id)) &&
+           topic_config_bool(&levels, str_of(p->topic->name), "unclean.leader.election.enable");
+}
+
 static void run(struct flusher_task *t)
 {
     struct repair *r = container_of(t, struct repair, task);
 
-    r->error = log_dir_repair_ahead(r->dir, str_of(r->topic), r->index, &r->topic_id, &r->config, r->from,
-                                    &r->reason);
+    if (r->damage == DAMAGE_MISSING)
+        return;
+    if (r->damage != DAMAGE_FOREIGN)
+        r->error = log_dir_repair_ahead(r->dir, str_of(r->topic), r->index, &r->topic_id, &r->config,
+                                        r->from, &r->reason);
+    if (r->damage != DAMAGE_FOREIGN && r->error != ERR_CONFLICT)
+        return;
+    r->error = log_dir_set_aside(r->dir, str_of(r->topic), r->index, true);
+    if (r->error)
+        (void)why(&r->reason, r->error, "the directory cannot be renamed: %s", err_text(r->error));
+    else
+        log_event(LOG_WARN, "stray_partition", "dir=%s topic=%s partition=%d", log_dir_path(r->dir), r->topic,
+                  r->index);
 }
 
 /* ERR_BUSY: it is still being closed. */
@@ -41,7 +80,10 @@ static void is_repaired(struct repair *r, struct partition *p)
                   r->index, err_name(r->error), r->reason.text);
         return;
     }
-    log_event(LOG_WARN, "replica_repaired", "topic=%s partition=%d", r->topic, r->index);
+    if (p->damaged)
+        replica_status_event(r->b, p, REPLICA_REPAIRED, "%s, and missing records are fetched from the leader",
+                             r->damage == DAMAGE_FOREIGN ? "the directory was set aside"
+                                                         : "the log now ends before the damage");
     p->damaged = false;
     p->unopened = true;
     house_unopened(r->b->house);
@@ -69,6 +111,6 @@ void repairing_begin(struct broker *b, struct partition *p)
     r = mem_new(struct repair);
     *r = (struct repair){ .task = { .run = run, .done = done }, .b = b, .dir = p->dir,
                           .topic = mem_strdup(p->topic->name), .topic_id = p->topic->id, .index = p->index,
-                          .config = p->topic->config, .from = p->damaged_from };
+                          .config = p->topic->config, .damage = p->damage, .from = p->damaged_from };
     flusher_do(flushing_of(b, p->dir), &r->task);
 }

@@ -1,0 +1,60 @@
+/* Findings from a broker's replica-status.json (broker/server/replica_status.h). */
+#include <string.h>
+
+#include "agent/doctor/parts.h"
+#include "api/doctor/finding.h"
+#include "common/mem.h"
+
+struct problem_kind {
+    const char *name;
+    const char *problem;
+    const char *remedy;
+};
+
+static const struct problem_kind kinds[] = {
+    { "damaged", "damaged",
+      "The broker repairs it as soon as another replica can supply the records. Start every broker that "
+      "holds a replica." },
+    { "offline", "offline", "The broker's log gives the reason. Check its disk, then restart it." },
+    { "differs", "different from another replica",
+      "No majority says which is right. Compare the segments that the broker's log names." },
+};
+
+static void report_kind(struct look *l, const json_t *status, const struct problem_kind *kind,
+                        const char *subject)
+{
+    const json_t *problems = json_object_get(status, "problems");
+    bool is_partial = json_integer_value(json_object_get(status, "problemCount")) >
+                      (json_int_t)json_array_size(problems);
+    const char *first_topic = NULL;
+    int first_partition = 0, count = 0;
+
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const char *topic, *name;
+        int partition;
+
+        if (json_unpack(json_array_get(problems, i), "{ss si ss}", "topic", &topic, "partition", &partition,
+                        "kind", &name) || strcmp(name, kind->name) != 0)
+            continue;
+        if (count++ == 0) {
+            first_topic = topic;
+            first_partition = partition;
+        }
+    }
+    if (count)
+        finding_add(l->findings, FINDING_ERROR, "replicas", subject, "%s%d %s %s, such as %s-%d\n%s",
+                    is_partial ? "at least " : "", count, count == 1 ? "replica is" : "replicas are",
+                    kind->problem, first_topic, first_partition, kind->remedy);
+}
+
+void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject)
+{
+    OWNED_MEM char *path = mem_printf("%s/data/replica-status.json", dir);
+    json_t *status = json_load_file(path, 0, NULL);
+
+    /* Controllers and brokers of earlier releases write no such file. */
+    if (json_integer_value(json_object_get(status, "pid")) == pid)
+        for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+            report_kind(l, status, &kinds[i], subject);
+    json_decref(status);
+}

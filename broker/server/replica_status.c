@@ -1,0 +1,201 @@
+#include "broker/server/replica_status.h"
+
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "broker/log/trust.h"
+#include "broker/server/broker.h"
+#include "broker/server/scrubbing.h"
+#include "common/log.h"
+#include "common/metrics.h"
+
+enum { LIST_MAX = 100, DELAY_MS = 200, PROGRESS_MS = 1000, MESSAGE_BYTES = 512 };
+
+struct replica_status {
+    struct broker *b;
+    struct loop_timer timer;
+    json_t *events;
+    int64_t event_count;
+    struct flusher_task write;
+    char *path, *text; /* while `write` is under way */
+    err_t result;
+};
+
+static const char *find_problem(const struct partition *p)
+{
+    if (!partition_is_hosted(p))
+        return NULL;
+    if (!p->log)
+        return p->damaged ? "damaged" : "offline";
+    return log_has_damage(p->log) ? "damaged" : log_differs_from_peers(p->log) ? "differs" : NULL;
+}
+
+static void add_problems(json_t *status, const struct broker *b)
+{
+    struct replicas_walk walk = { 0 };
+    json_t *problems = json_array();
+    const struct partition *p;
+    json_int_t count = 0;
+
+    while ((p = replicas_next(&b->replicas, &walk))) {
+        const char *kind = find_problem(p);
+
+        if (kind && count++ < LIST_MAX)
+            json_array_append_new(problems, json_pack("{ss si ss}", "topic", p->topic->name, "partition",
+                                                      p->index, "kind", kind));
+    }
+    json_object_set_new(status, "problems", problems);
+    json_object_set_new(status, "problemCount", json_integer(count));
+}
+
+static json_t *encode_progress(const struct scrub_progress *p)
+{
+    const struct { const char *name; int64_t value; } numbers[] = {
+        { "startedMs", p->started_ms }, { "finishedMs", p->finished_ms }, { "bytesDone", p->bytes_done },
+        { "bytesTotal", p->bytes_total }, { "bytesUncompared", p->bytes_uncompared }, { "passes", p->passes },
+        { "verifications", p->verifications }, { "checkedBytes", p->checked_bytes },
+        { "repairs", p->repairs },
+        { "fetchedBytes", p->fetched_bytes },
+    };
+    json_t *o = json_pack("{sb sb}", "running", p->running, "verifying", p->verifying);
+
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+        json_object_set_new(o, numbers[i].name, json_integer(numbers[i].value));
+    return o;
+}
+
+static char *render_status(const struct replica_status *s)
+{
+    json_t *status = json_pack("{si si ss so sO}", "version", 1, "pid", (int)getpid(), "incarnation",
+                               uuid_print(&s->b->incarnation).text, "scrub",
+                               encode_progress(scrubbing_progress(s->b->scrubbing)), "events", s->events);
+    char *text;
+
+    add_problems(status, s->b);
+    text = json_dumps(status, JSON_COMPACT);
+    json_decref(status);
+    return text;
+}
+
+static void write_file(struct flusher_task *t)
+{
+    struct replica_status *s = container_of(t, struct replica_status, write);
+
+    s->result = s->text ? fs_put(s->path, slice_make(s->text, strlen(s->text)), 0644) : ERR_NOMEM;
+}
+
+static void on_written(struct flusher_task *t)
+{
+    struct replica_status *s = container_of(t, struct replica_status, write);
+
+    mem_free(s->path);
+    free(s->text);
+    s->path = s->text = NULL;
+    if (s->result && !s->timer.slot)
+        loop_timer_in(s->b->loop, &s->timer, PROGRESS_MS);
+}
+
+static void on_timer(struct loop_timer *t)
+{
+    struct replica_status *s = container_of(t, struct replica_status, timer);
+    const struct broker_dir *dir = s->b->dirs;
+
+    while (dir < s->b->dirs + s->b->dirs_n - 1 && dir->offline)
+        dir++;
+    if (s->path || scrubbing_progress(s->b->scrubbing)->running)
+        loop_timer_in(s->b->loop, t, s->path ? DELAY_MS : PROGRESS_MS);
+    if (s->path || dir->offline)
+        return;
+    scrubbing_refresh_progress(s->b->scrubbing);
+    s->path = mem_printf("%s/replica-status.json", log_dir_path(dir->dir));
+    s->text = render_status(s);
+    flusher_do(dir->flusher, &s->write);
+}
+
+void replica_status_changed(struct broker *b)
+{
+    if (b->replica_status && !b->replica_status->timer.slot)
+        loop_timer_in(b->loop, &b->replica_status->timer, DELAY_MS);
+}
+
+void replica_status_event(struct broker *b, const struct partition *p, enum replica_event kind,
+                          const char *format, ...)
+{
+    static const char *const names[] = { "replica_damaged", "replica_differs", "replica_repaired" };
+    struct replica_status *s = b->replica_status;
+    char message[MESSAGE_BYTES];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(message, sizeof(message), format, arguments);
+    va_end(arguments);
+    log_event(kind == REPLICA_REPAIRED ? LOG_WARN : LOG_ERROR, names[kind],
+              "topic=%s partition=%d reason=\"%s\"",
+              p->topic->name, p->index, message);
+    if (!s)
+        return;
+    if (json_array_size(s->events) == LIST_MAX)
+        json_array_remove(s->events, 0);
+    json_array_append_new(s->events, json_pack("{sI sI ss ss si ss}", "number", (json_int_t)++s->event_count,
+                                               "timeMs", (json_int_t)clock_wall_ms(), "kind", names[kind],
+                                               "topic",
+                                               p->topic->name, "partition", p->index, "message", message));
+    replica_status_changed(b);
+}
+
+static void put_problem_counts(const struct broker *b, struct metrics *m)
+{
+    static const char *const kinds[] = { "damaged", "offline", "differs" };
+    size_t counts[ARRAY_LEN(kinds)] = { 0 };
+    struct replicas_walk walk = { 0 };
+    const struct partition *p;
+
+    while ((p = replicas_next(&b->replicas, &walk))) {
+        const char *kind = find_problem(p);
+
+        for (size_t i = 0; kind && i < ARRAY_LEN(kinds); i++)
+            counts[i] += strcmp(kind, kinds[i]) == 0;
+    }
+    metrics_family(m, "klamm_replicas_with_problems", "gauge", "Replicas with a known problem");
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+        metrics_sample(m, &(struct metric_label){ "kind", str_of(kinds[i]) }, 1, (double)counts[i]);
+}
+
+void replica_status_metrics(const struct broker *b, struct metrics *m)
+{
+    const struct scrub_progress *p = scrubbing_progress(b->scrubbing);
+
+    put_problem_counts(b, m);
+    metrics_single(m, "klamm_scrub_checked_bytes_total", "counter", "Bytes that the scrub has read",
+                   (double)p->checked_bytes);
+    metrics_single(m, "klamm_scrub_passes_total", "counter", "Finished passes", (double)p->passes);
+    metrics_single(m, "klamm_scrub_remaining_bytes", "gauge", "Bytes left in the current pass",
+                   p->running ? (double)(p->bytes_total - p->bytes_done) : 0);
+    metrics_single(m, "klamm_scrub_repairs_total", "counter", "Repaired segments", (double)p->repairs);
+    metrics_single(m, "klamm_scrub_fetched_bytes_total", "counter", "Bytes that peers supplied for repairs",
+                   (double)p->fetched_bytes);
+}
+
+struct replica_status *replica_status_new(struct broker *b)
+{
+    struct replica_status *s = mem_new(struct replica_status);
+
+    s->b = b;
+    s->timer.fire = on_timer;
+    s->events = json_array();
+    s->write = (struct flusher_task){ .run = write_file, .done = on_written };
+    return s;
+}
+
+struct replica_status *replica_status_free(struct replica_status *s)
+{
+    if (!s)
+        return NULL;
+    loop_timer_clear(s->b->loop, &s->timer);
+    json_decref(s->events);
+    mem_free(s);
+    return NULL;
+}

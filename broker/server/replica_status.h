@@ -1,0 +1,33 @@
+/* replica_status - reports damaged replicas, repairs and the scrub's progress in the log and in a file.
+ *
+ * replica-status.json, in the first online log directory, is replaced shortly after each change:
+ *
+ *   version        1
+ *   pid, incarnation   of the process that wrote it; the counters and event numbers restart with it
+ *   scrub          the members of scrub_progress (scrubbing.h), in camel case
+ *   problems       up to 100 of {topic, partition, kind}; kind is "offline", "damaged" or "differs"
+ *   problemCount   how many there are
+ *   events         the last 100 of {number, timeMs, kind, topic, partition, message}
+ *
+ * Owned by the reactor; the directory's flusher writes the file. */
+#ifndef KLAMM_BROKER_SERVER_REPLICA_STATUS_H
+#define KLAMM_BROKER_SERVER_REPLICA_STATUS_H
+
+struct broker;
+struct metrics;
+struct partition;
+struct replica_status;
+
+enum replica_event { REPLICA_DAMAGED, REPLICA_DIFFERS, REPLICA_REPAIRED };
+
+struct replica_status *replica_status_new(struct broker *b);
+/* After the flushers have stopped. NULL is fine; returns NULL. */
+struct replica_status *replica_status_free(struct replica_status *s);
+
+void replica_status_changed(struct broker *b);
+/* Logs the event and adds it to the file. */
+void replica_status_event(struct broker *b, const struct partition *p, enum replica_event kind,
+                          const char *format, ...) __attribute__((format(printf, 4, 5)));
+void replica_status_metrics(const struct broker *b, struct metrics *m);
+
+#endif
