@@ -23,6 +23,7 @@
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/roles.h"
 #include "broker/server/housekeeping.h"
+#include "broker/server/leadership.h"
 #include "broker/server/leading.h"
 #include "broker/server/monitor_page.h"
 #include "broker/server/networks.h"
@@ -435,6 +436,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     fetch_sessions_init(
         &b->sessions, (unsigned)config_int(b->config, "max.incremental.fetch.session.cache.slots"),
         seed);
+    leadership_configure(b);
     producer_ids_init(b);
     broker_quotas_init(b);
     b->house = house_new(b, broker_open_again);

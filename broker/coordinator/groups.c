@@ -5,6 +5,7 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/replica/txn_marker.h"
 #include "broker/server/broker_life.h"
+#include "broker/server/leadership.h"
 #include "broker/coordinator/groups_internal.h"
 
 #include "broker/config/topic_config.h"
@@ -574,9 +575,13 @@ static bool streams_enabled(const struct broker *b)
 
 /* Others may coordinate, and have taken commits of which this one has not heard (0013): a member is told that
  * offsets may still change, and asks again, and when that lasts to look for another coordinator. */
-static int16_t doubt(const struct broker *b, struct group_call *call)
+static int16_t doubt(const struct broker *b, const struct shard *s, struct group_call *call)
 {
-    if (call->api != GROUP_OFFSET_FETCH || life_in_session(b))
+    enum leadership leadership = leadership_of(b, s->p);
+
+    if (call->api != GROUP_OFFSET_FETCH)
+        return leadership == LEADERSHIP_DOUBTED ? KF_ERR_NOT_COORDINATOR : KF_ERR_NONE;
+    if (leadership == LEADERSHIP_CONFIRMED)
         return KF_ERR_NONE;
     call->doubtful = call->stable && life_was_in_session(b, DOUBT_MS);
     return call->doubtful ? KF_ERR_NONE : KF_ERR_NOT_COORDINATOR;
@@ -620,7 +625,7 @@ void groups_ask(struct broker *b, struct group_ask *a)
                         : shards_find(&b->coordinator->shards, a->call.group_id, &s);
 
     if (!error)
-        error = doubt(b, &a->call);
+        error = doubt(b, s, &a->call);
     a->coordinator = b->coordinator;
     list_init(&a->wait.by_partition);
     list_init(&a->by_time.node);
@@ -666,12 +671,7 @@ void groups_ask_cancel(struct group_ask *a)
 
 bool groups_any_loading(const struct broker *b)
 {
-    const struct shards *all = &b->coordinator->shards;
-
-    for (int32_t i = 0; i < all->n; i++)
-        if (all->of[i] && !all->of[i]->active)
-            return true;
-    return false;
+    return shards_any_unready(&b->coordinator->shards);
 }
 
 bool groups_next(struct broker *b, struct groups_walk *at, struct group_listing *ret)

@@ -70,6 +70,7 @@ struct groups_walk {
     size_t group;
 };
 bool groups_next(struct broker *b, struct groups_walk *at, struct group_listing *ret);
+/* A listing would be incomplete or stale (shards_any_unready). */
 bool groups_any_loading(const struct broker *b);
 
 #endif

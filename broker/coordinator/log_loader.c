@@ -165,8 +165,3 @@ void log_loader_stop(struct log_load *load)
     list_remove(&load->node);
     preload_forget(&load->absent);
 }
-
-bool log_loader_busy(const struct log_loader *l)
-{
-    return !list_empty(&l->loading);
-}

@@ -44,6 +44,5 @@ void log_loader_done(struct log_loader *l);
 void log_loader_begin(struct log_loader *l, struct log_load *load, struct log *const *log);
 /* Ends it without `ended`; fine for one that does not load (its node initialised). */
 void log_loader_stop(struct log_load *load);
-bool log_loader_busy(const struct log_loader *l);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "broker/coordinator/internal_topics.h"
 #include "broker/server/broker.h"
+#include "broker/server/leadership.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
@@ -24,6 +25,21 @@ int16_t shards_find(const struct shards *s, struct str key, struct shard **ret)
     if (!*ret || partition_error(s->b, (*ret)->p))
         return KF_ERR_NOT_COORDINATOR;
     return (*ret)->active ? KF_ERR_NONE : KF_ERR_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+int16_t shards_find_current(const struct shards *s, struct str key, struct shard **ret)
+{
+    int16_t error = shards_find(s, key, ret);
+
+    return error || !leadership_error(s->b, (*ret)->p) ? error : KF_ERR_NOT_COORDINATOR;
+}
+
+bool shards_any_unready(const struct shards *s)
+{
+    for (int32_t i = 0; i < s->n; i++)
+        if (s->of[i] && (!s->of[i]->active || leadership_error(s->b, s->of[i]->p)))
+            return true;
+    return false;
 }
 
 struct shard *shards_next(const struct shards *s, int32_t *at)

@@ -63,6 +63,10 @@ void shards_stop(struct shards *s, const struct partition *p);
 struct shard *shards_of(const struct shards *s, const struct partition *p);
 /* The one that has `key`, or NOT_COORDINATOR, or COORDINATOR_LOAD_IN_PROGRESS. */
 int16_t shards_find(const struct shards *s, struct str key, struct shard **ret);
+/* For a request: also NOT_COORDINATOR when another broker may have taken over (LEADERSHIP_DOUBTED). */
+int16_t shards_find_current(const struct shards *s, struct str key, struct shard **ret);
+/* Whether a listing would be incomplete or stale: a shard is loading, or its leadership is doubted. */
+bool shards_any_unready(const struct shards *s);
 /* The active ones from `*at` on; NULL ends. `*at` is where it stands. */
 struct shard *shards_next(const struct shards *s, int32_t *at);
 

@@ -290,7 +290,7 @@ static int16_t refusal(const struct broker *b, const struct share_ask *a, struct
 
     if (!shares_enabled(b))
         return KF_ERR_UNSUPPORTED_VERSION;
-    error = shards_find(&b->share_coordinator->shards, share_key_text(&a->key, &arena), ret);
+    error = shards_find_current(&b->share_coordinator->shards, share_key_text(&a->key, &arena), ret);
     if (error)
         return error;
     return looks && (!about || a->key.partition >= about->partitions_n)

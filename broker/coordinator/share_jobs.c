@@ -2,6 +2,7 @@
 
 #include "api/kafka/msg/list_offsets.h"
 #include "broker/server/broker.h"
+#include "broker/server/leadership.h"
 #include "broker/coordinator/groups_internal.h"
 #include "broker/coordinator/txn_internal.h"
 #include "common/log.h"
@@ -81,7 +82,7 @@ static bool ask_end(struct share_job_part *p)
     int32_t leader = t && p->part.partition < t->partitions_n
                          ? t->partitions[p->part.partition].leader : -1;
 
-    if (here && !partition_error(b, here))
+    if (here && !partition_error(b, here) && leadership_knows_end(b, here))
         p->end = partition_high_watermark(here);
     if (p->end >= 0 || leader < 0 || leader == b->config->node_id)
         return false;

@@ -259,7 +259,7 @@ int32_t transactions_coordinator_of(const struct broker *b, struct str id)
 int16_t txn_shard_of(const struct broker *b, struct str id, struct txn_shard **ret)
 {
     struct shard *s;
-    int16_t error = shards_find(&b->transactions->shards, id, &s);
+    int16_t error = shards_find_current(&b->transactions->shards, id, &s);
 
     *ret = error ? NULL : txn_shard(s);
     return error;
@@ -276,7 +276,7 @@ int16_t transactions_find(const struct broker *b, struct str id, const struct tx
 
 bool transactions_any_loading(const struct broker *b)
 {
-    return log_loader_busy(&b->transactions->shards.loader);
+    return shards_any_unready(&b->transactions->shards);
 }
 
 const struct txn *transactions_next(const struct broker *b, struct transactions_walk *at)

@@ -83,6 +83,7 @@ struct transactions_walk {
     size_t id;
 };
 const struct txn *transactions_next(const struct broker *b, struct transactions_walk *at);
+/* A listing would be incomplete or stale (shards_any_unready). */
 bool transactions_any_loading(const struct broker *b);
 /* KF_ERR_NONE and the state of `id` (NULL: unknown), or why it is not served here. */
 int16_t transactions_find(const struct broker *b, struct str id, const struct txn **ret);

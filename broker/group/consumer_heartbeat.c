@@ -25,6 +25,10 @@ static void refuse_consumer_beat(struct step *s, const struct group *group, stru
 
 static struct refusal check_joining(const struct group_call *call, beat_in *q)
 {
+    /* librdkafka sends an incremental heartbeat with epoch 0 when its leave is answered very quickly. Apache
+     * Kafka's INVALID_REQUEST would be fatal for it; a fenced member joins again with all fields. */
+    if (q->rebalance_timeout_ms == NOT_GIVEN && q->topic_partitions_n < 0)
+        return refusal(KF_ERR_FENCED_MEMBER_EPOCH, "The member must rejoin with a full request.");
     if (q->rebalance_timeout_ms == NOT_GIVEN)
         return refusal(KF_ERR_INVALID_REQUEST,
                        "RebalanceTimeoutMs must be provided in first request.");

@@ -94,6 +94,23 @@ static void open(struct group_world *w)
     (void)group_world_topic(w, "t", 4);
 }
 
+static void an_incremental_heartbeat_with_epoch_0_is_fenced(void **state)
+{
+    struct group_world w;
+    const response *r;
+    request q;
+
+    (void)state;
+    open(&w);
+    kf_init(&kf_consumer_group_heartbeat_request_schema, &q);
+    q.group_id = str_of("g");
+    q.member_id = str_of("a");
+    r = group_world_ask(&w, GROUP_CONSUMER_HEARTBEAT, 1, "g", "c", &q)->call.response;
+    assert_int_equal(r->error_code, KF_ERR_FENCED_MEMBER_EPOCH);
+    assert_int_equal(beat(&w, (struct beat_of){ .member = "a" })->error_code, KF_ERR_NONE);
+    group_world_close(&w);
+}
+
 static void partitions_go_over_when_they_are_given_up(void **state)
 {
     struct group_world w;
@@ -654,6 +671,7 @@ static void an_empty_group_is_of_either_protocol(void **state)
 }
 
 TEST_MAIN(TEST(partitions_go_over_when_they_are_given_up),
+          TEST(an_incremental_heartbeat_with_epoch_0_is_fenced),
           TEST(who_commits_with_another_epoch_than_its_own_is_refused),
           TEST(a_group_may_have_an_interval_of_its_own),
           TEST(who_does_not_give_up_in_time_is_out), TEST(a_silent_member_is_out_after_its_session),

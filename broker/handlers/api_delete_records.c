@@ -1,12 +1,14 @@
 #include "api/kafka/msg/delete_records.h"
 
 #include "broker/metadata/topic_name.h"
+#include "broker/replica/leader.h"
 #include "broker/server/broker.h"
+#include "broker/server/leadership.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/waits.h"
 #include "broker/handlers/handlers.h"
 
-enum { UP_TO_HIGH_WATERMARK = -1, LOW_WATERMARK_UNKNOWN = -1 };
+enum { UP_TO_HIGH_WATERMARK = -1, LOW_WATERMARK_UNKNOWN = -1, OWN_FILES_MS = 5000 };
 
 typedef struct kf_delete_records_response_delete_records_partition_result deleted_out;
 
@@ -24,6 +26,7 @@ struct deletion {
 struct deleted_part {
     struct deletion_wait wait;
     struct deletion *deletion;
+    const struct partition *partition; /* valid while it waits */
     struct deleted_part *next;
     deleted_out *out;
 };
@@ -56,6 +59,27 @@ static void timed_out(struct loop_timer *t)
     reply(container_of(t, struct deletion, timer)); /* who waits says REQUEST_TIMED_OUT already */
 }
 
+/* The request's timeout limits the wait for followers. Apache Kafka changes its own files before it looks at
+ * the timeout; here another thread does, and is given more time. */
+static void followers_timed_out(struct loop_timer *t)
+{
+    struct deletion *d = container_of(t, struct deletion, timer);
+
+    for (struct deleted_part *p = d->parts; p; p = p->next) {
+        if (list_empty(&p->wait.by_partition) ||
+            leader_low_watermark(p->partition->leader, p->wait.required, d->b->image) >= p->wait.required)
+            continue;
+        deletion_wait_cancel(&p->wait);
+        d->waiting--;
+    }
+    if (!d->waiting) {
+        reply(d);
+        return;
+    }
+    d->timer.fire = timed_out;
+    loop_timer_in(d->b->loop, &d->timer, OWN_FILES_MS);
+}
+
 static void peer_gone(struct request *r)
 {
     end_waiting(r->parked);
@@ -68,6 +92,7 @@ static void wait_for_replicas(struct deletion *d, struct partition *p, int64_t r
 
     out->error_code = KF_ERR_REQUEST_TIMED_OUT;
     part->deletion = d;
+    part->partition = p;
     part->out = out;
     part->next = d->parts;
     d->parts = part;
@@ -91,9 +116,14 @@ static void delete_up_to(struct deletion *d, struct str topic, int32_t index, in
 
     out->partition_index = index;
     out->low_watermark = LOW_WATERMARK_UNKNOWN;
-    out->error_code = p ? partition_error(d->b, p) : missing_partition_error(d->b, topic, NULL, index);
+    out->error_code = p ? leadership_error(d->b, p) : missing_partition_error(d->b, topic, NULL, index);
     if (out->error_code)
         return;
+    if ((offset == UP_TO_HIGH_WATERMARK || offset > partition_high_watermark(p)) &&
+        !leadership_knows_end(d->b, p)) {
+        out->error_code = KF_ERR_NOT_LEADER_OR_FOLLOWER;
+        return;
+    }
     if (offset == UP_TO_HIGH_WATERMARK)
         offset = partition_high_watermark(p);
     out->error_code = refusal(p, offset);
@@ -109,7 +139,7 @@ static void delete_up_to(struct deletion *d, struct str topic, int32_t index, in
 
 static void park(struct deletion *d, int32_t timeout_ms)
 {
-    d->timer.fire = timed_out;
+    d->timer.fire = followers_timed_out;
     loop_timer_in(d->b->loop, &d->timer, timeout_ms < 0 ? 0 : timeout_ms);
     d->r->parked = d;
     d->r->cancelled = peer_gone;

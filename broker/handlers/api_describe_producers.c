@@ -2,6 +2,7 @@
 
 #include "broker/metadata/topic_name.h"
 #include "broker/server/broker.h"
+#include "broker/server/leadership.h"
 #include "broker/handlers/handlers.h"
 #include "broker/server/producers.h"
 
@@ -27,7 +28,7 @@ static void describe(struct broker *b, struct request *r, struct str topic, int3
     kf_init(&kf_describe_producers_response_partition_response_schema, out);
     out->partition_index = index;
     out->error_code = topic_name_fault(topic) ? KF_ERR_INVALID_TOPIC_EXCEPTION
-                      : p ? partition_error(b, p) : missing_partition_error(b, topic, NULL, index);
+                      : p ? leadership_error(b, p) : missing_partition_error(b, topic, NULL, index);
     e = out->error_code ? ERR_OK : producers_ready(p);
     if (e) /* clients ask again when the leader seems to be elsewhere */
         out->error_code = e == ERR_BUSY ? KF_ERR_NOT_LEADER_OR_FOLLOWER : KF_ERR_KAFKA_STORAGE_ERROR;

@@ -4,12 +4,12 @@
 #include "broker/log/preload.h"
 #include "broker/replica/rack_aware.h"
 #include "broker/server/broker.h"
-#include "broker/server/broker_life.h"
 #include "broker/server/client_quotas.h"
 #include "broker/server/directories.h"
 #include "broker/handlers/allow.h"
 #include "broker/handlers/fetch_reply.h"
 #include "broker/handlers/handlers.h"
+#include "broker/server/leadership.h"
 #include "broker/server/leading.h"
 #include "broker/server/producers.h"
 #include "broker/net/request_counters.h"
@@ -96,13 +96,12 @@ static int16_t source_error(const struct fetch *f, const struct fetch_partition 
     return e;
 }
 
-/* Of an offset above this log's end. A leader that may have been deposed without its knowing is no
- * judge of that: a consumer asks again, and elsewhere, instead of reading all anew (0013). */
-static int16_t above_the_end(const struct fetch *f)
+/* OFFSET_OUT_OF_RANGE resets a consumer. A replica that may lack committed records makes it retry (0013). */
+static int16_t above_the_end(const struct fetch *f, const struct partition *p)
 {
-    return is_follower(f) || life_in_session(f->b)
-               ? KF_ERR_OFFSET_OUT_OF_RANGE
-               : KF_ERR_OFFSET_NOT_AVAILABLE;
+    if (is_follower(f) || leadership_has_committed(f->b, p))
+        return KF_ERR_OFFSET_OUT_OF_RANGE;
+    return p->leader ? KF_ERR_OFFSET_NOT_AVAILABLE : KF_ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
 /* The client's last epoch ended before its offset: it has what this log has not. */
@@ -117,7 +116,7 @@ static bool diverges(const struct fetch *f, const struct fetch_partition *p, str
     if (epoch == p->last_epoch && end >= p->offset)
         return false;
     if (epoch < 0 || end < 0 || p->offset < ret->log_start) {
-        ret->error = p->offset < ret->log_start ? KF_ERR_OFFSET_OUT_OF_RANGE : above_the_end(f);
+        ret->error = p->offset < ret->log_start ? KF_ERR_OFFSET_OUT_OF_RANGE : above_the_end(f, p->partition);
         return true;
     }
     ret->diverging_epoch = epoch;
@@ -271,7 +270,7 @@ static void read_partition(struct fetch *f, struct fetch_partition *p, struct fe
     if (diverges(f, p, ret))
         return;
     if (p->offset < ret->log_start || p->offset > log_end_offset(l)) {
-        ret->error = p->offset < ret->log_start ? KF_ERR_OFFSET_OUT_OF_RANGE : above_the_end(f);
+        ret->error = p->offset < ret->log_start ? KF_ERR_OFFSET_OUT_OF_RANGE : above_the_end(f, p->partition);
         return;
     }
     if (!learn(f, p)) {

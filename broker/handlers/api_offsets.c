@@ -4,9 +4,9 @@
 #include "broker/log/preload.h"
 #include "broker/replica/leader.h"
 #include "broker/server/broker.h"
-#include "broker/server/broker_life.h"
 #include "broker/server/directories.h"
 #include "broker/handlers/handlers.h"
+#include "broker/server/leadership.h"
 #include "broker/server/producers.h"
 
 enum {
@@ -77,10 +77,10 @@ static err_t find_visible(struct partition *p, const struct reader *by, int64_t 
 }
 
 /* A new leader's high watermark is behind until the followers have fetched: what the one before
- * has shown is not to be denied (KIP-207). */
-static bool lags(const struct partition *p, const struct reader *by)
+ * has shown is not to be denied (KIP-207). Nor is what a successor may have committed (0013). */
+static bool lags(const struct broker *b, const struct partition *p, const struct reader *by)
 {
-    return by->replica == CONSUMER && p->leader && p->leader->epoch_start > partition_high_watermark(p);
+    return by->replica == CONSUMER && !leadership_knows_end(b, p);
 }
 
 static err_t look_up_time(struct broker *b, const struct partition *p, int64_t timestamp,
@@ -113,7 +113,7 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
         return directories_read_error(b, p, log_start_offset(p->log), e);
     switch (timestamp) {
     case LATEST:
-        if (lags(p, by))
+        if (lags(b, p, by))
             return KF_ERR_OFFSET_NOT_AVAILABLE;
         out->offset = visible;
         out->leader_epoch = by->replica == DEBUGGING ? log_last_epoch(p->log) : p->leader_epoch;
@@ -134,7 +134,10 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
         return directories_read_error(b, p, log_start_offset(p->log), e);
     if (out->offset >= visible)
         out->offset = -1;
-    return out->offset < 0 && lags(p, by) ? KF_ERR_OFFSET_NOT_AVAILABLE : KF_ERR_NONE;
+    /* The first record after a time stays the first; the latest timestamp and "none" depend on the end. */
+    if ((out->offset < 0 || timestamp == MAX_TIMESTAMP) && lags(b, p, by))
+        return KF_ERR_OFFSET_NOT_AVAILABLE;
+    return KF_ERR_NONE;
 }
 
 static bool repeated(const list_in *in, int32_t n, int32_t i)
@@ -289,7 +292,7 @@ static void end_of_epoch(struct broker *b, struct str topic, const epoch_in *in,
     if (p)
         log_end_offset_for_epoch(p->log, in->leader_epoch, &out->leader_epoch, &out->end_offset);
     /* Of an epoch that this log has not: another may lead by now, and have it (0013). */
-    if (p && out->end_offset < 0 && !life_in_session(b))
+    if (p && out->end_offset < 0 && !leadership_has_committed(b, p))
         out->error_code = KF_ERR_NOT_LEADER_OR_FOLLOWER;
 }
 

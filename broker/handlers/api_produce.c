@@ -9,6 +9,7 @@
 #include "broker/server/directories.h"
 #include "broker/handlers/allow.h"
 #include "broker/handlers/handlers.h"
+#include "broker/server/leadership.h"
 #include "broker/server/producers.h"
 #include "broker/server/writeback.h"
 #include "broker/coordinator/txn_verify.h"
@@ -226,6 +227,8 @@ static void produce_partition(struct produce *p, const struct topic *t, const to
     out->index = in->index;
     if (!error && topic_is_internal(str_of(t->name)) && !str_is(p->r->client_id, "__admin_client"))
         error = KF_ERR_INVALID_TOPIC_EXCEPTION;
+    if (!error && p->q->acks) /* without acks a refusal would only lose the batch */
+        error = leadership_error(p->b, part);
     if (!error && p->q->acks == ACKS_ALL)
         error = append_all_error(part);
     if (p->txn_error == KF_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)

@@ -273,6 +273,7 @@ static struct node *start(int32_t isr_n, int32_t *isr)
     b->leading = leading_new(b);
     b->fetchers = fetchers_new(b);
     b->life.epoch = 10;
+    b->life.session_ms = INT64_MAX;
     b->fetch_bytes_max = 1 << 20;
     list_init(&b->producer_ids.waiting);
     fetch_sessions_init(&b->sessions, 10, 1);
@@ -694,12 +695,13 @@ static void fetches_of_strangers_and_of_other_epochs_are_refused(void **state)
 
 static void a_leader_that_may_be_deposed_resets_no_consumer(void **state)
 {
-    struct node *n = start(ISR(1));
+    struct node *n = start(ISR(1, 2));
     struct reader consumer = { .replica = -1, .epoch = -1, .leader_epoch = LEADER_EPOCH, .last_epoch = -1,
                                .offset = 5 };
     struct reader ahead = consumer;
 
     (void)state;
+    n->b.life.session_ms = 0;
     ahead.last_epoch = LEADER_EPOCH + 1; /* of a leader of which this one has not heard */
     assert_int_equal(fetch_now(n, consumer).error, KF_ERR_OFFSET_NOT_AVAILABLE);
     assert_int_equal(fetch_now(n, ahead).error, KF_ERR_OFFSET_NOT_AVAILABLE);

@@ -1,13 +1,14 @@
 #include "broker/handlers/share_acks.h"
 
 #include "broker/server/broker.h"
+#include "broker/server/leadership.h"
 
 struct partition *share_partition_of(struct broker *b, const struct uuid *topic, int32_t index,
                                      int16_t *ret_error)
 {
     struct partition *p = topic_partition(replicas_topic_by_id(&b->replicas, topic), index);
 
-    *ret_error = p ? partition_error(b, p)
+    *ret_error = p ? leadership_error(b, p)
                    : missing_partition_error(b, str_make(NULL, 0), topic, index);
     return *ret_error ? NULL : p;
 }

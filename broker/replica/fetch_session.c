@@ -98,6 +98,8 @@ struct fetch_session *fetch_session_find(const struct fetch_sessions *c, int32_t
 
 void fetch_session_used(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms)
 {
+    if (!s->steady_ms || now_ms - s->used_ms > c->follower_gap_ms)
+        s->steady_ms = now_ms;
     s->used_ms = now_ms;
     list_remove(&s->lru);
     list_push(&c->lru, &s->lru);

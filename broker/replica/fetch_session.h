@@ -27,6 +27,7 @@ struct fetch_session {
     struct map by_key;
     struct list lru;
     int64_t used_ms;
+    int64_t steady_ms; /* since then no two requests were more than follower_gap_ms apart */
     size_t n;
     /* The fetch that waits, or NULL; `wake` is called when something became dirty. */
     void *waiter;
@@ -56,6 +57,7 @@ struct fetch_sessions {
     struct list lru; /* least recently used first */
     unsigned max;
     uint64_t seed;
+    int64_t follower_gap_ms; /* longest time between two fetches of a healthy follower; the owner sets it */
 };
 
 enum { FETCH_SESSION_EVICT_MS = 120000 };
