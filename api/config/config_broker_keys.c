@@ -296,7 +296,7 @@ const struct config_key config_broker_keys[] = {
       "600000", NULL, NULL)
     K("producer.id.expiration.ms", INT, CLUSTER_WIDE, 1, MAX, USED, "86400000", NULL, NULL)
     K("producer.purgatory.purge.interval.requests", INT, READ_ONLY, MIN, MAX, 0, "1000", NULL, NULL)
-    K("queued.max.request.bytes", LONG, READ_ONLY, MIN, MAX, 0, "-1", NULL, NULL)
+    K("queued.max.request.bytes", LONG, READ_ONLY, MIN, MAX, USED, "-1", NULL, NULL)
     K("queued.max.requests", INT, READ_ONLY, 1, MAX, 0, "500", NULL, NULL)
     K("quota.window.num", INT, READ_ONLY, 1, MAX, USED, "11", NULL, NULL)
     K("quota.window.size.seconds", INT, READ_ONLY, 1, MAX, USED, "1", NULL, NULL)

@@ -403,7 +403,7 @@ static const struct words all[] = {
     { "producer.purgatory.purge.interval.requests",
       "How many waiting Produce requests are let go between two cleanings." },
     { "queued.max.request.bytes",
-      "The most that requests hold which wait for a thread; -1: no limit." },
+      "The memory for requests that are being received or served; -1: no limit." },
     { "queued.max.requests", "How many requests may wait for a thread." },
     { "quota.window.num", "How many samples the rates of clients are measured over." },
     { "quota.window.size.seconds", "How long one of those samples is." },

@@ -176,6 +176,7 @@ void conn_destroy(struct conn *c)
     list_remove(&c->node);
     l->conns_n--;
     conn_limits_count(l, c->peer, c->peer_n, -1);
+    reservation_release(c->memory, c);
     conn_out_done(c);
     cancel_requests(c);
     tell_ends(c);
@@ -209,12 +210,25 @@ static size_t next_frame(struct conn *c)
     return SIZE_BYTES + (size_t)n;
 }
 
-/* Why no frame is cut now: one is in the works, too much waits to go out, or the client is over its
- * quota. */
+bool conn_is_paused_by_broker(const struct conn *c)
+{
+    return c->request || c->mute.slot || c->open_n >= OPEN_REQUESTS_MAX || reservation_waits(&c->reservation);
+}
+
+/* Why no frame is cut now: the broker has paused the connection, or too much waits to go out. */
 static bool is_full(const struct conn *c)
 {
-    return c->request || c->blocked || c->mute.slot || c->open_n >= OPEN_REQUESTS_MAX ||
-           conn_out_left(c) > OUT_BYTES_PAUSE;
+    return conn_is_paused_by_broker(c) || c->blocked || conn_out_left(c) > OUT_BYTES_PAUSE;
+}
+
+static void drop_empty_buffer(struct conn *c)
+{
+    if (!c->in || c->request || in_left(c))
+        return;
+    listener_give_in(c->l, c->in);
+    c->in = NULL;
+    c->in_n = c->taken = 0;
+    reservation_release(c->memory, c);
 }
 
 static void cut_frames(struct conn *c)
@@ -228,14 +242,11 @@ static void cut_frames(struct conn *c)
         c->taken += n;
         c->last_frame_n = n;
         listener_touch(c->l, c);
+        c->reservation.begun_ms = c->active_ms;
         conn_start_request(c, slice_make(frame, n - SIZE_BYTES));
     }
     c->in_handler = false;
-    if (c->in && !c->request && !in_left(c)) {
-        listener_give_in(c->l, c->in);
-        c->in = NULL;
-        c->in_n = c->taken = 0;
-    }
+    drop_empty_buffer(c);
 }
 
 /* A buffer of at least `n` bytes with what is there moved to its front. */
@@ -269,6 +280,12 @@ static size_t make_room(struct conn *c)
 
     if (c->closing)
         return 0;
+    if (frame && !reservation_try(c->memory, c, frame)) {
+        reservation_await(c->memory, c, frame);
+        return 0;
+    }
+    if (!frame && c->memory && (want > REQUEST_LARGE_BYTES || !reservation_try(c->memory, c, want)))
+        want = 0; /* a guess is not worth waiting for */
     if (frame && want > believed && want > c->last_frame_n)
         want = believed > c->last_frame_n ? believed : c->last_frame_n;
     if (want < IN_BYTES_MIN)
@@ -295,7 +312,7 @@ static void read_some(struct conn *c)
         size_t asked = make_room(c);
         ssize_t n;
 
-        if (c->closing)
+        if (c->closing || reservation_waits(&c->reservation))
             return;
         if (!asked) {
             conn_close(c, "no memory for the frame");
@@ -303,14 +320,17 @@ static void read_some(struct conn *c)
         }
         n = c->tls ? conn_tls_recv(c, c->in->bytes + c->in_n, asked)
                    : recv(c->watch.fd, c->in->bytes + c->in_n, asked, 0);
-        if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+            drop_empty_buffer(c);
             return;
+        }
         if (n <= 0) {
             c->eof = true;
             conn_wake(c);
             return;
         }
         c->in_n += (size_t)n;
+        c->reservation.read_ms = loop_now_ms(c->l->o.loop);
         cut_frames(c);
         acknowledge_part(c);
         /* A full read in the middle of a large frame has more behind it. */
@@ -411,6 +431,8 @@ struct conn *conn_new(struct listener *l, int fd, const uint8_t *peer, uint8_t p
     memcpy(c->peer, peer, peer_n);
     list_init(&c->node);
     list_init(&c->ends);
+    c->memory = conn_limits_memory(l);
+    reservation_init(&c->reservation);
     l->conns_n++;
     if (loop_watch(l->o.loop, &c->watch)) {
         l->conns_n--;

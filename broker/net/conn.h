@@ -21,6 +21,7 @@
 #include "broker/net/handshakes.h"
 #include "broker/net/accept_rate.h"
 #include "broker/net/listener.h"
+#include "broker/net/request_memory.h"
 #include "common/list.h"
 
 enum {
@@ -66,6 +67,8 @@ struct conn {
     size_t in_n;           /* bytes that are there */
     size_t taken;          /* bytes before the frame that is next */
     size_t last_frame_n;   /* guess for the next read */
+    struct request_memory *memory; /* NULL: no budget */
+    struct reservation reservation; /* of `in`, when it is larger than IN_BYTES_MIN */
     struct request_slot *request; /* in the works, or NULL */
     struct request_slot *oldest, *youngest; /* open: not answered, or held */
     unsigned open_n;
@@ -132,6 +135,9 @@ void conn_close(struct conn *c, const char *reason);
 void conn_destroy(struct conn *c);
 /* Asks for the end-of-turn task. */
 void conn_wake(struct conn *c);
+/* It is not read for a reason that is not its peer's fault: a request is being served, or it waits for memory or
+ * for its quota. */
+bool conn_is_paused_by_broker(const struct conn *c);
 /* The request was answered: its memory goes back, the next frame may be cut. */
 void conn_request_over(struct request *r);
 
@@ -167,6 +173,10 @@ const char *conn_limits_full(const struct listener *l, uint32_t *ret_limit);
 bool conn_limits_refuse(const struct listener *l, const uint8_t *peer, uint8_t n, uint32_t *ret_limit);
 /* True: its address comes too fast; `fd` is moved, and closed in its time. */
 bool conn_limits_hold(struct listener *l, int fd, const uint8_t *peer, uint8_t n);
+/* Whether `fd`, just accepted, is among the descriptors that are reserved for logs and peers. */
+bool conn_limits_is_reserved(const struct listener *l, int fd);
+/* The budget that applies to the connections of `l`; NULL: none. */
+struct request_memory *conn_limits_memory(const struct listener *l);
 /* One was accepted: for how long nobody else is. */
 int64_t conn_limits_came(struct listener *l, int64_t now_ms);
 /* A connection of that address began (1), or is over (-1). */

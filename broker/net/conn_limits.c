@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <netdb.h>
+#include <sys/resource.h>
 
 #include "broker/net/conn.h"
 #include "broker/net/ip_rates.h"
@@ -28,6 +29,8 @@ struct conn_limits {
     unsigned overrides_n;
     char *overrides_text; /* what they were made of */
     struct ip_rates rates;
+    struct request_memory memory;
+    int first_reserved_fd;
 };
 
 struct conn_limits *conn_limits_new(struct loop *loop)
@@ -35,6 +38,8 @@ struct conn_limits *conn_limits_new(struct loop *loop)
     struct conn_limits *c = mem_new(struct conn_limits);
 
     c->rates.loop = loop;
+    request_memory_init(&c->memory, loop);
+    c->first_reserved_fd = INT32_MAX;
 
     list_init(&c->listeners);
     c->most = c->address_most = INT32_MAX;
@@ -48,6 +53,7 @@ struct conn_limits *conn_limits_free(struct conn_limits *c)
         return NULL;
     INVARIANT(list_empty(&c->listeners));
     ip_rates_done(&c->rates);
+    request_memory_done(&c->memory);
     map_done(&c->addresses);
     mem_free(c->overrides);
     mem_free(c->overrides_text);
@@ -149,6 +155,18 @@ int64_t conn_limits_came(struct listener *l, int64_t now_ms)
         all_ms = accept_rate_note(&c->rate, now_ms, c->rate_most);
     own_ms = accept_rate_note(&l->rate, now_ms, l->rate_most);
     return own_ms > all_ms ? own_ms : all_ms;
+}
+
+/* The kernel hands out the lowest free descriptor, so keeping clients below a number needs no count of what
+ * else is open. Controllers are peers. */
+bool conn_limits_is_reserved(const struct listener *l, int fd)
+{
+    return l->o.limits && fd >= l->o.limits->first_reserved_fd && !l->o.controller && !is_exempt(l);
+}
+
+struct request_memory *conn_limits_memory(const struct listener *l)
+{
+    return l->o.limits && l->o.limits->memory.budget && !is_exempt(l) ? &l->o.limits->memory : NULL;
 }
 
 /* ---- one address ---- */
@@ -298,6 +316,12 @@ static int64_t own_value(const struct config_levels *l, const char *listener, co
 
 void conn_limits_apply(struct conn_limits *c, const struct config_levels *l)
 {
+    int64_t queued = broker_config_int(l, "queued.max.request.bytes");
+    struct rlimit files;
+
+    c->memory.budget = queued > 0 ? (size_t)queued : 0;
+    if (!getrlimit(RLIMIT_NOFILE, &files) && files.rlim_cur < INT32_MAX)
+        c->first_reserved_fd = (int)(files.rlim_cur / 4 * 3);
     c->most = (uint32_t)broker_config_int(l, "max.connections");
     c->address_most = (uint32_t)broker_config_int(l, "max.connections.per.ip");
     c->rate_most = broker_config_int(l, "max.connection.creation.rate");

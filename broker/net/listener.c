@@ -211,6 +211,12 @@ static bool is_refused(struct listener *l, int fd, const uint8_t *peer, uint8_t 
         close(fd);
         return true;
     }
+    if (conn_limits_is_reserved(l, fd)) {
+        if (listener_is_to_tell(l, &l->refusal_told_ms))
+            log_event(LOG_WARN, "connection_refused", "listener=%s reason=file_limit", l->name);
+        close(fd);
+        return true;
+    }
     if (!conn_limits_refuse(l, peer, peer_n, &limit))
         return conn_limits_hold(l, fd, peer, peer_n);
     if (listener_is_to_tell(l, &l->refusal_told_ms))

@@ -97,6 +97,18 @@ static void add_network(const struct instance_type *t, json_t *to)
                         json_sprintf("%lld", (long long)bytes_per_s));
 }
 
+/* After the cluster's configuration: a broker refuses a budget below the largest request. */
+static void add_request_memory(const struct instance_type *t, json_t *to)
+{
+    const char *configured = json_string_value(json_object_get(to, "socket.request.max.bytes"));
+    int64_t bytes = ((int64_t)t->memory_gib << 30) / 8, largest;
+
+    if (configured && config_parse_int64(configured, &largest) && largest > bytes)
+        bytes = largest;
+    if (!json_object_get(to, "queued.max.request.bytes"))
+        json_object_set_new(to, "queued.max.request.bytes", json_sprintf("%lld", (long long)bytes));
+}
+
 /* Sizes that Kafka takes, and with which nothing can be sent. */
 static err_t check_sizes(const struct properties *p, struct why *reterr)
 {
@@ -230,6 +242,8 @@ static json_t *encode(struct store *s, const struct identities *i, const struct 
     if (seated)
         listeners_put(c.spec, p, &seat, &i->domains, properties);
     add_configured(s, &c, properties);
+    if (t)
+        add_request_memory(t, properties);
     put_voters(&voters, p->cluster);
     buf_put_u8(&voters, 0);
     w.voters = (char *)voters.p;
