@@ -11,6 +11,7 @@
 #include "broker/controller/controller_shell.h"
 #include "broker/log/preload.h"
 #include "broker/security/authorizer.h"
+#include "broker/server/batch_checks.h"
 #include "broker/server/broker.h"
 #include "broker/server/broker_life.h"
 #include "broker/server/cleaned.h"
@@ -453,6 +454,8 @@ static err_t start_broker(struct node *n, struct why *reterr)
     if (e)
         return e;
     e = flushing_start(b);
+    if (!e)
+        e = batch_checks_new(b->loop, &b->batch_checks);
     if (e)
         return why(reterr, e, "no descriptor is left for flushing");
     e = start_listeners(b, reterr);
@@ -484,6 +487,7 @@ static void stop_broker(struct broker *b)
     node_sasl_stop(b);
     mem_free(b->listeners);
     mem_free(b->listener_names);
+    b->batch_checks = batch_checks_free(b->batch_checks);
     b->preload = preload_free(b->preload);
     b->share_sessions = share_sessions_free(b->share_sessions);
     b->observer = observer_free(b->observer);

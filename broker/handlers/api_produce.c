@@ -3,6 +3,7 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/replica/client_batch.h"
 #include "broker/server/append.h"
+#include "broker/server/batch_checks.h"
 #include "broker/server/waits.h"
 #include "broker/server/broker.h"
 #include "broker/server/client_quotas.h"
@@ -22,6 +23,7 @@ enum {
     ASK_MAX = 5,
     BLOCKED_MS = 200,       /* by a log that is being made or cut */
     ROLL_WAIT_MS = 2000,    /* for the next segment's file; after that the active segment grows */
+    INLINE_BYTES = 8 << 20, /* a batch that decompresses to more is checked on another thread */
 };
 
 typedef struct kf_produce_request_topic_produce_data topic_in;
@@ -59,6 +61,9 @@ struct produce {
     int64_t roll_due_ms;           /* end of the request's waits for segment rolls; 0: none began */
     struct loop_timer timer;
     bool failed;
+    int32_t topic_at, partition_at; /* the next batch to append */
+    struct batch_check *check;      /* of that batch, on another thread; NULL: none */
+    bool appended;                  /* all batches are, and only `waits` are left */
 };
 
 struct produce_verify {
@@ -103,7 +108,7 @@ static void replicated(struct append_wait *w, int16_t error)
     struct produce_wait *pw = container_of(w, struct produce_wait, wait);
 
     pw->out->error_code = error;
-    if (--pw->produce->waiting == 0 && pw->produce->r->parked)
+    if (--pw->produce->waiting == 0 && pw->produce->appended)
         reply(pw->produce);
 }
 
@@ -119,7 +124,10 @@ static void timed_out(struct loop_timer *t)
 
 static void peer_gone(struct request *r)
 {
-    end_waiting(r->parked);
+    struct produce *p = r->parked;
+
+    p->check = batch_check_free(p->check);
+    end_waiting(p);
 }
 
 /* For this broker's own log alone without `all`. */
@@ -215,16 +223,69 @@ static bool may_write(const struct produce *p, const topic_in *in)
     return !name.n || allow(p->who, ACL_WRITE, ACL_TOPIC, name);
 }
 
-static void produce_partition(struct produce *p, const struct topic *t, const topic_in *topic,
+/* The errors of `batch` may belong to a check, which ends before the request. */
+static void refuse_batch(struct produce *p, const struct client_batch *batch, partition_out *out)
+{
+    fail(p, out, batch->error, NULL);
+    if (batch->message)
+        out->error_message = arena_str(p->r->arena, str_of(batch->message));
+    out->record_errors_n = batch->records_n;
+    out->record_errors = arena_array(p->r->arena, (size_t)batch->records_n, sizeof(*out->record_errors));
+    for (int32_t i = 0; i < batch->records_n; i++) {
+        struct str *text = &out->record_errors[i].batch_index_error_message;
+
+        out->record_errors[i] = batch->records[i];
+        if (text->p)
+            *text = arena_str(p->r->arena, *text);
+    }
+}
+
+static void append_checked(struct produce *p, struct partition *part, const partition_in *in,
+                           struct client_batch batch, partition_out *out)
+{
+    if (!batch.error && (batch.head.attributes & HEAD_ATTR_TRANSACTIONAL))
+        batch.error = p->txn_error ? p->txn_error : verified(p, ticket_of(p, in));
+    if (!batch.error && unverified(p, part, in))
+        batch.error = KF_ERR_NOT_ENOUGH_REPLICAS; /* every client tries again, and looks for no leader */
+    if (batch.error)
+        refuse_batch(p, &batch, out);
+    else
+        append(p, part, in, &batch, out);
+}
+
+static void checked(void *arg);
+
+/* False: another thread checks the batch, and this is called again afterwards. */
+static bool check_and_append(struct produce *p, struct partition *part, const partition_in *in,
+                             partition_out *out)
+{
+    const struct topic *t = part->topic;
+    struct client_batch_place at = { str_of(t->name), in->index, &t->config, p->r->api_version, p->now_ms,
+                                     p->r->arena, INLINE_BYTES };
+    struct client_batch batch;
+
+    if (p->check) {
+        append_checked(p, part, in, *batch_check_result(p->check), out);
+        return true;
+    }
+    batch = client_batch_check(in->records, &at);
+    if (batch.too_costly)
+        p->check = batch_check_begin(p->b->batch_checks, in->records, &at, checked, p);
+    else
+        append_checked(p, part, in, batch, out);
+    client_batch_done(&batch);
+    return !p->check;
+}
+
+/* As check_and_append. */
+static bool produce_partition(struct produce *p, const struct topic *t, const topic_in *topic,
                               const partition_in *in, partition_out *out)
 {
     const struct uuid *id = p->r->api_version >= IDS_SINCE ? &topic->topic_id : NULL;
     struct partition *part = topic_partition(t, in->index);
-    struct client_batch batch;
     int16_t error = part ? partition_error(p->b, part)
                          : missing_partition_error(p->b, topic->name, id, in->index);
 
-    out->index = in->index;
     if (!error && topic_is_internal(str_of(t->name)) && !str_is(p->r->client_id, "__admin_client"))
         error = KF_ERR_INVALID_TOPIC_EXCEPTION;
     if (!error && p->q->acks) /* without acks a refusal would only lose the batch */
@@ -235,22 +296,9 @@ static void produce_partition(struct produce *p, const struct topic *t, const to
         error = p->txn_error; /* of the whole request */
     if (error || !part) {
         fail(p, out, error, NULL);
-        return;
+        return true;
     }
-    batch = client_batch_check(in->records, &(struct client_batch_place){
-        str_of(t->name), in->index, &t->config, p->r->api_version, p->now_ms, p->r->arena });
-    if (!batch.error && (batch.head.attributes & HEAD_ATTR_TRANSACTIONAL))
-        batch.error = p->txn_error ? p->txn_error : verified(p, ticket_of(p, in));
-    if (!batch.error && unverified(p, part, in))
-        batch.error = KF_ERR_NOT_ENOUGH_REPLICAS; /* every client tries again, and looks for no leader */
-    if (batch.error) {
-        fail(p, out, batch.error, batch.message);
-        out->record_errors = batch.records;
-        out->record_errors_n = batch.records_n;
-    } else {
-        append(p, part, in, &batch, out);
-    }
-    client_batch_done(&batch);
+    return check_and_append(p, part, in, out);
 }
 
 /* KIP-951: who leads instead, so that the client need not ask. */
@@ -279,7 +327,8 @@ static int16_t refusal_of(const struct produce *p)
                ? p->txn_error : KF_ERR_TOPIC_AUTHORIZATION_FAILED;
 }
 
-static void produce_topic(struct produce *p, const topic_in *in, topic_out *out)
+/* False: it goes on in a later turn, at `partition_at`. */
+static bool produce_topic(struct produce *p, const topic_in *in, topic_out *out)
 {
     const struct topic *t = topic_of(p, in);
     bool refused = !may_write(p, in);
@@ -287,25 +336,29 @@ static void produce_topic(struct produce *p, const topic_in *in, topic_out *out)
     out->name = in->name;
     out->topic_id = in->topic_id;
     out->partition_responses_n = in->partition_data_n;
-    out->partition_responses = arena_array(p->r->arena, (size_t)in->partition_data_n,
-                                           sizeof(*out->partition_responses));
-    for (int32_t i = 0; i < in->partition_data_n; i++) {
-        partition_out *part = &out->partition_responses[i];
+    if (!out->partition_responses)
+        out->partition_responses = arena_array(p->r->arena, (size_t)in->partition_data_n,
+                                               sizeof(*out->partition_responses));
+    for (; p->partition_at < in->partition_data_n; p->partition_at++) {
+        const partition_in *data = &in->partition_data[p->partition_at];
+        partition_out *part = &out->partition_responses[p->partition_at];
 
+        if ((p->topic_at || p->partition_at) && !p->check && request_should_yield(p->r))
+            return false;
         kf_init(&kf_produce_response_partition_produce_response_schema, part);
-        if (refused) {
-            part->index = in->partition_data[i].index;
+        part->index = data->index;
+        if (refused)
             fail(p, part, refusal_of(p), NULL);
-        } else if (p->q->acks < -1 || p->q->acks > 1) {
-            part->index = in->partition_data[i].index;
+        else if (p->q->acks < -1 || p->q->acks > 1)
             fail(p, part, KF_ERR_INVALID_REQUIRED_ACKS, NULL);
-        } else {
-            produce_partition(p, t, in, &in->partition_data[i], part);
-        }
+        else if (!produce_partition(p, t, in, data, part))
+            return false;
+        p->check = batch_check_free(p->check);
         if (part->error_code == KF_ERR_NOT_LEADER_OR_FOLLOWER &&
             p->r->api_version >= LEADER_HINT_SINCE)
             hint_leader(p, in, part);
     }
+    return true;
 }
 
 /* The frame's buffer serves the next request meanwhile: topic names move to the arena. */
@@ -315,16 +368,47 @@ static void park(struct produce *p)
         p->m->responses[i].name = arena_str(p->r->arena, p->m->responses[i].name);
     p->timer.fire = timed_out;
     loop_timer_in(p->b->loop, &p->timer, p->q->timeout_ms < 0 ? 0 : p->q->timeout_ms);
-    p->r->parked = p;
-    p->r->cancelled = peer_gone;
+    p->appended = true;
     request_let_next(p->r);
 }
 
-/* Without acks there is no place for an error: a closed connection says it. */
+static void unpark(struct produce *p)
+{
+    p->r->parked = NULL;
+    p->r->cancelled = NULL;
+    p->now_ms = clock_wall_ms();
+    request_resume(p->r);
+}
+
+static void produce_all(struct produce *p);
+
+static void checked(void *arg)
+{
+    struct produce *p = arg;
+
+    unpark(p);
+    produce_all(p);
+}
+
+static void next_turn(struct loop_timer *t)
+{
+    checked(container_of(t, struct produce, timer));
+}
+
+/* May take several turns, during which the connection's next request waits. Without acks there is no place
+ * for an error: a closed connection says it. */
 static void produce_all(struct produce *p)
 {
-    for (int32_t i = 0; i < p->q->topic_data_n; i++)
-        produce_topic(p, &p->q->topic_data[i], &p->m->responses[i]);
+    p->r->parked = p;
+    p->r->cancelled = peer_gone;
+    for (; p->topic_at < p->q->topic_data_n; p->topic_at++, p->partition_at = 0) {
+        if (produce_topic(p, &p->q->topic_data[p->topic_at], &p->m->responses[p->topic_at]))
+            continue;
+        p->timer.fire = next_turn;
+        if (!p->check)
+            loop_timer_in(p->b->loop, &p->timer, 1);
+        return;
+    }
     if (p->waiting)
         park(p);
     else if (p->q->acks)
@@ -359,9 +443,7 @@ static void asked(struct txn_verify *v)
     bool again = out_of_date(p) && ++p->asked < ASK_MAX;
     struct txn_add what;
 
-    p->r->parked = NULL;
-    p->r->cancelled = NULL;
-    p->now_ms = clock_wall_ms();
+    unpark(p);
     if (again && look_for_transactions(p, &what))
         ask_coordinator(p, &what);
     else
@@ -468,9 +550,7 @@ static void producers_known(struct producers_wait *w)
 {
     struct produce *p = container_of(w, struct produce, unknown);
 
-    p->r->parked = NULL;
-    p->r->cancelled = NULL;
-    p->now_ms = clock_wall_ms();
+    unpark(p);
     begin(p);
 }
 
@@ -517,9 +597,7 @@ static bool await_producers(struct produce *p)
 static void go_on(struct produce *p)
 {
     loop_timer_clear(p->b->loop, &p->timer);
-    p->r->parked = NULL;
-    p->r->cancelled = NULL;
-    p->now_ms = clock_wall_ms();
+    unpark(p);
     begin(p);
 }
 

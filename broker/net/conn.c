@@ -231,12 +231,38 @@ static void drop_empty_buffer(struct conn *c)
     reservation_release(c->memory, c);
 }
 
+bool request_should_yield(const struct request *r)
+{
+    return clock_mono_ns() > r->conn->yield_ns;
+}
+
+void request_resume(struct request *r)
+{
+    r->conn->yield_ns = clock_mono_ns() + TURN_SHARE_NS;
+}
+
+/* A share that began in an earlier turn is over. The mute timer brings a connection back that has used its. */
+static bool has_share_left(struct conn *c)
+{
+    struct loop *loop = c->l->o.loop;
+    int64_t now_ns = clock_mono_ns();
+
+    if (c->share_turn_ms != loop_now_ms(loop)) {
+        c->share_turn_ms = loop_now_ms(loop);
+        c->yield_ns = now_ns + TURN_SHARE_NS;
+    }
+    if (now_ns <= c->yield_ns)
+        return true;
+    loop_timer_in(loop, &c->mute, 1);
+    return false;
+}
+
 static void cut_frames(struct conn *c)
 {
     size_t n;
 
     c->in_handler = true;
-    while (!c->closing && !is_full(c) && (n = next_frame(c)) && in_left(c) >= n) {
+    while (!c->closing && !is_full(c) && (n = next_frame(c)) && in_left(c) >= n && has_share_left(c)) {
         uint8_t *frame = c->in->bytes + c->taken + SIZE_BYTES;
 
         c->taken += n;

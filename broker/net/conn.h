@@ -32,6 +32,7 @@ enum {
     SPARE_OUT_BYTES_MAX = 1024 * 1024,  /* of one spare output buffer */
     SPARE_REQUESTS_MAX = 64,
     OPEN_REQUESTS_MAX = 64,             /* of one connection */
+    TURN_SHARE_NS = 5 * 1000 * 1000,    /* after this, a connection's other frames wait for the next turn */
     PIECE_BYTES = 64 * 1024,            /* of a file range that is encrypted here */
 };
 
@@ -62,6 +63,8 @@ struct conn {
     struct listener *l;    /* NULL: the listener is gone, only the request is awaited */
     struct list node;      /* of l->conns, least recently active first */
     int64_t active_ms;
+    int64_t yield_ns;      /* when its share of this turn ends */
+    int64_t share_turn_ms; /* the loop's time in the turn in which that share began */
 
     struct in_buffer *in;
     size_t in_n;           /* bytes that are there */
@@ -135,8 +138,8 @@ void conn_close(struct conn *c, const char *reason);
 void conn_destroy(struct conn *c);
 /* Asks for the end-of-turn task. */
 void conn_wake(struct conn *c);
-/* It is not read for a reason that is not its peer's fault: a request is being served, or it waits for memory or
- * for its quota. */
+/* It is not read for a reason that is not its peer's fault: a request is being served, or it waits for
+ * memory or for its quota. */
 bool conn_is_paused_by_broker(const struct conn *c);
 /* The request was answered: its memory goes back, the next frame may be cut. */
 void conn_request_over(struct request *r);

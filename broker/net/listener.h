@@ -121,6 +121,10 @@ void request_done(struct request *r);
  * connection is handled now. What `r` had in its frame is gone: frame, body, client_id and what
  * was decoded to point into it. Up to OPEN_REQUESTS_MAX wait at a time. */
 void request_let_next(struct request *r);
+/* Whether the connection has had its share of this turn. A handler that can should go on in a later turn, and
+ * call request_resume then. */
+bool request_should_yield(const struct request *r);
+void request_resume(struct request *r);
 /* No further request of the connection is read for `ms` (KIP-219); answers go out. */
 void request_mute(struct request *r, int64_t ms);
 /* The connection is `name`'s from its next request on, for `ms` (0: for good): after that it must be

@@ -11,6 +11,7 @@ enum {
     ZSTD_SINCE = 7,
     BATCH_BYTES_MIN = 14, /* behind the length, of any magic */
 
+    COMPRESSION_COST = 32, /* relative to decompression */
     PIECE = 12 * 1024, /* fits the first cache, and crc32c's lanes */
 };
 
@@ -28,6 +29,12 @@ static bool refuse_batch(struct client_batch *b, int16_t error, const char *mess
     b->error = error;
     b->message = message;
     return false;
+}
+
+static bool give_up(struct client_batch *b)
+{
+    b->too_costly = true;
+    return refuse_batch(b, KF_ERR_UNKNOWN_SERVER_ERROR, NULL);
 }
 
 /* --- the frame: exactly one whole batch --- */
@@ -167,10 +174,13 @@ static bool unpack(struct check *c)
 {
     struct slice s = c->b->bytes;
     const struct head *h = &c->b->head;
+    size_t limit = c->at->inline_bytes;
     err_t e = kf_decompress_some((enum kf_codec)(h->attributes & HEAD_ATTR_CODEC),
-                                 slice_make(s.p + HEAD_BYTES, s.n - HEAD_BYTES), REQUEST_BYTES_MAX,
-                                 &c->unpacked);
+                                 slice_make(s.p + HEAD_BYTES, s.n - HEAD_BYTES),
+                                 limit ? limit : REQUEST_BYTES_MAX, &c->unpacked);
 
+    if (e == ERR_TOO_LARGE && limit)
+        return give_up(c->b);
     c->records = buf_slice(&c->unpacked);
     record_walk_begin(&c->walk, c->records, h->count, h->base_timestamp);
     if (!e)
@@ -208,6 +218,8 @@ static bool write_anew(struct check *c, enum kf_codec codec)
     struct kf_batch_builder builder;
     struct kf_record r;
 
+    if (codec && c->at->inline_bytes && c->records.n > c->at->inline_bytes / COMPRESSION_COST)
+        return give_up(c->b);
     if (c->walk.min_timestamp < -1 && (codec || (h->attributes & HEAD_ATTR_CODEC)))
         return refuse_batch(c->b, KF_ERR_UNKNOWN_SERVER_ERROR, "A record's timestamp is negative");
     kf_batch_begin(&builder, out, 0, h->epoch,

@@ -39,6 +39,7 @@ struct client_batch_place {
     int16_t version;      /* of Produce */
     int64_t now_ms;
     struct arena *arena;  /* for what is said of errors */
+    size_t inline_bytes;  /* the most to decompress, and 32 times the most to compress; 0: no limit */
 };
 
 struct client_batch {
@@ -49,6 +50,7 @@ struct client_batch {
     record_error *records; /* those at fault, when it is only some */
     int32_t records_n;
     struct buf anew;
+    bool too_costly;      /* for `inline_bytes`: `error` says nothing about the batch, which is unchanged */
 };
 
 /* `records` is the field of the request (p NULL is null); its header is patched in place. */

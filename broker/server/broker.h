@@ -97,6 +97,7 @@ struct broker {
     struct controller_link *link;
     struct housekeeping *house;
     struct releasing releasing;
+    struct batch_checks *batch_checks;
     struct preload *preload;    /* what consumers read that is not in memory */
     struct writeback *writeback; /* how far the disks are behind; NULL: nobody asks */
     struct producers_reader *producers_reader;

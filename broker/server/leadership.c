@@ -35,7 +35,7 @@ static bool can_be_elected(const struct broker *b, const struct partition *p, co
 }
 
 /* Requests that were queued while this broker stood still arrive all at once and prove nothing, so a follower
- * must have fetched without a gap for a while. An idle partition is in its session but not in its requests. */
+ * must have fetched without a gap for a while. An idle partition is only in its session. */
 static enum leadership by_follower(const struct broker *b, const struct partition *p,
                                    const struct leader_replica *r)
 {

@@ -7,9 +7,9 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from confluent_kafka import Producer
-from harness import run, until
+from harness import check_speed, run, until
 from nodes import BROKER_PORT, Node
-from records import error_of
+from records import error_of, watermarks
 from replication_test import LONG, WHOLE_SECONDS, Cluster, read, write
 
 MIB = 1 << 20
@@ -58,6 +58,30 @@ def producers_that_exceed_the_budget_together_take_turns():
         assert [w.result() for w in writers] == [[]] * 6
 
 
+def highly_compressed_batches_do_not_hold_up_other_clients():
+    """Each batch has about 3 KB and decompresses to 90 MiB."""
+    config = {"compression.type": "zstd", "message.max.bytes": 100 * MIB, "acks": 1, "linger.ms": 1000}
+    with Cluster(LONG, brokers=("klamm",)) as c:
+        c.topic("t", replicas=[[1]])
+        c.topic("packed", 8, replicas=[[1]] * 8)
+        c.topic("keyed", config={"cleanup.policy": "compact"}, replicas=[[1]])
+        heavy, other = (Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **more})
+                        for more in (config, {"linger.ms": 0}))
+        assert error_of(other, "t") is None
+        results, longest = [], 0
+        for topic, partition in [*(("packed", i) for i in range(8)), ("keyed", 0)]:
+            heavy.produce(topic, bytes(90 * MIB), partition=partition,
+                          on_delivery=lambda e, _: results.append(e and e.name()))
+        while heavy.flush(0):
+            began = time.monotonic()
+            assert error_of(other, "t") is None
+            longest = max(longest, time.monotonic() - began)
+        assert (results.count(None), results.count("INVALID_RECORD")) == (8, 1), results
+        assert watermarks(c.bootstrap(), "packed", 7) == (0, 1)
+        check_speed(longest < 0.1, f"another client waited {longest:.3f} s")
+        return f"another client waited at most {longest * 1000:.0f} ms"
+
+
 class LimitedNode(Node):
     def _argv(self, *words):
         return ["prlimit", f"--nofile={FILES}", *super()._argv(*words)]
@@ -87,4 +111,4 @@ def idle_connections_leave_descriptors_for_the_logs():
 
 if __name__ == "__main__":
     run([unfinished_requests_stay_within_the_budget, producers_that_exceed_the_budget_together_take_turns,
-         idle_connections_leave_descriptors_for_the_logs])
+         highly_compressed_batches_do_not_hold_up_other_clients, idle_connections_leave_descriptors_for_the_logs])
