@@ -45,6 +45,11 @@ void *message_new(struct arena *a, const struct kf_schema *s, size_t bytes);
  * `version` is outside the schema's range. Array counts are bounded by the bytes
  * left before memory is taken. Trailing bytes are the caller's to judge. */
 err_t kf_decode(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a, void *ret);
+/* The same for a client's request: ERR_TOO_LARGE, before memory is taken for them, when its arrays and tagged
+ * fields together have more than KF_REQUEST_ENTRIES_MAX entries. */
+enum { KF_REQUEST_ENTRIES_MAX = 500000 };
+err_t kf_decode_request(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a,
+                        void *ret);
 
 /* Appends the message. ERR_UNSUPPORTED when a field that may not be dropped is set
  * but `version` lacks it (or the version is outside the range): `reterr` names it. */

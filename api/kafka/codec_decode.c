@@ -6,7 +6,14 @@ struct reader {
     struct arena *a;
     int16_t version;
     bool flexible;
+    int64_t entries_left; /* negative: there were too many */
 };
+
+static void count_entries(struct reader *r, int64_t n)
+{
+    if (n > 0 && !cursor_bad(r->c) && (r->entries_left -= n) < 0)
+        cursor_fail(r->c);
+}
 
 static void read_struct(struct reader *r, const struct kf_schema *s, void *msg);
 
@@ -151,6 +158,7 @@ static void read_array(struct reader *r, const struct kf_field *f, uint8_t *msg)
         cursor_fail(r->c);
     if (n < 0 && !may_be_null(r, f))
         cursor_fail(r->c);
+    count_entries(r, n);
     *count = 0;
     *(void **)(void *)(msg + f->offset) = NULL;
     if (cursor_bad(r->c))
@@ -227,16 +235,28 @@ static void read_struct(struct reader *r, const struct kf_schema *s, void *msg)
         if ((int64_t)tag <= last)
             cursor_fail(r->c);
         last = tag;
+        count_entries(r, 1);
         read_tagged(r, fields, msg, tag);
     }
 }
 
-err_t kf_decode(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a, void *ret)
+static err_t decode(struct reader r, const struct kf_schema *s, void *ret)
 {
-    struct reader r = { c, a, version, version >= s->flexible };
-
-    if (version < s->min || version > s->max)
+    if (r.version < s->min || r.version > s->max)
         return ERR_UNSUPPORTED;
     read_struct(&r, s, ret);
-    return cursor_bad(c) ? ERR_MALFORMED : ERR_OK;
+    if (r.entries_left < 0)
+        return ERR_TOO_LARGE;
+    return cursor_bad(r.c) ? ERR_MALFORMED : ERR_OK;
+}
+
+err_t kf_decode(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a, void *ret)
+{
+    return decode((struct reader){ c, a, version, version >= s->flexible, INT64_MAX }, s, ret);
+}
+
+err_t kf_decode_request(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a,
+                        void *ret)
+{
+    return decode((struct reader){ c, a, version, version >= s->flexible, KF_REQUEST_ENTRIES_MAX }, s, ret);
 }

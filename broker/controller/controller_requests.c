@@ -205,7 +205,7 @@ static void *decode(const struct kf_api *api, int16_t version, struct cursor *bo
 {
     void *msg = arena_alloc(a, api->request->size);
 
-    return kf_decode(api->request, version, body, a, msg) ? NULL : msg;
+    return kf_decode_request(api->request, version, body, a, msg) ? NULL : msg;
 }
 
 /* What rests on nothing uncommitted, and AddRaftVoter v1 that asks for the append alone. */

@@ -241,7 +241,7 @@ void request_resume(struct request *r)
     r->conn->yield_ns = clock_mono_ns() + TURN_SHARE_NS;
 }
 
-/* A share that began in an earlier turn is over. The mute timer brings a connection back that has used its. */
+/* A share that began in an earlier turn is over. The mute timer resumes one that has used it up. */
 static bool has_share_left(struct conn *c)
 {
     struct loop *loop = c->l->o.loop;

@@ -144,10 +144,13 @@ static void end_frame(struct request *r, struct buf *b, size_t at, size_t spans_
 void *request_decode(struct request *r, const struct kf_schema *s, size_t bytes)
 {
     void *m = arena_alloc(r->arena, bytes);
+    err_t e = kf_decode_request(s, r->api_version, &r->body, r->arena, m);
 
-    if (!kf_decode(s, r->api_version, &r->body, r->arena, m))
+    if (!e)
         return !r->judge || r->judge->asked(r, m) ? m : NULL;
-    request_close(r, "malformed request body");
+    request_close(r, e == ERR_TOO_LARGE
+                         ? arena_printf(r->arena, "more than %d entries", KF_REQUEST_ENTRIES_MAX)
+                         : "malformed request body");
     return NULL;
 }
 

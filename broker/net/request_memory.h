@@ -6,7 +6,7 @@
  * Invariants:
  *   M1  reservations exceed the budget by at most one frame: when only waiting connections hold memory, the
  *       first of them is served, so that they cannot wait for each other
- *   M2  frames above REQUEST_LARGE_BYTES leave a quarter of the budget to smaller ones, unless there is just one
+ *   M2  frames above REQUEST_LARGE_BYTES leave a quarter of the budget to smaller ones, unless alone
  *   M3  while a connection waits, connections whose frame has stalled are closed
  *
  * Private to broker/net; on the loop of its listeners. */

@@ -19,7 +19,8 @@ struct batch_checks *batch_checks_free(struct batch_checks *all);
 
 /* Calls `done(arg)` in a later turn, unless the check has been freed. `at->inline_bytes` does not apply. */
 struct batch_check *batch_check_begin(struct batch_checks *all, struct slice records,
-                                      const struct client_batch_place *at, void (*done)(void *arg), void *arg);
+                                      const struct client_batch_place *at, void (*done)(void *arg),
+                                      void *arg);
 /* After `done`. Everything it points to belongs to the check. */
 const struct client_batch *batch_check_result(const struct batch_check *c);
 /* At any time. NULL is fine; returns NULL. */

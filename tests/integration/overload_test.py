@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+import raw
 from confluent_kafka import Producer
 from harness import check_speed, run, until
 from nodes import BROKER_PORT, Node
@@ -13,7 +14,7 @@ from records import error_of, watermarks
 from replication_test import LONG, WHOLE_SECONDS, Cluster, read, write
 
 MIB = 1 << 20
-FILES = 256
+FILES, ENTRIES_MAX = 256, 500000
 BUDGET = {**LONG, "socket.request.max.bytes": 20 * MIB, "queued.max.request.bytes": 32 * MIB,
           "message.max.bytes": 20 * MIB}
 
@@ -58,6 +59,18 @@ def producers_that_exceed_the_budget_together_take_turns():
         assert [w.result() for w in writers] == [[]] * 6
 
 
+def a_request_with_too_many_entries_is_refused():
+    def metadata(count):
+        return raw.ask(c.net.address["broker-1"], BROKER_PORT, 3, 4, struct.pack(">i", count) + b"\0\1t" * count + b"\0")
+
+    with Cluster(LONG, brokers=("klamm",)) as c:
+        c.topic("t", replicas=[[1]])
+        assert metadata(ENTRIES_MAX).data == metadata(1).data
+        with suppress(struct.error):  # the connection is closed without an answer
+            raise AssertionError(metadata(ENTRIES_MAX + 1).data)
+        assert "more than 500000 entries" in log_text(c.broker(1))
+
+
 def highly_compressed_batches_do_not_hold_up_other_clients():
     """Each batch has about 3 KB and decompresses to 90 MiB."""
     config = {"compression.type": "zstd", "message.max.bytes": 100 * MIB, "acks": 1, "linger.ms": 1000}
@@ -68,18 +81,20 @@ def highly_compressed_batches_do_not_hold_up_other_clients():
         heavy, other = (Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **more})
                         for more in (config, {"linger.ms": 0}))
         assert error_of(other, "t") is None
-        results, longest = [], 0
+        results, waits = [], []
         for topic, partition in [*(("packed", i) for i in range(8)), ("keyed", 0)]:
             heavy.produce(topic, bytes(90 * MIB), partition=partition,
                           on_delivery=lambda e, _: results.append(e and e.name()))
-        while heavy.flush(0):
+        while len(results) < 9:
+            heavy.poll(0)
             began = time.monotonic()
             assert error_of(other, "t") is None
-            longest = max(longest, time.monotonic() - began)
+            waits.append(time.monotonic() - began)
+        longest = max(waits)
         assert (results.count(None), results.count("INVALID_RECORD")) == (8, 1), results
         assert watermarks(c.bootstrap(), "packed", 7) == (0, 1)
         check_speed(longest < 0.1, f"another client waited {longest:.3f} s")
-        return f"another client waited at most {longest * 1000:.0f} ms"
+        return f"another client waited at most {longest * 1000:.0f} ms, in {len(waits)} requests"
 
 
 class LimitedNode(Node):
@@ -111,4 +126,5 @@ def idle_connections_leave_descriptors_for_the_logs():
 
 if __name__ == "__main__":
     run([unfinished_requests_stay_within_the_budget, producers_that_exceed_the_budget_together_take_turns,
+         a_request_with_too_many_entries_is_refused,
          highly_compressed_batches_do_not_hold_up_other_clients, idle_connections_leave_descriptors_for_the_logs])
