@@ -73,23 +73,27 @@ def a_request_with_too_many_entries_is_refused():
 
 def highly_compressed_batches_do_not_hold_up_other_clients():
     """Each batch has about 3 KB and decompresses to 90 MiB."""
-    config = {"compression.type": "zstd", "message.max.bytes": 100 * MIB, "acks": 1, "linger.ms": 1000}
+    config = {"compression.type": "zstd", "message.max.bytes": 100 * MIB, "acks": 1}
     with Cluster(LONG, brokers=("klamm",)) as c:
-        c.topic("t", replicas=[[1]])
         c.topic("packed", 8, replicas=[[1]] * 8)
         c.topic("keyed", config={"cleanup.policy": "compact"}, replicas=[[1]])
-        heavy, other = (Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **more})
-                        for more in (config, {"linger.ms": 0}))
-        assert error_of(other, "t") is None
+        heavy = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **config})
         results, waits = [], []
-        for topic, partition in [*(("packed", i) for i in range(8)), ("keyed", 0)]:
-            heavy.produce(topic, bytes(90 * MIB), partition=partition,
-                          on_delivery=lambda e, _: results.append(e and e.name()))
-        while len(results) < 9:
-            heavy.poll(0)
-            began = time.monotonic()
-            assert error_of(other, "t") is None
-            waits.append(time.monotonic() - began)
+
+        def send():
+            for topic, partition in [*(("packed", i) for i in range(8)), ("keyed", 0)]:
+                heavy.produce(topic, bytes(90 * MIB), partition=partition,
+                              on_delivery=lambda e, _: results.append(e and e.name()))
+                heavy.flush()
+
+        with ThreadPoolExecutor(1) as pool:
+            sending = pool.submit(send)
+            while not sending.done():
+                began = time.monotonic()
+                raw.features(c.net.address["broker-1"], BROKER_PORT)
+                waits.append(time.monotonic() - began)
+                time.sleep(0.005)
+            sending.result()
         longest = max(waits)
         assert (results.count(None), results.count("INVALID_RECORD")) == (8, 1), results
         assert watermarks(c.bootstrap(), "packed", 7) == (0, 1)
