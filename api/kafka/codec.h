@@ -45,9 +45,9 @@ void *message_new(struct arena *a, const struct kf_schema *s, size_t bytes);
  * `version` is outside the schema's range. Array counts are bounded by the bytes
  * left before memory is taken. Trailing bytes are the caller's to judge. */
 err_t kf_decode(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a, void *ret);
-/* The same for a client's request: ERR_TOO_LARGE, before memory is taken for them, when its arrays and tagged
- * fields together have more than KF_REQUEST_ENTRIES_MAX entries. */
-enum { KF_REQUEST_ENTRIES_MAX = 500000 };
+/* The same for a client's request: ERR_TOO_LARGE, before memory is taken, when it exceeds the limits of its
+ * API (request_limits.h). A string of more than 32,767 bytes is malformed, as in Apache Kafka. */
+enum { KF_REQUEST_ENTRIES_MAX = 500000 }; /* the highest limit of any API */
 err_t kf_decode_request(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a,
                         void *ret);
 

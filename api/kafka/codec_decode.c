@@ -1,4 +1,5 @@
 #include "api/kafka/fields.h"
+#include "api/kafka/request_limits.h"
 
 /* What one decode carries along. */
 struct reader {
@@ -7,6 +8,7 @@ struct reader {
     int16_t version;
     bool flexible;
     int64_t entries_left; /* negative: there were too many */
+    int32_t string_bytes_max;
 };
 
 static void count_entries(struct reader *r, int64_t n)
@@ -31,7 +33,7 @@ static int32_t read_length(struct reader *r, const struct kf_field *f, bool is_s
         n = (int64_t)cursor_uvarint(r->c) - 1;
     else
         n = is_string ? (int16_t)cursor_be16(r->c) : (int32_t)cursor_be32(r->c);
-    if (n < -1 || (n > 0 && (uint64_t)n > cursor_left(r->c)))
+    if (n < -1 || (n > 0 && (uint64_t)n > cursor_left(r->c)) || (is_string && n > r->string_bytes_max))
         cursor_fail(r->c);
     return cursor_bad(r->c) ? -1 : (int32_t)n;
 }
@@ -252,11 +254,14 @@ static err_t decode(struct reader r, const struct kf_schema *s, void *ret)
 
 err_t kf_decode(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a, void *ret)
 {
-    return decode((struct reader){ c, a, version, version >= s->flexible, INT64_MAX }, s, ret);
+    return decode((struct reader){ c, a, version, version >= s->flexible, INT64_MAX, INT32_MAX }, s, ret);
 }
 
 err_t kf_decode_request(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a,
                         void *ret)
 {
-    return decode((struct reader){ c, a, version, version >= s->flexible, KF_REQUEST_ENTRIES_MAX }, s, ret);
+    struct kf_request_limits limits = kf_request_limits(s->api_key);
+    struct reader r = { c, a, version, version >= s->flexible, limits.entries, INT16_MAX };
+
+    return cursor_left(c) > limits.bytes ? ERR_TOO_LARGE : decode(r, s, ret);
 }

@@ -3,7 +3,12 @@
 /* Tags of a header: none are known, all are skipped. */
 static void skip_tags(struct cursor *c)
 {
-    for (uint32_t n = cursor_uvarint(c); n && !cursor_bad(c); n--) {
+    enum { HEADER_TAGS_MAX = 1000 };
+    uint32_t n = cursor_uvarint(c);
+
+    if (n > HEADER_TAGS_MAX)
+        cursor_fail(c);
+    for (; n && !cursor_bad(c); n--) {
         (void)cursor_uvarint(c);
         (void)cursor_take(c, cursor_uvarint(c));
     }

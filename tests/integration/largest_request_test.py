@@ -1,0 +1,206 @@
+"""No request stalls or exhausts a broker: each API gets its largest legal requests while another client measures its wait.
+
+    largest_request_test.py Metadata Fetch    all cases of these APIs, with the figures of each
+    largest_request_test.py all               the same for every API
+
+The limits are those in docs/request-limits.md. For named APIs, KLAMM_ACLS=allow or deny adds an authorizer, and
+KLAMM_SHAPES=distinct,long selects cases (see largest_requests.py)."""
+import os
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+
+from harness import check_speed, long, run
+from large_cluster import ACL, LargeCluster, ordinary_requests
+from largest_requests import MIB, REFUSED, Generator, list_cases
+from nodes import BROKER_PORT, CONTROLLER_PORT
+from wire import APIS, Codec, Connection
+
+WAIT_SECONDS = 0.1
+# CPU time does not depend on the load of the machine. These bounds fit the debug build and fail on quadratic work.
+CPU_SECONDS, REFUSAL_CPU_SECONDS, STALL_CPU_SECONDS = 5, 1, 1
+PEAK_MIB = 1024
+ALL_SHAPES = ("distinct", "repeated", "long", "product", *REFUSED)
+AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+              "allow.everyone.if.no.acl.found": "true"}
+PING = Codec("ApiVersions", 0).encode_request({})
+
+
+class Meter:
+    """Measures one node, and is its other client."""
+
+    def __init__(self, node, connection):
+        self.node, self.connection, self.proc = node, connection, Path(f"/proc/{node.process.pid}")
+        self.wait = self.stall = self.began = 0
+
+    def read_cpu(self):
+        return time.clock_gettime(~self.node.process.pid << 3 | 2)  # as clock_getcpuclockid(3)
+
+    def read_peak_mib(self):
+        return int((self.proc / "status").read_text().split("VmHWM:")[1].split()[0]) // 1024
+
+    def reset(self):
+        (self.proc / "clear_refs").write_text("5")
+        self.wait, self.stall, self.began = 0, 0, self.read_cpu()
+
+    def ping_until(self, is_done):
+        while not is_done():
+            began, cpu = time.monotonic(), self.read_cpu()
+            assert self.connection.exchange(PING), f"{self.node.host} closed the connection of another client"
+            self.wait, self.stall = max(self.wait, time.monotonic() - began), max(self.stall, self.read_cpu() - cpu)
+            time.sleep(0.002)
+
+
+@dataclass
+class Figures:
+    """Of the broker or the controller, whichever is higher. `stall` is the CPU time used during one wait."""
+    wait: float
+    stall: float
+    cpu: float
+    peak_mib: int
+    response: bytes | None
+
+    def __str__(self):
+        answer = "closed" if self.response is None else f"{len(self.response) / MIB:.2f} MiB"
+        return (f"wait {self.wait * 1000:4.0f} ms, stall {self.stall * 1000:4.0f} ms, CPU {self.cpu * 1000:4.0f} ms, "
+                f"peak {self.peak_mib:4d} MiB, response {answer}")
+
+
+class Bench(ExitStack):
+    """A large cluster with its meters."""
+
+    def __init__(self, acls):
+        super().__init__()
+        with ExitStack() as stack:
+            self.pool = stack.enter_context(ThreadPoolExecutor(3))
+            self.cluster = c = stack.enter_context(LargeCluster(AUTHORIZER if acls else None))
+            self.meters = [Meter(node, stack.enter_context(Connection(c.net.address[node.host], port)))
+                           for node, port in ((c.broker(1), BROKER_PORT), (c.controllers[0], CONTROLLER_PORT))]
+            self.requests = ordinary_requests(c)
+            if acls:
+                self.create_acls(acls == "deny")
+            self.push(stack.pop_all())
+
+    def create_acls(self, deny):
+        """Many ACLs of other users, and one that allows or denies the names in distinct arrays."""
+        own = {**ACL, "principal": "User:ANONYMOUS", "operation": 2}
+        creations = [{**ACL, "resource_name": f"other{i}", "resource_pattern_type": 3 + i % 2} for i in range(5000)]
+        for kind in 2, 3, 5:
+            creations += [{**own, "resource_type": kind, "resource_name": "*"},
+                          {**own, "resource_type": kind, "resource_name": "n0", "resource_pattern_type": 4,
+                           "permission_type": 2 if deny else 3}]
+        self.cluster.require("CreateAcls", {"creations": creations})
+
+    def read_cpu(self):
+        return max(m.read_cpu() - m.began for m in self.meters)
+
+    def measure(self, frame):
+        """Sends the frame, and measures until its response has arrived and the nodes are idle again."""
+        done = False
+        for m in self.meters:
+            m.reset()
+        with Connection(self.cluster.address, BROKER_PORT) as connection:
+            pings = [self.pool.submit(m.ping_until, lambda: done) for m in self.meters]
+            response = self.pool.submit(connection.exchange, frame)
+            try:
+                cpu, is_busy = 0, True
+                while is_busy:
+                    is_busy = bool(wait([response], 0.05).not_done)
+                    if not is_busy:
+                        cpu = self.read_cpu()
+                        time.sleep(0.01)
+                        is_busy = self.read_cpu() - cpu > 0.002
+                    assert not self.cluster.died(), "a node has died"
+                    assert self.read_cpu() < CPU_SECONDS, f"more than {CPU_SECONDS} s of CPU time"
+            except BaseException:
+                for node in self.cluster.nodes():
+                    node.kill()
+                raise
+            finally:
+                done = True
+        for ping in pings:
+            ping.result()
+        return Figures(max(m.wait for m in self.meters), max(m.stall for m in self.meters), self.read_cpu(),
+                       max(m.read_peak_mib() for m in self.meters), response.result())
+
+    def run_case(self, codec, ordinary, case):
+        frame = Generator(codec, self.cluster.defaults, self.cluster.topic_ids).build(ordinary(), case)
+        return self.measure(frame)
+
+
+def find_faults(codec, case, figures):
+    refused = case.shape in REFUSED
+    checks = [(figures.stall < STALL_CPU_SECONDS, "the reactor stalled"),
+              (figures.peak_mib < PEAK_MIB, "too much memory"),
+              (not refused or figures.cpu < REFUSAL_CPU_SECONDS, "the refusal was slow"),
+              (refused or figures.response is not None, "a legal request got no response"),
+              (not refused or figures.response is None or codec.decode_response(figures.response).get("error_code"),
+               "the request was not refused")]
+    return [message for ok, message in checks if not ok]
+
+
+def check_apis(shapes, names=None, acls=None, verbose=False):
+    faults, slow, worst, count = [], [], Figures(0, 0, 0, 0, None), 0
+    bench = Bench(acls)
+    try:
+        served = {entry["api_key"] for entry in bench.cluster.require("ApiVersions", {}, 0)["api_keys"]}
+        missing = [api.name for api in APIS.values() if api.key in served and api.name not in bench.requests]
+        assert not missing, f"no ordinary request in large_cluster.py for {missing}"
+        variants = [(Codec(name, version), i) for name, requests in bench.requests.items() if not names or name in names
+                    for i, (version, _) in enumerate(requests)]
+        for codec, i, case in [(codec, i, case) for codec, i in variants for case in list_cases(codec)]:
+            if case.shape not in shapes or (i and case.shape in REFUSED):
+                continue
+            title, count = f"{codec.api.name} v{codec.version} #{i} {case}", count + 1
+            try:
+                figures = bench.run_case(codec, bench.requests[codec.api.name][i][1], case)
+            except (AssertionError, OSError) as error:
+                faults.append(f"{title}: {error}")
+                print(faults[-1], bench.cluster.log_ends(2), sep="\n", flush=True)
+                for node in bench.cluster.nodes():
+                    node.started_engine = None  # the crash has been reported
+                bench.close()
+                bench = Bench(acls)
+                continue
+            faults += [f"{title}: {fault}: {figures}" for fault in find_faults(codec, case, figures)]
+            slow += [f"{title}: {figures}"] if figures.wait >= WAIT_SECONDS else []
+            for name in "wait", "stall", "cpu", "peak_mib":
+                setattr(worst, name, max(getattr(worst, name), getattr(figures, name)))
+            if verbose:
+                print(f"{title:<100} {figures}", flush=True)
+    finally:
+        bench.close()
+    assert count and not faults, "\n".join(["", *faults])
+    check_speed(not slow, "\n".join(["another client waited too long:", *slow]))
+    return f"{count} requests; at most {str(worst).partition(', response')[0]}"
+
+
+def repeated_entries_are_bounded_and_too_many_are_refused():
+    return check_apis(("repeated", "too many"))
+
+
+@long
+def distinct_entries_and_long_fields_are_bounded():
+    return check_apis(("distinct", "long", "product", "too large"))
+
+
+@long
+def entries_that_acls_allow_are_bounded():
+    return check_apis(("distinct", "repeated"), acls="allow")
+
+
+@long
+def entries_that_acls_deny_are_bounded():
+    return check_apis(("distinct",), acls="deny")
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] and all(name in APIS or name == "all" for name in sys.argv[1:]):
+        print(check_apis(os.environ.get("KLAMM_SHAPES", ",".join(ALL_SHAPES)).split(","), set(sys.argv[1:]) - {"all"},
+                         os.environ.get("KLAMM_ACLS"), verbose=True))
+    else:
+        run([repeated_entries_are_bounded_and_too_many_are_refused, distinct_entries_and_long_fields_are_bounded,
+             entries_that_acls_allow_are_bounded, entries_that_acls_deny_are_bounded])
