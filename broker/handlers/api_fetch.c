@@ -8,7 +8,9 @@
 #include "broker/server/directories.h"
 #include "broker/handlers/allow.h"
 #include "broker/handlers/fetch_reply.h"
+#include "broker/handlers/fetch_request.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/partition_limit.h"
 #include "broker/server/leadership.h"
 #include "broker/server/leading.h"
 #include "broker/server/producers.h"
@@ -20,6 +22,9 @@ enum {
     SESSION_SINCE = 7, LEADER_HINT_SINCE = 12, IDS_SINCE = 13, STATE_SINCE = 15,
     FOLLOWERS_SERVE_SINCE = 11, READ_COMMITTED = 1, EPOCH_NEW = 0, EPOCH_NONE = -1, NODES_MAX = 64,
     HOLLOW_SPANS_MAX = 64,
+    READS_MAX = 2000,   /* partitions that one response has records of; the others come first in the next */
+    /* A fetch that goes back to waiting rests 1 ms for so much work, about 20 times as long as it took. */
+    REST_RESULTS = 200, REST_READS = 20,
 };
 
 /* One fetch under way; lives in its request's arena, also while it waits. */
@@ -38,12 +43,13 @@ struct fetch {
     int64_t replica_epoch; /* a follower's broker epoch, -1 when not told */
     struct fetch_result *results;
     struct fetch_partition **sources; /* of the results */
-    unsigned results_n;
+    unsigned results_n, results_room, reads;
     size_t bytes;
     int64_t due_ms;    /* when it is answered with what there is */
     struct preload_wait absent; /* records that are read into memory */
     struct producers_wait unknown; /* a partition's producers, which say where READ_COMMITTED ends */
     bool urgent;       /* an error, or news that must not wait for bytes */
+    int64_t rest_ms;   /* not evaluated again before this time */
 };
 
 static struct fetch_partition *bind_again(struct fetch *f, struct fetch_partition *p)
@@ -289,8 +295,10 @@ static void read_partition(struct fetch *f, struct fetch_partition *p, struct fe
     ret->preferred = preferred(f, p);
     if (ret->preferred >= 0)
         return;
-    if (p->offset < ret->readable && has_room(f, p, &most))
-        ret->error = directories_read_error(f->b, p->partition, p->offset, read_present(f, p, most, ret));
+    if (p->offset >= ret->readable || f->reads == READS_MAX || !has_room(f, p, &most))
+        return;
+    f->reads++;
+    ret->error = directories_read_error(f->b, p->partition, p->offset, read_present(f, p, most, ret));
 }
 
 static void hint_leader(const struct fetch *f, const struct fetch_partition *p, struct fetch_result *ret)
@@ -365,28 +373,42 @@ static void release(struct fetch *f)
     for (unsigned i = 0; i < f->results_n; i++)
         if (f->results[i].span.n)
             log_span_done(&f->results[i].span);
-    f->results_n = 0;
+    f->results_n = f->reads = 0;
     f->bytes = 0;
     f->urgent = false;
+}
+
+/* An incremental fetch costs memory by what has changed, not by the size of its session. */
+static void grow_results(struct fetch *f)
+{
+    unsigned room = f->full ? (unsigned)f->session->n : 2 * f->results_room + 4;
+    struct fetch_result *results = arena_array(f->r->arena, room, sizeof(*results));
+    struct fetch_partition **sources = arena_array(f->r->arena, room, sizeof(*sources));
+
+    if (f->results_n) {
+        memcpy(results, f->results, f->results_n * sizeof(*results));
+        memcpy(sources, f->sources, f->results_n * sizeof(*sources));
+    }
+    f->results = results;
+    f->sources = sources;
+    f->results_room = room;
 }
 
 /* In the order of the request, or of who waits longest. */
 static void collect(struct fetch *f)
 {
     struct list *from = f->full ? &f->session->all : &f->session->dirty;
-    size_t room = f->session->n;
 
-    if (!f->results) {
-        f->results = arena_array(f->r->arena, room, sizeof(*f->results));
-        f->sources = arena_array(f->r->arena, room, sizeof(*f->sources));
-    }
     list_each(node, from) {
         struct fetch_partition *p = f->full ? list_item(node, struct fetch_partition, node)
                                             : list_item(node, struct fetch_partition, dirty);
 
+        if (f->results_n == f->results_room)
+            grow_results(f);
         if (evaluate(f, p, &f->results[f->results_n]))
             f->sources[f->results_n++] = p;
     }
+    f->urgent |= f->reads == READS_MAX && f->bytes;
 }
 
 /* Records of one partition go out. */
@@ -502,6 +524,7 @@ static void look(struct fetch *f)
         answer(f);
         return;
     }
+    f->rest_ms = loop_now_ms(f->b->loop) + f->results_n / REST_RESULTS + f->reads / REST_READS;
     release(f);
     if (!due)
         loop_timer_set(f->b->loop, &f->timer, f->due_ms);
@@ -533,8 +556,12 @@ static void known(struct producers_wait *w)
 static void wake(struct fetch_session *s)
 {
     struct fetch *f = s->waiter;
+    int64_t at_ms = f->rest_ms < f->due_ms ? f->rest_ms : f->due_ms;
 
-    loop_defer(f->b->loop, &f->woken);
+    if (at_ms > loop_now_ms(f->b->loop))
+        loop_timer_set(f->b->loop, &f->timer, at_ms);
+    else
+        loop_defer(f->b->loop, &f->woken);
 }
 
 static void peer_gone(struct request *r)
@@ -563,35 +590,6 @@ static void refuse(struct request *r, int16_t error)
 
     m->error_code = error;
     request_reply(r, &kf_fetch_response_schema, m);
-}
-
-static void read_wishes(struct fetch_session *s, const struct kf_fetch_request *q, bool copy)
-{
-    for (int32_t i = 0; i < q->topics_n; i++) {
-        const struct kf_fetch_request_fetch_topic *t = &q->topics[i];
-
-        for (int32_t k = 0; k < t->partitions_n; k++) {
-            const struct kf_fetch_request_fetch_partition *p = &t->partitions[k];
-            struct fetch_wish w = {
-                .topic = t->topic, .topic_id = t->topic_id, .index = p->partition,
-                .offset = p->fetch_offset, .max_bytes = p->partition_max_bytes,
-                .leader_epoch = p->current_leader_epoch, .last_epoch = p->last_fetched_epoch,
-                .log_start = p->log_start_offset,
-            };
-
-            fetch_session_set(s, &w, copy);
-        }
-    }
-}
-
-static void forget(struct fetch_session *s, const struct kf_fetch_request *q)
-{
-    for (int32_t i = 0; i < q->forgotten_topics_data_n; i++) {
-        const struct kf_fetch_request_forgotten_topic *t = &q->forgotten_topics_data[i];
-
-        for (int32_t k = 0; k < t->partitions_n; k++)
-            fetch_session_forget(s, t->topic, &t->topic_id, t->partitions[k]);
-    }
 }
 
 /* Another connection of the same client still waits on the session: it gets an answer. */
@@ -639,22 +637,25 @@ static bool enter_session(struct fetch *f, const struct kf_fetch_request *q, int
 {
     struct broker *b = f->b;
     bool sessions = f->r->api_version >= SESSION_SINCE;
-    bool keep = false;
+    bool keep = sessions && q->session_epoch == EPOCH_NEW;
 
     f->full = !sessions || q->session_epoch == EPOCH_NONE || q->session_epoch == EPOCH_NEW;
     if (!f->full) {
         if (!known_session(b, f->r, q, &f->session))
             return false;
-        forget(f->session, q);
-        read_wishes(f->session, q, true);
-        return true;
+        fetch_request_forget(f->session, q);
+        fetch_request_apply(f->session, q, true);
+        if (f->session->n <= REQUEST_PARTITIONS_MAX &&
+            fetch_session_charge(&b->sessions, f->session, loop_now_ms(b->loop)))
+            return true;
+        fetch_session_free(&b->sessions, f->session);
+        refuse(f->r, KF_ERR_FETCH_SESSION_ID_NOT_FOUND);
+        return false;
     }
     close_session(b, sessions ? q->session_id : 0);
     f->session = fetch_session_new(f->r->api_version >= IDS_SINCE, replica);
-    if (sessions && q->session_epoch == EPOCH_NEW)
-        keep = fetch_session_keep(&b->sessions, f->session, loop_now_ms(b->loop));
-    f->one_request = !keep;
-    read_wishes(f->session, q, keep);
+    fetch_request_apply(f->session, q, keep);
+    f->one_request = !keep || !fetch_session_keep(&b->sessions, f->session, loop_now_ms(b->loop));
     return true;
 }
 
@@ -675,7 +676,7 @@ void api_fetch(struct broker *b, struct request *r)
     int32_t replica;
     struct fetch *f;
 
-    if (!q)
+    if (!q || !partition_limit_admits(r, fetch_request_partitions(q)))
         return;
     f = arena_new(r->arena, struct fetch);
     f->b = b;

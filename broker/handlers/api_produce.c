@@ -1,5 +1,7 @@
 #include "api/kafka/msg/produce.h"
 
+#include <stdlib.h>
+
 #include "broker/metadata/topic_name.h"
 #include "broker/replica/client_batch.h"
 #include "broker/server/append.h"
@@ -10,6 +12,7 @@
 #include "broker/server/directories.h"
 #include "broker/handlers/allow.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/partition_limit.h"
 #include "broker/server/leadership.h"
 #include "broker/server/producers.h"
 #include "broker/server/writeback.h"
@@ -48,7 +51,7 @@ struct produce {
     struct kf_produce_response *m;
     int64_t now_ms;
     struct txn_verify *verify; /* NULL: the coordinator is not asked */
-    struct produce_ticket *tickets;
+    struct produce_ticket *tickets; /* sorted by compare_tickets */
     int32_t tickets_n;
     int16_t txn_error; /* of all transactional batches */
     int asked;         /* how often the coordinator was */
@@ -61,6 +64,7 @@ struct produce {
     int64_t roll_due_ms;           /* end of the request's waits for segment rolls; 0: none began */
     struct loop_timer timer;
     bool failed;
+    int32_t records_named;          /* in the response, as invalid */
     int32_t topic_at, partition_at; /* the next batch to append */
     struct batch_check *check;      /* of that batch, on another thread; NULL: none */
     bool appended;                  /* all batches are, and only `waits` are left */
@@ -127,6 +131,8 @@ static void peer_gone(struct request *r)
     struct produce *p = r->parked;
 
     p->check = batch_check_free(p->check);
+    append_wait_cancel(&p->blocked);
+    loop_undefer(p->b->loop, &p->unblocked);
     end_waiting(p);
 }
 
@@ -146,12 +152,21 @@ static void wait_for_replicas(struct produce *p, struct partition *part, int64_t
     p->waiting++;
 }
 
+static int compare_tickets(const void *a, const void *b)
+{
+    uintptr_t x = (uintptr_t)((const struct produce_ticket *)a)->in;
+    uintptr_t y = (uintptr_t)((const struct produce_ticket *)b)->in;
+
+    return (x > y) - (x < y);
+}
+
 static const struct produce_ticket *ticket_of(const struct produce *p, const partition_in *in)
 {
-    for (int32_t i = 0; i < p->tickets_n; i++)
-        if (p->tickets[i].in == in)
-            return &p->tickets[i];
-    return NULL;
+    struct produce_ticket key = { .in = in };
+
+    if (!p->tickets_n)
+        return NULL;
+    return bsearch(&key, p->tickets, (size_t)p->tickets_n, sizeof(key), compare_tickets);
 }
 
 /* What the coordinator said of the partition. */
@@ -229,6 +244,7 @@ static void refuse_batch(struct produce *p, const struct client_batch *batch, pa
     fail(p, out, batch->error, NULL);
     if (batch->message)
         out->error_message = arena_str(p->r->arena, str_of(batch->message));
+    p->records_named += batch->records_n;
     out->record_errors_n = batch->records_n;
     out->record_errors = arena_array(p->r->arena, (size_t)batch->records_n, sizeof(*out->record_errors));
     for (int32_t i = 0; i < batch->records_n; i++) {
@@ -261,7 +277,7 @@ static bool check_and_append(struct produce *p, struct partition *part, const pa
 {
     const struct topic *t = part->topic;
     struct client_batch_place at = { str_of(t->name), in->index, &t->config, p->r->api_version, p->now_ms,
-                                     p->r->arena, INLINE_BYTES };
+                                     p->r->arena, INLINE_BYTES, p->records_named };
     struct client_batch batch;
 
     if (p->check) {
@@ -277,7 +293,53 @@ static bool check_and_append(struct produce *p, struct partition *part, const pa
     return !p->check;
 }
 
-/* As check_and_append. */
+static void resume_appends(struct produce *p);
+
+static void unblocked_at_end_of_turn(struct loop_task *t)
+{
+    resume_appends(container_of(t, struct produce, unblocked));
+}
+
+/* Whatever became of the partition, it is looked at anew. */
+static void unblocked(struct append_wait *w, int16_t error)
+{
+    struct produce *p = container_of(w, struct produce, blocked);
+
+    (void)error;
+    loop_defer(p->b->loop, &p->unblocked);
+}
+
+static void blocked_for_long(struct loop_timer *t)
+{
+    struct produce *p = container_of(t, struct produce, timer);
+
+    append_wait_cancel(&p->blocked);
+    loop_undefer(p->b->loop, &p->unblocked);
+    p->hangs = true;
+    resume_appends(p);
+}
+
+/* The files of a new partition are there in a moment, or its device hangs: then clients hear of it, and
+ * try again. A burst also waits here for the next segment's file, so that segment.bytes holds. */
+static bool await_log(struct produce *p, struct partition *part, const partition_in *in)
+{
+    int64_t now_ms = loop_now_ms(p->b->loop), due_ms = now_ms + BLOCKED_MS;
+
+    if (p->hangs)
+        return false;
+    if (!blocked_wait_begin(part, &p->blocked, unblocked)) {
+        if (!roll_wait_begin(part, &p->blocked, (int64_t)in->records.n, unblocked))
+            return false;
+        if (!p->roll_due_ms)
+            p->roll_due_ms = now_ms + ROLL_WAIT_MS;
+        due_ms = p->roll_due_ms;
+    }
+    p->timer.fire = blocked_for_long;
+    loop_timer_set(p->b->loop, &p->timer, due_ms);
+    return true;
+}
+
+/* False: the batch waits for its log or its check, and this is called again afterwards. */
 static bool produce_partition(struct produce *p, const struct topic *t, const topic_in *topic,
                               const partition_in *in, partition_out *out)
 {
@@ -298,7 +360,7 @@ static bool produce_partition(struct produce *p, const struct topic *t, const to
         fail(p, out, error, NULL);
         return true;
     }
-    return check_and_append(p, part, in, out);
+    return !await_log(p, part, in) && check_and_append(p, part, in, out);
 }
 
 /* KIP-951: who leads instead, so that the client need not ask. */
@@ -327,6 +389,11 @@ static int16_t refusal_of(const struct produce *p)
                ? p->txn_error : KF_ERR_TOPIC_AUTHORIZATION_FAILED;
 }
 
+static void next_turn(struct loop_timer *t)
+{
+    resume_appends(container_of(t, struct produce, timer));
+}
+
 /* False: it goes on in a later turn, at `partition_at`. */
 static bool produce_topic(struct produce *p, const topic_in *in, topic_out *out)
 {
@@ -343,8 +410,11 @@ static bool produce_topic(struct produce *p, const topic_in *in, topic_out *out)
         const partition_in *data = &in->partition_data[p->partition_at];
         partition_out *part = &out->partition_responses[p->partition_at];
 
-        if ((p->topic_at || p->partition_at) && !p->check && request_should_yield(p->r))
+        if ((p->topic_at || p->partition_at) && !p->check && request_should_yield(p->r)) {
+            p->timer.fire = next_turn;
+            loop_timer_in(p->b->loop, &p->timer, 1);
             return false;
+        }
         kf_init(&kf_produce_response_partition_produce_response_schema, part);
         part->index = data->index;
         if (refused)
@@ -382,17 +452,16 @@ static void unpark(struct produce *p)
 
 static void produce_all(struct produce *p);
 
-static void checked(void *arg)
+static void resume_appends(struct produce *p)
 {
-    struct produce *p = arg;
-
+    loop_timer_clear(p->b->loop, &p->timer);
     unpark(p);
     produce_all(p);
 }
 
-static void next_turn(struct loop_timer *t)
+static void checked(void *arg)
 {
-    checked(container_of(t, struct produce, timer));
+    resume_appends(arg);
 }
 
 /* May take several turns, during which the connection's next request waits. Without acks there is no place
@@ -401,14 +470,9 @@ static void produce_all(struct produce *p)
 {
     p->r->parked = p;
     p->r->cancelled = peer_gone;
-    for (; p->topic_at < p->q->topic_data_n; p->topic_at++, p->partition_at = 0) {
-        if (produce_topic(p, &p->q->topic_data[p->topic_at], &p->m->responses[p->topic_at]))
-            continue;
-        p->timer.fire = next_turn;
-        if (!p->check)
-            loop_timer_in(p->b->loop, &p->timer, 1);
-        return;
-    }
+    for (; p->topic_at < p->q->topic_data_n; p->topic_at++, p->partition_at = 0)
+        if (!produce_topic(p, &p->q->topic_data[p->topic_at], &p->m->responses[p->topic_at]))
+            return;
     if (p->waiting)
         park(p);
     else if (p->q->acks)
@@ -472,6 +536,8 @@ static bool draw_ticket(struct produce *p, struct partition *part,
 static void note_producer(struct produce *p, struct txn_add *what,
                           const struct producer_batch *batch)
 {
+    if (what->producer_id == batch->producer_id && what->epoch == batch->epoch && batch->producer_id >= 0)
+        return;
     if (!p->q->transactional_id.n ||
         !allow(p->who, ACL_WRITE, ACL_TRANSACTIONAL_ID, p->q->transactional_id))
         p->txn_error = KF_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
@@ -487,6 +553,7 @@ static void look_at_topic(struct produce *p, const topic_in *in, struct txn_add 
 {
     int32_t *indexes = arena_array(p->r->arena, (size_t)in->partition_data_n, sizeof(*indexes));
     const struct topic *t = topic_of(p, in);
+    bool allowed = may_write(p, in);
 
     /* The topic may go while the coordinator is asked. */
     *out = (struct txn_topic){ .name = t ? arena_str(p->r->arena, str_of(t->name)) : in->name,
@@ -500,7 +567,7 @@ static void look_at_topic(struct produce *p, const topic_in *in, struct txn_add 
         if (!transactional(part, &batch))
             continue;
         note_producer(p, what, &batch);
-        if (!may_write(p, in) || !draw_ticket(p, led, &batch, &ticket))
+        if (!allowed || !draw_ticket(p, led, &batch, &ticket))
             continue;
         p->tickets[p->tickets_n++] = (struct produce_ticket){
             part, what->topics_n, out->partitions_n, ticket, led->leader_epoch };
@@ -524,6 +591,8 @@ static bool look_for_transactions(struct produce *p, struct txn_add *what)
     what->topics = topics;
     for (int32_t i = 0; i < p->q->topic_data_n; i++)
         look_at_topic(p, &p->q->topic_data[i], what, &topics[what->topics_n]);
+    if (p->tickets_n)
+        qsort(p->tickets, (size_t)p->tickets_n, sizeof(*p->tickets), compare_tickets);
     return p->tickets_n && !p->txn_error;
 }
 
@@ -561,7 +630,7 @@ static void unknown_gone(struct request *r)
     list_remove(&p->unknown.node);
 }
 
-static bool awaits_producers(struct produce *p, const topic_in *in, const partition_in *records)
+static bool awaits_producers(struct produce *p, const struct topic *t, const partition_in *records)
 {
     struct partition *part;
     struct head h;
@@ -569,7 +638,7 @@ static bool awaits_producers(struct produce *p, const topic_in *in, const partit
 
     if (records->records.n < HEAD_BYTES || !head_parse(records->records.p, &h) || h.producer_id < 0)
         return false;
-    part = topic_partition(topic_of(p, in), records->index);
+    part = topic_partition(t, records->index);
     if (!part || part->producers_ready || partition_error(p->b, part))
         return false;
     e = producers_ready(part);
@@ -581,99 +650,22 @@ static bool awaits_producers(struct produce *p, const topic_in *in, const partit
 }
 
 /* After a failover a log may have to be read first. As with ask_coordinator the connection's next request
- * waits too. */
+ * waits too. The scan resumes at the partition that it waited for. */
 static bool await_producers(struct produce *p)
 {
-    for (int32_t i = 0; i < p->q->topic_data_n; i++)
-        for (int32_t k = 0; k < p->q->topic_data[i].partition_data_n; k++)
-            if (awaits_producers(p, &p->q->topic_data[i], &p->q->topic_data[i].partition_data[k])) {
+    for (; p->topic_at < p->q->topic_data_n; p->topic_at++, p->partition_at = 0) {
+        const topic_in *in = &p->q->topic_data[p->topic_at];
+        const struct topic *t = topic_of(p, in);
+
+        for (; p->partition_at < in->partition_data_n; p->partition_at++)
+            if (awaits_producers(p, t, &in->partition_data[p->partition_at])) {
                 p->r->parked = p;
                 p->r->cancelled = unknown_gone;
                 return true;
             }
-    return false;
-}
-
-static void go_on(struct produce *p)
-{
-    loop_timer_clear(p->b->loop, &p->timer);
-    unpark(p);
-    begin(p);
-}
-
-static void unblocked_at_end_of_turn(struct loop_task *t)
-{
-    go_on(container_of(t, struct produce, unblocked));
-}
-
-/* Whatever became of the partition, it is looked at anew. */
-static void unblocked(struct append_wait *w, int16_t error)
-{
-    struct produce *p = container_of(w, struct produce, blocked);
-
-    (void)error;
-    loop_defer(p->b->loop, &p->unblocked);
-}
-
-static void blocked_for_long(struct loop_timer *t)
-{
-    struct produce *p = container_of(t, struct produce, timer);
-
-    append_wait_cancel(&p->blocked);
-    loop_undefer(p->b->loop, &p->unblocked);
-    p->hangs = true;
-    go_on(p);
-}
-
-static void blocked_gone(struct request *r)
-{
-    struct produce *p = r->parked;
-
-    append_wait_cancel(&p->blocked);
-    loop_undefer(p->b->loop, &p->unblocked);
-    loop_timer_clear(p->b->loop, &p->timer);
-}
-
-/* Begins to wait for the first partition that cannot take its batch yet. Returns the deadline, or 0. */
-static int64_t blocked_until_ms(struct produce *p, const topic_in *in)
-{
-    const struct topic *t = topic_of(p, in);
-    int64_t now_ms = loop_now_ms(p->b->loop);
-
-    for (int32_t i = 0; i < in->partition_data_n; i++) {
-        const partition_in *data = &in->partition_data[i];
-        struct partition *part = topic_partition(t, data->index);
-
-        if (!part || partition_error(p->b, part))
-            continue;
-        if (blocked_wait_begin(part, &p->blocked, unblocked))
-            return now_ms + BLOCKED_MS;
-        if (!roll_wait_begin(part, &p->blocked, (int64_t)data->records.n, unblocked))
-            continue;
-        if (!p->roll_due_ms)
-            p->roll_due_ms = now_ms + ROLL_WAIT_MS;
-        return p->roll_due_ms;
     }
-    return 0;
-}
-
-/* The files of a new partition are there in a moment, or its device hangs: then clients hear of it, and
- * try again. A burst also waits here for the next segment's file, so that segment.bytes holds.
- * As with ask_coordinator the connection's next request waits too. */
-static bool await_log(struct produce *p)
-{
-    int64_t due_ms = 0;
-
-    for (int32_t i = 0; !p->hangs && !due_ms && i < p->q->topic_data_n; i++)
-        due_ms = blocked_until_ms(p, &p->q->topic_data[i]);
-    if (!due_ms)
-        return false;
-    p->unblocked.run = unblocked_at_end_of_turn;
-    p->timer.fire = blocked_for_long;
-    loop_timer_set(p->b->loop, &p->timer, due_ms);
-    p->r->parked = p;
-    p->r->cancelled = blocked_gone;
-    return true;
+    p->topic_at = 0;
+    return false;
 }
 
 static bool has_transaction(const struct produce *p)
@@ -701,13 +693,22 @@ static void begin(struct produce *p)
 {
     struct txn_add what;
 
-    if (await_producers(p) || await_log(p))
+    if (await_producers(p))
         return;
     if (has_transaction(p) && look_for_transactions(p, &what) &&
         (p->b->verifies_txns || p->r->api_version >= ADDS_SINCE))
         ask_coordinator(p, &what);
     else
         produce_all(p);
+}
+
+static size_t count_partitions(const struct kf_produce_request *q)
+{
+    size_t n = 0;
+
+    for (int32_t i = 0; i < q->topic_data_n; i++)
+        n += partition_limit_cost(q->topic_data[i].name, q->topic_data[i].partition_data_n);
+    return n;
 }
 
 void api_produce(struct broker *b, struct request *r)
@@ -718,7 +719,7 @@ void api_produce(struct broker *b, struct request *r)
     p->r = r;
     p->now_ms = clock_wall_ms();
     p->q = REQUEST_DECODE(r, kf_produce_request);
-    if (!p->q)
+    if (!p->q || !partition_limit_admits(r, count_partitions(p->q)))
         return;
     r->one_way = p->q->acks == 0;
     p->who = allow_asker(b, r);
@@ -728,5 +729,7 @@ void api_produce(struct broker *b, struct request *r)
     p->m->responses = arena_array(r->arena, (size_t)p->q->topic_data_n, sizeof(*p->m->responses));
     p->unknown.known = producers_known;
     list_init(&p->unknown.node);
+    list_init(&p->blocked.by_partition);
+    p->unblocked.run = unblocked_at_end_of_turn;
     begin(p);
 }

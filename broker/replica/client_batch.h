@@ -40,6 +40,7 @@ struct client_batch_place {
     int64_t now_ms;
     struct arena *arena;  /* for what is said of errors */
     size_t inline_bytes;  /* the most to decompress, and 32 times the most to compress; 0: no limit */
+    int32_t records_named; /* as invalid, in other batches of the request */
 };
 
 struct client_batch {

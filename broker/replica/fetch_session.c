@@ -5,7 +5,7 @@
 
 void fetch_sessions_init(struct fetch_sessions *c, unsigned max, uint64_t seed)
 {
-    *c = (struct fetch_sessions){ .max = max, .seed = seed };
+    *c = (struct fetch_sessions){ .max = max, .bytes_max = FETCH_SESSIONS_BYTES, .seed = seed };
     list_init(&c->lru);
 }
 
@@ -28,6 +28,17 @@ struct fetch_session *fetch_session_new(bool by_topic_id, int32_t replica)
     return s;
 }
 
+/* With its key and slot in `by_key`, and the allocator's overhead. */
+static size_t partition_bytes(const struct fetch_partition *f)
+{
+    return sizeof(*f) + 2 * f->topic.n + 128;
+}
+
+static struct fetch_session_pool *pool_of(struct fetch_sessions *c, const struct fetch_session *s)
+{
+    return s->replica >= 0 ? &c->followers : &c->consumers;
+}
+
 static void partition_free(struct fetch_partition *f)
 {
     INVARIANT(f->session->n > 0);
@@ -35,6 +46,7 @@ static void partition_free(struct fetch_partition *f)
     list_remove(&f->dirty);
     list_remove(&f->by_partition);
     f->session->n--;
+    f->session->bytes -= partition_bytes(f);
     if (f->key_owned)
         mem_free((void *)(uintptr_t)f->topic.p);
     mem_free(f);
@@ -43,8 +55,11 @@ static void partition_free(struct fetch_partition *f)
 void fetch_session_free(struct fetch_sessions *c, struct fetch_session *s)
 {
     INVARIANT(!s->waiter);
-    if (s->id)
+    if (s->id) {
         MUST(map_remove(&c->by_id, &s->id, sizeof(s->id)) == s);
+        pool_of(c, s)->n--;
+        pool_of(c, s)->bytes -= s->charged;
+    }
     list_remove(&s->lru);
     list_each(node, &s->all)
         partition_free(list_item(node, struct fetch_partition, node));
@@ -53,14 +68,14 @@ void fetch_session_free(struct fetch_sessions *c, struct fetch_session *s)
 }
 
 /* The least recently used one that is old enough and waits for nothing. */
-static bool evict(struct fetch_sessions *c, int64_t now_ms)
+static bool evict(struct fetch_sessions *c, const struct fetch_session_pool *pool, int64_t now_ms)
 {
     list_each(node, &c->lru) {
         struct fetch_session *s = list_item(node, struct fetch_session, lru);
 
         if (now_ms - s->used_ms < FETCH_SESSION_EVICT_MS)
             return false;
-        if (!s->waiter) {
+        if (!s->waiter && pool_of(c, s) == pool) {
             fetch_session_free(c, s);
             return true;
         }
@@ -79,11 +94,26 @@ static int32_t draw_id(struct fetch_sessions *c)
     return id;
 }
 
+bool fetch_session_charge(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms)
+{
+    struct fetch_session_pool *pool = pool_of(c, s);
+
+    while (pool->bytes - s->charged + s->bytes > c->bytes_max)
+        if (s->bytes > c->bytes_max || !evict(c, pool, now_ms))
+            return false;
+    pool->bytes = pool->bytes - s->charged + s->bytes;
+    s->charged = s->bytes;
+    return true;
+}
+
 bool fetch_session_keep(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms)
 {
-    if (c->by_id.n >= c->max && !evict(c, now_ms))
-        return false;
+    struct fetch_session_pool *pool = pool_of(c, s);
+
     INVARIANT(!s->id);
+    if ((pool->n >= c->max && !evict(c, pool, now_ms)) || !fetch_session_charge(c, s, now_ms))
+        return false;
+    pool->n++;
     s->id = draw_id(c);
     s->epoch = 1;
     MUST(!map_set(&c->by_id, &s->id, sizeof(s->id), s));
@@ -134,6 +164,7 @@ static struct fetch_partition *add_partition(struct fetch_session *s, const stru
     list_init(&f->dirty);
     list_init(&f->by_partition);
     s->n++;
+    s->bytes += partition_bytes(f);
     return f;
 }
 

@@ -11,7 +11,8 @@
  * Invariants:
  *   F1  a fetch_partition with readable records above its offset, with an error or
  *       with an unreported high watermark or log start, is dirty
- *   F2  only sessions with an id are in the cache, at most `max` of them
+ *   F2  only sessions with an id are in the cache: at most `max` of them and `bytes_max` for consumers, and
+ *       as much again for followers, whom consumers therefore cannot displace
  *
  * KIP-227; owned by the reactor, pure but for the wake callback. */
 #ifndef KLAMM_BROKER_REPLICA_FETCH_SESSION_H
@@ -29,6 +30,7 @@ struct fetch_session {
     int64_t used_ms;
     int64_t steady_ms; /* since then no two requests were more than follower_gap_ms apart */
     size_t n;
+    size_t bytes, charged; /* memory of its partitions: now, and as the cache has counted it */
     /* The fetch that waits, or NULL; `wake` is called when something became dirty. */
     void *waiter;
     void (*wake)(struct fetch_session *s);
@@ -56,11 +58,15 @@ struct fetch_sessions {
     struct map by_id;
     struct list lru; /* least recently used first */
     unsigned max;
+    size_t bytes_max;
+    struct fetch_session_pool {
+        size_t n, bytes;
+    } consumers, followers;
     uint64_t seed;
     int64_t follower_gap_ms; /* longest time between two fetches of a healthy follower; the owner sets it */
 };
 
-enum { FETCH_SESSION_EVICT_MS = 120000 };
+enum { FETCH_SESSION_EVICT_MS = 120000, FETCH_SESSIONS_BYTES = 128 << 20 };
 
 void fetch_sessions_init(struct fetch_sessions *c, unsigned max, uint64_t seed);
 /* No session has a waiter any more. */
@@ -72,6 +78,8 @@ void fetch_session_free(struct fetch_sessions *c, struct fetch_session *s);
 /* Gives it an id, evicting an old one when the cache is full; false: no room, it stays
  * without. */
 bool fetch_session_keep(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms);
+/* After fetch_session_used, when its partitions have changed. False: it no longer fits and must be freed. */
+bool fetch_session_charge(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms);
 struct fetch_session *fetch_session_find(const struct fetch_sessions *c, int32_t id);
 void fetch_session_used(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms);
 

@@ -73,23 +73,23 @@ static const char *of_range(const struct search *s, const struct kf_record *r)
                         (long long)minus(s->at->now_ms, minus(0, c->timestamp_after_max_ms)));
 }
 
-/* NULL for a record that is fine. */
-static const char *fault_of(struct search *s, const struct kf_record *r)
+/* NULL for a record that is fine. Only `named` records cost a message. */
+static const char *fault_of(struct search *s, const struct kf_record *r, bool named)
 {
     const struct log_config *c = s->at->config;
 
     if (c->compact && !r->key.p)
-        return of_key(s);
+        return named ? of_key(s) : "";
     if (!c->log_append_time && r->timestamp != NO_TIMESTAMP) {
         if (!out_of_range(s->at, r->timestamp))
             return NULL;
         s->of_time = true;
-        return of_range(s, r);
+        return named ? of_range(s, r) : "";
     }
     if (!(s->head->attributes & HEAD_ATTR_APPEND_TIME))
         return NULL;
     s->of_time = true;
-    return of_type(s, r);
+    return named ? of_type(s, r) : "";
 }
 
 static const char *summary(const struct search *s, const struct client_batch *b)
@@ -98,6 +98,8 @@ static const char *summary(const struct search *s, const struct client_batch *b)
 
     if (s->of_time)
         return "One or more records have been rejected due to invalid timestamp";
+    if (!b->records_n)
+        return "One or more records have been rejected";
     buf_printf(&text, "One or more records have been rejected due to %d record errors in total, and only "
                "showing the first three errors at most: [", s->found);
     for (int32_t i = 0; i < b->records_n && i < SHOWN; i++)
@@ -111,25 +113,27 @@ void record_errors_find(struct slice records, const struct client_batch_place *a
 {
     const struct head *h = &b->head;
     struct kf_records walk = { cursor_over(records), h->count, 0, h->base_timestamp, -1 };
-    int32_t most = h->count < RECORD_ERRORS_MAX ? h->count : RECORD_ERRORS_MAX;
+    int32_t left = RECORD_ERRORS_MAX - at->records_named, most = h->count < left ? h->count : left;
+    OWNED_BUF named = { 0 };
     struct search s = { .at = at, .head = h };
     struct kf_record r;
 
-    b->records = arena_array(at->arena, (size_t)most, sizeof(*b->records));
     for (int32_t i = 0; !kf_records_next(&walk, &r); i++) {
         const char *message;
 
         if (h->attributes & HEAD_ATTR_APPEND_TIME)
             r.timestamp = h->max_timestamp;
-        message = fault_of(&s, &r);
+        message = fault_of(&s, &r, s.found < most);
         if (!message)
             continue;
-        s.found++;
-        if (b->records_n < most)
-            b->records[b->records_n++] = (record_error){ i, str_of(message) };
+        if (s.found++ < most)
+            buf_put(&named, &(record_error){ i, str_of(message) }, sizeof(record_error));
     }
     if (!s.found)
         return;
+    b->records_n = (int32_t)(named.n / sizeof(record_error));
+    if (named.n)
+        b->records = memcpy(arena_alloc(at->arena, named.n), named.p, named.n);
     b->error = s.of_time ? KF_ERR_INVALID_TIMESTAMP : KF_ERR_INVALID_RECORD;
     b->message = summary(&s, b);
 }

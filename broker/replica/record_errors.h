@@ -9,7 +9,7 @@
 bool record_errors_none(const struct record_walk *w, const struct head *h,
                         const struct client_batch_place *at);
 /* Looks at each of `records` (unpacked, walked without a fault). Fills in error, message and records
- * of `b`; at most RECORD_ERRORS_MAX records are named. */
+ * of `b`; a request has at most RECORD_ERRORS_MAX records named. */
 enum { RECORD_ERRORS_MAX = 10000 };
 void record_errors_find(struct slice records, const struct client_batch_place *at, struct client_batch *b);
 

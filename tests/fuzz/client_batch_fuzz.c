@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         be32_put(bytes.p + BATCH_AT_CRC,
                  crc32c(0, bytes.p + KF_BATCH_CRC_FROM, bytes.n - KF_BATCH_CRC_FROM));
     b = client_batch_check(buf_slice(&bytes), &(struct client_batch_place){
-        STR_LIT("t"), 0, &config, 8, 1700000000000, &arena, 0 });
+        STR_LIT("t"), 0, &config, 8, 1700000000000, &arena, 0, 0 });
     if (!b.error)
         read_back(b.bytes);
     client_batch_done(&b);
