@@ -14,6 +14,7 @@
 #include "broker/server/node_config.h"
 #include "broker/server/producers.h"
 #include "broker/server/roles.h"
+#include "broker/server/scrubbing.h"
 #include "broker/server/throttling.h"
 #include "broker/config/topic_config.h"
 #include "common/invariant.h"
@@ -292,6 +293,7 @@ void broker_publish(struct broker *b)
     if (b->config_changed || !b->published) {
         throttling_rates(b);
         broker_quotas_network(b);
+        scrubbing_configure(b->scrubbing);
         node_config_apply(b);
     }
     b->config_changed = false;

@@ -37,6 +37,7 @@ struct scrubbing {
     enum phase phase;
     struct scrub_task task;
     bool task_in_pass, task_is_paced;
+    bool owes_pass;        /* one was due or running while the scrub was switched off */
     struct scrub_progress progress;
 };
 
@@ -68,7 +69,7 @@ static void begin_pass(struct scrubbing *s, bool verifying)
 
     rng_system(&seed, sizeof(seed));
     buf_clear(&s->pass);
-    s->task_in_pass = false;
+    s->task_in_pass = s->owes_pass = false;
     s->pass_bytes = s->progress.bytes_done = s->progress.bytes_total = s->progress.bytes_uncompared = 0;
     while ((p = replicas_next(&s->b->replicas, &walk))) {
         struct pass_item item = { .key = { p->topic->id, p->index } }, *other;
@@ -112,8 +113,8 @@ static void on_pass_due(struct loop_timer *t)
         loop_timer_in(s->b->loop, t, FIRST_PASS_MS);
         return;
     }
-    if (!s->progress.running && read_setting(s, "klamm.scrub.bytes.per.second"))
-        begin_pass(s, false);
+    s->owes_pass = !s->progress.running;
+    scrubbing_configure(s);
     loop_timer_in(s->b->loop, t, read_setting(s, "klamm.scrub.interval.ms"));
 }
 
@@ -253,6 +254,7 @@ static bool continue_pass(struct scrubbing *s)
     }
     if (s->pass.n) { /* the scrub was switched off */
         buf_done(&s->pass);
+        s->owes_pass = true;
         s->progress.running = false;
         replica_status_changed(s->b);
     } else if (s->progress.running) {
@@ -275,6 +277,20 @@ void scrubbing_adopt(struct broker *b, struct partition *p)
 {
     if (b->scrubbing)
         log_distrust(p->log, queue_urgent, b->scrubbing);
+}
+
+void scrubbing_configure(struct scrubbing *s)
+{
+    if (!s)
+        return;
+    if (s->owes_pass && read_setting(s, "klamm.scrub.bytes.per.second"))
+        begin_pass(s, false);
+    if (s->phase != CHECKING || !s->task_in_pass || s->task.segment->trust.urgent)
+        return;
+    if (pass_rate(s))
+        scrub_worker_set_rate(s->worker, pass_rate(s));
+    else
+        scrub_worker_cancel(s->worker);
 }
 
 void scrubbing_verify(struct scrubbing *s)

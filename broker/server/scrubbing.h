@@ -36,6 +36,8 @@ struct scrubbing *scrubbing_free(struct scrubbing *s);
 
 /* The log of `p` was opened: its existing segments are checked before use. */
 void scrubbing_adopt(struct broker *b, struct partition *p);
+/* Applies klamm.scrub.bytes.per.second, also to the segment that is being read. NULL is fine. */
+void scrubbing_configure(struct scrubbing *s);
 /* Begins a verification, replacing any pass that is running. */
 void scrubbing_verify(struct scrubbing *s);
 /* Compaction must wait: it uses the same temporary file names. */
