@@ -285,6 +285,7 @@ static void leader_changed(void *ctx, int32_t leader_id, int32_t epoch, const ch
     log_event(LOG_INFO, "controller_is", "leader=%d epoch=%d host=%s port=%u", leader_id, epoch,
               host ? host : "", port);
     link_leader(b->link, host, port);
+    link_leader(b->forwarding, host, port);
     node_beats_leader(n->beats, host, port);
 }
 
@@ -367,6 +368,7 @@ static err_t start_listeners(struct broker *b, struct why *reterr)
             .connections_max = (uint32_t)config_int(c, "max.connections"), .limits = b->conn_limits,
             .principal_rules = node_tls_principals(b, l),
             .handle = broker_handle, .ctx = b, .counters = b->counters, .paused = true,
+            .meter = &b->request_meter,
         };
         err_t e;
 
@@ -417,6 +419,8 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->counters = mem_new(struct request_counters);
     b->link = link_new(b->loop, client_id);
     link_secure(b->link, b->to_controllers);
+    b->forwarding = link_new(b->loop, client_id);
+    link_secure(b->forwarding, b->to_controllers);
     b->leading = leading_new(b);
     b->directories = directories_new(b, offline_take);
     throttling_init(b);
@@ -514,6 +518,7 @@ static void stop_broker(struct broker *b)
     b->leading = leading_free(b->leading);
     b->directories = directories_free(b->directories);
     b->link = link_free(b->link);
+    b->forwarding = link_free(b->forwarding);
     replicas_done(&b->replicas);
     map_done(&b->changed_topics);
     map_done(&b->wished_topics);

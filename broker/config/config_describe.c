@@ -17,6 +17,7 @@ struct describing {
     const struct kf_describe_configs_request *q;
     const resource_in *in;
     result_out *out;
+    struct map wanted; /* the keys that are asked for; empty: all */
 };
 
 /* What is to be told of one key. */
@@ -28,14 +29,9 @@ struct entry {
     bool read_only;
 };
 
-static bool is_wanted(const resource_in *in, const char *name)
+static bool is_wanted(const struct describing *d, const char *name)
 {
-    if (in->configuration_keys_n <= 0)
-        return true;
-    for (int32_t i = 0; i < in->configuration_keys_n; i++)
-        if (str_is(in->configuration_keys[i], name))
-            return true;
-    return false;
+    return !d->wanted.n || map_get_str(&d->wanted, str_of(name));
 }
 
 static void put_synonyms(const struct describing *d, const struct entry *e, bool secret,
@@ -73,7 +69,7 @@ static void put(const struct describing *d, const struct entry *e)
     bool secret = !e->k || e->k->type == CONFIG_PASSWORD;
     entry_out *out;
 
-    if (!is_wanted(d->in, e->name))
+    if (!is_wanted(d, e->name))
         return;
     out = &d->out->configs[d->out->configs_n++];
     kf_init(&kf_describe_configs_response_describe_configs_resource_result_schema, out);
@@ -240,7 +236,7 @@ static void put_logger(const struct describing *d, const char *name, const char 
 {
     entry_out *out;
 
-    if (!is_wanted(d->in, name))
+    if (!is_wanted(d, name))
         return;
     out = &d->out->configs[d->out->configs_n++];
     kf_init(&kf_describe_configs_response_describe_configs_resource_result_schema, out);
@@ -335,6 +331,12 @@ void config_describe(const struct config_levels *l, const char *logger_level, st
 {
     ret->results_n = q->resources_n;
     ret->results = arena_array(a, (size_t)q->resources_n + 1, sizeof(*ret->results));
-    for (int32_t i = 0; i < q->resources_n; i++)
-        describe(&(struct describing){ l, logger_level, a, q, &q->resources[i], &ret->results[i] });
+    for (int32_t i = 0; i < q->resources_n; i++) {
+        struct describing d = { l, logger_level, a, q, &q->resources[i], .out = &ret->results[i] };
+
+        for (int32_t n = 0; n < d.in->configuration_keys_n; n++)
+            (void)map_set(&d.wanted, d.in->configuration_keys[n].p, d.in->configuration_keys[n].n, d.out);
+        describe(&d);
+        map_done(&d.wanted);
+    }
 }

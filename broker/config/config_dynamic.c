@@ -140,13 +140,13 @@ static bool needs_restart(const struct judging *j, const char *name)
 /* NULL when none is bad, else the rule and their names. */
 static const char *bad_ones(const struct judging *j, is_bad bad, const char *rule)
 {
-    const char *names = NULL;
+    enum { NAMES_BYTES_MAX = 16384 }; /* the message must fit a string of the protocol */
+    OWNED_BUF names = { 0 };
 
-    for (int32_t n = 0; n < j->after->n; n++)
+    for (int32_t n = 0; n < j->after->n && names.n < NAMES_BYTES_MAX; n++)
         if (bad(j, j->after->v[n].key.p))
-            names = names ? arena_printf(j->a, "%s, %s", names, j->after->v[n].key.p)
-                          : j->after->v[n].key.p;
-    return names ? arena_printf(j->a, "%s: [%s]", rule, names) : NULL;
+            buf_printf(&names, "%s%.255s", names.n ? ", " : "", j->after->v[n].key.p);
+    return names.n ? arena_printf(j->a, "%s: [%.*s]", rule, (int)names.n, (const char *)names.p) : NULL;
 }
 
 /* Kafka reads a listener's own value of what is static otherwise only with the whole (`with_whole`). */

@@ -6,7 +6,7 @@
 #include "broker/metadata/image.h"
 #include "common/arena.h"
 
-/* Keys that a request may change of one resource. */
+/* Keys that one resource may have, and that a request may change of it. */
 enum { CONFIG_KEYS_MAX = 4096 };
 
 struct config_pair_of {
@@ -17,6 +17,8 @@ struct config_set {
     struct config_pair_of *v;
     int32_t n, capacity;
     struct arena *a;
+    int32_t *slots; /* a hash index of a large set; NULL at first */
+    size_t slots_n, slots_used;
 };
 
 /* What is stored for a resource; room for `more` keys. */

@@ -10,7 +10,14 @@
 
 #define NOBODY "No Authorizer is configured."
 
-enum { TOLD_MAX = 10 * RECORDS_PER_CALL_MAX }; /* matches in one answer of DeleteAcls */
+/* Of one DeleteAcls. */
+enum {
+    TOLD_MAX = 10 * RECORDS_PER_CALL_MAX, /* matches in the answer, */
+    TOLD_BYTES_MAX = 8 << 20,             /* and their texts */
+    COMPARISONS_MAX = 2000000,            /* of a filter with an ACL */
+    COMPARISON_BYTES = 256,               /* each so many bytes of a filter count as one more */
+    UNINDEXED_FILTERS_MAX = 4,
+};
 
 typedef struct kf_create_acls_request_acl_creation creation;
 typedef struct kf_create_acls_response_acl_creation_result creation_out;
@@ -70,7 +77,7 @@ static struct acl acl_in(const creation *c)
 }
 
 /* `made` are those that this request has made so far. */
-static void create(struct call *k, struct acls *made, const creation *c)
+static struct refusal create(struct call *k, struct acls *made, const creation *c)
 {
     struct acl acl = acl_in(c);
     struct kf_access_control_entry_record r = {
@@ -79,31 +86,31 @@ static void create(struct call *k, struct acls *made, const creation *c)
     };
 
     if (acls_has(image_acls(k->c->image), &acl) || acls_has(made, &acl))
-        return;
+        return fine;
     acls_add(made, &acl);
     records_put(k->out, RECORD_ACCESS_CONTROL_ENTRY, 0, &r);
+    return core_reserve(k, 1, (int64_t)(c->resource_name.n + c->principal.n + c->host.n));
 }
 
 static struct refusal create_all(struct call *k, const struct kf_create_acls_request *q,
                                  struct kf_create_acls_response *res)
 {
     struct acls *made = acls_new();
+    struct refusal all = fine;
     int before = k->out->n;
 
-    for (int32_t n = 0; n < q->creations_n; n++) {
+    for (int32_t n = 0; n < q->creations_n && !all.error; n++) {
         struct refusal r = check(k, &q->creations[n]);
 
         if (r.error)
             res->results[n] = (creation_out){ r.error, str_of(r.message) };
-        else if (k->out->n - before <= RECORDS_PER_CALL_MAX)
-            create(k, made, &q->creations[n]);
+        else
+            all = create(k, made, &q->creations[n]);
     }
     acls_free(made);
-    if (k->out->n - before <= RECORDS_PER_CALL_MAX)
-        return fine;
-    records_cut(k->out, before);
-    return (struct refusal){ KF_ERR_POLICY_VIOLATION,
-                             "Unable to perform excessively large batch operation." };
+    if (all.error)
+        records_cut(k->out, before);
+    return all;
 }
 
 void decide_create_acls(struct call *k, const void *request, void *response)
@@ -146,27 +153,48 @@ static struct refusal check_filter(const struct kf_describe_acls_request *f)
     return fine;
 }
 
-/* The image's ACLs, and which of them go. */
-struct going {
-    struct kf_access_control_entry_record *v;
-    bool *gone;
-    int32_t n;
-    size_t told; /* matches of all filters */
+/* One of the image's ACLs. */
+struct stored_acl {
+    struct uuid id;
+    struct acl acl;
+    struct stored_acl *next, *same_name, *same_principal; /* all in the image's order */
+    bool gone;
 };
 
-static struct going read_all(const struct call *k)
+/* The image's ACLs, and which of them go. */
+struct going {
+    struct stored_acl *first, **matches; /* the latter of the current filter */
+    bool indexed;
+    struct map by_name, by_principal; /* the first of each chain */
+    size_t told, told_bytes, comparisons; /* of all filters */
+};
+
+static struct going read_all(const struct call *k, bool indexed)
 {
-    struct going g = { 0 };
+    struct going g = { .indexed = indexed };
+    struct kf_access_control_entry_record r;
+    struct stored_acl *v;
     struct slice record;
-    size_t at = 0;
+    size_t at = 0, n = 0;
 
     while (image_record_next(k->c->image, RECORD_ACCESS_CONTROL_ENTRY, &at, &record))
-        g.n++;
-    g.v = arena_array(k->a, (size_t)g.n + 1, sizeof(*g.v));
-    g.gone = arena_array(k->a, (size_t)g.n + 1, sizeof(*g.gone));
-    at = 0;
-    for (int32_t n = 0; image_record_next(k->c->image, RECORD_ACCESS_CONTROL_ENTRY, &at, &record);)
-        record_read(record, k->a, &g.v[n++]);
+        n++;
+    v = arena_array(k->a, n + 1, sizeof(*v));
+    g.matches = arena_array(k->a, n + 1, sizeof(struct stored_acl *));
+    for (at = 0, n = 0; image_record_next(k->c->image, RECORD_ACCESS_CONTROL_ENTRY, &at, &record); n++) {
+        record_read(record, k->a, &r);
+        v[n] = (struct stored_acl){ .id = r.id, .acl = acl_of(&r) };
+    }
+    while (n > 0) {
+        struct stored_acl *s = &v[--n];
+
+        s->next = g.first;
+        g.first = s;
+        if (!indexed)
+            continue;
+        s->same_name = map_set(&g.by_name, s->acl.resource_name.p, s->acl.resource_name.n, s);
+        s->same_principal = map_set(&g.by_principal, s->acl.principal.p, s->acl.principal.n, s);
+    }
     return g;
 }
 
@@ -184,48 +212,63 @@ static void put_match(const struct call *k, const struct acl *acl, filter_out *o
     };
 }
 
-static size_t count_wanted(const struct kf_describe_acls_request *f, const struct going *g)
+/* Fills g->matches; returns their number. */
+static size_t find_matches(const struct kf_describe_acls_request *f, struct going *g)
 {
-    size_t wanted = 0;
+    bool by_name = g->indexed && f->resource_name_filter.p && f->pattern_type_filter != ACL_PATTERN_MATCH;
+    bool by_principal = g->indexed && f->principal_filter.p;
+    size_t bytes = f->resource_name_filter.n + f->principal_filter.n + f->host_filter.n;
+    struct stored_acl *s = by_name        ? map_get_str(&g->by_name, f->resource_name_filter)
+                           : by_principal ? map_get_str(&g->by_principal, f->principal_filter)
+                                          : g->first;
+    size_t n = 0;
 
-    for (int32_t n = 0; n < g->n; n++) {
-        struct acl acl = acl_of(&g->v[n]);
-
-        wanted += acl_is_wanted(f, &acl);
+    for (; s; s = by_name ? s->same_name : by_principal ? s->same_principal : s->next) {
+        g->comparisons += 1 + bytes / COMPARISON_BYTES;
+        if (!acl_is_wanted(f, &s->acl))
+            continue;
+        g->matches[n++] = s;
+        g->told_bytes += s->acl.resource_name.n + s->acl.principal.n + s->acl.host.n;
     }
-    return wanted;
+    g->told += n;
+    return n;
 }
 
 /* What two filters name is told twice and goes once. */
-static void take_away(struct call *k, const struct kf_describe_acls_request *f, struct going *g,
-                      filter_out *out)
+static struct refusal take_away(struct call *k, const struct kf_describe_acls_request *f, struct going *g,
+                                filter_out *out)
 {
-    size_t wanted = count_wanted(f, g);
+    size_t wanted = find_matches(f, g);
+    bool too_many = g->told > TOLD_MAX;
 
-    g->told += wanted;
-    if (g->told > TOLD_MAX)
-        return;
+    if (!too_many && (g->comparisons > COMPARISONS_MAX || g->told_bytes > TOLD_BYTES_MAX))
+        return (struct refusal){ KF_ERR_POLICY_VIOLATION,
+                                 "The filters cover too many ACLs. Send fewer filters in each request." };
     out->matching_acls = arena_array(k->a, wanted + 1, sizeof(*out->matching_acls));
-    for (int32_t n = 0; n < g->n; n++) {
-        struct acl acl = acl_of(&g->v[n]);
+    for (size_t n = 0; n < wanted && !too_many; n++) {
+        struct stored_acl *s = g->matches[n];
 
-        if (!acl_is_wanted(f, &acl))
+        put_match(k, &s->acl, out);
+        if (s->gone)
             continue;
-        put_match(k, &acl, out);
-        if (!g->gone[n])
-            records_put(k->out, RECORD_REMOVE_ACCESS_CONTROL_ENTRY, 0,
-                        &(struct kf_remove_access_control_entry_record){ g->v[n].id });
-        g->gone[n] = true;
+        s->gone = true;
+        records_put(k->out, RECORD_REMOVE_ACCESS_CONTROL_ENTRY, 0,
+                    &(struct kf_remove_access_control_entry_record){ s->id });
+        too_many = core_reserve(k, 1, 0).error;
     }
+    return too_many ? refused(core_text(k, "Cannot remove more than %d acls in a single delete operation.",
+                                        RECORDS_PER_CALL_MAX))
+                    : fine;
 }
 
 static struct refusal delete_all(struct call *k, const struct kf_delete_acls_request *q,
                                  struct kf_delete_acls_response *res)
 {
-    struct going g = read_all(k);
+    struct going g = read_all(k, q->filters_n > UNINDEXED_FILTERS_MAX);
+    struct refusal all = fine;
     int before = k->out->n;
 
-    for (int32_t n = 0; n < q->filters_n; n++) {
+    for (int32_t n = 0; n < q->filters_n && !all.error; n++) {
         struct kf_describe_acls_request f = filter_of(q, n);
         struct refusal r = check_filter(&f);
 
@@ -233,13 +276,13 @@ static struct refusal delete_all(struct call *k, const struct kf_delete_acls_req
             res->filter_results[n] =
                 (filter_out){ .error_code = r.error, .error_message = str_of(r.message) };
         else
-            take_away(k, &f, &g, &res->filter_results[n]);
+            all = take_away(k, &f, &g, &res->filter_results[n]);
     }
-    if (k->out->n - before <= RECORDS_PER_CALL_MAX && g.told <= TOLD_MAX)
-        return fine;
-    records_cut(k->out, before);
-    return refused(core_text(k, "Cannot remove more than %d acls in a single delete operation.",
-                             RECORDS_PER_CALL_MAX));
+    map_done(&g.by_name);
+    map_done(&g.by_principal);
+    if (all.error)
+        records_cut(k->out, before);
+    return all;
 }
 
 void decide_delete_acls(struct call *k, const void *request, void *response)

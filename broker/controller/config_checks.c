@@ -1,16 +1,17 @@
 #include "broker/controller/config_checks.h"
 
-#include <regex.h>
 #include <stdlib.h>
 
 #include "api/kafka/resource.h"
 #include "broker/config/config.h"
+#include "broker/config/pattern.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
 enum {
     INTERVAL_MS_MIN = 100,
-    INTERVAL_MS_MAX = 3600000
+    INTERVAL_MS_MAX = 3600000,
+    PATTERNS_MAX = 16, /* of a subscription; there are six attributes to match */
 };
 
 static const struct refusal fine;
@@ -130,8 +131,8 @@ static const char *group_refusal(const struct call *c, const struct config_set *
     return message;
 }
 
-/* `attribute=regular expression` */
-static bool is_pattern(struct arena *a, struct str item)
+/* `attribute=regular expression`. Not regcomp: nested repetitions make it take gigabytes. */
+static bool is_pattern(struct str item)
 {
     static const char *const attributes[] = { "client_instance_id",    "client_id",
                                               "client_software_name",  "client_software_version",
@@ -139,18 +140,16 @@ static bool is_pattern(struct arena *a, struct str item)
     const char *equals = memchr(item.p, '=', item.n);
     size_t n = equals ? (size_t)(equals - item.p) : item.n;
     struct str name = config_trim(str_make(item.p, n)), pattern;
+    OWNED(pattern) compiled = NULL;
     bool known = false;
-    regex_t re;
+    struct why why;
 
     for (size_t i = 0; i < ARRAY_LEN(attributes); i++)
         known |= str_is(name, attributes[i]);
     if (!known || n + 1 >= item.n || memchr(equals + 1, '=', item.n - n - 1))
         return false;
     pattern = config_trim(str_make(equals + 1, item.n - n - 1));
-    if (regcomp(&re, arena_text(a, pattern), REG_EXTENDED | REG_NOSUB))
-        return false;
-    regfree(&re);
-    return true;
+    return pattern_new(pattern, &compiled, &why) == ERR_OK;
 }
 
 static struct refusal metrics_refusal(const struct call *c, const struct config_set *s)
@@ -167,8 +166,10 @@ static struct refusal metrics_refusal(const struct call *c, const struct config_
                 "Invalid value %lld for interval.ms, interval must be between %d and %d (1 hour)",
                 (long long)ms, INTERVAL_MS_MIN, INTERVAL_MS_MAX)
         };
-    while (match && *match && config_next_item(&match, &item)) {
-        if (!is_pattern(c->a, item))
+    for (int n = 1; match && *match && config_next_item(&match, &item); n++) {
+        if (n > PATTERNS_MAX)
+            return invalid_config(core_text(c, "At most %d matching patterns are allowed", PATTERNS_MAX));
+        if (!is_pattern(item))
             return invalid_config(
                 core_text(c, "Illegal client matching pattern: %.*s", STR_ARG(item)));
     }

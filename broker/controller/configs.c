@@ -12,6 +12,10 @@
 #include "common/invariant.h"
 
 enum { OP_SET, OP_DELETE, OP_APPEND, OP_SUBTRACT, VALUE_MAX = 32767, NAME_MAX_BYTES = 255 };
+enum {
+    SUBSCRIPTION_RECORDS = 100, /* what a client-metrics resource counts as: its patterns are compiled */
+    DESCRIBED_MAX = 100,        /* resources in one DescribeConfigs */
+};
 #define MIN_ISR "min.insync.replicas"
 #define CORDONED "cordoned.log.dirs"
 
@@ -36,6 +40,7 @@ struct alter {
     struct str name;
     struct refusal f;
     struct config_set after; /* all that it has once the change is made */
+    int32_t stored_n, records_n;
     bool min_isr, unclean_on;
 };
 
@@ -143,8 +148,10 @@ static void set_config(struct alter *a, struct str key, struct str value)
     a->unclean_on |= turns_on(name, value, a->k->a);
     if (a->type != RESOURCE_BROKER && (old ? value.p && str_is(value, old) : !value.p))
         return;
-    records_put(a->k->out, RECORD_CONFIG, 0,
-                &(struct kf_config_record){ a->type, a->name, key, value });
+    /* begin_alter has reserved the first record. */
+    a->f = core_reserve(a->k, a->records_n++ ? 1 : 0, (int64_t)(a->name.n + key.n + value.n));
+    if (!a->f.error)
+        records_put(a->k->out, RECORD_CONFIG, 0, &(struct kf_config_record){ a->type, a->name, key, value });
 }
 
 static void change_list(struct alter *a, struct str key, int8_t op, struct str value)
@@ -232,6 +239,9 @@ static void settle_alter(struct alter *a, int before, bool validate_only)
     struct str topic = a->type == RESOURCE_TOPIC ? a->name : str_of("");
 
     INVARIANT(before <= k->out->n);
+    if (!a->f.error && a->after.n > CONFIG_KEYS_MAX && a->after.n > a->stored_n)
+        refuse_alter(a, KF_ERR_POLICY_VIOLATION,
+                     core_text(k, "A resource may have at most %d configs.", CONFIG_KEYS_MAX));
     if (!a->f.error)
         a->f = config_set_refusal(k, a->type, &a->after);
     if (!a->f.error)
@@ -247,12 +257,10 @@ static void settle_alter(struct alter *a, int before, bool validate_only)
         elect_unclean_now(k, topic);
 }
 
-static struct alter alter_of(struct call *k, int8_t type, struct str name, int32_t keys)
+static struct alter alter_of(struct call *k, int8_t type, struct str name)
 {
     struct alter a = { .k = k, .type = type, .name = name };
 
-    /* Too many are refused before any is taken. */
-    a.after = config_set_of(k->c->image, k->a, type, name, keys <= CONFIG_KEYS_MAX ? keys : 0);
     check_name(&a);
     return a;
 }
@@ -269,6 +277,17 @@ static void check_shape(struct alter *a, const struct config_named *named, const
                                CONFIG_KEYS_MAX));
     else if (config_key_twice(keys, n).p)
         refuse_alter(a, KF_ERR_INVALID_REQUEST, "Error due to duplicate config keys");
+}
+
+/* The stored configs are copied only for a resource that has passed the checks so far. */
+static void begin_alter(struct alter *a, int32_t keys_n)
+{
+    if (!a->f.error)
+        a->f = core_reserve(a->k, a->type == RESOURCE_CLIENT_METRICS ? SUBSCRIPTION_RECORDS : 1, 0);
+    if (a->f.error)
+        return;
+    a->after = config_set_of(a->k->c->image, a->k->a, a->type, a->name, keys_n);
+    a->stored_n = a->after.n;
 }
 
 /* The resources and the keys of one; both request types have the same shape. */
@@ -298,11 +317,12 @@ void decide_incremental_alter_configs(struct call *k, const void *request, void 
     res->responses = arena_array(k->a, (size_t)r->resources_n + 1, sizeof(*res->responses));
     for (int32_t n = 0; n < r->resources_n; n++) {
         __typeof__(&r->resources[0]) x = &r->resources[n];
-        struct alter a = alter_of(k, x->resource_type, x->resource_name, x->configs_n);
+        struct alter a = alter_of(k, x->resource_type, x->resource_name);
         int before = k->out->n;
 
         KEYS(k, x, keys);
         check_shape(&a, &named[n], keys, x->configs_n);
+        begin_alter(&a, x->configs_n);
         for (int32_t i = 0; i < x->configs_n && !a.f.error; i++)
             apply_op(&a, x->configs[i].name, x->configs[i].config_operation, x->configs[i].value);
         settle_alter(&a, before, r->validate_only);
@@ -317,16 +337,15 @@ static void replace_all(struct alter *a,
                         const struct kf_alter_configs_request_alter_configs_resource *x)
 {
     const char *key, *value;
+    struct map kept = { 0 };
     size_t at = 0;
 
-    while (!a->f.error && image_config_next(a->k->c->image, a->type, a->name, &at, &key, &value)) {
-        bool kept = false;
-
-        for (int32_t i = 0; i < x->configs_n; i++)
-            kept |= str_is(x->configs[i].name, key);
-        if (!kept)
+    for (int32_t i = 0; i < x->configs_n; i++)
+        (void)map_set(&kept, x->configs[i].name.p, x->configs[i].name.n, a);
+    while (!a->f.error && image_config_next(a->k->c->image, a->type, a->name, &at, &key, &value))
+        if (!map_get_str(&kept, str_of(key)))
             set_config(a, str_of(key), (struct str){ 0 });
-    }
+    map_done(&kept);
     for (int32_t i = 0; i < x->configs_n && !a->f.error; i++)
         apply_op(a, x->configs[i].name, OP_SET, x->configs[i].value);
 }
@@ -342,11 +361,12 @@ void decide_alter_configs(struct call *k, const void *request, void *response)
     res->responses = arena_array(k->a, (size_t)r->resources_n + 1, sizeof(*res->responses));
     for (int32_t n = 0; n < r->resources_n; n++) {
         __typeof__(&r->resources[0]) x = &r->resources[n];
-        struct alter a = alter_of(k, x->resource_type, x->resource_name, x->configs_n);
+        struct alter a = alter_of(k, x->resource_type, x->resource_name);
         int before = k->out->n;
 
         KEYS(k, x, keys);
         check_shape(&a, &named[n], keys, x->configs_n);
+        begin_alter(&a, x->configs_n);
         if (!a.f.error)
             replace_all(&a, x);
         settle_alter(&a, before, r->validate_only);
@@ -375,13 +395,33 @@ static void keep_texts(struct call *k, struct kf_describe_configs_response *res)
     }
 }
 
+static void refuse_description(struct call *k, const struct kf_describe_configs_request *q,
+                               struct kf_describe_configs_response *res)
+{
+    struct str message = str_of(core_text(k, "A controller describes at most %d resources.", DESCRIBED_MAX));
+
+    res->results = arena_array(k->a, (size_t)q->resources_n, sizeof(*res->results));
+    for (int32_t n = 0; n < q->resources_n; n++)
+        res->results[res->results_n++] = (__typeof__(*res->results)){
+            .error_code = KF_ERR_POLICY_VIOLATION,
+            .error_message = message,
+            .resource_type = q->resources[n].resource_type,
+            .resource_name = q->resources[n].resource_name,
+        };
+}
+
 void decide_describe_configs(struct call *k, const void *request, void *response)
 {
+    const struct kf_describe_configs_request *q = request;
     const struct core *c = k->c;
     struct config_levels l;
 
     if (!c->node)
         return;
+    if (q->resources_n > DESCRIBED_MAX) {
+        refuse_description(k, q, response);
+        return;
+    }
     l = config_levels(c->node, c->image);
     config_describe(&l, c->logger_level ? c->logger_level() : "INFO", k->a, request, response);
     keep_texts(k, response);

@@ -10,6 +10,8 @@
 #include "api/kafka/msg/sasl_authenticate.h"
 #include "api/kafka/msg/sasl_handshake.h"
 #include "api/kafka/release.h"
+#include "broker/controller/throttle.h"
+#include "broker/net/throttle_field.h"
 #include "common/clock.h"
 
 enum { FEATURES_MAX = 32, ZERO_MINIMA_SINCE = 4 };
@@ -99,7 +101,7 @@ static void forget_waiting(struct request *r)
 
 /* At once when nothing of what it rests on is still uncommitted. */
 void controller_reply_when_committed(struct controller *c, struct request *r,
-                                     const struct kf_schema *s, void *msg)
+                                     const struct kf_schema *s, const void *msg)
 {
     struct waiting *w;
 
@@ -173,13 +175,20 @@ static bool reads(int16_t api_key)
            api_key == KF_API_DESCRIBE_ACLS;
 }
 
+/* Whether request_percentage applies: not to what brokers and controllers ask for themselves. */
+static bool is_charged(const struct kf_api *api)
+{
+    return reads(api->key) || (api->forwardable && api->key != KF_API_ALLOCATE_PRODUCER_IDS);
+}
+
 /* The reply to a decoded request, and its records in this turn's batch. NULL: not the active
  * controller, or a new voter is asked first (voter_ask_parks). */
-static void *decide(struct controller *c, const struct kf_api *api, int16_t version,
-                    struct arena *a, const struct caller *who, const void *msg)
+static const void *decide(struct controller *c, const struct kf_api *api, int16_t version,
+                          struct arena *a, const struct caller *who, const void *msg)
 {
     struct call k = { &c->core,    a,           version,         loop_now_ms(c->loop), c->next_offset,
-                      &c->decided, clock_wall_ms(), who };
+                      &c->decided, clock_wall_ms(), .who = who };
+    int64_t begun_ns = clock_mono_ns();
     void *res;
 
     switch (api->key) {
@@ -198,7 +207,10 @@ static void *decide(struct controller *c, const struct kf_api *api, int16_t vers
     kf_init(api->response, res);
     core_decide(api->key)(&k, msg, res);
     controller_commit(c);
-    return res;
+    if (!is_charged(api))
+        return res;
+    return throttle_field_raise(a, api->response, version, res,
+                                throttle_charge_time(&k, clock_mono_ns() - begun_ns));
 }
 
 static void *decode(const struct kf_api *api, int16_t version, struct cursor *body, struct arena *a)
@@ -226,7 +238,7 @@ static int16_t read_caller(const struct kf_envelope_request *q, const struct jud
 
     if (cursor_bad(&at) || kf_decode(&kf_default_principal_data_schema, form, &at, a, &who))
         return KF_ERR_PRINCIPAL_DESERIALIZATION_FAILURE;
-    *ret = (struct caller){ who.type, who.name, who.token_authenticated, true, j ? j->who : NULL, NULL };
+    *ret = (struct caller){ who.type, who.name, who.token_authenticated, true, .asker = j ? j->who : NULL };
     return KF_ERR_NONE;
 }
 
@@ -260,6 +272,7 @@ static int16_t unwrap(struct controller *c, struct arena *a, const struct kf_env
         error = read_caller(q, j, a, &who);
     if (error)
         return error;
+    who.client_id = h.client_id.p ? h.client_id : str_of("");
     if (!res) {
         res = decide(c, api, h.api_version, a, &who, msg);
         if (!res)
@@ -295,8 +308,8 @@ static void serve(struct controller *c, struct request *r, const void *msg)
     const struct kf_api *api = kf_api(r->api_key);
     const struct judging *j = r->judged;
     struct caller who = { r->principal_type, r->principal_name, r->by_token, false,
-                          j ? j->who : NULL, r->listener_name };
-    void *res = decide(c, api, r->api_version, r->arena, &who, msg);
+                          j ? j->who : NULL, r->listener_name, r->client_id };
+    const void *res = decide(c, api, r->api_version, r->arena, &who, msg);
 
     if (!res && voter_ask_parks(c, r, msg, serve))
         return;

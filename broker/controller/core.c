@@ -6,6 +6,7 @@
 #include "broker/config/topic_config.h"
 #include "api/kafka/msg/broker_heartbeat.h"
 #include "common/invariant.h"
+#include "common/limits.h"
 #include "common/mem.h"
 
 void records_done(struct records *r)
@@ -65,10 +66,12 @@ void core_init(struct core *c, struct image *image)
     image_index_brokers(image);
     c->session_timeout_ms = 9000;
     rng_seed(&c->rng, 1);
+    client_quotas_init(&c->quotas, 11, 1000);
 }
 
 void core_done(struct core *c)
 {
+    client_quotas_done(&c->quotas);
     mem_free(c->contacts);
     c->contacts = NULL;
     c->contacts_n = 0;
@@ -163,13 +166,46 @@ struct uuid core_new_id(struct core *c)
 
 const char *core_text(const struct call *k, const char *format, ...)
 {
-    char *text = arena_alloc(k->a, 512);
+    char text[512];
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, 512, format, args);
+    vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    return text;
+    return arena_text(k->a, str_of(text));
+}
+
+struct refusal core_reserve(struct call *k, int64_t records, int64_t bytes)
+{
+    enum { RECORD_OVERHEAD = 64 }; /* the fixed fields and the batch's framing */
+
+    bytes += records * RECORD_OVERHEAD;
+    if (k->reserved_records + records > RECORDS_PER_CALL_MAX ||
+        k->reserved_bytes + bytes > RECORD_BYTES_PER_CALL_MAX)
+        return (struct refusal){ KF_ERR_POLICY_VIOLATION,
+                                 "Unable to perform excessively large batch operation." };
+    k->reserved_records += records;
+    k->reserved_bytes += bytes;
+    return (struct refusal){ 0 };
+}
+
+void core_note_change(struct call *k, const struct partition_state *p)
+{
+    uintptr_t key = (uintptr_t)p;
+
+    (void)map_set(&k->changed, &key, sizeof(key), k);
+}
+
+bool core_has_changed(const struct call *k, const struct partition_state *p)
+{
+    uintptr_t key = (uintptr_t)p;
+
+    return map_get(&k->changed, &key, sizeof(key));
+}
+
+struct str core_shorten(struct str name)
+{
+    return str_make(name.p, name.n < TOPIC_NAME_MAX ? name.n : TOPIC_NAME_MAX);
 }
 
 const char *core_config_text(const struct core *c, const char *name)

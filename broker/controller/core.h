@@ -15,6 +15,7 @@
 #include "api/kafka/api_keys.h"
 #include "api/kafka/errors.h"
 #include "api/kafka/resource.h"
+#include "broker/config/client_quota.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/record.h"
 #include "broker/raft/voters.h"
@@ -23,6 +24,7 @@
 
 enum {
     RECORDS_PER_CALL_MAX = 10000,
+    RECORD_BYTES_PER_CALL_MAX = 4000000, /* a call's records share a batch, which must stay below 8 MiB */
     PRODUCER_ID_BLOCK = 1000,
     /* A leader that fell silent is given up after a fetch that waits 0.5 s and its time-out of 2 s. */
     FIRST_SESSION_MS_MIN = 4000,
@@ -95,6 +97,7 @@ struct core {
     bool ends_wanted; /* it is to: a partition waits for that */
     const char *acted; /* what the last core_tick did, for the log */
     size_t placed;                        /* moves on with each placement, so leaders spread */
+    struct client_quotas quotas; /* what clients have used (throttle.h); the limits are in the image */
 };
 
 struct asker;
@@ -106,6 +109,7 @@ struct caller {
     bool forwarded;            /* a broker speaks for it */
     const struct asker *asker; /* its rights; NULL: everybody may do everything */
     const char *listener;      /* by which it asks; NULL: not told */
+    struct str client_id;
 };
 
 struct call {
@@ -117,6 +121,8 @@ struct call {
     struct records *out;
     int64_t wall_ms;          /* since 1970 */
     const struct caller *who; /* NULL: the controller itself */
+    int64_t reserved_records, reserved_bytes; /* core_reserve */
+    struct map changed; /* core_note_change; whoever notes frees it */
 };
 
 typedef void (*decide_fn)(struct call *k, const void *request, void *response);
@@ -149,6 +155,15 @@ struct contact *core_contact(struct core *c, int32_t id);
 struct uuid core_new_id(struct core *c);
 const char *core_text(const struct call *k, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Reserves room for records that a client asks for, `bytes` being their variable parts; POLICY_VIOLATION, and
+ * nothing is reserved, past the limits of a call. Records that are cut again stay reserved, which bounds the
+ * work of refused and validate-only requests too. */
+struct refusal core_reserve(struct call *k, int64_t records, int64_t bytes);
+/* A name from a request, cut to the length of a legal topic name, for a message that is repeated. */
+struct str core_shorten(struct str name);
+/* A second change of a partition in one call would be decided on its state before the first. */
+void core_note_change(struct call *k, const struct partition_state *p);
+bool core_has_changed(const struct call *k, const struct partition_state *p);
 /* In force on this node: its record, the cluster's, server.properties; NULL when none says anything. */
 const char *core_config_text(const struct core *c, const char *name);
 /* The same as a number, or `otherwise`. */

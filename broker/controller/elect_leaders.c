@@ -44,7 +44,9 @@ static void elect_one(struct call *k, int8_t type, struct str name, int32_t id, 
     if (!p) {
         ret->error_code = KF_ERR_UNKNOWN_TOPIC_OR_PARTITION;
         ret->error_message = str_of(t ? core_text(k, "No such partition as %s-%d", t->name, id)
-                                      : core_text(k, "No such topic as %.*s", STR_ARG(name)));
+                                      : core_text(k, "No such topic as %.*s", STR_ARG(core_shorten(name))));
+    } else if (core_has_changed(k, p)) {
+        ret->error_code = KF_ERR_NONE;
     } else if (type == 0 ? p->leader == p->replicas[0] : p->leader >= 0) {
         ret->error_code = KF_ERR_ELECTION_NOT_NEEDED;
         ret->error_message = str_of("Leader election not needed for topic partition.");
@@ -59,6 +61,8 @@ static void elect_one(struct call *k, int8_t type, struct str name, int32_t id, 
                                     : KF_ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
         ret->error_message = str_of(type == 0 ? "The preferred leader was not available."
                                               : "Eligible topic partition leaders are not available.");
+    } else {
+        core_note_change(k, p);
     }
 }
 
@@ -106,6 +110,7 @@ void decide_elect_leaders(struct call *k, const void *request, void *response)
     }
     if (r->topic_partitions_n < 0) {
         elect_all(k, r->election_type, res);
+        map_done(&k->changed);
         return;
     }
     res->replica_election_results = arena_array(k->a, (size_t)r->topic_partitions_n + 1,
@@ -122,6 +127,17 @@ void decide_elect_leaders(struct call *k, const void *request, void *response)
             elect_one(k, r->election_type, q->topic, q->partitions[p],
                       &x->partition_result[x->partition_result_n++]);
     }
+    map_done(&k->changed);
+}
+
+static void elect_unclean_in_topic(struct call *k, const struct topic_state *t)
+{
+    for (int32_t id = 0; t && id < t->partitions_n; id++) {
+        const struct partition_state *p = core_partition(t, id);
+
+        if (p && p->leader < 0 && first_registered(k, p) >= 0)
+            elect(k, (struct image_place){ t, id }, ELECT_UNCLEAN);
+    }
 }
 
 void elect_unclean_now(struct call *k, struct str topic)
@@ -130,15 +146,17 @@ void elect_unclean_now(struct call *k, struct str topic)
     struct image_place place;
     size_t at = 0, n = 0;
 
+    if (topic.n) {
+        elect_unclean_in_topic(k, image_topic(k->c->image, topic));
+        return;
+    }
     while ((b = image_broker_next(k->c->image, &at))) {
         for (n = 0; image_broker_partition_next(k->c->image, b->id, IMAGE_LEADERLESS, &n, &place);) {
             const struct partition_state *p = &place.topic->partitions[place.partition];
             struct str name = str_of(place.topic->name);
 
             INVARIANT(p->leader < 0); /* as the index says */
-            if (b->id != first_registered(k, p) || (topic.n && !str_eq(topic, name)))
-                continue;
-            if (!topic.n && image_config(k->c->image, RESOURCE_TOPIC, name, UNCLEAN_KEY))
+            if (b->id != first_registered(k, p) || image_config(k->c->image, RESOURCE_TOPIC, name, UNCLEAN_KEY))
                 continue;
             elect(k, place, ELECT_UNCLEAN);
         }

@@ -95,7 +95,7 @@ static int16_t check_alter(const struct call *k, int32_t sender, const struct to
         return KF_ERR_FENCED_LEADER_EPOCH;
     if (sender != p->leader)
         return KF_ERR_INVALID_REQUEST;
-    if (q->partition_epoch < p->partition_epoch)
+    if (q->partition_epoch < p->partition_epoch || core_has_changed(k, p))
         return KF_ERR_INVALID_UPDATE_VERSION;
     if (q->leader_recovery_state != RECOVERED && q->leader_recovery_state != RECOVERING)
         return KF_ERR_INVALID_REQUEST;
@@ -143,6 +143,8 @@ static void alter_one(struct call *k, int32_t sender, const struct topic_state *
                                  .recovery = q->leader_recovery_state },
                &after);
     INVARIANT((uint32_t)after.partition_epoch - (uint32_t)q->partition_epoch <= 1);
+    if (after.partition_epoch != q->partition_epoch)
+        core_note_change(k, core_partition(t, q->partition_index));
     /* The end of a reassignment may take the leadership from the one who asks: KIP-841. */
     if (after.leader != sender) {
         ret->error_code = k->version > 1 ? KF_ERR_NEW_LEADER_ELECTED : KF_ERR_FENCED_LEADER_EPOCH;
@@ -177,6 +179,7 @@ void decide_alter_partition(struct call *k, const void *request, void *response)
             alter_one(k, r->broker_id, image_topic_by_id(k->c->image, &r->topics[n].topic_id),
                       &r->topics[n].partitions[p], &t->partitions[t->partitions_n++]);
     }
+    map_done(&k->changed);
 }
 
 /* The replica lies in `dir` now; where that is offline it can neither lead nor be in sync. */

@@ -132,6 +132,18 @@ static void put_op(struct call *k, const entry_in *e, const op_in *op)
     records_put(k->out, RECORD_CLIENT_QUOTA, 0, &r);
 }
 
+/* Each record repeats the entity. */
+static int64_t estimate_bytes(const entry_in *e)
+{
+    int64_t entity = 0, bytes = 0;
+
+    for (int32_t n = 0; n < e->entity_n; n++)
+        entity += (int64_t)(e->entity[n].entity_type.n + e->entity[n].entity_name.n);
+    for (int32_t n = 0; n < e->ops_n; n++)
+        bytes += entity + (int64_t)e->ops[n].key.n;
+    return bytes;
+}
+
 static struct refusal alter(struct call *k, const entry_in *e)
 {
     struct refusal f = check_entity(k, e);
@@ -139,6 +151,8 @@ static struct refusal alter(struct call *k, const entry_in *e)
 
     for (int32_t n = 0; n < e->ops_n && !f.error; n++)
         f = check_op(k, e, &e->ops[n]);
+    if (!f.error)
+        f = core_reserve(k, e->ops_n, estimate_bytes(e));
     for (int32_t n = 0; n < e->ops_n && !f.error; n++)
         put_op(k, e, &e->ops[n]);
     INVARIANT(!f.error || k->out->n == before); /* all of its limits or none */

@@ -212,21 +212,28 @@ static struct refusal alter(struct call *k, struct str name,
                             bool factor_may_change)
 {
     struct moving m = { .k = k, .t = image_topic(k->c->image, name), .id = q->partition_index };
+    int before = k->out->n;
+    struct refusal f;
 
     m.p = core_partition(m.t, m.id);
     if (!m.t)
         return (struct refusal){ KF_ERR_UNKNOWN_TOPIC_OR_PARTITION,
-                                 core_text(k, "Unable to find a topic named %.*s.", STR_ARG(name)) };
+                                 core_text(k, "Unable to find a topic named %.*s.",
+                                           STR_ARG(core_shorten(name))) };
     if (!m.p)
         return (struct refusal){ KF_ERR_UNKNOWN_TOPIC_OR_PARTITION,
                                  core_text(k, "Unable to find partition %s:%d.", m.t->name, m.id) };
-    if (k->out->n >= RECORDS_PER_CALL_MAX)
+    if (core_has_changed(k, m.p))
+        return (struct refusal){ KF_ERR_INVALID_REQUEST, "Duplicate partition." };
+    if (k->out->n >= RECORDS_PER_CALL_MAX || k->out->bytes.n >= RECORD_BYTES_PER_CALL_MAX)
         return (struct refusal){ KF_ERR_POLICY_VIOLATION,
                                  core_text(k, "At most %d partitions can be moved at once.",
                                            RECORDS_PER_CALL_MAX) };
     settle_original(&m);
-    return q->replicas_n < 0 ? cancel(&m)
-                             : move_partition(&m, q->replicas, q->replicas_n, factor_may_change);
+    f = q->replicas_n < 0 ? cancel(&m) : move_partition(&m, q->replicas, q->replicas_n, factor_may_change);
+    if (k->out->n > before)
+        core_note_change(k, m.p);
+    return f;
 }
 
 void decide_alter_partition_reassignments(struct call *k, const void *request, void *response)
@@ -252,6 +259,7 @@ void decide_alter_partition_reassignments(struct call *k, const void *request, v
             };
         }
     }
+    map_done(&k->changed);
 }
 
 /* The reply rests on the image until the next record is applied: it copies. */
@@ -298,7 +306,7 @@ static void list_topic(struct call *k, const struct topic_state *t, const int32_
 {
     ongoing *o = &res->topics[res->topics_n];
 
-    if (!t || !any_under_way(t))
+    if (!t || (!ids && !any_under_way(t)))
         return;
     o->name = str_of(arena_text(k->a, str_of(t->name)));
     o->partitions = arena_array(k->a, (size_t)(ids ? n : t->partitions_n) + 1, sizeof(*o->partitions));

@@ -9,7 +9,7 @@
 #include "common/invariant.h"
 #include "common/map.h"
 
-enum { SCRAM_SINCE = 11, SHA_256 = SCRAM_SHA_256, SHA_512 = SCRAM_SHA_512 };
+enum { SCRAM_SINCE = 11, SHA_256 = SCRAM_SHA_256, SHA_512 = SCRAM_SHA_512, KEYS_BYTES = 2 * 64 };
 
 typedef struct kf_alter_user_scram_credentials_request_scram_credential_deletion deletion;
 typedef struct kf_alter_user_scram_credentials_request_scram_credential_upsertion upsertion;
@@ -125,6 +125,8 @@ static void erase(struct altering *x, const deletion *d)
     if (!f.error)
         f = check_deletion(x->k, d);
     if (!f.error)
+        f = core_reserve(x->k, 1, (int64_t)d->name.n);
+    if (!f.error)
         records_put(x->k->out, RECORD_REMOVE_USER_SCRAM_CREDENTIAL, 0,
                     &(struct kf_remove_user_scram_credential_record){ d->name, d->mechanism });
     tell_user(x, d->name, f);
@@ -136,6 +138,8 @@ static void upsert(struct altering *x, const upsertion *u)
 
     if (!f.error)
         f = check_upsertion(x->k, u);
+    if (!f.error) /* the password is not stored, but hashing it costs as much */
+        f = core_reserve(x->k, 1, (int64_t)(u->name.n + u->salt.n + u->salted_password.n + KEYS_BYTES));
     tell_user(x, u->name, f.error ? f : put_upsertion(x->k, u));
 }
 

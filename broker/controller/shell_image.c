@@ -195,6 +195,8 @@ void controller_new_core(struct controller *c)
     c->core.quorum = raft_core_quorum(c);
     c->core.asks_ends = true;
     c->core.authorizes = c->o.authorizer;
+    client_quotas_init(&c->core.quotas, (unsigned)core_config_int(&c->core, "quota.window.num", 11),
+                       core_config_int(&c->core, "quota.window.size.seconds", 1) * 1000);
 }
 
 static err_t load_snapshot(struct controller *c, struct why *reterr)

@@ -167,7 +167,7 @@ struct waiting {
     struct request *r;
     int64_t offset;
     const struct kf_schema *schema;
-    void *msg;
+    const void *msg;
 };
 
 /* controller_shell.c */
@@ -276,7 +276,7 @@ void controller_answer_waiting(struct controller *c);
 /* Leads no more: NOT_CONTROLLER to all who wait. */
 void controller_refuse_waiting(struct controller *c);
 void controller_reply_when_committed(struct controller *c, struct request *r,
-                                     const struct kf_schema *s, void *msg);
+                                     const struct kf_schema *s, const void *msg);
 bool controller_serves(int16_t api_key);
 
 /* allow.c. Without an authorizer everybody may do everything. */

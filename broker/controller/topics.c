@@ -11,25 +11,33 @@
 #include "api/kafka/msg/topic_record.h"
 #include "broker/controller/config_checks.h"
 #include "broker/controller/placement.h"
+#include "broker/controller/throttle.h"
 #include "broker/config/topic_config.h"
 #include "broker/metadata/topic_name.h"
 #include "common/invariant.h"
 #include "common/limits.h"
 #include "common/mem.h"
 
+enum { CREATE_STRICT_SINCE = 6, DELETE_STRICT_SINCE = 5, PARTITIONS_STRICT_SINCE = 3 }; /* KIP-599 */
+enum { REPLICA_BYTES = 24 }; /* in a PartitionRecord: replicas, ISR and directories */
+
 typedef struct kf_create_topics_request_creatable_topic creatable;
 typedef struct kf_create_topics_response_creatable_topic_result created;
 typedef struct kf_create_topics_response_creatable_topic_configs one_config;
-typedef struct kf_create_topics_request_creatable_topic_config one_given;
 
 /* One request's work: names already taken in it, and where partitions go. */
 struct creating {
     struct call *k;
     struct placement placement;
-    struct map taken, folded; /* names of this request; '.' as '_' */
+    struct map taken;  /* names of this request */
+    struct map folded; /* by a requested name with '.' as '_': the topic that has it, or `no_topic` */
+    struct mutation_quota quota;
+    one_config *inherited; /* the configs of a topic that has none of its own; NULL until needed */
+    int32_t inherited_n;
 };
 
 static const struct refusal fine;
+static char no_topic[] = "";
 
 /* Names it, as the controllers of Apache Kafka do. */
 static const char *bad_name(const struct call *k, struct str name)
@@ -56,48 +64,46 @@ static const char *bad_name(const struct call *k, struct str name)
 }
 
 /* '.' and '_' are the same in metric names: topics may not differ in them alone. */
-static struct str fold(struct arena *a, struct str name)
+static struct str fold(struct str name, char ret[TOPIC_NAME_MAX])
 {
-    char *text = arena_text(a, name);
-
-    for (char *p = text; *p; p++) {
-        if (*p == '.')
-            *p = '_';
-    }
-    return str_of(text);
+    INVARIANT(name.n <= TOPIC_NAME_MAX);
+    for (size_t i = 0; i < name.n; i++)
+        ret[i] = name.p[i] == '.' ? '_' : name.p[i];
+    return str_make(ret, name.n);
 }
 
-static bool has_special(struct str name)
+static bool can_collide(struct str name)
 {
-    return memchr(name.p, '.', name.n) || memchr(name.p, '_', name.n);
+    return name.n && name.n <= TOPIC_NAME_MAX && (memchr(name.p, '.', name.n) || memchr(name.p, '_', name.n));
 }
 
-static const char *collision(struct creating *x, struct str name)
+static void set_folded(struct creating *x, struct str name, char *holder)
+{
+    char text[TOPIC_NAME_MAX];
+    struct str folded = fold(name, text);
+
+    (void)map_set(&x->folded, folded.p, folded.n, holder);
+}
+
+static const char *get_folded(const struct creating *x, struct str name)
+{
+    char text[TOPIC_NAME_MAX];
+
+    return can_collide(name) ? map_get_str(&x->folded, fold(name, text)) : NULL;
+}
+
+/* One pass over the existing topics serves the whole request. */
+static void find_collisions(struct creating *x, const struct kf_create_topics_request *r)
 {
     const struct topic_state *t;
-    struct str folded;
-    const char *other;
     size_t at = 0;
 
-    if (!has_special(name))
-        return NULL;
-    folded = fold(x->k->a, name);
-    other = map_get_str(&x->folded, folded);
-    if (other)
-        return other;
-    while ((t = image_topic_next(x->k->c->image, &at))) {
-        struct str s = str_of(t->name);
-        size_t n = 0;
-
-        if (s.n != name.n)
-            continue;
-        while (n < s.n && (s.p[n] == name.p[n] || (s.p[n] == '.' && name.p[n] == '_') ||
-                           (s.p[n] == '_' && name.p[n] == '.')))
-            n++;
-        if (n == s.n)
-            return t->name;
-    }
-    return NULL;
+    for (int32_t n = 0; n < r->topics_n && n < RECORDS_PER_CALL_MAX; n++)
+        if (can_collide(r->topics[n].name))
+            set_folded(x, r->topics[n].name, no_topic);
+    while (x->folded.n && (t = image_topic_next(x->k->c->image, &at)))
+        if (get_folded(x, str_of(t->name)) == no_topic)
+            set_folded(x, str_of(t->name), t->name);
 }
 
 static struct refusal check_name(struct creating *x, const creatable *t)
@@ -115,8 +121,8 @@ static struct refusal check_name(struct creating *x, const creatable *t)
                              core_text(x->k, "Topic '%.*s' already exists.", STR_ARG(t->name)) };
     if (map_get_str(&x->taken, t->name))
         return (struct refusal){ KF_ERR_INVALID_REQUEST, "Duplicate topic name." };
-    message = collision(x, t->name);
-    if (message)
+    message = get_folded(x, t->name);
+    if (message && message != no_topic)
         return (struct refusal){ KF_ERR_INVALID_TOPIC_EXCEPTION,
                                  core_text(x->k, "Topic '%.*s' collides with existing topic: %s",
                                            STR_ARG(t->name), message) };
@@ -256,15 +262,6 @@ static int by_config_name(const void *a, const void *b)
     return str_cmp(((const one_config *)a)->name, ((const one_config *)b)->name);
 }
 
-static const one_given *given(const creatable *t, const char *key)
-{
-    for (int32_t i = 0; i < t->configs_n; i++) {
-        if (str_is(t->configs[i].name, key))
-            return &t->configs[i];
-    }
-    return NULL;
-}
-
 /* A key's value where the topic has none of its own: the node's by its synonyms, else the default. */
 static void put_inherited(struct call *k, const struct config_key *c, one_config *ret)
 {
@@ -280,27 +277,45 @@ static void put_inherited(struct call *k, const struct config_key *c, one_config
     ret->config_source = (int8_t)chain[0].source;
 }
 
-/* The configs in force, by name. */
-static void put_configs(struct call *k, const creatable *t, created *ret)
+/* Sorted by name. */
+static void list_inherited(struct creating *x)
 {
-    ret->configs = arena_array(k->a, config_topic_keys_n + 1, sizeof(*ret->configs));
-    ret->configs_n = 0;
+    x->inherited = arena_array(x->k->a, config_topic_keys_n + 1, sizeof(*x->inherited));
     for (size_t n = 0; n < config_topic_keys_n; n++) {
         const struct config_key *c = &config_topic_keys[n];
-        const one_given *own = given(t, c->name);
-        one_config *out = &ret->configs[ret->configs_n];
 
-        if (c->flags & CONFIG_INTERNAL && !own)
+        if (c->flags & CONFIG_INTERNAL)
             continue;
-        ret->configs_n++;
-        if (own)
-            *out = (one_config){ .value = own->value, .config_source = SOURCE_TOPIC };
-        else
-            put_inherited(k, c, out);
-        out->name = str_of(c->name);
+        put_inherited(x->k, c, &x->inherited[x->inherited_n]);
+        x->inherited[x->inherited_n++].name = str_of(c->name);
     }
-    INVARIANT((size_t)ret->configs_n <= config_topic_keys_n);
-    qsort(ret->configs, (size_t)ret->configs_n, sizeof(*ret->configs), by_config_name);
+    qsort(x->inherited, (size_t)x->inherited_n, sizeof(*x->inherited), by_config_name);
+}
+
+/* The defaults are looked up once for a request. */
+static void put_configs(struct creating *x, const creatable *t, created *ret)
+{
+    if (!x->inherited)
+        list_inherited(x);
+    ret->configs = x->inherited;
+    ret->configs_n = x->inherited_n;
+    if (!t->configs_n)
+        return;
+    ret->configs = arena_array(x->k->a, config_topic_keys_n + 1, sizeof(*ret->configs));
+    memcpy(ret->configs, x->inherited, (size_t)x->inherited_n * sizeof(*ret->configs));
+    for (int32_t n = 0; n < t->configs_n; n++) {
+        one_config own = { .name = t->configs[n].name, .value = t->configs[n].value,
+                           .config_source = SOURCE_TOPIC };
+        int32_t at = 0;
+
+        while (at < ret->configs_n && by_config_name(&ret->configs[at], &own) < 0)
+            at++;
+        if (at == ret->configs_n || by_config_name(&ret->configs[at], &own)) { /* an internal key */
+            INVARIANT((size_t)ret->configs_n < config_topic_keys_n);
+            memmove(&ret->configs[at + 1], &ret->configs[at], (size_t)(ret->configs_n++ - at) * sizeof(own));
+        }
+        ret->configs[at] = own;
+    }
 }
 
 /* The manual assignment of a partition, else where the next one goes. */
@@ -317,20 +332,29 @@ static void put_new_partition(struct creating *x, const struct uuid *topic, int3
     partition_put(x->k, topic, partition, replicas, factor);
 }
 
-static const int32_t *manual_of(const creatable *t, int32_t partition)
+static int64_t estimate_bytes(const creatable *t, int32_t partitions, int32_t factor)
 {
-    for (int32_t n = 0; n < t->assignments_n; n++) {
-        if (t->assignments[n].partition_index == partition)
-            return t->assignments[n].broker_ids;
-    }
-    return NULL;
+    int64_t bytes = (int64_t)t->name.n + (int64_t)partitions * factor * REPLICA_BYTES;
+
+    for (int32_t n = 0; n < t->configs_n; n++)
+        bytes += (int64_t)(t->name.n + t->configs[n].name.n + t->configs[n].value.n);
+    return bytes;
 }
+
+static const struct refusal too_many_partitions = {
+    KF_ERR_POLICY_VIOLATION,
+    "Excessively large number of partitions per request: at most 10000 records and 4 MB can be written at "
+    "once."
+};
 
 static void put_topic_records(struct creating *x, const creatable *t, int32_t partitions,
                               int32_t factor, created *ret)
 {
     struct call *k = x->k;
+    const int32_t **manual = arena_array(k->a, (size_t)t->assignments_n + 1, sizeof(*manual));
 
+    for (int32_t n = 0; n < t->assignments_n; n++)
+        manual[t->assignments[n].partition_index] = t->assignments[n].broker_ids;
     ret->topic_id = core_new_id(k->c);
     records_put(k->out, RECORD_TOPIC, 0, &(struct kf_topic_record){ t->name, ret->topic_id });
     for (int32_t n = 0; n < t->configs_n; n++)
@@ -338,7 +362,7 @@ static void put_topic_records(struct creating *x, const creatable *t, int32_t pa
                     &(struct kf_config_record){ RESOURCE_TOPIC, t->name, t->configs[n].name,
                                                 t->configs[n].value });
     for (int32_t p = 0; p < partitions; p++)
-        put_new_partition(x, &ret->topic_id, p, manual_of(t, p), factor);
+        put_new_partition(x, &ret->topic_id, p, t->assignments_n ? manual[p] : NULL, factor);
 }
 
 static struct refusal check_topic(struct creating *x, const creatable *t, int32_t *ret_partitions,
@@ -355,24 +379,23 @@ static struct refusal check_topic(struct creating *x, const creatable *t, int32_
     } else if (!f.error) {
         f = check_counts(x, t, ret_partitions, ret_factor);
     }
-    if (!f.error &&
-        x->k->out->n + 1 + t->configs_n + (int64_t)*ret_partitions > RECORDS_PER_CALL_MAX)
-        f = (struct refusal){
-            KF_ERR_POLICY_VIOLATION,
-            core_text(x->k,
-                      "Excessively large number of partitions per request: at most %d records "
-                      "can be written at once.",
-                      RECORDS_PER_CALL_MAX)
-        };
+    if (!f.error && core_reserve(x->k, 1 + t->configs_n + (int64_t)*ret_partitions,
+                                 estimate_bytes(t, *ret_partitions, *ret_factor)).error)
+        f = too_many_partitions;
     return f;
 }
 
-static void create_topic(struct creating *x, const creatable *t, bool validate_only, created *ret)
+static void create_topic(struct creating *x, const struct kf_create_topics_request *r, int32_t index,
+                         created *ret)
 {
+    const creatable *t = &r->topics[index];
     int32_t partitions = 0, factor = 0;
-    struct refusal f = check_topic(x, t, &partitions, &factor);
+    struct refusal f =
+        index < RECORDS_PER_CALL_MAX ? check_topic(x, t, &partitions, &factor) : too_many_partitions;
     int before = x->k->out->n;
 
+    if (!f.error && !r->validate_only)
+        f = mutation_quota_charge(&x->quota, partitions);
     ret->name = t->name;
     ret->num_partitions = ret->replication_factor = -1;
     ret->configs_n = 0;
@@ -381,37 +404,42 @@ static void create_topic(struct creating *x, const creatable *t, bool validate_o
     if (f.error)
         return;
     map_set(&x->taken, t->name.p, t->name.n, x);
-    if (has_special(t->name)) {
-        struct str folded = fold(x->k->a, t->name);
-
-        map_set(&x->folded, folded.p, folded.n, arena_text(x->k->a, t->name));
-    }
+    if (can_collide(t->name))
+        set_folded(x, t->name, arena_text(x->k->a, t->name));
     put_topic_records(x, t, partitions, factor, ret);
     INVARIANT(x->k->out->n == before + 1 + t->configs_n + partitions); /* as check_topic counted */
     INVARIANT(x->k->out->n <= RECORDS_PER_CALL_MAX);
-    if (validate_only)
+    if (r->validate_only)
         records_cut(x->k->out, before);
     ret->num_partitions = partitions;
     ret->replication_factor = (int16_t)factor;
-    put_configs(x->k, t, ret);
+    put_configs(x, t, ret);
 }
 
 void decide_create_topics(struct call *k, const void *request, void *response)
 {
     const struct kf_create_topics_request *r = request;
     struct kf_create_topics_response *res = response;
-    struct creating x = { .k = k };
+    struct creating x = { .k = k, .quota = mutation_quota_begin(k, CREATE_STRICT_SINCE) };
 
     placement_init(k, &x.placement);
+    find_collisions(&x, r);
     res->topics = arena_array(k->a, (size_t)r->topics_n + 1, sizeof(*res->topics));
     for (int32_t n = 0; n < r->topics_n; n++)
-        create_topic(&x, &r->topics[n], r->validate_only, &res->topics[res->topics_n++]);
-    INVARIANT(x.folded.n <= x.taken.n);
+        create_topic(&x, r, n, &res->topics[res->topics_n++]);
+    res->throttle_time_ms = x.quota.throttle_ms;
     map_done(&x.taken);
     map_done(&x.folded);
 }
 
-static struct refusal delete_refusal(const struct call *k, struct str name, const struct uuid *id)
+struct deleting {
+    struct call *k;
+    bool enabled;    /* delete.topic.enable */
+    struct map seen; /* ids of the topics that go */
+    struct mutation_quota quota;
+};
+
+static struct refusal delete_refusal(const struct deleting *x, struct str name, const struct uuid *id)
 {
     if (name.p && !uuid_is_zero(id))
         return (struct refusal){ KF_ERR_INVALID_REQUEST,
@@ -419,37 +447,46 @@ static struct refusal delete_refusal(const struct call *k, struct str name, cons
     if (!name.p && uuid_is_zero(id))
         return (struct refusal){ KF_ERR_INVALID_REQUEST,
                                  "Neither topic name nor id were specified." };
-    if (!core_config_bool(k->c, "delete.topic.enable", true))
-        return (struct refusal){ k->version < 3 ? KF_ERR_INVALID_REQUEST
-                                                : KF_ERR_TOPIC_DELETION_DISABLED,
+    if (!x->enabled)
+        return (struct refusal){ x->k->version < 3 ? KF_ERR_INVALID_REQUEST
+                                                   : KF_ERR_TOPIC_DELETION_DISABLED,
                                  "delete.topic.enable is false on this controller." };
     return fine;
 }
 
-static void delete_one(struct call *k, struct str name, const struct uuid *id, struct map *seen,
+static struct refusal remove_topic(struct deleting *x, const struct topic_state *t)
+{
+    struct refusal f;
+
+    if (map_get(&x->seen, t->id.b, sizeof(t->id.b)))
+        return (struct refusal){ KF_ERR_INVALID_REQUEST, "Duplicate topic." };
+    f = core_reserve(x->k, 1, 0);
+    if (!f.error)
+        f = mutation_quota_charge(&x->quota, t->partitions_n);
+    if (f.error)
+        return f;
+    (void)map_set(&x->seen, t->id.b, sizeof(t->id.b), x);
+    records_put(x->k->out, RECORD_REMOVE_TOPIC, 0, &(struct kf_remove_topic_record){ t->id });
+    return fine;
+}
+
+static void delete_one(struct deleting *x, struct str name, const struct uuid *id,
                        struct kf_delete_topics_response_deletable_topic_result *ret)
 {
-    const struct topic_state *t =
-        name.p ? image_topic(k->c->image, name) : image_topic_by_id(k->c->image, id);
-    struct refusal f = delete_refusal(k, name, id);
+    const struct image *image = x->k->c->image;
+    const struct topic_state *t = name.p ? image_topic(image, name) : image_topic_by_id(image, id);
+    struct refusal f = delete_refusal(x, name, id);
 
-    ret->name = name;
-    ret->topic_id = *id;
-    if (f.error) {
-        ret->error_code = f.error;
-        ret->error_message = str_of(f.message);
-    } else if (!t) {
-        ret->error_code = name.p ? KF_ERR_UNKNOWN_TOPIC_OR_PARTITION : KF_ERR_UNKNOWN_TOPIC_ID;
-        ret->error_message = str_of(name.p ? "This server does not host this topic-partition."
-                                           : "This server does not host this topic ID.");
-    } else if (map_set(seen, t->id.b, sizeof(t->id.b), k)) {
-        ret->error_code = KF_ERR_INVALID_REQUEST;
-        ret->error_message = str_of("Duplicate topic.");
-    } else {
-        ret->name = str_of(arena_text(k->a, str_of(t->name)));
-        ret->topic_id = t->id;
-        records_put(k->out, RECORD_REMOVE_TOPIC, 0, &(struct kf_remove_topic_record){ t->id });
-    }
+    if (!f.error && !t)
+        f = name.p ? (struct refusal){ KF_ERR_UNKNOWN_TOPIC_OR_PARTITION,
+                                       "This server does not host this topic-partition." }
+                   : (struct refusal){ KF_ERR_UNKNOWN_TOPIC_ID, "This server does not host this topic ID." };
+    else if (!f.error)
+        f = remove_topic(x, t);
+    ret->name = f.error ? name : str_of(arena_text(x->k->a, str_of(t->name)));
+    ret->topic_id = f.error ? *id : t->id;
+    ret->error_code = f.error;
+    ret->error_message = str_of(f.message);
 }
 
 void decide_delete_topics(struct call *k, const void *request, void *response)
@@ -457,18 +494,19 @@ void decide_delete_topics(struct call *k, const void *request, void *response)
     static const struct uuid none;
     const struct kf_delete_topics_request *r = request;
     struct kf_delete_topics_response *res = response;
-    struct map seen = { 0 };
+    struct deleting x = { .k = k, .enabled = core_config_bool(k->c, "delete.topic.enable", true),
+                          .quota = mutation_quota_begin(k, DELETE_STRICT_SINCE) };
     int before = k->out->n;
 
     res->responses = arena_array(k->a, (size_t)r->topics_n + (size_t)r->topic_names_n + 1,
                                  sizeof(*res->responses));
     for (int32_t n = 0; n < r->topics_n; n++)
-        delete_one(k, r->topics[n].name, &r->topics[n].topic_id, &seen,
-                   &res->responses[res->responses_n++]);
+        delete_one(&x, r->topics[n].name, &r->topics[n].topic_id, &res->responses[res->responses_n++]);
     for (int32_t n = 0; n < r->topic_names_n; n++)
-        delete_one(k, r->topic_names[n], &none, &seen, &res->responses[res->responses_n++]);
-    INVARIANT((size_t)(k->out->n - before) == seen.n); /* each topic goes once */
-    map_done(&seen);
+        delete_one(&x, r->topic_names[n], &none, &res->responses[res->responses_n++]);
+    INVARIANT((size_t)(k->out->n - before) == x.seen.n); /* each topic goes once */
+    res->throttle_time_ms = x.quota.throttle_ms;
+    map_done(&x.seen);
 }
 
 static bool moving(const struct topic_state *t)
@@ -490,7 +528,7 @@ static struct refusal check_more(
     if (!t)
         return (struct refusal){ KF_ERR_UNKNOWN_TOPIC_OR_PARTITION,
                                  "This server does not host this topic-partition." };
-    if (map_get_str(&x->taken, q->name))
+    if (map_set(&x->taken, q->name.p, q->name.n, x))
         return (struct refusal){ KF_ERR_INVALID_REQUEST, "Duplicate topic name." };
     if (moving(t))
         return (struct refusal){ KF_ERR_REASSIGNMENT_IN_PROGRESS,
@@ -508,7 +546,7 @@ static struct refusal check_more(
                       "increase.",
                       t->name, t->partitions_n, q->count)
         };
-    if (x->k->out->n + (int64_t)q->count - t->partitions_n > RECORDS_PER_CALL_MAX)
+    if ((int64_t)q->count - t->partitions_n > RECORDS_PER_CALL_MAX - x->k->reserved_records)
         return (struct refusal){ KF_ERR_POLICY_VIOLATION,
                                  core_text(x->k, "At most %d partitions can be created at once.",
                                            RECORDS_PER_CALL_MAX) };
@@ -531,11 +569,20 @@ static struct refusal check_more(
     return q->assignments_n < 0 ? check_factor(x, t->partitions[0].replicas_n) : fine;
 }
 
+static struct refusal reserve_more(struct creating *x, const struct topic_state *t, int32_t count,
+                                   bool validate_only)
+{
+    int32_t more = count - t->partitions_n;
+    struct refusal f = core_reserve(x->k, more, (int64_t)more * t->partitions[0].replicas_n * REPLICA_BYTES);
+
+    return f.error || validate_only ? f : mutation_quota_charge(&x->quota, more);
+}
+
 void decide_create_partitions(struct call *k, const void *request, void *response)
 {
     const struct kf_create_partitions_request *r = request;
     struct kf_create_partitions_response *res = response;
-    struct creating x = { .k = k };
+    struct creating x = { .k = k, .quota = mutation_quota_begin(k, PARTITIONS_STRICT_SINCE) };
 
     placement_init(k, &x.placement);
     res->results = arena_array(k->a, (size_t)r->topics_n + 1, sizeof(*res->results));
@@ -544,12 +591,13 @@ void decide_create_partitions(struct call *k, const void *request, void *respons
         struct refusal f = check_more(&x, q);
         const struct topic_state *t = image_topic(k->c->image, q->name);
 
+        if (!f.error)
+            f = reserve_more(&x, t, q->count, r->validate_only);
         res->results[res->results_n++] =
             (__typeof__(*res->results)){ q->name, f.error, str_of(f.message) };
         if (f.error)
             continue;
         INVARIANT(q->count > t->partitions_n);
-        map_set(&x.taken, q->name.p, q->name.n, &x);
         for (int32_t p = t->partitions_n; p < q->count && !r->validate_only; p++)
             put_new_partition(&x, &t->id, p,
                               q->assignments_n >= 0 ? q->assignments[p - t->partitions_n].broker_ids
@@ -557,5 +605,6 @@ void decide_create_partitions(struct call *k, const void *request, void *respons
                               t->partitions[0].replicas_n);
         INVARIANT(k->out->n <= RECORDS_PER_CALL_MAX); /* as check_more counted */
     }
+    res->throttle_time_ms = x.quota.throttle_ms;
     map_done(&x.taken);
 }

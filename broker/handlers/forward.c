@@ -4,6 +4,7 @@
 #include "api/kafka/msg/create_topics.h"
 #include "api/kafka/msg/default_principal_data.h"
 #include "api/kafka/msg/envelope.h"
+#include "broker/net/throttle_field.h"
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
 #include "broker/handlers/handlers.h"
@@ -103,6 +104,17 @@ static void pass_on(struct request *r, struct slice data)
     request_reply_raw(r, &body, NULL, NULL, 0);
 }
 
+/* The controller only reports its throttle time; the broker mutes the client. */
+static void adopt_throttle(struct request *r, struct slice data)
+{
+    struct cursor c = behind_header(r, data);
+    const struct kf_schema *s = kf_api(r->api_key)->response;
+    size_t at;
+
+    if (!cursor_bad(&c) && throttle_field_find(s, r->api_version, slice_make(c.p, cursor_left(&c)), &at))
+        request_throttle(r, (int32_t)be32_get(c.p + at));
+}
+
 static void forwarded_done(void *ctx, err_t e, const void *answer)
 {
     const struct kf_envelope_response *m = answer;
@@ -110,6 +122,9 @@ static void forwarded_done(void *ctx, err_t e, const void *answer)
 
     buf_done(&f->principal);
     buf_done(&f->own);
+    request_begin_work(f->r);
+    if (!e && m->response_data.p)
+        adopt_throttle(f->r, m->response_data);
     if (e)
         request_close(f->r, e == ERR_TIMEOUT ? "no active controller answered in time"
                                              : "the controller cannot serve the request");
@@ -125,7 +140,7 @@ static void forwarded_cancelled(struct request *r)
 {
     struct forwarded *f = r->parked;
 
-    link_cancel(f->b->link, f->call);
+    link_cancel(f->b->forwarding, f->call);
     buf_done(&f->principal);
     buf_done(&f->own);
 }
@@ -137,7 +152,7 @@ static void send_envelope(struct broker *b, struct request *r, struct forwarded 
     f->message = envelope(r, frame, &f->principal);
     r->parked = f;
     r->cancelled = forwarded_cancelled;
-    f->call = link_send(b->link, &(struct link_call){
+    f->call = link_send(b->forwarding, &(struct link_call){
         .api_key = KF_API_ENVELOPE, .message = &f->message, .timeout_ms = FORWARD_MS_MAX,
         .elsewhere = not_the_controller, .done = forwarded_done, .ctx = f,
     });
@@ -266,7 +281,7 @@ void forward_create_topics(struct broker *b, const struct request *r,
     w->message = envelope(r, buf_slice(&w->request), &w->principal);
     memcpy(w->peer, r->peer_address, sizeof(w->peer));
     w->message.client_host_address.p = w->peer;
-    (void)link_send(b->link, &(struct link_call){
+    (void)link_send(b->forwarding, &(struct link_call){
         .api_key = KF_API_ENVELOPE, .message = &w->message, .timeout_ms = FORWARD_MS_MAX,
         .elsewhere = not_the_controller, .done = wish_done, .ctx = w,
     });

@@ -116,7 +116,12 @@ void request_let_next(struct request *r)
     c->request = NULL;
     r->frame = slice_make(NULL, 0);
     r->body = cursor_over(r->frame);
-    r->client_id = str_make("", 0);
+    if (conn_is_metered(c)) {
+        r->client_id = arena_str(r->arena, r->client_id);
+    } else {
+        r->client_id = str_make("", 0);
+        ((struct request_slot *)r)->chargeable = false;
+    }
     if (!c->in_handler)
         conn_wake(c);
 }
@@ -139,8 +144,10 @@ static void cancel_requests(struct conn *c)
     while (c->oldest && (c->oldest != c->request || c->request->r.cancelled)) {
         struct request_slot *s = open_pop(c);
 
-        if (!s->answered)
+        if (!s->answered) {
+            (void)conn_meter_charge(&s->r);
             s->r.cancelled(&s->r);
+        }
         if (s == c->request)
             c->request = NULL;
         give_back(l, s);
@@ -233,12 +240,16 @@ static void drop_empty_buffer(struct conn *c)
 
 bool request_should_yield(const struct request *r)
 {
-    return clock_mono_ns() > r->conn->yield_ns;
+    bool yields = clock_mono_ns() > r->conn->yield_ns;
+
+    conn_meter_sample(r->conn, yields);
+    return yields;
 }
 
 void request_resume(struct request *r)
 {
     r->conn->yield_ns = clock_mono_ns() + TURN_SHARE_NS;
+    request_begin_work(r);
 }
 
 /* A share that began in an earlier turn is over. The mute timer resumes one that has used it up. */
@@ -392,6 +403,7 @@ static void on_ready(struct loop_watch *w, uint32_t events)
     }
     if (!(events & (EPOLLIN | EPOLLRDHUP)) && !c->tls_more)
         return;
+    conn_meter_start(c);
     /* A request that ended earlier in this turn may have left whole frames in the buffer. */
     if (c->in && !c->request)
         cut_frames(c);
@@ -400,6 +412,7 @@ static void on_ready(struct loop_watch *w, uint32_t events)
                            (c->eof || c->blocked || !cancels_on_close(c) ? 0 : EPOLLRDHUP));
     else
         read_some(c);
+    conn_meter_sample(c, true);
 }
 
 static void end_of_turn(struct loop_task *t)
@@ -407,6 +420,7 @@ static void end_of_turn(struct loop_task *t)
     struct conn *c = container_of(t, struct conn, turn);
     err_t e = ERR_OK;
 
+    conn_meter_start(c);
     if (!c->closing && !c->blocked)
         e = conn_flush(c);
     c->blocked = e == ERR_AGAIN || c->blocked;
@@ -414,13 +428,12 @@ static void end_of_turn(struct loop_task *t)
         conn_destroy(c);
         return;
     }
-    if (c->blocked) {
-        want_events(c, EPOLLOUT);
-        return;
-    }
-    if (!c->request && c->in)
+    if (!c->blocked && !c->request && c->in)
         cut_frames(c);
-    if (c->eof && !c->oldest && !conn_out_left(c))
+    conn_meter_sample(c, true);
+    if (c->blocked)
+        want_events(c, EPOLLOUT);
+    else if (c->eof && !c->oldest && !conn_out_left(c))
         conn_close(c, "peer closed");
     else
         want_events(c, c->eof ? 0 : EPOLLIN | EPOLLRDHUP | (c->tls_more && !is_full(c) ? EPOLLOUT : 0));
@@ -472,6 +485,7 @@ struct conn *conn_new(struct listener *l, int fd, const uint8_t *peer, uint8_t p
 
 void request_done(struct request *r)
 {
+    conn_meter_discard(r->conn);
     conn_request_over(r);
 }
 
@@ -482,6 +496,7 @@ void request_close(struct request *r, const char *reason)
     if (!c->zombie && !c->closing)
         log_event(LOG_INFO, "request_refused", "listener=%s api=%d version=%d reason=\"%s\"",
                   c->l->name, r->api_key, r->api_version, reason);
+    (void)conn_meter_charge(r);
     conn_close(c, reason);
     conn_request_over(r);
 }

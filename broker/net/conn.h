@@ -13,7 +13,7 @@
  *   C4  a connection is destroyed only in its own end-of-turn task
  *   C5  answers leave in the order of the requests: one that comes early is held
  *
- * Private to broker/net/{listener,conn,conn_request,conn_out,conn_tls}.c. */
+ * Private to broker/net/{listener,conn,conn_request,conn_out,conn_meter,conn_tls}.c. */
 #ifndef KLAMM_BROKER_NET_CONN_H
 #define KLAMM_BROKER_NET_CONN_H
 
@@ -54,6 +54,7 @@ struct request_slot {
     struct arena arena;
     struct request_slot *next; /* spare, or the younger open one */
     bool answered;             /* `held` waits for the older ones; may be empty (acks=0) */
+    bool chargeable;           /* the meter may charge it */
     struct buf held;
 };
 
@@ -65,6 +66,9 @@ struct conn {
     int64_t active_ms;
     int64_t yield_ns;      /* when its share of this turn ends */
     int64_t share_turn_ms; /* the loop's time in the turn in which that share began */
+    int64_t busy_ns;       /* metered and not yet charged */
+    int64_t busy_since_ns; /* 0: the meter is stopped */
+    int64_t busy_turn_ms;  /* the loop's time in the turn in which it was started */
 
     struct in_buffer *in;
     size_t in_n;           /* bytes that are there */
@@ -156,6 +160,18 @@ void conn_out_put(struct conn *c, const struct buf *held);
 /* Sends what the socket takes. ERR_AGAIN: it is full. */
 err_t conn_flush(struct conn *c);
 void conn_out_done(struct conn *c);
+
+/* conn_meter.c. All of them do nothing unless the connection is metered. */
+static inline bool conn_is_metered(const struct conn *c)
+{
+    return c->l && c->l->o.meter && c->l->o.meter->enabled;
+}
+void conn_meter_start(struct conn *c);
+/* Adds the time since the start or the last sample. */
+void conn_meter_sample(struct conn *c, bool stop);
+void conn_meter_discard(struct conn *c);
+/* Charges the metered time to `r`; returns the throttle time. */
+int32_t conn_meter_charge(struct request *r);
 
 /* conn_tls.c: what a connection does otherwise when it has `tls`. */
 /* handshaken_fn of a listener. */

@@ -4,6 +4,7 @@
 
 #include "api/kafka/api_keys.h"
 #include "broker/net/conn.h"
+#include "broker/net/throttle_field.h"
 #include "common/invariant.h"
 #include "common/log.h"
 #include "common/tls.h"
@@ -168,6 +169,9 @@ void request_reply(struct request *r, const struct kf_schema *s, const void *msg
     }
     if (r->judge)
         msg = r->judge->answering(r, msg);
+    request_throttle(r, conn_meter_charge(r));
+    if (r->throttle_ms)
+        msg = throttle_field_raise(r->arena, s, r->api_version, msg, r->throttle_ms);
     b = answer_of(r);
     at = begin_frame(b, r);
     e = kf_encode(s, r->api_version, msg, b, &reason);
@@ -232,6 +236,17 @@ static err_t put_body(struct request *r, struct buf *b, const struct buf *body, 
     return e;
 }
 
+static void throttle_encoded(struct request *r, struct buf *body)
+{
+    const struct kf_schema *s = kf_api(r->api_key)->response;
+    size_t at;
+
+    request_throttle(r, conn_meter_charge(r));
+    if (r->throttle_ms && throttle_field_find(s, r->api_version, buf_slice(body), &at) &&
+        (int32_t)be32_get(body->p + at) < r->throttle_ms)
+        be32_put(body->p + at, (uint32_t)r->throttle_ms);
+}
+
 void request_reply_raw(struct request *r, struct buf *body, struct log_span *spans, const size_t *at,
                        unsigned spans_n)
 {
@@ -247,6 +262,7 @@ void request_reply_raw(struct request *r, struct buf *body, struct log_span *spa
         conn_request_over(r);
         return;
     }
+    throttle_encoded(r, body);
     b = answer_of(r);
     frame = begin_frame(b, r);
     e = put_body(r, b, body, spans, at, spans_n, &spans_bytes);

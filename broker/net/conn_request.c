@@ -101,6 +101,7 @@ void conn_start_request(struct conn *c, struct slice frame)
     }
     memcpy(r->peer_address, c->peer, sizeof(c->peer));
     c->request = s;
+    s->chargeable = false;
     open_push(c, s);
     refused = parse_header(c, r);
     if (refused) {
@@ -112,6 +113,7 @@ void conn_start_request(struct conn *c, struct slice frame)
     log_event(LOG_DEBUG, "request", "api=%s version=%d client=%.*s listener=%s",
               kf_api(r->api_key)->name, r->api_version, STR_ARG(r->client_id), c->l->name);
     handle = handler_of(c, r);
+    s->chargeable = handle == c->l->o.handle;
     if (handle)
         handle(r);
     else

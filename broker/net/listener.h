@@ -34,6 +34,15 @@ struct request_judge {
     const void *(*answering)(struct request *r, const void *msg);
 };
 
+/* Accounts for the time that connections occupy the loop (KIP-124): reading, handling and sending. It is
+ * charged to the connection's next request that is answered, refused or cancelled. Requests without a response
+ * and those that `greet` serves are free. */
+struct request_meter {
+    bool enabled; /* false: the clock is not read */
+    /* Returns for how many milliseconds the client is throttled (request_throttle). */
+    int32_t (*charge)(struct request *r, int64_t ns);
+};
+
 struct request {
     struct conn *conn;
     int16_t api_key, api_version;
@@ -47,6 +56,7 @@ struct request {
     bool privileged;           /* a controller or the inter-broker listener */
     uint8_t fetch_kind;        /* of a Fetch: enum request_kind; 0: it has not said */
     int64_t begun_ns;          /* 0: not timed */
+    int32_t throttle_ms;       /* see request_throttle */
     uint8_t peer_address[16];
     uint8_t peer_address_n;    /* 4 or 16 */
     struct str principal_type, principal_name; /* "User" "ANONYMOUS" where nobody asks */
@@ -78,6 +88,7 @@ struct listener_options {
     uint32_t connections_max;  /* who comes then waits until another has gone */
     struct conn_limits *limits; /* with other listeners; NULL: none. kept */
     struct request_counters *counters; /* NULL: nobody counts; kept */
+    const struct request_meter *meter; /* NULL: none; kept */
     bool paused;               /* bound, but nobody is accepted until listener_resume */
     request_fn handle;
     /* Serves a connection until request_admit, and its SASL requests ever after; NULL: all are
@@ -127,6 +138,13 @@ bool request_should_yield(const struct request *r);
 void request_resume(struct request *r);
 /* No further request of the connection is read for `ms` (KIP-219); answers go out. */
 void request_mute(struct request *r, int64_t ms);
+/* request_mute, and the response's throttle_time_ms will be at least `ms`. */
+void request_throttle(struct request *r, int32_t ms);
+/* Work for a parked request begins; the time until its answer in this turn counts for the request quota.
+ * request_resume implies it. */
+void request_begin_work(struct request *r);
+/* Adds time that another thread has spent on `r` to its request quota. */
+void request_charge(struct request *r, int64_t ns);
 /* The connection is `name`'s from its next request on, for `ms` (0: for good): after that it must be
  * admitted again, under the same name, before `handle` serves it. `by_token`: request.by_token. */
 void request_admit(struct request *r, struct str name, bool by_token, int64_t ms);

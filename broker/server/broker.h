@@ -13,7 +13,8 @@
 #include "broker/metadata/image.h"
 #include "broker/raft/observer.h"
 #include "broker/replica/fetch_session.h"
-#include "broker/replica/client_quota.h"
+#include "broker/config/client_quota.h"
+#include "broker/net/listener.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/throttle.h"
 #include "api/kafka/api_keys.h"
@@ -139,7 +140,8 @@ struct broker {
     struct request_counters *counters;
     struct monitoring *monitoring;
     struct client_quotas quotas;
-    bool warned_quotas;
+    struct request_meter request_meter;
+    struct controller_link *forwarding; /* for clients' requests, which must not delay heartbeats on `link` */
     bool kept_changed;          /* quotas, credentials, ... since the last publish */
     struct map changed_topics;  /* names that the image changed since the last publish */
     bool config_changed;        /* properties of brokers since the last publish */

@@ -3,16 +3,48 @@
 #include "api/kafka/msg/client_quota_record.h"
 #include "broker/metadata/record.h"
 #include "broker/net/conn_limits.h"
+#include "broker/net/request_counters.h"
 #include "broker/server/broker.h"
 #include "broker/config/topic_config.h"
 #include "common/log.h"
 
+enum { ADD_PARTITIONS_BY_BROKERS_SINCE = 4 };
+
 typedef struct kf_client_quota_record quota;
+
+/* What brokers send to each other. ApiVersions on their listener is included: every such connection begins
+ * with it, and the agent kills a broker that does not answer it. */
+static bool is_cluster_action(const struct request *r)
+{
+    switch (r->api_key) {
+    case KF_API_FETCH: return r->fetch_kind == REQUEST_FETCH_FOLLOWER;
+    case KF_API_API_VERSIONS: return r->privileged;
+    case KF_API_ADD_PARTITIONS_TO_TXN: return r->api_version >= ADD_PARTITIONS_BY_BROKERS_SINCE;
+    case KF_API_WRITE_TXN_MARKERS:
+    case KF_API_INITIALIZE_SHARE_GROUP_STATE:
+    case KF_API_READ_SHARE_GROUP_STATE:
+    case KF_API_WRITE_SHARE_GROUP_STATE:
+    case KF_API_DELETE_SHARE_GROUP_STATE:
+    case KF_API_READ_SHARE_GROUP_STATE_SUMMARY: return true;
+    default: return false;
+    }
+}
+
+static int32_t charge_request(struct request *r, int64_t ns)
+{
+    struct broker *b = r->ctx;
+
+    if (is_cluster_action(r))
+        return 0;
+    return (int32_t)client_quotas_record(&b->quotas, QUOTA_REQUEST, r->principal_name, r->client_id, ns,
+                                         loop_now_ms(b->loop));
+}
 
 void broker_quotas_init(struct broker *b)
 {
     client_quotas_init(&b->quotas, (unsigned)config_int(b->config, "quota.window.num"),
                        config_int(b->config, "quota.window.size.seconds") * 1000);
+    b->request_meter.charge = charge_request;
 }
 
 /* The part of that type; false: the entity has none. */
@@ -27,33 +59,24 @@ static bool part_of(const quota *q, const char *type, struct quota_part *ret)
     return false;
 }
 
-static void warn_of(struct broker *b, const quota *q)
-{
-    if (b->warned_quotas)
-        return;
-    b->warned_quotas = true;
-    log_event(LOG_WARN, "client_quotas_ignored",
-              "key=%.*s reason=\"kept and told, but not enforced: klamm enforces producer_byte_rate, "
-              "consumer_byte_rate and connection_creation_rate\"",
-              STR_ARG(q->key));
-}
-
 static void take(struct broker *b, const quota *q)
 {
-    enum quota_kind kind = str_is(q->key, "producer_byte_rate") ? QUOTA_PRODUCE : QUOTA_FETCH;
     struct quota_part user, client;
-    bool of_user = part_of(q, "user", &user), of_client = part_of(q, "client-id", &client);
+    const struct quota_part *u = part_of(q, "user", &user) ? &user : NULL;
+    const struct quota_part *c = part_of(q, "client-id", &client) ? &client : NULL;
 
     if (q->remove)
         return;
-    if (str_is(q->key, "connection_creation_rate") && part_of(q, "ip", &user) && b->conn_limits) {
-        conn_limits_rate(b->conn_limits, user.name, q->value);
-        return;
+    if (!u && !c) {
+        if (str_is(q->key, "connection_creation_rate") && part_of(q, "ip", &user) && b->conn_limits)
+            conn_limits_rate(b->conn_limits, user.name, q->value);
+    } else if (str_is(q->key, "producer_byte_rate")) {
+        client_quotas_limit(&b->quotas, u, c, QUOTA_PRODUCE, q->value);
+    } else if (str_is(q->key, "consumer_byte_rate")) {
+        client_quotas_limit(&b->quotas, u, c, QUOTA_FETCH, q->value);
+    } else if (str_is(q->key, "request_percentage")) {
+        client_quotas_limit(&b->quotas, u, c, QUOTA_REQUEST, q->value * QUOTA_NS_PER_PERCENT);
     }
-    if (kind == QUOTA_FETCH && !str_is(q->key, "consumer_byte_rate"))
-        warn_of(b, q);
-    else if (of_user || of_client)
-        client_quotas_limit(&b->quotas, of_user ? &user : NULL, of_client ? &client : NULL, kind, q->value);
 }
 
 void broker_quotas_renew(struct broker *b)
@@ -71,6 +94,7 @@ void broker_quotas_renew(struct broker *b)
         take(b, &q);
     }
     arena_done(&a);
+    b->request_meter.enabled = b->quotas.limited[QUOTA_REQUEST];
 }
 
 static void limit_all(struct broker *b, enum quota_kind kind, const char *name)

@@ -1,14 +1,15 @@
-/* client_quotas - the shell around broker/replica/client_quota.h: limits come from the metadata image, and
+/* client_quotas - the shell around broker/config/client_quota.h: limits come from the metadata image, and
  * who is over its limit is told so (throttle_time_ms) and not read from until then (KIP-219).
  *
- * producer_byte_rate and consumer_byte_rate; the other keys are kept, told and warned of once. Beside
+ * producer_byte_rate, consumer_byte_rate and request_percentage; the listeners measure and apply the last
+ * (struct request_meter). controller_mutation_rate is the controller's (broker/controller/throttle.h). Beside
  * them klamm.network.ingress. and egress.bytes.per.second bound what all clients together produce to this
  * broker and fetch from it; replication, groups and all else do not count. Without any limit a request
  * costs a comparison or three. Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_CLIENT_QUOTAS_H
 #define KLAMM_BROKER_SERVER_CLIENT_QUOTAS_H
 
-#include "broker/replica/client_quota.h"
+#include "broker/config/client_quota.h"
 #include "broker/net/listener.h"
 
 struct broker;

@@ -30,7 +30,7 @@ void world_apply(struct world *w)
 struct call world_call(struct world *w, int16_t version)
 {
     return (struct call){ &w->core,  &w->arena, version,    w->now_ms,
-                          w->offset, &w->out,   w->wall_ms, w->who };
+                          w->offset, &w->out,   w->wall_ms, .who = w->who };
 }
 
 void *world_decide(struct world *w, int16_t key, const void *msg)

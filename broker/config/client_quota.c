@@ -1,4 +1,4 @@
-#include "broker/replica/client_quota.h"
+#include "broker/config/client_quota.h"
 
 #include "common/buf.h"
 #include "common/mem.h"
@@ -7,7 +7,9 @@ struct limit {
     double bytes_per_s[QUOTA_KINDS]; /* < 0: none */
 };
 
+enum { RATE_KEY_BYTES_MAX = 256 };
 static const int64_t SWEEP_MS = 60000;
+static const double TOKENS_PER_S_MAX = 1e15; /* keeps an infinite rate out of the arithmetic */
 
 /* --- keys --- */
 
@@ -42,11 +44,13 @@ void client_quotas_limit(struct client_quotas *q, const struct quota_part *user,
         (void)map_set(&q->limits, key.p, key.n, l);
     }
     l->bytes_per_s[kind] = bytes_per_s;
+    q->limited[kind] = true;
 }
 
-static double limit_at(const struct client_quotas *q, enum quota_kind kind, const struct quota_part *user,
+static double limit_at(const void *ctx, enum quota_kind kind, const struct quota_part *user,
                        const struct quota_part *client)
 {
+    const struct client_quotas *q = ctx;
     OWNED_BUF key = { 0 };
     const struct limit *l;
 
@@ -55,14 +59,8 @@ static double limit_at(const struct client_quotas *q, enum quota_kind kind, cons
     return l ? l->bytes_per_s[kind] : -1;
 }
 
-/* Who counts as one for the limit that was found. */
-struct found {
-    double bytes_per_s; /* < 0: none */
-    bool by_user, by_client;
-};
-
-static struct found find_limit(const struct client_quotas *q, enum quota_kind kind, struct str user,
-                               struct str client)
+struct quota_match quota_find_match(quota_lookup_fn lookup, const void *ctx, enum quota_kind kind,
+                                    struct str user, struct str client)
 {
     const struct quota_part u = { true, user }, c = { true, client }, other = { false, { 0 } };
     const struct {
@@ -71,12 +69,19 @@ static struct found find_limit(const struct client_quotas *q, enum quota_kind ki
                   { &other, NULL }, { NULL, &c }, { NULL, &other } };
 
     for (size_t i = 0; i < ARRAY_LEN(order); i++) {
-        double v = limit_at(q, kind, order[i].user, order[i].client);
+        double v = lookup(ctx, kind, order[i].user, order[i].client);
 
         if (v >= 0)
-            return (struct found){ v, order[i].user, order[i].client };
+            return (struct quota_match){ user, client, v, order[i].user, order[i].client };
     }
-    return (struct found){ .bytes_per_s = -1 };
+    return (struct quota_match){ .per_s = -1 };
+}
+
+static struct quota_match find_limit(const struct client_quotas *q, enum quota_kind kind, struct str user,
+                                     struct str client)
+{
+    return q->limited[kind] ? quota_find_match(limit_at, q, kind, user, client)
+                            : (struct quota_match){ .per_s = -1 };
 }
 
 /* --- rates --- */
@@ -98,7 +103,7 @@ static void sweep(struct client_quotas *q, int64_t now_ms)
     for (size_t at = 0; map_next(&q->rates, &at, &key, &value);) {
         struct quota_rate *r = value;
 
-        if (now_ms - r->last_ms <= window_ms(q) && q->rates.n < CLIENT_QUOTA_RATES_MAX)
+        if (now_ms <= r->expires_ms && q->rates.n < CLIENT_QUOTA_RATES_MAX)
             (void)map_set(&left, key.p, key.n, r);
         else
             mem_free(r);
@@ -107,15 +112,28 @@ static void sweep(struct client_quotas *q, int64_t now_ms)
     q->rates = left;
 }
 
-static struct quota_rate *rate_of(struct client_quotas *q, enum quota_kind kind, const struct found *f,
-                            struct str user, struct str client, int64_t now_ms)
+/* Clients choose their ids, of up to 32 KiB: a long key is cut and ends with a hash of the whole. */
+static void shorten_key(struct buf *key)
 {
-    const struct quota_part u = { true, user }, c = { true, client };
+    uint64_t hash;
+
+    if (key->n <= RATE_KEY_BYTES_MAX)
+        return;
+    hash = map_hash(0, key->p, key->n);
+    key->n = RATE_KEY_BYTES_MAX;
+    buf_put(key, &hash, sizeof(hash));
+}
+
+static struct quota_rate *rate_of(struct client_quotas *q, enum quota_kind kind, const struct quota_match *m,
+                                  int64_t now_ms)
+{
+    const struct quota_part u = { true, m->user }, c = { true, m->client };
     OWNED_BUF key = { 0 };
     struct quota_rate *r;
 
     buf_put_be32(&key, (uint32_t)kind);
-    entity_key(&key, f->by_user ? &u : NULL, f->by_client ? &c : NULL);
+    entity_key(&key, m->by_user ? &u : NULL, m->by_client ? &c : NULL);
+    shorten_key(&key);
     r = map_get(&q->rates, key.p, key.n);
     if (r)
         return r;
@@ -136,7 +154,7 @@ static void count_bytes(const struct client_quotas *q, struct quota_rate *r, int
         r->sample[r->at].bytes = 0;
     }
     r->sample[r->at].bytes += bytes;
-    r->last_ms = now_ms;
+    r->expires_ms = now_ms + window_ms(q);
 }
 
 /* Bytes of the samples that are not too old, and the time that they stand for: whole samples that
@@ -178,20 +196,41 @@ static int64_t pay(const struct client_quotas *q, struct quota_rate *r, double b
     return wait < 1 ? 1 : wait < (double)INT32_MAX ? (int64_t)wait : INT32_MAX;
 }
 
+int64_t client_quotas_charge(struct client_quotas *q, enum quota_kind kind, const struct quota_match *m,
+                             int64_t amount, int64_t now_ms)
+{
+    int64_t ms = m->per_s < 0 ? 0 : pay(q, rate_of(q, kind, m, now_ms), m->per_s, amount, now_ms);
+
+    /* A pause of the broker is charged too, and must not hold a client up for long. */
+    return kind == QUOTA_REQUEST && ms > q->sample_ms ? q->sample_ms : ms;
+}
+
 int64_t client_quotas_record(struct client_quotas *q, enum quota_kind kind, struct str user,
                              struct str client, int64_t bytes, int64_t now_ms)
 {
     int64_t all = q->whole[kind] > 0 ? pay(q, &q->whole_rates[kind], q->whole[kind], bytes, now_ms) : 0;
-    int64_t own;
-    struct found f;
+    struct quota_match m = find_limit(q, kind, user, client);
+    int64_t own = client_quotas_charge(q, kind, &m, bytes, now_ms);
 
-    if (!q->limits.n)
-        return all;
-    f = find_limit(q, kind, user, client);
-    if (f.bytes_per_s < 0)
-        return all;
-    own = pay(q, rate_of(q, kind, &f, user, client, now_ms), f.bytes_per_s, bytes, now_ms);
     return own > all ? own : all;
+}
+
+static int64_t round_ms(double seconds)
+{
+    return seconds * 1000 < INT32_MAX - 1 ? (int64_t)(seconds * 1000 + 0.5) : INT32_MAX;
+}
+
+int64_t client_quotas_take_tokens(struct client_quotas *q, const struct quota_match *m, double burst_s,
+                                  int64_t amount, int64_t now_ms)
+{
+    struct quota_rate *r = rate_of(q, QUOTA_MUTATION, m, now_ms);
+    double per_s = m->per_s < TOKENS_PER_S_MAX ? m->per_s : TOKENS_PER_S_MAX, burst = per_s * burst_s;
+    double tokens = r->expires_ms ? r->tokens + per_s * (double)(now_ms - r->last_ms) / 1000 : burst;
+
+    r->tokens = (tokens < burst ? tokens : burst) - (double)amount;
+    r->last_ms = now_ms;
+    r->expires_ms = now_ms + 1 + round_ms((burst - r->tokens) / per_s); /* full again */
+    return r->tokens < 0 ? round_ms(-r->tokens / per_s) : 0;
 }
 
 /* What a full window holds. */
@@ -206,11 +245,9 @@ int64_t client_quotas_most(const struct client_quotas *q, enum quota_kind kind, 
                            struct str client)
 {
     int64_t all = q->whole[kind] > 0 ? full_window(q, q->whole[kind]) : INT64_MAX, own;
-    struct found f = { .bytes_per_s = -1 };
+    struct quota_match m = find_limit(q, kind, user, client);
 
-    if (q->limits.n)
-        f = find_limit(q, kind, user, client);
-    own = f.bytes_per_s < 0 ? INT64_MAX : full_window(q, f.bytes_per_s);
+    own = m.per_s < 0 ? INT64_MAX : full_window(q, m.per_s);
     return own < all ? own : all;
 }
 
@@ -230,6 +267,7 @@ static void free_all(struct map *m)
 void client_quotas_clear(struct client_quotas *q)
 {
     free_all(&q->limits);
+    memset(q->limited, 0, sizeof(q->limited));
 }
 
 void client_quotas_whole(struct client_quotas *q, enum quota_kind kind, double bytes_per_s)

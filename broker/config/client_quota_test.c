@@ -1,4 +1,4 @@
-#include "broker/replica/client_quota.h"
+#include "broker/config/client_quota.h"
 #include "tests/lib/test.h"
 
 #define NAMED(text) (&(const struct quota_part){ true, { text, sizeof(text) - 1 } })
