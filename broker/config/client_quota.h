@@ -69,7 +69,8 @@ static inline bool client_quotas_any(const struct client_quotas *q)
            q->whole[QUOTA_FETCH] > 0;
 }
 
-/* `bytes` of a request or an answer, or its nanoseconds; how many milliseconds the client is to wait, 0 when none. */
+/* `bytes` of a request or an answer, or its nanoseconds; how many milliseconds the client is to wait,
+ * 0 when none. */
 int64_t client_quotas_record(struct client_quotas *q, enum quota_kind kind, struct str user,
                              struct str client, int64_t bytes, int64_t now_ms);
 /* The most that one answer should hold, so that it does not cost more than a full window; INT64_MAX:

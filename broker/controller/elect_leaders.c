@@ -156,7 +156,8 @@ void elect_unclean_now(struct call *k, struct str topic)
             struct str name = str_of(place.topic->name);
 
             INVARIANT(p->leader < 0); /* as the index says */
-            if (b->id != first_registered(k, p) || image_config(k->c->image, RESOURCE_TOPIC, name, UNCLEAN_KEY))
+            if (b->id != first_registered(k, p) ||
+                image_config(k->c->image, RESOURCE_TOPIC, name, UNCLEAN_KEY))
                 continue;
             elect(k, place, ELECT_UNCLEAN);
         }

@@ -56,14 +56,15 @@ static int32_t take_tokens(const struct mutation_quota *q, int32_t n)
     return (int32_t)client_quotas_take_tokens(&q->k->c->quotas, &q->match, q->burst_s, n, q->k->now_ms);
 }
 
-/* A strict client that is not in debt may take any amount, so that a topic larger than the bucket can exist. */
+/* A strict client without debt may take any amount, or no topic could be larger than the bucket. */
 struct refusal mutation_quota_charge(struct mutation_quota *q, int32_t partitions)
 {
     if (q->match.per_s <= 0)
         return (struct refusal){ 0 };
     q->throttle_ms = take_tokens(q, q->strict ? 0 : partitions);
     if (q->strict && q->throttle_ms)
-        return (struct refusal){ KF_ERR_THROTTLING_QUOTA_EXCEEDED, "The throttling quota has been exceeded." };
+        return (struct refusal){ KF_ERR_THROTTLING_QUOTA_EXCEEDED,
+                                 "The throttling quota has been exceeded." };
     if (q->strict)
         (void)take_tokens(q, partitions);
     return (struct refusal){ 0 };

@@ -1,8 +1,8 @@
 /* throttle - client quotas on the controller: controller_mutation_rate (KIP-599) and request_percentage.
  *
  * The client is the call's principal and client id; for an Envelope, those of the embedded request. Usage is
- * soft state, so a new leader starts with full buckets. The controller only reports throttle times. It mutes no
- * connection, because brokers send their heartbeats on them. Pure. */
+ * soft state, so a new leader starts with full buckets. The controller only reports throttle times. It
+ * mutes no connection, because brokers send their heartbeats on them. Pure. */
 #ifndef KLAMM_BROKER_CONTROLLER_THROTTLE_H
 #define KLAMM_BROKER_CONTROLLER_THROTTLE_H
 

@@ -35,8 +35,8 @@ struct request_judge {
 };
 
 /* Accounts for the time that connections occupy the loop (KIP-124): reading, handling and sending. It is
- * charged to the connection's next request that is answered, refused or cancelled. Requests without a response
- * and those that `greet` serves are free. */
+ * charged to the connection's next request that is answered, refused or cancelled. Requests without a
+ * response and those that `greet` serves are free. */
 struct request_meter {
     bool enabled; /* false: the clock is not read */
     /* Returns for how many milliseconds the client is throttled (request_throttle). */

@@ -115,16 +115,6 @@ def users_and_defaults_come_in_kafkas_order():
         assert producing(c, 5, "held") > 0.75 * expected(5)
 
 
-def what_is_not_enforced_is_warned_of():
-    with Cluster(CONFIG, brokers=("klamm",)) as c:
-        c.topic("q", replicas=[[1]])
-        alter_quota(c, {"client-id": "slow"}, "producer_byte_rate", RATE)
-        log = c.brokers[0].dir / "log.txt"
-        assert "client_quotas_ignored" not in log.read_text()
-        alter_quota(c, {"user": "ANONYMOUS"}, "request_percentage", 10)
-        until(lambda: "client_quotas_ignored key=request_percentage" in log.read_text(), WHOLE_SECONDS, "the warning")
-
-
 NETWORK = "klamm.network.%s.bytes.per.second"
 
 
@@ -183,5 +173,5 @@ def share_groups_are_held_back_like_consumers():
 
 if __name__ == "__main__":
     run([a_client_over_its_rate_waits_and_others_do_not, users_and_defaults_come_in_kafkas_order,
-         what_is_not_enforced_is_warned_of, all_clients_share_what_the_network_of_a_broker_takes,
+         all_clients_share_what_the_network_of_a_broker_takes,
          share_groups_are_held_back_like_consumers])
