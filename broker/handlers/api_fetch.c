@@ -16,6 +16,7 @@
 #include "broker/server/producers.h"
 #include "broker/net/request_counters.h"
 #include "broker/server/throttling.h"
+#include "common/clock.h"
 #include "common/invariant.h"
 
 enum {
@@ -25,6 +26,7 @@ enum {
     READS_MAX = 2000,   /* partitions that one response has records of; the others come first in the next */
     /* A fetch that goes back to waiting rests 1 ms for so much work, about 20 times as long as it took. */
     REST_RESULTS = 200, REST_READS = 20,
+    PAUSE_MS = 2,       /* between two long steps of a request, so that other clients get a whole turn */
 };
 
 /* One fetch under way; lives in its request's arena, also while it waits. */
@@ -519,6 +521,7 @@ static void look(struct fetch *f)
 {
     bool due = loop_now_ms(f->b->loop) >= f->due_ms;
 
+    request_begin_work(f->r);
     collect(f);
     if (!is_loading(f) && (due || f->urgent || f->bytes >= (size_t)f->min_bytes)) {
         answer(f);
@@ -690,7 +693,7 @@ void api_fetch(struct broker *b, struct request *r)
     f->absent.least = PRELOAD_BYTES_MAX;
     f->rack = q->rack_id;
     f->committed = q->isolation_level == READ_COMMITTED;
-    f->min_bytes = q->min_bytes;
+    f->min_bytes = q->min_bytes < 0 ? 0 : q->min_bytes;
     f->due_ms = loop_now_ms(b->loop) + q->max_wait_ms;
     f->max_bytes = q->max_bytes < b->fetch_bytes_max ? q->max_bytes : b->fetch_bytes_max;
     replica = r->api_version >= STATE_SINCE ? q->replica_state.replica_id : q->replica_id;
@@ -702,6 +705,12 @@ void api_fetch(struct broker *b, struct request *r)
         limit_by_quota(f);
     if (!enter_session(f, q, replica < 0 ? -1 : replica))
         return;
+    if (f->session->n > READS_MAX && request_should_yield(r)) { /* building the session took this turn */
+        wait_for_more(f);
+        f->rest_ms = clock_mono_ms() + PAUSE_MS;
+        loop_timer_set(b->loop, &f->timer, f->rest_ms);
+        return;
+    }
     collect(f);
     /* A new session is answered at once when it has nothing to wait for. */
     if (!is_loading(f) && (f->urgent || q->max_wait_ms <= 0 || !f->session->n || f->min_bytes <= 0 ||

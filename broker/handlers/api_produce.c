@@ -461,7 +461,10 @@ static void resume_appends(struct produce *p)
 
 static void checked(void *arg)
 {
-    resume_appends(arg);
+    struct produce *p = arg;
+
+    request_charge(p->r, batch_check_duration_ns(p->check));
+    resume_appends(p);
 }
 
 /* May take several turns, during which the connection's next request waits. Without acks there is no place

@@ -1,6 +1,7 @@
 #include "broker/server/batch_checks.h"
 
 #include "broker/log/flusher.h"
+#include "common/clock.h"
 #include "common/invariant.h"
 #include "common/list.h"
 
@@ -24,13 +25,16 @@ struct batch_check {
     struct log_config config;
     struct client_batch_place at;
     struct client_batch result;
+    int64_t took_ns;
 };
 
 static void run(struct flusher_task *t)
 {
     struct batch_check *c = container_of(t, struct batch_check, task);
+    int64_t began_ns = clock_mono_ns();
 
     c->result = client_batch_check(buf_slice(&c->records), &c->at);
+    c->took_ns = clock_mono_ns() - began_ns;
 }
 
 static void start_next(struct batch_checks *all)
@@ -102,6 +106,11 @@ struct batch_check *batch_check_begin(struct batch_checks *all, struct slice rec
 const struct client_batch *batch_check_result(const struct batch_check *c)
 {
     return &c->result;
+}
+
+int64_t batch_check_duration_ns(const struct batch_check *c)
+{
+    return c->took_ns;
 }
 
 struct batch_check *batch_check_free(struct batch_check *c)

@@ -23,6 +23,8 @@ struct batch_check *batch_check_begin(struct batch_checks *all, struct slice rec
                                       void *arg);
 /* After `done`. Everything it points to belongs to the check. */
 const struct client_batch *batch_check_result(const struct batch_check *c);
+/* After `done`: how long it occupied its thread. */
+int64_t batch_check_duration_ns(const struct batch_check *c);
 /* At any time. NULL is fine; returns NULL. */
 struct batch_check *batch_check_free(struct batch_check *c);
 

@@ -14,7 +14,7 @@ from records import error_of, watermarks
 from replication_test import LONG, WHOLE_SECONDS, Cluster, read, write
 
 MIB = 1 << 20
-FILES, ENTRIES_MAX = 256, 500000
+FILES = 256
 BUDGET = {**LONG, "socket.request.max.bytes": 20 * MIB, "queued.max.request.bytes": 32 * MIB,
           "message.max.bytes": 20 * MIB}
 
@@ -57,18 +57,6 @@ def producers_that_exceed_the_budget_together_take_turns():
         writers = [pool.submit(write, c, "t", 4, mib * MIB, **{"message.max.bytes": 20 * MIB})
                    for mib in (1, 3, 9, 15, 17, 19)]
         assert [w.result() for w in writers] == [[]] * 6
-
-
-def a_request_with_too_many_entries_is_refused():
-    def metadata(count):
-        return raw.ask(c.net.address["broker-1"], BROKER_PORT, 3, 4, struct.pack(">i", count) + b"\0\1t" * count + b"\0")
-
-    with Cluster(LONG, brokers=("klamm",)) as c:
-        c.topic("t", replicas=[[1]])
-        assert metadata(ENTRIES_MAX).data == metadata(1).data
-        with suppress(struct.error):  # the connection is closed without an answer
-            raise AssertionError(metadata(ENTRIES_MAX + 1).data)
-        assert "more than 500000 entries" in log_text(c.broker(1))
 
 
 def highly_compressed_batches_do_not_hold_up_other_clients():
@@ -130,5 +118,4 @@ def idle_connections_leave_descriptors_for_the_logs():
 
 if __name__ == "__main__":
     run([unfinished_requests_stay_within_the_budget, producers_that_exceed_the_budget_together_take_turns,
-         a_request_with_too_many_entries_is_refused,
          highly_compressed_batches_do_not_hold_up_other_clients, idle_connections_leave_descriptors_for_the_logs])

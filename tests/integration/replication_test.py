@@ -97,7 +97,7 @@ class Cluster(Nodes):
         def logs():
             """Brokers create them on another thread, after they know the topic."""
             return sum(any(b.dir.glob(f"*/{name}-{i}/*.log")) for b in self.brokers for i in range(partitions))
-        wanted = sum(map(len, replicas)) if replicas else 3 * partitions
+        wanted = sum(b.id in ids for b in self.brokers for ids in replicas) if replicas else 3 * partitions
         until(lambda: logs() == wanted, WHOLE_SECONDS, f"the {wanted} logs of {name}", 0.01)
 
     def partition(self, topic, index=0):
