@@ -405,6 +405,8 @@ static void start_monitoring(struct broker *b)
     b->monitoring = monitoring_new(&o);
 }
 
+enum { FORWARDED_AT_ONCE = 4 }; /* a controller serves a connection's requests one at a time anyway */
+
 static err_t start_broker(struct node *n, struct why *reterr)
 {
     struct broker *b = &n->b;
@@ -421,6 +423,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     link_secure(b->link, b->to_controllers);
     b->forwarding = link_new(b->loop, client_id);
     link_secure(b->forwarding, b->to_controllers);
+    link_set_window(b->forwarding, FORWARDED_AT_ONCE);
     b->leading = leading_new(b);
     b->directories = directories_new(b, offline_take);
     throttling_init(b);

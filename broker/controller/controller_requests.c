@@ -10,11 +10,12 @@
 #include "api/kafka/msg/sasl_authenticate.h"
 #include "api/kafka/msg/sasl_handshake.h"
 #include "api/kafka/release.h"
+#include "api/kafka/request_limits.h"
 #include "broker/controller/throttle.h"
 #include "broker/net/throttle_field.h"
 #include "common/clock.h"
 
-enum { FEATURES_MAX = 32, ZERO_MINIMA_SINCE = 4 };
+enum { FEATURES_MAX = 32, ZERO_MINIMA_SINCE = 4, NODE_REQUEST_BYTES_MAX = 64 * 1024 };
 
 static struct controller *of(const struct request *r)
 {
@@ -213,11 +214,18 @@ static const void *decide(struct controller *c, const struct kf_api *api, int16_
                                 throttle_charge_time(&k, clock_mono_ns() - begun_ns));
 }
 
-static void *decode(const struct kf_api *api, int16_t version, struct cursor *body, struct arena *a)
+/* What a node says about itself is small, and its lists are compared with each other. */
+static bool is_about_node(int16_t api_key)
 {
-    void *msg = arena_alloc(a, api->request->size);
+    return api_key == KF_API_BROKER_REGISTRATION || api_key == KF_API_BROKER_HEARTBEAT ||
+           api_key == KF_API_CONTROLLER_REGISTRATION || api_key == KF_API_UPDATE_RAFT_VOTER;
+}
 
-    return kf_decode_request(api->request, version, body, a, msg) ? NULL : msg;
+static err_t decode(const struct kf_api *api, int16_t version, struct cursor *body, struct arena *a,
+                    void **ret)
+{
+    *ret = arena_alloc(a, api->request->size);
+    return kf_decode_request(api->request, version, body, a, *ret);
 }
 
 /* What rests on nothing uncommitted, and AddRaftVoter v1 that asks for the append alone. */
@@ -242,6 +250,18 @@ static int16_t read_caller(const struct kf_envelope_request *q, const struct jud
     return KF_ERR_NONE;
 }
 
+static int16_t wrap(struct arena *a, const struct kf_header *h, const void *response, struct slice *ret)
+{
+    OWNED_BUF out = { 0 };
+
+    if (kf_response_encode(h->api_key, h->api_version, h->correlation_id, kf_api(h->api_key)->response,
+                           response, &out, NULL))
+        return KF_ERR_UNKNOWN_SERVER_ERROR;
+    ret->n = out.n - 4; /* without the frame's size */
+    ret->p = memcpy(arena_alloc(a, ret->n), out.p + 4, ret->n);
+    return KF_ERR_NONE;
+}
+
 /* The embedded request of an Envelope: answered as the same request would be, its response bytes
  * inside. */
 static int16_t unwrap(struct controller *c, struct arena *a, const struct kf_envelope_request *q,
@@ -250,7 +270,6 @@ static int16_t unwrap(struct controller *c, struct arena *a, const struct kf_env
     struct cursor inner = cursor_over(q->request_data);
     const struct kf_api *api = NULL;
     struct kf_header h;
-    OWNED_BUF out = { 0 };
     struct judging *j;
     struct caller who;
     const void *res;
@@ -264,9 +283,11 @@ static int16_t unwrap(struct controller *c, struct arena *a, const struct kf_env
         return KF_ERR_INVALID_REQUEST;
     if (!controller_serves(api->key))
         return KF_ERR_UNSUPPORTED_VERSION;
-    msg = decode(api, h.api_version, &inner, a);
-    if (!msg)
-        return KF_ERR_INVALID_REQUEST;
+    e = decode(api, h.api_version, &inner, a, &msg);
+    if (e) {
+        res = e == ERR_TOO_LARGE ? kf_make_limit_response(api, h.api_version, a) : NULL;
+        return res ? wrap(a, &h, res, ret) : KF_ERR_INVALID_REQUEST;
+    }
     error = controller_judge_inner(c, a, q, api, h.api_version, msg, &j, &res);
     if (!error)
         error = read_caller(q, j, a, &who);
@@ -280,12 +301,7 @@ static int16_t unwrap(struct controller *c, struct arena *a, const struct kf_env
         res = j ? judge_answer(j, res) : res;
     }
     *ret_at_once = answers_at_once(api->key, msg);
-    if (kf_response_encode(h.api_key, h.api_version, h.correlation_id, api->response, res, &out,
-                           NULL))
-        return KF_ERR_UNKNOWN_SERVER_ERROR;
-    ret->n = out.n - 4; /* without the frame's size */
-    ret->p = memcpy(arena_alloc(a, ret->n), out.p + 4, ret->n);
-    return KF_ERR_NONE;
+    return wrap(a, &h, res, ret);
 }
 
 static void envelope(struct controller *c, struct request *r, const void *msg)
@@ -344,13 +360,22 @@ void controller_handle(struct request *r)
     struct controller *c = of(r);
     const struct kf_api *api = kf_api(r->api_key);
     void *msg;
+    err_t e;
 
     if (!api || !controller_serves(r->api_key)) {
         request_close(r, "the controller does not serve this API");
         return;
     }
-    msg = decode(api, r->api_version, &r->body, r->arena);
-    if (!msg) {
+    if (is_about_node(r->api_key) && r->frame.n > NODE_REQUEST_BYTES_MAX) {
+        request_close(r, "a registration or heartbeat may have at most 64 KiB");
+        return;
+    }
+    e = decode(api, r->api_version, &r->body, r->arena, &msg);
+    if (e == ERR_TOO_LARGE) {
+        request_refuse_too_large(r);
+        return;
+    }
+    if (e) {
         request_close(r, "the request does not parse");
         return;
     }

@@ -14,6 +14,7 @@
 #include "common/mem.h"
 
 enum {
+    UPDATES_MAX = 1000,
     UPGRADE = 1,
     SAFE_DOWNGRADE = 2,
     UNSAFE_DOWNGRADE = 3,
@@ -324,6 +325,11 @@ void decide_update_features(struct call *k, const void *request, void *response)
     struct refusal f;
     bool elr = false;
 
+    if (q->feature_updates_n > UPDATES_MAX) {
+        res->error_code = KF_ERR_INVALID_REQUEST;
+        res->error_message = str_of(core_text(k, "At most %d features can be updated at once.", UPDATES_MAX));
+        return;
+    }
     for (int32_t n = 0; n < q->feature_updates_n; n++)
         elr |= str_is(q->feature_updates[n].feature, ELR) &&
                q->feature_updates[n].max_version_level > 0;

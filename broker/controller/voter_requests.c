@@ -132,6 +132,8 @@ static void put(struct controller *c, struct voters *set, int16_t kraft_version)
     controller_voters_changed(c);
 }
 
+enum { VOTER_LISTENERS_MAX = 32 }; /* the voter set is one record */
+
 struct listener_at {
     struct str host;
     uint16_t port;
@@ -185,6 +187,8 @@ static int16_t add(struct controller *c, const struct kf_add_raft_voter_request 
 
     ENDPOINT_OF(c, q, at);
     if (!error && (q->voter_id < 0 || uuid_is_zero(&key.directory_id) || !at.host.n || !at.port))
+        error = KF_ERR_INVALID_REQUEST;
+    if (!error && q->listeners_n > VOTER_LISTENERS_MAX)
         error = KF_ERR_INVALID_REQUEST;
     if (!error)
         error = check_new(c, &key);

@@ -4,6 +4,7 @@
 #include "api/kafka/msg/create_topics.h"
 #include "api/kafka/msg/default_principal_data.h"
 #include "api/kafka/msg/envelope.h"
+#include "api/kafka/request_limits.h"
 #include "broker/net/throttle_field.h"
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
@@ -13,6 +14,7 @@
 
 enum {
     FORWARD_MS_MAX = 60000,
+    HEADER_BYTES_MAX = 64 * 1024, /* its tagged fields could otherwise exceed what the controller reads */
     PRINCIPAL_VERSION = 0,
     CREATE_TOPICS_VERSION = 7,
     CREATE_TOPICS_MS = 30000,
@@ -160,7 +162,12 @@ static void send_envelope(struct broker *b, struct request *r, struct forwarded 
 
 void api_forward(struct broker *b, struct request *r)
 {
-    send_envelope(b, r, arena_new(r->arena, struct forwarded), r->frame);
+    if (cursor_left(&r->body) > kf_request_limits(r->api_key).bytes)
+        request_refuse_too_large(r);
+    else if (r->frame.n - cursor_left(&r->body) > HEADER_BYTES_MAX)
+        request_close(r, "the request header is too large to be forwarded");
+    else
+        send_envelope(b, r, arena_new(r->arena, struct forwarded), r->frame);
 }
 
 void forward_message(struct broker *b, struct request *r, const void *message, forward_answer done, void *ctx)

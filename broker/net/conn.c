@@ -43,7 +43,19 @@ static struct request_slot *open_pop(struct conn *c)
     if (!c->oldest)
         c->youngest = NULL;
     c->open_n--;
+    c->arenas_n -= s->counted;
+    s->counted = 0;
     return s;
+}
+
+/* Of a request that stays open. */
+static void count_arena(struct conn *c, struct request_slot *s)
+{
+    if (s->arena.used <= BACKLOG_FREE_BYTES || s->arena.used == s->counted)
+        return;
+    c->arenas_n += s->arena.used - s->counted;
+    s->counted = s->arena.used;
+    backlog_update(c);
 }
 
 static void give_back(struct listener *l, struct request_slot *s)
@@ -104,7 +116,10 @@ void conn_request_over(struct request *r)
     if (r->begun_ns)
         take_time(c, r);
     c->held_n += s->held.n;
+    if (s != c->oldest) /* its arena lives on behind the older ones */
+        count_arena(c, s);
     release_in_order(c);
+    backlog_update(c);
     conn_wake(c);
 }
 
@@ -114,6 +129,7 @@ void request_let_next(struct request *r)
 
     INVARIANT(c->request == (struct request_slot *)r && r->cancelled);
     c->request = NULL;
+    count_arena(c, (struct request_slot *)r);
     r->frame = slice_make(NULL, 0);
     r->body = cursor_over(r->frame);
     if (conn_is_metered(c)) {
@@ -184,6 +200,7 @@ void conn_destroy(struct conn *c)
     l->conns_n--;
     conn_limits_count(l, c->peer, c->peer_n, -1);
     reservation_release(c->memory, c);
+    backlog_leave(c);
     conn_out_done(c);
     cancel_requests(c);
     tell_ends(c);
@@ -219,7 +236,8 @@ static size_t next_frame(struct conn *c)
 
 bool conn_is_paused_by_broker(const struct conn *c)
 {
-    return c->request || c->mute.slot || c->open_n >= OPEN_REQUESTS_MAX || reservation_waits(&c->reservation);
+    return c->request || c->mute.slot || c->open_n >= OPEN_REQUESTS_MAX ||
+           c->arenas_n > ARENA_BYTES_PAUSE || reservation_waits(&c->reservation);
 }
 
 /* Why no frame is cut now: the broker has paused the connection, or too much waits to go out. */
@@ -243,6 +261,8 @@ bool request_should_yield(const struct request *r)
     bool yields = clock_mono_ns() > r->conn->yield_ns;
 
     conn_meter_sample(r->conn, yields);
+    if (yields)
+        count_arena(r->conn, (struct request_slot *)(uintptr_t)r);
     return yields;
 }
 
@@ -262,7 +282,7 @@ static bool has_share_left(struct conn *c)
         c->share_turn_ms = loop_now_ms(loop);
         c->yield_ns = now_ns + TURN_SHARE_NS;
     }
-    if (now_ns <= c->yield_ns)
+    if (now_ns <= c->yield_ns && !(c->backlog.of && c->backlog.of->evicted_n))
         return true;
     loop_timer_in(loop, &c->mute, 1);
     return false;
@@ -279,8 +299,10 @@ static void cut_frames(struct conn *c)
         c->taken += n;
         c->last_frame_n = n;
         listener_touch(c->l, c);
-        c->reservation.begun_ms = c->active_ms;
+        c->reservation.begun_ms = c->reservation.started_ms = c->active_ms;
         conn_start_request(c, slice_make(frame, n - SIZE_BYTES));
+        if (c->request)
+            count_arena(c, c->request);
     }
     c->in_handler = false;
     drop_empty_buffer(c);
@@ -472,6 +494,8 @@ struct conn *conn_new(struct listener *l, int fd, const uint8_t *peer, uint8_t p
     list_init(&c->ends);
     c->memory = conn_limits_memory(l);
     reservation_init(&c->reservation);
+    c->backlog.of = conn_limits_backlog(l);
+    list_init(&c->backlog.node);
     l->conns_n++;
     if (loop_watch(l->o.loop, &c->watch)) {
         l->conns_n--;

@@ -20,6 +20,7 @@
 #include "broker/log/log.h"
 #include "broker/net/handshakes.h"
 #include "broker/net/accept_rate.h"
+#include "broker/net/backlog.h"
 #include "broker/net/listener.h"
 #include "broker/net/request_memory.h"
 #include "common/list.h"
@@ -27,6 +28,7 @@
 enum {
     IN_BYTES_MIN = 16 * 1024,      /* first buffer of a connection */
     OUT_BYTES_PAUSE = 1024 * 1024, /* unsent reply bytes that stop further requests */
+    ARENA_BYTES_PAUSE = 16 * 1024 * 1024, /* of waiting requests: the same */
     SPAN_COPY_MAX = 64 * 1024,     /* file ranges up to this are read into the reply */
     SPARE_BYTES_MAX = 4 * 1024 * 1024,  /* of spare input buffers, a listener */
     SPARE_OUT_BYTES_MAX = 1024 * 1024,  /* of one spare output buffer */
@@ -55,6 +57,7 @@ struct request_slot {
     struct request_slot *next; /* spare, or the younger open one */
     bool answered;             /* `held` waits for the older ones; may be empty (acks=0) */
     bool chargeable;           /* the meter may charge it */
+    size_t counted;            /* its part of conn.arenas_n */
     struct buf held;
 };
 
@@ -80,6 +83,8 @@ struct conn {
     struct request_slot *oldest, *youngest; /* open: not answered, or held */
     unsigned open_n;
     size_t held_n;         /* bytes of held answers */
+    size_t arenas_n;       /* bytes in large arenas of open requests */
+    struct backlog_share backlog;
 
     struct buf out;
     size_t out_sent;
@@ -160,6 +165,8 @@ void conn_out_put(struct conn *c, const struct buf *held);
 /* Sends what the socket takes. ERR_AGAIN: it is full. */
 err_t conn_flush(struct conn *c);
 void conn_out_done(struct conn *c);
+/* Frees all unsent responses of a connection that is closing. */
+void conn_out_discard(struct conn *c);
 
 /* conn_meter.c. All of them do nothing unless the connection is metered. */
 static inline bool conn_is_metered(const struct conn *c)
@@ -196,6 +203,8 @@ bool conn_limits_hold(struct listener *l, int fd, const uint8_t *peer, uint8_t n
 bool conn_limits_is_reserved(const struct listener *l, int fd);
 /* The budget that applies to the connections of `l`; NULL: none. */
 struct request_memory *conn_limits_memory(const struct listener *l);
+/* The same for their unsent responses. */
+struct backlog *conn_limits_backlog(const struct listener *l);
 /* One was accepted: for how long nobody else is. */
 int64_t conn_limits_came(struct listener *l, int64_t now_ms);
 /* A connection of that address began (1), or is over (-1). */

@@ -30,6 +30,7 @@ struct conn_limits {
     char *overrides_text; /* what they were made of */
     struct ip_rates rates;
     struct request_memory memory;
+    struct backlog backlog;
     int first_reserved_fd;
 };
 
@@ -39,6 +40,7 @@ struct conn_limits *conn_limits_new(struct loop *loop)
 
     c->rates.loop = loop;
     request_memory_init(&c->memory, loop);
+    backlog_init(&c->backlog, loop);
     c->first_reserved_fd = INT32_MAX;
 
     list_init(&c->listeners);
@@ -167,6 +169,11 @@ bool conn_limits_is_reserved(const struct listener *l, int fd)
 struct request_memory *conn_limits_memory(const struct listener *l)
 {
     return l->o.limits && l->o.limits->memory.budget && !is_exempt(l) ? &l->o.limits->memory : NULL;
+}
+
+struct backlog *conn_limits_backlog(const struct listener *l)
+{
+    return l->o.limits && !is_exempt(l) ? &l->o.limits->backlog : NULL;
 }
 
 /* ---- one address ---- */
@@ -320,6 +327,7 @@ void conn_limits_apply(struct conn_limits *c, const struct config_levels *l)
     struct rlimit files;
 
     c->memory.budget = queued > 0 ? (size_t)queued : 0;
+    backlog_set_limit(&c->backlog, queued);
     if (!getrlimit(RLIMIT_NOFILE, &files) && files.rlim_cur < INT32_MAX)
         c->first_reserved_fd = (int)(files.rlim_cur / 4 * 3);
     c->most = (uint32_t)broker_config_int(l, "max.connections");

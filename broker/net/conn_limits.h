@@ -10,7 +10,7 @@
  *   max.connection.creation.rate    who comes waits, so that this is the mean of ten seconds;
  *                                   of a listener, too
  *   quotas of type ip               ip_rates.h; the brokers' own listener is exempt as above
- *   queued.max.request.bytes        request_memory.h
+ *   queued.max.request.bytes        request_memory.h, backlog.h
  *   the file limit                  a client is closed rather than given a descriptor from the last quarter,
  *                                   which is reserved for logs and peers
  *

@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 
 #include "api/kafka/api_keys.h"
+#include "api/kafka/request_limits.h"
 #include "broker/net/conn.h"
 #include "broker/net/throttle_field.h"
 #include "common/invariant.h"
@@ -36,6 +37,15 @@ void conn_out_done(struct conn *c)
     c->spans = NULL;
     c->spans_n = c->spans_at = c->spans_capacity = 0;
     buf_done(&c->out);
+}
+
+void conn_out_discard(struct conn *c)
+{
+    INVARIANT(c->closing);
+    conn_out_done(c);
+    c->out_sent = c->held_n = 0;
+    for (struct request_slot *s = c->oldest; s; s = s->next)
+        buf_done(&s->held);
 }
 
 static err_t sent(ssize_t n)
@@ -94,8 +104,11 @@ err_t conn_flush(struct conn *c)
             e = flush_span(c, &c->spans[c->spans_at].span);
         } else {
             rewind_out(c);
+            backlog_update(c);
             break;
         }
+        if (!e)
+            c->backlog.progress_ms = loop_now_ms(c->l->o.loop);
     }
     return e;
 }
@@ -142,6 +155,22 @@ static void end_frame(struct request *r, struct buf *b, size_t at, size_t spans_
     conn_request_over(r);
 }
 
+void request_refuse_too_large(struct request *r)
+{
+    const struct kf_api *api = kf_api(r->api_key);
+    const void *response = kf_make_limit_response(api, r->api_version, r->arena);
+    const char *reason = kf_describe_limits(api, r->arena);
+
+    if (!response) {
+        request_close(r, reason);
+        return;
+    }
+    log_event(LOG_INFO, "request_refused", "listener=%s api=%d version=%d reason=\"%s\"", r->listener_name,
+              r->api_key, r->api_version, reason);
+    r->judge = NULL;
+    request_reply(r, api->response, response);
+}
+
 void *request_decode(struct request *r, const struct kf_schema *s, size_t bytes)
 {
     void *m = arena_alloc(r->arena, bytes);
@@ -149,9 +178,10 @@ void *request_decode(struct request *r, const struct kf_schema *s, size_t bytes)
 
     if (!e)
         return !r->judge || r->judge->asked(r, m) ? m : NULL;
-    request_close(r, e == ERR_TOO_LARGE
-                         ? arena_printf(r->arena, "more than %d entries", KF_REQUEST_ENTRIES_MAX)
-                         : "malformed request body");
+    if (e == ERR_TOO_LARGE)
+        request_refuse_too_large(r);
+    else
+        request_close(r, "malformed request body");
     return NULL;
 }
 

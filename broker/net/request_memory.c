@@ -1,5 +1,6 @@
 #include "broker/net/request_memory.h"
 
+#include "api/kafka/api_keys.h"
 #include "broker/net/conn.h"
 #include "common/invariant.h"
 #include "common/log.h"
@@ -63,17 +64,31 @@ static void grant(struct loop_task *t)
     }
 }
 
+/* A client chooses how long a Fetch or a JoinGroup waits. A Produce waits for the disk, as it should. */
+static bool is_parked_long(const struct conn *c, int64_t now_ms)
+{
+    return c->request && c->request->r.api_key != KF_API_PRODUCE &&
+           now_ms - c->reservation.started_ms >= REQUEST_SILENT_MS;
+}
+
 static void evict(struct loop_timer *t)
 {
     struct request_memory *m = container_of(t, struct request_memory, evict);
     int64_t now_ms = loop_now_ms(m->loop);
+    size_t parked = 0;
 
     if (list_empty(&m->waiting))
         return;
     list_each (node, &m->holders) {
         struct reservation *r = list_item(node, struct reservation, holder);
         struct conn *c = container_of(r, struct conn, reservation);
+        bool is_parked = is_parked_long(c, now_ms);
 
+        if (is_parked && parked + r->bytes > m->budget / 4) {
+            conn_close(c, "its request is parked while others wait for memory");
+            continue;
+        }
+        parked += is_parked ? r->bytes : 0;
         if (conn_is_paused_by_broker(c))
             r->begun_ms = r->read_ms = now_ms;
         else if (now_ms - r->read_ms >= REQUEST_SILENT_MS || now_ms - r->begun_ms >= REQUEST_SLOW_MS)

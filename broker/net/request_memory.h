@@ -7,7 +7,8 @@
  *   M1  reservations exceed the budget by at most one frame: when only waiting connections hold memory, the
  *       first of them is served, so that they cannot wait for each other
  *   M2  frames above REQUEST_LARGE_BYTES leave a quarter of the budget to smaller ones, unless alone
- *   M3  while a connection waits, connections whose frame has stalled are closed
+ *   M3  while a connection waits, connections whose frame has stalled are closed, and so are those whose
+ *       request has been parked for REQUEST_SILENT_MS, as far as they hold over a quarter of the budget
  *
  * Private to broker/net; on the loop of its listeners. */
 #ifndef KLAMM_BROKER_NET_REQUEST_MEMORY_H
@@ -39,6 +40,7 @@ struct reservation {
     struct list holder, waiter;
     size_t bytes, wanted;
     int64_t begun_ms, read_ms; /* when its frame could first be read, and last was */
+    int64_t started_ms;        /* when the request in that frame was started */
 };
 
 void request_memory_init(struct request_memory *m, struct loop *loop);

@@ -13,6 +13,7 @@ struct link_request {
     int64_t deadline_ms;
     int64_t not_before_ms; /* a repeated call waits a little */
     bool sent;
+    bool cancelled; /* but sent: it occupies the window until it is answered */
 };
 
 struct controller_link {
@@ -23,6 +24,7 @@ struct controller_link {
     uint16_t port;
     struct kf_channel *channel; /* dialling or up, or NULL */
     struct list calls;          /* in order */
+    unsigned window;            /* 0: none */
     struct loop_timer timer;
     int64_t redial_ms, backoff_ms;
 };
@@ -49,6 +51,11 @@ struct controller_link *link_new(struct loop *loop, const char *client_id)
 void link_secure(struct controller_link *l, const struct kf_security *s)
 {
     l->security = s;
+}
+
+void link_set_window(struct controller_link *l, unsigned calls)
+{
+    l->window = calls;
 }
 
 static void request_free(struct link_request *q)
@@ -91,7 +98,11 @@ static void answered(void *ctx, err_t e, const void *msg, int16_t version)
     struct link_request *q = ctx;
 
     (void)version;
-    if (e == ERR_UNSUPPORTED)
+    if (q->link->window)
+        loop_timer_set(q->link->loop, &q->link->timer, loop_now_ms(q->link->loop));
+    if (q->cancelled)
+        request_free(q);
+    else if (e == ERR_UNSUPPORTED)
         finish(q, e, NULL);
     else if (e || (q->call.elsewhere && q->call.elsewhere(msg)))
         repeat(q);
@@ -160,10 +171,26 @@ static void earlier(int64_t *at, int64_t candidate)
         *at = candidate;
 }
 
+/* Frees cancelled calls that were lost with their connection. */
+static unsigned count_sent(struct controller_link *l)
+{
+    unsigned n = 0;
+
+    list_each(node, &l->calls) {
+        struct link_request *q = list_item(node, struct link_request, node);
+
+        n += q->sent;
+        if (q->cancelled && !q->sent)
+            request_free(q);
+    }
+    return n;
+}
+
 /* Dials when there is someone to dial, hands over what waits, ends what is too late. */
 static void work(struct controller_link *l)
 {
     int64_t now = loop_now_ms(l->loop), next = INT64_MAX;
+    unsigned room = l->window ? l->window - count_sent(l) : UINT32_MAX;
 
     if (!l->channel && l->host && now >= l->redial_ms)
         dial(l);
@@ -178,8 +205,10 @@ static void work(struct controller_link *l)
         }
         if (!q->sent)
             earlier(&next, q->not_before_ms > now ? q->not_before_ms : q->deadline_ms);
-        if (!q->sent && now >= q->not_before_ms && l->channel && kf_channel_is_up(l->channel))
+        if (room && !q->sent && now >= q->not_before_ms && l->channel && kf_channel_is_up(l->channel)) {
+            room--;
             hand_over(l, q);
+        }
     }
     if (l->timer.slot) /* armed by a call that was made meanwhile */
         earlier(&next, l->timer.at_ms);
@@ -218,6 +247,10 @@ struct link_request *link_send(struct controller_link *l, const struct link_call
 
 void link_cancel(struct controller_link *l, struct link_request *q)
 {
+    if (l->window && q->sent) {
+        q->cancelled = true;
+        return;
+    }
     if (l->channel)
         kf_channel_cancel(l->channel, q);
     request_free(q);

@@ -27,6 +27,9 @@ struct link_call {
 struct controller_link *link_new(struct loop *loop, const char *client_id);
 /* How controllers are spoken to; kept. Plain text until then. */
 void link_secure(struct controller_link *l, const struct kf_security *s);
+/* At most `calls` are sent and unanswered at a time, cancelled ones included. This bounds the copies in the
+ * send buffer. Before the first call. */
+void link_set_window(struct controller_link *l, unsigned calls);
 /* Open calls end without `done`. NULL is fine. Always returns NULL. */
 struct controller_link *link_free(struct controller_link *l);
 
