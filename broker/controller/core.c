@@ -205,7 +205,9 @@ bool core_has_changed(const struct call *k, const struct partition_state *p)
 
 struct str core_shorten(struct str name)
 {
-    return str_make(name.p, name.n < TOPIC_NAME_MAX ? name.n : TOPIC_NAME_MAX);
+    enum { ILLEGAL_NAME_BYTES = 32 };
+
+    return str_make(name.p, name.n <= TOPIC_NAME_MAX ? name.n : ILLEGAL_NAME_BYTES);
 }
 
 const char *core_config_text(const struct core *c, const char *name)

@@ -159,7 +159,7 @@ const char *core_text(const struct call *k, const char *format, ...)
  * nothing is reserved, past the limits of a call. Records that are cut again stay reserved, which bounds the
  * work of refused and validate-only requests too. */
 struct refusal core_reserve(struct call *k, int64_t records, int64_t bytes);
-/* A name from a request, cut to the length of a legal topic name, for a message that is repeated. */
+/* A topic name from a request for a message; only its beginning if it is too long to be legal. */
 struct str core_shorten(struct str name);
 /* A second change of a partition in one call would be decided on its state before the first. */
 void core_note_change(struct call *k, const struct partition_state *p);

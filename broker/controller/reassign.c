@@ -207,19 +207,15 @@ static struct refusal move_partition(struct moving *m, const int32_t *ids, int32
     return fine;
 }
 
-static struct refusal alter(struct call *k, struct str name,
+static struct refusal alter(struct call *k, const struct topic_state *t,
                             const struct kf_alter_partition_reassignments_request_reassignable_partition *q,
                             bool factor_may_change)
 {
-    struct moving m = { .k = k, .t = image_topic(k->c->image, name), .id = q->partition_index };
+    struct moving m = { .k = k, .t = t, .id = q->partition_index };
     int before = k->out->n;
     struct refusal f;
 
     m.p = core_partition(m.t, m.id);
-    if (!m.t)
-        return (struct refusal){ KF_ERR_UNKNOWN_TOPIC_OR_PARTITION,
-                                 core_text(k, "Unable to find a topic named %.*s.",
-                                           STR_ARG(core_shorten(name))) };
     if (!m.p)
         return (struct refusal){ KF_ERR_UNKNOWN_TOPIC_OR_PARTITION,
                                  core_text(k, "Unable to find partition %s:%d.", m.t->name, m.id) };
@@ -246,14 +242,17 @@ void decide_alter_partition_reassignments(struct call *k, const void *request, v
     res->responses = arena_array(k->a, (size_t)r->topics_n + 1, sizeof(*res->responses));
     for (int32_t n = 0; n < r->topics_n; n++) {
         __typeof__(res->responses) t = &res->responses[res->responses_n++];
+        const struct topic_state *topic = image_topic(k->c->image, r->topics[n].name);
+        struct refusal f = { KF_ERR_UNKNOWN_TOPIC_OR_PARTITION, NULL };
 
         t->name = r->topics[n].name;
+        if (!topic)
+            f.message = core_text(k, "Unable to find a topic named %.*s.", STR_ARG(core_shorten(t->name)));
         t->partitions =
             arena_array(k->a, (size_t)r->topics[n].partitions_n + 1, sizeof(*t->partitions));
         for (int32_t p = 0; p < r->topics[n].partitions_n; p++) {
-            struct refusal f = alter(k, t->name, &r->topics[n].partitions[p],
-                                     r->allow_replication_factor_change);
-
+            if (topic)
+                f = alter(k, topic, &r->topics[n].partitions[p], r->allow_replication_factor_change);
             t->partitions[t->partitions_n++] = (__typeof__(*t->partitions)){
                 r->topics[n].partitions[p].partition_index, f.error, str_of(f.message)
             };

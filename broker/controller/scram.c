@@ -138,8 +138,8 @@ static void upsert(struct altering *x, const upsertion *u)
 
     if (!f.error)
         f = check_upsertion(x->k, u);
-    if (!f.error) /* the password is not stored, but hashing it costs as much */
-        f = core_reserve(x->k, 1, (int64_t)(u->name.n + u->salt.n + u->salted_password.n + KEYS_BYTES));
+    if (!f.error) /* hashing the password costs more than the record does */
+        f = core_reserve(x->k, 2, (int64_t)(u->name.n + u->salt.n + u->salted_password.n + KEYS_BYTES));
     tell_user(x, u->name, f.error ? f : put_upsertion(x->k, u));
 }
 
