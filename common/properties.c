@@ -2,6 +2,7 @@
 
 #include "common/buf.h"
 #include "common/fs.h"
+#include "common/map.h"
 #include "common/utf8.h"
 
 enum { FILE_BYTES_MAX = 1024 * 1024 };
@@ -13,6 +14,7 @@ struct entry {
 struct properties {
     struct entry *entries;
     size_t n, capacity;
+    struct map positions; /* by key: the index in `entries` plus one */
 };
 
 /* Reads one logical line at a time; a bad escape marks it. */
@@ -37,16 +39,21 @@ struct properties *properties_free(struct properties *p)
         mem_free(p->entries[i].value);
     }
     mem_free(p->entries);
+    map_done(&p->positions);
     mem_free(p);
     return NULL;
 }
 
 static struct entry *find(const struct properties *p, const char *key)
 {
-    for (size_t i = 0; i < p->n; i++)
-        if (strcmp(p->entries[i].key, key) == 0)
-            return &p->entries[i];
-    return NULL;
+    uintptr_t position = (uintptr_t)map_get_str(&p->positions, str_of(key));
+
+    return position ? &p->entries[position - 1] : NULL;
+}
+
+static void index_entry(struct properties *p, size_t i)
+{
+    (void)map_set(&p->positions, p->entries[i].key, strlen(p->entries[i].key), (void *)(uintptr_t)(i + 1));
 }
 
 const char *properties_get(const struct properties *p, const char *key)
@@ -70,6 +77,7 @@ void properties_set(struct properties *p, const char *key, const char *value)
         p->entries = mem_resize_array(p->entries, p->capacity, sizeof(*p->entries));
     }
     p->entries[p->n++] = (struct entry){ mem_strdup(key), mem_strdup(value) };
+    index_entry(p, p->n - 1);
 }
 
 void properties_remove(struct properties *p, const char *key)
@@ -78,10 +86,13 @@ void properties_remove(struct properties *p, const char *key)
 
     if (!e)
         return;
+    (void)map_remove(&p->positions, key, strlen(key));
     mem_free(e->key);
     mem_free(e->value);
     p->n--;
     memmove(e, e + 1, (size_t)(p->entries + p->n - e) * sizeof(*e));
+    for (size_t i = (size_t)(e - p->entries); i < p->n; i++)
+        index_entry(p, i);
 }
 
 size_t properties_n(const struct properties *p)

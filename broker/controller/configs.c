@@ -168,6 +168,9 @@ static void change_list(struct alter *a, struct str key, int8_t op, struct str v
     }
     if (!base)
         base = c->value ? c->value : "";
+    a->f = core_reserve(a->k, 0, (int64_t)(strlen(base) + value.n)); /* for the work, even without a record */
+    if (a->f.error)
+        return;
     set_config(a, key,
                str_of(op == OP_APPEND ? config_list_append(a->k->a, base, value)
                                       : config_list_subtract(a->k->a, base, value)));

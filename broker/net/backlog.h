@@ -4,7 +4,8 @@
  * The size of a response is not known before it is built, so nobody can be made to wait for room. Instead,
  * while the total exceeds the limit, the connection with the largest product of bytes and time without
  * progress is closed. A client that does not read therefore goes first. The connection that has just grown is
- * spared, so one response of any size can be sent. The brokers' own listener is exempt where there is another.
+ * spared, so one response of any size can be sent. The brokers' own listener is exempt where there is
+ * another.
  *
  * Private to broker/net; on the loop of its listeners. */
 #ifndef KLAMM_BROKER_NET_BACKLOG_H
