@@ -53,20 +53,25 @@ static bool continue_always(void *arg, size_t bytes)
     return true;
 }
 
+/* An empty transaction index has no file. */
+static void swap_files(const char *dir)
+{
+    for (int i = FILE_LOG; i <= FILE_TXNINDEX; i++) {
+        struct path live = path_of(dir, 0, (enum file_kind)i, FILE_LIVE);
+
+        (void)unlink(live.text);
+        MUST(!rename(path_of(dir, 0, (enum file_kind)i, FILE_CLEANED).text, live.text) || i == FILE_TXNINDEX);
+    }
+}
+
 static void check_and_rewrite(struct scrub_job *job)
 {
     struct scrub_job again = *job;
 
     MUST(!scrub_check(job));
     if (!scrub_rewrite(job)) {
-        MUST(!rename(path_of(job->dir, 0, FILE_LOG, FILE_CLEANED).text,
-                     path_of(job->dir, 0, FILE_LOG, FILE_LIVE).text));
-        MUST(!rename(path_of(job->dir, 0, FILE_INDEX, FILE_CLEANED).text,
-                     path_of(job->dir, 0, FILE_INDEX, FILE_LIVE).text));
-        MUST(!rename(path_of(job->dir, 0, FILE_TIMEINDEX, FILE_CLEANED).text,
-                     path_of(job->dir, 0, FILE_TIMEINDEX, FILE_LIVE).text));
+        swap_files(job->dir);
         again.segment.size = job->output.size;
-        again.checks_aborted = false;
         MUST(!scrub_check(&again));
         INVARIANT(!again.findings.bad_records && !again.findings.bad_indexes);
     }
