@@ -32,9 +32,14 @@ def alter(kind, names, configs, operation=0):
     return {"resources": [{"resource_type": kind, "resource_name": name, "configs": entries} for name in names]}
 
 
+def make_keys(prefix):
+    return {f"{prefix}{i}": "1" for i in range(4000)}
+
+
 def list_cases():
     """(title, API, request, the error codes in the response)."""
     names = [name_of(i) for i in range(TOPICS)]
+    long_names = [f"{i}".ljust(32000, "x") for i in range(250)]
     replicas = ",".join(f"{i}:1" for i in range(4000))
     throttled = "leader.replication.throttled.replicas"
     validated = {"validate_only": True, "topics": [{"name": f"v{i}", "num_partitions": 9000, "replication_factor": 1}
@@ -46,15 +51,17 @@ def list_cases():
         ("many validated partitions", "CreateTopics", validated, {POLICY_VIOLATION}),
         ("long configs", "CreateTopics", new_topics(280, 1, "long", configs=[{"name": throttled, "value": replicas}]),
          {POLICY_VIOLATION}),
-        ("a wide topic repeated", "CreatePartitions", {"topics": [{"name": "wide", "count": 1, "assignments": None}] * 20000},
-         {INVALID_PARTITIONS, INVALID_REQUEST}),
-        ("many topics", "IncrementalAlterConfigs", alter(TOPIC, names, {"unclean.leader.election.enable": "true"}), set()),
+        ("a wide topic repeated", "CreatePartitions",
+         {"topics": [{"name": "wide", "count": 1, "assignments": None}] * 20000}, {INVALID_PARTITIONS, INVALID_REQUEST}),
+        ("many topics", "IncrementalAlterConfigs",
+         alter(TOPIC, names, {"unclean.leader.election.enable": "true"}), set()),
         ("many topics", "IncrementalAlterConfigs", alter(TOPIC, names, {"min.insync.replicas": "2"}), set()),
-        ("long lists", "IncrementalAlterConfigs", alter(TOPIC, names[:280], {throttled: replicas}, APPEND), {POLICY_VIOLATION}),
-        ("many keys", "IncrementalAlterConfigs", alter(BROKER, [""], {f"a{i}": "1" for i in range(4000)}), set()),
-        ("more keys", "IncrementalAlterConfigs", alter(BROKER, [""], {f"b{i}": "1" for i in range(4000)}), {POLICY_VIOLATION}),
+        ("long lists", "IncrementalAlterConfigs",
+         alter(TOPIC, names[:280], {throttled: replicas}, APPEND), {POLICY_VIOLATION}),
+        ("many keys", "IncrementalAlterConfigs", alter(BROKER, [""], make_keys("a")), set()),
+        ("more keys", "IncrementalAlterConfigs", alter(BROKER, [""], make_keys("b")), {POLICY_VIOLATION}),
         ("a long name times keys", "IncrementalAlterConfigs",
-         alter(GROUP, [f"{i}".ljust(32000, "g") for i in range(10)], {f"k{i}": "1" for i in range(4000)}), {POLICY_VIOLATION}),
+         alter(GROUP, long_names[:10], make_keys("k")), {POLICY_VIOLATION}),
         ("nested repetitions", "IncrementalAlterConfigs",
          alter(SUBSCRIPTION, ["s"], {"match": "client_id=((a{1000}){1000}){1000}"}), {INVALID_CONFIG}),
         ("many patterns", "IncrementalAlterConfigs",
@@ -63,13 +70,14 @@ def list_cases():
             {"entity": [{"entity_type": "user", "entity_name": "u" * 32000}],
              "ops": [{"key": "producer_byte_rate", "value": 1e9}] * 10000}]}, {POLICY_VIOLATION}),
         ("many users", "AlterClientQuotas", {"entries": [
-            {"entity": [{"entity_type": "user", "entity_name": name}], "ops": [{"key": "request_percentage", "value": 50}]}
-            for name in names]}, set()),
+            {"entity": [{"entity_type": "user", "entity_name": name}],
+             "ops": [{"key": "request_percentage", "value": 50}]} for name in names]}, set()),
         ("one resource", "CreateAcls", {"creations": acls}, set()),
-        ("long names", "CreateAcls", {"creations": [{**ACL, "resource_name": f"{i}".ljust(32000, "a")} for i in range(250)]},
+        ("long names", "CreateAcls", {"creations": [{**ACL, "resource_name": name} for name in long_names]},
          {POLICY_VIOLATION}),
         ("filters that scan", "DeleteAcls",
-         {"filters": [{**ACL_FILTER, "resource_name_filter": None, "host_filter": "none"}] * 10000}, {POLICY_VIOLATION}),
+         {"filters": [{**ACL_FILTER, "resource_name_filter": None, "host_filter": "none"}] * 10000},
+         {POLICY_VIOLATION}),
         ("filters by name", "DeleteAcls",
          {"filters": [{**ACL_FILTER, "resource_name_filter": f"other{i}"} for i in range(5000)]}, set()),
         ("one resource", "DeleteAcls", {"filters": [{**ACL_FILTER, "resource_name_filter": "shared"}]}, set()),
@@ -117,8 +125,10 @@ def unread_responses_do_not_exhaust_memory():
         for i in range(partitions):
             producer.produce("t", bytes(60000), partition=i)
         assert producer.flush(WHOLE_SECONDS) == 0
-        frame = Codec("Fetch", 11).encode_request({"replica_id": -1, "max_bytes": 50 * MIB, "session_epoch": -1, "topics": [
-            {"topic": "t", "partitions": [{"partition": i, "partition_max_bytes": MIB} for i in range(partitions)]}]})
+        wanted = [{"partition": i, "partition_max_bytes": MIB} for i in range(partitions)]
+        frame = Codec("Fetch", 11).encode_request({
+            "replica_id": -1, "max_bytes": 50 * MIB, "session_epoch": -1,
+            "topics": [{"topic": "t", "partitions": wanted}]})
         before = peak_mib(c.broker(1))
         for _ in range(clients):
             idle = held.enter_context(dial(c))

@@ -67,11 +67,13 @@ def request_time_is_throttled_in_every_response():
         alter_quota(c, {"client-id": "slow"}, "request_percentage", 1e-6)
         until(lambda: call(c, "slow", "Metadata", METADATA)["throttle_time_ms"], WHOLE_SECONDS, "the quota applies")
         topic = {"name": "q", "topic": "q"}
-        fetch = {"replica_id": -1, "max_bytes": 1000, "topics": [{**topic, "partitions": [{"current_leader_epoch": -1}]}]}
+        fetch = {"replica_id": -1, "max_bytes": 1000,
+                 "topics": [{**topic, "partitions": [{"current_leader_epoch": -1}]}]}
         for api, version, message in (
-                ("Metadata", None, METADATA), ("Metadata", 3, METADATA), ("ListGroups", None, {}), ("Fetch", 11, fetch),
-                ("Fetch", 12, {**fetch, "max_wait_ms": 10, "min_bytes": 1}),
-                ("Produce", 9, {"acks": 1, "timeout_ms": 1000, "topic_data": [{**topic, "partition_data": [{"records": b""}]}]}),
+                ("Metadata", None, METADATA), ("Metadata", 3, METADATA), ("ListGroups", None, {}),
+                ("Fetch", 11, fetch), ("Fetch", 12, {**fetch, "max_wait_ms": 10, "min_bytes": 1}),
+                ("Produce", 9, {"acks": 1, "timeout_ms": 1000,
+                                "topic_data": [{**topic, "partition_data": [{"records": b""}]}]}),
                 ("ListPartitionReassignments", None, {"timeout_ms": 30000, "topics": None}),
                 ("IncrementalAlterConfigs", None, {"resources": [{"resource_type": 2, "resource_name": "q"}]}),
                 ("RenewDelegationToken", None, {"hmac": b"x"})):
@@ -82,7 +84,7 @@ def request_time_is_throttled_in_every_response():
         _, seconds = time_two_requests(c, "slow", lambda client: client.call("Metadata", METADATA, 1))
         assert seconds > CAP_MS / 1000 - TIMER_SLACK, seconds
         alter_quota(c, {"client-id": "slow"}, "request_percentage", None)
-        until(lambda: call(c, "slow", "Metadata", METADATA)["throttle_time_ms"] == 0, WHOLE_SECONDS, "the quota is gone")
+        until(lambda: call(c, "slow", "Metadata", METADATA)["throttle_time_ms"] == 0, WHOLE_SECONDS, "no quota")
 
 
 def costly_requests_use_up_a_quota_that_cheap_ones_do_not():
@@ -113,7 +115,8 @@ def mutations_are_refused_or_delayed():
         grow = {"timeout_ms": 30000, "topics": [{"name": "q", "count": 2, "assignments": None}]}
         delete = {"timeout_ms": 30000, "topics": [{"name": "first", "topic_id": NO_UUID}], "topic_names": ["first"]}
         for api, version, message, results, expected in (
-                ("CreatePartitions", 3, grow, "results", THROTTLED), ("DeleteTopics", 5, delete, "responses", THROTTLED),
+                ("CreatePartitions", 3, grow, "results", THROTTLED),
+                ("DeleteTopics", 5, delete, "responses", THROTTLED),
                 ("CreatePartitions", 2, grow, "results", 0), ("DeleteTopics", 4, delete, "responses", 0)):
             response = call(c, "test", api, message, version)
             assert response[results][0]["error_code"] == expected and response["throttle_time_ms"] > 200000, response
