@@ -71,23 +71,21 @@ static const char *topic_refusal(const struct call *c, const struct config_set *
 /* What a group may choose lies between two properties of the node. */
 static const struct bound {
     const char *key, *low, *high;
-    bool if_set; /* the node's own value may lie outside */
 } bounds[] = {
-#define BETWEEN(of, what, if_set)                                                                  \
-    { #of "." what, "group." #of ".min." what, "group." #of ".max." what, if_set }
-    BETWEEN(consumer, "heartbeat.interval.ms", false),
-    BETWEEN(consumer, "session.timeout.ms", false),
-    BETWEEN(consumer, "assignment.interval.ms", true),
-    BETWEEN(share, "heartbeat.interval.ms", false),
-    BETWEEN(share, "session.timeout.ms", false),
-    BETWEEN(share, "record.lock.duration.ms", false),
-    BETWEEN(share, "delivery.count.limit", false),
-    BETWEEN(share, "partition.max.record.locks", false),
-    BETWEEN(share, "assignment.interval.ms", true),
-    BETWEEN(streams, "heartbeat.interval.ms", false),
-    BETWEEN(streams, "session.timeout.ms", false),
-    { "streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas", false },
-    BETWEEN(streams, "assignment.interval.ms", true),
+#define BETWEEN(of, what) { #of "." what, "group." #of ".min." what, "group." #of ".max." what }
+    BETWEEN(consumer, "heartbeat.interval.ms"),
+    BETWEEN(consumer, "session.timeout.ms"),
+    BETWEEN(consumer, "assignment.interval.ms"),
+    BETWEEN(share, "heartbeat.interval.ms"),
+    BETWEEN(share, "session.timeout.ms"),
+    BETWEEN(share, "record.lock.duration.ms"),
+    BETWEEN(share, "delivery.count.limit"),
+    BETWEEN(share, "partition.max.record.locks"),
+    BETWEEN(share, "assignment.interval.ms"),
+    BETWEEN(streams, "heartbeat.interval.ms"),
+    BETWEEN(streams, "session.timeout.ms"),
+    { "streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas" },
+    BETWEEN(streams, "assignment.interval.ms"),
 };
 
 static int64_t node_number(const struct call *c, const char *name)
@@ -102,10 +100,11 @@ static int64_t node_number(const struct call *c, const char *name)
 static const char *bound_refusal(const struct call *c, const struct config_set *s,
                                  const struct bound *b)
 {
-    int64_t v = number_in_force(c, s, config_group_key(b->key));
+    int64_t v;
 
-    if (b->if_set && !config_set_get(s, b->key))
+    if (!config_set_get(s, b->key)) /* the node's own values were checked at its start */
         return NULL;
+    v = number_in_force(c, s, config_group_key(b->key));
     if (b->low && v < node_number(c, b->low))
         return core_text(c, "%s must be greater than or equal to %s", b->key, b->low);
     return v > node_number(c, b->high)
@@ -115,15 +114,20 @@ static const char *bound_refusal(const struct call *c, const struct config_set *
 
 static const char *group_refusal(const struct call *c, const struct config_set *s)
 {
-    static const char *const kinds[] = { "consumer", "share", "streams" };
+    static const char *const kinds[][2] = {
+        { "consumer.session.timeout.ms", "consumer.heartbeat.interval.ms" },
+        { "share.session.timeout.ms", "share.heartbeat.interval.ms" },
+        { "streams.session.timeout.ms", "streams.heartbeat.interval.ms" },
+    };
     const char *message = NULL;
 
     for (size_t n = 0; n < ARRAY_LEN(bounds) && !message; n++)
         message = bound_refusal(c, s, &bounds[n]);
     for (size_t n = 0; n < ARRAY_LEN(kinds) && !message; n++) {
-        const char *session = core_text(c, "%s.session.timeout.ms", kinds[n]);
-        const char *beat = core_text(c, "%s.heartbeat.interval.ms", kinds[n]);
+        const char *session = kinds[n][0], *beat = kinds[n][1];
 
+        if (!config_set_get(s, session) && !config_set_get(s, beat))
+            continue;
         if (number_in_force(c, s, config_group_key(session)) <=
             number_in_force(c, s, config_group_key(beat)))
             message = core_text(c, "%s must be greater than %s", session, beat);

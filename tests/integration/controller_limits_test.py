@@ -1,7 +1,8 @@
-"""Requests whose effect on the controller is large, or much larger than the request; and responses that are not read.
-
-largest_request_test.py enlarges one field of each API. The requests here change much metadata."""
+"""Requests whose effect on the controller is large, or much larger than the request, and clients that make a
+broker hold memory. largest_request_test.py enlarges one field of each API; the requests here change much metadata."""
+import signal
 import socket
+import struct
 from contextlib import ExitStack, suppress
 
 from confluent_kafka import Producer
@@ -12,7 +13,7 @@ from largest_requests import MIB, name_of
 from nodes import BROKER_PORT
 from overload_test import log_text, peak_mib
 from replication_test import LONG, WHOLE_SECONDS, Cluster, write
-from wire import NO_UUID, Codec, Connection
+from wire import NO_UUID, Codec, Connection, Encoded
 
 INVALID_PARTITIONS, INVALID_CONFIG, INVALID_REQUEST, POLICY_VIOLATION, NOT_NEEDED = 37, 40, 42, 44, 84
 RECORDS_MAX = 10000
@@ -52,7 +53,8 @@ def list_cases():
         ("long configs", "CreateTopics", new_topics(280, 1, "long", configs=[{"name": throttled, "value": replicas}]),
          {POLICY_VIOLATION}),
         ("a wide topic repeated", "CreatePartitions",
-         {"topics": [{"name": "wide", "count": 1, "assignments": None}] * 20000}, {INVALID_PARTITIONS, INVALID_REQUEST}),
+         {"topics": [{"name": "wide", "count": 1, "assignments": None}] * 20000},
+         {INVALID_PARTITIONS, INVALID_REQUEST}),
         ("many topics", "IncrementalAlterConfigs",
          alter(TOPIC, names, {"unclean.leader.election.enable": "true"}), set()),
         ("many topics", "IncrementalAlterConfigs", alter(TOPIC, names, {"min.insync.replicas": "2"}), set()),
@@ -159,5 +161,42 @@ def parked_requests_do_not_starve_producers():
         assert not write(c, "t", 4, 900000)
 
 
+@long
+def decoded_requests_that_wait_are_counted():
+    """Each Fetch has 1.6 MB, and several times that once it is decoded."""
+    frame = Codec("Fetch", 4).encode_request({
+        "replica_id": -1, "max_wait_ms": 3600000, "min_bytes": 1 << 30, "max_bytes": MIB,
+        "topics": [{"topic": "t", "partitions": Encoded(99000, struct.pack(">iqi", 0, 0, MIB) * 99000)}]})
+    with Cluster({**LONG, "queued.max.request.bytes": 256 * MIB}, brokers=("klamm",)) as c, ExitStack() as held:
+        c.topic("t", replicas=[[1]])
+        for _ in range(100):
+            held.enter_context(dial(c)).socket.sendall(frame)
+        until(lambda: "connection_evicted" in log_text(c.broker(1)), WHOLE_SECONDS, "a connection is closed")
+        assert not write(c, "t", 1)
+
+
+def abandoned_forwarded_requests_do_not_pile_up():
+    """The controller does not read, while clients send 400 MB for it and disconnect."""
+    frame = Codec("DeleteTopics").encode_request({"topics": [{"name": "x" * 32000}] * 125})
+    with Cluster({**LONG, "broker.session.timeout.ms": 600000}, brokers=("klamm",)) as c:
+        c.topic("t", replicas=[[1]])
+        before = peak_mib(c.broker(1))
+        c.controllers[0].signal(signal.SIGSTOP)
+        try:
+            for _ in range(100):
+                with dial(c) as client:
+                    client.socket.sendall(frame)
+                    client.socket.shutdown(socket.SHUT_WR)
+                    assert not client.socket.recv(1)
+        finally:
+            c.controllers[0].signal(signal.SIGCONT)
+        c.topic("later", replicas=[[1]])
+        grown = peak_mib(c.broker(1)) - before
+        assert grown < 100, grown
+    return f"the broker grew by {grown} MiB"
+
+
 if __name__ == "__main__":
-    run([unread_responses_do_not_exhaust_memory, parked_requests_do_not_starve_producers, large_changes_are_bounded])
+    run([unread_responses_do_not_exhaust_memory, parked_requests_do_not_starve_producers,
+         decoded_requests_that_wait_are_counted, abandoned_forwarded_requests_do_not_pile_up,
+         large_changes_are_bounded])
