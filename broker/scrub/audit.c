@@ -15,11 +15,12 @@ static void report(struct audit *a, const char *problem, bool contradicts)
     a->contradicts |= contradicts;
 }
 
-static err_t read_file(const struct scrub_job *job, enum file_kind kind, struct buf *ret)
+static err_t read_file(struct audit *a, enum file_kind kind, struct buf *ret)
 {
-    struct path path = path_of(job->dir, job->segment.base, kind, FILE_LIVE);
+    struct path path = path_of(a->job->dir, a->job->segment.base, kind, FILE_LIVE);
     err_t e = fs_read_all(fs_posix(), path.text, FILE_BYTES_MAX, ret);
 
+    a->lacks_resources |= e == ERR_NOMEM;
     if (e)
         buf_clear(ret);
     return e;
@@ -31,8 +32,8 @@ static bool load_open_transactions(struct audit *a)
     struct producer_state all = { 0 };
     OWNED_BUF file = { 0 };
     struct producer_view view;
-    bool is_valid = !read_file(a->job, FILE_SNAPSHOT, &file) &&
-    !producer_snapshot_decode(&all, buf_slice(&file));
+    bool is_valid = !read_file(a, FILE_SNAPSHOT, &file) &&
+                    !producer_snapshot_decode(&all, buf_slice(&file));
 
     for (size_t at = 0; is_valid && producer_state_next(&all, &at, &view);)
         is_valid = view.last_offset < a->job->segment.base && view.txn_first_offset < a->job->segment.base;
@@ -43,12 +44,12 @@ static bool load_open_transactions(struct audit *a)
     return is_valid;
 }
 
-void audit_load(struct audit *a, const struct scrub_job *job)
+err_t audit_load(struct audit *a, const struct scrub_job *job)
 {
     *a = (struct audit){ .job = job, .max_timestamp = -1, .last_time_entry = -1 };
-    (void)read_file(job, FILE_INDEX, &a->offsets);
-    (void)read_file(job, FILE_TIMEINDEX, &a->times);
-    (void)read_file(job, FILE_TXNINDEX, &a->aborted_file);
+    (void)read_file(a, FILE_INDEX, &a->offsets);
+    (void)read_file(a, FILE_TIMEINDEX, &a->times);
+    (void)read_file(a, FILE_TXNINDEX, &a->aborted_file);
     a->knows_producers = !job->segment.base || load_open_transactions(a);
     a->producers.next_offset = job->segment.base;
     if (job->segment.indexes_pending) /* an entry may be half written */
@@ -57,6 +58,7 @@ void audit_load(struct audit *a, const struct scrub_job *job)
         report(a, "the transaction index is corrupt", false);
         buf_clear(&a->aborted_file);
     }
+    return a->lacks_resources ? ERR_NOMEM : ERR_OK;
 }
 
 void audit_done(struct audit *a)
@@ -81,8 +83,8 @@ static void audit_offset_entries(struct audit *a, const struct scrub_batch *b)
         report(a, "the offset index is incomplete", false);
     for (; (a->offsets_at + 1) * OFFSET_ENTRY <= a->offsets.n; a->offsets_at++) {
         const uint8_t *entry = a->offsets.p + a->offsets_at * OFFSET_ENTRY;
-        int64_t offset = a->job->segment.base + (int32_t)be32_get(entry),
-        position = (int32_t)be32_get(entry + 4);
+        int64_t offset = a->job->segment.base + (int32_t)be32_get(entry);
+        int64_t position = (int32_t)be32_get(entry + 4);
 
         if (position > b->position)
             break;

@@ -19,11 +19,13 @@ struct audit {
     bool knows_producers;             /* a snapshot gave their state at the segment's base */
     struct buf aborted;               /* what the transaction index should hold */
     const char *problem;              /* the first one; NULL if none */
+    bool lacks_resources;             /* a file was not read for want of memory or descriptors */
     bool contradicts;                 /* an entry describes a batch that is not there */
 };
 
-/* Reads the index files and the producer snapshot of the job's segment. */
-void audit_load(struct audit *a, const struct scrub_job *job);
+/* Reads the index files and the producer snapshot of the job's segment. ERR_NOMEM if memory or descriptors
+ * are short; audit_done is needed in any case. */
+err_t audit_load(struct audit *a, const struct scrub_job *job);
 void audit_done(struct audit *a);
 
 void audit_batch(struct audit *a, const struct scrub_batch *b);

@@ -163,7 +163,8 @@ err_t scrub_check(struct scrub_job *job)
     int64_t expected = job->segment.base;
     err_t e = scrub_reader_open(&reader, job);
 
-    audit_load(&c.audit, job);
+    if (audit_load(&c.audit, job))
+        e = ERR_NOMEM;
     while (!e && !(e = scrub_reader_next(&reader, &batch))) {
         check_batch(&c, &batch, expected, reader.skipped);
         expected = batch.head.last + 1;

@@ -52,7 +52,8 @@ struct scrub_job {
     struct scrub_output output;
 };
 
-/* Fills `findings`. ERR_CLOSED if cancelled, ERR_NOT_FOUND if the segment is gone. */
+/* Fills `findings`. ERR_CLOSED if cancelled, ERR_NOT_FOUND if the segment is gone, ERR_NOMEM if memory or
+ * descriptors are short. */
 err_t scrub_check(struct scrub_job *job);
 /* After scrub_check, for a sealed segment. Fills `output`. On failure no file remains, and the error is
  *   ERR_UNREACHABLE  no peer supplied a missing batch

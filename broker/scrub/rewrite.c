@@ -126,7 +126,11 @@ err_t scrub_rewrite(struct scrub_job *job)
         return e;
     }
     epochs_clear(&job->findings.epochs);
-    audit_load(&w.audit, job);
+    if (audit_load(&w.audit, job)) {
+        audit_done(&w.audit);
+        scrub_reader_close(&w.reader);
+        return ERR_NOMEM;
+    }
     e = clean_writer_open(&w.writer, fs_posix(), job->dir, job->segment.base, job->index_interval);
     while (!e)
         e = copy_next(&w);

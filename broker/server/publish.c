@@ -36,9 +36,9 @@ static void note_all_topics(struct broker *b)
 
 static void note_broker_config(struct broker *b)
 {
-    b->config_changed = true;
-    if (b->published)
+    if (b->published && !b->config_changed)
         note_all_topics(b);
+    b->config_changed = true;
 }
 
 void broker_note_change(void *broker, const struct image_change *c)

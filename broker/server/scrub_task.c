@@ -25,6 +25,11 @@ static struct partition *find_owner(const struct scrub_task *t, const struct bro
     return p && log_has_segment(p->log, t->segment, &t->job.segment) ? p : NULL;
 }
 
+bool scrub_task_is_obsolete(const struct scrub_task *t, const struct broker *b)
+{
+    return !find_owner(t, b);
+}
+
 /* Eligible replicas come first. */
 static void add_peers(struct scrub_job *job, const struct broker *b, const struct partition *p)
 {
@@ -107,9 +112,8 @@ static enum scrub_outcome keep_damaged(struct scrub_task *t, struct broker *b, s
     if (!t->segment->trust.reported)
         replica_status_event(b, p, REPLICA_DAMAGED, "%s; not repaired: %s",
                              found->reason.text[0] ? found->reason.text : "a segment cannot be read",
-                             e == ERR_UNREACHABLE ||
-                             e == ERR_CONFLICT ? "no other replica can supply the records"
-                                                                       : err_text(e));
+                             e == ERR_UNREACHABLE || e == ERR_CONFLICT
+                                 ? "no other replica can supply the records" : err_text(e));
     t->segment->trust.reported = true;
     return t->job.is_replicated || !found->bad_records ? SCRUB_NEEDS_RETRY : SCRUB_DONE;
 }
@@ -120,7 +124,7 @@ enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, er
     struct partition *p = find_owner(t, b);
     struct segment *s = t->segment;
 
-    if (!p || e == ERR_CLOSED)
+    if (!p || e == ERR_CLOSED || e == ERR_NOMEM)
         return SCRUB_DONE;
     if (e) {
         found->bad_records = true;
@@ -202,6 +206,8 @@ enum scrub_outcome scrub_task_rewritten(struct scrub_task *t, struct broker *b, 
         scrub_discard(&t->job);
     if (!p || e == ERR_CLOSED)
         return SCRUB_DONE;
+    if (e == ERR_NOMEM)
+        return SCRUB_NEEDS_RETRY;
     if (!e)
         return swap_in(t, b, p);
     if (e == ERR_CONFLICT && directories_replace(b, p, DAMAGE_FOREIGN, 0))

@@ -28,7 +28,7 @@ enum scrub_outcome {
     SCRUB_DONE,
     SCRUB_REPAIRED,
     SCRUB_NEEDS_REWRITE,
-    SCRUB_NEEDS_RETRY, /* peers may help later */
+    SCRUB_NEEDS_RETRY, /* peers may help later, or resources were short */
 };
 
 /* NULL unless the partition's log is open and usable. */
@@ -37,6 +37,8 @@ struct partition *scrub_find_partition(const struct broker *b, const struct part
 /* Prepares scrub_check. ERR_BUSY: try again shortly. */
 err_t scrub_task_begin(struct scrub_task *t, struct broker *b, struct partition *p, struct segment *s,
                        struct scrub_links *links);
+/* Whether its segment has been deleted, replaced or truncated since. */
+bool scrub_task_is_obsolete(const struct scrub_task *t, const struct broker *b);
 /* `e` is the result of scrub_check. */
 enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, err_t e);
 /* Prepares scrub_rewrite. ERR_BUSY: try again shortly. Any other error goes to scrub_task_rewritten. */

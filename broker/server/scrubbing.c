@@ -12,6 +12,7 @@
 enum {
     FIRST_PASS_MS = 2000,
     BUSY_MS = 10,
+    WATCH_MS = 1000, /* a check holds its segment open, and with it the space of a deleted one */
     RETRY_MS_MIN = 1000, RETRY_MS_MAX = 10 * 60 * 1000,
     VERIFY_BYTES_PER_SECOND = 128 * 1024 * 1024,
     EMPTY_LOGS_PER_STEP = 1000,
@@ -144,11 +145,11 @@ static void on_retry_due(struct loop_timer *t)
             log_retry_damaged(p->log);
 }
 
-static void end_task(struct scrubbing *s, enum scrub_outcome outcome, bool cancelled)
+static void end_task(struct scrubbing *s, enum scrub_outcome outcome, err_t e)
 {
     const struct scrub_job *job = &s->task.job;
 
-    if (s->task_in_pass && !cancelled) {
+    if (s->task_in_pass && e != ERR_CLOSED && e != ERR_NOMEM) {
         current_item(s)->from = job->segment.next;
         s->pass_bytes += job->segment.size;
         s->progress.bytes_uncompared += job->findings.uncompared_bytes;
@@ -164,7 +165,7 @@ static void end_task(struct scrubbing *s, enum scrub_outcome outcome, bool cance
     scrub_task_end(&s->task);
     s->phase = IDLE;
     s->task_in_pass = false;
-    loop_timer_in(s->b->loop, &s->step, 0);
+    loop_timer_in(s->b->loop, &s->step, e == ERR_NOMEM ? RETRY_MS_MIN : 0);
     replica_status_changed(s->b);
 }
 
@@ -178,7 +179,7 @@ static void on_job_ended(void *arg, err_t e)
     outcome = s->phase == CHECKING ? scrub_task_checked(&s->task, s->b, e)
                                    : scrub_task_rewritten(&s->task, s->b, e);
     if (outcome != SCRUB_NEEDS_REWRITE) {
-        end_task(s, outcome, e == ERR_CLOSED);
+        end_task(s, outcome, e);
         return;
     }
     s->phase = SEALING;
@@ -211,6 +212,7 @@ static void start_check(struct scrubbing *s, struct partition *p, struct segment
             s->phase = CHECKING;
             s->task_in_pass = in_pass;
             s->task_is_paced = in_pass;
+            loop_timer_in(s->b->loop, &s->step, WATCH_MS);
             return;
         }
         scrub_task_end(&s->task);
@@ -269,6 +271,10 @@ static void on_step(struct loop_timer *t)
 
     if (s->phase == SEALING)
         start_rewrite(s);
+    else if (s->phase == CHECKING && scrub_task_is_obsolete(&s->task, s->b))
+        scrub_worker_cancel(s->worker);
+    else if (s->phase == CHECKING)
+        loop_timer_in(s->b->loop, t, WATCH_MS);
     else if (s->phase == IDLE && !start_urgent(s) && !continue_pass(s))
         scrub_links_close(s->links);
 }

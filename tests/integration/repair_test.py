@@ -1,7 +1,10 @@
 """The scrub's settings and metrics, and repairs beyond the damage matrix: crashes, compaction, accepted loss."""
 import os
 import random
+import shutil
 import time
+from contextlib import suppress
+from pathlib import Path
 
 import compaction_test as compaction
 import exposition
@@ -92,6 +95,39 @@ def the_scrub_follows_its_rate_and_reports_repairs_as_metrics():
         c.check_equal("t")
 
 
+def the_scrub_releases_the_segment_of_a_deleted_topic():
+    def open_segments():
+        links = []
+        for link in Path(f"/proc/{node.process.pid}/fd").iterdir():
+            with suppress(FileNotFoundError):
+                links.append(os.readlink(link))
+        return [path for path in links if "/gone-0" in path]
+
+    settings = {RATE: 1, "klamm.scrub.interval.ms": 1000, "log.segment.delete.delay.ms": 100}
+    with Cluster({**SETTINGS, **settings}, brokers=("klamm",)) as c:
+        c.topic("gone", replicas=[[1]])
+        assert not write(c, "gone", 10)
+        node = c.broker(1)
+        wait_for_scrub(node, lambda s: s["running"], "a slow pass")
+        admin = c.admin()
+        admin.delete_topics(["gone"])["gone"].result()
+        wait_for_scrub(node, lambda s: not s["running"], "the pass ends")
+        until(lambda: not open_segments(), WHOLE_SECONDS, "the segment is closed")
+
+
+def a_sole_replica_whose_directory_vanished_is_reported():
+    with Cluster(SETTINGS, brokers=("klamm",)) as c:
+        c.topic("t", replicas=[[1]])
+        assert not write(c, "t", 10)
+        node = c.broker(1)
+        assert node.terminate()
+        shutil.rmtree(node.dir / "data/t-0")
+        node.start()
+        events = until(lambda: (read_status(node) or {}).get("events"), WHOLE_SECONDS, "the loss is reported")
+        assert events[0]["kind"] == "replica_damaged" and "offset 10" in events[0]["message"], events
+        assert not write(c, "t", 1)
+
+
 def a_compacted_replica_is_repaired():
     rng = random.Random(SEED)
     with Cluster({**compaction.QUICK, **SETTINGS}) as c:
@@ -153,5 +189,6 @@ def a_killed_replica_recovers_from_every_damage():
 
 if __name__ == "__main__":
     run([the_scrub_follows_its_rate_and_reports_repairs_as_metrics, a_compacted_replica_is_repaired,
+         the_scrub_releases_the_segment_of_a_deleted_topic, a_sole_replica_whose_directory_vanished_is_reported,
          a_sole_replica_is_truncated_only_when_the_operator_accepts_the_loss,
          a_killed_replica_recovers_from_every_damage])
