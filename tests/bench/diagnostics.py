@@ -27,6 +27,7 @@ import operations
 import reading
 import records
 import replicated
+import scrub
 import secure
 import transactions
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -56,7 +57,8 @@ def print_creations(secured: bool, quick: bool) -> None:
 
 
 ALONE = {"C1": partial(print_creations, False), "C1-secured": partial(print_creations, True), "C2": operations.c2,
-         "C3": operations.c3, "C4": control.c4, "C5": control.c5, "C6": operations.c6}
+         "C3": operations.c3, "C4": control.c4, "C5": control.c5, "C6": operations.c6,
+         "scrub": scrub.measure_scrub}
 NAMES = [*COMPARED, *ALONE]
 
 
