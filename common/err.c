@@ -31,6 +31,8 @@ err_t err_from_errno(int error)
     case 0:
         return ERR_OK;
     case ENOMEM:
+    case EMFILE:
+    case ENFILE:
         return ERR_NOMEM;
     case ENOSPC:
     case EDQUOT:

@@ -12,9 +12,11 @@
 #ifndef KLAMM_COMMON_ERR_H
 #define KLAMM_COMMON_ERR_H
 
+#include <stdbool.h>
+
 #define ERR_LIST(X)                                                         \
     X(OK, "ok")                                                             \
-    X(NOMEM, "out of memory")                                               \
+    X(NOMEM, "out of memory or file descriptors")                           \
     X(IO, "storage failed")                                                 \
     X(NO_SPACE, "no space left on the volume")                              \
     X(CORRUPT, "stored bytes do not match their checksum or format")        \
@@ -47,9 +49,15 @@ const char *err_text(err_t e);
 const char *err_name(err_t e);
 
 /* The failure that an errno value stands for (ENOSPC and EDQUOT are NO_SPACE,
- * ENOENT is NOT_FOUND, EEXIST is EXISTS, ECONNREFUSED and kin are UNREACHABLE,
- * anything else IO). 0 is OK. */
+ * EMFILE and ENFILE are NOMEM, ENOENT is NOT_FOUND, EEXIST is EXISTS,
+ * ECONNREFUSED and kin are UNREACHABLE, anything else IO). 0 is OK. */
 err_t err_from_errno(int error);
+
+/* Space, memory or descriptors ran out. The device is sound, and a later attempt can succeed. */
+static inline bool err_is_shortage(err_t e)
+{
+    return e == ERR_NO_SPACE || e == ERR_NOMEM;
+}
 
 /* One sentence for humans: which field, which value, which rule. */
 struct why {

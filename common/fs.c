@@ -102,7 +102,9 @@ static err_t posix_pwritev(struct fs *fs, int fd, const struct iovec *v, int cou
 static err_t posix_sync(struct fs *fs, int fd, bool data_only)
 {
     (void)fs;
-    return (data_only ? fdatasync(fd) : fsync(fd)) < 0 ? err_from_errno(errno) : ERR_OK;
+    if (!(data_only ? fdatasync(fd) : fsync(fd)))
+        return ERR_OK;
+    return errno == ENOMEM ? ERR_IO : err_from_errno(errno); /* callers retry after ERR_NOMEM */
 }
 
 static err_t posix_truncate(struct fs *fs, int fd, int64_t size)

@@ -45,9 +45,11 @@ static err_t append_prepare(struct log *l, const struct batch_run *r, int64_t no
 
     INVARIANT(r->count > 0 && r->bytes > 0 && l->end <= r->first && r->first <= r->last);
     l->used = true;
+    if (!log_active(l)->dirty && !file_cache_may_dirty(l->cache))
+        return ERR_NOMEM;
     if (log_roll_due(l, r->bytes, r->last, r->max_timestamp, now_ms))
         e = log_roll(l, next_base(l, r), now_ms);
-    if (e == ERR_BUSY && goes_on(l, r))
+    if ((e == ERR_BUSY || e == ERR_NOMEM) && goes_on(l, r))
         e = ERR_OK;
     if (!e)
         e = segment_load(log_active(l));

@@ -7,6 +7,7 @@
 #include "broker/log/names.h"
 #include "broker/log/txn_index.h"
 #include "common/clock.h"
+#include "common/fs_memory.h"
 #include "common/invariant.h"
 
 struct chore {
@@ -32,6 +33,8 @@ struct chore {
     char *name;                /* chore_replace, */
     uint32_t turn;             /* which of them is newer */
     struct buf content;
+    bool holds;                /* it uses the descriptor of `segment` */
+    bool keeps_fd;             /* the cache has room for `fd` */
     int fd;                    /* what chore_prepare or chore_create has made; else -1 */
 };
 
@@ -39,7 +42,7 @@ enum { READ_IN_BYTES = 4096 };
 
 struct chores {
     struct list todo, over;
-    struct list refused;       /* for want of space */
+    struct list refused;       /* for want of space or descriptors */
 };
 
 /* Behind all offsets: what a start does with a half cleaned segment concerns those above it. */
@@ -65,12 +68,33 @@ static struct chore *chore_new(struct log *l, err_t (*run)(struct chore *c), str
 static void chore_free(struct chore *c)
 {
     list_remove(&c->node);
+    if (c->holds)
+        segment_release(c->segment);
     segment_unref(c->segment);
     (void)fs_close(c->fs, c->fd);
     buf_done(&c->content);
     mem_free(c->name);
     mem_free(c->dir);
     mem_free(c);
+}
+
+static void hold_segment(struct chore *c)
+{
+    c->holds = true;
+    (void)segment_hold(c->segment);
+}
+
+/* Thousands of files can be made before the owner takes them over, so each needs a reservation. */
+static void reserve_fd(struct log *l, struct chore *c)
+{
+    c->keeps_fd = file_cache_reserve(l->cache);
+    l->reserved += c->keeps_fd;
+}
+
+static void unreserve_fd(struct log *l)
+{
+    l->reserved--;
+    file_cache_unreserve(l->cache, 1);
 }
 
 /* On the owner's thread: `c` was done, and is freed. */
@@ -85,7 +109,7 @@ static void take_over(struct log *l, struct chore *c)
 static void made(struct log *l, struct chore *c)
 {
     (void)l;
-    c->segment->unnamed = c->segment->index.unmade = false;
+    c->segment->unnamed = c->segment->index.unmade = c->segment->index.cold = false;
 }
 
 static void prepared(struct log *l, struct chore *c)
@@ -101,8 +125,15 @@ static void created(struct log *l, struct chore *c)
 {
     c->segment->unnamed = false;
     c->segment->index.unmade = l->flusher != NULL;
+    if (!c->keeps_fd)
+        return;
+    unreserve_fd(l);
+    if (c->segment->fd >= 0)
+        return;
     c->segment->fd = c->fd;
     c->fd = -1;
+    c->segment->expects_appends = true;
+    file_cache_note_open(c->segment, c->segment->fd);
 }
 
 /* With the last one the file says all. */
@@ -156,6 +187,8 @@ static err_t put(struct log *l, struct chore *c)
         return ERR_OK;
     }
     e = c->run(c);
+    if (e && c->keeps_fd)
+        unreserve_fd(l);
     if (e && c->done == aborted_done)
         aborted_done(l, c);
     if (e)
@@ -289,17 +322,27 @@ static err_t make_indexes(struct chore *c)
     return e ? e : make_file(c, FILE_TIMEINDEX);
 }
 
+/* Passes on `e`, the result of opening c->fd. */
+static err_t close_unreserved(struct chore *c, err_t e)
+{
+    if (!c->keeps_fd) {
+        (void)fs_close(c->fs, c->fd);
+        c->fd = -1;
+    }
+    return e;
+}
+
 static err_t prepare(struct chore *c)
 {
     struct path p = prepared_path(c->dir);
     err_t e = make_indexes(c);
 
-    return e ? e : fs_open(c->fs, p.text, O_RDWR | O_CREAT | O_TRUNC, 0644, &c->fd);
+    return e ? e : close_unreserved(c, fs_open(c->fs, p.text, O_RDWR | O_CREAT | O_TRUNC, 0644, &c->fd));
 }
 
 static err_t create(struct chore *c)
 {
-    return segment_create(c->fs, c->dir, c->base, &c->fd);
+    return close_unreserved(c, segment_create(c->fs, c->dir, c->base, &c->fd));
 }
 
 /* No partition that is known here: not ours to touch. */
@@ -333,7 +376,7 @@ static err_t make(struct chore *c)
     err_t e = c->dir_made ? ERR_OK : make_dir(c);
 
     c->dir_made |= !e;
-    return e ? e : fs_open(c->fs, p.text, O_RDWR | O_CREAT | O_EXCL, 0644, &c->fd);
+    return e ? e : close_unreserved(c, fs_open(c->fs, p.text, O_RDWR | O_CREAT | O_EXCL, 0644, &c->fd));
 }
 
 /* A second try finds that it has its name. */
@@ -427,6 +470,7 @@ err_t chore_trim(struct log *l, struct segment *s)
         return ERR_OK;
     s->room = 0;
     c = chore_new(l, trim, s);
+    hold_segment(c);
     c->size = s->size;
     return put(l, c);
 }
@@ -453,6 +497,7 @@ err_t chore_cut(struct log *l, struct segment *s, int64_t offset, bool sync)
 {
     struct chore *c = chore_new(l, cut, s);
 
+    hold_segment(c);
     aborted_waits(c, offset);
     c->offset = offset;
     c->size = s->size;
@@ -504,6 +549,7 @@ static err_t put_maker(struct log *l, err_t (*run)(struct chore *c), struct segm
     s->unnamed = s->index.unmade = true;
     s->txn_bytes = 0;
     c->done = created;
+    reserve_fd(l, c);
     return put_first(l, c);
 }
 
@@ -545,21 +591,69 @@ void chore_prepare(struct log *l)
     l->prepared = LOG_PREPARES;
     c = chore_new(l, prepare, log_active(l));
     c->done = prepared;
+    reserve_fd(l, c);
     (void)put(l, c);
 }
 
-/* It was closed when the log fell silent. */
-bool chore_take_prepared(struct log *l, struct segment *s)
+void chore_close_prepared(struct log *l)
+{
+    if (l->prepared_fd < 0)
+        return;
+    (void)fs_close(l->fs, l->prepared_fd);
+    l->prepared_fd = -1;
+    unreserve_fd(l);
+}
+
+static err_t open_prepared(struct log *l, int *ret_fd)
 {
     struct path p = prepared_path(l->dir);
+    err_t e = fs_open(l->fs, p.text, O_RDWR, 0, ret_fd);
 
+    if (e == ERR_NOMEM && file_cache_shed(l->cache, log_active(l)))
+        e = fs_open(l->fs, p.text, O_RDWR, 0, ret_fd);
+    return e;
+}
+
+/* Some file systems cache no names, so the second attempt is not checked. */
+bool chore_check_prepared(struct log *l)
+{
+    struct index *x = &log_active(l)->index;
+    struct fs_miss miss;
+    int fd = -1;
+    err_t e;
+
+    if (l->prepared_again || (l->prepared_fd >= 0 && !x->cold)) {
+        x->cold = false;
+        return true;
+    }
+    fs_memory_only(&miss, 0);
+    e = index_reopen_cold(x);
+    if (!e && l->prepared_fd < 0)
+        e = open_prepared(l, &fd);
+    fs_memory_end();
+    fs_miss_done(&miss);
+    (void)fs_close(l->fs, fd);
+    if (e != ERR_BUSY)
+        return true;
+    chore_close_prepared(l);
+    l->prepared = LOG_UNPREPARED;
+    l->prepared_again = true;
+    return false;
+}
+
+/* It is closed if the log fell silent or the cache had no room for it. */
+bool chore_take_prepared(struct log *l, struct segment *s)
+{
     if (l->prepared != LOG_PREPARED)
         return false;
-    if (l->prepared_fd < 0 && fs_open(l->fs, p.text, O_RDWR, 0, &l->prepared_fd))
-        return false;
     s->fd = l->prepared_fd;
+    if (s->fd >= 0)
+        unreserve_fd(l);
+    else if (open_prepared(l, &s->fd))
+        return false;
     s->index_loaded = s->unnamed = s->index.unmade = true;
     l->prepared_fd = -1;
+    l->prepared_again = false;
     l->prepared = LOG_UNPREPARED;
     l->broken |= put(l, maker(l, give_name, s)) != ERR_OK;
     return true;
@@ -608,16 +702,19 @@ static bool is_behind(const struct chore *c, const struct list *refused)
 
 err_t chores_run(struct chores *c)
 {
+    err_t shortage = ERR_OK;
+
     while (!list_empty(&c->todo)) {
         struct chore *one = list_item(c->todo.next, struct chore, node);
-        err_t e = is_behind(one, &c->refused) ? ERR_NO_SPACE : one->run(one);
+        err_t e = is_behind(one, &c->refused) ? shortage : one->run(one);
 
-        if (e && (e != ERR_NO_SPACE || one->first))
+        if (e && (e != ERR_NO_SPACE || one->first)) /* only a full disk is helped by those behind it */
             return e;
+        shortage = e ? e : shortage;
         list_remove(&one->node);
         list_push(e ? &c->refused : &c->over, &one->node);
     }
-    return list_empty(&c->refused) ? ERR_OK : ERR_NO_SPACE;
+    return shortage;
 }
 
 static void free_all(struct list *chores)
@@ -663,8 +760,8 @@ err_t chores_end(struct log *l, struct chores *c, err_t run)
     INVARIANT(l->doing == c);
     l->doing = NULL;
     l->names_dirty = true;
-    l->chores_refused = run == ERR_NO_SPACE;
-    if (run == ERR_NO_SPACE)
+    l->chores_refused = err_is_shortage(run);
+    if (l->chores_refused)
         put_back(l, c);
     else if (run)
         l->broken = true;
@@ -689,6 +786,15 @@ err_t chores_do_all(struct log *l)
         e = chores_end(l, c, chores_run(c));
     }
     return e;
+}
+
+void chores_unreserve_all(struct log *l)
+{
+    chore_close_prepared(l);
+    list_each(node, &l->chores)
+        list_item(node, struct chore, node)->keeps_fd = false;
+    file_cache_unreserve(l->cache, l->reserved);
+    l->reserved = 0;
 }
 
 void chores_done(struct log *l, bool clean)

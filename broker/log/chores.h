@@ -13,8 +13,8 @@
  * may take.
  *
  * What a full disk refuses is tried again. Those behind it are done meanwhile, for they may make
- * room, unless a truncation needs their order, or the log is yet to be made. Any other failure breaks the
- * log. */
+ * room, unless a truncation needs their order, or the log is yet to be made. One that gets no descriptor is
+ * tried again too, and the others wait. Any other failure breaks the log. */
 #ifndef KLAMM_BROKER_LOG_CHORES_H
 #define KLAMM_BROKER_LOG_CHORES_H
 
@@ -41,7 +41,7 @@ err_t chore_prune(struct log *l, int64_t offset);
  * markers lie at `offset` or above go. Readers know at once (segment.aborted). */
 err_t chore_note_aborted(struct log *l, struct segment *s, const struct aborted_txn *t);
 err_t chore_forget_aborted(struct log *l, struct segment *s, int64_t offset);
-/* The files of `s`, which is empty, are to be there; it is open then. */
+/* The files of `s`, which is empty, are to be there. */
 err_t chore_create(struct log *l, struct segment *s);
 /* The same of a new log, whose directory comes first. Whatever has that name is set aside as a stray. */
 err_t chore_make(struct log *l, struct segment *s);
@@ -56,6 +56,10 @@ err_t chore_make_indexes(struct log *l, struct segment *s);
 err_t chore_wake(struct log *l, struct segment *s);
 /* The next segment's file is to be there, and the active one's index files. */
 void chore_prepare(struct log *l);
+/* Whether a roll can open the file that was made ahead, and the active segment's indexes, without waiting for
+ * the device. If not, the log is unprepared again. */
+bool chore_check_prepared(struct log *l);
+void chore_close_prepared(struct log *l);
 /* `s` takes over the file that was made ahead. False: there is none. */
 bool chore_take_prepared(struct log *l, struct segment *s);
 
@@ -63,10 +67,12 @@ bool chore_take_prepared(struct log *l, struct segment *s);
 bool chores_wait(const struct log *l);
 struct chores *chores_begin(struct log *l);
 err_t chores_run(struct chores *c);
-/* Frees `c`. ERR_NO_SPACE: some are left. */
+/* Frees `c`. After a shortage (err_is_shortage) some are left. */
 err_t chores_end(struct log *l, struct chores *c, err_t run);
 /* Without a flusher that could do them: all that are left, here and now. */
 err_t chores_do_all(struct log *l);
+/* The log leaves its cache while no chore is under way. */
+void chores_unreserve_all(struct log *l);
 /* The log closes: what was made ahead goes too when it does so `clean`. */
 void chores_done(struct log *l, bool clean);
 

@@ -18,9 +18,10 @@ static const enum file_kind kinds[] = { FILE_LOG, FILE_INDEX, FILE_TIMEINDEX, FI
 static int64_t largest_timestamp(struct segment *s)
 {
     bool loaded = s->index_loaded;
+    err_t e = segment_load(s);
 
-    if (segment_load(s))
-        return -1;
+    if (e)
+        return e == ERR_NOMEM ? INT64_MAX : -1;
     if (!loaded) /* its largest timestamp stays known */
         index_close_files(&s->index);
     return s->max_timestamp;
@@ -255,6 +256,7 @@ static void replace_in_array(struct log *l, uint32_t at, uint32_t n, struct segm
         segment_detach(l->segments[at + i]);
     }
     l->segments[at] = s;
+    file_cache_add(l->cache, s);
     memmove(l->segments + at + 1, l->segments + at + n,
             (l->segments_n - at - n) * sizeof(*l->segments));
     l->segments_n -= n - 1;

@@ -62,6 +62,8 @@ static err_t cut_segment(struct log *l, int64_t offset, int64_t promised, int64_
         *ret_end = h.base;
     e = segment_cut(s, *ret_end, position);
     PUBLISH(l->bytes, l->bytes - size + s->size);
+    if (!e && *ret_end <= promised) /* what is left has been flushed */
+        file_pin_free(segment_mark_clean(s));
     return e ? e : chore_cut(l, s, *ret_end, *ret_end <= promised);
 }
 
@@ -84,6 +86,16 @@ static err_t settle_files(struct log *l)
     return e ? e : log_store_epochs(l);
 }
 
+/* A truncation that fails halfway breaks the log, so it gets its descriptors first. */
+static err_t open_for_cut(struct segment *s)
+{
+    err_t e = segment_open(s);
+
+    if (!e)
+        e = segment_load(s);
+    return e || !(s->index.offset.filed + s->index.time.filed) ? e : index_open_files(&s->index);
+}
+
 static err_t may_cut(const struct log *l)
 {
     return l->broken ? ERR_IO : l->cutting ? ERR_BUSY : ERR_OK;
@@ -100,6 +112,8 @@ err_t log_truncate(struct log *l, int64_t offset)
         return drop_empty_epoch(l);
     if (offset <= l->start)
         return log_restart_at(l, offset);
+    if (open_for_cut(l->segments[log_floor(l, offset)]) == ERR_NOMEM)
+        return ERR_NOMEM;
     e = announce(l, offset);
     if (e)
         return e;

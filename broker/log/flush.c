@@ -5,11 +5,15 @@
 
 #include <fcntl.h>
 
+/* Each takes up to four descriptors. */
+enum { FLUSH_SEGMENTS_MAX = 4 };
+
 /* Holds what the other thread needs, and nothing that the owner changes meanwhile. */
 struct log_flush {
     struct fs *fs;
     int64_t up_to;            /* lowered by a truncation meanwhile */
-    struct segment **segments; /* referenced and open */
+    struct segment **segments; /* held */
+    struct file_pin **pins;   /* of those segments, or NULL */
     uint32_t n;
     int *indexes;             /* of sealed segments, opened for this flush */
     uint32_t indexes_n;
@@ -19,14 +23,22 @@ struct log_flush {
 
 static void flush_free(struct log_flush *f)
 {
-    for (uint32_t i = 0; i < f->n; i++)
-        segment_unref(f->segments[i]);
+    for (uint32_t i = 0; i < f->n; i++) {
+        file_pin_free(f->pins[i]);
+        segment_release(f->segments[i]);
+    }
     for (uint32_t i = 0; i < f->indexes_n; i++)
         (void)fs_close(f->fs, f->indexes[i]);
     mem_free(f->segments);
+    mem_free(f->pins);
     mem_free(f->indexes);
     mem_free(f->dir);
     mem_free(f);
+}
+
+unsigned log_flush_files(const struct log_flush *f)
+{
+    return f->n + f->indexes_n;
 }
 
 /* The owner may close its own descriptors meanwhile: these are the flush's. */
@@ -52,7 +64,7 @@ static err_t flush_collect_one(struct log *l, struct log_flush *f, struct segmen
         e = index_flush(&s->index);
     if (e == ERR_BUSY) /* one that was sealed has its files */
         e = chore_make_indexes(l, s);
-    if (e == ERR_NO_SPACE && !settle) /* its entries wait: batches come first */
+    if (err_is_shortage(e) && !settle) /* its entries wait: batches come first */
         e = ERR_OK;
     if (!e && settle && s->index.dirty) {
         e = flush_add_index(l, f, s, FILE_INDEX);
@@ -61,28 +73,43 @@ static err_t flush_collect_one(struct log *l, struct log_flush *f, struct segmen
     }
     if (!e && s != log_active(l) && s->txn_dirty)
         e = flush_add_index(l, f, s, FILE_TXNINDEX);
-    if (e || s->next <= l->recovery_point)
+    if (e || (s->next <= l->recovery_point && !s->dirty))
         return e;
     e = segment_open(s);
     if (!e)
-        f->segments[f->n++] = segment_ref(s);
+        f->segments[f->n++] = segment_hold(s);
     return e;
+}
+
+static bool needs_flush(const struct log *l, const struct segment *s)
+{
+    return s->next > l->recovery_point || s->dirty || s->index.dirty || s->txn_dirty;
 }
 
 static err_t flush_collect(struct log *l, struct log_flush *f)
 {
+    uint32_t end = 0, taken = 0;
     err_t e = ERR_OK;
 
-    f->segments = mem_zero(l->segments_n * sizeof(struct segment *));
-    f->indexes = mem_zero(3 * l->segments_n * sizeof(int));
-    for (uint32_t i = 0; !e && i < l->segments_n; i++)
-        if (l->segments[i]->next > l->recovery_point || l->segments[i]->index.dirty ||
-            l->segments[i]->txn_dirty)
-            e = flush_collect_one(l, f, l->segments[i]);
-    INVARIANT(f->n <= l->segments_n && f->indexes_n <= 3 * l->segments_n);
-    for (uint32_t i = 0; !e && i + 1 < l->segments_n; i++)
+    f->segments = mem_zero(FLUSH_SEGMENTS_MAX * sizeof(struct segment *));
+    f->pins = mem_zero(FLUSH_SEGMENTS_MAX * sizeof(struct file_pin *));
+    f->indexes = mem_zero(sizeof(int) * 3 * FLUSH_SEGMENTS_MAX);
+    for (; !e && end < l->segments_n && taken < FLUSH_SEGMENTS_MAX; end++) {
+        if (!needs_flush(l, l->segments[end]))
+            continue;
+        e = flush_collect_one(l, f, l->segments[end]);
+        taken++;
+    }
+    if (e)
+        return e;
+    l->flush_continues = end < l->segments_n;
+    if (l->flush_continues)
+        f->up_to = l->segments[end]->base;
+    for (uint32_t i = 0; i < end && i + 1 < l->segments_n; i++)
         l->segments[i]->index.dirty = l->segments[i]->txn_dirty = false;
-    return e;
+    for (uint32_t i = 0; i < f->n; i++)
+        f->pins[i] = segment_mark_clean(f->segments[i]);
+    return ERR_OK;
 }
 
 err_t log_flush_begin(struct log *l, struct log_flush **ret)
@@ -96,7 +123,7 @@ err_t log_flush_begin(struct log *l, struct log_flush **ret)
     if (l->flushing || l->doing || !list_empty(&l->chores))
         return ERR_BUSY;
     INVARIANT(l->recovery_point <= l->end);
-    if (l->end == l->recovery_point && !l->names_dirty)
+    if (l->end == l->recovery_point && !l->names_dirty && !l->flush_continues)
         return ERR_OK;
     f = mem_new(struct log_flush);
     f->fs = l->fs;
@@ -150,8 +177,11 @@ err_t log_flush_run(struct log_flush *f)
 {
     err_t e = ERR_OK;
 
-    for (uint32_t i = 0; !e && i < f->n; i++)
+    for (uint32_t i = 0; !e && i < f->n; i++) {
         e = fs_sync(f->fs, f->segments[i]->fd, true);
+        if (!e)
+            e = file_pin_check(f->pins[i]);
+    }
     for (uint32_t i = 0; !e && i < f->indexes_n; i++)
         e = fs_sync(f->fs, f->indexes[i], true);
     if (!e && f->dir)
@@ -195,10 +225,14 @@ err_t log_flush_end(struct log *l, struct log_flush *f, err_t run)
 {
     INVARIANT(l->flushing == f && f->up_to <= l->end);
     l->flushing = NULL;
-    if (run) /* what the device holds is unknown now: only a new start can tell */
+    if (run == ERR_NOMEM) { /* sync_names got no descriptor */
+        l->names_dirty = true;
+        l->dir_new |= f->dir_new;
+    } else if (run) { /* what the device holds is unknown now: only a new start can tell */
         l->broken = true;
-    else if (f->up_to > l->recovery_point)
+    } else if (f->up_to > l->recovery_point) {
         PUBLISH(l->recovery_point, f->up_to);
+    }
     release_held(l);
     flush_free(f);
     return run;
@@ -209,12 +243,17 @@ err_t log_sync(struct log *l)
     struct log_flush *f;
     err_t e;
 
-    e = chores_do_all(l);
-    if (!e)
-        e = log_flush_begin(l, &f);
-    if (e || !f)
-        return e;
-    return log_flush_end(l, f, log_flush_run(f));
+    do {
+        e = chores_do_all(l);
+        if (!e)
+            e = log_flush_begin(l, &f);
+        if (e || !f)
+            return e;
+        e = log_flush_end(l, f, log_flush_run(f));
+        if (l->flush_continues && !l->cache)
+            log_close_files(l);
+    } while (!e && l->flush_continues);
+    return e;
 }
 
 bool log_flushing(const struct log *l)

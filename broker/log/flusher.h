@@ -17,6 +17,7 @@
 #ifndef KLAMM_BROKER_LOG_FLUSHER_H
 #define KLAMM_BROKER_LOG_FLUSHER_H
 
+#include "broker/log/file_cache.h"
 #include "broker/log/log.h"
 #include "common/loop.h"
 
@@ -38,6 +39,9 @@ err_t flusher_new(struct loop *loop, flusher_ended_fn ended, void *arg, struct f
 /* NULL is fine. Waits for what is under way; its logs may live on without it. */
 struct flusher *flusher_free(struct flusher *f);
 DEFINE_OWNED(flusher)
+
+/* Bounds the descriptors of its logs and flushes. Before its first log; `cache` outlives the flusher. */
+void flusher_set_cache(struct flusher *f, struct file_cache *cache);
 
 /* Another FLUSHER_AGE_MS for this one. INT64_MAX: it flushes nothing that nobody waits for, and has no
  * timer while there are no chores. */

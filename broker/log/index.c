@@ -4,7 +4,9 @@
 #include <sys/stat.h>
 
 #include "broker/log/names.h"
+#include "broker/log/segment.h"
 #include "common/endian.h"
+#include "common/fs_memory.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -62,11 +64,17 @@ void index_init(struct index *x, struct fs *fs, const char *dir, int64_t base)
                          .last_time_offset = base };
 }
 
+static struct segment *segment_of(struct index *x)
+{
+    return container_of(x, struct segment, index);
+}
+
 void index_close_files(struct index *x)
 {
     (void)fs_close(x->fs, x->offset.fd);
     (void)fs_close(x->fs, x->time.fd);
     x->offset.fd = x->time.fd = -1;
+    file_cache_recount(segment_of(x));
     if (x->offset.n == x->offset.filed && x->time.n == x->time.filed) {
         mem_free(x->pending);
         x->pending = NULL;
@@ -89,8 +97,20 @@ void index_check(const struct index *x)
     INVARIANT(x->last_offset >= x->base - 1 && x->last_time_offset >= x->base);
 }
 
+static err_t open_cached(struct index *x, const struct path *p, int flags, int *ret_fd)
+{
+    struct segment *s = segment_of(x);
+    err_t e = fs_open(x->fs, p->text, flags, 0644, ret_fd);
+
+    if (e == ERR_NOMEM && file_cache_shed(s->cached.cache, s))
+        e = fs_open(x->fs, p->text, flags, 0644, ret_fd);
+    if (!e)
+        file_cache_note_open(s, *ret_fd);
+    return e;
+}
+
 /* Names are taken in this order, so one that is not there any more has gone on to the next. */
-err_t index_open_file(const struct index *x, enum file_kind kind, int flags, int *ret_fd)
+err_t index_open_file(struct index *x, enum file_kind kind, int flags, int *ret_fd)
 {
     static const enum file_state way[] = { FILE_CLEANED, FILE_SWAP, FILE_LIVE };
     err_t e = ERR_NOT_FOUND;
@@ -98,7 +118,7 @@ err_t index_open_file(const struct index *x, enum file_kind kind, int flags, int
     for (size_t i = x->arriving ? 0 : 2; e == ERR_NOT_FOUND && i < ARRAY_LEN(way); i++) {
         struct path p = path_of(x->dir, x->base, kind, way[i]);
 
-        e = fs_open(x->fs, p.text, flags, 0, ret_fd);
+        e = open_cached(x, &p, flags, ret_fd);
     }
     return e;
 }
@@ -114,7 +134,35 @@ static err_t view_open(struct view *v, int flags)
     if (e != ERR_NOT_FOUND || !(flags & O_CREAT)) /* to make one that is there may wait, too */
         return e;
     p = path_of(v->x->dir, v->x->base, v->kind, FILE_LIVE);
-    return fs_open(v->x->fs, p.text, O_RDWR | O_CREAT, 0644, &v->f->fd);
+    return open_cached(v->x, &p, O_RDWR | O_CREAT, &v->f->fd);
+}
+
+err_t index_open_files(struct index *x)
+{
+    struct view o = offset_view(x), t = time_view(x);
+    err_t e = view_open(&o, O_CREAT);
+
+    if (!e)
+        e = view_open(&t, O_CREAT);
+    if (!e)
+        x->cold = false;
+    return e;
+}
+
+err_t index_reopen_cold(struct index *x)
+{
+    struct fs_miss miss;
+    err_t e;
+
+    if (!x->cold)
+        return ERR_OK;
+    if (!segment_of(x)->cached.cache || fs_memory_holds())
+        return index_open_files(x);
+    fs_memory_only(&miss, 0);
+    e = index_open_files(x);
+    fs_memory_end();
+    fs_miss_done(&miss);
+    return e;
 }
 
 /* Entry `i`, from the file or from what is pending. */
@@ -401,7 +449,7 @@ err_t index_make_room(struct index *x, uint32_t entries)
         return ERR_OK;
     if (x->pending)
         e = index_flush(x);
-    if (e == ERR_NO_SPACE || e == ERR_BUSY) { /* more wait; log_roll bounds how many there are */
+    if (err_is_shortage(e) || e == ERR_BUSY) { /* more wait; log_roll bounds how many there are */
         widen(x, entries < INDEX_PENDING ? INDEX_PENDING : entries);
         return ERR_OK;
     }
@@ -467,7 +515,11 @@ err_t index_flush(struct index *x)
 
     if (x->unmade)
         return ERR_BUSY;
-    e = view_flush(&o);
+    if (x->cold && x->offset.n == x->offset.filed && x->time.n == x->time.filed)
+        return ERR_OK;
+    e = index_reopen_cold(x);
+    if (!e)
+        e = view_flush(&o);
     return e ? e : view_flush(&t);
 }
 
@@ -476,6 +528,8 @@ err_t index_sync(struct index *x)
     err_t e;
 
     e = index_flush(x);
+    if (!e && x->dirty)
+        e = index_open_files(x);
     if (!e && x->dirty) {
         e = fs_sync(x->fs, x->offset.fd, false);
         if (!e)

@@ -48,6 +48,7 @@ struct index {
     bool checked;             /* every entry of the files was looked at, not the last ones alone */
     bool ragged;              /* a file holds more than the entries that index_load believed */
     bool arriving;            /* another thread gives the segment's files their names (chore_swap) */
+    bool cold;                /* the cache closed its files: a write does not wait to open them again */
     bool unmade;              /* another thread makes its files: until then its entries wait */
 };
 
@@ -81,11 +82,17 @@ void index_put(struct index *x, int64_t last_offset, int64_t position, int64_t m
                int64_t max_timestamp_offset);
 /* The time entry alone: when the segment rolls or closes. */
 void index_put_time(struct index *x, int64_t max_timestamp, int64_t max_timestamp_offset);
-/* Pending entries to the files (which are made when missing; ERR_BUSY: they are being made). */
+/* Pending entries to the files (which are made when missing; ERR_BUSY: they are being made, or they are
+ * `cold` and opening them would wait for the device). */
 err_t index_flush(struct index *x);
 err_t index_sync(struct index *x);
-/* Opens one of the segment's files that is there, by whichever name it has now (`arriving`). */
-err_t index_open_file(const struct index *x, enum file_kind kind, int flags, int *ret_fd);
+/* Opens both files, which are made when missing. */
+err_t index_open_files(struct index *x);
+/* Opens them if they are `cold`. ERR_BUSY: that would wait for the device. */
+err_t index_reopen_cold(struct index *x);
+/* Opens one of the segment's files that is there, by whichever name it has now (`arriving`). `ret_fd` points
+ * into the segment. */
+err_t index_open_file(struct index *x, enum file_kind kind, int flags, int *ret_fd);
 /* No open file stays, and no memory when nothing is pending. */
 void index_close_files(struct index *x);
 

@@ -51,6 +51,23 @@ void log_push_segment(struct log *l, struct segment *s)
 {
     l->segments = mem_resize_array(l->segments, l->segments_n + 1, sizeof(*l->segments));
     l->segments[l->segments_n++] = s;
+    file_cache_add(l->cache, s);
+}
+
+void log_set_cache(struct log *l, struct file_cache *cache)
+{
+    chores_unreserve_all(l);
+    l->cache = cache;
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        file_cache_remove(l->segments[i]);
+        file_cache_add(cache, l->segments[i]);
+    }
+}
+
+void log_close_files(struct log *l)
+{
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        segment_close_files(l->segments[i]);
 }
 
 err_t log_drop_segment(struct log *l, uint32_t i)
@@ -154,7 +171,7 @@ static bool can_roll(struct log *l)
         return true;
     if (old->unnamed)
         return false;
-    if (l->prepared == LOG_PREPARED && !old->index.unmade)
+    if (l->prepared == LOG_PREPARED && !old->index.unmade && chore_check_prepared(l))
         return true;
     chore_prepare(l);
     return false;
@@ -199,6 +216,11 @@ err_t log_roll(struct log *l, int64_t base, int64_t now_ms)
     s->index_loaded = true;
     s->index.unmade = l->flusher != NULL;
     s->txn_bytes = 0;
+    old->expects_appends = false;
+    if (!old->dirty)
+        old->pin = file_pin_free(old->pin);
+    if (!l->flusher) /* no cache would close it */
+        segment_close_files(old);
     log_push_segment(l, s);
     l->names_dirty = true;
     if (l->tail)
@@ -284,6 +306,7 @@ static err_t close_indexes(struct log *l)
             e = segment_seal(s);
         if (!e && (s->index.dirty || s->index.pending))
             e = index_sync(&s->index);
+        index_close_files(&s->index);
         if (e)
             return e;
     }

@@ -186,7 +186,8 @@ void log_wake(struct log *l);
 
 /* Leader: one client batch `p[0..n)` (already validated by batch_check of the caller's
  * choice), patched in place: base offset, leader epoch, and for LogAppendTime the
- * timestamps and CRC; then written whole or not at all. ERR_NO_SPACE leaves all as it was.
+ * timestamps and CRC; then written whole or not at all. ERR_NO_SPACE leaves all as it was,
+ * and so does ERR_NOMEM, which means that no descriptor was available.
  * ERR_TOO_LARGE beyond max.message.bytes or segment.bytes, ERR_MALFORMED when `p` is not
  * exactly one batch of magic 2, ERR_STALE when leader_epoch is below the last one. */
 err_t log_append_leader(struct log *l, uint8_t *p, size_t n, int32_t leader_epoch, int64_t now_ms,
@@ -215,9 +216,12 @@ struct log_span {
 /* Whole batches from the one that holds `offset`, at most `max_bytes` (the first batch
  * comes whole when `at_least_one`), none that starts at or above `limit_offset`.
  * ERR_OUT_OF_RANGE outside [log_start, log_end], ERR_CORRUPT where no batch is. Under fs_memory_only
- * (common/fs_memory.h) no more than what is in memory; ERR_BUSY when the first batch is not. */
+ * (common/fs_memory.h) no more than what is in memory; ERR_BUSY when the first batch is not. Without
+ * `at_least_one` the span is also empty when spans keep too many files open (log_may_hold_span). */
 err_t log_read(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_offset,
                bool at_least_one, struct log_span *ret);
+/* Whether a span at `offset` would stay within the bound on files that spans keep open. */
+bool log_may_hold_span(const struct log *l, int64_t offset);
 /* The first offset that the files still have, at or below log_start (DeleteRecords begins inside a
  * segment), and log_read from there on: for who must know all that lies in the log. */
 int64_t log_kept_offset(const struct log *l);
@@ -231,7 +235,7 @@ bool log_span_valid(const struct log_span *s);
 /* Sending it ended with an error of the file, not of the socket: log_read answers ERR_IO from now
  * on, so that who asks again hears of it. On the owner's thread. */
 void log_span_failed(const struct log_span *s);
-/* Any thread. Leaves an empty span. */
+/* On the owner's thread while the log has a flusher, otherwise on any. Leaves an empty span. */
 void log_span_done(struct log_span *s);
 
 /* First offset whose timestamp is >= `timestamp` (ListOffsets); ret_offset -1 when none. ERR_STALE while a
@@ -262,7 +266,7 @@ err_t log_restart_at(struct log *l, int64_t offset);
  * whole segments below. Lower than log_start: nothing happens. */
 err_t log_raise_start(struct log *l, int64_t offset);
 /* `run` is called before anything is appended to the log again: by a thread of its flusher, or here and now
- * without one. `arg` is kept until then. Its error breaks the log, but for ERR_NO_SPACE: tried again. */
+ * without one. `arg` is kept until then. Its error breaks the log, but a shortage is tried again. */
 err_t log_do_first(struct log *l, err_t (*run)(void *arg), void *arg);
 /* fdatasync up to log_end; raises the recovery point. On failure the log is broken. */
 err_t log_sync(struct log *l);
@@ -273,7 +277,8 @@ int64_t log_settled_offset(const struct log *l);
 
 /* log_sync in three parts, so that the device is waited for on another thread:
  * begin and end on the owner's, run anywhere. Appends may go on in between; the log
- * must not be closed before end. One flush at a time: begin answers ERR_BUSY. */
+ * must not be closed before end. One flush at a time: begin answers ERR_BUSY. A flush covers a
+ * bounded number of segments. ERR_NOMEM from run does not break the log. */
 struct log_flush;
 err_t log_flush_begin(struct log *l, struct log_flush **ret); /* NULL when nothing is dirty */
 err_t log_flush_run(struct log_flush *f);
@@ -286,6 +291,8 @@ err_t log_retain_look(struct log *l, int64_t now_ms);
 /* Retention and roll by time; cheap when nothing is due. Returns bytes freed. ERR_BUSY: a roll was due, and
  * its file is being made by another thread: to be called again in a moment. */
 err_t log_retain(struct log *l, int64_t now_ms, int64_t high_watermark, int64_t *ret_freed);
+/* For a log without a flusher, whose descriptors no cache bounds. They are opened again when needed. */
+void log_close_files(struct log *l);
 void log_reconfigure(struct log *l, const struct log_config *c);
 bool log_broken(const struct log *l);
 void log_check(const struct log *l);

@@ -290,6 +290,8 @@ err_t log_dir_open_ahead(struct log_dir *d, struct str topic, int32_t partition,
     if (e)
         return e;
     e = open_part(d, p, topic_id, config, false, &l, NULL);
+    if (!e)
+        log_close_files(l);
     p->ahead = !e; /* nobody else has it yet */
     release(d, p, l, false);
     return e;

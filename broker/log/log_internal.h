@@ -44,20 +44,26 @@ struct log {
     void (*wants_scrub)(void *arg, struct log *l); /* NULL: nothing is checked (trust.h) */
     void *wants_scrub_arg;
     struct flusher *flusher;    /* NULL: none */
+    struct file_cache *cache;   /* the flusher's; NULL: none */
+    unsigned reserved;          /* descriptors of chores and `prepared_fd` (file_cache_reserve) */
     struct list flusher_node, flusher_logs;
     int64_t flushed_bytes, dirty_since_ms;
     bool eager;                 /* flushed at the end of every turn that appends */
     struct log_flush *flushing;
+    bool flush_continues;       /* the last flush left segments to the next one */
+    bool flush_refused;         /* for want of descriptors: tried again at the flusher's next tick */
+    bool flush_deferred;        /* waits until other flushes have returned their descriptors */
     struct list chores;         /* chore.node: to be done by the flusher's threads */
     struct chores *doing;       /* NULL: none are under way */
     bool cutting;               /* until the chores of a truncation are done, or its first files are
                                  * there: nothing is appended */
     bool woken;                 /* what log_wake has found missing was read in */
     int64_t settled_start;      /* log_settled_start's */
-    bool chores_refused;        /* for want of space: tried again later */
+    bool chores_refused;        /* for want of space or descriptors: tried again later */
     uint32_t chores_turn;       /* of the next one that replaces a file */
     enum log_prepared prepared;
     int prepared_fd;            /* -1: closed */
+    bool prepared_again;        /* because opening it would have waited for the device */
     int64_t held;               /* what is appended from here on is answered once it is flushed
                                  * (flush.messages); INT64_MAX: nothing is */
     int64_t jitter_ms;          /* of the active segment's roll */
@@ -90,6 +96,10 @@ bool log_roll_due(struct log *l, int64_t more, int64_t last, int64_t timestamp, 
 int64_t log_first_timestamp(struct segment *s);
 /* Appends a segment object to the array (moved). */
 void log_push_segment(struct log *l, struct segment *s);
+/* Moves its segments to `cache`, which may be NULL. */
+void log_set_cache(struct log *l, struct file_cache *cache);
+/* The descriptors that `f` keeps open. */
+unsigned log_flush_files(const struct log_flush *f);
 /* Removes segment `i` from the array, and from disk (chores.h). */
 err_t log_drop_segment(struct log *l, uint32_t i);
 /* Has the epochs written when they changed; the next flush makes them durable. */

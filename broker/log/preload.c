@@ -12,6 +12,7 @@
 #include "common/invariant.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
+enum { AHEAD_MAX = 16 }; /* reads ahead for one device at a time: each has a descriptor */
 
 struct preload_job {
     struct list node;          /* of queued, running or over */
@@ -298,6 +299,18 @@ static bool has(const struct list *jobs, const struct preload_job *like)
     return false;
 }
 
+static int count_ahead(const struct list *jobs, dev_t device)
+{
+    int n = 0;
+
+    list_each(node, jobs) {
+        const struct preload_job *j = list_item(node, struct preload_job, node);
+
+        n += !j->wait && j->part.device == device;
+    }
+    return n;
+}
+
 void preload_ahead(struct preload *p, int fd, int64_t offset)
 {
     struct fs_miss next;
@@ -316,7 +329,8 @@ void preload_ahead(struct preload *p, int fd, int64_t offset)
     if (!j)
         return;
     pthread_mutex_lock(&p->lock);
-    known = has(&p->queued, j) || has(&p->running, j);
+    known = has(&p->queued, j) || has(&p->running, j) ||
+            count_ahead(&p->queued, j->part.device) + count_ahead(&p->over, j->part.device) >= AHEAD_MAX;
     if (!known)
         enqueue(p, j);
     pthread_mutex_unlock(&p->lock);

@@ -60,7 +60,8 @@ void preload_look(struct preload_wait *w);
  * its error. False: nobody else can read it, so the next look waits for the device. */
 bool preload_looked(struct preload *p, struct preload_wait *w, err_t *e);
 
-/* For a reader that goes on from there: nothing when it is in memory, or being read. */
+/* For a reader that goes on from there: nothing when it is in memory or being read, or when the device has
+ * many such reads waiting. */
 void preload_ahead(struct preload *p, int fd, int64_t offset);
 /* It is read all the same, and `ready` not called. */
 void preload_forget(struct preload_wait *w);

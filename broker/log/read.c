@@ -102,6 +102,11 @@ static err_t place_end(struct log *l, struct place *at, size_t max_bytes, int64_
     return e;
 }
 
+bool log_may_hold_span(const struct log *l, int64_t offset)
+{
+    return file_cache_may_hold(l->segments[log_floor(l, offset)]);
+}
+
 static err_t read_span(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_offset,
                        bool at_least_one, struct log_span *ret)
 {
@@ -130,7 +135,7 @@ static err_t read_span(struct log *l, int64_t offset, size_t max_bytes, int64_t 
     INVARIANT(at.position <= end && end <= at.s->size);
     if (end == at.position)
         return ERR_OK;
-    *ret = (struct log_span){ segment_ref(at.s), at.s->fd, at.position, (size_t)(end - at.position),
+    *ret = (struct log_span){ segment_hold(at.s), at.s->fd, at.position, (size_t)(end - at.position),
                               at.s->cut, recent };
     return ERR_OK;
 }
@@ -164,6 +169,8 @@ err_t log_read(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_of
     *ret = (struct log_span){ .fd = -1 };
     if (offset < l->start || offset > l->end)
         return ERR_OUT_OF_RANGE;
+    if (!at_least_one && !log_may_hold_span(l, offset))
+        return ERR_OK;
     e = read_span(l, offset, max_bytes, limit_offset, at_least_one, ret);
     if (!e)
         e = keep_present(l, offset, limit_offset, ret);
@@ -213,6 +220,6 @@ void log_span_failed(const struct log_span *s)
 
 void log_span_done(struct log_span *s)
 {
-    segment_unref(s->ref);
+    segment_release(s->ref);
     *s = (struct log_span){ .fd = -1 };
 }

@@ -266,6 +266,7 @@ static err_t good_behind(struct recovery *r, uint32_t i, int64_t file_bytes, boo
         scan_init(&scan, s->fs, r->l->segments[k]->fd, 0, size, r->buf, SCAN_HEAP_BYTES);
         e = scan_find_good(&scan, -1, s->base, &at);
         *ret = at >= 0;
+        segment_close_files(r->l->segments[k]);
     }
     return e;
 }
@@ -467,7 +468,7 @@ static err_t settle_epochs(struct recovery *r, const struct buf *text)
     c->changed = other || end;
     r->l->epochs_wait = end && !other;
     e = other ? log_store_epochs(r->l) : ERR_OK;
-    return e == ERR_NO_SPACE ? ERR_OK : e; /* written before the next batch */
+    return err_is_shortage(e) ? ERR_OK : e; /* written before the next batch */
 }
 
 /* The heads from the last index entry to the end of the file; false when they do not lead there. */

@@ -64,6 +64,7 @@ struct segment *log_swap_rewritten(struct log *l, struct segment *s, int64_t siz
     }
     PUBLISH(l->bytes, l->bytes - s->size + size);
     l->segments[at] = fresh;
+    file_cache_add(l->cache, fresh);
     segment_detach(s);
     l->names_dirty = true;
     log_flusher_note(l);

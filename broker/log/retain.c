@@ -11,8 +11,11 @@ static int64_t segment_time(struct segment *s)
 {
     struct path p;
     struct stat st;
+    err_t e = segment_load(s);
 
-    if (!segment_load(s) && s->max_timestamp >= 0)
+    if (e == ERR_NOMEM)
+        return INT64_MAX;
+    if (!e && s->max_timestamp >= 0)
         return s->max_timestamp;
     p = path_of(s->dir, s->base, FILE_LOG, FILE_LIVE);
     return stat(p.text, &st) ? INT64_MAX : (int64_t)st.st_mtime * 1000;
@@ -79,15 +82,18 @@ static void rest(struct log *l)
     for (uint32_t i = 0; i < l->segments_n; i++) {
         struct segment *s = l->segments[i];
 
-        if (!l->used || s != log_active(l))
-            if (s->dir && (!s->index.pending || !index_flush(&s->index)))
-                segment_close_files(s);
+        if (l->used && s == log_active(l))
+            continue;
+        s->expects_appends = false;
+        if (s->dir && (!s->index.pending || !index_flush(&s->index)))
+            segment_close_files(s);
+        if (!s->dirty)
+            s->pin = file_pin_free(s->pin);
     }
     if (!l->used) {
         mem_free(l->tail);
         l->tail = NULL;
-        (void)fs_close(l->fs, l->prepared_fd);
-        l->prepared_fd = -1;
+        chore_close_prepared(l);
     }
     l->used = false;
 }

@@ -41,13 +41,30 @@ struct segment *segment_unref(struct segment *s)
         return NULL;
     index_done(&s->index);
     (void)fs_close(s->fs, s->fd);
+    file_pin_free(s->pin);
     buf_done(&s->aborted.entries);
     mem_free(s);
     return NULL;
 }
 
+struct segment *segment_hold(struct segment *s)
+{
+    INVARIANT(s->fd >= 0);
+    if (__atomic_add_fetch(&s->holds, 1, __ATOMIC_RELAXED) == 1)
+        file_cache_count_held(s, 1);
+    return segment_ref(s);
+}
+
+void segment_release(struct segment *s)
+{
+    if (s && !__atomic_sub_fetch(&s->holds, 1, __ATOMIC_ACQ_REL))
+        file_cache_count_held(s, -1);
+    segment_unref(s);
+}
+
 void segment_detach(struct segment *s)
 {
+    file_cache_remove(s);
     s->dir = s->index.dir = NULL;
     index_done(&s->index);
     segment_unref(s);
@@ -80,8 +97,10 @@ err_t segment_create(struct fs *fs, const char *dir, int64_t base, int *ret_fd)
 
 err_t segment_open(struct segment *s)
 {
-    if (s->fd >= 0)
+    if (s->fd >= 0) {
+        file_cache_touch(s);
         return ERR_OK;
+    }
     if (!s->dir)
         return ERR_CLOSED;
     return index_open_file(&s->index, FILE_LOG, O_RDWR, &s->fd);
@@ -90,10 +109,25 @@ err_t segment_open(struct segment *s)
 void segment_close_files(struct segment *s)
 {
     index_close_files(&s->index);
-    if (__atomic_load_n(&s->refs, __ATOMIC_ACQUIRE) > 1)
+    if (s->fd < 0 || segment_is_held(s))
+        return;
+    if (!s->pin && (s->dirty || s->expects_appends))
+        s->pin = file_pin_new(s->fd, s->dirty);
+    if (s->dirty && !s->pin)
         return;
     (void)fs_close(s->fs, s->fd);
     s->fd = -1;
+    file_cache_recount(s);
+}
+
+struct file_pin *segment_mark_clean(struct segment *s)
+{
+    struct file_pin *pin = s->pin;
+
+    s->pin = NULL;
+    s->dirty = false;
+    file_cache_recount(s);
+    return pin;
 }
 
 err_t segment_load(struct segment *s)
@@ -122,6 +156,8 @@ err_t segment_append(struct segment *s, const struct iovec *v, int count, bool *
     e = fs_pwritev(s->fs, s->fd, v, count, s->size);
     if (e) /* a short write may have left a torn tail: cut it off */
         *ret_broken = fs_truncate(s->fs, s->fd, s->size) != ERR_OK;
+    else
+        s->dirty = s->expects_appends = true;
     return e;
 }
 

@@ -6,13 +6,16 @@
  * Invariants (segment_check):
  *   S1  base <= next; every batch in [0, size) has offsets in [base, next), ascending
  *   S2  after a failed append the file is back at `size`, or segment_append says broken
- *   S3  the file is open only while it is in use; a reference keeps the object and an
- *       opened file, also when the names are gone
+ *   S3  a reference keeps the object; a hold also keeps `fd` open, even when the names are gone.
+ *       Without a hold, opening a file of another segment may close this one's (file_cache.h)
+ *   S4  a file with unflushed writes is open or pinned (file_pin.h)
  *
  * Owned by its log; only segment_ref and segment_unref are for any thread. */
 #ifndef KLAMM_BROKER_LOG_SEGMENT_H
 #define KLAMM_BROKER_LOG_SEGMENT_H
 
+#include "broker/log/file_cache.h"
+#include "broker/log/file_pin.h"
 #include "broker/log/head.h"
 #include "broker/log/index.h"
 #include "broker/log/scan.h"
@@ -60,6 +63,11 @@ struct segment {
     struct index index;
     int fd;                       /* -1: closed */
     uint32_t refs;                /* atomic */
+    uint32_t holds;               /* atomic; the references that use `fd` */
+    struct file_pin *pin;         /* NULL: none */
+    struct file_cache_entry cached;
+    bool dirty;                   /* written to since the last flush began */
+    bool expects_appends;         /* worth a pin even when it is not dirty */
     uint32_t cut;                 /* truncations so far */
     uint32_t since_entry;         /* bytes since the last index entry */
     bool index_loaded;
@@ -78,14 +86,25 @@ struct segment *segment_new(struct fs *fs, const char *dir, int64_t base, int64_
 struct segment *segment_ref(struct segment *s);
 /* NULL is fine. Always returns NULL. */
 struct segment *segment_unref(struct segment *s);
-/* The log lets go: its path ends, references stay readable if the file is open. */
+/* A reference that keeps `fd`, which is open. */
+struct segment *segment_hold(struct segment *s);
+/* NULL is fine. */
+void segment_release(struct segment *s);
+static inline bool segment_is_held(const struct segment *s)
+{
+    return __atomic_load_n(&s->holds, __ATOMIC_ACQUIRE);
+}
+/* The log lets go: its path ends, holders can still read. */
 void segment_detach(struct segment *s);
 
 /* Makes the file of a segment, which must not be there (ERR_EXISTS), and drops stale indexes of its
  * name. */
 err_t segment_create(struct fs *fs, const char *dir, int64_t base, int *ret_fd);
 err_t segment_open(struct segment *s);      /* opened already: nothing happens */
-void segment_close_files(struct segment *s); /* unless somebody else holds a reference */
+/* `fd` stays open if the segment is held, or dirty and cannot be pinned. */
+void segment_close_files(struct segment *s);
+/* Its writes no longer need a flush. Returns its pin, or NULL, which the caller frees. */
+struct file_pin *segment_mark_clean(struct segment *s);
 /* Loads the indexes of a sealed segment and its largest timestamp, once. */
 err_t segment_load(struct segment *s);
 

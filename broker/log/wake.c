@@ -11,8 +11,9 @@ static err_t open_active(struct segment *s)
     uint8_t last;
     err_t e = segment_open(s);
 
-    if (!e)
-        e = segment_load(s);
+    if (e || segment_empty(s))
+        return e;
+    e = segment_load(s);
     if (!e)
         e = fs_pread(s->fs, s->fd, &last, 1, s->size - 1);
     return !e && log_first_timestamp(s) < 0 ? ERR_BUSY : e;
@@ -24,7 +25,7 @@ void log_wake(struct log *l)
     struct fs_miss miss;
     err_t e;
 
-    if (s->fd >= 0 || !l->flusher || l->cutting || l->broken || segment_empty(s))
+    if (s->fd >= 0 || s->pin || !l->flusher || l->cutting || l->broken)
         return;
     if (l->woken) { /* it was read in just now, and is gone again: memory is that short */
         l->woken = false;

@@ -152,9 +152,9 @@ static err_t snapshot_written(struct observer *o, const struct snapshot_id *id, 
         metadata_log_add_snapshot(o->log, id);
         e = metadata_log_retain(o->log, retention_bytes, retention_ms, clock_wall_ms());
     }
-    if (e == ERR_NO_SPACE)
+    if (err_is_shortage(e))
         o->snapshot_not_before_ms = clock_mono_ms() + SNAPSHOT_AGAIN_MS;
-    return e == ERR_NO_SPACE ? ERR_OK : e;
+    return err_is_shortage(e) ? ERR_OK : e;
 }
 
 static void file_written(struct flusher_task *t)
@@ -224,7 +224,7 @@ static err_t append(struct observer *o, struct slice records, struct why *reterr
     if (!records.n || !stores(o))
         return ERR_OK;
     e = log_append_as_is(o->log->log, records.p, records.n);
-    if (e == ERR_NO_SPACE) {
+    if (err_is_shortage(e)) {
         skip(o);
         return ERR_OK;
     }
@@ -316,7 +316,7 @@ void observer_truncate(struct observer *o, int32_t epoch, int64_t end_offset)
         return;
     }
     e = log_truncate(o->log->log, to);
-    if (e && ((e != ERR_NO_SPACE && e != ERR_BUSY) || log_broken(o->log->log)))
+    if (e && ((!err_is_shortage(e) && e != ERR_BUSY) || log_broken(o->log->log)))
         observer_fail(o, e, "cutting the metadata log back failed");
 }
 
@@ -332,7 +332,7 @@ void observer_snapshot_done(struct observer *o)
         e = metadata_log_put_snapshot(o->log, &id, file);
     if (!e && o->log)
         e = metadata_log_restart(o->log, &id);
-    if (e == ERR_NO_SPACE || e == ERR_BUSY) {
+    if (err_is_shortage(e) || e == ERR_BUSY) {
         skip(o);
         e = ERR_OK;
     }

@@ -100,6 +100,8 @@ struct broker {
     struct releasing releasing;
     struct batch_checks *batch_checks;
     struct preload *preload;    /* what consumers read that is not in memory */
+    struct file_cache *file_cache; /* bounds the descriptors of all logs (flushing.h) */
+    struct flusher *search_threads; /* search costly batches for ListOffsets; has no logs */
     struct writeback *writeback; /* how far the disks are behind; NULL: nobody asks */
     struct producers_reader *producers_reader;
     struct leading *leading;

@@ -51,11 +51,14 @@ err_t flushing_start(struct broker *b)
 {
     err_t e = ERR_OK;
 
+    b->file_cache = file_cache_new();
     for (unsigned i = 0; !e && i < b->dirs_n; i++) {
         e = flusher_new(b->loop, ended, b, &b->dirs[i].flusher);
+        if (!e)
+            flusher_set_cache(b->dirs[i].flusher, b->file_cache);
         log_dir_set_flusher(b->dirs[i].dir, b->dirs[i].flusher);
     }
-    return e;
+    return e ? e : flusher_new(b->loop, NULL, NULL, &b->search_threads);
 }
 
 void flushing_stop(struct broker *b)
@@ -65,6 +68,8 @@ void flushing_stop(struct broker *b)
             log_dir_set_flusher(b->dirs[i].dir, NULL);
         b->dirs[i].flusher = flusher_free(b->dirs[i].flusher);
     }
+    b->search_threads = flusher_free(b->search_threads);
+    b->file_cache = file_cache_free(b->file_cache);
 }
 
 void flushing_bind(struct broker *b, const struct partition *p)

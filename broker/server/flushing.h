@@ -9,7 +9,8 @@
 
 struct broker;
 
-/* For every one of b->dirs. ERR_BUSY when there is no descriptor to be had: stop all the same. */
+/* For every one of b->dirs; also b->file_cache and b->search_threads. ERR_BUSY when there is no descriptor to
+ * be had: stop all the same. */
 err_t flushing_start(struct broker *b);
 /* Waits for what is under way; logs may live on. Idempotent. */
 void flushing_stop(struct broker *b);

@@ -244,7 +244,9 @@ static err_t read_next_present(struct move *m)
     } while (!preload_looked(m->all->b->preload, &m->absent, &e));
     if (!e)
         m->absent.misses = 0;
-    else if (e == ERR_BUSY && !m->absent.job)
+    if (e == ERR_NOMEM)
+        e = ERR_BUSY;
+    if (e == ERR_BUSY && !m->absent.job)
         loop_timer_in(m->all->b->loop, &m->timer, RETRY_MS);
     return e;
 }
@@ -258,6 +260,10 @@ static void go_on(struct move *m)
     if (!m->open) {
         m->job = (struct move_job){ .cut = INT64_MAX, .settle_from = INT64_MAX };
         hand_over(m);
+        return;
+    }
+    if (!log_may_hold_span(m->p->log, log_end_offset(m->copy.log))) {
+        loop_timer_in(m->all->b->loop, &m->timer, RETRY_MS);
         return;
     }
     e = read_next_present(m);
@@ -300,7 +306,7 @@ static void failed(struct move *m)
 {
     err_t e = m->job.error;
 
-    if (e == ERR_NO_SPACE || e == ERR_BUSY || e == ERR_EXISTS) { /* an older copy is on its way out */
+    if (err_is_shortage(e) || e == ERR_BUSY || e == ERR_EXISTS) { /* an older copy is on its way out */
         try_again(m);
     } else if (m->job.source || e == ERR_CORRUPT) {
         source_failed(m, e);

@@ -116,6 +116,8 @@ void move_work(struct move *m)
         e = log_dir_promote_future(m->to->dir, m->copy.log);
         m->promoted = !e;
     }
+    if (m->copy.log)
+        log_close_files(m->copy.log);
     m->job.error = e;
 }
 

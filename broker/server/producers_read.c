@@ -21,6 +21,7 @@ enum {
     EXPIRATION_MS = 24 * 3600 * 1000, /* the default of producer.id.expiration.ms */
     MARKERS_PASSED_MAX = 4,
     PAUSE_MS = 1,                  /* for everybody else */
+    READINGS_MAX = 32,             /* in one directory at a time: each may have a descriptor */
 };
 
 /* None that the log has no batches behind: markers and sequences would be missing. */
@@ -154,7 +155,7 @@ static err_t load_newest(struct partition *p, const char *names)
     while ((offset = newest_below(p, names, offset)) >= 0) {
         err_t e = load(p, offset);
 
-        if (!e || e == ERR_BUSY)
+        if (!e || e == ERR_BUSY || e == ERR_NOMEM)
             return e;
         log_event(LOG_WARN, "producer_snapshot_ignored", "log=%s offset=%lld", log_path(p->log),
                   (long long)offset);
@@ -247,16 +248,26 @@ static err_t end(struct partition *p, err_t e)
 
 /* --- while the loop goes on --- */
 
+/* The readings of one directory, so that a slow device delays no others. */
+struct reading_queue {
+    struct list node;
+    const struct log_dir *dir;
+    unsigned admitted;
+    struct list waiting; /* producers_reading.node */
+};
+
 struct producers_reader {
     struct loop *loop;
     struct preload *preload;
-    struct list all; /* producers_reading.node */
+    struct list all; /* producers_reading.node: those that are admitted */
+    struct list queues;
     struct loop_timer timer;
 };
 
 struct producers_reading {
     struct list node;           /* empty: it is over, with `error`, which nobody has heard yet */
     struct producers_reader *reader;
+    struct reading_queue *admitted_by; /* NULL: it waits, or is over */
     struct partition *p;
     struct preload_wait absent; /* what it reads next */
     struct list waits;          /* producers_wait.node */
@@ -280,10 +291,48 @@ static struct producers_reading *reading_new(struct partition *p)
     return r;
 }
 
+static struct reading_queue *find_queue(struct producers_reader *all, const struct log_dir *dir)
+{
+    struct reading_queue *q;
+
+    list_each(node, &all->queues)
+        if (list_item(node, struct reading_queue, node)->dir == dir)
+            return list_item(node, struct reading_queue, node);
+    q = mem_new(struct reading_queue);
+    q->dir = dir;
+    list_init(&q->waiting);
+    list_push(&all->queues, &q->node);
+    return q;
+}
+
+static void admit_reading(struct reading_queue *q, struct producers_reading *r)
+{
+    q->admitted++;
+    r->admitted_by = q;
+    list_remove(&r->node);
+    list_push(&r->reader->all, &r->node);
+    if (!r->absent.job)
+        loaded(&r->absent);
+}
+
+/* Its place goes to the next one that waits. */
+static void unlist_reading(struct producers_reading *r)
+{
+    struct reading_queue *q = r->admitted_by;
+
+    list_remove(&r->node);
+    r->admitted_by = NULL;
+    if (!q)
+        return;
+    q->admitted--;
+    if (!list_empty(&q->waiting))
+        admit_reading(q, list_item(q->waiting.next, struct producers_reading, node));
+}
+
 static void reading_free(struct producers_reading *r)
 {
     preload_forget(&r->absent);
-    list_remove(&r->node);
+    unlist_reading(r);
     r->p->reading = NULL;
     mem_free(r->names);
     mem_free(r);
@@ -326,7 +375,7 @@ static void finish(struct producers_reading *r, err_t e)
         list_remove(node);
         list_push(&waits, node);
     }
-    list_remove(&r->node);
+    unlist_reading(r);
     r->error = e;
     if (!e)
         reading_free(r);
@@ -380,6 +429,7 @@ static void loaded(struct preload_wait *w)
 static err_t ask(struct partition *p)
 {
     struct producers_reading *r = p->reading;
+    struct reading_queue *q;
     err_t e;
 
     if (r && list_empty(&r->node)) {
@@ -390,14 +440,17 @@ static err_t ask(struct partition *p)
     if (r)
         return ERR_BUSY;
     r = p->reading = reading_new(p);
+    q = find_queue(p->reader, p->dir);
+    if (q->admitted >= READINGS_MAX) {
+        list_push(&q->waiting, &r->node);
+        return ERR_BUSY;
+    }
     e = read_until(r, clock_mono_ms() + 1);
     if (e != ERR_BUSY) {
         reading_free(r);
         return e;
     }
-    list_push(&p->reader->all, &r->node);
-    if (!r->absent.job)
-        loaded(&r->absent);
+    admit_reading(q, r);
     return ERR_BUSY;
 }
 
@@ -450,6 +503,7 @@ struct producers_reader *producers_reader_new(struct loop *loop, struct preload 
     all->preload = preload;
     all->timer.fire = go_on;
     list_init(&all->all);
+    list_init(&all->queues);
     return all;
 }
 
@@ -458,6 +512,8 @@ struct producers_reader *producers_reader_free(struct producers_reader *all)
     if (!all)
         return NULL;
     INVARIANT(list_empty(&all->all));
+    list_each(node, &all->queues)
+        mem_free(list_item(node, struct reading_queue, node));
     loop_timer_clear(all->loop, &all->timer);
     mem_free(all);
     return NULL;
