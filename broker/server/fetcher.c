@@ -88,11 +88,16 @@ void partition_in_session(struct fetcher_partition *f, bool in)
 
 void partition_rest(struct fetcher_partition *f, int64_t ms)
 {
+    struct loop_timer *timer = &f->peer->timer;
+
     partition_leave(f);
     f->state = FETCHER_ASLEEP;
+    f->awaits_roll = false;
     f->wake_ms = loop_now_ms(f->peer->all->b->loop) + ms;
     list_push(&f->peer->asleep, &f->asleep);
-    arm(f->peer);
+    /* Not arm(), which looks at every sleeper: thousands can fall asleep in one turn. */
+    if (!timer->slot || f->wake_ms < timer->at_ms)
+        loop_timer_set(f->peer->all->b->loop, timer, f->wake_ms);
 }
 
 void partition_sleep(struct fetcher_partition *f)
@@ -124,7 +129,7 @@ static void cut(struct fetcher_partition *f, struct follower_step s)
     err_t e = s.act == FOLLOWER_RESTART ? log_restart_at(p->log, s.offset)
                                         : log_truncate(p->log, s.offset);
 
-    if (e && e != ERR_NO_SPACE && e != ERR_BUSY) {
+    if (e && !err_is_shortage(e) && e != ERR_BUSY) {
         directories_suspect(f->peer->all->b, f->partition, e);
         give_up(f, e);
         return;
@@ -137,7 +142,7 @@ static void cut(struct fetcher_partition *f, struct follower_step s)
         moving_truncated(p, log_end_offset(p->log));
         partition_touched(p);
     }
-    if (e == ERR_NO_SPACE) {
+    if (err_is_shortage(e)) {
         house_refused(f->peer->all->b->house, e);
         directories_suspect(f->peer->all->b, f->partition, e); /* half cut: it is broken */
         partition_sleep(f);
@@ -372,8 +377,12 @@ void fetcher_stop(struct broker *b, struct partition *p)
 
 void fetcher_flushed(struct partition *p)
 {
-    if (p->fetched && p->fetched->state == FETCHER_FLUSHING)
-        partition_fetch(p->fetched);
+    struct fetcher_partition *f = p->fetched;
+
+    if (!f || (f->state != FETCHER_FLUSHING && !(f->state == FETCHER_ASLEEP && f->awaits_roll)))
+        return;
+    list_remove(&f->asleep);
+    partition_fetch(f);
 }
 
 static bool is_moved(const struct fetcher_peer *p)

@@ -12,6 +12,8 @@
 #include "common/clock.h"
 #include "common/log.h"
 
+enum { ROLL_WAIT_MS = 2000 }; /* for the next segment's file, as in Produce; then the active segment grows */
+
 typedef struct kf_fetch_response_partition_data partition_in;
 
 /* Batches of an epoch that this replica has not heard of yet are not taken: the leader that
@@ -150,6 +152,27 @@ static void take(struct fetcher_partition *f, const partition_in *in)
         partition_fetch(f);
 }
 
+/* True if the records would take the active segment past segment.bytes because the next file does not exist
+ * yet. They are dropped, and fetched again when it does. */
+static bool await_roll(struct fetcher_partition *f, const partition_in *in)
+{
+    int64_t now_ms = loop_now_ms(f->peer->all->b->loop);
+
+    if (!in->records.n)
+        return false;
+    if (!log_roll_pending(f->partition->log, (int64_t)in->records.n)) {
+        f->roll_due_ms = 0;
+        return false;
+    }
+    if (!f->roll_due_ms)
+        f->roll_due_ms = now_ms + ROLL_WAIT_MS;
+    if (now_ms >= f->roll_due_ms)
+        return false;
+    partition_rest(f, f->roll_due_ms - now_ms);
+    f->awaits_roll = true;
+    return true;
+}
+
 static void take_partition(struct fetcher_partition *f, const partition_in *in)
 {
     struct follower_log l = partition_log(f->partition);
@@ -162,7 +185,8 @@ static void take_partition(struct fetcher_partition *f, const partition_in *in)
         log_end_offset_for_epoch(f->partition->log, a.diverging_epoch, &a.local_epoch, &a.local_end);
     s = follower_answer(&l, &a);
     if (s.act == FOLLOWER_TAKE) {
-        take(f, in);
+        if (!await_roll(f, in))
+            take(f, in);
         return;
     }
     log_event(LOG_INFO, "fetch_refused", "topic=%s partition=%d leader=%d error=%s diverging=%d",

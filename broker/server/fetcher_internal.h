@@ -31,6 +31,8 @@ struct fetcher_partition {
     int64_t told_offset;    /* at this offset */
     int32_t told_epoch;     /* and with this leader epoch */
     int64_t wake_ms, pause_ms;
+    int64_t roll_due_ms;    /* end of its wait for the next segment's file; 0: none */
+    bool awaits_roll;       /* asleep for that reason: the flusher wakes it */
     double clear_ms;        /* of what it writes (writeback.h) */
     struct append_wait made; /* the log begins anew: its files are being made, */
     struct buf first;       /* for these records, which came with */
