@@ -1,13 +1,16 @@
 #include "api/kafka/msg/list_offsets.h"
 #include "api/kafka/msg/offset_for_leader_epoch.h"
 
+#include "broker/log/lookup.h"
 #include "broker/log/preload.h"
 #include "broker/replica/leader.h"
+#include "broker/server/batch_search.h"
 #include "broker/server/broker.h"
 #include "broker/server/directories.h"
 #include "broker/handlers/handlers.h"
 #include "broker/server/leadership.h"
 #include "broker/server/producers.h"
+#include "common/limits.h"
 
 enum {
     LATEST = -1, EARLIEST = -2, MAX_TIMESTAMP = -3, EARLIEST_LOCAL = -4, LATEST_TIERED = -5,
@@ -17,10 +20,17 @@ enum {
     CONSUMER = -1,  /* the replica id of one */
     DEBUGGING = -2, /* asks any replica, who leads or not */
     READ_COMMITTED = 1,
+    NOT_BEGUN = INT32_MIN, /* lookup.leader_epoch */
 };
 
 typedef struct kf_list_offsets_request_list_offsets_partition list_in;
 typedef struct kf_list_offsets_response_list_offsets_partition_response list_out;
+
+/* A longer name is no topic's either, and would be hashed in full for each of its partitions. */
+static struct str clip_name(struct str name)
+{
+    return name.n > TOPIC_NAME_MAX ? str_make(name.p, TOPIC_NAME_MAX + 1) : name;
+}
 
 /* The partition when it is served here, else its error. */
 static struct partition *find(struct broker *b, struct str topic, int32_t index, int32_t leader_epoch,
@@ -51,12 +61,20 @@ static bool special_known(int64_t timestamp, int16_t version)
     }
 }
 
+/* The lookup by timestamp of the current partition, which can take several turns. */
+struct lookup {
+    struct time_search search;
+    bool unfinished;
+    int32_t leader_epoch; /* in which it began */
+};
+
 /* Who asks. */
 struct reader {
     int32_t replica; /* CONSUMER, DEBUGGING */
     bool committed;  /* READ_COMMITTED */
     struct preload_wait *absent;   /* hears when the answer is in memory, if it is not */
     struct producers_wait *unknown; /* and when it is known where READ_COMMITTED ends */
+    struct lookup *lookup;
 };
 
 static struct partition *find_any(struct broker *b, struct str topic, int32_t index, int16_t *ret_error)
@@ -86,15 +104,23 @@ static bool lags(const struct broker *b, const struct partition *p, const struct
 static err_t look_up_time(struct broker *b, const struct partition *p, int64_t timestamp,
                           const struct reader *by, list_out *out)
 {
+    struct lookup *l = by->lookup;
     err_t e;
 
+    if (l->leader_epoch != p->leader_epoch) {
+        time_search_done(&l->search);
+        l->search = (struct time_search){ .timestamp = timestamp,
+                                          .wants_largest = timestamp == MAX_TIMESTAMP };
+        l->leader_epoch = p->leader_epoch;
+    }
     do {
         preload_look(by->absent);
-        e = timestamp == MAX_TIMESTAMP
-                ? log_max_timestamp(p->log, &out->offset, &out->timestamp, &out->leader_epoch)
-                : log_offset_for_time(p->log, timestamp, &out->offset, &out->timestamp,
-                                      &out->leader_epoch);
+        e = log_search_time(p->log, &l->search);
     } while (!preload_looked(b->preload, by->absent, &e));
+    l->unfinished = e == ERR_AGAIN;
+    out->offset = l->search.found_offset;
+    out->timestamp = l->search.found_timestamp;
+    out->leader_epoch = l->search.found_epoch;
     return e;
 }
 
@@ -128,7 +154,7 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
         return KF_ERR_NONE; /* nothing is tiered: -1 */
     }
     e = look_up_time(b, p, timestamp, by, out);
-    if (e == ERR_BUSY) /* asked again when it is there */
+    if (e == ERR_BUSY || e == ERR_AGAIN) /* asked again */
         return KF_ERR_NONE;
     if (e)
         return directories_read_error(b, p, log_start_offset(p->log), e);
@@ -138,14 +164,6 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
     if ((out->offset < 0 || timestamp == MAX_TIMESTAMP) && lags(b, p, by))
         return KF_ERR_OFFSET_NOT_AVAILABLE;
     return KF_ERR_NONE;
-}
-
-static bool repeated(const list_in *in, int32_t n, int32_t i)
-{
-    for (int32_t k = 0; k < n; k++)
-        if (k != i && in[k].partition_index == in[i].partition_index)
-            return true;
-    return false;
 }
 
 /* The controller asks how far a damaged log extended before it elects a replica that is not eligible. */
@@ -183,42 +201,86 @@ static void list_partition(struct broker *b, const struct request *r, struct str
         out->leader_epoch = -1;
 }
 
-/* A request under way; goes on when what it looked for has come into memory. */
+/* A request under way. It makes two passes over its partitions, each in as many turns as it needs. */
 struct listing {
     struct preload_wait absent;
     struct producers_wait unknown;
+    struct loop_timer next_turn;
+    struct lookup lookup;
+    struct batch_search *searching; /* on another thread; NULL: none */
     struct broker *b;
     struct request *r;
     const struct kf_list_offsets_request *q;
     struct kf_list_offsets_response *m;
+    bool prepared;            /* the first pass is over */
+    struct map topics;        /* first pass: a name -> its first entry */
+    struct map partitions;    /* first pass: a struct partition_name -> its first list_out */
+    const void *first_entry;  /* of the current topic */
     int32_t topic, partition; /* whose turn it is */
 };
 
-static void list_one(struct listing *l, int32_t i)
+struct partition_name {
+    const void *topic;
+    int64_t index;
+};
+
+/* As in Apache Kafka, every mention of a repeated partition is refused, even across entries of its topic. */
+static bool prepare_answer(struct listing *l)
+{
+    struct kf_list_offsets_request_list_offsets_topic *t = &l->q->topics[l->topic];
+    list_out *out = &l->m->topics[l->topic].partitions[l->partition], *earlier;
+    struct partition_name key;
+
+    kf_init(&kf_list_offsets_response_list_offsets_partition_response_schema, out);
+    out->partition_index = t->partitions[l->partition].partition_index;
+    if (!l->partition && !(l->first_entry = map_get_str(&l->topics, t->name))) {
+        (void)map_set(&l->topics, t->name.p, t->name.n, t);
+        l->first_entry = t;
+    }
+    key = (struct partition_name){ l->first_entry, out->partition_index };
+    earlier = map_set(&l->partitions, &key, sizeof(key), out);
+    if (earlier)
+        earlier->error_code = out->error_code = KF_ERR_INVALID_REQUEST;
+    return true;
+}
+
+static void resume_listing(void *arg);
+
+/* False: it is called again for the same partition. */
+static bool list_one(struct listing *l)
 {
     const struct kf_list_offsets_request_list_offsets_topic *t = &l->q->topics[l->topic];
     struct reader by = { l->q->replica_id, l->q->isolation_level == READ_COMMITTED, &l->absent,
-                         &l->unknown };
-    list_out *out = &l->m->topics[l->topic].partitions[i];
+                         &l->unknown, &l->lookup };
+    list_out *out = &l->m->topics[l->topic].partitions[l->partition];
 
-    kf_init(&kf_list_offsets_response_list_offsets_partition_response_schema, out);
-    if (repeated(t->partitions, t->partitions_n, i)) {
-        out->partition_index = t->partitions[i].partition_index;
-        out->error_code = KF_ERR_INVALID_REQUEST;
-        return;
-    }
-    list_partition(l->b, l->r, t->name, &by, &t->partitions[i], out);
+    if (out->error_code == KF_ERR_INVALID_REQUEST)
+        return true;
+    l->lookup.unfinished = false;
+    list_partition(l->b, l->r, clip_name(t->name), &by, &t->partitions[l->partition], out);
+    if (l->lookup.unfinished && l->lookup.search.batch.n)
+        l->searching = batch_search_begin(l->b, &l->lookup.search, resume_listing, l);
+    if (l->lookup.unfinished || l->absent.job || !list_empty(&l->unknown.node))
+        return false;
+    time_search_done(&l->lookup.search);
+    l->lookup.leader_epoch = NOT_BEGUN;
+    l->absent.misses = 0;
+    return true;
 }
 
-/* False: what the next partition's answer needs is being read. */
-static bool list_more(struct listing *l)
+/* Calls `step` for the remaining partitions. False: resume_listing will be called. */
+static bool run_pass(struct listing *l, bool (*step)(struct listing *l))
 {
     for (; l->topic < l->q->topics_n; l->topic++, l->partition = 0)
-        for (; l->partition < l->q->topics[l->topic].partitions_n; l->partition++) {
-            list_one(l, l->partition);
-            if (l->absent.job || !list_empty(&l->unknown.node))
+        while (l->partition < l->q->topics[l->topic].partitions_n) {
+            if (request_should_yield(l->r)) {
+                loop_timer_in(l->b->loop, &l->next_turn, 1);
                 return false;
-            l->absent.misses = 0;
+            }
+            if (step(l))
+                l->partition++;
+            else if (l->searching || l->absent.job || !list_empty(&l->unknown.node))
+                return false;
         }
     return true;
 }
@@ -229,22 +291,49 @@ static void listing_gone(struct request *r)
 
     preload_forget(&l->absent);
     list_remove(&l->unknown.node);
+    loop_timer_clear(l->b->loop, &l->next_turn);
+    batch_search_cancel(l->searching);
+    time_search_done(&l->lookup.search);
+    map_done(&l->topics);
+    map_done(&l->partitions);
 }
 
 static void list_or_wait(struct listing *l)
 {
-    if (list_more(l))
+    if (!l->prepared) {
+        if (!run_pass(l, prepare_answer))
+            return;
+        map_done(&l->topics);
+        map_done(&l->partitions);
+        l->prepared = true;
+        l->topic = 0;
+    }
+    if (run_pass(l, list_one))
         request_reply(l->r, &kf_list_offsets_response_schema, l->m);
+}
+
+static void resume_listing(void *arg)
+{
+    struct listing *l = arg;
+
+    l->searching = NULL;
+    request_resume(l->r);
+    list_or_wait(l);
 }
 
 static void listing_loaded(struct preload_wait *w)
 {
-    list_or_wait(container_of(w, struct listing, absent));
+    resume_listing(container_of(w, struct listing, absent));
 }
 
 static void listing_known(struct producers_wait *w)
 {
-    list_or_wait(container_of(w, struct listing, unknown));
+    resume_listing(container_of(w, struct listing, unknown));
+}
+
+static void listing_turn(struct loop_timer *t)
+{
+    resume_listing(container_of(t, struct listing, next_turn));
 }
 
 static struct kf_list_offsets_response *empty_answer(struct request *r,
@@ -272,7 +361,8 @@ void api_list_offsets(struct broker *b, struct request *r)
         return;
     l = arena_new(r->arena, struct listing);
     *l = (struct listing){ .absent.ready = listing_loaded, .unknown.known = listing_known, .b = b, .r = r,
-                           .q = q, .m = empty_answer(r, q) };
+                           .q = q, .m = empty_answer(r, q), .next_turn.fire = listing_turn,
+                           .lookup.leader_epoch = NOT_BEGUN };
     list_init(&l->unknown.node);
     r->parked = l;
     r->cancelled = listing_gone;
@@ -296,11 +386,52 @@ static void end_of_epoch(struct broker *b, struct str topic, const epoch_in *in,
         out->error_code = KF_ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
+/* An OffsetForLeaderEpoch request under way. */
+struct epoch_listing {
+    struct loop_timer next_turn;
+    struct broker *b;
+    struct request *r;
+    const struct kf_offset_for_leader_epoch_request *q;
+    struct kf_offset_for_leader_epoch_response *m;
+    int32_t topic, partition; /* the next to answer */
+};
+
+static void list_epochs(struct epoch_listing *l)
+{
+    for (; l->topic < l->q->topics_n; l->topic++, l->partition = 0)
+        for (; l->partition < l->q->topics[l->topic].partitions_n; l->partition++) {
+            if (request_should_yield(l->r)) {
+                loop_timer_in(l->b->loop, &l->next_turn, 1);
+                return;
+            }
+            end_of_epoch(l->b, clip_name(l->q->topics[l->topic].topic),
+                         &l->q->topics[l->topic].partitions[l->partition],
+                         &l->m->topics[l->topic].partitions[l->partition]);
+        }
+    request_reply(l->r, &kf_offset_for_leader_epoch_response_schema, l->m);
+}
+
+static void resume_epochs(struct loop_timer *t)
+{
+    struct epoch_listing *l = container_of(t, struct epoch_listing, next_turn);
+
+    request_resume(l->r);
+    list_epochs(l);
+}
+
+static void cancel_epochs(struct request *r)
+{
+    struct epoch_listing *l = r->parked;
+
+    loop_timer_clear(l->b->loop, &l->next_turn);
+}
+
 void api_offset_for_leader_epoch(struct broker *b, struct request *r)
 {
     struct kf_offset_for_leader_epoch_request *q =
         REQUEST_DECODE(r, kf_offset_for_leader_epoch_request);
     struct kf_offset_for_leader_epoch_response *m;
+    struct epoch_listing *l;
 
     if (!q)
         return;
@@ -313,9 +444,10 @@ void api_offset_for_leader_epoch(struct broker *b, struct request *r)
         m->topics[i].topic = q->topics[i].topic;
         m->topics[i].partitions_n = n;
         m->topics[i].partitions = arena_array(r->arena, (size_t)n, sizeof(*m->topics[i].partitions));
-        for (int32_t k = 0; k < n; k++)
-            end_of_epoch(b, q->topics[i].topic, &q->topics[i].partitions[k],
-                         &m->topics[i].partitions[k]);
     }
-    request_reply(r, &kf_offset_for_leader_epoch_response_schema, m);
+    l = arena_new(r->arena, struct epoch_listing);
+    *l = (struct epoch_listing){ .next_turn.fire = resume_epochs, .b = b, .r = r, .q = q, .m = m };
+    r->parked = l;
+    r->cancelled = cancel_epochs;
+    list_epochs(l);
 }

@@ -238,13 +238,10 @@ void log_span_failed(const struct log_span *s);
 /* On the owner's thread while the log has a flusher, otherwise on any. Leaves an empty span. */
 void log_span_done(struct log_span *s);
 
-/* First offset whose timestamp is >= `timestamp` (ListOffsets); ret_offset -1 when none. ERR_STALE while a
- * segment waits for its repair (trust.h). */
+/* All steps of log_search_time (lookup.h) at once, for a caller that cannot wait. A costly batch is not read:
+ * the result is then its first offset, which may be too early, with timestamp -1. */
 err_t log_offset_for_time(struct log *l, int64_t timestamp, int64_t *ret_offset,
                           int64_t *ret_timestamp, int32_t *ret_epoch);
-/* The record with the largest timestamp (ListOffsets -3). */
-err_t log_max_timestamp(struct log *l, int64_t *ret_offset, int64_t *ret_timestamp,
-                        int32_t *ret_epoch);
 /* Kafka's endOffsetForEpoch: largest epoch <= `epoch` that is known, and where it ends. */
 void log_end_offset_for_epoch(const struct log *l, int32_t epoch, int32_t *ret_epoch,
                               int64_t *ret_offset);

@@ -5,11 +5,25 @@
 
 #include "broker/log/head.h"
 #include "broker/log/log.h"
+#include "broker/log/lookup.h"
 #include "broker/log/names.h"
 #include "broker/log/segment.h"
 #include "common/endian.h"
 #include "common/mem.h"
 #include "tests/lib/batches.h"
+
+static err_t find_largest(struct log *l, int64_t *ret_offset, int64_t *ret_timestamp, int32_t *ret_epoch)
+{
+    struct time_search s = { .wants_largest = true };
+    err_t e;
+
+    while ((e = log_search_time(l, &s)) == ERR_AGAIN)
+        assert_int_equal(s.batch.n, 0);
+    *ret_offset = s.found_offset;
+    *ret_timestamp = s.found_timestamp;
+    *ret_epoch = s.found_epoch;
+    return e;
+}
 
 static struct log_open options(const char *dir)
 {
@@ -473,7 +487,7 @@ static void timestamps_lead_to_the_first_record_that_reaches_them(void **state)
     }
     assert_ok(log_offset_for_time(l, 1000 + 10 * 299 + 3, &offset, &timestamp, &epoch));
     assert_int_equal(offset, -1);
-    assert_ok(log_max_timestamp(l, &offset, &timestamp, &epoch));
+    assert_ok(find_largest(l, &offset, &timestamp, &epoch));
     assert_int_equal(offset, 899);
     assert_ok(log_raise_start(l, 450));
     assert_ok(log_offset_for_time(l, 0, &offset, &timestamp, &epoch));
@@ -629,7 +643,7 @@ static void a_long_backlog_is_read_through_few_descriptors(void **state)
         assert_int_equal(read_base(l, i, 1, &n), i);
     for (int i = 0; i < 1000; i += 50)
         assert_ok(log_offset_for_time(l, i, &offset, &timestamp, &epoch));
-    assert_ok(log_max_timestamp(l, &offset, &timestamp, &epoch));
+    assert_ok(find_largest(l, &offset, &timestamp, &epoch));
     assert_in_range(open_files() - before, 1, 20);
     assert_ok(log_retain(l, 1, 0, &freed));
     assert_ok(log_retain(l, 1, 0, &freed)); /* silent since the last one: nothing stays open */

@@ -1,24 +1,21 @@
 /* Offsets by timestamp (ListOffsets): time index, offset index, heads, and only in the one
  * batch that holds the answer the records. */
-#include "broker/log/log_internal.h"
+#include "broker/log/lookup.h"
 
 #include "api/kafka/batch.h"
+#include "broker/log/log_internal.h"
 #include "broker/log/trust.h"
 #include "common/invariant.h"
 #include "common/limits.h"
 
-/* What a record is looked for by. */
-struct wanted {
-    int64_t timestamp;  /* at least this */
-    int64_t offset;     /* at least this */
-};
+/* Not ERR_NOT_FOUND, which means that a file is missing. Never leaves this file. */
+#define NO_RECORD ERR_CONFLICT
 
-struct found {
-    int64_t offset, timestamp;
-};
+/* The work of one step, in batch headers. */
+enum { STEP_WORK = 2048, SEGMENT_LOAD_WORK = 32 };
 
-/* First record of the batch at the scan's place that fits; ERR_AGAIN when none does. */
-static err_t record_find(struct scan *scan, const struct head *h, const struct wanted *w, struct found *ret)
+/* First record of the batch that fits; NO_RECORD when none does, ERR_TOO_LARGE past `limit`. */
+static err_t find_record(struct fs *fs, const struct log_span *at, size_t limit, struct time_search *s)
 {
     OWNED_BUF bytes = { 0 };
     OWNED_BUF scratch = { 0 };
@@ -27,22 +24,56 @@ static err_t record_find(struct scan *scan, const struct head *h, const struct w
     struct kf_batch batch;
     err_t e;
 
-    e = fs_pread(scan->fs, scan->fd, buf_reserve(&bytes, (size_t)h->size), (size_t)h->size, scan->pos);
+    e = fs_pread(fs, at->fd, buf_reserve(&bytes, at->n), at->n, at->position);
     if (e)
         return e;
-    bytes.n = (size_t)h->size;
+    bytes.n = at->n;
     e = kf_batch_parse(buf_slice(&bytes), &batch);
     if (!e)
-        e = kf_records_open(&batch, &scratch, REQUEST_BYTES_MAX, &records);
+        e = kf_records_open(&batch, &scratch, limit, &records);
     while (!e && !(e = kf_records_next(&records, &record)))
-        if (record.timestamp >= w->timestamp && record.offset >= w->offset) {
-            *ret = (struct found){ record.offset, record.timestamp };
+        if (record.timestamp >= s->timestamp && record.offset >= s->from) {
+            s->found_offset = record.offset;
+            s->found_timestamp = record.timestamp;
             return ERR_OK;
         }
-    return e == ERR_OUT_OF_RANGE ? ERR_AGAIN : e;
+    return e == ERR_OUT_OF_RANGE ? NO_RECORD : e;
 }
 
-static err_t segment_find_time(struct segment *s, const struct wanted *w, struct found *ret)
+void time_search_batch(struct time_search *s)
+{
+    s->batch_result = find_record(s->batch.ref->fs, &s->batch, REQUEST_BYTES_MAX, s);
+}
+
+void time_search_done(struct time_search *s)
+{
+    log_span_done(&s->batch);
+}
+
+static err_t pass_batch(struct time_search *s, int64_t last)
+{
+    s->from = last + 1;
+    return ERR_AGAIN;
+}
+
+static err_t search_batch(struct segment *seg, int64_t position, const struct head *h, struct time_search *s)
+{
+    struct log_span at = { .fd = seg->fd, .position = position, .n = (size_t)h->size, .cut = seg->cut };
+    err_t e = ERR_TOO_LARGE;
+
+    if (h->size <= TIME_SEARCH_INLINE_BYTES)
+        e = find_record(seg->fs, &at, TIME_SEARCH_INLINE_BYTES, s);
+    if (e != ERR_TOO_LARGE)
+        return e == NO_RECORD ? pass_batch(s, h->last) : e;
+    at.ref = segment_hold(seg);
+    s->batch = at;
+    s->batch_base = h->base;
+    s->batch_last = h->last;
+    return ERR_AGAIN;
+}
+
+/* NO_RECORD: the segment has no such record. */
+static err_t search_segment(struct segment *seg, struct time_search *s, int *work)
 {
     uint8_t buf[SCAN_STACK_BYTES];
     struct offset_entry entry;
@@ -51,75 +82,147 @@ static err_t segment_find_time(struct segment *s, const struct wanted *w, struct
     struct head h;
     err_t e;
 
-    e = segment_open(s);
-    if (!e)
-        e = segment_load(s);
+    e = segment_open(seg);
     /* Below the entry every timestamp is smaller: its own batch may hold the answer only when
      * the timestamps are equal. */
     if (!e)
-        e = index_find_time(&s->index, w->timestamp - 1, &time);
+        e = index_find_time(&seg->index, s->timestamp - 1, &time);
     if (!e)
-        e = index_find_offset(&s->index, time.offset, &entry);
+        e = index_find_offset(&seg->index, time.offset > s->from ? time.offset : s->from, &entry);
     if (e)
         return e;
-    scan_init(&scan, s->fs, s->fd, entry.position, s->size, buf, sizeof(buf));
-    while (!(e = scan_next(&scan, &h))) {
-        if (h.max_timestamp >= w->timestamp && h.last >= w->offset) {
-            e = record_find(&scan, &h, w, ret);
-            if (e != ERR_AGAIN)
-                return e;
-        }
-        scan_skip(&scan, &h);
+    scan_init(&scan, seg->fs, seg->fd, entry.position, seg->size, buf, sizeof(buf));
+    for (; !(e = scan_next(&scan, &h)); scan_skip(&scan, &h)) {
+        if (h.last < s->from)
+            continue;
+        if (h.max_timestamp >= s->timestamp)
+            return search_batch(seg, scan.pos, &h, s);
+        if (++*work >= STEP_WORK)
+            return pass_batch(s, h.last);
     }
+    return e == ERR_AGAIN ? NO_RECORD : e;
+}
+
+/* Afterwards its largest timestamp is known. */
+static err_t load_segment(struct log *l, struct segment *seg, int *work)
+{
+    bool loaded = seg->index_loaded;
+    err_t e;
+
+    *work += loaded && seg->trust.health != SEGMENT_UNCHECKED ? 1 : SEGMENT_LOAD_WORK;
+    e = trust_check_outline(l, seg);
+    if (seg->trust.health == SEGMENT_SUSPECT)
+        return ERR_STALE;
+    if (!e)
+        e = segment_load(seg);
+    if (!loaded)
+        index_close_files(&seg->index);
     return e;
+}
+
+static err_t check_damage(struct log *l, int64_t offset, err_t e)
+{
+    if (e != ERR_CORRUPT && e != ERR_OUT_OF_RANGE) /* or the file is shorter than it was */
+        return e;
+    return log_suspect(l, offset) == ERR_BUSY ? ERR_STALE : ERR_CORRUPT;
+}
+
+/* Turns the search into one for the largest timestamp. NO_RECORD: no record has any. */
+static err_t find_largest(struct log *l, struct time_search *s, int *work)
+{
+    if (!s->from)
+        s->timestamp = -1;
+    for (uint32_t i = log_floor(l, s->from); i < l->segments_n; i++) {
+        struct segment *seg = l->segments[i];
+        err_t e;
+
+        s->from = seg->base;
+        if (*work >= STEP_WORK)
+            return ERR_AGAIN;
+        e = load_segment(l, seg, work);
+        if (e)
+            return check_damage(l, seg->base, e);
+        if (seg->max_timestamp > s->timestamp)
+            s->timestamp = seg->max_timestamp;
+    }
+    s->wants_largest = false;
+    s->from = 0;
+    return s->timestamp < 0 ? NO_RECORD : ERR_OK;
+}
+
+static err_t search_segments(struct log *l, struct time_search *s, int *work)
+{
+    if (s->from < l->start)
+        s->from = l->start;
+    for (uint32_t i = log_floor(l, s->from); i < l->segments_n; i++) {
+        struct segment *seg = l->segments[i];
+        err_t e;
+
+        if (s->from < seg->base)
+            s->from = seg->base;
+        if (*work >= STEP_WORK)
+            return ERR_AGAIN;
+        e = load_segment(l, seg, work);
+        if (!e && (segment_empty(seg) || seg->max_timestamp < s->timestamp))
+            continue;
+        log_warm(l, seg);
+        if (!e)
+            e = search_segment(seg, s, work);
+        if (e != NO_RECORD)
+            return check_damage(l, seg->base, e);
+    }
+    return NO_RECORD;
+}
+
+/* The result is void if the batch has left the log meanwhile. */
+static err_t take_batch_result(struct log *l, struct time_search *s)
+{
+    bool valid = l->segments[log_floor(l, s->batch_base)] == s->batch.ref && log_span_valid(&s->batch);
+
+    log_span_done(&s->batch);
+    if (!valid || (!s->batch_result && s->found_offset < l->start))
+        return ERR_AGAIN;
+    return s->batch_result == NO_RECORD ? pass_batch(s, s->batch_last)
+                                            : check_damage(l, s->batch_base, s->batch_result);
+}
+
+err_t log_search_time(struct log *l, struct time_search *s)
+{
+    int work = 0;
+    err_t e;
+
+    l->used = true;
+    if (s->batch.n)
+        e = take_batch_result(l, s);
+    else if (!s->wants_largest || !(e = find_largest(l, s, &work)))
+        e = search_segments(l, s, &work);
+    if (e) {
+        s->found_offset = s->found_timestamp = s->found_epoch = -1;
+        return e == NO_RECORD ? ERR_OK : e;
+    }
+    INVARIANT(s->found_offset >= l->start && s->found_timestamp >= s->timestamp);
+    s->found_epoch = epochs_of(&l->epochs, s->found_offset);
+    return ERR_OK;
 }
 
 err_t log_offset_for_time(struct log *l, int64_t timestamp, int64_t *ret_offset, int64_t *ret_timestamp,
                           int32_t *ret_epoch)
 {
-    struct wanted w = { timestamp, l->start };
-    struct found found;
+    struct time_search s = { .timestamp = timestamp };
+    err_t e;
 
-    *ret_offset = *ret_timestamp = *ret_epoch = -1;
-    l->used = true;
-    for (uint32_t i = log_floor(l, l->start); i < l->segments_n; i++) {
-        struct segment *s = l->segments[i];
-        bool loaded = s->index_loaded;
-        err_t e;
-
-        e = trust_check_outline(l, s);
-        if (s->trust.health == SEGMENT_SUSPECT)
-            return ERR_STALE;
-        if (!e)
-            e = segment_load(s);
-        if (!loaded)
-            index_close_files(&s->index);
-        if (!e && (segment_empty(s) || s->max_timestamp < timestamp))
-            continue;
-        log_warm(l, s);
-        if (!e)
-            e = segment_find_time(s, &w, &found);
-        if (e == ERR_AGAIN)
-            continue;
-        if (e == ERR_CORRUPT || e == ERR_OUT_OF_RANGE) /* or the file is shorter than it was */
-            return log_suspect(l, s->base) == ERR_BUSY ? ERR_STALE : ERR_CORRUPT;
-        if (e)
-            return e;
-        INVARIANT(found.offset >= l->start && found.timestamp >= timestamp);
-        *ret_offset = found.offset;
-        *ret_timestamp = found.timestamp;
-        *ret_epoch = epochs_of(&l->epochs, found.offset);
-        return ERR_OK;
+    while ((e = log_search_time(l, &s)) == ERR_AGAIN && !s.batch.n)
+        ;
+    if (s.batch.n) {
+        s.found_offset = s.batch_base > s.from ? s.batch_base : s.from;
+        s.found_epoch = epochs_of(&l->epochs, s.found_offset);
+        time_search_done(&s);
+        e = ERR_OK;
     }
-    return ERR_OK;
-}
-
-err_t log_max_timestamp(struct log *l, int64_t *ret_offset, int64_t *ret_timestamp, int32_t *ret_epoch)
-{
-    int64_t largest = log_largest_timestamp(l);
-
-    *ret_offset = *ret_timestamp = *ret_epoch = -1;
-    return largest < 0 ? ERR_OK : log_offset_for_time(l, largest, ret_offset, ret_timestamp, ret_epoch);
+    *ret_offset = s.found_offset;
+    *ret_timestamp = s.found_timestamp;
+    *ret_epoch = s.found_epoch;
+    return e;
 }
 
 static err_t bytes_below(struct log *l, int64_t offset, int64_t *ret)
