@@ -244,7 +244,7 @@ static bool prepare_answer(struct listing *l)
     return true;
 }
 
-static void resume_listing(void *arg);
+static void listing_searched(void *arg, int64_t spent_ns);
 
 /* False: it is called again for the same partition. */
 static bool list_one(struct listing *l)
@@ -259,7 +259,7 @@ static bool list_one(struct listing *l)
     l->lookup.unfinished = false;
     list_partition(l->b, l->r, clip_name(t->name), &by, &t->partitions[l->partition], out);
     if (l->lookup.unfinished && l->lookup.search.batch.n)
-        l->searching = batch_search_begin(l->b, &l->lookup.search, resume_listing, l);
+        l->searching = batch_search_begin(l->b, &l->lookup.search, listing_searched, l);
     if (l->lookup.unfinished || l->absent.job || !list_empty(&l->unknown.node))
         return false;
     time_search_done(&l->lookup.search);
@@ -312,13 +312,19 @@ static void list_or_wait(struct listing *l)
         request_reply(l->r, &kf_list_offsets_response_schema, l->m);
 }
 
-static void resume_listing(void *arg)
+static void resume_listing(struct listing *l)
+{
+    request_resume(l->r);
+    list_or_wait(l);
+}
+
+static void listing_searched(void *arg, int64_t spent_ns)
 {
     struct listing *l = arg;
 
     l->searching = NULL;
-    request_resume(l->r);
-    list_or_wait(l);
+    request_charge(l->r, spent_ns);
+    resume_listing(l);
 }
 
 static void listing_loaded(struct preload_wait *w)

@@ -3,7 +3,7 @@
  * A segment reports every open and close of its files. The least recently used segments are closed when
  *   - the cache has more than half of RLIMIT_NOFILE, which leaves clients a quarter, or
  *   - the kernel returns a descriptor from the last eighth. Clients stay out of the last quarter
- *     (broker/net/conn_limits.h), so the cache shrinks to about an eighth when they take all the rest.
+ *     (broker/net/conn_limits.h), so about an eighth is left to the cache when they have all the rest.
  *
  * Two kinds of segment cannot be closed, and each has its own bound:
  *   held   a span, a flush or a chore uses the descriptor      file_cache_may_hold

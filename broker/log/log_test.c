@@ -19,6 +19,7 @@ static err_t find_largest(struct log *l, int64_t *ret_offset, int64_t *ret_times
 
     while ((e = log_search_time(l, &s)) == ERR_AGAIN)
         assert_int_equal(s.batch.n, 0);
+    time_search_done(&s);
     *ret_offset = s.found_offset;
     *ret_timestamp = s.found_timestamp;
     *ret_epoch = s.found_epoch;

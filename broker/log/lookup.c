@@ -48,6 +48,7 @@ void time_search_batch(struct time_search *s)
 void time_search_done(struct time_search *s)
 {
     log_span_done(&s->batch);
+    s->paused = segment_unref(s->paused);
 }
 
 static err_t pass_batch(struct time_search *s, int64_t last)
@@ -91,14 +92,21 @@ static err_t search_segment(struct segment *seg, struct time_search *s, int *wor
         e = index_find_offset(&seg->index, time.offset > s->from ? time.offset : s->from, &entry);
     if (e)
         return e;
+    if (s->paused == seg && s->paused_cut == seg->cut) /* the index can be very sparse */
+        entry.position = s->paused_position;
+    s->paused = segment_unref(s->paused);
     scan_init(&scan, seg->fs, seg->fd, entry.position, seg->size, buf, sizeof(buf));
     for (; !(e = scan_next(&scan, &h)); scan_skip(&scan, &h)) {
         if (h.last < s->from)
             continue;
         if (h.max_timestamp >= s->timestamp)
             return search_batch(seg, scan.pos, &h, s);
-        if (++*work >= STEP_WORK)
-            return pass_batch(s, h.last);
+        if (++*work < STEP_WORK)
+            continue;
+        s->paused = segment_ref(seg);
+        s->paused_position = scan.pos;
+        s->paused_cut = seg->cut;
+        return pass_batch(s, h.last);
     }
     return e == ERR_AGAIN ? NO_RECORD : e;
 }
@@ -216,9 +224,9 @@ err_t log_offset_for_time(struct log *l, int64_t timestamp, int64_t *ret_offset,
     if (s.batch.n) {
         s.found_offset = s.batch_base > s.from ? s.batch_base : s.from;
         s.found_epoch = epochs_of(&l->epochs, s.found_offset);
-        time_search_done(&s);
         e = ERR_OK;
     }
+    time_search_done(&s);
     *ret_offset = s.found_offset;
     *ret_timestamp = s.found_timestamp;
     *ret_epoch = s.found_epoch;

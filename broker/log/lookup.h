@@ -18,6 +18,9 @@ struct time_search {
     int64_t timestamp;
     bool wants_largest;    /* the record with the largest timestamp of the log */
     int64_t from;          /* offsets below it have been ruled out */
+    struct segment *paused; /* referenced: the last step ended in it, at this position; or NULL */
+    int64_t paused_position;
+    uint32_t paused_cut;
     struct log_span batch; /* a costly batch, or empty */
     int64_t batch_base, batch_last;
     err_t batch_result;    /* of time_search_batch */
@@ -30,7 +33,7 @@ struct time_search {
 err_t log_search_time(struct log *l, struct time_search *s);
 /* Any thread. Does not use the log, which may be closed meanwhile. */
 void time_search_batch(struct time_search *s);
-/* For a search that is given up. On the log's thread. */
+/* After every search, finished or not. On the log's thread. */
 void time_search_done(struct time_search *s);
 
 #endif

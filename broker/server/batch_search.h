@@ -11,10 +11,10 @@
 struct broker;
 struct batch_search;
 
-/* Takes the batch out of `s`. In a later turn it puts it back with the result, frees itself and calls
- * `done(arg)`. */
-struct batch_search *batch_search_begin(struct broker *b, struct time_search *s, void (*done)(void *arg),
-                                        void *arg);
+/* Takes the batch out of `s`. In a later turn it puts it back with the result, calls `done` with the time
+ * that the thread has spent, and frees itself. */
+struct batch_search *batch_search_begin(struct broker *b, struct time_search *s,
+                                        void (*done)(void *arg, int64_t spent_ns), void *arg);
 /* Before `done`, which is then not called; `s` may go away. NULL is fine. */
 void batch_search_cancel(struct batch_search *job);
 

@@ -116,7 +116,14 @@ static err_t check_not_missing(struct broker *b, struct partition *p, const stru
 
     for (unsigned i = 0; i < b->dirs_n && !b->published && s->partition_epoch > 0; i++) {
         if (!log_dir_describe(b->dirs[i].dir, str_of(p->topic->name), p->index, &remains) ||
-            !remains.missing || repairing_is_allowed(b, p, s, DAMAGE_MISSING))
+            !remains.missing)
+            continue;
+        if (s->replicas_n == 1)
+            replica_status_event(b, p, REPLICA_DAMAGED,
+                                 "the directory is missing and there is no other replica; "
+                                 "the log starts empty, and had ended at offset %lld",
+                                 (long long)remains.extent.end);
+        if (repairing_is_allowed(b, p, s, DAMAGE_MISSING))
             continue;
         p->dir = b->dirs[i].dir;
         return why(reterr, ERR_CORRUPT, "%s/%s-%d is missing; its checkpoint is at offset %lld",

@@ -1,5 +1,4 @@
 """One combined node with many partitions, of which one in a hundred is written to."""
-import resource
 import time
 
 from clusters import TICKS, load
@@ -24,9 +23,6 @@ def made(server, partitions):
 
 def p13(partitions):
     def measure(server, quick):
-        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-        assert hard > partitions + 1000, f"a broker has a file open a partition, and the limit here is {hard}"
-        resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, partitions + 1000), hard))
         server.up("bench", 1)
         seconds = made(server, partitions)
         for n in range(partitions // EACH):

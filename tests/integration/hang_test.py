@@ -250,6 +250,26 @@ def a_segment_grows_while_the_next_file_cannot_be_created():
         until(rolls, WHOLE_SECONDS, "the log rolls", 0.05)
 
 
+def a_follower_waits_for_the_next_file_but_not_for_ever():
+    """The first record leaves the segment less than half full, so nothing has requested the next file yet."""
+    with BreakableCluster({**OFTEN, **LONG}, brokers=("klamm",) * 2) as c:
+        follower = c.broker(2)
+        c.topic(TOPIC, 2, replicas=[[1, 2]] * 2, config={"min.insync.replicas": "2"})
+        c.wait_whole(TOPIC)
+        for i in range(2):
+            assert not write(c, TOPIC, 1, 400000, partition=i)
+        assert not write(c, TOPIC, 4, 900000, **{"linger.ms": 0})
+        sizes = segment_sizes(follower, 0)
+        assert len(sizes) == 5 and max(sizes) <= OFTEN["log.segment.bytes"], sizes
+        follower.breaks(NAMES, "data")
+        try:
+            assert not write(c, TOPIC, 1, 900000, partition=1)
+            sizes = segment_sizes(follower, 1)
+        finally:
+            (follower.dir / "broken").unlink()
+        assert len(sizes) == 1 and sizes[0] > 1300000, sizes
+
+
 @long
 def a_follower_whose_log_is_cut_holds_up_nobody_else():
     """Records that no other replica has are cut when their leader has lost the lead, and its device hangs."""
@@ -498,7 +518,8 @@ def old_segments_go_though_their_indexes_have_left_memory():
 
 if __name__ == "__main__":
     run([a_device_that_hangs_holds_up_its_own_readers_alone, a_roll_and_a_flush_hold_up_their_own_writers_alone,
-         a_burst_does_not_exceed_the_segment_size, a_segment_grows_while_the_next_file_cannot_be_created,
+         a_burst_does_not_exceed_the_segment_size, a_follower_waits_for_the_next_file_but_not_for_ever,
+         a_segment_grows_while_the_next_file_cannot_be_created,
          a_burst_without_acks_is_appended_though_its_producer_has_closed,
          a_follower_whose_log_is_cut_holds_up_nobody_else, topics_come_and_go_on_a_device_that_hangs,
          the_first_abort_in_a_segment_waits_for_no_device, compaction_ends_on_a_device_that_hangs,

@@ -272,4 +272,4 @@ def a_broker_without_any_descriptor_recovers():
 if __name__ == "__main__":
     run([more_partitions_than_files_survive_restarts, a_follower_replicates_more_partitions_than_files,
          a_consumer_reads_more_segments_than_files, logs_and_clients_leave_room_for_each_other,
-         a_broker_without_any_descriptor_recovers, fifty_thousand_partitions_work_under_twenty_thousand_files])
+         a_broker_without_any_descriptor_recovers, fifty_thousand_partitions_work_under_twenty_thousand_files], together=2)
