@@ -5,9 +5,9 @@
 #include "broker/log/checkpoint.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/names.h"
+#include "broker/log/prepared.h"
 #include "broker/log/txn_index.h"
 #include "common/clock.h"
-#include "common/fs_memory.h"
 #include "common/invariant.h"
 
 struct chore {
@@ -44,12 +44,6 @@ struct chores {
     struct list todo, over;
     struct list refused;       /* for want of space or descriptors */
 };
-
-/* Behind all offsets: what a start does with a half cleaned segment concerns those above it. */
-static struct path prepared_path(const char *dir)
-{
-    return path_of(dir, INT64_MAX, FILE_LOG, FILE_CLEANED);
-}
 
 static struct chore *chore_new(struct log *l, err_t (*run)(struct chore *c), struct segment *s)
 {
@@ -595,52 +589,6 @@ void chore_prepare(struct log *l)
     (void)put(l, c);
 }
 
-void chore_close_prepared(struct log *l)
-{
-    if (l->prepared_fd < 0)
-        return;
-    (void)fs_close(l->fs, l->prepared_fd);
-    l->prepared_fd = -1;
-    unreserve_fd(l);
-}
-
-static err_t open_prepared(struct log *l, int *ret_fd)
-{
-    struct path p = prepared_path(l->dir);
-    err_t e = fs_open(l->fs, p.text, O_RDWR, 0, ret_fd);
-
-    if (e == ERR_NOMEM && file_cache_shed(l->cache, log_active(l)))
-        e = fs_open(l->fs, p.text, O_RDWR, 0, ret_fd);
-    return e;
-}
-
-/* Some file systems cache no names, so the second attempt is not checked. */
-bool chore_check_prepared(struct log *l)
-{
-    struct index *x = &log_active(l)->index;
-    struct fs_miss miss;
-    int fd = -1;
-    err_t e;
-
-    if (l->prepared_again || (l->prepared_fd >= 0 && !x->cold)) {
-        x->cold = false;
-        return true;
-    }
-    fs_memory_only(&miss, 0);
-    e = index_reopen_cold(x);
-    if (!e && l->prepared_fd < 0)
-        e = open_prepared(l, &fd);
-    fs_memory_end();
-    fs_miss_done(&miss);
-    (void)fs_close(l->fs, fd);
-    if (e != ERR_BUSY)
-        return true;
-    chore_close_prepared(l);
-    l->prepared = LOG_UNPREPARED;
-    l->prepared_again = true;
-    return false;
-}
-
 /* It is closed if the log fell silent or the cache had no room for it. */
 bool chore_take_prepared(struct log *l, struct segment *s)
 {
@@ -649,7 +597,7 @@ bool chore_take_prepared(struct log *l, struct segment *s)
     s->fd = l->prepared_fd;
     if (s->fd >= 0)
         unreserve_fd(l);
-    else if (open_prepared(l, &s->fd))
+    else if (prepared_open(l, &s->fd))
         return false;
     s->index_loaded = s->unnamed = s->index.unmade = true;
     l->prepared_fd = -1;
@@ -790,7 +738,7 @@ err_t chores_do_all(struct log *l)
 
 void chores_unreserve_all(struct log *l)
 {
-    chore_close_prepared(l);
+    prepared_close(l);
     list_each(node, &l->chores)
         list_item(node, struct chore, node)->keeps_fd = false;
     file_cache_unreserve(l->cache, l->reserved);

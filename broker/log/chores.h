@@ -56,10 +56,6 @@ err_t chore_make_indexes(struct log *l, struct segment *s);
 err_t chore_wake(struct log *l, struct segment *s);
 /* The next segment's file is to be there, and the active one's index files. */
 void chore_prepare(struct log *l);
-/* Whether a roll can open the file that was made ahead, and the active segment's indexes, without waiting for
- * the device. If not, the log is unprepared again. */
-bool chore_check_prepared(struct log *l);
-void chore_close_prepared(struct log *l);
 /* `s` takes over the file that was made ahead. False: there is none. */
 bool chore_take_prepared(struct log *l, struct segment *s);
 

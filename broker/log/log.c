@@ -3,6 +3,7 @@
 #include <limits.h>
 
 #include "broker/log/names.h"
+#include "broker/log/prepared.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/rng.h"
@@ -171,7 +172,7 @@ static bool can_roll(struct log *l)
         return true;
     if (old->unnamed)
         return false;
-    if (l->prepared == LOG_PREPARED && !old->index.unmade && chore_check_prepared(l))
+    if (l->prepared == LOG_PREPARED && !old->index.unmade && prepared_check(l))
         return true;
     chore_prepare(l);
     return false;

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "broker/log/names.h"
+#include "broker/log/prepared.h"
 #include "broker/log/trust.h"
 #include "common/invariant.h"
 
@@ -93,7 +94,7 @@ static void rest(struct log *l)
     if (!l->used) {
         mem_free(l->tail);
         l->tail = NULL;
-        chore_close_prepared(l);
+        prepared_close(l);
     }
     l->used = false;
 }
