@@ -18,11 +18,14 @@ struct replica_status {
     struct broker *b;
     struct loop_timer timer;
     json_t *events;
-    int64_t event_count;
+    int64_t event_count, repair_count;
+    struct scrub_progress verification;
     struct flusher_task write;
     char *path, *text; /* while `write` is under way */
     err_t result;
 };
+
+static const char *const problem_kinds[] = { "damaged", "offline", "differs" };
 
 static const char *find_problem(const struct partition *p)
 {
@@ -33,22 +36,29 @@ static const char *find_problem(const struct partition *p)
     return log_has_damage(p->log) ? "damaged" : log_differs_from_peers(p->log) ? "differs" : NULL;
 }
 
-static void add_problems(json_t *status, const struct broker *b)
+/* Returns whether there are any. */
+static bool add_problems(json_t *status, const struct broker *b)
 {
     struct replicas_walk walk = { 0 };
-    json_t *problems = json_array();
+    json_t *problems = json_array(), *by_kind = json_object();
+    json_int_t count = 0, counts[ARRAY_LEN(problem_kinds)] = { 0 };
     const struct partition *p;
-    json_int_t count = 0;
 
     while ((p = replicas_next(&b->replicas, &walk))) {
         const char *kind = find_problem(p);
 
+        for (size_t i = 0; kind && i < ARRAY_LEN(problem_kinds); i++)
+            counts[i] += strcmp(kind, problem_kinds[i]) == 0;
         if (kind && count++ < LIST_MAX)
             json_array_append_new(problems, json_pack("{ss si ss}", "topic", p->topic->name, "partition",
                                                       p->index, "kind", kind));
     }
+    for (size_t i = 0; i < ARRAY_LEN(problem_kinds); i++)
+        json_object_set_new(by_kind, problem_kinds[i], json_integer(counts[i]));
     json_object_set_new(status, "problems", problems);
     json_object_set_new(status, "problemCount", json_integer(count));
+    json_object_set_new(status, "problemCounts", by_kind);
+    return count > 0;
 }
 
 static json_t *encode_progress(const struct scrub_progress *p)
@@ -67,17 +77,25 @@ static json_t *encode_progress(const struct scrub_progress *p)
     return o;
 }
 
-static char *render_status(const struct replica_status *s)
+static char *render_status(const struct replica_status *s, bool *ret_has_problems)
 {
-    json_t *status = json_pack("{si si ss so sO}", "version", 1, "pid", (int)getpid(), "incarnation",
-                               uuid_print(&s->b->incarnation).text, "scrub",
-                               encode_progress(scrubbing_progress(s->b->scrubbing)), "events", s->events);
+    json_t *status = json_pack("{si si ss sI so so sI sO}", "version", 1, "pid", (int)getpid(), "incarnation",
+                               uuid_print(&s->b->incarnation).text, "timeMs", (json_int_t)clock_wall_ms(),
+                               "scrub", encode_progress(scrubbing_progress(s->b->scrubbing)), "verification",
+                               encode_progress(&s->verification), "repairCount", (json_int_t)s->repair_count,
+                               "events", s->events);
     char *text;
 
-    add_problems(status, s->b);
+    *ret_has_problems = add_problems(status, s->b);
     text = json_dumps(status, JSON_COMPACT);
     json_decref(status);
     return text;
+}
+
+static void remember_verification(struct replica_status *s)
+{
+    if (s->b->scrubbing && scrubbing_progress(s->b->scrubbing)->verifying)
+        s->verification = *scrubbing_progress(s->b->scrubbing);
 }
 
 static void write_file(struct flusher_task *t)
@@ -102,7 +120,12 @@ static void on_timer(struct loop_timer *t)
 {
     struct replica_status *s = container_of(t, struct replica_status, timer);
     const struct broker_dir *dir = s->b->dirs;
+    bool has_problems;
 
+    if (!s->b->published && !s->event_count) { /* the logs are not open yet */
+        loop_timer_in(s->b->loop, t, DELAY_MS);
+        return;
+    }
     while (dir < s->b->dirs + s->b->dirs_n - 1 && dir->offline)
         dir++;
     if (s->path || scrubbing_progress(s->b->scrubbing)->running)
@@ -111,13 +134,19 @@ static void on_timer(struct loop_timer *t)
         return;
     scrubbing_refresh_progress(s->b->scrubbing);
     s->path = mem_printf("%s/replica-status.json", log_dir_path(dir->dir));
-    s->text = render_status(s);
+    remember_verification(s);
+    s->text = render_status(s, &has_problems);
     flusher_do(dir->flusher, &s->write);
+    if (has_problems && !t->slot) /* a problem also ends when its replica is deleted or moved */
+        loop_timer_in(s->b->loop, t, PROGRESS_MS);
 }
 
 void replica_status_changed(struct broker *b)
 {
-    if (b->replica_status && !b->replica_status->timer.slot)
+    if (!b->replica_status)
+        return;
+    remember_verification(b->replica_status);
+    if (!b->replica_status->timer.slot)
         loop_timer_in(b->loop, &b->replica_status->timer, DELAY_MS);
 }
 
@@ -137,6 +166,7 @@ void replica_status_event(struct broker *b, const struct partition *p, enum repl
               p->topic->name, p->index, message);
     if (!s)
         return;
+    s->repair_count += kind == REPLICA_REPAIRED;
     if (json_array_size(s->events) == LIST_MAX)
         json_array_remove(s->events, 0);
     json_array_append_new(s->events, json_pack("{sI sI ss ss si ss}", "number", (json_int_t)++s->event_count,
@@ -148,20 +178,19 @@ void replica_status_event(struct broker *b, const struct partition *p, enum repl
 
 static void put_problem_counts(const struct broker *b, struct metrics *m)
 {
-    static const char *const kinds[] = { "damaged", "offline", "differs" };
-    size_t counts[ARRAY_LEN(kinds)] = { 0 };
+    size_t counts[ARRAY_LEN(problem_kinds)] = { 0 };
     struct replicas_walk walk = { 0 };
     const struct partition *p;
 
     while ((p = replicas_next(&b->replicas, &walk))) {
         const char *kind = find_problem(p);
 
-        for (size_t i = 0; kind && i < ARRAY_LEN(kinds); i++)
-            counts[i] += strcmp(kind, kinds[i]) == 0;
+        for (size_t i = 0; kind && i < ARRAY_LEN(problem_kinds); i++)
+            counts[i] += strcmp(kind, problem_kinds[i]) == 0;
     }
     metrics_family(m, "klamm_replicas_with_problems", "gauge", "Replicas with a known problem");
-    for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-        metrics_sample(m, &(struct metric_label){ "kind", str_of(kinds[i]) }, 1, (double)counts[i]);
+    for (size_t i = 0; i < ARRAY_LEN(problem_kinds); i++)
+        metrics_sample(m, &(struct metric_label){ "kind", str_of(problem_kinds[i]) }, 1, (double)counts[i]);
 }
 
 void replica_status_metrics(const struct broker *b, struct metrics *m)
@@ -187,6 +216,7 @@ struct replica_status *replica_status_new(struct broker *b)
     s->timer.fire = on_timer;
     s->events = json_array();
     s->write = (struct flusher_task){ .run = write_file, .done = on_written };
+    loop_timer_in(b->loop, &s->timer, DELAY_MS);
     return s;
 }
 

@@ -1,12 +1,17 @@
 /* replica_status - reports damaged replicas, repairs and the scrub's progress in the log and in a file.
  *
- * replica-status.json, in the first online log directory, is replaced shortly after each change:
+ * replica-status.json, in the first online log directory, is replaced shortly after startup and after each
+ * change, and every second during a pass or while there are problems:
  *
  *   version        1
  *   pid, incarnation   of the process that wrote it; the counters and event numbers restart with it
+ *   timeMs         when it was written
  *   scrub          the members of scrub_progress (scrubbing.h), in camel case
+ *   verification   the same for the running or last verification, which a later pass does not overwrite
  *   problems       up to 100 of {topic, partition, kind}; kind is "offline", "damaged" or "differs"
  *   problemCount   how many there are
+ *   problemCounts  the same by kind: {damaged, offline, differs}
+ *   repairCount    "replica_repaired" events so far, for segments and for whole replicas
  *   events         the last 100 of {number, timeMs, kind, topic, partition, message}
  *
  * Owned by the reactor; the directory's flusher writes the file. */
