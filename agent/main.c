@@ -45,6 +45,7 @@
 #include "agent/supervise/wanted_file.h"
 #include "agent/topics/topics.h"
 #include "agent/volume/volume.h"
+#include "api/agent/replicas.h"
 #include "common/clock.h"
 #include "common/fs.h"
 #include "common/log.h"
@@ -173,6 +174,8 @@ static void on_wanted(void *ctx, const json_t *wanted)
     }
     if (!a->stopping)
         forget_gone(a, processes);
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_want_replicas(a->processes[i], json_object_get(wanted, "replicas"));
     jobs_want(&a->rebalances, a->stopping ? NULL : json_object_get(wanted, "rebalances"));
     topics_want(&a->topics, a->stopping ? NULL : json_object_get(wanted, "asks"));
     exams_want(&a->exams, a->stopping ? NULL : json_object_get(wanted, "asks"));
@@ -271,6 +274,7 @@ static void send_report(struct loop_task *t)
 {
     struct agent *a = container_of(t, struct agent, report);
     json_t *all = json_array(), *answers = topics_answers(&a->topics);
+    size_t event_budget = REPLICA_EVENTS_PER_REPORT;
 
     exams_answer(&a->exams, answers);
     admins_answer(&a->admins, answers);
@@ -280,6 +284,7 @@ static void send_report(struct loop_task *t)
         process_seen(a->processes[i], &s);
         json_array_append_new(all, seen_encode(&s));
         process_tell_place(a->processes[i], json_array_get(all, i));
+        process_report_replicas(a->processes[i], json_array_get(all, i), &event_budget);
         seen_done(&s);
     }
     if (a->link && !a->stopping) /* a stop for now is no news: the next agent starts them again */
@@ -419,6 +424,7 @@ static err_t start(struct agent *a, struct why *reterr)
     if (!e)
         e = loop_new(&a->loop);
     a->process_options.loop = link.loop = a->loop;
+    a->process_options.space_guard = space_guard_new(a->loop, a->data_dir, on_changed, a);
     a->rebalances = (struct jobs){ .loop = a->loop, .changed = on_changed, .security = security,
                                     .ctx = a };
     list_init(&a->rebalances.all);

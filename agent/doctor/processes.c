@@ -9,6 +9,7 @@
 #include "agent/doctor/parts.h"
 #include "agent/supervise/spawn.h"
 #include "agent/supervise/wanted_file.h"
+#include "agent/volume/limit.h"
 #include "api/doctor/finding.h"
 #include "api/doctor/port.h"
 #include "api/doctor/program.h"
@@ -135,6 +136,11 @@ static void look_at_one(void *ctx, struct wanted_process *w)
             look_at_ports(l, dir, subject);
         }
         look_at_certificates(l, dir, subject);
+        if (limit_is_stopped(dir))
+            finding_add(l->findings, FINDING_ERROR, "storage", subject,
+                        "it refuses writes, because the disk that holds its volume is nearly full\n"
+                        "Free space on the disk of %s, or delete topics. The agent then resumes writes.",
+                        l->of.data_dir);
     }
     wanted_done(w);
 }

@@ -24,27 +24,23 @@ static void report_kind(struct look *l, const json_t *status, const struct probl
                         const char *subject)
 {
     const json_t *problems = json_object_get(status, "problems");
-    bool is_partial = json_integer_value(json_object_get(status, "problemCount")) >
-                      (json_int_t)json_array_size(problems);
-    const char *first_topic = NULL;
-    int first_partition = 0, count = 0;
+    const json_t *counts = json_object_get(status, "problemCounts");
+    long long count = json_integer_value(json_object_get(counts, kind->name));
+    OWNED_MEM char *example = NULL;
 
-    for (size_t i = 0; i < json_array_size(problems); i++) {
+    for (size_t i = 0; i < json_array_size(problems) && !example; i++) {
         const char *topic, *name;
         int partition;
 
         if (json_unpack(json_array_get(problems, i), "{ss si ss}", "topic", &topic, "partition", &partition,
                         "kind", &name) || strcmp(name, kind->name) != 0)
             continue;
-        if (count++ == 0) {
-            first_topic = topic;
-            first_partition = partition;
-        }
+        example = mem_printf(", such as %s-%d", topic, partition);
     }
     if (count)
-        finding_add(l->findings, FINDING_ERROR, "replicas", subject, "%s%d %s %s, such as %s-%d\n%s",
-                    is_partial ? "at least " : "", count, count == 1 ? "replica is" : "replicas are",
-                    kind->problem, first_topic, first_partition, kind->remedy);
+        finding_add(l->findings, FINDING_ERROR, "replicas", subject, "%lld %s %s%s\n%s", count,
+                    count == 1 ? "replica is" : "replicas are", kind->problem, example ? example : "",
+                    kind->remedy);
 }
 
 void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject)

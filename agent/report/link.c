@@ -272,6 +272,7 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     err_t e;
 
     json_object_set_new(body, "administers", json_integer(ADMIN_OPERATIONS));
+    json_object_set_new(body, "verifies", json_true());
     servers_tell(l->servers, body);
     call.identity = atomic_load(&l->identity);
     e = http_post(l->poll, &call, body, ret_status, ret, reterr);

@@ -84,6 +84,20 @@ void engine_properties(const struct wanted_process *w, const char *dir, struct b
     put_configured(w, dir, ret);
 }
 
+bool engine_is_outdated(const struct wanted_process *w, const char *dir, struct slice running)
+{
+    struct wanted_process earlier = *w;
+    OWNED_BUF now = { 0 };
+    OWNED_BUF before = { 0 };
+
+    engine_properties(w, dir, &now);
+    earlier.properties = json_copy(w->properties);
+    (void)json_object_del(earlier.properties, "queued.max.request.bytes");
+    engine_properties(&earlier, dir, &before);
+    json_decref(earlier.properties);
+    return !slice_eq(running, buf_slice(&now)) && !slice_eq(running, buf_slice(&before));
+}
+
 void engine_format_args(const char *program, const struct wanted_process *w, const char *dir,
                         char *ret[ENGINE_ARGS_MAX])
 {

@@ -7,6 +7,9 @@
 
 /* server.properties for `w` with its data below `dir`, appended. */
 void engine_properties(const struct wanted_process *w, const char *dir, struct buf *ret);
+/* Whether `running` differs from that text by more than a default that an earlier klammd did not set. An
+ * upgrade of klammd alone is no reason for a restart. */
+bool engine_is_outdated(const struct wanted_process *w, const char *dir, struct slice running);
 
 enum { ENGINE_ARGS_MAX = 10 };
 /* argv of formatting and of running; the texts are new, the caller frees each (engine_args_done). */

@@ -14,6 +14,7 @@
 #include "agent/supervise/notice.h"
 #include "agent/supervise/probe.h"
 #include "agent/supervise/pulse.h"
+#include "agent/supervise/replica_watch.h"
 #include "agent/supervise/spawn.h"
 #include "agent/supervise/supervise.h"
 #include "agent/supervise/sync.h"
@@ -49,6 +50,7 @@ struct process {
     struct usage usage;
     struct exporters exporters;
     struct notice notice;
+    struct replica_watch *replicas; /* NULL for a controller */
     char reason[REASON_BYTES];
 };
 
@@ -203,6 +205,14 @@ static bool was_told(const struct process *p)
     return p->addressed && p->limited && p->monitored && p->handed;
 }
 
+/* Other threads must not be using a volume when it is unmounted. */
+static void leave_volume(struct process *p)
+{
+    space_guard_remove(p->o->space_guard, p->dir);
+    if (p->replicas)
+        replica_watch_wait_idle(p->replicas);
+}
+
 /* The volume is this process' own, its properties are those of the newest wish. */
 static err_t prepare(struct process *p, struct why *reterr)
 {
@@ -215,6 +225,7 @@ static err_t prepare(struct process *p, struct why *reterr)
         e = volume_up(p->o->volumes, &owner, p->wanted.volume_bytes, reterr);
     if (e)
         return e;
+    space_guard_add(p->o->space_guard, p->dir);
     e = handed_write(p->dir, p->wanted.files, reterr);
     if (e)
         return e;
@@ -335,6 +346,7 @@ static void remove_volume(struct process *p)
     struct why reason = { "" };
     err_t e = make_sure_it_is_dead(p, &reason);
 
+    leave_volume(p);
     if (!e)
         e = address_release(p->dir, &reason);
     if (!e)
@@ -362,6 +374,7 @@ static void release(struct process *p)
 
     if (address_release(p->dir, &reason))
         log_event(LOG_ERROR, "address_not_released", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
+    leave_volume(p);
     if (volume_down(p->o->volumes, &owner, &reason))
         log_event(LOG_ERROR, "volume_not_released", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
     if (cgroup_remove(p->dir, &reason))
@@ -432,8 +445,8 @@ static bool is_ahead(const struct process *p)
     if (p->pidfd.fd < 0 || p->launched <= p->wanted.restart || p->wanted.gone || p->wanted.stopped)
         return false;
     path = mem_printf("%s/server.properties", p->dir);
-    engine_properties(&p->wanted, p->dir, &text);
-    return !has_content(path, buf_slice(&text));
+    return fs_read_all(fs_posix(), path, PROPERTIES_BYTES_MAX, &text) ||
+           engine_is_outdated(&p->wanted, p->dir, buf_slice(&text));
 }
 
 static void restart(struct process *p)
@@ -519,8 +532,29 @@ static void on_start(struct loop_task *t)
     if (alive) {
         log_event(LOG_INFO, "process_adopted", "id=%s pid=%d", p->wanted.id, p->pid);
         adopt_group(p);
+        space_guard_add(p->o->space_guard, p->dir);
     }
     feed(p, (struct supervise_event){ .type = SUPERVISE_START, .alive = alive, .formatted = formatted(p) });
+}
+
+static pid_t find_broker(void *ctx, bool *ret_is_ready)
+{
+    const struct process *p = ctx;
+
+    *ret_is_ready = p->core.state == SUPERVISE_RUNNING;
+    return p->pidfd.fd >= 0 ? p->pid : 0;
+}
+
+static void signal_broker(void *ctx, int number)
+{
+    signal_process(ctx, number);
+}
+
+static void on_replicas_changed(void *ctx)
+{
+    const struct process *p = ctx;
+
+    p->o->changed(p->o->ctx);
 }
 
 err_t process_new(const struct process_options *o, struct wanted_process *w, struct process **ret,
@@ -568,6 +602,9 @@ err_t process_new(const struct process_options *o, struct wanted_process *w, str
                              .node_id = p->wanted.node_id, .reached = on_sync_reached,
                              .waits = on_sync_waits };
     p->notice = (struct notice){ .loop = o->loop, .security = p->security };
+    if (p->probe.broker)
+        p->replicas = replica_watch_new(&(struct replica_watch_options){
+            o->loop, p->dir, find_broker, signal_broker, on_replicas_changed, p });
     loop_defer(o->loop, &p->start);
     loop_timer_in(o->loop, &p->journal, JOURNAL_MS);
     *ret = p;
@@ -584,6 +621,8 @@ struct process *process_free(struct process *p)
     exporters_end(&p->exporters);
     sync_end(&p->sync);
     notice_end(&p->notice);
+    replica_watch_free(p->replicas);
+    space_guard_remove(p->o->space_guard, p->dir);
     loop_timer_clear(p->o->loop, &p->timer);
     loop_timer_clear(p->o->loop, &p->journal);
     loop_undefer(p->o->loop, &p->start);
@@ -706,6 +745,22 @@ void process_tell_place(const struct process *p, json_t *seen)
 {
     json_object_set_new(seen, "cluster", json_string(p->wanted.cluster_name));
     json_object_set_new(seen, "address", json_string(p->wanted.address));
+}
+
+void process_report_replicas(const struct process *p, json_t *seen, size_t *event_budget)
+{
+    if (p->replicas)
+        replica_watch_report(p->replicas, seen, event_budget);
+    if (p->replicas && p->core.state != SUPERVISE_RUNNING && p->core.failures && p->reason[0])
+        json_object_set_new(seen, "down", json_true());
+    if (space_guard_has_stopped(p->o->space_guard, p->dir))
+        json_object_set_new(seen, "writesStopped", json_true());
+}
+
+void process_want_replicas(struct process *p, const json_t *replicas)
+{
+    if (p->replicas)
+        replica_watch_want(p->replicas, json_object_get(replicas, p->wanted.id));
 }
 
 bool process_is_gone(const struct process *p)

@@ -17,6 +17,7 @@
 #define KLAMM_AGENT_SUPERVISE_PROCESS_H
 
 #include "agent/supervise/cgroup.h"
+#include "agent/volume/space_guard.h"
 #include "agent/volume/volume.h"
 #include "api/agent/messages.h"
 #include "api/kafka/security.h"
@@ -28,6 +29,7 @@ struct process;
 struct process_options {
     struct loop *loop;
     const struct volumes *volumes;
+    struct space_guard *space_guard; /* may be NULL */
     const struct cgroups *cgroups;
     const char *broker_program;
     const char *interface; /* for addresses of their own (agent/network/addresses.h); NULL: found */
@@ -58,6 +60,10 @@ bool process_is_controller(const struct process *p);
 void process_seen(const struct process *p, struct seen_process *ret);
 /* Adds to that, as it is reported, what a klammd needs that does not know the process. */
 void process_tell_place(const struct process *p, json_t *seen);
+/* Adds the members of api/agent/replicas.h. Each event added is subtracted from `event_budget`. */
+void process_report_replicas(const struct process *p, json_t *seen, size_t *event_budget);
+/* Takes `replicas` of the answer to a poll, which may be NULL. */
+void process_want_replicas(struct process *p, const json_t *replicas);
 bool process_is_gone(const struct process *p);
 /* It is gone, and `w`, newer than its tombstone, wants it to be: with a new volume, as a new process. */
 bool process_is_wanted_anew(const struct process *p, const struct wanted_process *w);

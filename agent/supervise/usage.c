@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "agent/volume/limit.h"
 #include "api/agent/messages.h"
 #include "api/kafka/channel.h"
 #include "api/kafka/resource.h"
@@ -15,6 +16,8 @@ bool usage_sum(const struct kf_describe_log_dirs_response *m, int64_t *ret_used,
         int64_t total = m->results[i].total_bytes, usable = m->results[i].usable_bytes;
 
         if (m->results[i].error_code || total <= 0 || total > AGENT_BYTES_MAX - *ret_total || usable < 0)
+            continue;
+        if (total == LIMIT_STOPPED_BYTES) /* the node's disk is full; growing the volume would not help */
             continue;
         *ret_total += total;
         *ret_used += usable < total ? total - usable : 0;
@@ -83,10 +86,15 @@ static void on_figures(void *ctx, err_t e, const void *msg, int16_t version)
 {
     struct usage *u = ctx;
     struct figures f;
+    bool is_urgent;
 
     (void)version;
-    if (!e && usage_figures(msg, &f))
-        u->figures = f;
+    if (e || !usage_figures(msg, &f))
+        return;
+    is_urgent = f.offline != u->figures.offline;
+    u->figures = f;
+    if (is_urgent)
+        u->changed(u);
 }
 
 static void ask_figures(struct usage *u)

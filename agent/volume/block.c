@@ -1,10 +1,13 @@
 #include "agent/volume/block.h"
 
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/invariant.h"
 #include "common/mem.h"
+
+#define UNCLEAN_FILE "volume.unclean"
 
 static enum block_step next_to_make(const struct block_seen *s, const struct block_done *done)
 {
@@ -44,7 +47,7 @@ enum block_step block_next(const struct block_seen *s, enum block_wish wish, int
 {
     if (s->foreign)
         return BLOCK_FOREIGN;
-    if (wish == BLOCK_UP)
+    if (wish == BLOCK_UP && !s->shut_down)
         return next_up(s, bytes, done);
     if (s->mounted)
         return BLOCK_UNMOUNT;
@@ -70,7 +73,9 @@ static err_t look(struct block *b, struct block_seen *ret, struct why *reterr)
         return e;
     ret->mounted = mounted && ret->attached && mounted == b->device.number;
     ret->foreign = mounted && !ret->mounted;
-    return ret->mounted ? b->host->ops->xfs_bytes(b->host, data, &ret->xfs_bytes, reterr) : ERR_OK;
+    e = ret->mounted ? b->host->ops->xfs_bytes(b->host, data, &ret->xfs_bytes, reterr) : ERR_OK;
+    ret->shut_down = e == ERR_CLOSED;
+    return ret->shut_down ? ERR_OK : e;
 }
 
 static err_t format(struct block *b, struct why *reterr)
@@ -156,7 +161,37 @@ static err_t carry_out(struct block *b, enum block_step step, int64_t bytes, str
     return ERR_OK;
 }
 
-static err_t steps(struct block *b, enum block_wish wish, int64_t bytes, struct why *reterr)
+/* Unmounting a file system that has shut down discards its dirty pages. The file is empty, because the disk
+ * may be full. */
+static err_t note_unclean(struct block *b, struct why *reterr)
+{
+    OWNED_MEM char *path = mem_printf("%s/" UNCLEAN_FILE, b->dir);
+    int fd = -1;
+    err_t e = fs_open(b->fs, path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600, &fd);
+
+    (void)fs_close(b->fs, fd);
+    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+}
+
+/* Without its boot ID (broker/log/boot.h), the broker recovers as after a power failure. */
+static err_t require_recovery(struct block *b, struct why *reterr)
+{
+    OWNED_MEM char *unclean = mem_printf("%s/" UNCLEAN_FILE, b->dir);
+    OWNED_MEM char *data = mem_printf("%s/data", b->dir);
+    OWNED_MEM char *boot_id = mem_printf("%s/.boot_id", data);
+    err_t e;
+
+    if (!fs_exists(unclean))
+        return ERR_OK;
+    e = fs_unlink(b->fs, boot_id);
+    if (!e || e == ERR_NOT_FOUND)
+        e = fs_sync_dir(b->fs, data);
+    if (!e)
+        e = fs_unlink(b->fs, unclean);
+    return e ? why(reterr, e, "%s: %s", boot_id, err_text(e)) : ERR_OK;
+}
+
+static err_t steps(struct block *b, enum block_wish wish, int64_t bytes, bool keeps_data, struct why *reterr)
 {
     struct block_done done = { 0 };
     struct block_seen seen;
@@ -169,7 +204,10 @@ static err_t steps(struct block *b, enum block_wish wish, int64_t bytes, struct 
         INVARIANT(step != BLOCK_ERASE || (!seen.mounted && !seen.attached));
         if (e || step == BLOCK_DONE)
             return e;
-        e = carry_out(b, step, bytes, reterr);
+        if (step == BLOCK_UNMOUNT && seen.shut_down && keeps_data)
+            e = note_unclean(b, reterr);
+        if (!e)
+            e = carry_out(b, step, bytes, reterr);
         if (e)
             return e;
         done.drafted |= step == BLOCK_DRAFT;
@@ -181,6 +219,7 @@ static err_t steps(struct block *b, enum block_wish wish, int64_t bytes, struct 
 
 err_t block_run(struct block *b, enum block_wish wish, int64_t bytes, struct why *reterr)
 {
+    bool keeps_data = wish != BLOCK_GONE;
     err_t e;
 
     b->fd = -1;
@@ -190,7 +229,9 @@ err_t block_run(struct block *b, enum block_wish wish, int64_t bytes, struct why
         return why(reterr, ERR_INVALID,
                    "%s: %lld bytes are too few for XFS, which takes %d at least", b->dir,
                    (long long)bytes, BLOCK_BYTES_MIN);
-    e = steps(b, wish, bytes, reterr);
+    e = steps(b, wish, bytes, keeps_data, reterr);
+    if (!e && wish == BLOCK_UP)
+        e = require_recovery(b, reterr);
     if (b->fd >= 0)
         close(b->fd); /* an attached device that is not mounted detaches itself */
     return e;

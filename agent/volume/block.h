@@ -13,6 +13,9 @@
  * volume's device is left alone, and nothing is done B5  nothing is erased while it is mounted or
  * attached
  *
+ * A file system that has shut down after an I/O error is unmounted and mounted again. <dir>/volume.unclean
+ * exists from before the unmount until the broker is sure to recover as after a power failure.
+ *
  * Belongs to the agent's loop, and blocks it for as long as the machine takes. */
 #ifndef KLAMM_AGENT_VOLUME_BLOCK_H
 #define KLAMM_AGENT_VOLUME_BLOCK_H
@@ -51,6 +54,7 @@ enum block_step {
 struct block_seen {
     bool made; /* by the marker */
     bool draft, whole, attached, mounted, foreign;
+    bool shut_down;       /* mounted, but unusable until it is mounted again */
     int64_t bytes;        /* of what is whole */
     int64_t device_bytes; /* when it is attached */
     int64_t xfs_bytes;    /* when it is mounted */

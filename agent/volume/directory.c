@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/volume/limit.h"
 #include "agent/volume/marker.h"
 #include "common/mem.h"
 
@@ -74,7 +75,8 @@ static err_t move_to_trash(struct fs *fs, const char *trash, const char *path, c
 err_t volume_limit(struct fs *fs, const char *dir, int64_t bytes, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/volume.limit", dir);
-    OWNED_MEM char *text = mem_printf("%lld\n", (long long)bytes);
+    OWNED_MEM char *text =
+        mem_printf("%s%lld\n", limit_is_stopped(dir) ? LIMIT_STOPPED_PREFIX : "", (long long)bytes);
     struct slice content = slice_make(text, strlen(text));
     OWNED_BUF old = { 0 };
     err_t e;

@@ -43,7 +43,8 @@ char *volume_name(const char *id);
 err_t volume_claim(struct fs *fs, const char *data_dir, const struct volume_owner *o,
                    enum volume_driver driver, struct volume_marker *ret, struct why *reterr);
 
-/* <dir>/volume.limit holds `bytes` from here on. It may grow while the broker runs. */
+/* <dir>/volume.limit holds `bytes` from here on. It may grow while the broker runs. Writes that were
+ * stopped (limit.h) stay stopped. */
 err_t volume_limit(struct fs *fs, const char *dir, int64_t bytes, struct why *reterr);
 
 /* Whether the tombstone of `o` may remove what is there (D2, D3): ERR_INVALID otherwise. `ret` is what

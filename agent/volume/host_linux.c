@@ -12,6 +12,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "common/command.h"
@@ -19,6 +20,7 @@
 #include "common/mem.h"
 
 enum { ATTACH_TRIES = 20, DETACH_TRIES = 50, DETACH_LOOK_MS = 10, BACKING_MAX = 8192 };
+enum { MOUNTINFO_MAX = 16 << 20 };
 #define XFS_MAGIC 0x58465342
 
 /* Of the kernel's XFS, which ships no header of its own for these. */
@@ -216,6 +218,42 @@ static err_t linux_loop_detach(struct host *h, const char *device, struct why *r
     return e; /* what still holds it is seen by the next look */
 }
 
+/* For a file system that has shut down, on which stat fails. */
+static bool find_mount_device(const char *dir, uint64_t *ret_number)
+{
+    int fd = open(dir, O_PATH | O_CLOEXEC);
+    OWNED_MEM char *info_path = mem_printf("/proc/self/fdinfo/%d", fd);
+    OWNED_MEM char *line_start = NULL;
+    OWNED_BUF info = { 0 };
+    OWNED_BUF mounts = { 0 };
+    const char *at = NULL;
+    unsigned major, minor;
+    int id;
+
+    if (fd < 0)
+        return false;
+    if (!fs_read_proc(info_path, MOUNTINFO_MAX, &info))
+        at = strstr(buf_text(&info), "mnt_id:");
+    close(fd);
+    buf_put_u8(&mounts, '\n');
+    if (!at || sscanf(at, "mnt_id: %d", &id) != 1 ||
+        fs_read_proc("/proc/self/mountinfo", MOUNTINFO_MAX, &mounts))
+        return false;
+    line_start = mem_printf("\n%d ", id);
+    at = strstr(buf_text(&mounts), line_start);
+    if (!at || sscanf(at, "%*d %*d %u:%u", &major, &minor) != 2)
+        return false;
+    *ret_number = makedev(major, minor);
+    return true;
+}
+
+static bool has_shut_down(const char *dir)
+{
+    struct stat s;
+
+    return stat(dir, &s) < 0 && errno == EIO;
+}
+
 static err_t linux_mounted(struct host *h, const char *dir, uint64_t *ret_number,
                            struct why *reterr)
 {
@@ -224,6 +262,8 @@ static err_t linux_mounted(struct host *h, const char *dir, uint64_t *ret_number
 
     (void)h;
     *ret_number = 0;
+    if (has_shut_down(dir) && find_mount_device(dir, ret_number))
+        return ERR_OK;
     if (stat(dir, &s) < 0)
         return errno == ENOENT ? ERR_OK : failed(reterr, "stat", dir);
     if (stat(parent, &above) < 0)
@@ -270,9 +310,10 @@ static err_t open_xfs(const char *dir, int *ret_fd, struct xfs_geometry *ret, st
 
 static err_t linux_xfs_bytes(struct host *h, const char *dir, int64_t *ret, struct why *reterr)
 {
-    struct xfs_geometry g;
-    int fd;
-    err_t e = open_xfs(dir, &fd, &g, reterr);
+    struct xfs_geometry g = { 0 };
+    int fd = -1;
+    err_t e = has_shut_down(dir) ? why(reterr, ERR_CLOSED, "%s: the file system has shut down", dir)
+                                 : open_xfs(dir, &fd, &g, reterr);
 
     (void)h;
     if (e)

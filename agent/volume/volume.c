@@ -1,6 +1,8 @@
 #include "agent/volume/volume.h"
 
+#include <glob.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "common/mem.h"
 
@@ -118,6 +120,20 @@ static err_t probe_loop(const struct volumes *v, struct why *reterr)
     return e ? why(reterr, e, "%s", reason.text) : left ? why(reterr, left, "%s", late.text) : ERR_OK;
 }
 
+/* The probe needs space, and an agent must be able to restart on a full disk. A volume is proof enough. */
+static bool is_full_with_loop_volumes(const struct volumes *v)
+{
+    OWNED_MEM char *pattern = mem_printf("%s/processes/*/*/volume.img", v->data_dir);
+    struct statvfs disk;
+    glob_t found;
+
+    if (statvfs(v->data_dir, &disk) < 0 || disk.f_bavail * disk.f_frsize >= BLOCK_BYTES_MIN ||
+        glob(pattern, GLOB_NOSORT, NULL, &found) != 0)
+        return false;
+    globfree(&found);
+    return true;
+}
+
 err_t volume_probe(const struct volumes *v, enum volume_driver driver, struct why *reterr)
 {
     const char *const argv[] = { "vgs", "--noheadings", "-o", "vg_name", v->group, NULL };
@@ -126,7 +142,7 @@ err_t volume_probe(const struct volumes *v, enum volume_driver driver, struct wh
     if (driver == VOLUME_DIRECTORY)
         return ERR_OK;
     if (driver == VOLUME_LOOP)
-        return probe_loop(v, reterr);
+        return is_full_with_loop_volumes(v) ? ERR_OK : probe_loop(v, reterr);
     if (!v->group)
         return why(reterr, ERR_INVALID, "lvm wants a volume group");
     return v->host->ops->run(v->host, argv, &out, reterr);

@@ -24,6 +24,8 @@
  *                          another instance (a random text per start of an agent) is under way, and for
  *                          another installation (a random text per data directory) than the node's first
  *
+ * Reports and the answers to polls also carry the state of replicas: see replicas.h.
+ *
  * A node that was removed for good gets AGENT_STATUS_REMOVED with {message} for whatever it says: its
  * processes are placed elsewhere, so its agent stops them, keeps their volumes and ends.
  *
