@@ -221,7 +221,7 @@ function top() {
       h("button.plain", { type: "button", title: state.caller, onclick: () => leave() }, "Sign out")));
 }
 
-const readsOnly = () => state.permissions && ![...state.permissions].some((o) => /^(Klamm)?(Create(?!ConsoleLink)|Update|Delete|Reboot|Rebalance|Put)/.test(o));
+const readsOnly = () => state.permissions && ![...state.permissions].some((o) => /^(Klamm)?(Create(?!ConsoleLink)|Update|Delete|Reboot|Rebalance|Verify|Put)/.test(o));
 
 function content() {
   const { screen, ctx } = state;

@@ -71,6 +71,7 @@ extern const struct cli_command cli_access_commands[];
 extern const struct cli_command cli_vpc_commands[];
 extern const struct cli_command cli_configuration_commands[];
 extern const struct cli_command cli_rebalance_commands[];
+extern const struct cli_command cli_verify_commands[];
 extern const struct cli_command cli_console_commands[];
 extern const struct cli_command cli_health_commands[];
 extern const struct cli_command cli_dev_commands[];

@@ -4,6 +4,7 @@
 
 static const struct cli_command *const groups[] = {
     cli_cluster_commands,       cli_update_commands,    cli_storage_commands,
+    cli_verify_commands,
     cli_configuration_commands, cli_info_commands,      cli_wait_commands,
     cli_tag_commands,           cli_node_commands,      cli_dev_commands,
     cli_failover_commands,      cli_rebalance_commands, cli_topic_commands,

@@ -8,7 +8,7 @@ import { asCommands, card, when } from "../ui.js";
 const SHOWN = 200;
 
 /** @param {string} type */
-const tone = (type) => (/FAILED|LOST|DIED|REFUSED/.test(type) ? "bad" : /HEALING|WAITS|REMOVED|DELET/.test(type) ? "warn" : /ACTIVE|RUNNING|ENDED|CREATED|BACK/.test(type) ? "good" : "busy");
+const tone = (type) => (/FAILED|LOST|DIED|REFUSED|DAMAGED|DIFFERS|WRITES_STOPPED/.test(type) ? "bad" : /HEALING|WAITS|REMOVED|DELET|REPLICA_/.test(type) ? "warn" : /ACTIVE|RUNNING|(?<!VERIFICATION_)ENDED|CREATED|BACK|RESUMED/.test(type) ? "good" : "busy");
 
 /** Those since the last look: klammd keeps the newest thousand. @param {import("../main.js").Context} ctx */
 async function load(ctx) {

@@ -11,6 +11,7 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/generation.h"
 #include "controlplane/fleet/rebalance.h"
+#include "controlplane/fleet/replicas.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/copy.h"
@@ -65,6 +66,7 @@ static void poll_answer(struct poll *p)
     } else {
         wanted = wanted_of_node(p->fleet->store, &p->fleet->identities, p->node);
         json_object_set_new(wanted, "asks", asks_of_node(&p->fleet->asks, p->node));
+        json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
         say_servers(p->fleet, wanted);
         http_reply_json(r, 200, NULL, wanted);
     }
@@ -295,7 +297,7 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
     struct act a = { f->store, f->config, clock_wall_ms() };
     const json_t *processes = json_object_get(o, "processes"), *node = json_object_get(o, "node");
     struct node_facts facts;
-    bool changed = false, grown = false, moved = false;
+    bool changed = false, grown = false, moved = false, verified = false;
     struct why reason;
 
     reterr->text[0] = '\0';
@@ -304,10 +306,11 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
     else if (!node || !facts_decode(node, &facts, reterr)) {
         if (act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
+            replicas_take_report(f->store, n, processes, &verified, &reason) ||
             (node && act_facts(&a, n, &facts, &grown, &reason)))
             fleet_stop_broken(&reason);
     }
-    return changed || grown || moved;
+    return changed || grown || moved || verified;
 }
 
 /* Two agents under one name would each launch what is wanted: the one that is here stays. */
@@ -406,6 +409,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     n->heard = true;
     n->proves = json_is_true(json_object_get(o, "proves"));
     n->examines = json_is_true(json_object_get(o, "examines"));
+    n->verifies = json_is_true(json_object_get(o, "verifies"));
     n->administers = (int)json_integer_value(json_object_get(o, "administers"));
     json_decref(o);
     n->session = p;

@@ -9,6 +9,7 @@
 #include "controlplane/fleet/handing.h"
 #include "controlplane/fleet/prove.h"
 #include "controlplane/fleet/rebalance.h"
+#include "controlplane/fleet/verification.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/store/sober.h"
 
@@ -106,6 +107,20 @@ static int64_t place_rebalance(struct fleet *f, struct cluster *c)
     return again;
 }
 
+/* Returns when to look again; 0: no verification is running. */
+static int64_t follow_verification(struct fleet *f, struct cluster *c)
+{
+    struct why reason;
+
+    if (!verification_is_running(c))
+        return 0;
+    store_begin(f->store);
+    verification_advance(f->store, c, clock_mono_ms());
+    if (store_commit(f->store, &reason))
+        fleet_stop_broken(&reason);
+    return VERIFICATION_CHECK_MS;
+}
+
 /* Volumes that are to grow by themselves; the reconciler carries on with the operation that is begun. */
 static void scale(struct fleet *f, struct cluster *c)
 {
@@ -162,6 +177,8 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     list_each(node, store_clusters(f->store))
         soonest = sooner(place_rebalance(f, list_item(node, struct cluster, node)), soonest);
     list_each(node, store_clusters(f->store))
+        soonest = sooner(follow_verification(f, list_item(node, struct cluster, node)), soonest);
+    list_each(node, store_clusters(f->store))
         scale(f, list_item(node, struct cluster, node));
     if (soonest)
         look_again_in(f, soonest);
@@ -189,6 +206,8 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     list_init(&f->lost.checks);
     list_each(node, store_nodes(s))
         list_item(node, struct node, node)->silent_since_ms = f->since_ms;
+    list_each(node, store_clusters(s))
+        verification_restore(s, list_item(node, struct cluster, node), f->since_ms);
     f->wake = event_new(base, -1, 0, reconcile_all, f);
     f->later = evtimer_new(base, reconcile_all, f);
     fleet_wake(f);

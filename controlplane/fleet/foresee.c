@@ -7,6 +7,7 @@
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/rebalance.h"
+#include "controlplane/fleet/verification.h"
 #include "controlplane/reconcile/plan.h"
 
 const char *foresee_risk_name(enum foresee_risk r)
@@ -311,6 +312,23 @@ static void see_rebalance(struct foreseen *x)
         move(x);
 }
 
+static void see_verification(struct foreseen *x)
+{
+    int64_t most_bytes = 0;
+
+    if (!verification_is_running(x->cluster) || verification_is_running(x->before))
+        return;
+    list_each(node, &x->cluster->processes) {
+        const struct process *p = list_item(node, struct process, node);
+
+        if (p->kind != PROCESS_BROKER || p->wanted != WANTED_RUN)
+            continue;
+        note(x, p, "verify");
+        most_bytes = p->used_bytes > most_bytes ? p->used_bytes : most_bytes;
+    }
+    x->ret->seconds += 1 + (double)most_bytes / VERIFICATION_BYTES_PER_SECOND;
+}
+
 static void see_cluster(struct foreseen *x)
 {
     struct why reason;
@@ -325,6 +343,7 @@ static void see_cluster(struct foreseen *x)
         walk(x);
     } else {
         see_rebalance(x);
+        see_verification(x);
     }
 }
 

@@ -97,7 +97,8 @@ static void add_network(const struct instance_type *t, json_t *to)
                         json_sprintf("%lld", (long long)bytes_per_s));
 }
 
-/* After the cluster's configuration: a broker refuses a budget below the largest request. */
+/* After the cluster's configuration, which cannot set this property (MSK does not allow it) but can raise the
+ * largest request: a broker refuses a budget below that. */
 static void add_request_memory(const struct instance_type *t, json_t *to)
 {
     const char *configured = json_string_value(json_object_get(to, "socket.request.max.bytes"));
@@ -105,8 +106,7 @@ static void add_request_memory(const struct instance_type *t, json_t *to)
 
     if (configured && config_parse_int64(configured, &largest) && largest > bytes)
         bytes = largest;
-    if (!json_object_get(to, "queued.max.request.bytes"))
-        json_object_set_new(to, "queued.max.request.bytes", json_sprintf("%lld", (long long)bytes));
+    json_object_set_new(to, "queued.max.request.bytes", json_sprintf("%lld", (long long)bytes));
 }
 
 /* Sizes that Kafka takes, and with which nothing can be sent. */

@@ -1,6 +1,7 @@
 #include "tests/lib/stores.h"
 
 #include "api/agent/messages.h"
+#include "api/rest/configuration.h"
 #include "controlplane/fleet/wanted.h"
 
 static const struct identities nobody; /* of clusters that need none */
@@ -148,6 +149,31 @@ static void threads_are_as_many_as_the_type_has_them_unless_they_are_configured(
     wanted_done(&w);
 }
 
+static void check_request_memory(const char *type, const char *text, const char *bytes)
+{
+    struct wanted_process w;
+
+    want_of_type(type, text, true, &w);
+    check(&w, "queued.max.request.bytes", bytes);
+    wanted_done(&w);
+}
+
+static void request_memory_is_an_eighth_of_the_instance_but_fits_the_largest_request(void **state)
+{
+    struct refusal refusal = { 0 };
+    struct wanted_process w;
+
+    (void)state;
+    check_request_memory("kafka.t3.small", NULL, "268435456");
+    check_request_memory("kafka.m5.24xlarge", NULL, "51539607552");
+    check_request_memory("kafka.t3.small", "socket.request.max.bytes=1048576\n", "268435456");
+    check_request_memory("kafka.t3.small", "socket.request.max.bytes=500000000\n", "500000000");
+    assert_null(configuration_properties(str_of("queued.max.request.bytes=1000000000\n"), &refusal));
+    want_of_type("kafka.t3.small", NULL, false, &w); /* a controller has no instance type */
+    assert_null(json_object_get(w.properties, "queued.max.request.bytes"));
+    wanted_done(&w);
+}
+
 static void check_network(const char *type, const char *bytes_per_s)
 {
     struct wanted_process w;
@@ -258,6 +284,7 @@ static void an_update_is_told_of_a_process_when_it_is_touched(void **state)
 TEST_MAIN(TEST(what_no_broker_can_run_with_is_told_before_the_first_restart),
           TEST(a_configuration_is_told_as_it_was_stored), TEST(the_network_is_that_of_the_type),
           TEST(threads_are_as_many_as_the_type_has_them_unless_they_are_configured),
+          TEST(request_memory_is_an_eighth_of_the_instance_but_fits_the_largest_request),
           TEST(replicas_are_as_many_as_zones_with_brokers_but_three_at_most),
           TEST(an_update_is_told_of_a_process_when_it_is_touched),
           TEST(every_controller_is_a_voter))

@@ -75,6 +75,23 @@ static void look_at_room(struct doctor *d, const struct process *p, const char *
                     p->cluster->name);
 }
 
+static void look_at_offline_replicas(struct doctor *d, const struct process *p, const char *subject)
+{
+    const struct node *n = store_node(d->store, str_of(p->host));
+    int64_t offline = p->hour ? p->hour->last.offline : 0;
+
+    if (p->wanted != WANTED_RUN || !n || !fleet_node_connected(n))
+        return;
+    if (p->is_down)
+        finding_add(d->findings, FINDING_ERROR, "replicas", subject,
+                    "all its replicas are offline, because the broker is down\n"
+                    "The agent keeps restarting it. If its log directory has failed, check the node's disk.");
+    else if (offline && !p->problems && p->seen == SEEN_RUNNING) /* otherwise its agent reports them */
+        finding_add(d->findings, FINDING_ERROR, "replicas", subject,
+                    "%lld %s offline\nThe broker's log gives the reason. Check its disk, then restart it.",
+                    (long long)offline, offline == 1 ? "replica is" : "replicas are");
+}
+
 static void look_at_process(struct doctor *d, const struct process *p)
 {
     OWNED_MEM char *subject =
@@ -82,6 +99,7 @@ static void look_at_process(struct doctor *d, const struct process *p)
                    p->cluster->name, text_or(p->host, "(none yet)"));
 
     look_at_run(d, p, subject);
+    look_at_offline_replicas(d, p, subject);
     look_at_room(d, p, subject);
 }
 

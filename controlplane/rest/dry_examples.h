@@ -99,6 +99,7 @@ static const struct example examples[] = {
       " \"configurationInfo\": {\"arn\": \"" CONFIGURATION "\", \"revision\": 1}}", NULL },
     { "KlammRestartCluster", NULL, NULL, "", "{}", NULL },
     { "KlammRebalance", NULL, NULL, "", "{\"drainBrokerIds\": [2]}", NULL },
+    { "KlammVerifyCluster", NULL, NULL, "", "", NULL },
     { "KlammCancelRebalance", NULL, NULL, "", "", NULL },
 };
 

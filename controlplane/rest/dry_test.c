@@ -178,6 +178,7 @@ static void put_cluster_state(struct buf *b, struct cluster *c)
     put_json(b, c->tags);
     put_json(b, c->scaling);
     put_json(b, c->rebalance);
+    put_json(b, c->verification);
     buf_printf(b, "%s %s|", c->policy ? c->policy : "-", c->policy_version ? c->policy_version : "-");
     list_each(node, &c->processes) {
         struct process *p = list_item(node, struct process, node);
@@ -488,6 +489,7 @@ static void a_plan_says_what_the_reconciler_would_do(void **state)
                    "medium");
     expect_plan_of(&w, "DeleteCluster", "[1,2,3]", "remove remove remove remove remove remove", 0,
                    "high");
+    expect_plan_of(&w, "KlammVerifyCluster", "[1,2,3]", "verify verify verify", 0, "medium");
     expect_plan_of(&w, "KlammRebalance", "[]", "move", 4 * gib, "low");
     expect_plan_of(&w, "TagResource", "[]", "", 0, "none");
     done(&w);

@@ -1,5 +1,6 @@
 /* klamm's own call: how clusters are, in sentences, with the numbers that people look at first. Of what
  * klammd knows anyway: nobody is asked. */
+#include "api/agent/replicas.h"
 #include "common/clock.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/rest/routes.h"
@@ -8,6 +9,7 @@ enum {
     MINUTES = 60,
     FULL_WARNING = 80, FULL_CRITICAL = 90, /* percent of a volume */
     DAYS_WARNING = 14, DAYS_CRITICAL = 2,
+    AGENT_AWAY_MS = 3000, /* longer than the pause between two polls */
 };
 
 enum severity { HEALTH_OK, HEALTH_BUSY, HEALTH_WARNING, HEALTH_CRITICAL };
@@ -21,6 +23,7 @@ struct health {
     const struct process *fullest, *soonest;
     double days; /* until `soonest` is full */
     int64_t under_replicated, offline;
+    int64_t problems[PROBLEM_KINDS];
     double bytes_in, bytes_out, messages_in; /* a second */
 };
 
@@ -64,7 +67,8 @@ static void count_figures(struct health *h, const struct process *p)
     if (!p->hour || p->seen != SEEN_RUNNING)
         return;
     h->under_replicated += p->hour->last.under_replicated;
-    h->offline += p->hour->last.offline;
+    if (!p->problems) /* its agent or the broker is of an older release */
+        h->offline += p->hour->last.offline;
     if (s && h->c->now_ms - s->at_ms < 120000) {
         h->bytes_in += (double)s->bytes_in;
         h->bytes_out += (double)s->bytes_out;
@@ -130,6 +134,64 @@ static void say_processes(struct health *h)
     if (h->under_replicated)
         SAY(h, HEALTH_WARNING, "%lld partition%s a replica that is behind.", (long long)h->under_replicated,
             h->under_replicated == 1 ? " has" : "s have");
+}
+
+static const json_t *find_example(const struct process *p, enum replica_problem kind)
+{
+    const json_t *examples = json_object_get(p->problems, "replicas");
+
+    for (size_t i = 0; i < json_array_size(examples); i++)
+        if (strcmp(json_string_value(json_object_get(json_array_get(examples, i), "kind")),
+                   replica_problem_name(kind)) == 0)
+            return json_array_get(examples, i);
+    return NULL;
+}
+
+static void report_problem(struct health *h, const struct process *p, enum replica_problem kind)
+{
+    int64_t n = replica_problems_count(p->problems, kind);
+    const json_t *example = find_example(p, kind);
+    const char *name = !example ? ""
+        : arena_printf(h->c->arena, " (%s%s-%lld)", n > 1 ? "such as " : "",
+                       json_string_value(json_object_get(example, "topic")),
+                       (long long)json_integer_value(json_object_get(example, "partition")));
+
+    h->problems[kind] += n;
+    if (n)
+        SAY(h, HEALTH_CRITICAL, "%lld replica%s on broker %d %s %s%s.", (long long)n, n == 1 ? "" : "s",
+            p->node_id, n == 1 ? "is" : "are", replica_problem_phrase(kind), name);
+}
+
+/* A managed broker has one log directory, and exits when that fails. The agent gives the reason. */
+static void report_outage(struct health *h, const struct process *p)
+{
+    if (!p->is_down || !p->said)
+        return;
+    if (!p->problems)
+        h->problems[PROBLEM_OFFLINE] += p->replicas;
+    SAY(h, HEALTH_WARNING, "Broker %d is down, so its replicas are offline: %s.", p->node_id, p->said);
+}
+
+static void report_replicas(struct health *h)
+{
+    if (h->cluster->state == CLUSTER_CREATING || h->cluster->state == CLUSTER_DELETING)
+        return;
+    list_each (node, &((struct cluster *)(uintptr_t)h->cluster)->processes) {
+        const struct process *p = list_item(node, struct process, node);
+        const struct node *n = store_node(h->c->store, str_of(p->host));
+
+        if (p->kind != PROCESS_BROKER || p->wanted != WANTED_RUN)
+            continue;
+        for (int kind = 0; kind < PROBLEM_KINDS; kind++)
+            report_problem(h, p, kind);
+        report_outage(h, p);
+        if (p->writes_stopped)
+            SAY(h, HEALTH_CRITICAL, "Broker %d refuses writes: the disk of node %s is nearly full.",
+                p->node_id, p->host);
+        if (n && !n->session && clock_mono_ms() - n->silent_since_ms >= AGENT_AWAY_MS)
+            SAY(h, HEALTH_WARNING, "The state of the replicas on broker %d is unknown: the agent of node %s "
+                "is not connected.", p->node_id, p->host);
+    }
 }
 
 static void say_volumes(struct health *h)
@@ -203,6 +265,7 @@ static json_t *item(struct call *c, const struct cluster *cluster)
     count(&h);
     say_state(&h);
     say_processes(&h);
+    report_replicas(&h);
     say_volumes(&h);
     say_good(&h);
     ret = json_pack("{s:s, s:s, s:s, s:s, s:o, s:i, s:i, s:i, s:i}", "clusterArn", cluster->arn,
@@ -212,6 +275,9 @@ static json_t *item(struct call *c, const struct cluster *cluster)
                     "brokersRunning", h.running[PROCESS_BROKER], "controllers", h.all[PROCESS_CONTROLLER],
                     "controllersRunning", h.running[PROCESS_CONTROLLER]);
     json_object_set_new(ret, "underReplicatedPartitions", json_integer(h.under_replicated));
+    json_object_set_new(ret, "damagedReplicas", json_integer(h.problems[PROBLEM_DAMAGED]));
+    json_object_set_new(ret, "offlineReplicas", json_integer(h.problems[PROBLEM_OFFLINE] + h.offline));
+    json_object_set_new(ret, "differingReplicas", json_integer(h.problems[PROBLEM_DIFFERS]));
     json_object_set_new(ret, "bytesInPerSecond", json_integer((json_int_t)h.bytes_in));
     json_object_set_new(ret, "bytesOutPerSecond", json_integer((json_int_t)h.bytes_out));
     json_object_set_new(ret, "messagesInPerSecond", json_integer((json_int_t)h.messages_in));

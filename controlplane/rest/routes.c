@@ -109,6 +109,10 @@ static const struct route routes[] = {
       rest_klamm_describe_rebalance },
     { "KlammCancelRebalance", "DELETE", "/klamm/v1/clusters/{}/rebalance",
       rest_klamm_cancel_rebalance },
+    /* Checks and compares all replicas. docs/repair.md. */
+    { "KlammVerifyCluster", "POST", "/klamm/v1/clusters/{}/verification", rest_klamm_verify_cluster },
+    { "KlammDescribeVerification", "GET", "/klamm/v1/clusters/{}/verification",
+      rest_klamm_describe_verification },
     /* What MSK leaves to Kafka's tools. docs/klamm-api.md. */
     { "KlammListAcls", "GET", "/klamm/v1/clusters/{}/acls", rest_klamm_list_acls },
     { "KlammCreateAcls", "POST", "/klamm/v1/clusters/{}/acls", rest_klamm_create_acls },

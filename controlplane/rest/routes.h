@@ -83,6 +83,8 @@ void rest_klamm_create_node_token(struct call *c);
 void rest_klamm_rebalance(struct call *c);
 void rest_klamm_describe_rebalance(struct call *c);
 void rest_klamm_cancel_rebalance(struct call *c);
+void rest_klamm_verify_cluster(struct call *c);
+void rest_klamm_describe_verification(struct call *c);
 void rest_klamm_cancel_operation(struct call *c);
 void rest_klamm_create_console_link(struct call *c);
 void rest_klamm_list_permissions(struct call *c);

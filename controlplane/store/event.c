@@ -140,6 +140,22 @@ void store_events(struct store *s, const char *cluster_arn, int64_t after, int m
     sqlite3_finalize(q);
 }
 
+void store_events_of_type(struct store *s, const char *cluster_arn, const char *prefix,
+                          void (*take)(void *ctx, const struct event *e), void *ctx)
+{
+    sqlite3_stmt *q = NULL;
+
+    if (!s->db || sqlite3_prepare_v2(s->db, "SELECT number, at_ms, type, message, detail FROM event WHERE"
+                                            " cluster_arn = ? AND instr(type, ?) = 1 ORDER BY number",
+                                     -1, &q, NULL))
+        return;
+    sqlite3_bind_text(q, 1, cluster_arn, -1, SQLITE_TRANSIENT);
+    sqlite3_bind_text(q, 2, prefix, -1, SQLITE_TRANSIENT);
+    while (sqlite3_step(q) == SQLITE_ROW)
+        take_row(q, take, ctx);
+    sqlite3_finalize(q);
+}
+
 /* --- clusters --- */
 
 static bool same(const char *a, const char *b)

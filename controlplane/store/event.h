@@ -31,6 +31,10 @@ void store_set_actor(struct store *s, const char *principal, const char *address
 void store_events(struct store *s, const char *cluster_arn, int64_t after, int max,
                   void (*take)(void *ctx, const struct event *e), void *ctx);
 
+/* All events of the cluster whose type begins with `prefix`, in order. */
+void store_events_of_type(struct store *s, const char *cluster_arn, const char *prefix,
+                          void (*take)(void *ctx, const struct event *e), void *ctx);
+
 /* What to do about a failure, a sentence; NULL: nothing is known. */
 const char *store_advice(const char *error_code);
 

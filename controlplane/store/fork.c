@@ -11,6 +11,7 @@ static void copy_process(struct cluster *to, const struct process *p)
     q->cluster = to;
     q->host = q->zone = q->subnet_id = q->address = q->reason = q->said = NULL;
     q->hour = NULL;
+    q->problems = NULL;
     memset(&q->told, 0, sizeof(q->told));
     store_set_text(&q->host, p->host);
     store_set_text(&q->zone, p->zone);
@@ -43,6 +44,7 @@ static void copy_cluster(struct store *to, struct cluster *c)
     d->scaling_refused_ms = c->scaling_refused_ms;
     store_set_json(&d->scaling, json_deep_copy(c->scaling));
     store_set_json(&d->rebalance, json_deep_copy(c->rebalance));
+    store_set_json(&d->verification, json_deep_copy(c->verification));
     list_each(node, &c->processes)
         copy_process(d, list_item(node, struct process, node));
 }

@@ -207,6 +207,7 @@ void process_forget(struct process *p)
     mem_free(p->said);
     mem_free(p->told.host);
     mem_free(p->hour);
+    json_decref(p->problems);
     mem_free(p);
 }
 
@@ -233,6 +234,7 @@ void cluster_forget(struct cluster *c)
     json_decref(c->spec);
     json_decref(c->tags);
     json_decref(c->rebalance);
+    json_decref(c->verification);
     json_decref(c->scaling);
     json_decref(c->handed);
     mem_free(c);

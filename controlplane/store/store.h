@@ -70,6 +70,7 @@ struct cluster {
     struct operation *newest;     /* of its operations, NULL: none; not stored */
     json_t *rebalance;            /* the newest wish (controlplane/fleet/rebalance.h), or NULL: none ever */
     struct progress progress;     /* of its rebalance */
+    json_t *verification;         /* the newest (fleet/verification.h), or NULL; not stored */
     json_t *handed;               /* what all its brokers are handed (fleet/admission.h); not stored */
     int64_t handed_of[3];         /* of what that was made */
     int64_t puts;                 /* how often it was stored by this klammd */
@@ -83,6 +84,8 @@ struct cluster {
         int64_t rebalance;
     } told;
 };
+
+enum { PROCESS_INCARNATION_BYTES = 40 };
 
 struct process {
     struct list node;             /* in the cluster */
@@ -103,6 +106,13 @@ struct process {
     int64_t files_revision;          /* of the files that it has, as last told; not stored */
     bool ahead;                      /* seen so (api/agent/messages.h); not stored */
     bool buried;                     /* seen gone by a wish that is not stored (fleet/strays.h); not stored */
+    json_t *problems;                /* of its replicas (api/agent/replicas.h); NULL: unknown. Not stored */
+    bool is_down;                    /* it has exited and is not serving again yet; not stored */
+    bool writes_stopped, writes_known; /* for lack of space on its node; not stored */
+    struct {                         /* the newest event that its agent has reported; not stored */
+        char incarnation[PROCESS_INCARNATION_BYTES];
+        int64_t number;
+    } last_event;
     struct forecast forecast;        /* not stored */
     struct hour *hour;               /* NULL: it has told no figures; not stored */
     struct progress progress;
@@ -162,6 +172,7 @@ struct node {
     int64_t report;
     /* It has polled; it can be asked to prove a process, and to examine itself. Not stored. */
     bool heard, proves, examines;
+    bool verifies;                /* it supports api/agent/replicas.h; not stored */
     int administers;              /* so many operations of api/agent/admin.h it knows; not stored */
     char limits[200], volumes[200]; /* as its agent says them (api/agent/messages.h); not stored */
     void *session;                /* of fleet: not stored */

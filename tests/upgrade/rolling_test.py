@@ -1,6 +1,8 @@
 """A released installation gets the new programs one after the other, and the old ones back, while clients write and read.
 KLAMM_RELEASED is the directory of the released version's programs."""
+import json
 import os
+import subprocess
 import sys
 from pathlib import Path
 
@@ -9,6 +11,7 @@ from harness import BUILD, ZONES, Parts, broker_pids, cluster_request, processes
 from service_test import Traffic
 
 RELEASED = Path(os.environ["KLAMM_RELEASED"])
+RELEASED_VERIFIES = "cluster verify" in subprocess.run([RELEASED / "klamm", "--help"], capture_output=True, text=True).stdout
 
 
 class Installation(Parts):
@@ -54,6 +57,29 @@ def a_topic_comes_and_goes(parts, arn, name):
     parts.klamm("topic", "delete", "orders", name)
 
 
+def verification_fits_the_releases(parts, older_part):
+    """A part that cannot verify is named, and no broker is harmed by the attempt."""
+    pids = sorted(broker_pids(parts.dir))
+    result = json.loads(parts.klamm("cluster", "verify", "orders", "-o", "json", ok=False).stdout)
+    if older_part and not RELEASED_VERIFIES:
+        assert result["state"] == "unknown" and result["unknownBrokers"] == len(ZONES), result
+        assert all(f"{older_part} runs an older release" in broker["reason"] for broker in result["brokers"]), result
+    else:
+        assert result["state"] == "ok", result
+    assert sorted(broker_pids(parts.dir)) == pids
+
+
+def new_defaults_wait_for_a_restart(parts):
+    """An update that restarts nothing gives the old agents the new klammd's properties; old brokers start with them."""
+    pids = sorted(broker_pids(parts.dir))
+    parts.klamm("cluster", "grow", "orders", "--volume-gib", "20")
+    assert sorted(broker_pids(parts.dir)) == pids
+    parts.klamm("cluster", "reboot", "orders", "1")
+    properties, = parts.dir.glob("agents/*/processes/*/broker-1/server.properties")
+    assert "queued.max.request.bytes=1073741824\n" in properties.read_text()
+    assert len(set(pids) - set(broker_pids(parts.dir))) == 1
+
+
 def the_programs_are_exchanged_and_come_back():
     with Installation() as parts:
         parts.start()
@@ -61,13 +87,19 @@ def the_programs_are_exchanged_and_come_back():
         until(lambda: state_of(parts.client(), arn) == "ACTIVE", 60, "it is ACTIVE", 0.1)
         bootstrap = parts.client().get_bootstrap_brokers(ClusterArn=arn)["BootstrapBrokerString"]
         with Traffic(bootstrap) as traffic:
+            pids = sorted(broker_pids(parts.dir))
             parts.replace("klammd", BUILD)
             a_topic_comes_and_goes(parts, arn, "old-agents")
+            verification_fits_the_releases(parts, "agent")
+            assert sorted(broker_pids(parts.dir)) == pids
+            new_defaults_wait_for_a_restart(parts)
             for zone in ZONES:
                 parts.replace(f"agent-{zone}", BUILD)
             a_topic_comes_and_goes(parts, arn, "old-brokers")
+            verification_fits_the_releases(parts, "broker")
             restarted(parts, arn, BUILD)
             a_topic_comes_and_goes(parts, arn, "all-new")
+            verification_fits_the_releases(parts, None)
             go_back(parts)
             for zone in ZONES:
                 parts.replace(f"agent-{zone}", RELEASED)

@@ -255,7 +255,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "UpdateTopic": "topic update", "KlammListNodes": "node list", "KlammListSubnets": "cluster create", "KlammDescribeStorage": "storage",
     "KlammListEvents": "events", "KlammRemoveNode": "node remove", "KlammCreateNodeToken": "node token", "KlammRebalance": "rebalance",
     "KlammRestartCluster": "cluster restart", "KlammCreateConsoleLink": "console", "KlammListPermissions": "permissions",
-    "KlammUpdateCluster": "cluster update",
+    "KlammUpdateCluster": "cluster update", "KlammVerifyCluster": "cluster verify", "KlammDescribeVerification": "cluster verify",
     "KlammListHealth": "health", "KlammDescribeFigures": "figures",
     "KlammDescribeRebalance": "rebalance", "KlammCancelRebalance": "rebalance", "KlammCancelOperation": "operation cancel",
     "UpdateSecurity": "cluster secure", "BatchAssociateScramSecret": "scram add", "BatchDisassociateScramSecret": "scram remove",
