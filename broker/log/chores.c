@@ -106,6 +106,12 @@ static void made(struct log *l, struct chore *c)
     c->segment->unnamed = c->segment->index.unmade = c->segment->index.cold = false;
 }
 
+static void named(struct log *l, struct chore *c)
+{
+    made(l, c);
+    log_set_rolling(l, false);
+}
+
 static void prepared(struct log *l, struct chore *c)
 {
     made(l, c);
@@ -592,6 +598,8 @@ void chore_prepare(struct log *l)
 /* It is closed if the log fell silent or the cache had no room for it. */
 bool chore_take_prepared(struct log *l, struct segment *s)
 {
+    struct chore *c;
+
     if (l->prepared != LOG_PREPARED)
         return false;
     s->fd = l->prepared_fd;
@@ -603,7 +611,11 @@ bool chore_take_prepared(struct log *l, struct segment *s)
     l->prepared_fd = -1;
     l->prepared_again = false;
     l->prepared = LOG_UNPREPARED;
-    l->broken |= put(l, maker(l, give_name, s)) != ERR_OK;
+    c = chore_new(l, give_name, s);
+    c->done = named;
+    hold_segment(c); /* without its name it could not be opened again */
+    log_set_rolling(l, true);
+    l->broken |= put(l, c) != ERR_OK;
     return true;
 }
 

@@ -60,7 +60,7 @@ bool file_cache_may_hold(const struct segment *s);
 bool file_cache_may_dirty(const struct file_cache *c);
 /* Whether logs should be flushed before they are due, so that their files can be closed. */
 bool file_cache_wants_flushes(const struct file_cache *c);
-/* How many descriptors the flushes of one kind and one directory may use at a time. */
+/* How many descriptors one directory may use at a time for flushes of one kind, and for rolls. */
 unsigned file_cache_flush_share(const struct file_cache *c);
 
 #endif

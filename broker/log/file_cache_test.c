@@ -8,7 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "broker/log/flusher.h"
+#include "broker/log/log_internal.h"
 #include "common/endian.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/wait.h"
@@ -206,6 +206,27 @@ static void logs_share_half_of_the_limit(void **state)
     stop_logs(all);
 }
 
+/* A new segment's file cannot be opened again before a chore has renamed it. */
+static void many_logs_roll_at_once(void **state)
+{
+    struct logs *all = start_logs(LOGS, false);
+
+    (void)state;
+    for (int round = 0; round < 3; round++)
+        append_to_all(all);
+    for (int i = 0; i < 2 * LOGS; i++) /* chores begin at the end of the turn */
+        assert_ok(append_one(all->log[i % LOGS]));
+    for (int i = 0; i < LOGS; i++) {
+        TURN_UNTIL(all->loop, !has_work(all));
+        assert_ok(append_one(all->log[i]));
+        assert_true(log_floor(all->log[i], INT64_MAX) > 0);
+        check_records(all->log[i]);
+    }
+    assert_in_range(all->counting.peak, 0, FILES * 3 / 4);
+    assert_ok(all->error);
+    stop_logs(all);
+}
+
 static void many_unflushed_segments_are_flushed_in_parts(void **state)
 {
     struct logs *all = start_logs(1, false);
@@ -333,7 +354,8 @@ static void a_lack_of_descriptors_breaks_no_log(void **state)
     stop_logs(all);
 }
 
-TEST_MAIN(TEST(logs_share_half_of_the_limit), TEST(many_unflushed_segments_are_flushed_in_parts),
+TEST_MAIN(TEST(logs_share_half_of_the_limit), TEST(many_logs_roll_at_once),
+          TEST(many_unflushed_segments_are_flushed_in_parts),
           TEST(a_writeback_error_of_a_closed_file_breaks_its_log),
           TEST(files_that_cannot_be_pinned_are_flushed_before_they_are_closed),
           TEST(spans_stay_readable_and_are_bounded), TEST(logs_work_in_the_last_quarter_of_the_limit),

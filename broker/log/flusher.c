@@ -36,6 +36,7 @@ struct flusher {
     struct list deferred;       /* the same: urgent, but the flushes under way use all their descriptors */
     struct file_cache *cache;   /* NULL: none */
     unsigned files[JOB_KINDS];  /* the descriptors of flushes, until they have ended */
+    unsigned rolling;           /* logs with log_set_rolling */
     uint64_t jobs;
     flusher_ended_fn ended;
     void *arg;
@@ -191,13 +192,22 @@ static struct log *next_early(const struct flusher *f)
     return l->flush_refused || l->chores_refused ? NULL : l;
 }
 
+/* If fewer than PATIENT_MAX flushes fit in a tick, ticks come sooner. */
+static int64_t compute_tick_ms(const struct flusher *f)
+{
+    int64_t share = file_cache_flush_share(f->cache);
+    int64_t ms = share < PATIENT_MAX ? FLUSHER_TICK_MS * share / PATIENT_MAX : FLUSHER_TICK_MS;
+
+    return f->age_ms < ms ? f->age_ms : ms;
+}
+
 static void arm(struct flusher *f)
 {
     if (!list_empty(&f->urgent) || (!list_empty(&f->deferred) && has_files_for(f, JOB_URGENT)) ||
         next_early(f))
         loop_defer(f->loop, &f->start);
     if (!list_empty(&f->dirty) && !f->timer.slot && f->patient_n < PATIENT_MAX)
-        loop_timer_in(f->loop, &f->timer, f->age_ms < FLUSHER_TICK_MS ? f->age_ms : FLUSHER_TICK_MS);
+        loop_timer_in(f->loop, &f->timer, compute_tick_ms(f));
 }
 
 static void unlist_log(struct log *l)
@@ -423,6 +433,7 @@ static void settle(struct flusher *f, struct log *l)
 static void leave(struct log *l)
 {
     unlist_log(l);
+    log_set_rolling(l, false);
     list_remove(&l->flusher_logs);
     l->flusher = NULL;
     log_set_cache(l, NULL);
@@ -475,6 +486,19 @@ bool flusher_lags(struct flusher *f)
         lags |= list_item(node, struct flush_job, node)->begun_ms < since_ms;
     pthread_mutex_unlock(&f->lock);
     return lags;
+}
+
+bool log_may_begin_roll(const struct log *l)
+{
+    return l->flusher->rolling < file_cache_flush_share(l->cache);
+}
+
+void log_set_rolling(struct log *l, bool rolling)
+{
+    if (!l->flusher)
+        return;
+    l->flusher->rolling = l->flusher->rolling - l->rolling + rolling;
+    l->rolling = rolling;
 }
 
 bool log_device_lags(const struct log *l)

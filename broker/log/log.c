@@ -166,12 +166,17 @@ bool log_roll_due(struct log *l, int64_t more, int64_t last, int64_t timestamp, 
 /* All files that a roll needs are there: without a flusher it makes them. */
 static bool can_roll(struct log *l)
 {
-    const struct segment *old = log_active(l);
+    struct segment *old = log_active(l);
 
     if (!l->flusher)
         return true;
     if (old->unnamed)
         return false;
+    if (l->prepared == LOG_PREPARED && !log_may_begin_roll(l)) {
+        if (!l->doing && list_empty(&l->chores)) /* it ends after the other rolls, and wakes who waits */
+            (void)chore_make_indexes(l, old);
+        return false;
+    }
     if (l->prepared == LOG_PREPARED && !old->index.unmade && prepared_check(l))
         return true;
     chore_prepare(l);

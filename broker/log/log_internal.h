@@ -63,6 +63,7 @@ struct log {
     uint32_t chores_turn;       /* of the next one that replaces a file */
     enum log_prepared prepared;
     int prepared_fd;            /* -1: closed */
+    bool rolling;               /* log_set_rolling */
     bool prepared_again;        /* because opening it would have waited for the device */
     int64_t held;               /* what is appended from here on is answered once it is flushed
                                  * (flush.messages); INT64_MAX: nothing is */
@@ -106,6 +107,9 @@ err_t log_drop_segment(struct log *l, uint32_t i);
 err_t log_store_epochs(struct log *l);
 /* Something was appended, or chores wait: the flusher's business now. */
 void log_flusher_note(struct log *l);
+/* A new segment holds its descriptor until its file has been renamed, so a flusher bounds their number. */
+bool log_may_begin_roll(const struct log *l);
+void log_set_rolling(struct log *l, bool rolling);
 /* The device has kept its flusher waiting for a while; false without one. */
 bool log_device_lags(const struct log *l);
 /* A truncation to `end` came between a flush and its end. */

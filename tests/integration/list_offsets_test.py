@@ -67,21 +67,24 @@ def lookups_in_highly_compressed_batches_do_not_hold_up_other_clients():
         first_ms, everywhere, waits = int(time.time() * 1000), range(PARTITIONS), []
         store_packed_batch(c, first_ms)
         with connect(c) as leaving:  # closed while its batch is being searched
-            leaving.socket.sendall(Codec("ListOffsets", 7).encode_request(make_request(("packed", everywhere, first_ms))))
+            request = make_request(("packed", everywhere, first_ms))
+            leaving.socket.sendall(Codec("ListOffsets", 7).encode_request(request))
         with connect(c) as heavy, connect(c) as other:
             cpu = read_reactor_cpu(c.broker(1))
-            found = pool.submit(lambda: [list_offsets(heavy, ("packed", everywhere, t)) for t in (first_ms + 1, MAX_TIMESTAMP)])
+            found = pool.submit(lambda: [list_offsets(heavy, ("packed", everywhere, t))
+                                         for t in (first_ms + 1, MAX_TIMESTAMP)])
             while not found.done():
                 began = time.monotonic()
                 other.call("ApiVersions", {}, 0)
                 waits.append(time.monotonic() - began)
                 time.sleep(0.01)
             cpu = read_reactor_cpu(c.broker(1)) - cpu
-        assert found.result() == [[(0, 1, first_ms + 1)] * PARTITIONS, [(0, 2, first_ms + 2)] * PARTITIONS], found.result()
+        assert found.result() == [[(0, i, first_ms + i)] * PARTITIONS for i in (1, 2)], found.result()
         assert cpu < 0.3, f"the reactor used {cpu:.2f} s of CPU time"
         check_speed(max(waits) < 0.1, f"another client waited {max(waits):.3f} s")
         return f"the reactor used {cpu * 1000:.0f} ms; another client waited at most {max(waits) * 1000:.0f} ms"
 
 
 if __name__ == "__main__":
-    run([every_mention_of_a_repeated_partition_is_refused, lookups_in_highly_compressed_batches_do_not_hold_up_other_clients])
+    run([every_mention_of_a_repeated_partition_is_refused,
+         lookups_in_highly_compressed_batches_do_not_hold_up_other_clients])

@@ -54,8 +54,9 @@ def read_peak_mib(node):
 
 def list_ends(node, topic, count, replica=-1):
     partitions = [{"partition_index": i, "timestamp": -1, "current_leader_epoch": -1} for i in range(count)]
+    request = {"replica_id": replica, "topics": [{"name": topic, "partitions": partitions}]}
     try:
-        response = call(node, "ListOffsets", {"replica_id": replica, "topics": [{"name": topic, "partitions": partitions}]}, 5)
+        response = call(node, "ListOffsets", request, 5)
     except ConnectionRefusedError:
         return [-1]
     return [p["offset"] for p in response["topics"][0]["partitions"]]
@@ -91,7 +92,8 @@ def make_value(topic, partition, offset):
 
 def try_produce(node, topic, partitions, offset):
     """{partition: error} of one request with a record for each partition."""
-    data = [{"index": i, "records": make_batch([make_value(topic, i, offset)], producer=(1, offset))} for i in partitions]
+    data = [{"index": i, "records": make_batch([make_value(topic, i, offset)], producer=(1, offset))}
+            for i in partitions]
     response = call(node, "Produce", {"transactional_id": None, "acks": -1, "timeout_ms": int(60000 * PATIENCE),
                                       "topic_data": [{"name": topic, "partition_data": data}]}, 8)
     results = response["responses"][0]["partition_responses"]
@@ -123,8 +125,9 @@ def consume_all(node, topics, end):
 
         def is_done(topic=topic, offsets=offsets):
             partitions = [{"partition": i, "fetch_offset": at, "partition_max_bytes": MIB} for i, at in offsets.items()]
-            response = call(node, "Fetch", {"replica_id": -1, "max_wait_ms": 100, "min_bytes": 1, "max_bytes": 50 * MIB,
-                                            "isolation_level": 1, "topics": [{"topic": topic, "partitions": partitions}]}, 4)
+            request = {"replica_id": -1, "max_wait_ms": 100, "min_bytes": 1, "max_bytes": 50 * MIB,
+                       "isolation_level": 1, "topics": [{"topic": topic, "partitions": partitions}]}
+            response = call(node, "Fetch", request, 4)
             for p in response["responses"][0]["partitions"]:
                 index = p["partition_index"]
                 assert p["error_code"] == 0, p
@@ -272,4 +275,5 @@ def a_broker_without_any_descriptor_recovers():
 if __name__ == "__main__":
     run([more_partitions_than_files_survive_restarts, a_follower_replicates_more_partitions_than_files,
          a_consumer_reads_more_segments_than_files, logs_and_clients_leave_room_for_each_other,
-         a_broker_without_any_descriptor_recovers, fifty_thousand_partitions_work_under_twenty_thousand_files], together=2)
+         a_broker_without_any_descriptor_recovers, fifty_thousand_partitions_work_under_twenty_thousand_files],
+        together=2)
