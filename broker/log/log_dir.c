@@ -329,7 +329,7 @@ err_t log_dir_free(struct log_dir *d, bool clean, int64_t broker_epoch)
         return ERR_OK;
     INVARIANT(d->open_n == 0);
     e = log_dir_checkpoint(d);
-    if (!e && clean && !d->offline)
+    if (!e && clean && !d->offline && !d->spoilt)
         e = clean_shutdown_write(d->fs, d->path, broker_epoch);
     dir_release(d);
     return e;

@@ -39,7 +39,8 @@ err_t log_dir_new(const struct log_dir_options *o, struct log_dir **ret, struct 
  * written there. */
 struct log_dir *log_dir_new_offline(const struct log_dir_options *o);
 /* All logs are closed before. `clean`: every log_close(clean) was ERR_OK; writes the
- * checkpoints and .kafka_cleanshutdown with `broker_epoch`. Frees in any case. */
+ * checkpoints and .kafka_cleanshutdown with `broker_epoch`, but no marker after log_dir_spoil. Frees in any
+ * case. */
 err_t log_dir_free(struct log_dir *d, bool clean, int64_t broker_epoch);
 
 const char *log_dir_path(const struct log_dir *d);

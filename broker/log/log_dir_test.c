@@ -252,6 +252,24 @@ static err_t open_damaged(struct log_dir *d, int32_t partition, struct log **ret
     return log_dir_open_partition(d, str_of("t"), partition, &topic_a, &config, false, ret, NULL);
 }
 
+/* Its logs were closed when it failed, so the broker's stop finds nothing unclean. */
+static void a_directory_that_has_failed_is_not_marked_clean(void **state)
+{
+    OWNED_MEM char *path = test_dir();
+    struct log_dir *d = open_dir(path);
+    struct log *l = open_log(d, "t", 0, true);
+
+    (void)state;
+    append(l, 2);
+    assert_ok(log_dir_close_partition(d, l, false));
+    log_dir_spoil(d);
+    assert_ok(log_dir_free(d, true, 7));
+    d = open_dir(path);
+    assert_false(log_dir_was_clean(d));
+    assert_int_equal(log_dir_last_run(d).epoch, -1);
+    assert_ok(log_dir_free(d, false, -1));
+}
+
 /* Until all that lay there is recovered, also by a later process of the same boot. */
 static void a_new_start_of_the_machine_is_remembered_until_all_is_recovered(void **state)
 {
@@ -543,6 +561,7 @@ static void directory_names_parse_as_kafkas(void **state)
 TEST_MAIN(TEST(what_a_dead_process_wrote_is_whole_until_the_machine_starts_anew),
           TEST(after_a_clean_stop_the_next_process_may_die_at_once),
           TEST(a_broken_log_ends_the_trust_in_its_directory),
+          TEST(a_directory_that_has_failed_is_not_marked_clean),
           TEST(a_clean_directory_comes_back_as_it_was), TEST(one_broker_per_directory),
           TEST(a_foreign_directory_stops_the_start_and_files_do_not),
           TEST(another_topics_directory_is_not_opened),
