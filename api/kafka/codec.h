@@ -56,6 +56,19 @@ err_t kf_decode_request(const struct kf_schema *s, int16_t version, struct curso
 err_t kf_encode(const struct kf_schema *s, int16_t version, const void *msg, struct buf *ret,
                 struct why *reterr);
 
+/* Elements of an array that are encoded before their message. KF_SET_ENCODED makes them the value of an array
+ * field. Only kf_encode understands such a message, and only once: it may take over `bytes`. The caller frees
+ * `bytes` afterwards in any case. */
+struct kf_encoded {
+    struct buf bytes;
+    int32_t n;
+};
+enum { KF_ENCODED = -2 };
+#define KF_SET_ENCODED(array, encoded) ((array) = (void *)(encoded), array##_n = KF_ENCODED)
+/* Appends one `element` struct of an array in `message`. Errors as kf_encode. */
+err_t kf_encode_element(const struct kf_schema *message, const struct kf_schema *element, int16_t version,
+                        const void *value, struct kf_encoded *ret, struct why *reterr);
+
 /* One JSON object, exactly as the JSON converters of Apache Kafka print it: field names
  * camelCase, bytes in base64, no tagged field that has its default; only records, which
  * those leave out, are in base64 too. */

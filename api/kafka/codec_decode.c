@@ -9,11 +9,12 @@ struct reader {
     bool flexible;
     int64_t entries_left; /* negative: there were too many */
     int32_t string_bytes_max;
+    int64_t weight; /* of one entry here (request_limits.h) */
 };
 
 static void count_entries(struct reader *r, int64_t n)
 {
-    if (n > 0 && !cursor_bad(r->c) && (r->entries_left -= n) < 0)
+    if (n > 0 && !cursor_bad(r->c) && (r->entries_left -= n * r->weight) < 0)
         cursor_fail(r->c);
 }
 
@@ -217,7 +218,8 @@ static void default_struct(struct reader *r, const struct kf_field *f, uint8_t *
 static void read_struct(struct reader *r, const struct kf_schema *s, void *msg)
 {
     const struct kf_fields *fields = s->fields();
-    int64_t last = -1;
+    int64_t last = -1, weight = r->weight;
+    int names = 0;
 
     kf_init(s, msg);
     for (const struct kf_field *f = fields->v; f->name && !cursor_bad(r->c); f++) {
@@ -227,7 +229,11 @@ static void read_struct(struct reader *r, const struct kf_schema *s, void *msg)
             read_field(r, f, msg, false);
         else if (f->kind == KF_MAYBE && !f->def_null)
             default_struct(r, f, msg);
+        if (f->kind == KF_STRING && !f->is_array && !f->tag && names++ < KF_WEIGHED_NAMES)
+            r->weight += (int64_t)(((const struct str *)(void *)((uint8_t *)msg + f->offset))->n /
+                                   KF_NAME_BYTES_PER_ENTRY);
     }
+    r->weight = weight;
     if (!r->flexible)
         return;
     for (uint32_t n = cursor_uvarint(r->c); n && !cursor_bad(r->c); n--) {
@@ -254,14 +260,14 @@ static err_t decode(struct reader r, const struct kf_schema *s, void *ret)
 
 err_t kf_decode(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a, void *ret)
 {
-    return decode((struct reader){ c, a, version, version >= s->flexible, INT64_MAX, INT32_MAX }, s, ret);
+    return decode((struct reader){ c, a, version, version >= s->flexible, INT64_MAX, INT32_MAX, 1 }, s, ret);
 }
 
 err_t kf_decode_request(const struct kf_schema *s, int16_t version, struct cursor *c, struct arena *a,
                         void *ret)
 {
     struct kf_request_limits limits = kf_request_limits(s->api_key);
-    struct reader r = { c, a, version, version >= s->flexible, limits.entries, INT16_MAX };
+    struct reader r = { c, a, version, version >= s->flexible, limits.entries, INT16_MAX, 1 };
 
     return cursor_left(c) > limits.bytes ? ERR_TOO_LARGE : decode(r, s, ret);
 }

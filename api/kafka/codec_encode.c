@@ -97,13 +97,36 @@ static err_t write_maybe(struct writer *w, const struct kf_field *f, const void 
     return msg ? write_struct(w, f->of, msg) : ERR_OK;
 }
 
+/* Moving large contents within their buffer is several times faster than copying them to new pages. */
+static err_t write_encoded(struct writer *w, const struct kf_field *f, struct kf_encoded *elements)
+{
+    enum { COPY_BYTES_MAX = 1 << 20 };
+    err_t e = write_length(w, f, elements->n, false);
+    struct buf before = *w->out, *bytes = &elements->bytes;
+
+    if (bytes->n <= COPY_BYTES_MAX) {
+        buf_put(w->out, bytes->p, bytes->n);
+        return e;
+    }
+    (void)buf_reserve(bytes, before.n);
+    memmove(bytes->p + before.n, bytes->p, bytes->n);
+    memcpy(bytes->p, before.p, before.n);
+    bytes->n += before.n;
+    *w->out = *bytes;
+    *bytes = before;
+    return e;
+}
+
 static err_t write_array(struct writer *w, const struct kf_field *f, const uint8_t *msg)
 {
     int32_t n = *(const int32_t *)(const void *)(msg + f->count_offset);
     const uint8_t *v = *(const uint8_t *const *)(const void *)(msg + f->offset);
     size_t size = kf_element_size(f);
-    err_t e = write_length(w, f, n, false);
+    err_t e;
 
+    if (n == KF_ENCODED)
+        return write_encoded(w, f, *(struct kf_encoded *const *)(const void *)(msg + f->offset));
+    e = write_length(w, f, n, false);
     for (int32_t i = 0; !e && i < n; i++)
         e = write_value(w, f, v + (size_t)i * size);
     return e;
@@ -190,4 +213,13 @@ err_t kf_encode(const struct kf_schema *s, int16_t version, const void *msg, str
         return why(reterr, ERR_UNSUPPORTED, "%s: version %d is outside of %d to %d", s->name, version,
                    s->min, s->max);
     return write_struct(&w, s, msg);
+}
+
+err_t kf_encode_element(const struct kf_schema *message, const struct kf_schema *element, int16_t version,
+                        const void *value, struct kf_encoded *ret, struct why *reterr)
+{
+    struct writer w = { &ret->bytes, version, version >= message->flexible, message->name, reterr };
+
+    ret->n++;
+    return write_struct(&w, element, value);
 }

@@ -3,7 +3,46 @@
 #include "api/kafka/errors.h"
 #include "api/kafka/fields.h"
 
-enum { MIB = 1 << 20 };
+enum { MIB = 1 << 20, DEFAULT_ENTRIES = 120000, DEFAULT_MIB = 8, NO_LIMIT = -1 };
+
+/* APIs that differ from the default. 100,000 entries are 50,000 partitions, each in a topic of its own. */
+static const struct {
+    int32_t entries, mib;
+} by_api[KF_API_KEYS_MAX] = {
+    [KF_API_PRODUCE] = { 120000, NO_LIMIT },
+    [KF_API_METADATA] = { 200000, 32 },
+    [KF_API_DESCRIBE_CONFIGS] = { 150000, 32 },
+    [KF_API_FETCH] = { 200000, 16 },
+    [KF_API_OFFSET_FOR_LEADER_EPOCH] = { 200000, 16 },
+    [KF_API_CONSUMER_GROUP_HEARTBEAT] = { 160000, 16 },
+    [KF_API_LIST_OFFSETS] = { 120000, 16 },
+    [KF_API_OFFSET_COMMIT] = { 120000, 16 },
+    [KF_API_OFFSET_FETCH] = { 120000, 16 },
+    [KF_API_JOIN_GROUP] = { 120000, 16 },
+    [KF_API_SYNC_GROUP] = { 120000, 16 },
+    [KF_API_LIST_PARTITION_REASSIGNMENTS] = { 500000, 8 }, /* kafka-topics names every partition */
+    [KF_API_DESCRIBE_USER_SCRAM_CREDENTIALS] = { 60000, 8 },
+    /* The controller writes at most 10,000 records for one request. */
+    [KF_API_CREATE_TOPICS] = { 60000, 8 },
+    [KF_API_CREATE_PARTITIONS] = { 60000, 8 },
+    [KF_API_ALTER_PARTITION_REASSIGNMENTS] = { 60000, 8 },
+    [KF_API_ELECT_LEADERS] = { 60000, 8 },
+    [KF_API_ALTER_CONFIGS] = { 60000, 8 },
+    [KF_API_INCREMENTAL_ALTER_CONFIGS] = { 60000, 8 },
+    [KF_API_ALTER_CLIENT_QUOTAS] = { 60000, 8 },
+    [KF_API_DELETE_TOPICS] = { 20000, 8 },
+    [KF_API_CREATE_ACLS] = { 20000, 8 },
+    [KF_API_DELETE_ACLS] = { 20000, 8 },
+    [KF_API_ALTER_USER_SCRAM_CREDENTIALS] = { 20000, 8 },
+    [KF_API_CREATE_DELEGATION_TOKEN] = { 10000, 1 },
+    [KF_API_RENEW_DELEGATION_TOKEN] = { 1000, 1 },
+    [KF_API_EXPIRE_DELEGATION_TOKEN] = { 1000, 1 },
+    [KF_API_UPDATE_FEATURES] = { 1000, 1 },
+    [KF_API_DESCRIBE_QUORUM] = { 1000, 1 },
+    [KF_API_UNREGISTER_BROKER] = { 1000, 1 },
+    [KF_API_ADD_RAFT_VOTER] = { 1000, 1 },
+    [KF_API_REMOVE_RAFT_VOTER] = { 1000, 1 },
+};
 
 struct kf_request_limits kf_request_limits(int16_t api_key)
 {
@@ -12,20 +51,11 @@ struct kf_request_limits kf_request_limits(int16_t api_key)
     /* Only nodes send these, and a refusal would stop the cluster. */
     if (!api || !(api->listeners & KF_ON_BROKER))
         return (struct kf_request_limits){ KF_REQUEST_ENTRIES_MAX, SIZE_MAX };
-    switch (api_key) {
-    case KF_API_PRODUCE:
-        return (struct kf_request_limits){ 120000, SIZE_MAX };
-    case KF_API_FETCH:
-    case KF_API_OFFSET_FOR_LEADER_EPOCH:
-    case KF_API_METADATA:
-    case KF_API_DESCRIBE_CONFIGS:
-    case KF_API_CONSUMER_GROUP_HEARTBEAT:
-        return (struct kf_request_limits){ 200000, (size_t)32 * MIB };
-    case KF_API_SYNC_GROUP:
-        return (struct kf_request_limits){ 120000, (size_t)32 * MIB };
-    default:
-        return (struct kf_request_limits){ 120000, (size_t)16 * MIB };
-    }
+    if (!by_api[api_key].entries)
+        return (struct kf_request_limits){ DEFAULT_ENTRIES, (size_t)DEFAULT_MIB * MIB };
+    if (by_api[api_key].mib == NO_LIMIT)
+        return (struct kf_request_limits){ by_api[api_key].entries, SIZE_MAX };
+    return (struct kf_request_limits){ by_api[api_key].entries, (size_t)by_api[api_key].mib * MIB };
 }
 
 const char *kf_describe_limits(const struct kf_api *api, struct arena *a)

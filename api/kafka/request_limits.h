@@ -6,6 +6,10 @@
 
 #include "api/kafka/api_keys.h"
 
+/* A name is hashed or stored once for each entry below it. So each full 256 bytes of the first two strings
+ * of a struct count the entries that follow in that struct once more. */
+enum { KF_WEIGHED_NAMES = 2, KF_NAME_BYTES_PER_ENTRY = 256 };
+
 struct kf_request_limits {
     int32_t entries; /* of all arrays and tagged fields together */
     size_t bytes;    /* of the body; socket.request.max.bytes also applies */

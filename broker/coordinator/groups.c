@@ -15,7 +15,7 @@
 #include "common/invariant.h"
 #include "common/log.h"
 
-enum { TIMERS_PER_TURN = 64, DOUBT_MS = 30000 };
+enum { TIMERS_PER_TURN = 64, TIMERS_MS_PER_TURN = 5, DOUBT_MS = 30000 };
 
 /* Tells the core when an assignment is in the log for good. */
 struct commit_note {
@@ -243,6 +243,15 @@ static void initialize_share_state(struct broker *b, const struct group_out *out
                           out->share_parts, out->share_parts_n, share_state_initialized, NULL);
 }
 
+/* Records that cannot fit into a batch are refused before all of them are encoded. */
+static size_t get_records_bytes_max(const struct group_shard *sh)
+{
+    enum { UNCOMPRESSED_BYTES_MAX = 32 << 20 };
+    size_t batch_bytes = (size_t)sh->s.p->topic->config.max_message_bytes;
+
+    return sh->g->codec && batch_bytes < UNCOMPRESSED_BYTES_MAX ? UNCOMPRESSED_BYTES_MAX : batch_bytes;
+}
+
 static void run(struct group_shard *sh, const struct group_event *ev)
 {
     struct group_context c = context(sh, may_need_id(ev));
@@ -253,7 +262,11 @@ static void run(struct group_shard *sh, const struct group_event *ev)
     if (ev->kind == GROUP_TIMER) /* old offsets go */
         c.wall_ms = age_now_ms(&sh->g->b->age);
     group_out_init(&out, &arena);
+    out.records_bytes_max = get_records_bytes_max(sh);
     groups_step(sh->core, &c, ev, &out);
+    if (out.records_bytes > out.records_bytes_max)
+        log_event(LOG_WARN, "group_records_refused", "partition=%d error=%s", sh->s.p->index,
+                  kf_error_name(KF_ERR_MESSAGE_TOO_LARGE));
     if (out.records_n)
         write_records(sh, &c, &out);
     if (out.share_parts_n)
@@ -269,10 +282,13 @@ static void timer_due(struct loop_timer *t)
 {
     struct group_shard *sh = container_of(t, struct group_shard, timer);
     struct group_event ev = { .kind = GROUP_TIMER };
+    int64_t now_ms = loop_now_ms(sh->g->b->loop);
 
-    for (int i = 0;
-         i < TIMERS_PER_TURN && groups_next_timer(sh->core) <= loop_now_ms(sh->g->b->loop); i++)
+    for (int i = 0; i < TIMERS_PER_TURN && groups_next_timer(sh->core) <= now_ms; i++) {
         run(sh, &ev);
+        if (clock_mono_ms() - now_ms > TIMERS_MS_PER_TURN)
+            break;
+    }
 }
 
 /* ---- shards ---- */
@@ -534,7 +550,7 @@ struct coordinator *coordinator_new(struct broker *b)
     read_share_config(b->config, &g->config);
     read_streams_config(b->config, &g->config);
     read_intervals(&l, &g->config);
-    list_init(&g->share_jobs);
+    share_jobs_init(&g->share_jobs, b->loop);
     g->codec = (int16_t)config_int(b->config, "offsets.topic.compression.codec");
     if (g->codec < 0 || g->codec > KF_ATTR_CODEC)
         g->codec = 0;

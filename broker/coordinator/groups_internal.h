@@ -5,6 +5,7 @@
 #include "broker/server/broker.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/shards.h"
+#include "broker/coordinator/share_jobs.h"
 
 struct coordinator {
     struct broker *b;
@@ -12,7 +13,7 @@ struct coordinator {
     int16_t codec;               /* offsets.topic.compression.codec */
     struct shards shards;
     struct ask_times waiting;    /* for the high watermark */
-    struct list share_jobs; /* share_job.node */
+    struct share_jobs share_jobs;
     struct map refused_topics; /* of Streams applications: name -> refused_topic (api_streams_group.c) */
 };
 

@@ -7,18 +7,20 @@
 #include "broker/coordinator/txn_internal.h"
 #include "common/log.h"
 
-enum { ENDS_MS_MAX = 5000, LATEST = -1, CONSUMER = -1 };
+enum { ENDS_MS_MAX = 5000, LATEST = -1, CONSUMER = -1, STARTS_PER_TURN = 256 };
 
 static void job_free(struct share_job *j)
 {
     list_remove(&j->node);
-    for (int32_t i = 0; i < j->n; i++) {
+    list_remove(&j->waiting);
+    for (int32_t i = 0; i < j->started; i++) {
         share_persist_cancel(&j->v[i].persist);
         share_batches_done(&j->v[i].persist.ask.batches);
         txn_peers_cancel(&j->v[i].end_call);
         arena_done(&j->v[i].arena);
     }
     mem_free((void *)(uintptr_t)j->group.p);
+    mem_free(j->parts);
     mem_free(j->v);
     mem_free(j);
 }
@@ -28,10 +30,11 @@ void share_job_cancel(struct share_job *j)
     job_free(j);
 }
 
-void share_jobs_cancel_all(struct list *jobs)
+void share_jobs_cancel_all(struct share_jobs *jobs)
 {
-    while (!list_empty(jobs))
-        job_free(list_item(jobs->next, struct share_job, node));
+    while (!list_empty(&jobs->all))
+        job_free(list_item(jobs->all.next, struct share_job, node));
+    loop_timer_clear(jobs->loop, &jobs->start);
 }
 
 static void part_done(struct share_job_part *p)
@@ -108,10 +111,53 @@ static void persisted(struct share_persist *s)
     part_done(p);
 }
 
+static void start_next_part(struct share_job *j)
+{
+    const struct group_share_part *part = &j->parts[j->started];
+    struct share_job_part *p = &j->v[j->started++];
+
+    p->job = j;
+    p->part = *part;
+    p->end = -1;
+    p->persist.ask.kind = j->kind;
+    p->persist.ask.key = (struct share_key){ j->group, part->topic, part->partition };
+    p->persist.ask.write = (struct share_write){ .state_epoch = j->state_epoch,
+                                                 .leader_epoch = -1,
+                                                 .start = part->start,
+                                                 .complete_n = -1 };
+    p->persist.done = persisted;
+    share_persist_begin(j->b, &p->persist);
+}
+
+/* Jobs take turns, so that a large one does not delay the others. */
+static void start_parts(struct loop_timer *t)
+{
+    struct share_jobs *jobs = container_of(t, struct share_jobs, start);
+
+    for (int i = 0; i < STARTS_PER_TURN && !list_empty(&jobs->waiting); i++) {
+        struct share_job *j = list_item(jobs->waiting.next, struct share_job, waiting);
+
+        start_next_part(j);
+        list_remove(&j->waiting);
+        if (j->started < j->n)
+            list_push(&jobs->waiting, &j->waiting);
+    }
+    if (!list_empty(&jobs->waiting))
+        loop_timer_in(jobs->loop, t, 0);
+}
+
+void share_jobs_init(struct share_jobs *jobs, struct loop *loop)
+{
+    *jobs = (struct share_jobs){ .loop = loop, .start.fire = start_parts };
+    list_init(&jobs->all);
+    list_init(&jobs->waiting);
+}
+
 struct share_job *share_job_begin(struct broker *b, enum share_question kind, struct str group,
                                   int32_t state_epoch, const struct group_share_part *parts,
                                   int32_t n, void (*done)(struct share_job *j), void *ctx)
 {
+    struct share_jobs *jobs = &b->coordinator->share_jobs;
     struct share_job *j = mem_new(struct share_job);
 
     j->b = b;
@@ -121,22 +167,12 @@ struct share_job *share_job_begin(struct broker *b, enum share_question kind, st
     j->ctx = ctx;
     j->n = j->open = n;
     j->v = mem_zero((size_t)n * sizeof(*j->v));
+    j->parts = memcpy(mem_resize_array(NULL, (size_t)n, sizeof(*parts)), parts, (size_t)n * sizeof(*parts));
+    j->state_epoch = state_epoch;
     j->ends = kind == SHARE_ASK_SUMMARY;
-    list_push(&b->coordinator->share_jobs, &j->node);
-    for (int32_t i = 0; i < n; i++) {
-        struct share_job_part *p = &j->v[i];
-
-        p->job = j;
-        p->part = parts[i];
-        p->end = -1;
-        p->persist.ask.kind = kind;
-        p->persist.ask.key = (struct share_key){ j->group, parts[i].topic, parts[i].partition };
-        p->persist.ask.write = (struct share_write){ .state_epoch = state_epoch,
-                                                     .leader_epoch = -1,
-                                                     .start = parts[i].start,
-                                                     .complete_n = -1 };
-        p->persist.done = persisted;
-        share_persist_begin(b, &p->persist);
-    }
+    list_push(&jobs->all, &j->node);
+    list_push(&jobs->waiting, &j->waiting);
+    if (!jobs->start.slot)
+        loop_timer_in(b->loop, &jobs->start, 0);
     return j;
 }

@@ -1,5 +1,5 @@
 /* share_jobs - what the group coordinator asks share coordinators about the share partitions of one
- * group: one question each (share_persister.h), all at once, an answer when all have theirs.
+ * group: one question each (share_persister.h), a limited number per turn, an answer when all have theirs.
  *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_COORDINATOR_SHARE_JOBS_H
@@ -25,7 +25,11 @@ struct share_job {
     enum share_question kind;
     struct str group;             /* owned */
     struct share_job_part *v;
-    int32_t n, open;
+    int32_t n, open, started;
+    struct list waiting;          /* of the jobs with questions that are not started */
+    int32_t number;               /* for the caller's use */
+    int32_t state_epoch;
+    struct group_share_part *parts; /* owned */
     bool ends;                    /* also where the partitions' logs end */
     /* Once, never from within share_job_begin; the job is freed afterwards. */
     void (*done)(struct share_job *j);
@@ -38,7 +42,16 @@ struct share_job *share_job_begin(struct broker *b, enum share_question kind, st
                                   int32_t n, void (*done)(struct share_job *j), void *ctx);
 /* `done` is not called; what was asked for stays asked. */
 void share_job_cancel(struct share_job *j);
+
+/* The jobs of one broker. */
+struct share_jobs {
+    struct loop *loop;
+    struct list all, waiting;
+    struct loop_timer start;
+};
+
+void share_jobs_init(struct share_jobs *jobs, struct loop *loop);
 /* All of them, when the broker ends. */
-void share_jobs_cancel_all(struct list *jobs);
+void share_jobs_cancel_all(struct share_jobs *jobs);
 
 #endif

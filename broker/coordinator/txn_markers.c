@@ -9,6 +9,7 @@
 enum {
     CALL_MS_MAX = 5000,
     RETRY_MS = 50,
+    ROUTES_PER_TURN = 1000,
     REQUEST_MARKERS_MAX = 1000, /* partitions in one request */
     OPEN_MAX = 4,               /* requests to one broker */
 };
@@ -57,7 +58,7 @@ struct txn_markers {
     struct list parked;    /* the same, after a pause */
     struct list answered;
     struct loop_task route, settle;
-    struct loop_timer retry;
+    struct loop_timer retry, route_more;
 };
 
 static struct loop *loop_of(const struct txn_markers *m)
@@ -206,7 +207,7 @@ static void put(struct marker_request *q, const struct txn_marker *k, size_t mos
         out->transaction_result = k->w->t->state == TXN_PREPARE_COMMIT;
         out->coordinator_epoch = k->w->sh->s.p->leader_epoch;
         out->transaction_version = (int8_t)k->w->t->client_version;
-        out->topics = arena_array(&q->arena, (size_t)k->w->t->partitions_n, sizeof(*out->topics));
+        out->topics = arena_array(&q->arena, most, sizeof(*out->topics));
     }
     if (!last || last->w != k->w || last->topic != k->topic) {
         t = &out->topics[out->topics_n++];
@@ -229,8 +230,9 @@ static struct marker_request *make_request(struct marker_peer *p)
     q->message.markers = arena_array(&q->arena, REQUEST_MARKERS_MAX, sizeof(*q->message.markers));
     while (!list_empty(&p->queue) && n++ < REQUEST_MARKERS_MAX) {
         struct txn_marker *k = list_item(p->queue.next, struct txn_marker, node);
+        size_t partitions = (size_t)k->w->t->partitions_n;
 
-        put(q, k, (size_t)k->w->t->partitions_n, last);
+        put(q, k, partitions < REQUEST_MARKERS_MAX ? partitions : REQUEST_MARKERS_MAX, last);
         move(k, &q->markers);
         last = k;
     }
@@ -315,8 +317,15 @@ static void route_all(struct loop_task *t)
 {
     struct txn_markers *m = container_of(t, struct txn_markers, route);
 
-    while (!list_empty(&m->to_route))
+    for (int i = 0; i < ROUTES_PER_TURN && !list_empty(&m->to_route); i++)
         route(list_item(m->to_route.next, struct txn_marker, node));
+    if (!list_empty(&m->to_route))
+        loop_timer_in(loop_of(m), &m->route_more, 0);
+}
+
+static void route_more(struct loop_timer *t)
+{
+    route_all(&container_of(t, struct txn_markers, route_more)->route);
 }
 
 static void route_parked(struct txn_markers *m)
@@ -341,7 +350,8 @@ void txn_markers_send(struct txn_work *w)
 {
     struct txn_markers *m = w->sh->x->markers;
 
-    for (int32_t i = 0; i < w->t->partitions_n; i++) {
+    /* From the end, where txn_marked removes a partition without moving the others. */
+    for (int32_t i = w->t->partitions_n - 1; i >= 0; i--) {
         struct txn_marker *k = mem_new(struct txn_marker);
 
         k->w = w;
@@ -372,6 +382,7 @@ struct txn_markers *txn_markers_new(struct transactions *x)
     m->route.run = route_all;
     m->settle.run = settle;
     m->retry.fire = retry_due;
+    m->route_more.fire = route_more;
     list_init(&m->peers);
     list_init(&m->to_route);
     list_init(&m->parked);
@@ -399,6 +410,7 @@ struct txn_markers *txn_markers_free(struct txn_markers *m)
     loop_undefer(loop_of(m), &m->route);
     loop_undefer(loop_of(m), &m->settle);
     loop_timer_clear(loop_of(m), &m->retry);
+    loop_timer_clear(loop_of(m), &m->route_more);
     mem_free(m);
     return NULL;
 }

@@ -1,5 +1,7 @@
 #include "broker/group/assignment.h"
 
+#include <stdlib.h>
+
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -128,7 +130,8 @@ void assignment_add(struct assignment *a, const struct uuid *id, int32_t partiti
 
     k = partition_place(t, partition);
     if (k == t->n || t->partitions[k] != partition) {
-        resize_topic(t, t->n + 1);
+        if (!t->n || t->epochs - t->partitions == t->n) /* no room is left before the epochs */
+            resize_topic(t, 2 * t->n + 1);
         memmove(&t->partitions[k + 1], &t->partitions[k], (size_t)(t->n - k) * sizeof(int32_t));
         memmove(&t->epochs[k + 1], &t->epochs[k], (size_t)(t->n - k) * sizeof(int32_t));
         t->partitions[k] = partition;
@@ -151,6 +154,40 @@ void assignment_put(struct assignment *a, const struct uuid *id, const int32_t *
     }
     for (int32_t i = 0; i < n; i++)
         assignment_add(a, id, partitions[i], epochs ? epochs[i] : 0);
+}
+
+struct collected {
+    struct uuid topic;
+    int32_t partition;
+};
+
+static int compare_collected(const void *a, const void *b)
+{
+    const struct collected *x = a, *y = b;
+    int c = compare_topic_ids(&x->topic, &y->topic);
+
+    return c ? c : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+void assignment_collect(struct assignment_builder *b, const struct uuid *id, int32_t partition)
+{
+    buf_put(&b->collected, &(struct collected){ *id, partition }, sizeof(struct collected));
+}
+
+struct assignment assignment_build(struct assignment_builder *b)
+{
+    struct collected *v = (void *)b->collected.p;
+    size_t n = b->collected.n / sizeof(*v), sorted = 1;
+    struct assignment ret = { 0 };
+
+    while (sorted < n && compare_collected(&v[sorted - 1], &v[sorted]) <= 0)
+        sorted++;
+    if (sorted < n)
+        qsort(v, n, sizeof(*v), compare_collected);
+    for (size_t i = 0; i < n; i++)
+        assignment_add(&ret, &v[i].topic, v[i].partition, 0);
+    buf_done(&b->collected);
+    return ret;
 }
 
 struct assignment assignment_copy(const struct assignment *a)
@@ -201,20 +238,36 @@ struct assignment assignment_minus(const struct assignment *a, const struct assi
     return filter(a, b, false);
 }
 
+static void merge_topics(struct assignment *ret, const struct assigned_topic *x,
+                         const struct assigned_topic *y)
+{
+    for (int32_t i = 0, k = 0; i < x->n || k < y->n;) {
+        if (k == y->n || (i < x->n && x->partitions[i] <= y->partitions[k])) {
+            k += k < y->n && x->partitions[i] == y->partitions[k];
+            assignment_add(ret, &x->id, x->partitions[i], x->epochs[i]);
+            i++;
+        } else {
+            assignment_add(ret, &x->id, y->partitions[k], y->epochs[k]);
+            k++;
+        }
+    }
+}
+
 struct assignment assignment_or(const struct assignment *a, const struct assignment *b)
 {
-    struct assignment ret = assignment_copy(a), rest = assignment_minus(b, a);
+    struct assignment ret = { 0 };
 
-    for (int32_t i = 0; i < rest.n; i++) {
-        const struct assigned_topic *t = &rest.topics[i];
+    for (int32_t i = 0, k = 0; i < a->n || k < b->n;) {
+        int order = i == a->n ? 1 : k == b->n ? -1 : compare_topic_ids(&a->topics[i].id, &b->topics[k].id);
+        const struct assigned_topic *t = order > 0 ? &b->topics[k] : &a->topics[i];
 
-        if (!assignment_topic(&ret, &t->id))
+        if (order)
             assignment_add_topic(&ret, &t->id, t->partitions, t->epochs, t->n);
         else
-            for (int32_t k = 0; k < t->n; k++)
-                assignment_add(&ret, &t->id, t->partitions[k], t->epochs[k]);
+            merge_topics(&ret, t, &b->topics[k]);
+        i += order <= 0;
+        k += order >= 0;
     }
-    assignment_done(&rest);
     return ret;
 }
 

@@ -7,6 +7,7 @@
 #define KLAMM_BROKER_GROUP_ASSIGNMENT_H
 
 #include "common/arena.h"
+#include "common/buf.h"
 #include "common/uuid.h"
 
 struct assigned_topic {
@@ -31,6 +32,14 @@ void assignment_add(struct assignment *a, const struct uuid *id, int32_t partiti
 /* A run of partitions of a topic that is not there yet, ascending; `epochs` NULL: all zero. */
 void assignment_add_topic(struct assignment *a, const struct uuid *id, const int32_t *partitions,
                           const int32_t *epochs, int32_t n);
+
+/* Adding out of order moves what is there. A builder takes many partitions in any order, also repeated, and
+ * sorts them once; their epochs are zero. The zero struct is empty; assignment_build frees its memory. */
+struct assignment_builder {
+    struct buf collected;
+};
+void assignment_collect(struct assignment_builder *b, const struct uuid *id, int32_t partition);
+struct assignment assignment_build(struct assignment_builder *b);
 
 /* Any run: in order and of a new topic at the cost of a copy. */
 void assignment_put(struct assignment *a, const struct uuid *id, const int32_t *partitions,

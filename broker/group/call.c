@@ -278,6 +278,7 @@ void step_error(struct step *s, const struct group *group, struct group_call *ca
 
 void group_out_init(struct group_out *out, struct arena *a)
 {
-    *out = (struct group_out){ .arena = a, .producer_id = -1, .producer_epoch = -1 };
+    *out = (struct group_out){ .arena = a, .records_bytes_max = SIZE_MAX, .producer_id = -1,
+                               .producer_epoch = -1 };
     list_init(&out->answered);
 }

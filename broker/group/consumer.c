@@ -50,6 +50,7 @@ static void regex_free(struct consumer_regex *r)
     for (int32_t i = 0; i < r->topics_n; i++)
         str_drop(&r->topics[i]);
     mem_free(r->topics);
+    regex_scan_reset(&r->scan);
     str_drop(&r->text);
     mem_free(r);
 }
@@ -225,8 +226,10 @@ static void regex_tidy(struct group *group, struct consumer_regex *r)
         return;
     MUST(map_remove(&group->consumer->regexes, r->text.p, r->text.n) == r);
     regex_free(r);
-    if (!group->consumer->regexes.n)
-        list_remove(&group->consumer->by_regex);
+    if (group->consumer->regexes.n)
+        return;
+    list_remove(&group->consumer->by_regex);
+    group->consumer->scanning = false;
 }
 
 /* `by` 1: the member is there with what it says; -1: not any more. */

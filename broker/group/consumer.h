@@ -20,12 +20,14 @@
 #define KLAMM_BROKER_GROUP_CONSUMER_H
 
 #include "broker/group/assignment.h"
+#include "broker/group/regex_scan.h"
 #include "broker/group/budget.h"
 #include "broker/group/classic.h"
 #include "broker/group/group_record.h"
 
 enum consumer_member_state { MEMBER_STABLE = 0, MEMBER_UNREVOKED = 1, MEMBER_UNRELEASED = 2 };
 enum { EPOCH_JOIN = 0, EPOCH_LEAVE = -1, EPOCH_LEAVE_STATIC = -2, EPOCH_FIRST = 1 };
+enum { SUBSCRIBED_TOPICS_MAX = 50000 }; /* names in one heartbeat */
 
 /* What a member says of itself: its record of type 5. */
 struct consumer_info {
@@ -66,6 +68,7 @@ struct consumer_regex {
     struct str *topics; /* ascending */
     int32_t topics_n;
     int64_t version, resolved_ms; /* of the metadata; wall clock */
+    struct regex_scan scan;       /* soft: of the resolution under way */
 };
 
 /* A topic that members name, or that a regex found. */
@@ -89,6 +92,7 @@ struct consumer {
     /* Soft: */
     bool refresh;                /* metadata of its topics changed */
     bool regexes_stale;          /* there are topics that the regexes have not seen */
+    bool scanning;               /* a resolution has begun and is not complete */
     struct list by_regex;        /* of the shard's list of groups with regexes; alone: has none */
     int64_t regex_ms;            /* monotonic: when regexes were last resolved, INT64_MIN never */
     int64_t changed_ms;          /* monotonic: of the last change of the group epoch */

@@ -2,7 +2,7 @@
 
 #include "broker/group/beat.h"
 #include "broker/group/group_internal.h"
-#include "broker/group/regex.h"
+#include "common/regex.h"
 
 enum { CLIENT_MAKES_ID_SINCE = 1, NOT_GIVEN = -1 };
 
@@ -73,6 +73,8 @@ static struct refusal check_consumer_beat(const struct step *s, const struct gro
         return refusal(KF_ERR_INVALID_REQUEST, "MemberId can't be empty.");
     if (q->instance_id.p && !q->instance_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "InstanceId can't be empty.");
+    if (q->subscribed_topic_names_n > SUBSCRIBED_TOPICS_MAX)
+        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames has more than 50000 names.");
     if (q->rack_id.p && !q->rack_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "RackId can't be empty.");
     if (q->member_epoch == EPOCH_JOIN) {
@@ -177,9 +179,13 @@ static void take_consumer_beat(struct beat *b, const struct group_call *call, be
 
 static const struct assignment *owned_of(beat_in *q, struct assignment *memory)
 {
+    struct assignment_builder owned = { 0 };
+
     for (int32_t i = 0; i < q->topic_partitions_n; i++)
-        assignment_put(memory, &q->topic_partitions[i].topic_id, q->topic_partitions[i].partitions,
-                       NULL, q->topic_partitions[i].partitions_n);
+        for (int32_t k = 0; k < q->topic_partitions[i].partitions_n; k++)
+            assignment_collect(&owned, &q->topic_partitions[i].topic_id,
+                               q->topic_partitions[i].partitions[k]);
+    *memory = assignment_build(&owned);
     return q->topic_partitions_n < 0 ? NULL : memory;
 }
 

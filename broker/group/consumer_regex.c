@@ -2,11 +2,10 @@
  * the log (record 16), so that a heartbeat only reads what was found. */
 #include "broker/group/beat.h"
 #include "broker/group/group_internal.h"
-#include "broker/group/regex.h"
 #include "broker/group/topics_hash.h"
 #include "common/invariant.h"
 
-enum { PAUSE_MS = 10000 };
+enum { PAUSE_MS = 10000, WORK_PER_STEP = 500000, STEP_PAUSE_MS = 5 };
 
 static bool has_unresolved(const struct consumer *c)
 {
@@ -36,23 +35,22 @@ void consumer_arm_resolve(struct groups *g, const struct group_context *c, struc
         group_timer_set(&g->timers, &k->resolve, at);
 }
 
-/* In order of names, as the image has them. Internal topics match like others, as in Apache Kafka 4.3. */
-static int32_t look_up(const struct step *s, const struct consumer_regex *r, struct str **ret)
+/* False: the scans go on in a later step. Internal topics match like others, as in Apache Kafka 4.3. */
+static bool continue_scans(const struct step *s, struct consumer *c, size_t *ret_found)
 {
-    struct str *names = arena_array(s->out->arena, image_topics_n(s->c->image), sizeof(*names));
-    const struct topic_state *t;
-    struct regex *regex = NULL;
-    struct why why;
-    int32_t n = 0;
+    struct slice key;
+    size_t work = 0;
+    void *value;
 
-    *ret = names;
-    if (regex_new(r->text, &regex, &why))
-        return 0; /* written by a broker that knows more: nothing matches here */
-    for (size_t at = 0; (t = image_topic_next(s->c->image, &at));)
-        if (regex_matches(regex, str_of(t->name)))
-            names[n++] = str_of(t->name);
-    regex_free(regex);
-    return strs_normalize(names, n);
+    *ret_found = 0;
+    for (size_t at = 0; map_next(&c->regexes, &at, &key, &value);) {
+        struct consumer_regex *r = value;
+
+        if (!regex_scan_continue(&r->scan, r->text, s->c->image, &work, WORK_PER_STEP))
+            return false;
+        *ret_found += (size_t)r->scan.found_n;
+    }
+    return true;
 }
 
 static bool found_the_same(const struct consumer_regex *r, const struct str *names, int32_t n)
@@ -66,13 +64,14 @@ static bool found_the_same(const struct consumer_regex *r, const struct str *nam
 }
 
 /* True when other topics than before were found, among them none at the first time. */
-static bool resolve(struct step *s, const struct group *group, const struct consumer_regex *r,
+static bool resolve(struct step *s, const struct group *group, struct consumer_regex *r,
                     struct consumer_info *all)
 {
     struct kf_consumer_group_regular_expression_value v = { .version = image_offset(s->c->image),
                                                             .timestamp = s->c->wall_ms };
-    int32_t n = look_up(s, r, &v.topics);
+    int32_t n = regex_scan_get_topics(&r->scan, s->c->image, s->out->arena, &v.topics);
 
+    regex_scan_reset(&r->scan);
     v.topics_n = n;
     if (n)
         memcpy(all->topics + all->topics_n, v.topics, (size_t)n * sizeof(*v.topics));
@@ -101,16 +100,21 @@ void consumer_resolve_due(struct step *s, struct group *group)
     struct consumer_info all = { 0 };
     bool changed = false;
     struct slice key;
+    size_t found;
     void *value;
 
+    if (!c->scanning) /* a topic that is created during the scans makes them stale again */
+        c->regexes_stale = false;
+    c->scanning = !continue_scans(s, c, &found);
+    if (c->scanning) {
+        group_timer_set(&s->groups->timers, &c->resolve, s->c->now_ms + STEP_PAUSE_MS);
+        return;
+    }
     c->regex_ms = s->c->now_ms;
-    c->regexes_stale = false;
-    all.topics =
-        arena_array(s->out->arena, c->regexes.n * image_topics_n(s->c->image) + c->topics.n,
-                    sizeof(*all.topics));
+    all.topics = arena_array(s->out->arena, found + c->topics.n, sizeof(*all.topics));
     for (size_t at = 0; map_next(&c->regexes, &at, &key, &value);)
         changed |= resolve(s, group, value, &all);
-    INVARIANT((size_t)all.topics_n <= c->regexes.n * image_topics_n(s->c->image));
+    INVARIANT((size_t)all.topics_n <= found);
     if (changed)
         consumer_put_epoch(s->out, group->id, c->epoch + 1, hash_with(s, c, &all));
     s->out->group = group;

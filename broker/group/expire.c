@@ -39,8 +39,6 @@ static size_t expire_topic(struct step *s, const struct group *group, const stru
 {
     size_t n = 0;
 
-    if (group_subscribes(group, t->topic))
-        return 0;
     for (int32_t i = 0; i < t->n; i++) {
         if (!is_expired(s, group, &t->entries[i]) ||
             txn_offset_pending(group, t->topic, t->entries[i].partition))
@@ -64,11 +62,14 @@ static bool is_idle(const struct group *group)
 
 static void expire_group(struct step *s, const struct group *group)
 {
+    struct group_topics subscribed = { .group = group };
     const struct topic_offsets *t;
     size_t n = 0;
 
     for (size_t at = 0; (t = offsets_next(&group->offsets, &at));)
-        n += expire_topic(s, group, t);
+        if (!group_subscribes(&subscribed, t->topic))
+            n += expire_topic(s, group, t);
+    group_topics_done(&subscribed);
     INVARIANT(n <= group->offsets.n);
     if (n == group->offsets.n && list_empty(&group->pending) && is_idle(group))
         group_put_gone(s, group);

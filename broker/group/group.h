@@ -176,6 +176,7 @@ struct group_out {
     struct group_record *records;
     int records_n, records_capacity;
     size_t records_bytes;
+    size_t records_bytes_max; /* may be set by the shell: a step that writes more is refused */
     int64_t producer_id;     /* -1; else the records are of its transaction */
     int16_t producer_epoch;
     uint64_t ticket;
@@ -191,7 +192,7 @@ struct group_out {
     int32_t share_parts_n, share_epoch;
     /* The core's, between groups_step and groups_appended or groups_refused. */
     struct group *group;
-    bool unencodable; /* a client's text fits no record: the step is refused */
+    bool unencodable; /* a client's text fits no record, or the records no batch: the step is refused */
     enum group_then then;
     void *subject;
     struct group_timer *timer; /* not: it fires again, soon */

@@ -34,6 +34,7 @@ struct group {
     struct streams_group *streams; /* the same: a streams group */
     struct offsets offsets;
     struct list pending;       /* txn_offset.by_group */
+    struct map pending_by_partition; /* -> struct list of txn_offset.by_partition, never empty */
     int64_t written; /* the offset behind its last record; answers wait for it */
 };
 
@@ -123,8 +124,14 @@ void offset_tombstone(struct step *s, const struct group *group, struct str topi
 
 /* classic_topics.c: whether its members are consumers; whether one subscribes to the topic. */
 bool classic_is_consumer(const struct classic *c);
-bool classic_subscribes(const struct classic *c, struct str topic);
-bool group_subscribes(const struct group *group, struct str topic);
+/* The topics that a group reads, collected on first use. Starts zeroed except for `group`; lasts one step. */
+struct group_topics {
+    const struct group *group;
+    struct map names;
+    bool collected, all;
+};
+bool group_subscribes(struct group_topics *t, struct str topic);
+void group_topics_done(struct group_topics *t);
 
 /* expire.c */
 void expire_begin(struct step *s);

@@ -128,9 +128,14 @@ static struct slice encode_part(struct group_out *out, const struct kf_schema *s
     OWNED_BUF b = { 0 };
     uint8_t *p;
 
-    buf_put_be16(&b, (uint16_t)prefix);
-    if (kf_encode(s, version, m, &b, &reason))
-        out->unencodable = true;
+    if (!out->unencodable) {
+        buf_put_be16(&b, (uint16_t)prefix);
+        out->unencodable = kf_encode(s, version, m, &b, &reason) != ERR_OK;
+        out->records_bytes += b.n;
+        out->unencodable |= out->records_bytes > out->records_bytes_max;
+    }
+    if (out->unencodable) /* nothing of this step will be written */
+        return slice_make("", 0);
     p = arena_alloc(out->arena, b.n);
     memcpy(p, b.p, b.n);
     return slice_make(p, b.n);
@@ -160,7 +165,6 @@ void group_record_put(struct group_out *out, enum group_record_type type, const 
     r->key = encode_part(out, kinds[type].key, (int16_t)type, 0, key);
     r->value =
         value ? encode_part(out, kinds[type].value, version, version, value) : slice_make(NULL, 0);
-    out->records_bytes += r->key.n + r->value.n;
 }
 
 void group_record_put_group(struct group_out *out, enum group_record_type type, struct str group_id,

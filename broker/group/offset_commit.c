@@ -1,9 +1,11 @@
 #include "api/kafka/msg/offset_commit.h"
 
+#include <stdlib.h>
+
 #include "broker/group/group_internal.h"
 #include "common/invariant.h"
 
-enum { TOPIC_IDS_SINCE = 10, GROUP_NOT_FOUND_SINCE = 9, EPOCHS_SINCE = 9 };
+enum { TOPIC_IDS_SINCE = 10, GROUP_NOT_FOUND_SINCE = 9, EPOCHS_SINCE = 9, UNSORTED_MAX = 1000 };
 
 typedef const struct kf_offset_commit_request commit_in;
 typedef const struct kf_offset_commit_request_offset_commit_request_topic topic_in;
@@ -140,9 +142,40 @@ static int16_t partition_error(const struct step *s, const struct group_call *ca
                : KF_ERR_NONE;
 }
 
+struct accepted {
+    const struct topic_state *topic;
+    partition_in *in;
+    size_t order;
+};
+
+static int compare_accepted(const void *a, const void *b)
+{
+    const struct accepted *x = a, *y = b;
+
+    if (x->topic != y->topic)
+        return strcmp(x->topic->name, y->topic->name);
+    if (x->in->partition_index != y->in->partition_index)
+        return x->in->partition_index < y->in->partition_index ? -1 : 1;
+    return x->order < y->order ? -1 : x->order > y->order;
+}
+
+/* A group keeps the offsets of a topic in a sorted array, so many of them are written in that order, and of a
+ * repeated partition only the last. */
+static void put_accepted(struct step *s, commit_in *q, struct accepted *v, size_t n)
+{
+    bool is_sorted = n > UNSORTED_MAX;
+
+    if (is_sorted)
+        qsort(v, n, sizeof(*v), compare_accepted);
+    for (size_t i = 0; i < n && !s->out->unencodable; i++)
+        if (!is_sorted || i + 1 == n || v[i].topic != v[i + 1].topic ||
+            v[i].in->partition_index != v[i + 1].in->partition_index)
+            put_offset(s, q, v[i].topic, v[i].in);
+}
+
 /* Partitions that do not exist have their own error. */
-static void commit_topic(struct step *s, const struct group_call *call, commit_in *q, topic_in *in,
-                         int16_t refused, topic_out *out)
+static void commit_topic(struct step *s, const struct group_call *call, topic_in *in, int16_t refused,
+                         topic_out *out, struct accepted *accepted, size_t *accepted_n)
 {
     const struct topic_state *t = offset_commit_topic(s, call, in);
 
@@ -155,8 +188,10 @@ static void commit_topic(struct step *s, const struct group_call *call, commit_i
 
         out->partitions[i].partition_index = in->partitions[i].partition_index;
         out->partitions[i].error_code = error ? error : refused;
-        if (!error && !refused)
-            put_offset(s, q, t, &in->partitions[i]);
+        if (error || refused)
+            continue;
+        accepted[*accepted_n] = (struct accepted){ t, &in->partitions[i], *accepted_n };
+        ++*accepted_n;
     }
 }
 
@@ -173,10 +208,17 @@ static void heard(struct step *s, const struct group *group, commit_in *q)
 void offset_commit_topics(struct step *s, const struct group_call *call, commit_in *q, int16_t refused,
                           struct kf_offset_commit_response *r)
 {
+    size_t partitions = 0, accepted_n = 0;
+    struct accepted *accepted;
+
+    for (int32_t i = 0; i < q->topics_n; i++)
+        partitions += (size_t)q->topics[i].partitions_n;
+    accepted = arena_array(call->arena, partitions, sizeof(*accepted));
     r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
     r->topics_n = q->topics_n;
     for (int32_t i = 0; i < q->topics_n; i++)
-        commit_topic(s, call, q, &q->topics[i], refused, &r->topics[i]);
+        commit_topic(s, call, &q->topics[i], refused, &r->topics[i], accepted, &accepted_n);
+    put_accepted(s, q, accepted, accepted_n);
     INVARIANT(!refused || !s->out->records_n); /* nothing of it is written */
 }
 

@@ -22,11 +22,9 @@ static bool exists(const struct step *s, struct str topic, int32_t partition)
     return t && partition >= 0 && partition < t->partitions_n;
 }
 
-static void delete_topic(struct step *s, const struct group *group, topic_in *in, struct arena *a,
-                         topic_out *out)
+static void delete_topic(struct step *s, const struct group *group, topic_in *in, bool subscribed,
+                         struct arena *a, topic_out *out)
 {
-    bool subscribed = group_subscribes(group, in->name);
-
     out->name = in->name;
     out->partitions_n = in->partitions_n;
     out->partitions = arena_array(a, (size_t)in->partitions_n, sizeof(*out->partitions));
@@ -60,6 +58,7 @@ void offset_delete_call(struct step *s, struct group_call *call)
     const struct kf_offset_delete_request *q = call->request;
     struct group *group = group_find(s->groups, q->group_id);
     struct kf_offset_delete_response *r;
+    struct group_topics subscribed = { .group = group };
     int16_t error = validate_deletion(group);
 
     if (error) {
@@ -71,6 +70,8 @@ void offset_delete_call(struct step *s, struct group_call *call)
     r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
     r->topics_n = q->topics_n;
     for (int32_t i = 0; i < q->topics_n; i++)
-        delete_topic(s, group, &q->topics[i], call->arena, &r->topics[i]);
+        delete_topic(s, group, &q->topics[i], group_subscribes(&subscribed, q->topics[i].name), call->arena,
+                     &r->topics[i]);
+    group_topics_done(&subscribed);
     step_answer(s, group, call);
 }

@@ -1,9 +1,10 @@
 #include "api/kafka/msg/offset_fetch.h"
 
+#include "api/kafka/repeats.h"
 #include "broker/group/group_internal.h"
 #include "common/invariant.h"
 
-enum { TOPIC_IDS_SINCE = 10 };
+enum { TOPIC_IDS_SINCE = 10, SHORT_METADATA_BYTES = 32 };
 
 typedef const struct kf_offset_fetch_request_offset_fetch_request_group fetch_in;
 typedef const struct kf_offset_fetch_request_offset_fetch_request_topics topic_in;
@@ -41,8 +42,17 @@ static bool is_unstable(const struct group_call *call, const struct group *group
     return call->doubtful || (group && topic.p && txn_offset_pending(group, topic, partition));
 }
 
-static void fetch_topic(const struct step *s, const struct group *group,
-                        const struct group_call *call, topic_in *in, topic_out *out)
+/* Only the metadata of a repeated partition makes the response much larger than the request. */
+static bool admit_entry(struct repeats *repeats, const struct group_call *call, const struct offset_entry *e)
+{
+    uintptr_t key = (uintptr_t)e;
+
+    return e->metadata.n <= SHORT_METADATA_BYTES ||
+           repeats_admit(repeats, &key, sizeof(key), call->arena->used);
+}
+
+static void fetch_topic(const struct step *s, const struct group *group, const struct group_call *call,
+                        struct repeats *repeats, topic_in *in, topic_out *out)
 {
     bool by_id = call->version >= TOPIC_IDS_SINCE;
     const struct topic_state *t = by_id ? image_topic_by_id(s->c->image, &in->topic_id) : NULL;
@@ -62,6 +72,8 @@ static void fetch_topic(const struct step *s, const struct group *group,
             out->partitions[i].error_code = KF_ERR_UNKNOWN_TOPIC_ID;
         else if (is_unstable(call, group, name, in->partition_indexes[i]))
             out->partitions[i].error_code = KF_ERR_UNSTABLE_OFFSET_COMMIT;
+        else if (e && !admit_entry(repeats, call, e))
+            out->partitions[i].error_code = KF_ERR_INVALID_REQUEST;
         else if (e && is_of_topic(e, &in->topic_id))
             put_entry(call->arena, e, &out->partitions[i]);
     }
@@ -126,6 +138,7 @@ void offset_fetch_call(struct step *s, struct group_call *call)
     int16_t error = call->doubtful && q->topics_n < 0
                         ? KF_ERR_NOT_COORDINATOR /* of which, it cannot say */
                         : validate_fetch(group, q);
+    struct repeats repeats = { 0 };
     fetch_out *r;
 
     if (error) {
@@ -140,7 +153,8 @@ void offset_fetch_call(struct step *s, struct group_call *call)
         r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
         r->topics_n = q->topics_n;
         for (int32_t i = 0; i < q->topics_n; i++)
-            fetch_topic(s, group, call, &q->topics[i], &r->topics[i]);
+            fetch_topic(s, group, call, &repeats, &q->topics[i], &r->topics[i]);
+        repeats_done(&repeats);
     }
     step_answer(s, group, call);
 }

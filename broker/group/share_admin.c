@@ -131,17 +131,6 @@ void share_describe_call(struct step *s, struct group_call *call)
 
 /* ---- share partitions to be made, read, deleted by the shell ---- */
 
-static struct group_share_part *parts_room(struct arena *a, struct group_share_part *v, int32_t n,
-                                           int32_t more)
-{
-    struct group_share_part *grown = arena_array(a, (size_t)(n + more), sizeof(*grown));
-
-    INVARIANT(n >= 0 && more >= 0 && (v || !n));
-    if (n)
-        memcpy(grown, v, (size_t)n * sizeof(*grown));
-    return grown;
-}
-
 static void out_initialize(struct group_out *out, struct str group_id, int32_t epoch,
                            const struct assignment *a)
 {
@@ -159,6 +148,13 @@ static void out_initialize(struct group_out *out, struct str group_id, int32_t e
 static void add_part(struct group_call *call, const struct uuid *topic, int32_t partition,
                      int64_t start, void *out)
 {
+    int32_t n = call->parts_n;
+
+    if (!(n & (n - 1))) { /* the capacity is a power of two */
+        struct group_share_part *grown = arena_array(call->arena, n ? 2 * (size_t)n : 1, sizeof(*grown));
+
+        call->parts = n ? memcpy(grown, call->parts, (size_t)n * sizeof(*grown)) : grown;
+    }
     call->parts[call->parts_n++] = (struct group_share_part){
         .topic = *topic, .partition = partition, .start = start, .out = out
     };
@@ -182,14 +178,16 @@ void share_committed(struct step *s, const struct group *group, int32_t epoch)
 void share_initialized(struct step *s, const struct group_event *ev)
 {
     struct group *group = group_find(s->groups, ev->group_id);
-    struct assignment done = { 0 }, news, initialized, initializing;
+    struct assignment_builder parts = { 0 };
+    struct assignment done, news, initialized, initializing;
     struct share_group *k = group ? group->share : NULL;
 
     if (!k)
         return;
     k->asked_ms = INT64_MIN; /* what is left is asked for again with the next heartbeat */
     for (int32_t i = 0; i < ev->parts_n; i++)
-        assignment_add(&done, &ev->parts[i].topic, ev->parts[i].partition, 0);
+        assignment_collect(&parts, &ev->parts[i].topic, ev->parts[i].partition);
+    done = assignment_build(&parts);
     news = assignment_and(&done, &k->initializing);
     if (news.n) {
         initialized = assignment_or(&k->initialized, &news);
@@ -208,12 +206,14 @@ void share_deleted(struct step *s, const struct group_event *ev)
 {
     struct group *group = group_find(s->groups, ev->group_id);
     const struct share_group *k = group ? group->share : NULL;
-    struct assignment gone = { 0 }, left;
+    struct assignment_builder topics = { 0 };
+    struct assignment gone, left;
 
     if (!k)
         return;
     for (int32_t i = 0; i < ev->parts_n; i++)
-        assignment_add(&gone, &ev->parts[i].topic, 0, 0);
+        assignment_collect(&topics, &ev->parts[i].topic, 0);
+    gone = assignment_build(&topics);
     left = assignment_minus(&k->deleting, &gone);
     if (left.n != k->deleting.n) {
         share_put_partitions(s->out, group->id, k, s->c->image, &k->initializing, &k->initialized,
@@ -230,7 +230,6 @@ static void offsets_of_topic(struct group_call *call, const struct share_group *
                              const struct uuid *id, const int32_t *partitions, int32_t n,
                              offsets_topic_out *to)
 {
-    call->parts = parts_room(call->arena, call->parts, call->parts_n, n);
     to->partitions = arena_array(call->arena, (size_t)n, sizeof(*to->partitions));
     for (int32_t i = 0; i < n; i++) {
         kf_init(&OFFSET_SCHEMA, &to->partitions[i]);
@@ -309,7 +308,7 @@ static const char *refusal_text(const struct group_call *call, const struct grou
 }
 
 static void alter_topic(struct step *s, struct group_call *call, alter_topic_in *in,
-                        alter_topic_out *to, struct assignment *changed)
+                        alter_topic_out *to, struct assignment_builder *changed)
 {
     const struct topic_state *t = image_topic(s->c->image, in->topic_name);
 
@@ -318,7 +317,6 @@ static void alter_topic(struct step *s, struct group_call *call, alter_topic_in 
         to->topic_id = t->id;
     to->partitions_n = in->partitions_n;
     to->partitions = arena_array(call->arena, (size_t)in->partitions_n, sizeof(*to->partitions));
-    call->parts = parts_room(call->arena, call->parts, call->parts_n, in->partitions_n);
     for (int32_t i = 0; i < in->partitions_n; i++) {
         int32_t index = in->partitions[i].partition_index;
 
@@ -330,7 +328,7 @@ static void alter_topic(struct step *s, struct group_call *call, alter_topic_in 
             continue;
         }
         add_part(call, &t->id, index, in->partitions[i].start_offset, &to->partitions[i]);
-        assignment_add(changed, &t->id, index, 0);
+        assignment_collect(changed, &t->id, index);
     }
 }
 
@@ -341,7 +339,8 @@ void share_alter_call(struct step *s, struct group_call *call)
     int16_t error = group ? may_change(group) : KF_ERR_NONE;
     alter_in *q = call->request;
     alter_out *r;
-    struct assignment changed = { 0 }, initializing, initialized;
+    struct assignment_builder parts = { 0 };
+    struct assignment changed, initializing, initialized;
 
     call->parts = NULL;
     call->parts_n = 0;
@@ -355,7 +354,8 @@ void share_alter_call(struct step *s, struct group_call *call)
     r->responses_n = q->topics_n;
     r->responses = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->responses));
     for (int32_t t = 0; t < q->topics_n; t++)
-        alter_topic(s, call, &q->topics[t], &r->responses[t], &changed);
+        alter_topic(s, call, &q->topics[t], &r->responses[t], &parts);
+    changed = assignment_build(&parts);
     if (changed.n) {
         call->state_epoch = share_epoch_after(k->epoch);
         initializing = assignment_or(&k->initializing, &changed);
@@ -380,8 +380,6 @@ static void forget_topic(struct group_call *call, const struct share_group *k,
     const struct assigned_topic *a = assignment_topic(&k->initialized, id);
     const struct assigned_topic *b = assignment_topic(&k->initializing, id);
 
-    call->parts = parts_room(call->arena, call->parts, call->parts_n,
-                             (a ? a->n : 0) + (b ? b->n : 0));
     for (int32_t i = 0; a && i < a->n; i++)
         add_part(call, id, a->partitions[i], -1, out);
     for (int32_t i = 0; b && i < b->n; i++)

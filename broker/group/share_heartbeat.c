@@ -64,6 +64,8 @@ static struct refusal check_share_beat(beat_in *q)
         return refusal(KF_ERR_INVALID_REQUEST, "GroupId can't be empty.");
     if (!q->member_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "MemberId can't be empty.");
+    if (q->subscribed_topic_names_n > SUBSCRIBED_TOPICS_MAX)
+        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames has more than 50000 names.");
     if (q->rack_id.p && !q->rack_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "RackId can't be empty.");
     if (q->member_epoch < EPOCH_LEAVE)
@@ -174,12 +176,16 @@ static struct str *all_topics(struct arena *a, const struct share_group *k,
 static void add_partitions(const struct image *image, const struct str *names, int32_t n,
                            struct assignment *ret)
 {
+    struct assignment_builder all = { 0 };
+
+    INVARIANT(!ret->n);
     for (int32_t i = 0; i < n; i++) {
         const struct topic_state *t = image_topic(image, names[i]);
 
         for (int32_t p = 0; t && p < t->partitions_n; p++)
-            assignment_add(ret, &t->id, p, 0);
+            assignment_collect(&all, &t->id, p);
     }
+    *ret = assignment_build(&all);
 }
 
 /* Initialised partitions of what is read that nobody's target has. */

@@ -66,10 +66,9 @@ bool streams_gate(struct step *s, struct group_call *call)
 
 /* A member that has not heard of its newest epoch yet may commit what it had before it (KIP-1251).
  */
-static bool is_owned_since(const struct streams_group *k, const struct streams_member *m,
-                           commit_in *q, struct str topic, int32_t partition)
+static bool is_owned_since(const struct streams_member *m, commit_in *q, const streams_subtopology *reader,
+                           int32_t partition)
 {
-    const streams_subtopology *reader = k->topology ? streams_reader(k->topology, topic) : NULL;
     const struct task *t = NULL;
 
     if (reader)
@@ -82,15 +81,20 @@ static bool is_owned_since(const struct streams_group *k, const struct streams_m
 static bool owns_all(const struct step *s, const struct streams_group *k,
                      const struct streams_member *m, const struct group_call *call, commit_in *q)
 {
-    for (int32_t i = 0; i < q->topics_n; i++) {
-        const struct topic_state *t = offset_commit_topic(s, call, &q->topics[i]);
+    struct map readers = { 0 };
+    bool owns = true;
 
-        for (int32_t p = 0; t && p < q->topics[i].partitions_n; p++)
-            if (!is_owned_since(k, m, q, str_of(t->name),
-                                q->topics[i].partitions[p].partition_index))
-                return false;
+    if (k->topology)
+        streams_index_readers(k->topology, &readers);
+    for (int32_t i = 0; owns && i < q->topics_n; i++) {
+        const struct topic_state *t = offset_commit_topic(s, call, &q->topics[i]);
+        const streams_subtopology *reader = t ? map_get_str(&readers, str_of(t->name)) : NULL;
+
+        for (int32_t p = 0; owns && t && p < q->topics[i].partitions_n; p++)
+            owns = is_owned_since(m, q, reader, q->topics[i].partitions[p].partition_index);
     }
-    return true;
+    map_done(&readers);
+    return owns;
 }
 
 int16_t streams_commit_error(const struct step *s, const struct streams_group *k,

@@ -180,11 +180,6 @@ const char *streams_group_state_name(const struct streams_group *k)
     return is_settled(k) ? "Stable" : "Reconciling";
 }
 
-bool streams_group_subscribes(const struct streams_group *k, struct str topic)
-{
-    return k->members_n && k->topology && streams_reader(k->topology, topic);
-}
-
 /* ---- records ---- */
 
 static void apply_member(struct groups *g, struct group *group, const struct group_record_view *r)

@@ -8,6 +8,8 @@
 
 enum {
     TOPICS_NAMED = 3,
+    COUNTS_NAMED = 20,
+    LOOKUPS_MAX = 200000, /* in the steps that are not linear in the size of the topology */
     UNDECIDED = 0,
     TASKS_MAX = 200000, /* what members are assigned must fit a batch */
 };
@@ -31,6 +33,7 @@ struct plan {
     int32_t n;
     struct streams_configured *ret;
     struct refusal refused;
+    int64_t lookups;
 };
 
 /* ---- looking up ---- */
@@ -118,6 +121,15 @@ static void refuse_topology(struct plan *p, const char *text)
         p->refused = refusal(KF_ERR_STREAMS_INVALID_TOPOLOGY, text);
 }
 
+/* False: the topology is refused. */
+static bool count_lookups(struct plan *p, int64_t n)
+{
+    p->lookups += n;
+    if (p->lookups > LOOKUPS_MAX)
+        refuse_topology(p, "The topology is too complex.");
+    return p->lookups <= LOOKUPS_MAX;
+}
+
 /* "a, b, c and 2 more" */
 static const char *names_text(struct arena *a, const struct str *v, int32_t n)
 {
@@ -173,13 +185,18 @@ static int32_t partitions_read(const struct plan *p, const streams_subtopology *
 static bool decide_sinks(struct plan *p, const streams_subtopology *s, bool *ret_left)
 {
     bool progress = false;
+    int32_t read = -1;
 
-    for (int32_t i = 0; i < s->repartition_sink_topics_n; i++) {
+    for (int32_t i = 0; i < s->repartition_sink_topics_n && count_lookups(p, 1); i++) {
         struct internal *sink = repartition_find(p, s->repartition_sink_topics[i]);
 
         if (!sink || sink->partitions)
             continue;
-        sink->partitions = partitions_read(p, s);
+        if (read < 0) {
+            (void)count_lookups(p, (int64_t)s->source_topics_n + s->repartition_source_topics_n);
+            read = partitions_read(p, s);
+        }
+        sink->partitions = read;
         progress |= sink->partitions != UNDECIDED;
         *ret_left |= sink->partitions == UNDECIDED;
     }
@@ -190,7 +207,7 @@ static void decide_repartitions(struct plan *p)
 {
     bool progress = true, left = true;
 
-    while (left && progress) {
+    while (left && progress && count_lookups(p, p->t->subtopologies_n / 16)) {
         progress = left = false;
         for (int32_t i = 0; i < p->t->subtopologies_n; i++)
             progress |= decide_sinks(p, &p->t->subtopologies[i], &left);
@@ -234,10 +251,11 @@ static const char *counts_text(const struct plan *p, const struct member_topic *
                                bool repartitions)
 {
     const char *text = "";
+    int32_t named = 0;
 
-    for (int32_t i = 0; i < n; i++)
+    for (int32_t i = 0; i < n && named < COUNTS_NAMED; i++)
         if ((v[i].repartition != NULL) == repartitions)
-            text = arena_printf(p->a, "%s%s%.*s=%d", text, *text ? ", " : "", STR_ARG(v[i].name),
+            text = arena_printf(p->a, "%s%s%.*s=%d", text, named++ ? ", " : "", STR_ARG(v[i].name),
                                 v[i].partitions);
     return arena_printf(p->a, "Topics that are read together differ in partitions: %s", text);
 }
@@ -250,7 +268,7 @@ static int32_t same_partitions(struct plan *p, const struct member_topic *v, int
     for (int32_t i = 0; i < n; i++) {
         if (v[i].repartition)
             continue;
-        if (all != UNDECIDED && all != v[i].partitions)
+        if (all != UNDECIDED && all != v[i].partitions && !is_wrong(p))
             wrong(p, STREAMS_INCORRECTLY_PARTITIONED_TOPICS, counts_text(p, v, n, false));
         all = v[i].partitions;
     }
@@ -263,13 +281,13 @@ static int32_t fixed_partitions(struct plan *p, const struct member_topic *v, in
 {
     int32_t all = UNDECIDED;
 
-    for (int32_t i = 0; i < p->n; i++) {
+    for (int32_t i = 0; i < p->n && count_lookups(p, 1); i++) {
         int32_t has;
 
         if (!p->v[i].repartition || !p->v[i].info->partitions)
             continue;
         has = partitions_decided(p, p->v[i].info->name);
-        if (all != UNDECIDED && all != has)
+        if (all != UNDECIDED && all != has && !is_wrong(p))
             wrong(p, STREAMS_INCORRECTLY_PARTITIONED_TOPICS, counts_text(p, v, n, true));
         all = has;
     }

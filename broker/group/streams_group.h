@@ -96,7 +96,6 @@ const struct streams_member *streams_member(const struct streams_group *k,
 /* Described ones in turn; `at` starts at 0. */
 struct streams_member *streams_member_next(const struct streams_group *k, size_t *at);
 const char *streams_group_state_name(const struct streams_group *k);
-bool streams_group_subscribes(const struct streams_group *k, struct str topic);
 
 /* streams_apply.c */
 void streams_group_apply(struct groups *g, const struct group_record_view *r, int64_t end);

@@ -78,23 +78,17 @@ const streams_subtopology *streams_subtopology_find(const streams_topology *t, s
                               : NULL;
 }
 
-static bool reads(const streams_subtopology *s, struct str topic)
+void streams_index_readers(const streams_topology *t, struct map *ret)
 {
-    for (int32_t i = 0; i < s->source_topics_n; i++)
-        if (str_eq(s->source_topics[i], topic))
-            return true;
-    for (int32_t i = 0; i < s->repartition_source_topics_n; i++)
-        if (str_eq(s->repartition_source_topics[i].name, topic))
-            return true;
-    return false;
-}
+    for (int32_t i = t->subtopologies_n - 1; i >= 0; i--) {
+        streams_subtopology *s = &t->subtopologies[i];
 
-const streams_subtopology *streams_reader(const streams_topology *t, struct str topic)
-{
-    for (int32_t i = 0; i < t->subtopologies_n; i++)
-        if (reads(&t->subtopologies[i], topic))
-            return &t->subtopologies[i];
-    return NULL;
+        for (int32_t k = 0; k < s->source_topics_n; k++)
+            (void)map_set(ret, s->source_topics[k].p, s->source_topics[k].n, s);
+        for (int32_t k = 0; k < s->repartition_source_topics_n; k++)
+            (void)map_set(ret, s->repartition_source_topics[k].name.p,
+                          s->repartition_source_topics[k].name.n, s);
+    }
 }
 
 struct str *streams_topics(struct arena *a, const streams_topology *t, int32_t *ret_n)
@@ -131,10 +125,27 @@ static const char *name_fault(struct str topic)
     return topic_is_internal(topic) ? "brokers keep their own state in it" : topic_name_fault(topic);
 }
 
+static const char *find_size_fault(const streams_topology *t)
+{
+    enum { SUBTOPOLOGY_ID_MAX = 255, TOPICS_MAX = 20000 };
+    int64_t topics = 0;
+
+    for (int32_t i = 0; i < t->subtopologies_n; i++) {
+        const streams_subtopology *s = &t->subtopologies[i];
+
+        if (s->subtopology_id.n > SUBTOPOLOGY_ID_MAX) /* it is compared once for each task */
+            return "A subtopology id is longer than 255 bytes.";
+        topics += (int64_t)s->source_topics_n + s->repartition_source_topics_n + s->state_changelog_topics_n;
+    }
+    return topics > TOPICS_MAX ? "The topology names more than 20000 topics." : NULL;
+}
+
 const char *streams_names_fault(struct arena *a, const streams_topology *t)
 {
     int32_t n;
 
+    if (find_size_fault(t))
+        return find_size_fault(t);
     for (const struct str *v = streams_topics(a, t, &n); n; n--, v++)
         if (name_fault(*v))
             return arena_printf(a, "Topic '%.*s': %s", STR_ARG(*v), name_fault(*v));

@@ -17,6 +17,7 @@
 #include "api/kafka/msg/streams_group_topology.h"
 #include "broker/group/beat.h"
 #include "broker/group/group.h"
+#include "common/map.h"
 #include "broker/metadata/image.h"
 
 typedef struct kf_streams_group_topology_value streams_topology;
@@ -58,8 +59,8 @@ struct refusal streams_topology_check(struct arena *a, const streams_topology *t
 
 /* NULL: it has none with this id. `t` in order. */
 const streams_subtopology *streams_subtopology_find(const streams_topology *t, struct str id);
-/* The one that reads the topic. */
-const streams_subtopology *streams_reader(const streams_topology *t, struct str topic);
+/* Maps each topic that is read to the first subtopology that reads it. */
+void streams_index_readers(const streams_topology *t, struct map *ret);
 /* Sources, repartition topics, changelogs: ascending, distinct, in the arena. */
 struct str *streams_topics(struct arena *a, const streams_topology *t, int32_t *ret_n);
 

@@ -193,8 +193,12 @@ static void a_kept_topology_is_in_order_and_the_same(void **state)
     a.t.subtopologies = (streams_subtopology[]){ a.v[1], a.v[0] };
     y = streams_topology_keep(&a.w.arena, &a.t);
     assert_true(streams_topology_same(x, y));
-    assert_true(str_is(streams_reader(y, str_of("r"))->subtopology_id, "1"));
-    assert_null(streams_reader(y, str_of("c")));
+    struct map readers = { 0 };
+
+    streams_index_readers(y, &readers);
+    assert_ptr_equal(map_get_str(&readers, str_of("r")), streams_subtopology_find(y, str_of("1")));
+    assert_null(map_get_str(&readers, str_of("c")));
+    map_done(&readers);
     assert_ptr_equal(streams_subtopology_find(y, str_of("0")), &y->subtopologies[0]);
     a.changelog[0].replication_factor = 3;
     assert_false(streams_topology_same(x, streams_topology_keep(&a.w.arena, &a.t)));

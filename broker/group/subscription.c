@@ -11,7 +11,7 @@ static err_t parse(const struct kf_schema *s, struct slice bytes, struct arena *
     if (cursor_bad(&c) || version < 0)
         return ERR_MALFORMED;
     *ret_version = version;
-    return kf_decode(s, version > kf_schema_max(s) ? kf_schema_max(s) : version, &c, a, ret)
+    return kf_decode_request(s, version > kf_schema_max(s) ? kf_schema_max(s) : version, &c, a, ret)
                ? ERR_MALFORMED
                : ERR_OK;
 }
@@ -23,19 +23,20 @@ err_t subscription_parse(struct slice bytes, struct arena *a, int16_t *ret_versi
 }
 
 /* Partitions that no topic can have would only cost memory. */
-static void add_known_partitions(struct assignment *ret, const struct image *image,
+static void add_known_partitions(struct assignment_builder *ret, const struct image *image,
                                  struct str topic, const int32_t *partitions, int32_t n)
 {
     const struct topic_state *t = image_topic(image, topic);
 
     for (int32_t i = 0; t && i < n; i++)
         if (partitions[i] >= 0 && partitions[i] < t->partitions_n)
-            assignment_add(ret, &t->id, partitions[i], 0);
+            assignment_collect(ret, &t->id, partitions[i]);
 }
 
 err_t assignment_parse(struct slice bytes, const struct image *image, struct assignment *ret)
 {
     struct kf_consumer_protocol_assignment m;
+    struct assignment_builder known = { 0 };
     OWNED_ARENA a = { 0 };
     int16_t version;
 
@@ -47,22 +48,23 @@ err_t assignment_parse(struct slice bytes, const struct image *image, struct ass
     if (m.user_data.n)
         return ERR_UNSUPPORTED;
     for (int32_t i = 0; i < m.assigned_partitions_n; i++)
-        add_known_partitions(ret, image, m.assigned_partitions[i].topic,
+        add_known_partitions(&known, image, m.assigned_partitions[i].topic,
                              m.assigned_partitions[i].partitions,
                              m.assigned_partitions[i].partitions_n);
+    *ret = assignment_build(&known);
     return ERR_OK;
 }
 
 struct assignment subscription_owned(const struct kf_consumer_protocol_subscription *s,
                                      const struct image *image)
 {
-    struct assignment ret = { 0 };
+    struct assignment_builder ret = { 0 };
 
     for (int32_t i = 0; i < s->owned_partitions_n; i++)
         add_known_partitions(&ret, image, s->owned_partitions[i].topic,
                              s->owned_partitions[i].partitions,
                              s->owned_partitions[i].partitions_n);
-    return ret;
+    return assignment_build(&ret);
 }
 
 struct slice assignment_print(const struct assignment *from, const struct image *image,

@@ -6,6 +6,7 @@
 struct txn_offset {
     struct list by_group;    /* group->pending, in the log's order */
     struct list by_producer; /* txn_producer.offsets */
+    struct list by_partition;
     struct group *group;
     int64_t producer_id;
     struct str topic;        /* owned */
@@ -16,8 +17,51 @@ struct txn_producer {
     struct list offsets;
 };
 
+static struct buf make_key(struct str topic, int32_t partition)
+{
+    struct buf key = { 0 };
+
+    buf_put_be32(&key, (uint32_t)partition);
+    buf_put(&key, topic.p, topic.n);
+    return key;
+}
+
+/* The pending offsets of a partition, one for each producer; NULL if there is none. */
+static struct list *find_pending(const struct group *group, struct str topic, int32_t partition)
+{
+    OWNED_BUF key = group->pending_by_partition.n ? make_key(topic, partition) : (struct buf){ 0 };
+
+    return map_get(&group->pending_by_partition, key.p, key.n);
+}
+
+static void index_offset(struct txn_offset *o)
+{
+    OWNED_BUF key = make_key(o->topic, o->entry.partition);
+    struct list *same = map_get(&o->group->pending_by_partition, key.p, key.n);
+
+    if (!same) {
+        same = mem_new(struct list);
+        list_init(same);
+        (void)map_set(&o->group->pending_by_partition, key.p, key.n, same);
+    }
+    list_push(same, &o->by_partition);
+}
+
+static void unindex_offset(struct txn_offset *o)
+{
+    struct map *index = &o->group->pending_by_partition;
+    OWNED_BUF key = make_key(o->topic, o->entry.partition);
+
+    list_remove(&o->by_partition);
+    if (list_empty(map_get(index, key.p, key.n)))
+        mem_free(map_remove(index, key.p, key.n));
+    if (!index->n)
+        map_done(index);
+}
+
 static void offset_free(struct txn_offset *o)
 {
+    unindex_offset(o);
     list_remove(&o->by_group);
     list_remove(&o->by_producer);
     str_drop(&o->topic);
@@ -41,12 +85,15 @@ void txn_offset_put(struct groups *g, struct group *group, int64_t producer_id, 
                     const struct offset_entry *e)
 {
     struct txn_producer *p = producer_of(g, producer_id);
+    struct list *same = find_pending(group, topic, e->partition);
     struct txn_offset *o;
 
-    list_each(node, &p->offsets) {
-        o = list_item(node, struct txn_offset, by_producer);
-        if (o->group == group && o->entry.partition == e->partition && str_eq(o->topic, topic))
+    for (struct list *at = same ? same->next : NULL; at != same; at = at->next) {
+        o = list_item(at, struct txn_offset, by_partition);
+        if (o->producer_id == producer_id) {
             offset_free(o);
+            break;
+        }
     }
     o = mem_new(struct txn_offset);
     o->group = group;
@@ -56,6 +103,7 @@ void txn_offset_put(struct groups *g, struct group *group, int64_t producer_id, 
     o->entry.metadata = str_keep(e->metadata);
     list_push(&group->pending, &o->by_group);
     list_push(&p->offsets, &o->by_producer);
+    index_offset(o);
 }
 
 /* With records of both kinds the later one counts, whenever the marker comes. */
@@ -91,23 +139,15 @@ void txn_offsets_end(struct groups *g, int64_t producer_id, bool commit, int64_t
 
 void txn_offsets_forget(struct group *group, struct str topic, int32_t partition)
 {
-    list_each(node, &group->pending) {
-        struct txn_offset *o = list_item(node, struct txn_offset, by_group);
+    struct list *same;
 
-        if (o->entry.partition == partition && str_eq(o->topic, topic))
-            offset_free(o);
-    }
+    while ((same = find_pending(group, topic, partition)))
+        offset_free(list_item(same->next, struct txn_offset, by_partition));
 }
 
 bool txn_offset_pending(const struct group *group, struct str topic, int32_t partition)
 {
-    for (struct list *at = group->pending.next; at != &group->pending; at = at->next) {
-        const struct txn_offset *o = list_item(at, struct txn_offset, by_group);
-
-        if (o->entry.partition == partition && str_eq(o->topic, topic))
-            return true;
-    }
-    return false;
+    return find_pending(group, topic, partition) != NULL;
 }
 
 void txn_offsets_tombstones(struct step *s, const struct group *group, struct str topic)

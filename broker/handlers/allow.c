@@ -2,6 +2,12 @@
 
 #include "api/kafka/operations.h"
 
+/* Loading a snapshot replaces the image while requests are parked. */
+static const struct acls *find_acls(const void *broker)
+{
+    return image_acls(((const struct broker *)broker)->image);
+}
+
 const struct asker *allow_asker(const struct broker *b, const struct request *r)
 {
     struct asker *a;
@@ -11,6 +17,8 @@ const struct asker *allow_asker(const struct broker *b, const struct request *r)
     a = arena_new(r->arena, struct asker);
     asker_init(a, b->authorizer, image_acls(b->image), r->principal_type, r->principal_name,
                r->peer_address, r->peer_address_n, kf_api(r->api_key)->name);
+    a->find_acls = find_acls;
+    a->acls_owner = b;
     return a;
 }
 

@@ -5,9 +5,10 @@
 #include "broker/server/figures.h"
 #include "broker/config/config_describe.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/reply_stream.h"
 #include "common/log.h"
 
-enum { TYPES_SINCE = 1 };
+enum { TYPES_SINCE = 1, KEYS_MAX = 1000, RESPONSE_BYTES_MAX = 128 << 20 };
 
 typedef struct kf_describe_configs_request_describe_configs_resource resource_in;
 typedef struct kf_describe_configs_response_describe_configs_result result_out;
@@ -34,19 +35,89 @@ static void put_figures(const struct broker *b, struct arena *a, const resource_
     json_decref(o);
 }
 
+/* One DescribeConfigs request; in its arena. */
+struct describing {
+    struct broker *b;
+    struct request *r;
+    const struct kf_describe_configs_request *q;
+    struct kf_describe_configs_response denied; /* by the authorizer; these results come last */
+    struct reply_stream stream;
+    int32_t next;
+};
+
+static const char *find_exceeded_limit(struct reply_stream *s, const resource_in *in)
+{
+    char *key = arena_text(&s->scratch, in->resource_name);
+
+    key[in->resource_name.n] = (char)in->resource_type;
+    if (!repeats_admit(&s->repeats, key, in->resource_name.n + 1, s->elements.bytes.n))
+        return "The resource is repeated too often.";
+    if (in->configuration_keys_n > KEYS_MAX)
+        return "At most 1000 configuration keys may be named.";
+    return s->elements.bytes.n > RESPONSE_BYTES_MAX ? "The response is too large; ask for fewer resources."
+                                                    : NULL;
+}
+
+static void describe_resource(struct describing *d, resource_in *in)
+{
+    struct config_levels l = config_levels(d->b->config, d->b->image);
+    const char *exceeded = find_exceeded_limit(&d->stream, in);
+    struct kf_describe_configs_request one = *d->q;
+    struct kf_describe_configs_response m;
+
+    if (exceeded) {
+        reply_stream_put(&d->stream, &(result_out){ .error_code = KF_ERR_INVALID_REQUEST,
+                                                    .error_message = str_of(exceeded),
+                                                    .resource_type = in->resource_type,
+                                                    .resource_name = in->resource_name });
+        return;
+    }
+    one.resources = in;
+    one.resources_n = 1;
+    config_describe(&l, log_level_name(log_level_now()), &d->stream.scratch, &one, &m);
+    put_figures(d->b, &d->stream.scratch, in, m.results);
+    reply_stream_put(&d->stream, m.results);
+}
+
+static bool describe_next(struct reply_stream *s)
+{
+    struct describing *d = container_of(s, struct describing, stream);
+    int32_t i = d->next++;
+
+    if (i < d->q->resources_n)
+        describe_resource(d, &d->q->resources[i]);
+    else if (i - d->q->resources_n < d->denied.results_n)
+        reply_stream_put(s, &d->denied.results[i - d->q->resources_n]);
+    else
+        return false;
+    return true;
+}
+
+static const void *finish_described(struct reply_stream *s, struct kf_encoded *results)
+{
+    struct describing *d = container_of(s, struct describing, stream);
+    struct kf_describe_configs_response *m = MESSAGE_NEW(d->r->arena, kf_describe_configs_response);
+
+    KF_SET_ENCODED(m->results, results);
+    return m;
+}
+
 void api_describe_configs(struct broker *b, struct request *r)
 {
-    struct config_levels l = config_levels(b->config, b->image);
     struct kf_describe_configs_request *q = REQUEST_DECODE(r, kf_describe_configs_request);
-    struct kf_describe_configs_response *m;
+    struct describing *d;
 
     if (!q)
         return;
-    m = MESSAGE_NEW(r->arena, kf_describe_configs_response);
-    config_describe(&l, log_level_name(log_level_now()), r->arena, q, m);
-    for (int32_t i = 0; i < m->results_n && i < q->resources_n; i++)
-        put_figures(b, r->arena, &q->resources[i], &m->results[i]);
-    request_reply(r, &kf_describe_configs_response_schema, m);
+    d = arena_new(r->arena, struct describing);
+    *d = (struct describing){ .b = b, .r = r, .q = q };
+    if (r->judge) /* it cannot add to an encoded array */
+        d->denied = *(const struct kf_describe_configs_response *)r->judge->answering(r, &d->denied);
+    r->judge = NULL;
+    d->stream.element = &kf_describe_configs_response_describe_configs_result_schema;
+    d->stream.step = describe_next;
+    d->stream.finish = finish_described;
+    reply_stream_run(&d->stream, b->loop, r);
 }
 
 /* Version 0 was ListClientMetricsResources. */
@@ -115,6 +186,7 @@ static void put_resources(struct broker *b, struct request *r,
                           struct kf_list_config_resources_response *m)
 {
     const struct topic_state *t;
+    bool wants_topics = type_wanted(r, q, RESOURCE_TOPIC);
     size_t brokers = 0;
 
     for (size_t at = 0; image_broker_next(b->image, &at);)
@@ -130,7 +202,7 @@ static void put_resources(struct broker *b, struct request *r,
         put_nodes(b, r, RESOURCE_LOGGER, m);
     if (type_wanted(r, q, RESOURCE_BROKER))
         put_nodes(b, r, RESOURCE_BROKER, m);
-    for (size_t at = 0; type_wanted(r, q, RESOURCE_TOPIC) && (t = image_topic_next(b->image, &at));)
+    for (size_t at = 0; wants_topics && (t = image_topic_next(b->image, &at));)
         put_resource(m, RESOURCE_TOPIC, t->name);
 }
 

@@ -7,6 +7,7 @@
 #include "broker/server/housekeeping.h"
 #include "broker/server/waits.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/request_steps.h"
 
 enum { UP_TO_HIGH_WATERMARK = -1, LOW_WATERMARK_UNKNOWN = -1, OWN_FILES_MS = 5000 };
 
@@ -20,6 +21,10 @@ struct deletion {
     struct deleted_part *parts;
     int32_t waiting; /* partitions whose replicas still have the records */
     struct loop_timer timer;
+    const struct kf_delete_records_request *q;
+    struct request_steps steps;
+    struct entry_position at;
+    bool parked;     /* all partitions are handled */
 };
 
 /* One that waits for its replicas, or has waited. */
@@ -50,7 +55,7 @@ static void let_go(struct deletion_wait *w, int16_t error, int64_t low_watermark
 
     p->out->error_code = error;
     p->out->low_watermark = low_watermark;
-    if (--p->deletion->waiting == 0 && p->deletion->r->parked)
+    if (--p->deletion->waiting == 0 && p->deletion->parked)
         reply(p->deletion);
 }
 
@@ -82,7 +87,11 @@ static void followers_timed_out(struct loop_timer *t)
 
 static void peer_gone(struct request *r)
 {
-    end_waiting(r->parked);
+    struct deletion *d = r->parked;
+
+    end_waiting(d);
+    if (!d->parked) /* the start offsets raised so far */
+        house_checkpoint(d->b->house);
 }
 
 static void wait_for_replicas(struct deletion *d, struct partition *p, int64_t required,
@@ -141,8 +150,34 @@ static void park(struct deletion *d, int32_t timeout_ms)
 {
     d->timer.fire = followers_timed_out;
     loop_timer_in(d->b->loop, &d->timer, timeout_ms < 0 ? 0 : timeout_ms);
-    d->r->parked = d;
-    d->r->cancelled = peer_gone;
+    d->parked = true;
+}
+
+static bool delete_next(struct request_steps *s)
+{
+    struct deletion *d = container_of(s, struct deletion, steps);
+    const struct kf_delete_records_request_delete_records_topic *t;
+    int32_t i;
+
+    SKIP_EXHAUSTED(d->at, d->m->topics, d->m->topics_n, partitions_n);
+    if (d->at.outer == d->m->topics_n)
+        return false;
+    t = &d->q->topics[d->at.outer];
+    i = d->at.inner++;
+    delete_up_to(d, t->name, t->partitions[i].partition_index, t->partitions[i].offset,
+                 &d->m->topics[d->at.outer].partitions[i]);
+    return true;
+}
+
+static void finish_deleting(struct request_steps *s)
+{
+    struct deletion *d = container_of(s, struct deletion, steps);
+
+    house_checkpoint(d->b->house);
+    if (d->waiting)
+        park(d, d->q->timeout_ms);
+    else
+        reply(d);
 }
 
 void api_delete_records(struct broker *b, struct request *r)
@@ -166,13 +201,10 @@ void api_delete_records(struct broker *b, struct request *r)
         m->topics[i].name = q->topics[i].name;
         m->topics[i].partitions_n = n;
         m->topics[i].partitions = arena_array(r->arena, (size_t)n, sizeof(*m->topics[i].partitions));
-        for (int32_t k = 0; k < n; k++)
-            delete_up_to(d, q->topics[i].name, q->topics[i].partitions[k].partition_index,
-                         q->topics[i].partitions[k].offset, &m->topics[i].partitions[k]);
     }
-    house_checkpoint(b->house);
-    if (d->waiting)
-        park(d, q->timeout_ms);
-    else
-        reply(d);
+    d->q = q;
+    d->steps = (struct request_steps){ .step = delete_next, .finish = finish_deleting };
+    r->parked = d;
+    r->cancelled = peer_gone;
+    request_steps_run(&d->steps, b->loop, r);
 }

@@ -1,13 +1,26 @@
 #include "api/kafka/msg/describe_producers.h"
 
+#include "api/kafka/repeats.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/server/broker.h"
 #include "broker/server/leadership.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/request_steps.h"
 #include "broker/server/producers.h"
 
 typedef struct kf_describe_producers_response_partition_response partition_out;
 typedef struct kf_describe_producers_response_producer_state producer_out;
+
+/* One request; in its arena. */
+struct describing {
+    struct broker *b;
+    struct request *r;
+    const struct kf_describe_producers_request *q;
+    struct kf_describe_producers_response *m;
+    struct request_steps steps;
+    struct entry_position at;
+    struct repeats repeats;
+};
 
 static void put_producer(const struct producer_view *v, producer_out *out)
 {
@@ -18,10 +31,12 @@ static void put_producer(const struct producer_view *v, producer_out *out)
     };
 }
 
-static void describe(struct broker *b, struct request *r, struct str topic, int32_t index,
-                     partition_out *out)
+static void describe(struct describing *d, struct str topic, int32_t index, partition_out *out)
 {
+    struct broker *b = d->b;
+    struct request *r = d->r;
     struct partition *p = topic_partition(replicas_topic(&b->replicas, topic), index);
+    uintptr_t key = (uintptr_t)p;
     struct producer_view v;
     err_t e;
 
@@ -29,6 +44,8 @@ static void describe(struct broker *b, struct request *r, struct str topic, int3
     out->partition_index = index;
     out->error_code = topic_name_fault(topic) ? KF_ERR_INVALID_TOPIC_EXCEPTION
                       : p ? leadership_error(b, p) : missing_partition_error(b, topic, NULL, index);
+    if (!out->error_code && !repeats_admit(&d->repeats, &key, sizeof(key), r->arena->used))
+        out->error_code = KF_ERR_INVALID_REQUEST;
     e = out->error_code ? ERR_OK : producers_ready(p);
     if (e) /* clients ask again when the leader seems to be elsewhere */
         out->error_code = e == ERR_BUSY ? KF_ERR_NOT_LEADER_OR_FOLLOWER : KF_ERR_KAFKA_STORAGE_ERROR;
@@ -40,10 +57,37 @@ static void describe(struct broker *b, struct request *r, struct str topic, int3
         put_producer(&v, &out->active_producers[out->active_producers_n++]);
 }
 
+static bool describe_next(struct request_steps *s)
+{
+    struct describing *d = container_of(s, struct describing, steps);
+
+    SKIP_EXHAUSTED(d->at, d->m->topics, d->m->topics_n, partitions_n);
+    if (d->at.outer == d->m->topics_n)
+        return false;
+    describe(d, d->q->topics[d->at.outer].name, d->q->topics[d->at.outer].partition_indexes[d->at.inner],
+             &d->m->topics[d->at.outer].partitions[d->at.inner]);
+    d->at.inner++;
+    return true;
+}
+
+static void cancel_describing(struct request *r)
+{
+    repeats_done(r->parked);
+}
+
+static void finish_describing(struct request_steps *s)
+{
+    struct describing *d = container_of(s, struct describing, steps);
+
+    repeats_done(&d->repeats);
+    request_reply(d->r, &kf_describe_producers_response_schema, d->m);
+}
+
 void api_describe_producers(struct broker *b, struct request *r)
 {
     struct kf_describe_producers_request *q = REQUEST_DECODE(r, kf_describe_producers_request);
     struct kf_describe_producers_response *m;
+    struct describing *d;
 
     if (!q)
         return;
@@ -56,9 +100,11 @@ void api_describe_producers(struct broker *b, struct request *r)
         m->topics[i].name = q->topics[i].name;
         m->topics[i].partitions_n = n;
         m->topics[i].partitions = arena_array(r->arena, (size_t)n, sizeof(*m->topics[i].partitions));
-        for (int32_t k = 0; k < n; k++)
-            describe(b, r, q->topics[i].name, q->topics[i].partition_indexes[k],
-                     &m->topics[i].partitions[k]);
     }
-    request_reply(r, &kf_describe_producers_response_schema, m);
+    d = arena_new(r->arena, struct describing);
+    *d = (struct describing){ .b = b, .r = r, .q = q, .m = m,
+                              .steps = { .step = describe_next, .finish = finish_describing } };
+    r->parked = &d->repeats;
+    r->cancelled = cancel_describing;
+    request_steps_run(&d->steps, b->loop, r);
 }

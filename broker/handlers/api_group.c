@@ -8,14 +8,22 @@
 #include "broker/handlers/group_ask.h"
 #include "broker/handlers/handlers.h"
 
-enum { PROTOCOL_SINCE = 5 };
+enum { PROTOCOL_SINCE = 5, PROTOCOLS_MAX = 64 };
 
 void api_join_group(struct broker *b, struct request *r)
 {
     struct kf_join_group_request *q = REQUEST_DECODE(r, kf_join_group_request);
+    struct kf_join_group_response *m;
 
-    if (q)
+    if (!q)
+        return;
+    if (q->protocols_n <= PROTOCOLS_MAX) {
         group_ask_simple(b, r, GROUP_JOIN, q->group_id, q, &kf_join_group_response_schema);
+        return;
+    }
+    m = MESSAGE_NEW(r->arena, kf_join_group_response);
+    m->error_code = KF_ERR_INVALID_REQUEST;
+    request_reply(r, &kf_join_group_response_schema, m);
 }
 
 void api_consumer_group_heartbeat(struct broker *b, struct request *r)

@@ -114,12 +114,26 @@ static bool same_word(struct str a, struct str b)
     return true;
 }
 
-static bool wanted(const struct str *filter, int32_t n, const char *word)
+/* There are only a few states and types, so the filter is searched once for each. */
+struct word_filter {
+    const struct str *words;
+    int32_t n;
+    struct map results; /* word -> &matched or &unmatched */
+};
+
+static bool wanted(struct word_filter *f, const char *word)
 {
-    for (int32_t i = 0; i < n; i++)
-        if (same_word(filter[i], str_of(word)))
-            return true;
-    return n <= 0;
+    static char matched, unmatched;
+    char *result = f->n <= 0 ? &matched : map_get_str(&f->results, str_of(word));
+
+    if (result)
+        return result == &matched;
+    result = &unmatched;
+    for (int32_t i = 0; i < f->n; i++)
+        if (same_word(f->words[i], str_of(word)))
+            result = &matched;
+    (void)map_set(&f->results, word, strlen(word), result);
+    return result == &matched;
 }
 
 static void put_listed(struct request *r, const struct group_listing *in, listed *out)
@@ -133,6 +147,8 @@ static void put_listed(struct request *r, const struct group_listing *in, listed
 static void list_all(struct broker *b, struct request *r, const struct kf_list_groups_request *q,
                      struct kf_list_groups_response *m)
 {
+    struct word_filter states = { .words = q->states_filter, .n = q->states_filter_n };
+    struct word_filter types = { .words = q->types_filter, .n = q->types_filter_n };
     struct groups_walk at = { 0 };
     struct group_listing in;
     size_t n = 0;
@@ -141,9 +157,10 @@ static void list_all(struct broker *b, struct request *r, const struct kf_list_g
         n++;
     m->groups = arena_array(r->arena, n, sizeof(*m->groups));
     for (at = (struct groups_walk){ 0 }; groups_next(b, &at, &in);)
-        if (wanted(q->states_filter, q->states_filter_n, in.state) &&
-            wanted(q->types_filter, q->types_filter_n, in.type))
+        if (wanted(&states, in.state) && wanted(&types, in.type))
             put_listed(r, &in, &m->groups[m->groups_n++]);
+    map_done(&states.results);
+    map_done(&types.results);
 }
 
 /* Groups that are still being loaded are missing: the error says so, as Kafka's does. */

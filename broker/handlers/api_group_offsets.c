@@ -138,21 +138,28 @@ static void reply_groups(struct group_asks *all)
     request_reply(all->r, &kf_offset_fetch_response_schema, m);
 }
 
+static void authorize_group(struct group_asks *all, int32_t i)
+{
+    struct judging **judged = all->ctx;
+    void *group = (void *)(uintptr_t)all->asks[i].call.request;
+
+    judged[i] = allow_part(all->b, all->r, &group_api, &group_rule, group, &all->asks[i].refused);
+}
+
 void api_offset_fetch(struct broker *b, struct request *r)
 {
     struct kf_offset_fetch_request *q = REQUEST_DECODE(r, kf_offset_fetch_request);
     bool old = r->api_version < GROUPS_SINCE;
-    struct judging **judged;
     struct group_asks *all;
 
     if (!q)
         return;
     all = group_asks_new(b, r, GROUP_OFFSET_FETCH, old ? 1 : q->groups_n);
-    all->ctx = judged = arena_array(r->arena, (size_t)all->n + 1, sizeof(struct judging *));
+    all->prepare = authorize_group;
+    all->ctx = arena_array(r->arena, (size_t)all->n + 1, sizeof(struct judging *));
     for (int32_t i = 0; i < all->n; i++) {
         group_in *g = old ? group_of_old(r->arena, q) : &q->groups[i];
 
-        judged[i] = allow_part(b, r, &group_api, &group_rule, g, &all->asks[i].refused);
         all->asks[i].call.group_id = g->group_id;
         all->asks[i].call.request = g;
         all->asks[i].call.stable = q->require_stable;

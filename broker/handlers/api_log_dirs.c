@@ -3,6 +3,7 @@
 
 #include "broker/server/broker.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/request_steps.h"
 #include "broker/server/moving.h"
 
 typedef struct kf_describe_log_dirs_response_describe_log_dirs_result dir_out;
@@ -14,18 +15,26 @@ typedef struct kf_alter_replica_log_dirs_response_alter_replica_log_dir_topic_re
 
 /* --- describe --- */
 
-static bool is_asked(const struct kf_describe_log_dirs_request *q, const struct partition *p)
+/* The addresses of the replicas that the request names. */
+static void collect_asked(struct broker *b, const struct kf_describe_log_dirs_request *q, struct map *ret)
 {
-    if (q->topics_n < 0)
-        return true;
     for (int32_t i = 0; i < q->topics_n; i++) {
-        if (!str_is(q->topics[i].topic, p->topic->name))
-            continue;
-        for (int32_t k = 0; k < q->topics[i].partitions_n; k++)
-            if (q->topics[i].partitions[k] == p->index)
-                return true;
+        const struct topic *t = replicas_topic(&b->replicas, q->topics[i].topic);
+
+        for (int32_t k = 0; t && k < q->topics[i].partitions_n; k++) {
+            uintptr_t key = (uintptr_t)topic_partition(t, q->topics[i].partitions[k]);
+
+            (void)map_set(ret, &key, sizeof(key), b);
+        }
     }
-    return false;
+}
+
+static bool is_asked(const struct kf_describe_log_dirs_request *q, const struct map *asked,
+                     const struct partition *p)
+{
+    uintptr_t key = (uintptr_t)p;
+
+    return q->topics_n < 0 || map_get(asked, &key, sizeof(key));
 }
 
 /* False: neither the replica nor a future one is in this directory. */
@@ -65,7 +74,7 @@ static void put_replica(struct request *r, const struct partition *p, const dir_
 
 static void put_dir(struct broker *b, struct request *r,
                     const struct kf_describe_log_dirs_request *q, const struct broker_dir *dir,
-                    dir_out *out)
+                    const struct map *asked, dir_out *out)
 {
     struct replicas_walk at = { 0 };
     dir_partition_out one;
@@ -80,7 +89,7 @@ static void put_dir(struct broker *b, struct request *r,
         return;
     out->topics = arena_array(r->arena, b->replicas.by_name.n, sizeof(*out->topics));
     while ((p = replicas_next(&b->replicas, &at)))
-        if (replica_in(p, dir, &one) && is_asked(q, p))
+        if (is_asked(q, asked, p) && replica_in(p, dir, &one))
             put_replica(r, p, &one, out);
 }
 
@@ -88,21 +97,33 @@ void api_describe_log_dirs(struct broker *b, struct request *r)
 {
     struct kf_describe_log_dirs_request *q = REQUEST_DECODE(r, kf_describe_log_dirs_request);
     struct kf_describe_log_dirs_response *m;
+    struct map asked = { 0 };
 
     if (!q)
         return;
     m = MESSAGE_NEW(r->arena, kf_describe_log_dirs_response);
     m->results = arena_array(r->arena, b->dirs_n, sizeof(*m->results));
     m->results_n = (int32_t)b->dirs_n;
+    collect_asked(b, q, &asked);
     for (unsigned i = 0; i < b->dirs_n; i++)
-        put_dir(b, r, q, &b->dirs[i], &m->results[i]);
+        put_dir(b, r, q, &b->dirs[i], &asked, &m->results[i]);
+    map_done(&asked);
     request_reply(r, &kf_describe_log_dirs_response_schema, m);
 }
 
 /* --- alter --- */
 
-static void alter_topic(struct broker *b, struct request *r, struct str path,
-                        const dir_topic_in *in, topic_result *out)
+/* One request; in its arena. */
+struct altering {
+    struct broker *b;
+    struct request *r;
+    struct kf_alter_replica_log_dirs_response *m;
+    struct str *paths; /* for each of m->results */
+    struct request_steps steps;
+    struct entry_position at;
+};
+
+static void prepare_topic(struct request *r, const dir_topic_in *in, topic_result *out)
 {
     size_t n = in->partitions_n > 0 ? (size_t)in->partitions_n : 0;
 
@@ -110,10 +131,30 @@ static void alter_topic(struct broker *b, struct request *r, struct str path,
     out->topic_name = in->name;
     out->partitions = arena_array(r->arena, n, sizeof(*out->partitions));
     out->partitions_n = (int32_t)n;
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < n; i++)
         out->partitions[i].partition_index = in->partitions[i];
-        out->partitions[i].error_code = moving_ask(b, path, in->name, in->partitions[i]);
-    }
+}
+
+static bool alter_next(struct request_steps *s)
+{
+    struct altering *x = container_of(s, struct altering, steps);
+    topic_result *t;
+
+    SKIP_EXHAUSTED(x->at, x->m->results, x->m->results_n, partitions_n);
+    if (x->at.outer == x->m->results_n)
+        return false;
+    t = &x->m->results[x->at.outer];
+    t->partitions[x->at.inner].error_code =
+        moving_ask(x->b, x->paths[x->at.outer], t->topic_name, t->partitions[x->at.inner].partition_index);
+    x->at.inner++;
+    return true;
+}
+
+static void finish_altering(struct request_steps *s)
+{
+    struct altering *x = container_of(s, struct altering, steps);
+
+    request_reply(x->r, &kf_alter_replica_log_dirs_response_schema, x->m);
 }
 
 static size_t topics_asked(const struct kf_alter_replica_log_dirs_request *q)
@@ -130,16 +171,23 @@ void api_alter_replica_log_dirs(struct broker *b, struct request *r)
     struct kf_alter_replica_log_dirs_request *q =
         REQUEST_DECODE(r, kf_alter_replica_log_dirs_request);
     struct kf_alter_replica_log_dirs_response *m;
+    struct altering *x;
 
     if (!q)
         return;
     m = MESSAGE_NEW(r->arena, kf_alter_replica_log_dirs_response);
     m->results = arena_array(r->arena, topics_asked(q), sizeof(*m->results));
+    x = arena_new(r->arena, struct altering);
+    *x = (struct altering){ .b = b, .r = r, .m = m,
+                            .steps = { .step = alter_next, .finish = finish_altering },
+                            .paths = arena_array(r->arena, topics_asked(q), sizeof(*x->paths)) };
     for (int32_t i = 0; i < q->dirs_n; i++) {
         const dir_in *d = &q->dirs[i];
 
-        for (int32_t k = 0; k < d->topics_n; k++)
-            alter_topic(b, r, d->path, &d->topics[k], &m->results[m->results_n++]);
+        for (int32_t k = 0; k < d->topics_n; k++) {
+            x->paths[m->results_n] = d->path;
+            prepare_topic(r, &d->topics[k], &m->results[m->results_n++]);
+        }
     }
-    request_reply(r, &kf_alter_replica_log_dirs_response_schema, m);
+    request_steps_run(&x->steps, b->loop, r);
 }

@@ -425,16 +425,18 @@ static void read_acks(struct share_fetch *f)
 
 /* ---- sessions ---- */
 
-static void update_session(struct share_session *s, const struct kf_share_fetch_request *q)
+/* False: there are too many partitions. */
+static bool update_session(struct share_session *s, const struct kf_share_fetch_request *q)
 {
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++)
-            share_session_add(s, &q->topics[t].topic_id,
-                              q->topics[t].partitions[i].partition_index);
+            if (!share_session_add(s, &q->topics[t].topic_id, q->topics[t].partitions[i].partition_index))
+                return false;
     for (int32_t t = 0; t < q->forgotten_topics_data_n; t++)
         for (int32_t i = 0; i < q->forgotten_topics_data[t].partitions_n; i++)
             share_session_forget(s, &q->forgotten_topics_data[t].topic_id,
                                  q->forgotten_topics_data[t].partitions[i]);
+    return true;
 }
 
 /* KF_ERR_NONE: f->session is there. */
@@ -518,6 +520,11 @@ void api_share_fetch(struct broker *b, struct request *r)
     f = fetch_new(b, r, q);
     read_acks(f);
     error = enter(f);
+    if (!error && !f->last && !update_session(f->session, q)) {
+        share_session_end(f->session);
+        f->session = NULL;
+        error = KF_ERR_SHARE_SESSION_LIMIT_REACHED;
+    }
     if (error == KF_ERR_SHARE_SESSION_LIMIT_REACHED && q->max_wait_ms > 0) {
         f->refused = error; /* a client that is turned away is not to come back at once */
         loop_timer_set(b->loop, &f->timer, f->due_ms);
@@ -531,7 +538,5 @@ void api_share_fetch(struct broker *b, struct request *r)
     f->session->wake = wake;
     f->session->end = session_over;
     f->acks.owner = f->session->owner;
-    if (!f->last)
-        update_session(f->session, q);
     share_acks_begin(b, &f->acks);
 }

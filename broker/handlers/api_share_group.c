@@ -84,10 +84,8 @@ static void pursuit_cancelled(struct request *r)
 static void job_done(struct share_job *j)
 {
     struct pursuit *p = j->ctx;
-    int32_t i = 0;
+    int32_t i = j->number;
 
-    while (p->jobs[i] != j)
-        i++;
     p->jobs[i] = NULL;
     p->take(j, &p->all->asks[i].call);
     if (--p->open == 0)
@@ -113,6 +111,7 @@ static void pursue(struct group_asks *all, enum share_question kind,
             continue;
         p->jobs[i] = share_job_begin(all->b, kind, call->group_id, call->state_epoch, call->parts,
                                      call->parts_n, job_done, p);
+        p->jobs[i]->number = i;
         p->open++;
     }
     if (!p->open)
@@ -177,21 +176,27 @@ static void read_offsets(struct group_asks *all)
     pursue(all, SHARE_ASK_SUMMARY, take_summaries, reply_offsets);
 }
 
+static void authorize_group(struct group_asks *all, int32_t i)
+{
+    struct judging **judged = all->ctx;
+    void *group = (void *)(uintptr_t)all->asks[i].call.request;
+
+    judged[i] = allow_part(all->b, all->r, &offsets_api, &offsets_rule, group, &all->asks[i].refused);
+}
+
 void api_describe_share_group_offsets(struct broker *b, struct request *r)
 {
     struct kf_describe_share_group_offsets_request *q =
         REQUEST_DECODE(r, kf_describe_share_group_offsets_request);
-    struct judging **judged;
     struct group_asks *all;
 
     if (!q)
         return;
     all = group_asks_new(b, r, GROUP_SHARE_OFFSETS, q->groups_n);
-    all->ctx = judged = arena_array(r->arena, (size_t)all->n + 1, sizeof(struct judging *));
+    all->prepare = authorize_group;
+    all->ctx = arena_array(r->arena, (size_t)all->n + 1, sizeof(struct judging *));
     all->done = read_offsets;
     for (int32_t i = 0; i < all->n; i++) {
-        judged[i] =
-            allow_part(b, r, &offsets_api, &offsets_rule, &q->groups[i], &all->asks[i].refused);
         all->asks[i].call.group_id = q->groups[i].group_id;
         all->asks[i].call.request = &q->groups[i];
     }

@@ -8,16 +8,17 @@
 
 #include "broker/server/broker.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/request_steps.h"
 #include "broker/coordinator/share_coordinator.h"
-
-enum { PARTITIONS_MAX = 100000 }; /* of one request */
 
 /* The questions of one request; in its arena. */
 struct asks {
+    struct broker *b;
+    struct request_steps steps;
     struct request *r;
     const void *q;
     struct share_ask *v;
-    int32_t n, open;
+    int32_t n, open, asked;
     bool asking;
     void (*reply)(struct asks *all);
 };
@@ -52,10 +53,6 @@ static struct asks *asks_new(struct request *r, const void *q, int64_t n,
 {
     struct asks *all = arena_new(r->arena, struct asks);
 
-    if (n > PARTITIONS_MAX) {
-        request_close(r, "too many share partitions in one request");
-        return NULL;
-    }
     all->r = r;
     all->q = q;
     all->v = arena_array(r->arena, (size_t)n, sizeof(*all->v));
@@ -77,17 +74,34 @@ static struct share_ask *add(struct asks *all, enum share_question kind, struct 
     return a;
 }
 
+static bool ask_next(struct request_steps *s)
+{
+    struct asks *all = container_of(s, struct asks, steps);
+
+    if (all->asked == all->n)
+        return false;
+    share_coordinator_ask(all->b, &all->v[all->asked++]);
+    return true;
+}
+
+static void finish_asking(struct request_steps *s)
+{
+    struct asks *all = container_of(s, struct asks, steps);
+
+    all->asking = false;
+    if (!all->open)
+        all->reply(all);
+}
+
 static void begin(struct broker *b, struct asks *all)
 {
+    all->b = b;
     all->r->parked = all;
     all->r->cancelled = cancelled;
     all->open = all->n;
     all->asking = true;
-    for (int32_t i = 0; i < all->n; i++)
-        share_coordinator_ask(b, &all->v[i]);
-    all->asking = false;
-    if (!all->open)
-        all->reply(all);
+    all->steps = (struct request_steps){ .step = ask_next, .finish = finish_asking };
+    request_steps_run(&all->steps, b->loop, all->r);
 }
 
 /* The topics of every one of these requests: how many partitions, and the answers' shape. */
@@ -150,8 +164,6 @@ void api_initialize_share_group_state(struct broker *b, struct request *r)
         return;
     COUNT(q, n);
     all = asks_new(r, q, n, reply_initialized);
-    if (!all)
-        return;
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++) {
             struct share_ask *a = add(all, SHARE_ASK_INITIALIZE, q->group_id,
@@ -204,8 +216,6 @@ void api_read_share_group_state(struct broker *b, struct request *r)
         return;
     COUNT(q, n);
     all = asks_new(r, q, n, reply_read);
-    if (!all)
-        return;
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++)
             add(all, SHARE_ASK_READ, q->group_id, q->topics[t].topic_id,
@@ -255,8 +265,6 @@ void api_write_share_group_state(struct broker *b, struct request *r)
         return;
     COUNT(q, n);
     all = asks_new(r, q, n, reply_written);
-    if (!all)
-        return;
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++) {
             struct share_ask *a = add(all, SHARE_ASK_WRITE, q->group_id, q->topics[t].topic_id,
@@ -292,8 +300,6 @@ void api_delete_share_group_state(struct broker *b, struct request *r)
         return;
     COUNT(q, n);
     all = asks_new(r, q, n, reply_deleted);
-    if (!all)
-        return;
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++)
             add(all, SHARE_ASK_DELETE, q->group_id, q->topics[t].topic_id,
@@ -336,8 +342,6 @@ void api_read_share_group_state_summary(struct broker *b, struct request *r)
         return;
     COUNT(q, n);
     all = asks_new(r, q, n, reply_summary);
-    if (!all)
-        return;
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++)
             add(all, SHARE_ASK_SUMMARY, q->group_id, q->topics[t].topic_id,

@@ -101,15 +101,24 @@ void api_expire_delegation_token(struct broker *b, struct request *r)
 
 /* --- DescribeDelegationToken --- */
 
-static bool is_asked_for(const struct kf_describe_delegation_token_request *q, struct arena *a,
-                         const struct kf_delegation_token_record *t)
+static void collect_owners(const struct kf_describe_delegation_token_request *q, struct arena *a,
+                           struct map *ret)
 {
-    bool found = q->owners_n < 0; /* null: everybody's */
+    for (int32_t i = 0; i < q->owners_n; i++) {
+        struct str owner =
+            principal_text(a, (struct principal){ q->owners[i].principal_type, q->owners[i].principal_name });
 
-    for (int32_t i = 0; i < q->owners_n && !found; i++)
-        found =
-            token_is_of(t, principal_text(a, (struct principal){ q->owners[i].principal_type,
-                                                                 q->owners[i].principal_name }));
+        (void)map_set(ret, owner.p, owner.n, ret);
+    }
+}
+
+/* As token_is_of, for any of `owners`. */
+static bool is_asked_for(const struct map *owners, const struct kf_delegation_token_record *t)
+{
+    bool found = map_get_str(owners, t->owner) != NULL;
+
+    for (int32_t i = 0; i < t->renewers_n && !found; i++)
+        found = map_get_str(owners, t->renewers[i]) != NULL;
     return found;
 }
 
@@ -160,14 +169,17 @@ static void put_tokens(struct broker *b, const struct request *r, const char *ke
 {
     const struct asker *who = allow_asker(b, r);
     struct kf_delegation_token_record t;
+    struct map owners = { 0 };
     size_t n = 0;
 
+    collect_owners(q, r->arena, &owners);
     for (size_t at = 0; token_next(b->image, r->arena, &at, &t);)
         n++;
     m->tokens = arena_array(r->arena, n + 1, sizeof(*m->tokens));
     for (size_t at = 0; token_next(b->image, r->arena, &at, &t);)
-        if (is_asked_for(q, r->arena, &t) && may_see(r, who, &t))
+        if ((q->owners_n < 0 || is_asked_for(&owners, &t)) && may_see(r, who, &t))
             put_token(r, key, &t, &m->tokens[m->tokens_n++]);
+    map_done(&owners);
 }
 
 void api_describe_delegation_token(struct broker *b, struct request *r)

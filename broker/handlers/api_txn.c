@@ -5,6 +5,7 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/server/broker.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/request_steps.h"
 #include "broker/coordinator/internal_topics.h"
 #include "broker/coordinator/txn_coordinator.h"
 
@@ -123,6 +124,8 @@ struct adding {
     struct broker *b;
     struct request *r;
     struct kf_add_partitions_to_txn_response *m;
+    const struct kf_add_partitions_to_txn_request *q;
+    struct request_steps steps;
     struct added_txn *asks;
     int32_t asks_n, open;  /* open: asks, and the request itself until all are asked */
 };
@@ -255,20 +258,37 @@ static void from_client(struct adding *all, const struct kf_add_partitions_to_tx
         ask_transaction(all, 0, &in, 0, out);
 }
 
+static bool add_next_transaction(struct request_steps *s)
+{
+    struct adding *all = container_of(s, struct adding, steps);
+    int32_t i = all->asks_n;
+    const transaction_in *in;
+    transaction_out *out;
+
+    if (i == all->q->transactions_n)
+        return false;
+    in = &all->q->transactions[i];
+    out = &all->m->results_by_transaction[i];
+    out->transactional_id = in->transactional_id;
+    out->topic_results_n = in->topics_n;
+    out->topic_results = results(all->r->arena, in->topics, in->topics_n);
+    ask_transaction(all, i, in, TXN_V2, out->topic_results);
+    return true;
+}
+
+static void finish_adding(struct request_steps *s)
+{
+    one_less(container_of(s, struct adding, steps));
+}
+
 static void from_broker(struct adding *all, const struct kf_add_partitions_to_txn_request *q)
 {
-    transaction_out *out = arena_array(all->r->arena, (size_t)q->transactions_n, sizeof(*out));
-
-    all->m->results_by_transaction = out;
+    all->q = q;
+    all->m->results_by_transaction =
+        arena_array(all->r->arena, (size_t)q->transactions_n, sizeof(transaction_out));
     all->m->results_by_transaction_n = q->transactions_n;
-    for (int32_t i = 0; i < q->transactions_n; i++) {
-        const transaction_in *in = &q->transactions[i];
-
-        out[i].transactional_id = in->transactional_id;
-        out[i].topic_results_n = in->topics_n;
-        out[i].topic_results = results(all->r->arena, in->topics, in->topics_n);
-        ask_transaction(all, i, in, TXN_V2, out[i].topic_results);
-    }
+    all->steps = (struct request_steps){ .step = add_next_transaction, .finish = finish_adding };
+    request_steps_run(&all->steps, all->b->loop, all->r);
 }
 
 void api_add_partitions_to_txn(struct broker *b, struct request *r)
@@ -289,9 +309,10 @@ void api_add_partitions_to_txn(struct broker *b, struct request *r)
     all->asks = arena_array(r->arena, (size_t)n, sizeof(*all->asks));
     r->parked = all;
     r->cancelled = adding_gone;
-    if (r->api_version < BATCHED_SINCE)
-        from_client(all, q);
-    else
+    if (r->api_version >= BATCHED_SINCE) {
         from_broker(all, q);
+        return;
+    }
+    from_client(all, q);
     one_less(all);
 }

@@ -1,13 +1,15 @@
 #include "api/kafka/msg/describe_transactions.h"
 #include "api/kafka/msg/list_transactions.h"
 
-#include <regex.h>
 #include <stdlib.h>
 
+#include "api/kafka/repeats.h"
 #include "broker/server/broker.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/request_steps.h"
 #include "broker/coordinator/txn_coordinator.h"
 #include "common/clock.h"
+#include "common/regex.h"
 
 enum { PATTERN_BYTES_MAX = 4096 };
 
@@ -17,26 +19,18 @@ typedef struct kf_list_transactions_response_transaction_state listed;
 
 /* --- DescribeTransactions --- */
 
-static int by_topic(const void *a, const void *b)
-{
-    const struct txn_partition *p = a, *q = b;
-    int c = strcmp(p->topic, q->topic);
-
-    return c ? c : (p->index > q->index) - (p->index < q->index);
-}
-
+/* The partitions of a transaction are sorted by topic. */
 static void put_partitions(struct request *r, const struct txn *t, described *out)
 {
-    size_t n = (size_t)t->partitions_n;
-    struct txn_partition *p = arena_array(r->arena, n, sizeof(*p));
+    const struct txn_partition *p = t->partitions;
+    size_t n = (size_t)t->partitions_n, topics = 0;
     int32_t *ids = arena_array(r->arena, n, sizeof(*ids));
 
-    if (n)
-        memcpy(p, t->partitions, n * sizeof(*p));
-    qsort(p, n, sizeof(*p), by_topic);
-    out->topics = arena_array(r->arena, n, sizeof(*out->topics));
+    for (size_t i = 0; i < n; i++)
+        topics += !i || p[i].topic != p[i - 1].topic;
+    out->topics = arena_array(r->arena, topics, sizeof(*out->topics));
     for (size_t i = 0; i < n; i++) {
-        if (!i || strcmp(p[i].topic, p[i - 1].topic))
+        if (!i || p[i].topic != p[i - 1].topic)
             out->topics[out->topics_n++] =
                 (topic_out){ arena_str(r->arena, str_of(p[i].topic)), ids + i, 0 };
         ids[i] = p[i].index;
@@ -44,14 +38,14 @@ static void put_partitions(struct request *r, const struct txn *t, described *ou
     }
 }
 
-static void describe(struct broker *b, struct request *r, struct str id, described *out)
+static void describe(struct broker *b, struct request *r, struct str id, bool admitted, described *out)
 {
     const struct txn *t;
 
     kf_init(&kf_describe_transactions_response_transaction_state_schema, out);
     out->transactional_id = id;
     out->transaction_state = str_make("", 0);
-    out->error_code = id.n ? transactions_find(b, id, &t) : KF_ERR_INVALID_REQUEST;
+    out->error_code = id.n && admitted ? transactions_find(b, id, &t) : KF_ERR_INVALID_REQUEST;
     if (!out->error_code && !t)
         out->error_code = KF_ERR_TRANSACTIONAL_ID_NOT_FOUND;
     if (out->error_code)
@@ -64,21 +58,58 @@ static void describe(struct broker *b, struct request *r, struct str id, describ
     put_partitions(r, t, out);
 }
 
+/* One request; in its arena. */
+struct describing {
+    struct broker *b;
+    struct request *r;
+    const struct kf_describe_transactions_request *q;
+    struct kf_describe_transactions_response *m;
+    struct request_steps steps;
+    struct repeats repeats;
+};
+
+static bool describe_next(struct request_steps *s)
+{
+    struct describing *d = container_of(s, struct describing, steps);
+    struct str id;
+
+    if (d->m->transaction_states_n == d->q->transactional_ids_n)
+        return false;
+    id = d->q->transactional_ids[d->m->transaction_states_n];
+    describe(d->b, d->r, id, repeats_admit(&d->repeats, id.p, id.n, d->r->arena->used),
+             &d->m->transaction_states[d->m->transaction_states_n++]);
+    return true;
+}
+
+static void cancel_describing(struct request *r)
+{
+    repeats_done(r->parked);
+}
+
+static void finish_describing(struct request_steps *s)
+{
+    struct describing *d = container_of(s, struct describing, steps);
+
+    repeats_done(&d->repeats);
+    request_reply(d->r, &kf_describe_transactions_response_schema, d->m);
+}
+
 void api_describe_transactions(struct broker *b, struct request *r)
 {
     struct kf_describe_transactions_request *q =
         REQUEST_DECODE(r, kf_describe_transactions_request);
-    struct kf_describe_transactions_response *m;
+    struct describing *d;
 
     if (!q)
         return;
-    m = MESSAGE_NEW(r->arena, kf_describe_transactions_response);
-    m->transaction_states_n = q->transactional_ids_n;
-    m->transaction_states = arena_array(r->arena, (size_t)q->transactional_ids_n,
-                                        sizeof(*m->transaction_states));
-    for (int32_t i = 0; i < q->transactional_ids_n; i++)
-        describe(b, r, q->transactional_ids[i], &m->transaction_states[i]);
-    request_reply(r, &kf_describe_transactions_response_schema, m);
+    d = arena_new(r->arena, struct describing);
+    *d = (struct describing){ .b = b, .r = r, .q = q,
+                              .steps = { .step = describe_next, .finish = finish_describing } };
+    d->m = MESSAGE_NEW(r->arena, kf_describe_transactions_response);
+    d->m->transaction_states = arena_array(r->arena, (size_t)q->transactional_ids_n, sizeof(described));
+    r->parked = &d->repeats;
+    r->cancelled = cancel_describing;
+    request_steps_run(&d->steps, b->loop, r);
 }
 
 /* --- ListTransactions --- */
@@ -86,9 +117,13 @@ void api_describe_transactions(struct broker *b, struct request *r)
 struct list_filter {
     const struct kf_list_transactions_request *q;
     unsigned states;      /* bits; 0 with state_filters: none is known */
-    bool has_pattern;
-    regex_t pattern;
+    struct regex *pattern; /* NULL: none */
     int64_t now_ms;
+    /* The pattern is matched in steps, against the copies of the ids in `m`. */
+    struct request *r;
+    struct kf_list_transactions_response *m;
+    struct request_steps steps;
+    int32_t next, kept;
 };
 
 static int state_named(struct str name)
@@ -120,37 +155,32 @@ static void read_states(struct list_filter *f, struct request *r,
     }
 }
 
-/* The whole id must match. */
-static bool read_pattern(struct list_filter *f, struct request *r)
+static bool read_pattern(struct list_filter *f)
 {
     struct str p = f->q->transactional_id_pattern;
+    struct why reason;
 
-    if (!p.p || !p.n)
-        return true;
-    if (p.n > PATTERN_BYTES_MAX || memchr(p.p, '\0', p.n))
-        return false;
-    f->has_pattern = !regcomp(&f->pattern, arena_printf(r->arena, "^(%.*s)$", STR_ARG(p)),
-                              REG_EXTENDED | REG_NOSUB);
-    return f->has_pattern;
+    return !p.n || (p.n <= PATTERN_BYTES_MAX && !regex_new(p, &f->pattern, &reason));
 }
 
-static bool wants_producer(const struct kf_list_transactions_request *q, int64_t id)
+static int compare_producer_ids(const void *a, const void *b)
 {
-    for (int32_t i = 0; i < q->producer_id_filters_n; i++)
-        if (q->producer_id_filters[i] == id)
-            return true;
-    return q->producer_id_filters_n <= 0;
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+    return (x > y) - (x < y);
 }
 
 static bool wanted(const struct list_filter *f, const struct txn *t)
 {
-    if (f->q->state_filters_n > 0 && !(f->states & (1u << t->state)))
+    const struct kf_list_transactions_request *q = f->q;
+
+    if (q->state_filters_n > 0 && !(f->states & (1u << t->state)))
         return false;
-    if (!wants_producer(f->q, t->producer_id))
+    if (q->producer_id_filters_n > 0 &&
+        !bsearch(&t->producer_id, q->producer_id_filters, (size_t)q->producer_id_filters_n, sizeof(int64_t),
+                 compare_producer_ids))
         return false;
-    if (f->q->duration_filter >= 0 && f->now_ms - t->start_ms <= f->q->duration_filter)
-        return false;
-    return !f->has_pattern || !regexec(&f->pattern, t->id.p, 0, NULL, 0);
+    return q->duration_filter < 0 || f->now_ms - t->start_ms > q->duration_filter;
 }
 
 static void list(struct broker *b, struct request *r, const struct list_filter *f,
@@ -160,6 +190,9 @@ static void list(struct broker *b, struct request *r, const struct list_filter *
     const struct txn *t;
     size_t n = 0;
 
+    if (f->q->producer_id_filters_n > 0)
+        qsort(f->q->producer_id_filters, (size_t)f->q->producer_id_filters_n, sizeof(int64_t),
+              compare_producer_ids);
     while ((t = transactions_next(b, &at)))
         n += wanted(f, t);
     m->transaction_states = arena_array(r->arena, n, sizeof(*m->transaction_states));
@@ -170,24 +203,59 @@ static void list(struct broker *b, struct request *r, const struct list_filter *
                           str_of(txn_state_name(t->state)) };
 }
 
+static bool match_next(struct request_steps *s)
+{
+    struct list_filter *f = container_of(s, struct list_filter, steps);
+    listed *all = f->m->transaction_states;
+    size_t work = 0;
+
+    if (!f->pattern || f->next == f->m->transaction_states_n)
+        return false;
+    if (regex_matches_bounded(f->pattern, all[f->next].transactional_id, &work))
+        all[f->kept++] = all[f->next];
+    f->next++;
+    if (work <= REGEX_WORK_MAX)
+        return true;
+    f->m->error_code = KF_ERR_INVALID_REGULAR_EXPRESSION;
+    f->kept = 0;
+    return false;
+}
+
+static void cancel_listing(struct request *r)
+{
+    regex_free(r->parked);
+}
+
+static void finish_listing(struct request_steps *s)
+{
+    struct list_filter *f = container_of(s, struct list_filter, steps);
+
+    if (f->pattern)
+        f->m->transaction_states_n = f->kept;
+    f->r->parked = regex_free(f->pattern);
+    request_reply(f->r, &kf_list_transactions_response_schema, f->m);
+}
+
 void api_list_transactions(struct broker *b, struct request *r)
 {
-    struct list_filter f = { .q = REQUEST_DECODE(r, kf_list_transactions_request),
-                             .now_ms = clock_wall_ms() };
-    struct kf_list_transactions_response *m;
+    struct kf_list_transactions_request *q = REQUEST_DECODE(r, kf_list_transactions_request);
+    struct list_filter *f;
 
-    if (!f.q)
+    if (!q)
         return;
-    m = MESSAGE_NEW(r->arena, kf_list_transactions_response);
+    f = arena_new(r->arena, struct list_filter);
+    *f = (struct list_filter){ .q = q, .now_ms = clock_wall_ms(), .r = r,
+                               .m = MESSAGE_NEW(r->arena, kf_list_transactions_response),
+                               .steps = { .step = match_next, .finish = finish_listing } };
     if (transactions_any_loading(b)) {
-        m->error_code = KF_ERR_COORDINATOR_LOAD_IN_PROGRESS;
-    } else if (!read_pattern(&f, r)) {
-        m->error_code = KF_ERR_INVALID_REGULAR_EXPRESSION;
+        f->m->error_code = KF_ERR_COORDINATOR_LOAD_IN_PROGRESS;
+    } else if (!read_pattern(f)) {
+        f->m->error_code = KF_ERR_INVALID_REGULAR_EXPRESSION;
     } else {
-        read_states(&f, r, m);
-        list(b, r, &f, m);
+        read_states(f, r, f->m);
+        list(b, r, f, f->m);
     }
-    if (f.has_pattern)
-        regfree(&f.pattern);
-    request_reply(r, &kf_list_transactions_response_schema, m);
+    r->parked = f->pattern;
+    r->cancelled = cancel_listing;
+    request_steps_run(&f->steps, b->loop, r);
 }

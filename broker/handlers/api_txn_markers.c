@@ -2,6 +2,7 @@
 
 #include "broker/server/broker.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/request_steps.h"
 #include "broker/coordinator/txn_marker_write.h"
 
 typedef struct kf_write_txn_markers_request_writable_txn_marker marker_in;
@@ -15,6 +16,10 @@ struct marking {
     struct kf_write_txn_markers_response *m;
     int waiting;            /* markers that are not replicated yet, and the request itself */
     struct partition_wait *waits;
+    const struct kf_write_txn_markers_request *q;
+    struct request_steps steps;
+    int32_t marker;         /* with `at`, the next partition to write */
+    struct entry_position at;
 };
 
 struct partition_wait {
@@ -68,7 +73,7 @@ static void write_partition(struct marking *k, const marker_in *in, struct str t
     txn_marker_write(k->b, topic, index, &m, &w->write);
 }
 
-static void write_marker(struct marking *k, const marker_in *in, marker_out *out)
+static void prepare_result(struct marking *k, const marker_in *in, marker_out *out)
 {
     struct arena *a = k->r->arena;
 
@@ -82,9 +87,38 @@ static void write_marker(struct marking *k, const marker_in *in, marker_out *out
             arena_str(a, in->topics[i].name); /* the frame serves the next request */
         out->topics[i].partitions_n = n;
         out->topics[i].partitions = arena_array(a, (size_t)n, sizeof(*out->topics[i].partitions));
-        for (int32_t p = 0; p < n; p++)
-            write_partition(k, in, in->topics[i].name, in->topics[i].partition_indexes[p],
-                            &out->topics[i].partitions[p]);
+    }
+}
+
+static bool write_next(struct request_steps *s)
+{
+    struct marking *k = container_of(s, struct marking, steps);
+
+    for (; k->marker < k->q->markers_n; k->marker++, k->at = (struct entry_position){ 0 }) {
+        const marker_in *in = &k->q->markers[k->marker];
+        struct entry_position at;
+
+        SKIP_EXHAUSTED(k->at, in->topics, in->topics_n, partition_indexes_n);
+        if (k->at.outer == in->topics_n)
+            continue;
+        at = k->at;
+        k->at.inner++;
+        write_partition(k, in, in->topics[at.outer].name, in->topics[at.outer].partition_indexes[at.inner],
+                        &k->m->markers[k->marker].topics[at.outer].partitions[at.inner]);
+        return true;
+    }
+    return false;
+}
+
+static void finish_writing(struct request_steps *s)
+{
+    struct marking *k = container_of(s, struct marking, steps);
+
+    if (k->waiting > 1) {
+        k->waiting--;
+        request_let_next(k->r);
+    } else {
+        one_less(k);
     }
 }
 
@@ -103,13 +137,10 @@ void api_write_txn_markers(struct broker *b, struct request *r)
     k->m->markers_n = q->markers_n;
     k->m->markers = arena_array(r->arena, (size_t)q->markers_n, sizeof(*k->m->markers));
     for (int32_t i = 0; i < q->markers_n; i++)
-        write_marker(k, &q->markers[i], &k->m->markers[i]);
-    if (k->waiting > 1) {
-        r->parked = k;
-        r->cancelled = peer_gone;
-        k->waiting--;
-        request_let_next(r);
-    } else {
-        one_less(k);
-    }
+        prepare_result(k, &q->markers[i], &k->m->markers[i]);
+    k->q = q;
+    k->steps = (struct request_steps){ .step = write_next, .finish = finish_writing };
+    r->parked = k;
+    r->cancelled = peer_gone;
+    request_steps_run(&k->steps, b->loop, r);
 }

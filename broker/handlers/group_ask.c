@@ -49,8 +49,39 @@ static void cancelled(struct request *r)
 {
     struct group_asks *all = r->parked;
 
-    for (int32_t i = 0; i < all->n; i++)
+    repeats_done(&all->repeats);
+    for (int32_t i = 0; i < all->asked; i++)
         groups_ask_cancel(&all->asks[i]);
+}
+
+static bool ask_next(struct request_steps *s)
+{
+    struct group_asks *all = container_of(s, struct group_asks, steps);
+    struct group_ask *a;
+
+    if (all->asked == all->n)
+        return false;
+    a = &all->asks[all->asked];
+    if (all->prepare)
+        all->prepare(all, all->asked);
+    if (all->n > 1 && !a->refused &&
+        !repeats_admit(&all->repeats, a->call.group_id.p, a->call.group_id.n, all->r->arena->used))
+        a->refused = KF_ERR_INVALID_REQUEST;
+    a->done = answered;
+    a->ctx = all;
+    all->asked++;
+    groups_ask(all->b, a);
+    return true;
+}
+
+static void finish_asking(struct request_steps *s)
+{
+    struct group_asks *all = container_of(s, struct group_asks, steps);
+
+    repeats_done(&all->repeats);
+    all->asking = false;
+    if (!all->open)
+        all->done(all);
 }
 
 void group_asks_begin(struct group_asks *all)
@@ -59,14 +90,8 @@ void group_asks_begin(struct group_asks *all)
     all->r->cancelled = cancelled;
     all->open = all->n;
     all->asking = true;
-    for (int32_t i = 0; i < all->n; i++) {
-        all->asks[i].done = answered;
-        all->asks[i].ctx = all;
-        groups_ask(all->b, &all->asks[i]);
-    }
-    all->asking = false;
-    if (!all->open)
-        all->done(all);
+    all->steps = (struct request_steps){ .step = ask_next, .finish = finish_asking };
+    request_steps_run(&all->steps, all->b->loop, all->r);
 }
 
 static void reply(struct group_asks *all)

@@ -3,6 +3,8 @@
 #ifndef KLAMM_BROKER_HANDLERS_GROUP_ASK_H
 #define KLAMM_BROKER_HANDLERS_GROUP_ASK_H
 
+#include "api/kafka/repeats.h"
+#include "broker/handlers/request_steps.h"
 #include "broker/server/broker.h"
 #include "broker/coordinator/groups.h"
 
@@ -15,12 +17,17 @@ struct group_asks {
     bool asking;                          /* in group_asks_begin: not answered yet */
     void (*done)(struct group_asks *all); /* all have their responses */
     void *ctx;
+    /* May be NULL. Called before each question is asked, to complete it. */
+    void (*prepare)(struct group_asks *all, int32_t i);
+    struct request_steps steps;
+    struct repeats repeats;
+    int32_t asked;
 };
 
 /* `n` questions of an API; group ids and requests are the caller's to fill in. */
 struct group_asks *group_asks_new(struct broker *b, struct request *r, enum group_api api,
                                   int32_t n);
-/* Asks all; parks the request until `done`. */
+/* Asks all, over several turns if necessary; parks the request until `done`. */
 void group_asks_begin(struct group_asks *all);
 
 /* A request that is one question, answered with the core's response as it is. */

@@ -28,18 +28,18 @@ static void written(struct share_wait *w, int16_t error)
 }
 
 /* What nobody has acquired since this broker leads cannot be acknowledged. */
-static void begin_one(struct broker *b, struct share_acks *a, struct share_acks_entry *e)
+static void begin_one(struct broker *b, struct share_acks *a, struct share_acks_entry *e,
+                      const struct share_limits *limits)
 {
     struct partition *p =
         e->error ? NULL : share_partition_of(b, &e->topic, e->index, &e->error);
     struct share_lead *l = p ? share_lead_find(p, a->group) : NULL;
-    struct share_limits limits = share_lead_limits(b, a->group);
     uint64_t number = 0;
 
     if (p && (!l || !l->core))
         e->error = KF_ERR_INVALID_RECORD_STATE;
     if (!e->error)
-        e->error = share_partition_ack(l->core, a->owner, e->acks, e->n, a->renew, &limits,
+        e->error = share_partition_ack(l->core, a->owner, e->acks, e->n, a->renew, limits,
                                        loop_now_ms(b->loop), &number);
     if (!e->error)
         share_lead_changed(l);
@@ -51,6 +51,8 @@ static void begin_one(struct broker *b, struct share_acks *a, struct share_acks_
 
 void share_acks_begin(struct broker *b, struct share_acks *a)
 {
+    struct share_limits limits = a->n ? share_lead_limits(b, a->group) : (struct share_limits){ 0 };
+
     a->open = a->n;
     a->asking = true;
     for (int32_t i = 0; i < a->n; i++) {
@@ -59,7 +61,7 @@ void share_acks_begin(struct broker *b, struct share_acks *a)
         list_init(&a->v[i].wait.node);
     }
     for (int32_t i = 0; i < a->n; i++)
-        begin_one(b, a, &a->v[i]);
+        begin_one(b, a, &a->v[i], &limits);
     a->asking = false;
     if (!a->open)
         a->done(a);

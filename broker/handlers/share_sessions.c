@@ -44,13 +44,16 @@ struct share_session_part *share_session_part(const struct share_session *s,
     return map_get(&s->by_place, &at, sizeof(at));
 }
 
-void share_session_add(struct share_session *s, const struct uuid *topic, int32_t index)
+bool share_session_add(struct share_session *s, const struct uuid *topic, int32_t index)
 {
     struct place at = { *topic, index };
     struct share_session_part *part;
 
     if (map_get(&s->by_place, &at, sizeof(at)))
-        return;
+        return true;
+    if (s->by_place.n >= SHARE_SESSION_PARTS_MAX || s->b->share_sessions->parts >= SHARE_PARTS_MAX)
+        return false;
+    s->b->share_sessions->parts++;
     part = mem_new(struct share_session_part);
     part->session = s;
     part->topic = *topic;
@@ -60,6 +63,7 @@ void share_session_add(struct share_session *s, const struct uuid *topic, int32_
     list_init(&part->watch.node);
     list_push(&s->parts, &part->node);
     (void)map_set(&s->by_place, &at, sizeof(at), part);
+    return true;
 }
 
 static void part_free(struct share_session_part *part)
@@ -67,6 +71,7 @@ static void part_free(struct share_session_part *part)
     struct place at = { part->topic, part->index };
 
     (void)map_remove(&part->session->by_place, &at, sizeof(at));
+    part->session->b->share_sessions->parts--;
     share_watch_end(&part->watch);
     list_remove(&part->node);
     mem_free(part);

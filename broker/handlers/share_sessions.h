@@ -13,6 +13,7 @@
 #include "common/map.h"
 
 enum { SHARE_EPOCH_FIRST = 0, SHARE_EPOCH_LAST = -1, SHARE_MEMBER_MAX = 36 };
+enum { SHARE_SESSION_PARTS_MAX = 60000, SHARE_PARTS_MAX = 1000000 }; /* of one session, and of all */
 
 struct share_fetch;
 struct share_session;
@@ -43,6 +44,7 @@ struct share_sessions {
     struct broker *b;
     struct map by_member;      /* group, 0, member */
     uint64_t owners;           /* given so far */
+    size_t parts;              /* of all sessions */
     size_t most;               /* group.share.max.share.sessions */
 };
 
@@ -59,7 +61,8 @@ void share_session_end(struct share_session *s);
 /* The next epoch after a request has used the present one. */
 void share_session_used(struct share_session *s);
 
-void share_session_add(struct share_session *s, const struct uuid *topic, int32_t index);
+/* False: the session, or all of them together, may have no more partitions. */
+bool share_session_add(struct share_session *s, const struct uuid *topic, int32_t index);
 void share_session_forget(struct share_session *s, const struct uuid *topic, int32_t index);
 struct share_session_part *share_session_part(const struct share_session *s,
                                               const struct uuid *topic, int32_t index);

@@ -126,6 +126,8 @@ const struct broker_registration *image_broker(const struct image *i, int32_t id
 /* In order of name / id; `at` starts at 0. NULL ends. */
 const struct topic_state *image_topic_next(const struct image *i, size_t *at);
 const struct broker_registration *image_broker_next(const struct image *i, size_t *at);
+/* The `at` of the first topic whose name sorts after `name`: continues a walk after the image has changed. */
+size_t image_topics_after(const struct image *i, struct str name);
 size_t image_topics_n(const struct image *i);
 /* The value set for a resource, read by its key's rule (config_record_text); NULL when none counts:
  * one that breaks its rule came from a controller that knows less. Types: 2 topic, 4 broker ("" is

@@ -43,6 +43,22 @@ const struct topic_state *image_topic_next(const struct image *i, size_t *at)
     return *at < i->topics.n ? i->topics.p[(*at)++] : NULL;
 }
 
+size_t image_topics_after(const struct image *i, struct str name)
+{
+    size_t low = 0, high = i->topics.n;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        const struct topic_state *t = i->topics.p[middle];
+
+        if (str_cmp(str_of(t->name), name) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 size_t image_topics_n(const struct image *i)
 {
     return i->topics.n;

@@ -11,7 +11,7 @@ struct entry {
 /* The ACLs of one pattern. */
 struct pattern {
     struct str name;
-    struct entry *entries;
+    struct entry **entries; /* by principal, host, operation and permission */
     size_t n;
 };
 
@@ -30,16 +30,17 @@ struct acls *acls_new(void)
     return mem_new(struct acls);
 }
 
-static void entry_done(struct entry *e)
+static void entry_free(struct entry *e)
 {
     str_drop(&e->principal);
     str_drop(&e->host);
+    mem_free(e);
 }
 
 static void pattern_free(struct pattern *p)
 {
     for (size_t i = 0; i < p->n; i++)
-        entry_done(&p->entries[i]);
+        entry_free(p->entries[i]);
     mem_free(p->entries);
     str_drop(&p->name);
     mem_free(p);
@@ -138,26 +139,51 @@ static int kind_of(const struct acl *acl)
     return known ? acl->resource_type : -1;
 }
 
+static int compare_entry(const struct entry *e, const struct acl *acl)
+{
+    int order = str_cmp(e->principal, acl->principal);
+
+    if (!order)
+        order = str_cmp(e->host, acl->host);
+    if (!order)
+        order = e->operation - acl->operation;
+    return order ? order : e->permission - acl->permission;
+}
+
+/* The number of entries that sort before `acl`. */
+static size_t count_entries_before(const struct pattern *p, const struct acl *acl)
+{
+    size_t low = 0, high = p->n;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (compare_entry(p->entries[middle], acl) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 void acls_add(struct acls *a, const struct acl *acl)
 {
     int kind = kind_of(acl);
     struct kind *k = &a->kinds[kind < 0 ? 0 : kind];
     struct pattern *p;
+    size_t at;
 
     if (kind < 0)
         return;
     p = find(k, acl->pattern_type, acl->resource_name);
     if (!p)
         p = pattern_new(k, acl->pattern_type, acl->resource_name);
-    p->entries = mem_resize_array(p->entries, p->n + 1, sizeof(*p->entries));
-    p->entries[p->n++] = (struct entry){ str_keep(acl->principal), str_keep(acl->host),
-                                         acl->operation, acl->permission };
-}
-
-static bool is_entry(const struct entry *e, const struct acl *acl)
-{
-    return e->operation == acl->operation && e->permission == acl->permission &&
-           str_eq(e->principal, acl->principal) && str_eq(e->host, acl->host);
+    at = count_entries_before(p, acl);
+    p->entries = mem_resize_array(p->entries, p->n + 1, sizeof(struct entry *));
+    memmove(&p->entries[at + 1], &p->entries[at], (p->n++ - at) * sizeof(struct entry *));
+    p->entries[at] = mem_new(struct entry);
+    *p->entries[at] = (struct entry){ str_keep(acl->principal), str_keep(acl->host),
+                                      acl->operation, acl->permission };
 }
 
 /* NULL when there is none; `ret_at` is the place of the entry. */
@@ -167,10 +193,8 @@ static struct pattern *find_entry(const struct acls *a, const struct acl *acl, s
     struct pattern *p =
         kind < 0 ? NULL : find(&a->kinds[kind], acl->pattern_type, acl->resource_name);
 
-    for (*ret_at = 0; p && *ret_at < p->n; ++*ret_at)
-        if (is_entry(&p->entries[*ret_at], acl))
-            return p;
-    return NULL;
+    *ret_at = p ? count_entries_before(p, acl) : 0;
+    return p && *ret_at < p->n && !compare_entry(p->entries[*ret_at], acl) ? p : NULL;
 }
 
 bool acls_has(const struct acls *a, const struct acl *acl)
@@ -187,8 +211,9 @@ void acls_remove(struct acls *a, const struct acl *acl)
 
     if (!p)
         return;
-    entry_done(&p->entries[at]);
-    p->entries[at] = p->entries[--p->n];
+    entry_free(p->entries[at]);
+    p->n--;
+    memmove(&p->entries[at], &p->entries[at + 1], (p->n - at) * sizeof(struct entry *));
     if (!p->n)
         pattern_remove(&a->kinds[acl->resource_type], acl->pattern_type, p);
 }
@@ -258,14 +283,38 @@ struct finding {
     bool any, allowed, denied;
 };
 
-static void look(const struct pattern *p, const struct acl_client *who,
-                 enum acl_operation operation, struct finding *ret)
+/* Orders a principal's text and the text "type:name" of a client, as str_cmp does. */
+static int compare_principal(struct str text, const struct acl_client *who)
 {
-    if (!p)
-        return;
-    ret->any = true;
-    for (size_t i = 0; i < p->n && !ret->denied; i++) {
-        const struct entry *e = &p->entries[i];
+    const struct str parts[] = { who->principal_type, STR_LIT(":"), who->principal_name };
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        size_t n = text.n < parts[i].n ? text.n : parts[i].n;
+        int order = n ? memcmp(text.p, parts[i].p, n) : 0;
+
+        if (order || n < parts[i].n)
+            return order ? order : -1;
+        text = n ? str_make(text.p + n, text.n - n) : text;
+    }
+    return text.n > 0;
+}
+
+/* Looks at the entries that name the principal of `named`. */
+static void look_at_principal(const struct pattern *p, const struct acl_client *named,
+                              const struct acl_client *who, enum acl_operation operation, struct finding *ret)
+{
+    size_t low = 0, high = p->n;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (compare_principal(p->entries[middle]->principal, named) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    for (size_t i = low; i < p->n && !ret->denied && is_principal(p->entries[i]->principal, named); i++) {
+        const struct entry *e = p->entries[i];
         bool same = e->operation == ACL_ALL || e->operation == (int8_t)operation;
 
         if (e->permission == ACL_DENY && same)
@@ -274,6 +323,19 @@ static void look(const struct pattern *p, const struct acl_client *who,
                  (same || implies(e->operation, operation)))
             ret->allowed = is_client(e, who);
     }
+}
+
+static void look(const struct pattern *p, const struct acl_client *who,
+                 enum acl_operation operation, struct finding *ret)
+{
+    static const struct acl_client everyone = { .principal_type = STR_LIT("User"),
+                                                .principal_name = STR_LIT("*") };
+
+    if (!p)
+        return;
+    ret->any = true;
+    look_at_principal(p, who, who, operation, ret);
+    look_at_principal(p, &everyone, who, operation, ret);
 }
 
 static size_t common(struct str a, struct str b)
@@ -327,9 +389,9 @@ static bool says(const struct pattern *p, const struct acl_client *who,
                  enum acl_operation operation, enum acl_permission permission)
 {
     for (size_t i = 0; p && i < p->n; i++)
-        if (p->entries[i].permission == (int8_t)permission &&
-            (p->entries[i].operation == ACL_ALL || p->entries[i].operation == (int8_t)operation) &&
-            is_client(&p->entries[i], who))
+        if (p->entries[i]->permission == (int8_t)permission &&
+            (p->entries[i]->operation == ACL_ALL || p->entries[i]->operation == (int8_t)operation) &&
+            is_client(p->entries[i], who))
             return true;
     return false;
 }

@@ -93,6 +93,7 @@ void asker_init(struct asker *ret, struct authorizer *a, const struct acls *acls
 {
     ret->authorizer = a;
     ret->acls = acls;
+    ret->find_acls = NULL;
     ret->api = api;
     ret->who = (struct acl_client){ principal_type, principal_name,
                                     host_text(address, address_n, ret->host) };
@@ -112,13 +113,15 @@ static void tell(const struct asker *a, enum acl_operation operation, enum acl_r
         z->told = (struct map){ 0 };
         z->told_ms = now_ms;
     }
+    if (z->told.n >= REFUSALS_TOLD_MAX)
+        return;
     if (str_is(a->who.principal_type, IAM_PRINCIPAL_TYPE))
         who = iam_principal_arn(who);
     n = snprintf(key, sizeof(key), "%d %d %.*s:%.*s %.*s", operation, type,
                  STR_ARG(a->who.principal_type), STR_ARG(who), STR_ARG(name));
     if (n >= (int)sizeof(key))
         n = sizeof(key) - 1;
-    if (z->told.n >= REFUSALS_TOLD_MAX || map_set(&z->told, key, (size_t)n, z))
+    if (map_set(&z->told, key, (size_t)n, z))
         return;
     log_event(LOG_INFO, "not_authorized",
               "principal=\"%.*s:%.*s\" host=%.*s operation=%s resource=%s name=\"%.*s\" request=%s",
@@ -132,7 +135,8 @@ bool asker_may_quietly(const struct asker *a, enum acl_operation operation, enum
     if (str_is(a->who.principal_type, IAM_PRINCIPAL_TYPE))
         return a->authorizer->iam &&
                iam_guard_allows(a->authorizer->iam, &a->who, operation, type, name);
-    return acls_allow(a->acls, &a->authorizer->rules, &a->who, operation, type, name);
+    return acls_allow(a->find_acls ? a->find_acls(a->acls_owner) : a->acls, &a->authorizer->rules,
+                      &a->who, operation, type, name);
 }
 
 bool asker_may(const struct asker *a, enum acl_operation operation, enum acl_resource type,

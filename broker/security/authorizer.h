@@ -29,6 +29,9 @@ struct str host_text(const uint8_t *p, size_t n, char ret[HOST_TEXT_MAX]);
 struct asker {
     struct authorizer *authorizer;
     const struct acls *acls;
+    /* May be set after asker_init, for an asker that outlives `acls`: returns the current ones. */
+    const struct acls *(*find_acls)(const void *owner);
+    const void *acls_owner;
     struct acl_client who; /* its host is `host` */
     const char *api;       /* for the log */
     char host[HOST_TEXT_MAX];

@@ -99,92 +99,107 @@ struct making {
     bool items; /* are named */
 };
 
-static void mirror(const struct making *m, const struct kf_schema *from, const uint8_t *in,
-                   const struct kf_schema *to, uint8_t *out);
+/* How to make one struct of the response from an item of the request. Fields are matched by name once per
+ * response, not once per item. */
+struct plan {
+    uint8_t *blank; /* the struct with everything that does not depend on the item */
+    size_t size;
+    struct transfer {
+        const struct kf_field *to, *from; /* `from` NULL: the item is a name or a number itself */
+        const struct plan *items;         /* for an array */
+    } *transfers;
+    unsigned n;
+};
 
-/* An item that is a name or a number itself: the first field that can hold it. */
-static void mirror_value(const struct making *m, const struct kf_field *value, const uint8_t *in,
-                         const struct kf_schema *to, uint8_t *out)
+static struct plan *plan_new(const struct making *m, const struct kf_schema *to)
 {
-    const struct kf_fields *fields = to->fields();
-    bool put = false;
+    struct plan *p = arena_new(m->a, struct plan);
 
-    for (unsigned i = 0; i < fields->n; i++) {
-        const struct kf_field *f = &fields->v[i];
-
-        if (is_error(f)) {
-            *(int16_t *)(void *)(out + f->offset) = m->error;
-        } else if (!put && !f->is_array && f->kind == value->kind &&
-                   strcmp(f->name, "error_message") != 0) {
-            memcpy(out + f->offset, in, kf_element_size(value));
-            put = true;
-        } else if (is_offset(f)) {
-            *(int64_t *)(void *)(out + f->offset) = -1;
-        }
-    }
+    p->blank = message_new(m->a, to, to->size);
+    p->size = to->size;
+    p->transfers = arena_array(m->a, to->fields()->n, sizeof(*p->transfers));
+    return p;
 }
 
-static void mirror_array(const struct making *m, const struct kf_field *asked, const uint8_t *in,
-                         const struct kf_field *told, uint8_t *out)
+/* An item that is a name or a number itself: the first field that can hold it. */
+static const struct plan *plan_value(const struct making *m, const struct kf_field *value,
+                                     const struct kf_schema *to)
 {
-    int32_t n = *(const int32_t *)(const void *)(in + asked->count_offset);
-    const uint8_t *from = *(const uint8_t *const *)(const void *)(in + asked->offset);
-    size_t from_size = kf_element_size(asked), to_size = kf_element_size(told);
+    struct plan *p = plan_new(m, to);
+
+    for (const struct kf_field *f = to->fields()->v; f->name; f++) {
+        if (is_error(f))
+            *(int16_t *)(void *)(p->blank + f->offset) = m->error;
+        else if (!p->n && !f->is_array && f->kind == value->kind && strcmp(f->name, "error_message") != 0)
+            p->transfers[p->n++].to = f;
+        else if (is_offset(f))
+            *(int64_t *)(void *)(p->blank + f->offset) = -1;
+    }
+    return p;
+}
+
+static const struct plan *plan_struct(const struct making *m, const struct kf_schema *from,
+                                      const struct kf_schema *to)
+{
+    struct plan *p = plan_new(m, to);
+
+    for (const struct kf_field *f = to->fields()->v; f->name; f++) {
+        const struct kf_field *same = f->is_array ? array_for(from, f->name) : refusal_field(from, f->name);
+
+        if (f->since > m->version || f->until < m->version)
+            continue;
+        if (is_error(f))
+            *(int16_t *)(void *)(p->blank + f->offset) = m->error;
+        else if (is_offset(f))
+            *(int64_t *)(void *)(p->blank + f->offset) = -1;
+        else if (strcmp(f->name, "error_message") == 0)
+            *(struct str *)(void *)(p->blank + f->offset) = str_of(refusal_text(m->error));
+        else if (f->is_array && f->kind == KF_ONE && m->items && same && says(f->of))
+            p->transfers[p->n++] = (struct transfer){
+                f, same, same->kind == KF_ONE ? plan_struct(m, same->of, f->of) : plan_value(m, same, f->of)
+            };
+        else if (is_name(f) && same && !same->is_array && same->kind == f->kind)
+            p->transfers[p->n++] = (struct transfer){ f, same, NULL };
+    }
+    return p;
+}
+
+static void mirror(struct arena *a, const struct plan *p, const uint8_t *in, uint8_t *out);
+
+static void mirror_array(struct arena *a, const struct transfer *t, const uint8_t *in, uint8_t *out)
+{
+    int32_t n = *(const int32_t *)(const void *)(in + t->from->count_offset);
+    const uint8_t *from = *(const uint8_t *const *)(const void *)(in + t->from->offset);
+    size_t from_size = kf_element_size(t->from);
     uint8_t *to;
 
     if (n <= 0)
         return;
-    to = arena_array(m->a, (size_t)n, to_size);
-    for (int32_t i = 0; i < n; i++) {
-        const uint8_t *item = from + (size_t)i * from_size;
-        uint8_t *ret = to + (size_t)i * to_size;
+    to = arena_array(a, (size_t)n, t->items->size);
+    for (size_t i = 0; i < (size_t)n; i++)
+        mirror(a, t->items, from + i * from_size, to + i * t->items->size);
+    *(uint8_t **)(void *)(out + t->to->offset) = to;
+    *(int32_t *)(void *)(out + t->to->count_offset) = n;
+}
 
-        kf_init(told->of, ret);
-        if (asked->kind == KF_ONE)
-            mirror(m, asked->of, item, told->of, ret);
+static void mirror(struct arena *a, const struct plan *p, const uint8_t *in, uint8_t *out)
+{
+    memcpy(out, p->blank, p->size);
+    for (const struct transfer *t = p->transfers; t < p->transfers + p->n; t++)
+        if (t->items)
+            mirror_array(a, t, in, out);
         else
-            mirror_value(m, asked, item, told->of, ret);
-    }
-    *(uint8_t **)(void *)(out + told->offset) = to;
-    *(int32_t *)(void *)(out + told->count_offset) = n;
-}
-
-static void mirror_field(const struct making *m, const struct kf_schema *from, const uint8_t *in,
-                         const struct kf_field *f, uint8_t *out)
-{
-    const struct kf_field *same = f->is_array ? array_for(from, f->name)
-                                              : refusal_field(from, f->name);
-
-    if (is_error(f))
-        *(int16_t *)(void *)(out + f->offset) = m->error;
-    else if (is_offset(f))
-        *(int64_t *)(void *)(out + f->offset) = -1;
-    else if (strcmp(f->name, "error_message") == 0)
-        *(struct str *)(void *)(out + f->offset) = str_of(refusal_text(m->error));
-    else if (f->is_array && f->kind == KF_ONE && m->items && same && says(f->of))
-        mirror_array(m, same, in, f, out);
-    else if (is_name(f) && same && !same->is_array && same->kind == f->kind)
-        memcpy(out + f->offset, in + same->offset, kf_element_size(f));
-}
-
-static void mirror(const struct making *m, const struct kf_schema *from, const uint8_t *in,
-                   const struct kf_schema *to, uint8_t *out)
-{
-    const struct kf_fields *fields = to->fields();
-
-    for (unsigned i = 0; i < fields->n; i++)
-        if (fields->v[i].since <= m->version && fields->v[i].until >= m->version)
-            mirror_field(m, from, in, &fields->v[i], out);
+            memcpy(out + t->to->offset, t->from ? in + t->from->offset : in, kf_element_size(t->to));
 }
 
 void *refusal_new(struct arena *a, const struct kf_api *api, int16_t version, const void *request,
                   int16_t error, bool each)
 {
     const struct kf_field *own = refusal_field(api->response, "error_code");
-    bool items = !own || each;
-    uint8_t *m = message_new(a, api->response, api->response->size);
+    struct making making = { a, version, error, !own || each };
+    uint8_t *m = arena_alloc(a, api->response->size);
 
-    mirror(&(struct making){ a, version, error, items }, api->request, request, api->response, m);
+    mirror(a, plan_struct(&making, api->request, api->response), request, m);
     return m;
 }
 

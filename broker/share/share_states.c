@@ -147,11 +147,16 @@ static struct share_decision write_refusal(const struct share_key *k, const stru
         return fenced_by_state();
     if (w->start < -1)
         return refuse_state(KF_ERR_INVALID_REQUEST, "The start offset cannot be negative.");
-    for (int32_t i = 0; i < w->batches_n; i++)
+    for (int32_t i = 0, unordered = 0; i < w->batches_n; i++) {
+        enum { UNORDERED_MAX = 1000 }; /* each of them moves the batches behind it */
+
         if (!share_batch_legal(&w->batches[i]))
             return refuse_state(KF_ERR_INVALID_REQUEST,
                                 "A state batch has an illegal range, state or "
                                 "delivery count.");
+        if (i && w->batches[i].first < w->batches[i - 1].first && ++unordered > UNORDERED_MAX)
+            return refuse_state(KF_ERR_INVALID_REQUEST, "Too many state batches are out of order.");
+    }
     return d;
 }
 

@@ -192,20 +192,11 @@ static int64_t most(const struct txn *t, const struct txn_add *q, size_t *ret_na
     return n;
 }
 
-static bool listed(const struct added *a, int32_t from, int32_t index)
-{
-    for (int32_t i = from; i < a->n; i++)
-        if (a->p[i].index == index)
-            return true;
-    return false;
-}
-
+/* txn_record_put drops duplicates. */
 static void add_topic(const struct txn *t, const struct txn_topic *in, const char *name, struct added *a)
 {
-    int32_t from = a->n;
-
     for (int32_t k = 0; k < in->partitions_n; k++)
-        if (!txn_has_partition(t, in->name, in->partitions[k]) && !listed(a, from, in->partitions[k]))
+        if (!txn_has_partition(t, in->name, in->partitions[k]))
             a->p[a->n++] = (struct txn_partition){ name, in->partitions[k] };
 }
 

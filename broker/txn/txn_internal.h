@@ -35,6 +35,8 @@ void txns_remove(struct txns *x, struct txn *t);
 const char *txns_topic(struct txns *x, struct str name);
 /* In its place; false when it was there. */
 bool txn_add_partition(struct txn *t, const char *topic, int32_t index);
+/* Orders struct txn_partition by topic name, then index; for qsort. */
+int txn_compare_partitions(const void *a, const void *b);
 void txn_set_state(struct txns *x, struct txn *t, enum txn_state s);
 /* Asserts what no record can break; after each one that is applied. */
 void txn_check(const struct txn *t);

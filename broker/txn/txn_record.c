@@ -18,15 +18,7 @@ static const struct kf_schema *key_schema(void)
     return &kf_transaction_log_key_schema;
 }
 
-static int by_topic_name(const void *a, const void *b)
-{
-    const struct txn_partition *p = a, *q = b;
-    int c = strcmp(p->topic, q->topic);
-
-    return c ? c : (p->index > q->index) - (p->index < q->index);
-}
-
-/* A topic's name and its indexes, in order. */
+/* A topic's name and its indexes, in order and without duplicates. */
 static topic_entry *group(const struct txn_next *n, struct arena *a, int32_t *ret_n)
 {
     topic_entry *topics = arena_array(a, (size_t)n->partitions_n, sizeof(*topics));
@@ -37,12 +29,16 @@ static topic_entry *group(const struct txn_next *n, struct arena *a, int32_t *re
     if (!n->partitions_n)
         return topics;
     memcpy(p, n->partitions, (size_t)n->partitions_n * sizeof(*p));
-    qsort(p, (size_t)n->partitions_n, sizeof(*p), by_topic_name);
+    qsort(p, (size_t)n->partitions_n, sizeof(*p), txn_compare_partitions);
     for (int32_t i = 0; i < n->partitions_n; i++) {
+        topic_entry *last;
+
+        if (i && !txn_compare_partitions(&p[i], &p[i - 1]))
+            continue;
         if (!i || strcmp(p[i].topic, p[i - 1].topic))
             topics[(*ret_n)++] = (topic_entry){ .topic = str_of(p[i].topic), .partition_ids = ids + i };
-        ids[i] = p[i].index;
-        topics[*ret_n - 1].partition_ids_n++;
+        last = &topics[*ret_n - 1];
+        last->partition_ids[last->partition_ids_n++] = p[i].index;
     }
     return topics;
 }

@@ -100,9 +100,16 @@ const char *txns_topic(struct txns *x, struct str name)
     return own;
 }
 
-/* Where it is, or belongs: sorted by the names' places in memory, which no record shows. */
-static int32_t partition_place(const struct txn *t, const char *topic, int32_t index,
-                               bool *ret_found)
+int txn_compare_partitions(const void *a, const void *b)
+{
+    const struct txn_partition *p = a, *q = b;
+    int c = p->topic == q->topic ? 0 : strcmp(p->topic, q->topic);
+
+    return c ? c : (p->index > q->index) - (p->index < q->index);
+}
+
+/* Where it is, or belongs. */
+static int32_t partition_place(const struct txn *t, struct str topic, int32_t index, bool *ret_found)
 {
     int32_t low = 0, high = t->partitions_n;
 
@@ -110,12 +117,13 @@ static int32_t partition_place(const struct txn *t, const char *topic, int32_t i
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
         const struct txn_partition *p = &t->partitions[middle];
+        int order = str_cmp(str_of(p->topic), topic);
 
-        if (p->topic == topic && p->index == index) {
+        if (!order && p->index == index) {
             *ret_found = true;
             return middle;
         }
-        if ((uintptr_t)p->topic < (uintptr_t)topic || (p->topic == topic && p->index < index))
+        if (order < 0 || (!order && p->index < index))
             low = middle + 1;
         else
             high = middle;
@@ -125,9 +133,12 @@ static int32_t partition_place(const struct txn *t, const char *topic, int32_t i
 
 bool txn_add_partition(struct txn *t, const char *topic, int32_t index)
 {
-    bool found;
-    int32_t at = partition_place(t, topic, index, &found);
+    const struct txn_partition added = { topic, index };
+    int32_t at = t->partitions_n;
+    bool found = false;
 
+    if (at && txn_compare_partitions(&t->partitions[at - 1], &added) >= 0) /* our records are sorted */
+        at = partition_place(t, str_of(topic), index, &found);
     if (found)
         return false;
     if (t->partitions_n == t->partitions_capacity) {
@@ -137,18 +148,17 @@ bool txn_add_partition(struct txn *t, const char *topic, int32_t index)
     }
     memmove(t->partitions + at + 1, t->partitions + at,
             (size_t)(t->partitions_n - at) * sizeof(*t->partitions));
-    t->partitions[at] = (struct txn_partition){ topic, index };
+    t->partitions[at] = added;
     t->partitions_n++;
     return true;
 }
 
-/* By name: a client's, which is not one of our pointers. */
 static int32_t find_partition(const struct txn *t, struct str topic, int32_t index)
 {
-    for (int32_t i = 0; i < t->partitions_n; i++)
-        if (t->partitions[i].index == index && str_is(topic, t->partitions[i].topic))
-            return i;
-    return -1;
+    bool found;
+    int32_t at = partition_place(t, topic, index, &found);
+
+    return found ? at : -1;
 }
 
 bool txn_has_partition(const struct txn *t, struct str topic, int32_t index)
@@ -213,28 +223,14 @@ static int by_txn_id(const void *a, const void *b)
     return str_cmp((*(const struct txn *const *)a)->id, (*(const struct txn *const *)b)->id);
 }
 
-static int by_partition(const void *a, const void *b)
-{
-    const struct txn_partition *p = a, *q = b;
-    int c = strcmp(p->topic, q->topic);
-
-    return c ? c : (p->index > q->index) - (p->index < q->index);
-}
-
 static void dump(const struct txn *t, struct buf *ret)
 {
-    size_t n = (size_t)t->partitions_n * sizeof(*t->partitions);
-    OWNED_MEM struct txn_partition *sorted = mem_zero(n + 1);
-
     buf_printf(ret, "%.*s %s pid=%lld/%lld/%lld epoch=%d timeout=%d start=%lld update=%lld v=%d [",
                STR_ARG(t->id), txn_state_name(t->state), (long long)t->producer_id,
                (long long)t->previous_id, (long long)t->next_id, t->epoch, t->timeout_ms,
                (long long)t->start_ms, (long long)t->update_ms, t->client_version);
-    if (n)
-        memcpy(sorted, t->partitions, n);
-    qsort(sorted, (size_t)t->partitions_n, sizeof(*sorted), by_partition);
     for (int32_t i = 0; i < t->partitions_n; i++)
-        buf_printf(ret, " %s-%d", sorted[i].topic, sorted[i].index);
+        buf_printf(ret, " %s-%d", t->partitions[i].topic, t->partitions[i].index);
     buf_put_text(ret, " ]\n");
 }
 

@@ -5,6 +5,7 @@
 
 Field names are those of the C structs. A field that is left out has its default, and an array may be given as
 `Encoded` elements. Tagged fields are encoded when they are given, and skipped when decoding."""
+
 import re
 import socket
 import struct
@@ -15,8 +16,17 @@ from pathlib import Path
 import raw
 
 TABLES = Path(__file__).resolve().parents[2] / "api/kafka/msg"
-NUMBERS = {"bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "uint32": "I", "int64": "q", "float64": "d"}
-CONSTANTS = {"KF_MAX": 32767, "INT32_MAX": 2**31 - 1, "INT32_MIN": -2**31, "INT64_MAX": 2**63 - 1}
+NUMBERS = {
+    "bool": "?",
+    "int8": "b",
+    "int16": "h",
+    "uint16": "H",
+    "int32": "i",
+    "uint32": "I",
+    "int64": "q",
+    "float64": "d",
+}
+CONSTANTS = {"KF_MAX": 32767, "INT32_MAX": 2**31 - 1, "INT32_MIN": -(2**31), "INT64_MAX": 2**63 - 1}
 NO_UUID = bytes(16)
 
 
@@ -43,6 +53,7 @@ class Api:
 @dataclass
 class Encoded:
     """The elements of an array, already encoded."""
+
     count: int
     data: bytes
 
@@ -56,16 +67,23 @@ def parse_field(macro, arguments):
     of = rest.pop(0) if macro == "S" else None
     is_array = kind == "array" or (kind.endswith("s") and kind not in ("bytes", "records"))
     default, tag = re.search(r"KF_DEF\((.*?)\)", arguments), re.search(r"KF_TAG\((\d+)\)", arguments)
-    return Field(name, "one" if kind == "array" else kind[:-1] if is_array else kind, is_array, of,
-                 range(parse_number(rest[0]), parse_number(rest[1]) + 1),
-                 None if "KF_DEF_NULL" in arguments else parse_number(default[1]) if default else 0,
-                 int(tag[1]) if tag else None)
+    return Field(
+        name,
+        "one" if kind == "array" else kind[:-1] if is_array else kind,
+        is_array,
+        of,
+        range(parse_number(rest[0]), parse_number(rest[1]) + 1),
+        None if "KF_DEF_NULL" in arguments else parse_number(default[1]) if default else 0,
+        int(tag[1]) if tag else None,
+    )
 
 
 def read_tables():
     apis, structs = {}, {}
-    served = {name: range(int(first), int(last) + 1) for name, first, last in
-              re.findall(r'"(\w+)", (\d+), (\d+), KF_ON', (TABLES.parent / "api_keys.h").read_text())}
+    served = {
+        name: range(int(first), int(last) + 1)
+        for name, first, last in re.findall(r'"(\w+)", (\d+), (\d+), KF_ON', (TABLES.parent / "api_keys.h").read_text())
+    }
     for source in sorted(TABLES.glob("*.c")):
         message = re.search(r'KF_MESSAGE\((\w+)_request,[^"]*"(\w+)Request",([^)]*)\)', source.read_text())
         if not message:
@@ -74,7 +92,9 @@ def read_tables():
         apis[message[2]] = Api(message[2], key, message[1], served[message[2]], flexible)
         header = source.with_suffix(".h").read_text().replace("\\\n", " ")
         for name, rows in re.findall(r"#define KF_(\w+)\(F, S\)(.*)", header):
-            structs[name.lower()] = [parse_field(*row) for row in re.findall(r"\b([FS])\(((?:[^()]|\([^()]*\))*)\)", rows)]
+            structs[name.lower()] = [
+                parse_field(*row) for row in re.findall(r"\b([FS])\(((?:[^()]|\([^()]*\))*)\)", rows)
+            ]
     return apis, structs
 
 
@@ -88,8 +108,8 @@ def fields_of(name, version):
 
 def varint(n):
     out = b""
-    while n > 0x7f:
-        out, n = out + bytes([n & 0x7f | 0x80]), n >> 7
+    while n > 0x7F:
+        out, n = out + bytes([n & 0x7F | 0x80]), n >> 7
     return out + bytes([n])
 
 
@@ -186,6 +206,9 @@ class Connection:
         return self
 
     def __exit__(self, *_):
+        self.close()
+
+    def close(self):
         self.file.close()
         self.socket.close()
 

@@ -1,4 +1,4 @@
-#include "broker/group/regex_internal.h"
+#include "common/regex_internal.h"
 
 #include "common/mem.h"
 

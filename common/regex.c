@@ -1,7 +1,8 @@
-#include "broker/group/regex_internal.h"
+#include "common/regex_internal.h"
 
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/utf8.h"
 
 err_t regex_new(struct str pattern, struct regex **ret, struct why *reterr)
 {
@@ -42,6 +43,7 @@ struct run {
     const struct regex *r;
     struct str text;
     int32_t *stack;
+    size_t work;
 };
 
 static bool is_word(struct str s, size_t i)
@@ -105,21 +107,30 @@ static void follow_jumps(struct run *run, struct threads *t, int32_t place, size
     }
 }
 
+static bool accepts(const struct regex_code *c, uint32_t character)
+{
+    enum { DEL = 127 };
+
+    return c->op == REGEX_CHAR && (character <= DEL ? regex_set_has(&c->set, character)
+                                                    : c->literal == character || regex_set_has(&c->set, DEL));
+}
+
 static bool run_all(struct run *run, struct threads *now, struct threads *next)
 {
     const struct regex *r = run->r;
 
     follow_jumps(run, now, 0, 0);
-    for (size_t i = 0; i < run->text.n && now->n; i++) {
+    for (size_t i = 0; i < run->text.n && now->n;) {
+        uint32_t character = utf8_next(run->text, &i);
         struct threads *swapped = now;
 
+        run->work += (size_t)now->n;
+        if (run->work > REGEX_WORK_MAX)
+            return false;
         next->n = 0;
-        for (int32_t k = 0; k < now->n; k++) {
-            const struct regex_code *c = &r->code[now->list[k]];
-
-            if (c->op == REGEX_CHAR && regex_set_has(&c->set, (uint8_t)run->text.p[i]))
-                follow_jumps(run, next, now->list[k] + 1, i + 1);
-        }
+        for (int32_t k = 0; k < now->n; k++)
+            if (accepts(&r->code[now->list[k]], character))
+                follow_jumps(run, next, now->list[k] + 1, i);
         now = next;
         next = swapped;
     }
@@ -127,14 +138,23 @@ static bool run_all(struct run *run, struct threads *now, struct threads *next)
 }
 
 /* Every place is on the stack at most twice: each is expanded once and pushes two. */
-bool regex_matches(const struct regex *r, struct str text)
+bool regex_matches_bounded(const struct regex *r, struct str text, size_t *work)
 {
+    enum { SETUP_WORK = 16, PLACES_PER_WORK = 4 };
     size_t n = (size_t)r->n;
     int32_t *memory = mem_zero((4 * n + 2 * n + 2) * sizeof(*memory));
     struct threads a = { memory, memory + n, 0 }, b = { memory + 2 * n, memory + 3 * n, 0 };
-    struct run run = { r, text, memory + 4 * n };
+    struct run run = { r, text, memory + 4 * n, SETUP_WORK + n / PLACES_PER_WORK };
     bool matches = run_all(&run, &a, &b);
 
     mem_free(memory);
+    *work += run.work;
     return matches;
+}
+
+bool regex_matches(const struct regex *r, struct str text)
+{
+    size_t work = 0;
+
+    return regex_matches_bounded(r, text, &work);
 }

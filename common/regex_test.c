@@ -1,4 +1,4 @@
-#include "broker/group/regex.h"
+#include "common/regex.h"
 
 #include "common/mem.h"
 #include "tests/lib/test.h"
@@ -153,5 +153,42 @@ static void depth_is_bounded(void **state)
     mem_free(deep);
 }
 
+static bool matches(const char *pattern, const char *text, size_t *work)
+{
+    struct why why;
+    struct regex *r;
+    bool found;
+
+    assert_ok(regex_new(str_of(pattern), &r, &why));
+    found = regex_matches_bounded(r, str_of(text), work);
+    regex_free(r);
+    return found;
+}
+
+static void characters_outside_ascii_match_literals_and_negated_sets(void **state)
+{
+    size_t work = 0;
+
+    (void)state;
+    assert_true(matches("caf\u00e9-.*", "caf\u00e9-\u65e5\u672c", &work));
+    assert_true(matches("caf[^e]", "caf\u00e9", &work));
+    assert_false(matches("caf\u00e8", "caf\u00e9", &work));
+    assert_false(matches("caf\\w", "caf\u00e9", &work));
+}
+
+static void the_work_for_a_long_text_is_bounded(void **state)
+{
+    OWNED_MEM char *text = memset(mem_zero(32768), 'a', 32767);
+    size_t work = 0;
+
+    (void)state;
+    assert_true(matches("a*", text, &work));
+    assert_in_range(work, 32767, 8 * 32767);
+    work = 0;
+    assert_false(matches("(a*){1000}", text, &work));
+    assert_in_range(work, REGEX_WORK_MAX, REGEX_WORK_MAX + 20000);
+}
+
 TEST_MAIN(TEST(expressions_mean_what_they_mean_to_re2j), TEST(evil_expressions_take_no_longer),
-          TEST(depth_is_bounded))
+          TEST(depth_is_bounded), TEST(characters_outside_ascii_match_literals_and_negated_sets),
+          TEST(the_work_for_a_long_text_is_bounded))

@@ -1,8 +1,8 @@
-/* regex_internal - the program of an expression; for broker/group/regex*.c alone. */
-#ifndef KLAMM_BROKER_GROUP_REGEX_INTERNAL_H
-#define KLAMM_BROKER_GROUP_REGEX_INTERNAL_H
+/* regex_internal - the program of an expression; for common/regex*.c alone. */
+#ifndef KLAMM_COMMON_REGEX_INTERNAL_H
+#define KLAMM_COMMON_REGEX_INTERNAL_H
 
-#include "broker/group/regex.h"
+#include "common/regex.h"
 
 enum { REGEX_PROGRAM_MAX = 20000, REGEX_DEPTH_MAX = 250 };
 
@@ -26,6 +26,7 @@ struct regex_code {
     enum regex_op op;
     int32_t to; /* relative to this one, so that code can be copied */
     struct regex_set set;
+    uint32_t literal; /* a character outside ASCII that matches too; 0: none */
 };
 
 struct regex {

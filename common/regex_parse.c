@@ -1,6 +1,6 @@
 /* Recursive descent over the pattern that emits code as it goes. Jumps are relative and stay
  * within the code of their part, so a part is repeated by copying it. */
-#include "broker/group/regex_internal.h"
+#include "common/regex_internal.h"
 
 #include "common/invariant.h"
 #include "common/mem.h"
@@ -111,7 +111,7 @@ static void emit_char(struct parser *p, uint32_t c)
     struct regex_set s = { { 0 } };
 
     regex_set_range(&s, c, c, p->fold);
-    emit_set(p, &s);
+    *emit(p, REGEX_CHAR) = (struct regex_code){ .op = REGEX_CHAR, .set = s, .literal = c < 128 ? 0 : c };
 }
 
 /* ---- repetition of the code from `from` on ---- */
