@@ -80,7 +80,7 @@ void controller_flush(struct loop_task *t)
     if (atomic_load(&c->failed) || !c->active)
         return;
     e = append(c);
-    if (e == ERR_NO_SPACE) {
+    if (err_is_shortage(e)) {
         log_event(LOG_WARN, "metadata_log_full", "dir=%s", c->log->dir);
         controller_raft(c, (struct raft_event){ .kind = RAFT_RESIGN });
         return;
@@ -149,7 +149,7 @@ static void snapshot(struct controller *c)
 {
     err_t e = can_snapshot(c) ? write_snapshot(c) : ERR_OK;
 
-    if (e == ERR_NO_SPACE) {
+    if (err_is_shortage(e)) {
         log_event(LOG_WARN, "metadata_snapshot_failed", "dir=%s error=%s", c->log->dir,
                   err_name(e));
         c->snapshot_not_before_ms = loop_now_ms(c->loop) + SNAPSHOT_AGAIN_MS;

@@ -230,7 +230,7 @@ err_t controller_start(const struct controller_options *o, struct controller **r
         why(reterr, e, "the controller's event loop: %s", err_text(e));
     if (!e)
         e = controller_open(c, reterr);
-    if (e == ERR_NO_SPACE) /* its thread begins with a rest */
+    if (err_is_shortage(e)) /* its thread begins with a rest */
         controller_give_up(c, e, reterr->text);
     else if (e) {
         release(c);
@@ -263,5 +263,5 @@ err_t controller_failure(const struct controller *c)
 {
     err_t e = (err_t)atomic_load(&c->failed);
 
-    return e == ERR_NO_SPACE ? ERR_OK : e;
+    return err_is_shortage(e) ? ERR_OK : e;
 }

@@ -78,7 +78,7 @@ static err_t append(struct controller *c, struct slice records)
         return ERR_OK;
     e = log_append_as_is(c->log->log, records.p, records.n);
     /* Bytes that were hurt on their way are fetched once more; a full disk may have room later. */
-    if (e == ERR_CORRUPT || e == ERR_OUT_OF_RANGE || e == ERR_NO_SPACE) {
+    if (e == ERR_CORRUPT || e == ERR_OUT_OF_RANGE || err_is_shortage(e)) {
         if (c->refused_offset != c->raft.end)
             log_event(LOG_WARN, "metadata_append_refused", "offset=%lld error=%s",
                       (long long)c->raft.end, err_name(e));
@@ -169,7 +169,7 @@ err_t follow_snapshot(struct controller *c)
     c->following.fetching.end_offset = -1;
     buf_clear(&c->following.snapshot);
     /* A damaged copy or a full disk: once more, from the beginning. */
-    if (e == ERR_CORRUPT || e == ERR_NO_SPACE) {
+    if (e == ERR_CORRUPT || err_is_shortage(e)) {
         log_event(LOG_WARN, "metadata_snapshot_refused", "error=%s why=\"%s\"", err_name(e),
                   why.text);
         return ERR_AGAIN;

@@ -105,7 +105,7 @@ struct controller {
     unsigned own_n;
     struct loop *loop;
     pthread_t thread;
-    _Atomic int failed; /* err_t; ERR_NO_SPACE while it rests */
+    _Atomic int failed; /* err_t; a shortage (err_is_shortage) while it rests */
     bool leaves, ended; /* asked to stop; and done with it */
     struct uuid incarnation;
     struct loop_task leave, take_tls;

@@ -14,7 +14,7 @@ void controller_give_up(struct controller *c, err_t e, const char *what)
 
     if (!atomic_compare_exchange_strong(&c->failed, &none, (int)e))
         return;
-    if (e == ERR_NO_SPACE)
+    if (err_is_shortage(e))
         log_event(LOG_WARN, "controller_rests", "dir=%s what=\"%s\" error=%s", c->dir, what,
                   err_name(e));
     else
@@ -31,7 +31,7 @@ static bool has_room(struct controller *c)
     buf_put_zero(&zeros, ROOM_BYTES);
     e = fs_replace(c->o.fs, path, buf_slice(&zeros), 0644);
     (void)fs_unlink(c->o.fs, path);
-    return e != ERR_NO_SPACE;
+    return !err_is_shortage(e);
 }
 
 static void look(struct loop_timer *t)
@@ -87,7 +87,7 @@ void *controller_run(void *arg)
             e = loop_turn(c->loop, -1);
         if (e)
             controller_give_up(c, e, "the event loop");
-        if (atomic_load(&c->failed) == ERR_NO_SPACE)
+        if (err_is_shortage((err_t)atomic_load(&c->failed)))
             rest(c);
         else if (atomic_load(&c->failed))
             break;
