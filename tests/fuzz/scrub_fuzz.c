@@ -1,8 +1,8 @@
-/* scrub_fuzz - any bytes as the files of a segment. The check ends without an error, and a segment that can be
- * rewritten without a peer passes the next check with valid batches.
+/* scrub_fuzz - any bytes as the files of a segment. The check ends without an error, and a segment that can
+ * be rewritten without a peer passes the next check.
  *
  *   byte 0: bit 0 compacted;  byte 1: the segment's next offset
- *   then .index, .timeindex, .txnindex and .snapshot, each a length (2 bytes) and its bytes; the rest is the .log
+ *   then .index, .timeindex, .txnindex and .snapshot, each a length (2 bytes) and its bytes; then the .log
  *
  * Checksums of the batches are corrected, because few random bytes would pass them. */
 #include <fcntl.h>
