@@ -33,8 +33,8 @@ def alter(kind, names, configs, operation=0):
     return {"resources": [{"resource_type": kind, "resource_name": name, "configs": entries} for name in names]}
 
 
-def make_keys(prefix):
-    return {f"{prefix}{i}": "1" for i in range(4000)}
+def make_keys(prefix, count=4000):
+    return {f"{prefix}{i}": "1" for i in range(count)}
 
 
 def list_cases():
@@ -63,7 +63,7 @@ def list_cases():
         ("many keys", "IncrementalAlterConfigs", alter(BROKER, [""], make_keys("a")), set()),
         ("more keys", "IncrementalAlterConfigs", alter(BROKER, [""], make_keys("b")), {POLICY_VIOLATION}),
         ("a long name times keys", "IncrementalAlterConfigs",
-         alter(GROUP, long_names[:10], make_keys("k")), {POLICY_VIOLATION}),
+         alter(GROUP, long_names[:1], make_keys("k", 200)), {POLICY_VIOLATION}),
         ("nested repetitions", "IncrementalAlterConfigs",
          alter(SUBSCRIPTION, ["s"], {"match": "client_id=((a{1000}){1000}){1000}"}), {INVALID_CONFIG}),
         ("many patterns", "IncrementalAlterConfigs",
