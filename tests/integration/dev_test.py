@@ -84,10 +84,20 @@ def ctrl_c_while_agents_are_dead_leaves_no_broker() -> None:
         assert not processes_of(dev.dir), processes_of(dev.dir)
 
 
+def is_stopped(pid: int) -> bool:
+    return all("State:\tT" in status.read_text() for status in Path(f"/proc/{pid}/task").glob("*/status"))
+
+
 def brokers_of_a_directory_that_was_removed_are_ended() -> None:
     with Dev() as dev:
         leave_brokers(dev)
+        pids = broker_pids(dev.dir)
+        for pid in pids:  # a running broker could create a file during the removal
+            os.kill(pid, signal.SIGSTOP)
+        until(lambda: all(is_stopped(pid) for pid in pids), 10, "the brokers are suspended")
         shutil.rmtree(dev.dir)  # which is how one forgets everything
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
         dev.start()
         assert "without an agent" in dev.output.read_text()
         assert len(broker_pids(dev.dir)) == PROCESSES, processes_of(dev.dir)
