@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,7 +13,7 @@
 #include "common/invariant.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
-enum { AHEAD_MAX = 16 }; /* reads ahead for one device at a time: each has a descriptor */
+enum { AHEAD_FEW = 16, AHEAD_MANY = 128, MANY_FILES = 4096 };
 
 struct preload_job {
     struct list node;          /* of queued, running or over */
@@ -28,6 +29,7 @@ struct preload {
     struct loop_watch done;
     pthread_t threads[PRELOAD_THREADS];
     int threads_n;             /* the loop's thread alone */
+    int ahead_max;             /* reads ahead for one device at a time: each has a descriptor */
 
     pthread_mutex_t lock;      /* guards what follows */
     pthread_cond_t changed;
@@ -276,21 +278,6 @@ static bool begin(struct preload *p, struct preload_wait *w)
     return true;
 }
 
-bool preload_looked(struct preload *p, struct preload_wait *w, err_t *e)
-{
-    bool missed = *e == ERR_BUSY && w->miss.n;
-
-    fs_memory_end();
-    if (missed && !w->job && !has_failed(w))
-        return begin(p, w);
-    if (missed && !w->job) {
-        *e = w->error;
-        w->error = ERR_OK; /* who asks again has the device asked again */
-    }
-    fs_miss_done(&w->miss);
-    return true;
-}
-
 static bool has(const struct list *jobs, const struct preload_job *like)
 {
     list_each(node, jobs)
@@ -311,31 +298,53 @@ static int count_ahead(const struct list *jobs, dev_t device)
     return n;
 }
 
+/* For nobody in particular. Does nothing if it is being read, or if the device has many such reads. */
+static void read_ahead(struct preload *p, struct fs_miss *m)
+{
+    struct preload_job *j = want_thread(p) ? NULL : job_new(m);
+    bool wanted;
+
+    if (!j)
+        return;
+    pthread_mutex_lock(&p->lock);
+    wanted = count_ahead(&p->queued, j->part.device) + count_ahead(&p->over, j->part.device) < p->ahead_max &&
+             !has(&p->queued, j) && !has(&p->running, j);
+    if (wanted)
+        enqueue(p, j);
+    pthread_mutex_unlock(&p->lock);
+    if (!wanted)
+        job_free(j);
+}
+
+bool preload_looked(struct preload *p, struct preload_wait *w, err_t *e)
+{
+    bool missed = *e == ERR_BUSY && w->miss.n;
+
+    fs_memory_end();
+    if (missed && !w->job && !has_failed(w))
+        return begin(p, w);
+    if (missed && !w->job) {
+        *e = w->error;
+        w->error = ERR_OK; /* who asks again has the device asked again */
+    } else if (missed) { /* a fetch of many partitions would otherwise need one look for each */
+        read_ahead(p, &w->miss);
+    }
+    fs_miss_done(&w->miss);
+    return true;
+}
+
 void preload_ahead(struct preload *p, int fd, int64_t offset)
 {
     struct fs_miss next;
-    struct preload_job *j;
-    bool known;
 
     if (fs_memory_span(fd, offset, 1)) {
         offset += PRELOAD_BYTES_MAX;
         if (fs_memory_span(fd, offset, 1))
             return;
     }
-    if (want_thread(p))
-        return;
     next = (struct fs_miss){ .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0), .offset = offset, .n = PRELOAD_BYTES_MAX };
-    j = job_new(&next);
-    if (!j)
-        return;
-    pthread_mutex_lock(&p->lock);
-    known = has(&p->queued, j) || has(&p->running, j) ||
-            count_ahead(&p->queued, j->part.device) + count_ahead(&p->over, j->part.device) >= AHEAD_MAX;
-    if (!known)
-        enqueue(p, j);
-    pthread_mutex_unlock(&p->lock);
-    if (known)
-        job_free(j);
+    read_ahead(p, &next);
+    fs_miss_done(&next);
 }
 
 void preload_forget(struct preload_wait *w)
@@ -348,8 +357,10 @@ void preload_forget(struct preload_wait *w)
 struct preload *preload_new(struct loop *loop)
 {
     struct preload *p = mem_new(struct preload);
+    struct rlimit files;
 
     p->loop = loop;
+    p->ahead_max = !getrlimit(RLIMIT_NOFILE, &files) && files.rlim_cur >= MANY_FILES ? AHEAD_MANY : AHEAD_FEW;
     p->done = (struct loop_watch){ -1, EPOLLIN, tell };
     list_init(&p->queued);
     list_init(&p->running);
