@@ -35,6 +35,7 @@ struct group {
     struct offsets offsets;
     struct list pending;       /* txn_offset.by_group */
     struct map pending_by_partition; /* -> struct list of txn_offset.by_partition, never empty */
+    struct map pending_by_topic;     /* -> size_t, the number of pending offsets */
     int64_t written; /* the offset behind its last record; answers wait for it */
 };
 

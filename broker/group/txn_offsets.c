@@ -38,7 +38,13 @@ static void index_offset(struct txn_offset *o)
 {
     OWNED_BUF key = make_key(o->topic, o->entry.partition);
     struct list *same = map_get(&o->group->pending_by_partition, key.p, key.n);
+    size_t *count = map_get_str(&o->group->pending_by_topic, o->topic);
 
+    if (!count) {
+        count = mem_new(size_t);
+        (void)map_set(&o->group->pending_by_topic, o->topic.p, o->topic.n, count);
+    }
+    ++*count;
     if (!same) {
         same = mem_new(struct list);
         list_init(same);
@@ -51,12 +57,17 @@ static void unindex_offset(struct txn_offset *o)
 {
     struct map *index = &o->group->pending_by_partition;
     OWNED_BUF key = make_key(o->topic, o->entry.partition);
+    size_t *count = map_get_str(&o->group->pending_by_topic, o->topic);
 
+    if (--*count == 0)
+        mem_free(map_remove(&o->group->pending_by_topic, o->topic.p, o->topic.n));
     list_remove(&o->by_partition);
     if (list_empty(map_get(index, key.p, key.n)))
         mem_free(map_remove(index, key.p, key.n));
-    if (!index->n)
-        map_done(index);
+    if (index->n)
+        return;
+    map_done(index);
+    map_done(&o->group->pending_by_topic);
 }
 
 static void offset_free(struct txn_offset *o)
@@ -152,6 +163,8 @@ bool txn_offset_pending(const struct group *group, struct str topic, int32_t par
 
 void txn_offsets_tombstones(struct step *s, const struct group *group, struct str topic)
 {
+    if (topic.p && !map_get_str(&group->pending_by_topic, topic))
+        return;
     for (struct list *at = group->pending.next; at != &group->pending; at = at->next) {
         const struct txn_offset *o = list_item(at, struct txn_offset, by_group);
 
