@@ -14,7 +14,7 @@ struct problem_kind {
 static const struct problem_kind kinds[] = {
     { "damaged", "damaged",
       "The broker repairs it as soon as another replica can supply the records. Start every broker that "
-      "holds a replica." },
+      "holds a replica. If no replica has them, they are lost; the files are kept." },
     { "offline", "offline", "The broker's log gives the reason. Check its disk, then restart it." },
     { "differs", "different from another replica",
       "No majority says which is right. Compare the segments that the broker's log names." },
