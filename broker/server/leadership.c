@@ -78,7 +78,9 @@ int16_t leadership_error(const struct broker *b, const struct partition *p)
 {
     int16_t error = partition_error(b, p);
 
-    return error || leadership_of(b, p) != LEADERSHIP_DOUBTED ? error : KF_ERR_NOT_LEADER_OR_FOLLOWER;
+    if (!error && leadership_of(b, p) == LEADERSHIP_DOUBTED)
+        return KF_ERR_NOT_LEADER_OR_FOLLOWER;
+    return error;
 }
 
 bool leadership_has_committed(const struct broker *b, const struct partition *p)

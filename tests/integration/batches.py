@@ -2,7 +2,7 @@
 import struct
 import time
 
-from wire import varint
+from messages import varint
 
 
 def make_crc_table():

@@ -10,10 +10,10 @@ from harness import check_speed, long, run, until
 from large_cluster import ACL, ACL_FILTER, TOPICS, WIDE, find_errors
 from largest_request_test import STALL_CPU_SECONDS, WAIT_SECONDS, Bench
 from largest_requests import MIB, name_of
+from messages import NO_UUID, Codec, Connection, Encoded
 from nodes import BROKER_PORT
 from overload_test import log_text, peak_mib
 from replication_test import LONG, WHOLE_SECONDS, Cluster, write
-from wire import NO_UUID, Codec, Connection, Encoded
 
 INVALID_PARTITIONS, INVALID_CONFIG, INVALID_REQUEST, POLICY_VIOLATION, NOT_NEEDED = 37, 40, 42, 44, 84
 RECORDS_MAX = 10000

@@ -10,9 +10,9 @@ import struct
 from confluent_kafka import Producer
 from harness import until
 from largest_requests import TOPICS, WIDE, name_of
+from messages import NO_UUID, Connection
 from nodes import BROKER_PORT, Node
 from replication_test import WHOLE_SECONDS, Cluster
-from wire import NO_UUID, Connection
 
 MEMORY_CAP = 2 << 30
 LOCAL, GROUPS = 200, 1000  # partitions of the topic "local", and groups that are named by name_of

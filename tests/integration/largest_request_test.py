@@ -17,8 +17,8 @@ from pathlib import Path
 from harness import check_speed, long, run, until
 from large_cluster import ACL, COSTLY_REGEX, GROUPS, LOCAL, LargeCluster, find_errors, ordinary_requests
 from largest_requests import MIB, REFUSED, TOPICS, WIDE, Generator, list_cases, name_of
+from messages import APIS, Codec, Connection
 from nodes import BROKER_PORT, CONTROLLER_PORT
-from wire import APIS, Codec, Connection
 
 WAIT_SECONDS = 0.1
 # CPU time does not depend on the load of the machine. These bounds fit the debug build and fail on quadratic work.

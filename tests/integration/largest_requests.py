@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from wire import NUMBERS, Encoded, fields_of
+from messages import NUMBERS, Encoded, fields_of
 
 MIB = 1 << 20
 STRING_BYTES_MAX = 32767

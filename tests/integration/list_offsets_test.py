@@ -5,9 +5,9 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 from harness import check_speed, run
+from messages import Codec, Connection
 from nodes import BROKER_PORT
 from replication_test import LONG, Cluster
-from wire import Codec, Connection
 
 MIB = 1 << 20
 PARTITIONS, RECORDS, RECORD_MIB = 8, 3, 30

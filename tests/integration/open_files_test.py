@@ -8,9 +8,9 @@ from pathlib import Path
 
 from batches import make_batch, split_batches
 from harness import PATIENCE, long, run, until
+from messages import Connection
 from nodes import BROKER_PORT, Node
 from replication_test import WHOLE_SECONDS, Cluster, log_bytes, read, write
-from wire import Connection
 
 MIB = 1 << 20
 PATIENT = {"broker.session.timeout.ms": 60000, "replica.lag.time.max.ms": 300000, "min.insync.replicas": 1}

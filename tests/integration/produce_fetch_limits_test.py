@@ -5,9 +5,9 @@ import time
 from pathlib import Path
 
 from harness import run, until
+from messages import Codec, Connection, varint
 from nodes import BROKER_PORT
 from replication_test import LONG, WHOLE_SECONDS, Cluster
-from wire import Codec, Connection, varint
 
 PARTITIONS_MAX, READS_MAX, RECORD_ERRORS_MAX = 100000, 2000, 10000
 INVALID_RECORD, SESSION_NOT_FOUND = 87, 70

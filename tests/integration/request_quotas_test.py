@@ -7,10 +7,10 @@ import struct
 import time
 
 from harness import run, until
+from messages import NO_UUID, Codec, Connection
 from nodes import BROKER_PORT
 from quotas_test import alter_quota
 from replication_test import LONG, WHOLE_SECONDS, Cluster
-from wire import NO_UUID, Codec, Connection
 
 ENGINE = os.environ.get("KLAMM_ENGINE", "klamm")
 THROTTLED, UNKNOWN_TOPIC = 89, 3
