@@ -390,8 +390,9 @@ static void create_topic(struct creating *x, const struct kf_create_topics_reque
 {
     const creatable *t = &r->topics[index];
     int32_t partitions = 0, factor = 0;
-    struct refusal f =
-        index < RECORDS_PER_CALL_MAX ? check_topic(x, t, &partitions, &factor) : too_many_partitions;
+    struct refusal f = index < RECORDS_PER_CALL_MAX /* earlier refusals have given the reason */
+                           ? check_topic(x, t, &partitions, &factor)
+                           : (struct refusal){ too_many_partitions.error, NULL };
     int before = x->k->out->n;
 
     if (!f.error && !r->validate_only)

@@ -27,7 +27,7 @@
 
 enum consumer_member_state { MEMBER_STABLE = 0, MEMBER_UNREVOKED = 1, MEMBER_UNRELEASED = 2 };
 enum { EPOCH_JOIN = 0, EPOCH_LEAVE = -1, EPOCH_LEAVE_STATIC = -2, EPOCH_FIRST = 1 };
-enum { SUBSCRIBED_TOPICS_MAX = 50000 }; /* names in one heartbeat */
+enum { SUBSCRIBED_TOPICS_MAX = 25000 }; /* names in one heartbeat */
 
 /* What a member says of itself: its record of type 5. */
 struct consumer_info {

@@ -74,7 +74,7 @@ static struct refusal check_consumer_beat(const struct step *s, const struct gro
     if (q->instance_id.p && !q->instance_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "InstanceId can't be empty.");
     if (q->subscribed_topic_names_n > SUBSCRIBED_TOPICS_MAX)
-        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames has more than 50000 names.");
+        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames has more than 25000 names.");
     if (q->rack_id.p && !q->rack_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "RackId can't be empty.");
     if (q->member_epoch == EPOCH_JOIN) {

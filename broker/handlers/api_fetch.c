@@ -640,16 +640,17 @@ static bool enter_session(struct fetch *f, const struct kf_fetch_request *q, int
 {
     struct broker *b = f->b;
     bool sessions = f->r->api_version >= SESSION_SINCE;
-    bool keep = sessions && q->session_epoch == EPOCH_NEW;
+    bool fits = fetch_request_fits_session(q), keep = fits && sessions && q->session_epoch == EPOCH_NEW;
 
     f->full = !sessions || q->session_epoch == EPOCH_NONE || q->session_epoch == EPOCH_NEW;
     if (!f->full) {
         if (!known_session(b, f->r, q, &f->session))
             return false;
-        fetch_request_forget(f->session, q);
-        fetch_request_apply(f->session, q, true);
-        if (f->session->n <= REQUEST_PARTITIONS_MAX &&
-            fetch_session_charge(&b->sessions, f->session, loop_now_ms(b->loop)))
+        if (fits) {
+            fetch_request_forget(f->session, q);
+            fetch_request_apply(f->session, q, true);
+        }
+        if (fits && fetch_session_charge(&b->sessions, f->session, loop_now_ms(b->loop)))
             return true;
         fetch_session_free(&b->sessions, f->session);
         refuse(f->r, KF_ERR_FETCH_SESSION_ID_NOT_FOUND);

@@ -42,3 +42,13 @@ size_t fetch_request_partitions(const struct kf_fetch_request *q)
                                           q->forgotten_topics_data[i].partitions_n);
     return named + forgotten;
 }
+
+bool fetch_request_fits_session(const struct kf_fetch_request *q)
+{
+    size_t bytes = 0;
+
+    for (int32_t i = 0; i < q->topics_n; i++)
+        if (q->topics[i].partitions_n > 0)
+            bytes += (size_t)q->topics[i].partitions_n * fetch_partition_bytes(q->topics[i].topic);
+    return bytes <= FETCH_SESSION_BYTES_MAX;
+}

@@ -10,5 +10,7 @@ void fetch_request_apply(struct fetch_session *s, const struct kf_fetch_request 
 void fetch_request_forget(struct fetch_session *s, const struct kf_fetch_request *q);
 /* What the request counts against REQUEST_PARTITIONS_MAX. */
 size_t fetch_request_partitions(const struct kf_fetch_request *q);
+/* Whether a cached session could hold the named partitions. */
+bool fetch_request_fits_session(const struct kf_fetch_request *q);
 
 #endif

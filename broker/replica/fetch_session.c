@@ -29,9 +29,9 @@ struct fetch_session *fetch_session_new(bool by_topic_id, int32_t replica)
 }
 
 /* With its key and slot in `by_key`, and the allocator's overhead. */
-static size_t partition_bytes(const struct fetch_partition *f)
+size_t fetch_partition_bytes(struct str topic)
 {
-    return sizeof(*f) + 2 * f->topic.n + 128;
+    return sizeof(struct fetch_partition) + 2 * topic.n + 128;
 }
 
 static struct fetch_session_pool *pool_of(struct fetch_sessions *c, const struct fetch_session *s)
@@ -46,7 +46,7 @@ static void partition_free(struct fetch_partition *f)
     list_remove(&f->dirty);
     list_remove(&f->by_partition);
     f->session->n--;
-    f->session->bytes -= partition_bytes(f);
+    f->session->bytes -= fetch_partition_bytes(f->topic);
     if (f->key_owned)
         mem_free((void *)(uintptr_t)f->topic.p);
     mem_free(f);
@@ -98,8 +98,10 @@ bool fetch_session_charge(struct fetch_sessions *c, struct fetch_session *s, int
 {
     struct fetch_session_pool *pool = pool_of(c, s);
 
+    if (s->bytes > FETCH_SESSION_BYTES_MAX || s->bytes > c->bytes_max)
+        return false;
     while (pool->bytes - s->charged + s->bytes > c->bytes_max)
-        if (s->bytes > c->bytes_max || !evict(c, pool, now_ms))
+        if (!evict(c, pool, now_ms))
             return false;
     pool->bytes = pool->bytes - s->charged + s->bytes;
     s->charged = s->bytes;
@@ -164,7 +166,7 @@ static struct fetch_partition *add_partition(struct fetch_session *s, const stru
     list_init(&f->dirty);
     list_init(&f->by_partition);
     s->n++;
-    s->bytes += partition_bytes(f);
+    s->bytes += fetch_partition_bytes(f->topic);
     return f;
 }
 

@@ -66,7 +66,11 @@ struct fetch_sessions {
     int64_t follower_gap_ms; /* longest time between two fetches of a healthy follower; the owner sets it */
 };
 
-enum { FETCH_SESSION_EVICT_MS = 120000, FETCH_SESSIONS_BYTES = 128 << 20 };
+enum {
+    FETCH_SESSION_EVICT_MS = 120000,
+    FETCH_SESSION_BYTES_MAX = 18 << 20, /* of one; it is built and freed in one turn */
+    FETCH_SESSIONS_BYTES = 128 << 20,
+};
 
 void fetch_sessions_init(struct fetch_sessions *c, unsigned max, uint64_t seed);
 /* No session has a waiter any more. */
@@ -98,6 +102,8 @@ void fetch_session_set(struct fetch_session *s, const struct fetch_wish *w, bool
 void fetch_session_forget(struct fetch_session *s, struct str topic, const struct uuid *topic_id,
                           int32_t index);
 
+/* The memory that a partition of `topic` takes in a cached session. */
+size_t fetch_partition_bytes(struct str topic);
 void fetch_partition_bind(struct fetch_partition *f, struct partition *p);
 void fetch_partition_mark(struct fetch_partition *f);
 void fetch_partition_clean(struct fetch_partition *f);

@@ -26,8 +26,8 @@ PARTITIONS_MAX = {"Produce": 100000, "Fetch": 100000}
 # Arrays with a limit of their own. A longer one gets an error response.
 ARRAY_LIMITS = {
     ("JoinGroup", "protocols"): 64,
-    ("ConsumerGroupHeartbeat", "subscribed_topic_names"): 50000,
-    ("ShareGroupHeartbeat", "subscribed_topic_names"): 50000,
+    ("ConsumerGroupHeartbeat", "subscribed_topic_names"): 25000,
+    ("ShareGroupHeartbeat", "subscribed_topic_names"): 25000,
     ("DescribeConfigs", "configuration_keys"): 1000,
     **{
         ("StreamsGroupHeartbeat", name): 19999

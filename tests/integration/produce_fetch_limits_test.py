@@ -80,10 +80,13 @@ def a_session_gives_every_partition_its_turn():
 
 def a_session_cannot_grow_past_the_limit():
     with one_broker() as c, connect(c) as connection:
-        full = make_fetch("absent", [(i, 0) for i in range(PARTITIONS_MAX)], session_epoch=0)
-        session = connection.call("Fetch", full, FETCH)["session_id"]
-        more = make_fetch("absent", [(PARTITIONS_MAX, 0)], session_id=session, session_epoch=1)
-        assert session and connection.call("Fetch", more, FETCH)["error_code"] == SESSION_NOT_FOUND
+        def fetch(first, last, **fields):
+            return connection.call("Fetch", make_fetch("absent", [(i, 0) for i in range(first, last)], **fields), FETCH)
+
+        uncached = fetch(0, PARTITIONS_MAX, session_epoch=0)
+        assert not uncached["session_id"] and len(uncached["responses"][0]["partitions"]) == PARTITIONS_MAX
+        session = fetch(0, 58000, session_epoch=0)["session_id"]
+        assert session and fetch(58000, 70000, session_id=session, session_epoch=1)["error_code"] == SESSION_NOT_FOUND
 
 
 def a_large_waiting_fetch_costs_little_while_records_arrive():
