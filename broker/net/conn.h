@@ -162,7 +162,7 @@ size_t conn_frame_bytes_max(const struct conn *c);
 size_t conn_out_left(const struct conn *c); /* with what is held */
 /* A held answer's turn has come. */
 void conn_out_put(struct conn *c, const struct buf *held);
-/* Sends what the socket takes. ERR_AGAIN: it is full. */
+/* Sends what the socket takes. ERR_AGAIN: it is full, or has had its share of this turn. */
 err_t conn_flush(struct conn *c);
 void conn_out_done(struct conn *c);
 /* Frees all unsent responses of a connection that is closing. */

@@ -10,7 +10,10 @@
 #include "common/log.h"
 #include "common/tls.h"
 
-enum { FRAME_SIZE = 4 };
+enum {
+    FRAME_SIZE = 4,
+    TURN_BYTES = 4 << 20, /* a fast reader never fills the socket, and would keep the loop to itself */
+};
 
 size_t conn_out_left(const struct conn *c)
 {
@@ -57,29 +60,32 @@ static err_t sent(ssize_t n)
     return ERR_CLOSED; /* also a file that is shorter than its span says */
 }
 
-static err_t flush_bytes(struct conn *c, size_t until, bool more)
+static err_t flush_bytes(struct conn *c, size_t until, bool more, size_t *total)
 {
-    size_t left = until - c->out_sent;
+    size_t left = until - c->out_sent < TURN_BYTES ? until - c->out_sent : TURN_BYTES;
     ssize_t n = c->tls ? tls_send(c->tls, c->out.p + c->out_sent, left)
                        : send(c->watch.fd, c->out.p + c->out_sent, left,
                               MSG_NOSIGNAL | (more ? MSG_MORE : 0));
 
-    if (n > 0)
+    if (n > 0) {
         c->out_sent += (size_t)n;
+        *total += (size_t)n;
+    }
     return sent(n);
 }
 
-static err_t flush_span(struct conn *c, struct log_span *s)
+static err_t flush_span(struct conn *c, struct log_span *s, size_t *total)
 {
     off_t at = s->position;
-    ssize_t n = c->tls ? conn_tls_sendfile(c, s->fd, at, s->n)
-                       : sendfile(c->watch.fd, s->fd, &at, s->n);
+    size_t left = s->n < TURN_BYTES ? s->n : TURN_BYTES;
+    ssize_t n = c->tls ? conn_tls_sendfile(c, s->fd, at, left) : sendfile(c->watch.fd, s->fd, &at, left);
 
     if (n < 0 && errno == EIO) /* sockets never say so */
         log_span_failed(s);
     if (n > 0) {
         s->position += n;
         s->n -= (size_t)n;
+        *total += (size_t)n;
     }
     if (!s->n) {
         log_span_done(s);
@@ -90,6 +96,7 @@ static err_t flush_span(struct conn *c, struct log_span *s)
 
 err_t conn_flush(struct conn *c)
 {
+    size_t total = 0;
     err_t e = ERR_OK;
 
     if (!c->out.p)
@@ -98,10 +105,12 @@ err_t conn_flush(struct conn *c)
         bool span = c->spans_at < c->spans_n;
         size_t until = span ? c->spans[c->spans_at].at : c->out.n;
 
-        if (c->out_sent < until) {
-            e = flush_bytes(c, until, span);
+        if (total >= TURN_BYTES && (span || c->out_sent < until)) {
+            e = ERR_AGAIN;
+        } else if (c->out_sent < until) {
+            e = flush_bytes(c, until, span, &total);
         } else if (span) {
-            e = flush_span(c, &c->spans[c->spans_at].span);
+            e = flush_span(c, &c->spans[c->spans_at].span, &total);
         } else {
             rewind_out(c);
             backlog_update(c);
