@@ -6,7 +6,7 @@
 
 /* The active segment is opened, its indexes looked at; its last page will be written to, and the first batch
  * tells when it is to roll. */
-static err_t open_active(struct segment *s)
+static err_t open_active(struct segment *s, const struct fs_miss *miss)
 {
     uint8_t last;
     err_t e = segment_open(s);
@@ -16,7 +16,13 @@ static err_t open_active(struct segment *s)
     e = segment_load(s);
     if (!e)
         e = fs_pread(s->fs, s->fd, &last, 1, s->size - 1);
-    return !e && log_first_timestamp(s) < 0 ? ERR_BUSY : e;
+    return !e && log_first_timestamp(s) < 0 && miss->n ? ERR_BUSY : e;
+}
+
+/* A start or a reader can leave a segment open without having read its first batch. */
+static bool is_awake(const struct segment *s)
+{
+    return (s->fd >= 0 || s->pin) && (s->first_timestamp >= 0 || s->dirty || segment_empty(s));
 }
 
 void log_wake(struct log *l)
@@ -25,14 +31,14 @@ void log_wake(struct log *l)
     struct fs_miss miss;
     err_t e;
 
-    if (s->fd >= 0 || s->pin || !l->flusher || l->cutting || l->broken)
+    if (is_awake(s) || !l->flusher || l->cutting || l->broken)
         return;
     if (l->woken) { /* it was read in just now, and is gone again: memory is that short */
         l->woken = false;
         return;
     }
     fs_memory_only(&miss, 0);
-    e = open_active(s);
+    e = open_active(s, &miss);
     fs_memory_end();
     fs_miss_done(&miss);
     if (e != ERR_BUSY)

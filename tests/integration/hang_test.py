@@ -460,9 +460,15 @@ def a_broker_whose_only_disk_hangs_serves_what_is_in_memory():
 
 
 @long
-def a_record_after_a_long_silence_waits_alone():
+def the_first_record_after_a_start_waits_alone():
+    """Retention has not yet closed the segment that the start opened."""
+    return a_record_after_a_long_silence_waits_alone({**OFTEN, "log.initial.task.delay.ms": 600000})
+
+
+@long
+def a_record_after_a_long_silence_waits_alone(settings=OFTEN):
     """What an append needs of its log has left memory."""
-    with BreakableCluster(OFTEN, brokers=("klamm",), log_dirs=("data", "more")) as c:
+    with BreakableCluster(settings, brokers=("klamm",), log_dirs=("data", "more")) as c:
         broker = c.brokers[0]
         c.topic(TOPIC, PARTITIONS, replicas=[[1]] * PARTITIONS)
         silent, second = sorted(partitions_in(broker, "more", TOPIC))[:2]
@@ -524,5 +530,6 @@ if __name__ == "__main__":
          a_follower_whose_log_is_cut_holds_up_nobody_else, topics_come_and_go_on_a_device_that_hangs,
          the_first_abort_in_a_segment_waits_for_no_device, compaction_ends_on_a_device_that_hangs,
          a_directory_that_fails_is_closed_though_its_device_hangs,
-         a_broker_whose_only_disk_hangs_serves_what_is_in_memory, a_record_after_a_long_silence_waits_alone,
+         a_broker_whose_only_disk_hangs_serves_what_is_in_memory, the_first_record_after_a_start_waits_alone,
+         a_record_after_a_long_silence_waits_alone,
          a_replica_changes_its_directory_while_the_device_hangs, old_segments_go_though_their_indexes_have_left_memory])
