@@ -20,6 +20,17 @@ static void want_checkpoint(struct broker *b, const struct partition *p)
         house_checkpoint(b->house);
 }
 
+void flushing_wake_waiters(struct broker *b, struct partition *p)
+{
+    if (p->leader) {
+        leading_flushed(b, p);
+        settle_waits_release(p);
+        deletions_release(b, p);
+    }
+    blocked_waits_release(p);
+    fetcher_flushed(p);
+}
+
 static void ended(void *ctx, struct log *l, err_t e)
 {
     struct partition *p = log_owner(l);
@@ -37,13 +48,7 @@ static void ended(void *ctx, struct log *l, err_t e)
         releasing_heir_flushed(b, p);
     }
     p->flushed = log_recovery_point(l);
-    if (p->leader) {
-        leading_flushed(b, p);
-        settle_waits_release(p);
-        deletions_release(b, p);
-    }
-    blocked_waits_release(p);
-    fetcher_flushed(p);
+    flushing_wake_waiters(b, p);
     cleaning_flushed(b, p);
 }
 

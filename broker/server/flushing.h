@@ -17,6 +17,8 @@ void flushing_stop(struct broker *b);
 
 /* p->log is open, or came to another directory. */
 void flushing_bind(struct broker *b, const struct partition *p);
+/* Whatever waits for a flush of `p` checks again. Needed when its log is replaced by one that needs none. */
+void flushing_wake_waiters(struct broker *b, struct partition *p);
 
 /* The directory's; NULL before flushing_start and after flushing_stop. */
 struct flusher *flushing_of(const struct broker *b, const struct log_dir *d);

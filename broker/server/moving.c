@@ -150,6 +150,7 @@ static void change(struct move *m)
     tell_controller(b, p);
     house_checkpoint(b->house);
     give_up(m, true);
+    flushing_wake_waiters(b, p);
 }
 
 /* --- what is copied next --- */
