@@ -14,7 +14,9 @@ COMMIT_SECONDS = 0.3
 COMMIT_LOST_SECONDS = 10
 CONFIG = {"enable.auto.commit": False, "auto.offset.reset": "earliest", "session.timeout.ms": 6000,
           "heartbeat.interval.ms": 500, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 500,
-          "socket.timeout.ms": 5000, "fetch.wait.max.ms": 100, "log_level": 0}
+          "socket.timeout.ms": 5000, "fetch.wait.max.ms": 100, "log_level": 0,
+          # If all brokers die during its first Metadata request, librdkafka joins only after the periodic refresh.
+          "topic.metadata.refresh.interval.ms": 5000}
 # What a group hears when its coordinator is away, is loading, or has begun another generation.
 PASSING = ("_TRANSPORT", "_ALL_BROKERS_DOWN", "_TIMED_OUT", "_WAIT_COORD", "_NO_OFFSET", "_RESOLVE",
            "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS", "NOT_COORDINATOR", "REBALANCE_IN_PROGRESS",
