@@ -1,35 +1,17 @@
 """Produce and Fetch stay correct at the limits that bound their work."""
 import os
-import struct
 import time
 from pathlib import Path
 
+from batches import make_batch
 from harness import run, until
-from messages import Codec, Connection, varint
+from messages import Codec, Connection
 from nodes import BROKER_PORT
 from replication_test import LONG, WHOLE_SECONDS, Cluster
 
 PARTITIONS_MAX, READS_MAX, RECORD_ERRORS_MAX = 100000, 2000, 10000
 INVALID_RECORD, SESSION_NOT_FOUND = 87, 70
 PRODUCE, FETCH = 9, 12  # the last versions with topic names
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
-
-
-def make_batch(count=1, value=b"v"):
-    """Records without keys."""
-    bodies = [b"\0\0" + varint(2 * i) + b"\1" + varint(2 * len(value)) + value + b"\0" for i in range(count)]
-    now = int(time.time() * 1000)
-    rest = struct.pack(">hiqqqhii", 0, count - 1, now, now, -1, -1, -1, count)
-    rest += b"".join(varint(2 * len(body)) + body for body in bodies)
-    return struct.pack(">qiibI", 0, len(rest) + 9, -1, 2, crc32c(rest)) + rest
 
 
 def one_broker():
@@ -71,7 +53,7 @@ def a_session_gives_every_partition_its_turn():
     count = READS_MAX + 100
     with one_broker() as c, connect(c) as connection:
         create_topic(c, connection, "t", count)
-        assert not any(p["error_code"] for p in produce(connection, "t", range(count), make_batch()))
+        assert not any(p["error_code"] for p in produce(connection, "t", range(count), make_batch([b"v"])))
         first = connection.call("Fetch", make_fetch("t", [(i, 0) for i in range(count)], session_epoch=0), FETCH)
         assert sorted(fetched(first)) == list(range(READS_MAX))
         again = make_fetch("t", [], session_id=first["session_id"], session_epoch=1)
@@ -92,7 +74,7 @@ def a_session_cannot_grow_past_the_limit():
 def a_large_waiting_fetch_costs_little_while_records_arrive():
     with one_broker() as c, connect(c) as writer, connect(c) as reader:
         create_topic(c, writer, "t", 1)
-        codec, batch = Codec("Fetch", FETCH), make_batch()
+        codec, batch = Codec("Fetch", FETCH), make_batch([b"v"])
         waiting = make_fetch("t", [(0, 0)] * (READS_MAX - 1), min_bytes=1 << 30, max_wait_ms=60000)
         reader.socket.sendall(codec.encode_request(waiting))
         before, began = cpu_seconds(c.broker(1)), time.monotonic()
@@ -106,7 +88,7 @@ def a_large_waiting_fetch_costs_little_while_records_arrive():
 def a_response_names_a_limited_number_of_invalid_records():
     with one_broker() as c, connect(c) as connection:
         create_topic(c, connection, "keyed", 5, {"cleanup.policy": "compact"})
-        answers = produce(connection, "keyed", range(5), make_batch(3000))
+        answers = produce(connection, "keyed", range(5), make_batch([b"v"] * 3000))
         assert [p["error_code"] for p in answers] == [INVALID_RECORD] * 5
         assert [len(p["record_errors"]) for p in answers] == [3000, 3000, 3000, RECORD_ERRORS_MAX - 9000, 0]
 
@@ -114,7 +96,7 @@ def a_response_names_a_limited_number_of_invalid_records():
 def one_request_that_repeats_a_partition_obeys_segment_bytes():
     with one_broker() as c, connect(c) as connection:
         create_topic(c, connection, "t", 1, {"segment.bytes": str(1 << 20)})
-        answers = produce(connection, "t", [0] * 500, make_batch(value=bytes(10000)))
+        answers = produce(connection, "t", [0] * 500, make_batch([bytes(10000)]))
         assert [p["base_offset"] for p in answers] == list(range(500))
         assert max(p.stat().st_size for p in (c.broker(1).dir / "data/t-0").glob("*.log")) <= 1 << 20
 
@@ -126,11 +108,11 @@ def the_reactor_does_not_read_evicted_records_from_the_device():
     with one_broker() as c, connect(c) as connection:
         create_topic(c, connection, "t", 1, {"flush.messages": "1"})
         pid = c.broker(1).process.pid
-        produce(connection, "t", [0], make_batch())
+        produce(connection, "t", [0], make_batch([b"v"]))
         connection.call("Fetch", make_fetch("t", [(0, 0)]), FETCH)
         by_reactor, by_all = read_bytes(f"/task/{pid}"), read_bytes("")
         for offset in range(1, 11):
-            assert produce(connection, "t", [0], make_batch(value=bytes(500)))[0]["base_offset"] == offset
+            assert produce(connection, "t", [0], make_batch([bytes(500)]))[0]["base_offset"] == offset
             with open(next((c.broker(1).dir / "data/t-0").glob("*.log"))) as file:
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             assert len(fetched(connection.call("Fetch", make_fetch("t", [(0, offset)]), FETCH))[0]) > 500
