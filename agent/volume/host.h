@@ -45,7 +45,7 @@ struct host_ops {
     err_t (*mount)(struct host *h, const char *device, const char *dir, const char *options,
                    struct why *reterr);
     err_t (*unmount)(struct host *h, const char *dir, struct why *reterr);
-    /* Of the XFS mounted at `dir`: its size, and a larger one, online. The first returns ERR_CLOSED if the
+    /* Read the size of the XFS mounted at `dir`, and grow it online. The first returns ERR_CLOSED if the
      * file system has shut down after an I/O error. */
     err_t (*xfs_bytes)(struct host *h, const char *dir, int64_t *ret, struct why *reterr);
     err_t (*xfs_grow)(struct host *h, const char *dir, int64_t bytes, struct why *reterr);

@@ -28,7 +28,7 @@ struct guarded_volume {
     struct list node;
     char *dir, *image, *data;
     atomic_bool is_stopped;
-    /* Of the thread. */
+    /* Owned by the thread. */
     struct space_growth growth;
     bool has_holes, has_failed;
     int64_t reclaimed_ms, reclaimed_at_bytes; /* the last reclaim, and the volume's usage then */

@@ -300,7 +300,7 @@ static void unblocked_at_end_of_turn(struct loop_task *t)
     resume_appends(container_of(t, struct produce, unblocked));
 }
 
-/* Whatever became of the partition, it is looked at anew. */
+/* The error is ignored, because the partition is checked again. */
 static void unblocked(struct append_wait *w, int16_t error)
 {
     struct produce *p = container_of(w, struct produce, blocked);

@@ -48,7 +48,7 @@ static struct request_slot *open_pop(struct conn *c)
     return s;
 }
 
-/* Of a request that stays open. */
+/* Adds the arena of a request that stays open to the backlog. */
 static void count_arena(struct conn *c, struct request_slot *s)
 {
     if (s->arena.used <= BACKLOG_FREE_BYTES || s->arena.used == s->counted)

@@ -123,8 +123,8 @@ uint32_t listener_connections(const struct listener *l);
 void *request_decode(struct request *r, const struct kf_schema *s, size_t bytes);
 #define REQUEST_DECODE(r, name) \
     ((struct name *)request_decode((r), &name##_schema, sizeof(struct name)))
-/* Of a request past the limits of its API (api/kafka/request_limits.h): answers it, or closes the
- * connection. */
+/* Refuses a request that exceeds the limits of its API (api/kafka/request_limits.h): answers it, or closes
+ * the connection. */
 void request_refuse_too_large(struct request *r);
 /* Encodes header and body by the request's version and frees the request. An encoding
  * failure is ours: the connection is closed and the failure logged. */
