@@ -10,7 +10,7 @@
 #define KLAMM_BROKER_GROUP_BEAT_H
 
 #include "broker/group/assignor.h"
-#include "broker/group/consumer.h"
+#include "broker/group/consumer/consumer.h"
 
 struct step;
 struct group_call;

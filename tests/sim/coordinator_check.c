@@ -5,8 +5,8 @@
 #include "api/kafka/msg/offset_fetch.h"
 #include "api/kafka/msg/share_group_heartbeat.h"
 #include "api/kafka/msg/streams_group_heartbeat.h"
+#include "broker/group/classic/subscription.h"
 #include "broker/group/group_internal.h"
-#include "broker/group/subscription.h"
 #include "tests/sim/coordinator.h"
 #include "tests/sim/coordinator_sets.h"
 

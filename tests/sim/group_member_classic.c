@@ -4,7 +4,7 @@
 #include "api/kafka/msg/join_group.h"
 #include "api/kafka/msg/leave_group.h"
 #include "api/kafka/msg/sync_group.h"
-#include "broker/group/subscription.h"
+#include "broker/group/classic/subscription.h"
 #include "common/invariant.h"
 #include "tests/sim/coordinator.h"
 #include "tests/sim/coordinator_sets.h"

@@ -190,26 +190,26 @@ mutant fenced-but-in-the-isr cluster_sim 100000 $brokers \
     '/^static void fence(/,/^}/s/change_remove_broker(k, b->id, false);//'
 
 beat=broker/group/beat.c
-offset_commit=broker/group/offset_commit.c
+offset_commit=broker/group/offsets/offset_commit.c
 mutant gives-what-another-has group_sim 5000 $beat \
     's/t->partitions\[k\]) != -1 \&\&/t->partitions[k]) == -2 \&\&/'
 mutant gives-before-it-is-given-up group_sim 5000 $beat \
     's/if (revoked.n \&\& still_has(b, \&revoked))/if (false)/'
 mutant takes-over-without-a-record group_sim 70/5000 $beat \
     's/if (!b->m) .*/if (!before(b))/; s/p = \&b->m->now;/p = \&before(b)->now;/'
-mutant forgets-topics-that-grew group_sim 202/20000 broker/group/consumer_time.c \
+mutant forgets-topics-that-grew group_sim 202/20000 broker/group/consumer/consumer_time.c \
     's/if (written)$/if (true)/'
-mutant takes-the-converted-for-assigned group_sim 939/5000 broker/group/consumer_migrate.c \
+mutant takes-the-converted-for-assigned group_sim 939/5000 broker/group/consumer/consumer_migrate.c \
     's/consumer_put_epoch(s->out, group->id, c->generation, 0);/{ struct consumer_info t = { 0 }; t.topics = all->infos[0].topics; t.topics_n = all->infos[0].topics_n; consumer_put_epoch(s->out, group->id, c->generation, consumer_hash(s, \&consumer_none, NULL, \&t)); }/'
-rare keeps-who-was-out broker/group/consumer_test broker/group/consumer_classic.c \
+rare keeps-who-was-out broker/group/consumer/consumer_test broker/group/consumer/consumer_classic.c \
     's/return !b->m \&\& !b->replaced \&\& q->member_id.n.*/return false;/'
 mutant answers-before-it-is-replicated group_sim 5000 broker/group/groups.c \
     's/call->required = call->failed ? call->required : end;/call->required = -1;/'
-mutant a-lost-answer-is-not-told-again group_sim 76/5000 broker/group/streams_heartbeat.c \
+mutant a-lost-answer-is-not-told-again group_sim 76/5000 broker/group/streams/streams_heartbeat.c \
     '/^static bool must_hear_again/,/^}/s/if (!b->m || !b->owned)/if (true)/'
-rare any-generation-commits broker/group/classic_test $offset_commit \
+rare any-generation-commits broker/group/classic/classic_test $offset_commit \
     's/if (q->generation_id_or_member_epoch != c->generation)/if (false)/'
-rare any-member-epoch-commits broker/group/consumer_test $offset_commit \
+rare any-member-epoch-commits broker/group/consumer/consumer_test $offset_commit \
     's/epoch < m->now.epoch \&\& is_owned_since(s, m, q, call)/true/'
 
 decide=broker/txn/decide.c
@@ -236,8 +236,8 @@ rare takes-old-epochs broker/replica/producer_state_test $producers 's/if (p \&\
 mutant takes-a-batch-twice txn_sim 5000 $producers \
     's/if (b->first_sequence < 0)$/if (true)/; /^static bool follows/,/^}/s/return b->first_sequence == .*/return true;/; /^enum producer_verdict producer_decide/,/^}/s/if (old)/if (false)/'
 mutant stable-before-it-is-replicated txn_sim 5000 $producers 's/if (t->last >= high_watermark)/if (false)/'
-mutant aborted-offsets-count txn_sim 5000 broker/group/txn_offsets.c 's/if (commit)$/if (true)/'
-rare offsets-are-told-before-they-are-stable broker/group/txn_offsets_test broker/group/offset_fetch.c \
+mutant aborted-offsets-count txn_sim 5000 broker/group/offsets/txn_offsets.c 's/if (commit)$/if (true)/'
+rare offsets-are-told-before-they-are-stable broker/group/offsets/txn_offsets_test broker/group/offsets/offset_fetch.c \
     's/if (!call->stable)/if (true)/'
 
 share_write=broker/share/share_write.c
@@ -267,7 +267,7 @@ mutant alters-a-group-twice share_sim 992/10000 $share_states \
     's/if (known \&\& (start == -1 || .*/if (known \&\& start == -1)/'
 mutant any-state-epoch-writes share_sim 888/5000 $share_states \
     '/^static struct share_decision write_refusal/,/^}/s/w->state_epoch != -1 \&\& w->state_epoch < known->state_epoch/false/'
-share_beat=broker/group/share_heartbeat.c
+share_beat=broker/group/share/share_heartbeat.c
 mutant does-not-say-again-what-a-member-has share_sim 394/5000 $share_beat \
     's/missed_one(b, q) ||/false ||/'
 mutant never-asks-again share_sim 5000 $share_beat \
