@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "common/mem.h"
-#include "common/metrics_node.h"
-#include "common/metrics_process.h"
-#include "common/scrape.h"
+#include "common/metrics/metrics_node.h"
+#include "common/metrics/metrics_process.h"
+#include "common/metrics/scrape.h"
 
 bool self_parse(struct self *s, const char *text)
 {

@@ -5,8 +5,8 @@
 
 #include "common/fs.h"
 #include "common/log.h"
-#include "common/metrics_node.h"
-#include "common/scrape.h"
+#include "common/metrics/metrics_node.h"
+#include "common/metrics/scrape.h"
 
 enum { FILE_BYTES_MAX = 4096 };
 

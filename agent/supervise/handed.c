@@ -4,7 +4,7 @@
 
 #include "api/agent/messages.h"
 #include "common/fs.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 static bool says(const char *path, struct slice text)
 {

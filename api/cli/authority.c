@@ -5,7 +5,7 @@
 #include "api/cli/cli.h"
 #include "api/cli/print.h"
 #include "common/fs.h"
-#include "common/tls_store.h"
+#include "common/tls/tls_store.h"
 
 enum { FILE_BYTES_MAX = 512 * 1024, DER_SEQUENCE = 0x30 };
 

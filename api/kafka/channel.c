@@ -14,7 +14,7 @@
 #include "api/kafka/routes.h"
 #include "common/invariant.h"
 #include "common/limits.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000 };
 

@@ -3,7 +3,7 @@
 #include <pthread.h>
 
 #include "common/mem.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 struct kf_security {
     struct sasl_login *login;

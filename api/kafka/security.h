@@ -18,7 +18,7 @@ struct kf_security *kf_security_new(void);
 /* After its channels. NULL is fine; returns NULL. */
 struct kf_security *kf_security_free(struct kf_security *s);
 
-/* TLS (common/tls.h); `c` is counted. `check_host`: a node's certificate must name the host dialled. */
+/* TLS (common/tls/tls.h); `c` is counted. `check_host`: a node's certificate must name the host dialled. */
 void kf_security_set_tls(struct kf_security *s, SSL_CTX *c, bool check_host);
 /* Who logs in; `l` is counted. Before the first channel. */
 void kf_security_set_login(struct kf_security *s, struct sasl_login *l);

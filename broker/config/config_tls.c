@@ -8,9 +8,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/dn.h"
 #include "common/fs.h"
-#include "common/tls.h"
+#include "common/tls/dn.h"
+#include "common/tls/tls.h"
 
 enum { NAME_BYTES = 320 };
 

@@ -1,4 +1,4 @@
-/* config_tls - what ssl.* says of one listener, as contexts for common/tls.h.
+/* config_tls - what ssl.* says of one listener, as contexts for common/tls/tls.h.
  *
  * `listener.name.NAME.ssl.x` goes before `ssl.x`, a record before the file (KIP-226). Keystores and
  * truststores are read from their files here, each time anew. */

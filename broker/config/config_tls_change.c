@@ -4,8 +4,8 @@
 #include <arpa/inet.h>
 #include <openssl/x509v3.h>
 
-#include "common/dn.h"
-#include "common/tls_store.h"
+#include "common/tls/dn.h"
+#include "common/tls/tls_store.h"
 
 struct change {
     const char *listener;

@@ -6,7 +6,7 @@
 #include "common/clock.h"
 #include "common/limits.h"
 #include "common/log.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 enum { HAND_OVER_LOOK_MS = 10, HAND_OVER_LOOKS_MAX = 50 };
 

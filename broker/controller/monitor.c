@@ -3,7 +3,7 @@
 #include "broker/controller/shell_internal.h"
 #include "broker/net/request_counters.h"
 #include "broker/net/request_metrics.h"
-#include "common/metrics_process.h"
+#include "common/metrics/metrics_process.h"
 
 static void put_partitions(const struct controller *c, struct metrics *m)
 {

@@ -5,7 +5,7 @@
 #include "broker/net/conn_limits.h"
 #include "broker/net/sasl_listener.h"
 #include "common/invariant.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 /* ---- one life ---- */
 

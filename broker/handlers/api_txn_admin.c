@@ -4,12 +4,12 @@
 #include <stdlib.h>
 
 #include "api/kafka/repeats.h"
-#include "broker/server/broker.h"
+#include "broker/coordinator/txn_coordinator.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/request_steps.h"
-#include "broker/coordinator/txn_coordinator.h"
+#include "broker/server/broker.h"
 #include "common/clock.h"
-#include "common/regex.h"
+#include "common/regex/regex.h"
 
 enum { PATTERN_BYTES_MAX = 4096 };
 

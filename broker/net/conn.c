@@ -10,7 +10,7 @@
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 enum {
     SIZE_BYTES = 4,

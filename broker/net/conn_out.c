@@ -8,7 +8,7 @@
 #include "broker/net/throttle_field.h"
 #include "common/invariant.h"
 #include "common/log.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 enum {
     FRAME_SIZE = 4,

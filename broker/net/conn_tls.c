@@ -4,7 +4,7 @@
 #include "broker/config/principal_rules.h"
 #include "broker/net/conn.h"
 #include "common/log.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 static void tell_way(struct listener *l, SSL *tls)
 {

@@ -12,7 +12,7 @@
 #include "broker/log/log.h"
 #include "broker/net/listener.h"
 #include "common/clock.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 #include "tests/lib/certificates.h"
 #include "tests/lib/test.h"
 

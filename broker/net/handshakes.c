@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 enum {
     TELL_AGAIN_MS = 60000,

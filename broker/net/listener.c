@@ -12,7 +12,7 @@
 #include "common/invariant.h"
 #include "common/log.h"
 #include "common/net.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 enum {
     BACKLOG = 65535,       /* the kernel has it at net.core.somaxconn; who finds it full waits a second */

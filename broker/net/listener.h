@@ -95,7 +95,7 @@ struct listener_options {
      * User:ANONYMOUS and go to `handle` at once. */
     request_fn greet;
     size_t greet_bytes_max;    /* of a frame until then */
-    SSL_CTX *tls;              /* clients speak TLS (common/tls.h); counted; NULL: plain text */
+    SSL_CTX *tls;              /* clients speak TLS (common/tls/tls.h); counted; NULL: plain text */
     /* Whose a connection with a client certificate is, where nobody greets; NULL: the certificate's
      * name; kept. */
     const struct principal_rules *principal_rules;

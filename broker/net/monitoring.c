@@ -4,7 +4,7 @@
 #include "common/fs.h"
 #include "common/invariant.h"
 #include "common/log.h"
-#include "common/scrape.h"
+#include "common/metrics/scrape.h"
 
 struct monitoring {
     struct monitoring_options o;

@@ -19,7 +19,7 @@
 #define KLAMM_BROKER_NET_MONITORING_H
 
 #include "common/loop.h"
-#include "common/metrics.h"
+#include "common/metrics/metrics.h"
 
 enum { MONITORING_LOOK_MS = 1000, MONITORING_BYTES_MAX = 4096 };
 

@@ -2,7 +2,7 @@
 #ifndef KLAMM_BROKER_NET_REQUEST_METRICS_H
 #define KLAMM_BROKER_NET_REQUEST_METRICS_H
 
-#include "common/metrics.h"
+#include "common/metrics/metrics.h"
 
 struct request_counters;
 

@@ -2,12 +2,12 @@
 
 #include <stdio.h>
 
+#include "broker/net/request_counters.h"
+#include "broker/net/request_metrics.h"
 #include "broker/server/broker.h"
 #include "broker/server/leading.h"
 #include "broker/server/replica_status.h"
-#include "broker/net/request_counters.h"
-#include "broker/net/request_metrics.h"
-#include "common/metrics_process.h"
+#include "common/metrics/metrics_process.h"
 
 enum { NUMBER_TEXT = 12 };
 

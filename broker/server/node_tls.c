@@ -3,7 +3,7 @@
 #include "broker/config/config_tls.h"
 #include "broker/config/principal_rules.h"
 #include "common/log.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 enum { LOOK_MS = 10000 };
 

@@ -10,7 +10,7 @@
 #include "broker/server/broker.h"
 #include "broker/server/scrubbing.h"
 #include "common/log.h"
-#include "common/metrics.h"
+#include "common/metrics/metrics.h"
 
 enum { LIST_MAX = 100, DELAY_MS = 200, PROGRESS_MS = 1000, MESSAGE_BYTES = 512 };
 

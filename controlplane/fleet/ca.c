@@ -10,7 +10,7 @@
 
 #include "common/fs.h"
 #include "common/invariant.h"
-#include "common/tls_groups.h"
+#include "common/tls/tls_groups.h"
 #include "controlplane/fleet/x509.h"
 
 /* The authority holds from a time on when there was no klammd: whatever a clock said when it was

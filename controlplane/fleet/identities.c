@@ -8,7 +8,7 @@
 #include "api/rest/security.h"
 #include "common/log.h"
 #include "common/net.h"
-#include "common/tls_store.h"
+#include "common/tls/tls_store.h"
 #include "controlplane/fleet/listeners.h"
 #include "controlplane/fleet/x509.h"
 #include "controlplane/store/sober.h"

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "common/metrics_process.h"
+#include "common/metrics/metrics_process.h"
 #include "controlplane/rest/api.h"
 
 enum { KINDS = 2, SEEN_STATES = SEEN_GONE + 1, NUMBER_TEXT = 12, TYPES_MAX = 64 };

@@ -3,8 +3,8 @@
  * (docs/tls.md). */
 #include <openssl/x509v3.h>
 
-#include "common/dn.h"
 #include "common/log.h"
+#include "common/tls/dn.h"
 #include "controlplane/rest/pca.h"
 #include "controlplane/rest/routes.h"
 

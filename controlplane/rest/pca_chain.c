@@ -2,8 +2,8 @@
 #include <openssl/x509v3.h>
 #include <time.h>
 
-#include "common/dn.h"
 #include "common/invariant.h"
+#include "common/tls/dn.h"
 #include "controlplane/rest/pca_x509.h"
 
 void x509_put_pem(struct buf *b, X509 *certificate)

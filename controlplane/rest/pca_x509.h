@@ -13,7 +13,7 @@
 
 #include "common/buf.h"
 #include "common/err.h"
-#include "common/tls_store.h"
+#include "common/tls/tls_store.h"
 
 /* --- keys and algorithms (pca_x509.c) --- */
 

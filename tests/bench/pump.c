@@ -16,7 +16,7 @@
 #include "api/kafka/msg/produce.h"
 #include "common/clock.h"
 #include "common/fs.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 #include "tests/bench/client.h"
 
 enum { BATCH_BYTES = 256 * 1024, UNDER_WAY = 2, PARTITIONS_MAX = 64, VERSION = 9 };

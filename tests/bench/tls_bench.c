@@ -19,7 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 static double cpu_us(void)
 {

@@ -1,7 +1,7 @@
 /* Any bytes as each of the kernel's texts that a node's metrics are read from: within bounds, and
  * what comes out is lines of text. The first byte chooses the text. */
 #include "common/invariant.h"
-#include "common/metrics_node.h"
+#include "common/metrics/metrics_node.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -1,7 +1,7 @@
 /* Any bytes as the head of a scrape, as they arrive: an answer that stands does not change with
  * what comes behind it. */
 #include "common/invariant.h"
-#include "common/scrape.h"
+#include "common/metrics/scrape.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -5,7 +5,7 @@
 #include <openssl/types.h>
 
 #include "common/mem.h"
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 struct certificate {
     EVP_PKEY *key;

@@ -2,7 +2,7 @@
 
 #include "broker/group/beat.h"
 #include "broker/group/group_internal.h"
-#include "common/regex.h"
+#include "common/regex/regex.h"
 
 enum { CLIENT_MAKES_ID_SINCE = 1, NOT_GIVEN = -1 };
 

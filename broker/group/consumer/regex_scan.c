@@ -1,6 +1,6 @@
 #include "broker/group/consumer/regex_scan.h"
 
-#include "common/regex.h"
+#include "common/regex/regex.h"
 
 bool regex_scan_continue(struct regex_scan *s, struct str pattern, const struct image *image, size_t *work,
                          size_t work_max)

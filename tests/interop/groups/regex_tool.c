@@ -1,7 +1,7 @@
 /* Reads an expression a line; "ok" and a bit for each name of the command line, or "bad" and why. */
 #include <stdio.h>
 
-#include "common/regex.h"
+#include "common/regex/regex.h"
 
 enum { LINE_MAX_BYTES = 4096 };
 

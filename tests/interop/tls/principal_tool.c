@@ -7,7 +7,7 @@
 #include <openssl/x509.h>
 
 #include "broker/config/principal_rules.h"
-#include "common/dn.h"
+#include "common/tls/dn.h"
 
 static void print_name(const char *base64)
 {

@@ -1,4 +1,4 @@
-#include "common/tls.h"
+#include "common/tls/tls.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -8,9 +8,9 @@
 #include <sys/epoll.h>
 
 #include "common/buf.h"
-#include "common/dn.h"
 #include "common/net.h"
-#include "common/tls_groups.h"
+#include "common/tls/dn.h"
+#include "common/tls/tls_groups.h"
 
 enum {
     RECORD_BYTES_MAX = 16384,      /* RFC 8446, 5.1 */

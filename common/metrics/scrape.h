@@ -10,11 +10,11 @@
  *
  * No TLS and no keep-alive, as with the exporters that stand behind MSK's open monitoring. Owned by
  * one loop; never blocks. */
-#ifndef KLAMM_COMMON_SCRAPE_H
-#define KLAMM_COMMON_SCRAPE_H
+#ifndef KLAMM_COMMON_METRICS_SCRAPE_H
+#define KLAMM_COMMON_METRICS_SCRAPE_H
 
 #include "common/loop.h"
-#include "common/metrics.h"
+#include "common/metrics/metrics.h"
 
 enum { SCRAPE_HEAD_MAX = 4096, SCRAPE_CONNS_MAX = 16, SCRAPE_MS = 20000, SCRAPE_FRESH_MS = 1000 };
 

@@ -1,8 +1,8 @@
 /* regex_internal - the program of an expression; for common/regex*.c alone. */
-#ifndef KLAMM_COMMON_REGEX_INTERNAL_H
-#define KLAMM_COMMON_REGEX_INTERNAL_H
+#ifndef KLAMM_COMMON_REGEX_REGEX_INTERNAL_H
+#define KLAMM_COMMON_REGEX_REGEX_INTERNAL_H
 
-#include "common/regex.h"
+#include "common/regex/regex.h"
 
 enum { REGEX_PROGRAM_MAX = 20000, REGEX_DEPTH_MAX = 250 };
 

@@ -9,8 +9,8 @@
  *   M3  past the bound nothing is put any more and `full` is set: half a page is no page
  *
  * Names of families and labels are the caller's literals, [a-zA-Z_][a-zA-Z0-9_]* (asserted). */
-#ifndef KLAMM_COMMON_METRICS_H
-#define KLAMM_COMMON_METRICS_H
+#ifndef KLAMM_COMMON_METRICS_METRICS_H
+#define KLAMM_COMMON_METRICS_METRICS_H
 
 #include "common/buf.h"
 

@@ -6,10 +6,10 @@
  *
  * Of file systems the one with `dir` and those on devices (/dev/...) are looked at: what stands
  * behind a network may not answer. A line that does not read as it should is left out. */
-#ifndef KLAMM_COMMON_METRICS_NODE_H
-#define KLAMM_COMMON_METRICS_NODE_H
+#ifndef KLAMM_COMMON_METRICS_METRICS_NODE_H
+#define KLAMM_COMMON_METRICS_METRICS_NODE_H
 
-#include "common/metrics.h"
+#include "common/metrics/metrics.h"
 
 void metrics_node(struct metrics *m, const char *dir);
 

@@ -1,6 +1,6 @@
 /* Recursive descent over the pattern that emits code as it goes. Jumps are relative and stay
  * within the code of their part, so a part is repeated by copying it. */
-#include "common/regex_internal.h"
+#include "common/regex/regex_internal.h"
 
 #include "common/invariant.h"
 #include "common/mem.h"

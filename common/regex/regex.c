@@ -1,4 +1,4 @@
-#include "common/regex_internal.h"
+#include "common/regex/regex_internal.h"
 
 #include "common/invariant.h"
 #include "common/mem.h"

@@ -1,4 +1,4 @@
-#include "common/scrape.h"
+#include "common/metrics/scrape.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

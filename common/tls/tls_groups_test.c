@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/tls.h"
+#include "common/tls/tls.h"
 #include "tests/lib/certificates.h"
 #include "tests/lib/test.h"
 

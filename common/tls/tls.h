@@ -4,8 +4,8 @@
  * A context is immutable and counted by OpenSSL: a connection keeps the one that it began with.
  * Whoever uses connections has SIGPIPE blocked or ignored. Contexts are for any thread, a
  * connection is for one at a time. */
-#ifndef KLAMM_COMMON_TLS_H
-#define KLAMM_COMMON_TLS_H
+#ifndef KLAMM_COMMON_TLS_TLS_H
+#define KLAMM_COMMON_TLS_TLS_H
 
 #include <openssl/types.h>
 #include <stdbool.h>
@@ -13,7 +13,7 @@
 #include <sys/types.h>
 
 #include "common/err.h"
-#include "common/tls_store.h"
+#include "common/tls/tls_store.h"
 
 enum tls_peer { TLS_PEER_NONE, TLS_PEER_REQUESTED, TLS_PEER_REQUIRED };
 

@@ -1,9 +1,9 @@
-#include "common/tls_store.h"
+#include "common/tls/tls_store.h"
 
 #include <openssl/x509.h>
 
 #include "common/buf.h"
-#include "common/dn.h"
+#include "common/tls/dn.h"
 #include "tests/lib/certificates.h"
 #include "tests/lib/test.h"
 

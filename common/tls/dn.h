@@ -2,8 +2,8 @@
  *
  * Kafka's principals, mapping rules and ACLs are written against this text, so it is Java's to the
  * letter: nine keywords, other attributes as an OID with the value in hex ("2.5.4.5=#1303313233"). */
-#ifndef KLAMM_COMMON_DN_H
-#define KLAMM_COMMON_DN_H
+#ifndef KLAMM_COMMON_TLS_DN_H
+#define KLAMM_COMMON_TLS_DN_H
 
 #include <openssl/types.h>
 

@@ -2,8 +2,8 @@
  *
  * A keystore has a private key and its certificate, with those that signed it behind it in order,
  * however they stood in the file. A truststore has certificates alone. Pure: bytes in. */
-#ifndef KLAMM_COMMON_TLS_STORE_H
-#define KLAMM_COMMON_TLS_STORE_H
+#ifndef KLAMM_COMMON_TLS_TLS_STORE_H
+#define KLAMM_COMMON_TLS_TLS_STORE_H
 
 #include <openssl/types.h>
 

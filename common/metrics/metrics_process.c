@@ -1,4 +1,4 @@
-#include "common/metrics_process.h"
+#include "common/metrics/metrics_process.h"
 
 #include <stdio.h>
 #include <stdlib.h>

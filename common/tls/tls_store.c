@@ -1,4 +1,4 @@
-#include "common/tls_store.h"
+#include "common/tls/tls_store.h"
 
 #include <ctype.h>
 #include <openssl/err.h>
@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "common/buf.h"
-#include "common/dn.h"
 #include "common/endian.h"
+#include "common/tls/dn.h"
 
 enum { LINE_BYTES = 64, JKS_MAGIC = 0xfeedfeed, JCEKS_MAGIC = 0xcececece };
 

@@ -4,8 +4,8 @@
  * prefer it (a machine's openssl.cnf may say so) sends its share for no other. Where it knows a cheap
  * group too it is asked for that one: a round trip more, and 2,000 clients that come at once are served
  * in seconds. What the machine's OpenSSL does not allow stays out; hybrids with ML-KEM go first. */
-#ifndef KLAMM_COMMON_TLS_GROUPS_H
-#define KLAMM_COMMON_TLS_GROUPS_H
+#ifndef KLAMM_COMMON_TLS_TLS_GROUPS_H
+#define KLAMM_COMMON_TLS_TLS_GROUPS_H
 
 #include <openssl/types.h>
 #include <stdbool.h>

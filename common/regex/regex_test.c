@@ -1,4 +1,4 @@
-#include "common/regex.h"
+#include "common/regex/regex.h"
 
 #include "common/mem.h"
 #include "tests/lib/test.h"

@@ -1,4 +1,4 @@
-#include "common/scrape.h"
+#include "common/metrics/scrape.h"
 
 #include <errno.h>
 #include <netdb.h>

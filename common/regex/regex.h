@@ -7,8 +7,8 @@
  *
  *   x y   x|y   x* x+ x? x{n,m} (lazy too)   (x) (?:x) (?i:x) (?P<n>x) (?<n>x)   . [a-z] [^a-z]
  *   \d \w \s \pL \p{Greek} [[:alpha:]]   ^ $ \A \z \b \B   \Q...\E   \t \x41 \x{41} \101 */
-#ifndef KLAMM_COMMON_REGEX_H
-#define KLAMM_COMMON_REGEX_H
+#ifndef KLAMM_COMMON_REGEX_REGEX_H
+#define KLAMM_COMMON_REGEX_REGEX_H
 
 #include "common/err.h"
 #include "common/slice.h"

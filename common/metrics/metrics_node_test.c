@@ -1,4 +1,4 @@
-#include "common/metrics_node.h"
+#include "common/metrics/metrics_node.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "common/dn.h"
+#include "common/tls/dn.h"
 
 #include <openssl/objects.h>
 #include <openssl/x509.h>

@@ -1,4 +1,4 @@
-#include "common/tls_groups.h"
+#include "common/tls/tls_groups.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
