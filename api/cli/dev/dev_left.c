@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 #include "common/clock.h"
 #include "common/fs.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 #include "api/kafka/batch.h"
 #include "api/kafka/client.h"
 #include "api/kafka/msg/metadata.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 #include "common/fs.h"
 
 enum { FILE_BYTES_MAX = 4096 };

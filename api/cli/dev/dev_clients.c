@@ -3,7 +3,7 @@
 #include <openssl/pkcs12.h>
 #include <stdio.h>
 
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 #include "common/fs.h"
 #include "common/rng.h"
 

@@ -13,8 +13,8 @@
  *
  * Children die with their parent (PR_SET_PDEATHSIG): kill -9 of `klamm dev` stops everything too. A
  * child that dies is started again. */
-#ifndef KLAMM_API_CLI_DEV_H
-#define KLAMM_API_CLI_DEV_H
+#ifndef KLAMM_API_CLI_DEV_DEV_H
+#define KLAMM_API_CLI_DEV_DEV_H
 
 #include <signal.h>
 #include <sys/types.h>

@@ -1,4 +1,4 @@
-#include "api/cli/load.h"
+#include "api/cli/dev/load.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -3,8 +3,8 @@
  *
  * A gap is the time between two acknowledgements of one partition: what somebody who writes to it has
  * waited. */
-#ifndef KLAMM_API_CLI_LOAD_H
-#define KLAMM_API_CLI_LOAD_H
+#ifndef KLAMM_API_CLI_DEV_LOAD_H
+#define KLAMM_API_CLI_DEV_LOAD_H
 
 #include <stdint.h>
 

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 #include "common/clock.h"
 #include "common/fs.h"
 

@@ -1,4 +1,4 @@
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 
 #include <poll.h>
 #include <stdio.h>

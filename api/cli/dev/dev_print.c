@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 
 static void print_aws(const struct dev *d)
 {

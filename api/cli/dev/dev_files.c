@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "api/cli/dev.h"
+#include "api/cli/dev/dev.h"
 #include "common/fs.h"
 #include "common/rng.h"
 

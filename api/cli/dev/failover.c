@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "api/cli/dev.h"
-#include "api/cli/load.h"
+#include "api/cli/dev/dev.h"
+#include "api/cli/dev/load.h"
 #include "api/kafka/client.h"
 #include "api/kafka/msg/metadata.h"
 #include "common/clock.h"
