@@ -193,7 +193,7 @@ install: ## PREFIX=/usr/local DESTDIR= TERRAFORM=yes: programs, manual pages, co
 	@[ "$(TERRAFORM)" = no ] || { $(MAKE) --no-print-directory terraform && scripts/provider.sh install "$(DESTDIR)$(PREFIX)"; }
 
 # CGO_ENABLED=0: one file that runs on any Linux.
-terraform: ## the Terraform provider, in build/terraform (docs/terraform.md)
+terraform: ## the Terraform provider, in build/terraform (docs/guides/terraform.md)
 	@scripts/deps.sh terraform
 	@scripts/provider.sh build
 

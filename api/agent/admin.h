@@ -23,7 +23,7 @@
  *
  * Lists come in an order of their own: `last` is the key of the last item of a page, and `after` of
  * the next. ACLs, entities and all else have the members that the REST API tells
- * (docs/klamm-api.md): klammd checks what comes in, the agent speaks Kafka. */
+ * (docs/reference/klamm-api.md): klammd checks what comes in, the agent speaks Kafka. */
 #ifndef KLAMM_API_AGENT_ADMIN_H
 #define KLAMM_API_AGENT_ADMIN_H
 

@@ -45,7 +45,7 @@ DEFINE_OWNED(rest_client)
 const char *rest_client_endpoint(const struct rest_client *c);
 
 /* From here on every call that may change something asks for its plan alone: the answer is that
- * (docs/dry-run.md). */
+ * (docs/guides/dry-run.md). */
 void rest_client_dry(struct rest_client *c, bool dry);
 
 /* `target` is path and query as on the request line; `body` may be NULL. On success `*ret` is the

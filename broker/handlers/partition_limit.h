@@ -1,4 +1,5 @@
-/* partition_limit - bounds the partitions of one Produce or Fetch request (docs/request-limits.md). */
+/* partition_limit - bounds the partitions of one Produce or Fetch request.
+ * See docs/reference/request-limits.md. */
 #ifndef KLAMM_BROKER_HANDLERS_PARTITION_LIMIT_H
 #define KLAMM_BROKER_HANDLERS_PARTITION_LIMIT_H
 

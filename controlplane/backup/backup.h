@@ -1,5 +1,5 @@
 /* backup - `klammd backup` and `klammd restore`: all that a lost klammd needs to be there again, in one
- * sealed file (sealed.h, contents.h). docs/backup.md is for who uses them.
+ * sealed file (sealed.h, contents.h). docs/guides/backup.md is for who uses them.
  *
  *   B1  a backup is whole, read back from the disk, and under its name, or there is none: the one before
  *       stays

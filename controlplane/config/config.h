@@ -1,4 +1,4 @@
-/* config - klammd.yaml, read and checked; docs/klammd-yaml.md tells every key.
+/* config - klammd.yaml, read and checked; docs/reference/klammd-yaml.md tells every key.
  *
  * An unknown key is refused: a misspelt one must not be taken for a default. */
 #ifndef KLAMM_CONTROLPLANE_CONFIG_CONFIG_H

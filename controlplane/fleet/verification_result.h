@@ -1,4 +1,4 @@
-/* verification_result - sums up the brokers' parts of a verification (docs/klamm-api.md). Pure. */
+/* verification_result - sums up the brokers' parts of a verification (docs/reference/klamm-api.md). Pure. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_VERIFICATION_RESULT_H
 #define KLAMM_CONTROLPLANE_FLEET_VERIFICATION_RESULT_H
 

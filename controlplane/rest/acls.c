@@ -1,4 +1,4 @@
-/* ACLs of a cluster: klamm's own calls, for MSK has none. docs/klamm-api.md. */
+/* ACLs of a cluster: klamm's own calls, for MSK has none. docs/reference/klamm-api.md. */
 #include "api/kafka/acl_names.h"
 #include "common/net.h"
 #include "controlplane/rest/admin.h"

@@ -1,4 +1,4 @@
-/* klamm's own call that ends an operation under way (docs/operations.md). MSK has none for it. */
+/* klamm's own call that ends an operation under way (docs/guides/operations.md). MSK has none for it. */
 #include "common/log.h"
 #include "controlplane/rest/routes.h"
 #include "controlplane/rest/shape.h"

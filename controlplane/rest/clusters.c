@@ -100,7 +100,7 @@ static void check_configuration(struct call *c, const json_t *provisioned)
         (void)configuration_exists(c, info);
 }
 
-/* Which key is said to encrypt the volumes; klamm keeps and tells its name (docs/security.md). */
+/* Which key is said to encrypt the volumes; klamm keeps and tells its name. */
 static void check_key(struct call *c, json_t *spec)
 {
     json_t *at_rest = json_object_get(json_object_get(spec, "encryptionInfo"), "encryptionAtRest");

@@ -1,4 +1,4 @@
-/* Groups of consumers: klamm's own calls, for MSK has none. docs/klamm-api.md. */
+/* Groups of consumers: klamm's own calls, for MSK has none. docs/reference/klamm-api.md. */
 #include "common/word.h"
 #include "controlplane/rest/admin.h"
 #include "controlplane/rest/routes.h"

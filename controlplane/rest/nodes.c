@@ -1,4 +1,4 @@
-/* klamm's own calls: the nodes that agents run on (docs/nodes.md). MSK's ListNodes means brokers. */
+/* klamm's own calls: the nodes that agents run on (docs/guides/nodes.md). MSK's ListNodes means brokers. */
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/rest/routes.h"

@@ -1,4 +1,4 @@
-/* Client quotas of a cluster: klamm's own calls, for MSK has none. docs/klamm-api.md. */
+/* Client quotas of a cluster: klamm's own calls, for MSK has none. docs/reference/klamm-api.md. */
 #include "controlplane/rest/admin.h"
 #include "controlplane/rest/routes.h"
 

@@ -1,4 +1,4 @@
-/* klamm's own calls: how a cluster's partitions move (docs/rebalance.md). MSK has none for it. */
+/* klamm's own calls: how a cluster's partitions move (docs/guides/rebalance.md). MSK has none for it. */
 #include "controlplane/fleet/rebalance.h"
 #include "api/agent/rebalance.h"
 #include "common/log.h"

@@ -1,4 +1,4 @@
-/* A look at a topic's records: klamm's own call. docs/klamm-api.md.
+/* A look at a topic's records: klamm's own call. docs/reference/klamm-api.md.
  *
  * They are nobody's business who runs a cluster: the keys of klammd.yaml may everything else, but
  * this only when that file says so. Users and roles need the permission. */

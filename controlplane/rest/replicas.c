@@ -1,4 +1,4 @@
-/* Another number of replicas for a topic: klamm's own call, for MSK has none. docs/klamm-api.md. */
+/* Another number of replicas for a topic: klamm's own call, for MSK has none. docs/reference/klamm-api.md. */
 #include "controlplane/rest/admin.h"
 #include "controlplane/rest/routes.h"
 

@@ -79,7 +79,7 @@ static const struct route routes[] = {
     { "UpdateSecurity", "PATCH", "/v1/clusters/{}/security", rest_update_security },
     { "UpdateStorage", "PUT", "/v1/clusters/{}/storage", rest_update_storage },
     { "UpdateTopic", "PUT", "/v1/clusters/{}/topics/{}", rest_update_topic },
-    /* klamm's own, for what AWS shows nobody: the nodes that agents run on. docs/nodes.md. */
+    /* klamm's own, for what AWS shows nobody: the nodes that agents run on. docs/guides/nodes.md. */
     { "KlammListNodes", "GET", "/klamm/v1/nodes", rest_klamm_list_nodes },
     { "KlammListSubnets", "GET", "/klamm/v1/subnets", rest_klamm_list_subnets },
     { "KlammListInstanceTypes", "GET", "/klamm/v1/instance-types", rest_klamm_list_instance_types },
@@ -87,33 +87,33 @@ static const struct route routes[] = {
     { "KlammListHealth", "GET", "/klamm/v1/health", rest_klamm_list_health },
     { "KlammDescribeFigures", "GET", "/klamm/v1/clusters/{}/figures", rest_klamm_describe_figures },
     { "KlammListEvents", "GET", "/klamm/v1/clusters/{}/events", rest_klamm_list_events },
-    /* What is wrong, in words. docs/doctor.md. */
+    /* What is wrong, in words. docs/guides/doctor.md. */
     { "KlammListFindings", "GET", "/klamm/v1/findings", rest_klamm_list_findings },
     /* Before the path that has a node's name there. */
     { "KlammCreateNodeToken", "POST", "/klamm/v1/nodes/token", rest_klamm_create_node_token },
     { "KlammRemoveNode", "DELETE", "/klamm/v1/nodes/{}", rest_klamm_remove_node },
-    /* Certificate authorities that a user brings. docs/terraform.md. */
+    /* Certificate authorities that a user brings. docs/guides/terraform.md. */
     { "KlammImportAuthority", "POST", "/klamm/v1/authorities", rest_klamm_import_authority },
     { "KlammListAuthorities", "GET", "/klamm/v1/authorities", rest_klamm_list_authorities },
     { "KlammDescribeAuthority", "GET", "/klamm/v1/authorities/{}", rest_klamm_describe_authority },
-    /* What the web console needs to begin. docs/console.md. */
+    /* What the web console needs to begin. docs/guides/console.md. */
     { "KlammCreateConsoleLink", "POST", "/klamm/v1/console/links", rest_klamm_create_console_link },
     { "KlammListPermissions", "GET", "/klamm/v1/permissions", rest_klamm_list_permissions },
-    /* Ends an operation under way. docs/operations.md. */
+    /* Ends an operation under way. docs/guides/operations.md. */
     { "KlammCancelOperation", "DELETE", "/klamm/v1/operations/{}", rest_klamm_cancel_operation },
     { "KlammUpdateCluster", "PATCH", "/klamm/v1/clusters/{}", rest_klamm_update_cluster },
     { "KlammRestartCluster", "PUT", "/klamm/v1/clusters/{}/restart", rest_klamm_restart_cluster },
-    /* How a cluster's partitions move. docs/rebalance.md. */
+    /* How a cluster's partitions move. docs/guides/rebalance.md. */
     { "KlammRebalance", "POST", "/klamm/v1/clusters/{}/rebalance", rest_klamm_rebalance },
     { "KlammDescribeRebalance", "GET", "/klamm/v1/clusters/{}/rebalance",
       rest_klamm_describe_rebalance },
     { "KlammCancelRebalance", "DELETE", "/klamm/v1/clusters/{}/rebalance",
       rest_klamm_cancel_rebalance },
-    /* Checks and compares all replicas. docs/repair.md. */
+    /* Checks and compares all replicas. docs/guides/repair.md. */
     { "KlammVerifyCluster", "POST", "/klamm/v1/clusters/{}/verification", rest_klamm_verify_cluster },
     { "KlammDescribeVerification", "GET", "/klamm/v1/clusters/{}/verification",
       rest_klamm_describe_verification },
-    /* What MSK leaves to Kafka's tools. docs/klamm-api.md. */
+    /* What MSK leaves to Kafka's tools. docs/reference/klamm-api.md. */
     { "KlammListAcls", "GET", "/klamm/v1/clusters/{}/acls", rest_klamm_list_acls },
     { "KlammCreateAcls", "POST", "/klamm/v1/clusters/{}/acls", rest_klamm_create_acls },
     { "KlammDeleteAcls", "DELETE", "/klamm/v1/clusters/{}/acls", rest_klamm_delete_acls },

@@ -1,4 +1,4 @@
-/* SCRAM users of a cluster without Secrets Manager: klamm's own calls. docs/klamm-api.md.
+/* SCRAM users of a cluster without Secrets Manager: klamm's own calls. docs/reference/klamm-api.md.
  *
  * They stand among the secrets that are associated with the cluster (scram.h), so brokers have both
  * the same way. Nobody is told a password, and none is kept. */

@@ -1,4 +1,4 @@
-/* klamm's own calls that verify the replicas of a cluster (docs/klamm-api.md). */
+/* klamm's own calls that verify the replicas of a cluster (docs/reference/klamm-api.md). */
 #include "controlplane/fleet/verification.h"
 #include "common/clock.h"
 #include "common/log.h"

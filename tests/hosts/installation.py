@@ -1,4 +1,4 @@
-"""klamm on several hosts, as docs/install.md has it: klammd on one, an agent on each node, clients on another."""
+"""klamm on several hosts, as docs/getting-started/install.md has it: klammd on one, an agent on each node, clients on another."""
 import json
 import re
 import secrets
@@ -70,7 +70,7 @@ class Installation:
         service.start(host, "klamm-agent")
 
     def move_klammd(self, to: Host, backup: bytes, passphrase: str) -> None:
-        """docs/backup.md's five steps, on a host that has klamm's programs."""
+        """docs/guides/backup.md's five steps, on a host that has klamm's programs."""
         old = self.control
         to.write("/root/passphrase", passphrase, 0o600)
         to.path("/root/backup").write_bytes(backup)

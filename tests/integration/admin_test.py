@@ -1,4 +1,4 @@
-"""klamm's own routes for what Kafka's tools change (docs/klamm-api.md), on clusters with TLS among their nodes."""
+"""klamm's own routes for what Kafka's tools change (docs/reference/klamm-api.md), on clusters with TLS among their nodes."""
 import json
 import time
 import urllib.error

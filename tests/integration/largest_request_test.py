@@ -3,7 +3,7 @@
     largest_request_test.py Metadata Fetch    all cases of these APIs, with the figures of each
     largest_request_test.py all               the same for every API
 
-The limits are those in docs/request-limits.md. For named APIs, KLAMM_ACLS=allow or deny adds an authorizer, and
+The limits are those in docs/reference/request-limits.md. For named APIs, KLAMM_ACLS=allow or deny adds an authorizer, and
 KLAMM_SHAPES=distinct,long selects cases (see largest_requests.py)."""
 
 import os

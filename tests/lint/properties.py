@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Fails when the tables of properties say of a key that klamm obeys it (USED) and no code reads it, or the reverse, and
-when docs/properties.md does not tell the truth of what is not obeyed."""
+when docs/reference/properties.md does not tell the truth of what is not obeyed."""
 import fnmatch
 import re
 import subprocess
@@ -33,15 +33,15 @@ def table(name):
 
 
 def told(rows):
-    """What docs/properties.md says is not obeyed and is, or does not say."""
-    text = (ROOT / "docs/properties.md").read_text()
+    """What docs/reference/properties.md says is not obeyed and is, or does not say."""
+    text = (ROOT / "docs/reference/properties.md").read_text()
     sections = [text.split(f"\n## {name}\n")[1].split("\n## ")[0].split("\nOf topics:")[0]
                 for name in ("Classes", "Taken and not obeyed")]
     patterns = [p for p in re.findall(r"`([^`]+)`", " ".join(sections)) if "." in p]
     ignored = {key for key, (marked, _) in rows.items() if not marked}
-    bad = [f"docs/properties.md does not say that {key} is not obeyed" for key in sorted(ignored)
+    bad = [f"docs/reference/properties.md does not say that {key} is not obeyed" for key in sorted(ignored)
            if not any(fnmatch.fnmatchcase(key, p) for p in patterns)]
-    return bad + [f"docs/properties.md: {p} is obeyed, or no property" for p in patterns
+    return bad + [f"docs/reference/properties.md: {p} is obeyed, or no property" for p in patterns
                   if p != "replica.selector.class" and not fnmatch.filter(ignored, p)]
 
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# klamm's packages under a real systemd: a Debian 12 in a virtual machine, set up as docs/install.md says.
+# klamm's packages under a real systemd: a Debian 12 in a virtual machine, set up as docs/getting-started/install.md says.
 #
 #   tests/systemd/run.sh          (programs of KLAMM_BUILD, default build/debug)
 # The machine goes through inside.sh twice, with a reboot between. Needs root to make its disk; without

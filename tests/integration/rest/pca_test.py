@@ -409,8 +409,8 @@ def test_no_key_stands_in_the_store_and_all_is_there_after_a_crash():
 
 
 def test_the_manual_s_commands_give_alice_a_certificate():
-    """Those of docs/certificates.md, by the AWS CLI."""
-    with open("docs/certificates.md") as f:
+    """Those of docs/guides/certificates.md, by the AWS CLI."""
+    with open("docs/guides/certificates.md") as f:
         script = f.read().split("```\n")[1]
     k = rest_test.K
     env = {**{n: v for n, v in os.environ.items() if not n.startswith("AWS_")}, "AWS_ENDPOINT_URL": k.endpoint, "AWS_ACCESS_KEY_ID": KEY,

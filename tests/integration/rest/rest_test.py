@@ -1066,7 +1066,7 @@ def test_a_dry_run_answers_with_the_plan_and_does_nothing():
     status, plan = dry("DELETE", path + "/topics/t")
     assert status == 400 and "DeleteTopic has no dry run" in plan["message"], plan
     assert store() == before and [len(a.wanted) for a in K.agents] == launched
-    # boto3, as docs/dry-run.md has it
+    # boto3, as docs/guides/dry-run.md has it
     planned = client()
     planned.meta.events.unregister("before-parse.kafka", judge)
     planned.meta.events.register("before-call.kafka",

@@ -1,4 +1,4 @@
-# Every resource of docs/terraform.md. `step` 1 changes all that can be changed in place.
+# Every resource of docs/guides/terraform.md. `step` 1 changes all that can be changed in place.
 terraform {
   required_providers {
     aws = { source = "hashicorp/aws" }
