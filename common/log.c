@@ -33,20 +33,6 @@ const char *log_level_name(enum log_level level)
     return names[level];
 }
 
-bool log_level_parse(struct str text, enum log_level *ret)
-{
-    static const char *const words[] = {
-        [LOG_DEBUG] = "debug", [LOG_INFO] = "info", [LOG_WARN] = "warn", [LOG_ERROR] = "error"
-    };
-
-    for (int i = LOG_DEBUG; i <= LOG_ERROR; i++)
-        if (str_is(text, words[i])) {
-            *ret = (enum log_level)i;
-            return true;
-        }
-    return false;
-}
-
 bool log_format_from_environment(void)
 {
     const char *wanted = getenv("KLAMM_LOG");

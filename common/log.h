@@ -20,8 +20,6 @@ enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
 void log_level_set(enum log_level level);
 enum log_level log_level_now(void);
 const char *log_level_name(enum log_level level); /* as in the lines */
-/* "debug", "info", "warn", "error"; false for anything else. */
-bool log_level_parse(struct str text, enum log_level *ret);
 /* KLAMM_LOG of the environment: "json", or "text" and absent for lines as above. False for anything else,
  * which is said in the log. For main, before any thread. */
 bool log_format_from_environment(void);

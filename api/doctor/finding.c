@@ -13,11 +13,6 @@ enum { SUBJECTS_SHOWN = 6 };
 static const char *const severities[FINDING_SEVERITIES] = { "error", "warning", "unknown" };
 static const char *const members[] = { "severity", "check", "subject", "problem", "remedy" };
 
-const char *finding_severity_name(enum finding_severity s)
-{
-    return severities[s];
-}
-
 /* What others have said may stand in it, and no JSON text holds bytes that are no UTF-8. */
 static json_t *text_new(const char *text)
 {

@@ -37,7 +37,6 @@ json_t *findings_sorted(const json_t *all);
 
 /* How many there are of a severity. */
 unsigned findings_count(const json_t *all, enum finding_severity severity);
-const char *finding_severity_name(enum finding_severity s);
 
 /* "1 second", "12 minutes", "3 hours", "40 days": the caller frees. */
 char *finding_span(int64_t ms);

@@ -146,13 +146,6 @@ static struct group_listing list_streams(const struct group *group)
                                    .state = streams_group_state_name(group->streams) };
 }
 
-bool groups_is_share(const struct groups *g, struct str id)
-{
-    const struct group *group = group_find(g, id);
-
-    return group && group->share;
-}
-
 static struct group_listing list_classic(const struct group *group)
 {
     const struct classic *c = group->classic;

@@ -263,8 +263,6 @@ struct group_listing {
     struct str id, protocol_type;
     const char *state, *type;
 };
-/* Whether `id` is a share group. */
-bool groups_is_share(const struct groups *g, struct str id);
 bool groups_list(const struct groups *g, size_t *at, struct group_listing *ret);
 
 size_t groups_n(const struct groups *g);

@@ -105,13 +105,3 @@ bool log_trash_sweep(struct log_trash *t, int64_t now_ms, int count, bool all)
     }
     return true;
 }
-
-int log_trash_count(struct log_trash *t)
-{
-    int n;
-
-    pthread_mutex_lock(&t->lock);
-    n = t->n;
-    pthread_mutex_unlock(&t->lock);
-    return n;
-}

@@ -25,6 +25,5 @@ void log_trash_renamed(struct log_trash *t, const char *from);
 /* Removes up to `count` that are due; true when more are due. `all` disregards the dates:
  * the disk is full. Failures are dropped, the next start finds the files again. */
 bool log_trash_sweep(struct log_trash *t, int64_t now_ms, int count, bool all);
-int log_trash_count(struct log_trash *t);
 
 #endif

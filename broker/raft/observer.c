@@ -437,29 +437,9 @@ struct observer *observer_free(struct observer *o)
     return NULL;
 }
 
-int64_t observer_offset(const struct observer *o)
-{
-    return o->applied;
-}
-
 int64_t observer_current_ms(const struct observer *o)
 {
     return o->current_ms;
-}
-
-int64_t observer_high_watermark(const struct observer *o)
-{
-    return o->high_watermark;
-}
-
-int32_t observer_leader(const struct observer *o)
-{
-    return o->leader;
-}
-
-int32_t observer_epoch(const struct observer *o)
-{
-    return o->epoch;
 }
 
 int16_t observer_kraft_version(const struct observer *o)

@@ -18,7 +18,7 @@
  * when there is room.
  *
  * Works against klamm and Apache Kafka controllers alike. Owned by one loop; the
- * callbacks run on it and may call observer_offset and its kin, never observer_free. */
+ * callbacks run on it and may call the accessors below, never observer_free. */
 #ifndef KLAMM_BROKER_RAFT_OBSERVER_H
 #define KLAMM_BROKER_RAFT_OBSERVER_H
 
@@ -89,13 +89,9 @@ err_t observer_new(const struct observer_options *o, struct observer **ret, stru
 struct observer *observer_free(struct observer *o);
 DEFINE_OWNED(observer)
 
-int64_t observer_offset(const struct observer *o);         /* next offset to hand over */
-int64_t observer_high_watermark(const struct observer *o); /* -1 unknown */
 /* When (loop_now_ms) the last fetch was sent whose answer left out nothing that its leader knew to be
  * committed: of what it had committed before nothing is missing here. INT64_MIN: never yet. */
 int64_t observer_current_ms(const struct observer *o);
-int32_t observer_leader(const struct observer *o);         /* -1 unknown */
-int32_t observer_epoch(const struct observer *o);
 /* The finalized kraft.version, which no metadata record tells; 0 until a control record says more. */
 int16_t observer_kraft_version(const struct observer *o);
 

@@ -288,12 +288,3 @@ void share_partition_check(const struct share_partition *p)
         lock_ms = list_item(node, struct share_flight, by_lock)->lock_ms;
     }
 }
-
-void share_partition_dump(const struct share_partition *p, struct buf *ret)
-{
-    buf_printf(ret, "[%lld", (long long)p->start);
-    for (int32_t i = 0; i < p->n; i++)
-        buf_printf(ret, " %lld-%lld:%d*%d/%d", (long long)p->v[i]->first, (long long)p->v[i]->last,
-                   p->v[i]->state, p->v[i]->count, p->v[i]->pending);
-    buf_printf(ret, " %lld)\n", (long long)p->end);
-}

@@ -143,6 +143,5 @@ void share_partition_write_done(struct share_partition *p, bool ok);
 
 /* Asserts P1 to P4. share_partition_acquire does so too, now and then. */
 void share_partition_check(const struct share_partition *p);
-void share_partition_dump(const struct share_partition *p, struct buf *ret);
 
 #endif
