@@ -12,7 +12,7 @@
 set -eu
 
 build="gcc make pkg-config ca-certificates libc6-dev libevent-dev libcurl4-openssl-dev libjansson-dev
- libyaml-dev libsqlite3-dev libssl-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev"
+ libyaml-dev libsqlite3-dev libssl-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev libxxhash-dev"
 test="$build libcmocka-dev librdkafka-dev python3 python3-venv kcat procps git xfsprogs"
 package="debhelper dpkg-dev"
 check="$test clang-tidy shellcheck iproute2 nftables"

@@ -2,8 +2,8 @@
 
 #include <endian.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
-#include "broker/group/xxh3.h"
 #include "common/mem.h"
 #include "common/utf8.h"
 
@@ -80,7 +80,7 @@ static uint64_t topic_hash(const struct image *image, const struct topic_state *
         put32(&b, i);
         put_racks(&b, image, &t->partitions[i]);
     }
-    return xxh3_64(b.p, b.n);
+    return XXH3_64bits(b.p, b.n);
 }
 
 int64_t topics_hash(const struct image *image, const struct str *names, int32_t n)
@@ -95,5 +95,5 @@ int64_t topics_hash(const struct image *image, const struct str *names, int32_t 
         put_string(&b, names[i]);
         put64(&b, topic_hash(image, t));
     }
-    return b.n ? (int64_t)xxh3_64(b.p, b.n) : 0;
+    return b.n ? (int64_t)XXH3_64bits(b.p, b.n) : 0;
 }

@@ -1,6 +1,7 @@
 #include "broker/group/topics_hash.h"
 
-#include "broker/group/xxh3.h"
+#include <xxhash.h>
+
 #include "tests/lib/test.h"
 
 /* By hash4j, which Apache Kafka uses: bytes 7 * i + 3. */
@@ -29,7 +30,7 @@ static void xxh3_is_the_published_one(void **state)
     for (size_t i = 0; i < sizeof(bytes); i++)
         bytes[i] = (uint8_t)(7 * i + 3);
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
-        assert_true(xxh3_64(bytes, known[i].n) == known[i].hash);
+        assert_true(XXH3_64bits(bytes, known[i].n) == known[i].hash);
 }
 
 TEST_MAIN(TEST(xxh3_is_the_published_one))
