@@ -53,7 +53,7 @@ async function send(dry) {
       at.plan = answer;
     } else {
       box.close();
-      say("good", `${at.act.title}: done or under way.`);
+      say("good", `${at.act.title}: request accepted.`);
       await at.act.done(answer);
     }
   } catch (e) {
@@ -83,9 +83,9 @@ export function planView(plan) {
   const touched = plan.brokersTouched || [], steps = plan.steps || [], tone = { none: "good", low: "good", medium: "warn", high: "bad" }[/** @type {string} */ (plan.risk)] || "";
   return h("div.stack", null,
     h("div.row", null, badge(tone, plan.risk === "none" ? "no risk" : `${plan.risk} risk`),
-      h("span", null, touched.length ? `touches ${many(touched.length, "broker")}, one after the other` : "touches no broker"),
+      h("span", null, touched.length ? `affects ${many(touched.length, "broker")}, one at a time` : "affects no brokers"),
       plan.bytesMoved > 0 && h("span", null, `moves ${bytes(plan.bytesMoved)}`),
-      plan.minutes > 0 && h("span", null, plan.minutes < 1 ? "under a minute" : `up to ${many(Math.ceil(plan.minutes), "minute")}`)),
+      plan.minutes > 0 && h("span", null, plan.minutes < 1 ? "takes less than a minute" : `takes up to ${many(Math.ceil(plan.minutes), "minute")}`)),
     (plan.risks || []).map((/** @type {string} */ r) => note(tone === "good" ? "" : tone, r)),
     steps.length > 0 && h("details", { open: steps.length <= 8 }, h("summary", null, many(steps.length, "step")),
       h("ol.small", null, steps.slice(0, 100).map((/** @type {any} */ s) => h("li", null, stepText(s)))),
@@ -97,9 +97,9 @@ function draw() {
   const { act, plan, busy, error } = now;
   render(box, h("form", { onsubmit: submit }, h("h2", { id: "act" }, act.title),
     h("div.stack", { hidden: Boolean(plan) }, act.fields()),
-    plan && h("div.stack", { key: "plan" }, h("h3", { tabindex: "-1" }, "What will happen"), act.plan ? act.plan(plan) : planView(plan)),
-    plan && now.form && act.command && h("p.hint", { key: "command" }, "The same: ", h("code", null, act.command(now.form))),
+    plan && h("div.stack", { key: "plan" }, h("h3", { tabindex: "-1" }, "Planned changes"), act.plan ? act.plan(plan) : planView(plan)),
+    plan && now.form && act.command && h("p.hint", { key: "command" }, "Equivalent command: ", h("code", null, act.command(now.form))),
     error && note("bad", error),
     h("div.end", null, h("button", { type: "button", onclick: () => { if (now?.plan) { now.plan = undefined; draw(); } else box.close(); } }, plan ? "Back" : "Cancel"),
-      h("button.main", { class: act.danger && (plan || act.planless) ? "danger" : "", disabled: busy }, busy ? "One moment…" : plan || act.planless ? act.verb : "Show the plan"))));
+      h("button.main", { class: act.danger && (plan || act.planless) ? "danger" : "", disabled: busy }, busy ? "Working…" : plan || act.planless ? act.verb : "Preview changes"))));
 }

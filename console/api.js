@@ -55,7 +55,7 @@ async function send(method, where, text, headers) {
     return answer;
   } catch (e) {
     lost = lost || Date.now();
-    throw new Refusal(0, "Unreachable", "klammd does not answer.");
+    throw new Refusal(0, "Unreachable", "Cannot reach klammd. Check that it is running and that your network is up.");
   }
 }
 
@@ -66,11 +66,11 @@ async function read(answer) {
   try {
     json = text ? JSON.parse(text) : {};
   } catch (e) {
-    throw new Refusal(answer.status, "Malformed", "klammd's answer is not JSON.");
+    throw new Refusal(answer.status, "Malformed", "The response from klammd is not valid JSON.");
   }
   if (!answer.ok) {
     const type = (answer.headers.get("x-amzn-errortype") || json.__type || "").split(":")[0];
-    throw new Refusal(answer.status, type, json.message || json.Message || `klammd answered with status ${answer.status}.`);
+    throw new Refusal(answer.status, type, json.message || json.Message || `klammd returned HTTP status ${answer.status}.`);
   }
   return json;
 }
@@ -82,7 +82,7 @@ async function read(answer) {
  * @returns {Promise<any>}
  */
 export async function call(method, where, body, o = {}) {
-  if (!who) throw new Refusal(403, "MissingAuthenticationToken", "Nobody is signed in.");
+  if (!who) throw new Refusal(403, "MissingAuthenticationToken", "You are not signed in.");
   if (method === "GET" && !o.aside) asked.push(where);
   const text = body === undefined ? "" : JSON.stringify(body);
   /** @type {Record<string, string>} */
@@ -129,7 +129,7 @@ async function region() {
  * @returns {Promise<void>} */
 export async function signIn(keys, where) {
   if (!globalThis.crypto?.subtle)
-    throw new Refusal(0, "Insecure", "The browser signs nothing on a page that came without TLS. Open klammd's https address.");
+    throw new Refusal(0, "Insecure", "The browser cannot sign requests on a page loaded over plain HTTP. Open the console at klammd's https:// address.");
   who = await signer(keys, where || (await region()));
 }
 

@@ -45,7 +45,7 @@ export function chart(title, series, print, o = {}) {
   const last = (/** @type {Series} */ s) => (s.points.length ? print(s.points[s.points.length - 1][1]) : "–");
   const said = `${title}, last hour. ` + shown.map((s) => `${s.name}: ${last(s)} now`).join("; ");
   if (!shown.some((s) => s.points.length))
-    return h("figure.chart", { key: title }, h("figcaption", null, h("h2", null, title)), h("p.none", null, "Nothing was told yet. klammd keeps the last hour, from its own start on."));
+    return h("figure.chart", { key: title }, h("figcaption", null, h("h2", null, title)), h("p.none", null, "No data yet. klammd keeps one hour of metrics and clears them when it restarts."));
   return h("figure.chart", { key: title }, h("figcaption", null, h("h2", null, title),
     h("div.legend", null, shown.map((s, i) => h("span", { class: `s${i + 1}`, key: s.name }, h("b", null, `${s.name} ${last(s)}`))))),
     h("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img", "aria-label": said },

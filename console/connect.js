@@ -9,13 +9,13 @@ import { code, note, one, panel, tabs } from "./ui.js";
  * @type {Way[]}
  */
 const ways = [
-  { id: "plaintext", name: "Plain text", member: "bootstrapBrokerString", protocol: "PLAINTEXT", shows: "no encryption, nobody is asked who they are" },
-  { id: "tls", name: "TLS", member: "bootstrapBrokerStringTls", protocol: "SSL", shows: "encrypted" },
-  { id: "scram", name: "Password", member: "bootstrapBrokerStringSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "encrypted, a name and a password" },
-  { id: "iam", name: "Access key", member: "bootstrapBrokerStringSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "encrypted, an access key" },
-  { id: "public-tls", name: "Public TLS", member: "bootstrapBrokerStringPublicTls", protocol: "SSL", shows: "from everywhere, a certificate" },
-  { id: "public-scram", name: "Public password", member: "bootstrapBrokerStringPublicSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "from everywhere, a password" },
-  { id: "public-iam", name: "Public access key", member: "bootstrapBrokerStringPublicSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "from everywhere, an access key" },
+  { id: "plaintext", name: "Plaintext", member: "bootstrapBrokerString", protocol: "PLAINTEXT", shows: "no encryption and no authentication" },
+  { id: "tls", name: "TLS", member: "bootstrapBrokerStringTls", protocol: "SSL", shows: "encrypted with TLS" },
+  { id: "scram", name: "SASL/SCRAM", member: "bootstrapBrokerStringSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "encrypted with TLS. Clients authenticate with a username and password" },
+  { id: "iam", name: "IAM", member: "bootstrapBrokerStringSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "encrypted with TLS. Clients authenticate with an IAM access key" },
+  { id: "public-tls", name: "Public TLS", member: "bootstrapBrokerStringPublicTls", protocol: "SSL", shows: "public listener. Clients authenticate with a TLS certificate" },
+  { id: "public-scram", name: "Public SASL/SCRAM", member: "bootstrapBrokerStringPublicSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "public listener. Clients authenticate with a username and password" },
+  { id: "public-iam", name: "Public IAM", member: "bootstrapBrokerStringPublicSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "public listener. Clients authenticate with an IAM access key" },
 ];
 
 const TLS_FILE = "ca.crt";
@@ -44,7 +44,7 @@ function librdkafka(w, servers) {
 
 /** @param {Way} w @param {string} servers */
 function kcat(w, servers) {
-  if (w.mechanism === "AWS_MSK_IAM") return "# kcat cannot sign with access keys. Use another way in, or a Java or Python client.";
+  if (w.mechanism === "AWS_MSK_IAM") return "# kcat does not support IAM authentication. Use another listener, or a Java or Python client.";
   const more = librdkafka(w, servers).slice(w.protocol === "PLAINTEXT" ? 2 : 1).map(([k, v]) => ` \\\n  -X ${k}=${v}`).join("");
   return `kcat -b ${servers}${more} \\\n  -t TOPIC -C -o beginning -e`;
 }
@@ -54,7 +54,7 @@ function python(w, servers, region) {
   const iam = w.mechanism === "AWS_MSK_IAM";
   const lines = librdkafka(w, servers).map(([k, v]) => `    "${k}": "${v}",`);
   const head = iam ? ["from aws_msk_iam_sasl_signer import MSKAuthTokenProvider", "from confluent_kafka import Producer", "",
-    "def token(_):", `    word, expiry_ms = MSKAuthTokenProvider.generate_auth_token("${region}")`, "    return word, expiry_ms / 1000", ""]
+    "def token(_):", `    auth_token, expiry_ms = MSKAuthTokenProvider.generate_auth_token("${region}")`, "    return auth_token, expiry_ms / 1000", ""]
     : ["from confluent_kafka import Producer", ""];
   return [...head, "producer = Producer({", ...lines, ...(iam ? ['    "oauth_cb": token,'] : []), "})",
     'producer.produce("TOPIC", b"hello")', "producer.flush()"].join("\n");
@@ -71,13 +71,13 @@ const terraform = (w, name) => [`data "aws_msk_cluster" "${slug(name)}" {`, `  c
  */
 export function connectionBox(bootstrap, cluster, region, ctx) {
   const open = ways.filter((w) => bootstrap[w.member]);
-  if (!open.length) return note("", "No broker can be reached yet.");
+  if (!open.length) return note("", "No bootstrap brokers are available yet.");
   const way = open.find((w) => w.id === ctx.ui.way) || open[0], servers = bootstrap[way.member];
   const kinds = { Java: java(way, servers), librdkafka: librdkafka(way, servers).map(([k, v]) => `${k}=${v}`).join("\n"), kcat: kcat(way, servers), Python: python(way, servers, region), Terraform: terraform(way, cluster) };
   const kind = /** @type {keyof typeof kinds} */ (ctx.ui.kind in kinds ? ctx.ui.kind : "Java");
   return h("div.stack", null,
-    tabs(open.map((w) => w.name), way.name, (name) => { ctx.ui.way = open.find((w) => w.name === name)?.id; ctx.redraw(); }, "Way in"),
-    panel(way.name, one(servers, "addresses"), h("p.small.quiet", null, `${way.shows[0].toUpperCase()}${way.shows.slice(1)}.`,
-      way.protocol !== "PLAINTEXT" && [" Clients trust klammd's authority: ", h("code", null, "pki/ca.crt"), " in klammd's data directory."])),
+    tabs(open.map((w) => w.name), way.name, (name) => { ctx.ui.way = open.find((w) => w.name === name)?.id; ctx.redraw(); }, "Listener"),
+    panel(way.name, one(servers, "bootstrap brokers"), h("p.small.quiet", null, `${way.shows[0].toUpperCase()}${way.shows.slice(1)}.`,
+      way.protocol !== "PLAINTEXT" && [" Clients must trust klammd's CA certificate, ", h("code", null, "pki/ca.crt"), " in klammd's data directory."])),
     h("div.stack.tight", null, tabs(Object.keys(kinds), kind, (name) => { ctx.ui.kind = name; ctx.redraw(); }, "Client"), panel(kind, code(kinds[kind], `${kind} snippet`))));
 }

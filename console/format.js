@@ -54,7 +54,7 @@ export function moment(time) {
 
 /** "in 12 days", of a forecast. @param {number | undefined} days */
 export function daysToFull(days) {
-  if (days === undefined) return "not filling up";
+  if (days === undefined) return "usage is not growing";
   if (days < 1) return `full in ${duration(days * 86400000)}`;
   return days > 365 ? "full in over a year" : `full in ${many(Math.floor(days), "day")}`;
 }

@@ -113,7 +113,7 @@ async function go() {
   /** @type {Context} */
   const ctx = { params, query, name, arn, ui: {}, data: null, error: null, asked: [], redraw: draw, reload: load, may: (o) => !!state.permissions?.has(o) };
   if (name && !cluster) {
-    ctx.error = new api.Refusal(404, "NotFoundException", `There is no cluster ${name}.`);
+    ctx.error = new api.Refusal(404, "NotFoundException", `Cluster ${name} was not found.`);
     ctx.data = null;
   }
   const same = before && state.screen === screen && before.name === name && before.params.join("/") === params.join("/");
@@ -141,8 +141,8 @@ function leave(why) {
 }
 
 /** @param {any} e */
-const whyOut = (e) => ({ UnrecognizedClientException: "klammd knows no such access key.", InvalidSignatureException: "The secret is not that of this key.",
-  ExpiredTokenException: e.status === 403 && api.accessKeyId() ? "Your key does not hold any more. Sign in again." : e.message }[/** @type {string} */ (e.type)] || e.message);
+const whyOut = (e) => ({ UnrecognizedClientException: "The access key ID was not found.", InvalidSignatureException: "The secret access key does not match the access key ID.",
+  ExpiredTokenException: e.status === 403 && api.accessKeyId() ? "Your session has expired. Sign in again." : e.message }[/** @type {string} */ (e.type)] || e.message);
 
 /** All that the first screen needs is asked for at once. @param {() => Promise<void>} how */
 async function enter(how) {
@@ -181,11 +181,11 @@ function signInView() {
   return h("main.sign.stack", { key: "sign", tabindex: "-1" }, h("div.card", null, h("form", { onsubmit: submit },
     h("div.row", null, h("h1", null, "Sign in to klamm")),
     error && note("bad", error),
-    h("label.field", null, h("span", null, "Access key id"), h("input", { name: "id", required: true, autocomplete: "username", spellcheck: "false", autofocus: true })),
+    h("label.field", null, h("span", null, "Access key ID"), h("input", { name: "id", required: true, autocomplete: "username", spellcheck: "false", autofocus: true })),
     h("label.field", null, h("span", null, "Secret access key"), h("input", { name: "secret", type: "password", required: true, autocomplete: "current-password" })),
-    h("details", null, h("summary.small", null, "Temporary key"), h("label.field", null, h("span", null, "Session token"), h("input", { name: "token", autocomplete: "off" }))),
+    h("details", null, h("summary.small", null, "Temporary credentials"), h("label.field", null, h("span", null, "Session token"), h("input", { name: "token", autocomplete: "off" }))),
     h("button.main", { disabled: busy }, busy ? "Signing in…" : "Sign in"),
-    h("p.hint", null, "The key stays in this page's memory and is gone when you close it."))),
+    h("p.hint", null, "Your credentials are kept only in this page's memory, until you close or reload it."))),
     h("p.small.quiet", null, "Or run ", h("code", null, "klamm console"), " and open the link that it prints."));
 }
 
@@ -195,7 +195,7 @@ const link = (href, text, here) => h("li", { key: href }, h("a", { href, "aria-c
 function side() {
   const { parts } = route(), name = showsCluster();
   const base = `#/clusters/${encodeURIComponent(name)}`;
-  return h("nav.side", { "aria-label": "Screens" },
+  return h("nav.side", { "aria-label": "Pages" },
     h("ul", null, Object.entries(screens.global).filter(([, s]) => s.label).map(([id, s]) =>
       link(id === "overview" ? "#/" : `#/${id}`, s.label || "", (parts[0] || "overview") === id))),
     name && h("p", { title: name, "aria-hidden": "true" }, name),
@@ -228,7 +228,7 @@ function content() {
   if (!screen || !ctx) return null;
   const e = ctx.error;
   return h("main.stack", { key: "main", id: "content", tabindex: "-1", "aria-label": screen.title(ctx) },
-    e && (e instanceof api.Refusal ? e.status !== 0 && refused(e) : note("bad", "This screen has failed: ", String(e))),
+    e && (e instanceof api.Refusal ? e.status !== 0 && refused(e) : note("bad", "This page could not be displayed: ", String(e))),
     ctx.data ? screen.view(ctx) : !e && h("p.quiet", { role: "status" }, "Loading…"));
 }
 
@@ -237,9 +237,9 @@ function draw() {
     render(page, signInView());
     return;
   }
-  render(page, h("a.skip", { href: "#content", onclick: (/** @type {Event} */ e) => { e.preventDefault(); document.querySelector("main")?.focus(); } }, "Skip to the content"), top(),
-    api.lostSince() > 0 && h("div.lost", { role: "alert", key: "lost" }, `klammd has not answered for ${duration(Date.now() - api.lostSince())}. What you see is older. Clusters go on without it.`),
-    readsOnly() && h("div.readonly", { key: "readonly" }, `You are signed in as ${state.caller.replace(/^.*:/, "")}, who may only read: there are no buttons that change anything.`),
+  render(page, h("a.skip", { href: "#content", onclick: (/** @type {Event} */ e) => { e.preventDefault(); document.querySelector("main")?.focus(); } }, "Skip to content"), top(),
+    api.lostSince() > 0 && h("div.lost", { role: "alert", key: "lost" }, `klammd has not responded for ${duration(Date.now() - api.lostSince())}. This page may be out of date. Clusters keep running without klammd.`),
+    readsOnly() && h("div.readonly", { key: "readonly" }, `You are signed in as ${state.caller.replace(/^.*:/, "")} with read-only access. Buttons that make changes are hidden.`),
     h("div.frame", { key: "frame" }, side(), content()));
 }
 

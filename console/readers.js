@@ -17,14 +17,14 @@ export async function learnReaders(ctx, topic) {
 }
 
 /** How old the first record is that a group has not read. @param {number | null | undefined} ms */
-export const behind = (ms) => (ms === 0 ? "nothing" : duration(ms ?? undefined));
+export const behind = (ms) => (ms === 0 ? "none" : duration(ms ?? undefined));
 
 /** @param {import("./main.js").Context} ctx */
 export function readersCard(ctx) {
   const found = ctx.ui.readers;
-  const body = !found ? h("p.empty", null, "Looking at the groups…") : found.refusal ? h("div.body", null, refused(found.refusal))
+  const body = !found ? h("p.empty", null, "Loading consumer groups…") : found.refusal ? h("div.body", null, refused(found.refusal))
     : table([{ name: "Group", wide: true, of: (g) => h("a", { href: `#/clusters/${encodeURIComponent(ctx.name)}/groups/${encodeURIComponent(g.groupId)}` }, g.groupId) },
-      { name: "Behind by", number: true, of: (g) => behind(g.lagMs) }, { name: "Records", number: true, of: (g) => count(g.lag) }],
-    found.groups, { key: (g) => g.groupId, empty: "No group has read it.", label: "Groups that read it" });
-  return card("Groups that read it", body, { flush: true, key: "readers" });
+      { name: "Time lag", number: true, of: (g) => behind(g.lagMs) }, { name: "Offset lag", number: true, of: (g) => count(g.lag) }],
+    found.groups, { key: (g) => g.groupId, empty: "No consumer group has read this topic.", label: "Consumer groups" });
+  return card("Consumer groups", body, { flush: true, key: "readers" });
 }

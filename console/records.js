@@ -13,7 +13,7 @@ const print = (value) => (value === null || value === undefined ? "null" : typeo
 /** @param {any} r */
 const record = (r) => h("li", { key: `${r.partition}-${r.offset}` }, h("details", null,
   h("summary", null, h("span.quiet.small", null, `${r.partition} · ${r.offset} · `, moment(new Date(r.timestamp).toISOString())), h("code.peek", null, r.key === null ? "" : h("b", null, `${print(r.key)} `), print(r.value).slice(0, 300))),
-  h("dl.list", null, h("dt", null, "Key"), h("dd", null, h("pre.code", { tabindex: "0" }, print(r.key))), h("dt", null, "Value"), h("dd", null, h("pre.code", { tabindex: "0" }, print(r.value)), r.valueBytes && h("small.quiet", null, `The beginning of ${bytes(r.valueBytes)}.`)),
+  h("dl.list", null, h("dt", null, "Key"), h("dd", null, h("pre.code", { tabindex: "0" }, print(r.key))), h("dt", null, "Value"), h("dd", null, h("pre.code", { tabindex: "0" }, print(r.value)), r.valueBytes && h("small.quiet", null, `Truncated. The full value is ${bytes(r.valueBytes)}.`)),
     r.headers.map((/** @type {any} */ x, /** @type {number} */ i) => [h("dt", { key: `n${i}` }, x.key), h("dd", { key: `v${i}` }, h("span.mono", null, print(x.value)))]))));
 
 /** @param {import("./main.js").Context} ctx @param {string} topic @param {number} partitions */
@@ -36,11 +36,11 @@ export function recordsCard(ctx, topic, partitions) {
   };
   const select = (/** @type {string} */ name, /** @type {string} */ label, /** @type {[string, string][]} */ options) =>
     h("select", { name, "aria-label": label }, options.map(([value, text]) => h("option", { value, key: value }, text)));
-  return card("Records", h("div.stack", null, h("form.row", { onsubmit: submit, "aria-label": "Look at records" },
-    select("from", "Which", [["latest", "The newest"], ["earliest", "The oldest"]]), select("partition", "Partition", [["", "of all partitions"], ...Array.from({ length: Math.min(partitions, 1000) }, (_, i) => /** @type {[string, string]} */ ([String(i), `of partition ${i}`]))]),
-    select("format", "Shown as", [["text", "as text"], ["json", "as JSON"], ["hex", "as hex"]]), h("button", { disabled: look.busy }, look.busy ? "Looking…" : "Look")),
+  return card("Records", h("div.stack", null, h("form.row", { onsubmit: submit, "aria-label": "Browse records" },
+    select("from", "Position", [["latest", "Newest records"], ["earliest", "Oldest records"]]), select("partition", "Partition", [["", "All partitions"], ...Array.from({ length: Math.min(partitions, 1000) }, (_, i) => /** @type {[string, string]} */ ([String(i), `Partition ${i}`]))]),
+    select("format", "Format", [["text", "Text"], ["json", "JSON"], ["hex", "Hex"]]), h("button", { disabled: look.busy }, look.busy ? "Fetching…" : "Fetch records")),
   look.refusal && note("", look.refusal),
-  look.records?.length > 0 && h("p.hint", null, "Partition, offset and time; key and value. A click shows all of it."),
-  look.records && (look.records.length ? h("ol.records", null, look.records.map(record)) : h("p.empty", null, "There is none.")),
-  h("p.hint", null, `At most ${MOST} records. Each look is an event of the cluster.`)), { key: "records" });
+  look.records?.length > 0 && h("p.hint", null, "Each row shows the partition, offset, timestamp, key and value. Click a row to expand it."),
+  look.records && (look.records.length ? h("ol.records", null, look.records.map(record)) : h("p.empty", null, "No records found.")),
+  h("p.hint", null, `Shows up to ${MOST} records. Each fetch is recorded in the cluster's events.`)), { key: "records" });
 }

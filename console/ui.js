@@ -26,7 +26,7 @@ export function stateTone(state) {
 }
 
 /** @param {string} state */
-export const stateBadge = (state) => badge(stateTone(state), state.replace(/^UPDATE_/, "").replace(/_/g, " ").toLowerCase());
+export const stateBadge = (state) => badge(stateTone(state), state.replace(/^AWAY$/, "DISCONNECTED").replace(/^UPDATE_/, "").replace(/_/g, " ").toLowerCase());
 
 /** @param {[string, Child, Child?][]} facts name, value, and a smaller line below */
 export const facts = (facts) =>
@@ -75,7 +75,7 @@ export function copyButton(text, what = "Copy") {
       await navigator.clipboard.writeText(text);
       say("good", "Copied.");
     } catch (e) {
-      say("bad", "The browser did not let the page copy.");
+      say("bad", "Could not copy: the browser denied access to the clipboard.");
     }
   } }, "Copy");
 }
@@ -106,10 +106,10 @@ export const field = (label, props, hint) =>
   h("label.field", null, h("span", null, label), h(props.rows ? "textarea" : "input", { autocomplete: "off", spellcheck: "false", ...props }), hint && h("small", null, hint));
 
 /** A refusal in place of what could not be shown. @param {any} e */
-export const refused = (e) => note(e.forbidden ? "" : "bad", e.forbidden ? "Your key may not see this. " : "", e.message);
+export const refused = (e) => note(e.forbidden ? "" : "bad", e.forbidden ? "You do not have permission to view this. " : "", e.message);
 
 /** The calls of a screen. @param {string[]} asked */
-const asCalls = (asked) => [`# signed by AWS Signature Version 4, for the service kafka in ${regionName()}`,
+const asCalls = (asked) => [`# Sign these requests with AWS Signature Version 4 (service kafka, region ${regionName()}).`,
   ...[...new Set(asked)].filter((path) => !/[?&](after|nextToken)=/.test(path)).sort().map((path) => `GET ${location.origin}${path}`)].join("\n");
 
 /** The same as commands. @param {Record<string, string>} given text by tool @param {{ui: any, asked: string[], redraw: () => void}} ctx */
@@ -117,6 +117,6 @@ export function asCommands(given, ctx) {
   /** @type {Record<string, string>} */
   const commands = { ...given, "REST API": asCalls(ctx.asked) }, names = Object.keys(commands);
   const now = names.includes(ctx.ui.tool) ? ctx.ui.tool : names[0];
-  return h("details.card", { key: "as-commands" }, h("summary", null, "Show as commands"), h("div.stack", null,
+  return h("details.card", { key: "as-commands" }, h("summary", null, "Equivalent commands"), h("div.stack", null,
     tabs(names, now, (name) => { ctx.ui.tool = name; ctx.redraw(); }, "Tool"), panel(now, code(commands[now], `commands for ${now}`))));
 }

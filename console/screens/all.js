@@ -19,7 +19,7 @@ import { topic } from "./topic.js";
 import { topics } from "./topics.js";
 
 /** @type {import("../main.js").Screen} */
-const lost = { title: () => "Not found", calls: 1, load: async () => ({}), view: () => h("p", null, "There is no such screen. ", h("a", { href: "#/" }, "Overview")) };
+const lost = { title: () => "Not found", calls: 1, load: async () => ({}), view: () => h("p", null, "Page not found. ", h("a", { href: "#/" }, "Go to the overview")) };
 
 /** With a label: in the list at the side. Names that end with "/" take one more word. */
 export const screens = {

@@ -30,7 +30,7 @@ const change = (print, member) => (/** @type {any} */ b) => [print(b.before[memb
 
 /** @type {import("../main.js").Screen} */
 export const balance = {
-  title: (ctx) => `Balance of ${ctx.name}`, label: "Balance", calls: 1,
+  title: (ctx) => `Rebalance ${ctx.name}`, label: "Rebalance", calls: 1,
   load: async ({ arn }) => {
     try {
       const r = await get(target("/klamm/v1/clusters/{}/rebalance", [arn]));
@@ -43,19 +43,19 @@ export const balance = {
   view: (ctx) => {
     const { r } = ctx.data, may = ctx.may("KlammRebalance"), planned = r?.over && r.dryRun && r.state === "done" && r.movesTotal > 0;
     return [
-      h("div.row.apart", null, h("h1", null, "Balance"), h("div.row", null,
+      h("div.row.apart", null, h("h1", null, "Rebalance"), h("div.row", null,
         may && (!r || r.over) && h("button", { type: "button", onclick: () => ask(ctx, { dryRun: true }) }, "Plan a rebalance"),
-        may && planned && h("button.main", { type: "button", onclick: () => ask(ctx, {}) }, `Move ${bytes(r.bytesTotal)}`),
-        ctx.may("KlammCancelRebalance") && r && !r.over && h("button", { type: "button", onclick: () => cancel(ctx) }, "End it"))),
-      !r && h("p.empty.card", null, "No rebalance was planned yet. A plan moves nothing: it shows what each broker would hold."),
-      r && card(r.dryRun ? "Plan" : "Rebalance", h("div.stack.tight", null,
-        h("div.row", null, stateBadge(r.state), h("span", null, r.movesTotal === undefined ? "" : r.movesTotal ? `${r.dryRun ? "" : `${count(r.movesDone)} of `}${many(r.movesTotal, "move")}, ${r.dryRun ? "" : `${bytes(r.bytesDone)} of `}${bytes(r.bytesTotal)}` : "Nothing to move: it is balanced.")),
-        !r.over && r.movesTotal > 0 && bar((100 * r.movesDone) / r.movesTotal, "Moves done"), r.reason && r.movesTotal !== 0 && note(r.state === "failed" ? "bad" : "", r.reason)), { key: "state" }),
-      r?.brokers && card("Brokers", table([{ name: "Broker", of: (b) => `Broker ${b.id}` }, { name: "Zone", of: (b) => b.zone }, { name: "Bytes", number: true, of: change(bytes, "bytes") },
-        { name: "Replicas", number: true, of: change(count, "replicas") }, { name: "Leads", number: true, of: change(count, "leaders") }], r.brokers, { key: (b) => b.id, empty: "", label: "Brokers before and after" }), { flush: true, key: "brokers" }),
+        may && planned && h("button.main", { type: "button", onclick: () => ask(ctx, {}) }, `Start rebalance (moves ${bytes(r.bytesTotal)})`),
+        ctx.may("KlammCancelRebalance") && r && !r.over && h("button", { type: "button", onclick: () => cancel(ctx) }, "Cancel rebalance"))),
+      !r && h("p.empty.card", null, "No rebalance has been planned. Planning moves no data: it shows how replicas would be distributed across the brokers."),
+      r && card(r.dryRun ? "Plan" : "Progress", h("div.stack.tight", null,
+        h("div.row", null, stateBadge(r.state), h("span", null, r.movesTotal === undefined ? "" : r.movesTotal ? `${r.dryRun ? "" : `${count(r.movesDone)} of `}${many(r.movesTotal, "move")}, ${r.dryRun ? "" : `${bytes(r.bytesDone)} of `}${bytes(r.bytesTotal)}` : "The cluster is balanced. No partitions need to move.")),
+        !r.over && r.movesTotal > 0 && bar((100 * r.movesDone) / r.movesTotal, "Moves completed"), r.reason && r.movesTotal !== 0 && note(r.state === "failed" ? "bad" : "", r.reason)), { key: "state" }),
+      r?.brokers && card("Brokers", table([{ name: "Broker", of: (b) => `Broker ${b.id}` }, { name: "Zone", of: (b) => b.zone }, { name: "Size", number: true, of: change(bytes, "bytes") },
+        { name: "Replicas", number: true, of: change(count, "replicas") }, { name: "Leaders", number: true, of: change(count, "leaders") }], r.brokers, { key: (b) => b.id, empty: "", label: "Brokers before and after" }), { flush: true, key: "brokers" }),
       r?.moves?.length > 0 && card("Moves", table([{ name: "Partition", wide: true, of: (m) => `${m.topic}-${m.partition}` }, { name: "From brokers", of: (m) => m.replicas.join(", ") }, { name: "To brokers", of: (m) => m.wanted.join(", ") },
-        { name: "Bytes", number: true, of: (m) => bytes(m.bytes) }, { name: "For", of: (m) => words(m.reason) }], r.moves.slice(0, 100), { key: (m) => `${m.topic}-${m.partition}`, empty: "", label: "Moves" }), { flush: true, key: "moves" }),
-      r?.moves?.length > 100 && h("p.quiet", null, "The first 100 are shown."),
+        { name: "Size", number: true, of: (m) => bytes(m.bytes) }, { name: "Reason", of: (m) => words(m.reason) }], r.moves.slice(0, 100), { key: (m) => `${m.topic}-${m.partition}`, empty: "", label: "Moves" }), { flush: true, key: "moves" }),
+      r?.moves?.length > 100 && h("p.quiet", null, "Showing the first 100 moves."),
       asCommands({ klamm: `klamm rebalance ${ctx.name} --dry-run\nklamm rebalance ${ctx.name}`,
         Terraform: ['action "klamm_rebalance" "this" {', "  config {", `    cluster_arn = "${ctx.arn}"`, "  }", "}"].join("\n") }, ctx),
     ];

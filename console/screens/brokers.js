@@ -11,8 +11,8 @@ import { asCommands, bar, card, stateBadge, table } from "../ui.js";
 
 /** @param {import("../main.js").Context} ctx @param {any} b */
 function reboot(ctx, b) {
-  begin({ title: `Restart broker ${b.id} of ${ctx.name}`, verb: "Restart it",
-    fields: () => [h("p", null, "It is stopped in order and started again, once all other replicas of its partitions are in sync.")],
+  begin({ title: `Restart broker ${b.id} of ${ctx.name}`, verb: "Restart broker",
+    fields: () => [h("p", null, "klamm waits until all other replicas of the broker's partitions are in sync, then shuts the broker down cleanly and starts it again.")],
     wish: () => ({ method: "PUT", target: target("/v1/clusters/{}/reboot-broker", [ctx.arn]), body: { brokerIds: [String(b.id)] } }),
     command: () => `klamm cluster reboot ${ctx.name} ${b.id}`, done: ctx.reload });
 }
@@ -52,15 +52,15 @@ export const brokers = {
   view: (ctx) => [
     h("h1", null, "Brokers"),
     card("Brokers", table([{ name: "Broker", of: (p) => `Broker ${p.id}` }, ...common,
-      { name: "Replicas", number: true, of: (p) => h("span", { title: p.partitionsRecommended ? `At most ${count(p.partitionsRecommended)} are recommended for its type` : undefined }, count(p.partitions)) },
+      { name: "Replicas", number: true, of: (p) => h("span", { title: p.partitionsRecommended ? `The recommended maximum for this instance type is ${count(p.partitionsRecommended)}` : undefined }, count(p.partitions)) },
       { name: "CPU", number: true, of: (p) => cores(newest(ctx.data.figures, p, "cpuCores")) }, { name: "Memory", number: true, of: (p) => bytes(newest(ctx.data.figures, p, "memoryBytes")) },
-      { name: "In", number: true, of: (p) => rate(newest(ctx.data.figures, p, "bytesInPerSecond")) },
+      { name: "Bytes in", number: true, of: (p) => rate(newest(ctx.data.figures, p, "bytesInPerSecond")) },
       { name: "Disk", wide: true, of: (p) => (p.totalBytes ? h("div.stack.tight", null, bar(p.utilization, `Disk of broker ${p.id}`), h("span.small", null, `${bytes(p.usedBytes)} of ${bytes(p.totalBytes)}${p.daysToFull === undefined ? "" : `, ${daysToFull(p.daysToFull)}`}`)) : "–") },
       ...(ctx.may("RebootBroker") ? [{ name: "", of: (/** @type {any} */ p) => h("button.tiny", { type: "button", "aria-label": `Restart broker ${p.id}`, onclick: () => reboot(ctx, p) }, "Restart") }] : [])],
-    ctx.data.brokers, { key: (p) => p.id, empty: "No broker was launched yet.", label: "Brokers" }), { flush: true }),
+    ctx.data.brokers, { key: (p) => p.id, empty: "No brokers have started yet.", label: "Brokers" }), { flush: true }),
     charts(ctx.data.figures),
     ctx.data.figures.brokers.length > 4 && h("p.quiet.small", null, "The charts show the first four brokers."),
-    card("Controllers", table([{ name: "Controller", of: (p) => `Controller ${p.id}` }, ...common], ctx.data.controllers, { key: (p) => p.id, empty: "No controller was launched yet.", label: "Controllers" }), { flush: true }),
+    card("Controllers", table([{ name: "Controller", of: (p) => `Controller ${p.id}` }, ...common], ctx.data.controllers, { key: (p) => p.id, empty: "No controllers have started yet.", label: "Controllers" }), { flush: true }),
     asCommands({ klamm: `klamm nodes ${ctx.name}\nklamm storage ${ctx.name}`, aws: `aws kafka list-nodes --cluster-arn ${ctx.arn}` }, ctx),
   ],
 };

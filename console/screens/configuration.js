@@ -10,7 +10,7 @@ import { propertiesField, revisionOf, usersOf } from "./configurations.js";
 /** @param {import("../main.js").Context} ctx */
 async function load(ctx) {
   const c = (await all("/v1/configurations", "configurations")).find((one) => one.name === ctx.params[0]);
-  if (!c) throw new Refusal(404, "NotFoundException", `There is no configuration ${ctx.params[0]}.`);
+  if (!c) throw new Refusal(404, "NotFoundException", `Configuration ${ctx.params[0]} was not found.`);
   const revision = ctx.ui.revision || c.latestRevision.revision;
   const [revisions, shown, clusters] = await Promise.all([all(target("/v1/configurations/{}/revisions", [c.arn]), "revisions"), revisionOf(c.arn, revision), all("/api/v2/clusters", "clusterInfoList")]);
   return { c, revision, text: fromBase64(shown.serverProperties), revisions: revisions.sort((/** @type {any} */ a, /** @type {any} */ b) => b.revision - a.revision), users: usersOf(clusters, c) };
@@ -19,8 +19,8 @@ async function load(ctx) {
 /** @param {import("../main.js").Context} ctx */
 function revise(ctx) {
   const { c, text } = ctx.data;
-  begin({ title: `A new revision of ${c.name}`, verb: "Make the revision",
-    fields: () => [field("Description", { name: "description", autofocus: true }, "What is new in it."), propertiesField(text), h("p.hint", null, "Clusters go on with the revision that they have, until they are given this one.")],
+  begin({ title: `Create a revision of ${c.name}`, verb: "Create revision",
+    fields: () => [field("Description", { name: "description", autofocus: true }, "Describe the changes in this revision."), propertiesField(text), h("p.hint", null, "Clusters keep their current revision until you apply the new one on their Settings page.")],
     wish: (f) => ({ method: "PUT", target: target("/v1/configurations/{}", [c.arn]), body: { description: value(f, "description"), serverProperties: toBase64(String(f.get("properties"))) } }),
     command: () => `klamm config update ${quoted(c.name)} --file server.properties`, done: () => { ctx.ui.revision = undefined; return ctx.reload(); } });
 }
@@ -28,7 +28,7 @@ function revise(ctx) {
 /** @param {import("../main.js").Context} ctx */
 function remove(ctx) {
   const { c } = ctx.data;
-  begin({ title: `Delete the configuration ${c.name}`, verb: "Delete it", danger: true, fields: () => [h("p", null, "With all its revisions.")],
+  begin({ title: `Delete configuration ${c.name}`, verb: "Delete configuration", danger: true, fields: () => [h("p", null, "This deletes the configuration and all of its revisions.")],
     wish: () => ({ method: "DELETE", target: target("/v1/configurations/{}", [c.arn]) }), command: () => `klamm config delete ${quoted(c.name)}`, done: () => { location.hash = "#/configurations"; } });
 }
 
@@ -45,10 +45,10 @@ export const configuration = {
         card(`Revision ${revision}`, code(text.trim() || "# empty", `properties of revision ${revision}`), { key: "text" }),
         h("div.stack", null,
           card("Revisions", table([{ name: "Revision", of: (r) => h("button.tiny", { type: "button", "aria-pressed": String(r.revision === revision), onclick: () => choose(r.revision) }, `Revision ${r.revision}`) },
-            { name: "Description", wide: true, of: (r) => r.description || "–" }, { name: "Made", of: (r) => when(r.creationTime) }], revisions, { key: (r) => r.revision, empty: "", label: "Revisions" }), { flush: true, key: "revisions" }),
-          card("Clusters that run with it", table([{ name: "Cluster", wide: true, of: (u) => h("a", { href: `#/clusters/${encodeURIComponent(u.clusterName)}/settings` }, u.clusterName) },
-            { name: "Revision", of: (u) => { const has = u.provisioned.currentBrokerSoftwareInfo.configurationRevision; return [String(has), " ", has < c.latestRevision.revision && badge("", "not the newest")]; } }],
-          users, { key: (u) => u.clusterArn, empty: "None does.", label: "Clusters" }), { flush: true, key: "users" }))),
+            { name: "Description", wide: true, of: (r) => r.description || "–" }, { name: "Created", of: (r) => when(r.creationTime) }], revisions, { key: (r) => r.revision, empty: "", label: "Revisions" }), { flush: true, key: "revisions" }),
+          card("Clusters using this configuration", table([{ name: "Cluster", wide: true, of: (u) => h("a", { href: `#/clusters/${encodeURIComponent(u.clusterName)}/settings` }, u.clusterName) },
+            { name: "Revision", of: (u) => { const has = u.provisioned.currentBrokerSoftwareInfo.configurationRevision; return [String(has), " ", has < c.latestRevision.revision && badge("", "newer revision available")]; } }],
+          users, { key: (u) => u.clusterArn, empty: "No clusters use this configuration.", label: "Clusters" }), { flush: true, key: "users" }))),
       asCommands({ klamm: `klamm config describe ${quoted(c.name)} --revision ${revision}\nklamm config revisions ${quoted(c.name)}`, aws: `aws kafka describe-configuration-revision --arn ${c.arn} --revision ${revision}`,
         Terraform: [`resource "klamm_configuration" "${slug(c.name)}" {`, `  name = "${c.name}"`, "  properties = {", ...text.split("\n").map((/** @type {string} */ l) => /^\s*([^#!\s=:]+)\s*[=:]\s*(.*?)\s*$/.exec(l)).filter(Boolean).map((/** @type {any} */ m) => `    ${JSON.stringify(m[1])} = ${JSON.stringify(m[2])}`), "  }", "}"].join("\n") }, ctx),
     ];

@@ -17,11 +17,11 @@ export const revisionOf = (arn, revision) => get(target("/v1/configurations/{}/r
 export const usersOf = (clusters, configuration) => clusters.filter((c) => c.provisioned?.currentBrokerSoftwareInfo?.configurationArn === configuration.arn);
 
 /** @param {string} text */
-export const propertiesField = (text) => field("Properties", { name: "properties", rows: 12, value: text, required: true, placeholder: "log.retention.hours=72" }, "As in Kafka's server.properties: NAME=VALUE, one a line.");
+export const propertiesField = (text) => field("Properties", { name: "properties", rows: 12, value: text, required: true, placeholder: "log.retention.hours=72" }, "One NAME=VALUE pair per line, as in Kafka's server.properties.");
 
 /** @param {import("../main.js").Context} ctx */
 function create(ctx) {
-  begin({ title: "Create a configuration", verb: "Create it",
+  begin({ title: "Create a configuration", verb: "Create configuration",
     fields: () => [field("Name", { name: "name", required: true, pattern: "[0-9A-Za-z][0-9A-Za-z\\-]*", autofocus: true }, "Letters, digits and hyphens."), field("Description", { name: "description" }), propertiesField("")],
     wish: (f) => ({ method: "POST", target: "/v1/configurations", body: { name: value(f, "name"), description: value(f, "description"), serverProperties: toBase64(String(f.get("properties"))) } }),
     command: (f) => `klamm config create ${quoted(value(f, "name"))} --file server.properties`, done: ctx.reload });
@@ -37,11 +37,11 @@ export const configurations = {
   view: (ctx) => {
     const { found, clusters } = ctx.data, name = found[0]?.name || "orders";
     return [
-      h("div.row.apart", null, h("div", null, h("h1", null, "Configurations"), h("p.quiet", null, "What brokers run with, beside their defaults.")), ctx.may("CreateConfiguration") && h("button.main", { type: "button", onclick: () => create(ctx) }, "Create configuration")),
+      h("div.row.apart", null, h("div", null, h("h1", null, "Configurations"), h("p.quiet", null, "Broker properties that override the defaults.")), ctx.may("CreateConfiguration") && h("button.main", { type: "button", onclick: () => create(ctx) }, "Create configuration")),
       card(many(found.length, "configuration"), table([
         { name: "Name", of: (c) => h("a", { href: configurationHref(c.name) }, c.name) }, { name: "Description", wide: true, of: (c) => c.latestRevision.description || c.description || "–" },
-        { name: "Revisions", number: true, of: (c) => c.latestRevision.revision }, { name: "Newest", of: (c) => when(c.latestRevision.creationTime) }, { name: "Clusters", number: true, of: (c) => usersOf(clusters, c).length }],
-      found, { key: (c) => c.arn, empty: "There is none yet: all brokers run with klamm's defaults.", label: "Configurations" }), { flush: true, key: "list" }),
+        { name: "Revisions", number: true, of: (c) => c.latestRevision.revision }, { name: "Last updated", of: (c) => when(c.latestRevision.creationTime) }, { name: "Clusters", number: true, of: (c) => usersOf(clusters, c).length }],
+      found, { key: (c) => c.arn, empty: "No configurations. All brokers use klamm's defaults.", label: "Configurations" }), { flush: true, key: "list" }),
       asCommands({ klamm: "klamm config list", aws: "aws kafka list-configurations",
         Terraform: [`resource "klamm_configuration" "${slug(name)}" {`, `  name       = "${name}"`, '  properties = { "log.retention.hours" = "72" }', "}"].join("\n") }, ctx),
     ];

@@ -24,7 +24,7 @@ async function load(ctx) {
 
 /** @param {any} e */
 const entry = (e) => h("li", { key: e.number, class: tone(e.type) }, h("div", null, h("div.row", null, h("strong", null, words(e.type)), h("span.quiet.small", null, when(e.time))), h("p", null, e.message),
-  e.whatToDo && h("p.small", null, `What to do: ${e.whatToDo}`), e.by && h("p.small.quiet", null, `by ${e.by.replace(/^.*?:(user|assumed-role)/, "$1")} from ${e.from}`)));
+  e.whatToDo && h("p.small", null, `Recommended action: ${e.whatToDo}`), e.by && h("p.small.quiet", null, `by ${e.by.replace(/^.*?:(user|assumed-role)/, "$1")} from ${e.from}`)));
 
 /** @type {import("../main.js").Screen} */
 export const events = {
@@ -34,8 +34,8 @@ export const events = {
     const found = ctx.data.events.filter((/** @type {any} */ e) => !search || `${e.type} ${e.message} ${e.by || ""}`.toLowerCase().includes(search)).reverse();
     return [
       h("div.row.apart", null, h("h1", null, "Events"), h("input.search", { type: "search", "aria-label": "Search events", placeholder: "Search  ( / )", oninput: (/** @type {any} */ e) => { ctx.ui.words = e.target.value; ctx.redraw(); } })),
-      card(many(found.length, "event"), found.length ? h("ol.line", null, found.slice(0, SHOWN).map(entry)) : h("p.empty", null, "No event has these words."), { key: "events" }),
-      found.length > SHOWN && h("p.quiet", null, `The newest ${SHOWN} are shown.`),
+      card(many(found.length, "event"), found.length ? h("ol.line", null, found.slice(0, SHOWN).map(entry)) : h("p.empty", null, "No events match your search."), { key: "events" }),
+      found.length > SHOWN && h("p.quiet", null, `Showing the latest ${SHOWN} events.`),
       asCommands({ klamm: `klamm events ${ctx.name} --follow` }, ctx),
     ];
   },

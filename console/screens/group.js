@@ -29,21 +29,21 @@ function reset(ctx) {
   const now = new Date(Date.now() - new Date().getTimezoneOffset() * 60000 - 3600000).toISOString().slice(0, 16);
   /** @type {(value: string, text: string, more?: any) => any} */
   const way = (value, text, more) => h("label.check", null, h("input", { type: "radio", name: "to", value, checked: value === "earliest" }), h("span", null, text, more && [" ", more]));
-  begin({ title: `Set the offsets of ${id}`, verb: "Set them",
-    fields: () => [h("label.field", null, h("span", null, "Topic"), h("select", { name: "topic" }, h("option", { value: "" }, "All that it reads"), topics.map((t) => h("option", { value: t }, t)))),
-      h("fieldset.stack.tight", null, h("legend", null, "It goes on reading"), way("earliest", "from the oldest record"), way("latest", "from what comes next"),
-        way("timestamp", "from the time", h("input", { type: "datetime-local", name: "time", value: now, "aria-label": "Time" })), way("offset", "from the offset", h("input", { type: "number", name: "offset", min: 0, value: "0", "aria-label": "Offset" }))),
-      h("p.hint", null, "Stop its members first: a group that reads keeps its own offsets.")],
+  begin({ title: `Reset the offsets of ${id}`, verb: "Reset offsets",
+    fields: () => [h("label.field", null, h("span", null, "Topic"), h("select", { name: "topic" }, h("option", { value: "" }, "All topics of this group"), topics.map((t) => h("option", { value: t }, t)))),
+      h("fieldset.stack.tight", null, h("legend", null, "Reset to"), way("earliest", "Earliest offset"), way("latest", "Latest offset"),
+        way("timestamp", "Date and time", h("input", { type: "datetime-local", name: "time", value: now, "aria-label": "Time" })), way("offset", "Specific offset", h("input", { type: "number", name: "offset", min: 0, value: "0", "aria-label": "Offset" }))),
+      h("p.hint", null, "Stop the group's consumers first. Offsets cannot be reset while the group has active members.")],
     wish: (f) => ({ method: "PUT", target: target("/klamm/v1/clusters/{}/groups/{}/offsets", [ctx.arn, id]), body: { ...place(f), ...(f.get("topic") ? { topicName: f.get("topic") } : {}) } }),
-    plan: (answer) => table([{ name: "Partition", wide: true, of: (p) => `${p.topicName}-${p.partition}` }, { name: "Now", number: true, of: (p) => count(p.committedOffset) }, { name: "Then", number: true, of: (p) => h("strong", null, count(p.newOffset)) }],
-      answer.result?.partitions || [], { key: (p) => `${p.topicName}-${p.partition}`, empty: "No partition changes.", label: "Offsets before and after" }),
+    plan: (answer) => table([{ name: "Partition", wide: true, of: (p) => `${p.topicName}-${p.partition}` }, { name: "Current offset", number: true, of: (p) => count(p.committedOffset) }, { name: "New offset", number: true, of: (p) => h("strong", null, count(p.newOffset)) }],
+      answer.result?.partitions || [], { key: (p) => `${p.topicName}-${p.partition}`, empty: "No offsets would change.", label: "Offsets before and after" }),
     done: ctx.reload });
 }
 
 /** @param {import("../main.js").Context} ctx */
 function remove(ctx) {
   const id = ctx.data.groupId;
-  begin({ title: `Delete the group ${id}`, verb: "Delete it with its offsets", danger: true, fields: () => [h("p", null, "Who reads as this group next begins anew. Records stay.")],
+  begin({ title: `Delete group ${id}`, verb: "Delete group", danger: true, fields: () => [h("p", null, "This deletes the group and its committed offsets, but no records. Consumers that use this group ID later start at the position set by auto.offset.reset.")],
     wish: () => ({ method: "DELETE", target: target("/klamm/v1/clusters/{}/groups/{}", [ctx.arn, id]) }), done: () => { location.hash = `#/clusters/${encodeURIComponent(ctx.name)}/groups`; } });
 }
 
@@ -55,17 +55,17 @@ export const group = {
     const g = ctx.data, ms = lagMs(g), empty = g.memberCount === 0;
     const clients = new Map(g.members.map((/** @type {any} */ m) => [m.memberId, m.clientId]));
     return [
-      h("div.row.apart", null, h("div", null, h("a.small", { href: `#/clusters/${encodeURIComponent(ctx.name)}/groups` }, "Groups"), h("h1", null, g.groupId)),
-        h("div.row", null, ctx.may("KlammResetGroup") && h("button", { type: "button", onclick: () => reset(ctx) }, "Set offsets"), ctx.may("KlammDeleteGroup") && empty && h("button.danger", { type: "button", onclick: () => remove(ctx) }, "Delete"))),
-      h("section.card", { key: "facts" }, h("div.body", null, facts([["State", groupState(g.state)], ["Behind by", behind(ms)], ["Records to read", count(g.lag)], ["Members", count(g.memberCount)],
-        ["Coordinator", `Broker ${g.coordinator}`], ["Shared out by", g.protocol || "–"]]))),
-      empty && g.lag > 0 && note("warn", "Nobody reads as this group now, so it falls behind."),
-      card("Partitions", table([{ name: "Partition", wide: true, of: (p) => [h("a", { href: topicHref(ctx, p.topicName) }, p.topicName), ` ${p.partition}`] }, { name: "Behind by", number: true, of: (p) => (behind(p.lagMs)) },
-        { name: "Records", number: true, of: (p) => count(p.lag) }, { name: "Has read to", number: true, of: (p) => count(p.committedOffset) }, { name: "End", number: true, of: (p) => count(p.endOffset) }, { name: "Read by", of: (p) => clients.get(p.memberId) || h("span.quiet", null, "nobody") }],
-      g.partitions, { key: (p) => `${p.topicName}-${p.partition}`, empty: "It has read nothing yet.", label: "Partitions" }), { flush: true, key: "partitions" }),
+      h("div.row.apart", null, h("div", null, h("a.small", { href: `#/clusters/${encodeURIComponent(ctx.name)}/groups` }, "Consumer groups"), h("h1", null, g.groupId)),
+        h("div.row", null, ctx.may("KlammResetGroup") && h("button", { type: "button", onclick: () => reset(ctx) }, "Reset offsets"), ctx.may("KlammDeleteGroup") && empty && h("button.danger", { type: "button", onclick: () => remove(ctx) }, "Delete"))),
+      h("section.card", { key: "facts" }, h("div.body", null, facts([["State", groupState(g.state)], ["Time lag", behind(ms)], ["Offset lag", count(g.lag)], ["Members", count(g.memberCount)],
+        ["Coordinator", `Broker ${g.coordinator}`], ["Assignor", g.protocol || "–"]]))),
+      empty && g.lag > 0 && note("warn", "This group has unread records and no active members."),
+      card("Partitions", table([{ name: "Partition", wide: true, of: (p) => [h("a", { href: topicHref(ctx, p.topicName) }, p.topicName), ` ${p.partition}`] }, { name: "Time lag", number: true, of: (p) => (behind(p.lagMs)) },
+        { name: "Offset lag", number: true, of: (p) => count(p.lag) }, { name: "Committed offset", number: true, of: (p) => count(p.committedOffset) }, { name: "End offset", number: true, of: (p) => count(p.endOffset) }, { name: "Consumer", of: (p) => clients.get(p.memberId) || h("span.quiet", null, "unassigned") }],
+      g.partitions, { key: (p) => `${p.topicName}-${p.partition}`, empty: "This group has no committed offsets.", label: "Partitions" }), { flush: true, key: "partitions" }),
       pager(ctx, g.nextToken, "partitions"),
-      card("Members", table([{ name: "Client", wide: true, of: (m) => m.clientId }, { name: "Address", of: (m) => h("span.mono", null, m.host.replace(/^\//, "")) }, { name: "Partitions", number: true, of: (m) => count(m.partitionCount) }],
-        g.members.slice(0, 100), { key: (m) => m.memberId, empty: "There is none now.", label: "Members" }), { flush: true, key: "members" }),
+      card("Members", table([{ name: "Client ID", wide: true, of: (m) => m.clientId }, { name: "Address", of: (m) => h("span.mono", null, m.host.replace(/^\//, "")) }, { name: "Partitions", number: true, of: (m) => count(m.partitionCount) }],
+        g.members.slice(0, 100), { key: (m) => m.memberId, empty: "No active members.", label: "Members" }), { flush: true, key: "members" }),
       asCommands({ klamm: `klamm group describe ${quoted(ctx.name)} ${quoted(g.groupId)}` }, ctx),
     ];
   },

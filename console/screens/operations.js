@@ -26,8 +26,8 @@ const stepList = (steps) => h("div.row", null, steps.map((s) => {
 
 /** @param {any} o @param {import("../main.js").Context} ctx */
 function cancel(o, ctx) {
-  begin({ title: `End ${words(o.operationType).toLowerCase()}`, verb: "End it", danger: true, planless: true,
-    fields: () => [h("p", null, "What it did is taken back, process by process. The cluster serves meanwhile.")],
+  begin({ title: `Cancel operation (${words(o.operationType).toLowerCase()})`, verb: "Roll back", danger: true, planless: true,
+    fields: () => [h("p", null, "The changes made so far are rolled back, one broker or controller at a time. The cluster stays available.")],
     wish: () => ({ method: "DELETE", target: target("/klamm/v1/operations/{}", [o.operationArn]) }), done: ctx.reload });
 }
 
@@ -35,12 +35,12 @@ function cancel(o, ctx) {
 export function runningOperation(o, ctx) {
   const steps = o.operationSteps || [], done = steps.filter((/** @type {any} */ s) => s.stepInfo.stepStatus === "COMPLETED").length;
   const at = steps.find((/** @type {any} */ s) => s.stepInfo.stepStatus === "IN_PROGRESS"), cancels = ctx.may("KlammCancelOperation") && !/^(CREATE|DELETE)_CLUSTER$/.test(o.operationType);
-  return h("div.stack.tight", null, h("div.row.apart", null, h("strong", null, words(o.operationType)), h("span.quiet", null, `for ${duration(took(o))}`)),
+  return h("div.stack.tight", null, h("div.row.apart", null, h("strong", null, words(o.operationType)), h("span.quiet", null, `running for ${duration(took(o))}`)),
     steps.length > 0 && bar((100 * (done + (at ? 0.5 : 0))) / steps.length, "Progress"),
     h("p", { role: "status" }, at ? `Step ${done + 1} of ${steps.length}: ${words(at.stepName).toLowerCase()}` : words(o.operationState)),
     ctx.data.cluster?.stateInfo?.message && note("warn", ctx.data.cluster.stateInfo.message),
     changes(o).length > 0 && h("ul.small", null, changes(o)),
-    cancels && h("div", null, h("button.tiny", { type: "button", onclick: () => cancel(o, ctx) }, "End it")));
+    cancels && h("div", null, h("button.tiny", { type: "button", onclick: () => cancel(o, ctx) }, "Cancel operation")));
 }
 
 /** @param {any} o @param {import("../main.js").Context} ctx */
@@ -62,8 +62,8 @@ export const operations = {
     return { cluster: description.clusterInfo, list: found, more: Boolean(list.nextToken), busy: found.some((/** @type {any} */ o) => !o.endTime) };
   },
   view: (ctx) => [
-    h("div.row.apart", null, h("h1", null, "Operations"), h("p.quiet", null, ctx.data.busy ? "One is under way" : "None is under way")),
-    card("What was done", h("ol.line", null, ctx.data.list.map((/** @type {any} */ o) => entry(o, ctx))), { key: "list" }),
+    h("div.row.apart", null, h("h1", null, "Operations"), h("p.quiet", null, ctx.data.busy ? "An operation is in progress" : "No operation is in progress")),
+    card("History", h("ol.line", null, ctx.data.list.map((/** @type {any} */ o) => entry(o, ctx))), { key: "list" }),
     ctx.data.more && h("button", { type: "button", onclick: () => { ctx.ui.most = 100; ctx.reload(); } }, "Show up to 100"),
     asCommands({ klamm: `klamm operations ${ctx.name}\nklamm events ${ctx.name} --follow`, aws: `aws kafka list-cluster-operations --cluster-arn ${ctx.arn}` }, ctx),
   ],

@@ -3,7 +3,7 @@
 import { begin } from "../act.js";
 import { all, get, target } from "../api.js";
 import { h } from "../dom.js";
-import { count, moment, percent, rate, words } from "../format.js";
+import { count, many, moment, percent, rate, words } from "../format.js";
 import { quoted, value } from "../text.js";
 import { asCommands, badge, card, facts, field, refused, table } from "../ui.js";
 
@@ -28,7 +28,7 @@ const choice = (name, label, options) => h("label.field", null, h("span", null, 
 
 /** @param {import("../main.js").Context} ctx */
 function addUser(ctx) {
-  begin({ title: "A user with a password", verb: "Make the user", fields: () => [field("Name", { name: "name", required: true, autofocus: true }, "Of a user that is there the password is changed."),
+  begin({ title: "Add a SASL/SCRAM user", verb: "Save user", fields: () => [field("Username", { name: "name", required: true, autofocus: true }, "If the user already exists, this changes the password."),
     field("Password", { name: "password", type: "password", required: true, autocomplete: "new-password" })],
   wish: (f) => ({ method: "PUT", target: target("/klamm/v1/clusters/{}/users/{}", [ctx.arn, value(f, "name")]), body: { password: String(f.get("password")) } }),
   command: (f) => `klamm user add ${quoted(ctx.name)} ${quoted(value(f, "name"))}`, done: ctx.reload });
@@ -36,7 +36,7 @@ function addUser(ctx) {
 
 /** @param {import("../main.js").Context} ctx @param {any} u */
 function removeUser(ctx, u) {
-  begin({ title: `Delete the user ${u.username}`, verb: "Delete the user", danger: true, fields: () => [h("p", null, "The user cannot log in again. Connections that are open stay open.")],
+  begin({ title: `Delete user ${u.username}`, verb: "Delete user", danger: true, fields: () => [h("p", null, "The user can no longer authenticate. Existing connections stay open.")],
     wish: () => ({ method: "DELETE", target: target("/klamm/v1/clusters/{}/users/{}", [ctx.arn, u.username]) }), done: ctx.reload });
 }
 
@@ -44,23 +44,23 @@ function removeUser(ctx, u) {
 function addAcl(ctx) {
   const acl = (/** @type {FormData} */ f) => ({ principal: value(f, "principal"), permission: value(f, "permission"), operation: value(f, "operation"), resourceType: value(f, "type"), patternType: value(f, "pattern"),
     ...(value(f, "resource") ? { resourceName: value(f, "resource") } : {}) });
-  begin({ title: "An ACL", verb: "Make it", fields: () => [field("Principal", { name: "principal", required: true, placeholder: "User:alice", autofocus: true }, "User:* is everybody."),
-    h("div.pair", null, choice("permission", "Permission", ["ALLOW", "DENY"]), choice("operation", "Operation", OPERATIONS), choice("type", "On", TYPES), choice("pattern", "Named", ["LITERAL", "PREFIXED"])), field("Name", { name: "resource" }, "* is all of them. Of the cluster itself: leave it empty.")],
+  begin({ title: "Add an ACL", verb: "Create ACL", fields: () => [field("Principal", { name: "principal", required: true, placeholder: "User:alice", autofocus: true }, "User:* matches all users."),
+    h("div.pair", null, choice("permission", "Permission", ["ALLOW", "DENY"]), choice("operation", "Operation", OPERATIONS), choice("type", "Resource type", TYPES), choice("pattern", "Pattern type", ["LITERAL", "PREFIXED"])), field("Resource name", { name: "resource" }, "* matches all resources of this type. Leave empty if the resource type is Cluster.")],
   wish: (f) => ({ method: "POST", target: target("/klamm/v1/clusters/{}/acls", [ctx.arn]), body: { acls: [acl(f)] } }), done: ctx.reload });
 }
 
 /** @param {import("../main.js").Context} ctx @param {any} a */
 function removeAcl(ctx, a) {
-  begin({ title: "Delete an ACL", verb: "Delete it", danger: true, fields: () => [h("p", null, aclText(a))], wish: () => ({ method: "DELETE", target: target("/klamm/v1/clusters/{}/acls", [ctx.arn], a) }), done: ctx.reload });
+  begin({ title: "Delete an ACL", verb: "Delete ACL", danger: true, fields: () => [h("p", null, aclText(a))], wish: () => ({ method: "DELETE", target: target("/klamm/v1/clusters/{}/acls", [ctx.arn], a) }), done: ctx.reload });
 }
 
 /** @param {any} a */
-const aclText = (a) => `${a.principal} is ${a.permission === "DENY" ? "denied" : "allowed"} ${words(a.operation).toLowerCase()} on ${words(a.resourceType).toLowerCase()} ${a.patternType === "PREFIXED" ? `${a.resourceName}…` : a.resourceName}`;
+const aclText = (a) => `${words(a.permission)} ${a.operation} for ${a.principal} on ${words(a.resourceType).toLowerCase()} ${a.patternType === "PREFIXED" ? `${a.resourceName}…` : a.resourceName}`;
 
 /** How long a certificate holds yet. @param {string} time */
 function end(time) {
   const days = (Date.parse(time) - Date.now()) / 86400000;
-  return [h("span", null, moment(time)), " ", days < 30 && badge(days < 0 ? "bad" : "warn", days < 0 ? "over" : `${Math.floor(days)} days left`)];
+  return [h("span", null, moment(time)), " ", days < 30 && badge(days < 0 ? "bad" : "warn", days < 0 ? "expired" : `${many(Math.floor(days), "day")} left`)];
 }
 
 const quotaText = (/** @type {any} */ q) => Object.entries(q.quotas).map(([k, v]) => (k.endsWith("byte_rate") ? `${words(k.replace("_byte_rate", ""))} ${rate(/** @type {number} */ (v))}` : k === "request_percentage" ? `Requests ${percent(/** @type {number} */ (v))}` : `${words(k)} ${count(/** @type {number} */ (v))}/s`)).join(", ");
@@ -70,21 +70,22 @@ export const security = {
   title: (ctx) => `Security of ${ctx.name}`, label: "Security", calls: 5, load,
   view: (ctx) => {
     const { cluster, users, acls, quotas, authorities } = ctx.data, auth = cluster.provisioned.clientAuthentication || {}, wire = cluster.provisioned.encryptionInfo?.encryptionInTransit || {};
-    const on = (/** @type {any} */ x) => (x?.enabled ? badge("good", "open") : badge("", "closed"));
+    const on = (/** @type {any} */ x) => (x?.enabled ? badge("good", "enabled") : badge("", "disabled"));
     const trusted = auth.tls?.certificateAuthorityArnList || [];
     const button = (/** @type {string} */ operation, /** @type {string} */ label, /** @type {(ctx: any) => void} */ act) => ctx.may(operation) && h("button.tiny", { type: "button", onclick: () => act(ctx) }, label);
     return [
       h("h1", null, "Security"),
-      card("Ways in", facts([["Passwords", on(auth.sasl?.scram)], ["Access keys", on(auth.sasl?.iam)], ["Certificates", on(auth.tls)], ["Without a name", on(auth.unauthenticated)], ["Plain text", on({ enabled: wire.clientBroker !== "TLS" })], ["Among brokers", badge(wire.inCluster ? "good" : "warn", wire.inCluster ? "TLS" : "plain text")]]), { key: "ways" }),
-      card("Users with passwords", shown(users, (rows) => table([{ name: "User", wide: true, of: (u) => u.username }, { name: "Mechanism", of: (u) => u.mechanism || "–" }, { name: "From", of: (u) => (u.secretArn ? "a secret" : "klamm") },
-        ...(ctx.may("KlammDeleteUser") ? [{ name: "", of: (/** @type {any} */ u) => !u.secretArn && h("button.tiny", { type: "button", "aria-label": `Delete the user ${u.username}`, onclick: () => removeUser(ctx, u) }, "Delete") }] : [])],
-      rows, { key: (u) => u.username, empty: "There is none.", label: "Users" })), { flush: true, key: "users", actions: button("KlammPutUser", "Add a user", addUser) }),
-      card("ACLs", shown(acls, (rows) => table([{ name: "Principal", wide: true, of: (a) => a.principal }, { name: "May", of: (a) => badge(a.permission === "DENY" ? "bad" : "good", `${a.permission === "DENY" ? "not " : ""}${words(a.operation).toLowerCase()}`) }, { name: "On", wide: true, of: (a) => [h("span.quiet", null, `${words(a.resourceType).toLowerCase()} `), a.resourceName, a.patternType === "PREFIXED" && h("span.quiet", null, " and all that begins so")] }, { name: "From", of: (a) => (a.host === "*" ? "anywhere" : a.host) },
+      card("Authentication", facts([["SASL/SCRAM", on(auth.sasl?.scram)], ["IAM", on(auth.sasl?.iam)], ["TLS client certificates", on(auth.tls)], ["Unauthenticated access", on(auth.unauthenticated)]]), { key: "ways" }),
+      card("Encryption in transit", facts([["Plaintext client connections", on({ enabled: wire.clientBroker !== "TLS" })], ["Between brokers", badge(wire.inCluster ? "good" : "warn", wire.inCluster ? "TLS" : "plaintext")]]), { key: "encryption" }),
+      card("SASL/SCRAM users", shown(users, (rows) => table([{ name: "User", wide: true, of: (u) => u.username }, { name: "Mechanism", of: (u) => u.mechanism || "–" }, { name: "Source", of: (u) => (u.secretArn ? "Secrets Manager" : "klamm") },
+        ...(ctx.may("KlammDeleteUser") ? [{ name: "", of: (/** @type {any} */ u) => !u.secretArn && h("button.tiny", { type: "button", "aria-label": `Delete user ${u.username}`, onclick: () => removeUser(ctx, u) }, "Delete") }] : [])],
+      rows, { key: (u) => u.username, empty: "No users.", label: "Users" })), { flush: true, key: "users", actions: button("KlammPutUser", "Add user", addUser) }),
+      card("ACLs", shown(acls, (rows) => table([{ name: "Principal", wide: true, of: (a) => a.principal }, { name: "Permission", of: (a) => badge(a.permission === "DENY" ? "bad" : "good", `${a.permission === "DENY" ? "deny" : "allow"} ${words(a.operation).toLowerCase()}`) }, { name: "Resource", wide: true, of: (a) => [h("span.quiet", null, `${words(a.resourceType).toLowerCase()} `), a.resourceName, a.patternType === "PREFIXED" && h("span.quiet", null, " (prefix)")] }, { name: "Host", of: (a) => (a.host === "*" ? "any" : a.host) },
         ...(ctx.may("KlammDeleteAcls") ? [{ name: "", of: (/** @type {any} */ a) => h("button.tiny", { type: "button", "aria-label": `Delete: ${aclText(a)}`, onclick: () => removeAcl(ctx, a) }, "Delete") }] : [])],
-      rows, { key: (a) => Object.values(a).join("\n"), empty: "There is none: who got in may do everything, unless the configuration says otherwise.", label: "ACLs" })), { flush: true, key: "acls", actions: button("KlammCreateAcls", "Add an ACL", addAcl) }),
-      card("Authorities of client certificates", shown(authorities, (rows) => table([{ name: "Subject", wide: true, of: (a) => a.subject }, { name: "State", of: (a) => badge(a.status === "ACTIVE" ? "good" : "warn", a.status.toLowerCase()) }, { name: "This cluster", of: (a) => (trusted.includes(a.certificateAuthorityArn) ? "lets its clients in" : "does not") }, { name: "Ends", of: (a) => (a.notAfter ? end(a.notAfter) : "–") }],
-        rows, { key: (a) => a.certificateAuthorityArn, empty: "There is none. klamm ca import brings one.", label: "Authorities" })), { flush: true, key: "authorities" }),
-      card("Quotas", shown(quotas, (rows) => table([{ name: "Of", wide: true, of: (q) => Object.entries(q.entity).map(([k, v]) => `${words(k.replace(/([A-Z])/g, " $1"))} ${v}`).join(", ") }, { name: "At most, on each broker", wide: true, of: quotaText }], rows, { key: (q) => JSON.stringify(q.entity), empty: "There is none.", label: "Quotas" })), { flush: true, key: "quotas" }),
+      rows, { key: (a) => Object.values(a).join("\n"), empty: "No ACLs. Kafka allows access to resources that have no ACL, unless the configuration sets allow.everyone.if.no.acl.found=false.", label: "ACLs" })), { flush: true, key: "acls", actions: button("KlammCreateAcls", "Add ACL", addAcl) }),
+      card("Certificate authorities for clients", shown(authorities, (rows) => table([{ name: "Subject", wide: true, of: (a) => a.subject }, { name: "State", of: (a) => badge(a.status === "ACTIVE" ? "good" : "warn", a.status.toLowerCase()) }, { name: "Trusted by this cluster", of: (a) => (trusted.includes(a.certificateAuthorityArn) ? "yes" : "no") }, { name: "Expires", of: (a) => (a.notAfter ? end(a.notAfter) : "–") }],
+        rows, { key: (a) => a.certificateAuthorityArn, empty: "No certificate authorities. To add one, run klamm ca import.", label: "Certificate authorities" })), { flush: true, key: "authorities" }),
+      card("Quotas", shown(quotas, (rows) => table([{ name: "Applies to", wide: true, of: (q) => Object.entries(q.entity).map(([k, v]) => `${words(k.replace(/([A-Z])/g, " $1"))} ${v}`).join(", ") }, { name: "Limit per broker", wide: true, of: quotaText }], rows, { key: (q) => JSON.stringify(q.entity), empty: "No quotas.", label: "Quotas" })), { flush: true, key: "quotas" }),
       asCommands({ klamm: `klamm user list ${ctx.name}\nklamm acl list ${ctx.name}\nklamm quota list ${ctx.name}\nklamm ca list`, aws: `aws kafka list-scram-secrets --cluster-arn ${ctx.arn}`,
         Terraform: ['resource "klamm_acl" "alice" {', `  cluster_arn   = "${ctx.arn}"`, '  principal     = "User:alice"', '  operation     = "READ"', '  resource_type = "TOPIC"', '  resource_name = "orders"', "}"].join("\n") }, ctx),
     ];

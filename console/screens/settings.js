@@ -53,7 +53,7 @@ function command(ctx, f) {
 
 /** @param {string} name @param {string} label @param {[string, string][]} options @param {string} now @param {string} [hint] */
 const choice = (name, label, options, now, hint) =>
-  h("label.field", null, h("span", null, label), h("select", { name }, options.map(([id, text]) => h("option", { value: id, selected: id === now }, id === now ? `${text} (now)` : text))), hint && h("small", null, hint));
+  h("label.field", null, h("span", null, label), h("select", { name }, options.map(([id, text]) => h("option", { value: id, selected: id === now }, id === now ? `${text} (current)` : text))), hint && h("small", null, hint));
 
 /** @param {any} t of KlammListInstanceTypes */
 const typeText = (t) => `${t.instanceType.replace("kafka.", "")}: ${t.vcpus} vCPUs, ${t.memoryGiB} GiB`;
@@ -63,11 +63,11 @@ function change(ctx) {
   const { software, type, versions, types, configurations } = ctx.data, has = software.configurationArn ? `${software.configurationArn} ${software.configurationRevision}` : "";
   /** @type {[string, string][]} */
   const revisions = configurations.flatMap((/** @type {any} */ c) => Array.from({ length: Math.min(c.latestRevision.revision, 20) }, (_, i) => [`${c.arn} ${c.latestRevision.revision - i}`, `${c.name}, revision ${c.latestRevision.revision - i}`]));
-  if (!revisions.some(([id]) => id === has)) revisions.unshift([has, has ? "what it has" : "none"]);
-  begin({ title: `Change what the brokers of ${ctx.name} run`, verb: "Change it",
-    fields: () => [choice("version", "Kafka", [software.kafkaVersion, ...versions].map((v) => [v, v]), software.kafkaVersion, versions.length ? "It is raised, and never lowered." : "It is the newest."),
+  if (!revisions.some(([id]) => id === has)) revisions.unshift([has, has ? "current configuration" : "none"]);
+  begin({ title: `Edit the settings of ${ctx.name}`, verb: "Apply changes",
+    fields: () => [choice("version", "Kafka version", [software.kafkaVersion, ...versions].map((v) => [v, v]), software.kafkaVersion, versions.length ? "You cannot downgrade after an upgrade." : "This is the latest version."),
       choice("type", "Instance type", types.length ? types.map((/** @type {any} */ t) => [t.instanceType, typeText(t)]) : [[type, type]], type), choice("configuration", "Configuration", revisions, has),
-      h("p.hint", null, "Whatever you change, each broker restarts once, one after the other.")],
+      h("p.hint", null, "All changes are applied together in one rolling restart.")],
     wish: (f) => wish(ctx, f), command: (f) => command(ctx, f), done: ctx.reload });
 }
 
@@ -78,12 +78,12 @@ export const settings = {
     const { cluster, software, type, versions, types, configurations, busy } = ctx.data, t = types.find((/** @type {any} */ one) => one.instanceType === type);
     const c = configurations.find((/** @type {any} */ one) => one.arn === software.configurationArn), newest = c?.latestRevision.revision;
     return [
-      h("div.row.apart", null, h("h1", null, "Settings"), !busy && ["KlammUpdateCluster", "UpdateClusterKafkaVersion", "UpdateBrokerType", "UpdateClusterConfiguration"].some(ctx.may) && h("button.main", { type: "button", onclick: () => change(ctx) }, "Change")),
-      busy && note("busy", "Something is under way. Settings can change when it is over: ", h("a", { href: `#/clusters/${encodeURIComponent(ctx.name)}/operations` }, "operations"), "."),
-      card("Brokers run", facts([["Kafka", software.kafkaVersion, versions.length ? `${versions[versions.length - 1]} is newer` : "the newest"],
-        ["Instance type", type.replace("kafka.", ""), t && `${t.vcpus} vCPUs, ${t.memoryGiB} GiB of memory`], ["Partitions of a broker", t ? `up to ${count(t.partitionsRecommended)}` : "–", t && `never over ${count(t.partitionsMax)}`],
-        ["Configuration", c ? h("a", { href: configurationHref(c.name) }, c.name) : software.configurationArn ? "another one" : "none", software.configurationArn ? `revision ${software.configurationRevision}` : "klamm's defaults"]]), { key: "run" }),
-      software.configurationArn && card("Properties", h("div.stack.tight", null, newest > software.configurationRevision && h("p.small", null, `These are of revision ${software.configurationRevision}. Revision ${newest} is newer.`), code(ctx.ui.text || "# none", "properties")), { key: "properties" }),
+      h("div.row.apart", null, h("h1", null, "Settings"), !busy && ["KlammUpdateCluster", "UpdateClusterKafkaVersion", "UpdateBrokerType", "UpdateClusterConfiguration"].some(ctx.may) && h("button.main", { type: "button", onclick: () => change(ctx) }, "Edit")),
+      busy && note("busy", "An operation is in progress. You can edit the settings when it finishes. See ", h("a", { href: `#/clusters/${encodeURIComponent(ctx.name)}/operations` }, "Operations"), "."),
+      card("Broker settings", facts([["Kafka version", software.kafkaVersion, versions.length ? `${versions[versions.length - 1]} is available` : "latest version"],
+        ["Instance type", type.replace("kafka.", ""), t && `${t.vcpus} vCPUs, ${t.memoryGiB} GiB of memory`], ["Recommended partitions per broker", t ? `up to ${count(t.partitionsRecommended)}` : "–", t && `hard limit: ${count(t.partitionsMax)}`],
+        ["Configuration", c ? h("a", { href: configurationHref(c.name) }, c.name) : software.configurationArn ? "name unavailable" : "none", software.configurationArn ? `revision ${software.configurationRevision}` : "klamm's defaults"]]), { key: "run" }),
+      software.configurationArn && card("Properties", h("div.stack.tight", null, newest > software.configurationRevision && h("p.small", null, `The cluster uses revision ${software.configurationRevision}. Revision ${newest} is available.`), code(ctx.ui.text || "# none", "properties")), { key: "properties" }),
       asCommands({ klamm: `klamm cluster update ${ctx.name} --version ${versions[versions.length - 1] || software.kafkaVersion} --type ${type}\nklamm versions --for ${ctx.name}\nklamm types`,
         aws: [`aws kafka update-cluster-kafka-version --cluster-arn ${ctx.arn} \\`, `  --current-version ${cluster.currentVersion} --target-kafka-version ${versions[versions.length - 1] || software.kafkaVersion}`].join("\n"),
         Terraform: [`resource "klamm_cluster" "${slug(ctx.name)}" {`, `  name          = "${ctx.name}"`, `  kafka_version = "${software.kafkaVersion}"`, `  instance_type = "${type}"`,

@@ -11,8 +11,8 @@ const LEAST_GIB = 10;
 /** @param {import("../main.js").Context} ctx */
 function grow(ctx) {
   const now = ctx.data.storage.volumeSizeGB;
-  begin({ title: `Larger volumes for ${ctx.name}`, verb: "Grow them",
-    fields: () => [field("GiB for each broker", { name: "gib", type: "number", min: now + LEAST_GIB, value: String(now + Math.max(LEAST_GIB, Math.ceil(now / 5))), required: true, autofocus: true }, `Now ${now}. Brokers go on meanwhile. Volumes never shrink.`)],
+  begin({ title: `Increase the storage of ${ctx.name}`, verb: "Increase storage",
+    fields: () => [field("Storage per broker (GiB)", { name: "gib", type: "number", min: now + LEAST_GIB, value: String(now + Math.max(LEAST_GIB, Math.ceil(now / 5))), required: true, autofocus: true }, `Currently ${now} GiB. Brokers keep running during the change. You cannot reduce storage later.`)],
     wish: (f) => ({ method: "PUT", target: target("/v1/clusters/{}/nodes/storage", [ctx.arn]),
       body: { currentVersion: ctx.data.cluster.currentVersion, targetBrokerEBSVolumeInfo: [{ kafkaBrokerNodeId: "ALL", volumeSizeGB: Number(f.get("gib")) }] } }),
     command: (f) => `klamm cluster grow ${ctx.name} --volume-gib ${f.get("gib")}`, done: ctx.reload });
@@ -29,14 +29,14 @@ export const storage = {
     const { storage: s, cluster } = ctx.data, a = s.autoScaling;
     const used = s.brokers.reduce((/** @type {number} */ n, /** @type {any} */ b) => n + (b.usedBytes || 0), 0), total = s.brokers.reduce((/** @type {number} */ n, /** @type {any} */ b) => n + (b.totalBytes || 0), 0);
     return [
-      h("div.row.apart", null, h("h1", null, "Storage"), ctx.may("UpdateBrokerStorage") && cluster.state === "ACTIVE" && h("button", { type: "button", onclick: () => grow(ctx) }, "Larger volumes")),
-      h("section.card", { key: "facts" }, h("div.body", null, facts([["Volume of each broker", `${s.volumeSizeGB} GiB`], ["Used, all brokers", bytes(used), total ? `${percent((100 * used) / total)} of ${bytes(total)}` : ""],
-        ["Grows by itself", a ? `at ${a.targetUtilization} % full` : "no", a ? `${a.minCapacity} to ${a.maxCapacity} GiB` : "klamm cluster autoscale"]]))),
-      a?.notGrownBecause && note("warn", `It should grow and does not: ${a.notGrownBecause}`),
+      h("div.row.apart", null, h("h1", null, "Storage"), ctx.may("UpdateBrokerStorage") && cluster.state === "ACTIVE" && h("button", { type: "button", onclick: () => grow(ctx) }, "Increase storage")),
+      h("section.card", { key: "facts" }, h("div.body", null, facts([["Storage per broker", `${s.volumeSizeGB} GiB`], ["Total used", bytes(used), total ? `${percent((100 * used) / total)} of ${bytes(total)}` : ""],
+        ["Auto scaling", a ? `at ${a.targetUtilization} % used` : "off", a ? `${a.minCapacity} to ${a.maxCapacity} GiB` : "enable with klamm cluster autoscale"]]))),
+      a?.notGrownBecause && note("warn", `Auto scaling cannot increase the storage: ${a.notGrownBecause}`),
       card("Volumes", table([{ name: "Broker", of: (b) => `Broker ${b.brokerId}` }, { name: "Node", of: (b) => b.node },
-        { name: "Used", wide: true, of: (b) => (b.totalBytes ? bar(b.utilization, `Volume of broker ${b.brokerId}`) : "not told yet") },
-        { name: "Bytes", number: true, of: (b) => (b.totalBytes ? `${bytes(b.usedBytes)} of ${bytes(b.totalBytes)}` : "–") }, { name: "Full", number: true, of: (b) => percent(b.utilization) }, { name: "Forecast", of: (b) => (b.totalBytes ? daysToFull(b.daysToFull) : "–") }],
-      s.brokers, { key: (b) => b.brokerId, empty: "There is no broker yet.", label: "Volumes" }), { flush: true }),
+        { name: "Usage", wide: true, of: (b) => (b.totalBytes ? bar(b.utilization, `Volume of broker ${b.brokerId}`) : "no data yet") },
+        { name: "Used", number: true, of: (b) => (b.totalBytes ? `${bytes(b.usedBytes)} of ${bytes(b.totalBytes)}` : "–") }, { name: "Utilization", number: true, of: (b) => percent(b.utilization) }, { name: "Forecast", of: (b) => (b.totalBytes ? daysToFull(b.daysToFull) : "–") }],
+      s.brokers, { key: (b) => b.brokerId, empty: "No brokers have started yet.", label: "Volumes" }), { flush: true }),
       asCommands({ klamm: `klamm storage ${ctx.name}\nklamm cluster autoscale ${ctx.name} --target 60 --max-gib 1000`,
         aws: `aws application-autoscaling describe-scaling-policies --service-namespace kafka --resource-id ${ctx.arn}`,
         Terraform: ['resource "klamm_storage_autoscaling" "this" {', `  cluster_arn         = "${ctx.arn}"`, `  target_utilization  = ${a?.targetUtilization || 60}`, `  max_volume_size_gib = ${a?.maxCapacity || 1000}`, "}"].join("\n") }, ctx),

@@ -30,9 +30,9 @@ async function load({ arn }) {
 function scale(ctx) {
   const c = ctx.data.cluster, zones = c.provisioned.brokerNodeGroupInfo.clientSubnets.length, now = c.provisioned.numberOfBrokerNodes;
   const wanted = (/** @type {FormData} */ f) => Number(f.get("brokers"));
-  begin({ title: `Change the number of brokers of ${c.clusterName}`, verb: "Change it",
+  begin({ title: `Change the number of brokers of ${c.clusterName}`, verb: "Apply changes",
     fields: () => [field("Brokers", { name: "brokers", type: "number", min: zones, step: zones, value: String(now + zones), required: true, autofocus: true },
-      `Now ${now}, in ${many(zones, "zone")}: a multiple of ${zones}. Brokers that go are emptied first.`)],
+      `Currently ${many(now, "broker")}. Must be a multiple of the number of zones (${zones}). Before a broker is removed, its partitions move to other brokers.`)],
     wish: (f) => ({ method: "PUT", target: target("/v1/clusters/{}/nodes/count", [ctx.arn]), body: { currentVersion: c.currentVersion, targetNumberOfBrokerNodes: wanted(f) } }),
     command: (f) => `klamm cluster scale ${c.clusterName} --brokers ${wanted(f)}`, done: ctx.reload });
 }
@@ -40,8 +40,8 @@ function scale(ctx) {
 /** @param {import("../main.js").Context} ctx */
 function remove(ctx) {
   const name = ctx.name;
-  begin({ title: `Delete the cluster ${name}`, verb: "Delete it with its data", danger: true,
-    fields: () => [field(`Type ${name} to go on`, { name: "name", required: true, pattern: name.replace(/[^\w-]/g, "\\$&"), autofocus: true }, "All its topics and their records are gone then, for good.")],
+  begin({ title: `Delete cluster ${name}`, verb: "Delete cluster", danger: true,
+    fields: () => [field(`Type ${name} to confirm`, { name: "name", required: true, pattern: name.replace(/[^\w-]/g, "\\$&"), autofocus: true }, "This permanently deletes the cluster with all of its topics and records.")],
     wish: () => ({ method: "DELETE", target: target("/v1/clusters/{}", [ctx.arn]) }), command: () => `klamm cluster delete ${name}`,
     done: () => { document.dispatchEvent(new Event("clusters-changed")); location.hash = "#/"; } });
 }
@@ -60,12 +60,12 @@ function commands(c) {
 }
 
 /** @type {Record<string, string>} */
-const encryption = { TLS: "TLS alone", TLS_PLAINTEXT: "TLS and plain text", PLAINTEXT: "none" };
+const encryption = { TLS: "TLS only", TLS_PLAINTEXT: "TLS and plaintext", PLAINTEXT: "none" };
 
 /** @param {import("../figures.js").Figures} figures */
 const charts = (figures) => {
   const o = { step: FIGURES_STEP_MS };
-  return h("div.halves", { key: "charts" }, h("section.card", null, h("div.body", null, chart("Traffic", [{ name: "in", points: totalOf(figures, "bytesInPerSecond") }, { name: "out", points: totalOf(figures, "bytesOutPerSecond") }], rate, o))),
+  return h("div.halves", { key: "charts" }, h("section.card", null, h("div.body", null, chart("Throughput", [{ name: "in", points: totalOf(figures, "bytesInPerSecond") }, { name: "out", points: totalOf(figures, "bytesOutPerSecond") }], rate, o))),
     h("section.card", null, h("div.body", null, chart("Messages in", [{ name: "all brokers", points: totalOf(figures, "messagesInPerSecond") }], (n) => `${count(Math.round(n))}/s`, o))));
 };
 
@@ -76,15 +76,15 @@ export const summary = {
     const { cluster: c, bootstrap, running, health, figures } = ctx.data, p = c.provisioned, tags = Object.entries(c.tags || {});
     return [
       h("div.row.apart", null, h("div.row", null, h("h1", null, c.clusterName), stateBadge(c.state)),
-        h("div.row", null, ctx.may("UpdateBrokerCount") && c.state === "ACTIVE" && h("button", { type: "button", onclick: () => scale(ctx) }, "Change brokers"),
+        h("div.row", null, ctx.may("UpdateBrokerCount") && c.state === "ACTIVE" && h("button", { type: "button", onclick: () => scale(ctx) }, "Edit broker count"),
           ctx.may("DeleteCluster") && h("button.danger", { type: "button", onclick: () => remove(ctx) }, "Delete"))),
       h("section.card", { key: "health", "aria-label": "Health" }, h("div.body.stack", null, health && healthLine(health),
-        facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")}`], ["Kafka", p.currentBrokerSoftwareInfo.kafkaVersion], ["Volume of each broker", `${p.brokerNodeGroupInfo.storageInfo?.ebsStorageInfo?.volumeSize} GiB`],
+        facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")}`], ["Kafka version", p.currentBrokerSoftwareInfo.kafkaVersion], ["Storage per broker", `${p.brokerNodeGroupInfo.storageInfo?.ebsStorageInfo?.volumeSize} GiB`],
           ["Zones", p.brokerNodeGroupInfo.zoneIds?.length || p.brokerNodeGroupInfo.clientSubnets.length], ["Encryption", encryption[p.encryptionInfo?.encryptionInTransit?.clientBroker] || "–"], ["Created", when(c.creationTime)]]))),
-      running && card("Under way", runningOperation(running, ctx), { key: "running" }),
+      running && card("Operation in progress", runningOperation(running, ctx), { key: "running" }),
       figures && charts(figures),
       card("Connect", bootstrap.refusal ? h("p.quiet", null, bootstrap.refusal.message) : connectionBox(bootstrap, c.clusterName, regionName(), ctx), { key: "connect" }),
-      card("About", h("div.stack", null, one(c.clusterArn, "ARN"), tags.length > 0 && h("dl.list", null, tags.map(([k, v]) => [h("dt", null, k), h("dd", null, /** @type {string} */ (v))]))), { key: "about" }),
+      card("ARN and tags", h("div.stack", null, one(c.clusterArn, "ARN"), tags.length > 0 && h("dl.list", null, tags.map(([k, v]) => [h("dt", null, k), h("dd", null, /** @type {string} */ (v))]))), { key: "about" }),
       asCommands(commands(c), ctx),
     ];
   },

@@ -32,9 +32,9 @@ function change(ctx) {
     const partitions = Number(f.get("partitions")), given = String(f.get("configs")).trim();
     return { ...(partitions !== topic.partitionCount ? { partitionCount: partitions } : {}), ...(given && given !== lines ? { configs: toBase64(given) } : {}) };
   };
-  begin({ title: `Change ${name}`, verb: "Change it",
-    fields: () => [field("Partitions", { name: "partitions", type: "number", min: topic.partitionCount, value: String(topic.partitionCount), autofocus: true }, "Only more. Records with a key may go to another partition from then on."),
-      field("Configs", { name: "configs", rows: 6, value: lines }, "NAME=VALUE, one a line. What is not named stays as it is.")],
+  begin({ title: `Edit topic ${name}`, verb: "Apply changes",
+    fields: () => [field("Partitions", { name: "partitions", type: "number", min: topic.partitionCount, value: String(topic.partitionCount), autofocus: true }, "The count can only increase. Afterwards, new records with the same key may go to a different partition."),
+      field("Configuration", { name: "configs", rows: 6, value: lines }, "One NAME=VALUE pair per line. Properties that you omit keep their values.")],
     wish: (f) => ({ method: "PUT", target: target("/v1/clusters/{}/topics/{}", [ctx.arn, name]), body: wanted(f) }),
     command: (f) => [`klamm topic update ${quoted(ctx.name)} ${quoted(name)} --partitions ${f.get("partitions")}`, ...String(f.get("configs")).split("\n").filter((l) => l.trim() && !lines.split("\n").includes(l)).map((l) => `--config ${quoted(l.trim())}`)].join(" "),
     done: ctx.reload });
@@ -43,14 +43,14 @@ function change(ctx) {
 /** @param {import("../main.js").Context} ctx */
 function remove(ctx) {
   const name = ctx.data.topic.topicName;
-  begin({ title: `Delete ${name}`, verb: "Delete it with its records", danger: true, planless: true,
-    fields: () => [field(`Type ${name} to go on`, { name: "name", required: true, pattern: name.replace(/[.\-]/g, "\\$&"), autofocus: true }, "Its records are gone then, for good.")],
+  begin({ title: `Delete topic ${name}`, verb: "Delete topic", danger: true, planless: true,
+    fields: () => [field(`Type ${name} to confirm`, { name: "name", required: true, pattern: name.replace(/[.\-]/g, "\\$&"), autofocus: true }, "This permanently deletes the topic and all of its records.")],
     wish: () => ({ method: "DELETE", target: target("/v1/clusters/{}/topics/{}", [ctx.arn, name]) }),
     done: () => { location.hash = `#/clusters/${encodeURIComponent(ctx.name)}/topics`; } });
 }
 
 /** @param {number[]} replicas @param {number[]} isr */
-const replicaList = (replicas, isr) => h("span.row", null, replicas.map((id) => h("span", { key: id, class: isr.includes(id) ? "" : "warn" }, isr.includes(id) ? String(id) : `${id} (behind)`)));
+const replicaList = (replicas, isr) => h("span.row", null, replicas.map((id) => h("span", { key: id, class: isr.includes(id) ? "" : "warn" }, isr.includes(id) ? String(id) : `${id} (out of sync)`)));
 
 /** @type {import("../main.js").Screen} */
 export const topic = {
@@ -60,12 +60,12 @@ export const topic = {
     const behind = partitions.filter((/** @type {any} */ p) => p.isr.length < p.replicas.length).length;
     return [
       h("div.row.apart", null, h("div", null, h("a.small", { href: `#/clusters/${encodeURIComponent(ctx.name)}/topics` }, "Topics"), h("h1", null, t.topicName)),
-        h("div.row", null, ctx.may("UpdateTopic") && h("button", { type: "button", onclick: () => change(ctx) }, "Change"), ctx.may("DeleteTopic") && h("button.danger", { type: "button", onclick: () => remove(ctx) }, "Delete"))),
-      h("section.card", { key: "facts" }, h("div.body", null, facts([["Partitions", count(t.partitionCount)], ["Replicas of each", t.replicationFactor], ["In sync", behind ? badge("warn", `${many(behind, "partition")} behind`) : badge("good", "all")]]))),
+        h("div.row", null, ctx.may("UpdateTopic") && h("button", { type: "button", onclick: () => change(ctx) }, "Edit"), ctx.may("DeleteTopic") && h("button.danger", { type: "button", onclick: () => remove(ctx) }, "Delete"))),
+      h("section.card", { key: "facts" }, h("div.body", null, facts([["Partitions", count(t.partitionCount)], ["Replication factor", t.replicationFactor], ["Replicas", behind ? badge("warn", many(behind, "under-replicated partition")) : badge("good", "all in sync")]]))),
       h("div.halves.loose", { key: "halves" },
-        card("Partitions", table([{ name: "Partition", of: (p) => `Partition ${p.partition}` }, { name: "Leader", of: (p) => (p.leader < 0 ? badge("bad", "none") : `Broker ${p.leader}`) }, { name: "Replicas on brokers", of: (p) => replicaList(p.replicas, p.isr) }],
-          partitions, { key: (p) => p.partition, empty: "It has none.", label: "Partitions" }), { flush: true, key: "partitions" }),
-        h("div.stack", null, ctx.may("KlammListGroups") && readersCard(ctx), card("Configs", table([{ name: "Name", of: ([k]) => h("span.mono", null, k) }, { name: "Value", wide: true, of: ([k, v]) => [h("span.mono", null, String(v)), meaning(k, v) && h("span.quiet.small", null, ` ${meaning(k, v)}`)] }], Object.entries(configs), { key: ([k]) => k, empty: "All are the cluster's defaults.", label: "Configs" }), { flush: true, key: "configs" }))),
+        card("Partitions", table([{ name: "Partition", of: (p) => `Partition ${p.partition}` }, { name: "Leader", of: (p) => (p.leader < 0 ? badge("bad", "none") : `Broker ${p.leader}`) }, { name: "Replicas (broker IDs)", of: (p) => replicaList(p.replicas, p.isr) }],
+          partitions, { key: (p) => p.partition, empty: "No partitions.", label: "Partitions" }), { flush: true, key: "partitions" }),
+        h("div.stack", null, ctx.may("KlammListGroups") && readersCard(ctx), card("Configuration", table([{ name: "Name", of: ([k]) => h("span.mono", null, k) }, { name: "Value", wide: true, of: ([k, v]) => [h("span.mono", null, String(v)), meaning(k, v) && h("span.quiet.small", null, ` ${meaning(k, v)}`)] }], Object.entries(configs), { key: ([k]) => k, empty: "This topic uses the cluster's defaults.", label: "Configuration" }), { flush: true, key: "configs" }))),
       pager(ctx, next, "partitions"),
       ctx.may("KlammReadRecords") && recordsCard(ctx, t.topicName, t.partitionCount),
       asCommands({ klamm: `klamm topic describe ${quoted(ctx.name)} ${quoted(t.topicName)}`, aws: `aws kafka describe-topic --cluster-arn ${ctx.arn} --topic-name ${quoted(t.topicName)}`,

@@ -10,12 +10,12 @@ import { asCommands, badge, card, field, table } from "../ui.js";
 
 /** @param {import("../main.js").Context} ctx */
 function create(ctx) {
-  begin({ title: `Create a topic in ${ctx.name}`, verb: "Create it",
+  begin({ title: `Create a topic in ${ctx.name}`, verb: "Create topic",
     fields: () => [
       field("Name", { name: "name", required: true, maxlength: 249, pattern: "[A-Za-z0-9._\\-]+", autofocus: true }, "Letters, digits, dots, underscores and hyphens."),
-      h("div.pair", null, field("Partitions", { name: "partitions", type: "number", min: 1, value: "6", required: true }, "As many consumers of a group can work at once. More can be added, none removed."),
-        field("Replicas", { name: "replicas", type: "number", min: 1, value: "3", required: true }, "Copies on brokers of their own.")),
-      field("Configs", { name: "configs", rows: 4, placeholder: "retention.ms=604800000" }, "NAME=VALUE, one a line. Without any the cluster's defaults hold.")],
+      h("div.pair", null, field("Partitions", { name: "partitions", type: "number", min: 1, value: "6", required: true }, "Limits how many consumers in a group can read in parallel. You can add partitions later, but not remove them."),
+        field("Replication factor", { name: "replicas", type: "number", min: 1, value: "3", required: true }, "The number of copies of each partition, each on a different broker.")),
+      field("Configuration", { name: "configs", rows: 4, placeholder: "retention.ms=604800000" }, "One NAME=VALUE pair per line. Leave empty to use the cluster's defaults.")],
     wish: (f) => ({ method: "POST", target: target("/v1/clusters/{}/topics", [ctx.arn]), body: { topicName: value(f, "name"), partitionCount: Number(f.get("partitions")),
       replicationFactor: Number(f.get("replicas")), ...(value(f, "configs") ? { configs: toBase64(value(f, "configs")) } : {}) } }),
     command: (f) => [`klamm topic create ${quoted(ctx.name)} ${quoted(value(f, "name"))} --partitions ${f.get("partitions")} --replicas ${f.get("replicas")}`,
@@ -31,13 +31,13 @@ export const topics = {
   title: (ctx) => `Topics of ${ctx.name}`, label: "Topics", calls: 1,
   load: (ctx) => get(target("/v1/clusters/{}/topics", [ctx.arn], { maxResults: 50, topicNameFilter: ctx.ui.search, nextToken: pageToken(ctx) })),
   view: (ctx) => [
-    h("div.row.apart", null, h("h1", null, "Topics"), h("div.row", null, searchBox(ctx, "Name begins with"),
+    h("div.row.apart", null, h("h1", null, "Topics"), h("div.row", null, searchBox(ctx, "Filter by prefix"),
       ctx.may("CreateTopic") && h("button.main", { type: "button", onclick: () => create(ctx) }, "Create topic"))),
-    card(ctx.ui.search ? `Topics that begin with “${ctx.ui.search}”` : "Topics", table([
+    card(ctx.ui.search ? `Topics starting with “${ctx.ui.search}”` : "Topics", table([
       { name: "Topic", wide: true, of: (t) => h("a", { href: topicHref(ctx, t.topicName) }, t.topicName) },
-      { name: "Partitions", number: true, of: (t) => count(t.partitionCount) }, { name: "Replicas", number: true, of: (t) => t.replicationFactor },
-      { name: "In sync", of: (t) => (t.outOfSyncReplicaCount ? badge("warn", `${count(t.outOfSyncReplicaCount)} out of sync`) : badge("good", "all")) }],
-    ctx.data.topics, { key: (t) => t.topicName, empty: ctx.ui.search ? "No topic's name begins so." : "There is no topic yet.", label: "Topics" }), { flush: true, key: "topics" }),
+      { name: "Partitions", number: true, of: (t) => count(t.partitionCount) }, { name: "Replication factor", number: true, of: (t) => t.replicationFactor },
+      { name: "Replicas", of: (t) => (t.outOfSyncReplicaCount ? badge("warn", `${count(t.outOfSyncReplicaCount)} out of sync`) : badge("good", "all in sync")) }],
+    ctx.data.topics, { key: (t) => t.topicName, empty: ctx.ui.search ? "No topics match this prefix." : "No topics.", label: "Topics" }), { flush: true, key: "topics" }),
     pager(ctx, ctx.data.nextToken, "topics"),
     asCommands({ klamm: `klamm topic list ${ctx.name}`, aws: `aws kafka list-topics --cluster-arn ${ctx.arn}`,
       Terraform: [`resource "aws_msk_topic" "orders" {`, `  cluster_arn        = aws_msk_cluster.${slug(ctx.name)}.arn`, '  name               = "orders"', "  partition_count    = 6", "  replication_factor = 3", "}"].join("\n") }, ctx),

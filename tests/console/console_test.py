@@ -50,9 +50,9 @@ def whoever_has_a_key_signs_in() -> None:
     key, secret = keys["aws_access_key_id"], keys["aws_secret_access_key"]
     page = BROWSER.page(DEV.endpoint)
     type_key(page, key, "wrong")
-    page.says("The secret is not that of this key.")
+    page.says("The secret access key does not match the access key ID.")
     type_key(page, "AKIANOBODY", secret)
-    page.says("klammd knows no such access key.")
+    page.says("The access key ID was not found.")
     type_key(page, key, secret)
     page.says("1 cluster")
     assert secret not in page.value("JSON.stringify({...localStorage, ...sessionStorage}) + document.cookie + document.documentElement.outerHTML")
@@ -84,11 +84,11 @@ def a_cluster_is_created_by_keyboard_alone() -> None:
             page.press("Tab")
         page.press("ArrowDown")
         assert page.value("[document.activeElement.name, document.activeElement.selectedIndex]") == ["version", 1], "not the newest but one"
-        tab_to(page, "Show the plan")
+        tab_to(page, "Preview changes")
         page.press("Enter")
-        page.says("What will happen")
+        page.says("Planned changes")
         page.says("klamm cluster create second --brokers 3")
-        tab_to(page, "Create it")
+        tab_to(page, "Create cluster")
         page.press("Enter")
         page.until("!document.querySelector('dialog[open]')")
         page.says("All 3 brokers are in sync", 30)
@@ -111,26 +111,26 @@ def a_topic_is_created_changed_and_deleted() -> None:
         page.click("button", "Create topic")
         page.type("dialog input[name=name]", "orders")
         page.type("dialog input[name=partitions]", "0")
-        page.click("dialog button", "Show the plan")
-        assert page.value("document.querySelector('dialog').innerText.includes('What will happen')") is False
+        page.click("dialog button", "Preview changes")
+        assert page.value("document.querySelector('dialog').innerText.includes('Planned changes')") is False
         page.type("dialog input[name=partitions]", "4")
         page.type("dialog textarea", "retention.ms=soon")
-        page.click("dialog button", "Show the plan")
+        page.click("dialog button", "Preview changes")
         page.says("retention.ms")  # the broker's refusal, before anything has happened
         page.type("dialog textarea", "retention.ms=86400000")
-        page.click("dialog button", "Show the plan")
-        page.click("dialog button", "Create it")
+        page.click("dialog button", "Preview changes")
+        page.click("dialog button", "Create topic")
         page.click("main a", "orders")
         page.says("86400000")
-        page.click("button", "Change")
+        page.click("button", "Edit")
         page.type("dialog input[name=partitions]", "6")
-        page.click("dialog button", "Show the plan")
-        page.click("dialog button", "Change it")
+        page.click("dialog button", "Preview changes")
+        page.click("dialog button", "Apply changes")
         page.until("document.querySelectorAll('section[aria-label=Partitions] tbody tr').length === 6")
         assert len(records.partitions_of(DEV.bootstrap, "orders")) == 6
         page.click("button", "Delete")
         page.type("dialog input[name=name]", "orders")
-        page.click("dialog button", "Delete it with its records")
+        page.click("dialog button", "Delete topic")
         page.until("location.hash === '#/clusters/dev/topics'")
         page.until("![...document.querySelectorAll('main a')].some((a) => a.innerText === 'orders')")
 
@@ -138,10 +138,10 @@ def a_topic_is_created_changed_and_deleted() -> None:
 def brokers_are_added_and_the_operation_is_watched() -> None:
     with signed_in() as page:
         page.go("#/clusters/second")
-        page.click("button", "Change brokers")
-        page.click("dialog button", "Show the plan")
+        page.click("button", "Edit broker count")
+        page.click("dialog button", "Preview changes")
         page.says("Launch broker 4")
-        page.click("dialog button", "Change it")
+        page.click("dialog button", "Apply changes")
         page.says("Increase broker count", 10)
         page.go("#/clusters/second/operations")
         page.says("Launch brokers", 10)
@@ -186,12 +186,12 @@ def read_as(bootstrap: str, group: str, topic: str, n: int) -> None:
 def offsets_are_set_anew_after_a_look_at_them() -> None:
     with signed_in() as page:
         page.go("#/clusters/dev/groups/readers")
-        page.says("nothing")
-        page.click("button", "Set offsets")
-        page.click("dialog button", "Show the plan")
+        page.says("Time lag\nnone")
+        page.click("button", "Reset offsets")
+        page.click("dialog button", "Preview changes")
         page.until("document.querySelector('dialog table')?.innerText.replace(/\\s+/g, ' ').includes('read-0 10 0')")
         assert DEV.klamm("group", "describe", "dev", "readers", "-o", "json").stdout.count('"committedOffset": 10') == 1
-        page.click("dialog button", "Set them")
+        page.click("dialog button", "Reset offsets")
         page.until("document.querySelector('.facts').innerText.includes('10')")
         assert '"committedOffset": 0' in DEV.klamm("group", "describe", "dev", "readers", "-o", "json").stdout
 
@@ -200,11 +200,11 @@ def records_are_shown_to_who_may_read_them() -> None:
     write(DEV.bootstrap, "odd", 3)
     with signed_in() as page:
         page.go("#/clusters/dev/topics/odd")
-        page.click("button", "Look")
+        page.click("button", "Fetch records")
         page.says("read_records")  # klammd.yaml's keys may not, unless it says so
     with signed_in(link_of("looker", "AdministratorAccess")) as page:
         page.go("#/clusters/dev/topics/odd")
-        page.click("button", "Look")
+        page.click("button", "Fetch records")
         page.says("<i>key 0</i>")
         page.click(".records summary")
         page.says("<u>h</u>")
@@ -222,12 +222,12 @@ def link_of(user: str, policy: str) -> str:
     return str(DEV.klamm("console", "--credentials", file).stdout.strip())
 
 
-CHANGES = "Create|Delete|Change|Restart|Add|Larger|Plan|Set offsets|End it"
+CHANGES = "Create|Delete|Edit|Restart|Add|Increase|Plan|Start|Reset offsets|Cancel|Remove|New revision"
 
 
 def who_may_only_read_sees_no_button_that_changes_anything() -> None:
     with signed_in(link_of("reader", "KlammReadOnlyAccess")) as page:
-        page.says("who may only read")
+        page.says("with read-only access")
         for name in SCREENS:
             show(page, name)
             shown = page.value("[...document.querySelectorAll('main button')].map((b) => b.innerText)")
@@ -270,13 +270,13 @@ def dialogs_give_the_focus_back() -> None:
             assert page.value("document.activeElement === document.body || !!document.activeElement.closest('dialog')")
         page.type("dialog input[name=name]", "kept")
         page.press("Enter")
-        page.until(f"{focused} === 'What will happen'")
+        page.until(f"{focused} === 'Planned changes'")
         page.press("Escape")
         page.until(f"!document.querySelector('dialog[open]') && {focused} === 'Create topic'")
         page.press("/")
         assert page.value("document.activeElement.type") == "search"
         page.go("#/clusters/dev/groups")
-        page.until("document.activeElement.getAttribute('aria-label') === 'Groups of dev'")
+        page.until("document.activeElement.getAttribute('aria-label') === 'Consumer groups of dev'")
 
 
 def brokers_get_another_version_type_and_configuration() -> None:
@@ -286,32 +286,32 @@ def brokers_get_another_version_type_and_configuration() -> None:
         page.click("button", "Create configuration")
         page.type("dialog input[name=name]", "fresh")
         page.type("dialog textarea", "log.retention.hours=soon")
-        page.click("dialog button", "Show the plan")
+        page.click("dialog button", "Preview changes")
         page.says("log.retention.hours")  # refused before it is made
         page.type("dialog textarea", "log.retention.hours=72")
-        page.click("dialog button", "Show the plan")
-        page.click("dialog button", "Create it")
+        page.click("dialog button", "Preview changes")
+        page.click("dialog button", "Create configuration")
         page.click("main a", "fresh")
         page.click("button", "New revision")
         page.type("dialog textarea", "log.retention.hours=48\n# \u00e4")
-        page.click("dialog button", "Show the plan")
-        page.click("dialog button", "Make the revision")
+        page.click("dialog button", "Preview changes")
+        page.click("dialog button", "Create revision")
         page.says("log.retention.hours=48\n# \u00e4")
         page.click("button", "Revision 1")
         page.says("log.retention.hours=72")
         page.go("#/clusters/second/settings")
-        page.click("button", "Change")
+        page.click("button", "Edit")
         for name, words in (("version", newest), ("type", "m7g.xlarge"), ("configuration", "fresh, revision 1")):
             page.value(f"""(() => {{ const s = document.querySelector('dialog select[name={name}]');
                 s.value = [...s.options].find((o) => o.text.startsWith({json.dumps(words)})).value; }})()""")
-        page.click("dialog button", "Show the plan")
-        page.says("touches 6 brokers")
+        page.click("dialog button", "Preview changes")
+        page.says("affects 6 brokers")
         page.says(f"klamm cluster update second --version {newest} --type kafka.m7g.xlarge --configuration fresh --revision 1")
-        page.click("dialog button", "Change it")
-        page.says("Something is under way")
+        page.click("dialog button", "Apply changes")
+        page.says("An operation is in progress")
         page.until("!!document.querySelector('main button.main') && document.body.innerText.includes('4 vCPUs')", 90)
         page.says("log.retention.hours=72")
-        page.says("Revision 2 is newer")
+        page.says("Revision 2 is available")
     info = next(c for c in DEV.client().list_clusters()["ClusterInfoList"] if c["ClusterName"] == "second")
     assert (info["CurrentBrokerSoftwareInfo"]["KafkaVersion"], info["BrokerNodeGroupInfo"]["InstanceType"]) == (newest, "kafka.m7g.xlarge"), info
 
@@ -367,10 +367,10 @@ def a_page_at_rest_asks_seldom_and_says_when_klammd_is_lost() -> str:
         chosen = "getSelection().selectAllChildren(document.querySelector('h1')), getSelection().toString()"
         assert page.value(chosen) == "dev"
         page.network(False)
-        page.says("klammd has not answered", 20)
+        page.says("klammd has not responded", 20)
         page.says("All 3 brokers are in sync")  # what was known stays
         page.network(True)
-        page.until("!document.body.innerText.includes('has not answered')", 20)
+        page.until("!document.body.innerText.includes('has not responded')", 20)
         return f"{asked * 4} requests a minute"
 
 
