@@ -35,8 +35,8 @@ def table(name):
 def told(rows):
     """What docs/reference/properties.md says is not obeyed and is, or does not say."""
     text = (ROOT / "docs/reference/properties.md").read_text()
-    sections = [text.split(f"\n## {name}\n")[1].split("\n## ")[0].split("\nOf topics:")[0]
-                for name in ("Classes", "Taken and not obeyed")]
+    sections = [text.split(f"\n## {name}\n")[1].split("\n## ")[0].split("\nThese topic properties")[0]
+                for name in ("Java classes", "Ignored properties")]
     patterns = [p for p in re.findall(r"`([^`]+)`", " ".join(sections)) if "." in p]
     ignored = {key for key, (marked, _) in rows.items() if not marked}
     bad = [f"docs/reference/properties.md does not say that {key} is not obeyed" for key in sorted(ignored)
