@@ -20,7 +20,7 @@ type_of() { # FILE
     *.js) echo 'text/javascript; charset=utf-8' ;;
     *.svg) echo 'image/svg+xml' ;;
     *)
-        echo "console.sh: no media type is known for $1" >&2
+        echo "console.sh: unknown media type for $1" >&2
         exit 1
         ;;
     esac
@@ -44,7 +44,7 @@ put() { # FILE NAME: it is served by that name
     n=$((n + 1))
     total=$((total + $(wc -c <"$tmp/gz")))
     [ "$total" -le "$most" ] || {
-        echo "console.sh: the console has more than $most bytes, gzipped" >&2
+        echo "console.sh: the gzipped console exceeds the limit of $most bytes" >&2
         exit 1
     }
 }

@@ -28,7 +28,7 @@ function name_of(file) {
 
 function import(line,    parts, names, from) {
     if (line !~ /^import (\{[^{}]*\}|\* as [A-Za-z0-9_]+) from "\.[^"]*\.js";$/)
-        fail(FILENAME, "this import is not understood: " line)
+        fail(FILENAME, "unsupported import syntax: " line)
     split(line, parts, "\"")
     from = resolve(FILENAME, parts[2])
     needs[FILENAME] = needs[FILENAME] from "\n"
@@ -42,7 +42,7 @@ function import(line,    parts, names, from) {
 
 function export(line,    name) {
     if (line !~ /^export (async function|function|class|const) [A-Za-z0-9_]+/)
-        fail(FILENAME, "this export is not understood: " line)
+        fail(FILENAME, "unsupported export syntax: " line)
     sub(/^export /, "", line)
     name = line
     sub(/^(async function|function|class|const) /, "", name)
@@ -53,8 +53,8 @@ function export(line,    name) {
 
 function put(file, who,    list, n, i) {
     if (state[file] == "done") return
-    if (state[file] == "open") fail(file, "needs itself, by way of " who)
-    if (!(file in text)) fail(who, "imports " file ", which is not there")
+    if (state[file] == "open") fail(file, "circular import through " who)
+    if (!(file in text)) fail(who, "imports " file ", which does not exist")
     state[file] = "open"
     n = split(needs[file], list, "\n")
     for (i = 1; i < n; i++) put(list[i], file)
@@ -71,5 +71,5 @@ END {
     if (failed) exit 1
     put(main, "the beginning")
     for (file in text)
-        if (state[file] != "done") fail(file, "no module imports it")
+        if (state[file] != "done") fail(file, "not imported by any module")
 }

@@ -27,7 +27,7 @@ check) wanted=$check ;;
 interop) wanted=$interop ;;
 soak) wanted="$interop qemu-system-x86 e2fsprogs" ;;
 *)
-    echo "deps.sh: unknown set '$1': one of build, terraform, package, test, check, interop, soak" >&2
+    echo "deps.sh: unknown package set '$1'; expected one of build, terraform, package, test, check, interop, soak" >&2
     exit 2
     ;;
 esac
@@ -52,13 +52,13 @@ for package in $wanted; do
 done
 [ -n "$missing" ] || exit 0
 
-echo "installing from Debian's packages:$missing"
+echo "installing Debian packages:$missing"
 if [ "$(id -u)" = 0 ]; then
     sudo=
 elif command -v sudo >/dev/null 2>&1; then
     sudo=sudo
 else
-    echo "deps.sh: these packages are missing and need root to install:$missing" >&2
+    echo "deps.sh: root privileges are required to install these missing packages:$missing" >&2
     exit 1
 fi
 export DEBIAN_FRONTEND=noninteractive

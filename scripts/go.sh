@@ -7,7 +7,7 @@ set -eu
 mod=$(dirname "$0")/../terraform/go.mod
 need=$(sed -n 's/^go //p' "$mod")
 command -v go >/dev/null || {
-    echo "go.sh: there is no go on PATH: install Debian's golang-go, or Go $need from https://go.dev/dl" >&2
+    echo "go.sh: go is not on PATH. Install Debian's golang-go package, or Go $need from https://go.dev/dl" >&2
     exit 1
 }
 have=$(go env GOVERSION)
@@ -23,7 +23,7 @@ fi
 newer=golang.org/toolchain@v0.0.1-go$need.$(go env GOOS)-$(go env GOARCH)
 root=$(go env GOMODCACHE)/$newer
 if [ ! -x "$root/bin/go" ]; then
-    echo "go.sh: fetching Go $need, for terraform/ needs that" >&2
+    echo "go.sh: downloading Go $need, which the Terraform provider requires" >&2
     (cd / && go mod download "$newer") >&2
     chmod +x "$root"/bin/* "$root"/pkg/tool/*/*
 fi

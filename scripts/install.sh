@@ -31,4 +31,4 @@ done
 for unit in scripts/systemd/*.service; do
     sed "$debian; s|@bin@|$3/bin|g" "$unit" >"$units/${unit##*/}"
 done
-echo "installed in $to: programs, manual pages, completion, services of systemd"
+echo "installed the programs, manual pages, shell completion and systemd units in $to"

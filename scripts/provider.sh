@@ -20,7 +20,7 @@ install)
     to=$2/share/terraform/plugins/registry.terraform.io/klamm/klamm/$version/$platform
     install -d "$to"
     install -m 755 "build/terraform/$program" "$to/$program"
-    echo "installed in $to: the Terraform provider klamm/klamm $version"
+    echo "installed the Terraform provider klamm/klamm $version in $to"
     ;;
 *)
     echo "usage: provider.sh build | install PREFIX" >&2

@@ -36,8 +36,8 @@ run_suite() { # LOGS NAME=COMMAND: NAME.log, NAME.counts, and of failures NAME.f
         bad=1
     fi
     if [ "$bad" != 0 ]; then
-        printf -- '--- %s failed (exit %s), the end of %s:\n%s\n' "$name" $status "$of.log" "$(tail -n 60 "$of.log")"
-        { echo "--- of $name:"; what_failed "$of.log"; } >"$of.failures"
+        printf -- '--- %s failed (exit %s); last lines of %s:\n%s\n' "$name" $status "$of.log" "$(tail -n 60 "$of.log")"
+        { echo "--- failures in $name:"; what_failed "$of.log"; } >"$of.failures"
         names "$of.log" | sed "s/^/failed: $name: /" >"$of.failed"
         [ -s "$of.failed" ] || echo "failed: $name (exit $status)" >"$of.failed"
     fi
@@ -73,7 +73,7 @@ passed=0
 failed=0
 for name in $names; do
     if [ ! -s "$logs/$name.counts" ]; then
-        echo "failed: $name (it did not run to its end)" >"$logs/$name.failed"
+        echo "failed: $name (the suite did not finish)" >"$logs/$name.failed"
         echo "0 1" >"$logs/$name.counts"
     fi
     read -r ok bad <"$logs/$name.counts"
