@@ -329,7 +329,7 @@ err_t config_change_check(const char *name, const char *text, struct why *reterr
             return zeros[i].below
                        ? why(reterr, ERR_INVALID, "Invalid %s %" PRId64, base, v)
                        : why(reterr, ERR_INVALID,
-                             "Invalid value %s for configuration %s: it must not be %" PRId64, text,
+                             "Invalid value %s for configuration %s: Value must not be %" PRId64, text,
                              name, v);
     return e;
 }

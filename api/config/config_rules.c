@@ -57,7 +57,7 @@ static err_t check_ages(const struct properties *p, struct why *reterr)
     if (!retention_ms(p))
         return why(reterr, ERR_INVALID,
                    "log.retention.ms must be unlimited (-1) or, greater than or equal to 1 "
-                   "(log.retention.minutes and log.retention.hours too)");
+                   "(the same applies to log.retention.minutes and log.retention.hours)");
     return ERR_OK;
 }
 
@@ -88,7 +88,7 @@ static err_t check_logs(const struct properties *p, struct why *reterr)
                    "log.flush.interval.ms and log.flush.scheduler.interval.ms must not be below 0");
     if (least > most)
         return why(reterr, ERR_INVALID,
-                   "log.cleaner.min.compaction.lag.ms (%" PRId64 ") must not be above "
+                   "log.cleaner.min.compaction.lag.ms (%" PRId64 ") must not exceed "
                    "log.cleaner.max.compaction.lag.ms (%" PRId64 ")",
                    least, most);
     return ERR_OK;
@@ -111,7 +111,7 @@ static err_t check_overrides(const char *at, struct why *reterr)
         if (!config_parse_int64(count, &most) || most < INT32_MIN || most > INT32_MAX ||
             !config_is_host(config_trim(str_make(item.p, n))))
             return why(reterr, ERR_INVALID,
-                       "Invalid value %.*s for configuration %s: each item must read host:number",
+                       "Invalid value %.*s for configuration %s: each item must have the form host:count",
                        STR_ARG(item), key);
     }
     return ERR_OK;
