@@ -15,7 +15,7 @@ import (
 var version = "0.0.0"
 
 func main() {
-	debug := flag.Bool("debug", false, "run for a debugger: Terraform is told by TF_REATTACH_PROVIDERS where")
+	debug := flag.Bool("debug", false, "run in debug mode and print the TF_REATTACH_PROVIDERS value for Terraform")
 	flag.Parse()
 	err := providerserver.Serve(context.Background(), provider.New(version),
 		providerserver.ServeOpts{Address: "registry.terraform.io/klamm/klamm", Debug: *debug})

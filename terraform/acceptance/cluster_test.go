@@ -139,7 +139,7 @@ resource "klamm_configuration" "c" {
 	}
 	w.refuses(configuration(`kafka_version = "4.2.0"`), "features are raised and never lowered")
 	w.refuses(configuration(`instance_type = "kafka.none"`), "Unsupported InstanceType")
-	w.refuses(configuration(`subnet_ids = ["subnet-a"]`), "stays as the cluster was made")
+	w.refuses(configuration(`subnet_ids = ["subnet-a"]`), "cannot be changed after cluster creation")
 }
 
 func TestAProtectedClusterStays(t *testing.T) {
@@ -168,6 +168,6 @@ resource "klamm_storage_autoscaling" "s" {
 	w.change(size(10) + scaling) // where they began
 	w.change(size(50)+scaling, cluster, "update")
 	w.change(size(50), "klamm_storage_autoscaling.s", "delete")
-	w.refuses(size(10), "Volumes never shrink", "They have 50 GiB, and 10 are asked for")
+	w.refuses(size(10), "Cannot reduce the volume size", "are 50 GiB, but the configuration requests 10 GiB")
 	w.refuses(size(55), "you must increase it by at least 10 GiB")
 }

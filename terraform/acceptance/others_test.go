@@ -28,7 +28,7 @@ func TestATopicChangedByHandIsSetRightAndWhatIsNotDeclaredIsLeft(t *testing.T) {
 		t.Errorf("the topic is not as it was declared:\n%s", told)
 	}
 	klamm(t, "topic", "update", "topics", "invoices", "--partitions", "6")
-	w.refuses(topicOf(`partitions = 3`), "It has 6, and 3 are asked for")
+	w.refuses(topicOf(`partitions = 3`), "has 6 partitions, but the configuration requests 3")
 	w.refuses(topicOf(`
   partitions = 6
   config     = { "retention.ms" = "soon" }`), "retention.ms")
@@ -97,5 +97,5 @@ resource "klamm_cluster_policy" "p" {
 { "Statement": [{"Action": "kafka:Get*", "Resource": "${klamm_cluster.a.arn}",
   "Effect": "Allow", "Principal": {"AWS": "123456789012"}}], "Version": "2012-10-17" }
 EOT`))
-	w.refuses(policy(`jsonencode({ Version = "2012-10-17", Statement = [{ Effect = "Perhaps" }] })`), "klammd refuses the policy")
+	w.refuses(policy(`jsonencode({ Version = "2012-10-17", Statement = [{ Effect = "Perhaps" }] })`), "klammd rejected the cluster policy")
 }

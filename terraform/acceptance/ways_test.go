@@ -42,6 +42,6 @@ func TestWaysThatCannotBeOpenedAreRefusedByThePlan(t *testing.T) {
 	w := &workspace{t: t, dir: t.TempDir()}
 	w.write("")
 	w.run("init", "-input=false")
-	w.refuses(clusterOf("closed", "connectivity = { vpc_tls = true, vpc_iam = true, public = true }"), "must name certificate_authority_arns",
-		"authentication must have iam = true", "without unauthenticated clients", "client_domain, which klammd.yaml does not have")
+	w.refuses(clusterOf("closed", "connectivity = { vpc_tls = true, vpc_iam = true, public = true }"), "Set certificate_authority_arns",
+		"Set iam = true in authentication", "no unauthenticated access", "requires client_domain in klammd.yaml")
 }

@@ -1,4 +1,4 @@
-# A cluster and a topic. Beside `make run`: . var/dev/env
+# Creates a cluster and a topic. To use it with `make run`, load the environment first: . var/dev/env
 terraform {
   required_providers {
     klamm = { source = "klamm/klamm" }
@@ -6,7 +6,7 @@ terraform {
 }
 
 provider "klamm" {
-  # endpoint, region and access key come from the environment, as for the klamm command.
+  # The endpoint, region and credentials come from the same environment variables as for the klamm CLI.
 }
 
 resource "klamm_cluster" "orders" {
@@ -17,7 +17,7 @@ resource "klamm_cluster" "orders" {
   volume_size_gib = 20
   tags            = { team = "shop" }
 
-  # On by default. Off, `terraform destroy` deletes the cluster with its records.
+  # The default is true. With false, `terraform destroy` deletes the cluster and its records.
   deletion_protection = false
 }
 

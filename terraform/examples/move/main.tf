@@ -1,11 +1,12 @@
-# Takes over a cluster that aws_msk_cluster has made; nothing of it changes. In the old configuration first
+# Imports a cluster that was created with aws_msk_cluster, without changing it.
+# First replace the resource in the old configuration with this block, and apply:
 #
 #   removed {
 #     from = aws_msk_cluster.orders
 #     lifecycle { destroy = false }
 #   }
 #
-# then apply this one. `terraform plan -generate-config-out=orders.tf` writes the resource for you.
+# Then apply this configuration. `terraform plan -generate-config-out=orders.tf` can generate the resource block.
 terraform {
   required_providers {
     klamm = { source = "klamm/klamm" }
@@ -24,7 +25,8 @@ import {
   id = var.cluster
 }
 
-# What is left out stays as it is: version, type, brokers, volumes, ways in, configuration.
+# Omitted arguments keep their current values: Kafka version, instance type, broker count, volume size,
+# authentication and configuration.
 resource "klamm_cluster" "orders" {
   name = var.cluster
   tags = data.klamm_cluster.orders.tags

@@ -1,4 +1,4 @@
-# Clients by certificate, and those of another VPC by password.
+# A cluster with TLS client authentication, and SASL/SCRAM access for clients in another VPC.
 terraform {
   required_version = ">= 1.11"
   required_providers {
@@ -11,7 +11,7 @@ provider "klamm" {
 }
 
 variable "vpc" {
-  description = "Whose clients are let in: one of `networks` in klammd.yaml."
+  description = "ID of the VPC whose clients can connect. Must be one of the `networks` in klammd.yaml."
   type        = string
 }
 
@@ -35,7 +35,8 @@ resource "klamm_vpc_connection" "partner" {
   way         = "scram"
 }
 
-# Once, for a client that finds its files here. A store of secrets would take them by write-only arguments.
+# The provisioner below writes the key and certificate to local files once. To use a secrets store instead,
+# pass them to its write-only arguments.
 ephemeral "klamm_client_certificate" "carol" {
   certificate_authority_arn = klamm_certificate_authority.clients.arn
   common_name               = "carol"

@@ -1,5 +1,5 @@
-# What exists already, taken over: `terraform query -generate-config-out=found.tf` finds what all.tfquery.hcl asks for and writes
-# its configuration, with blocks that import it.
+# Imports existing resources. `terraform query -generate-config-out=found.tf` finds the resources listed in
+# all.tfquery.hcl and generates a resource block and an import block for each.
 terraform {
   required_version = ">= 1.14"
   required_providers {

@@ -1,4 +1,4 @@
-# Clients come in by password and may do what ACLs allow.
+# A cluster with SASL/SCRAM authentication, where clients can do only what ACLs allow.
 terraform {
   required_version = ">= 1.11"
   required_providers {
@@ -11,7 +11,7 @@ provider "klamm" {}
 variable "password" {
   type      = string
   ephemeral = true
-  default   = null # a new one, which nobody is told
+  default   = null # null generates a random password, which is never displayed
 }
 
 resource "klamm_configuration" "closed" {
@@ -27,7 +27,7 @@ resource "klamm_cluster" "vault" {
   deletion_protection = false
   authentication      = { scram = true }
 
-  # Follows each change of the properties, by one roll.
+  # Each change to the properties is applied with one rolling restart.
   configuration = {
     arn      = klamm_configuration.closed.arn
     revision = klamm_configuration.closed.latest_revision
@@ -42,7 +42,7 @@ resource "klamm_scram_user" "alice" {
   cluster_arn         = klamm_cluster.vault.arn
   username            = "alice"
   password_wo         = coalesce(var.password, ephemeral.klamm_scram_password.alice.result)
-  password_wo_version = 1 # another number sets the password anew
+  password_wo_version = 1 # change this number to update the password
 }
 
 resource "klamm_topic" "ledger" {

@@ -56,7 +56,7 @@ func (c *Client) Authority(ctx context.Context, arn string) (*Authority, error) 
 	}
 	err := c.Certify(ctx, "DescribeCertificateAuthority", ofAuthority{arn}, &out)
 	if err == nil && out.Authority.Status == "DELETED" {
-		err = &Error{Status: 404, Type: "ResourceNotFoundException", Message: "The authority is deleted."}
+		err = &Error{Status: 404, Type: "ResourceNotFoundException", Message: "The certificate authority has been deleted."}
 	}
 	return &out.Authority, err
 }

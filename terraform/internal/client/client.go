@@ -63,14 +63,14 @@ func IsRefusal(err error) bool {
 func New(config Config) (*Client, error) {
 	at, err := url.Parse(config.Endpoint)
 	if err != nil || at.Host == "" || (at.Scheme != "http" && at.Scheme != "https") {
-		return nil, fmt.Errorf("the endpoint %q is no URL such as https://klamm.example.org:9199", config.Endpoint)
+		return nil, fmt.Errorf("the endpoint %q is not a valid URL; expected a URL such as https://klamm.example.org:8443", config.Endpoint)
 	}
 	config.Endpoint = strings.TrimRight(config.Endpoint, "/")
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if len(config.CA) > 0 {
 		pool := x509.NewCertPool()
 		if !pool.AppendCertsFromPEM(config.CA) {
-			return nil, errors.New("the CA bundle has no certificate in PEM")
+			return nil, errors.New("the CA bundle contains no PEM certificate")
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	}
@@ -114,7 +114,7 @@ func (c *Client) send(ctx context.Context, what call, in, out any) error {
 		return err
 	}
 	if err = json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("%s %s: the answer is not what it should be: %w", what.method, what.path, err)
+		return fmt.Errorf("%s %s: cannot parse the response: %w", what.method, what.path, err)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func again(what call, err error) bool {
 }
 
 // errLocal: nothing was sent.
-var errLocal = errors.New("not sent")
+var errLocal = errors.New("the request was not sent")
 
 func (c *Client) once(ctx context.Context, what call) ([]byte, error) {
 	answer, refused, err := c.exchange(ctx, what)
@@ -229,7 +229,7 @@ func refusalOf(response *http.Response, body []byte) *Error {
 		e.Message = told.Other
 	}
 	if e.Message == "" {
-		e.Message = fmt.Sprintf("klammd answered with %s", response.Status)
+		e.Message = fmt.Sprintf("klammd returned HTTP %s", response.Status)
 	}
 	return e
 }

@@ -181,7 +181,7 @@ func (c *Client) ClusterARN(ctx context.Context, name string) (string, error) {
 			return all[i].ARN, nil
 		}
 	}
-	return "", &Error{Status: 404, Type: "NotFoundException", Message: fmt.Sprintf("There is no cluster %q.", name)}
+	return "", &Error{Status: 404, Type: "NotFoundException", Message: fmt.Sprintf("Cluster %q was not found.", name)}
 }
 
 // Bootstrap has the addresses of every way into a cluster, by the names of MSK's API.
@@ -241,13 +241,13 @@ func (c *Client) Follow(ctx context.Context, arn string, say func(step string)) 
 			say(o.Type + ": " + step)
 		}
 		if o.End != "" && strings.HasSuffix(o.State, "_FAILED") {
-			return fmt.Errorf("%s has failed (%s): %s", o.Type, o.Error.Code, o.Error.Text)
+			return fmt.Errorf("operation %s failed (%s): %s", o.Type, o.Error.Code, o.Error.Text)
 		}
 		if o.End != "" {
 			return nil
 		}
 		if err := Pause(ctx, 200*time.Millisecond); err != nil {
-			return fmt.Errorf("%s goes on: %w", o.Type, err)
+			return fmt.Errorf("stopped waiting for operation %s, which is still in progress: %w", o.Type, err)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (c *Client) Configuration(ctx context.Context, arn string) (*Properties, er
 	}
 	text, err := base64.StdEncoding.DecodeString(revision.Properties)
 	if err != nil {
-		return nil, fmt.Errorf("the properties of %s are not base64: %w", w.Name, err)
+		return nil, fmt.Errorf("the properties of configuration %s are not valid base64: %w", w.Name, err)
 	}
 	return &Properties{w.ARN, w.Name, w.Latest.Description, w.Latest.Revision, w.KafkaVersions, ParseProperties(string(text))}, nil
 }
@@ -91,7 +91,7 @@ func (c *Client) ConfigurationARN(ctx context.Context, name string) (string, err
 			return arn, nil
 		}
 	}
-	return "", &Error{Status: 404, Type: "NotFoundException", Message: fmt.Sprintf("There is no configuration %q.", name)}
+	return "", &Error{Status: 404, Type: "NotFoundException", Message: fmt.Sprintf("Configuration %q was not found.", name)}
 }
 
 func propertiesWire(values map[string]string) string {

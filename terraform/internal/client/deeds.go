@@ -40,7 +40,7 @@ func (c *Client) Rebalance(ctx context.Context, arn string, drained []int64, say
 			say(text)
 		}
 		if now.Over && now.State != "done" {
-			return fmt.Errorf("the rebalance is %s: %s", now.State, now.Reason)
+			return fmt.Errorf("the rebalance ended in state %s: %s", now.State, now.Reason)
 		}
 		if now.Over {
 			return nil

@@ -19,7 +19,7 @@ func (c *Client) Versions(ctx context.Context) ([]string, error) {
 func (c *Client) NewestVersion(ctx context.Context) (string, error) {
 	all, err := c.Versions(ctx)
 	if err == nil && len(all) == 0 {
-		err = errors.New("klammd lists no version of Apache Kafka")
+		err = errors.New("klammd returned no Apache Kafka versions")
 	}
 	if err != nil {
 		return "", err

@@ -40,7 +40,7 @@ func findKeys(file, profile string) (Keys, error) {
 	if file = os.Getenv("AWS_SHARED_CREDENTIALS_FILE"); file == "" {
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return Keys{}, errors.New("there is no access key: set access_key and secret_key, or credentials_file")
+			return Keys{}, errors.New("no credentials found: set access_key and secret_key, or credentials_file")
 		}
 		file = filepath.Join(home, ".aws/credentials")
 	}
@@ -49,7 +49,7 @@ func findKeys(file, profile string) (Keys, error) {
 
 func whole(keys Keys, where string) (Keys, error) {
 	if keys.AccessKey == "" || keys.SecretKey == "" {
-		return Keys{}, fmt.Errorf("%s has half an access key: the id or the secret is missing", where)
+		return Keys{}, fmt.Errorf("the credentials in %s are incomplete: the access key ID or the secret access key is missing", where)
 	}
 	return keys, nil
 }
@@ -58,7 +58,7 @@ func whole(keys Keys, where string) (Keys, error) {
 func readKeys(file, profile string) (Keys, error) {
 	in, err := os.Open(file)
 	if err != nil {
-		return Keys{}, fmt.Errorf("there is no access key: %w", err)
+		return Keys{}, fmt.Errorf("cannot read the credentials file: %w", err)
 	}
 	defer in.Close()
 	var keys Keys
@@ -80,7 +80,7 @@ func readKeys(file, profile string) (Keys, error) {
 		}
 	}
 	if !found {
-		return Keys{}, fmt.Errorf("%s has no section [%s]", file, profile)
+		return Keys{}, fmt.Errorf("the credentials file %s has no profile [%s]", file, profile)
 	}
 	return whole(keys, file)
 }

@@ -43,11 +43,11 @@ func (w *topicWire) topic() (*Topic, error) {
 	}
 	text, err := base64.StdEncoding.DecodeString(w.Configs)
 	if err != nil {
-		return nil, fmt.Errorf("the configs of topic %s are not base64: %w", w.Name, err)
+		return nil, fmt.Errorf("the configuration of topic %s is not valid base64: %w", w.Name, err)
 	}
 	var values map[string]any
 	if err = json.Unmarshal(text, &values); err != nil {
-		return nil, fmt.Errorf("the configs of topic %s: %w", w.Name, err)
+		return nil, fmt.Errorf("cannot parse the configuration of topic %s: %w", w.Name, err)
 	}
 	for name, value := range values {
 		t.Configs[name] = asText(value)

@@ -24,7 +24,7 @@ import (
 const root = "docs"
 
 func main() {
-	check := flag.Bool("check", false, "write nothing, fail on a difference")
+	check := flag.Bool("check", false, "do not write files; fail if a page is out of date")
 	flag.Parse()
 	pages, err := manual()
 	if err != nil {
@@ -100,12 +100,12 @@ func compare(pages map[string][]byte) error {
 		text, err := os.ReadFile(path)
 		name, _ := filepath.Rel(root, path)
 		if err == nil && !bytes.Equal(text, pages[name]) {
-			err = fmt.Errorf("%s is not what the schema says: go run ./internal/manual", path)
+			err = fmt.Errorf("%s does not match the schema; run: go run ./internal/manual", path)
 		}
 		return err
 	})
 	if err == nil && found != len(pages) {
-		err = fmt.Errorf("%s has %d pages, not %d: go run ./internal/manual", root, found, len(pages))
+		err = fmt.Errorf("%s has %d pages, but the schema needs %d; run: go run ./internal/manual", root, found, len(pages))
 	}
 	return err
 }

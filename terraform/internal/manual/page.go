@@ -46,7 +46,7 @@ func page(kind, name string, s *tfprotov6.Schema, examples map[string]string) []
 		fmt.Fprintf(&out, "\n## Example\n```hcl\n%s\n```\n", example)
 	}
 	table(&out, "Arguments", s.Block.Attributes, func(a *tfprotov6.SchemaAttribute) bool { return a.Required || a.Optional })
-	table(&out, "What is told", s.Block.Attributes, func(a *tfprotov6.SchemaAttribute) bool { return !a.Required && !a.Optional })
+	table(&out, "Read-only attributes", s.Block.Attributes, func(a *tfprotov6.SchemaAttribute) bool { return !a.Required && !a.Optional })
 	nested(&out, "", s.Block.Attributes)
 	for _, b := range s.Block.BlockTypes {
 		fmt.Fprintf(&out, "\n## Block `%s`\n%s\n", b.TypeName, b.Block.Description)
@@ -70,7 +70,7 @@ func rows(out *bytes.Buffer, all []*tfprotov6.SchemaAttribute, wanted func(*tfpr
 		}
 	}
 	sort.Strings(lines)
-	fmt.Fprintf(out, "| | | |\n|---|---|---|\n%s\n", strings.Join(lines, "\n"))
+	fmt.Fprintf(out, "| Name | Type | Description |\n|---|---|---|\n%s\n", strings.Join(lines, "\n"))
 }
 
 func nested(out *bytes.Buffer, above string, all []*tfprotov6.SchemaAttribute) {
@@ -120,7 +120,7 @@ func functionPage(name string, f *tfprotov6.Function) []byte {
 	for _, p := range f.Parameters {
 		names = append(names, p.Name)
 	}
-	fmt.Fprintf(&out, "# %s (function)\n\n%s\n\n```hcl\nprovider::klamm::%s(%s)\n```\n\n| | | |\n|---|---|---|\n", name, f.Description, name,
+	fmt.Fprintf(&out, "# %s (function)\n\n%s\n\n```hcl\nprovider::klamm::%s(%s)\n```\n\n| Argument | Type | Description |\n|---|---|---|\n", name, f.Description, name,
 		strings.Join(names, ", "))
 	for _, p := range f.Parameters {
 		fmt.Fprintf(&out, "| `%s` | %s | %s |\n", p.Name, nameOf(p.Type), p.Description)

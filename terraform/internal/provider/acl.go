@@ -46,18 +46,20 @@ func newACL() resource.Resource {
 		base: base{name: "acl"},
 		// The principal stands last: the name of a certificate has commas.
 		key: []string{"cluster_arn", "resource_type", "pattern_type", "operation", "permission", "host", "resource_name", "principal"},
-		about: "One rule of who may do what. As on MSK, what has no rule is open to everybody who got in, unless the " +
-			"configuration says `allow.everyone.if.no.acl.found = false`.",
+		about: "Manages one Kafka access control list (ACL) entry. As in Amazon MSK, every connected client can access a " +
+			"resource that has no ACLs, unless the cluster's configuration sets `allow.everyone.if.no.acl.found = " +
+			"false`.",
 		attributes: map[string]schema.Attribute{
 			"cluster_arn": clusterARN(),
-			"resource_type": naming("`TOPIC`, `GROUP`, `CLUSTER`, `TRANSACTIONAL_ID`, `DELEGATION_TOKEN` or `USER`.",
+			"resource_type": naming("Type of the resource: `TOPIC`, `GROUP`, `CLUSTER`, `TRANSACTIONAL_ID`, "+
+				"`DELEGATION_TOKEN` or `USER`.",
 				stringvalidator.OneOf(resourceTypes...)),
-			"resource_name": standard("kafka-cluster", "Name, beginning of names with `PREFIXED`, or `*` for all. Only "+
-				"`CLUSTER` does without."),
-			"pattern_type": standard("LITERAL", "`LITERAL` or `PREFIXED`. Default: `LITERAL`.", "LITERAL", "PREFIXED"),
-			"principal":    naming("Who, such as `User:alice`; `User:*` is everybody."),
-			"host":         standard("*", "Address that he comes from. Default: any."),
-			"operation":    naming("What he does, such as `READ`, or `ALL`.", stringvalidator.OneOf(operations...)),
+			"resource_name": standard("kafka-cluster", "Name of the resource, a name prefix if `pattern_type` is "+
+				"`PREFIXED`, or `*` for all resources. Required unless `resource_type` is `CLUSTER`."),
+			"pattern_type": standard("LITERAL", "How `resource_name` is matched: `LITERAL` or `PREFIXED`. Default: `LITERAL`.", "LITERAL", "PREFIXED"),
+			"principal":    naming("Principal that the ACL applies to, such as `User:alice`. `User:*` matches all users."),
+			"host":         standard("*", "Client IP address that the ACL applies to. Default: `*` (any address)."),
+			"operation":    naming("Operation to allow or deny, such as `READ`, `WRITE` or `ALL`.", stringvalidator.OneOf(operations...)),
 			"permission":   standard("ALLOW", "`ALLOW` or `DENY`. Default: `ALLOW`.", "ALLOW", "DENY"),
 		},
 		create: createACL, read: readACL, remove: removeACL, plan: planACL,
@@ -71,17 +73,17 @@ func aclOf(m *aclModel) client.ACL {
 }
 
 func createACL(ctx context.Context, s *session, m *aclModel, diags *diag.Diagnostics) {
-	failed(diags, s.CreateACL(ctx, m.Cluster.ValueString(), aclOf(m), false), "The ACL cannot be created")
+	failed(diags, s.CreateACL(ctx, m.Cluster.ValueString(), aclOf(m), false), "Cannot create the ACL")
 }
 
 func readACL(ctx context.Context, s *session, m *aclModel, diags *diag.Diagnostics) bool {
 	all, err := s.ACLs(ctx, m.Cluster.ValueString(), aclOf(m))
-	return !isGone(err) && !failed(diags, err, "The ACL cannot be read") && len(all) > 0
+	return !isGone(err) && !failed(diags, err, "Cannot read the ACL") && len(all) > 0
 }
 
 func removeACL(ctx context.Context, s *session, m *aclModel, diags *diag.Diagnostics) {
 	if err := s.DeleteACL(ctx, m.Cluster.ValueString(), aclOf(m)); !isGone(err) {
-		failed(diags, err, "The ACL cannot be deleted")
+		failed(diags, err, "Cannot delete the ACL")
 	}
 }
 
@@ -90,6 +92,6 @@ func planACL(ctx context.Context, s *session, m, _ *aclModel, diags *diag.Diagno
 		return
 	}
 	if err := s.CreateACL(ctx, m.Cluster.ValueString(), aclOf(m), true); client.IsRefusal(err) && !isGone(err) {
-		failed(diags, err, "The cluster refuses the ACL")
+		failed(diags, err, "The cluster rejected the ACL")
 	}
 }

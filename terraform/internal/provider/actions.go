@@ -23,22 +23,23 @@ type deedModel struct {
 }
 
 func newReboot() action.Action {
-	return &deed{name: "reboot_brokers", about: "Restarts brokers, one at a time, while all replicas are in sync.",
-		brokers: "Ids of the brokers.", do: reboot}
+	return &deed{name: "reboot_brokers", about: "Restarts the given brokers one at a time. Each restart waits until all " +
+		"replicas are in sync.",
+		brokers: "IDs of the brokers.", do: reboot}
 }
 
 func newRestart() action.Action {
-	return &deed{name: "restart_cluster", do: restart, about: "Restarts all brokers and controllers, one at a time, with the " +
-		"programs that their nodes have now: what an upgrade of klamm ends with."}
+	return &deed{name: "restart_cluster", do: restart, about: "Performs a rolling restart of all brokers and controllers, " +
+		"using the klamm version now installed on their nodes. Run it as the last step of a klamm upgrade."}
 }
 
 func newRebalance() action.Action {
-	return &deed{name: "rebalance", do: rebalance, about: "Spreads partitions and their leaders evenly over the brokers."}
+	return &deed{name: "rebalance", do: rebalance, about: "Distributes partition replicas and leaders evenly across the brokers."}
 }
 
 func newDrain() action.Action {
-	return &deed{name: "drain_brokers", about: "Moves all partitions away from brokers, which run on.",
-		brokers: "Ids of the brokers.", do: rebalance}
+	return &deed{name: "drain_brokers", about: "Moves all partitions off the given brokers. The brokers keep running.",
+		brokers: "IDs of the brokers.", do: rebalance}
 }
 
 func (d *deed) Metadata(_ context.Context, req action.MetadataRequest, resp *action.MetadataResponse) {
@@ -67,7 +68,7 @@ func (d *deed) Invoke(ctx context.Context, req action.InvokeRequest, resp *actio
 		return
 	}
 	err := d.do(ctx, d.api, arn, brokers, func(step string) { resp.SendProgress(action.InvokeProgressEvent{Message: step}) })
-	failed(&resp.Diagnostics, err, "%s has failed", d.name)
+	failed(&resp.Diagnostics, err, "Action klamm_%s failed", d.name)
 }
 
 func (d *deed) read(ctx context.Context, req *action.InvokeRequest, diags *diag.Diagnostics) (arn string, brokers []int64) {

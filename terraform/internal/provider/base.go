@@ -35,8 +35,8 @@ func (b *base) isAway(diags *diag.Diagnostics) bool { return isAway(b.api, diags
 
 func isAway(api *session, diags *diag.Diagnostics) bool {
 	if api == nil {
-		diags.AddError("The endpoint is not known yet", "The provider's endpoint comes from a resource that has yet to be made: "+
-			"apply that first, with -target.")
+		diags.AddError("The endpoint is not known yet", "The provider's endpoint depends on a resource that has not been "+
+			"created. Apply that resource first, using -target.")
 	}
 	return api == nil
 }

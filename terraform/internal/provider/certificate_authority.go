@@ -22,12 +22,13 @@ const authorityYears = 10
 func newCertificateAuthority() resource.Resource {
 	return &simple[authorityModel]{
 		base: base{name: "certificate_authority"}, key: []string{"arn"},
-		about: "An authority for clients' certificates. klammd keeps its key, and signs with it for ten years. A cluster lets those " +
-			"in whom it certifies when `authentication` names it. For an authority of your own: `klamm ca import`.",
+		about: "Manages a certificate authority (CA) that issues client certificates. klammd stores the CA's private key, " +
+			"and the CA is valid for ten years. A cluster trusts the CA when its ARN is listed in " +
+			"`authentication.certificate_authority_arns`. To use an existing CA instead, run `klamm ca import`.",
 		attributes: map[string]schema.Attribute{
-			"arn":         fixed("ARN, for `certificate_authority_arns` of a cluster."),
-			"common_name": naming("Name in its certificate.", stringvalidator.LengthBetween(1, 64)),
-			"certificate": fixed("Its certificate, in PEM."),
+			"arn":         fixed("ARN of the CA. Use it in a cluster's `certificate_authority_arns`."),
+			"common_name": naming("Common name (CN) in the CA certificate.", stringvalidator.LengthBetween(1, 64)),
+			"certificate": fixed("The CA certificate, in PEM format."),
 		},
 		create: createAuthority, read: readAuthority, remove: removeAuthority,
 	}
@@ -36,23 +37,23 @@ func newCertificateAuthority() resource.Resource {
 func createAuthority(ctx context.Context, s *session, m *authorityModel, diags *diag.Diagnostics) {
 	arn, err := s.NewAuthority(ctx, m.Name.ValueString(), authorityYears)
 	m.ARN = types.StringValue(arn)
-	if failed(diags, err, "Authority %s cannot be made", m.Name.ValueString()) && arn != "" {
+	if failed(diags, err, "Cannot create certificate authority %s", m.Name.ValueString()) && arn != "" {
 		removeAuthority(ctx, s, m, diags) // half of one is of no use
 	}
 }
 
 func readAuthority(ctx context.Context, s *session, m *authorityModel, diags *diag.Diagnostics) bool {
 	a, err := s.Authority(ctx, m.ARN.ValueString())
-	if isGone(err) || failed(diags, err, "Authority %s cannot be read", m.ARN.ValueString()) {
+	if isGone(err) || failed(diags, err, "Cannot read certificate authority %s", m.ARN.ValueString()) {
 		return false
 	}
 	pem, err := s.AuthorityCertificate(ctx, m.ARN.ValueString())
 	m.Name, m.Certificate = types.StringValue(a.Configuration.Subject.CommonName), types.StringValue(pem)
-	return !failed(diags, err, "The certificate of authority %s cannot be read", m.ARN.ValueString())
+	return !failed(diags, err, "Cannot read the certificate of certificate authority %s", m.ARN.ValueString())
 }
 
 func removeAuthority(ctx context.Context, s *session, m *authorityModel, diags *diag.Diagnostics) {
 	if err := s.DeleteAuthority(ctx, m.ARN.ValueString()); !isGone(err) {
-		failed(diags, err, "Authority %s is not deleted", m.ARN.ValueString())
+		failed(diags, err, "Cannot delete certificate authority %s", m.ARN.ValueString())
 	}
 }

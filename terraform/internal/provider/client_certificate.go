@@ -42,18 +42,22 @@ func (*certificate) Metadata(_ context.Context, req ephemeral.MetadataRequest, r
 
 func (*certificate) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ephemeral.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A new key and certificate in every run, for another provider that comes to the brokers as a client, or for " +
-			"the store of secrets where clients find them. They stand in no state.",
+		MarkdownDescription: "Generates a new private key and client certificate on every Terraform run. Pass them to " +
+			"another provider that connects to the brokers, or write them to a secrets store for your clients. They " +
+			"are never saved in the Terraform state.",
 		Attributes: map[string]schema.Attribute{
-			"certificate_authority_arn": schema.StringAttribute{Required: true, MarkdownDescription: "Authority whose key klammd keeps, " +
-				"such as a `klamm_certificate_authority`. The cluster's `authentication` must name it."},
-			"common_name": schema.StringAttribute{Required: true, MarkdownDescription: "Brokers know the client as `User:CN=` and this name.",
+			"certificate_authority_arn": schema.StringAttribute{Required: true, MarkdownDescription: "ARN of a certificate authority whose " +
+				"private key klammd stores, such as a `klamm_certificate_authority`. It must be listed in the cluster's " +
+				"`authentication.certificate_authority_arns`."},
+			"common_name": schema.StringAttribute{Required: true, MarkdownDescription: "Common name (CN) in the certificate. " +
+				"The client's Kafka principal is `User:CN=<common_name>`.",
 				Validators: []validator.String{stringvalidator.LengthBetween(1, 64)}},
-			"valid_hours": schema.Int64Attribute{Optional: true, MarkdownDescription: "How long it holds, 1 to 87600. Default: 24.",
+			"valid_hours": schema.Int64Attribute{Optional: true, MarkdownDescription: "Validity period in hours, from 1 to " +
+				"87600. Default: 24.",
 				Validators: []validator.Int64{int64validator.Between(1, 87600)}},
-			"private_key":       schema.StringAttribute{Computed: true, Sensitive: true, MarkdownDescription: "The key, in PEM (PKCS #8)."},
-			"certificate":       schema.StringAttribute{Computed: true, MarkdownDescription: "The certificate, in PEM."},
-			"certificate_chain": schema.StringAttribute{Computed: true, MarkdownDescription: "Those that have signed it, in PEM."},
+			"private_key":       schema.StringAttribute{Computed: true, Sensitive: true, MarkdownDescription: "The private key, in PEM format (PKCS #8)."},
+			"certificate":       schema.StringAttribute{Computed: true, MarkdownDescription: "The client certificate, in PEM format."},
+			"certificate_chain": schema.StringAttribute{Computed: true, MarkdownDescription: "The chain of issuing CA certificates, in PEM format."},
 		},
 	}
 }
@@ -89,16 +93,16 @@ func (c *certificate) Open(ctx context.Context, req ephemeral.OpenRequest, resp 
 		hours = standardHours
 	}
 	authority, err := c.api.Authority(ctx, m.Authority.ValueString())
-	if failed(&resp.Diagnostics, err, "Authority %s cannot be read", m.Authority.ValueString()) {
+	if failed(&resp.Diagnostics, err, "Cannot read certificate authority %s", m.Authority.ValueString()) {
 		return
 	}
 	key, csr, err := newKey(m.Name.ValueString())
-	if failed(&resp.Diagnostics, err, "No key can be made") {
+	if failed(&resp.Diagnostics, err, "Cannot generate a private key") {
 		return
 	}
 	pem, chain, err := c.api.Sign(ctx, &client.Request{Authority: m.Authority.ValueString(), Signing: authority.Configuration.Signing,
 		Template: "EndEntityClientAuthCertificate", CSR: csr, Valid: time.Duration(hours) * time.Hour})
-	if failed(&resp.Diagnostics, err, "%s gets no certificate", m.Name.ValueString()) {
+	if failed(&resp.Diagnostics, err, "Cannot issue a certificate for %s", m.Name.ValueString()) {
 		return
 	}
 	m.Key, m.Certificate, m.Chain = types.StringValue(key), types.StringValue(pem), types.StringValue(chain)

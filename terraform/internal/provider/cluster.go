@@ -46,7 +46,7 @@ func (r *clusterResource) request(ctx context.Context, m *clusterModel, diags *d
 	if !m.SubnetIDs.IsNull() && !m.SubnetIDs.IsUnknown() {
 		p.Group.Subnets = texts(ctx, m.SubnetIDs, diags)
 	}
-	failed(diags, r.complete(ctx, p), "The defaults of a new cluster cannot be read")
+	failed(diags, r.complete(ctx, p), "Cannot read the default settings for a new cluster")
 	return in
 }
 
@@ -81,7 +81,7 @@ func (r *clusterResource) Create(ctx context.Context, req resource.CreateRequest
 		return
 	}
 	arn, err := r.api.CreateCluster(ctx, in)
-	if failed(&resp.Diagnostics, err, "Cluster %s cannot be created", in.Name) {
+	if failed(&resp.Diagnostics, err, "Cannot create cluster %s", in.Name) {
 		return
 	}
 	m.ID = types.StringValue(arn)
@@ -102,7 +102,7 @@ func (r *clusterResource) Create(ctx context.Context, req resource.CreateRequest
 		resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 	}
 	if m.State.ValueString() == "FAILED" {
-		failed(&resp.Diagnostics, err, "Cluster %s has not come to be", in.Name)
+		failed(&resp.Diagnostics, err, "Creation of cluster %s failed", in.Name)
 	} else if err != nil { // an error would taint a cluster that comes to be
 		resp.Diagnostics.AddWarning("Cluster "+in.Name+" is not ready yet", err.Error())
 	}
@@ -152,7 +152,7 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	if err == nil {
 		err = r.change(waiting, now, &m, &resp.Diagnostics)
 	}
-	failed(&resp.Diagnostics, err, "Cluster %s is not as it should be yet", was.Name.ValueString())
+	failed(&resp.Diagnostics, err, "The update of cluster %s did not complete", was.Name.ValueString())
 	m.ID = was.ID
 	if r.read(ctx, &m, &resp.Diagnostics) { // what was done is known, whatever was not
 		resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
@@ -181,13 +181,13 @@ func (r *clusterResource) Delete(ctx context.Context, req resource.DeleteRequest
 		}
 	}
 	if !isGone(err) {
-		failed(&resp.Diagnostics, err, "Cluster %s is not deleted yet", m.Name.ValueString())
+		failed(&resp.Diagnostics, err, "The deletion of cluster %s did not complete", m.Name.ValueString())
 	}
 }
 
 func protected(diags *diag.Diagnostics, name string) {
 	diags.AddAttributeError(path.Root("deletion_protection"), "Cluster "+name+" is protected",
-		"Deleting it would delete its records. To do that, set deletion_protection = false and apply, then destroy.")
+		"Deleting the cluster also deletes its records. To proceed, set deletion_protection = false and apply, then destroy.")
 }
 
 // ImportState takes an ARN or a name.
@@ -197,7 +197,7 @@ func (r *clusterResource) ImportState(ctx context.Context, req resource.ImportSt
 	}
 	id := importID(ctx, req, &resp.Diagnostics, "arn")
 	arn, err := r.api.ClusterARN(ctx, id)
-	if !failed(&resp.Diagnostics, err, "There is nothing to import") {
+	if !failed(&resp.Diagnostics, err, "Cannot find the cluster to import") {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), arn)...)
 	}
 }

@@ -98,7 +98,7 @@ func (r *clusterResource) change(ctx context.Context, now *client.Cluster, m *cl
 			return err
 		}
 		if string(next) == last {
-			return fmt.Errorf("klammd has done it, and the cluster is as before: %s", last)
+			return fmt.Errorf("klammd completed the update, but the cluster does not have the requested settings: %s", last)
 		}
 		last = string(next)
 		if err = r.api.Update(ctx, now.ARN, all[0].method, all[0].path, all[0].in, say(ctx)); err != nil {

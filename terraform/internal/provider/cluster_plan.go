@@ -52,11 +52,11 @@ func (r *clusterResource) planCreation(ctx context.Context, m *clusterModel, dia
 	var tried diag.Diagnostics
 	in := r.request(ctx, m, &tried)
 	if tried.HasError() {
-		diags.AddWarning("Cluster "+in.Name+" was planned without klammd", tried[0].Detail())
+		diags.AddWarning("Cluster "+in.Name+" could not be validated by klammd", tried[0].Detail())
 		return
 	}
 	if _, err := r.api.Try(ctx, "POST", "/api/v2/clusters", in); client.IsRefusal(err) {
-		failed(diags, err, "klammd refuses cluster %s", in.Name)
+		failed(diags, err, "klammd rejected cluster %s", in.Name)
 	}
 	r.planConnectivity(ctx, &in.Provisioned, m, diags)
 }
@@ -68,27 +68,27 @@ func (r *clusterResource) planConnectivity(ctx context.Context, p *client.Provis
 		return
 	}
 	refuse := func(way, why string) {
-		diags.AddAttributeError(path.Root("connectivity").AtName(way), "This way cannot be opened", why)
+		diags.AddAttributeError(path.Root("connectivity").AtName(way), "Cannot enable this connectivity option", why)
 	}
 	own := authenticationOf(p.Authentication).Attributes()
 	has := func(way string) bool { return own[way].Equal(types.BoolValue(true)) }
 	if open.TLS.ValueBool() && len(own["certificate_authority_arns"].(types.Set).Elements()) == 0 {
-		refuse("vpc_tls", "The cluster's own clients have no certificates: authentication must name certificate_authority_arns.")
+		refuse("vpc_tls", "vpc_tls requires TLS client authentication. Set certificate_authority_arns in authentication.")
 	}
 	if open.SCRAM.ValueBool() && !has("scram") {
-		refuse("vpc_scram", "The cluster's own clients have no passwords: authentication must have scram = true.")
+		refuse("vpc_scram", "vpc_scram requires SASL/SCRAM authentication. Set scram = true in authentication.")
 	}
 	if open.IAM.ValueBool() && !has("iam") {
-		refuse("vpc_iam", "The cluster's own clients have no access keys: authentication must have iam = true.")
+		refuse("vpc_iam", "vpc_iam requires IAM authentication. Set iam = true in authentication.")
 	}
 	if !open.Public.ValueBool() {
 		return
 	}
 	if has("unauthenticated") || p.Encryption != nil && (p.Encryption.InTransit.ClientBroker != "TLS" || !*p.Encryption.InTransit.InCluster) {
-		refuse("public", "Clients from everywhere want a cluster with TLS alone, and without unauthenticated clients.")
+		refuse("public", "Public access requires TLS for all client and inter-broker traffic, and no unauthenticated access.")
 	}
 	if domain, err := r.api.ClientDomain(ctx); err == nil && domain == "" {
-		refuse("public", "Clients from outside find brokers by client_domain, which klammd.yaml does not have.")
+		refuse("public", "Public access requires client_domain in klammd.yaml. Set it and restart klammd.")
 	}
 }
 
@@ -151,8 +151,9 @@ func isSame(m, was *clusterModel) bool {
 // keepAsMade refuses other subnets, TLS among brokers and keys. Another cluster would have them; that is for its user to say.
 func keepAsMade(ctx context.Context, m, was *clusterModel, diags *diag.Diagnostics) {
 	refuse := func(at path.Path, was any) {
-		diags.AddAttributeError(at, "This stays as the cluster was made",
-			fmt.Sprintf("It is %v. To have another, create a cluster of another name and move to it.", was))
+		diags.AddAttributeError(at, "Attribute cannot be changed after cluster creation",
+			fmt.Sprintf("The current value is %v. To use a different value, create a new cluster with a different name and "+
+				"migrate to it.", was))
 	}
 	if known(m.SubnetIDs) && !m.SubnetIDs.Equal(was.SubnetIDs) {
 		refuse(path.Root("subnet_ids"), was.SubnetIDs)
@@ -178,12 +179,12 @@ func (r *clusterResource) planVolumes(ctx context.Context, m, was *clusterModel,
 	}
 	if wanted < was.VolumeSize.ValueInt64() && r.api != nil {
 		scaling, err := r.api.Scaling(ctx, was.ARN.ValueString())
-		if failed(diags, err, "It cannot be seen whether volumes grow by themselves") {
+		if failed(diags, err, "Cannot read the storage auto scaling policy") {
 			return
 		}
 		if scaling == nil {
-			diags.AddAttributeError(path.Root("volume_size_gib"), "Volumes never shrink",
-				fmt.Sprintf("They have %d GiB, and %d are asked for. Set volume_size_gib to %d or more.", actual, wanted, actual))
+			diags.AddAttributeError(path.Root("volume_size_gib"), "Cannot reduce the volume size",
+				fmt.Sprintf("The volumes are %d GiB, but the configuration requests %d GiB. Set volume_size_gib to %d or more.", actual, wanted, actual))
 			return
 		}
 	}
@@ -196,7 +197,7 @@ func (r *clusterResource) foresee(ctx context.Context, m, was *clusterModel, dia
 		return
 	}
 	now, err := r.api.Cluster(ctx, was.ARN.ValueString())
-	if failed(diags, err, "The cluster cannot be read") || now.State != "ACTIVE" {
+	if failed(diags, err, "Cannot read the cluster") || now.State != "ACTIVE" {
 		return
 	}
 	all := changesOf(ctx, now, m, diags)
@@ -207,7 +208,7 @@ func (r *clusterResource) foresee(ctx context.Context, m, was *clusterModel, dia
 	for _, c := range all {
 		c.in["currentVersion"] = now.Version
 		plan, err := r.api.Try(ctx, c.method, client.Path(c.path, now.ARN), c.in)
-		if failed(diags, err, "klammd refuses this change of cluster %s", now.Name) {
+		if failed(diags, err, "klammd rejected the change to cluster %s", now.Name) {
 			return
 		}
 		plans = append(plans, plan)
@@ -252,7 +253,7 @@ func tell(name string, plans []*client.Plan, diags *diag.Diagnostics) {
 	if len(what) == 0 {
 		return
 	}
-	diags.AddWarning(fmt.Sprintf("The change of cluster %s %s", name, strings.Join(what, ", ")),
-		fmt.Sprintf("klammd's plan: %.1f MiB to copy, %.1f minutes at most on machines that do nothing else.\n%s",
+	diags.AddWarning(fmt.Sprintf("This change to cluster %s %s", name, strings.Join(what, ", ")),
+		fmt.Sprintf("klammd estimates %.1f MiB to copy and up to %.1f minutes on otherwise idle machines.\n%s",
 			bytes/(1<<20), minutes, strings.Join(risks, "\n")))
 }

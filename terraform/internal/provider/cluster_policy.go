@@ -23,11 +23,12 @@ const policyPath = "/v1/clusters/{}/policy"
 func newClusterPolicy() resource.Resource {
 	return &simple[policyModel]{
 		base: base{name: "cluster_policy"}, key: []string{"cluster_arn"},
-		about: "The policy of a cluster: which principals of IAM may do what with it. It counts beside their own policies.",
+		about: "Manages a cluster's resource-based policy, which controls what IAM principals can do with the cluster. It " +
+			"is evaluated together with each principal's own policies.",
 		attributes: map[string]schema.Attribute{
 			"cluster_arn": clusterARN(),
 			"policy": schema.StringAttribute{Required: true, CustomType: jsontypes.NormalizedType{},
-				MarkdownDescription: "JSON in IAM's grammar. Blanks and the order of members make no difference."},
+				MarkdownDescription: "IAM policy document, in JSON. Differences in whitespace and key order are ignored."},
 		},
 		create: putPolicy, read: readPolicy,
 		update: func(ctx context.Context, s *session, m, _ *policyModel, diags *diag.Diagnostics) {
@@ -39,7 +40,7 @@ func newClusterPolicy() resource.Resource {
 
 func putPolicy(ctx context.Context, s *session, m *policyModel, diags *diag.Diagnostics) {
 	err := s.Do(ctx, "PUT", client.Path(policyPath, m.Cluster.ValueString()), map[string]string{"policy": m.Policy.ValueString()}, nil)
-	failed(diags, err, "The policy cannot be set")
+	failed(diags, err, "Cannot set the cluster policy")
 }
 
 func planPolicy(ctx context.Context, s *session, m, was *policyModel, diags *diag.Diagnostics) {
@@ -54,7 +55,7 @@ func planPolicy(ctx context.Context, s *session, m, was *policyModel, diags *dia
 	}
 	_, err := s.Try(ctx, "PUT", client.Path(policyPath, m.Cluster.ValueString()), map[string]string{"policy": m.Policy.ValueString()})
 	if client.IsRefusal(err) && !isGone(err) {
-		failed(diags, err, "klammd refuses the policy")
+		failed(diags, err, "klammd rejected the cluster policy")
 	}
 }
 
@@ -63,7 +64,7 @@ func readPolicy(ctx context.Context, s *session, m *policyModel, diags *diag.Dia
 		Policy string `json:"policy"`
 	}
 	err := s.Do(ctx, "GET", client.Path(policyPath, m.Cluster.ValueString()), nil, &out)
-	if isGone(err) || failed(diags, err, "The policy cannot be read") {
+	if isGone(err) || failed(diags, err, "Cannot read the cluster policy") {
 		return false
 	}
 	told := jsontypes.NewNormalizedValue(out.Policy)
@@ -75,6 +76,6 @@ func readPolicy(ctx context.Context, s *session, m *policyModel, diags *diag.Dia
 
 func removePolicy(ctx context.Context, s *session, m *policyModel, diags *diag.Diagnostics) {
 	if err := s.Do(ctx, "DELETE", client.Path(policyPath, m.Cluster.ValueString()), nil, nil); !isGone(err) {
-		failed(diags, err, "The policy cannot be deleted")
+		failed(diags, err, "Cannot delete the cluster policy")
 	}
 }

@@ -110,12 +110,12 @@ func (r *clusterResource) read(ctx context.Context, m *clusterModel, diags *diag
 	if isGone(err) || err == nil && c.State == "DELETING" {
 		return false
 	}
-	if failed(diags, err, "The cluster cannot be read") {
+	if failed(diags, err, "Cannot read the cluster") {
 		return false
 	}
 	addresses := map[string]string{}
 	if c.State != "CREATING" && c.State != "FAILED" {
-		if addresses, err = r.api.Bootstrap(ctx, c.ARN); failed(diags, err, "The addresses of %s cannot be read", c.Name) {
+		if addresses, err = r.api.Bootstrap(ctx, c.ARN); failed(diags, err, "Cannot read the bootstrap brokers of cluster %s", c.Name) {
 			return false
 		}
 	}
@@ -151,9 +151,9 @@ func (r *clusterResource) settled(ctx context.Context, arn string) (*client.Clus
 type waitError struct{ state, message string }
 
 func (e *waitError) Error() string {
-	text := "The cluster is " + e.state + " when the time-out has come."
+	text := "The cluster is still " + e.state + " and the timeout has expired."
 	if e.message != "" {
-		text += " It waits: " + e.message + "."
+		text += " Reason: " + e.message + "."
 	}
-	return text + " klammd goes on with it; the next apply takes it up from there."
+	return text + " klammd continues the operation. Run terraform apply again to resume waiting."
 }

@@ -121,59 +121,63 @@ func naming(description string, checks ...validator.String) schema.StringAttribu
 
 func (r *clusterResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A Kafka cluster: brokers and controllers over all zones.\n\nWhatever an `apply` changes, each " +
-			"broker restarts once at most, one at a time, and only while all replicas are in sync. Only another `name` " +
-			"makes another cluster. `terraform plan` asks klammd for its own plan first: it shows what klammd refuses, " +
-			"which brokers restart, how many bytes move and how long that takes.",
+		MarkdownDescription: "Manages a Kafka cluster, with brokers and controllers spread across availability " +
+			"zones.\n\nAn `apply` restarts each broker at most once. Brokers restart one at a time, and only while " +
+			"all replicas are in sync. Changing `name` replaces the cluster; other changes are made in " +
+			"place.\n\n`terraform plan` sends each change to klammd as a dry run. The plan reports invalid changes, " +
+			"the brokers that will restart, the amount of data to copy and the estimated duration.",
 		Attributes: clusterAttributes(ctx),
 	}
 }
 
 func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"id":   fixed("The ARN."),
-		"arn":  fixed("The ARN."),
-		"name": naming("Name, 1 to 64 letters, digits and hyphens. Another name is another cluster."),
-		"kafka_version": kept("Version of Apache Kafka, as `klamm versions` lists them. Default: the newest. It is raised " +
-			"in place and never lowered."),
-		"instance_type": kept("Type of the brokers, with CPU and memory as MSK's. Default: `kafka.m7g.large`."),
+		"id":   fixed("ARN of the cluster."),
+		"arn":  fixed("ARN of the cluster."),
+		"name": naming("Name of the cluster: 1 to 64 letters, digits and hyphens. Changing it replaces the cluster."),
+		"kafka_version": kept("Apache Kafka version, as listed by `klamm versions`. Default: the latest. You can upgrade " +
+			"in place, but not downgrade."),
+		"instance_type": kept("Broker instance type. Each type has the same vCPUs and memory as in Amazon MSK. Default: " +
+			"`kafka.m7g.large`."),
 		"broker_count": schema.Int64Attribute{Optional: true, Computed: true,
-			MarkdownDescription: "Brokers, a multiple of the subnets. Default: one per subnet. New ones get their share of " +
-				"the partitions; those that go are emptied first.",
+			MarkdownDescription: "Number of brokers. Must be a multiple of the number of subnets. Default: one per subnet. " +
+				"Partitions are rebalanced onto added brokers, and moved off brokers before they are removed.",
 			Validators:    []validator.Int64{int64validator.Between(1, 60)},
 			PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
 		"subnet_ids": schema.SetAttribute{Optional: true, Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "Subnets, one in each zone that has brokers. Default: all. They stay as they were made.",
-			Validators:          []validator.Set{setvalidator.SizeAtLeast(1)},
-			PlanModifiers:       []planmodifier.Set{setplanmodifier.UseStateForUnknown()}},
+			MarkdownDescription: "IDs of the subnets for the brokers, one per availability zone. Default: the first subnet " +
+				"of each zone, up to three zones. Cannot be changed after creation.",
+			Validators:    []validator.Set{setvalidator.SizeAtLeast(1)},
+			PlanModifiers: []planmodifier.Set{setplanmodifier.UseStateForUnknown()}},
 		"volume_size_gib": schema.Int64Attribute{Optional: true, Computed: true,
-			MarkdownDescription: "The least size of each broker's volume in GiB. Default: 10. Volumes that have grown above " +
-				"it, by themselves or by hand, are no drift; `actual_volume_size_gib` tells what they have.",
+			MarkdownDescription: "Minimum size of each broker's volume, in GiB. Default: 10. Growth beyond this size, " +
+				"whether automatic or manual, is not reported as drift. `actual_volume_size_gib` has the current size.",
 			Validators:    []validator.Int64{int64validator.Between(1, 16384)},
 			PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
 		"authentication": authenticationAttribute(),
 		"encryption":     encryptionAttribute(),
 		"configuration": schema.SingleNestedAttribute{Optional: true, Computed: true,
-			MarkdownDescription: "Revision of a `klamm_configuration` that brokers run with. Left out, it stays as it is.",
+			MarkdownDescription: "The `klamm_configuration` revision that the brokers use. If omitted, the current setting is kept.",
 			PlanModifiers:       []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 			Attributes: map[string]schema.Attribute{
 				"arn": schema.StringAttribute{Required: true, MarkdownDescription: "ARN of the configuration."},
-				"revision": schema.Int64Attribute{Required: true, MarkdownDescription: "Its revision. With `latest_revision` " +
-					"of the resource the cluster follows each change."},
+				"revision": schema.Int64Attribute{Required: true, MarkdownDescription: "Revision number. Use the " +
+					"configuration's `latest_revision` attribute to apply each new revision automatically."},
 			}},
 		"monitoring":   monitoringAttribute(),
 		"connectivity": connectivityAttribute(),
 		"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType,
-			MarkdownDescription: "Tags, beside the provider's `default_tags`."},
+			MarkdownDescription: "Tags for the cluster, in addition to the provider's `default_tags`."},
 		"tags_all": schema.MapAttribute{Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "All tags of the cluster, with the provider's `default_tags`."},
-		"deletion_protection": yes("While it is true, Terraform does not delete the cluster. Set it to false and apply "+
-			"before `terraform destroy`.", true),
-		"timeouts":        timeouts.Attributes(ctx, timeouts.Opts{Create: true, Update: true, Delete: true}),
-		"state":           told("`ACTIVE` when nothing is under way."),
-		"current_version": told("Changes with every update, by whomever."),
+			MarkdownDescription: "All tags of the cluster, including the provider's `default_tags`."},
+		"deletion_protection": yes("If true, Terraform refuses to delete the cluster. Set it to false and apply before you "+
+			"run `terraform destroy`. Default: true.", true),
+		"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Update: true, Delete: true}),
+		"state":    told("State of the cluster. `ACTIVE` means that it is running and no operation is in progress."),
+		"current_version": told("Version of the cluster's settings. It changes with every update, including updates made " +
+			"outside Terraform."),
 		"actual_volume_size_gib": schema.Int64Attribute{Computed: true,
-			MarkdownDescription: "The size that volumes have."},
+			MarkdownDescription: "Current size of each broker's volume, in GiB."},
 		"bootstrap": bootstrapAttribute(),
 	}
 }
@@ -181,74 +185,81 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 func authenticationAttribute() schema.Attribute {
 	none := types.SetValueMust(types.StringType, nil)
 	return schema.SingleNestedAttribute{Optional: true, Computed: true,
-		MarkdownDescription: "Ways that clients show who they are. Another way is opened by one roll. Of a new cluster by " +
-			"default: anybody who reaches the brokers is a client. Left out, it stays as it is.",
+		MarkdownDescription: "Client authentication methods. Changing them causes one rolling restart. If omitted, a new " +
+			"cluster accepts unauthenticated clients, and an existing cluster keeps its current settings.",
 		PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 		Attributes: map[string]schema.Attribute{
-			"unauthenticated": yes("Anybody may connect.", false),
-			"scram":           yes("By name and password: `klamm_scram_user`.", false),
-			"iam":             yes("By access key.", false),
+			"unauthenticated": yes("Allow clients to connect without authentication.", false),
+			"scram":           yes("Enable SASL/SCRAM authentication. Create users with `klamm_scram_user`.", false),
+			"iam":             yes("Enable IAM authentication.", false),
 			"certificate_authority_arns": schema.SetAttribute{Optional: true, Computed: true, ElementType: types.StringType,
-				Default: setdefault.StaticValue(none), MarkdownDescription: "By certificates of these authorities."},
+				Default: setdefault.StaticValue(none), MarkdownDescription: "Enable TLS client authentication, and trust " +
+					"certificates issued by these certificate authorities."},
 		}}
 }
 
 func encryptionAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{Optional: true, Computed: true,
-		MarkdownDescription: "How brokers and clients speak. Of a new cluster by default: TLS everywhere. Left out, it stays " +
-			"as it is.",
+		MarkdownDescription: "Encryption settings. If omitted, a new cluster uses TLS between brokers and klammd's " +
+			"`default_client_broker` setting (normally `TLS`) for clients. An existing cluster keeps its current " +
+			"settings.",
 		PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 		Attributes: map[string]schema.Attribute{
 			"client_broker": schema.StringAttribute{Optional: true, Computed: true, Default: stringdefault.StaticString("TLS"),
-				MarkdownDescription: "`TLS`, `TLS_PLAINTEXT` or `PLAINTEXT`. Default: `TLS`.",
-				Validators:          []validator.String{stringvalidator.OneOf("TLS", "TLS_PLAINTEXT", "PLAINTEXT")}},
-			"in_cluster": yes("TLS among brokers. Stays as it was made.", true),
+				MarkdownDescription: "Encryption between clients and brokers: `TLS`, `TLS_PLAINTEXT` (both) or " +
+					"`PLAINTEXT`. Default: `TLS`.",
+				Validators: []validator.String{stringvalidator.OneOf("TLS", "TLS_PLAINTEXT", "PLAINTEXT")}},
+			"in_cluster": yes("Use TLS between brokers. Default: true. Cannot be changed after creation.", true),
 			"key_arn": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "Key for what is stored, told and not used: encrypt the disks. Stays as it was made."},
+				MarkdownDescription: "ARN of a KMS key for encryption at rest. klamm stores this value but does not " +
+					"encrypt volumes, so encrypt the nodes' disks yourself. Cannot be changed after creation."},
 		}}
 }
 
 func monitoringAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{Optional: true, Computed: true,
-		MarkdownDescription: "What Prometheus can read. Changes restart nothing. Left out, it stays as it is.",
-		PlanModifiers:       []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
+		MarkdownDescription: "Prometheus monitoring settings. Changing them does not restart brokers. If omitted, the " +
+			"current settings are kept.",
+		PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 		Attributes: map[string]schema.Attribute{
 			"level": schema.StringAttribute{Optional: true, Computed: true, Default: stringdefault.StaticString("DEFAULT"),
-				MarkdownDescription: "`DEFAULT`, `PER_BROKER`, `PER_TOPIC_PER_BROKER` or `PER_TOPIC_PER_PARTITION`.",
+				MarkdownDescription: "Level of detail of the metrics: `DEFAULT`, `PER_BROKER`, `PER_TOPIC_PER_BROKER` or " +
+					"`PER_TOPIC_PER_PARTITION`.",
 				Validators: []validator.String{stringvalidator.OneOf("DEFAULT", "PER_BROKER", "PER_TOPIC_PER_BROKER",
 					"PER_TOPIC_PER_PARTITION")}},
-			"jmx_exporter":  yes("Metrics of brokers and controllers, at port 11001.", false),
-			"node_exporter": yes("Metrics of nodes, at port 11002.", false),
+			"jmx_exporter":  yes("Serve broker and controller metrics on port 11001.", false),
+			"node_exporter": yes("Serve node metrics on port 11002.", false),
 		}}
 }
 
 func connectivityAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{Optional: true, Computed: true,
-		MarkdownDescription: "Ways for clients who are not in the cluster's own VPC. Another one is opened by one roll, of a new " +
-			"cluster by one after it is made. Left out, it stays as it is; a new cluster has none.",
+		MarkdownDescription: "Access for clients outside the cluster's VPC. Changing it causes one rolling restart; on a " +
+			"new cluster, that restart follows creation. If omitted, a new cluster allows no outside access, and an " +
+			"existing cluster keeps its current settings.",
 		PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 		Attributes: map[string]schema.Attribute{
-			"public": yes("From everywhere, by each way of `authentication`. It wants `client_domain` in klammd.yaml, TLS alone, no "+
-				"unauthenticated clients and, beside passwords or certificates, a configuration with "+
-				"`allow.everyone.if.no.acl.found = false`.", false),
-			"vpc_tls":   yes("Other VPCs, by certificate. Which ones: `klamm_vpc_connection`.", false),
-			"vpc_scram": yes("Other VPCs, by name and password.", false),
-			"vpc_iam":   yes("Other VPCs, by access key.", false),
+			"public": yes("Enable public access for each method enabled in `authentication`. Requires `client_domain` in "+
+				"klammd.yaml, TLS-only encryption and no unauthenticated access. With SASL/SCRAM or TLS client "+
+				"authentication, the cluster's configuration must also set `allow.everyone.if.no.acl.found = false`.", false),
+			"vpc_tls":   yes("Allow TLS client authentication from other VPCs. Grant access to each VPC with `klamm_vpc_connection`.", false),
+			"vpc_scram": yes("Allow SASL/SCRAM authentication from other VPCs.", false),
+			"vpc_iam":   yes("Allow IAM authentication from other VPCs.", false),
 		}}
 }
 
 // ways in, by the names of the API.
 var ways = []struct{ name, member, description string }{
-	{"plaintext", "bootstrapBrokerString", "Plain text."},
-	{"tls", "bootstrapBrokerStringTls", "TLS, with a certificate or without."},
-	{"sasl_scram", "bootstrapBrokerStringSaslScram", "By password."},
-	{"sasl_iam", "bootstrapBrokerStringSaslIam", "By access key."},
-	{"public_tls", "bootstrapBrokerStringPublicTls", "From everywhere: TLS."},
-	{"public_sasl_scram", "bootstrapBrokerStringPublicSaslScram", "From everywhere: by password."},
-	{"public_sasl_iam", "bootstrapBrokerStringPublicSaslIam", "From everywhere: by access key."},
-	{"vpc_tls", "bootstrapBrokerStringVpcConnectivityTls", "From other networks: TLS."},
-	{"vpc_sasl_scram", "bootstrapBrokerStringVpcConnectivitySaslScram", "From other networks: by password."},
-	{"vpc_sasl_iam", "bootstrapBrokerStringVpcConnectivitySaslIam", "From other networks: by access key."},
+	{"plaintext", "bootstrapBrokerString", "Plaintext listener."},
+	{"tls", "bootstrapBrokerStringTls", "TLS listener, with or without client certificates."},
+	{"sasl_scram", "bootstrapBrokerStringSaslScram", "SASL/SCRAM listener."},
+	{"sasl_iam", "bootstrapBrokerStringSaslIam", "IAM listener."},
+	{"public_tls", "bootstrapBrokerStringPublicTls", "Public TLS listener."},
+	{"public_sasl_scram", "bootstrapBrokerStringPublicSaslScram", "Public SASL/SCRAM listener."},
+	{"public_sasl_iam", "bootstrapBrokerStringPublicSaslIam", "Public IAM listener."},
+	{"vpc_tls", "bootstrapBrokerStringVpcConnectivityTls", "TLS listener for other VPCs."},
+	{"vpc_sasl_scram", "bootstrapBrokerStringVpcConnectivitySaslScram", "SASL/SCRAM listener for other VPCs."},
+	{"vpc_sasl_iam", "bootstrapBrokerStringVpcConnectivitySaslIam", "IAM listener for other VPCs."},
 }
 
 func bootstrapTypes() map[string]attr.Type {
@@ -273,5 +284,6 @@ func bootstrapAttribute() schema.Attribute {
 		all[way.name] = told(way.description)
 	}
 	return schema.SingleNestedAttribute{Computed: true, Attributes: all,
-		MarkdownDescription: "Addresses for `bootstrap.servers`, by the way in; null where the cluster does not have it."}
+		MarkdownDescription: "The `bootstrap.servers` value for each listener. A value is null if the cluster does not " +
+			"have that listener."}
 }

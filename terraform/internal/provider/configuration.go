@@ -21,19 +21,20 @@ type propertiesModel struct {
 }
 
 func newConfiguration() resource.Resource {
-	properties := stringMap("Properties of brokers, such as `log.retention.hours`.")
+	properties := stringMap("Broker properties, such as `log.retention.hours`.")
 	properties.Optional, properties.Required = false, true
 	return &simple[propertiesModel]{
 		base: base{name: "configuration"}, key: []string{"arn"},
-		about: "Properties of brokers, in revisions that never change. A change makes a new revision; a cluster whose " +
-			"`configuration` has `latest_revision` follows it in the same `apply`, by one roll.",
+		about: "Manages a named set of broker properties. Each change creates a new, immutable revision. A cluster whose " +
+			"`configuration.revision` refers to `latest_revision` receives the change in the same `apply`, with one " +
+			"rolling restart.",
 		attributes: map[string]schema.Attribute{
 			"arn":         fixed("ARN of the configuration."),
 			"name":        naming("Name of the configuration."),
-			"description": schema.StringAttribute{Optional: true, MarkdownDescription: "Description of the newest revision."},
+			"description": schema.StringAttribute{Optional: true, MarkdownDescription: "Description of the latest revision."},
 			"properties":  properties,
 			"latest_revision": schema.Int64Attribute{Computed: true,
-				MarkdownDescription: "Number of the newest revision."},
+				MarkdownDescription: "Number of the latest revision."},
 		},
 		create: createConfiguration, read: readConfiguration, update: updateConfiguration, remove: removeConfiguration,
 		plan: planConfiguration,
@@ -47,7 +48,7 @@ func propertiesOf(ctx context.Context, m *propertiesModel, diags *diag.Diagnosti
 
 func createConfiguration(ctx context.Context, s *session, m *propertiesModel, diags *diag.Diagnostics) {
 	arn, err := s.CreateConfiguration(ctx, propertiesOf(ctx, m, diags))
-	failed(diags, err, "Configuration %s cannot be created", m.Name.ValueString())
+	failed(diags, err, "Cannot create configuration %s", m.Name.ValueString())
 	m.ARN = types.StringValue(arn)
 }
 
@@ -57,7 +58,7 @@ func readConfiguration(ctx context.Context, s *session, m *propertiesModel, diag
 	if err == nil {
 		p, err = s.Configuration(ctx, arn)
 	}
-	if isGone(err) || failed(diags, err, "The configuration cannot be read") {
+	if isGone(err) || failed(diags, err, "Cannot read the configuration") {
 		return false
 	}
 	m.ARN, m.Name, m.Revision = types.StringValue(p.ARN), types.StringValue(p.Name), types.Int64Value(p.Revision)
@@ -69,13 +70,13 @@ func readConfiguration(ctx context.Context, s *session, m *propertiesModel, diag
 }
 
 func updateConfiguration(ctx context.Context, s *session, m, _ *propertiesModel, diags *diag.Diagnostics) {
-	failed(diags, s.UpdateConfiguration(ctx, propertiesOf(ctx, m, diags)), "Configuration %s cannot be changed", m.Name.ValueString())
+	failed(diags, s.UpdateConfiguration(ctx, propertiesOf(ctx, m, diags)), "Cannot update configuration %s", m.Name.ValueString())
 }
 
 // removeConfiguration waits for nothing: clusters that have it in use are named by klammd's refusal.
 func removeConfiguration(ctx context.Context, s *session, m *propertiesModel, diags *diag.Diagnostics) {
 	if err := s.Do(ctx, "DELETE", client.Path("/v1/configurations/{}", m.ARN.ValueString()), nil, nil); !isGone(err) {
-		failed(diags, err, "Configuration %s cannot be deleted", m.Name.ValueString())
+		failed(diags, err, "Cannot delete configuration %s", m.Name.ValueString())
 	}
 }
 
@@ -94,6 +95,6 @@ func planConfiguration(ctx context.Context, s *session, m, was *propertiesModel,
 		in["name"], method, path = p.Name, "POST", "/v1/configurations"
 	}
 	if _, err := s.Try(ctx, method, path, in); client.IsRefusal(err) {
-		failed(diags, err, "klammd refuses configuration %s", p.Name)
+		failed(diags, err, "klammd rejected configuration %s", p.Name)
 	}
 }

@@ -35,7 +35,7 @@ func (l *lookup[M]) Read(ctx context.Context, req datasource.ReadRequest, resp *
 	if resp.Diagnostics.Append(req.Config.Get(ctx, m)...); resp.Diagnostics.HasError() || isAway(l.api, &resp.Diagnostics) {
 		return
 	}
-	if !failed(&resp.Diagnostics, l.read(ctx, l.api, m), "klamm_%s cannot be read", l.name) {
+	if !failed(&resp.Diagnostics, l.read(ctx, l.api, m), "Cannot read data source klamm_%s", l.name) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, m)...)
 	}
 }
@@ -81,20 +81,20 @@ func newClusterData() datasource.DataSource {
 	for _, way := range ways {
 		addresses[way.name] = answered(way.description)
 	}
-	return &lookup[clusterData]{name: "cluster", about: "A cluster as it is, whoever made it.", read: readClusterData,
+	return &lookup[clusterData]{name: "cluster", about: "Reads an existing cluster, whether or not Terraform manages it.", read: readClusterData,
 		attributes: map[string]schema.Attribute{
-			"name":            asked("Its whole name, or its ARN."),
-			"arn":             answered("ARN."),
-			"state":           answered("`ACTIVE` when nothing is under way."),
-			"kafka_version":   answered("Version of Apache Kafka."),
-			"instance_type":   answered("Type of the brokers."),
-			"volume_size_gib": answeredNumber("The size that volumes have."),
-			"tags":            schema.MapAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
+			"name":            asked("Full name or ARN of the cluster."),
+			"arn":             answered("ARN of the cluster."),
+			"state":           answered("State of the cluster. `ACTIVE` means that it is running and no operation is in progress."),
+			"kafka_version":   answered("Apache Kafka version."),
+			"instance_type":   answered("Broker instance type."),
+			"volume_size_gib": answeredNumber("Current size of each broker's volume, in GiB."),
+			"tags":            schema.MapAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "Tags of the cluster."},
 			"bootstrap": schema.SingleNestedAttribute{Computed: true, Attributes: addresses,
-				MarkdownDescription: "Addresses for `bootstrap.servers`, by the way in."},
-			"brokers": listed("Its brokers.", map[string]schema.Attribute{
-				"id": answeredNumber("Kafka's `node.id`."), "host": answered("Name or address for clients."),
-				"zone": answered("Zone.")}),
+				MarkdownDescription: "The `bootstrap.servers` value for each listener."},
+			"brokers": listed("Brokers of the cluster.", map[string]schema.Attribute{
+				"id": answeredNumber("Broker ID (Kafka's `node.id`)."), "host": answered("Host name or IP address that clients connect to."),
+				"zone": answered("Availability zone.")}),
 		}}
 }
 
@@ -134,12 +134,13 @@ type topicData struct {
 }
 
 func newTopicsData() datasource.DataSource {
-	return &lookup[topicsData]{name: "topics", about: "Topics of a cluster, without Kafka's own.",
+	return &lookup[topicsData]{name: "topics", about: "Lists the topics of a cluster, excluding Kafka's internal topics.",
 		attributes: map[string]schema.Attribute{
 			"cluster_arn": asked("ARN of the cluster."),
-			"name_prefix": schema.StringAttribute{Optional: true, MarkdownDescription: "Those whose names begin so. Default: all."},
-			"topics": listed("By name.", map[string]schema.Attribute{"name": answered("Name."),
-				"partitions": answeredNumber("Partitions."), "replication_factor": answeredNumber("Replicas of each.")}),
+			"name_prefix": schema.StringAttribute{Optional: true, MarkdownDescription: "Return only topics whose names start " +
+				"with this prefix. Default: all topics."},
+			"topics": listed("The topics, sorted by name.", map[string]schema.Attribute{"name": answered("Name of the topic."),
+				"partitions": answeredNumber("Number of partitions."), "replication_factor": answeredNumber("Number of replicas of each partition.")}),
 		},
 		read: func(ctx context.Context, s *session, m *topicsData) error {
 			all, err := s.Topics(ctx, m.Cluster.ValueString(), m.Prefix.ValueString())
@@ -156,9 +157,9 @@ type versionsData struct {
 }
 
 func newVersionsData() datasource.DataSource {
-	return &lookup[versionsData]{name: "kafka_versions", about: "Versions of Apache Kafka that clusters can have.",
+	return &lookup[versionsData]{name: "kafka_versions", about: "Lists the Apache Kafka versions available for clusters.",
 		attributes: map[string]schema.Attribute{"versions": schema.ListAttribute{Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "Oldest first."}},
+			MarkdownDescription: "The versions, oldest first."}},
 		read: func(ctx context.Context, s *session, m *versionsData) (err error) {
 			m.Versions, err = s.Versions(ctx)
 			return err
@@ -176,9 +177,9 @@ type subnetData struct {
 }
 
 func newSubnetsData() datasource.DataSource {
-	return &lookup[subnetsData]{name: "subnets", about: "Subnets of klammd.yaml, with their zones.",
-		attributes: map[string]schema.Attribute{"subnets": listed("All of them.", map[string]schema.Attribute{
-			"id": answered("For `subnet_ids` of `klamm_cluster`."), "zone": answered("Zone."), "cidr": answered("Addresses of brokers.")})},
+	return &lookup[subnetsData]{name: "subnets", about: "Lists the subnets defined in klammd.yaml.",
+		attributes: map[string]schema.Attribute{"subnets": listed("The subnets.", map[string]schema.Attribute{
+			"id": answered("Subnet ID, for use in the `subnet_ids` of a `klamm_cluster`."), "zone": answered("Availability zone."), "cidr": answered("CIDR block from which broker addresses are assigned.")})},
 		read: func(ctx context.Context, s *session, m *subnetsData) error {
 			all, err := s.Subnets(ctx)
 			m.Subnets = []subnetData{}
@@ -197,10 +198,10 @@ type configurationData struct {
 }
 
 func newConfigurationData() datasource.DataSource {
-	return &lookup[configurationData]{name: "configuration", about: "A configuration in its newest revision.",
+	return &lookup[configurationData]{name: "configuration", about: "Reads the latest revision of a configuration.",
 		attributes: map[string]schema.Attribute{
-			"name": asked("Its name, or its ARN."), "arn": answered("ARN."), "latest_revision": answeredNumber("Number of the revision."),
-			"properties": schema.MapAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "Properties of brokers."},
+			"name": asked("Name or ARN of the configuration."), "arn": answered("ARN of the configuration."), "latest_revision": answeredNumber("Number of the latest revision."),
+			"properties": schema.MapAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "Broker properties in the latest revision."},
 		},
 		read: func(ctx context.Context, s *session, m *configurationData) error {
 			arn, err := s.ConfigurationARN(ctx, m.Name.ValueString())

@@ -25,10 +25,10 @@ func (parseARN) Metadata(_ context.Context, _ function.MetadataRequest, resp *fu
 
 func (parseARN) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
 	resp.Definition = function.Definition{
-		Summary: "Takes an ARN apart",
-		MarkdownDescription: "Gives `region`, `account`, `kind` (`cluster`, `topic`, `configuration`), `name` and `uuid`. Of a topic " +
-			"`name` is that of the cluster.",
-		Parameters: []function.Parameter{function.StringParameter{Name: "arn", MarkdownDescription: "The ARN."}},
+		Summary: "Parses an ARN",
+		MarkdownDescription: "Parses an ARN into `region`, `account`, `kind` (`cluster`, `topic` or `configuration`), " +
+			"`name` and `uuid`. For a topic ARN, `name` is the name of the cluster.",
+		Parameters: []function.Parameter{function.StringParameter{Name: "arn", MarkdownDescription: "The ARN to parse."}},
 		Return:     function.ObjectReturn{AttributeTypes: arnTypes},
 	}
 }
@@ -40,7 +40,7 @@ func (parseARN) Run(ctx context.Context, req function.RunRequest, resp *function
 	}
 	parts := strings.SplitN(arn, ":", 6)
 	if len(parts) < 6 || parts[0] != "arn" || strings.Count(parts[5], "/") < 2 {
-		resp.Error = function.NewArgumentFuncError(0, "this is no ARN of klamm's: arn:aws:kafka:REGION:ACCOUNT:KIND/NAME/UUID")
+		resp.Error = function.NewArgumentFuncError(0, "invalid ARN: expected arn:aws:kafka:REGION:ACCOUNT:KIND/NAME/UUID")
 		return
 	}
 	what := strings.SplitN(parts[5], "/", 4)
@@ -60,10 +60,12 @@ func (properties) Metadata(_ context.Context, _ function.MetadataRequest, resp *
 
 func (properties) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
 	resp.Definition = function.Definition{
-		Summary:             "Reads a file of properties",
-		MarkdownDescription: "Makes a map of a text in the format of `server.properties`, for `properties` of `klamm_configuration`.",
-		Parameters:          []function.Parameter{function.StringParameter{Name: "text", MarkdownDescription: "The text, such as `file(\"server.properties\")`."}},
-		Return:              function.MapReturn{ElementType: types.StringType},
+		Summary: "Parses Java properties text",
+		MarkdownDescription: "Parses text in `server.properties` format into a map, for use as the `properties` of a " +
+			"`klamm_configuration`.",
+		Parameters: []function.Parameter{function.StringParameter{Name: "text", MarkdownDescription: "The text to parse, such as " +
+			"`file(\"server.properties\")`."}},
+		Return: function.MapReturn{ElementType: types.StringType},
 	}
 }
 

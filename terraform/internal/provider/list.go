@@ -35,7 +35,8 @@ type listing struct {
 }
 
 func (l *listing) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
-	where := schema.StringAttribute{Optional: true, MarkdownDescription: "Those whose names begin so. Default: all."}
+	where := schema.StringAttribute{Optional: true, MarkdownDescription: "List only resources whose names start with this " +
+		"prefix. Default: all."}
 	if l.inCluster {
 		where = schema.StringAttribute{Required: true, MarkdownDescription: "Name or ARN of the cluster."}
 	}
@@ -59,11 +60,11 @@ func (l *listing) all(ctx context.Context, req *list.ListRequest, diags *diag.Di
 	if l.inCluster {
 		name, err = l.api().ClusterARN(ctx, name)
 	}
-	if failed(diags, err, "There is nothing to list") {
+	if failed(diags, err, "Cannot find the cluster") {
 		return nil
 	}
 	all, err := l.find(ctx, l.api(), name)
-	failed(diags, err, "They cannot be listed")
+	failed(diags, err, "Cannot list the resources")
 	return all
 }
 
@@ -111,7 +112,7 @@ func listOf[M any](of resource.Resource, about string, inCluster bool,
 
 func listClusters() list.ListResource {
 	r := newCluster().(*clusterResource)
-	return &listing{ResourceWithConfigure: r, about: "Clusters that exist.", key: []string{"arn"}, api: func() *session { return r.api },
+	return &listing{ResourceWithConfigure: r, about: "Lists existing clusters.", key: []string{"arn"}, api: func() *session { return r.api },
 		find: func(ctx context.Context, s *session, prefix string) ([]found, error) {
 			all, err := s.Clusters(ctx, prefix)
 			ret := []found{}
@@ -132,7 +133,7 @@ func listClusters() list.ListResource {
 }
 
 func listConfigurations() list.ListResource {
-	return listOf[propertiesModel](newConfiguration(), "Configurations that exist.", false,
+	return listOf[propertiesModel](newConfiguration(), "Lists existing configurations.", false,
 		func(ctx context.Context, s *session, prefix string) ([]found, error) {
 			all, err := s.Configurations(ctx)
 			ret := []found{}
@@ -146,7 +147,7 @@ func listConfigurations() list.ListResource {
 }
 
 func listTopics() list.ListResource {
-	return listOf[topicModel](newTopic(), "Topics of a cluster, without Kafka's own.", true,
+	return listOf[topicModel](newTopic(), "Lists the topics of a cluster, excluding Kafka's internal topics.", true,
 		func(ctx context.Context, s *session, cluster string) ([]found, error) {
 			all, err := s.Topics(ctx, cluster, "")
 			ret := []found{}
@@ -158,7 +159,7 @@ func listTopics() list.ListResource {
 }
 
 func listACLs() list.ListResource {
-	return listOf[aclModel](newACL(), "ACLs of a cluster.", true,
+	return listOf[aclModel](newACL(), "Lists the ACLs of a cluster.", true,
 		func(ctx context.Context, s *session, cluster string) ([]found, error) {
 			all, err := s.ACLs(ctx, cluster, client.ACL{})
 			ret := []found{}
@@ -171,7 +172,8 @@ func listACLs() list.ListResource {
 }
 
 func listSCRAMUsers() list.ListResource {
-	return listOf[userModel](newSCRAMUser(), "Users of a cluster who come in by a password, without those of secrets.", true,
+	return listOf[userModel](newSCRAMUser(), "Lists the SASL/SCRAM users of a cluster, excluding users defined by Secrets "+
+		"Manager secrets.", true,
 		func(ctx context.Context, s *session, cluster string) ([]found, error) {
 			all, err := s.Users(ctx, cluster)
 			ret := []found{}

@@ -33,12 +33,14 @@ func (password) Metadata(_ context.Context, req ephemeral.MetadataRequest, resp 
 
 func (password) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ephemeral.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A new password in every run, for `password_wo` of `klamm_scram_user` and for the store of secrets where " +
-			"clients find it. It stands in no state. `password_wo_version` says in which run it counts.",
+		MarkdownDescription: "Generates a new random password on every Terraform run. Pass it to the `password_wo` of a " +
+			"`klamm_scram_user`, and write it to a secrets store for your clients. It is never saved in the Terraform " +
+			"state. The user's password is set only when the user is created or `password_wo_version` changes.",
 		Attributes: map[string]schema.Attribute{
-			"length": schema.Int64Attribute{Optional: true, MarkdownDescription: "Letters and digits, 16 to 256. Default: 32.",
+			"length": schema.Int64Attribute{Optional: true, MarkdownDescription: "Number of characters (letters and " +
+				"digits), from 16 to 256. Default: 32.",
 				Validators: []validator.Int64{int64validator.Between(16, 256)}},
-			"result": schema.StringAttribute{Computed: true, Sensitive: true, MarkdownDescription: "The password."},
+			"result": schema.StringAttribute{Computed: true, Sensitive: true, MarkdownDescription: "The generated password."},
 		},
 	}
 }
@@ -55,7 +57,7 @@ func (password) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ephem
 	text := make([]byte, n)
 	for i := range text {
 		at, err := rand.Int(rand.Reader, big.NewInt(int64(len(letters))))
-		if failed(&resp.Diagnostics, err, "No password can be made") {
+		if failed(&resp.Diagnostics, err, "Cannot generate a password") {
 			return
 		}
 		text[i] = letters[at.Int64()]

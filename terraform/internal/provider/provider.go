@@ -59,32 +59,35 @@ func (p *klamm) Schema(_ context.Context, _ provider.SchemaRequest, resp *provid
 	text := func(description string) schema.StringAttribute {
 		return schema.StringAttribute{Optional: true, MarkdownDescription: description}
 	}
-	secret := text("Its secret.")
+	secret := text("Secret access key that belongs to `access_key`.")
 	secret.Sensitive = true
-	token := text("Of a temporary access key.")
+	token := text("Session token, for temporary credentials.")
 	token.Sensitive = true
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Kafka clusters of klamm, with their topics, users and rights, through klamm's API alone: " +
-			"Terraform needs no way to the brokers.",
+		MarkdownDescription: "Manages klamm's Kafka clusters and their topics, users, ACLs and quotas. The provider uses " +
+			"only the REST API of klammd, the klamm control plane, so Terraform needs no network access to the " +
+			"brokers.",
 		Attributes: map[string]schema.Attribute{
-			"endpoint": text("URL of klammd. Default: `KLAMM_ENDPOINT`, `AWS_ENDPOINT_URL_KAFKA`, `AWS_ENDPOINT_URL`."),
-			"region": text("Region that klammd.yaml names. Default: `KLAMM_REGION`, `AWS_REGION`, `AWS_DEFAULT_REGION`, " +
-				"`us-east-1`."),
-			"access_key":    text("Id of an access key. Default: as for the `klamm` command, by `credentials_file`."),
+			"endpoint": text("URL of klammd. Default: the first of the environment variables `KLAMM_ENDPOINT`, " +
+				"`AWS_ENDPOINT_URL_KAFKA` and `AWS_ENDPOINT_URL` that is set."),
+			"region": text("Region, which must match `region` in klammd.yaml. Default: the first of `KLAMM_REGION`, " +
+				"`AWS_REGION` and `AWS_DEFAULT_REGION` that is set, otherwise `us-east-1`."),
+			"access_key":    text("Access key ID. If omitted, the provider looks for credentials as described under `credentials_file`."),
 			"secret_key":    secret,
 			"session_token": token,
-			"credentials_file": text("File with access keys, in AWS's format. Default: `KLAMM_CREDENTIALS_FILE`, then AWS's " +
-				"environment variables and files."),
-			"profile": text("Section of that file. Default: `AWS_PROFILE`, `default`."),
-			"ca_file": text("PEM file with the authorities that klammd's certificate may come from. Default: `AWS_CA_BUNDLE`, " +
-				"then the system's."),
-			"skip_dry_run": schema.BoolAttribute{Optional: true, MarkdownDescription: "Plan without asking klammd what a " +
-				"change would do. What it refuses is then seen by `apply` alone."},
+			"credentials_file": text("Path to a credentials file in AWS format. Default: `KLAMM_CREDENTIALS_FILE`. If " +
+				"neither is set, the provider uses the standard AWS environment variables, then the shared AWS " +
+				"credentials file."),
+			"profile": text("Profile to read from the credentials file. Default: `AWS_PROFILE`, otherwise `default`."),
+			"ca_file": text("Path to a PEM file of CA certificates used to verify klammd's certificate. Default: " +
+				"`AWS_CA_BUNDLE`, otherwise the system trust store."),
+			"skip_dry_run": schema.BoolAttribute{Optional: true, MarkdownDescription: "Do not send planned changes to klammd " +
+				"as a dry run. Invalid changes then fail during `apply` instead of `plan`."},
 		},
 		Blocks: map[string]schema.Block{"default_tags": schema.SingleNestedBlock{
-			MarkdownDescription: "Tags of every cluster, as hashicorp/aws has them.",
+			MarkdownDescription: "Tags applied to every cluster, like `default_tags` in the hashicorp/aws provider.",
 			Attributes: map[string]schema.Attribute{"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType,
-				MarkdownDescription: "Tags. One of the same name in `tags` of a cluster goes before."}},
+				MarkdownDescription: "The default tags. A tag with the same key in a cluster's `tags` takes precedence."}},
 		}},
 	}
 }
@@ -120,18 +123,18 @@ func (p *klamm) Configure(ctx context.Context, req provider.ConfigureRequest, re
 	if file := first(m.CAFile, "AWS_CA_BUNDLE"); file != "" {
 		var err error
 		if config.CA, err = os.ReadFile(file); err != nil {
-			resp.Diagnostics.AddAttributeError(path.Root("ca_file"), "The CA bundle cannot be read", err.Error())
+			resp.Diagnostics.AddAttributeError(path.Root("ca_file"), "Cannot read the CA bundle", err.Error())
 			return
 		}
 	}
 	if config.Endpoint == "" {
-		resp.Diagnostics.AddAttributeError(path.Root("endpoint"), "No endpoint",
-			"Set endpoint to the URL of klammd, or the environment variable KLAMM_ENDPOINT.")
+		resp.Diagnostics.AddAttributeError(path.Root("endpoint"), "Missing endpoint",
+			"Set the endpoint argument or the KLAMM_ENDPOINT environment variable to the URL of klammd.")
 		return
 	}
 	c, err := client.New(config)
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("endpoint"), "klammd cannot be reached so", err.Error())
+		resp.Diagnostics.AddAttributeError(path.Root("endpoint"), "Invalid connection settings for klammd", err.Error())
 		return
 	}
 	s := &session{c, !m.SkipDryRun.ValueBool(), defaultTags(m.DefaultTags)}

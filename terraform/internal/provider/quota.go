@@ -30,17 +30,19 @@ func newQuota() resource.Resource {
 	}
 	return &simple[quotaModel]{
 		base: base{name: "quota"}, key: []string{"cluster_arn", "user", "client_id", "ip"},
-		about: "Quotas of a user, a client id, both together, or an address. `<default>` is whoever has none of his own.",
+		about: "Manages the Kafka quotas of a user, a client ID, a user and client ID pair, or an IP address. Use the name " +
+			"`<default>` to set the quotas for all users, client IDs or addresses that have none of their own.",
 		attributes: map[string]schema.Attribute{
-			"cluster_arn":              clusterARN(),
-			"user":                     standard("", "Name of the user."),
-			"client_id":                standard("", "`client.id` of the clients."),
-			"ip":                       standard("", "Address; stands alone."),
-			"producer_byte_rate":       rate("Bytes per second that he writes to each broker."),
-			"consumer_byte_rate":       rate("Bytes per second that he reads from each broker."),
-			"request_percentage":       rate("Percentage of a broker's request-handling thread."),
-			"controller_mutation_rate": rate("Partitions created and deleted per second."),
-			"connection_creation_rate": rate("Connections per second to each broker, of an address."),
+			"cluster_arn": clusterARN(),
+			"user":        standard("", "User that the quotas apply to."),
+			"client_id":   standard("", "Client ID (`client.id`) that the quotas apply to."),
+			"ip": standard("", "IP address that the quotas apply to. Cannot be combined with `user` "+
+				"or `client_id`."),
+			"producer_byte_rate":       rate("Maximum produce throughput per broker, in bytes per second."),
+			"consumer_byte_rate":       rate("Maximum fetch throughput per broker, in bytes per second."),
+			"request_percentage":       rate("Maximum share of a broker's request-handling time, as a percentage of one thread."),
+			"controller_mutation_rate": rate("Maximum number of partitions created or deleted per second."),
+			"connection_creation_rate": rate("Maximum number of new connections per second to each broker. Applies only to `ip`."),
 		},
 		create: setQuota, read: readQuota, remove: removeQuota, plan: planQuota,
 		update: func(ctx context.Context, s *session, m, _ *quotaModel, diags *diag.Diagnostics) {
@@ -72,7 +74,7 @@ func quotasOf(m *quotaModel) client.Quotas {
 }
 
 func setQuota(ctx context.Context, s *session, m *quotaModel, diags *diag.Diagnostics) {
-	failed(diags, s.SetQuotas(ctx, m.Cluster.ValueString(), quotasOf(m), false), "The quotas cannot be set")
+	failed(diags, s.SetQuotas(ctx, m.Cluster.ValueString(), quotasOf(m), false), "Cannot set the quotas")
 }
 
 func planQuota(ctx context.Context, s *session, m, _ *quotaModel, diags *diag.Diagnostics) {
@@ -85,13 +87,13 @@ func planQuota(ctx context.Context, s *session, m, _ *quotaModel, diags *diag.Di
 		}
 	}
 	if err := s.SetQuotas(ctx, m.Cluster.ValueString(), quotasOf(m), true); client.IsRefusal(err) && !isGone(err) {
-		failed(diags, err, "The cluster refuses the quotas")
+		failed(diags, err, "The cluster rejected the quotas")
 	}
 }
 
 func readQuota(ctx context.Context, s *session, m *quotaModel, diags *diag.Diagnostics) bool {
 	now, err := s.Quotas(ctx, m.Cluster.ValueString(), entityOf(m))
-	if isGone(err) || failed(diags, err, "The quotas cannot be read") || len(now) == 0 {
+	if isGone(err) || failed(diags, err, "Cannot read the quotas") || len(now) == 0 {
 		return false
 	}
 	for name, rate := range m.rates() {
@@ -102,6 +104,6 @@ func readQuota(ctx context.Context, s *session, m *quotaModel, diags *diag.Diagn
 
 func removeQuota(ctx context.Context, s *session, m *quotaModel, diags *diag.Diagnostics) {
 	if err := s.RemoveQuotas(ctx, m.Cluster.ValueString(), entityOf(m)); !isGone(err) {
-		failed(diags, err, "The quotas are still there")
+		failed(diags, err, "Cannot delete the quotas")
 	}
 }

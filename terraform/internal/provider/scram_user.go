@@ -25,16 +25,17 @@ type userModel struct {
 func newSCRAMUser() resource.Resource {
 	return &simple[userModel]{
 		base: base{name: "scram_user"}, key: []string{"cluster_arn", "username"},
-		about: "A user who comes in by a password, where the cluster's `authentication` has `scram`. It is there when every " +
-			"broker that runs lets him in, so what follows in the same `apply` can use it. Others' users are left alone.",
+		about: "Manages a SASL/SCRAM user. The cluster must have `authentication.scram` enabled. Creation finishes when " +
+			"every running broker accepts the user, so later resources in the same `apply` can authenticate with it. " +
+			"Other users of the cluster are not affected.",
 		attributes: map[string]schema.Attribute{
 			"cluster_arn": clusterARN(),
 			"username":    naming("Name of the user."),
 			"password_wo": schema.StringAttribute{Required: true, WriteOnly: true, Sensitive: true,
-				MarkdownDescription: "The password. It stands neither in the state nor in a plan: Terraform 1.11 or newer.",
+				MarkdownDescription: "The password. It is never saved in the state or in a plan. Requires Terraform 1.11 or later.",
 				Validators:          []validator.String{stringvalidator.LengthBetween(1, 1024)}},
 			"password_wo_version": schema.Int64Attribute{Optional: true,
-				MarkdownDescription: "Another number sets the password anew."},
+				MarkdownDescription: "Change this number to update the password to the current value of `password_wo`."},
 			"mechanism": fixed("`SCRAM-SHA-512`."),
 		},
 		create: putUser, read: readUser, remove: removeUser, secret: passwordOf,
@@ -51,12 +52,12 @@ func passwordOf(ctx context.Context, config tfsdk.Config, m *userModel, diags *d
 
 func putUser(ctx context.Context, s *session, m *userModel, diags *diag.Diagnostics) {
 	err := s.PutUser(ctx, m.Cluster.ValueString(), m.Name.ValueString(), m.Password.ValueString())
-	failed(diags, err, "User %s cannot be set", m.Name.ValueString())
+	failed(diags, err, "Cannot create or update user %s", m.Name.ValueString())
 }
 
 func readUser(ctx context.Context, s *session, m *userModel, diags *diag.Diagnostics) bool {
 	u, err := s.User(ctx, m.Cluster.ValueString(), m.Name.ValueString())
-	if isGone(err) || failed(diags, err, "User %s cannot be read", m.Name.ValueString()) {
+	if isGone(err) || failed(diags, err, "Cannot read user %s", m.Name.ValueString()) {
 		return false
 	}
 	m.Password, m.Mechanism = types.StringNull(), types.StringValue(u.Mechanism)
@@ -65,6 +66,6 @@ func readUser(ctx context.Context, s *session, m *userModel, diags *diag.Diagnos
 
 func removeUser(ctx context.Context, s *session, m *userModel, diags *diag.Diagnostics) {
 	if err := s.DeleteUser(ctx, m.Cluster.ValueString(), m.Name.ValueString()); !isGone(err) {
-		failed(diags, err, "User %s still has access", m.Name.ValueString())
+		failed(diags, err, "Cannot delete user %s", m.Name.ValueString())
 	}
 }

@@ -33,7 +33,7 @@ type simple[M any] struct {
 const separator = ","
 
 func (r *simple[M]) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	all := map[string]schema.Attribute{"id": fixed("`" + strings.Join(r.key, separator) + "`, as `terraform import` takes it.")}
+	all := map[string]schema.Attribute{"id": fixed("ID for `terraform import`, in the format `" + strings.Join(r.key, separator) + "`.")}
 	for name, a := range r.attributes {
 		all[name] = a
 	}
@@ -80,7 +80,8 @@ func (r *simple[M]) Create(ctx context.Context, req resource.CreateRequest, resp
 	if r.read(ctx, r.api, m, &resp.Diagnostics) {
 		r.store(ctx, m, &resp.State, resp.Identity, &resp.Diagnostics)
 	} else if !resp.Diagnostics.HasError() {
-		resp.Diagnostics.AddError("It was made, and is gone already", "Somebody else deletes what this configuration makes.")
+		resp.Diagnostics.AddError("Resource not found after creation", "The resource was created but no longer exists. "+
+			"Check whether another user or tool deleted it, then apply again.")
 	}
 }
 
@@ -146,7 +147,7 @@ func (r *simple[M]) ImportState(ctx context.Context, req resource.ImportStateReq
 	}
 	parts := strings.SplitN(req.ID, separator, len(r.key))
 	if req.ID != "" && len(parts) < len(r.key) {
-		resp.Diagnostics.AddError("This id names nothing", fmt.Sprintf("%q is not %s.", req.ID, strings.Join(r.key, separator)))
+		resp.Diagnostics.AddError("Invalid import ID", fmt.Sprintf("The ID %q does not have the format %s.", req.ID, strings.Join(r.key, separator)))
 		return
 	}
 	for i, name := range r.key {
@@ -158,7 +159,7 @@ func (r *simple[M]) ImportState(ctx context.Context, req resource.ImportStateReq
 		}
 		if name == "cluster_arn" {
 			arn, err := r.api.ClusterARN(ctx, value)
-			if failed(&resp.Diagnostics, err, "There is nothing to import") {
+			if failed(&resp.Diagnostics, err, "Cannot find the resource to import") {
 				return
 			}
 			value = arn

@@ -27,14 +27,16 @@ const standardPolicy = "klamm-storage"
 func newStorageAutoscaling() resource.Resource {
 	return &simple[scalingModel]{
 		base: base{name: "storage_autoscaling"}, key: []string{"cluster_arn"},
-		about: "Volumes of a cluster that grow by themselves as they fill. Their growth is no drift of `klamm_cluster`.",
+		about: "Manages storage auto scaling, which expands a cluster's volumes as they fill. `klamm_cluster` does not " +
+			"report this growth as drift.",
 		attributes: map[string]schema.Attribute{
 			"cluster_arn": clusterARN(),
 			"target_utilization": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(60),
-				MarkdownDescription: "Volumes grow when the fullest broker uses more percent of its own, 10 to 80. Default: 60.",
-				Validators:          []validator.Int64{int64validator.Between(10, 80)}},
+				MarkdownDescription: "Volumes expand when the fullest one exceeds this utilization, in percent, from 10 to " +
+					"80. Default: 60.",
+				Validators: []validator.Int64{int64validator.Between(10, 80)}},
 			"max_volume_size_gib": schema.Int64Attribute{Required: true, Validators: []validator.Int64{int64validator.Between(1, 16384)},
-				MarkdownDescription: "No volume grows above this size in GiB."},
+				MarkdownDescription: "Maximum size of each volume, in GiB."},
 		},
 		create: setScaling, read: readScaling,
 		update: func(ctx context.Context, s *session, m, _ *scalingModel, diags *diag.Diagnostics) {
@@ -54,12 +56,12 @@ func setScaling(ctx context.Context, s *session, m *scalingModel, diags *diag.Di
 	if err == nil {
 		err = s.SetScaling(ctx, arn, client.Scaling{Policy: name, Percent: float64(m.Percent.ValueInt64()), MaxGiB: m.MaxGiB.ValueInt64()})
 	}
-	failed(diags, err, "Volumes cannot be made to grow by themselves")
+	failed(diags, err, "Cannot set the storage auto scaling policy")
 }
 
 func readScaling(ctx context.Context, s *session, m *scalingModel, diags *diag.Diagnostics) bool {
 	now, err := s.Scaling(ctx, m.Cluster.ValueString())
-	if isGone(err) || failed(diags, err, "How volumes grow cannot be read") || now == nil {
+	if isGone(err) || failed(diags, err, "Cannot read the storage auto scaling policy") || now == nil {
 		return false
 	}
 	m.Percent, m.MaxGiB = types.Int64Value(int64(now.Percent)), types.Int64Value(now.MaxGiB)
@@ -68,6 +70,6 @@ func readScaling(ctx context.Context, s *session, m *scalingModel, diags *diag.D
 
 func removeScaling(ctx context.Context, s *session, m *scalingModel, diags *diag.Diagnostics) {
 	if err := s.StopScaling(ctx, m.Cluster.ValueString()); !isGone(err) {
-		failed(diags, err, "Volumes still grow by themselves")
+		failed(diags, err, "Cannot delete the storage auto scaling policy")
 	}
 }

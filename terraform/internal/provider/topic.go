@@ -34,20 +34,22 @@ type topicModel struct {
 func newTopic() resource.Resource {
 	return &simple[topicModel]{
 		base: base{name: "topic"}, key: []string{"cluster_arn", "name"},
-		about: "A topic. Partitions and settings change in place, and a broker is asked at `plan` whether it takes them.",
+		about: "Manages a Kafka topic. Partitions and configuration are updated in place. A broker validates each change " +
+			"during `terraform plan`.",
 		attributes: map[string]schema.Attribute{
 			"cluster_arn": clusterARN(),
 			"name":        naming("Name of the topic.", stringvalidator.LengthBetween(1, 249)),
 			"partitions": schema.Int64Attribute{Required: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
-				MarkdownDescription: "Partitions. They can become more, never fewer."},
+				MarkdownDescription: "Number of partitions. It can be increased, but not reduced."},
 			"replication_factor": schema.Int64Attribute{Optional: true, Computed: true,
-				MarkdownDescription: "Replicas of each partition. Default: one in each zone. New ones are copied while the topic serves.",
-				Validators:          []validator.Int64{int64validator.AtLeast(1)},
-				PlanModifiers:       []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
-			"config": stringMap("Settings of the topic, such as `retention.ms`. What is not named here is left as it is; what " +
-				"is taken out gets its default again."),
+				MarkdownDescription: "Number of replicas of each partition. Default: one per availability zone. The topic " +
+					"stays available while new replicas are copied.",
+				Validators:    []validator.Int64{int64validator.AtLeast(1)},
+				PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
+			"config": stringMap("Topic properties, such as `retention.ms`. Properties that were never listed here are left " +
+				"unchanged. Removing a property from this map resets it to its default."),
 			"deletion_protection": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "While it is true, Terraform does not delete the topic."},
+				MarkdownDescription: "If true, Terraform refuses to delete the topic."},
 			"arn": fixed("ARN of the topic."),
 		},
 		create: createTopic, read: readTopic, update: updateTopic, remove: removeTopic, plan: planTopic,
@@ -77,7 +79,7 @@ func createTopic(ctx context.Context, s *session, m *topicModel, diags *diag.Dia
 	if err == nil {
 		err = s.CreateTopic(ctx, m.Cluster.ValueString(), t, false)
 	}
-	if !failed(diags, err, "Topic %s cannot be created", t.Name) {
+	if !failed(diags, err, "Cannot create topic %s", t.Name) {
 		heard(ctx, s, m, nil, diags)
 	}
 }
@@ -94,8 +96,9 @@ func heard(ctx context.Context, s *session, m *topicModel, gone map[string]*stri
 			return
 		}
 		if err != nil && !isGone(err) || time.Now().After(deadline) || client.Pause(ctx, pollEvery/4) != nil {
-			diags.AddError("Topic "+m.Name.ValueString()+" is not told as it was set",
-				"Its settings are others than those that were asked for. Agents older than klammd take no setting out.")
+			diags.AddError("Topic "+m.Name.ValueString()+" does not have the requested settings",
+				"The change was accepted, but the provider could not confirm that it took effect. If you removed a "+
+					"property, check that the agents are as new as klammd: older agents cannot remove topic properties.")
 			return
 		}
 	}
@@ -121,7 +124,7 @@ func hasConfigs(now, wanted map[string]string, changed map[string]*string) bool 
 
 func readTopic(ctx context.Context, s *session, m *topicModel, diags *diag.Diagnostics) bool {
 	t, err := s.Topic(ctx, m.Cluster.ValueString(), m.Name.ValueString())
-	if isGone(err) || failed(diags, err, "Topic %s cannot be read", m.Name.ValueString()) {
+	if isGone(err) || failed(diags, err, "Cannot read topic %s", m.Name.ValueString()) {
 		return false
 	}
 	imported := m.Partitions.IsNull()
@@ -175,7 +178,7 @@ func changeTopic(ctx context.Context, s *session, m, was *topicModel, dry bool, 
 }
 
 func updateTopic(ctx context.Context, s *session, m, was *topicModel, diags *diag.Diagnostics) {
-	if !failed(diags, changeTopic(ctx, s, m, was, false, diags), "Topic %s cannot be changed", m.Name.ValueString()) {
+	if !failed(diags, changeTopic(ctx, s, m, was, false, diags), "Cannot update topic %s", m.Name.ValueString()) {
 		heard(ctx, s, m, configsToSet(textMap(ctx, m.Config, diags), textMap(ctx, was.Config, diags)), diags)
 	}
 }
@@ -183,11 +186,11 @@ func updateTopic(ctx context.Context, s *session, m, was *topicModel, diags *dia
 func removeTopic(ctx context.Context, s *session, m *topicModel, diags *diag.Diagnostics) {
 	if m.Protection.ValueBool() {
 		diags.AddAttributeError(path.Root("deletion_protection"), "Topic "+m.Name.ValueString()+" is protected",
-			"To delete its records with it, set deletion_protection = false and apply, then destroy.")
+			"Deleting the topic also deletes its records. To proceed, set deletion_protection = false and apply, then destroy.")
 		return
 	}
 	if err := s.DeleteTopic(ctx, m.Cluster.ValueString(), m.Name.ValueString()); !isGone(err) {
-		failed(diags, err, "Topic %s cannot be deleted", m.Name.ValueString())
+		failed(diags, err, "Cannot delete topic %s", m.Name.ValueString())
 	}
 }
 
@@ -209,18 +212,18 @@ func planTopic(ctx context.Context, s *session, m, was *topicModel, diags *diag.
 		err = s.CreateTopic(ctx, m.Cluster.ValueString(), t, true)
 	}
 	if client.IsRefusal(err) && !isGone(err) {
-		failed(diags, err, "Topic %s cannot be created", t.Name)
+		failed(diags, err, "Cannot create topic %s", t.Name)
 	}
 }
 
 func planTopicUpdate(ctx context.Context, s *session, m, was *topicModel, diags *diag.Diagnostics) {
 	if known(m.Partitions) && m.Partitions.ValueInt64() < was.Partitions.ValueInt64() {
-		diags.AddAttributeError(path.Root("partitions"), "Partitions never become fewer",
-			fmt.Sprintf("It has %d, and %d are asked for. Set partitions to %[1]d or more.",
+		diags.AddAttributeError(path.Root("partitions"), "Cannot reduce the number of partitions",
+			fmt.Sprintf("The topic has %d partitions, but the configuration requests %d. Set partitions to %[1]d or more.",
 				was.Partitions.ValueInt64(), m.Partitions.ValueInt64()))
 	}
 	if s.tries() && !diags.HasError() && known(m.Partitions) && isWhole(m.Config) {
-		failed(diags, changeTopic(ctx, s, m, was, true, diags), "Topic %s cannot be changed so", m.Name.ValueString())
+		failed(diags, changeTopic(ctx, s, m, was, true, diags), "Cannot apply this change to topic %s", m.Name.ValueString())
 	}
 }
 

@@ -26,11 +26,12 @@ var wayNames = map[string]string{"tls": "TLS", "scram": "SASL_SCRAM", "iam": "SA
 func newVPCConnection() resource.Resource {
 	return &simple[connectionModel]{
 		base: base{name: "vpc_connection"}, key: []string{"cluster_arn", "vpc_id", "way"},
-		about: "Lets clients of another VPC in, by a way that the cluster's `connectivity` has opened.",
+		about: "Allows clients in another VPC to connect to a cluster. The authentication method must be enabled in the " +
+			"cluster's `connectivity`.",
 		attributes: map[string]schema.Attribute{
 			"cluster_arn": clusterARN(),
-			"vpc_id":      naming("One of `networks` in klammd.yaml, or its own VPC."),
-			"way":         naming("`tls`, `scram` or `iam`.", stringvalidator.OneOf("tls", "scram", "iam")),
+			"vpc_id":      naming("ID of the clients' VPC: one of the `networks` in klammd.yaml, or the cluster's own VPC."),
+			"way":         naming("Authentication method: `tls`, `scram` or `iam`.", stringvalidator.OneOf("tls", "scram", "iam")),
 			"arn":         fixed("ARN of the connection."),
 		},
 		create: createConnection, read: readConnection, remove: removeConnection,
@@ -40,12 +41,12 @@ func newVPCConnection() resource.Resource {
 func createConnection(ctx context.Context, s *session, m *connectionModel, diags *diag.Diagnostics) {
 	err := s.ConnectVPC(ctx, client.Connection{Cluster: m.Cluster.ValueString(), VPC: m.VPC.ValueString(),
 		Authentication: wayNames[m.Way.ValueString()]})
-	failed(diags, err, "%s cannot be let in", m.VPC.ValueString())
+	failed(diags, err, "Cannot create the VPC connection for %s", m.VPC.ValueString())
 }
 
 func readConnection(ctx context.Context, s *session, m *connectionModel, diags *diag.Diagnostics) bool {
 	all, err := s.Connections(ctx)
-	failed(diags, err, "VPC connections cannot be read")
+	failed(diags, err, "Cannot read the VPC connections")
 	for _, c := range all {
 		if c.Cluster == m.Cluster.ValueString() && c.VPC == m.VPC.ValueString() &&
 			c.Authentication == wayNames[m.Way.ValueString()] && c.State != "REJECTED" {
@@ -58,6 +59,6 @@ func readConnection(ctx context.Context, s *session, m *connectionModel, diags *
 
 func removeConnection(ctx context.Context, s *session, m *connectionModel, diags *diag.Diagnostics) {
 	if err := s.DisconnectVPC(ctx, m.ARN.ValueString()); !isGone(err) {
-		failed(diags, err, "%s still has a way in", m.VPC.ValueString())
+		failed(diags, err, "Cannot delete the VPC connection for %s", m.VPC.ValueString())
 	}
 }
