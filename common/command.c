@@ -99,7 +99,7 @@ static err_t reap(pid_t pid, err_t e, const char *name, struct buf *out, struct 
         return why(reterr, e, "%s: %s", name, err_text(e));
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return ERR_OK;
-    return why(reterr, ERR_IO, "%s ended with code %d: %s", name,
+    return why(reterr, ERR_IO, "%s exited with code %d: %s", name,
                WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status), last_line(out));
 }
 
@@ -112,7 +112,7 @@ err_t command_run(const char *const *argv, int timeout_ms, size_t limit, struct 
     err_t e;
 
     if (!program)
-        return why(reterr, ERR_NOT_FOUND, "%s: no such program", argv[0]);
+        return why(reterr, ERR_NOT_FOUND, "%s: command not found", argv[0]);
     if (pipe2(pipe_fd, O_CLOEXEC) < 0)
         return why(reterr, ERR_IO, "pipe: %s", strerror(errno));
     pid = fork();

@@ -17,26 +17,26 @@
 #define ERR_LIST(X)                                                         \
     X(OK, "ok")                                                             \
     X(NOMEM, "out of memory or file descriptors")                           \
-    X(IO, "storage failed")                                                 \
+    X(IO, "I/O error")                                                      \
     X(NO_SPACE, "no space left on the volume")                              \
-    X(CORRUPT, "stored bytes do not match their checksum or format")        \
-    X(MALFORMED, "peer sent bytes that do not parse")                       \
-    X(TOO_LARGE, "larger than the limit")                                   \
-    X(INVALID, "a value breaks a rule")                                     \
-    X(UNSUPPORTED, "not supported here")                                    \
-    X(NOT_FOUND, "no such thing")                                           \
-    X(EXISTS, "already there")                                              \
-    X(CONFLICT, "another change was first")                                 \
-    X(UNAUTHENTICATED, "credentials missing or wrong")                      \
-    X(FORBIDDEN, "not allowed")                                             \
-    X(OUT_OF_RANGE, "offset outside of what is stored")                     \
-    X(NOT_LEADER, "this node does not lead")                                \
-    X(STALE, "an older epoch or revision than the current one")             \
-    X(BUSY, "a bound is reached, try again")                                \
-    X(TIMEOUT, "not done in time")                                          \
-    X(UNREACHABLE, "peer cannot be reached")                                \
-    X(CLOSED, "peer closed the connection")                                 \
-    X(AGAIN, "not now, more input or time is needed")
+    X(CORRUPT, "stored data is corrupt (invalid checksum or format)")       \
+    X(MALFORMED, "malformed data")                                          \
+    X(TOO_LARGE, "size limit exceeded")                                     \
+    X(INVALID, "invalid value")                                             \
+    X(UNSUPPORTED, "not supported")                                         \
+    X(NOT_FOUND, "not found")                                               \
+    X(EXISTS, "already exists")                                             \
+    X(CONFLICT, "conflicts with another change")                            \
+    X(UNAUTHENTICATED, "missing or invalid credentials")                    \
+    X(FORBIDDEN, "permission denied")                                       \
+    X(OUT_OF_RANGE, "offset out of range")                                  \
+    X(NOT_LEADER, "this node is not the leader")                            \
+    X(STALE, "stale epoch or revision")                                     \
+    X(BUSY, "resource busy; try again later")                               \
+    X(TIMEOUT, "timed out")                                                 \
+    X(UNREACHABLE, "remote host is unreachable")                            \
+    X(CLOSED, "connection closed by the remote host")                       \
+    X(AGAIN, "not ready; more input or time is needed")
 
 #define ERR_ENUM(name, text) ERR_##name,
 typedef enum err { ERR_LIST(ERR_ENUM) } err_t;

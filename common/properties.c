@@ -299,14 +299,15 @@ err_t properties_parse(struct str text, struct properties **ret, struct why *ret
     struct reader r = { text.p, text.p + text.n, 1, false, !is_utf8(text) };
 
     if (begins(text, "\xff\xfe") || begins(text, "\xfe\xff"))
-        return why(reterr, ERR_MALFORMED, "the text is UTF-16: save it as UTF-8");
+        return why(reterr, ERR_MALFORMED, "the file is encoded as UTF-16; save it as UTF-8");
     if (begins(text, "\xef\xbb\xbf"))
         r.p += 3;
     while (r.p < r.end && !r.bad)
         read_line(&r, p);
     if (r.bad)
-        return why(reterr, ERR_MALFORMED, "line %u: \\u needs four hexadecimal digits that are a character "
-                   "other than 0000, and no NUL byte may stand in the file", r.line);
+        return why(reterr, ERR_MALFORMED,
+                   "line %u: invalid \\u escape or NUL byte; \\u must be followed by four hexadecimal digits "
+                   "that encode a character other than 0000", r.line);
     *ret = p;
     p = NULL;
     return ERR_OK;

@@ -27,7 +27,7 @@ err_t service_start(const char *unit, struct why *reterr)
 
     /* As sd_booted(3) asks. */
     if (!fs_exists("/run/systemd/system") || systemctl("cat", unit, reterr))
-        return why(reterr, ERR_NOT_FOUND, "systemd has no %s here", unit);
+        return why(reterr, ERR_NOT_FOUND, "systemd unit %s is not available on this machine", unit);
     e = systemctl("enable", unit, reterr);
     return e ? e : systemctl("restart", unit, reterr);
 }

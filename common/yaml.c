@@ -29,9 +29,9 @@ static err_t convert_mapping(struct conversion *c, const yaml_node_t *n, int dep
         json_t *value = NULL;
 
         if (key->type != YAML_SCALAR_NODE)
-            return refuse(reterr, key->start_mark, "a key must be plain text");
+            return refuse(reterr, key->start_mark, "a key must be a string, not a list or mapping");
         if (json_object_get(object, name))
-            return refuse(reterr, key->start_mark, "this key stands here twice");
+            return refuse(reterr, key->start_mark, "duplicate key");
         e = convert(c, yaml_document_get_node(c->d, p->value), depth + 1, &value, reterr);
         if (!e)
             json_object_set_new(object, name, value);
@@ -59,9 +59,9 @@ static err_t convert_scalar(const yaml_node_t *n, json_t **ret, struct why *rete
     const char *text = (const char *)n->data.scalar.value;
 
     if (strlen(text) != n->data.scalar.length)
-        return refuse(reterr, n->start_mark, "text with a NUL character");
+        return refuse(reterr, n->start_mark, "the value contains a NUL character");
     *ret = json_string(text);
-    return *ret ? ERR_OK : refuse(reterr, n->start_mark, "text that is not UTF-8");
+    return *ret ? ERR_OK : refuse(reterr, n->start_mark, "the value is not valid UTF-8");
 }
 
 static err_t convert(struct conversion *c, const yaml_node_t *n, int depth, json_t **ret,
@@ -70,9 +70,10 @@ static err_t convert(struct conversion *c, const yaml_node_t *n, int depth, json
     err_t e = ERR_OK;
 
     if (depth > YAML_DEPTH_MAX)
-        return refuse(reterr, n->start_mark, "nested deeper than 16 levels");
+        return refuse(reterr, n->start_mark, "the document is nested more than 16 levels deep");
     if (!c->left--)
-        return refuse(reterr, n->start_mark, "more than 100000 values, aliases counted in full");
+        return refuse(reterr, n->start_mark,
+                      "the document has more than 100000 values after aliases are expanded");
     switch (n->type) {
     case YAML_SCALAR_NODE:
         return convert_scalar(n, ret, reterr);
@@ -97,7 +98,7 @@ static err_t convert(struct conversion *c, const yaml_node_t *n, int depth, json
 
 static err_t refuse_text(const yaml_parser_t *parser, struct why *reterr)
 {
-    return refuse(reterr, parser->problem_mark, parser->problem ? parser->problem : "not YAML");
+    return refuse(reterr, parser->problem_mark, parser->problem ? parser->problem : "invalid YAML");
 }
 
 /* What stands in a second document would be believed to count. */
@@ -112,7 +113,7 @@ static err_t check_end(yaml_parser_t *parser, struct why *reterr)
     root = yaml_document_get_root_node(&document);
     if (root)
         e = refuse(reterr, root->start_mark,
-                   "a second document begins here (behind ---); one is read");
+                   "a second document starts here (after ---); only one is allowed");
     yaml_document_delete(&document);
     return e;
 }

@@ -32,7 +32,7 @@ static void a_broken_file_names_line_and_column(void **state)
 
     (void)state;
     assert_int_equal(parse("a: 1\na: 2\n", &v, &reason), ERR_INVALID);
-    assert_string_equal(reason.text, "line 2, column 1: this key stands here twice");
+    assert_string_equal(reason.text, "line 2, column 1: duplicate key");
     assert_int_equal(parse("a: [1\n", &v, &reason), ERR_INVALID);
     assert_int_equal(parse("? [x]\n: 1\n", &v, &reason), ERR_INVALID);
 }
@@ -53,7 +53,7 @@ static void aliases_of_aliases_are_bounded(void **state)
         buf_put_text(&text, "]\n");
     }
     assert_int_equal(yaml_parse(buf_slice(&text), &v, &reason), ERR_INVALID);
-    assert_non_null(strstr(reason.text, "aliases counted in full"));
+    assert_non_null(strstr(reason.text, "after aliases are expanded"));
     assert_int_equal(parse("a: &a [*a]\n", &v, &reason), ERR_INVALID);
 }
 
@@ -64,7 +64,7 @@ static void text_is_never_cut_at_a_nul(void **state)
 
     (void)state;
     assert_int_equal(parse("data_dir: \"da\\0ta\"\n", &v, &reason), ERR_INVALID);
-    assert_string_equal(reason.text, "line 1, column 11: text with a NUL character");
+    assert_string_equal(reason.text, "line 1, column 11: the value contains a NUL character");
 }
 
 TEST_MAIN(TEST(aliases_of_aliases_are_bounded), TEST(text_is_never_cut_at_a_nul),

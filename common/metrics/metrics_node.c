@@ -112,7 +112,7 @@ void node_put_stat(struct metrics *m, struct str stat)
     put_single_of(m, stat, "ctxt", "node_context_switches_total", "counter",
                   "Total number of context switches.");
     put_single_of(m, stat, "btime", "node_boot_time_seconds", "gauge",
-                  "Node boot time, in unixtime.");
+                  "Node boot time, in seconds since the Unix epoch.");
 }
 
 void node_put_load(struct metrics *m, struct str loadavg)
@@ -160,7 +160,7 @@ void node_put_memory(struct metrics *m, struct str meminfo)
         bool kib = n == 3 && str_is(words[2], "kB");
 
         if ((n == 2 || kib) && memory_name(words[0], kib, name))
-            metrics_single(m, name, "gauge", "Memory information of the kernel.",
+            metrics_single(m, name, "gauge", "Memory statistic from /proc/meminfo.",
                            number(words[1]) * (kib ? 1024 : 1));
     }
 }
@@ -258,12 +258,12 @@ void node_put_network(struct metrics *m, struct str net_dev)
     static const struct column columns[] = {
         { "node_network_receive_bytes_total", "counter", "Bytes received.", 0, 1 },
         { "node_network_receive_packets_total", "counter", "Packets received.", 1, 1 },
-        { "node_network_receive_errs_total", "counter", "Errors of receiving.", 2, 1 },
+        { "node_network_receive_errs_total", "counter", "Receive errors.", 2, 1 },
         { "node_network_receive_drop_total", "counter", "Received packets dropped.", 3, 1 },
         { "node_network_transmit_bytes_total", "counter", "Bytes sent.", 8, 1 },
         { "node_network_transmit_packets_total", "counter", "Packets sent.", 9, 1 },
-        { "node_network_transmit_errs_total", "counter", "Errors of sending.", 10, 1 },
-        { "node_network_transmit_drop_total", "counter", "Packets to be sent dropped.", 11, 1 },
+        { "node_network_transmit_errs_total", "counter", "Transmit errors.", 10, 1 },
+        { "node_network_transmit_drop_total", "counter", "Outgoing packets dropped.", 11, 1 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(columns); i++)
@@ -358,10 +358,10 @@ void node_put_filesystems(struct metrics *m, struct str mounts, const char *dir)
     static const char *const helps[FILESYSTEM_NUMBERS] = {
         "Size of the file system.",
         "Free bytes.",
-        "Bytes that processes without root may take.",
-        "File nodes.",
-        "Free file nodes.",
-        "Whether it is mounted read-only.",
+        "Bytes available to non-root users.",
+        "Total inodes.",
+        "Free inodes.",
+        "Whether the file system is mounted read-only.",
     };
     struct mounted *all = mem_zero(FILESYSTEMS_MAX * sizeof(*all));
     unsigned n = list_mounts(mounts, dir, all);
@@ -401,6 +401,6 @@ void metrics_node(struct metrics *m, const char *dir)
     node_put_network(m, read_text("/proc/net/dev", &text));
     node_put_filesystems(m, read_text("/proc/self/mounts", &text), dir);
     clock_gettime(CLOCK_REALTIME, &now);
-    metrics_single(m, "node_time_seconds", "gauge", "System time, in unixtime.",
+    metrics_single(m, "node_time_seconds", "gauge", "System time, in seconds since the Unix epoch.",
                    (double)now.tv_sec + (double)now.tv_nsec / 1e9);
 }

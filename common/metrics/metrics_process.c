@@ -48,7 +48,8 @@ static void put_start(struct metrics *m)
     clock_gettime(CLOCK_BOOTTIME, &boot);
     clock_gettime(CLOCK_REALTIME, &wall);
     up = (double)boot.tv_sec - strtod(at, NULL) / (double)sysconf(_SC_CLK_TCK);
-    metrics_single(m, "process_start_time_seconds", "gauge", "When the process began, since 1970.",
+    metrics_single(m, "process_start_time_seconds", "gauge",
+                   "Start time of the process, in seconds since the Unix epoch.",
                    (double)wall.tv_sec - up);
 }
 
@@ -63,6 +64,6 @@ void metrics_process(struct metrics *m)
     put_memory(m);
     put_start(m);
     if (!getrlimit(RLIMIT_NOFILE, &files))
-        metrics_single(m, "process_max_fds", "gauge", "Descriptors that the process may have.",
+        metrics_single(m, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
                        (double)files.rlim_cur);
 }

@@ -323,11 +323,11 @@ static err_t open_socket(const struct scrape_options *o, int *ret, struct why *r
     *ret = -1;
     snprintf(port, sizeof(port), "%u", o->port);
     if (getaddrinfo(o->host, port, &hints, &found))
-        return why(reterr, ERR_INVALID, "'%s' is no address", o->host);
+        return why(reterr, ERR_INVALID, "'%s' is not a valid IP address", o->host);
     *ret = net_listen(found, BACKLOG);
     if (*ret < 0)
         e = why(reterr, errno == EADDRINUSE ? ERR_EXISTS : ERR_IO,
-                "%s:%s cannot be listened at: %s", o->host, port, strerrordesc_np(errno));
+                "cannot listen on %s:%s: %s", o->host, port, strerrordesc_np(errno));
     freeaddrinfo(found);
     return e;
 }
@@ -352,7 +352,7 @@ err_t scrape_new(const struct scrape_options *o, struct scrape **ret, struct why
     if (e) {
         close(s->watch.fd);
         s->watch.fd = -1;
-        return why(reterr, e, "the event loop takes no more descriptors");
+        return why(reterr, e, "cannot add the metrics listener to the event loop");
     }
     *ret = s;
     s = NULL;

@@ -23,7 +23,7 @@ static const char *reason_of(void)
 {
     const char *text = ERR_reason_error_string(ERR_peek_error());
 
-    return text ? text : "no reason given";
+    return text ? text : "unknown TLS error";
 }
 
 /* The next item of a comma separated list, without blanks around it. */
@@ -50,16 +50,16 @@ static err_t set_protocols(SSL_CTX *c, const char *names, struct why *reterr)
                       : strcmp(name, "TLSv1.3") == 0 ? TLS1_3_VERSION : 0;
 
         if (!version)
-            return why(reterr, ERR_INVALID, "protocol %s is not available, only TLSv1.2 and TLSv1.3 are",
+            return why(reterr, ERR_INVALID, "protocol %s is not supported; use TLSv1.2 or TLSv1.3",
                        name);
         low = low && low < version ? low : version;
         high = high > version ? high : version;
     }
     if (!low)
-        return why(reterr, ERR_INVALID, "no protocol is enabled");
+        return why(reterr, ERR_INVALID, "no TLS protocol version is enabled");
     if (SSL_CTX_set_min_proto_version(c, low) && SSL_CTX_set_max_proto_version(c, high))
         return ERR_OK;
-    return why(reterr, ERR_INVALID, "protocols %s: %s", names, reason_of());
+    return why(reterr, ERR_INVALID, "cannot enable protocols %s: %s", names, reason_of());
 }
 
 static void put_name(struct buf *b, const char *name)
@@ -88,7 +88,7 @@ static err_t set_ciphers(SSL_CTX *c, const char *names, struct why *reterr)
         (new.n && !SSL_CTX_set_ciphersuites(c, buf_text(&new))) ||
         (!old.n && !SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION)) ||
         (!new.n && !SSL_CTX_set_max_proto_version(c, TLS1_2_VERSION)))
-        return why(reterr, ERR_INVALID, "cipher suites %s: %s", names, reason_of());
+        return why(reterr, ERR_INVALID, "cannot enable cipher suites %s: %s", names, reason_of());
     return ERR_OK;
 }
 
@@ -111,7 +111,8 @@ static err_t set_trusted(SSL_CTX *c, const struct tls_store *s, bool server, str
     X509_STORE_set_flags(all, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_TRUSTED_FIRST);
     if (!s)
         return SSL_CTX_set_default_verify_paths(c) ? ERR_OK
-                                                   : why(reterr, ERR_INVALID, "the system trusts nobody");
+                                                   : why(reterr, ERR_INVALID,
+                                                         "cannot load the system's trusted CA certificates");
     for (unsigned i = 0; i < s->n; i++)
         if (!X509_STORE_add_cert(all, s->certificates[i]) ||
             (server && !SSL_CTX_add_client_CA(c, s->certificates[i])))
@@ -149,7 +150,7 @@ err_t tls_context_new(const struct tls_options *o, SSL_CTX **ret, struct why *re
     err_t e;
 
     if (!c)
-        return why(reterr, ERR_NOMEM, "no context for TLS: %s", reason_of());
+        return why(reterr, ERR_NOMEM, "cannot create a TLS context: %s", reason_of());
     ERR_clear_error();
     set_habits(c, o);
     tls_groups_prefer(c, o->server);

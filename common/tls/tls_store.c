@@ -101,7 +101,7 @@ static const char *reason_of(void)
 {
     const char *text = ERR_reason_error_string(ERR_peek_error());
 
-    return text ? text : "no reason given";
+    return text ? text : "unknown TLS error";
 }
 
 static err_t read_certificates(struct tls_store *s, struct str text, struct why *reterr)
@@ -123,9 +123,10 @@ static err_t read_certificates(struct tls_store *s, struct str text, struct why 
             return why(reterr, ERR_INVALID, "certificate %u cannot be read: %s", s->n + 1, reason_of());
         add(s, c);
         if (s->n > TLS_STORE_CERTIFICATES_MAX)
-            return why(reterr, ERR_INVALID, "more than %d certificates", TLS_STORE_CERTIFICATES_MAX);
+            return why(reterr, ERR_INVALID, "too many certificates; the limit is %d",
+                       TLS_STORE_CERTIFICATES_MAX);
     }
-    return s->n ? ERR_OK : why(reterr, ERR_INVALID, "no certificate in PEM format is there");
+    return s->n ? ERR_OK : why(reterr, ERR_INVALID, "no certificate in PEM format was found");
 }
 
 static int tell_password(char *to, int size, int writing, void *password)
@@ -161,7 +162,7 @@ static err_t read_key(struct tls_store *s, struct str text, const char *password
         return why(reterr, ERR_INVALID, "the private key cannot be read%s: %s",
                    encrypted ? " with ssl.key.password" : "", reason_of());
     }
-    return why(reterr, ERR_INVALID, "no private key in PEM format is there");
+    return why(reterr, ERR_INVALID, "no private key in PEM format was found");
 }
 
 /* ---- the chain ---- */
@@ -228,11 +229,11 @@ static err_t check_kind(struct slice bytes, struct why *reterr)
 
     if (magic == JKS_MAGIC || magic == JCEKS_MAGIC)
         return why(reterr, ERR_INVALID,
-                   "it is a %s file, which only Java reads. Convert it: keytool -importkeystore "
-                   "-srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12",
+                   "the file is in %s format, which klamm cannot read. Convert it: "
+                   "keytool -importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12",
                    magic == JKS_MAGIC ? "JKS" : "JCEKS");
     if (find(str_make((const char *)bytes.p, bytes.n), "-----BEGIN "))
-        return why(reterr, ERR_INVALID, "it is a PEM file: its type is PEM");
+        return why(reterr, ERR_INVALID, "the file is in PEM format; set the store type to PEM");
     return ERR_OK;
 }
 
@@ -262,16 +263,16 @@ err_t tls_store_from_pkcs12(struct slice bytes, const char *password, bool with_
     ERR_clear_error();
     p = d2i_PKCS12(NULL, &at, (long)bytes.n);
     if (!p)
-        return why(reterr, ERR_INVALID, "it is no PKCS12 file");
+        return why(reterr, ERR_INVALID, "the file is not in PKCS12 format");
     if (!password && !PKCS12_mac_present(p))
         password = "";
     status = PKCS12_parse(p, password, &s->key, &own, &others);
     PKCS12_free(p);
     if (!status)
-        return why(reterr, ERR_INVALID, "it cannot be opened with its password: %s", reason_of());
+        return why(reterr, ERR_INVALID, "cannot open the file with the configured password: %s", reason_of());
     take_all(s, own, others);
     if (!s->n || (with_key && !s->key))
-        return why(reterr, ERR_INVALID, "it holds no %s", s->n ? "private key" : "certificate");
+        return why(reterr, ERR_INVALID, "the file contains no %s", s->n ? "private key" : "certificate");
     e = with_key ? order_chain(s, reterr) : ERR_OK;
     ERR_clear_error();
     if (e)

@@ -159,7 +159,7 @@ static void other_formats_are_told_by_their_first_bytes(void **state)
     assert_non_null(strstr(reason.text, "keytool -importkeystore"));
     e = tls_store_from_pkcs12(slice_make(pem, strlen(pem)), "x", true, &s, &reason);
     assert_int_equal(e, ERR_INVALID);
-    assert_non_null(strstr(reason.text, "its type is PEM"));
+    assert_non_null(strstr(reason.text, "set the store type to PEM"));
 }
 
 TEST_MAIN(TEST(any_order_and_any_text_around_give_the_same), TEST(line_ends_and_encodings_give_the_same),
