@@ -119,7 +119,7 @@ static void on_timer(struct loop_timer *t)
 {
     struct kf_channel *c = container_of(t, struct kf_channel, timer);
 
-    fail(c, ERR_TIMEOUT, c->up ? "a request was not answered in time" : "no connection in time");
+    fail(c, ERR_TIMEOUT, c->up ? "the request timed out" : "the connection attempt timed out");
 }
 
 static void want(struct kf_channel *c, uint32_t events)
@@ -143,7 +143,7 @@ static void send_out(struct loop_task *t)
         if (n < 0 && errno == EAGAIN)
             break;
         if (n < 0) {
-            fail(c, err_from_errno(errno), "sending failed");
+            fail(c, err_from_errno(errno), "cannot send the request");
             return;
         }
         buf_consume(&c->out, (size_t)n);
@@ -176,7 +176,7 @@ static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t ver
 static void login_over(struct loop_timer *t)
 {
     fail(container_of(t, struct kf_channel, over), ERR_CLOSED,
-         "the login ends: the next connection has another");
+         "the SASL session is about to expire; the next connection authenticates again");
 }
 
 static void is_up(struct kf_channel *c)
@@ -282,12 +282,12 @@ static bool on_frame(struct kf_channel *c, struct slice frame)
     if (list_empty(&c->calls) ||
         kf_response_header_decode(call->api, call->version, &body, &correlation_id) ||
         correlation_id != call->correlation_id) {
-        fail(c, ERR_MALFORMED, "an answer to no request");
+        fail(c, ERR_MALFORMED, "received a response that matches no pending request");
         return false;
     }
     msg = arena_alloc(a, call->api->response->size);
     if (decode(call, body, a, msg)) {
-        fail(c, ERR_MALFORMED, "an answer that does not parse");
+        fail(c, ERR_MALFORMED, "received a malformed response");
         return false;
     }
     return finish(c, call, ERR_OK, msg) && !c->failed;
@@ -302,7 +302,7 @@ static bool cut_frames(struct kf_channel *c)
         uint32_t n = be32_get(c->in.p + at);
 
         if (n > c->o.response_bytes_max) {
-            fail(c, ERR_TOO_LARGE, "an answer larger than the limit");
+            fail(c, ERR_TOO_LARGE, "received a response that exceeds the size limit");
             return false;
         }
         if (c->in.n - at - 4 < n)
@@ -405,7 +405,7 @@ static err_t dial(struct kf_channel *c, struct why *reterr)
     snprintf(port, sizeof(port), "%u", routed ? to.port : c->o.port);
     status = getaddrinfo(routed ? to.host : c->o.host, port, &hints, &found);
     if (status)
-        return why(reterr, ERR_INVALID, "host %s does not resolve: %s", c->o.host, gai_strerror(status));
+        return why(reterr, ERR_INVALID, "cannot resolve host %s: %s", c->o.host, gai_strerror(status));
     c->watch.fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (c->watch.fd >= 0) {
         setsockopt(c->watch.fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
@@ -415,11 +415,11 @@ static err_t dial(struct kf_channel *c, struct why *reterr)
     }
     freeaddrinfo(found);
     if (c->watch.fd < 0)
-        return why(reterr, ERR_IO, "no socket: %s", strerror(errno));
+        return why(reterr, ERR_IO, "cannot create a socket: %s", strerror(errno));
     if (status)
         return why(reterr, err_from_errno(status), "%s:%u: %s", c->o.host, c->o.port, strerror(status));
     if (kf_security_begin(c->o.security, c->watch.fd, c->o.host, &c->tls))
-        return why(reterr, ERR_NOMEM, "no memory for TLS");
+        return why(reterr, ERR_NOMEM, "out of memory while setting up TLS");
     return loop_watch(c->o.loop, &c->watch);
 }
 
@@ -510,9 +510,9 @@ err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct w
     err_t e;
 
     if (!c->up)
-        return why(reterr, ERR_UNREACHABLE, "the connection is not up");
+        return why(reterr, ERR_UNREACHABLE, "the connection is not established");
     if (version < 0)
-        return why(reterr, ERR_UNSUPPORTED, "the node serves no version of api key %d that klamm knows",
+        return why(reterr, ERR_UNSUPPORTED, "the node supports no version of API key %d that klamm supports",
                    call->api_key);
     e = queue(c, call, version, reterr);
     if (!e && call->timeout_ms)

@@ -72,7 +72,7 @@ err_t kf_client_new_secure(const char *host, uint16_t port, const struct kf_secu
     c->timeout_ms = timeout_ms;
     e = loop_new(&c->loop);
     if (e)
-        return why(reterr, e, "no event loop");
+        return why(reterr, e, "cannot create an event loop");
     o.loop = c->loop;
     e = kf_channel_new(&o, &c->channel, reterr);
     while (!e && !c->up && !c->down)
@@ -144,12 +144,12 @@ err_t kf_client_create_topic(struct kf_client *c, const char *topic, int32_t par
     if (e)
         return e;
     if (got->topics_n != 1)
-        return why(reterr, ERR_MALFORMED, "CreateTopics was answered without the topic");
+        return why(reterr, ERR_MALFORMED, "the CreateTopics response does not contain the requested topic");
     if (got->topics[0].error_code == KF_ERR_TOPIC_ALREADY_EXISTS)
-        return why(reterr, ERR_EXISTS, "topic %s exists", topic);
+        return why(reterr, ERR_EXISTS, "topic %s already exists", topic);
     if (got->topics[0].error_code)
-        return why(reterr, ERR_INVALID, "topic %s: %s %.*s", topic, kf_error_name(got->topics[0].error_code),
-                   STR_ARG(got->topics[0].error_message));
+        return why(reterr, ERR_INVALID, "cannot create topic %s: %s %.*s",
+                   topic, kf_error_name(got->topics[0].error_code), STR_ARG(got->topics[0].error_message));
     return ERR_OK;
 }
 
@@ -229,10 +229,10 @@ err_t kf_client_produce(struct kf_client *c, const char *topic, int32_t partitio
     if (e)
         return e;
     if (got->responses_n != 1 || got->responses[0].partition_responses_n != 1)
-        return why(reterr, ERR_MALFORMED, "Produce was answered without the partition");
+        return why(reterr, ERR_MALFORMED, "the Produce response does not contain the requested partition");
     code = got->responses[0].partition_responses[0].error_code;
     if (code)
-        return why(reterr, ERR_INVALID, "produce to %s-%d: %s", topic, partition, kf_error_name(code));
+        return why(reterr, ERR_INVALID, "cannot produce to %s-%d: %s", topic, partition, kf_error_name(code));
     *ret_offset = got->responses[0].partition_responses[0].base_offset;
     return ERR_OK;
 }
@@ -265,10 +265,10 @@ err_t kf_client_fetch(struct kf_client *c, const char *topic, int32_t partition,
     if (e)
         return e;
     if (got->error_code || got->responses_n != 1 || got->responses[0].partitions_n != 1)
-        return why(reterr, ERR_MALFORMED, "Fetch was answered without the partition");
+        return why(reterr, ERR_MALFORMED, "the Fetch response does not contain the requested partition");
     code = got->responses[0].partitions[0].error_code;
     if (code)
-        return why(reterr, ERR_INVALID, "fetch from %s-%d: %s", topic, partition, kf_error_name(code));
+        return why(reterr, ERR_INVALID, "cannot fetch from %s-%d: %s", topic, partition, kf_error_name(code));
     *ret_batches = got->responses[0].partitions[0].records;
     return ERR_OK;
 }

@@ -24,7 +24,7 @@ static bool may_be_null(const struct writer *w, const struct kf_field *f)
 static err_t write_length(struct writer *w, const struct kf_field *f, int64_t n, bool is_string)
 {
     if (n < 0 && !may_be_null(w, f))
-        return refuse(w, f, "may not be null");
+        return refuse(w, f, "must not be null");
     if (n > (is_string && !w->flexible ? INT16_MAX : INT32_MAX - 1))
         return refuse(w, f, "is too long");
     if (w->flexible && !f->classic)
@@ -89,7 +89,7 @@ static err_t write_value(struct writer *w, const struct kf_field *f, const void 
 static err_t write_maybe(struct writer *w, const struct kf_field *f, const void *msg, bool tagged)
 {
     if (!msg && !may_be_null(w, f))
-        return refuse(w, f, "may not be null");
+        return refuse(w, f, "must not be null");
     if (tagged)
         buf_put_uvarint(w->out, msg != NULL);
     else
@@ -177,7 +177,7 @@ static err_t write_tags(struct writer *w, const struct kf_fields *fields, const 
         if (!is_present(w, f) || !is_tagged(w, f) || kf_is_default(f, msg))
             continue;
         if (n == sizeof(set) / sizeof(set[0]))
-            return refuse(w, f, "is one tagged field too many");
+            return refuse(w, f, "exceeds the limit on tagged fields");
         for (at = n++; at && set[at - 1]->tag > f->tag; at--)
             set[at] = set[at - 1];
         set[at] = f;
@@ -210,8 +210,8 @@ err_t kf_encode(const struct kf_schema *s, int16_t version, const void *msg, str
     struct writer w = { ret, version, version >= s->flexible, s->name, reterr };
 
     if (version < s->min || version > s->max)
-        return why(reterr, ERR_UNSUPPORTED, "%s: version %d is outside of %d to %d", s->name, version,
-                   s->min, s->max);
+        return why(reterr, ERR_UNSUPPORTED, "%s: version %d is outside the supported range %d to %d",
+                   s->name, version, s->min, s->max);
     return write_struct(&w, s, msg);
 }
 

@@ -62,7 +62,8 @@ static void a_version_outside_of_the_range_is_unsupported(void **state)
     (void)state;
     kf_init(&kf_create_topics_request_schema, &r);
     assert_int_equal(kf_encode(&kf_create_topics_request_schema, 1, &r, &out, &reason), ERR_UNSUPPORTED);
-    assert_string_equal(reason.text, "CreateTopicsRequest: version 1 is outside of 2 to 7");
+    assert_string_equal(reason.text,
+                        "CreateTopicsRequest: version 1 is outside the supported range 2 to 7");
     assert_int_equal(kf_decode(&kf_create_topics_request_schema, 8, &c, &arena, &r), ERR_UNSUPPORTED);
 }
 

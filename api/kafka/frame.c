@@ -71,7 +71,7 @@ err_t kf_request_encode(const struct kf_header *h, const void *msg, struct buf *
     err_t e;
 
     if (!api)
-        return why(reterr, ERR_UNSUPPORTED, "api key %d is not known", h->api_key);
+        return why(reterr, ERR_UNSUPPORTED, "unknown API key %d", h->api_key);
     begin = kf_request_begin(h, ret);
     e = kf_encode(api->request, h->api_version, msg, ret, reterr);
     if (e)
@@ -101,7 +101,7 @@ err_t kf_response_encode(int16_t api_key, int16_t api_version, int32_t correlati
     err_t e;
 
     if (!api)
-        return why(reterr, ERR_UNSUPPORTED, "api key %d is not known", api_key);
+        return why(reterr, ERR_UNSUPPORTED, "unknown API key %d", api_key);
     begin = kf_response_begin(api, api_version, correlation_id, ret);
     e = kf_encode(s, api_version, msg, ret, reterr);
     if (e)

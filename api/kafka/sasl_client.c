@@ -165,7 +165,7 @@ static err_t on_handshake(struct sasl_client *c, const struct kf_sasl_handshake_
         return ERR_OK;
     for (int32_t i = 0; i < m->mechanisms_n; i++)
         buf_printf(&names, "%s%.*s", i ? ", " : "", STR_ARG(m->mechanisms[i]));
-    return why(reterr, ERR_UNSUPPORTED, "the node refuses SASL mechanism %s: %s; it has %s",
+    return why(reterr, ERR_UNSUPPORTED, "the node rejected SASL mechanism %s: %s; enabled mechanisms: %s",
                c->login->mechanism, kf_error_name(m->error_code),
                names.n ? buf_text(&names) : "none");
 }
@@ -214,9 +214,10 @@ static err_t on_server_first(struct sasl_client *c, struct str message, struct w
 
     if (!scram_read_server_first(message, &f) || !base64_read(f.salt, &salt) ||
         f.nonce.n <= SCRAM_NONCE_N || memcmp(f.nonce.p, c->nonce, SCRAM_NONCE_N) != 0)
-        return why(reterr, ERR_MALFORMED, "the node's answer is none of %s", c->login->mechanism);
+        return why(reterr, ERR_MALFORMED, "the node sent an invalid %s challenge", c->login->mechanism);
     if (f.iterations < SCRAM_ITERATIONS_MIN || f.iterations > SCRAM_ITERATIONS_MAX)
-        return why(reterr, ERR_INVALID, "the node wants %d iterations of %s: %d to %d are right",
+        return why(reterr, ERR_INVALID,
+                   "the node requires %d iterations for %s, but the allowed range is %d to %d",
                    f.iterations, c->login->mechanism, SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX);
     buf_clear(&c->token);
     buf_printf(&c->token, "c=biws,r=%.*s", STR_ARG(f.nonce));
@@ -225,7 +226,7 @@ static err_t on_server_first(struct sasl_client *c, struct str message, struct w
     buf_printf(&text, ",%.*s,", STR_ARG(message));
     buf_put(&text, c->token.p, unsigned_n);
     if (!salt_password(c->login, &salt, f.iterations, &salted) || !sign(c, &salted, &text, &proof))
-        return why(reterr, ERR_NOMEM, "no memory for SCRAM");
+        return why(reterr, ERR_NOMEM, "out of memory during SCRAM authentication");
     buf_put_text(&c->token, ",p=");
     base64_put(&c->token, slice_make(proof.p, scram_key_n(hash_of(c->login))));
     OPENSSL_cleanse(&salted, sizeof(salted));
@@ -241,7 +242,7 @@ static err_t on_server_final(struct sasl_client *c, struct str message, struct w
     buf_put_text(&expected, "v=");
     base64_put(&expected, slice_make(c->server_signature.p, n));
     if (message.n < expected.n || CRYPTO_memcmp(message.p, expected.p, expected.n) != 0)
-        return why(reterr, ERR_UNAUTHENTICATED, "the node does not know the password of %s itself",
+        return why(reterr, ERR_UNAUTHENTICATED, "the node's SCRAM server signature for user %s is invalid",
                    c->login->user);
     c->step = THROUGH;
     return ERR_OK;
@@ -255,8 +256,8 @@ static err_t take_answer(struct sasl_client *c, const void *msg, struct why *ret
     if (c->step == HANDSHAKE)
         return on_handshake(c, msg, reterr);
     if (m->error_code)
-        return why(reterr, ERR_UNAUTHENTICATED, "the node refuses %s: %s %.*s", c->login->user,
-                   kf_error_name(m->error_code), STR_ARG(m->error_message));
+        return why(reterr, ERR_UNAUTHENTICATED, "the node rejected authentication as user %s: %s %.*s",
+                   c->login->user, kf_error_name(m->error_code), STR_ARG(m->error_message));
     c->lifetime_ms = m->session_lifetime_ms;
     token = str_make((const char *)m->auth_bytes.p, m->auth_bytes.n);
     if (is_plain(c->login->mechanism)) {
