@@ -97,7 +97,7 @@ static void warn_about(const char *name, const struct config_key *k, config_warn
     if (!warn || (k && k->flags & (CONFIG_USED | CONFIG_TOLD)) || is_authorizers(name))
         return;
     snprintf(text, sizeof(text),
-             k ? "property=%s reason=\"known, but klamm does not obey it\""
+             k ? "property=%s reason=\"klamm accepts this Kafka property, but it has no effect\""
                : "property=%s reason=\"unknown property\"",
              name);
     warn(text);
@@ -155,8 +155,8 @@ static err_t read_roles(struct config *c, struct why *reterr)
 
     if (!roles)
         return why(reterr, ERR_INVALID,
-                   "Missing required configuration \"process.roles\" which has no "
-                   "default value: broker, controller, or both");
+                   "Missing required configuration \"process.roles\" which has no default value. "
+                   "Set it to broker, controller, or both.");
     c->broker = config_list_has(roles, "broker");
     c->controller = config_list_has(roles, "controller");
     return ERR_OK;

@@ -60,8 +60,9 @@ static struct str documentation(const struct describing *d, const struct config_
     return str_of(
         arena_printf(d->a, "%s %s", words,
                      k->flags & CONFIG_PLUG_IN
-                         ? "klamm loads no Java classes: a node that wants one does not start."
-                         : "klamm takes it and does not obey it."));
+                         ? "klamm cannot load Java classes, "
+                           "so a node that is configured to use one does not start."
+                         : "klamm accepts this property, but it has no effect."));
 }
 
 static void put(const struct describing *d, const struct entry *e)

@@ -337,7 +337,7 @@ struct config_fault config_dynamic_check(const struct config_levels *l, bool per
     if (message)
         return invalid(message);
     j.all = combined(&j);
-    message = j.all ? bad_combination(&j) : "the properties cannot be put together";
+    message = j.all ? bad_combination(&j) : "Cannot merge the dynamic and static configs";
     properties_free(j.all);
     return invalid(message);
 }

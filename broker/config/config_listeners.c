@@ -129,8 +129,8 @@ static err_t read_bound(struct config *c, struct why *reterr)
 
         if (!split_endpoint(item, &name, &host, &port))
             return why(reterr, ERR_INVALID,
-                       "Invalid value %.*s for configuration listeners: each "
-                       "item must read NAME://host:port",
+                       "Invalid value %.*s for configuration listeners: "
+                       "each entry must have the form NAME://host:port",
                        STR_ARG(item));
         if (find(c, name)) {
             mem_free(host);
@@ -158,8 +158,8 @@ static err_t read_advertised(struct config *c, struct why *reterr)
 
         if (!split_endpoint(item, &name, &host, &port))
             return why(reterr, ERR_INVALID,
-                       "Invalid value %.*s for configuration "
-                       "advertised.listeners: each item must read NAME://host:port",
+                       "Invalid value %.*s for configuration advertised.listeners: "
+                       "each entry must have the form NAME://host:port",
                        STR_ARG(item));
         l = find(c, name);
         if (l && l->advertised_host) {
@@ -257,14 +257,14 @@ static err_t split_entry(struct str item, struct str *ret_name, enum security_pr
 
     if (!colon)
         return why(reterr, ERR_INVALID,
-                   "Invalid value %.*s for configuration "
-                   "listener.security.protocol.map: each item must read NAME:PROTOCOL",
+                   "Invalid value %.*s for configuration listener.security.protocol.map: "
+                   "each entry must have the form NAME:PROTOCOL",
                    STR_ARG(item));
     *ret_name = config_trim(str_make(item.p, (size_t)(colon - item.p)));
     if (!ret_name->n)
         return why(reterr, ERR_INVALID,
-                   "Invalid value %.*s for configuration listener.security.protocol.map: the "
-                   "listener has no name",
+                   "Invalid value %.*s for configuration listener.security.protocol.map: "
+                   "the listener name is empty",
                    STR_ARG(item));
     if (parse_protocol(config_trim(str_make(colon + 1, item.n - (size_t)(colon + 1 - item.p))),
                        ret))
@@ -456,8 +456,8 @@ static err_t read_voters(struct config *c, struct why *reterr)
                 without_scheme(str_make(mark + 1, item.n - (size_t)(mark + 1 - item.p))), &v->host,
                 &v->port))
             return why(reterr, ERR_INVALID,
-                       "Invalid value %.*s for configuration "
-                       "controller.quorum.voters: each item must read id@host:port",
+                       "Invalid value %.*s for configuration controller.quorum.voters: "
+                       "each entry must have the form id@host:port",
                        STR_ARG(item));
         if (strcmp(v->host, "0.0.0.0") == 0)
             return why(reterr, ERR_INVALID,
@@ -478,14 +478,13 @@ err_t config_read_quorum(struct config *c, struct why *reterr)
 
         if (!config_parse_address(without_scheme(item), &v->host, &v->port))
             e = why(reterr, ERR_INVALID,
-                    "Invalid value %.*s for configuration "
-                    "controller.quorum.bootstrap.servers: each item must read host:port",
+                    "Invalid value %.*s for configuration controller.quorum.bootstrap.servers: "
+                    "each entry must have the form host:port",
                     STR_ARG(item));
     }
     if (!e && !c->voters_n && !c->bootstrap_n)
         e = why(reterr, ERR_INVALID,
-                "controller.quorum.voters or controller.quorum.bootstrap.servers "
-                "must be given");
+                "controller.quorum.voters or controller.quorum.bootstrap.servers must be set");
     return e;
 }
 
@@ -504,13 +503,12 @@ static err_t check_broker(const struct config *c, struct why *reterr)
     for (unsigned i = 0; i < c->listeners_n; i++)
         if (!c->listeners[i].bound && !c->listeners[i].controller)
             return why(reterr, ERR_INVALID,
-                       "advertised.listeners names %s, which is not among "
-                       "listeners",
+                       "advertised.listeners contains listener %s, which is not defined in listeners",
                        c->listeners[i].name);
     if (!inter || !inter->bound || !inter->advertised_host || inter->controller)
         return why(reterr, ERR_INVALID,
-                   "inter.broker.listener.name %s must be a listener name defined in "
-                   "listeners and advertised.listeners and not among controller.listener.names",
+                   "inter.broker.listener.name %s must be a listener name defined in listeners and "
+                   "advertised.listeners, and must not be in controller.listener.names",
                    c->inter_broker_listener);
     return ERR_OK;
 }
@@ -546,7 +544,7 @@ static err_t check_only_controller(const struct config *c, struct why *reterr)
         if (c->listeners[i].bound && !c->listeners[i].controller)
             return why(reterr, ERR_INVALID,
                        "The listeners config must only contain KRaft controller listeners from "
-                       "controller.listener.names when process.roles=controller: not %s",
+                       "controller.listener.names when process.roles=controller, but it contains %s",
                        c->listeners[i].name);
     if (inter && in_list(config_get(c, "controller.listener.names"), inter))
         return why(reterr, ERR_INVALID,

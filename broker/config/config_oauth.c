@@ -32,8 +32,8 @@ static err_t check_class(const struct config *c, const char *listener, const cha
 
     if (name && !is_signed && !strstr(name, ".OAuthBearerUnsecuredValidatorCallbackHandler"))
         return why(reterr, ERR_UNSUPPORTED,
-                   "listener %s: sasl.server.callback.handler.class %s is not available: Java "
-                   "classes are not loaded",
+                   "listener %s: sasl.server.callback.handler.class %s is not supported because klamm cannot "
+                   "load Java classes",
                    listener, name);
     if (is_signed && !url)
         return why(reterr, ERR_INVALID,
@@ -53,7 +53,8 @@ static err_t read_keys(const char *url, struct jwks **ret, struct why *reterr)
         path = strchr(path + 2, '/');
     if (!path || *path != '/')
         return why(reterr, ERR_INVALID,
-                   "sasl.oauthbearer.jwks.endpoint.url %s names no file: file:///path does", url);
+                   "sasl.oauthbearer.jwks.endpoint.url %s is not a valid file URL; use the form file:///path",
+                   url);
     e = fs_read_all(fs_posix(), path, KEYS_BYTES_MAX, &b);
     if (e)
         return why(reterr, e, "sasl.oauthbearer.jwks.endpoint.url: %s: %s", path, err_text(e));
@@ -108,7 +109,7 @@ err_t config_oauth_read(const struct config *c, const char *listener,
     if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
         return why(
             reterr, ERR_INVALID,
-            "sasl.oauthbearer.jwks.endpoint.url %s: it begins with file:, http: or https:", url);
+            "sasl.oauthbearer.jwks.endpoint.url %s must start with file:, http:// or https://", url);
     ret->url = url;
     ret->refresh_ms = number(c, listener, "sasl.oauthbearer.jwks.endpoint.refresh.ms");
     ret->retry_ms = number(c, listener, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms");

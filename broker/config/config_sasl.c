@@ -52,13 +52,13 @@ static err_t read_jaas(const struct config *c, const char *listener,
         return why(reterr, e, "Invalid value for configuration %s: %s", name, reason.text);
     if (text && !strstr(m->jaas->module, module))
         return why(reterr, ERR_INVALID,
-                   "Invalid value for configuration %s: the login module of %s is "
-                   "org.apache.kafka.common.security.%s",
+                   "Invalid value for configuration %s: "
+                   "the login module for %s must be org.apache.kafka.common.security.%s",
                    name, m->name, module);
     if (!text && m->kind == CONFIG_SASL_PLAIN)
         return why(reterr, ERR_INVALID,
-                   "listener %s: PLAIN needs its users: listener.name.%s.plain.sasl.jaas.config is "
-                   "not set",
+                   "listener %s: SASL/PLAIN requires a list of users, "
+                   "but listener.name.%s.plain.sasl.jaas.config is not set",
                    listener, listener);
     return ERR_OK;
 }
@@ -81,8 +81,8 @@ static err_t add(const struct config *c, const char *listener, struct str name,
         i++;
     if (i == ARRAY_LEN(known))
         return why(reterr, ERR_UNSUPPORTED,
-                   "listener %s: SASL mechanism %.*s is not available: SCRAM-SHA-256, "
-                   "SCRAM-SHA-512, PLAIN, OAUTHBEARER and AWS_MSK_IAM are (sasl.enabled.mechanisms)",
+                   "listener %s: SASL mechanism %.*s is not supported; sasl.enabled.mechanisms accepts "
+                   "SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER and AWS_MSK_IAM",
                    listener, STR_ARG(name));
     s->mechanisms = mem_resize_array(s->mechanisms, s->n + 1, sizeof(*s->mechanisms));
     m = &s->mechanisms[s->n++];
@@ -100,13 +100,15 @@ static err_t check_iam(const struct config *c, const char *listener, struct why 
 
     if (!config_get(c, "klamm.iam.file"))
         return why(reterr, ERR_INVALID,
-                   "listener %s: AWS_MSK_IAM needs its identities: klamm.iam.file is not set", listener);
+                   "listener %s: AWS_MSK_IAM requires a file of IAM identities, "
+                   "but klamm.iam.file is not set", listener);
     if (!*config_text(c, "authorizer.class.name"))
         return why(reterr, ERR_INVALID,
-                   "listener %s: AWS_MSK_IAM needs an authorizer: authorizer.class.name is not set",
+                   "listener %s: AWS_MSK_IAM requires an authorizer, but authorizer.class.name is not set",
                    listener);
     if (l && l->protocol != PROTOCOL_SASL_SSL)
-        return why(reterr, ERR_INVALID, "listener %s: AWS_MSK_IAM needs TLS: its protocol is not SASL_SSL",
+        return why(reterr, ERR_INVALID,
+                   "listener %s: AWS_MSK_IAM requires TLS; set the listener's security protocol to SASL_SSL",
                    listener);
     return ERR_OK;
 }
@@ -172,7 +174,7 @@ static err_t login_jaas(const struct config *c, const char *listener, const char
         text = config_get(c, name);
     if (!text)
         return why(reterr, ERR_INVALID,
-                   "this node has no login for others' listener %s: "
+                   "this node has no credentials for connecting to listener %s on other nodes: "
                    "listener.name.%s.%s.sasl.jaas.config is not set",
                    listener, listener, mechanism);
     e = jaas_parse(text, ret, &reason);
@@ -188,7 +190,8 @@ err_t config_sasl_login(const struct config *c, const char *listener, const char
     if (!sasl_client_knows(mechanism))
         return why(
             reterr, ERR_UNSUPPORTED,
-            "%s: nodes do not log in by %s: SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN are available",
+            "%s: %s is not supported for authentication between nodes; use SCRAM-SHA-256, "
+            "SCRAM-SHA-512 or PLAIN",
             key, mechanism);
     e = login_jaas(c, listener, mechanism, ret_jaas, reterr);
     if (e)
@@ -199,7 +202,8 @@ err_t config_sasl_login(const struct config *c, const char *listener, const char
     if (ret->user && ret->password)
         return ERR_OK;
     return why(reterr, ERR_INVALID,
-               "listener %s: the JAAS line of %s has no username and password for this node",
+               "listener %s: the JAAS config for %s must set the username and password that this node uses "
+               "to connect to other nodes",
                listener, mechanism);
 }
 

@@ -30,16 +30,16 @@ static void what_cannot_be_is_refused_by_name(void **state)
     static const struct {
         const char *more, *says;
     } cases[] = {
-        { "", "SASL mechanism GSSAPI is not available" },
+        { "", "SASL mechanism GSSAPI is not supported" },
         { "sasl.enabled.mechanisms=AWS_MSK_IAM\n", "klamm.iam.file is not set" },
         { "sasl.enabled.mechanisms=AWS_MSK_IAM\nklamm.iam.file=/a\n",
           "authorizer.class.name is not set" },
         { "sasl.enabled.mechanisms=AWS_MSK_IAM\nklamm.iam.file=/a\n"
           "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n",
-          "AWS_MSK_IAM needs TLS" },
+          "AWS_MSK_IAM requires TLS" },
         { "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-1\n"
           "listener.name.client.plain.sasl.jaas.config=" PLAIN "user_a=hunter2;\n",
-          "SCRAM-SHA-1 is not available" },
+          "SCRAM-SHA-1 is not supported" },
         { "sasl.enabled.mechanisms=PLAIN\n", ".plain.sasl.jaas.config is not set" },
         { "sasl.enabled.mechanisms=PLAIN\n"
           "listener.name.client.plain.sasl.jaas.config=" PLAIN "user_a=hunter2\n",
@@ -47,16 +47,16 @@ static void what_cannot_be_is_refused_by_name(void **state)
           "semi-colon" },
         { "sasl.enabled.mechanisms=SCRAM-SHA-256\n"
           "listener.name.client.scram-sha-256.sasl.jaas.config=" PLAIN "user_a=hunter2;\n",
-          "the login module of SCRAM-SHA-256 is" },
+          "the login module for SCRAM-SHA-256 must be" },
         { "sasl.enabled.mechanisms=SCRAM-SHA-256\ninter.broker.listener.name=CLIENT\n",
-          "nodes do not log in by GSSAPI" },
+          "GSSAPI is not supported for authentication between nodes" },
         { "sasl.enabled.mechanisms=SCRAM-SHA-256\ninter.broker.listener.name=CLIENT\n"
           "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n",
-          "this node has no login" },
+          "this node has no credentials" },
         { "sasl.enabled.mechanisms=SCRAM-SHA-256\ninter.broker.listener.name=CLIENT\n"
           "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n"
           "sasl.jaas.config=x.ScramLoginModule required username=a secret=hunter2;\n",
-          "no username and password" },
+          "must set the username and password" },
     };
 
     (void)state;

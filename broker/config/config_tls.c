@@ -89,7 +89,7 @@ static const char *keystore_fault(const char *type, const char *path, const char
     bool pem = is_pem(type);
 
     if (key && !pem)
-        return "SSL private key can be specified only for PEM, but key store type is another.";
+        return "SSL private key can be specified only for PEM, but key store type is not PEM.";
     if (key && !chain)
         return "SSL private key is specified, but certificate chain is not specified.";
     if (key && path)
@@ -140,7 +140,7 @@ static const char *truststore_fault(const char *type, const char *path, const ch
     bool pem = is_pem(type);
 
     if (certificates && !pem)
-        return "SSL trust store certs can be specified only for PEM, but trust store type is another.";
+        return "SSL trust store certs can be specified only for PEM, but trust store type is not PEM.";
     if (certificates && path)
         return "Both SSL trust store location and separate trust certificates are specified.";
     if (pem && password)
@@ -227,7 +227,9 @@ static void check_dates(const struct tls_store *own, const char *listener, confi
     subject = dn_text(X509_get_subject_name(c));
     (void)ASN1_TIME_to_tm(over ? end : begin, &tm);
     (void)strftime(date, sizeof(date), "%FT%TZ", &tm);
-    snprintf(text, sizeof(text), "listener=%s subject=\"%s\" %s=%s reason=\"clients refuse the certificate\"",
+    snprintf(text, sizeof(text),
+             "listener=%s subject=\"%s\" %s=%s reason=\"clients will reject the certificate because it is "
+             "outside its validity period\"",
              listener, subject, over ? "expired" : "valid_from", date);
     warn(text);
 }
@@ -243,8 +245,8 @@ err_t config_tls_server(const struct config_levels *l, const struct config_liste
 
     if (!e && !own)
         e = why(&reason, ERR_INVALID,
-                "TLS needs a certificate: ssl.keystore.location, or ssl.keystore.key and "
-                "ssl.keystore.certificate.chain");
+                "TLS requires a certificate; set ssl.keystore.location, "
+                "or both ssl.keystore.key and ssl.keystore.certificate.chain");
     if (!e)
         e = context(&s, &o, own, ret, &reason);
     if (!e)

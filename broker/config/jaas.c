@@ -86,14 +86,14 @@ static err_t no_value(const char *before, enum token t, struct why *reterr)
     return why(
         reterr, ERR_INVALID, "%s follows %s in JAAS config",
         t == UNCLOSED
-            ? "a quote that is not closed"
-            : "an option without a value (a quote in a password is \\\\\" in a properties file)",
+            ? "an unterminated quoted string"
+            : "an option without a value (in a properties file, write a quote in a password as \\\\\")",
         before);
 }
 
 static err_t read_options(struct reader *r, struct jaas *j, struct why *reterr)
 {
-    OWNED_MEM char *before = mem_strdup("the login module's flag");
+    OWNED_MEM char *before = mem_strdup("the login module control flag");
     enum token t;
 
     while ((t = next(r)) == WORD) {
@@ -129,8 +129,8 @@ static err_t read_flag(struct reader *r, struct why *reterr)
             return ERR_OK;
     return why(
         reterr, ERR_INVALID,
-        "Login module control flag is not available in the JAAS config: behind the module's class "
-        "stands required");
+        "Login module control flag is not available in the JAAS config: "
+        "the login module class must be followed by a flag such as 'required'");
 }
 
 err_t jaas_parse(const char *text, struct jaas **ret, struct why *reterr)

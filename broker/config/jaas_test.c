@@ -42,7 +42,7 @@ static void refusals_name_the_fault_and_no_password(void **state)
         { PLAIN " hunter2 x=y;", "control flag is not available" },
         { PLAIN " required user_a=\"hunter2\"", "not terminated by semi-colon" },
         { PLAIN " required user_a=\"hunter2;",
-          "a quote that is not closed follows the login module's flag" },
+          "an unterminated quoted string follows the login module control flag" },
         { PLAIN " required user_a=\"pa\"hunter2\";", "follows user_a" },
         { PLAIN " required user_a=;", "without a value" },
         { PLAIN " required user_a=\"hunter2\"; " PLAIN " required;", "should be 1 module" },

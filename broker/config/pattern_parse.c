@@ -45,7 +45,7 @@ static uint8_t next(struct parser *s)
 static void reserve(struct parser *s, int n)
 {
     if (s->p->n + n > PATTERN_CODE_MAX) {
-        fail(s, "it is too large");
+        fail(s, "the regular expression is too large");
         return;
     }
     while (s->p->n + n > s->p->capacity) {
@@ -134,7 +134,7 @@ static uint8_t escaped(struct parser *s, uint8_t c)
     case 'r':
         return '\r';
     default:
-        fail(s, "an escape that is not available here");
+        fail(s, "unsupported escape sequence");
         return c;
     }
 }
@@ -145,13 +145,13 @@ static int class_item(struct parser *s, uint64_t *set)
     uint8_t c = next(s);
 
     if (c >= 128)
-        fail(s, "only ASCII may stand between [ and ]");
+        fail(s, "non-ASCII characters are not supported in a character class");
     if (c == '[' || (c == '&' && s->at < s->text.n && s->text.p[s->at] == '&'))
-        fail(s, "a class within a class is not available");
+        fail(s, "nested character classes and intersections are not supported");
     if (c != '\\')
         return c;
     if (is_over(s)) {
-        fail(s, "nothing stands behind the last \\");
+        fail(s, "trailing backslash");
         return -1;
     }
     c = next(s);
@@ -172,12 +172,12 @@ static void parse_class(struct parser *s)
             high = class_item(s, c.set);
         }
         if (high < low)
-            fail(s, "an illegal character range");
+            fail(s, "illegal character range");
         else if (low >= 0)
             put_range(s, c.set, (unsigned)low, (unsigned)high);
     }
     if (!take(s, "]"))
-        fail(s, "a [ is not closed");
+        fail(s, "missing closing ]");
     if (no)
         negate(c.set);
     emit(s, c);
@@ -201,7 +201,7 @@ static void parse_escape(struct parser *s)
     uint8_t letter;
 
     if (is_over(s)) {
-        fail(s, "nothing stands behind the last \\");
+        fail(s, "trailing backslash");
         return;
     }
     letter = next(s);
@@ -228,11 +228,11 @@ static void parse_group(struct parser *s)
     if (take(s, "?:"))
         counts = false;
     else if (take(s, "?"))
-        fail(s, "this kind of group is not available");
+        fail(s, "unsupported group type");
     if (++s->depth > PATTERN_DEPTH_MAX)
-        fail(s, "groups stand too deep in each other");
+        fail(s, "groups are nested too deeply");
     if (counts && s->p->groups + 1 >= PATTERN_GROUPS_MAX)
-        fail(s, "there are too many groups");
+        fail(s, "too many capturing groups");
     if (s->fault)
         return;
     slot = counts ? 2 * (int)++s->p->groups : 0;
@@ -242,7 +242,7 @@ static void parse_group(struct parser *s)
     if (counts)
         emit(s, (struct pattern_code){ .op = PATTERN_SAVE, .to = slot + 1 });
     if (!take(s, ")"))
-        fail(s, "a ( is not closed");
+        fail(s, "missing closing )");
     s->any_case = any_case;
     s->depth--;
 }
@@ -275,7 +275,7 @@ static void parse_atom(struct parser *s)
     case '*':
     case '+':
     case '?':
-        fail(s, "a quantifier stands behind nothing");
+        fail(s, "quantifier has nothing to repeat");
         break;
     default:
         literal(s, c);
@@ -305,7 +305,7 @@ static int number(struct parser *s, int otherwise)
     for (; !is_over(s) && isdigit((unsigned char)s->text.p[s->at]); any = true) {
         n = 10 * n + next(s) - '0';
         if (n > PATTERN_CODE_MAX)
-            fail(s, "it is too large");
+            fail(s, "the repetition count is too large");
     }
     return any ? n : otherwise;
 }
@@ -340,7 +340,7 @@ static void parse_counts(struct parser *s, int *least, int *most)
     *least = number(s, -1);
     *most = take(s, ",") ? number(s, INT_MAX) : *least;
     if (!take(s, "}") || *least < 0 || *most < *least)
-        fail(s, "an illegal repetition");
+        fail(s, "illegal repetition");
 }
 
 static void parse_quantifier(struct parser *s, int from)
@@ -360,7 +360,7 @@ static void parse_quantifier(struct parser *s, int from)
         return;
     lazy = take(s, "?");
     if (take(s, "+"))
-        fail(s, "possessive quantifiers are not available");
+        fail(s, "possessive quantifiers are not supported");
     if (!s->fault)
         repeat(s, from, least, most, lazy);
 }
@@ -381,7 +381,7 @@ static void parse_choice(struct parser *s)
     jump = s->p->n;
     emit(s, (struct pattern_code){ .op = PATTERN_JUMP });
     if (++s->depth > PATTERN_DEPTH_MAX)
-        fail(s, "there are too many alternatives");
+        fail(s, "too many alternatives");
     if (s->fault)
         return;
     parse_choice(s);
@@ -396,7 +396,7 @@ err_t pattern_compile(struct pattern *p, struct str text, struct why *reterr)
     emit(&s, (struct pattern_code){ .op = PATTERN_SAVE, .to = 0 });
     parse_choice(&s);
     if (!is_over(&s))
-        fail(&s, "a ) was not opened");
+        fail(&s, "unmatched closing )");
     emit(&s, (struct pattern_code){ .op = PATTERN_SAVE, .to = 1 });
     emit(&s, (struct pattern_code){ .op = PATTERN_MATCH });
     if (!s.fault)

@@ -72,7 +72,7 @@ static const char *replacement_fault(const struct rule *r)
         else if (*p == '$' && !isdigit((unsigned char)p[1]))
             return "Illegal group reference";
         else if (*p == '$' && p[1] != '0' && !pattern_groups(r->pattern))
-            return "the replacement names a group and the pattern has none";
+            return "the replacement refers to a capturing group, but the pattern has none";
     }
     return NULL;
 }
@@ -84,7 +84,8 @@ static err_t read_rule(struct str *s, struct rule *ret, struct why *reterr)
     struct why reason;
 
     if (!take_part(s, &pattern) || !take_part(s, &replacement))
-        return why(reterr, ERR_INVALID, "Invalid rule: `RULE:%.*s`: it reads RULE:pattern/replacement/[LU]",
+        return why(reterr, ERR_INVALID,
+                   "Invalid rule: `RULE:%.*s`: expected the form RULE:pattern/replacement/[LU]",
                    STR_ARG(from));
     if (pattern_new(pattern, &ret->pattern, &reason))
         return why(reterr, ERR_INVALID, "Invalid rule: `RULE:%.*s`: %s", STR_ARG(from), reason.text);
@@ -105,7 +106,7 @@ static err_t read_item(struct principal_rules *r, struct str *s, struct why *ret
     err_t e = ERR_OK;
 
     if (r->n == RULES_MAX)
-        return why(reterr, ERR_INVALID, "more than %d rules", RULES_MAX);
+        return why(reterr, ERR_INVALID, "too many rules; the limit is %d", RULES_MAX);
     if (take(s, "RULE:"))
         e = read_rule(s, &r->v[r->n++], reterr);
     else if (take(s, "DEFAULT"))

@@ -62,13 +62,13 @@ static void what_is_no_rule_is_refused(void **state)
     refused("DEFAULT/L", "unmatched substring");
     refused("RULE:CN=(.*?)/$1", "RULE:pattern/replacement/[LU]");
     refused("RULE:CN=(.*?)/$1/LU", "unmatched substring");
-    refused("RULE:(a/b/", "not closed");
+    refused("RULE:(a/b/", "missing closing )");
     refused("RULE:(a)/$x/", "group reference");
     refused("RULE:a/$1/", "has none");
-    refused("RULE:a)/b/", "not opened");
+    refused("RULE:a)/b/", "unmatched closing )");
     refused("RULE:*a/b/", "quantifier");
     refused("RULE:[b-a]/b/", "range");
-    refused("RULE:(?=a)/b/", "not available");
+    refused("RULE:(?=a)/b/", "unsupported group type");
     refused("RULE:(((a{100}){100}){100})/b/", "too large");
 }
 

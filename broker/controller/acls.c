@@ -243,7 +243,7 @@ static struct refusal take_away(struct call *k, const struct kf_describe_acls_re
 
     if (!too_many && (g->comparisons > COMPARISONS_MAX || g->told_bytes > TOLD_BYTES_MAX))
         return (struct refusal){ KF_ERR_POLICY_VIOLATION,
-                                 "The filters cover too many ACLs. Send fewer filters in each request." };
+                                 "The filters match too many ACLs. Send fewer filters in each request." };
     out->matching_acls = arena_array(k->a, wanted + 1, sizeof(*out->matching_acls));
     for (size_t n = 0; n < wanted && !too_many; n++) {
         struct stored_acl *s = g->matches[n];

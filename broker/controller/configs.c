@@ -136,8 +136,8 @@ static void set_config(struct alter *a, struct str key, struct str value)
 
     if (!key.n || key.n > NAME_MAX_BYTES)
         refuse_alter(a, KF_ERR_INVALID_CONFIG,
-                     core_text(a->k, "A config's name has %zu bytes, 1 to %d may be", key.n,
-                               NAME_MAX_BYTES));
+                     core_text(a->k, "A config name is %zu bytes long, but must be 1 to %d bytes long.",
+                               key.n, NAME_MAX_BYTES));
     else if (value.n > VALUE_MAX)
         refuse_alter(a, KF_ERR_INVALID_CONFIG,
                      "The configuration value cannot be added because it exceeds the "
@@ -276,7 +276,7 @@ static void check_shape(struct alter *a, const struct config_named *named, const
         refuse_alter(a, KF_ERR_INVALID_REQUEST, "Each resource must appear at most once.");
     else if (n > CONFIG_KEYS_MAX)
         refuse_alter(a, KF_ERR_INVALID_REQUEST,
-                     core_text(a->k, "%d configs of one resource are given, at most %d may be", n,
+                     core_text(a->k, "The request has %d configs for one resource, but the limit is %d.", n,
                                CONFIG_KEYS_MAX));
     else if (config_key_twice(keys, n).p)
         refuse_alter(a, KF_ERR_INVALID_REQUEST, "Error due to duplicate config keys");
@@ -401,7 +401,8 @@ static void keep_texts(struct call *k, struct kf_describe_configs_response *res)
 static void refuse_description(struct call *k, const struct kf_describe_configs_request *q,
                                struct kf_describe_configs_response *res)
 {
-    struct str message = str_of(core_text(k, "A controller describes at most %d resources.", DESCRIBED_MAX));
+    struct str message = str_of(core_text(k, "A controller can describe at most %d resources per request.",
+                                          DESCRIBED_MAX));
 
     res->results = arena_array(k->a, (size_t)q->resources_n, sizeof(*res->results));
     for (int32_t n = 0; n < q->resources_n; n++)

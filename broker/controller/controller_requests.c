@@ -150,7 +150,7 @@ static void refuse(struct request *r, const struct kf_schema *s)
     int16_t *error = error_of(s, msg);
 
     if (!error) {
-        request_close(r, "this controller is not the active one");
+        request_close(r, "this node is not the active controller");
         return;
     }
     kf_init(s, msg);
@@ -363,11 +363,11 @@ void controller_handle(struct request *r)
     err_t e;
 
     if (!api || !controller_serves(r->api_key)) {
-        request_close(r, "the controller does not serve this API");
+        request_close(r, "the controller does not support this API");
         return;
     }
     if (is_about_node(r->api_key) && r->frame.n > NODE_REQUEST_BYTES_MAX) {
-        request_close(r, "a registration or heartbeat may have at most 64 KiB");
+        request_close(r, "the registration or heartbeat request exceeds the limit of 64 KiB");
         return;
     }
     e = decode(api, r->api_version, &r->body, r->arena, &msg);
@@ -376,7 +376,7 @@ void controller_handle(struct request *r)
         return;
     }
     if (e) {
-        request_close(r, "the request does not parse");
+        request_close(r, "malformed request");
         return;
     }
     if (!controller_allows(c, r, msg))

@@ -38,12 +38,13 @@ static err_t check_voters(struct controller *c, struct why *reterr)
     if (!c->voters.n && !c->o.bootstrap_n)
         return why(
             reterr, ERR_INVALID,
-            "no voters: controller.quorum.voters and controller.quorum.bootstrap.servers are "
-            "empty, and %s was not formatted with --standalone or --initial-controllers",
+            "no quorum voters are configured: controller.quorum.voters and "
+            "controller.quorum.bootstrap.servers are empty, "
+            "and %s was not formatted with --standalone or --initial-controllers",
             c->dir);
     if (c->o.voters_n && !voters_find(&c->voters, c->o.node_id))
-        return why(reterr, ERR_INVALID, "node.id %d is not among the %u voters", c->o.node_id,
-                   c->voters.n);
+        return why(reterr, ERR_INVALID, "node.id %d is not one of the %u voters in the controller quorum",
+                   c->o.node_id, c->voters.n);
     return ERR_OK;
 }
 
@@ -227,7 +228,7 @@ err_t controller_start(const struct controller_options *o, struct controller **r
     err_t e = loop_new(&c->loop);
 
     if (e)
-        why(reterr, e, "the controller's event loop: %s", err_text(e));
+        why(reterr, e, "cannot create the controller's event loop: %s", err_text(e));
     if (!e)
         e = controller_open(c, reterr);
     if (err_is_shortage(e)) /* its thread begins with a rest */
@@ -239,7 +240,7 @@ err_t controller_start(const struct controller_options *o, struct controller **r
     watch(c);
     if (pthread_create(&c->thread, NULL, controller_run, c) != 0) {
         release(c);
-        return why(reterr, ERR_NOMEM, "the controller's thread cannot be started");
+        return why(reterr, ERR_NOMEM, "cannot start the controller thread");
     }
     *ret = c;
     return ERR_OK;

@@ -206,8 +206,7 @@ static struct refusal set_kraft_version(const struct update *u)
         return fine;
     if (!q->upgrade)
         return invalid_feature(
-            u, "The quorum of this release cannot change it; it is chosen when the storage is "
-               "formatted.");
+            u, "klamm cannot downgrade this feature. Its level is chosen when the storage is formatted.");
     f = q->upgrade(q->ctx, u->k, u->level, u->q->validate_only);
     memset(&r, 0, sizeof(r));
     if (!f.error)

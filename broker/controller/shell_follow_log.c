@@ -92,7 +92,7 @@ static err_t append(struct controller *c, struct slice records)
                                             .log_epoch = metadata_log_last_epoch(c->log) });
     e = controller_scan(c, records, &why);
     if (e)
-        return give_up(c, e, &why, "a control record of the metadata log");
+        return give_up(c, e, &why, "reading a control record of the metadata log");
     if (c->voters_offset != voters_offset)
         controller_voters_changed(c);
     return ERR_OK;
@@ -127,14 +127,14 @@ err_t follow_truncate(struct controller *c, struct snapshot_id diverging)
     to = raft_truncation(&c->raft, diverging, local);
     if (to < 0)
         return give_up(c, ERR_CONFLICT, NULL,
-                       "the leader's metadata log diverges below what was committed");
+                       "the leader's metadata log conflicts with records that are already committed");
     log_event(LOG_INFO, "metadata_log_truncated", "from=%lld to=%lld epoch=%d",
               (long long)c->raft.end, (long long)to, diverging.epoch);
     e = log_truncate(c->log->log, to);
     if (!e)
         e = log_sync(c->log->log);
     if (e)
-        return give_up(c, e, NULL, "cutting the metadata log back");
+        return give_up(c, e, NULL, "truncating the metadata log");
     controller_raft(c, (struct raft_event){ .kind = RAFT_TRUNCATED,
                                             .end = metadata_log_end(c->log),
                                             .log_epoch = metadata_log_last_epoch(c->log) });
@@ -142,7 +142,7 @@ err_t follow_truncate(struct controller *c, struct snapshot_id diverging)
         return (err_t)atomic_load(&c->failed);
     e = controller_find_voters(c, &why);
     if (e)
-        return give_up(c, e, &why, "the voters in the metadata log");
+        return give_up(c, e, &why, "reading the voter set from the metadata log");
     controller_voters_changed(c);
     return (err_t)atomic_load(&c->failed);
 }

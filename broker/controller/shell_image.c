@@ -85,13 +85,14 @@ static err_t each_run(struct controller *c, int64_t from, int64_t to,
 
         e = metadata_log_read(c->log, from, METADATA_FETCH_BYTES_MAX, &batches);
         if (e)
-            return why(reterr, e, "%s: reading at %lld: %s", c->log->dir, (long long)from,
-                       err_text(e));
+            return why(reterr, e, "%s: cannot read the metadata log at offset %lld: %s",
+                       c->log->dir, (long long)from, err_text(e));
         for (rest = buf_slice(&batches); kf_batch_parse(rest, &batch) == ERR_OK;
              rest = slice_make(rest.p + batch.bytes.n, rest.n - batch.bytes.n))
             from = batch.last_offset + 1;
         if (from == before)
-            return why(reterr, ERR_CORRUPT, "%s: no batch at %lld", c->log->dir, (long long)from);
+            return why(reterr, ERR_CORRUPT, "%s: the metadata log has no record batch at offset %lld",
+                       c->log->dir, (long long)from);
         e = each(c, buf_slice(&batches), reterr);
     }
     return e;
@@ -162,12 +163,13 @@ err_t controller_apply_to(struct controller *c, int64_t offset, struct why *rete
 
         e = metadata_log_read(c->log, c->applied, METADATA_FETCH_BYTES_MAX, &batches);
         if (e)
-            return why(reterr, e, "%s: reading at %lld: %s", c->log->dir, (long long)c->applied,
-                       err_text(e));
+            return why(reterr, e, "%s: cannot read the metadata log at offset %lld: %s",
+                       c->log->dir, (long long)c->applied, err_text(e));
         e = metadata_records_each(buf_slice(&batches), c->applied, apply, &until, reterr);
         c->bytes_since_snapshot += (int64_t)batches.n;
         if (!e && c->applied == before)
-            e = why(reterr, ERR_CORRUPT, "%s: no batch at %lld", c->log->dir, (long long)before);
+            e = why(reterr, ERR_CORRUPT, "%s: the metadata log has no record batch at offset %lld",
+                    c->log->dir, (long long)before);
     }
     return e;
 }

@@ -127,7 +127,7 @@ bool controller_raft(struct controller *c, struct raft_event ev)
     for (unsigned n = 0; n < out.n && !e; n++)
         e = carry_out(c, &out.v[n], &why);
     if (e)
-        controller_give_up(c, e, why.text[0] ? why.text : "the quorum's state");
+        controller_give_up(c, e, why.text[0] ? why.text : "updating the quorum state");
     set_timer(c);
     return !e && !atomic_load(&c->failed) && out.granted;
 }
@@ -156,7 +156,7 @@ err_t controller_raft_start(struct controller *c, struct why *reterr)
 
     /* What a killed process left in the page cache is told to others from now on. */
     if (e)
-        return why(reterr, e, "%s: flushing the metadata log: %s", c->log->dir, err_text(e));
+        return why(reterr, e, "%s: cannot flush the metadata log: %s", c->log->dir, err_text(e));
     e = quorum_state_read(c->log, &start.stored, reterr);
     if (e == ERR_NOT_FOUND)
         start.stored = (struct quorum_state){ .epoch = -1, .leader = -1, .voted = -1 };

@@ -56,7 +56,7 @@ static void wait_for_room(struct controller *c)
     if (!e)
         return;
     atomic_store(&c->failed, ERR_OK);
-    controller_give_up(c, e, "the event loop");
+    controller_give_up(c, e, "running the event loop");
 }
 
 static void rest(struct controller *c)
@@ -86,7 +86,7 @@ void *controller_run(void *arg)
         while (!e && !c->ended && !atomic_load(&c->failed))
             e = loop_turn(c->loop, -1);
         if (e)
-            controller_give_up(c, e, "the event loop");
+            controller_give_up(c, e, "running the event loop");
         if (err_is_shortage((err_t)atomic_load(&c->failed)))
             rest(c);
         else if (atomic_load(&c->failed))

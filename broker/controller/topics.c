@@ -134,7 +134,7 @@ static struct refusal check_configs(const struct call *k, const creatable *t)
     struct config_set s = config_set_of(k->c->image, k->a, RESOURCE_TOPIC, str_of(""), t->configs_n);
 
     if (t->configs_n > CONFIG_KEYS_MAX)
-        return (struct refusal){ KF_ERR_INVALID_REQUEST, "A topic has too many configs" };
+        return (struct refusal){ KF_ERR_INVALID_REQUEST, "The topic has too many configs." };
 
     for (int32_t n = 0; n < t->configs_n; n++) {
         if (!t->configs[n].value.p)
@@ -343,8 +343,8 @@ static int64_t estimate_bytes(const creatable *t, int32_t partitions, int32_t fa
 
 static const struct refusal too_many_partitions = {
     KF_ERR_POLICY_VIOLATION,
-    "Excessively large number of partitions per request: at most 10000 records and 4 MB can be written at "
-    "once."
+    "Excessively large number of partitions per request: "
+    "one request can write at most 10000 metadata records and 4 MB."
 };
 
 static void put_topic_records(struct creating *x, const creatable *t, int32_t partitions,

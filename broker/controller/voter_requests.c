@@ -75,8 +75,8 @@ static const char *late_text(const struct controller *c, struct arena *a, const 
 static const char *invalid_text(const struct controller *c, struct arena *a, const struct raft_key *key)
 {
     if (c->ask.error != KF_ERR_INVALID_REQUEST)
-        return "The voter needs an id, a directory id and an endpoint of the quorum's listener; a "
-               "quorum has at most 32 voters.";
+        return "The new voter must have an id, a directory id and an endpoint for the controller listener, "
+               "and a quorum can have at most 32 voters.";
     return arena_printf(a,
                         "Aborted add voter operation for %s since the kraft.version range (min: %d, max: "
                         "%d) doesn't support the finalized version %d",
@@ -335,9 +335,9 @@ static struct refusal upgrade(void *ctx, struct call *k, int16_t level, bool val
     if (level != 1 || !complete(c))
         return (struct refusal){
             KF_ERR_INVALID_UPDATE_VERSION,
-            level != 1 ? "kraft.version is 0 or 1."
-                       : "kraft.version cannot be raised yet: not every voter has told the leader "
-                         "its directory id and endpoint."
+            level != 1 ? "kraft.version must be 0 or 1."
+                       : "kraft.version cannot be upgraded until every voter has reported its directory id "
+                         "and endpoint to the leader."
         };
     if (validate_only)
         return (struct refusal){ 0 };

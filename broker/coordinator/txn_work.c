@@ -114,7 +114,7 @@ void txn_work_stop(struct txn_work *w)
     struct list waiting;
 
     log_event(LOG_WARN, "txn_completion_stopped",
-              "id=\"%.*s\" reason=\"a newer coordinator has written\"", STR_ARG(w->t->id));
+              "id=\"%.*s\" reason=\"fenced by a newer transaction coordinator\"", STR_ARG(w->t->id));
     txn_markers_cancel(w);
     w->stopped = true;
     take_waiting(w, &waiting);

@@ -11,7 +11,7 @@
 
 static void refuse_zero(struct request *r)
 {
-    request_close(r, "a filter or an ACL has an element of type UNKNOWN");
+    request_close(r, "an ACL or ACL filter has a field with the value UNKNOWN");
 }
 
 void api_describe_acls(struct broker *b, struct request *r)

@@ -54,7 +54,7 @@ static struct config_fault malformed(const struct altering *x, int32_t i)
         return refused("Each resource must appear at most once.");
     if (a->n > CONFIG_KEYS_MAX)
         return refused(arena_printf(x->r->arena,
-                                    "%d configs of one resource are given, at most %d may be", a->n,
+                                    "The request has %d configs for one resource, but the limit is %d.", a->n,
                                     CONFIG_KEYS_MAX));
     for (int32_t n = 0; n < a->n; n++)
         keys[n] = a->ops[n].key;

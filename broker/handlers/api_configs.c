@@ -51,10 +51,10 @@ static const char *find_exceeded_limit(struct reply_stream *s, const resource_in
 
     key[in->resource_name.n] = (char)in->resource_type;
     if (!repeats_admit(&s->repeats, key, in->resource_name.n + 1, s->elements.bytes.n))
-        return "The resource is repeated too often.";
+        return "The request repeats this resource too many times.";
     if (in->configuration_keys_n > KEYS_MAX)
-        return "At most 1000 configuration keys may be named.";
-    return s->elements.bytes.n > RESPONSE_BYTES_MAX ? "The response is too large; ask for fewer resources."
+        return "A request can specify at most 1000 configuration keys per resource.";
+    return s->elements.bytes.n > RESPONSE_BYTES_MAX ? "The response is too large. Request fewer resources."
                                                     : NULL;
 }
 

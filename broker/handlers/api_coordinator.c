@@ -77,7 +77,8 @@ static void find(struct broker *b, const struct request *r, const struct asker *
         return;
     }
     if (!topic || (key_type == KEY_SHARE && (r->api_version < SHARE_SINCE || !is_share_key(key)))) {
-        fail(out, KF_ERR_INVALID_REQUEST, "Coordinators of this key type are not available");
+        fail(out, KF_ERR_INVALID_REQUEST,
+             "The coordinator key type is not supported, or the key is not valid for that type.");
         return;
     }
     if (!t) {

@@ -481,7 +481,7 @@ static void produce_all(struct produce *p)
     else if (p->q->acks)
         reply(p);
     else if (p->failed)
-        request_close(p->r, "a record sent with acks=0 was refused");
+        request_close(p->r, "a Produce request with acks=0 failed");
     else
         request_done(p->r);
 }

@@ -71,7 +71,7 @@ static void made(struct broker *b, const struct str *names, int32_t n,
                  const struct kf_create_topics_response *m)
 {
     for (int32_t i = 0; !m && i < n; i++)
-        remember(b, names[i], str_of("the controller did not answer"));
+        remember(b, names[i], str_of("the controller did not respond"));
     for (int32_t i = 0; m && i < m->topics_n; i++) {
         int16_t error = m->topics[i].error_code;
 
@@ -95,8 +95,8 @@ static void tell_refusals(struct group_asks *all, const char *refusals, int32_t 
         if (m->status[i].status_code == STREAMS_MISSING_INTERNAL_TOPICS)
             m->status[i].status_detail = str_of(
                 arena_printf(all->r->arena,
-                             n > REFUSALS_TOLD ? "%.*s; could not be made: %s and %d more"
-                                               : "%.*s; could not be made: %s",
+                             n > REFUSALS_TOLD ? "%.*s; failed to create: %s and %d more"
+                                               : "%.*s; failed to create: %s",
                              STR_ARG(m->status[i].status_detail), refusals, n - REFUSALS_TOLD));
 }
 

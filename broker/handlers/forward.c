@@ -87,7 +87,7 @@ static void hand_over(struct forwarded *f, struct slice data)
     void *m = arena_alloc(f->r->arena, s->size);
 
     if (cursor_bad(&c) || kf_decode(s, f->r->api_version, &c, f->r->arena, m))
-        request_close(f->r, "the controller's answer does not parse");
+        request_close(f->r, "the controller sent a malformed response");
     else
         f->answer(f->ctx, f->r, m);
 }
@@ -99,7 +99,7 @@ static void pass_on(struct request *r, struct slice data)
     struct buf body = { 0 };
 
     if (cursor_bad(&c)) {
-        request_close(r, "the controller's answer does not parse");
+        request_close(r, "the controller sent a malformed response");
         return;
     }
     buf_put(&body, c.p, cursor_left(&c));
@@ -128,10 +128,10 @@ static void forwarded_done(void *ctx, err_t e, const void *answer)
     if (!e && m->response_data.p)
         adopt_throttle(f->r, m->response_data);
     if (e)
-        request_close(f->r, e == ERR_TIMEOUT ? "no active controller answered in time"
-                                             : "the controller cannot serve the request");
+        request_close(f->r, e == ERR_TIMEOUT ? "timed out waiting for the active controller"
+                                             : "the controller cannot handle the forwarded request");
     else if (m->error_code || !m->response_data.p)
-        request_close(f->r, "the controller refused the envelope");
+        request_close(f->r, "the controller rejected the forwarded request");
     else if (f->answer)
         hand_over(f, m->response_data);
     else
@@ -182,7 +182,7 @@ void forward_message(struct broker *b, struct request *r, const void *message, f
     if (kf_request_encode(&h, message, &f->own, &reason)) {
         log_event(LOG_ERROR, "request_not_encoded", "reason=\"%s\"", reason.text);
         buf_done(&f->own);
-        request_close(r, "the request cannot be passed on");
+        request_close(r, "cannot encode the request to forward it to the controller");
         return;
     }
     buf_consume(&f->own, sizeof(uint32_t)); /* an envelope carries no frame size */

@@ -91,7 +91,7 @@ void broker_handle(struct request *r)
     if (handler)
         handler(b, r);
     else
-        request_close(r, "this api is not served yet");
+        request_close(r, "this API is not supported");
 }
 
 void broker_versions(struct request *r)

@@ -35,7 +35,7 @@ static void finish_stream(struct request_steps *steps)
     r->cancelled = NULL;
     release_scratch(s);
     if (s->failed)
-        request_close(r, "reply not encoded");
+        request_close(r, "cannot encode the response");
     else
         request_reply(r, kf_api(r->api_key)->response, s->finish(s, &elements));
     buf_done(&elements.bytes);

@@ -142,19 +142,19 @@ err_t batch_file_check(struct slice file, struct why *reterr)
 
         INVARIANT(parsed);
         if (!head_crc_ok(&h, batch.p))
-            return why(reterr, ERR_CORRUPT, "batch at byte %zu: its checksum is wrong", begin);
+            return why(reterr, ERR_CORRUPT, "the batch at byte %zu has an invalid checksum", begin);
         if (h.base != next)
-            return why(reterr, ERR_CORRUPT, "batch at byte %zu: its offset is %lld, it must be %lld", begin,
+            return why(reterr, ERR_CORRUPT, "the batch at byte %zu has offset %lld, expected %lld", begin,
                        (long long)h.base, (long long)next);
         if (!begin && control_type(batch) != CONTROL_SNAPSHOT_HEADER)
-            return why(reterr, ERR_CORRUPT, "the first record is no snapshot header");
+            return why(reterr, ERR_CORRUPT, "the first record is not a snapshot header");
         next = h.last + 1;
         begin = at;
     }
     if (at != file.n)
-        return why(reterr, ERR_CORRUPT, "byte %zu begins no whole batch", at);
+        return why(reterr, ERR_CORRUPT, "incomplete or invalid batch at byte %zu", at);
     if (!next || control_type(batch) != CONTROL_SNAPSHOT_FOOTER)
-        return why(reterr, ERR_CORRUPT, "the last batch is no snapshot footer: the file is not complete");
+        return why(reterr, ERR_CORRUPT, "the file is incomplete: the last batch is not a snapshot footer");
     return ERR_OK;
 }
 

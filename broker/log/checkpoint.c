@@ -61,7 +61,7 @@ static err_t head_read(struct str *text, int64_t *ret_count, struct why *reterr)
     /* A line is at least 4 bytes ("0 0\n"): what claims more lines than fit is wrong. */
     if (!line_next(text, &line) || !number(line, INT32_MAX, ret_count) || *ret_count < 0 ||
         (size_t)*ret_count > text->n / 3)
-        return why(reterr, ERR_CORRUPT, "line 2 is \"%.*s\": it must be the number of entries below it",
+        return why(reterr, ERR_CORRUPT, "line 2 is \"%.*s\": expected the number of entries that follow",
                    STR_ARG(line));
     return ERR_OK;
 }
@@ -71,7 +71,9 @@ static err_t no_more(struct str text, int64_t count, struct why *reterr)
     struct str line;
 
     if (line_next(&text, &line))
-        return why(reterr, ERR_CORRUPT, "line %lld is \"%.*s\": line 2 says there are %lld entries",
+        return why(reterr, ERR_CORRUPT,
+                   "line %lld is \"%.*s\": expected the end of the file, "
+                   "because line 2 declares %lld entries",
                    (long long)count + 3, STR_ARG(line), (long long)count);
     return ERR_OK;
 }
@@ -96,7 +98,8 @@ err_t offset_checkpoint_parse(struct str text, offset_entry_fn each, void *arg, 
         line = str_make("", 0);
         if (!line_next(&text, &line) || !offset_line(line, &topic, &partition, &offset))
             return why(reterr, ERR_CORRUPT,
-                       "line %lld is \"%.*s\": it must be topic, partition and offset, one space between",
+                       "line %lld is \"%.*s\": expected a topic, a partition and an offset, "
+                       "separated by single spaces",
                        (long long)i + 3, STR_ARG(line));
         each(arg, topic, (int32_t)partition, offset);
     }
@@ -138,7 +141,8 @@ err_t epoch_checkpoint_parse(struct str text, struct epoch_entry **ret, uint32_t
         line = str_make("", 0);
         if (!line_next(&text, &line) || !epoch_line(line, i ? &entries[i - 1] : NULL, &entries[i]))
             e = why(reterr, ERR_CORRUPT,
-                    "line %lld is \"%.*s\": it must be epoch and start offset, both above the line before",
+                    "line %lld is \"%.*s\": expected an epoch and a start offset, "
+                    "both greater than on the previous line",
                     (long long)i + 3, STR_ARG(line));
     }
     if (!e)
@@ -165,11 +169,12 @@ err_t partition_metadata_parse(struct str text, struct uuid *ret, struct why *re
     struct str line = { "", 0 };
 
     if (!line_next(&text, &line) || !str_is(line, "version: 0"))
-        return why(reterr, ERR_CORRUPT, "line 1 is \"%.*s\": it must be \"version: 0\"", STR_ARG(line));
+        return why(reterr, ERR_CORRUPT, "line 1 is \"%.*s\": expected \"version: 0\"", STR_ARG(line));
     line = str_make("", 0);
     if (!line_next(&text, &line) || line.n <= strlen(key) || memcmp(line.p, key, strlen(key)) != 0 ||
         !uuid_parse(str_make(line.p + strlen(key), line.n - strlen(key)), ret))
-        return why(reterr, ERR_CORRUPT, "line 2 is \"%.*s\": it must be \"topic_id: \" and 22 characters",
+        return why(reterr, ERR_CORRUPT,
+                   "line 2 is \"%.*s\": expected \"topic_id: \" followed by a 22-character topic ID",
                    STR_ARG(line));
     return ERR_OK;
 }

@@ -271,7 +271,7 @@ err_t log_new(const struct log_open *o, struct log **ret, struct why *reterr)
     err_t e;
 
     if (strlen(o->dir) > DIR_PATH_MAX)
-        return why(reterr, ERR_TOO_LARGE, "directory %.60s...: a path has at most %d bytes here",
+        return why(reterr, ERR_TOO_LARGE, "directory %.60s...: the path is longer than the limit of %d bytes",
                    o->dir, DIR_PATH_MAX);
     l = mem_new(struct log);
     memset(l->warm, 0xff, sizeof(l->warm)); /* -1: none */

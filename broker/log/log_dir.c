@@ -68,7 +68,9 @@ static err_t lock_dir(struct log_dir *d, struct why *reterr)
         return why(reterr, e, "%s: %s", p.text, err_text(e));
     /* A lock of the open file, which Java's lock of the process respects and is respected by. */
     if (fcntl(d->lock_fd, F_OFD_SETLK, &whole) < 0)
-        return why(reterr, ERR_BUSY, "%s: another process holds the lock: a log directory has one broker",
+        return why(reterr, ERR_BUSY,
+                   "%s: another process holds the lock; "
+                   "a log directory can be used by only one broker at a time",
                    p.text);
     return ERR_OK;
 }
@@ -128,7 +130,8 @@ static err_t take_name(struct log_dir *d, const char *name, struct why *reterr)
         return ERR_OK;
     if (!ok)
         return why(reterr, ERR_INVALID,
-                   "%s: a directory in a log directory must be named <topic>-<partition>: move it away",
+                   "%s: every subdirectory of a log directory must be named <topic>-<partition>; "
+                   "move this one out of the log directory",
                    p.text);
     if (parsed.kind == DIR_DELETE)
         log_trash_put(d->trash, p.text, 0);
@@ -144,7 +147,7 @@ static err_t list_parts(struct log_dir *d, struct why *reterr)
 
     e = fs_list(d->path, &names);
     if (e)
-        return why(reterr, e, "%s: cannot be listed: %s", d->path, err_text(e));
+        return why(reterr, e, "%s: cannot list the directory: %s", d->path, err_text(e));
     for (const char *s = names; !e && *s; s += strlen(s) + 1)
         e = take_name(d, s, reterr);
     return e;
@@ -248,7 +251,7 @@ static err_t start(struct log_dir *d, struct why *reterr)
         d->last = boot_run_read(d->fs, d->path);
     e = clean_shutdown_remove(d->fs, d->path);
     if (e)
-        return why(reterr, e, "%s: .kafka_cleanshutdown cannot be removed: %s", d->path, err_text(e));
+        return why(reterr, e, "%s: cannot remove .kafka_cleanshutdown: %s", d->path, err_text(e));
     e = list_parts(d, reterr);
     if (!e)
         e = load_checkpoints(d, reterr);
@@ -300,8 +303,8 @@ err_t log_dir_new(const struct log_dir_options *o, struct log_dir **ret, struct 
     err_t e;
 
     if (strlen(o->path) > DIR_PATH_MAX - DIR_NAME_MAX - 1)
-        return why(reterr, ERR_TOO_LARGE, "log.dirs: %.60s...: a path has at most %d bytes here", o->path,
-                   DIR_PATH_MAX - DIR_NAME_MAX - 1);
+        return why(reterr, ERR_TOO_LARGE, "log.dirs: %.60s...: the path is longer than the limit of %d bytes",
+                   o->path, DIR_PATH_MAX - DIR_NAME_MAX - 1);
     d = dir_new(o);
     e = start(d, reterr);
     if (e) {

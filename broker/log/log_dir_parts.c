@@ -141,7 +141,7 @@ static err_t settle_topic_id(struct log_dir *d, struct part *p, struct log *l, c
     }
     if (!uuid_is_zero(&p->topic_id) || log_end_offset(l) > 0)
         return why(reterr, ERR_CONFLICT,
-                   "%s: the directory's topic_id is %s, the topic's is %s: it belongs to another topic",
+                   "%s: the directory belongs to another topic: its topic_id is %s, expected %s",
                    log_path(l), uuid_is_zero(&p->topic_id) ? "missing" : uuid_print(&p->topic_id).text,
                    uuid_print(topic_id).text);
     e = write_topic_id(l, topic_id);
@@ -171,7 +171,7 @@ static err_t check_topic_id(const struct part *p, const char *dir, const struct 
     if (uuid_is_zero(&p->topic_id) || uuid_eq(&p->topic_id, topic_id))
         return ERR_OK;
     return why(reterr, ERR_CONFLICT,
-               "%s: the directory's topic_id is %s, the topic's is %s: it belongs to another topic", dir,
+               "%s: the directory belongs to another topic: its topic_id is %s, expected %s", dir,
                uuid_print(&p->topic_id).text, uuid_print(topic_id).text);
 }
 
@@ -199,7 +199,7 @@ static err_t open_part(struct log_dir *d, struct part *p, const struct uuid *top
 
     e = check_topic_id(p, dir.text, topic_id, reterr);
     if (!e && p->absent && !o.flusher && (e = log_dir_drop_stale_entries(d)))
-        (void)why(reterr, e, "%s: the checkpoints cannot be written: %s", d->path, err_text(e));
+        (void)why(reterr, e, "%s: cannot write the checkpoint files: %s", d->path, err_text(e));
     if (!e)
         e = log_new(&o, ret, reterr);
     if (!e && (e = settle_topic_id(d, p, *ret, topic_id, reterr))) {
@@ -221,7 +221,7 @@ static err_t claim_for(struct log_dir *d, struct str topic, int32_t partition, b
 
     return !e ? e
               : why(reterr, e, "%s/%.*s-%d: %s", d->path, STR_ARG(topic), partition,
-                    e == ERR_INVALID ? "no name of a partition" : err_text(e));
+                    e == ERR_INVALID ? "invalid topic name or partition number" : err_text(e));
 }
 
 /* NULL: nobody opened it ahead. */
@@ -441,8 +441,10 @@ bool log_dir_has(struct log_dir *d, struct str topic, int32_t partition, bool fu
 static err_t future_fault(struct log_dir *d, struct str topic, int32_t partition, err_t e,
                           struct why *reterr)
 {
-    return why(reterr, e, "%s/%.*s-%d, future: %s", d->path, STR_ARG(topic), partition,
-               e == ERR_TOO_LARGE ? "the topic's name leaves no room for the suffix" : err_text(e));
+    return why(reterr, e, "%s/%.*s-%d (future replica): %s", d->path, STR_ARG(topic), partition,
+               e == ERR_TOO_LARGE ? "the topic name is too long to add the directory suffix of a "
+                                    "future replica"
+                                  : err_text(e));
 }
 
 err_t log_dir_open_future(struct log_dir *d, struct str topic, int32_t partition, const struct uuid *topic_id,

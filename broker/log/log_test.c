@@ -230,7 +230,7 @@ static void a_flipped_byte_in_the_middle_is_refused_and_kept(void **state)
             continue; /* the leader epoch is not covered by the checksum */
         flip(file.text, at);
         assert_int_equal(log_new(&o, &l, &because), ERR_CORRUPT);
-        assert_non_null(strstr(because.text, "good"));
+        assert_non_null(strstr(because.text, " valid "));
         assert_int_equal(fs_size(file.text), whole);
         flip(file.text, at);
     }

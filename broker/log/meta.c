@@ -109,7 +109,7 @@ static err_t bad(struct why *reterr, const struct property *p, const char *rule)
 static err_t take_directory_id(struct meta *m, const struct property *p, struct why *reterr)
 {
     if (!uuid_parse(str_of(p->value), &m->directory_id))
-        return bad(reterr, p, "it must be a uuid of 22 characters");
+        return bad(reterr, p, "it must be a 22-character UUID");
     if (!uuid_usable(&m->directory_id))
         return bad(reterr, p, "Kafka reserves this directory id");
     return ERR_OK;
@@ -119,18 +119,18 @@ static err_t take_property(struct meta *m, struct seen *seen, const struct prope
 {
     if (!strcmp(p->key, "version")) {
         seen->version = true;
-        return strcmp(p->value, "1") ? bad(reterr, p, "it must be 1; 0 is older than KRaft") : ERR_OK;
+        return strcmp(p->value, "1") ? bad(reterr, p, "it must be 1; version 0 predates KRaft") : ERR_OK;
     }
     if (!strcmp(p->key, "cluster.id")) {
         seen->cluster_id = true;
         if (!p->value[0] || strlen(p->value) > CLUSTER_ID_MAX)
-            return bad(reterr, p, "it must have 1 to 127 characters");
+            return bad(reterr, p, "it must be 1 to 127 characters long");
         memcpy(m->cluster_id, p->value, strlen(p->value) + 1);
     }
     if (!strcmp(p->key, "node.id")) {
         seen->node_id = true;
         if (!int32_parse(p->value, &m->node_id))
-            return bad(reterr, p, "it must be a whole number from 0 to 2147483647");
+            return bad(reterr, p, "it must be an integer from 0 to 2147483647");
     }
     return strcmp(p->key, "directory.id") ? ERR_OK : take_directory_id(m, p, reterr);
 }
@@ -148,7 +148,7 @@ err_t meta_parse(struct str text, struct meta *ret, struct why *reterr)
         if (!line.n || line.p[0] == '#' || line.p[0] == '!')
             continue;
         if (!property_parse(line, &p))
-            return why(reterr, ERR_CORRUPT, META_FILE ": the line \"%.*s\" is no property",
+            return why(reterr, ERR_CORRUPT, META_FILE ": the line \"%.*s\" is not a valid property",
                        line.n < 100 ? (int)line.n : 100, line.p);
         e = take_property(ret, &seen, &p, reterr);
     }
@@ -169,7 +169,7 @@ err_t meta_read(struct fs *fs, const char *dir, struct meta *ret, struct why *re
 
     e = fs_read_all(fs, path, META_BYTES_MAX, &text);
     if (e == ERR_NOT_FOUND)
-        return why(reterr, e, "%s: no " META_FILE " there: the directory is not formatted", dir);
+        return why(reterr, e, "%s: the directory is not formatted: " META_FILE " is missing", dir);
     if (e)
         return why(reterr, e, "%s: %s", path, err_text(e));
     e = meta_parse(str_make((const char *)text.p, text.n), ret, &inner);
@@ -209,15 +209,18 @@ err_t meta_check_together(const struct meta *m, const char *const *dirs, int cou
     for (int i = 1; !e && i < count; i++) {
         if (strcmp(m[i].cluster_id, m[0].cluster_id) != 0)
             e = why(reterr, ERR_CONFLICT,
-                    "log.dirs: cluster.id is \"%s\" in %s, but \"%s\" in %s: all must agree",
+                    "log.dirs: cluster.id is \"%s\" in %s, but \"%s\" in %s; "
+                    "it must be the same in all directories",
                     m[0].cluster_id, dirs[0], m[i].cluster_id, dirs[i]);
         else if (m[i].node_id != m[0].node_id)
-            e = why(reterr, ERR_CONFLICT, "log.dirs: node.id is %d in %s, but %d in %s: all must agree",
+            e = why(reterr, ERR_CONFLICT,
+                    "log.dirs: node.id is %d in %s, but %d in %s; it must be the same in all directories",
                     m[0].node_id, dirs[0], m[i].node_id, dirs[i]);
         for (int k = 0; !e && k < i; k++)
             if (!uuid_is_zero(&m[i].directory_id) && uuid_eq(&m[i].directory_id, &m[k].directory_id))
                 e = why(reterr, ERR_CONFLICT,
-                        "log.dirs: %s and %s have the same directory.id %s: each needs its own", dirs[k],
+                        "log.dirs: %s and %s have the same directory.id %s; "
+                        "each directory must have a unique ID", dirs[k],
                         dirs[i], uuid_print(&m[i].directory_id).text);
     }
     return e;

@@ -103,10 +103,10 @@ static err_t size_segments(struct recovery *r)
         int64_t size = fs_size(p.text);
 
         if (size < 0)
-            return why(r->reterr, ERR_IO, "%s: its size cannot be read", p.text);
+            return why(r->reterr, ERR_IO, "%s: cannot read the file size", p.text);
         if (size > INT32_MAX)
-            return why(r->reterr, ERR_UNSUPPORTED, "%s: %lld bytes, a segment has at most %d", p.text,
-                       (long long)size, INT32_MAX);
+            return why(r->reterr, ERR_UNSUPPORTED, "%s: the segment is %lld bytes long, but the limit is %d",
+                       p.text, (long long)size, INT32_MAX);
         s->size = size;
         if (i + 1 < l->segments_n)
             s->next = l->segments[i + 1]->base;
@@ -279,12 +279,13 @@ static err_t judge(struct recovery *r, uint32_t i, const struct scanned *scanned
     err_t e;
 
     if (r->o->clean)
-        return damage(r, s, "no good batch, though the directory was closed cleanly");
+        return damage(r, s, "corrupt batch in a log that was shut down cleanly");
     /* The checksum does not cover the offset: this one or one before it was flipped. */
     if (scanned->misplaced && (!r->o->rebooted || s->next < r->promised))
-        return damage(r, s, "a good batch whose offset does not follow the one before it");
+        return damage(r, s,
+                      "the batch has a valid checksum, but its offset does not follow the previous batch");
     if (s->next < r->promised)
-        return damage(r, s, "no good batch, though it lies below the recovery point");
+        return damage(r, s, "corrupt batch below the recovery point");
     if (r->o->rebooted)
         return ERR_OK;
     e = never_written(s, scanned->file_size, &yes);
@@ -293,7 +294,8 @@ static err_t judge(struct recovery *r, uint32_t i, const struct scanned *scanned
     e = good_behind(r, i, scanned->file_size, &yes);
     if (e)
         return e;
-    return yes ? damage(r, s, "no good batch, but good ones behind it: not a torn tail") : ERR_OK;
+    return yes ? damage(r, s, "corrupt batch followed by valid batches, so this is not an interrupted write")
+               : ERR_OK;
 }
 
 /* --- cutting --- */
@@ -415,9 +417,9 @@ static err_t recover_segment(struct recovery *r, uint32_t i, int64_t trusted)
     if (scanned.bad)
         e = judge(r, i, &scanned);
     else if (!last && s->next > r->l->segments[i + 1]->base)
-        e = damage(r, s, "its batches run into the next segment's offsets");
+        e = damage(r, s, "the segment's offsets overlap those of the next segment");
     else if (hole_behind(r, i) && s->next < r->promised)
-        e = damage(r, s, "offsets are missing, though they lie below the recovery point");
+        e = damage(r, s, "offsets are missing below the recovery point");
     cut = scanned.bad || hole_behind(r, i) || e == ERR_CORRUPT;
     if (e == ERR_CORRUPT && r->o->repair)
         e = scanned.misplaced ? distrust(s) : ERR_OK;
@@ -562,7 +564,7 @@ static err_t make_first(struct recovery *r, int64_t base)
     s->index_loaded = true;
     e = segment_create(s->fs, s->dir, base, &s->fd);
     r->l->names_dirty = r->l->dir_new = true;
-    return e ? why(r->reterr, e, "%s: the first segment cannot be made: %s", r->l->dir, err_text(e)) : e;
+    return e ? why(r->reterr, e, "%s: cannot create the first segment: %s", r->l->dir, err_text(e)) : e;
 }
 
 /* What DeleteRecords has deleted stays so. The epochs tell at once where the log begins, the checkpoint of
@@ -622,7 +624,7 @@ static err_t check_end(struct recovery *r)
     if (r->o->repair)
         return take_promise_back(r, s->next);
     return why(r->reterr, s->next < r->o->recovery_point ? ERR_CORRUPT : ERR_STALE,
-               "%s: the log ends at offset %lld, but its checkpoint is at %lld", r->l->dir,
+               "%s: the log ends at offset %lld, but its checkpoint is at offset %lld", r->l->dir,
                (long long)s->next, (long long)expected);
 }
 
@@ -641,7 +643,8 @@ static err_t check_not_foreign(struct recovery *r)
     segment_close_files(s);
     return fits ? ERR_OK
                 : why(r->reterr, ERR_CONFLICT,
-                      "%s/%020lld.log begins at offset %lld: it belongs to another log",
+                      "%s/%020lld.log begins at offset %lld, which does not match its name; "
+                      "the file belongs to another log",
                       r->l->dir, (long long)s->base, (long long)h.base);
 }
 
@@ -685,7 +688,7 @@ static err_t make_directory(struct recovery *r)
 
     e = fs_mkdir(r->l->fs, r->l->dir, 0755);
     if (e)
-        return why(r->reterr, e, "%s: cannot be made: %s", r->l->dir, err_text(e));
+        return why(r->reterr, e, "%s: cannot create the directory: %s", r->l->dir, err_text(e));
     e = make_first(r, r->o->log_start > 0 ? r->o->log_start : 0);
     if (!e)
         set_offsets(r);
@@ -722,7 +725,7 @@ err_t log_recover(struct log *l, const struct log_open *o, struct why *reterr)
     if (e == ERR_NOT_FOUND)
         return make_directory(&r);
     if (e)
-        return why(reterr, e, "%s: cannot be listed: %s", l->dir, err_text(e));
+        return why(reterr, e, "%s: cannot list the directory: %s", l->dir, err_text(e));
     r.buf = buf = mem_zero(SCAN_HEAP_BYTES);
     return open_existing(&r, &names);
 }

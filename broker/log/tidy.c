@@ -32,7 +32,8 @@ static err_t each_file(struct tidy *t, tidy_fn fn)
         if (file_name_parse(s, &base, &kind, &state))
             e = fn(t, s, base, kind, state);
         if (e)
-            return why(t->reterr, e, "%s/%s: cannot be tidied up: %s", t->l->dir, s, err_text(e));
+            return why(t->reterr, e, "%s/%s: cannot clean up the file during log recovery: %s",
+                       t->l->dir, s, err_text(e));
     }
     return e;
 }

@@ -31,12 +31,15 @@ err_t txn_index_check(struct slice file, int64_t base, struct why *reterr)
     struct aborted_txn t, before = { .last_offset = base - 1 };
 
     if (file.n % TXN_ENTRY)
-        return why(reterr, ERR_CORRUPT, "%zu bytes: entries have %d each", file.n, TXN_ENTRY);
+        return why(reterr, ERR_CORRUPT,
+                   "the transaction index is %zu bytes long, which is not a multiple of the entry size %d",
+                   file.n, TXN_ENTRY);
     for (size_t i = 0; txn_entry_get(file, i, &t); i++) {
         if (be16_get(file.p + i * TXN_ENTRY) != 0)
-            return why(reterr, ERR_CORRUPT, "entry %zu: its version must be 0", i);
+            return why(reterr, ERR_CORRUPT, "transaction index entry %zu: the version must be 0", i);
         if (t.last_offset <= before.last_offset || t.first_offset < 0 || t.first_offset > t.last_offset)
-            return why(reterr, ERR_CORRUPT, "entry %zu: offsets %lld to %lld do not follow the one before",
+            return why(reterr, ERR_CORRUPT,
+                       "transaction index entry %zu: offsets %lld to %lld are invalid or out of order",
                        i, (long long)t.first_offset, (long long)t.last_offset);
         before = t;
     }

@@ -32,7 +32,7 @@ err_t image_text(const struct applying *a, const char *what, struct str text)
 {
     if (!text.n || !memchr(text.p, '\0', text.n))
         return ERR_OK;
-    return why(a->reterr, ERR_CORRUPT, "%s at offset %lld has a NUL in a text", what,
+    return why(a->reterr, ERR_CORRUPT, "%s at offset %lld has a string that contains a NUL byte", what,
                (long long)a->offset);
 }
 
@@ -90,7 +90,7 @@ static err_t apply_one(const struct applying *a, enum metadata_record type, int1
     msg = arena_alloc(&a->i->arena, 512);
     e = kf_decode(s, version, c, &a->i->arena, msg);
     if (e || cursor_left(c))
-        return why(a->reterr, ERR_CORRUPT, "%s version %d at offset %lld does not parse",
+        return why(a->reterr, ERR_CORRUPT, "%s version %d at offset %lld is malformed",
                    kf_schema_name(s), version, (long long)a->offset);
     return dispatch(a, type, msg, record);
 }
@@ -98,7 +98,7 @@ static err_t apply_one(const struct applying *a, enum metadata_record type, int1
 static err_t pend(struct image *i, int64_t offset, struct slice record, struct why *reterr)
 {
     if (i->pending.n + record.n > PENDING_BYTES_MAX)
-        return why(reterr, ERR_CORRUPT, "a metadata transaction holds more than %d bytes",
+        return why(reterr, ERR_CORRUPT, "a metadata transaction exceeds the limit of %d bytes",
                    PENDING_BYTES_MAX);
     buf_put_be64(&i->pending, (uint64_t)offset);
     buf_put_be32(&i->pending, (uint32_t)record.n);

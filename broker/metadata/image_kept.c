@@ -127,7 +127,7 @@ err_t apply_kept(const struct applying *a, enum metadata_record type, const void
     if (type == RECORD_REMOVE_ACCESS_CONTROL_ENTRY && !found) {
         kept_free(k);
         return why(a->reterr, ERR_CORRUPT,
-                   "RemoveAccessControlEntryRecord at offset %lld names an unknown id",
+                   "RemoveAccessControlEntryRecord at offset %lld refers to an unknown ACL id",
                    (long long)a->offset);
     }
     if (found) {

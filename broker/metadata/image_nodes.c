@@ -164,7 +164,8 @@ static struct broker_registration *named(const struct applying *a, const char *w
         return b;
     why(a->reterr, ERR_CORRUPT, "%s at offset %lld is for broker %d epoch %lld, but %s %lld", what,
         (long long)a->offset, id, (long long)epoch,
-        b ? "its epoch is" : "none is registered; found", (long long)(b ? b->epoch : -1));
+        b ? "the registered epoch is" : "that broker is not registered, so its epoch is",
+        (long long)(b ? b->epoch : -1));
     return NULL;
 }
 

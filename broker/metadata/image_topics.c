@@ -116,7 +116,7 @@ static struct topic_state *topic_of(const struct applying *a, const struct uuid 
     struct topic_state *t = map_get(&a->i->topics_by_id, id->b, sizeof(id->b));
 
     if (!t)
-        why(a->reterr, ERR_CORRUPT, "%s at offset %lld names the unknown topic id %s", what,
+        why(a->reterr, ERR_CORRUPT, "%s at offset %lld refers to unknown topic id %s", what,
             (long long)a->offset, uuid_print(id).text);
     return t;
 }
@@ -132,10 +132,12 @@ err_t apply_topic(const struct applying *a, const void *msg)
     if (e)
         return e;
     if (found)
-        return why(a->reterr, ERR_CORRUPT, "TopicRecord at offset %lld creates %.*s again",
+        return why(a->reterr, ERR_CORRUPT,
+                   "TopicRecord at offset %lld creates topic %.*s, which already exists",
                    (long long)a->offset, STR_ARG(r->name));
     if (map_get(&a->i->topics_by_id, r->topic_id.b, sizeof(r->topic_id.b)))
-        return why(a->reterr, ERR_CORRUPT, "TopicRecord at offset %lld gives %.*s an id in use: %s",
+        return why(a->reterr, ERR_CORRUPT,
+                   "TopicRecord at offset %lld gives topic %.*s an id that is already in use: %s",
                    (long long)a->offset, STR_ARG(r->name), uuid_print(&r->topic_id).text);
     t = mem_new(struct topic_state);
     t->name = mem_strndup(r->name.p, r->name.n);
@@ -204,7 +206,7 @@ err_t apply_partition(const struct applying *a, const void *msg)
     if (!t)
         return ERR_CORRUPT;
     if (r->partition_id < 0 || r->partition_id > PARTITION_ID_MAX)
-        return why(a->reterr, ERR_CORRUPT, "PartitionRecord at offset %lld has partition %d",
+        return why(a->reterr, ERR_CORRUPT, "PartitionRecord at offset %lld has invalid partition number %d",
                    (long long)a->offset, r->partition_id);
     p = partition_slot(t, r->partition_id);
     a->i->partitions_n += !p->directories;
@@ -281,7 +283,7 @@ err_t apply_partition_change(const struct applying *a, const void *msg)
     if (r->partition_id < 0 || r->partition_id >= t->partitions_n ||
         !t->partitions[r->partition_id].directories)
         return why(a->reterr, ERR_CORRUPT,
-                   "PartitionChangeRecord at offset %lld names %s-%d, which is unknown",
+                   "PartitionChangeRecord at offset %lld refers to unknown partition %s-%d",
                    (long long)a->offset, t->name, r->partition_id);
     image_index_drop(a->i, t, r->partition_id);
     merge(a, &t->partitions[r->partition_id], r);
@@ -355,7 +357,7 @@ err_t apply_clear_elr(const struct applying *a, const void *msg)
 
     if (r->topic_name.n && !t)
         return why(a->reterr, ERR_CORRUPT,
-                   "ClearElrRecord at offset %lld names the unknown topic %.*s",
+                   "ClearElrRecord at offset %lld refers to unknown topic %.*s",
                    (long long)a->offset, STR_ARG(r->topic_name));
     if (t)
         clear_elr(a, t);

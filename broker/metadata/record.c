@@ -81,13 +81,13 @@ err_t record_open(struct cursor *c, enum metadata_record *ret_type, int16_t *ret
     const struct kf_schema *s;
 
     if (cursor_bad(c) || frame != FRAME_VERSION)
-        return why(reterr, ERR_CORRUPT, "metadata record has frame version %u, want %d", frame,
+        return why(reterr, ERR_CORRUPT, "metadata record has frame version %u, expected %d", frame,
                    FRAME_VERSION);
     s = type < RECORD_TYPES ? record_schema((int)type) : NULL;
     if (!s)
-        return why(reterr, ERR_CORRUPT, "metadata record type %u is not known", type);
+        return why(reterr, ERR_CORRUPT, "unknown metadata record type %u", type);
     if (version > (uint32_t)kf_schema_max(s))
-        return why(reterr, ERR_CORRUPT, "%s version %u is above the highest known, %d",
+        return why(reterr, ERR_CORRUPT, "%s version %u is newer than the highest supported version, %d",
                    kf_schema_name(s), version, kf_schema_max(s));
     *ret_type = (enum metadata_record)type;
     *ret_version = (int16_t)version;

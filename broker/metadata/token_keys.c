@@ -115,7 +115,7 @@ struct token_keys *token_keys_new(const char *secret_key)
     list_init(&t->fresh);
     if (pthread_create(&t->thread, NULL, run, t) == 0)
         return t;
-    log_event(LOG_ERROR, "delegation_tokens_off", "reason=\"no thread can be started\"");
+    log_event(LOG_ERROR, "delegation_tokens_off", "reason=\"cannot start a thread\"");
     mem_free(t);
     return NULL;
 }

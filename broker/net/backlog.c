@@ -62,12 +62,12 @@ static void evict(struct backlog *b, struct backlog_share *s)
     if (!b->logged_ms || now_ms - b->logged_ms >= LOG_AGAIN_MS) {
         b->logged_ms = now_ms;
         log_event(LOG_WARN, "connection_evicted", "listener=%s bytes=%zu limit=%zu reason=\"%s\"", c->l->name,
-                  s->bytes, b->limit, "unsent responses and waiting requests hold too much memory");
+                  s->bytes, b->limit, "unsent responses and waiting requests use too much memory");
     }
     resize_share(s, 0);
     s->evicted = true;
     b->evicted_n++;
-    conn_close(c, "it holds too much memory");
+    conn_close(c, "the connection uses too much memory");
     conn_out_discard(c);
 }
 

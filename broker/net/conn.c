@@ -228,7 +228,7 @@ static size_t next_frame(struct conn *c)
     n = be32_get(c->in->bytes + c->taken);
     if ((n < FRAME_BYTES_MIN && !c->raw) || n > conn_frame_bytes_max(c)) {
         conn_tls_suspect(c, c->in->bytes + c->taken);
-        conn_close(c, "frame size out of bounds");
+        conn_close(c, "the request size is outside the allowed range");
         return 0;
     }
     return SIZE_BYTES + (size_t)n;
@@ -374,7 +374,7 @@ static void read_some(struct conn *c)
         if (c->closing || reservation_waits(&c->reservation))
             return;
         if (!asked) {
-            conn_close(c, "no memory for the frame");
+            conn_close(c, "not enough memory for the request");
             return;
         }
         n = c->tls ? conn_tls_recv(c, c->in->bytes + c->in_n, asked)
@@ -416,7 +416,7 @@ static void on_ready(struct loop_watch *w, uint32_t events)
     if (c->closing)
         return;
     if ((events & (EPOLLERR | EPOLLHUP)) || ((events & EPOLLRDHUP) && cancels_on_close(c))) {
-        conn_close(c, "peer is gone");
+        conn_close(c, "the connection to the client was lost");
         return;
     }
     if (events & EPOLLOUT) {
@@ -456,7 +456,7 @@ static void end_of_turn(struct loop_task *t)
     if (c->blocked)
         want_events(c, EPOLLOUT);
     else if (c->eof && !c->oldest && !conn_out_left(c))
-        conn_close(c, "peer closed");
+        conn_close(c, "the client closed the connection");
     else
         want_events(c, c->eof ? 0 : EPOLLIN | EPOLLRDHUP | (c->tls_more && !is_full(c) ? EPOLLOUT : 0));
 }

@@ -273,7 +273,7 @@ static void add_override(struct conn_limits *c, struct str item)
     o.most = (uint32_t)most;
     if (!resolve(config_trim(str_make(item.p, (size_t)(colon - item.p))), &o.a)) {
         log_event(LOG_WARN, "property_ignored",
-                  "property=max.connections.per.ip.overrides reason=\"%.*s has no address\"",
+                  "property=max.connections.per.ip.overrides reason=\"cannot resolve the host in %.*s\"",
                   STR_ARG(item));
         return;
     }

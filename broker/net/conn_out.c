@@ -218,7 +218,7 @@ void request_reply(struct request *r, const struct kf_schema *s, const void *msg
         log_event(LOG_ERROR, "reply_not_encoded", "api=%s version=%d reason=\"%s\"",
                   kf_schema_name(s), r->api_version, reason.text);
         b->n = at;
-        conn_close(c, "reply not encoded");
+        conn_close(c, "cannot encode the response");
         conn_request_over(r);
         return;
     }
@@ -311,6 +311,6 @@ void request_reply_raw(struct request *r, struct buf *body, struct log_span *spa
         return;
     }
     log_event(LOG_ERROR, "reply_not_read", "error=%s", err_text(e));
-    conn_close(c, "storage failed under a reply");
+    conn_close(c, "storage error while reading records for a response");
     conn_request_over(r);
 }

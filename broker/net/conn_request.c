@@ -28,14 +28,14 @@ static const char *parse_header(struct conn *c, struct request *r)
     r->api_version = h.api_version;
     r->correlation_id = h.correlation_id;
     if (!api || !(api->listeners & (c->l->o.controller ? KF_ON_CONTROLLER : KF_ON_BROKER)))
-        return "this api is not served on this listener";
+        return "this API is not available on this listener";
     if (e == ERR_UNSUPPORTED && r->api_key == KF_API_API_VERSIONS) {
         r->client_id = str_make("", 0);
         r->body = (struct cursor){ 0 };
         return NULL;
     }
     if (e)
-        return e == ERR_UNSUPPORTED ? "this version of the api is not served"
+        return e == ERR_UNSUPPORTED ? "this version of the API is not supported"
                                     : "malformed request header";
     r->client_id = h.client_id.p ? h.client_id : str_make("", 0);
     r->flexible = kf_request_header_version(api, r->api_version) == 2;
@@ -117,7 +117,7 @@ void conn_start_request(struct conn *c, struct slice frame)
     if (handle)
         handle(r);
     else
-        request_close(r, "the session is over and was not renewed");
+        request_close(r, "the SASL session expired and the client did not re-authenticate");
 }
 
 size_t conn_frame_bytes_max(const struct conn *c)

@@ -27,7 +27,8 @@ static bool name_client(struct conn *c, const char *name)
     if (c->principal_name)
         return true;
     log_event(LOG_WARN, "client_without_name",
-              "listener=%s subject=\"%s\" reason=\"no rule of ssl.principal.mapping.rules applies\"",
+              "listener=%s subject=\"%s\" reason=\"no rule in ssl.principal.mapping.rules matches the "
+              "certificate subject\"",
               c->l->name, name);
     return false;
 }
@@ -51,7 +52,7 @@ void conn_tls_new(void *listener, const struct handshaken *h)
     if (name_client(c, h->name))
         conn_wake(c);
     else
-        conn_close(c, "its certificate is nobody's");
+        conn_close(c, "the client certificate does not map to a principal");
     mem_free(h->name);
 }
 
@@ -86,7 +87,7 @@ void conn_tls_suspect(struct conn *c, const uint8_t *first)
         !listener_is_to_tell(c->l, &c->l->tls_client_told_ms))
         return;
     log_event(LOG_WARN, "client_with_tls",
-              "listener=%s reason=\"the client speaks TLS to a listener of plain text: its "
-              "security.protocol is not that of the listener\"",
+              "listener=%s reason=\"the client uses TLS on a plaintext listener; "
+              "set the client's security.protocol to match the listener\"",
               c->l->name);
 }

@@ -144,8 +144,9 @@ static bool speaks_tls(struct handshake *s)
     s->spoke = true;
     if (first == TLS_HANDSHAKE_BYTE)
         return true;
-    tell(s, "client_without_tls", "the client sends plain text to a listener that speaks TLS: its "
-         "security.protocol is not that of the listener", &s->all->plain_told_ms, &s->all->plain_n);
+    tell(s, "client_without_tls",
+         "the client uses plaintext on a TLS listener; set the client's security.protocol to match "
+         "the listener", &s->all->plain_told_ms, &s->all->plain_n);
     give_up(s);
     return false;
 }
@@ -208,7 +209,7 @@ static void too_long(struct loop_timer *t)
     if (s->refused) {
         give_up(s);
     } else if (s->again || !waited_for_us(s)) {
-        fail(s, "the client took too long");
+        fail(s, "the client did not complete the TLS handshake in time");
     } else {
         s->again = true;
         loop_timer_in(s->all->loop, t, HANDSHAKE_MS);
@@ -224,7 +225,7 @@ static void open_one(struct handshakes *h, struct handshake *s)
     s->timer.fire = too_long;
     loop_timer_in(h->loop, &s->timer, HANDSHAKE_MS);
     if (!s->h.tls || loop_watch(h->loop, &s->watch))
-        fail(s, "no memory for the connection");
+        fail(s, "not enough memory for the connection");
 }
 
 static void take(struct loop_task *t)

@@ -60,7 +60,7 @@ void host_name_advertise(struct config *c)
     name = host_name_canonical();
     if (!name)
         log_event(LOG_WARN, "host_unnamed",
-                  "advertised=localhost reason=\"this host's own name leads to no address: "
-                  "set advertised.listeners, or others cannot join\"");
+                  "advertised=localhost reason=\"this machine's host name does not resolve; "
+                  "set advertised.listeners so that other machines can connect\"");
     config_advertise(c, name ? name : "localhost");
 }

@@ -274,7 +274,7 @@ static err_t bind_any(const struct listener_options *o, int *ret_fd, struct why 
 
     snprintf(port, sizeof(port), "%u", o->port);
     snprintf(shown, sizeof(shown), "%s://%s:%s", o->name, o->host, port);
-    (void)why(reterr, e, "listener %s: the host has no address", shown);
+    (void)why(reterr, e, "listener %s: cannot resolve the host", shown);
     for (unsigned i = 0; e && i < ARRAY_LEN(hosts) && hosts[i]; i++) {
         struct addrinfo hints = { .ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
         struct addrinfo *found = NULL;
@@ -284,7 +284,7 @@ static err_t bind_any(const struct listener_options *o, int *ret_fd, struct why 
         for (struct addrinfo *a = found; e && a; a = a->ai_next) {
             *ret_fd = net_listen(a, BACKLOG);
             e = *ret_fd >= 0 ? ERR_OK
-                             : why(reterr, ERR_INVALID, "listener %s cannot be bound: %s", shown,
+                             : why(reterr, ERR_INVALID, "cannot bind listener %s: %s", shown,
                                    strerrordesc_np(errno));
         }
         freeaddrinfo(found);
@@ -325,7 +325,7 @@ err_t listener_new(const struct listener_options *o, struct listener **ret, stru
     if (!e)
         e = loop_watch(o->loop, &l->watch);
     if (e)
-        return why(reterr, e, "listener %s cannot be watched: %s", o->name, err_text(e));
+        return why(reterr, e, "cannot accept connections on listener %s: %s", o->name, err_text(e));
     conn_limits_join(l);
 
     *ret = l;
@@ -388,7 +388,7 @@ void listener_shut(struct listener *l)
         l->watch.fd = -1;
     }
     list_each(node, &l->conns)
-        conn_close(list_item(node, struct conn, node), "its listener is closed");
+        conn_close(list_item(node, struct conn, node), "the listener was closed");
 }
 
 void listener_let_in(struct listener *l, const struct cidr *from, unsigned n)
@@ -402,7 +402,7 @@ void listener_let_in(struct listener *l, const struct cidr *from, unsigned n)
         struct conn *c = list_item(node, struct conn, node);
 
         if (!listener_lets_in(l, c->peer, c->peer_n))
-            conn_close(c, "its network is not let in");
+            conn_close(c, "the client's address is not in an allowed network");
     }
 }
 

@@ -28,7 +28,7 @@ static err_t parse_level(const char *text, enum monitoring_level *ret, struct wh
             *ret = (enum monitoring_level)i;
             return ERR_OK;
         }
-    return why(reterr, ERR_INVALID, "level: '%.64s' is no level", text);
+    return why(reterr, ERR_INVALID, "level: '%.64s' is not a valid monitoring level", text);
 }
 
 static err_t parse_address(const char *text, struct monitoring_wish *ret, struct why *reterr)
@@ -37,7 +37,7 @@ static err_t parse_address(const char *text, struct monitoring_wish *ret, struct
 
     if (!config_parse_address(str_of(text), &host, &ret->port) || !*host || !ret->port ||
         strlen(host) >= sizeof(ret->host))
-        return why(reterr, ERR_INVALID, "jmx.exporter: '%.64s' must be ADDRESS:PORT", text);
+        return why(reterr, ERR_INVALID, "jmx.exporter: '%.64s' must have the form ADDRESS:PORT", text);
     memcpy(ret->host, host, strlen(host) + 1);
     return ERR_OK;
 }

@@ -20,7 +20,7 @@ static void put_times(struct metrics *m, const struct request_counters *c, const
                       double (*value)(const struct request_counter *r))
 {
     metrics_family(m, family, "untyped",
-                   OF_MBEAN("network:type=RequestMetrics, since open monitoring is on"));
+                   OF_MBEAN("network:type=RequestMetrics, measured since open monitoring was enabled"));
     for (int i = 0; i < REQUEST_KINDS; i++) {
         const char *name = request_name(i);
         struct metric_label l = { "request", str_of(name) };

@@ -68,7 +68,7 @@ static err_t set_oauth(struct sasl_listener *l, const struct config_sasl_mechani
     l->keys = jwks_source_new(&s);
     if (!l->keys)
         return why(reterr, ERR_NOMEM,
-                   "no thread can be started for sasl.oauthbearer.jwks.endpoint.url");
+                   "cannot start the thread that fetches keys from sasl.oauthbearer.jwks.endpoint.url");
     o->rules.missed = jwks_source_hurry;
     o->rules.missed_ctx = l->keys;
     return ERR_OK;
@@ -173,7 +173,7 @@ static void put_mechanisms(const struct sasl_offer *o, struct request *r,
 static void answer_raw(struct request *r, const struct sasl_answer *a)
 {
     if (a->error) {
-        request_close(r, "the login failed");
+        request_close(r, "authentication failed");
         return;
     }
     request_expect_raw(r, !a->proved);
@@ -335,7 +335,7 @@ void sasl_listener_greet(struct sasl_listener *l, struct request *r)
     bool awaits_token = v->session.state == SASL_TOKENS;
 
     if (r->api_key == KF_API_SASL_AUTHENTICATE && !awaits_token && v->session.state != SASL_KNOWN) {
-        request_close(r, "a token without a handshake");
+        request_close(r, "the client sent SaslAuthenticate before SaslHandshake");
         return;
     }
     if (r->api_key == KF_API_SASL_HANDSHAKE || r->api_key == KF_API_SASL_AUTHENTICATE) {
@@ -351,6 +351,6 @@ void sasl_listener_greet(struct sasl_listener *l, struct request *r)
     if (r->api_key == KF_API_API_VERSIONS && awaits_token)
         refuse_versions(r);
     else
-        request_close(r, "the client must say first who it is");
+        request_close(r, "the client must authenticate before it sends this request");
     sasl_fail(&v->session);
 }

@@ -15,20 +15,21 @@
 static err_t check(const struct format_bootstrap *f, struct why *reterr)
 {
     if (!release_metadata_version_name(f->metadata_version))
-        return why(reterr, ERR_INVALID, "metadata.version %d is not one of %d..%d",
+        return why(reterr, ERR_INVALID, "metadata.version %d is outside the supported range %d..%d",
                    f->metadata_version, METADATA_VERSION_MIN, METADATA_VERSION_LATEST);
     for (unsigned n = 0; n < f->features_n; n++) {
         const struct format_feature *x = &f->features[n];
         int16_t max = release_feature_max(x->name), needs = release_feature_needs(x->name, x->level);
 
         if (!max)
-            return why(reterr, ERR_INVALID, "feature %s is not known", x->name);
+            return why(reterr, ERR_INVALID, "unknown feature %s", x->name);
         if (x->level < 0 || x->level > max)
-            return why(reterr, ERR_INVALID, "feature %s level %d is not one of 0..%d", x->name, x->level,
-                       max);
+            return why(reterr, ERR_INVALID, "feature %s level %d is outside the supported range 0..%d",
+                       x->name, x->level, max);
         if (f->metadata_version < needs)
             return why(reterr, ERR_INVALID,
-                       "feature %s level %d needs metadata.version %d or above, not %d", x->name,
+                       "feature %s level %d requires metadata.version %d or later, "
+                       "but metadata.version is %d", x->name,
                        x->level, needs, f->metadata_version);
     }
     return ERR_OK;
@@ -85,16 +86,17 @@ err_t format_bootstrap(const struct format_bootstrap *f, struct why *reterr)
 static err_t voters_check(const struct format_voter *voters, unsigned n, struct why *reterr)
 {
     if (!n || n > VOTERS_MAX)
-        return why(reterr, ERR_INVALID, "%u initial controllers; from 1 to %d can be", n,
+        return why(reterr, ERR_INVALID,
+                   "%u initial controllers were specified, but the number must be from 1 to %d", n,
                    VOTERS_MAX);
     for (unsigned a = 0; a < n; a++) {
         if (voters[a].id < 0 || !voters[a].port || !voters[a].host[0])
             return why(reterr, ERR_INVALID,
-                       "initial controller %d@%s:%u: id, host or port is wrong", voters[a].id,
+                       "initial controller %d@%s:%u has an invalid id, host or port", voters[a].id,
                        voters[a].host, voters[a].port);
         for (unsigned b = 0; b < a; b++) {
             if (voters[a].id == voters[b].id)
-                return why(reterr, ERR_INVALID, "initial controller %d is given twice",
+                return why(reterr, ERR_INVALID, "initial controller %d is specified more than once",
                            voters[a].id);
         }
     }

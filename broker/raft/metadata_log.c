@@ -100,11 +100,12 @@ static err_t settle(struct metadata_log *m, struct why *reterr)
         err_t e = log_restart_at(m->log, latest->end_offset);
 
         if (e)
-            return why(reterr, e, "%s: restarting the log at %lld: %s", m->dir,
+            return why(reterr, e, "%s: cannot reset the metadata log to offset %lld: %s", m->dir,
                        (long long)latest->end_offset, err_text(e));
     }
     if (log_start_offset(m->log) > 0 && (!latest || latest->end_offset < log_start_offset(m->log)))
-        return why(reterr, ERR_CORRUPT, "%s: the log starts at %lld but no snapshot reaches there",
+        return why(reterr, ERR_CORRUPT,
+                   "%s: the metadata log starts at offset %lld, but no snapshot covers the earlier records",
                    m->dir, (long long)log_start_offset(m->log));
     while (m->snapshots_n > 1 && m->snapshots[0].end_offset < log_start_offset(m->log))
         drop_snapshot(m, 0);
@@ -140,7 +141,7 @@ err_t metadata_log_open(struct fs *fs, const char *metadata_log_dir, int64_t seg
     if (!e) {
         e = boot_note(fs, m->dir);
         if (e)
-            why(reterr, e, "%s: the boot id cannot be written: %s", m->dir, err_text(e));
+            why(reterr, e, "%s: cannot write the boot id: %s", m->dir, err_text(e));
     }
     if (e) {
         metadata_log_close(m);

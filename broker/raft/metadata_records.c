@@ -36,7 +36,7 @@ static err_t batch_each(const struct kf_batch *batch, int64_t from, metadata_rec
     }
     return e == ERR_OUT_OF_RANGE
                ? ERR_OK
-               : why(reterr, ERR_CORRUPT, "metadata batch at offset %lld has bad records",
+               : why(reterr, ERR_CORRUPT, "metadata batch at offset %lld has malformed records",
                      (long long)batch->base_offset);
 }
 
@@ -50,7 +50,7 @@ err_t metadata_records_each(struct slice batches, int64_t from, metadata_record_
         if (e == ERR_AGAIN)
             return ERR_OK;
         if (e || !kf_batch_crc_ok(&batch))
-            return why(reterr, ERR_CORRUPT, "metadata batch does not match its checksum or format");
+            return why(reterr, ERR_CORRUPT, "metadata batch has an invalid checksum or format");
         e = batch.last_offset < from ? ERR_OK : batch_each(&batch, from, each, ctx, reterr);
         if (e)
             return e;
@@ -90,7 +90,7 @@ err_t quorum_state_read(const struct metadata_log *m, struct quorum_state *ret, 
     if (!json_is_object(j) || !json_is_integer(json_object_get(j, "leaderEpoch")) ||
         int_of(j, "data_version") < 0 || int_of(j, "data_version") > 1) {
         json_decref(j);
-        return why(reterr, ERR_CORRUPT, "%s is not a quorum state of version 0 or 1", path);
+        return why(reterr, ERR_CORRUPT, "%s is not a valid quorum state file of version 0 or 1", path);
     }
     *ret = (struct quorum_state){
         int_of(j, "leaderEpoch"), int_of(j, "leaderId"), int_of(j, "votedId"), { { 0 } }

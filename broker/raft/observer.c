@@ -330,8 +330,8 @@ static err_t check(const struct observer_options *o, struct why *reterr)
 {
     if (!o->servers_n)
         return why(reterr, ERR_INVALID,
-                   "no controller to follow: controller.quorum.bootstrap.servers and "
-                   "controller.quorum.voters are empty");
+                   "no controller is configured: "
+                   "set controller.quorum.bootstrap.servers or controller.quorum.voters");
     return ERR_OK;
 }
 
@@ -358,7 +358,8 @@ static err_t open_or_begin_anew(struct observer *o, struct why *reterr)
         return ERR_OK;
     e = metadata_log_set_aside(o->o.fs, o->o.metadata_log_dir, &path);
     if (e)
-        return why(reterr, e, "%s; and it cannot be set aside: %s", damage.text, err_text(e));
+        return why(reterr, e, "%s; moving the damaged metadata log aside also failed: %s",
+                   damage.text, err_text(e));
     if (o->o.callbacks.damaged)
         o->o.callbacks.damaged(o->o.ctx, damage.text, path);
     return open_log(o, reterr);
@@ -369,7 +370,7 @@ static err_t start_flusher(struct observer *o, struct why *reterr)
     err_t e = flusher_new(o->o.loop, NULL, NULL, &o->flusher);
 
     if (e)
-        return why(reterr, e, "no descriptor is left for the metadata log");
+        return why(reterr, e, "no file descriptor is available for the metadata log");
     flusher_set_age(o->flusher, INT64_MAX); /* what is lost of it is fetched anew */
     log_set_flusher(o->log->log, o->flusher);
     return ERR_OK;

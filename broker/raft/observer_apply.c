@@ -120,7 +120,7 @@ static err_t hand_over_log(struct observer *o, struct why *reterr)
 
         e = metadata_log_read(o->log, o->applied, OBSERVER_FETCH_BYTES, &batches);
         if (e)
-            return why(reterr, e, "reading the metadata log at %lld: %s", (long long)o->applied,
+            return why(reterr, e, "cannot read the metadata log at offset %lld: %s", (long long)o->applied,
                        err_text(e));
         e = metadata_records_each(buf_slice(&batches), o->applied, hand_over, o, reterr);
         if (o->applied == before)
@@ -168,7 +168,7 @@ static void file_written(struct flusher_task *t)
     mem_free(w->path);
     mem_free(w);
     if (e)
-        observer_fail(o, e, "writing a snapshot of the metadata failed");
+        observer_fail(o, e, "cannot write a metadata snapshot");
 }
 
 static void write_elsewhere(struct observer *o, const struct snapshot_id *id, struct buf *file)
@@ -231,7 +231,7 @@ static err_t append(struct observer *o, struct slice records, struct why *reterr
     /* Bytes that were hurt on their way are fetched once more. */
     if (e == ERR_CORRUPT || e == ERR_OUT_OF_RANGE || e == ERR_BUSY) /* or the log is being cut */
         return ERR_OK;
-    return e ? why(reterr, e, "writing the metadata log: %s", err_text(e)) : ERR_OK;
+    return e ? why(reterr, e, "cannot write the metadata log: %s", err_text(e)) : ERR_OK;
 }
 
 /* From the log: the fetch that brought these records has said that it agrees with the leader's. */
@@ -297,7 +297,8 @@ void observer_truncate(struct observer *o, int32_t epoch, int64_t end_offset)
     err_t e;
 
     if (!o->log) {
-        observer_fail(o, ERR_CONFLICT, "the leader's log diverges below what was committed");
+        observer_fail(o, ERR_CONFLICT,
+                      "the leader's metadata log conflicts with records that are already committed");
         return;
     }
     if (o->skips) { /* the log's own end tells more */
@@ -312,12 +313,13 @@ void observer_truncate(struct observer *o, int32_t epoch, int64_t end_offset)
     if (to > metadata_log_end(o->log))
         to = metadata_log_end(o->log);
     if (to < committed(o)) {
-        observer_fail(o, ERR_CONFLICT, "the leader's log diverges below what was committed");
+        observer_fail(o, ERR_CONFLICT,
+                      "the leader's metadata log conflicts with records that are already committed");
         return;
     }
     e = log_truncate(o->log->log, to);
     if (e && ((!err_is_shortage(e) && e != ERR_BUSY) || log_broken(o->log->log)))
-        observer_fail(o, e, "cutting the metadata log back failed");
+        observer_fail(o, e, "cannot truncate the metadata log");
 }
 
 void observer_snapshot_done(struct observer *o)

@@ -109,9 +109,9 @@ err_t voters_decode(struct slice value, struct voters *ret, struct why *reterr)
     struct voters s = { 0 };
 
     if (kf_decode(&kf_voters_record_schema, 0, &c, &arena, &r) || cursor_left(&c))
-        return why(reterr, ERR_CORRUPT, "VotersRecord does not parse");
+        return why(reterr, ERR_CORRUPT, "VotersRecord is malformed");
     if (r.voters_n > VOTERS_MAX)
-        return why(reterr, ERR_CORRUPT, "VotersRecord has %d voters, at most %d can be", r.voters_n,
+        return why(reterr, ERR_CORRUPT, "VotersRecord has %d voters, but the limit is %d", r.voters_n,
                    VOTERS_MAX);
     for (int32_t n = 0; n < r.voters_n; n++)
         add_decoded(&s, &r.voters[n]);

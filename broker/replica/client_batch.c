@@ -67,20 +67,20 @@ static bool check_frame(struct check *c, struct slice records)
 
     next = next_batch(records, &n);
     if (next == NEXT_DAMAGE)
-        return refuse_batch(b, KF_ERR_CORRUPT_MESSAGE, "The records begin no record batch");
+        return refuse_batch(b, KF_ERR_CORRUPT_MESSAGE, "The records do not start with a valid record batch");
     if (next == NEXT_NONE)
-        return refuse_batch(b, KF_ERR_INVALID_RECORD, "The records hold no whole record batch");
+        return refuse_batch(b, KF_ERR_INVALID_RECORD, "The records do not contain a complete record batch");
     if (records.p[BATCH_AT_MAGIC] != 2)
         return refuse_batch(b, KF_ERR_INVALID_RECORD,
-                            "Only record batches of magic 2 are accepted");
+                            "Only record batches with magic value 2 are accepted");
     b->bytes = slice_make(records.p, n);
     if (c->at->version < ZSTD_SINCE && n > HEAD_CRC_FROM + 1 &&
         (be16_get(records.p + HEAD_CRC_FROM) & HEAD_ATTR_CODEC) == KF_CODEC_ZSTD)
         return refuse_batch(b, KF_ERR_UNSUPPORTED_COMPRESSION_TYPE,
-                            "zstd needs Produce version 7 or later");
+                            "zstd compression requires Produce version 7 or later");
     next = next_batch(slice_make(records.p + n, records.n - n), &more);
     if (next == NEXT_DAMAGE)
-        return refuse_batch(b, KF_ERR_CORRUPT_MESSAGE, "What follows the record batch is none");
+        return refuse_batch(b, KF_ERR_CORRUPT_MESSAGE, "The record batch is followed by invalid data");
     return next == NEXT_NONE || refuse_batch(b, KF_ERR_INVALID_RECORD,
                                              "Exactly one record batch per partition is allowed");
 }
@@ -119,7 +119,7 @@ static bool check_bytes(struct check *c)
                       codec ? 0 : (int32_t)be32_get(s.p + BATCH_AT_COUNT),
                       (int64_t)be64_get(s.p + BATCH_AT_BASE_TIMESTAMP));
     if (!checksum_ok(s, &c->walk))
-        return refuse_batch(c->b, KF_ERR_CORRUPT_MESSAGE, "The batch fails its checksum");
+        return refuse_batch(c->b, KF_ERR_CORRUPT_MESSAGE, "The batch has an invalid checksum");
     return codec < KF_CODECS || refuse_batch(c->b, KF_ERR_UNKNOWN_SERVER_ERROR,
                                              "The batch's compression type is unknown");
 }
@@ -138,10 +138,9 @@ static bool check_head(struct check *c)
                             "Clients are not allowed to write control records");
     if (h->producer_id >= 0 && (h->producer_epoch < 0 || h->base_sequence < 0))
         return refuse_batch(b, KF_ERR_INVALID_RECORD,
-                            "A batch with a producer id needs a producer epoch "
-                            "and a base sequence");
+                            "A batch with a producer id must have a producer epoch and a base sequence");
     return !(h->attributes & HEAD_ATTR_TRANSACTIONAL) || h->producer_id >= 0 ||
-           refuse_batch(b, KF_ERR_INVALID_RECORD, "A transactional batch needs a producer id");
+           refuse_batch(b, KF_ERR_INVALID_RECORD, "A transactional batch must have a producer id");
 }
 
 /* --- the records --- */
@@ -152,19 +151,19 @@ static bool refuse_fault(struct client_batch *b, enum record_fault fault)
     case RECORD_FINE:
         return true;
     case RECORD_BROKEN:
-        return refuse_batch(b, KF_ERR_INVALID_RECORD, "A record's lengths do not add up");
+        return refuse_batch(b, KF_ERR_INVALID_RECORD,
+                            "A record's field lengths do not match its total length");
     case RECORD_BAD_LENGTH:
         return refuse_batch(b,
                             b->head.attributes & HEAD_ATTR_CODEC ? KF_ERR_INVALID_RECORD
                                                                  : KF_ERR_UNKNOWN_SERVER_ERROR,
-                            "A record's length is no number");
+                            "A record's length is not a valid varint");
     case RECORD_CUT:
         return refuse_batch(b, KF_ERR_INVALID_RECORD,
-                            "The batch holds fewer records than its header counts");
+                            "The batch contains fewer records than its header declares");
     case RECORDS_LEFT_OVER:
         return refuse_batch(b, KF_ERR_INVALID_RECORD,
-                            "The batch holds more than the records that its header "
-                            "counts");
+                            "The batch contains extra data after the records that its header declares");
     }
     return false;
 }
@@ -189,9 +188,9 @@ static bool unpack(struct check *c)
     if (c->walk.fault == RECORD_BROKEN || c->walk.fault == RECORD_BAD_LENGTH)
         return refuse_fault(c->b, c->walk.fault);
     return e == ERR_TOO_LARGE
-               ? refuse_batch(c->b, KF_ERR_MESSAGE_TOO_LARGE, "The batch unpacks to too much")
+               ? refuse_batch(c->b, KF_ERR_MESSAGE_TOO_LARGE, "The batch is too large after decompression")
                : refuse_batch(c->b, KF_ERR_UNKNOWN_SERVER_ERROR,
-                              "The compressed records do not unpack");
+                              "The records could not be decompressed");
 }
 
 static bool check_records(struct check *c)
@@ -249,7 +248,7 @@ static bool settle_batch(struct check *c)
 
     if (codec && codec == wanted && c->walk.shifted)
         return refuse_batch(b, KF_ERR_UNKNOWN_SERVER_ERROR,
-                            "The offsets in a compressed batch must rise by one");
+                            "The offsets in a compressed batch must be consecutive");
     if (codec != wanted || c->walk.shifted || c->walk.odd_null) {
         if (!write_anew(c, wanted))
             return false;
@@ -258,11 +257,11 @@ static bool settle_batch(struct check *c)
         kf_batch_set_create_time((uint8_t *)(uintptr_t)b->bytes.p, b->bytes.n, c->walk.max_timestamp);
     }
     if (!head_parse(b->bytes.p, &b->head))
-        return refuse_batch(b, KF_ERR_UNKNOWN_SERVER_ERROR, "The batch could not be written anew");
+        return refuse_batch(b, KF_ERR_UNKNOWN_SERVER_ERROR, "The broker could not rewrite the batch");
     if (b->head.size > config->max_message_bytes)
         return refuse_batch(b, KF_ERR_MESSAGE_TOO_LARGE,
-                            "The batch is larger than max.message.bytes when it "
-                            "is compressed as compression.type says");
+                            "The batch is larger than max.message.bytes after recompression to the topic's "
+                            "compression.type");
     return b->head.size <= config->segment_bytes ||
            refuse_batch(b, KF_ERR_RECORD_LIST_TOO_LARGE, "The batch is larger than segment.bytes");
 }

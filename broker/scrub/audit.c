@@ -121,7 +121,7 @@ static bool take_aborted_entry(struct audit *a, int64_t offset, struct aborted_t
             return true;
         }
         if (!a->job->compacted && a->job->checks_aborted)
-            report(a, "the transaction index names a marker that does not exist", false);
+            report(a, "the transaction index refers to a transaction marker that does not exist", false);
     }
     return false;
 }
@@ -165,7 +165,7 @@ static void audit_marker(struct audit *a, const struct producer_marker *marker)
 
     (void)producer_state_last_stable(&a->producers, marker->offset + 1); /* frees ended transactions */
     if (a->job->checks_aborted && !is_valid && (is_stored || (has_data && !marker->commit)))
-        report(a, "the transaction index does not match the markers", false);
+        report(a, "the transaction index does not match the transaction markers", false);
     if (is_valid) {
         txn_entry_put(&a->aborted, &stored);
     } else if (has_data && !marker->commit) {
@@ -207,7 +207,7 @@ void audit_finish(struct audit *a)
     (void)take_aborted_entry(a, segment->next - 1, &unused);
     if (segment->indexes_pending) {
         if (a->max_timestamp != segment->max_timestamp)
-            report(a, "the time index lacks the largest timestamp", false);
+            report(a, "the time index is missing the segment's largest timestamp", false);
         return;
     }
     if (a->offsets_at * OFFSET_ENTRY != a->offsets.n || a->times_at * TIME_ENTRY != a->times.n)
@@ -215,7 +215,7 @@ void audit_finish(struct audit *a)
                (a->offsets_at + 1) * OFFSET_ENTRY <= a->offsets.n ||
                (a->times_at + 1) * TIME_ENTRY <= a->times.n);
     if (a->last_time_entry != a->max_timestamp)
-        report(a, "the time index lacks the largest timestamp", false);
+        report(a, "the time index is missing the segment's largest timestamp", false);
     if (a->job->checks_aborted && a->aborted_at * TXN_ENTRY != a->aborted_file.n)
         report(a, "the transaction index has entries beyond the last batch", false);
 }

@@ -77,9 +77,9 @@ static const char *check_time(struct iam_claim *c)
     double seconds;
 
     if (!read_time(c->date_time, &c->signed_ms) || memcmp(c->date_time.p, c->date.p, 8) != 0)
-        return "its date is none, or not that of its credential";
+        return "the signature date is invalid or does not match the date in the credential scope";
     if (!iam_number_read(c->expires, &seconds) || seconds < 1 || seconds > IAM_CLAIM_SECONDS_MAX)
-        return "it does not expire within 900 seconds";
+        return "the signature's expiry must be from 1 to 900 seconds";
     c->until_ms = c->signed_ms + (int64_t)(seconds * 1000);
     return NULL;
 }
@@ -93,13 +93,13 @@ static const char *check(struct iam_claim *c)
     c->date = cut(&left, '/');
     c->region = cut(&left, '/');
     if (!str_is(c->action, "kafka-cluster:Connect"))
-        return "its action is not kafka-cluster:Connect";
+        return "the signed action is not kafka-cluster:Connect";
     if (!str_is(c->algorithm, "AWS4-HMAC-SHA256") || !str_is(c->signed_headers, "host") ||
         !c->host.n || !c->signature.n)
-        return "it is not signed by AWS4-HMAC-SHA256 with its host";
+        return "the request must be signed with AWS4-HMAC-SHA256, with host as the only signed header";
     if (!c->access_key.n || c->date.n != 8 || !c->region.n ||
         !str_is(left, "kafka-cluster/aws4_request"))
-        return "its credential is not of service kafka-cluster";
+        return "the credential scope is malformed or is not for the kafka-cluster service";
     return check_time(c);
 }
 
@@ -109,18 +109,18 @@ static const char *take_members(const json_t *o, struct arena *a, struct iam_cla
     json_t *v, *all = (json_t *)(uintptr_t)o;
 
     if (!version || strcmp(version, "2020_10_22") != 0)
-        return "its version is not 2020_10_22";
+        return "the authentication payload's version is not 2020_10_22";
     json_object_foreach (all, name, v)
         if (!json_is_string(v) ||
             !set(ret, str_of(name),
                  arena_str(a, str_make(json_string_value(v), json_string_length(v)))))
-            return "a member is no text, or stands there twice";
+            return "a field of the authentication payload is duplicated or is not a string";
     return check(ret);
 }
 
 const char *iam_claim_read_json(struct str message, struct arena *a, struct iam_claim *ret)
 {
-    const char *fault = "it is no JSON";
+    const char *fault = "the authentication payload is not valid JSON";
     json_t *o = message.n <= IAM_CLAIM_BYTES_MAX
                     ? json_loadb(message.p ? message.p : "", message.n, JSON_REJECT_DUPLICATES, NULL)
                     : NULL;
@@ -152,18 +152,18 @@ const char *iam_claim_read_url(struct str token, struct arena *a, struct iam_cla
         token.n--;
     if (token.n > IAM_CLAIM_BYTES_MAX || !base64url_read(token, &b) || b.n < n ||
         memcmp(b.p, scheme, n) != 0)
-        return "it is no URL in base64";
+        return "the token is not a base64url-encoded URL";
     left = arena_str(a, str_make((const char *)b.p + n, b.n - n));
     ret->host = cut(&left, '/');
     if (!left.n || *left.p != '?')
-        return "its URL has no query, or a path";
+        return "the URL in the token must have a query string and no path";
     for (left = str_make(left.p + 1, left.n - 1); left.n;) {
         struct str v = cut(&left, '&'), name = cut(&v, '=');
         bool good;
 
         v = decoded(v, a, &good);
         if (!good || !set(ret, name, v))
-            return "a part of its query is broken, or stands there twice";
+            return "a query parameter in the token is malformed or duplicated";
     }
     return check(ret);
 }

@@ -75,7 +75,7 @@ static void look(struct iam_file *f)
         return;
     f->seen = now;
     if (read_book(f, &reason))
-        log_event(LOG_ERROR, "iam_file_refused", "reason=\"%s\" kept=\"the one before it\"",
+        log_event(LOG_ERROR, "iam_file_refused", "reason=\"%s\" kept=\"the previously loaded identities\"",
                   reason.text);
     else
         log_event(LOG_INFO, "iam_file_read", "path=%s", f->path);

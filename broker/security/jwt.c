@@ -191,8 +191,8 @@ err_t jwks_parse(struct str json, struct jwks **ret, struct why *reterr)
 
     if (!json_is_array(keys)) {
         json_decref(v);
-        return why(reterr, ERR_INVALID, "it is no JSON Web Key Set: %s",
-                   v ? "there is no list \"keys\"" : error.text);
+        return why(reterr, ERR_INVALID, "not a valid JSON Web Key Set: %s",
+                   v ? "the \"keys\" array is missing" : error.text);
     }
     k = mem_new(struct jwks);
     json_array_foreach(keys, i, one) add(k, one);
@@ -200,7 +200,7 @@ err_t jwks_parse(struct str json, struct jwks **ret, struct why *reterr)
     if (!k->n) {
         jwks_free(k);
         return why(reterr, ERR_INVALID,
-                   "the JSON Web Key Set has no key of RSA or EC that checks signatures");
+                   "the JSON Web Key Set has no RSA or EC key for verifying signatures");
     }
     *ret = k;
     return ERR_OK;

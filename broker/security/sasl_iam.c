@@ -28,12 +28,13 @@ static const char *check_when_and_where(const struct iam_claim *c, const struct 
                                         struct sasl_login *l)
 {
     if (!str_eq(c->region, iam_book_region(b)))
-        return arena_printf(l->arena, "it is signed for region %.*s, this is %.*s", STR_ARG(c->region),
-                            STR_ARG(iam_book_region(b)));
+        return arena_printf(l->arena,
+                            "the request is signed for region %.*s, but the cluster is in region %.*s",
+                            STR_ARG(c->region), STR_ARG(iam_book_region(b)));
     if (l->now_ms >= c->until_ms)
-        return arena_printf(l->arena, "signature expired: it was made at %.*s", STR_ARG(c->date_time));
+        return arena_printf(l->arena, "signature expired: it was created at %.*s", STR_ARG(c->date_time));
     if (c->signed_ms > l->now_ms + IAM_CLAIM_SKEW_MS)
-        return arena_printf(l->arena, "signature not yet current: it was made at %.*s",
+        return arena_printf(l->arena, "signature not yet current: it was created at %.*s",
                             STR_ARG(c->date_time));
     return NULL;
 }
@@ -47,7 +48,8 @@ static const char *open_session(const struct iam_claim *c, const struct iam_book
     bool found;
 
     if (e)
-        return e == ERR_STALE ? "the session has ended" : "the session token is none of ours";
+        return e == ERR_STALE ? "the session token has expired"
+                              : "the session token was not issued by this klamm installation";
     found = str_eq(t.id, c->access_key) && iam_signing_find(t.signing, c->date, key);
     if (found) {
         l->name = iam_principal_of(&t, l->arena);
@@ -55,7 +57,7 @@ static const char *open_session(const struct iam_claim *c, const struct iam_book
         l->expires_ms = t.expires_ms;
     }
     iam_token_done(&t);
-    return found ? NULL : "the session token is of another access key, or another day";
+    return found ? NULL : "the session token is not valid for this access key or signature date";
 }
 
 /* An unknown key costs what a known one does. */
@@ -68,8 +70,8 @@ static const char *look_up(const struct iam_claim *c, const struct iam_book *b, 
     if (c->token.n)
         return open_session(c, b, l, key);
     if (!iam_book_signing(b, c->access_key, c->date, &principal, key))
-        return principal.p ? "the book of identities has no signing key for the day"
-                           : "the access key is not known";
+        return principal.p ? "the broker has no signing key for this access key on the signature date"
+                           : "unknown access key";
     l->name = arena_str(l->arena, principal);
     return NULL;
 }
@@ -90,12 +92,12 @@ static const char *check(struct iam_guard *g, const struct iam_claim *c, struct 
     if (unknown)
         return unknown;
     if (!is_signed)
-        return "the signature does not match: another secret access key made it";
+        return "the signature does not match; check the secret access key";
     l->type = IAM_PRINCIPAL_TYPE;
     who.principal_name = l->name;
     return iam_guard_connects(g, &who)
                ? NULL
-               : arena_printf(l->arena, "no policy allows %.*s kafka-cluster:Connect",
+               : arena_printf(l->arena, "no policy allows %.*s to perform kafka-cluster:Connect",
                               STR_ARG(iam_principal_arn(l->name)));
 }
 
@@ -119,7 +121,7 @@ enum sasl_verdict sasl_iam_token(void *ctx, struct sasl_login *l, struct slice t
 enum sasl_verdict sasl_iam_oauth_token(void *ctx, struct sasl_login *l, struct slice token)
 {
     struct str authzid, text = sasl_oauth_bearer(str_make((const char *)token.p, token.n), &authzid);
-    const char *fault = "it is no message of OAUTHBEARER";
+    const char *fault = "the client sent a malformed OAUTHBEARER message";
     struct iam_claim c;
 
     if (text.p)

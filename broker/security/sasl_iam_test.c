@@ -241,7 +241,7 @@ static void all_others_are_denied_access(void **state)
     refused(&w, s, "does not match");
     s = alice(&w);
     s.id = "AKIA2";
-    refused(&w, s, "not known");
+    refused(&w, s, "unknown access key");
     s = alice(&w);
     s.at_ms -= 901000;
     refused(&w, s, "expired");
@@ -256,7 +256,7 @@ static void all_others_are_denied_access(void **state)
     refused(&w, s, "action");
     stop(&w);
     start(&w, "{'Effect':'Allow','Action':'kafka-cluster:ReadData','Resource':'*'}");
-    refused(&w, alice(&w), "no policy allows " ALICE " kafka-cluster:Connect");
+    refused(&w, alice(&w), "no policy allows " ALICE " to perform kafka-cluster:Connect");
     stop(&w);
 }
 
@@ -491,16 +491,16 @@ static void a_token_of_other_keys_is_refused(void **state)
     seal_session(&w, NULL, &token);
     s = (struct signer){ "ASIA2", "temporary", "eu-west-1", "kafka-cluster:Connect", w.now_ms,
                          str_make((char *)token.p, token.n) };
-    refused(&w, s, "another access key");
+    refused(&w, s, "not valid for this access key");
     s.id = "ASIA1";
     s.secret = "guessed";
     refused(&w, s, "does not match");
     s.secret = "temporary";
     w.now_ms += HOUR_MS;
     s.at_ms = w.now_ms;
-    refused(&w, s, "the session has ended");
+    refused(&w, s, "the session token has expired");
     token.p[9] ^= 1;
-    refused(&w, s, "none of ours");
+    refused(&w, s, "not issued by this klamm installation");
     stop(&w);
 }
 

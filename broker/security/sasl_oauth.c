@@ -26,18 +26,18 @@ static const char *check_times(const struct sasl_oauth *o, const json_t *claims,
     bool has_issued = json_object_get(claims, "iat"), has_begin = json_object_get(claims, "nbf");
 
     if (!read_time(claims, "exp", ret_expires_ms))
-        return "it has no time of its end (exp)";
+        return "the token has no valid expiration time (exp)";
     if (*ret_expires_ms <= now_ms - o->skew_ms)
-        return "it has expired";
+        return "the token has expired";
     if ((has_issued || o->is_signed) && !read_time(claims, "iat", &issued))
-        return "it does not say when it was issued (iat)";
+        return "the token has no valid issue time (iat)";
     if (has_issued && !o->is_signed && issued > now_ms + o->skew_ms)
-        return "it was issued in the future";
+        return "the token's issue time (iat) is in the future";
     if (has_issued && issued >= *ret_expires_ms)
-        return "it ended before it was issued";
+        return "the token's expiration time (exp) is not after its issue time (iat)";
     if (o->is_signed && has_begin &&
         (!read_time(claims, "nbf", &begins) || begins > now_ms + o->skew_ms))
-        return "it is not valid yet (nbf)";
+        return "the token is not valid yet (nbf)";
     return NULL;
 }
 
@@ -117,16 +117,16 @@ static const char *check_origin(const struct sasl_oauth *o, const struct jwt *t)
     if (!o->is_signed)
         return algorithm && strcmp(algorithm, "none") == 0 && !t->signature.n
                    ? NULL
-                   : "it is signed, and there are no keys: sasl.oauthbearer.jwks.endpoint.url is "
-                     "not set";
+                   : "the token is signed, but the broker has no keys to verify it: "
+                     "sasl.oauthbearer.jwks.endpoint.url is not set";
     if (!o->keys || !jwt_is_signed(t, o->keys)) {
         if (o->missed)
             o->missed(o->missed_ctx);
-        return "none of the keys signed it";
+        return "the token's signature does not match any key in the JSON Web Key Set";
     }
     if (o->issuer && (!issuer || strcmp(issuer, o->issuer) != 0))
-        return "another issuer gave it";
-    return is_for_us(o, t->claims) ? NULL : "it is for another audience";
+        return "the token's issuer (iss) is not the expected issuer";
+    return is_for_us(o, t->claims) ? NULL : "the token's audience (aud) is not an expected audience";
 }
 
 const char *sasl_oauth_check(const struct sasl_oauth *o, struct str token, int64_t now_ms,
@@ -136,15 +136,15 @@ const char *sasl_oauth_check(const struct sasl_oauth *o, struct str token, int64
     const char *fault, *name;
 
     if (jwt_read(token, &t))
-        return "it is no JSON Web Token";
+        return "the token is not a valid JSON Web Token";
     name = json_string_value(json_object_get(t.claims, o->name_claim));
     fault = check_origin(o, &t);
     if (!fault)
         fault = check_times(o, t.claims, now_ms, ret_expires_ms);
     if (!fault && (!name || !utf8_trim(str_of(name)).n))
-        fault = "it does not say whose it is";
+        fault = "the token's subject claim is missing or empty";
     if (!fault && !has_scope(o, t.claims))
-        fault = "its scope is too small";
+        fault = "the token does not have the required scope";
     if (!fault)
         *ret_name = arena_str(a, str_of(name));
     jwt_done(&t);

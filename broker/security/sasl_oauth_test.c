@@ -57,14 +57,14 @@ static void a_bad_token_is_refused_once_the_client_has_read_why(void **state)
     static const struct {
         const char *claims, *detail;
     } cases[] = {
-        { "{\"exp\":1010,\"scope\":\"KAFKA\"}", "whose" },
-        { "{\"sub\":\" \",\"exp\":1010,\"scope\":\"KAFKA\"}", "whose" },
+        { "{\"exp\":1010,\"scope\":\"KAFKA\"}", "subject claim" },
+        { "{\"sub\":\" \",\"exp\":1010,\"scope\":\"KAFKA\"}", "subject claim" },
         { "{\"sub\":\"alice\",\"scope\":\"KAFKA\"}", "exp" },
         { "{\"sub\":\"alice\",\"exp\":1e300,\"scope\":\"KAFKA\"}", "exp" },
         { "{\"sub\":\"alice\",\"exp\":995,\"scope\":\"KAFKA\"}", "expired" },
         { "{\"sub\":\"alice\",\"exp\":1010,\"iat\":1006,\"scope\":\"KAFKA\"}", "future" },
         { "{\"sub\":\"alice\",\"exp\":1010,\"scope\":\"KAFKAS\"}", "scope" },
-        { "[]", "no JSON Web Token" },
+        { "[]", "not a valid JSON Web Token" },
     };
     OWNED_ARENA a = { 0 };
     OWNED_BUF b = { 0 };

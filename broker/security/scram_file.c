@@ -49,7 +49,7 @@ static err_t read_users(const char *path, json_t **ret, struct why *reterr)
     if (json_is_object(*ret))
         return ERR_OK;
     json_decref(*ret);
-    return why(reterr, ERR_MALFORMED, "%s: has no object 'users'", path);
+    return why(reterr, ERR_MALFORMED, "%s: the 'users' object is missing", path);
 }
 
 static void look(struct scram_file *f)
@@ -60,7 +60,7 @@ static void look(struct scram_file *f)
     if (!fs_changed(f->path, &f->seen))
         return;
     if (read_users(f->path, &users, &reason)) {
-        log_event(LOG_ERROR, "scram_file_refused", "reason=\"%s\" kept=\"the users before it\"",
+        log_event(LOG_ERROR, "scram_file_refused", "reason=\"%s\" kept=\"the previously loaded users\"",
                   reason.text);
         return;
     }

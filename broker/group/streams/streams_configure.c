@@ -213,10 +213,12 @@ static void decide_repartitions(struct plan *p)
             progress |= decide_sinks(p, &p->t->subtopologies[i], &left);
     }
     if (left)
-        refuse_topology(p, "Repartition topics wait for each other's number of partitions.");
+        refuse_topology(p,
+                        "Cannot determine the partition counts of repartition topics that depend on each "
+                        "other in a cycle.");
     for (int32_t i = 0; i < p->n; i++)
         if (p->v[i].repartition && p->v[i].partitions == UNDECIDED)
-            refuse_topology(p, arena_printf(p->a, "No subtopology writes repartition topic %.*s.",
+            refuse_topology(p, arena_printf(p->a, "No subtopology writes to repartition topic %.*s.",
                                             STR_ARG(p->v[i].info->name)));
 }
 
@@ -257,7 +259,7 @@ static const char *counts_text(const struct plan *p, const struct member_topic *
         if ((v[i].repartition != NULL) == repartitions)
             text = arena_printf(p->a, "%s%s%.*s=%d", text, named++ ? ", " : "", STR_ARG(v[i].name),
                                 v[i].partitions);
-    return arena_printf(p->a, "Topics that are read together differ in partitions: %s", text);
+    return arena_printf(p->a, "Co-partitioned topics have different partition counts: %s", text);
 }
 
 /* The sources' number; they must agree. */
@@ -323,8 +325,8 @@ static void decide_together(struct plan *p, const streams_subtopology *s,
             wrong(p, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
                   arena_printf(
                       p->a,
-                      "Repartition topic %.*s is to have %d partitions, and is read together "
-                      "with a topic that has %d",
+                      "Repartition topic %.*s is configured with %d partitions, "
+                      "but is co-partitioned with a topic that has %d",
                       STR_ARG(v[i].name), v[i].partitions, all));
         v[i].repartition->partitions = all;
     }
@@ -368,7 +370,7 @@ static void decide_tasks(struct plan *p)
         int32_t n = tasks_of(p, s);
 
         if (n == UNDECIDED)
-            refuse_topology(p, arena_printf(p->a, "Subtopology %.*s reads no topic.",
+            refuse_topology(p, arena_printf(p->a, "Subtopology %.*s has no source topics.",
                                             STR_ARG(s->subtopology_id)));
         all += n;
         r->v[r->n++] = (struct streams_configured_subtopology){ s, n };
@@ -381,7 +383,7 @@ static void decide_tasks(struct plan *p)
     }
     if (all > TASKS_MAX)
         refuse_topology(
-            p, arena_printf(p->a, "The application has %lld tasks; %d is the most there can be.",
+            p, arena_printf(p->a, "The application has %lld tasks, but the limit is %d.",
                             (long long)all, TASKS_MAX));
 }
 
@@ -419,7 +421,7 @@ static void compare_topics(struct plan *p)
             put_missing(p, &p->v[i]);
         else if (t->partitions_n != p->v[i].partitions)
             wrong(p, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
-                  arena_printf(p->a, "Topic %s has %d partitions, and should have %d", t->name,
+                  arena_printf(p->a, "Topic %s has %d partitions, but the topology requires %d", t->name,
                                t->partitions_n, p->v[i].partitions));
     }
 }

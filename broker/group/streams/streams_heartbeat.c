@@ -23,24 +23,24 @@ static const struct refusal fine = { KF_ERR_NONE, NULL };
 static const char *for_later(beat_in *q)
 {
     if (q->instance_id.p)
-        return "Streams groups have no static members yet.";
+        return "Static membership is not supported for streams groups.";
     if (q->task_offsets_n >= 0 || q->task_end_offsets_n >= 0)
-        return "Offsets of tasks are not understood yet.";
+        return "TaskOffsets and TaskEndOffsets are not supported.";
     if (q->warmup_tasks_n > 0)
-        return "Warm-up tasks are not understood yet.";
+        return "Warm-up tasks are not supported.";
     for (int32_t i = 0; q->topology && i < q->topology->subtopologies_n; i++)
         if (q->topology->subtopologies[i].source_topic_regex_n)
-            return "Source topics cannot be given as regular expressions yet.";
+            return "Regular expressions for source topics are not supported.";
     return NULL;
 }
 
 static const char *joins_wrong(beat_in *q)
 {
     if (q->rebalance_timeout_ms == NOT_GIVEN)
-        return "Who joins must give RebalanceTimeoutMs.";
+        return "RebalanceTimeoutMs must be provided when joining the group.";
     if (q->active_tasks_n > 0 || q->standby_tasks_n > 0)
-        return "Who joins has no tasks.";
-    return q->topology ? NULL : "Who joins must give Topology.";
+        return "ActiveTasks and StandbyTasks must be empty when joining the group.";
+    return q->topology ? NULL : "Topology must be provided when joining the group.";
 }
 
 static const char *fault(beat_in *q)
@@ -49,18 +49,18 @@ static const char *fault(beat_in *q)
     bool all = q->active_tasks_n >= 0 && q->standby_tasks_n >= 0 && q->warmup_tasks_n >= 0;
 
     if (!q->member_id.n)
-        return "MemberId is empty.";
+        return "MemberId must not be empty.";
     if (!q->group_id.n)
-        return "GroupId is empty.";
+        return "GroupId must not be empty.";
     if (q->rack_id.p && !q->rack_id.n)
-        return "RackId is empty.";
+        return "RackId must not be empty.";
     if (q->member_epoch < EPOCH_LEAVE)
-        return "MemberEpoch is below -1, which only static members may have.";
+        return "MemberEpoch must be -1 or greater for a member that is not static.";
     if (q->member_epoch == EPOCH_JOIN && joins_wrong(q))
         return joins_wrong(q);
     if (some && !all)
-        return "Tasks are given of all kinds or of none.";
-    return q->member_epoch != EPOCH_JOIN && q->topology ? "Topology is given by who joins alone."
+        return "ActiveTasks, StandbyTasks and WarmupTasks must be either all null or all non-null.";
+    return q->member_epoch != EPOCH_JOIN && q->topology ? "Topology can be provided only when joining."
                                                         : NULL;
 }
 
@@ -91,7 +91,8 @@ static struct refusal check_epoch(const struct streams_beat *b, int32_t epoch)
     if (epoch == EPOCH_JOIN || epoch == b->m->now.epoch || missed_one(b, epoch))
         return fine;
     return REFUSE(b->call, KF_ERR_FENCED_MEMBER_EPOCH,
-                  "Member %.*s is in epoch %d, not %d: it must give up its tasks and join again.",
+                  "Member %.*s has epoch %d, but sent epoch %d. "
+                  "The member must abandon all its tasks and rejoin.",
                   STR_ARG(b->member_id), b->m->now.epoch, epoch);
 }
 
@@ -124,7 +125,7 @@ static struct refusal find_member(struct streams_beat *b, beat_in *q)
         return b->k->members_n < most
                    ? fine
                    : REFUSE(b->call, KF_ERR_GROUP_MAX_SIZE_REACHED,
-                            "The group has %d members, and may not have more.", b->k->members_n);
+                            "The streams group is full: it already has %d members.", b->k->members_n);
     if (!b->m)
         return REFUSE(b->call, KF_ERR_UNKNOWN_MEMBER_ID, "Group %.*s has no member %.*s.",
                       STR_ARG(b->group_id), STR_ARG(b->member_id));
@@ -231,17 +232,19 @@ static struct refusal take_topology(struct streams_beat *b, beat_in *q)
     }
     b->topology = b->k->topology ? b->k->topology : said;
     if (!b->topology) /* its record is damaged: who joins again brings it */
-        return refusal(KF_ERR_FENCED_MEMBER_EPOCH, "The group's topology is lost: join again.");
+        return refusal(KF_ERR_FENCED_MEMBER_EPOCH,
+                       "The coordinator has no topology for this group. The member must rejoin.");
     if (!b->k->topology)
         streams_put_topology(b->s->out, b->group_id, streams_topology_of(q));
     else if (said && said->epoch >= b->topology->epoch && !streams_topology_same(said, b->topology))
         return refusal(KF_ERR_INVALID_REQUEST,
-                       "The group has another topology; it can only be changed by deleting the "
-                       "group.");
+                       "The member's topology differs from the group's topology. To change the topology, "
+                       "delete the group.");
     if (b->info.topology_epoch < b->topology->epoch)
         streams_say(b, STREAMS_STALE_TOPOLOGY,
                     arena_printf(b->call->arena,
-                                 "The group's topology is of epoch %d, the member's of %d.",
+                                 "The group has topology epoch %d, "
+                                 "but the member has the older topology epoch %d.",
                                  b->topology->epoch, b->info.topology_epoch));
     return fine;
 }
@@ -290,7 +293,7 @@ static struct refusal check_tasks(const struct streams_beat *b, const struct tas
             streams_configured_find(b->configured, t->v[i].subtopology);
 
         if (!s || t->v[i].partition < 0 || t->v[i].partition >= s->tasks_n)
-            return REFUSE(b->call, KF_ERR_INVALID_REQUEST, "The application has no task %.*s_%d.",
+            return REFUSE(b->call, KF_ERR_INVALID_REQUEST, "Task %.*s_%d does not exist in the topology.",
                           STR_ARG(t->v[i].subtopology), t->v[i].partition);
     }
     return fine;
@@ -362,7 +365,7 @@ static void put_statuses(struct streams_beat *b, beat_in *q, beat_out *r)
                     arena_text(b->call->arena, str_of(b->configured->detail)));
     if (b->k->shutdown_by.p || q->shutdown_application)
         streams_say(b, STREAMS_SHUTDOWN_APPLICATION,
-                    arena_printf(b->call->arena, "Member %.*s wants the whole application to end.",
+                    arena_printf(b->call->arena, "Member %.*s requested a shutdown of the whole application.",
                                  STR_ARG(by)));
     r->status_n = b->statuses_n;
     r->status = arena_array(b->call->arena, (size_t)b->statuses_n, sizeof(*r->status));

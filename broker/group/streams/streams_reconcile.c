@@ -108,8 +108,8 @@ struct refusal streams_beat_reconcile(struct streams_beat *b)
     case STREAMS_UNKNOWN:
         if (!b->owned || task_sets_size(b->owned))
             return refusal(KF_ERR_FENCED_MEMBER_EPOCH,
-                           "The member was told of its tasks by a later version: it must give them "
-                           "up and join again.");
+                           "The member's state was written by a newer broker version. "
+                           "The member must abandon all its tasks and rejoin.");
         advance(b, b->assignment_epoch);
         break;
     }

@@ -159,12 +159,14 @@ void streams_beat_assign(struct streams_beat *b)
     int32_t interval = streams_assignment_ms(b->s->groups, b->s->c, b->group_id);
 
     if (b->k->delay.slot || (!b->k->members_n && streams_delay_ms(b->s, b->group_id))) {
-        streams_say(b, STREAMS_ASSIGNMENT_DELAYED, "The group waits for more members.");
+        streams_say(b, STREAMS_ASSIGNMENT_DELAYED,
+                    "Task assignment is delayed while the group waits for more members to join.");
         b->assignment_epoch = b->k->assignment_epoch;
     } else if (b->k->assignment_epoch >= b->epoch) {
         keep_target(b);
     } else if (!budget_left(&b->k->budget, b->s->c->now_ms, interval)) {
-        streams_say(b, STREAMS_ASSIGNMENT_DELAYED, "The group was assigned a moment ago.");
+        streams_say(b, STREAMS_ASSIGNMENT_DELAYED,
+                    "Task assignment is delayed because the previous assignment was computed too recently.");
         keep_target(b);
     } else {
         assign(b);

@@ -122,7 +122,8 @@ struct str *streams_topics(struct arena *a, const streams_topology *t, int32_t *
 
 static const char *name_fault(struct str topic)
 {
-    return topic_is_internal(topic) ? "brokers keep their own state in it" : topic_name_fault(topic);
+    return topic_is_internal(topic) ? "a topology cannot use Kafka's internal topics"
+                                    : topic_name_fault(topic);
 }
 
 static const char *find_size_fault(const streams_topology *t)
@@ -137,7 +138,7 @@ static const char *find_size_fault(const streams_topology *t)
             return "A subtopology id is longer than 255 bytes.";
         topics += (int64_t)s->source_topics_n + s->repartition_source_topics_n + s->state_changelog_topics_n;
     }
-    return topics > TOPICS_MAX ? "The topology names more than 20000 topics." : NULL;
+    return topics > TOPICS_MAX ? "The topology refers to more than 20000 topics." : NULL;
 }
 
 const char *streams_names_fault(struct arena *a, const streams_topology *t)
@@ -177,12 +178,16 @@ static struct refusal check_subtopology(struct arena *a, const streams_subtopolo
     for (int32_t i = 0; i < s->state_changelog_topics_n; i++)
         if (s->state_changelog_topics[i].partitions)
             return invalid_topology(
-                arena_printf(a, "Changelog %.*s has a partition per task, and cannot be given %d.",
+                arena_printf(a,
+                             "Changelog topic %.*s has one partition per task, "
+                             "so its partition count cannot be set to %d.",
                              STR_ARG(s->state_changelog_topics[i].name),
                              s->state_changelog_topics[i].partitions));
     for (int32_t i = 0; i < s->repartition_source_topics_n; i++)
         if (s->repartition_source_topics[i].partitions < 0)
-            return invalid_topology(arena_printf(a, "Repartition topic %.*s has %d partitions.",
+            return invalid_topology(arena_printf(a,
+                                                 "Repartition topic %.*s has an invalid partition "
+                                                 "count of %d.",
                                                  STR_ARG(s->repartition_source_topics[i].name),
                                                  s->repartition_source_topics[i].partitions));
     for (int32_t i = 0; i < s->copartition_groups_n; i++)
@@ -192,7 +197,8 @@ static struct refusal check_subtopology(struct arena *a, const streams_subtopolo
                         s->copartition_groups[i].repartition_source_topics_n,
                         s->repartition_source_topics_n))
             return invalid_topology(arena_printf(
-                a, "A copartition group of subtopology %.*s names a topic that it does not have.",
+                a, "A copartition group of subtopology %.*s refers to a topic that is not in that "
+                   "subtopology.",
                 STR_ARG(s->subtopology_id)));
     return refusal(KF_ERR_NONE, NULL);
 }
@@ -202,12 +208,12 @@ struct refusal streams_topology_check(struct arena *a, const streams_topology *t
     struct refusal r = refusal(KF_ERR_NONE, NULL);
 
     if (t->epoch < 0)
-        return invalid_topology("The topology's epoch is negative.");
+        return invalid_topology("The topology epoch must not be negative.");
     for (int32_t i = 0; !r.error && i < t->subtopologies_n; i++)
         r = check_subtopology(a, &t->subtopologies[i]);
     for (int32_t i = 1; !r.error && i < t->subtopologies_n; i++)
         if (!by_subtopology_id(&t->subtopologies[i - 1], &t->subtopologies[i]))
-            r = invalid_topology(arena_printf(a, "Subtopology %.*s is there twice.",
+            r = invalid_topology(arena_printf(a, "Subtopology %.*s is defined more than once.",
                                               STR_ARG(t->subtopologies[i].subtopology_id)));
     return r;
 }
