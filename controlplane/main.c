@@ -92,8 +92,9 @@ static void handle_api_or_metrics(struct http_request *r)
 {
     const struct api *api = r->ctx;
 
-    if (!console_handle(r, api->config->region) && !room_refuses(api->store, r))
-        metrics_handle(r);
+    if (!console_handle(r, api->config->region) && !room_refuses(api->store, r) &&
+        !metrics_handle(api->store, r))
+        api_handle(r);
 }
 
 static err_t listen_at(struct klammd *k, const struct address *a, SSL_CTX *tls, bool agents,

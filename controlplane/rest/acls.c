@@ -2,7 +2,7 @@
 #include "api/kafka/acl_names.h"
 #include "common/net.h"
 #include "controlplane/rest/admin.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 enum { ACLS_MAX = 100 };
 

@@ -289,3 +289,24 @@ bool allow(struct call *c, const struct deed *d)
     json_decref(given);
     return decision.verdict == IAM_ALLOW;
 }
+
+struct deed allow_operation(struct call *c, const char *service, const char *operation)
+{
+    return (struct deed){ .action = arena_printf(c->arena, "%s:%s", service, operation), .resource = "*" };
+}
+
+const char *allow_arn(struct call *c, const char *service, const char *resource)
+{
+    return arena_printf(c->arena, "arn:aws:%s:%s:%s:%s", service, c->config->region,
+                        c->config->account_id, resource);
+}
+
+const char *allow_member(const struct call *c, const char *name)
+{
+    return json_string_value(json_object_get(c->body, name));
+}
+
+bool allow_has_prefix(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}

@@ -31,10 +31,14 @@ struct deed {
 /* False: refused, in AWS's words. */
 bool allow(struct call *c, const struct deed *d);
 
-/* allow_kafka.c: a call of MSK's API, whose route is known. */
-bool allow_kafka(struct call *c);
-/* allow_others.c: those of the other services, but IAM's and STS's own. `operation` is its name. */
-bool allow_target(struct call *c, const char *operation);
-bool allow_ec2(struct call *c, const char *operation);
+/* Helpers for the services, which each derive their actions and resources from the request. */
+
+/* Returns the action "service:operation" on the resource "*". */
+struct deed allow_operation(struct call *c, const char *service, const char *operation);
+/* Returns "arn:aws:service:region:account:resource", in the arena. */
+const char *allow_arn(struct call *c, const char *service, const char *resource);
+/* Returns a string member of the request body, or NULL. Never refuses the call. */
+const char *allow_member(const struct call *c, const char *name);
+bool allow_has_prefix(const char *text, const char *prefix);
 
 #endif

@@ -1,6 +1,7 @@
 /* Actions and resources of MSK's API, by the names and paths of its operations. */
+#include "controlplane/rest/allow_kafka.h"
+
 #include "controlplane/rest/allow.h"
-#include "controlplane/rest/routes.h"
 #include "controlplane/rest/vpc_connections.h"
 
 static bool is(const struct call *c, const char *operation)

@@ -13,6 +13,7 @@
 #include "controlplane/rest/errors.h"
 #include "controlplane/rest/query.h"
 #include "controlplane/rest/scram.h"
+#include "controlplane/rest/services.h"
 #include "controlplane/rest/target.h"
 
 static bool is_target(enum call_service service)

@@ -7,7 +7,6 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/rest/caller.h"
-#include "controlplane/rest/routes.h"
 #include "controlplane/store/event.h"
 
 enum { REFUSED_AGAIN_MS = 60000 };

@@ -8,6 +8,7 @@
 #include "api/rest/sigv4.h"
 #include "common/crc32c.h"
 #include "common/log.h"
+#include "controlplane/fleet/act.h"
 
 enum { PAGE_MAX = 100 };
 
@@ -185,4 +186,16 @@ json_t *json_time(int64_t ms)
     n = strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &tm);
     snprintf(text + n, sizeof(text) - n, ".%03dZ", (int)(ms % 1000));
     return json_string(text);
+}
+
+char *rest_new_uuid(struct arena *a)
+{
+    OWNED_MEM char *uuid = act_new_uuid();
+
+    return arena_printf(a, "%s", uuid);
+}
+
+const char *rest_cluster_key(struct call *c, const struct cluster *cluster)
+{
+    return arena_printf(c->arena, "%016llx %s", (unsigned long long)cluster->created_ms, cluster->arn);
 }

@@ -79,6 +79,13 @@ struct call {
 /* Sets c->answer or refuses. A store that fails to commit is ERR_IO: klammd stops. */
 typedef void (*rest_fn)(struct call *c);
 
+struct route {
+    const char *name;    /* "CreateCluster" */
+    const char *method;
+    const char *pattern; /* "/v1/clusters/{}" */
+    rest_fn handle;      /* NULL: not available yet */
+};
+
 /* Refuses: status, error shape, the member or parameter that is wrong ("" for none), the sentence. What is
  * refused further for the same error is said as well, so that all that is wrong comes at once; of another
  * error the first one counts. */
@@ -121,6 +128,11 @@ const char *page_key_newest(struct call *c, unsigned left);
 /* What page tokens are made of: the key of the last item. False: not one that this service gave. */
 bool page_token_parse(struct call *c, struct str token, struct str *ret_key);
 json_t *page_token_print(const char *key);
+
+/* Of a cluster in lists of them (struct page). */
+const char *rest_cluster_key(struct call *c, const struct cluster *cluster);
+/* A random UUID with MSK's "-1" behind it, in the arena. */
+char *rest_new_uuid(struct arena *a);
 
 /* ISO 8601 with milliseconds, as MSK prints times. */
 json_t *json_time(int64_t ms);

@@ -1,6 +1,6 @@
 /* klamm's own call that ends an operation under way (docs/guides/operations.md). MSK has none for it. */
 #include "common/log.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 #include "controlplane/rest/shape.h"
 
 /* Beyond this point what was done cannot be taken back; NULL: it can. */

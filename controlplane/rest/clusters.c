@@ -10,7 +10,7 @@
 #include "controlplane/rest/configurations.h"
 #include "controlplane/rest/ec2.h"
 #include "controlplane/rest/kms.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/scaling.h"
 #include "controlplane/rest/serverless.h"
 #include "controlplane/rest/shape.h"
@@ -30,18 +30,6 @@ static bool has_security_group(void *ctx, const char *id)
     return ec2_group(ctx, id) != NULL;
 }
 
-char *rest_new_uuid(struct arena *a)
-{
-    OWNED_MEM char *uuid = act_new_uuid();
-
-    return arena_printf(a, "%s", uuid);
-}
-
-struct operation *rest_new_operation(struct call *c, const struct cluster *cluster, const char *type)
-{
-    return act_new_operation(&(struct act){ c->store, c->config, c->now_ms }, cluster, type);
-}
-
 /* Later than all others: lists are in this order, and pages of them go by it. */
 static int64_t created_ms(struct call *c)
 {
@@ -53,11 +41,6 @@ static int64_t created_ms(struct call *c)
         last = cluster->created_ms > last ? cluster->created_ms : last;
     }
     return c->now_ms > last ? c->now_ms : last + 1;
-}
-
-const char *rest_cluster_key(struct call *c, const struct cluster *cluster)
-{
-    return arena_printf(c->arena, "%016llx %s", (unsigned long long)cluster->created_ms, cluster->arn);
 }
 
 static struct cluster *store_new_cluster(struct call *c, const char *name, json_t *spec,

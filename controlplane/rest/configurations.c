@@ -3,7 +3,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/rest/configurations.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/update.h"
 
 static json_t *shape_revision(const struct configuration_revision *r)

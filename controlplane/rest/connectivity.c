@@ -10,7 +10,7 @@
 #include "api/rest/validate.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/wanted.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/shape.h"
 #include "controlplane/rest/update.h"
 

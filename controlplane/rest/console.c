@@ -3,7 +3,7 @@
 #include "controlplane/console/links.h"
 
 #include "common/clock.h"
-#include "controlplane/rest/allow.h"
+#include "controlplane/rest/allow_kafka.h"
 #include "controlplane/rest/routes.h"
 #include "controlplane/rest/sts_session.h"
 

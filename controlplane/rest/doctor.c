@@ -8,7 +8,7 @@
 #include "api/doctor/finding.h"
 #include "api/doctor/program.h"
 #include "common/clock.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 static unsigned count(const struct list *all)
 {

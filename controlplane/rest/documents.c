@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/rng.h"
 #include "common/uuid.h"
 
 const json_t *document_find(struct call *c, const char *arn)
@@ -120,4 +121,26 @@ bool document_page(struct call *c, const char *most, int limit, const char *toke
     if (text && !page_token_parse(c, str_of(text), &ret->after))
         target_refuse(c, wrong, "%s: the token is not one that this service gave.", token);
     return !call_refused(c);
+}
+
+const char *entity_id(struct call *c, const char *prefix, unsigned digits)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+    uint8_t random[32];
+
+    rng_system(random, sizeof(random));
+    for (unsigned i = 0; i < sizeof(random); i++)
+        random[i] = (uint8_t)letters[random[i] % 32];
+    return arena_printf(c->arena, "%s%.*s", prefix, (int)digits, (const char *)random);
+}
+
+json_t *entity_time(json_int_t ms)
+{
+    time_t seconds = ms / 1000;
+    char text[40];
+    struct tm tm;
+
+    gmtime_r(&seconds, &tm);
+    (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    return json_string(text);
 }

@@ -13,6 +13,10 @@ const char **document_list(struct call *c, const char *prefix, size_t *ret_n);
 json_t *document_with(const json_t *document, json_t *members);
 /* A random UUID with dashes, in the arena. */
 const char *document_uuid(struct call *c);
+/* An IAM ID: `prefix` followed by `digits` random characters from [A-Z2-7], in the arena. */
+const char *entity_id(struct call *c, const char *prefix, unsigned digits);
+/* A time as IAM and STS print it: ISO 8601, in whole seconds. */
+json_t *entity_time(json_int_t ms);
 /* Takes the document over. In a transaction of its own. */
 void document_put(struct call *c, const char *arn, json_t *document);
 void document_remove(struct call *c, const char *arn);

@@ -12,6 +12,7 @@
 #include "controlplane/rest/dry_examples.h"
 #include "controlplane/rest/routes.h"
 #include "controlplane/rest/scaling.h"
+#include "controlplane/rest/services.h"
 
 static const int64_t gib = 1 << 30;
 

@@ -2,7 +2,6 @@
 #include "controlplane/rest/ec2.h"
 
 #include "api/rest/form.h"
-#include "controlplane/rest/update.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -19,7 +19,9 @@
 #ifndef KLAMM_CONTROLPLANE_REST_EC2_H
 #define KLAMM_CONTROLPLANE_REST_EC2_H
 
-#include "controlplane/rest/query.h"
+#include "controlplane/rest/call.h"
+
+enum { QUERY_VALUES_MAX = 200, QUERY_FILTERS_MAX = 20 };
 
 /* One thing in an answer: its elements, each with the filter that looks at it (NULL: none does). An
  * element "" is not told, only looked at. */
@@ -81,5 +83,32 @@ json_t *ec2_rule_new(bool egress, const char *protocol, int from, int to, const 
 void ec2_put_permissions(struct call *c, const json_t *group, bool egress, struct buf *b);
 /* Keeps it, in a transaction of its own. */
 void ec2_keep(struct call *c, const char *id, json_t *document);
+
+/* Checks the caller's permissions for `action` and runs it. Fills c->xml or refuses. */
+void ec2_dispatch(struct call *c, struct str action);
+/* Checks the caller's permissions for an action (allow.h). Returns false if the call was refused. */
+bool allow_ec2(struct call *c, const char *operation);
+
+/* The actions of ec2*.c; each fills c->xml or refuses. */
+void ec2_describe_subnets(struct call *c);
+void ec2_describe_vpcs(struct call *c);
+void ec2_describe_zones(struct call *c);
+void ec2_describe_vpc_attribute(struct call *c);
+void ec2_describe_network_interfaces(struct call *c);
+void ec2_describe_route_tables(struct call *c);
+void ec2_describe_security_groups(struct call *c);
+void ec2_describe_security_group_rules(struct call *c);
+void ec2_describe_tags(struct call *c);
+void ec2_describe_ingress_anew(struct call *c);
+void ec2_describe_egress_anew(struct call *c);
+void ec2_create_security_group(struct call *c);
+void ec2_delete_security_group(struct call *c);
+void ec2_authorize_ingress(struct call *c);
+void ec2_authorize_egress(struct call *c);
+void ec2_revoke_ingress(struct call *c);
+void ec2_revoke_egress(struct call *c);
+void ec2_modify_rules(struct call *c);
+void ec2_create_tags(struct call *c);
+void ec2_delete_tags(struct call *c);
 
 #endif

@@ -1,7 +1,5 @@
 #include "controlplane/rest/errors.h"
 
-#include "controlplane/rest/routes.h"
-
 /* Errors that some operations have and others have not: the letter that says so below, and what
  * stands for one where it is not listed. BadRequestException and InternalServerErrorException are
  * of all. */

@@ -1,7 +1,7 @@
 /* klamm's own call: what has happened to a cluster (controlplane/store/event.h). */
 #include <stdlib.h>
 
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 #include "controlplane/store/event.h"
 
 struct listing {

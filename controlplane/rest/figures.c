@@ -1,7 +1,7 @@
 /* klamm's own call: the last hour of a cluster's brokers, as klammd has heard it from their agents. */
 #include <stdlib.h>
 
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 /* Whole numbers where that is enough: an hour of many brokers is a long answer. */
 static json_t *sample(const struct hour_sample *s)

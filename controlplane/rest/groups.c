@@ -1,7 +1,7 @@
 /* Groups of consumers: klamm's own calls, for MSK has none. docs/reference/klamm-api.md. */
 #include "common/word.h"
 #include "controlplane/rest/admin.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 enum { PARTITIONS_MAX = 1000 };
 

@@ -3,7 +3,7 @@
 #include "api/agent/replicas.h"
 #include "common/clock.h"
 #include "controlplane/fleet/act.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 enum {
     MINUTES = 60,

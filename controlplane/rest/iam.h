@@ -65,8 +65,6 @@ const json_t *entity_named(struct call *c, const struct entity_kind *k);
 void entity_check_free(struct call *c, const struct entity_kind *k, const char *name);
 /* Refuses when there are as many as there may be. */
 void entity_check_quota(struct call *c, const struct entity_kind *k);
-/* "AIDA" and 17 letters and digits, in the arena. */
-const char *entity_id(struct call *c, const char *prefix, unsigned digits);
 const char *entity_arn(struct call *c, const struct entity_kind *k, const json_t *document);
 
 /* In a transaction of its own. Takes `document` over. */
@@ -75,7 +73,6 @@ void entity_put(struct call *c, const struct entity_kind *k, json_t *document);
 void entity_change(struct call *c, const struct entity_kind *k, const json_t *document,
                    json_t *members);
 
-json_t *entity_time(json_int_t ms);
 json_t *entity_escaped(const char *policy);
 /* As answers have it; `whole`: with tags and boundary, which lists leave out. */
 json_t *entity_told(struct call *c, const struct entity_kind *k, const json_t *document,

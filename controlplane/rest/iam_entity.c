@@ -197,17 +197,6 @@ void entity_check_quota(struct call *c, const struct entity_kind *k)
         entity_full(c, "Cannot exceed quota for %s: %u", k->quota, k->most);
 }
 
-const char *entity_id(struct call *c, const char *prefix, unsigned digits)
-{
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-    uint8_t random[32];
-
-    rng_system(random, sizeof(random));
-    for (unsigned i = 0; i < sizeof(random); i++)
-        random[i] = (uint8_t)letters[random[i] % 32];
-    return arena_printf(c->arena, "%s%.*s", prefix, (int)digits, (const char *)random);
-}
-
 const char *entity_arn(struct call *c, const struct entity_kind *k, const json_t *document)
 {
     OWNED_MEM char *arn = access_arn(c->config->account_id, k->key, document);
@@ -233,17 +222,6 @@ void entity_change(struct call *c, const struct entity_kind *k, const json_t *do
 }
 
 /* --- telling --- */
-
-json_t *entity_time(json_int_t ms)
-{
-    time_t seconds = ms / 1000;
-    char text[40];
-    struct tm tm;
-
-    gmtime_r(&seconds, &tm);
-    (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
-    return json_string(text);
-}
 
 json_t *entity_escaped(const char *policy)
 {

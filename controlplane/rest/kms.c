@@ -444,4 +444,4 @@ static const struct target_operation operations[] = {
     { NULL, NULL },
 };
 
-const struct target_service kms_service = { "TrentService.", "message", operations };
+const struct target_service kms_service = { "TrentService.", "message", operations, allow_key };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "common/metrics/metrics_process.h"
-#include "controlplane/rest/api.h"
+#include "controlplane/fleet/agents.h"
 
 enum { KINDS = 2, SEEN_STATES = SEEN_GONE + 1, NUMBER_TEXT = 12, TYPES_MAX = 64 };
 
@@ -168,19 +168,17 @@ static void render(struct store *s, struct metrics *m)
     metrics_process(m);
 }
 
-void metrics_handle(struct http_request *r)
+bool metrics_handle(struct store *store, struct http_request *r)
 {
-    const struct api *api = r->ctx;
     OWNED_BUF text = { 0 };
     struct metrics m = { .out = &text };
 
-    if (!str_is(r->method, "GET") || !str_is(r->path, "/metrics")) {
-        api_handle(r);
-        return;
-    }
-    render(api->store, &m);
+    if (!str_is(r->method, "GET") || !str_is(r->path, "/metrics"))
+        return false;
+    render(store, &m);
     if (m.full)
         http_reply(r, 503, NULL, NULL, slice_make(NULL, 0));
     else
         http_reply(r, 200, NULL, "text/plain; version=0.0.4; charset=utf-8", buf_slice(&text));
+    return true;
 }

@@ -6,8 +6,9 @@
 #define KLAMM_CONTROLPLANE_REST_METRICS_H
 
 #include "controlplane/http/http.h"
+#include "controlplane/store/store.h"
 
-/* The handler of the loopback listener; its ctx is the struct api. What is not /metrics is api_handle's. */
-void metrics_handle(struct http_request *r);
+/* Answers GET /metrics. Returns false, without answering, for any other request. */
+bool metrics_handle(struct store *store, struct http_request *r);
 
 #endif

@@ -1,5 +1,5 @@
 /* The word by which a node joins (api/agent/join_token.h). */
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 void rest_klamm_create_node_token(struct call *c)
 {

@@ -1,7 +1,7 @@
 /* klamm's own calls: the nodes that agents run on (docs/guides/nodes.md). MSK's ListNodes means brokers. */
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/strays.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 static json_t *shape_amount(const struct placement_amount *a)
 {

@@ -6,7 +6,6 @@
 #include "common/log.h"
 #include "common/tls/dn.h"
 #include "controlplane/rest/pca.h"
-#include "controlplane/rest/routes.h"
 
 /* --- telling --- */
 

@@ -4,7 +4,7 @@
 
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 
 static void keep(struct call *c, struct cluster *cluster, const char *policy, const char *version)
 {

@@ -1,6 +1,6 @@
 /* Client quotas of a cluster: klamm's own calls, for MSK has none. docs/reference/klamm-api.md. */
 #include "controlplane/rest/admin.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 enum { QUOTAS_MAX = 16 };
 

@@ -2,7 +2,7 @@
 #include "controlplane/fleet/rebalance.h"
 #include "api/agent/rebalance.h"
 #include "common/log.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 #include "controlplane/rest/update.h"
 
 static json_t *shape(struct cluster *c)

@@ -4,7 +4,7 @@
  * this only when that file says so. Users and roles need the permission. */
 #include "controlplane/rest/admin.h"
 #include "controlplane/rest/caller.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 enum { RECORDS_MAX = 50, BYTES = 1024, BYTES_MAX = 16384 };
 

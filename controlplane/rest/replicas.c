@@ -1,6 +1,6 @@
 /* Another number of replicas for a topic: klamm's own call, for MSK has none. docs/reference/klamm-api.md. */
 #include "controlplane/rest/admin.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 static void finish(struct call *c, const json_t *answer)
 {

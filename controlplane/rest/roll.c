@@ -5,7 +5,7 @@
  * not at all. */
 #include "common/log.h"
 #include "controlplane/reconcile/plan.h"
-#include "controlplane/rest/allow.h"
+#include "controlplane/rest/allow_kafka.h"
 #include "controlplane/rest/routes.h"
 #include "controlplane/rest/update.h"
 

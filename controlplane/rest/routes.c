@@ -1,5 +1,8 @@
 #include "controlplane/rest/routes.h"
 
+#include "controlplane/rest/admin_handlers.h"
+#include "controlplane/rest/msk_handlers.h"
+#include "controlplane/rest/pca.h"
 #include "controlplane/rest/scram.h"
 #include "controlplane/rest/vpc_connections.h"
 

@@ -2,7 +2,7 @@
 
 #include "common/log.h"
 #include "controlplane/fleet/grow.h"
-#include "controlplane/rest/update.h"
+#include "controlplane/rest/allow.h"
 
 enum { NAME_MAX_BYTES = 256, TAGS_MAX = 200 };
 
@@ -437,4 +437,14 @@ static const struct target_operation operations[] = {
     { NULL, NULL },
 };
 
-const struct target_service scaling_service = { "AnyScaleFrontendService.", "Message", operations };
+static bool allow_scaling(struct call *c, const char *operation)
+{
+    struct deed d = allow_operation(c, "application-autoscaling", operation);
+
+    if (!allow_has_prefix(operation, "Describe"))
+        d.resource = allow_arn(c, "application-autoscaling", "scalable-target/*");
+    return allow(c, &d);
+}
+
+const struct target_service scaling_service = { "AnyScaleFrontendService.", "Message", operations,
+                                                allow_scaling };

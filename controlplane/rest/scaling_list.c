@@ -1,6 +1,5 @@
 #include "controlplane/fleet/grow.h"
 #include "controlplane/rest/scaling.h"
-#include "controlplane/rest/update.h"
 
 enum { PAGE_ITEMS_MAX = 50, RESOURCES_MAX = 50 };
 

@@ -345,4 +345,4 @@ static const struct target_operation operations[] = {
     { NULL, NULL },
 };
 
-const struct target_service secrets_service = { "secretsmanager.", "Message", operations };
+const struct target_service secrets_service = { "secretsmanager.", "Message", operations, allow_secret };

@@ -7,7 +7,7 @@
 #include "api/rest/validate.h"
 #include "controlplane/fleet/listeners.h"
 #include "controlplane/rest/documents.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/update.h"
 
 static const char *const members[] = { "encryptionInfo", "clientAuthentication" };

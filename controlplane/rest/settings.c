@@ -1,7 +1,7 @@
 /* Updates that restart no process. */
 #include "api/rest/validate.h"
 #include "controlplane/fleet/capacity.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/update.h"
 
 /* Members of `change` as the cluster has them now. */

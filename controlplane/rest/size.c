@@ -4,7 +4,7 @@
 #include "api/rest/validate.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/grow.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/update.h"
 #include "controlplane/scaling/storage.h"
 #include "controlplane/fleet/rebalance.h"

@@ -2,7 +2,7 @@
  * CloudWatch. */
 #include "common/clock.h"
 #include "controlplane/fleet/grow.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 static json_t *broker_item(const struct process *p)
 {

@@ -1,7 +1,8 @@
 #include "controlplane/rest/sts_session.h"
 
 #include "common/base64.h"
-#include "controlplane/rest/iam.h"
+#include "controlplane/rest/documents.h"
+#include "controlplane/store/access.h"
 
 enum { SECRET_BYTES = 30 }; /* 40 characters */
 
@@ -59,19 +60,21 @@ static bool find_owner(struct call *c, const struct iam_token *t, struct caller 
     const char *arn = arena_text(c->arena, t->role), *name = strrchr(arn, '/');
     bool role = strstr(arn, ":role/") != NULL;
     const json_t *owner = name ? access_find(c->store, role ? "role" : "user", name + 1) : NULL;
+    OWNED_MEM char *owner_arn =
+        owner ? access_arn(c->config->account_id, role ? "role" : "user", owner) : NULL;
 
     if (!owner && name && !role && config_secret(c->config, str_of(name + 1))) {
         who->administrator = true;
         who->id = name + 1;
         return true;
     }
-    if (!owner || strcmp(entity_arn(c, role ? &entity_role : &entity_user, owner), arn) != 0 ||
+    if (!owner || strcmp(owner_arn, arn) != 0 ||
         json_integer_value(json_object_get(owner, "created")) > t->issued_ms)
         return false;
     who->user = role ? NULL : owner;
     who->role = role ? owner : NULL;
     who->role_arn = role ? arn : NULL;
-    who->id = text_of(owner, "id");
+    who->id = json_string_value(json_object_get(owner, "id"));
     return true;
 }
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "controlplane/rest/iam.h"
+#include "controlplane/store/access.h"
 #include "tests/lib/test.h"
 
 #define ACCOUNT "arn:aws:iam::123456789012:"

@@ -17,17 +17,8 @@ struct target_service {
     const char *prefix;                        /* with the dot */
     const char *message;                       /* the member that bears a refusal's sentence */
     const struct target_operation *operations; /* NULL ends */
+    bool (*allow)(struct call *c, const char *operation); /* checks the caller's permissions (allow.h) */
 };
-
-/* The operation of c->target, of c->service. Sets c->answer, unless it answers nothing, or refuses.
- */
-void target_dispatch(struct call *c);
-/* Its name, "" when it is none of the service. */
-const char *target_operation(const struct call *c);
-/* Whether it changes something; one that is not known does. */
-bool target_changes(const struct call *c);
-/* The body of a refusal, a new object. */
-json_t *target_refusal(const struct call *c);
 
 /* Refuses with one of the service's own names. */
 #define target_refuse(c, type, ...) call_refuse(c, 400, type, "", __VA_ARGS__)

@@ -5,7 +5,7 @@
 #include "api/config/config_keys.h"
 #include "api/rest/configuration.h"
 #include "common/properties.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/topic_values.h"
 #include "controlplane/store/event.h"
 

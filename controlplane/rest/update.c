@@ -1,9 +1,10 @@
 #include "controlplane/rest/update.h"
 
 #include "common/log.h"
+#include "controlplane/fleet/act.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/reconcile/plan.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 
 static void check_version(struct call *c, const struct cluster *cluster)
 {
@@ -45,6 +46,11 @@ bool update_partitions_fit(struct call *c, const struct cluster *cluster, const 
     if (t && capacity_partitions_fit(cluster, t, &reason))
         call_bad(c, parameter, "%s: %s", parameter, reason.text);
     return !call_refused(c);
+}
+
+struct operation *rest_new_operation(struct call *c, const struct cluster *cluster, const char *type)
+{
+    return act_new_operation(&(struct act){ c->store, c->config, c->now_ms }, cluster, type);
 }
 
 struct operation *update_begin(struct call *c, struct cluster *cluster, const char *type)

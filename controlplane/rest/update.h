@@ -36,9 +36,5 @@ void rest_check_authorities(struct call *c, const json_t *spec, const json_t *ol
 
 /* A new operation of a cluster, stored in the open transaction. */
 struct operation *rest_new_operation(struct call *c, const struct cluster *cluster, const char *type);
-/* Of a cluster in lists of them (struct page). */
-const char *rest_cluster_key(struct call *c, const struct cluster *cluster);
-/* A random UUID with MSK's "-1" behind it, in the arena. */
-char *rest_new_uuid(struct arena *a);
 
 #endif

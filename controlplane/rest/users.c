@@ -3,7 +3,7 @@
  * They stand among the secrets that are associated with the cluster (scram.h), so brokers have both
  * the same way. Nobody is told a password, and none is kept. */
 #include "controlplane/rest/admin.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 #include "controlplane/rest/scram.h"
 
 static const char *text_of(const json_t *o, const char *name)

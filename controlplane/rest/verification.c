@@ -2,7 +2,7 @@
 #include "controlplane/fleet/verification.h"
 #include "common/clock.h"
 #include "common/log.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
 
 static void add_time(json_t *to, const char *name, const struct cluster *c, const char *key)
 {

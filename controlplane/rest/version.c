@@ -2,7 +2,7 @@
 #include "api/rest/validate.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/rest/configurations.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/update.h"
 
 void rest_list_kafka_versions(struct call *c)

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "controlplane/rest/caller.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/admin_handlers.h"
+#include "controlplane/rest/msk_handlers.h"
 #include "controlplane/rest/scaling.h"
+#include "controlplane/rest/services.h"
 #include "tests/sim/fleet.h"
 
 enum { TARGET_PERCENT = 60, FILL_PERCENT = 80 };

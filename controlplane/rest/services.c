@@ -1,0 +1,103 @@
+#include "controlplane/rest/services.h"
+
+#include "api/rest/form.h"
+#include "controlplane/rest/dry.h"
+#include "controlplane/rest/ec2.h"
+#include "controlplane/rest/iam.h"
+#include "controlplane/rest/kms.h"
+#include "controlplane/rest/pca.h"
+#include "controlplane/rest/scaling.h"
+#include "controlplane/rest/secrets.h"
+#include "controlplane/rest/sts.h"
+
+static const struct target_service *service_of(const struct call *c)
+{
+    static const struct target_service *const services[] = { [CALL_SCALING] = &scaling_service,
+                                                             [CALL_KMS] = &kms_service,
+                                                             [CALL_SECRETS] = &secrets_service,
+                                                             [CALL_PCA] = &pca_service };
+
+    return services[c->service];
+}
+
+const char *target_operation(const struct call *c)
+{
+    const char *prefix = service_of(c)->prefix;
+
+    return c->target && strncmp(c->target, prefix, strlen(prefix)) == 0 ? c->target + strlen(prefix)
+                                                                        : "";
+}
+
+bool target_changes(const struct call *c)
+{
+    static const char *const reads[] = { "Describe", "List", "Get" };
+
+    for (unsigned i = 0; i < ARRAY_LEN(reads); i++)
+        if (strncmp(target_operation(c), reads[i], strlen(reads[i])) == 0)
+            return false;
+    return true;
+}
+
+void target_dispatch(struct call *c)
+{
+    const struct target_operation *o = service_of(c)->operations;
+    const char *name = target_operation(c);
+
+    while (o->name && strcmp(name, o->name) != 0)
+        o++;
+    if (!o->name)
+        target_refuse(c, "UnknownOperationException",
+                      "X-Amz-Target: '%.80s' names no operation of the service.",
+                      c->target ? c->target : "");
+    else if (!o->handle)
+        target_refuse(c, "UnknownOperationException", "%s is not available in klamm.", name);
+    else if (service_of(c)->allow(c, name))
+        o->handle(c);
+}
+
+json_t *target_refusal(const struct call *c)
+{
+    const char *message = service_of(c)->message;
+    json_t *body = json_pack("{s:s, s:s}", "__type", c->error_type, message, c->why.text);
+
+    return body ? body
+                : json_pack("{s:s, s:s}", "__type", c->error_type, message,
+                            "The request holds text that is not UTF-8.");
+}
+
+/* Only MSK's API and what stands beside it in JSON have plans (dry.h). */
+static bool changes(struct str action)
+{
+    static const char *const reads[] = { "Describe", "List", "Get" };
+
+    for (unsigned i = 0; i < ARRAY_LEN(reads); i++)
+        if (action.n > strlen(reads[i]) && memcmp(action.p, reads[i], strlen(reads[i])) == 0)
+            return false;
+    return true;
+}
+
+void query_dispatch(struct call *c)
+{
+    struct str action = call_query(c, "Action", 0);
+    struct why reason = { "" };
+
+    if (!action.n)
+        call_refuse(c, 400, "MissingAction", "", "The request must contain the parameter Action.");
+    else if (c->dry && changes(action))
+        call_refuse(c, 400, "InvalidParameterCombination", "",
+                    DRY_HEADER ": %.*s has no dry run, and was not done.",
+                    (int)(action.n < 80 ? action.n : 80), action.p);
+    if (call_refused(c))
+        return;
+    if (c->service == CALL_EC2) {
+        ec2_dispatch(c, action);
+        return;
+    }
+    c->body = form_read(c->query, &reason);
+    if (!c->body || !json_is_string(json_object_get(c->body, "Action")))
+        call_refuse(c, 400, "MalformedInput", "", "%s", c->body ? "Action must be text." : reason.text);
+    else if (c->service == CALL_STS)
+        sts_dispatch(c);
+    else
+        iam_dispatch(c);
+}
