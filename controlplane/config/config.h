@@ -66,7 +66,7 @@ struct access_key {
 struct config {
     char *data_dir, *region, *account_id;
     char *audit_log; /* a file for who has called what; NULL: none */
-    bool read_records; /* the keys below may look at records (controlplane/rest/records.c) */
+    bool read_records; /* the keys below may look at records (controlplane/admin/records.c) */
     struct address rest, rest_http, agents;
     char *vpc_id, *vpc_cidr, *security_group;
     struct subnet subnets[CONFIG_SUBNETS_MAX];

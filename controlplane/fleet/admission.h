@@ -12,9 +12,9 @@
  *
  * Associated secrets stand in the store's resource admission_scram_id: {<ARN of the secret>: {name,
  * salt, storedKey, serverKey, iterations, versionId}}, without a name while the secret has no
- * value; controlplane/rest/scram.c writes it. A user without a secret has
+ * value; controlplane/msk/scram.c writes it. A user without a secret has
  * the key "user:" and his name. A VPC connection is a resource under its ARN
- * (controlplane/rest/vpc_connections.h). */
+ * (controlplane/msk/vpc_connections.h). */
 #ifndef KLAMM_CONTROLPLANE_FLEET_ADMISSION_H
 #define KLAMM_CONTROLPLANE_FLEET_ADMISSION_H
 

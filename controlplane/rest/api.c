@@ -4,17 +4,17 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "controlplane/call/caller.h"
+#include "controlplane/call/errors.h"
+#include "controlplane/call/query.h"
+#include "controlplane/call/target.h"
 #include "controlplane/fleet/exam.h"
 #include "controlplane/fleet/handing.h"
+#include "controlplane/msk/scram.h"
 #include "controlplane/rest/audit.h"
-#include "controlplane/rest/caller.h"
 #include "controlplane/rest/dispatch.h"
 #include "controlplane/rest/dry.h"
-#include "controlplane/rest/errors.h"
-#include "controlplane/rest/query.h"
-#include "controlplane/rest/scram.h"
 #include "controlplane/rest/services.h"
-#include "controlplane/rest/target.h"
 
 static bool is_target(enum call_service service)
 {

@@ -6,7 +6,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "controlplane/rest/caller.h"
+#include "controlplane/call/caller.h"
 #include "controlplane/store/event.h"
 
 enum { REFUSED_AGAIN_MS = 60000 };

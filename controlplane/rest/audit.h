@@ -9,8 +9,8 @@
 #ifndef KLAMM_CONTROLPLANE_REST_AUDIT_H
 #define KLAMM_CONTROLPLANE_REST_AUDIT_H
 
+#include "controlplane/call/call.h"
 #include "controlplane/http/http.h"
-#include "controlplane/rest/call.h"
 
 /* `path` NULL: nobody asks for it. A line that cannot be written is told in klammd's log. */
 void audit_call(const char *path, const struct http_request *r, const struct call *c);

@@ -3,9 +3,9 @@
 #include "controlplane/console/links.h"
 
 #include "common/clock.h"
-#include "controlplane/rest/allow_kafka.h"
+#include "controlplane/call/sts_session.h"
+#include "controlplane/msk/allow_kafka.h"
 #include "controlplane/rest/routes.h"
-#include "controlplane/rest/sts_session.h"
 
 enum { KEYS_MS = 12 * 3600 * 1000 };
 

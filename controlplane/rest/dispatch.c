@@ -1,7 +1,7 @@
 #include "controlplane/rest/dispatch.h"
 
 #include "api/rest/sigv4.h"
-#include "controlplane/rest/allow_kafka.h"
+#include "controlplane/msk/allow_kafka.h"
 #include "controlplane/rest/dry.h"
 #include "controlplane/rest/routes.h"
 

@@ -2,7 +2,7 @@
 #ifndef KLAMM_CONTROLPLANE_REST_DISPATCH_H
 #define KLAMM_CONTROLPLANE_REST_DISPATCH_H
 
-#include "controlplane/rest/call.h"
+#include "controlplane/call/call.h"
 
 /* Path as on the request line. Sets c->answer or c->finish, or refuses. With c->dry an operation that may
  * change something is run by dry.h: the one place that decides it. */

@@ -7,7 +7,7 @@
 #ifndef KLAMM_CONTROLPLANE_REST_DRY_H
 #define KLAMM_CONTROLPLANE_REST_DRY_H
 
-#include "controlplane/rest/call.h"
+#include "controlplane/call/call.h"
 
 #define DRY_HEADER "x-klamm-dry-run"
 

@@ -4,14 +4,14 @@
 
 #include "api/rest/sigv4.h"
 #include "common/fs.h"
+#include "controlplane/call/caller.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/fleet.h"
-#include "controlplane/rest/caller.h"
+#include "controlplane/msk/scaling.h"
 #include "controlplane/rest/dispatch.h"
 #include "controlplane/rest/dry.h"
 #include "controlplane/rest/dry_examples.h"
 #include "controlplane/rest/routes.h"
-#include "controlplane/rest/scaling.h"
 #include "controlplane/rest/services.h"
 
 static const int64_t gib = 1 << 30;

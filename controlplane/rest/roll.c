@@ -4,10 +4,10 @@
  * store, as the updates before it have left that. What has come of the copy is begun in the store, whole or
  * not at all. */
 #include "common/log.h"
+#include "controlplane/msk/allow_kafka.h"
+#include "controlplane/msk/update.h"
 #include "controlplane/reconcile/plan.h"
-#include "controlplane/rest/allow_kafka.h"
 #include "controlplane/rest/routes.h"
-#include "controlplane/rest/update.h"
 
 /* In this order: what may be said of security depends on the configuration, and of connectivity on both. When
  * connectivity only closes ways it goes first: what they needed may go with them. */

@@ -1,10 +1,10 @@
 #include "controlplane/rest/routes.h"
 
-#include "controlplane/rest/admin_handlers.h"
-#include "controlplane/rest/msk_handlers.h"
-#include "controlplane/rest/pca.h"
-#include "controlplane/rest/scram.h"
-#include "controlplane/rest/vpc_connections.h"
+#include "controlplane/admin/admin_handlers.h"
+#include "controlplane/aws/pca/pca.h"
+#include "controlplane/msk/msk_handlers.h"
+#include "controlplane/msk/scram.h"
+#include "controlplane/msk/vpc_connections.h"
 
 /* Every operation of the MSK API (service model 2018-11-14), by name. */
 static const struct route routes[] = {

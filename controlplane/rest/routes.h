@@ -2,7 +2,7 @@
 #ifndef KLAMM_CONTROLPLANE_REST_ROUTES_H
 #define KLAMM_CONTROLPLANE_REST_ROUTES_H
 
-#include "controlplane/rest/call.h"
+#include "controlplane/call/call.h"
 
 enum { ROUTE_PARAMETERS_MAX = 3 };
 

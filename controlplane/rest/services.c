@@ -1,14 +1,14 @@
 #include "controlplane/rest/services.h"
 
 #include "api/rest/form.h"
+#include "controlplane/aws/ec2/ec2.h"
+#include "controlplane/aws/iam/iam.h"
+#include "controlplane/aws/iam/sts.h"
+#include "controlplane/aws/pca/pca.h"
+#include "controlplane/aws/secrets/kms.h"
+#include "controlplane/aws/secrets/secrets.h"
+#include "controlplane/msk/scaling.h"
 #include "controlplane/rest/dry.h"
-#include "controlplane/rest/ec2.h"
-#include "controlplane/rest/iam.h"
-#include "controlplane/rest/kms.h"
-#include "controlplane/rest/pca.h"
-#include "controlplane/rest/scaling.h"
-#include "controlplane/rest/secrets.h"
-#include "controlplane/rest/sts.h"
 
 static const struct target_service *service_of(const struct call *c)
 {

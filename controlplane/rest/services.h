@@ -4,7 +4,7 @@
 #ifndef KLAMM_CONTROLPLANE_REST_SERVICES_H
 #define KLAMM_CONTROLPLANE_REST_SERVICES_H
 
-#include "controlplane/rest/call.h"
+#include "controlplane/call/call.h"
 
 /* The operation of c->target, of c->service. Sets c->answer, unless it answers nothing, or refuses.
  */

@@ -230,7 +230,7 @@ struct configuration *store_configuration_new(struct store *s, const char *arn, 
 struct configuration_revision *store_configuration_revision_new(struct configuration *k,
                                                                 const char *properties);
 
-/* What callers have made of the VPC (controlplane/rest/ec2.h says what is in it): an object, a document by
+/* What callers have made of the VPC (controlplane/aws/ec2/ec2.h says what is in it): an object, a document by
  * its id, borrowed. */
 json_t *store_resources(struct store *s);
 /* As store_access_revision, of these. */
@@ -239,7 +239,7 @@ int64_t store_resources_revision(const struct store *s);
 /* Of fleet/strays.h: an object, lists by the names of nodes, borrowed; not stored. */
 json_t *store_strays(struct store *s);
 
-/* Who may call what: users, roles, keys and so on of IAM (controlplane/rest/iam.h says what is in them).
+/* Who may call what: users, roles, keys and so on of IAM (controlplane/aws/iam/iam.h says what is in them).
  * An object, a document by its name, borrowed; `kind` is a word such as "user". */
 json_t *store_identities(struct store *s, const char *kind);
 /* A number that grows with each change of an identity or of a cluster's resource policy, and with each

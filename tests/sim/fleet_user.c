@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controlplane/rest/caller.h"
-#include "controlplane/rest/admin_handlers.h"
-#include "controlplane/rest/msk_handlers.h"
-#include "controlplane/rest/scaling.h"
+#include "controlplane/admin/admin_handlers.h"
+#include "controlplane/call/caller.h"
+#include "controlplane/msk/msk_handlers.h"
+#include "controlplane/msk/scaling.h"
 #include "controlplane/rest/services.h"
 #include "tests/sim/fleet.h"
 

@@ -307,8 +307,8 @@ mutant undone-but-not-in-the-spec fleet_sim 400 $update \
     '/^err_t act_undo/,/^}/s/plan_put_back(o, c->spec);//'
 mutant the-version-stays fleet_sim 400 $update '/^err_t act_end_update/,/^}/s/if (state == OPERATION_COMPLETE)/if (false)/'
 mutant a-wish-is-given-to-nobody fleet_sim 40/400 controlplane/fleet/rebalance.c 's/\*ret_again_ms = REBALANCE_AGAIN_MS;//'
-mutant a-second-operation fleet_sim 400 controlplane/rest/update.c 's/cluster->state != CLUSTER_ACTIVE/false/'
-mutant an-old-version-will-do fleet_sim 400 controlplane/rest/update.c 's/strcmp(json_string_value(version), cluster->current_version) != 0/false/'
+mutant a-second-operation fleet_sim 400 controlplane/msk/update.c 's/cluster->state != CLUSTER_ACTIVE/false/'
+mutant an-old-version-will-do fleet_sim 400 controlplane/msk/update.c 's/strcmp(json_string_value(version), cluster->current_version) != 0/false/'
 mutant a-tombstone-is-ignored fleet_sim 400 agent/supervise/supervise.c 's/return shall_end(s) ? rest(s) : begin(s, e);/return begin(s, e);/'
 mutant removes-what-still-runs fleet_sim 400 agent/supervise/supervise.c '/^static unsigned on_end/,/^}/s/return stop(s, e->now_ms);/return rest(s);/'
 

@@ -401,7 +401,7 @@ def path_of(operation, value):
 
 def test_errors_are_those_that_the_model_has_for_the_operation():
     """The table of klammd is the model's, and what is nowhere is told by each operation as the model has it."""
-    with open("controlplane/rest/errors.c") as f:
+    with open("controlplane/call/errors.c") as f:
         table = dict(re.findall(r'\{ "(\w+)", "([NCSTK]*)" \}', f.read()))
     letters = {"N": "NotFoundException", "C": "ConflictException", "S": "ServiceUnavailableException", "T": "TopicExistsException",
                "K": "KafkaRequestException"}

@@ -1,0 +1,59 @@
+/* KlammListFindings: what is wrong in the whole installation. Every agent that is there looks at
+ * its node first. */
+#include "controlplane/admin/doctor.h"
+
+#include <unistd.h>
+
+#include "api/doctor/disk.h"
+#include "api/doctor/finding.h"
+#include "api/doctor/program.h"
+#include "common/clock.h"
+#include "controlplane/admin/admin_handlers.h"
+
+static unsigned count(const struct list *all)
+{
+    unsigned n = 0;
+
+    for (const struct list *at = all->next; at != all; at = at->next)
+        n++;
+    return n;
+}
+
+static unsigned count_nodes(struct store *s)
+{
+    unsigned n = 0;
+
+    list_each (node, store_nodes(s))
+        n += !list_item(node, struct node, node)->removed_ms;
+    return n;
+}
+
+/* Its disk: what hangs there hangs klammd anyway. */
+static void look_at_klammd(struct doctor *d)
+{
+    const struct disk disk = { "klammd", d->config->data_dir, "nothing can be changed in any cluster" };
+
+    disk_look_at_room(&disk, d->findings);
+    if (program_is_replaced(getpid()))
+        finding_add(d->findings, FINDING_WARNING, "version", "klammd",
+                    "it runs an older program than is installed\n"
+                    "Restart it: `systemctl restart klammd`; clusters serve meanwhile.");
+}
+
+static void finish(struct call *c, const json_t *told)
+{
+    struct doctor d = { c->store, c->config, clock_mono_ms(), told, json_array() };
+
+    look_at_klammd(&d);
+    doctor_nodes(&d);
+    doctor_clusters(&d);
+    c->answer =
+        json_pack("{s:o, s:{s:i, s:i}}", "findings", findings_sorted(d.findings), "lookedAt",
+                  "nodes", count_nodes(c->store), "clusters", count(store_clusters(c->store)));
+    json_decref(d.findings);
+}
+
+void rest_klamm_list_findings(struct call *c)
+{
+    c->finish = finish;
+}

@@ -1,0 +1,22 @@
+/* doctor - what klammd knows to be wrong, in words (api/doctor/finding.h). Pure. */
+#ifndef KLAMM_CONTROLPLANE_ADMIN_DOCTOR_H
+#define KLAMM_CONTROLPLANE_ADMIN_DOCTOR_H
+
+#include "controlplane/config/config.h"
+#include "controlplane/store/store.h"
+
+struct doctor {
+    struct store *store;
+    const struct config *config;
+    int64_t mono_ms;    /* now */
+    const json_t *told; /* what agents have answered (controlplane/fleet/exam.h) */
+    json_t *findings;
+};
+
+/* Agents that are away, silent or too old, clocks, zones without a node; and what agents have
+ * found. */
+void doctor_nodes(struct doctor *d);
+/* Clusters, their processes and volumes. */
+void doctor_clusters(struct doctor *d);
+
+#endif

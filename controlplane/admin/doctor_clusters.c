@@ -1,0 +1,118 @@
+/* What is wrong with clusters, as far as klammd has been told. */
+#include "api/doctor/finding.h"
+#include "controlplane/admin/doctor.h"
+#include "controlplane/fleet/agents.h"
+#include "controlplane/fleet/capacity.h"
+
+enum { FULL_PERCENT = 90, CROWDED_PERCENT = 80 };
+
+static const char *text_or(const char *text, const char *otherwise)
+{
+    return text && *text ? text : otherwise;
+}
+
+static void look_at_state(struct doctor *d, const struct cluster *c, const char *subject)
+{
+    const char *why = text_or(c->state_message, text_or(c->state_code, "klammd has not said why"));
+
+    if (c->state == CLUSTER_FAILED)
+        finding_add(
+            d->findings, FINDING_ERROR, "cluster", subject,
+            "it could not be made: %s\nMend that, then `klamm cluster delete %s` and make it anew.",
+            why, c->name);
+    else if (c->state == CLUSTER_HEALING)
+        finding_add(d->findings, FINDING_ERROR, "cluster", subject,
+                    "it heals: %s\nWait, or see what holds it up: `klamm events %s`.", why,
+                    c->name);
+    else if (c->state_code || c->state_message)
+        finding_add(d->findings, FINDING_WARNING, "cluster", subject,
+                    "it waits: %s\nSee `klamm events %s`.", why, c->name);
+    if (c->scaling_refusal)
+        finding_add(d->findings, FINDING_WARNING, "storage", subject,
+                    "its volumes should grow by themselves and do not: %s\n"
+                    "Grow them: `klamm cluster grow %s --volume-gib N`.",
+                    c->scaling_refusal, c->name);
+}
+
+/* What does not run while its agent is there; of an agent that is away nothing is known. */
+static void look_at_run(struct doctor *d, const struct process *p, const char *subject)
+{
+    const struct node *n = store_node(d->store, str_of(p->host));
+    bool settled = p->cluster->state == CLUSTER_ACTIVE;
+    const char *why = p->said ? p->said : p->reason;
+
+    if (p->wanted != WANTED_RUN || p->seen == SEEN_RUNNING || !n || !fleet_node_connected(n))
+        return;
+    if (p->seen == SEEN_FAILED || (why && *why) || settled)
+        finding_add(d->findings, FINDING_ERROR, "process", subject,
+                    "it does not serve: %s\n"
+                    "Its log says more: processes/%s/%s-%d/log.txt in the agent's data directory "
+                    "on node %s.",
+                    text_or(why, "it is starting"), p->cluster->uuid,
+                    store_process_kind_name(p->kind), p->node_id, p->host);
+}
+
+static void look_at_room(struct doctor *d, const struct process *p, const char *subject)
+{
+    const struct instance_type *t = instance_type_find(capacity_instance_type(p->cluster));
+    int percent = p->total_bytes ? (int)(100.0 * (double)p->used_bytes / (double)p->total_bytes) : 0;
+
+    if (p->kind != PROCESS_BROKER)
+        return;
+    if (percent >= CROWDED_PERCENT)
+        finding_add(d->findings, percent >= FULL_PERCENT ? FINDING_ERROR : FINDING_WARNING,
+                    "storage", subject,
+                    "its volume is %d%% full\n"
+                    "Grow it: `klamm cluster grow %s --volume-gib N`, or keep records for less "
+                    "time.",
+                    percent, p->cluster->name);
+    if (t && p->replicas > t->partitions_recommended)
+        finding_add(d->findings, FINDING_WARNING, "partitions", subject,
+                    "it holds %lld partitions; its type is meant for %d\n"
+                    "Take a larger type: `klamm cluster retype %s TYPE`, or more brokers: `klamm "
+                    "cluster scale %s --brokers N`.",
+                    (long long)p->replicas, (int)t->partitions_recommended, p->cluster->name,
+                    p->cluster->name);
+}
+
+static void look_at_offline_replicas(struct doctor *d, const struct process *p, const char *subject)
+{
+    const struct node *n = store_node(d->store, str_of(p->host));
+    int64_t offline = p->hour ? p->hour->last.offline : 0;
+
+    if (p->wanted != WANTED_RUN || !n || !fleet_node_connected(n))
+        return;
+    if (p->is_down)
+        finding_add(d->findings, FINDING_ERROR, "replicas", subject,
+                    "all its replicas are offline, because the broker is down\n"
+                    "The agent keeps restarting it. If its log directory has failed, check the node's disk.");
+    else if (offline && !p->problems && p->seen == SEEN_RUNNING) /* otherwise its agent reports them */
+        finding_add(d->findings, FINDING_ERROR, "replicas", subject,
+                    "%lld %s offline\nThe broker's log gives the reason. Check its disk, then restart it.",
+                    (long long)offline, offline == 1 ? "replica is" : "replicas are");
+}
+
+static void look_at_process(struct doctor *d, const struct process *p)
+{
+    OWNED_MEM char *subject =
+        mem_printf("%s %d of %s on node %s", store_process_kind_name(p->kind), p->node_id,
+                   p->cluster->name, text_or(p->host, "(none yet)"));
+
+    look_at_run(d, p, subject);
+    look_at_offline_replicas(d, p, subject);
+    look_at_room(d, p, subject);
+}
+
+void doctor_clusters(struct doctor *d)
+{
+    list_each (node, store_clusters(d->store)) {
+        struct cluster *c = list_item(node, struct cluster, node);
+        OWNED_MEM char *subject = mem_printf("cluster %s", c->name);
+
+        look_at_state(d, c, subject);
+        if (c->state == CLUSTER_DELETING)
+            continue;
+        list_each (at, &c->processes)
+            look_at_process(d, list_item(at, struct process, node));
+    }
+}

@@ -1,0 +1,142 @@
+/* What is wrong with nodes: what klammd sees of them, and what their agents have found. */
+#include <string.h>
+
+#include "api/doctor/finding.h"
+#include "common/version.h"
+#include "controlplane/admin/doctor.h"
+#include "controlplane/fleet/agents.h"
+#include "controlplane/fleet/strays.h"
+
+enum { CLOCK_MS = 1000 };
+
+static unsigned processes_on(struct store *s, const struct node *n)
+{
+    unsigned ret = 0;
+
+    list_each (node, store_clusters(s)) {
+        struct cluster *c = list_item(node, struct cluster, node);
+
+        list_each (at, &c->processes)
+            ret += strcmp(list_item(at, struct process, node)->host, n->name) == 0;
+    }
+    return ret;
+}
+
+static void say_away(struct doctor *d, const struct node *n, const char *subject)
+{
+    OWNED_MEM char *span = finding_span(d->mono_ms - n->silent_since_ms);
+    unsigned placed = processes_on(d->store, n);
+    OWNED_MEM char *what = placed ? mem_printf("%u brokers and controllers are", placed)
+                                  : mem_strdup("nothing is");
+
+    finding_add(d->findings, placed ? FINDING_ERROR : FINDING_WARNING, "agent", subject,
+                "its agent has been away for %s%s; %s placed there\n"
+                "On that machine: `systemctl start klamm-agent`, and `klamm doctor --host` says "
+                "why it does not run. Lost for good: `klamm node remove %s --data-is-lost`.",
+                span, n->heard ? "" : ", since klammd's start", what, n->name);
+}
+
+static void look_at_clock(struct doctor *d, const json_t *answer, const char *subject)
+{
+    int64_t ahead_ms = json_integer_value(json_object_get(answer, "aheadMs"));
+    OWNED_MEM char *span = finding_span(ahead_ms < 0 ? -ahead_ms : ahead_ms);
+
+    if (ahead_ms > CLOCK_MS || ahead_ms < -CLOCK_MS)
+        finding_add(d->findings, FINDING_ERROR, "clock", subject,
+                    "its clock is %s %s klammd's\n"
+                    "Keep the clocks of all machines right: `timedatectl set-ntp true`.",
+                    span, ahead_ms > 0 ? "ahead of" : "behind");
+}
+
+static void look_at_version(struct doctor *d, const json_t *answer, const char *subject)
+{
+    const char *version = json_string_value(json_object_get(answer, "version"));
+
+    if (version && strcmp(version, version_text()) != 0)
+        finding_add(d->findings, FINDING_WARNING, "version", subject,
+                    "its agent is of klamm %s, klammd of %s\n"
+                    "Upgrade the packages of the older one; klammd goes first.",
+                    version, version_text());
+}
+
+/* What runs there though klammd, which was restored from a backup, does not know it. */
+static void look_at_strays(struct doctor *d, const struct node *n, const char *subject)
+{
+    size_t strays = json_array_size(strays_of(d->store, n->name));
+
+    if (strays)
+        finding_add(d->findings, FINDING_WARNING, "unknown", subject,
+                    "%zu brokers and controllers run there that klammd does not know since it was "
+                    "restored from a backup\n"
+                    "They run on; copy their topics to a cluster that klammd knows (`klamm node list -o "
+                    "json` names them).",
+                    strays);
+}
+
+static bool has_answered(const struct doctor *d, const struct node *n)
+{
+    const json_t *answer = json_object_get(d->told, n->name);
+
+    return answer && !json_object_get(answer, "error");
+}
+
+static void look_at_answer(struct doctor *d, const struct node *n, const char *subject)
+{
+    const json_t *answer = json_object_get(d->told, n->name);
+
+    if (!n->examines) {
+        finding_add(d->findings, FINDING_UNKNOWN, "node", subject,
+                    "its agent is too old to be asked what is wrong there\n"
+                    "Upgrade klamm-agent on it; `klamm node list` shows the rest.");
+    } else if (!has_answered(d, n)) {
+        finding_add(
+            d->findings, FINDING_UNKNOWN, "node", subject,
+            "its agent did not say in time what is wrong there\n"
+            "On that machine: `klamm doctor --host`.");
+    } else {
+        look_at_clock(d, answer, subject);
+        look_at_version(d, answer, subject);
+        findings_take(d->findings, json_object_get(answer, "findings"));
+    }
+}
+
+/* Brokers of a cluster are spread over zones. */
+static void look_at_zones(struct doctor *d)
+{
+    for (unsigned i = 0; i < d->config->subnets_n; i++) {
+        const char *zone = d->config->subnets[i].zone;
+        OWNED_MEM char *subject = mem_printf("zone %s", zone);
+        bool found = false;
+
+        for (unsigned j = 0; j < i; j++)
+            found |= strcmp(d->config->subnets[j].zone, zone) == 0;
+        list_each (node, store_nodes(d->store)) {
+            const struct node *n = list_item(node, struct node, node);
+
+            found |= !n->removed_ms && strcmp(n->zone, zone) == 0;
+        }
+        if (!found)
+            finding_add(d->findings, FINDING_WARNING, "zone", subject,
+                        "it has no node, so no broker can be placed there\n"
+                        "Make a machine its node: `klamm node token` here, then there `klamm-agent "
+                        "join TOKEN --zone %s`.",
+                        zone);
+    }
+}
+
+void doctor_nodes(struct doctor *d)
+{
+    look_at_zones(d);
+    list_each (node, store_nodes(d->store)) {
+        const struct node *n = list_item(node, struct node, node);
+        OWNED_MEM char *subject = mem_printf("node %s", n->name);
+
+        if (n->removed_ms)
+            continue;
+        if (has_answered(d, n) || fleet_node_connected(n))
+            look_at_answer(d, n, subject);
+        else
+            say_away(d, n, subject);
+        look_at_strays(d, n, subject);
+    }
+}

@@ -1,0 +1,59 @@
+/* klamm's own calls that verify the replicas of a cluster (docs/reference/klamm-api.md). */
+#include "common/clock.h"
+#include "common/log.h"
+#include "controlplane/admin/admin_handlers.h"
+#include "controlplane/fleet/verification.h"
+
+static void add_time(json_t *to, const char *name, const struct cluster *c, const char *key)
+{
+    int64_t ms = json_integer_value(json_object_get(c->verification, key));
+
+    if (ms)
+        json_object_set_new(to, name, json_time(ms));
+}
+
+static json_t *describe_verification(const struct cluster *c)
+{
+    json_t *o = json_pack("{ss}", "clusterArn", c->arn);
+
+    add_time(o, "startTime", c, "startedMs");
+    add_time(o, "endTime", c, "endedMs");
+    json_object_update_new(o, verification_summarize(c));
+    return o;
+}
+
+void rest_klamm_verify_cluster(struct call *c)
+{
+    struct cluster *cluster = call_cluster(c);
+
+    if (!cluster)
+        return;
+    if (cluster->state == CLUSTER_CREATING || cluster->state == CLUSTER_DELETING ||
+        cluster->state == CLUSTER_FAILED) {
+        call_bad(c, "clusterArn", "You can't verify a cluster in %s state.",
+                 store_cluster_state_name(cluster->state));
+        return;
+    }
+    if (verification_is_running(cluster)) {
+        call_refuse(c, 409, "ConflictException", "clusterArn",
+                    "A verification of the cluster is already running; `klamm cluster verify %s --status` "
+                    "follows it.", cluster->name);
+        return;
+    }
+    store_begin(c->store);
+    verification_start(c->store, cluster, clock_mono_ms());
+    call_commit(c);
+    fleet_wake(c->fleet);
+    log_event(LOG_INFO, "verification_started", "cluster=%s", cluster->name);
+    c->answer = describe_verification(cluster);
+}
+
+void rest_klamm_describe_verification(struct call *c)
+{
+    const struct cluster *cluster = call_cluster(c);
+
+    if (cluster && !cluster->verification)
+        call_refuse(c, 404, "NotFoundException", "clusterArn", "No verification of the cluster is recorded.");
+    else if (cluster)
+        c->answer = describe_verification(cluster);
+}

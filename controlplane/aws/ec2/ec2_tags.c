@@ -1,0 +1,170 @@
+/* Tags of security groups, their rules, and of the subnets and the VPC of klammd.yaml. */
+#include "controlplane/aws/ec2/ec2.h"
+
+struct owner {
+    const char *rule, *group;
+};
+
+static void look_for_rule(struct call *c, const char *id, json_t *group, void *ctx)
+{
+    struct owner *o = ctx;
+
+    (void)c;
+    if (json_object_get(json_object_get(group, "rules"), o->rule))
+        o->group = id;
+}
+
+/* A copy of the document that has the tags of `id`: where it is kept, and the tags in it. NULL:
+ * nothing has that id. */
+static json_t *copy_of(struct call *c, const char *id, const char **ret_kept, json_t **ret_tags)
+{
+    struct owner owner = { .rule = id };
+    json_t *document;
+
+    *ret_kept = id;
+    document = json_deep_copy(ec2_group(c, id));
+    if (!document && (config_subnet(c->config, id) || strcmp(id, c->config->vpc_id) == 0)) {
+        document = json_deep_copy(json_object_get(store_resources(c->store), id));
+        document = document ? document : json_pack("{s:{}}", "tags");
+    }
+    if (document) {
+        *ret_tags = json_object_get(document, "tags");
+        return document;
+    }
+    ec2_each_group(c, look_for_rule, &owner);
+    if (!owner.group)
+        return NULL;
+    *ret_kept = owner.group;
+    document = json_deep_copy(ec2_group(c, owner.group));
+    *ret_tags = json_object_get(json_object_get(json_object_get(document, "rules"), id), "tags");
+    return document;
+}
+
+static void check_ids(struct call *c)
+{
+    const char *kept;
+    unsigned n = 0;
+    json_t *tags;
+    struct str id;
+
+    for (; (id = ec2_numbered(c, "ResourceId", n)).p && n < QUERY_VALUES_MAX; n++) {
+        json_t *document = copy_of(c, arena_text(c->arena, id), &kept, &tags);
+
+        if (!document)
+            call_refuse(c, 400, "InvalidID", "", "The ID '%.80s' is not valid",
+                        arena_text(c->arena, id));
+        json_decref(document);
+    }
+    if (!n)
+        call_refuse(c, 400, "MissingParameter", "",
+                    "The request must contain the parameter resourceIdSet");
+}
+
+/* `change` is called with the tags of each resource that is named, and what it makes of them is
+ * kept. */
+static void change_all(struct call *c, const json_t *wanted,
+                       void (*change)(json_t *tags, const json_t *wanted))
+{
+    const char *kept;
+    json_t *tags;
+    struct str id;
+
+    check_ids(c);
+    for (unsigned n = 0; !call_refused(c) && (id = ec2_numbered(c, "ResourceId", n)).p; n++) {
+        json_t *document = copy_of(c, arena_text(c->arena, id), &kept, &tags);
+
+        change(tags, wanted);
+        ec2_keep(c, kept, document);
+    }
+    if (!call_refused(c))
+        buf_put_text(&c->xml, "<return>true</return>");
+}
+
+static void set(json_t *tags, const json_t *wanted)
+{
+    json_object_update(tags, (json_t *)(uintptr_t)wanted);
+}
+
+void ec2_create_tags(struct call *c)
+{
+    json_t *wanted = ec2_read_tags(c, "Tag");
+
+    if (!json_object_size(wanted))
+        call_refuse(c, 400, "MissingParameter", "",
+                    "The request must contain the parameter tagSet");
+    change_all(c, wanted, set);
+    json_decref(wanted);
+}
+
+/* All of them when none is named. */
+static void unset(json_t *tags, const json_t *wanted)
+{
+    const char *key;
+    json_t *value;
+
+    if (!json_object_size(wanted))
+        json_object_clear(tags);
+    json_object_foreach ((json_t *)(uintptr_t)wanted, key, value)
+        if (json_is_null(value) || json_equal(value, json_object_get(tags, key)))
+            json_object_del(tags, key);
+}
+
+/* A key alone takes the tag away, a key with a value only the tag that has it. */
+void ec2_delete_tags(struct call *c)
+{
+    json_t *wanted = json_object();
+    const char *key;
+
+    for (unsigned i = 1; (key = ec2_text(c, arena_printf(c->arena, "Tag.%u.Key", i))); i++) {
+        const char *value = ec2_text(c, arena_printf(c->arena, "Tag.%u.Value", i));
+
+        json_object_set_new(wanted, key, value ? json_string(value) : json_null());
+    }
+    change_all(c, wanted, unset);
+    json_decref(wanted);
+}
+
+static void tell(struct call *c, struct ec2_question *q, const char *id, const char *type,
+                 const json_t *tags)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach ((json_t *)(uintptr_t)tags, key, value) {
+        const struct ec2_attribute a[] = {
+            { "resourceId", "resource-id", id },
+            { "resourceType", "resource-type", type },
+            { "key", "key", key },
+            { "value", "value", json_string_value(value) },
+            { NULL, NULL, NULL },
+        };
+
+        ec2_item(c, q, a, NULL, arena_printf(c->arena, "%s %s", id, key), NULL);
+    }
+}
+
+static void tell_group(struct call *c, const char *id, json_t *group, void *q)
+{
+    const char *rule_id;
+    json_t *rule;
+
+    tell(c, q, id, "security-group", json_object_get(group, "tags"));
+    json_object_foreach (json_object_get(group, "rules"), rule_id, rule)
+        tell(c, q, rule_id, "security-group-rule", json_object_get(rule, "tags"));
+}
+
+void ec2_describe_tags(struct call *c)
+{
+    static const char *const filters[] = { "resource-id", "resource-type", "key", "value", NULL };
+    struct ec2_question q = { .filters = filters };
+
+    ec2_begin(c, &q);
+    q.max = UINT32_MAX; /* in one page */
+    buf_put_text(&c->xml, "<tagSet>");
+    ec2_each_group(c, tell_group, &q);
+    for (unsigned i = 0; i < c->config->subnets_n; i++)
+        tell(c, &q, c->config->subnets[i].id, "subnet", ec2_tags_of(c, c->config->subnets[i].id));
+    tell(c, &q, c->config->vpc_id, "vpc", ec2_tags_of(c, c->config->vpc_id));
+    buf_put_text(&c->xml, "</tagSet>");
+    ec2_end(c, &q);
+}

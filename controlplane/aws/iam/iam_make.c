@@ -1,0 +1,222 @@
+/* Users, groups, roles and instance profiles: made, read, renamed, deleted. */
+#include "controlplane/aws/iam/iam.h"
+
+#include "common/log.h"
+
+enum { SESSION_LEAST = 3600, SESSION_MOST = 43200, TRUST_MOST = 2048, DESCRIPTION_MOST = 1000 };
+
+static const struct tag_names tag_names = { "Key", "Value", "InvalidInput", 50 };
+
+/* --- making --- */
+
+static void take_role(struct call *c, json_t *role)
+{
+    const char *trust = entity_document(c, "AssumeRolePolicyDocument", IAM_TRUST_POLICY),
+               *description = entity_text(c, "Description", DESCRIPTION_MOST, false);
+
+    if (trust && entity_size(trust) > TRUST_MOST)
+        entity_full(c, "Cannot exceed quota for ACLSizePerRole: %d", TRUST_MOST);
+    json_object_set_new(role, "trust", json_string(trust ? trust : ""));
+    if (description && *description)
+        json_object_set_new(role, "description", json_string(description));
+    json_object_set_new(role, "session",
+                        json_integer(entity_number(c, "MaxSessionDuration", SESSION_LEAST,
+                                                   SESSION_MOST, SESSION_LEAST)));
+}
+
+static void take_boundary(struct call *c, json_t *document)
+{
+    const char *arn = entity_text(c, "PermissionsBoundary", 2048, false);
+
+    if (!arn)
+        return;
+    if (!access_policy(c->store, c->config->account_id, arn))
+        entity_missing(c, "Scope ARN: %s does not exist or is not attachable.", arn);
+    json_object_set_new(document, "boundary", json_string(arn));
+}
+
+void iam_create(struct call *c, const struct entity_kind *k)
+{
+    const char *name = entity_name(c, entity_member(c, k, "Name"), k->name_most, true);
+    json_t *document = json_pack("{s:s, s:s, s:s, s:I}", "name", name ? name : "", "path",
+                                 entity_path(c, "Path", "/"), "id", entity_id(c, k->prefix, 17),
+                                 "created", (json_int_t)c->now_ms);
+
+    if (k->tagged)
+        json_object_set_new(document, "tags", tags_added(c, &tag_names, NULL));
+    if (k == &entity_role)
+        take_role(c, document);
+    if (k == &entity_role || k == &entity_user)
+        take_boundary(c, document);
+    entity_check_free(c, k, name);
+    entity_check_quota(c, k);
+    if (call_refused(c)) {
+        json_decref(document);
+        return;
+    }
+    entity_put(c, k, document);
+    c->answer = json_pack("{s:o}", k->element, entity_told(c, k, document, true));
+    log_event(LOG_INFO, "identity_created", "arn=%s", entity_arn(c, k, document));
+}
+
+/* --- reading --- */
+
+void iam_get(struct call *c, const struct entity_kind *k)
+{
+    const json_t *document = entity_named(c, k);
+
+    if (document)
+        c->answer = json_pack("{s:o}", k->element, entity_told(c, k, document, true));
+}
+
+void iam_list(struct call *c, const struct entity_kind *k)
+{
+    const char *prefix = entity_text(c, "PathPrefix", 512, false), **names;
+    json_t *list = json_array();
+    struct page page;
+    size_t n;
+
+    c->answer = json_pack("{s:o}", k->list, list);
+    if (!entity_page(c, &page))
+        return;
+    names = entity_names(c, k->key, &n);
+    for (size_t i = 0; i < n; i++) {
+        const json_t *one = access_find(c->store, k->key, names[i]);
+
+        if ((!prefix || strncmp(text_of(one, "path"), prefix, strlen(prefix)) == 0) &&
+            page_take(&page, names[i]))
+            json_array_append_new(list, entity_told(c, k, one, false));
+    }
+    entity_page_end(c, &page);
+}
+
+/* --- renaming --- */
+
+/* Keys and memberships name users and groups: they go along. */
+static void rename_in_keys(struct call *c, const char *old, const char *name)
+{
+    const char **ids;
+    size_t n;
+
+    ids = entity_names(c, "access-key", &n);
+    for (size_t i = 0; i < n; i++) {
+        const json_t *key = access_key(c->store, ids[i]);
+
+        if (strcmp(text_of(key, "user"), old) == 0)
+            store_put_identity(c->store, "access-key", ids[i],
+                               document_with(key, json_pack("{s:s}", "user", name)));
+    }
+}
+
+static void rename_in_users(struct call *c, const char *old, const char *name)
+{
+    const char **users;
+    size_t n;
+
+    users = entity_names(c, "user", &n);
+    for (size_t i = 0; i < n; i++) {
+        const json_t *user = access_find(c->store, "user", users[i]),
+                     *groups = json_object_get(user, "groups");
+        json_t *others;
+
+        if (!entity_has(groups, old))
+            continue;
+        others = entity_list_without(groups, old);
+        json_array_append_new(others, json_string(name));
+        store_put_identity(c->store, "user", users[i],
+                           document_with(user, json_pack("{s:o}", "groups", others)));
+    }
+}
+
+static void move(struct call *c, const struct entity_kind *k, const json_t *was, const char *name,
+                 const char *path)
+{
+    OWNED_MEM char *old = access_name(text_of(was, "name"));
+    OWNED_MEM char *key = access_name(name);
+    json_t *document = document_with(was, json_pack("{s:s, s:s}", "name", name, "path", path));
+
+    store_begin(c->store);
+    if (strcmp(old, key) != 0) {
+        store_remove_identity(c->store, k->key, old);
+        if (k == &entity_user)
+            rename_in_keys(c, old, key);
+        else
+            rename_in_users(c, old, key);
+    }
+    store_put_identity(c->store, k->key, key, document);
+    call_commit(c);
+}
+
+void iam_update(struct call *c, const struct entity_kind *k)
+{
+    const json_t *was = entity_named(c, k);
+    const char *member = arena_printf(c->arena, "New%sName", k->element),
+               *name = entity_name(c, member, k->name_most, false),
+               *path = entity_path(c, "NewPath", was ? text_of(was, "path") : "/");
+
+    if (name && was && access_find(c->store, k->key, name) != was)
+        entity_check_free(c, k, name);
+    if (!call_refused(c))
+        move(c, k, was, name ? name : text_of(was, "name"), path);
+}
+
+/* --- deleting --- */
+
+/* Whether a document of `kind` has the name in its list `member`. */
+static bool is_in_any(struct call *c, const char *kind, const char *member, const char *name)
+{
+    OWNED_MEM char *key = access_name(name);
+    json_t *one;
+    const char *other;
+
+    json_object_foreach (store_identities(c->store, kind), other, one)
+        if (entity_has(json_object_get(one, member), key))
+            return true;
+    return false;
+}
+
+static bool has_keys(struct call *c, const char *name)
+{
+    OWNED_MEM char *user = access_name(name);
+    json_t *key;
+    const char *id;
+
+    json_object_foreach (store_identities(c->store, "access-key"), id, key)
+        if (strcmp(text_of(key, "user"), user) == 0)
+            return true;
+    return false;
+}
+
+static void check_unused(struct call *c, const struct entity_kind *k, const json_t *document)
+{
+    const char *name = text_of(document, "name");
+
+    if (json_array_size(json_object_get(document, "roles")) ||
+        (k == &entity_role && is_in_any(c, "instance-profile", "roles", name)))
+        entity_conflict(c, "Cannot delete entity, must remove roles from instance profile first.");
+    else if (json_array_size(json_object_get(document, "attached")))
+        entity_conflict(c, "Cannot delete entity, must detach all policies first.");
+    else if (json_object_size(json_object_get(document, "inline")))
+        entity_conflict(c, "Cannot delete entity, must delete policies first.");
+    else if (k == &entity_user && has_keys(c, name))
+        entity_conflict(c, "Cannot delete entity, must delete access keys first.");
+    else if (json_array_size(json_object_get(document, "groups")) ||
+             (k == &entity_group && is_in_any(c, "user", "groups", name)))
+        entity_conflict(c, "Cannot delete entity, must remove users from group first.");
+}
+
+void iam_delete(struct call *c, const struct entity_kind *k)
+{
+    const json_t *document = entity_named(c, k);
+    OWNED_MEM char *key = NULL;
+
+    if (document)
+        check_unused(c, k, document);
+    if (call_refused(c))
+        return;
+    key = access_name(text_of(document, "name"));
+    log_event(LOG_INFO, "identity_deleted", "arn=%s", entity_arn(c, k, document));
+    store_begin(c->store);
+    store_remove_identity(c->store, k->key, key);
+    call_commit(c);
+}

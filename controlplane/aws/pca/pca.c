@@ -1,0 +1,143 @@
+#include "controlplane/aws/pca/pca.h"
+
+#include <openssl/evp.h>
+
+#include "common/base64.h"
+#include "common/log.h"
+#include "controlplane/store/sober.h"
+
+const char *pca_prefix(struct call *c)
+{
+    return arena_printf(c->arena, "arn:aws:acm-pca:%s:%s:certificate-authority/", c->config->region,
+                        c->config->account_id);
+}
+
+const char *pca_text(const json_t *authority, const char *member)
+{
+    const char *text = json_string_value(json_object_get(authority, member));
+
+    return text ? text : "";
+}
+
+bool pca_is(struct call *c, const char *arn, const char *state)
+{
+    return strcmp(authority_state(document_find(c, arn), c->now_ms), state) == 0;
+}
+
+void pca_change(struct call *c, const char *arn, json_t *members)
+{
+    document_put(c, arn, document_with(document_find(c, arn), members));
+}
+
+bool pca_is_over(struct call *c, const char *arn)
+{
+    json_int_t at_ms = json_integer_value(json_object_get(document_find(c, arn), "deletionMs"));
+
+    if (!at_ms || at_ms > c->now_ms)
+        return false;
+    if (store_has_room(c->store) && sober_is_steady(c->store)) {
+        store_begin(c->store);
+        store_remove_certificates(c->store, arn);
+        store_remove_resource(c->store, arn);
+        call_commit(c);
+        log_event(LOG_INFO, "authority_deleted", "arn=%s", arn);
+    }
+    return true;
+}
+
+const char *pca_find(struct call *c, const char *member)
+{
+    const char *arn = target_text(c, member, true), *prefix = pca_prefix(c);
+
+    if (!arn)
+        return NULL;
+    if (strncmp(arn, "arn:aws:acm-pca:", 16) != 0 || !strstr(arn, ":certificate-authority/"))
+        target_refuse(c, "InvalidArnException", "Not a valid arn.");
+    else if (strncmp(arn, prefix, strlen(prefix)) != 0 || !document_find(c, arn) ||
+             pca_is_over(c, arn))
+        target_refuse(c, "ResourceNotFoundException", "Could not find specified CA");
+    if (call_refused(c))
+        return NULL;
+    pca_advance(c, arn);
+    return arn;
+}
+
+const char *pca_find_kept(struct call *c, const char *member)
+{
+    const char *arn = pca_find(c, member);
+
+    if (!arn || !pca_is(c, arn, "DELETED"))
+        return arn;
+    pca_unfit(
+        c,
+        "The certificate authority is in the DELETED state and must be restored to complete this "
+        "action.");
+    return NULL;
+}
+
+const char *pca_request(struct call *c)
+{
+    OWNED_MEM char *text = json_dumps(c->body, JSON_COMPACT | JSON_SORT_KEYS);
+    uint8_t digest[32];
+    OWNED_BUF hex = { 0 };
+
+    if (!target_text(c, "IdempotencyToken", false))
+        return NULL;
+    EVP_Digest(text, strlen(text), digest, NULL, EVP_sha256(), NULL);
+    for (unsigned i = 0; i < sizeof(digest); i++)
+        buf_printf(&hex, "%02x", digest[i]);
+    return arena_printf(c->arena, "%s", buf_text(&hex));
+}
+
+bool pca_blob(struct call *c, const char *member, bool required, size_t most, struct buf *ret)
+{
+    const json_t *o = json_object_get(c->body, member);
+    const char *text = json_string_value(o);
+
+    if ((!o || json_is_null(o)) && !required)
+        return false;
+    if (!o || json_is_null(o))
+        target_bad(c,
+                   "1 validation error detected: Value at '%s' failed to satisfy constraint: "
+                   "Member must not "
+                   "be null",
+                   member);
+    else if (!text || !base64_read(str_of(text), ret))
+        target_refuse(c, "SerializationException", "%s must be base64.", member);
+    else if (ret->n > most || !ret->n)
+        target_bad(c,
+                   "1 validation error detected: Value at '%s' failed to satisfy constraint: "
+                   "Member must have "
+                   "length between 1 and %zu",
+                   member, most);
+    return !call_refused(c);
+}
+
+static const struct target_operation operations[] = {
+    { "CreateCertificateAuthority", pca_create },
+    { "DescribeCertificateAuthority", pca_describe },
+    { "ListCertificateAuthorities", pca_list },
+    { "UpdateCertificateAuthority", pca_update },
+    { "DeleteCertificateAuthority", pca_delete },
+    { "RestoreCertificateAuthority", pca_restore },
+    { "GetCertificateAuthorityCsr", pca_get_csr },
+    { "ImportCertificateAuthorityCertificate", pca_import },
+    { "GetCertificateAuthorityCertificate", pca_get_own },
+    { "IssueCertificate", pca_issue },
+    { "GetCertificate", pca_get_certificate },
+    { "RevokeCertificate", pca_revoke },
+    { "ListTags", pca_list_tags },
+    { "TagCertificateAuthority", pca_tag },
+    { "UntagCertificateAuthority", pca_untag },
+    { "GetPolicy", pca_get_policy },
+    { "PutPolicy", pca_put_policy },
+    { "DeletePolicy", pca_delete_policy },
+    { "CreatePermission", pca_create_permission },
+    { "ListPermissions", pca_list_permissions },
+    { "DeletePermission", pca_delete_permission },
+    { "CreateCertificateAuthorityAuditReport", NULL },
+    { "DescribeCertificateAuthorityAuditReport", NULL },
+    { NULL, NULL },
+};
+
+const struct target_service pca_service = { "ACMPrivateCA.", "message", operations, allow_authority };

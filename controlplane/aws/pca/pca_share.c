@@ -1,0 +1,249 @@
+#include <limits.h>
+#include <stdlib.h>
+
+#include "api/rest/policy.h"
+#include "controlplane/aws/pca/pca.h"
+
+enum { PAGE_MAX = 1000 };
+
+static int compare(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* The page that the body asks for of an object's members, by their names. */
+static json_t *page_of(struct call *c, const json_t *all,
+                       json_t *(*tell)(const char *key, json_t *value))
+{
+    const char **keys = arena_alloc(c->arena, (json_object_size(all) + 1) * sizeof(*keys)), *key;
+    json_t *list = json_array(), *value;
+    struct page page;
+    size_t n = 0;
+
+    if (!document_page(c, "MaxResults", PAGE_MAX, "NextToken", "InvalidNextTokenException", &page))
+        return list;
+    json_object_foreach ((json_t *)(uintptr_t)all, key, value)
+        keys[n++] = key;
+    qsort(keys, n, sizeof(*keys), compare);
+    for (size_t i = 0; i < n; i++)
+        if (page_take(&page, keys[i]))
+            json_array_append_new(list, tell(keys[i], json_object_get(all, keys[i])));
+    if (page.more)
+        json_object_set_new(c->answer, "NextToken", page_token_print(page.last));
+    return list;
+}
+
+/* --- tags --- */
+
+enum { TAGS_MAX = 50 };
+
+static bool has_reserved(const json_t *tags)
+{
+    for (size_t i = 0; i < json_array_size(tags); i++)
+        if (strncmp(pca_text(json_array_get(tags, i), "Key"), "aws:", 4) == 0)
+            return true;
+    return false;
+}
+
+json_t *pca_tags_given(struct call *c, const json_t *old)
+{
+    static const struct tag_names names = { "Key", "Value", "InvalidTagException", UINT_MAX };
+    json_t *all;
+
+    if (has_reserved(json_object_get(c->body, "Tags"))) {
+        target_refuse(c, "InvalidTagException",
+                      "Tags starting with 'aws' are categorized as AWS internal tags and cannot be "
+                      "used for tagging in ACM Private CA service.");
+        return json_object();
+    }
+    all = tags_added(c, &names, old);
+    if (json_object_size(all) > TAGS_MAX)
+        target_refuse(c, old ? "TooManyTagsException" : "InvalidTagException",
+                      "You can associate up to %d tags with a private CA.", TAGS_MAX);
+    return all;
+}
+
+static json_t *tell_tag(const char *key, json_t *value)
+{
+    return json_pack("{s:s, s:O}", "Key", key, "Value", value);
+}
+
+void pca_list_tags(struct call *c)
+{
+    const char *arn = pca_find_kept(c, PCA_ARN);
+
+    if (!arn)
+        return;
+    c->answer = json_object();
+    json_object_set_new(c->answer, "Tags",
+                        page_of(c, json_object_get(document_find(c, arn), "tags"), tell_tag));
+}
+
+static void put_tags(struct call *c, const char *arn, json_t *tags)
+{
+    if (!call_refused(c))
+        pca_change(c, arn, json_pack("{s:O}", "tags", tags));
+    json_decref(tags);
+}
+
+void pca_tag(struct call *c)
+{
+    const char *arn = pca_find_kept(c, PCA_ARN);
+
+    if (arn)
+        put_tags(c, arn, pca_tags_given(c, json_object_get(document_find(c, arn), "tags")));
+}
+
+/* With a value it takes away that tag alone which has it. */
+void pca_untag(struct call *c)
+{
+    const char *arn = pca_find_kept(c, PCA_ARN);
+    const json_t *given = json_object_get(c->body, "Tags");
+    json_t *tags;
+
+    if (!arn)
+        return;
+    tags = json_deep_copy(json_object_get(document_find(c, arn), "tags"));
+    for (size_t i = 0; i < json_array_size(given); i++) {
+        const json_t *tag = json_array_get(given, i), *value = json_object_get(tag, "Value");
+        const char *key = pca_text(tag, "Key");
+
+        if (!json_is_string(value) || json_equal(value, json_object_get(tags, key)))
+            json_object_del(tags, key);
+    }
+    put_tags(c, arn, tags);
+}
+
+/* --- policy --- */
+
+void pca_get_policy(struct call *c)
+{
+    const char *arn = pca_find_kept(c, "ResourceArn");
+    json_t *policy = arn ? json_object_get(document_find(c, arn), "policy") : NULL;
+
+    if (arn && !policy)
+        target_refuse(c, "ResourceNotFoundException",
+                      "Could not find policy for specified resource.");
+    if (policy)
+        c->answer = json_pack("{s:O}", "Policy", policy);
+}
+
+void pca_put_policy(struct call *c)
+{
+    const char *arn = pca_find_kept(c, "ResourceArn"), *policy = pca_text(c->body, "Policy");
+    struct refusal refusal = { 0 };
+
+    if (!policy_check(policy, &refusal))
+        target_refuse(c, "InvalidPolicyException", "InvalidPolicy: %s", refusal.why.text);
+    if (!call_refused(c))
+        pca_change(c, arn, json_pack("{s:s}", "policy", policy));
+}
+
+void pca_delete_policy(struct call *c)
+{
+    const char *arn = pca_find_kept(c, "ResourceArn");
+    json_t *a;
+
+    if (!arn || !json_object_get(document_find(c, arn), "policy"))
+        return;
+    a = json_deep_copy(document_find(c, arn));
+    json_object_del(a, "policy");
+    document_put(c, arn, a);
+}
+
+/* --- permissions --- */
+
+/* Of the body: who, and for which account; NULL: refused. */
+static const char *permission_named(struct call *c)
+{
+    const char *principal = target_text(c, "Principal", true),
+               *account = target_text(c, "SourceAccount", false);
+
+    if (principal && strcmp(principal, "acm.amazonaws.com") != 0)
+        target_bad(c, "Principal: the only one that is valid is acm.amazonaws.com.");
+    return call_refused(c) ? NULL
+                           : arena_printf(c->arena, "%s %s", principal,
+                                          account ? account : c->config->account_id);
+}
+
+static bool has_action(const json_t *actions, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(actions); i++) {
+        const char *action = json_string_value(json_array_get(actions, i));
+
+        if (action && strcmp(action, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void check_actions(struct call *c)
+{
+    const json_t *actions = json_object_get(c->body, "Actions");
+
+    if (json_array_size(actions) != 3 || !has_action(actions, "IssueCertificate") ||
+        !has_action(actions, "GetCertificate") || !has_action(actions, "ListPermissions"))
+        target_bad(c,
+                   "Permissions must contain all three actions [IssueCertificate, GetCertificate, "
+                   "ListPermissions] for ACM to perform renewals.");
+}
+
+static void put_permissions(struct call *c, const char *arn, json_t *permissions)
+{
+    pca_change(c, arn, json_pack("{s:o}", "permissions", permissions));
+}
+
+void pca_create_permission(struct call *c)
+{
+    const char *arn = pca_find_kept(c, PCA_ARN), *name = permission_named(c);
+    const json_t *old = arn ? json_object_get(document_find(c, arn), "permissions") : NULL;
+    json_t *permissions;
+
+    check_actions(c);
+    if (name && json_object_get(old, name))
+        target_refuse(c, "PermissionAlreadyExistsException",
+                      "The designated permission has already been given to the user.");
+    if (call_refused(c))
+        return;
+    permissions = old ? json_deep_copy(old) : json_object();
+    json_object_set_new(permissions, name,
+                        json_pack("{s:s, s:o, s:s, s:s, s:O}", PCA_ARN, arn, "CreatedAt",
+                                  target_seconds(c->now_ms), "Principal", "acm.amazonaws.com",
+                                  "SourceAccount", strchr(name, ' ') + 1, "Actions",
+                                  json_object_get(c->body, "Actions")));
+    put_permissions(c, arn, permissions);
+}
+
+static json_t *tell_permission(const char *key, json_t *value)
+{
+    (void)key;
+    return json_incref(value);
+}
+
+void pca_list_permissions(struct call *c)
+{
+    const char *arn = pca_find_kept(c, PCA_ARN);
+
+    if (!arn)
+        return;
+    c->answer = json_object();
+    json_object_set_new(
+        c->answer, "Permissions",
+        page_of(c, json_object_get(document_find(c, arn), "permissions"), tell_permission));
+}
+
+void pca_delete_permission(struct call *c)
+{
+    const char *arn = pca_find_kept(c, PCA_ARN), *name = permission_named(c);
+    const json_t *old = arn ? json_object_get(document_find(c, arn), "permissions") : NULL;
+    json_t *permissions;
+
+    if (name && arn && !json_object_get(old, name))
+        target_refuse(c, "ResourceNotFoundException",
+                      "Could not find a Permission for specified CA.");
+    if (call_refused(c))
+        return;
+    permissions = json_deep_copy(old);
+    json_object_del(permissions, name);
+    put_permissions(c, arn, permissions);
+}

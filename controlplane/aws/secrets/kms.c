@@ -1,0 +1,447 @@
+#include "controlplane/aws/secrets/kms.h"
+
+#include "api/rest/policy.h"
+#include "common/log.h"
+#include "common/rng.h"
+#include "controlplane/store/sober.h"
+
+#define NOT_FOUND "NotFoundException"
+#define BAD_STATE "KMSInvalidStateException"
+
+enum { DAY_MS = 86400 * 1000, DESCRIPTION_MAX = 8192, DAYS_MIN = 7, DAYS_MAX = 30 };
+
+static const struct tag_names key_tags = { "TagKey", "TagValue", "TagException", 50 };
+
+static const char *text_of(const json_t *key, const char *member)
+{
+    return json_string_value(json_object_get(key, member));
+}
+
+static bool is_in(const json_t *key, const char *state)
+{
+    return strcmp(text_of(key, "state"), state) == 0;
+}
+
+/* --- making --- */
+
+static const char *default_policy(struct call *c)
+{
+    return arena_printf(c->arena,
+                        "{\n  \"Version\" : \"2012-10-17\",\n  \"Id\" : \"key-default-1\",\n"
+                        "  \"Statement\" : [ {\n    \"Sid\" : \"Enable IAM User Permissions\",\n"
+                        "    \"Effect\" : \"Allow\",\n    \"Principal\" : {\n"
+                        "      \"AWS\" : \"arn:aws:iam::%s:root\"\n    },\n"
+                        "    \"Action\" : \"kms:*\",\n    \"Resource\" : \"*\"\n  } ]\n}",
+                        c->config->account_id);
+}
+
+/* The key that seals keys. */
+static bool master(struct call *c, const char *type, uint8_t ret[SEAL_KEY_BYTES])
+{
+    struct why reason;
+
+    if (!seal_key(c->config->data_dir, ret, &reason))
+        return true;
+    log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
+    call_refuse(c, 500, type, "",
+                "The key that seals klammd's keys cannot be read: its log says why.");
+    return false;
+}
+
+/* A new key; NULL: refused. */
+static const char *make_key(struct call *c, const char *manager, const char *description,
+                            const char *policy, json_t *tags)
+{
+    uint8_t bytes[SEAL_KEY_BYTES], sealing[SEAL_KEY_BYTES];
+    const char *arn;
+    OWNED_MEM char *sealed = NULL;
+
+    if (!store_has_room(c->store)) /* a call that only reads may need a key of AWS's own */
+        call_refuse(c, 500, "KMSInternalException", "",
+                    "klammd's disk is full: no key can be made.");
+    if (call_refused(c) || !master(c, "KMSInternalException", sealing)) {
+        json_decref(tags);
+        return NULL;
+    }
+    arn = kms_arn(c, "key", document_uuid(c));
+    rng_system(bytes, sizeof(bytes));
+    sealed = seal(sealing, arn, slice_make(bytes, sizeof(bytes)));
+    document_put(c, arn,
+                 json_pack("{s:I, s:s, s:s, s:s, s:i, s:s, s:o, s:s}", "created",
+                           (json_int_t)c->now_ms, "description", description, "state", "Enabled",
+                           "manager", manager, "rotationDays", 0, "policy", policy, "tags", tags,
+                           "material", sealed));
+    log_event(LOG_INFO, "key_created", "arn=%s", arn);
+    return arn;
+}
+
+static json_t *metadata(struct call *c, const char *arn)
+{
+    const json_t *key = document_find(c, arn);
+    json_t *m = json_pack(
+        "{s:s, s:s, s:s, s:o, s:b, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:[s], s:b}", "AWSAccountId",
+        c->config->account_id, "KeyId", strrchr(arn, '/') + 1, "Arn", arn, "CreationDate",
+        target_seconds(json_integer_value(json_object_get(key, "created"))), "Enabled",
+        is_in(key, "Enabled"), "Description", text_of(key, "description"), "KeyUsage",
+        "ENCRYPT_DECRYPT", "KeyState", text_of(key, "state"), "Origin", "AWS_KMS", "KeyManager",
+        text_of(key, "manager"), "CustomerMasterKeySpec", "SYMMETRIC_DEFAULT", "KeySpec",
+        "SYMMETRIC_DEFAULT", "EncryptionAlgorithms", "SYMMETRIC_DEFAULT", "MultiRegion", false);
+
+    if (is_in(key, "PendingDeletion"))
+        json_object_set_new(m, "DeletionDate",
+                            target_seconds(json_integer_value(json_object_get(key, "deletionMs"))));
+    return m;
+}
+
+/* klamm's keys are all of one kind. */
+static void check_kind(struct call *c)
+{
+    static const char *const only[][2] = { { "KeyUsage", "ENCRYPT_DECRYPT" },
+                                           { "KeySpec", "SYMMETRIC_DEFAULT" },
+                                           { "CustomerMasterKeySpec", "SYMMETRIC_DEFAULT" },
+                                           { "Origin", "AWS_KMS" },
+                                           { "CustomKeyStoreId", "" },
+                                           { "XksKeyId", "" } };
+
+    for (unsigned i = 0; i < ARRAY_LEN(only); i++) {
+        const char *given = target_text(c, only[i][0], false);
+
+        if (given && strcmp(given, only[i][1]) != 0)
+            target_refuse(c, "UnsupportedOperationException",
+                          "%s: klamm has symmetric keys for encryption alone.", only[i][0]);
+    }
+    if (target_bool(c, "MultiRegion", false))
+        target_refuse(c, "UnsupportedOperationException", "MultiRegion: klamm has one region.");
+}
+
+/* The text of the body's Policy, in the arena; `otherwise` when there is none or it is refused. */
+static const char *policy_given(struct call *c, const char *otherwise)
+{
+    const char *policy = json_string_value(json_object_get(c->body, "Policy"));
+    struct refusal refusal = { 0 };
+
+    if (policy && !policy_check(policy, &refusal))
+        target_refuse(c, "MalformedPolicyDocumentException", "%s", refusal.why.text);
+    return policy ? policy : otherwise;
+}
+
+static const char *description_given(struct call *c)
+{
+    const char *text = json_string_value(json_object_get(c->body, "Description"));
+
+    if (text && strlen(text) > DESCRIPTION_MAX)
+        target_bad(c, "Description: must have at most %d characters.", DESCRIPTION_MAX);
+    return text ? text : "";
+}
+
+static void create_key(struct call *c)
+{
+    json_t *tags = tags_added(c, &key_tags, NULL);
+    const char *policy = policy_given(c, default_policy(c)), *description = description_given(c),
+               *arn;
+
+    check_kind(c);
+    if (call_refused(c)) {
+        json_decref(tags);
+        return;
+    }
+    arn = make_key(c, "CUSTOMER", description, policy, tags);
+    if (arn)
+        c->answer = json_pack("{s:o}", "KeyMetadata", metadata(c, arn));
+}
+
+/* --- finding --- */
+
+/* One whose days are over is gone; it is destroyed when the clock can be trusted with that. */
+static const char *unless_over(struct call *c, const char *arn)
+{
+    const json_t *key = document_find(c, arn);
+
+    if (!key || !is_in(key, "PendingDeletion") ||
+        json_integer_value(json_object_get(key, "deletionMs")) > c->now_ms)
+        return key ? arn : NULL;
+    if (store_has_room(c->store) && sober_is_steady(c->store)) {
+        kms_drop_aliases(c, arn);
+        document_remove(c, arn);
+        log_event(LOG_INFO, "key_deleted", "arn=%s", arn);
+    }
+    return NULL;
+}
+
+static const char *of_alias(struct call *c, const char *arn)
+{
+    static const char own[] = ":alias/aws/";
+    const json_t *alias = document_find(c, arn);
+    const char *key;
+
+    if (alias)
+        return arena_printf(c->arena, "%s", text_of(alias, "target"));
+    if (!strstr(arn, own) || strlen(strstr(arn, own)) == sizeof(own) - 1)
+        return NULL;
+    key = make_key(c, "AWS", "Default key that protects data when no other key is defined",
+                   default_policy(c), json_object());
+    if (key)
+        document_put(c, arn,
+                     json_pack("{s:s, s:I, s:I}", "target", key, "created", (json_int_t)c->now_ms,
+                               "updated", (json_int_t)c->now_ms));
+    return key;
+}
+
+const char *kms_find(struct call *c, const char *id, const char *type)
+{
+    const char *arn = strncmp(id, "arn:", 4) == 0     ? arena_printf(c->arena, "%s", id)
+                      : strncmp(id, "alias/", 6) == 0 ? kms_arn(c, "alias", id + 6)
+                                                      : kms_arn(c, "key", id);
+    const char *key = strstr(arn, ":alias/") ? of_alias(c, arn) : arn;
+
+    key = key ? unless_over(c, key) : NULL;
+    if (!key && !call_refused(c))
+        target_refuse(c, type,
+                      strstr(arn, ":alias/") ? "Alias %s is not found." : "Key '%s' does not exist",
+                      arn);
+    return key;
+}
+
+bool kms_material(struct call *c, const char *arn, const char *type, uint8_t ret[SEAL_KEY_BYTES])
+{
+    const json_t *key = document_find(c, arn);
+    uint8_t sealing[SEAL_KEY_BYTES];
+    OWNED_BUF plain = { 0 };
+
+    if (!key || !is_in(key, "Enabled"))
+        target_refuse(c, type, "The KMS key %s is %s.", arn,
+                      !key                     ? "gone"
+                      : is_in(key, "Disabled") ? "disabled"
+                                               : "pending deletion");
+    else if (master(c, type, sealing) &&
+             (seal_break(sealing, arn, text_of(key, "material"), &plain) ||
+              plain.n != SEAL_KEY_BYTES))
+        target_refuse(c, type, "The KMS key %s was sealed by another klammd.", arn);
+    if (call_refused(c))
+        return false;
+    memcpy(ret, plain.p, SEAL_KEY_BYTES);
+    return true;
+}
+
+/* The ARN of KeyId, for what changes a key that is not to be deleted when `changes`. */
+static const char *named(struct call *c, bool changes)
+{
+    const char *id = target_text(c, "KeyId", true), *arn = id ? kms_find(c, id, NOT_FOUND) : NULL;
+
+    if (arn && changes && is_in(document_find(c, arn), "PendingDeletion"))
+        target_refuse(c, BAD_STATE, "%s is pending deletion.", arn);
+    return call_refused(c) ? NULL : arn;
+}
+
+/* Calls that only change something answer nothing. */
+static void change(struct call *c, const char *arn, json_t *members)
+{
+    document_put(c, arn, document_with(document_find(c, arn), members));
+}
+
+static void describe_key(struct call *c)
+{
+    const char *arn = named(c, false);
+
+    if (arn)
+        c->answer = json_pack("{s:o}", "KeyMetadata", metadata(c, arn));
+}
+
+static void list_keys(struct call *c)
+{
+    const char **arns, *prefix = kms_arn(c, "key", "");
+    json_t *keys = json_array();
+    struct page page;
+    size_t n;
+
+    c->answer = json_pack("{s:o, s:b}", "Keys", keys, "Truncated", false);
+    if (!document_page(c, "Limit", 1000, "Marker", "InvalidMarkerException", &page))
+        return;
+    arns = document_list(c, prefix, &n);
+    for (size_t i = 0; i < n; i++)
+        if (unless_over(c, arns[i]) && page_take(&page, arns[i]))
+            json_array_append_new(keys, json_pack("{s:s, s:s}", "KeyId", arns[i] + strlen(prefix),
+                                                  "KeyArn", arns[i]));
+    if (page.more) {
+        json_object_set_new(c->answer, "Truncated", json_true());
+        json_object_set_new(c->answer, "NextMarker", page_token_print(page.last));
+    }
+}
+
+/* --- what is kept of it --- */
+
+static void get_key_policy(struct call *c)
+{
+    const char *arn = named(c, false);
+
+    if (arn)
+        c->answer =
+            json_pack("{s:O, s:s}", "Policy", json_object_get(document_find(c, arn), "policy"),
+                      "PolicyName", "default");
+}
+
+static void put_key_policy(struct call *c)
+{
+    const char *arn = named(c, true), *policy = policy_given(c, NULL);
+
+    if (!policy)
+        target_bad(c, "Policy: must be text.");
+    if (!call_refused(c))
+        change(c, arn, json_pack("{s:s}", "policy", policy));
+}
+
+static void list_key_policies(struct call *c)
+{
+    if (named(c, false))
+        c->answer = json_pack("{s:[s], s:b}", "PolicyNames", "default", "Truncated", false);
+}
+
+static void get_key_rotation_status(struct call *c)
+{
+    const char *arn = named(c, false);
+    json_int_t days =
+        arn ? json_integer_value(json_object_get(document_find(c, arn), "rotationDays")) : 0;
+
+    if (!arn)
+        return;
+    c->answer =
+        json_pack("{s:b, s:s}", "KeyRotationEnabled", days > 0, "KeyId", strrchr(arn, '/') + 1);
+    if (days)
+        json_object_set_new(c->answer, "RotationPeriodInDays", json_integer(days));
+}
+
+static void enable_key_rotation(struct call *c)
+{
+    json_int_t days = target_number(c, "RotationPeriodInDays", 90, 2560, 365);
+    const char *arn = named(c, true);
+
+    if (arn)
+        change(c, arn, json_pack("{s:I}", "rotationDays", days));
+}
+
+static void disable_key_rotation(struct call *c)
+{
+    const char *arn = named(c, true);
+
+    if (arn)
+        change(c, arn, json_pack("{s:i}", "rotationDays", 0));
+}
+
+static void update_key_description(struct call *c)
+{
+    const char *arn = named(c, true), *description = description_given(c);
+
+    if (!call_refused(c))
+        change(c, arn, json_pack("{s:s}", "description", description));
+}
+
+static void switch_key(struct call *c, const char *state)
+{
+    const char *arn = named(c, true);
+
+    if (arn)
+        change(c, arn, json_pack("{s:s}", "state", state));
+}
+
+static void enable_key(struct call *c)
+{
+    switch_key(c, "Enabled");
+}
+
+static void disable_key(struct call *c)
+{
+    switch_key(c, "Disabled");
+}
+
+static void list_resource_tags(struct call *c)
+{
+    const char *arn = named(c, false);
+
+    if (arn)
+        c->answer = json_pack("{s:o, s:b}", "Tags",
+                              tags_told(&key_tags, json_object_get(document_find(c, arn), "tags")),
+                              "Truncated", false);
+}
+
+static void put_tags(struct call *c, const char *arn, json_t *tags)
+{
+    if (!call_refused(c))
+        change(c, arn, json_pack("{s:O}", "tags", tags));
+    json_decref(tags);
+}
+
+static void tag_resource(struct call *c)
+{
+    const char *arn = named(c, true);
+
+    if (arn)
+        put_tags(c, arn, tags_added(c, &key_tags, json_object_get(document_find(c, arn), "tags")));
+}
+
+static void untag_resource(struct call *c)
+{
+    const char *arn = named(c, true);
+
+    if (arn)
+        put_tags(c, arn, tags_removed(c, json_object_get(document_find(c, arn), "tags")));
+}
+
+/* --- its end --- */
+
+static void schedule_key_deletion(struct call *c)
+{
+    json_int_t days = target_number(c, "PendingWindowInDays", DAYS_MIN, DAYS_MAX, DAYS_MAX),
+               at_ms = c->now_ms + days * DAY_MS;
+    const char *arn = named(c, true);
+
+    if (!arn)
+        return;
+    c->answer =
+        json_pack("{s:s, s:o, s:s, s:I}", "KeyId", arn, "DeletionDate", target_seconds(at_ms),
+                  "KeyState", "PendingDeletion", "PendingWindowInDays", days);
+    change(c, arn, json_pack("{s:s, s:I}", "state", "PendingDeletion", "deletionMs", at_ms));
+    log_event(LOG_INFO, "key_deletion_scheduled", "arn=%s days=%lld", arn, (long long)days);
+}
+
+/* As AWS has it, the key is disabled then. */
+static void cancel_key_deletion(struct call *c)
+{
+    const char *arn = named(c, false);
+
+    if (arn && !is_in(document_find(c, arn), "PendingDeletion"))
+        target_refuse(c, BAD_STATE, "%s is not pending deletion.", arn);
+    if (call_refused(c))
+        return;
+    c->answer = json_pack("{s:s}", "KeyId", arn);
+    change(c, arn, json_pack("{s:s}", "state", "Disabled"));
+}
+
+static const struct target_operation operations[] = {
+    { "CreateKey", create_key },
+    { "DescribeKey", describe_key },
+    { "ListKeys", list_keys },
+    { "GetKeyPolicy", get_key_policy },
+    { "PutKeyPolicy", put_key_policy },
+    { "ListKeyPolicies", list_key_policies },
+    { "GetKeyRotationStatus", get_key_rotation_status },
+    { "EnableKeyRotation", enable_key_rotation },
+    { "DisableKeyRotation", disable_key_rotation },
+    { "UpdateKeyDescription", update_key_description },
+    { "EnableKey", enable_key },
+    { "DisableKey", disable_key },
+    { "ListResourceTags", list_resource_tags },
+    { "TagResource", tag_resource },
+    { "UntagResource", untag_resource },
+    { "ScheduleKeyDeletion", schedule_key_deletion },
+    { "CancelKeyDeletion", cancel_key_deletion },
+    { "CreateAlias", kms_create_alias },
+    { "UpdateAlias", kms_update_alias },
+    { "DeleteAlias", kms_delete_alias },
+    { "ListAliases", kms_list_aliases },
+    { "Encrypt", NULL },
+    { "Decrypt", NULL },
+    { "GenerateDataKey", NULL },
+    { NULL, NULL },
+};
+
+const struct target_service kms_service = { "TrentService.", "message", operations, allow_key };

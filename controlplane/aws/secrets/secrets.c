@@ -1,0 +1,348 @@
+#include "controlplane/aws/secrets/secrets.h"
+
+#include "api/rest/policy.h"
+#include "common/log.h"
+#include "common/rng.h"
+#include "controlplane/store/sober.h"
+
+enum {
+    NAME_BYTES_MAX = 512,
+    DESCRIPTION_BYTES_MAX = 2048,
+    SUFFIX = 7, /* "-" and six characters behind the name in an ARN */
+    DAYS_MIN = 7,
+    DAYS_MAX = 30,
+    DAY_MS = 86400 * 1000,
+};
+
+const struct tag_names secret_tags = { "Key", "Value", "InvalidParameterException", 50 };
+
+static const char *prefix_of(struct call *c)
+{
+    return arena_printf(c->arena, "arn:aws:secretsmanager:%s:%s:secret:", c->config->region,
+                        c->config->account_id);
+}
+
+json_t *secret_told(struct call *c, const char *arn, json_t *more)
+{
+    json_t *ret =
+        json_pack("{s:s, s:O}", "ARN", arn, "Name", json_object_get(document_find(c, arn), "name"));
+
+    json_object_update(ret, more);
+    json_decref(more);
+    return ret;
+}
+
+/* --- finding --- */
+
+static json_int_t deletion_of(struct call *c, const char *arn)
+{
+    return json_integer_value(json_object_get(document_find(c, arn), "deletionMs"));
+}
+
+/* One whose days are over is gone; it is destroyed when the clock can be trusted with that. */
+static bool is_over(struct call *c, const char *arn)
+{
+    json_int_t at_ms = deletion_of(c, arn);
+
+    if (!at_ms || at_ms > c->now_ms)
+        return false;
+    if (store_has_room(c->store) && sober_is_steady(c->store))
+        document_remove(c, arn);
+    return true;
+}
+
+const char *secret_named(struct call *c, const char *id)
+{
+    const char *prefix = prefix_of(c), **arns;
+    size_t n, length = strlen(id);
+
+    arns = document_list(c, prefix, &n);
+    for (size_t i = 0; i < n; i++) {
+        const char *name = arns[i] + strlen(prefix);
+
+        if ((strcmp(arns[i], id) == 0 ||
+             (strlen(arns[i]) == length + SUFFIX && strncmp(arns[i], id, length) == 0) ||
+             (strlen(name) == length + SUFFIX && strncmp(name, id, length) == 0)) &&
+            !is_over(c, arns[i]))
+            return arns[i];
+    }
+    return NULL;
+}
+
+const char *secret_find(struct call *c, bool deleted)
+{
+    const char *id = target_text(c, "SecretId", true),
+               *arn = id ? secret_named(c, id) : NULL;
+
+    if (id && !arn)
+        target_refuse(c, "ResourceNotFoundException",
+                      "Secrets Manager can't find the specified secret.");
+    else if (arn && !deleted && deletion_of(c, arn))
+        secret_unfit(
+            c,
+            "You can't perform this operation on the secret because it was marked for deletion.");
+    return call_refused(c) ? NULL : arn;
+}
+
+/* --- making and changing --- */
+
+static bool is_name(const char *s)
+{
+    size_t n = strspn(s, "/_+=.@-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
+
+    return n && !s[n] && n <= NAME_BYTES_MAX;
+}
+
+static const char *name_given(struct call *c)
+{
+    const char *name = target_text(c, "Name", true), *old;
+
+    if (name && !is_name(name))
+        secret_wrong(
+            c,
+            "Invalid name. Must be a valid name containing alphanumeric characters, or any of the "
+            "following: -/_+=.@!");
+    if (!name || call_refused(c))
+        return NULL;
+    old = secret_named(c, name);
+    if (old && deletion_of(c, old))
+        secret_unfit(
+            c,
+            "You can't create this secret because a secret with this name is already scheduled for "
+            "deletion.");
+    return name;
+}
+
+/* What CreateSecret and UpdateSecret have in common, into `secret`. */
+static void take_settings(struct call *c, json_t *secret)
+{
+    const char *description = json_string_value(json_object_get(c->body, "Description")),
+               *key = target_text(c, "KmsKeyId", false);
+
+    if (description && strlen(description) > DESCRIPTION_BYTES_MAX)
+        secret_wrong(c, "Description: must have at most %d characters.", DESCRIPTION_BYTES_MAX);
+    else if (description)
+        json_object_set_new(secret, "description", json_string(description));
+    if (key && kms_find(c, key, "InvalidParameterException"))
+        json_object_set_new(secret, "kmsKeyId", json_string(key));
+    json_object_set_new(secret, "changed", json_integer(c->now_ms));
+}
+
+static const char *new_arn(struct call *c, const char *name)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+    char suffix[SUFFIX];
+
+    rng_system(suffix, sizeof(suffix));
+    for (unsigned i = 0; i < sizeof(suffix); i++)
+        suffix[i] = letters[(uint8_t)suffix[i] % (sizeof(letters) - 1)];
+    return arena_printf(c->arena, "%s%s-%.6s", prefix_of(c), name, suffix);
+}
+
+/* With the body's value if it has one. Takes `secret` over. */
+static void keep(struct call *c, const char *arn, json_t *secret)
+{
+    json_t *more = json_object();
+    const char *version;
+
+    if (!call_refused(c) && secret_is_given(c) &&
+        secret_add_version(c, arn, secret, json_pack("[s]", SECRET_CURRENT), &version))
+        json_object_set_new(more, "VersionId", json_string(version));
+    if (call_refused(c)) {
+        json_decref(more);
+        json_decref(secret);
+        return;
+    }
+    document_put(c, arn, secret);
+    c->answer = secret_told(c, arn, more);
+}
+
+/* The same token again is the same call again. */
+static bool is_again(struct call *c, const char *arn)
+{
+    const char *token = target_text(c, "ClientRequestToken", false);
+
+    return token && json_object_get(json_object_get(document_find(c, arn), "versions"), token);
+}
+
+static void create_secret(struct call *c)
+{
+    const char *name = name_given(c), *old = name ? secret_named(c, name) : NULL;
+    json_t *tags, *secret;
+
+    if (json_array_size(json_object_get(c->body, "AddReplicaRegions")))
+        secret_wrong(c, "AddReplicaRegions: klamm has one region.");
+    if (old && !is_again(c, old) && !call_refused(c))
+        target_refuse(c, "ResourceExistsException",
+                      "The operation failed because the secret %s already exists.", name);
+    if (call_refused(c))
+        return;
+    tags = tags_added(c, &secret_tags, NULL);
+    secret = old ? json_deep_copy(document_find(c, old))
+                 : json_pack("{s:s, s:I, s:{}}", "name", name, "created", (json_int_t)c->now_ms,
+                             "versions");
+    json_object_set_new(secret, "tags", tags);
+    take_settings(c, secret);
+    keep(c, old ? old : new_arn(c, name), secret);
+    if (!call_refused(c))
+        log_event(LOG_INFO, "secret_created", "name=%s", name);
+}
+
+static void update_secret(struct call *c)
+{
+    const char *arn = secret_find(c, false);
+    json_t *secret;
+
+    if (!arn)
+        return;
+    secret = json_deep_copy(document_find(c, arn));
+    take_settings(c, secret);
+    keep(c, arn, secret);
+}
+
+static void describe_secret(struct call *c)
+{
+    const char *arn = secret_find(c, true);
+    json_t *more;
+
+    if (!arn)
+        return;
+    more = secret_described(document_find(c, arn));
+    json_object_set_new(more, "VersionIdsToStages", secret_stages(document_find(c, arn)));
+    c->answer = secret_told(c, arn, more);
+}
+
+/* --- policy and tags --- */
+
+static void get_resource_policy(struct call *c)
+{
+    const char *arn = secret_find(c, true);
+    json_t *policy = arn ? json_object_get(document_find(c, arn), "policy") : NULL;
+
+    if (arn)
+        c->answer = secret_told(
+            c, arn, policy ? json_pack("{s:O}", "ResourcePolicy", policy) : json_object());
+}
+
+static void put_resource_policy(struct call *c)
+{
+    const char *arn = secret_find(c, false),
+               *policy = json_string_value(json_object_get(c->body, "ResourcePolicy"));
+    struct refusal refusal = { 0 };
+
+    if (!policy)
+        secret_wrong(c, "ResourcePolicy: must be text.");
+    else if (!policy_check(policy, &refusal))
+        target_refuse(c, "MalformedPolicyDocumentException", "%s", refusal.why.text);
+    if (call_refused(c))
+        return;
+    document_put(c, arn,
+                 document_with(document_find(c, arn), json_pack("{s:s}", "policy", policy)));
+    c->answer = secret_told(c, arn, json_object());
+}
+
+static void delete_resource_policy(struct call *c)
+{
+    const char *arn = secret_find(c, false);
+    json_t *secret;
+
+    if (!arn)
+        return;
+    secret = json_deep_copy(document_find(c, arn));
+    json_object_del(secret, "policy");
+    document_put(c, arn, secret);
+    c->answer = secret_told(c, arn, json_object());
+}
+
+static void put_tags(struct call *c, const char *arn, json_t *tags)
+{
+    if (call_refused(c)) {
+        json_decref(tags);
+        return;
+    }
+    document_put(c, arn, document_with(document_find(c, arn), json_pack("{s:o}", "tags", tags)));
+}
+
+static void tag_resource(struct call *c)
+{
+    const char *arn = secret_find(c, false);
+
+    if (arn)
+        put_tags(c, arn,
+                 tags_added(c, &secret_tags, json_object_get(document_find(c, arn), "tags")));
+}
+
+static void untag_resource(struct call *c)
+{
+    const char *arn = secret_find(c, false);
+
+    if (arn)
+        put_tags(c, arn, tags_removed(c, json_object_get(document_find(c, arn), "tags")));
+}
+
+/* --- its end --- */
+
+static void delete_secret(struct call *c)
+{
+    bool now = target_bool(c, "ForceDeleteWithoutRecovery", false);
+    json_int_t days = target_number(c, "RecoveryWindowInDays", DAYS_MIN, DAYS_MAX, 0),
+               at_ms = c->now_ms + (now ? 0 : (days ? days : DAYS_MAX) * DAY_MS);
+    const char *arn = secret_find(c, now);
+
+    if (now && days)
+        secret_wrong(
+            c,
+            "You can't use ForceDeleteWithoutRecovery in conjunction with RecoveryWindowInDays.");
+    if (call_refused(c))
+        return;
+    c->answer = secret_told(c, arn, json_pack("{s:o}", "DeletionDate", target_seconds(at_ms)));
+    if (now)
+        document_remove(c, arn);
+    else
+        document_put(c, arn,
+                     document_with(document_find(c, arn), json_pack("{s:I}", "deletionMs", at_ms)));
+    log_event(LOG_INFO, "secret_deleted", "arn=%s days=%lld", arn,
+              (long long)((at_ms - c->now_ms) / DAY_MS));
+}
+
+static void restore_secret(struct call *c)
+{
+    const char *arn = secret_find(c, true);
+    json_t *secret;
+
+    if (!arn)
+        return;
+    secret = json_deep_copy(document_find(c, arn));
+    json_object_del(secret, "deletionMs");
+    document_put(c, arn, secret);
+    c->answer = secret_told(c, arn, json_object());
+}
+
+static void no_rotation(struct call *c)
+{
+    secret_unfit(
+        c, "klamm has no Lambda functions, so it rotates no secrets. PutSecretValue changes one.");
+}
+
+static const struct target_operation operations[] = {
+    { "CreateSecret", create_secret },
+    { "DescribeSecret", describe_secret },
+    { "UpdateSecret", update_secret },
+    { "DeleteSecret", delete_secret },
+    { "RestoreSecret", restore_secret },
+    { "ListSecrets", secret_list },
+    { "GetSecretValue", secret_get_value },
+    { "PutSecretValue", secret_put_value },
+    { "ListSecretVersionIds", secret_list_versions },
+    { "UpdateSecretVersionStage", secret_update_stage },
+    { "GetResourcePolicy", get_resource_policy },
+    { "PutResourcePolicy", put_resource_policy },
+    { "DeleteResourcePolicy", delete_resource_policy },
+    { "TagResource", tag_resource },
+    { "UntagResource", untag_resource },
+    { "RotateSecret", no_rotation },
+    { "CancelRotateSecret", no_rotation },
+    { NULL, NULL },
+};
+
+const struct target_service secrets_service = { "secretsmanager.", "Message", operations, allow_secret };

@@ -1,0 +1,60 @@
+/* secrets - the calls of AWS Secrets Manager (2017-10-17): secrets with versions, stages, tags and
+ * a policy.
+ *
+ * A value is sealed by the secret's KMS key (controlplane/aws/secrets/kms.h), or by
+ * alias/aws/secretsmanager. Nothing rotates it. The policy says who may call what of it (allow.h).
+ *
+ *   secret     name, description, kmsKeyId (as given; absent: none), created, changed, policy, tags,
+ *              deletionMs (absent: it stays), versions {id: version}
+ *   version    created, stages [..], key (ARN), binary, sealed */
+#ifndef KLAMM_CONTROLPLANE_AWS_SECRETS_SECRETS_H
+#define KLAMM_CONTROLPLANE_AWS_SECRETS_SECRETS_H
+
+#include "controlplane/aws/secrets/kms.h"
+
+#define SECRET_CURRENT "AWSCURRENT"
+#define SECRET_PREVIOUS "AWSPREVIOUS"
+
+extern const struct target_service secrets_service;
+extern const struct tag_names secret_tags;
+
+/* Refusals by the service's names. */
+#define secret_wrong(c, ...) target_refuse(c, "InvalidParameterException", __VA_ARGS__)
+#define secret_unfit(c, ...) target_refuse(c, "InvalidRequestException", __VA_ARGS__)
+
+/* The ARN of the secret that SecretId names by its name, its ARN, or that without the last seven
+ * characters; in the arena. NULL: refused. One that is to be deleted is refused unless `deleted`.
+ */
+const char *secret_find(struct call *c, bool deleted);
+/* The same without a word; NULL: there is none. */
+const char *secret_named(struct call *c, const char *id);
+/* {ARN, Name} and what `more`, which is taken over, has. */
+json_t *secret_told(struct call *c, const char *arn, json_t *more);
+
+/* secret_versions.c */
+/* Whether the body has a value. */
+bool secret_is_given(struct call *c);
+/* `secret` with the body's value as a version under ClientRequestToken, with `stages` (taken over).
+ * Sets `ret_id`; false: refused. One that is there with the same value stays as it is. */
+bool secret_add_version(struct call *c, const char *arn, json_t *secret, json_t *stages,
+                        const char **ret_id);
+/* The id of the version that is AWSCURRENT, borrowed; NULL: there is none, or no such secret. */
+const char *secret_current(struct call *c, const char *arn);
+/* Its value, appended. False: it cannot be had; the call is not refused for that. */
+bool secret_read(struct call *c, const char *arn, struct buf *ret, const char **ret_id);
+void secret_get_value(struct call *c);
+void secret_put_value(struct call *c);
+void secret_list_versions(struct call *c);
+void secret_update_stage(struct call *c);
+/* {id: [stage]} of all versions that have one. */
+json_t *secret_stages(const json_t *secret);
+
+/* secret_list.c */
+/* What DescribeSecret tells, without ARN and name. */
+json_t *secret_described(const json_t *secret);
+void secret_list(struct call *c);
+
+/* Checks the caller's permissions for an operation (allow.h). Returns false if the call was refused. */
+bool allow_secret(struct call *c, const char *operation);
+
+#endif

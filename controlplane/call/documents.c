@@ -1,0 +1,146 @@
+#include "controlplane/call/documents.h"
+
+#include <stdlib.h>
+
+#include "common/rng.h"
+#include "common/uuid.h"
+
+const json_t *document_find(struct call *c, const char *arn)
+{
+    return json_object_get(store_resources(c->store), arn);
+}
+
+static int compare_arns(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+const char **document_list(struct call *c, const char *prefix, size_t *ret_n)
+{
+    json_t *all = store_resources(c->store), *value;
+    const char **arns = arena_alloc(c->arena, (json_object_size(all) + 1) * sizeof(*arns)), *arn;
+
+    *ret_n = 0;
+    json_object_foreach (all, arn, value)
+        if (strncmp(arn, prefix, strlen(prefix)) == 0)
+            arns[(*ret_n)++] =
+                arena_printf(c->arena, "%s", arn); /* also when it is removed meanwhile */
+    qsort(arns, *ret_n, sizeof(*arns), compare_arns);
+    return arns;
+}
+
+json_t *document_with(const json_t *document, json_t *members)
+{
+    json_t *ret = document ? json_deep_copy(document) : json_object();
+
+    json_object_update(ret, members);
+    json_decref(members);
+    return ret;
+}
+
+const char *document_uuid(struct call *c)
+{
+    struct uuid id = uuid_random();
+    uint8_t *b = id.b;
+
+    b[6] = 0x40 | (b[6] & 0x0f); /* version 4 */
+    b[8] = 0x80 | (b[8] & 0x3f);
+    return arena_printf(c->arena,
+                        "%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
+                        b[0], b[1], b[2], b[3], b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11],
+                        b[12], b[13], b[14], b[15]);
+}
+
+void document_put(struct call *c, const char *arn, json_t *document)
+{
+    store_begin(c->store);
+    store_put_resource(c->store, arn, document);
+    call_commit(c);
+}
+
+void document_remove(struct call *c, const char *arn)
+{
+    store_begin(c->store);
+    store_remove_resource(c->store, arn);
+    call_commit(c);
+}
+
+json_t *tags_added(struct call *c, const struct tag_names *n, const json_t *old)
+{
+    const json_t *tags = json_object_get(c->body, "Tags"), *tag;
+    json_t *all = old ? json_deep_copy(old) : json_object();
+    size_t i;
+
+    if (tags && !json_is_null(tags) && !json_is_array(tags))
+        target_refuse(c, "SerializationException", "Tags must be a list.");
+    json_array_foreach((json_t *)(uintptr_t)tags, i, tag)
+    {
+        const char *key = json_string_value(json_object_get(tag, n->key)),
+                   *value = json_string_value(json_object_get(tag, n->value));
+
+        if (!key || !*key || strlen(key) > 128 || (value && strlen(value) > 256))
+            target_refuse(c, n->type,
+                          "Tags: a key must have 1 to 128 characters, and its value at most 256.");
+        else if (strncmp(key, "aws:", 4) == 0)
+            target_refuse(c, n->type, "Tags: '%.128s' begins with aws:, which is reserved.", key);
+        else
+            json_object_set_new(all, key, json_string(value ? value : ""));
+    }
+    if (json_object_size(all) > n->most)
+        target_refuse(c, n->type, "Tags: there may be %u at most.", n->most);
+    return all;
+}
+
+json_t *tags_removed(struct call *c, const json_t *old)
+{
+    json_t *all = old ? json_deep_copy(old) : json_object();
+    const json_t *key;
+    size_t i;
+
+    json_array_foreach(json_object_get(c->body, "TagKeys"), i, key) if (json_is_string(key))
+        json_object_del(all, json_string_value(key));
+    return all;
+}
+
+json_t *tags_told(const struct tag_names *n, const json_t *tags)
+{
+    json_t *list = json_array(), *value;
+    const char *key;
+
+    json_object_foreach ((json_t *)(uintptr_t)tags, key, value)
+        json_array_append_new(list, json_pack("{s:s, s:O}", n->key, key, n->value, value));
+    return list;
+}
+
+bool document_page(struct call *c, const char *most, int limit, const char *token,
+                   const char *wrong, struct page *ret)
+{
+    const char *text = target_text(c, token, false);
+
+    *ret = (struct page){ .max = (int)target_number(c, most, 1, limit, limit) };
+    if (text && !page_token_parse(c, str_of(text), &ret->after))
+        target_refuse(c, wrong, "%s: the token is not one that this service gave.", token);
+    return !call_refused(c);
+}
+
+const char *entity_id(struct call *c, const char *prefix, unsigned digits)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+    uint8_t random[32];
+
+    rng_system(random, sizeof(random));
+    for (unsigned i = 0; i < sizeof(random); i++)
+        random[i] = (uint8_t)letters[random[i] % 32];
+    return arena_printf(c->arena, "%s%.*s", prefix, (int)digits, (const char *)random);
+}
+
+json_t *entity_time(json_int_t ms)
+{
+    time_t seconds = ms / 1000;
+    char text[40];
+    struct tm tm;
+
+    gmtime_r(&seconds, &tm);
+    (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    return json_string(text);
+}

@@ -1,0 +1,41 @@
+/* documents - what KMS and Secrets Manager keep of a thing: a document in the store under its ARN
+ * (store_resources), which nobody changes in place. */
+#ifndef KLAMM_CONTROLPLANE_CALL_DOCUMENTS_H
+#define KLAMM_CONTROLPLANE_CALL_DOCUMENTS_H
+
+#include "controlplane/call/target.h"
+
+/* Borrowed; NULL: there is none. */
+const json_t *document_find(struct call *c, const char *arn);
+/* The ARNs that begin with `prefix`, ascending, in the arena. */
+const char **document_list(struct call *c, const char *prefix, size_t *ret_n);
+/* A copy to change and put back; `members`, which is taken over, replace those of the same name. */
+json_t *document_with(const json_t *document, json_t *members);
+/* A random UUID with dashes, in the arena. */
+const char *document_uuid(struct call *c);
+/* An IAM ID: `prefix` followed by `digits` random characters from [A-Z2-7], in the arena. */
+const char *entity_id(struct call *c, const char *prefix, unsigned digits);
+/* A time as IAM and STS print it: ISO 8601, in whole seconds. */
+json_t *entity_time(json_int_t ms);
+/* Takes the document over. In a transaction of its own. */
+void document_put(struct call *c, const char *arn, json_t *document);
+void document_remove(struct call *c, const char *arn);
+
+/* Tags are kept as {key: value} and told as a list of objects with these members. Refuses with
+ * `type`. */
+struct tag_names {
+    const char *key, *value, *type;
+    unsigned most;
+};
+/* `old` with those of the body's Tags: a new object, also when it refuses. */
+json_t *tags_added(struct call *c, const struct tag_names *n, const json_t *old);
+/* `old` without those of the body's TagKeys. */
+json_t *tags_removed(struct call *c, const json_t *old);
+json_t *tags_told(const struct tag_names *n, const json_t *tags);
+
+/* A page of a list that tells items with ascending keys: how many (member `most`), and the token of
+ * the last page (member `token`), which is refused with `wrong`. */
+bool document_page(struct call *c, const char *most, int limit, const char *token,
+                   const char *wrong, struct page *ret);
+
+#endif

@@ -1,0 +1,152 @@
+/* UpdateConnectivity: whether clients of other VPCs, or from everywhere, have ways to a cluster.
+ *
+ * A new one is opened by a roll of the brokers; what is turned off is closed at once, without a
+ * restart. Who may come by it VPC connections say (vpc_connections.h). The rest of connectivityInfo
+ * may ask for what klamm's clusters are and for nothing else; it is kept all the same, and told as
+ * it was given. */
+#include <strings.h>
+
+#include "api/rest/security.h"
+#include "api/rest/validate.h"
+#include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/wanted.h"
+#include "controlplane/msk/msk_handlers.h"
+#include "controlplane/msk/shape.h"
+#include "controlplane/msk/update.h"
+
+/* Of connectivityInfo each member that is given replaces the one that was there. */
+static json_t *changed(const struct cluster *cluster, const json_t *given)
+{
+    json_t *info = shape_connectivity(cluster);
+
+    json_object_update(info, json_object_get(given, "connectivityInfo"));
+    return info;
+}
+
+static bool opens_more(const json_t *now, const json_t *next)
+{
+    struct security_vpc a, b;
+
+    security_of_vpc(now, &a);
+    security_of_vpc(next, &b);
+    return (security_is_public(next) && !security_is_public(now)) ||
+           (b.certificates && !a.certificates) || (b.scram && !a.scram) || (b.iam && !a.iam);
+}
+
+bool rest_opens_ways(const struct cluster *cluster, const json_t *given)
+{
+    json_t *now = shape_connectivity(cluster), *next = changed(cluster, given);
+    bool ret = opens_more(now, next);
+
+    json_decref(now);
+    json_decref(next);
+    return ret;
+}
+
+static void restart_brokers(struct call *c, struct cluster *cluster, struct operation *o)
+{
+    update_touch(c, o, "restart", NULL, false);
+    json_object_set_new(
+        o->plan, "undo",
+        json_pack("{s:o}", "brokerNodeGroupInfo",
+                  json_deep_copy(json_object_get(cluster->spec, "brokerNodeGroupInfo"))));
+}
+
+static void set(struct call *c, struct cluster *cluster, const json_t *given)
+{
+    struct operation *o = update_begin(c, cluster, "UPDATE_CONNECTIVITY");
+    json_t *now = shape_connectivity(cluster), *next = changed(cluster, given);
+
+    if (opens_more(now, next))
+        restart_brokers(c, cluster, o);
+    json_object_set_new(o->source, "connectivityInfo", now);
+    json_object_set_new(json_object_get(cluster->spec, "brokerNodeGroupInfo"), "connectivityInfo",
+                        next);
+    json_object_set_new(o->target, "connectivityInfo", shape_connectivity(cluster));
+    if (json_object_get(given, "zookeeperAccess"))
+        json_object_set(o->target, "zookeeperAccess", json_object_get(given, "zookeeperAccess"));
+    update_answer(c, cluster, o);
+}
+
+/* Whether what has no ACL is nobody's. */
+static bool is_closed(struct call *c, const json_t *spec)
+{
+    json_t *properties = wanted_configured(c->store, spec);
+    const char *open =
+        json_string_value(json_object_get(properties, "allow.everyone.if.no.acl.found"));
+    bool ret = open && strcasecmp(open, "false") == 0;
+
+    json_decref(properties);
+    return ret;
+}
+
+void rest_check_public(struct call *c, const json_t *spec)
+{
+    struct security s;
+
+    if (!security_is_public(
+            json_object_get(json_object_get(spec, "brokerNodeGroupInfo"), "connectivityInfo")))
+        return;
+    security_of(spec, &s);
+    if (!c->config->client_domain)
+        call_bad(c, "publicAccess",
+                 "publicAccess: clients from outside find brokers by client_domain, which "
+                 "klammd.yaml does not have.");
+    if (s.open || s.plaintext || !s.in_cluster)
+        call_bad(c, "publicAccess",
+                 "publicAccess: a cluster with public access must have unauthenticated access and "
+                 "plaintext turned "
+                 "off, and inCluster on.");
+    if ((s.certificates || s.scram) && !is_closed(c, spec))
+        call_bad(c, "publicAccess",
+                 "publicAccess: the configuration of a cluster with public access must say "
+                 "allow.everyone.if.no.acl.found = false.");
+}
+
+/* The spec as it would be; new. */
+static json_t *spec_with(const json_t *spec, json_t *connectivity)
+{
+    json_t *ret = json_copy((json_t *)(uintptr_t)spec);
+    json_t *group = json_copy(json_object_get(spec, "brokerNodeGroupInfo"));
+
+    json_object_set(group, "connectivityInfo", connectivity);
+    json_object_set_new(ret, "brokerNodeGroupInfo", group);
+    return ret;
+}
+
+static void check(struct call *c, const struct cluster *cluster, const json_t *given)
+{
+    const char *type = capacity_instance_type(cluster);
+    json_t *now = shape_connectivity(cluster), *next = changed(cluster, given), *whole;
+    struct refusal refusal = { 0 };
+    struct security_vpc vpc;
+    struct security s;
+
+    security_of(cluster->spec, &s);
+    security_of_vpc(next, &vpc);
+    if (!security_check_vpc(&vpc, &s, &refusal))
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    if (opens_more(now, next) && strcmp(type, "kafka.t3.small") == 0)
+        call_bad(c, "vpcConnectivity", "vpcConnectivity: %s brokers don't support it.", type);
+    whole = spec_with(cluster->spec, next);
+    rest_check_public(c, whole);
+    json_decref(whole);
+    json_decref(now);
+    json_decref(next);
+}
+
+/* Terraform says after each creation what the cluster shall be like, so the same is no mistake. */
+void rest_update_connectivity(struct call *c)
+{
+    struct cluster *cluster = update_cluster(c, true);
+    struct refusal refusal = { 0 };
+    json_t *given = cluster ? validate_connectivity(c->body, &refusal) : NULL;
+
+    if (cluster && !given)
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    if (given)
+        check(c, cluster, given);
+    if (!call_refused(c))
+        set(c, cluster, given);
+    json_decref(given);
+}

@@ -1,0 +1,147 @@
+/* UpdateSecurity: which ways clients have to a cluster that runs.
+ *
+ * New ones are opened broker by broker, in one roll, beside those that are there. What is no longer
+ * wanted is closed when all brokers have the new ones, without a restart
+ * (controlplane/fleet/listeners.h). */
+#include "api/rest/security.h"
+#include "api/rest/validate.h"
+#include "controlplane/call/documents.h"
+#include "controlplane/fleet/listeners.h"
+#include "controlplane/msk/msk_handlers.h"
+#include "controlplane/msk/update.h"
+
+static const char *const members[] = { "encryptionInfo", "clientAuthentication" };
+
+/* The two members of a spec; what is absent is null, or left out. */
+static json_t *both(const json_t *spec, bool with_null)
+{
+    json_t *ret = json_object();
+
+    for (size_t i = 0; i < ARRAY_LEN(members); i++) {
+        json_t *value = json_object_get(spec, members[i]);
+
+        if (value)
+            json_object_set(ret, members[i], value);
+        else if (with_null)
+            json_object_set_new(ret, members[i], json_null());
+    }
+    return ret;
+}
+
+static void refuse_same(struct call *c, const json_t *spec)
+{
+    json_t *now = both(spec, false);
+    OWNED_MEM char *text = json_dumps(now, JSON_COMPACT);
+
+    json_decref(now);
+    call_bad(c, "clientAuthentication",
+             "The request does not include any updates to the security setting of the cluster. "
+             "Verify the "
+             "request, then try again. The cluster has %s already.",
+             text);
+}
+
+/* Brokers of a cluster that is older than encryption talk with each other where its clients do. */
+static void check_plaintext_stays(struct call *c, const json_t *spec, const json_t *wanted)
+{
+    struct security s;
+
+    security_of(wanted, &s);
+    if (!json_object_get(spec, LISTENERS_APART) && !s.plaintext)
+        call_bad(
+            c, "clientBroker",
+            "clientBroker: the brokers of this cluster, which is older than encryption, talk with "
+            "each "
+            "other in plain text where clients do: TLS_PLAINTEXT is possible, TLS alone is not.");
+}
+
+static bool has_text(const json_t *list, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (strcmp(json_string_value(json_array_get(list, i)), text) == 0)
+            return true;
+    return false;
+}
+
+void rest_check_authorities(struct call *c, const json_t *spec, const json_t *old)
+{
+    struct security s, before;
+
+    security_of(spec, &s);
+    security_of(old, &before);
+    for (size_t i = 0; i < json_array_size(s.authorities); i++) {
+        const char *arn = json_string_value(json_array_get(s.authorities, i));
+
+        if (!has_text(before.authorities, arn) && (!strstr(arn, ":acm-pca:") || !document_find(c, arn)))
+            call_bad(c, "certificateAuthorityArnList",
+                     "certificateAuthorityArnList: there is no certificate authority '%.160s'.",
+                     arn);
+    }
+}
+
+/* UpdateConnectivity turns it off first: its clients would lose it unseen. */
+static void check_vpc(struct call *c, const json_t *spec, const json_t *wanted)
+{
+    struct refusal refusal = { 0 };
+    struct security_vpc vpc;
+    struct security s;
+    json_t *whole;
+
+    security_of(wanted, &s);
+    security_of_vpc(
+        json_object_get(json_object_get(spec, "brokerNodeGroupInfo"), "connectivityInfo"), &vpc);
+    if (!security_check_vpc(&vpc, &s, &refusal))
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    whole = json_copy((json_t *)(uintptr_t)spec);
+    json_object_update(whole, (json_t *)(uintptr_t)wanted);
+    rest_check_public(c, whole);
+    json_decref(whole);
+}
+
+static void restart_brokers(struct call *c, struct cluster *cluster, struct operation *o)
+{
+    json_t *undo = both(cluster->spec, true);
+
+    json_object_set_new(undo, LISTENERS_BEFORE, json_null());
+    json_object_set_new(cluster->spec, LISTENERS_BEFORE, both(cluster->spec, false));
+    update_touch(c, o, "restart", NULL, false);
+    json_object_set_new(o->plan, "undo", undo);
+}
+
+static void set(struct call *c, struct cluster *cluster, json_t *wanted)
+{
+    struct operation *o = update_begin(c, cluster, "UPDATE_SECURITY");
+
+    json_object_update_new(o->source, both(cluster->spec, false));
+    json_object_update(o->target, wanted);
+    if (listeners_open_more(cluster->spec, wanted))
+        restart_brokers(c, cluster, o);
+    json_object_update(cluster->spec, wanted);
+    update_answer(c, cluster, o);
+}
+
+void rest_update_security(struct call *c)
+{
+    struct cluster *cluster = update_cluster(c, true);
+    struct refusal refusal = { 0 };
+    json_t *wanted, *now;
+
+    if (!cluster)
+        return;
+    wanted = validate_security(c->body, cluster->spec, &refusal);
+    now = both(cluster->spec, false);
+    if (!wanted)
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    else if (json_equal(wanted, now))
+        refuse_same(c, cluster->spec);
+    else
+        check_plaintext_stays(c, cluster->spec, wanted);
+    if (wanted)
+        check_vpc(c, cluster->spec, wanted);
+    if (wanted)
+        rest_check_authorities(c, wanted, cluster->spec);
+    if (!call_refused(c))
+        set(c, cluster, wanted);
+    json_decref(now);
+    json_decref(wanted);
+}

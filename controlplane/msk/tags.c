@@ -1,0 +1,84 @@
+/* TagResource, UntagResource and ListTagsForResource, for clusters and VPC connections. */
+#include "api/rest/validate.h"
+#include "controlplane/call/documents.h"
+#include "controlplane/msk/msk_handlers.h"
+#include "controlplane/msk/vpc_connections.h"
+
+/* Returns the tags (borrowed) of the resource in the path, or NULL if the call was refused. */
+static const json_t *tags_of(struct call *c)
+{
+    const struct cluster *cluster = store_cluster(c->store, c->parameters[0]);
+    const json_t *connection = vpc_connection_find(c, arena_text(c->arena, c->parameters[0]));
+
+    if (!cluster && !connection)
+        call_refuse(c, 404, "NotFoundException", "resourceArn",
+                    "The ARN that you supplied doesn't identify an existing resource: %.*s",
+                    STR_ARG(c->parameters[0]));
+    return cluster ? cluster->tags : json_object_get(connection, "tags");
+}
+
+void rest_list_tags(struct call *c)
+{
+    const json_t *tags = tags_of(c);
+
+    if (tags)
+        c->answer = json_pack("{s:o}", "tags", json_deep_copy(tags));
+}
+
+static void set_tags(struct call *c, json_t *tags)
+{
+    struct cluster *cluster = store_cluster(c->store, c->parameters[0]);
+    const char *arn = arena_text(c->arena, c->parameters[0]);
+
+    c->status = 204;
+    if (!cluster) {
+        document_put(c, arn,
+                     document_with(document_find(c, arn), json_pack("{s:o}", "tags", tags)));
+        return;
+    }
+    store_begin(c->store);
+    json_decref(cluster->tags);
+    cluster->tags = tags;
+    store_put_cluster(c->store, cluster);
+    call_commit(c);
+}
+
+void rest_tag_resource(struct call *c)
+{
+    const json_t *old = tags_of(c);
+    struct refusal refusal = { 0 };
+    json_t *all, *checked;
+
+    if (!old)
+        return;
+    if (!json_is_object(json_object_get(c->body, "tags"))) {
+        call_bad(c, "tags", "The request is missing a required parameter: tags.");
+        return;
+    }
+    all = json_deep_copy(old);
+    json_object_update(all, json_object_get(c->body, "tags"));
+    checked = validate_tags(all, &refusal);
+    json_decref(all);
+    if (!checked)
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    else
+        set_tags(c, checked);
+}
+
+void rest_untag_resource(struct call *c)
+{
+    const json_t *old = tags_of(c);
+    json_t *left;
+    struct str key;
+
+    if (!old)
+        return;
+    if (!call_query(c, "tagKeys", 0).p) {
+        call_bad(c, "tagKeys", "The request is missing a required parameter: tagKeys.");
+        return;
+    }
+    left = json_deep_copy(old);
+    for (unsigned i = 0; (key = call_query(c, "tagKeys", i)).p; i++)
+        json_object_del(left, key.p);
+    set_tags(c, left);
+}
