@@ -2,7 +2,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/admin/admin_handlers.h"
-#include "controlplane/fleet/verification.h"
+#include "controlplane/fleet/replicas/verification.h"
 
 static void add_time(json_t *to, const char *name, const struct cluster *c, const char *key)
 {

@@ -11,7 +11,7 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/generation.h"
 #include "controlplane/fleet/rebalance.h"
-#include "controlplane/fleet/replicas.h"
+#include "controlplane/fleet/replicas/replicas.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/copy.h"

@@ -6,7 +6,7 @@
 #include "api/agent/join_token.h"
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/asks.h"
-#include "controlplane/fleet/ca.h"
+#include "controlplane/fleet/security/ca.h"
 #include "controlplane/http/http.h"
 #include "controlplane/store/store.h"
 

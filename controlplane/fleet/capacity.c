@@ -1,7 +1,7 @@
 #include "controlplane/fleet/capacity.h"
 
 #include "common/map.h"
-#include "controlplane/fleet/seats.h"
+#include "controlplane/fleet/network/seats.h"
 
 static const int64_t gib = 1 << 30;
 

@@ -3,8 +3,8 @@
 #include "common/clock.h"
 #include "common/net.h"
 #include "controlplane/fleet/fleet_internal.h"
-#include "controlplane/fleet/listeners.h"
-#include "controlplane/fleet/seats.h"
+#include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/network/seats.h"
 
 enum { GONE_MS = 1000 };
 

@@ -4,9 +4,9 @@
 #define KLAMM_CONTROLPLANE_FLEET_FLEET_INTERNAL_H
 
 #include "controlplane/fleet/agents.h"
-#include "controlplane/fleet/identities.h"
 #include "controlplane/fleet/lost.h"
-#include "controlplane/fleet/records.h"
+#include "controlplane/fleet/network/records.h"
+#include "controlplane/fleet/security/identities.h"
 
 struct fleet {
     struct event_base *base;

@@ -7,7 +7,7 @@
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/rebalance.h"
-#include "controlplane/fleet/verification.h"
+#include "controlplane/fleet/replicas/verification.h"
 #include "controlplane/reconcile/plan.h"
 
 const char *foresee_risk_name(enum foresee_risk r)

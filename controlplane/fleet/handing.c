@@ -1,8 +1,8 @@
 #include "controlplane/fleet/handing.h"
 
 #include "common/clock.h"
-#include "controlplane/fleet/admission.h"
 #include "controlplane/fleet/fleet_internal.h"
+#include "controlplane/fleet/security/admission.h"
 
 enum { AWAY_MS = 3000 };
 

@@ -2,7 +2,7 @@
 
 #include "api/agent/rebalance.h"
 #include "common/buf.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 
 static const char *text_of(const json_t *o, const char *key)
 {

@@ -1,7 +1,7 @@
 /* Updates of a running cluster: each action of the reconciler one transaction. */
 #include "common/rng.h"
 #include "controlplane/fleet/act_internal.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/reconcile/plan.h"
 

@@ -2,7 +2,7 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_WANTED_H
 #define KLAMM_CONTROLPLANE_FLEET_WANTED_H
 
-#include "controlplane/fleet/identities.h"
+#include "controlplane/fleet/security/identities.h"
 
 /* {revision, processes: [...], rebalances: [...]} (api/agent/messages.h), a new document. A process that
  * needs a certificate and has none yet is left out. */

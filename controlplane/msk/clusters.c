@@ -8,7 +8,7 @@
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/aws/secrets/kms.h"
 #include "controlplane/fleet/act.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/configurations.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scaling.h"

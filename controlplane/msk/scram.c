@@ -9,14 +9,14 @@
 #include "common/log.h"
 #include "common/rng.h"
 #include "controlplane/aws/secrets/secrets.h"
-#include "controlplane/fleet/admission.h"
+#include "controlplane/fleet/security/admission.h"
 
 enum { SECRETS_MAX = 10, SALT_BYTES = 32 };
 
 /* A user without a secret: what stands in front of his name, where else is an ARN. */
 #define OWN "user:"
 
-/* The principal of a cluster's own nodes (controlplane/fleet/listeners.c). */
+/* The principal of a cluster's own nodes (controlplane/fleet/network/listeners.c). */
 #define NODES "__klamm"
 
 static const char *text_of(const json_t *o, const char *name)

@@ -1,6 +1,6 @@
 /* scram - secrets that are associated with clusters: each is a user of SCRAM there.
  *
- * What brokers need of a user is computed once (controlplane/fleet/admission.h keeps it); the
+ * What brokers need of a user is computed once (controlplane/fleet/security/admission.h keeps it); the
  * password stays in the secret. */
 #ifndef KLAMM_CONTROLPLANE_MSK_SCRAM_H
 #define KLAMM_CONTROLPLANE_MSK_SCRAM_H
@@ -21,7 +21,7 @@ enum { SCRAM_USERS_MAX = 1000, SCRAM_NAME_MAX = 256 };
 
 /* Refuses where nobody logs in by SCRAM. */
 void scram_check_cluster(struct call *c, const struct cluster *cluster);
-/* Those of a cluster by their keys (controlplane/fleet/admission.h), borrowed; NULL: none. */
+/* Those of a cluster by their keys (controlplane/fleet/security/admission.h), borrowed; NULL: none. */
 const json_t *scram_associated(struct call *c, const struct cluster *cluster);
 /* `all` is taken over, and stored. */
 void scram_keep(struct call *c, const struct cluster *cluster, json_t *all);

@@ -2,11 +2,11 @@
  *
  * New ones are opened broker by broker, in one roll, beside those that are there. What is no longer
  * wanted is closed when all brokers have the new ones, without a restart
- * (controlplane/fleet/listeners.h). */
+ * (controlplane/fleet/network/listeners.h). */
 #include "api/rest/security.h"
 #include "api/rest/validate.h"
 #include "controlplane/call/documents.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
 

@@ -2,7 +2,7 @@
 
 #include "api/rest/validate.h"
 #include "controlplane/fleet/act.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/serverless.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/store/event.h"

@@ -3,7 +3,7 @@
 #include "api/rest/members.h"
 #include "api/rest/validate.h"
 #include "controlplane/call/documents.h"
-#include "controlplane/fleet/admission.h"
+#include "controlplane/fleet/security/admission.h"
 
 static const char *text_of(const json_t *o, const char *name)
 {

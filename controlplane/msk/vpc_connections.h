@@ -2,7 +2,7 @@
  *
  * A connection is a resource of the store under its ARN:
  *   {clusterArn, authentication, vpcId, subnets, securityGroups, tags, createdMs, rejected}
- * What of it counts at brokers: controlplane/fleet/admission.h. It outlives its cluster, and is
+ * What of it counts at brokers: controlplane/fleet/security/admission.h. It outlives its cluster, and is
  * INACTIVE then, as it is while the cluster has the way turned off. */
 #ifndef KLAMM_CONTROLPLANE_MSK_VPC_CONNECTIONS_H
 #define KLAMM_CONTROLPLANE_MSK_VPC_CONNECTIONS_H

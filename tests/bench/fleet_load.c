@@ -23,7 +23,7 @@
 
 #include "api/agent/messages.h"
 #include "common/buf.h"
-#include "controlplane/fleet/ca.h"
+#include "controlplane/fleet/security/ca.h"
 #include "controlplane/store/store.h"
 #include "tests/bench/fleet_load.h"
 

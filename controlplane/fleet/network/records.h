@@ -5,8 +5,8 @@
  *   <names_dir>/zone    the zone of brokers.domain for BIND, CoreDNS and others; its serial grows
  *
  * Each is old or new, never a mix. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_RECORDS_H
-#define KLAMM_CONTROLPLANE_FLEET_RECORDS_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_NETWORK_RECORDS_H
+#define KLAMM_CONTROLPLANE_FLEET_NETWORK_RECORDS_H
 
 #include "common/buf.h"
 #include "controlplane/config/config.h"

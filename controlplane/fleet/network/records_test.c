@@ -1,7 +1,7 @@
-#include "controlplane/fleet/records.h"
+#include "controlplane/fleet/network/records.h"
 
 #include "common/fs.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 #include "tests/lib/stores.h"
 
 struct world {

@@ -1,6 +1,6 @@
 /* verification_result - sums up the brokers' parts of a verification (docs/reference/klamm-api.md). Pure. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_VERIFICATION_RESULT_H
-#define KLAMM_CONTROLPLANE_FLEET_VERIFICATION_RESULT_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_REPLICAS_VERIFICATION_RESULT_H
+#define KLAMM_CONTROLPLANE_FLEET_REPLICAS_VERIFICATION_RESULT_H
 
 #include <jansson.h>
 #include <stdint.h>

@@ -4,8 +4,8 @@
  * Duplicates are recognized in the cluster's history, so nothing else has to be stored. An event is dropped
  * if it is there already, if it repeats the last problem of the same replica (a restarted broker finds it
  * again), or if the broker has had REPLICA_EVENTS_PER_HOUR. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_REPLICA_EVENTS_H
-#define KLAMM_CONTROLPLANE_FLEET_REPLICA_EVENTS_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_REPLICAS_REPLICA_EVENTS_H
+#define KLAMM_CONTROLPLANE_FLEET_REPLICAS_REPLICA_EVENTS_H
 
 #include "controlplane/store/store.h"
 

@@ -1,4 +1,4 @@
-#include "controlplane/fleet/replica_events.h"
+#include "controlplane/fleet/replicas/replica_events.h"
 
 #include <stdio.h>
 #include <string.h>

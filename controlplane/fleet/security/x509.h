@@ -1,6 +1,6 @@
 /* x509 - certificates as klammd's authorities make them: X.509 version 3, a random serial. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_X509_H
-#define KLAMM_CONTROLPLANE_FLEET_X509_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_X509_H
+#define KLAMM_CONTROLPLANE_FLEET_SECURITY_X509_H
 
 #include <openssl/x509.h>
 #include <stdbool.h>

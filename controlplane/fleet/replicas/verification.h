@@ -4,8 +4,8 @@
  * cluster->verification is {id, startedMs, brokers: [{brokerId, node, progress}]} while it runs, and
  * {id, startedMs, endedMs, result} afterwards. Only the events VERIFICATION_STARTED and VERIFICATION_ENDED
  * are stored. After a restart klammd restores it from them, and the agents report their progress again. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_VERIFICATION_H
-#define KLAMM_CONTROLPLANE_FLEET_VERIFICATION_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_REPLICAS_VERIFICATION_H
+#define KLAMM_CONTROLPLANE_FLEET_REPLICAS_VERIFICATION_H
 
 #include "controlplane/store/store.h"
 

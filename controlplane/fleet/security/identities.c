@@ -1,4 +1,4 @@
-#include "controlplane/fleet/identities.h"
+#include "controlplane/fleet/security/identities.h"
 
 #include <stdio.h>
 
@@ -9,8 +9,8 @@
 #include "common/log.h"
 #include "common/net.h"
 #include "common/tls/tls_store.h"
-#include "controlplane/fleet/listeners.h"
-#include "controlplane/fleet/x509.h"
+#include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/security/x509.h"
 #include "controlplane/store/sober.h"
 
 enum {

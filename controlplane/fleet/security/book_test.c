@@ -1,4 +1,4 @@
-#include "controlplane/fleet/book.h"
+#include "controlplane/fleet/security/book.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "controlplane/fleet/admission.h"
+#include "controlplane/fleet/security/admission.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -8,9 +8,9 @@
 #include "api/iam/book.h"
 #include "common/buf.h"
 #include "common/log.h"
-#include "controlplane/fleet/book.h"
-#include "controlplane/fleet/identities.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/security/book.h"
+#include "controlplane/fleet/security/identities.h"
 #include "controlplane/store/access.h"
 #include "controlplane/store/authority.h"
 

@@ -1,4 +1,4 @@
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 
 #include "api/agent/messages.h"
 #include "common/buf.h"

@@ -1,11 +1,11 @@
-#include "controlplane/fleet/replicas.h"
+#include "controlplane/fleet/replicas/replicas.h"
 
 #include <string.h>
 
 #include "api/agent/replicas.h"
 #include "common/clock.h"
-#include "controlplane/fleet/replica_events.h"
-#include "controlplane/fleet/verification.h"
+#include "controlplane/fleet/replicas/replica_events.h"
+#include "controlplane/fleet/replicas/verification.h"
 
 static bool is_broker_on(const struct process *p, const struct node *n)
 {

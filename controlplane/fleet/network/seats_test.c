@@ -1,6 +1,6 @@
-#include "controlplane/fleet/seats.h"
+#include "controlplane/fleet/network/seats.h"
 
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 #include "tests/lib/stores.h"
 
 struct world {

@@ -17,13 +17,13 @@
  *
  * Clusters that were made before there was encryption have no listener for brokers alone: theirs is
  * PLAINTEXT at 9092, which clients use too. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_LISTENERS_H
-#define KLAMM_CONTROLPLANE_FLEET_LISTENERS_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_NETWORK_LISTENERS_H
+#define KLAMM_CONTROLPLANE_FLEET_NETWORK_LISTENERS_H
 
 #include "api/rest/security.h"
 #include "common/buf.h"
 #include "controlplane/config/config.h"
-#include "controlplane/fleet/seats.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/store/store.h"
 
 enum {

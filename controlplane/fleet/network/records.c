@@ -1,4 +1,4 @@
-#include "controlplane/fleet/records.h"
+#include "controlplane/fleet/network/records.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -6,7 +6,7 @@
 #include "common/fs.h"
 #include "common/log.h"
 #include "common/net.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 
 enum { TTL_S = 10 };
 

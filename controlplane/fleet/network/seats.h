@@ -7,8 +7,8 @@
  *
  * Kept in the store as resources: seats/<cluster's uuid> has the first port by process ("broker-1"),
  * nodes/<name> what an agent says of its node. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_SEATS_H
-#define KLAMM_CONTROLPLANE_FLEET_SEATS_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_NETWORK_SEATS_H
+#define KLAMM_CONTROLPLANE_FLEET_NETWORK_SEATS_H
 
 #include "api/agent/messages.h"
 #include "common/buf.h"

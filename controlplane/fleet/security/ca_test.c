@@ -7,7 +7,7 @@
 #include <openssl/x509v3.h>
 
 #include "common/fs.h"
-#include "controlplane/fleet/ca.h"
+#include "controlplane/fleet/security/ca.h"
 
 static const char *const names[] = { "192.0.2.7", "klamm.example.org", NULL };
 

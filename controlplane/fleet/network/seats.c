@@ -1,8 +1,8 @@
-#include "controlplane/fleet/seats.h"
+#include "controlplane/fleet/network/seats.h"
 
 #include <stdio.h>
 
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 
 enum { ID_BYTES = 160, NAME_BYTES = 32, OTHERS = 11 };
 

@@ -1,6 +1,6 @@
 /* replicas - klammd's side of api/agent/replicas.h. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_REPLICAS_H
-#define KLAMM_CONTROLPLANE_FLEET_REPLICAS_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_REPLICAS_REPLICAS_H
+#define KLAMM_CONTROLPLANE_FLEET_REPLICAS_REPLICAS_H
 
 #include "controlplane/store/store.h"
 

@@ -6,11 +6,11 @@
  *
  * They are kept in the store (store_put_resource), the keys sealed (controlplane/store/seal.h), and made anew
  * when two thirds of their life are over: nodes take a new one without a restart. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_IDENTITIES_H
-#define KLAMM_CONTROLPLANE_FLEET_IDENTITIES_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_IDENTITIES_H
+#define KLAMM_CONTROLPLANE_FLEET_SECURITY_IDENTITIES_H
 
-#include "controlplane/fleet/ca.h"
 #include "controlplane/config/config.h"
+#include "controlplane/fleet/security/ca.h"
 #include "controlplane/store/seal.h"
 #include "controlplane/store/store.h"
 

@@ -1,4 +1,4 @@
-#include "controlplane/fleet/verification_result.h"
+#include "controlplane/fleet/replicas/verification_result.h"
 
 #include "api/agent/replicas.h"
 #include "common/buf.h"

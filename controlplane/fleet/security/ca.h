@@ -8,8 +8,8 @@
  * Clocks are set. The authority holds from 2020 on, a server's certificate from a year ago, an
  * agent's from a tenth of its life ago; and an agent's that is not valid yet is taken, since nobody
  * else can have signed it. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_CA_H
-#define KLAMM_CONTROLPLANE_FLEET_CA_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_CA_H
+#define KLAMM_CONTROLPLANE_FLEET_SECURITY_CA_H
 
 #include <openssl/ssl.h>
 

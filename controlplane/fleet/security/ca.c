@@ -1,4 +1,4 @@
-#include "controlplane/fleet/ca.h"
+#include "controlplane/fleet/security/ca.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include "common/fs.h"
 #include "common/invariant.h"
 #include "common/tls/tls_groups.h"
-#include "controlplane/fleet/x509.h"
+#include "controlplane/fleet/security/x509.h"
 
 /* The authority holds from a time on when there was no klammd: whatever a clock said when it was
  * made, it is valid. A server's certificate may last 825 days in all (Apple's rule), so a part of

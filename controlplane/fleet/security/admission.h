@@ -15,11 +15,11 @@
  * value; controlplane/msk/scram.c writes it. A user without a secret has
  * the key "user:" and his name. A VPC connection is a resource under its ARN
  * (controlplane/msk/vpc_connections.h). */
-#ifndef KLAMM_CONTROLPLANE_FLEET_ADMISSION_H
-#define KLAMM_CONTROLPLANE_FLEET_ADMISSION_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_ADMISSION_H
+#define KLAMM_CONTROLPLANE_FLEET_SECURITY_ADMISSION_H
 
 #include "controlplane/config/config.h"
-#include "controlplane/fleet/listeners.h"
+#include "controlplane/fleet/network/listeners.h"
 #include "controlplane/store/store.h"
 
 enum { ADMISSION_ID_BYTES = 96 };

@@ -3,8 +3,8 @@
  *
  *   seen = book_revision(s, now);            cheap: ask it as often as you like
  *   if (seen != delivered) book_write(...);  for each cluster */
-#ifndef KLAMM_CONTROLPLANE_FLEET_BOOK_H
-#define KLAMM_CONTROLPLANE_FLEET_BOOK_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_BOOK_H
+#define KLAMM_CONTROLPLANE_FLEET_SECURITY_BOOK_H
 
 #include "common/buf.h"
 #include "controlplane/config/config.h"

@@ -1,4 +1,4 @@
-#include "controlplane/fleet/x509.h"
+#include "controlplane/fleet/security/x509.h"
 
 #include <time.h>
 

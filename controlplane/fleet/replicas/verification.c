@@ -1,10 +1,10 @@
-#include "controlplane/fleet/verification.h"
+#include "controlplane/fleet/replicas/verification.h"
 
 #include <string.h>
 
 #include "api/agent/replicas.h"
 #include "common/clock.h"
-#include "controlplane/fleet/verification_result.h"
+#include "controlplane/fleet/replicas/verification_result.h"
 #include "controlplane/store/event.h"
 
 #define STARTED "VERIFICATION_STARTED"
