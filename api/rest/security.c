@@ -165,6 +165,26 @@ void security_complete(json_t *spec)
         json_object_set_new(transit, "inCluster", json_true());
 }
 
+void security_apply_default(json_t *spec, const json_t *request, const char *client_broker)
+{
+    const json_t *given = AT(request, "encryptionInfo", "encryptionInTransit");
+    json_t *transit = object_in(object_in(spec, "encryptionInfo"), "encryptionInTransit");
+    struct security s;
+
+    security_of(spec, &s);
+    if (s.certificates || s.scram || s.iam)
+        return;
+    if (!json_is_string(AT(given, "clientBroker")))
+        json_object_set_new(transit, "clientBroker", json_string(client_broker));
+    security_of(spec, &s);
+    if (s.tls || strcmp(client_broker, "PLAINTEXT") != 0)
+        return;
+    if (!json_is_boolean(AT(given, "inCluster")))
+        json_object_set_new(transit, "inCluster", json_false());
+    json_object_set_new(object_in(object_in(spec, "clientAuthentication"), "unauthenticated"), "enabled",
+                        json_true());
+}
+
 /* What `change` has goes over what is in `o`, member by member; lists are replaced whole. */
 static void lay_over(json_t *o, const json_t *change)
 {

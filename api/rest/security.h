@@ -48,6 +48,11 @@ bool security_check(const json_t *spec, struct refusal *reterr);
 
 /* What MSK gives a new cluster that does not say: TLS for clients, and inside. */
 void security_complete(json_t *spec);
+/* Applies default_client_broker of klammd.yaml to the validated `spec` of a create `request`. Members that
+ * the request gives are kept, and a cluster that authenticates clients is unchanged. With "PLAINTEXT", a
+ * plaintext cluster also gets the other defaults of release d99bbb6: inCluster is false, and
+ * clientAuthentication reports unauthenticated access. */
+void security_apply_default(json_t *spec, const json_t *request, const char *client_broker);
 
 /* UpdateSecurity: encryptionInfo and clientAuthentication of `spec` with what `given` says of them, member by
  * member; what is not named stays as it is. A new object. */

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "common/cidr.h"
 #include "common/fs.h"
@@ -478,12 +479,25 @@ static err_t read_flag(const json_t *root, const char *key, bool *ret, struct wh
                : why(reterr, ERR_INVALID, "%s: must be true or false", key);
 }
 
+static err_t read_default_client_broker(struct config *c, const json_t *root, struct why *reterr)
+{
+    static const char *const modes[] = { "TLS", "TLS_PLAINTEXT", "PLAINTEXT" };
+    const json_t *value = json_object_get(root, "default_client_broker");
+
+    for (size_t i = 0; json_is_string(value) && i < ARRAY_LEN(modes); i++)
+        if (strcasecmp(json_string_value(value), modes[i]) == 0)
+            c->default_client_broker = modes[i];
+    if (value && !c->default_client_broker)
+        return why(reterr, ERR_INVALID, "default_client_broker: must be TLS, TLS_PLAINTEXT or PLAINTEXT");
+    return ERR_OK;
+}
+
 static err_t read_all(struct config *c, const char *path, const json_t *root, struct why *reterr)
 {
     static const char *const keys[] = { "data_dir", "region",    "account_id",  "rest",
                                         "agents",   "vpc",       "credentials", "placement",
                                         "names",    "audit_log", "networks",    "client_domain",
-                                        "brokers",  "read_records", NULL };
+                                        "brokers",  "read_records", "default_client_broker", NULL };
     const json_t *credentials = json_object_get(root, "credentials");
     OWNED_MEM char *data_dir = NULL;
     OWNED_MEM char *audit_log = NULL;
@@ -505,6 +519,8 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
         e = why(reterr, ERR_INVALID, "account_id: '%s' must have 12 digits", c->account_id);
     if (!e)
         e = read_flag(root, "read_records", &c->read_records, reterr);
+    if (!e)
+        e = read_default_client_broker(c, root, reterr);
     if (!e)
         e = read_rest(c, root, reterr);
     if (!e)

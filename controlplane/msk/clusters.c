@@ -133,6 +133,8 @@ static void create(struct call *c, const json_t *provisioned, json_t *serverless
         json_decref(tags);
         return;
     }
+    if (c->config->default_client_broker)
+        security_apply_default(spec, provisioned, c->config->default_client_broker);
     if (serverless)
         json_object_set(spec, SERVERLESS, serverless);
     cluster = store_new_cluster(c, name, spec, tags);
