@@ -28,6 +28,7 @@
 #include "broker/server/controller_link.h"
 #include "broker/server/directories.h"
 #include "broker/server/fetcher.h"
+#include "broker/server/flushed.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leadership.h"
@@ -460,7 +461,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     e = start_authorizer(b->config, &b->authorizer, reterr);
     if (e)
         return e;
-    e = flushing_start(b);
+    e = flushing_start(b, flushed_log);
     if (!e)
         e = batch_checks_new(b->loop, &b->batch_checks);
     if (e)

@@ -8,6 +8,7 @@
 #include "api/kafka/msg/produce.h"
 #include "api/kafka/msg/register_broker_record.h"
 #include "api/kafka/msg/topic_record.h"
+#include "broker/server/flushed.h"
 #include "broker/server/flushing.h"
 #include "broker/log/flusher.h"
 #include "broker/log/preload.h"
@@ -280,7 +281,7 @@ static struct node *start(int32_t isr_n, int32_t *isr)
     b->preload = preload_new(n->loop);
     releasing_init(b);
     open_directory(n);
-    assert_ok(flushing_start(b));
+    assert_ok(flushing_start(b, flushed_log));
     listen_on(n, false, broker_handle, b, &n->clients);
     listen_on(n, true, control, n, &n->controller);
     link_leader(b->link, "127.0.0.1", listener_port(n->controller));

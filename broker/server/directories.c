@@ -26,29 +26,12 @@ typedef struct kf_assign_replicas_to_dirs_request_topic_data topic_out;
 typedef struct kf_assign_replicas_to_dirs_response_directory_data directory_in;
 
 
-static struct broker_dir *dir_of(struct broker *b, const struct log_dir *dir)
-{
-    for (unsigned i = 0; i < b->dirs_n; i++)
-        if (b->dirs[i].dir == dir)
-            return &b->dirs[i];
-    return NULL;
-}
-
 static struct broker_dir *dir_by_id(struct broker *b, const struct uuid *id)
 {
     for (unsigned i = 0; id && i < b->dirs_n; i++)
         if (uuid_eq(&b->dirs[i].meta.directory_id, id))
             return &b->dirs[i];
     return NULL;
-}
-
-/* Offline at the end of the turn. */
-static void fail_directory(struct broker *b, struct broker_dir *d)
-{
-    if (!d || d->failing)
-        return;
-    d->failing = true;
-    loop_defer(b->loop, &b->directories->failed);
 }
 
 /* --- where a replica lies --- */
@@ -84,7 +67,7 @@ static err_t open_in(struct broker *b, struct broker_dir *d, struct partition *p
     if (!e)
         d->replicas++;
     if (e == ERR_IO)
-        fail_directory(b, d);
+        directories_fail(b, d);
     return e;
 }
 
@@ -157,7 +140,7 @@ void directories_tell_damaged(struct broker *b, struct partition *p, const char 
  * both held the same (moving.h). The one that has less goes, but not far. */
 static void settle_double(struct broker *b, struct partition *p, struct broker_dir *d)
 {
-    struct broker_dir *kept = dir_of(b, p->dir);
+    struct broker_dir *kept = directories_find(b, p->dir);
     struct log *log = p->log;
     struct why reason = { "" };
     err_t e = open_in(b, d, p, false, &reason);
@@ -269,11 +252,6 @@ void directories_open(struct broker *b, struct partition *p, const struct partit
 
 /* --- what the controller does not know --- */
 
-bool directories_known(const struct broker *b)
-{
-    return image_feature(b->image, "metadata.version") >= METADATA_VERSION_DIRECTORIES;
-}
-
 static bool is_lost(const struct partition *p)
 {
     return p->damaged || p->lost;
@@ -282,7 +260,7 @@ static bool is_lost(const struct partition *p)
 /* NULL: nothing is to be said of it. */
 static const struct uuid *true_place(struct broker *b, const struct partition *p)
 {
-    const struct broker_dir *d = p->log ? dir_of(b, p->dir) : NULL;
+    const struct broker_dir *d = p->log ? directories_find(b, p->dir) : NULL;
 
     return is_lost(p) ? &directory_lost : d ? &d->meta.directory_id : NULL;
 }
@@ -442,75 +420,6 @@ void directories_note(struct broker *b, struct partition *p, const struct partit
 void directories_forget(struct partition *p)
 {
     list_remove(&p->misplaced);
-}
-
-/* --- what fails --- */
-
-void directories_dir_suspect(struct broker *b, const struct log_dir *dir, err_t e)
-{
-    if (e == ERR_IO || e == ERR_NOT_FOUND)
-        fail_directory(b, dir_of(b, dir));
-}
-
-/* Refusals (too large, out of order, no space) say nothing about the disk. */
-static bool storage_failed(const struct log *l, err_t e)
-{
-    return e == ERR_IO || e == ERR_NOT_FOUND || log_broken(l);
-}
-
-void directories_suspect(struct broker *b, const struct partition *p, err_t e)
-{
-    struct broker_dir *d = p->log && storage_failed(p->log, e) ? dir_of(b, p->dir) : NULL;
-
-    fail_directory(b, d);
-}
-
-void directories_check(struct broker *b)
-{
-    for (unsigned i = 0; i < b->dirs_n; i++)
-        if (__atomic_load_n(&b->dirs[i].suspect, __ATOMIC_RELAXED))
-            fail_directory(b, &b->dirs[i]);
-}
-
-/* The last in-sync replica is not closed: what can be read of it is all there is. */
-static bool others_in_sync(const struct broker *b, const struct partition *p)
-{
-    const struct topic_state *t = image_topic_by_id(b->image, &p->topic->id);
-    const struct partition_state *s =
-        t && p->index < t->partitions_n ? &t->partitions[p->index] : NULL;
-
-    return s && (s->isr_n > 1 || (s->isr_n == 1 && s->isr[0] != b->config->node_id));
-}
-
-bool directories_replace(struct broker *b, struct partition *p, enum replica_damage damage, int64_t offset)
-{
-    if (!p->log || p->unreadable || !others_in_sync(b, p) || !directories_known(b))
-        return p->unreadable;
-    p->unreadable = true;
-    p->damage = damage;
-    p->damaged_from = offset;
-    b->directories->unreadable = true;
-    loop_defer(b->loop, &b->directories->failed);
-    return true;
-}
-
-int16_t directories_read_error(struct broker *b, struct partition *p, int64_t offset, err_t e)
-{
-    if (e == ERR_OK)
-        return KF_ERR_NONE;
-    if (e == ERR_BUSY) /* it is being read into memory; clients try again */
-        return KF_ERR_NOT_LEADER_OR_FOLLOWER;
-    if (e == ERR_OUT_OF_RANGE)
-        return KF_ERR_OFFSET_OUT_OF_RANGE;
-    if (e == ERR_CORRUPT && p->log && log_has_health(p->log, SEGMENT_SUSPECT))
-        return KF_ERR_KAFKA_STORAGE_ERROR;
-    if (e == ERR_CORRUPT) {
-        if (p->log && !log_has_damage(p->log))
-            (void)directories_replace(b, p, DAMAGE_RECORDS, offset);
-        return KF_ERR_CORRUPT_MESSAGE;
-    }
-    directories_suspect(b, p, e);
-    return KF_ERR_KAFKA_STORAGE_ERROR;
 }
 
 struct uuid *directories_offline(const struct broker *b, struct arena *a, int32_t *ret_n)

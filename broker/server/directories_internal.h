@@ -1,4 +1,4 @@
-/* directories_internal - what directories.c shares with offline.c. Not for others. */
+/* directories_internal - what directories.c shares with offline.c and directories_failure.c. */
 #ifndef KLAMM_BROKER_SERVER_DIRECTORIES_INTERNAL_H
 #define KLAMM_BROKER_SERVER_DIRECTORIES_INTERNAL_H
 
@@ -17,6 +17,10 @@ struct directories {
     struct loop_timer retry;
 };
 
+/* Returns the entry of b->dirs for `dir`, or NULL. */
+struct broker_dir *directories_find(struct broker *b, const struct log_dir *dir);
+/* Takes `d` offline at the end of the turn. NULL is allowed. */
+void directories_fail(struct broker *b, struct broker_dir *d);
 /* The controller knows in which directory a replica lies (KIP-858). */
 bool directories_known(const struct broker *b);
 /* The controller is told where `p` lies, or that it is lost. */

@@ -7,6 +7,7 @@
 #include "api/kafka/msg/partition_record.h"
 #include "api/kafka/msg/register_broker_record.h"
 #include "api/kafka/msg/topic_record.h"
+#include "broker/server/flushed.h"
 #include "broker/server/flushing.h"
 #include "broker/metadata/record.h"
 #include "broker/server/broker.h"
@@ -233,7 +234,7 @@ static struct node *start(void)
     b->life.epoch = 10;
     releasing_init(b);
     open_node(n);
-    assert_ok(flushing_start(b));
+    assert_ok(flushing_start(b, flushed_log));
     register_leader(n);
     apply(n, RECORD_TOPIC, 0, &(struct kf_topic_record){ STR_LIT("t"), topic_id() });
     for (int32_t i = 0; i < PARTITIONS; i++)

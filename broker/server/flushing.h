@@ -1,5 +1,4 @@
-/* flushing - the flushers of the directories (broker/log/flusher.h), and what goes on when a flush
- * has ended: acks=all, whoever waits for flush.messages, a follower's next fetch.
+/* flushing - the flushers of the directories (broker/log/flusher.h).
  *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_FLUSHING_H
@@ -10,15 +9,13 @@
 struct broker;
 
 /* For every one of b->dirs; also b->file_cache and b->search_threads. ERR_BUSY when there is no descriptor to
- * be had: stop all the same. */
-err_t flushing_start(struct broker *b);
+ * be had: stop all the same. `ended` runs after each flush (flushed.h). */
+err_t flushing_start(struct broker *b, void (*ended)(void *broker, struct log *l, err_t e));
 /* Waits for what is under way; logs may live on. Idempotent. */
 void flushing_stop(struct broker *b);
 
 /* p->log is open, or came to another directory. */
 void flushing_bind(struct broker *b, const struct partition *p);
-/* Whatever waits for a flush of `p` checks again. Needed when its log is replaced by one that needs none. */
-void flushing_wake_waiters(struct broker *b, struct partition *p);
 
 /* The directory's; NULL before flushing_start and after flushing_stop. */
 struct flusher *flushing_of(const struct broker *b, const struct log_dir *d);

@@ -5,6 +5,7 @@
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
 #include "broker/server/directories.h"
+#include "broker/server/flushed.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"
@@ -150,7 +151,7 @@ static void change(struct move *m)
     tell_controller(b, p);
     house_checkpoint(b->house);
     give_up(m, true);
-    flushing_wake_waiters(b, p);
+    flushed_wake_waiters(b, p);
 }
 
 /* --- what is copied next --- */
