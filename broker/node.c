@@ -455,7 +455,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->cleaning = cleaning_new(b);
     if (!b->cleaning)
         return why(reterr, ERR_NOMEM, "no thread can be started for compaction");
-    b->moving = moving_new(b);
+    b->moving = moving_new(b, flushed_wake_waiters);
     b->scrubbing = scrubbing_new(b);
     b->replica_status = replica_status_new(b);
     e = start_authorizer(b->config, &b->authorizer, reterr);

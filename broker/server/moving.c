@@ -5,7 +5,6 @@
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
 #include "broker/server/directories.h"
-#include "broker/server/flushed.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"
@@ -151,7 +150,7 @@ static void change(struct move *m)
     tell_controller(b, p);
     house_checkpoint(b->house);
     give_up(m, true);
-    flushed_wake_waiters(b, p);
+    b->moving->switched(b, p);
 }
 
 /* --- what is copied next --- */
@@ -582,11 +581,12 @@ bool moving_view(const struct partition *p, const struct broker_dir *d, int64_t 
 
 /* --- begin and end --- */
 
-struct moving *moving_new(struct broker *b)
+struct moving *moving_new(struct broker *b, moving_switched_fn switched)
 {
     struct moving *all = mem_new(struct moving);
 
     all->b = b;
+    all->switched = switched;
     list_init(&all->moves);
     list_init(&all->queue);
     pthread_mutex_init(&all->lock, NULL);

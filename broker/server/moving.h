@@ -27,7 +27,10 @@ struct broker_dir;
 struct moving;
 struct move;
 
-struct moving *moving_new(struct broker *b);
+/* Called after a partition has switched to its log in the new directory. */
+typedef void (*moving_switched_fn)(struct broker *b, struct partition *p);
+
+struct moving *moving_new(struct broker *b, moving_switched_fn switched);
 /* Waits for the piece under way and closes the future replicas; they stay for the next start. `*clean`
  * becomes false when one could not be closed clean. NULL is fine; returns NULL. */
 struct moving *moving_free(struct moving *m, bool *clean);

@@ -53,6 +53,7 @@ struct move {
 
 struct moving {
     struct broker *b;
+    moving_switched_fn switched;
     struct list moves;
     struct map wishes;      /* "topic-partition" -> broker_dir */
     struct throttle throttle;
