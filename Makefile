@@ -170,8 +170,8 @@ include tests/suites.mk
 unit: $(TESTS) ## build and run the unit tests
 	@scripts/unit.sh $(TESTS)
 
-lint: ## layers, banned functions, sizes, headers
-	@tests/lint/all.sh
+lint: programs ## layers, call cycles, banned functions, sizes, headers
+	@KLAMM_BUILD=$(abspath $B) tests/lint/all.sh
 
 deps: ## install the Debian packages that the build lacks
 	@scripts/deps.sh build

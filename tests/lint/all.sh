@@ -3,7 +3,7 @@
 here=$(dirname "$0")
 passed=0
 failed=0
-for lint in layers.sh banned.sh size.py headers.sh properties.py; do
+for lint in layers.sh banned.sh size.py headers.sh properties.py folders.py; do
     if "$here/$lint"; then
         passed=$((passed + 1))
     else
