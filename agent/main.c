@@ -78,18 +78,30 @@ struct agent {
 
 static int usage(FILE *to)
 {
-    fputs("usage: klamm-agent --data-dir DIR --name NAME --zone ZONE --server "
-          "https://HOST:PORT[,https://HOST:PORT...]\n"
-          "                   --ca-file FILE\n"
-          "                   --broker-program PATH [--token-file FILE] [--stop-brokers-on-exit]\n"
-          "                   [--cpus N] [--memory-gib N] [--storage-gib N]\n"
-          "                   [--volume-driver auto|directory|loop|lvm] [--volume-group NAME] "
-          "[--volume-reserve]\n"
-          "                   [--interface NAME] [--address ADDRESS] [--advertise NAME] "
-          "[--metrics 127.0.0.1:PORT]\n"
+    fputs("usage: klamm-agent --data-dir DIR [OPTION...]\n"
           "       klamm-agent join --help\n"
           "       klamm-agent rebalance --help\n"
-          "       klamm-agent doctor [--data-dir DIR]\n",
+          "       klamm-agent doctor [--data-dir DIR]\n\n"
+          "Run and supervise the brokers and controllers that klammd places on this node.\n\n"
+          "Required, unless this node was set up with `klamm-agent join`:\n"
+          "  --name NAME               node name\n"
+          "  --zone ZONE               availability zone of the node\n"
+          "  --server URL[,URL...]     klammd's agent endpoint, https://HOST:PORT\n"
+          "  --ca-file FILE            CA certificate that verifies klammd\n"
+          "  --broker-program PATH     path of the klamm-broker executable\n\n"
+          "Options:\n"
+          "  --token-file FILE         join token, needed for the first start\n"
+          "  --stop-brokers-on-exit    stop brokers and controllers when the agent exits\n"
+          "  --cpus N                  vCPUs available to klamm (default: detected)\n"
+          "  --memory-gib N            memory available to klamm (default: detected)\n"
+          "  --storage-gib N           storage available to klamm (default: detected)\n"
+          "  --volume-driver DRIVER    auto (default), directory, loop or lvm\n"
+          "  --volume-group NAME       volume group for the lvm driver\n"
+          "  --volume-reserve          preallocate the disk space of each volume\n"
+          "  --interface NAME          network interface for broker addresses\n"
+          "  --address ADDRESS         IP address at which other nodes reach this node\n"
+          "  --advertise NAME          host name or address at which clients reach it\n"
+          "  --metrics 127.0.0.1:PORT  serve the agent's Prometheus metrics\n",
           to);
     return to == stdout ? 0 : 2;
 }
@@ -109,7 +121,7 @@ static void add(void *ctx, struct wanted_process *w)
 
     graves_look(a->data_dir, w);
     if (a->processes_n == PROCESSES_MAX || a->stopping)
-        log_event(LOG_ERROR, "process_refused", "id=%s reason=\"at most %d processes\"", w->id,
+        log_event(LOG_ERROR, "process_refused", "id=%s reason=\"a node can run at most %d processes\"", w->id,
                   PROCESSES_MAX);
     else if (process_new(&a->process_options, w, &a->processes[a->processes_n], &reason))
         log_event(LOG_ERROR, "process_refused", "id=%s reason=\"%s\"", w->id, reason.text);
@@ -373,7 +385,7 @@ static err_t lock(const struct agent *a, struct why *reterr)
     if (fd < 0)
         return why(reterr, ERR_IO, "%s: %s", path, strerror(errno));
     if (fcntl(fd, F_SETLK, &whole) < 0)
-        return why(reterr, ERR_BUSY, "%s: another klamm-agent runs on this data directory", path);
+        return why(reterr, ERR_BUSY, "%s: another klamm-agent is using this data directory", path);
     return ERR_OK; /* held until the process ends */
 }
 
@@ -637,9 +649,8 @@ int main(int argc, char **argv)
         return usage(stderr);
     if (!is_plain(a.data_dir)) {
         fprintf(stderr,
-                "klamm-agent: --data-dir: '%s' must have no comma, backslash or control character "
-                "in its"
-                " path: brokers cannot be told of it; take another directory\n",
+                "klamm-agent: --data-dir: '%s' must have no comma, backslash or control character in its "
+                "path, because the brokers' log.dirs setting cannot contain them\n",
                 a.data_dir);
         return 1;
     }

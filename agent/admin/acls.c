@@ -170,7 +170,7 @@ void work_add_acls(struct work *w)
     const struct kf_describe_acls_response *m;
 
     if (!last) {
-        work_fail(w, "INVALID_REQUEST", "there are no ACLs");
+        work_fail(w, "INVALID_REQUEST", "the request contains no ACLs");
     } else if (json_is_true(json_object_get(w->with, "dry"))) {
         (void)describe(w, WORK_OWN, last, &m); /* whether there is who obeys them */
     } else if (create(w, acls)) {
@@ -197,7 +197,8 @@ static bool delete_acls(struct work *w, const json_t *filter,
     if (!work_call(w, WORK_OWN, KF_API_DELETE_ACLS, &q, (const void **)&m))
         return false;
     if (m->filter_results_n != 1)
-        return work_fail(w, "UNKNOWN_SERVER_ERROR", "the broker's answer has not one result");
+        return work_fail(w, "UNKNOWN_SERVER_ERROR",
+                         "unexpected response from the broker: expected exactly one result");
     *ret = &m->filter_results[0];
     return work_fine(w, (*ret)->error_code, (*ret)->error_message);
 }

@@ -244,8 +244,8 @@ void work_list_lags(struct work *w)
 
     if (n > GROUPS_MAX)
         work_fail(w, "INVALID_REQUEST",
-                  "%zu groups fit; at most %d are put in order by their lag. Choose some by "
-                  "prefix, state or type.",
+                  "%zu groups match, but at most %d can be sorted by lag. Filter them by prefix, state or "
+                  "type.",
                   n, GROUPS_MAX);
     if (!w->error)
         learn_offsets(&k, items, n);

@@ -39,7 +39,7 @@ static bool choose(struct work *w, struct parts *p)
 
     if (!wanted)
         return p->n || work_fail(w, "UNKNOWN_TOPIC_OR_PARTITION",
-                                 "The group has no offsets: name a topic.");
+                                 "The group has no committed offsets. Specify a topic.");
     json_array_foreach(wanted, i, one)
     {
         int32_t index = (int32_t)json_integer_value(one);
@@ -66,7 +66,7 @@ static bool check(struct work *w, const struct parts *p)
 
         if (one->leader < 0)
             return work_fail(w, "LEADER_NOT_AVAILABLE",
-                             "Partition %d of topic %.*s has no leader now.", one->index,
+                             "Partition %d of topic %.*s currently has no leader.", one->index,
                              STR_ARG(one->topic));
         if (one->error)
             return work_fine(w, one->error, str_of(NULL));
@@ -84,7 +84,7 @@ static bool aim(struct work *w, struct parts *p, int64_t *ret)
             *end = arena_array(&w->arena, p->n + 1, sizeof(*end));
 
     if (!time && !offset)
-        return work_fail(w, "INVALID_REQUEST", "there is neither a time nor an offset");
+        return work_fail(w, "INVALID_REQUEST", "the request specifies neither a time nor an offset");
     if (!parts_offsets(w, p, PARTS_EARLIEST, start) || !parts_offsets(w, p, PARTS_LATEST, end) ||
         !check(w, p))
         return false;

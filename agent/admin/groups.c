@@ -164,7 +164,8 @@ void work_delete_group(struct work *w)
     if (!work_call(w, g.coordinator, KF_API_DELETE_GROUPS, &q, (const void **)&m))
         return;
     if (m->results_n != 1)
-        work_fail(w, "UNKNOWN_SERVER_ERROR", "the broker's answer has not one result");
+        work_fail(w, "UNKNOWN_SERVER_ERROR",
+                  "unexpected response from the broker: expected exactly one result");
     else if (m->results[0].error_code == KF_ERR_NON_EMPTY_GROUP)
         work_fail(w, "NON_EMPTY_GROUP", "The group is not empty.");
     else

@@ -119,7 +119,8 @@ bool parts_ask_topic(struct work *w, int32_t node, const char *topic,
     if (!ask_metadata(w, node, &t, 1, ret))
         return false;
     if ((*ret)->topics_n != 1)
-        return work_fail(w, "UNKNOWN_SERVER_ERROR", "the broker's answer has not one topic");
+        return work_fail(w, "UNKNOWN_SERVER_ERROR",
+                         "unexpected response from the broker: expected exactly one topic");
     return work_fine(w, (*ret)->topics[0].error_code, str_of(NULL));
 }
 

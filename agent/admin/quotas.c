@@ -163,7 +163,8 @@ static bool alter(struct work *w, const json_t *entity, const json_t *quotas)
     if (!work_call(w, WORK_OWN, KF_API_ALTER_CLIENT_QUOTAS, &q, (const void **)&m))
         return false;
     if (m->entries_n != 1)
-        return work_fail(w, "UNKNOWN_SERVER_ERROR", "the broker's answer has not one result");
+        return work_fail(w, "UNKNOWN_SERVER_ERROR",
+                         "unexpected response from the broker: expected exactly one result");
     return work_fine(w, m->entries[0].error_code, m->entries[0].error_message) && !q.validate_only;
 }
 
@@ -215,7 +216,7 @@ void work_remove_quotas(struct work *w)
     c.quotas = none;
     if (describe(w, WORK_OWN, c.entity, true, &m)) {
         if (m->entries_n < 1)
-            work_fail(w, "RESOURCE_NOT_FOUND", "there are no quotas of this entity");
+            work_fail(w, "RESOURCE_NOT_FOUND", "no quotas are set for this user, client ID or IP address");
         else
             tell(w, m);
         for (int32_t i = 0; m->entries_n == 1 && i < m->entries[0].values_n; i++) {

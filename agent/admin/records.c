@@ -42,7 +42,8 @@ static bool fetch(struct work *w, const struct part *p, int64_t offset, const fe
         !work_fine(w, m->error_code, str_of(NULL)))
         return false;
     if (m->responses_n != 1 || m->responses[0].partitions_n != 1)
-        return work_fail(w, "UNKNOWN_SERVER_ERROR", "the broker's answer has not one partition");
+        return work_fail(w, "UNKNOWN_SERVER_ERROR",
+                         "unexpected response from the broker: expected exactly one partition");
     *ret = &m->responses[0].partitions[0];
     return work_fine(w, (*ret)->error_code, str_of(NULL));
 }
@@ -181,7 +182,7 @@ static bool take_batch(struct look *l, const struct kf_batch *b)
     err_t e = kf_records_open(b, &scratch, BATCH_BYTES_MAX, &records);
 
     if (e)
-        return work_fail(l->w, "CORRUPT_MESSAGE", "the batch at offset %lld: %s",
+        return work_fail(l->w, "CORRUPT_MESSAGE", "cannot read the record batch at offset %lld: %s",
                          (long long)b->base_offset, err_text(e));
     while (l->taken < l->max && !kf_records_next(&records, &r)) {
         if (r.offset < l->at)
@@ -234,7 +235,9 @@ static bool choose(struct work *w, struct parts *p)
         return false;
     if (!index)
         return p->n <= PARTS_MAX ||
-               work_fail(w, "INVALID_REQUEST", "The topic has %zu partitions: name one.", p->n);
+               work_fail(w, "INVALID_REQUEST",
+                         "The topic has %zu partitions, too many to read at once. Specify a partition.",
+                         p->n);
     one = parts_find(w, p, str_of(topic), (int32_t)json_integer_value(index));
     if (!one)
         return work_fail(w, "UNKNOWN_TOPIC_OR_PARTITION", "The topic has no partition %lld.",
@@ -270,7 +273,7 @@ static bool begin(struct work *w, struct parts *p, json_int_t max, int64_t *ret)
         return false;
     for (size_t i = 0; i < p->n; i++) {
         if (p->v[i]->leader < 0)
-            return work_fail(w, "LEADER_NOT_AVAILABLE", "Partition %d has no leader now.",
+            return work_fail(w, "LEADER_NOT_AVAILABLE", "Partition %d currently has no leader.",
                              p->v[i]->index);
         if (p->v[i]->error)
             return work_fine(w, p->v[i]->error, str_of(NULL));

@@ -43,7 +43,8 @@ static bool is_at_rest(struct work *w, const told *all, int32_t n)
         !work_fine(w, m->error_code, m->error_message))
         return false;
     return !m->topics_n ||
-           work_fail(w, "REASSIGNMENT_IN_PROGRESS", "Replicas of the topic are being moved.");
+           work_fail(w, "REASSIGNMENT_IN_PROGRESS",
+                     "A partition reassignment is in progress for this topic. Retry when it has finished.");
 }
 
 static struct spread_broker *brokers_of(struct work *w, const struct kf_metadata_response *m)
@@ -140,7 +141,7 @@ void work_set_replicas(struct work *w)
         return;
     if (wanted_of(w) > m->brokers_n) {
         work_fail(w, "INVALID_REPLICATION_FACTOR",
-                  "%d replicas need as many brokers, and there are %d.", wanted_of(w),
+                  "The replication factor %d exceeds the number of available brokers (%d).", wanted_of(w),
                   m->brokers_n);
         return;
     }

@@ -60,7 +60,8 @@ void work_run(struct work *w)
     enum admin_operation o = admin_operation_in(w->with);
 
     if (o == ADMIN_OPERATIONS)
-        work_fail(w, "UNSUPPORTED_VERSION", "the node's agent does not know '%.40s'",
+        work_fail(w, "UNSUPPORTED_VERSION",
+                  "the node's agent does not support the operation '%.40s'; upgrade klamm-agent",
                   work_text(w->with, "operation"));
     else
         operations[o](w);
@@ -129,9 +130,9 @@ bool work_call_old(struct work *w, int32_t node, int16_t api_key, int16_t versio
     if (w->error)
         return false;
     if (!n)
-        return work_fail(w, "BROKER_NOT_AVAILABLE", "broker %d is not there", node);
+        return work_fail(w, "BROKER_NOT_AVAILABLE", "broker %d is not available", node);
     if (!work_has_time(w))
-        return work_fail(w, "REQUEST_TIMED_OUT", "the brokers did not answer in time");
+        return work_fail(w, "REQUEST_TIMED_OUT", "the brokers did not respond in time");
     if (!n->client)
         e = kf_client_new_secure(n->host, n->port, w->security, CALL_MS, &n->client, &reason);
     if (!e)

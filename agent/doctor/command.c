@@ -64,13 +64,14 @@ static void look_at_agent(const struct examined *of, json_t *findings)
 
     if (!fs_read_all(fs_posix(), path, REMOVED_BYTES_MAX, &removed))
         finding_add(findings, FINDING_ERROR, "agent", subject,
-                    "klammd has given it up: %.*s\n"
-                    "Join by `klamm node token` with another name and an empty data directory.",
+                    "klammd has removed this node: %.*s\n"
+                    "To use the machine again, create a token with `klamm node token`, and join with a "
+                    "different name and an empty data directory.",
                     (int)strcspn(buf_text(&removed), "\n"), buf_text(&removed));
     else if (!of->agent)
         finding_add(findings, FINDING_ERROR, "agent", subject,
-                    "its agent does not run, so nobody restarts its brokers%s\n"
-                    "Start it: `systemctl start klamm-agent`; `journalctl -u klamm-agent` says more.",
+                    "its agent is not running, so brokers that fail will not be restarted%s\n"
+                    "Run `systemctl start klamm-agent`. For details, see `journalctl -u klamm-agent`.",
                     words);
 }
 
@@ -94,7 +95,7 @@ static void examine(struct examined *of)
 
     if (settings_recall(of->data_dir, &saved, &program, &reason))
         finding_add(findings, FINDING_ERROR, "agent", of->data_dir,
-                    "%s\nThe agent does not start like that.", reason.text);
+                    "%s\nThe agent cannot start until this is fixed.", reason.text);
     of->agent = find_agent(of->data_dir);
     given = server_of(of->agent);
     if (!*of->server && (given || saved.server))

@@ -14,7 +14,7 @@
 
 static void look_at_disk(struct look *l)
 {
-    const struct disk d = { l->subject, l->of.data_dir, "its brokers take no records" };
+    const struct disk d = { l->subject, l->of.data_dir, "the node's brokers cannot store records" };
 
     disk_look(&d, l->findings);
 }
@@ -24,23 +24,24 @@ static const struct part {
     const char *check, *hangs, *remedy;
     enum finding_severity severity; /* of hanging */
 } parts[] = {
-    { look_at_disk, "disk", "a write has not reached the disk of the agent's data directory",
-      "See `dmesg` for errors of the device; until it answers no broker there keeps records.",
+    { look_at_disk, "disk", "a test write to the agent's data directory did not finish",
+      "Check `dmesg` for device errors. Brokers on this disk cannot store records until it responds.",
       FINDING_ERROR },
-    { look_at_names, "names", "the resolver has not answered for the names of brokers",
-      "See /etc/resolv.conf there, and whether its servers answer.", FINDING_ERROR },
-    { look_at_others, "reach", "brokers of other nodes could not all be dialled", "Ask again.",
-      FINDING_UNKNOWN },
-    { look_at_machine, "node", "limits, memory and networks could not be looked at",
-      "The disk of the agent's data directory may hang: see `dmesg`.", FINDING_UNKNOWN },
+    { look_at_names, "names", "DNS lookups of broker names did not finish",
+      "Check /etc/resolv.conf on the node, and check that its name servers respond.", FINDING_ERROR },
+    { look_at_others, "reach", "connection tests to brokers on other nodes did not finish",
+      "Run `klamm doctor` again.", FINDING_UNKNOWN },
+    { look_at_machine, "node", "the checks of resource limits, memory and networks did not finish",
+      "The disk that holds the agent's data directory may be unresponsive. Check `dmesg`.", FINDING_UNKNOWN },
     { look_at_processes, "process", "the files of its brokers and controllers could not be read",
-      "The disk of the agent's data directory may hang: see `dmesg`.", FINDING_UNKNOWN },
-    { look_at_partitions, "partitions", "its brokers did not tell how partitions are",
-      "Ask again; `klamm topic list CLUSTER` shows those that are out of sync.", FINDING_UNKNOWN },
-    { look_at_klammd, "klammd", "klammd has not answered its agent",
-      "On klammd's machine: `klamm doctor --host`.", FINDING_ERROR },
-    { look_at_answers, "process", "its brokers and controllers could not all be asked",
-      "Ask again.", FINDING_UNKNOWN },
+      "The disk that holds the agent's data directory may be unresponsive. Check `dmesg`.", FINDING_UNKNOWN },
+    { look_at_partitions, "partitions", "its brokers did not report the state of their partitions",
+      "Run `klamm doctor` again. `klamm topic list CLUSTER` also shows out-of-sync replicas.",
+      FINDING_UNKNOWN },
+    { look_at_klammd, "klammd", "klammd did not respond to the node's agent",
+      "Run `klamm doctor --host` on the klammd host.", FINDING_ERROR },
+    { look_at_answers, "process", "some of its brokers and controllers did not respond",
+      "Run `klamm doctor` again.", FINDING_UNKNOWN },
 };
 
 enum { PARTS = sizeof(parts) / sizeof(parts[0]), THREADS_MAX = 16 * PARTS };

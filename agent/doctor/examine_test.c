@@ -47,18 +47,18 @@ static void brokers_without_limits_are_told_of_when_there_are_several(void **sta
     (void)state;
     keep_broker(dir, 1);
     found = examine_node(&of);
-    assert_int_equal(count(found, "no limits of CPU and memory"), 0);
-    assert_int_equal(count(found, "it does not run"), 1);
+    assert_int_equal(count(found, "without CPU and memory limits"), 0);
+    assert_int_equal(count(found, "it is not running"), 1);
     json_decref(found);
     keep_broker(dir, 2);
     found = examine_node(&of);
     assert_int_equal(
-        count(found, "its 2 brokers have no limits of CPU and memory (none: no cgroups)"), 1);
+        count(found, "its 2 brokers run without CPU and memory limits (none: no cgroups)"), 1);
     json_decref(found);
     of.limits = "cgroup version 2";
     found = examine_node(&of);
-    assert_int_equal(count(found, "no limits of CPU and memory"), 0);
-    assert_int_equal(count(found, "it does not run"), 2);
+    assert_int_equal(count(found, "without CPU and memory limits"), 0);
+    assert_int_equal(count(found, "it is not running"), 2);
     json_decref(found);
 }
 
@@ -119,7 +119,7 @@ static void who_is_silent_is_told_from_who_refuses(void **state)
     (void)state;
     assert_int_equal(count(found, "cannot reach broker 1 at 127.99.0.1"), 1);
     assert_int_equal(count(found, "Connection timed out"), 1);
-    assert_int_equal(count(found, "broker 2 does not listen at 127.99.0.2"), 1);
+    assert_int_equal(count(found, "broker 2 is not listening at 127.99.0.2"), 1);
     json_decref(found);
     json_decref(exam);
     for (int i = 0; i < 3; i++)

@@ -21,7 +21,7 @@ static err_t ask_at(const struct look *l, const char *url, bool unverified, json
     err_t e = http_post(c, &call, nothing, &status, ret, reterr);
 
     if (!e && !json_is_integer(json_object_get(*ret, "time_ms")))
-        e = why(reterr, ERR_MALFORMED, "%s: it is no klammd that answers there (HTTP %ld)", url,
+        e = why(reterr, ERR_MALFORMED, "%s: the server at this address is not klammd (HTTP %ld)", url,
                 status);
     if (e) {
         json_decref(*ret);
@@ -60,7 +60,7 @@ static void look_at_clock(struct look *l, int64_t theirs_ms, int64_t asked_ms, i
     if (ahead_ms > CLOCK_MS || ahead_ms < -CLOCK_MS)
         finding_add(l->findings, FINDING_ERROR, "clock", l->subject,
                     "its clock is %s %s klammd's\n"
-                    "Keep the clocks of all machines right: `timedatectl set-ntp true`.",
+                    "Synchronize the clocks of all machines, for example with `timedatectl set-ntp true`.",
                     span, ahead_ms > 0 ? "ahead of" : "behind");
 }
 
@@ -73,9 +73,10 @@ void look_at_klammd(struct look *l)
 
     if (e == ERR_UNREACHABLE && !ask(l, true, &answer, &ignored)) {
         finding_add(l->findings, FINDING_ERROR, "certificate", l->subject,
-                    "klammd answers, and its certificate does not fit: %s\n"
-                    "Another name or address: add it to `names` in klammd.yaml. Another authority: "
-                    "join anew, `klamm node token`.",
+                    "klammd's TLS certificate could not be verified: %s\n"
+                    "If the host name or address does not match, add it to `names` in klammd.yaml. If "
+                    "klammd's certificate authority has changed, join the node again with a token from "
+                    "`klamm node token`.",
                     reason.text);
         e = ERR_OK;
     }
@@ -85,8 +86,8 @@ void look_at_klammd(struct look *l)
     else if (*l->of.server)
         finding_add(l->findings, FINDING_ERROR, "klammd", l->subject,
                     "its agent cannot reach klammd: %s\n"
-                    "On klammd's machine: `systemctl start klammd`, and `klamm doctor --host` says "
-                    "more; brokers serve meanwhile.",
+                    "On the klammd host, run `systemctl start klammd`, or `klamm doctor --host` for details. "
+                    "Brokers keep serving clients in the meantime.",
                     reason.text);
     json_decref(answer);
 }

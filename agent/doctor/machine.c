@@ -41,9 +41,10 @@ static void look_at_files(struct look *l)
         sscanf(value_of(path, "Max open files", &text), "%lld %lld", &soft, &hard) == 2 &&
         hard < FILES_MIN)
         finding_add(l->findings, FINDING_WARNING, "limits", l->subject,
-                    "its brokers may open %lld files each, too few for many partitions and "
-                    "clients\n"
-                    "Start the agent with more: `LimitNOFILE=1048576` in its unit, or `ulimit -n`.",
+                    "its brokers are limited to %lld open files each, too few for large numbers of "
+                    "partitions and clients\n"
+                    "Raise the limit with `LimitNOFILE=1048576` in the agent's systemd unit (or `ulimit "
+                    "-n`), then restart the agent.",
                     hard);
 }
 
@@ -55,8 +56,9 @@ static void look_at_memory(struct look *l)
 
     if (all > 0 && left * 100 / all < SCARCE_PERCENT)
         finding_add(l->findings, FINDING_WARNING, "memory", l->subject,
-                    "%lld of %lld MiB of its memory are left\n"
-                    "See who takes it (`ps --sort=-rss aux | head`), or move brokers away.",
+                    "only %lld of %lld MiB of memory is available\n"
+                    "Find the largest processes with `ps --sort=-rss aux | head`, or move brokers to other "
+                    "nodes.",
                     left / 1024, all / 1024);
 }
 
@@ -79,8 +81,8 @@ static void look_at_limits(struct look *l, const struct counted *c)
 {
     if (strncmp(l->of.limits, "none", 4) == 0 && c->brokers > 1)
         finding_add(l->findings, FINDING_WARNING, "limits", l->subject,
-                    "its %u brokers have no limits of CPU and memory (%s)\n"
-                    "Start the agent as root with `Delegate=yes` in its unit.",
+                    "its %u brokers run without CPU and memory limits (%s)\n"
+                    "Run the agent as root, with `Delegate=yes` in its systemd unit.",
                     c->brokers, l->of.limits);
 }
 
@@ -95,10 +97,10 @@ static void look_at_capabilities(struct look *l)
 
     if (l->of.agent && *has && (strtoull(has, NULL, 16) & needed) != needed)
         finding_add(l->findings, FINDING_ERROR, "capabilities", l->subject,
-                    "its agent may not give brokers their addresses: it lacks CAP_NET_ADMIN or "
+                    "its agent cannot assign IP addresses to brokers because it lacks CAP_NET_ADMIN or "
                     "CAP_NET_RAW\n"
-                    "Start it as root, or with `AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW` in "
-                    "its unit.");
+                    "Run the agent as root, or with `AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW` in its "
+                    "systemd unit.");
 }
 
 static void look_at_subnets(struct look *l, const json_t *subnets)
@@ -122,9 +124,9 @@ static void look_at_subnets(struct look *l, const json_t *subnets)
     freeifaddrs(all);
     if (!found)
         finding_add(l->findings, FINDING_ERROR, "subnet", l->subject,
-                    "it has no address in the subnet of its zone (%s), only %s: brokers cannot be "
-                    "reached there\n"
-                    "Give an interface an address of that subnet, or set `vpc.subnets` in "
+                    "it has no address in the subnet of its zone (%s), only %s, so its brokers would be "
+                    "unreachable\n"
+                    "Add an address in that subnet to a network interface, or set `vpc.subnets` in "
                     "klammd.yaml to the node's network.",
                     buf_text(&want), has.n ? buf_text(&has) : "loopback");
 }
@@ -145,16 +147,16 @@ static void look_at_certificate(struct look *l)
         OWNED_MEM char *span = finding_span((now_s - v.not_after_s) * 1000);
 
         finding_add(l->findings, FINDING_ERROR, "certificate", l->subject,
-                    "its agent's certificate ended %s ago, so klammd refuses it\n"
-                    "Join anew under the same name: `klamm node token`, then there `klamm-agent "
-                    "join TOKEN`.",
+                    "its agent's certificate expired %s ago, so klammd rejects the agent\n"
+                    "Join the node again under the same name: run `klamm node token`, then `klamm-agent join "
+                    "TOKEN --zone ZONE` on the node.",
                     span);
     } else if (now_s > v.not_after_s - (v.not_after_s - v.not_before_s) / 6) {
         OWNED_MEM char *span = finding_span((v.not_after_s - now_s) * 1000);
 
         finding_add(l->findings, FINDING_WARNING, "certificate", l->subject,
-                    "its agent's certificate ends in %s and has not been renewed\n"
-                    "See why: `journalctl -u klamm-agent | grep renewal`.",
+                    "its agent's certificate expires in %s and has not been renewed\n"
+                    "To see why, run `journalctl -u klamm-agent | grep renewal` on the node.",
                     span);
     }
 }

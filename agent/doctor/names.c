@@ -58,15 +58,15 @@ void look_at_names(struct look *l)
     }
     if (unknown)
         finding_add(l->findings, FINDING_ERROR, "names", l->subject,
-                    "%u of %zu names of brokers do not resolve, such as %s (%s)\n"
-                    "Give your resolver the file %s/hosts or %s/zone of klammd's machine.",
+                    "%u of %zu broker host names do not resolve, such as %s (%s)\n"
+                    "Configure your DNS server to load %s/hosts or %s/zone from the klammd host.",
                     unknown_n, json_array_size(names), text_of(unknown, "name"),
                     text_of(unknown, "address"), dir, dir);
     if (elsewhere)
         finding_add(
             l->findings, FINDING_ERROR, "names", l->subject,
-            "%u of %zu names of brokers lead elsewhere, such as %s to %s instead of %s\n"
-            "Have your resolver read the file %s/hosts or %s/zone of klammd's machine anew.",
+            "%u of %zu broker host names resolve to the wrong address, such as %s to %s instead of %s\n"
+            "Reload %s/hosts or %s/zone from the klammd host into your DNS server.",
             elsewhere_n, json_array_size(names), text_of(elsewhere, "name"), wrong,
             text_of(elsewhere, "address"), dir, dir);
 }

@@ -40,16 +40,16 @@ void partitions_judge(const struct kf_metadata_response *m, const char *cluster,
     if (dead.n)
         finding_add(
             findings, FINDING_ERROR, "partitions", subject,
-            "%d of its partitions cannot be read or written, such as %.*s-%d: none of their "
-            "replicas that are in sync is there\n"
-            "Bring back the brokers that have them: `klamm topic describe %s %.*s`.",
+            "%d of its partitions cannot be read or written, such as %.*s-%d, because no in-sync replica is "
+            "available\n"
+            "Start the brokers that hold them. To list those brokers, run `klamm topic describe %s %.*s`.",
             dead.n, STR_ARG(dead.topic), dead.partition, cluster, STR_ARG(dead.topic));
     if (short_of.n)
         finding_add(
             findings, FINDING_WARNING, "partitions", subject,
             "%d of its partitions have a replica that is not in sync, such as %.*s-%d\n"
-            "It catches up by itself once all brokers run; `klamm topic describe %s %.*s` shows "
-            "which.",
+            "Replicas catch up automatically once all brokers are running. For details, run `klamm topic "
+            "describe %s %.*s`.",
             short_of.n, STR_ARG(short_of.topic), short_of.partition, cluster,
             STR_ARG(short_of.topic));
 }

@@ -38,8 +38,9 @@ static void look_at_port(struct look *l, const char *subject, const char *addres
         return;
     owner = port_owner(address, port, &pid);
     finding_add(l->findings, FINDING_ERROR, "port", subject,
-                "it cannot start: %s has its port %s:%d\n"
-                "End that process, or have it listen elsewhere; the broker starts by itself then.",
+                "it cannot start because %s is using its port %s:%d\n"
+                "Stop that process or move it to another port. The agent then starts the broker or "
+                "controller automatically.",
                 owner, address, port);
 }
 
@@ -72,12 +73,13 @@ static void look_at_program(struct look *l, pid_t pid, const char *subject,
     if (w && strcmp(w->kind, "broker") == 0)
         finding_add(
             l->findings, FINDING_WARNING, "version", subject,
-            "it runs an older program than is installed\nRestart it: `klamm cluster reboot %s %d`.",
+            "it is running an older version than the one installed\n"
+            "Restart it with `klamm cluster reboot %s %d`.",
             w->cluster_name, w->node_id);
     else if (!w)
         finding_add(l->findings, FINDING_WARNING, "version", subject,
-                    "its agent runs an older program than is installed\n"
-                    "Restart it there: `systemctl restart klamm-agent`; brokers run on.");
+                    "its agent is running an older version than the one installed\n"
+                    "Run `systemctl restart klamm-agent` on the node. Brokers keep running.");
 }
 
 /* --- certificates --- */
@@ -107,9 +109,9 @@ static void look_at_certificates(struct look *l, const char *dir, const char *su
 
         if (end_s && end_s <= clock_wall_ms() / 1000) {
             finding_add(l->findings, FINDING_ERROR, "certificate", subject,
-                        "its certificate has ended, so %s refuse it\n"
-                        "klammd makes it anew: let it run and reach this node's agent, and see "
-                        "that both clocks are right.",
+                        "its certificate has expired, so %s reject its connections\n"
+                        "klammd renews the certificate automatically. Check that klammd is running, that "
+                        "this node's agent can reach it, and that both clocks are correct.",
                         i ? "clients" : "the other brokers and controllers");
             return;
         }
@@ -138,8 +140,9 @@ static void look_at_one(void *ctx, struct wanted_process *w)
         look_at_certificates(l, dir, subject);
         if (limit_is_stopped(dir))
             finding_add(l->findings, FINDING_ERROR, "storage", subject,
-                        "it refuses writes, because the disk that holds its volume is nearly full\n"
-                        "Free space on the disk of %s, or delete topics. The agent then resumes writes.",
+                        "it rejects writes because the disk that holds its volume is nearly full\n"
+                        "Free space on the disk that holds %s, or delete topics. Writes then resume "
+                        "automatically.",
                         l->of.data_dir);
     }
     wanted_done(w);
@@ -153,6 +156,7 @@ void look_at_processes(struct look *l)
         look_at_program(l, l->of.agent, l->subject, NULL);
     if (wanted_file_load_all(l->of.data_dir, look_at_one, l, &reason))
         finding_add(l->findings, FINDING_ERROR, "process", l->subject,
-                    "what runs there cannot be read: %s\nSee whether the disk is well: `dmesg`.",
+                    "the agent's list of brokers and controllers cannot be read: %s\n"
+                    "Check `dmesg` for disk errors.",
                     reason.text);
 }

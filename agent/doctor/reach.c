@@ -93,12 +93,13 @@ static void say(struct look *l, const struct dialled *d)
     if (d->error == ECONNREFUSED)
         finding_add(
             l->findings, FINDING_ERROR, "reach", l->subject,
-            "%s does not listen at %s:%d\nOn node %s: `klamm doctor --host` says whether it runs.",
+            "%s is not listening at %s:%d\n"
+            "Run `klamm doctor --host` on node %s to check whether it is running.",
             d->what, d->address, d->port, d->node);
     else
         finding_add(l->findings, FINDING_ERROR, "reach", l->subject,
                     "cannot reach %s at %s:%d: %s\n"
-                    "Let the nodes reach each other there: see firewalls (`nft list ruleset`) and "
+                    "Allow this traffic between the nodes. Check the firewalls (`nft list ruleset`) and "
                     "routes (`ip route get %s`).",
                     d->what, d->address, d->port, strerror(d->error), d->address);
 }

@@ -17,7 +17,8 @@ static const struct problem_kind kinds[] = {
       "holds a replica. If no replica has them, they are lost; the files are kept." },
     { "offline", "offline", "The broker's log gives the reason. Check its disk, then restart it." },
     { "differs", "different from another replica",
-      "No majority says which is right. Compare the segments that the broker's log names." },
+      "There is no majority of replicas to decide which copy is correct. Compare the segments named in the "
+      "broker's log." },
 };
 
 static void report_kind(struct look *l, const json_t *status, const struct problem_kind *kind,

@@ -37,8 +37,13 @@ struct joining {
 
 static int usage(FILE *to)
 {
-    fputs("usage: klamm-agent join TOKEN --zone ZONE [--name NAME] [--data-dir DIR] [--no-start]\n"
-          "TOKEN is what `klamm node token` prints. Default: the host's name, " SERVICE_DIR ".\n",
+    fputs("usage: klamm-agent join TOKEN --zone ZONE [--name NAME] [--data-dir DIR] [--no-start]\n\n"
+          "Register this machine as a node and start the agent service.\n\n"
+          "  TOKEN           a join token from `klamm node token`\n"
+          "  --zone ZONE     availability zone of the node\n"
+          "  --name NAME     node name (default: the previous name, or the host name)\n"
+          "  --no-start      do not start the service\n"
+          "  --data-dir DIR  data directory (default: " SERVICE_DIR ")\n",
           to);
     return to == stdout ? 0 : 2;
 }
@@ -63,11 +68,11 @@ static err_t check_authority(struct joining *j, const char *url, const json_t *a
     err_t e;
 
     if (!pem)
-        return why(reterr, ERR_MALFORMED, "%s: it is no klammd that answers there", url);
+        return why(reterr, ERR_MALFORMED, "%s: the server at this address is not klammd", url);
     if (strcmp(fingerprint, j->token.authority) != 0)
         return why(reterr, ERR_UNAUTHENTICATED,
-                   "%s: the authority there is not the token's: another klammd, or "
-                   "somebody in between",
+                   "%s: the server's certificate authority does not match the token; either the token is "
+                   "from a different klammd or the connection is being intercepted",
                    url);
     e = fs_replace(fs_posix(), j->authority_path, slice_make(pem, strlen(pem)), 0600);
     return e ? why(reterr, e, "%s: %s", j->authority_path, err_text(e)) : ERR_OK;
@@ -128,7 +133,7 @@ static err_t refused(const json_t *answer, struct why *reterr)
 {
     const char *message = json_string_value(json_object_get(answer, "message"));
 
-    return why(reterr, ERR_INVALID, "klammd refuses: %s", message ? message : "no reason given");
+    return why(reterr, ERR_INVALID, "klammd rejected the request: %s", message ? message : "no reason given");
 }
 
 /* False: both clocks say about the same. */
@@ -139,7 +144,7 @@ static bool clocks_differ(const struct joining *j, struct buf *ret)
 
     if (minutes < CLOCKS_APART_MINUTES)
         return false;
-    buf_printf(ret, "this machine's clock is %lld minutes %s klammd's; set it right",
+    buf_printf(ret, "this machine's clock is %lld minutes %s klammd's; synchronize the clocks",
                (long long)minutes, ahead ? "ahead of" : "behind");
     return true;
 }
@@ -181,7 +186,7 @@ static err_t keep(struct joining *j, const char *certificate, struct why *reterr
     if (!e)
         e = pki_validity(j->identity_dir, &v, reterr);
     if (!e && v.not_after_s <= clock_wall_ms() / 1000)
-        e = blame_clock(j, why(reterr, ERR_STALE, "the certificate that klammd has made is over"),
+        e = blame_clock(j, why(reterr, ERR_STALE, "the certificate that klammd issued has already expired"),
                         reterr);
     if (!e)
         e = identity_claim(j->data_dir, j->name, reterr);
@@ -223,7 +228,7 @@ static err_t make_dirs(struct joining *j, struct why *reterr)
         return j->data_dir ? ERR_OK : ERR_IO;
     }
     return why(reterr, ERR_IO, "%s: %s%s", j->identity_dir, strerror(errno),
-               geteuid() ? "; only root can make this machine a node" : "");
+               geteuid() ? "; run `klamm-agent join` as root" : "");
 }
 
 static err_t join(struct joining *j, struct why *reterr)
@@ -267,9 +272,9 @@ static int start(const struct joining *j)
     if (!e)
         e = service && !j->no_start ? service_start(SERVICE, &reason) : ERR_NOT_FOUND;
     if (!e)
-        printf(SERVICE " runs (journalctl -u klamm-agent)\n");
+        printf(SERVICE " is running (logs: journalctl -u klamm-agent)\n");
     else if (e == ERR_NOT_FOUND)
-        printf("to start it: klamm-agent --data-dir %s\n", j->data_dir);
+        printf("to start the agent, run: klamm-agent --data-dir %s\n", j->data_dir);
     else
         fprintf(stderr, "klamm-agent: %s\n", reason.text);
     return e && e != ERR_NOT_FOUND ? 1 : 0;

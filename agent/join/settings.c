@@ -59,7 +59,8 @@ err_t settings_recall(const char *data_dir, struct join_options *o, const char *
     saved = json_loadb(buf_text(&text), text.n, 0, NULL);
     if (!json_is_object(saved)) {
         json_decref(saved);
-        return why(reterr, ERR_CORRUPT, "%s: no JSON object; join again with a new token", path);
+        return why(reterr, ERR_CORRUPT,
+                   "%s: the file is not a JSON object; join again with a new token", path);
     }
     fill(&o->name, saved, "name");
     fill(&o->zone, saved, "zone");

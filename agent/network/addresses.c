@@ -52,8 +52,9 @@ static err_t no_interface(const struct ifaddrs *all, const char *address, struct
 
     interfaces_list(all, &has);
     return why(reterr, ERR_NOT_FOUND,
-               "%s lies in no network of this node (%.150s): give an interface an address of the subnet, or "
-               "name one by --interface", address, has.n ? buf_text(&has) : "it has none");
+               "%s is not in any of this node's networks (%.150s): add an address in that subnet to an "
+               "interface, or select an interface with --interface",
+               address, has.n ? buf_text(&has) : "it has none");
 }
 
 static err_t choose(const char *address, const char *interface, struct held *ret, struct why *reterr)
@@ -62,9 +63,9 @@ static err_t choose(const char *address, const char *interface, struct held *ret
     err_t e = ERR_OK;
 
     if (inet_pton(AF_INET, address, &ret->address) != 1)
-        return why(reterr, ERR_NOT_FOUND, "%s is no address of this node", address);
+        return why(reterr, ERR_NOT_FOUND, "%s is not an address of this node", address);
     if (!interface && getifaddrs(&all))
-        return why(reterr, ERR_IO, "interfaces: %s", strerror(errno));
+        return why(reterr, ERR_IO, "cannot list network interfaces: %s", strerror(errno));
     if (!interface)
         interface = interfaces_choose(all, ret->address);
     if (interface)

@@ -81,7 +81,7 @@ static void an_address_is_held_and_released(void **state)
         skip();
     }
     assert_int_equal(address_hold(dir, "10.1.1.11", NULL, &reason), ERR_NOT_FOUND);
-    assert_non_null(strstr(reason.text, "10.1.1.11 lies in no network of this node (it has none)"));
+    assert_non_null(strstr(reason.text, "10.1.1.11 is not in any of this node's networks (it has none)"));
     for (int again = 0; again < 2; again++) {
         assert_int_equal(address_hold(dir, "10.1.1.11", "lo", &reason), ERR_OK);
         assert_true(interfaces_have("10.1.1.11"));

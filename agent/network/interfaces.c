@@ -123,7 +123,8 @@ static err_t refused(const char *interface, struct in_addr address, int error, s
 
     return why(reterr, ERR_IO, "%s on interface %s: %s%s", inet_ntop(AF_INET, &address, text, sizeof(text)),
                interface, strerror(error),
-               error == EPERM ? ": klamm-agent needs CAP_NET_ADMIN to give processes their addresses" : "");
+               error == EPERM ? ": klamm-agent needs CAP_NET_ADMIN to assign IP addresses to brokers and "
+                                "controllers" : "");
 }
 
 err_t interfaces_add(const char *interface, struct in_addr address, struct why *reterr)

@@ -21,8 +21,13 @@ struct command {
 
 static int usage(FILE *to)
 {
-    fputs("usage: klamm-agent rebalance --bootstrap HOST:PORT,... [--dry-run] [--cancel] [--drain ID]...\n"
-          "                             [--rate-mib N] [--json]\n",
+    fputs("usage: klamm-agent rebalance --bootstrap HOST:PORT,... [OPTION...]\n\n"
+          "Rebalance the partitions of any Kafka cluster, without klammd.\n\n"
+          "  --dry-run     print the plan without moving anything\n"
+          "  --cancel      roll back the moves in progress\n"
+          "  --drain ID    move all replicas off this broker; can be repeated\n"
+          "  --rate-mib N  limit copying to N MiB/s into and out of each broker\n"
+          "  --json        print the plan and the result as JSON\n",
           to);
     return to == stdout ? 0 : 2;
 }

@@ -82,7 +82,7 @@ static err_t make_plan(struct execute *x, const struct survey *s)
     x->total_n += x->plan.moves_n;
     x->bytes_total += x->plan.bytes;
     x->refusal[0] = '\0';
-    say(x, "%u moves", x->plan.moves_n);
+    say(x, "%u moves planned", x->plan.moves_n);
     return ERR_OK;
 }
 
@@ -115,7 +115,7 @@ static bool take(struct execute *x, const struct rebalance_move *m, const struct
         same(now->replicas, now->replicas_n, m->replicas, m->replicas_n))
         return false;
     if (!same(now->replicas, now->replicas_n, in->replicas, in->replicas_n)) {
-        execute_refused(x, &t, "its replicas are others than when the plan was made");
+        execute_refused(x, &t, "its replica assignment changed after the plan was computed");
         return false;
     }
     x->batch[x->batch_n++] = t;
@@ -169,7 +169,7 @@ static enum execute_action fail_stuck(struct execute *x)
     const struct rebalance_stuck *first = &x->plan.stuck[0];
     const struct rebalance_partition *p = &x->in.partitions[first->partition];
 
-    say(x, "broker %d cannot be drained: %.*s-%d, one of %u: %s", first->broker,
+    say(x, "broker %d cannot be drained: %.*s-%d cannot be moved (%u affected in total): %s", first->broker,
         cut(p->topic), p->topic.p, p->partition, x->plan.stuck_n, first->text);
     return end(x, EXECUTE_FAILED);
 }
@@ -195,8 +195,9 @@ static enum execute_action close_pass(struct execute *x, const struct survey *s)
         x->planned = x->untied = false;
         return EXECUTE_SIZES;
     }
-    say(x, "after %u plans %s%s", x->passes,
-        x->refused_n ? "moves are still refused: " : "draining brokers still hold replicas", x->refusal);
+    say(x, "stopped after %u attempts: %s%s", x->passes,
+        x->refused_n ? "moves are still being rejected: " : "draining brokers still hold replicas",
+        x->refusal);
     return end(x, EXECUTE_FAILED);
 }
 
@@ -216,7 +217,7 @@ static enum execute_action wait(struct execute *x, const struct survey *s)
     while (!first->moving)
         first++;
     x->state = x->wish.dry_run ? EXECUTE_PLANNING : EXECUTE_MOVING;
-    say(x, "%u partitions move, such as %.*s-%d; %u of %u moves are done", s->moving_n,
+    say(x, "moving %u partitions, such as %.*s-%d; %u of %u moves are done", s->moving_n,
         cut(first->topic), first->topic.p, first->partition, x->done_n,
         x->total_n);
     return EXECUTE_WAIT;

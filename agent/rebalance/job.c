@@ -139,7 +139,8 @@ static void begin(struct jobs *jobs, struct rebalance_wish *w)
               w->cluster_id, (long long)w->id, w->dry_run, w->drain_n, w->retire, w->unregister,
               w->release ? w->release : "-");
     if (pthread_create(&j->thread, NULL, run, j)) {
-        log_event(LOG_ERROR, "rebalance_refused", "cluster=%s reason=\"no thread\"", w->cluster_id);
+        log_event(LOG_ERROR, "rebalance_refused", "cluster=%s reason=\"cannot start a thread\"",
+                  w->cluster_id);
         rebalance_wish_done(&j->wish);
         kf_security_free(j->security);
         mem_free(j);

@@ -38,7 +38,7 @@ static err_t set_brokers(struct board *b, struct why *reterr)
     bool known = true;
 
     if (b->in->brokers_n > REBALANCE_BROKERS_MAX)
-        return why(reterr, ERR_INVALID, "brokers: %u are more than %d", b->in->brokers_n,
+        return why(reterr, ERR_INVALID, "brokers: %u brokers exceed the limit of %d", b->in->brokers_n,
                    REBALANCE_BROKERS_MAX);
     b->brokers_n = b->in->brokers_n;
     b->brokers = arena_array(b->a, b->brokers_n + 1, sizeof(*b->brokers));
@@ -51,7 +51,7 @@ static err_t set_brokers(struct board *b, struct why *reterr)
         struct board_broker *broker = &b->brokers[i];
 
         if (i && broker->in->id == b->brokers[i - 1].in->id)
-            return why(reterr, ERR_INVALID, "brokers: %d stands twice", broker->in->id);
+            return why(reterr, ERR_INVALID, "brokers: broker %d is listed twice", broker->in->id);
         broker->zone = zone_of(b, i);
         broker->weight = known && broker->in->capacity_bytes ? (double)broker->in->capacity_bytes : 1;
     }
@@ -89,14 +89,15 @@ static err_t set_partition(struct board *b, unsigned p, struct why *reterr)
     struct board_partition *of = &b->partitions[p];
 
     if (in->replicas_n < 1 || in->replicas_n > REBALANCE_REPLICAS_MAX)
-        return why(reterr, ERR_INVALID, "%.*s-%d: %d replicas are not 1 to %d", STR_ARG(in->topic),
+        return why(reterr, ERR_INVALID, "%.*s-%d has %d replicas; expected 1 to %d", STR_ARG(in->topic),
                    in->partition, in->replicas_n, REBALANCE_REPLICAS_MAX);
     of->n = in->replicas_n;
     of->at = arena_array(b->a, (size_t)of->n, sizeof(*of->at));
     for (int32_t i = 0; i < of->n; i++) {
         for (int32_t j = 0; j < i; j++)
             if (in->replicas[j] == in->replicas[i])
-                return why(reterr, ERR_INVALID, "%.*s-%d: replicas: %d stands twice", STR_ARG(in->topic),
+                return why(reterr, ERR_INVALID, "%.*s-%d: broker %d is listed twice as a replica",
+                           STR_ARG(in->topic),
                            in->partition, in->replicas[i]);
         of->at[i] = index_of(b, in->replicas[i]);
         if (of->at[i] != BOARD_NOBODY)
@@ -183,7 +184,7 @@ static err_t set_up(struct board *b, struct why *reterr)
     err_t e = set_brokers(b, reterr);
 
     if (!e && b->in->partitions_n > REBALANCE_PARTITIONS_MAX)
-        e = why(reterr, ERR_INVALID, "partitions: %u are more than %d", b->in->partitions_n,
+        e = why(reterr, ERR_INVALID, "partitions: %u partitions exceed the limit of %d", b->in->partitions_n,
                 REBALANCE_PARTITIONS_MAX);
     if (e)
         return e;
@@ -234,8 +235,12 @@ static void add_elections(const struct board *b, struct rebalance_plan *ret)
             continue;
         ret->moves[ret->moves_n++] = (struct rebalance_move){
             p, in->replicas, in->replicas_n, 0, 0, REBALANCE_ELECT,
-            in->leader < 0 ? arena_printf(b->a, "nobody leads it; broker %d is first", in->replicas[0])
-                           : arena_printf(b->a, "broker %d leads it, broker %d is first", in->leader,
+            in->leader < 0 ? arena_printf(b->a,
+                                          "the partition has no leader; broker %d is the preferred leader",
+                                          in->replicas[0])
+                           : arena_printf(b->a,
+                                          "broker %d is the leader, but broker %d is the preferred leader",
+                                          in->leader,
                                           in->replicas[0]),
         };
     }

@@ -100,7 +100,8 @@ static const char *disk_text(struct board *b, int32_t from, int32_t to)
     const struct board_broker *f = &b->brokers[from], *t = &b->brokers[to];
     bool is_new = t->in->state == REBALANCE_IS_NEW;
 
-    return arena_printf(b->a, "broker %d holds %s in %d replicas, %sbroker %d %s in %d", f->in->id,
+    return arena_printf(b->a, "broker %d holds %s in %d replicas, while %sbroker %d holds %s in %d",
+                        f->in->id,
                         board_size(b, (double)f->bytes), f->held_n, is_new ? "the new " : "", t->in->id,
                         board_size(b, (double)t->bytes), t->held_n);
 }
@@ -193,7 +194,8 @@ static struct swap find_swap(const struct board *b, int32_t from, int32_t to)
 
 static void exchange(struct board *b, int32_t from, int32_t to, struct swap s)
 {
-    const char *text = arena_printf(b->a, "broker %d is written %s/s, broker %d %s/s; the two trade places",
+    const char *text = arena_printf(b->a, "broker %d receives %s/s of writes and broker %d receives %s/s; "
+                                          "swapping replicas evens out the traffic",
                                     b->brokers[from].in->id, board_size(b, (double)b->brokers[from].traffic),
                                     b->brokers[to].in->id, board_size(b, (double)b->brokers[to].traffic));
 

@@ -25,7 +25,7 @@ static void relieve_draining(struct board *b)
         if (found < 0)
             continue;
         board_note(b, p, REBALANCE_LEADERS,
-                   arena_printf(b->a, "broker %d drains; broker %d leads instead",
+                   arena_printf(b->a, "broker %d is being drained; broker %d becomes the preferred leader",
                                 b->brokers[of->at[0]].in->id, b->brokers[of->at[found]].in->id));
         board_lead(b, p, found);
     }
@@ -100,7 +100,8 @@ static bool hand_over(struct board *b, int32_t start, const struct ways *w)
         int32_t p = w->by[to], from = w->from[to];
 
         board_note(b, (unsigned)p, REBALANCE_LEADERS,
-                   arena_printf(b->a, "broker %d is first in %d partitions, broker %d in %d",
+                   arena_printf(b->a,
+                                "broker %d is the preferred leader of %d partitions, and broker %d of %d",
                                 b->brokers[from].in->id, b->brokers[from].leaders, b->brokers[to].in->id,
                                 b->brokers[to].leaders));
         board_lead(b, (unsigned)p, slot_of(&b->partitions[p], to));

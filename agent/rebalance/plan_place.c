@@ -41,12 +41,12 @@ static const char *why_stuck(struct board *b, unsigned p, int slot)
         full += !board_drains(b, i) && !board_holds(of, i) && !board_has_room(b, p, i);
     }
     if (holds == stay)
-        return arena_printf(b->a, "%d replicas need as many brokers, and %u stay", of->n, stay);
+        return arena_printf(b->a, "%d replicas need as many brokers, but only %u would remain", of->n, stay);
     if (holds + full == stay)
-        return arena_printf(b->a, "no volume has room for %s below %.0f %%",
+        return arena_printf(b->a, "no other broker can store %s more and stay below %.0f %% of its volume",
                             board_size(b, (double)board_in(b, p)->bytes), REBALANCE_FILL_MAX * 100);
-    return arena_printf(b->a, "its replicas would be in fewer zones than now: no broker that stays in zone "
-                        "'%.*s' can take it", STR_ARG(from->zone));
+    return arena_printf(b->a, "its replicas would span fewer zones, because no remaining broker in zone "
+                              "'%.*s' can take this one", STR_ARG(from->zone));
 }
 
 static void note_stuck(struct board *b, unsigned p, int slot)
@@ -75,8 +75,8 @@ static void drain_one(struct board *b, unsigned p, int slot)
         return;
     }
     board_move(b, p, slot, to, REBALANCE_DRAIN,
-               arena_printf(b->a, "broker %d drains; broker %d in zone '%.*s' held the least of those that "
-                            "may take it, %s", from->id, b->brokers[to].in->id,
+               arena_printf(b->a, "broker %d is being drained; broker %d in zone '%.*s' is the eligible "
+                                  "broker with the least data (%s)", from->id, b->brokers[to].in->id,
                             STR_ARG(b->brokers[to].in->zone), board_size(b, (double)b->brokers[to].bytes)));
 }
 

@@ -345,21 +345,22 @@ static void what_cannot_leave_a_draining_broker_says_why(void **state)
     c.brokers[2].state = REBALANCE_DRAINS; /* three replicas, two brokers */
     plan = plan_of(&c);
     assert_int_equal(plan.stuck_n, 3);
-    assert_string_equal(plan.stuck[0].text, "3 replicas need as many brokers, and 2 stay");
+    assert_string_equal(plan.stuck[0].text, "3 replicas need as many brokers, but only 2 would remain");
     for (unsigned p = 0; p < 3; p++)
         spread(&c, p, 1, 1, 0); /* zone a, of a broker that has no room elsewhere */
     c.brokers[0].state = REBALANCE_DRAINS;
     c.brokers[2].state = REBALANCE_STAYS;
     c.brokers[1].capacity_bytes = c.brokers[2].capacity_bytes = 50 * MIB;
     plan = plan_of(&c);
-    assert_string_equal(plan.stuck[0].text, "no volume has room for 100.0 MiB below 90 %");
+    assert_string_equal(plan.stuck[0].text,
+                        "no other broker can store 100.0 MiB more and stay below 90 % of its volume");
     for (unsigned p = 0; p < 3; p++)
         put(&c, p, (int32_t[]){ 1, 2 }, 2); /* zones a and b: only b would be left */
     c.brokers[1].capacity_bytes = c.brokers[2].capacity_bytes = 0;
     c.brokers[2].zone = str_of("b");
     plan = plan_of(&c);
-    assert_string_equal(plan.stuck[0].text, "its replicas would be in fewer zones than now: no broker that "
-                                            "stays in zone 'a' can take it");
+    assert_string_equal(plan.stuck[0].text, "its replicas would span fewer zones, because no remaining "
+                                            "broker in zone 'a' can take this one");
     arena_done(&c.a);
 }
 
@@ -406,7 +407,7 @@ static void a_leader_that_is_not_the_preferred_one_is_worth_an_election(void **s
     plan = plan_of(&c);
     assert_int_equal(plan.moves_n, 1);
     assert_int_equal(plan.moves[0].why, REBALANCE_ELECT);
-    assert_string_equal(plan.moves[0].text, "broker 3 leads it, broker 2 is first");
+    assert_string_equal(plan.moves[0].text, "broker 3 is the leader, but broker 2 is the preferred leader");
     arena_done(&c.a);
 }
 
@@ -419,13 +420,13 @@ static void input_that_makes_no_sense_is_refused_by_name(void **state)
     (void)state;
     put(&c, 1, (int32_t[]){ 1, 2, 1 }, 3);
     assert_int_equal(rebalance_plan(&c.in, &c.a, &plan, &reason), ERR_INVALID);
-    assert_string_equal(reason.text, "t-1: replicas: 1 stands twice");
+    assert_string_equal(reason.text, "t-1: broker 1 is listed twice as a replica");
     c.partitions[1].replicas_n = 0;
     assert_int_equal(rebalance_plan(&c.in, &c.a, &plan, &reason), ERR_INVALID);
-    assert_string_equal(reason.text, "t-1: 0 replicas are not 1 to 32");
+    assert_string_equal(reason.text, "t-1 has 0 replicas; expected 1 to 32");
     c.brokers[0].id = 2;
     assert_int_equal(rebalance_plan(&c.in, &c.a, &plan, &reason), ERR_INVALID);
-    assert_string_equal(reason.text, "brokers: 2 stands twice");
+    assert_string_equal(reason.text, "brokers: broker 2 is listed twice");
     arena_done(&c.a);
 }
 

@@ -96,7 +96,8 @@ static err_t wait_for_all(struct run *r, struct why *reterr)
         r->short_since_ms = clock_mono_ms();
     if (clock_mono_ms() - r->short_since_ms >= RUN_ABSENT_MS)
         return ERR_OK;
-    return why(reterr, ERR_AGAIN, "%u of %u brokers are there: the plan waits for the others", here,
+    return why(reterr, ERR_AGAIN,
+               "only %u of %u brokers are available; waiting for the others before planning", here,
                listed > met ? listed : met);
 }
 
@@ -139,7 +140,7 @@ static err_t confirm(struct run *r, struct why *reterr)
         e = run_metadata(r, r->survey.brokers[i].id, &s, reterr);
         for (unsigned d = 0; d < r->o->drain_n && !e; d++)
             if (holds(&s, r->o->drain[d]))
-                e = why(reterr, ERR_AGAIN, "broker %d says that broker %d still holds replicas",
+                e = why(reterr, ERR_AGAIN, "broker %d reports that broker %d still holds replicas",
                         r->survey.brokers[i].id, r->o->drain[d]);
         survey_done(&s);
     }
@@ -253,8 +254,8 @@ static void end_to_retire(struct run *r)
 
     if (insist_until(r, run_uncordon, UINT_MAX, clock_mono_ms() + RUN_UNCORDON_MS, &reason))
         (void)snprintf(r->x->reason + n, sizeof(r->x->reason) - n,
-                       "; %s: should it be cordoned, nothing new is placed there until its "
-                       "cordoned.log.dirs is deleted",
+                       "; %s; a broker that is still cordoned gets no new partitions until you delete its "
+                       "cordoned.log.dirs setting",
                        reason.text);
 }
 
@@ -281,7 +282,7 @@ static bool make_forget(struct run *r)
     if (e)
         (void)snprintf(r->x->reason, sizeof(r->x->reason), "%s", reason.text);
     else
-        (void)snprintf(r->x->reason, sizeof(r->x->reason), "%u brokers are forgotten", r->o->drain_n);
+        (void)snprintf(r->x->reason, sizeof(r->x->reason), "%u brokers were unregistered", r->o->drain_n);
     return true;
 }
 
@@ -293,7 +294,7 @@ static bool raise_features(struct run *r)
     if (stopped(r))
         return false;
     r->x->state = e ? EXECUTE_FAILED : EXECUTE_DONE;
-    (void)snprintf(r->x->reason, sizeof(r->x->reason), e ? "%s" : "features are those of %s",
+    (void)snprintf(r->x->reason, sizeof(r->x->reason), e ? "%s" : "feature levels match Kafka %s",
                    e ? reason.text : r->o->release);
     return true;
 }
@@ -314,6 +315,6 @@ err_t rebalance_run(const struct run_options *o, struct execute *x, struct why *
     run_nodes_done(&r);
     survey_done(&r.survey);
     if (!e && !over)
-        e = why(reterr, ERR_CLOSED, "stopped; what moves goes on");
+        e = why(reterr, ERR_CLOSED, "interrupted; moves that have already started will continue");
     return e;
 }

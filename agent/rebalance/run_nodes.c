@@ -32,7 +32,7 @@ err_t run_nodes(struct run *r, const char *bootstrap, struct why *reterr)
         p += n + (p[n] == ',');
     }
     if (!e && !r->nodes_n)
-        e = why(reterr, ERR_INVALID, "bootstrap: must be HOST:PORT, or several with commas");
+        e = why(reterr, ERR_INVALID, "bootstrap: must be a comma-separated list of HOST:PORT");
     return e;
 }
 
@@ -94,7 +94,7 @@ static err_t call(struct run_node *n, const struct kf_security *security, int16_
 err_t run_call(struct run *r, int32_t broker, int16_t api_key, const void *msg, struct arena *a,
                const void **ret, struct why *reterr)
 {
-    err_t e = why(reterr, ERR_UNREACHABLE, "broker %d is not known", broker);
+    err_t e = why(reterr, ERR_UNREACHABLE, "broker %d is not in the cluster metadata", broker);
 
     if (broker >= 0)
         return find(r, broker) ? call(find(r, broker), r->o->security, api_key, msg, a, ret, reterr) : e;

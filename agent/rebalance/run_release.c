@@ -81,7 +81,8 @@ static err_t update(struct run *r, const struct kf_update_features_request *q, s
     for (int32_t i = 0; i < got->results_n; i++)
         if (got->results[i].error_code)
             return refused(got->results[i].error_code, got->results[i].error_message, reterr);
-    return why(reterr, ERR_AGAIN, "%d features have been raised, and a broker has not heard of it yet",
+    return why(reterr, ERR_AGAIN,
+               "%d feature levels were raised; waiting for the brokers to apply the change",
                q->feature_updates_n);
 }
 
@@ -94,7 +95,7 @@ err_t run_release(struct run *r, struct why *reterr)
     err_t e;
 
     if (!metadata_version)
-        return why(reterr, ERR_INVALID, "%s is no release that klamm knows", r->o->release);
+        return why(reterr, ERR_INVALID, "klamm does not support Kafka version %s", r->o->release);
     e = ask_features(r, &a, &got, reterr);
     if (e)
         return e;

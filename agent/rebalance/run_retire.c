@@ -59,8 +59,9 @@ static err_t set_cordoned(struct run *r, int32_t broker, log_dirs *dirs, bool co
     if (!e && got->responses_n && got->responses[0].error_code)
         e = why(reterr, ERR_INVALID, "cordoned.log.dirs of broker %d: %s: %.*s", broker,
                 kf_error_name(got->responses[0].error_code), STR_ARG(got->responses[0].error_message));
-    return e ? e : why(reterr, ERR_AGAIN, "broker %d has not heard yet that its directories are %s", broker,
-                       cordoned ? "cordoned" : "not cordoned any more");
+    return e ? e : why(reterr, ERR_AGAIN, "waiting for broker %d to confirm that its log directories are %s",
+                       broker,
+                       cordoned ? "cordoned" : "no longer cordoned");
 }
 
 /* ERR_AGAIN: it has been asked for, and is looked for at the next call. */
@@ -91,7 +92,7 @@ static err_t cordon_all(struct run *r, bool cordoned, struct why *reterr)
         bool there = survey_find_broker(&r->survey, r->o->drain[d])->host;
         err_t one = there      ? cordon(r, r->o->drain[d], cordoned, reterr)
                     : cordoned ? ERR_OK
-                               : why(reterr, ERR_AGAIN, "broker %d is away", r->o->drain[d]);
+                               : why(reterr, ERR_AGAIN, "broker %d is unavailable", r->o->drain[d]);
 
         e = one ? one : e;
     }
@@ -117,7 +118,7 @@ err_t run_confirm_empty(struct run *r, int32_t broker, struct why *reterr)
     for (int32_t i = 0; !e && i < dirs->results_n; i++)
         for (int32_t t = 0; t < dirs->results[i].topics_n && !e; t++)
             if (dirs->results[i].topics[t].partitions_n)
-                e = why(reterr, ERR_AGAIN, "broker %d says that it still holds %.*s-%d", broker,
+                e = why(reterr, ERR_AGAIN, "broker %d reports that it still holds %.*s-%d", broker,
                         STR_ARG(dirs->results[i].topics[t].name),
                         dirs->results[i].topics[t].partitions[0].partition_index);
     return e;
@@ -154,7 +155,7 @@ static err_t look_for_replicas(struct run *r, int32_t witness, int32_t broker, s
 
     for (unsigned p = 0; p < s.partitions_n && !e; p++)
         if (survey_holds(s.partitions[p].replicas, s.partitions[p].replicas_n, broker))
-            e = why(reterr, ERR_INVALID, "%.*s-%d was placed on broker %d after that one was drained",
+            e = why(reterr, ERR_INVALID, "%.*s-%d was assigned to broker %d after the broker was drained",
                     STR_ARG(s.partitions[p].topic), s.partitions[p].partition, broker);
     survey_done(&s);
     return e;
@@ -183,13 +184,14 @@ static err_t forget(struct run *r, int32_t witness, int32_t broker, struct why *
     err_t e = look_at_registration(r, witness, broker, &known, reterr);
 
     if (!e && known == ALIVE)
-        e = why(reterr, ERR_AGAIN, "broker %d still counts as alive", broker);
+        e = why(reterr, ERR_AGAIN, "waiting for the controller to fence broker %d", broker);
     if (!e)
         e = look_for_replicas(r, witness, broker, reterr);
     if (e || known == FORGOTTEN)
         return e;
     e = unregister(r, broker, reterr);
-    return e ? e : why(reterr, ERR_AGAIN, "broker %d has not heard yet that broker %d is forgotten", witness,
+    return e ? e : why(reterr, ERR_AGAIN, "waiting for broker %d to confirm that broker %d is unregistered",
+                       witness,
                        broker);
 }
 
@@ -208,7 +210,7 @@ err_t run_unregister(struct run *r, struct why *reterr)
 
     if (e)
         return e;
-    e = why(reterr, ERR_AGAIN, "no broker that stays is there");
+    e = why(reterr, ERR_AGAIN, "none of the remaining brokers is available");
     for (unsigned i = 0; i < r->survey.brokers_n && e && e != ERR_INVALID; i++)
         if (r->survey.brokers[i].host && !r->survey.brokers[i].drains)
             e = forget_all(r, r->survey.brokers[i].id, reterr);

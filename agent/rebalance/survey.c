@@ -84,7 +84,7 @@ static err_t add_partition(struct survey *s, struct str topic,
                            struct why *reterr)
 {
     if (p->replica_nodes_n < 1 || p->replica_nodes_n > REBALANCE_REPLICAS_MAX)
-        return why(reterr, ERR_MALFORMED, "%.*s-%d: %d replicas are not 1 to %d", STR_ARG(topic),
+        return why(reterr, ERR_MALFORMED, "%.*s-%d has %d replicas; expected 1 to %d", STR_ARG(topic),
                    p->partition_index, p->replica_nodes_n, REBALANCE_REPLICAS_MAX);
     s->partitions[s->partitions_n++] = (struct survey_partition){
         .topic = topic, .partition = p->partition_index, .leader = p->leader_id,
@@ -102,7 +102,8 @@ static err_t set_partitions(struct survey *s, const struct kf_metadata_response 
     for (int32_t t = 0; t < m->topics_n; t++)
         n += (size_t)(m->topics[t].partitions_n > 0 ? m->topics[t].partitions_n : 0);
     if (n > REBALANCE_PARTITIONS_MAX)
-        return why(reterr, ERR_TOO_LARGE, "%zu partitions are more than %d", n, REBALANCE_PARTITIONS_MAX);
+        return why(reterr, ERR_TOO_LARGE, "the cluster has %zu partitions; a rebalance supports at most %d",
+                   n, REBALANCE_PARTITIONS_MAX);
     s->partitions = arena_array(&s->a, n + 1, sizeof(*s->partitions));
     for (int32_t t = 0; t < m->topics_n && !e; t++) {
         struct str topic = arena_str(&s->a, m->topics[t].name);
@@ -122,7 +123,8 @@ err_t survey_metadata(struct survey *s, const struct kf_metadata_response *m, co
 {
     survey_done(s);
     if (m->brokers_n < 1 || m->brokers_n > REBALANCE_BROKERS_MAX)
-        return why(reterr, ERR_MALFORMED, "%d brokers are not 1 to %d", m->brokers_n, REBALANCE_BROKERS_MAX);
+        return why(reterr, ERR_MALFORMED, "the cluster reports %d brokers; expected 1 to %d",
+                   m->brokers_n, REBALANCE_BROKERS_MAX);
     set_brokers(s, m, drain, drain_n);
     return set_partitions(s, m, reterr);
 }

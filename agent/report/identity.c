@@ -17,7 +17,7 @@ static err_t read_line(const char *path, struct buf *ret, struct why *reterr)
     while (!e && ret->n && strchr("\r\n ", ret->p[ret->n - 1]))
         ret->n--;
     if (!e && !ret->n)
-        return why(reterr, ERR_CORRUPT, "%s: it is empty; put it back from a backup", path);
+        return why(reterr, ERR_CORRUPT, "%s: the file is empty; restore it from a backup", path);
     return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }
 
@@ -51,7 +51,8 @@ err_t identity_check(const char *data_dir, const char *name, struct why *reterr)
         e = read_line(name_path, &owner, reterr);
     if (e || strcmp(buf_text(&owner), name) == 0)
         return e;
-    return why(reterr, ERR_CONFLICT, "--name: '%s': %s is the data directory of node '%s'", name, data_dir,
+    return why(reterr, ERR_CONFLICT, "--name: cannot use '%s', because %s is the data directory of node '%s'",
+               name, data_dir,
                buf_text(&owner));
 }
 
@@ -72,8 +73,8 @@ err_t identity_installation(const char *data_dir, char *ret, struct why *reterr)
 
     if (!e && text.n != 2 * INSTALLATION_BYTES)
         return why(reterr, ERR_CORRUPT,
-                   "%s: '%.40s' has not the %d characters that it was made with; put it back "
-                   "from a backup, or remove it and join again with a new token",
+                   "%s: the installation ID '%.40s' must be %d characters long; restore the file from a "
+                   "backup, or remove it and join again with a new token",
                    path, buf_text(&text), 2 * INSTALLATION_BYTES);
     if (e && e != ERR_NOT_FOUND)
         return e;

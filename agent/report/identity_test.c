@@ -14,7 +14,7 @@ static void a_data_directory_belongs_to_one_node(void **state)
     assert_ok(identity_claim(dir, "node-a", &reason));
     assert_ok(identity_claim(dir, "node-a", &reason));
     assert_int_equal(identity_claim(dir, "node-b", &reason), ERR_CONFLICT);
-    assert_non_null(strstr(reason.text, "--name: 'node-b': "));
+    assert_non_null(strstr(reason.text, "--name: cannot use 'node-b', "));
     assert_non_null(strstr(reason.text, "is the data directory of node 'node-a'"));
 }
 

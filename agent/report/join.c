@@ -18,7 +18,7 @@ static err_t read_token(const char *path, char **ret, struct why *reterr)
     struct str token;
 
     if (e)
-        return why(reterr, e, "--token-file %s: %s; `klammd token create` makes one",
+        return why(reterr, e, "--token-file %s: %s; create a token with `klammd token create`",
                    path ? path : "", err_text(e));
     token = join_token_secret(str_make(buf_text(&text), text.n));
     *ret = mem_strndup(token.p, token.n);
@@ -41,7 +41,7 @@ static bool is_busy(long status, json_t **answer, struct why *reterr)
 
     if (status < 500)
         return false;
-    (void)why(reterr, ERR_BUSY, "klammd answered with status %ld: %s", status,
+    (void)why(reterr, ERR_BUSY, "klammd returned HTTP status %ld: %s", status,
               message ? message : "");
     json_decref(*answer);
     *answer = NULL;
@@ -80,7 +80,7 @@ static err_t ask(const struct join_options *o, struct servers *servers, const js
     http_free(client);
     if (status == 200 && json_is_string(json_object_get(*ret, "certificate")))
         return ERR_OK;
-    return why(reterr, status == 401 ? ERR_UNAUTHENTICATED : ERR_INVALID, "klammd refused: %s",
+    return why(reterr, status == 401 ? ERR_UNAUTHENTICATED : ERR_INVALID, "klammd rejected the request: %s",
                json_is_string(json_object_get(*ret, "message"))
                    ? json_string_value(json_object_get(*ret, "message"))
                    : "no reason given");
@@ -135,5 +135,5 @@ err_t link_join(const struct join_options *o, struct why *reterr)
     if (!e)
         e = pki_keep(o->identity_dir, json_string_value(json_object_get(answer, "certificate")), &reason);
     json_decref(answer);
-    return e ? why(reterr, e, "joining %s: %s", o->server, reason.text) : ERR_OK;
+    return e ? why(reterr, e, "cannot join %s: %s", o->server, reason.text) : ERR_OK;
 }

@@ -205,7 +205,7 @@ static err_t post(struct link *l, struct http_client *c, const char *path, const
     call.identity = atomic_load(&l->identity);
     e = http_post(c, &call, body, &status, ret, reterr);
     if (!e && status != 200)
-        e = why(reterr, ERR_INVALID, "klammd answered with status %ld", status);
+        e = why(reterr, ERR_INVALID, "klammd returned HTTP status %ld", status);
     return e;
 }
 
@@ -279,9 +279,9 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     json_decref(body);
     if (!e && *ret_status != AGENT_STATUS_REMOVED &&
         (*ret_status != 200 || !json_is_integer(json_object_get(*ret, "revision"))))
-        e = why(reterr, ERR_INVALID, "klammd answered with status %ld", *ret_status);
+        e = why(reterr, ERR_INVALID, "klammd returned HTTP status %ld", *ret_status);
     if (!e && !servers_heard(l->servers, *ret))
-        e = why(reterr, ERR_STALE, "%s is a klammd that was replaced by one restored from its backup", url);
+        e = why(reterr, ERR_STALE, "the klammd at %s has been replaced by one restored from its backup", url);
     if (e == ERR_OK || e == ERR_CLOSED)
         return e;
     if (servers_failed(l->servers, at) || e == ERR_STALE)
@@ -441,7 +441,7 @@ err_t link_start(const struct link_options *o, struct link **ret, struct why *re
         return e;
     if (pthread_create(&l->poller, NULL, poll_for_ever, l) ||
         pthread_create(&l->reporter, NULL, report_for_ever, l))
-        return why(reterr, ERR_NOMEM, "no thread: %s", strerror(errno));
+        return why(reterr, ERR_NOMEM, "cannot start a thread: %s", strerror(errno));
     *ret = l;
     return ERR_OK;
 }

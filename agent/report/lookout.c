@@ -52,7 +52,8 @@ static void ask(struct lookout *l, const char *url)
     servers_tell(l->servers, body);
     if (!http_post(l->client, &l->call, body, &status, &answer, &reason) && status == 200 &&
         !servers_heard(l->servers, answer))
-        log_event(LOG_WARN, "older_klammd", "url=%s reason=\"one that was restored since counts\"", url);
+        log_event(LOG_WARN, "older_klammd",
+                  "url=%s reason=\"superseded by a klammd restored from backup\"", url);
     pthread_mutex_lock(&l->lock);
     http_hang_up(l->client);
     pthread_mutex_unlock(&l->lock);
@@ -112,7 +113,7 @@ err_t lookout_start(struct servers *servers, const struct http_call *call, struc
     pthread_cond_init(&l->changed, &attributes);
     pthread_condattr_destroy(&attributes);
     if (pthread_create(&l->thread, NULL, look_for_ever, l))
-        return why(reterr, ERR_NOMEM, "no thread: %s", strerror(errno));
+        return why(reterr, ERR_NOMEM, "cannot start a thread: %s", strerror(errno));
     *ret = l;
     return ERR_OK;
 }

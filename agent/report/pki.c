@@ -54,8 +54,8 @@ static err_t load_key(const char *dir, EVP_PKEY **ret, struct why *reterr)
     if (*ret)
         return ERR_OK;
     return why(reterr, ERR_CORRUPT,
-               "%s: not a private key in PEM: put it back, or remove it and join again "
-               "with a new token",
+               "%s: not a private key in PEM format; restore the file, or remove it and join again with a "
+               "new token",
                path);
 }
 
@@ -125,7 +125,7 @@ err_t pki_trust(const char *identity_dir, const char *ca_file, struct why *reter
         return why(reterr, e, "--ca-file %s: %s", ca_file, err_text(e));
     x = parse(buf_text(&named), named.n);
     if (!x)
-        return why(reterr, ERR_CORRUPT, "--ca-file %s: not a certificate in PEM", ca_file);
+        return why(reterr, ERR_CORRUPT, "--ca-file %s: not a certificate in PEM format", ca_file);
     X509_free(x);
     if (!fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &kept) &&
         slice_eq(buf_slice(&kept), buf_slice(&named)))
@@ -173,7 +173,7 @@ err_t pki_validity(const char *identity_dir, struct pki_validity *ret, struct wh
         return why(reterr, e, "%s: %s", path, err_text(e));
     x = parse(text.n ? text.p : (const uint8_t *)"", text.n);
     if (!x)
-        return why(reterr, ERR_CORRUPT, "%s: not a certificate in PEM", path);
+        return why(reterr, ERR_CORRUPT, "%s: not a certificate in PEM format", path);
     ret->not_before_s = seconds_of(X509_get0_notBefore(x));
     ret->not_after_s = seconds_of(X509_get0_notAfter(x));
     X509_free(x);
@@ -192,7 +192,9 @@ err_t pki_keep(const char *identity_dir, const char *certificate_pem, struct why
     if (e)
         return e;
     if (!good)
-        return why(reterr, ERR_INVALID, "certificate: not one in PEM of the key %s/agent.key", identity_dir);
+        return why(reterr, ERR_INVALID,
+                   "the issued certificate is not valid PEM or does not match the key %s/agent.key",
+                   identity_dir);
     return save(identity_dir, "agent.crt", certificate_pem, reterr);
 }
 

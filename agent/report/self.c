@@ -44,11 +44,12 @@ static void render(void *ctx, struct metrics *m)
     const struct self *s = ctx;
 
     metrics_family(m, "klamm_agent_processes", "gauge",
-                   "Brokers and controllers by what is reported of them.");
+                   "Number of brokers and controllers on this node, by reported state.");
     put_processes(s, false, m);
     put_processes(s, true, m);
     metrics_single(m, "klamm_agent_answered_timestamp_seconds", "gauge",
-                   "When klammd last answered, which it does every 25 s; 0: not yet.",
+                   "Unix time of the last response from klammd, expected at least every 25 s; 0 if there has "
+                   "been none.",
                    (double)s->answered_ms / 1000);
     metrics_node(m, s->data_dir);
     metrics_process(m);

@@ -132,7 +132,7 @@ void cgroups_parse(const char *mountinfo, const char *self, struct cgroups *ret)
     parse_version(mountinfo, self, false, ret);
     if (!ret->version)
         (void)why(&ret->reason, ERR_NOT_FOUND,
-                  "no mounted cgroup has both controllers, cpu and memory");
+                  "no mounted cgroup hierarchy has both the cpu and memory controllers");
 }
 
 void cgroups_read(struct cgroups *ret)

@@ -31,7 +31,7 @@ err_t handed_write(const char *dir, const json_t *files, struct why *reterr)
     if (!json_object_size(files))
         return ERR_OK;
     if (!fs_exists(dir))
-        return why(reterr, ERR_NOT_FOUND, "%s: not there yet", dir);
+        return why(reterr, ERR_NOT_FOUND, "%s: the directory has not been created", dir);
     e = fs_mkdirs(fs_posix(), here, 0700);
     if (e)
         return why(reterr, e, "%s: %s", here, err_text(e));

@@ -74,9 +74,9 @@ static void note_reason(struct process *p, int code)
     char line[REASON_BYTES / 2];
 
     if (journal_last_line(p->dir, line, sizeof(line)))
-        (void)snprintf(p->reason, sizeof(p->reason), "ended with code %d: %s", code, line);
+        (void)snprintf(p->reason, sizeof(p->reason), "exited with code %d: %s", code, line);
     else
-        (void)snprintf(p->reason, sizeof(p->reason), "ended with code %d", code);
+        (void)snprintf(p->reason, sizeof(p->reason), "exited with code %d", code);
 }
 
 /* Leaders need not wait for the session to end. One that stopped as asked has handed over itself, and a
@@ -335,7 +335,7 @@ static err_t make_sure_it_is_dead(struct process *p, struct why *reterr)
     }
     lock = spawn_lock(p->dir);
     if (lock < 0)
-        return why(reterr, ERR_BUSY, "%s: a process of it still runs", p->dir);
+        return why(reterr, ERR_BUSY, "%s: a process is still running in this directory", p->dir);
     close(lock); /* this loop alone starts processes here */
     return ERR_OK;
 }

@@ -198,7 +198,7 @@ static void a_process_that_crashes_over_and_over_is_reported_failed_with_its_las
     start(&b, crashing_program);
     until_state(&b, "failed");
     process_seen(b.p, &s);
-    assert_string_equal(s.reason, "ended with code 3: the 'disk' is on fire");
+    assert_string_equal(s.reason, "exited with code 3: the 'disk' is on fire");
     seen_done(&s);
     assert_in_range(runs(&b), 4, 7);
     end(&b);

@@ -193,7 +193,8 @@ err_t spawn_process(const char *dir, char *const *argv, char *const *join, int64
     err_t e;
 
     if (lock_fd < 0)
-        return errno == EWOULDBLOCK ? why(reterr, ERR_BUSY, "%s: a process of it still runs", dir)
+        return errno == EWOULDBLOCK ? why(reterr, ERR_BUSY,
+                                          "%s: a process is still running in this directory", dir)
                                     : why(reterr, ERR_IO, "%s/lock: %s", dir, strerror(errno));
     e = start_child(dir, lock_fd, argv, join, launch, ret_pid, reterr);
     close(lock_fd); /* the child's copy holds it on */

@@ -42,7 +42,7 @@ int sync_missing(const struct kf_metadata_response *m, int32_t node_id, enum syn
     ret[0] = '\0';
     if (n)
         (void)snprintf(ret, SYNC_REASON_BYTES, "%s: %d partitions are not in sync, such as %.*s-%d",
-                       goal == SYNC_CAUGHT_UP ? "catches up" : "waits to stop", n,
+                       goal == SYNC_CAUGHT_UP ? "catching up" : "waiting to stop", n,
                        (int)(topic.n < 200 ? topic.n : 200), topic.p, partition);
     return n;
 }

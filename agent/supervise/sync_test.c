@@ -26,7 +26,7 @@ static void a_broker_may_stop_when_all_its_partitions_have_all_replicas_in_sync(
     assert_int_equal(missing((int32_t[]){ 1, 2, 3 }, 3, 1, SYNC_MAY_STOP, text), 0);
     assert_string_equal(text, "");
     assert_int_equal(missing((int32_t[]){ 1, 2 }, 2, 1, SYNC_MAY_STOP, text), 1);
-    assert_string_equal(text, "waits to stop: 1 partitions are not in sync, such as t-4");
+    assert_string_equal(text, "waiting to stop: 1 partitions are not in sync, such as t-4");
 }
 
 static void a_broker_that_is_out_of_sync_keeps_nothing_going_and_may_stop(void **state)
@@ -44,7 +44,7 @@ static void a_broker_has_caught_up_when_it_is_in_sync_wherever_it_has_a_replica(
 
     (void)state;
     assert_int_equal(missing((int32_t[]){ 1, 2 }, 2, 3, SYNC_CAUGHT_UP, text), 1);
-    assert_string_equal(text, "catches up: 1 partitions are not in sync, such as t-4");
+    assert_string_equal(text, "catching up: 1 partitions are not in sync, such as t-4");
     assert_int_equal(missing((int32_t[]){ 3 }, 1, 3, SYNC_CAUGHT_UP, text), 0);
     assert_int_equal(missing((int32_t[]){ 1 }, 1, 4, SYNC_CAUGHT_UP, text), 0);
 }

@@ -46,8 +46,8 @@ static bool try_to_start(struct verify *v, const struct verify_view *view)
         return true;
     }
     if (view->is_ready && !view->accepts_signal)
-        verify_progress_give_up(p, "the broker runs an older release that cannot verify; "
-                                   "upgrade and restart it");
+        verify_progress_give_up(p, "the broker runs an older release that cannot verify replicas; upgrade "
+                                   "and restart it");
     else if (view->mono_ms - v->heard_ms >= VERIFY_START_MS)
         verify_progress_give_up(p, view->is_ready ? "the broker has written no status file; check its disk"
                                                   : "the broker is not running");

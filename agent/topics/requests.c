@@ -39,7 +39,8 @@ static bool is_fine(struct topic_job *j, int16_t error, struct str message)
 static bool is_one(struct topic_job *j, int32_t n)
 {
     if (n != 1)
-        topic_job_end(j, "UNKNOWN_SERVER_ERROR", "the broker's answer has not one result");
+        topic_job_end(j, "UNKNOWN_SERVER_ERROR",
+                      "unexpected response from the broker: expected exactly one result");
     return n == 1;
 }
 

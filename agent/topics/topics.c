@@ -37,7 +37,7 @@ static void on_timeout(struct loop_timer *t)
 {
     struct topic_job *j = container_of(t, struct topic_job, timeout);
 
-    topic_job_end(j, "REQUEST_TIMED_OUT", "the broker did not answer in time");
+    topic_job_end(j, "REQUEST_TIMED_OUT", "the broker did not respond in time");
 }
 
 static void on_up(void *ctx)
@@ -72,7 +72,7 @@ static void dial(struct topic_job *j)
     struct why reason = { "" };
 
     if (!host)
-        topic_job_end(j, ASK_UNREACHABLE, "the process is not on this node");
+        topic_job_end(j, ASK_UNREACHABLE, "the broker or controller is not on this node");
     else if (kf_channel_new(&o, &j->channel, &reason))
         topic_job_end(j, ASK_UNREACHABLE, reason.text);
 }

@@ -106,14 +106,14 @@ static err_t refuse(const struct block *b, enum block_step step, struct why *ret
 
     if (step == BLOCK_LOST)
         return why(reterr, ERR_INVALID,
-                   "%s: the %s device of this volume is not there any more; no empty one is put in "
-                   "its place",
+                   "%s: the volume's %s device is missing, and the agent will not replace it with an empty "
+                   "one",
                    b->dir, driver);
     if (step == BLOCK_FOREIGN)
         return why(reterr, ERR_INVALID,
-                   "%s/data: something is mounted there that is not this volume's %s device",
+                   "%s/data: the file system mounted here is not on this volume's %s device",
                    b->dir, driver);
-    return why(reterr, ERR_IO, "%s/data: the file system did not grow to its device's size",
+    return why(reterr, ERR_IO, "%s/data: the file system did not grow to the size of its device",
                b->dir);
 }
 
@@ -214,7 +214,8 @@ static err_t steps(struct block *b, enum block_wish wish, int64_t bytes, bool ke
         done.formatted |= step == BLOCK_FORMAT;
         done.grown |= step == BLOCK_GROW;
     }
-    return why(reterr, ERR_IO, "%s: what the volume's steps do does not last", b->dir);
+    return why(reterr, ERR_IO, "%s: the volume did not reach the requested state after repeated attempts",
+               b->dir);
 }
 
 err_t block_run(struct block *b, enum block_wish wish, int64_t bytes, struct why *reterr)
@@ -227,7 +228,7 @@ err_t block_run(struct block *b, enum block_wish wish, int64_t bytes, struct why
         wish = BLOCK_DOWN;
     if (wish == BLOCK_UP && bytes < BLOCK_BYTES_MIN)
         return why(reterr, ERR_INVALID,
-                   "%s: %lld bytes are too few for XFS, which takes %d at least", b->dir,
+                   "%s: a volume of %lld bytes is too small; XFS needs at least %d bytes", b->dir,
                    (long long)bytes, BLOCK_BYTES_MIN);
     e = steps(b, wish, bytes, keeps_data, reterr);
     if (!e && wish == BLOCK_UP)

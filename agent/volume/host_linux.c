@@ -55,7 +55,7 @@ static err_t open_device(const char *path, int flags, int *ret_fd, struct why *r
     *ret_fd = open(path, flags | O_CLOEXEC);
     if (*ret_fd >= 0)
         return ERR_OK;
-    return errno == ENXIO ? why(reterr, ERR_NOT_FOUND, "%s: it is being detached", path)
+    return errno == ENXIO ? why(reterr, ERR_NOT_FOUND, "%s: the device is being detached", path)
                           : failed(reterr, "open", path);
 }
 
@@ -138,7 +138,7 @@ static err_t linux_loop_find(struct host *h, const char *file, struct host_devic
     }
     closedir(d);
     return device[0] ? linux_device(h, device, ret, reterr)
-                     : why(reterr, ERR_NOT_FOUND, "%s: attached to no loop device", file);
+                     : why(reterr, ERR_NOT_FOUND, "%s: not attached to a loop device", file);
 }
 
 /* ERR_BUSY: somebody else took the free one. */

@@ -28,7 +28,7 @@ static err_t look(struct block *b, struct block_seen *ret, struct why *reterr)
         return ERR_OK;
     ret->bytes = fs_size(whole);
     if (ret->bytes < 0)
-        return why(reterr, ERR_IO, "%s: its size cannot be told", whole);
+        return why(reterr, ERR_IO, "%s: cannot determine the file's size", whole);
     e = b->host->ops->loop_find(b->host, whole, &b->device, reterr);
     ret->attached = !e;
     ret->device_bytes = e ? 0 : b->device.bytes;
@@ -50,7 +50,8 @@ static err_t resize(struct block *b, const char *path, int flags, int64_t bytes,
     if (!e)
         e = fs_sync(b->fs, fd, false);
     (void)fs_close(b->fs, fd);
-    return e ? why(reterr, e, "%s: %lld bytes: %s", path, (long long)bytes, err_text(e)) : ERR_OK;
+    return e ? why(reterr, e, "%s: cannot resize to %lld bytes: %s",
+                   path, (long long)bytes, err_text(e)) : ERR_OK;
 }
 
 static err_t drop_draft(struct block *b, struct why *reterr)

@@ -46,7 +46,7 @@ static err_t check_tag(const struct block *b, const char *name, const char *tags
         if (strcspn(p, ",") == strlen(tag) && strncmp(p, tag, strlen(tag)) == 0)
             return ERR_OK;
     return why(reterr, ERR_INVALID,
-               "%s/%s: this logical volume is another's: it has not the tag %s", b->group, name,
+               "%s/%s: this logical volume belongs to another owner; it lacks the tag %s", b->group, name,
                tag);
 }
 

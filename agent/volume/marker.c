@@ -49,14 +49,14 @@ static err_t decode(const char *path, json_t *json, const struct volume_owner *o
 
     if (json_unpack(json, "{s:s, s:s, s:i, s:I, s?s, s?b}", "id", &id, "clusterId", &cluster_id,
                     "nodeId", &node_id, "revision", &revision, "driver", &driver, "made", &made))
-        return why(reterr, ERR_INVALID, "%s: not a volume's marker", path);
+        return why(reterr, ERR_INVALID, "%s: not a valid volume marker file", path);
     if (strcmp(id, o->id) != 0 || strcmp(cluster_id, o->cluster_id) != 0 || node_id != o->node_id)
         return why(reterr, ERR_INVALID,
-                   "%s: the volume belongs to %s, cluster %s, node %d, and not to node %d of %s",
+                   "%s: the volume belongs to %s (cluster %s, node ID %d), not to node ID %d of cluster %s",
                    path, id, cluster_id, node_id, o->node_id, o->cluster_id);
     *ret = (struct volume_marker){ .revision = revision, .made = made };
     if (!volume_driver_find(driver, &ret->driver))
-        return why(reterr, ERR_INVALID, "%s: no volume driver '%.40s'", path, driver);
+        return why(reterr, ERR_INVALID, "%s: unknown volume driver '%.40s'", path, driver);
     return ERR_OK;
 }
 
@@ -81,7 +81,8 @@ err_t marker_read(struct fs *fs, const char *dir, const struct volume_owner *o,
     if (!fs_exists(path)) {
         if (!holds_anything(dir))
             return why(reterr, ERR_NOT_FOUND, "%s: no such file", path);
-        return why(reterr, ERR_INVALID, "%s: data without volume.json, which says whose it is",
+        return why(reterr, ERR_INVALID,
+                   "%s: the directory contains data but no volume.json to identify its owner",
                    dir);
     }
     e = fs_read_all(fs, path, MARKER_BYTES_MAX, &text);

@@ -38,7 +38,7 @@ static err_t run(const struct volumes *v, const struct volume_owner *o,
     if (!block_of(v, o, dir, m, &b))
         return ERR_OK;
     if (m->driver == VOLUME_LVM && !v->group)
-        return why(reterr, ERR_INVALID, "%s: it is a logical volume, and no volume group is given",
+        return why(reterr, ERR_INVALID, "%s: this is an LVM volume; start the agent with --volume-group",
                    dir);
     return block_run(&b, wish, bytes, reterr);
 }
@@ -144,6 +144,6 @@ err_t volume_probe(const struct volumes *v, enum volume_driver driver, struct wh
     if (driver == VOLUME_LOOP)
         return is_full_with_loop_volumes(v) ? ERR_OK : probe_loop(v, reterr);
     if (!v->group)
-        return why(reterr, ERR_INVALID, "lvm wants a volume group");
+        return why(reterr, ERR_INVALID, "the lvm driver requires --volume-group");
     return v->host->ops->run(v->host, argv, &out, reterr);
 }

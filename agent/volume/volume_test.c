@@ -291,7 +291,7 @@ static void a_device_that_is_lost_is_not_replaced_by_an_empty_one(void **state)
     next_life(&b, true);
     memset(b.m.volumes, 0, sizeof(b.m.volumes));
     assert_int_equal(volume_up(&b.v, &owner, gib, &reason), ERR_INVALID);
-    assert_non_null(strstr(reason.text, "not there any more"));
+    assert_non_null(strstr(reason.text, "device is missing"));
     end(&b);
 
     start(&b, VOLUME_LOOP);
@@ -317,7 +317,7 @@ static void what_is_not_this_volumes_is_left_alone(void **state)
         (void)snprintf(b.m.mounts[0].dir, MACHINE_TEXT, "%s", b.data);
         b.m.mounts[0].number = 9; /* somebody's file system */
         assert_int_equal(volume_up(&b.v, &owner, gib, &reason), ERR_INVALID);
-        assert_non_null(strstr(reason.text, "something is mounted"));
+        assert_non_null(strstr(reason.text, "mounted here is not on this volume"));
         assert_int_equal(volume_gone(&b.v, &tombstone, NULL), ERR_INVALID);
         assert_int_equal(volume_down(&b.v, &owner, NULL), ERR_INVALID);
         assert_int_equal(machine_mounts(&b.m), 1);
@@ -329,7 +329,7 @@ static void what_is_not_this_volumes_is_left_alone(void **state)
     (void)snprintf(b.m.volumes[0].tags, MACHINE_TEXT,
                    "theirs,klamm/" ID "/abcdefghijklmnopqrstuv/10");
     assert_int_equal(volume_up(&b.v, &owner, gib, &reason), ERR_INVALID);
-    assert_non_null(strstr(reason.text, "another's"));
+    assert_non_null(strstr(reason.text, "belongs to another owner"));
     assert_int_equal(volume_gone(&b.v, &tombstone, NULL), ERR_INVALID);
     assert_int_equal(machine_volumes(&b.m), 1);
     (void)snprintf(b.m.volumes[0].tags, MACHINE_TEXT,

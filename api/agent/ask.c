@@ -26,7 +26,7 @@ static err_t get_text(const json_t *o, const char *key, size_t max, bool require
     if (!v && !required)
         return ERR_OK;
     if (!json_is_string(v) || !json_string_length(v) || json_string_length(v) > max)
-        return why(reterr, ERR_INVALID, "%s: must be a text of 1 to %zu bytes", key, max);
+        return why(reterr, ERR_INVALID, "%s: must be a string of 1 to %zu bytes", key, max);
     *ret = mem_strdup(json_string_value(v));
     return ERR_OK;
 }
@@ -50,7 +50,7 @@ static err_t get_action(const json_t *o, enum ask_action *ret, struct why *reter
             *ret = (enum ask_action)i;
             return ERR_OK;
         }
-    return why(reterr, ERR_INVALID, "action: '%.32s' is not known", name ? name : "");
+    return why(reterr, ERR_INVALID, "action: '%.32s' is not a known action", name ? name : "");
 }
 
 static err_t get_configs(const json_t *o, json_t **ret, struct why *reterr)
@@ -61,10 +61,11 @@ static err_t get_configs(const json_t *o, json_t **ret, struct why *reterr)
     if (!configs)
         return ERR_OK;
     if (!json_is_object(configs) || json_object_size(configs) > ASK_CONFIGS_MAX)
-        return why(reterr, ERR_INVALID, "configs: must be a map of at most %d", ASK_CONFIGS_MAX);
+        return why(reterr, ERR_INVALID, "configs: must be an object with at most %d entries",
+                   ASK_CONFIGS_MAX);
     json_object_foreach (configs, key, value)
         if (!json_is_string(value))
-            return why(reterr, ERR_INVALID, "configs: '%.100s' must be text", key);
+            return why(reterr, ERR_INVALID, "configs: the value of '%.100s' must be a string", key);
     *ret = json_incref(configs);
     return ERR_OK;
 }

@@ -86,7 +86,7 @@ err_t join_token_parse(struct str text, struct join_token *ret, struct why *rete
     *ret = (struct join_token){ 0 };
     if (!is_word(rest))
         return why(reterr, ERR_INVALID,
-                   "the token must be the whole word that `klamm node token` prints, "
+                   "invalid token: pass the complete output of `klamm node token`, in the form "
                    "klamm://ADDRESS:PORT/...");
     rest = str_make(rest.p + SCHEME_BYTES, rest.n - SCHEME_BYTES);
     servers = cut(&rest, '/');
@@ -94,13 +94,15 @@ err_t join_token_parse(struct str text, struct join_token *ret, struct why *rete
         struct str server = cut(&servers, ',');
 
         if (!take_server(server, ret))
-            return why(reterr, ERR_INVALID, "the token's '%.*s' must be ADDRESS:PORT of klammd",
+            return why(reterr, ERR_INVALID,
+                       "invalid token: the klammd address '%.*s' must have the form ADDRESS:PORT",
                        (int)(server.n < 80 ? server.n : 80), server.p);
     } while (servers.n);
     if (!take_hex(cut(&rest, '/'), JOIN_TOKEN_AUTHORITY_HEX, ret->authority) ||
         !take_hex(rest, JOIN_TOKEN_SECRET_HEX, ret->secret))
         return why(reterr, ERR_INVALID,
-                   "the token is not whole: %d and %d hex digits must follow its address",
+                   "the token is incomplete: its address must be followed by two groups of %d and %d hex "
+                   "digits; copy the whole token again",
                    JOIN_TOKEN_AUTHORITY_HEX, JOIN_TOKEN_SECRET_HEX);
     return ERR_OK;
 }

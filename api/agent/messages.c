@@ -36,7 +36,8 @@ static err_t monitoring_decode(const json_t *o, struct wanted_monitoring *ret, s
     for (size_t i = 0; level && i < ARRAY_LEN(levels); i++)
         if (strcmp(level, levels[i]) == 0)
             ret->level = levels[i];
-    return level && !ret->level ? why(reterr, ERR_INVALID, "monitoring.level: '%.64s' is no level", level)
+    return level && !ret->level ? why(reterr, ERR_INVALID,
+                                      "monitoring.level: '%.64s' is not a valid monitoring level", level)
                                 : ERR_OK;
 }
 
@@ -108,7 +109,7 @@ static err_t get_text(const json_t *o, const char *key, char **ret, struct why *
     const char *text = json_string_value(json_object_get(o, key));
 
     if (!text || !*text || strlen(text) > TEXT_MAX || !is_line(text))
-        return why(reterr, ERR_INVALID, "%s: must be one line of text of 1 to %d characters, without '\\'",
+        return why(reterr, ERR_INVALID, "%s: must be a single line of 1 to %d characters, without '\\'",
                    key, TEXT_MAX);
     *ret = mem_strdup(text);
     return ERR_OK;
@@ -138,7 +139,7 @@ static err_t get_fact(const json_t *o, const char *key, char ret[AGENT_FACT_MAX]
     if (!value)
         return ERR_OK;
     if (!text || strlen(text) >= AGENT_FACT_MAX || !is_line(text))
-        return why(reterr, ERR_INVALID, "%s: must be one line of text of less than %d characters", key,
+        return why(reterr, ERR_INVALID, "%s: must be a single line of fewer than %d characters", key,
                    AGENT_FACT_MAX);
     memcpy(ret, text, strlen(text) + 1);
     return ERR_OK;
@@ -167,7 +168,8 @@ err_t facts_decode(const json_t *o, struct node_facts *ret, struct why *reterr)
     if (!e)
         e = get_fact(o, "advertised", ret->advertised, reterr);
     if (!e && !net_family(ret->advertised) && ret->advertised[strspn(ret->advertised, host_name)])
-        e = why(reterr, ERR_INVALID, "advertised: '%s' must be a name or an IP address", ret->advertised);
+        e = why(reterr, ERR_INVALID, "advertised: '%s' must be a host name or an IP address",
+                ret->advertised);
     return e;
 }
 
@@ -179,7 +181,7 @@ static err_t check_id(const char *id, struct why *reterr)
 
     if (!n || id[n] != '/' || !strspn(id + n + 1, part) || id[n + 1 + strspn(id + n + 1, part)])
         return why(reterr, ERR_INVALID,
-                   "id: '%s' must be two names of letters, digits and '-' around one '/'", id);
+                   "id: '%s' must have the form NAME/NAME, using only letters, digits and '-'", id);
     return ERR_OK;
 }
 
@@ -190,13 +192,14 @@ static err_t check_files(const json_t *files, struct why *reterr)
     json_t *text;
 
     if (files && !json_is_object(files))
-        return why(reterr, ERR_INVALID, "files: must be an object of texts");
+        return why(reterr, ERR_INVALID, "files: must be an object with string values");
     json_object_foreach ((json_t *)(uintptr_t)files, name, text) {
         size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-.");
 
         if (!n || n > FILE_NAME_MAX || name[n] || name[0] == '.' || !json_is_string(text))
             return why(reterr, ERR_INVALID,
-                       "files.%.64s: must be a text with a name of at most %d of a-z, 0-9, '-' and '.'", name,
+                       "files.%.64s: the value must be a string, and the name at most %d characters from "
+                       "a-z, 0-9, '-' and '.'", name,
                        FILE_NAME_MAX);
     }
     return ERR_OK;
@@ -209,7 +212,7 @@ static err_t check_wanted(const struct wanted_process *w, struct why *reterr)
     json_t *value;
 
     if (w->release && strspn(w->release, "0123456789.") != strlen(w->release))
-        return why(reterr, ERR_INVALID, "release: '%s' must be numbers around '.'", w->release);
+        return why(reterr, ERR_INVALID, "release: '%s' must contain only digits and dots", w->release);
     if (strcmp(w->kind, "broker") != 0 && strcmp(w->kind, "controller") != 0)
         return why(reterr, ERR_INVALID, "kind: '%s' must be broker or controller", w->kind);
     if (w->host && !net_family(w->host))
@@ -217,11 +220,11 @@ static err_t check_wanted(const struct wanted_process *w, struct why *reterr)
     if (inet_pton(AF_INET, w->address, &a) != 1)
         return why(reterr, ERR_INVALID, "address: '%s' must be an IPv4 address", w->address);
     if (w->properties && !json_is_object(w->properties))
-        return why(reterr, ERR_INVALID, "properties: must be an object of texts");
+        return why(reterr, ERR_INVALID, "properties: must be an object with string values");
     json_object_foreach(w->properties, key, value) {
         if (!json_is_string(value) || !is_line(json_string_value(value)) || !is_line(key) || !*key ||
             strpbrk(key, "=: #!"))
-            return why(reterr, ERR_INVALID, "properties.%s: must be one line of text", key);
+            return why(reterr, ERR_INVALID, "properties.%s: must be a single-line string", key);
     }
     return check_files(w->files, reterr) ? ERR_INVALID : check_id(w->id, reterr);
 }
@@ -321,7 +324,7 @@ err_t seen_decode(const json_t *o, struct seen_process *ret, struct why *reterr)
         known |= strcmp(ret->state, states[i]) == 0;
     if (!e && !known)
         e = why(reterr, ERR_INVALID,
-                "state: '%s' is none of starting, running, stopped, failed, gone", ret->state);
+                "state: '%s' must be starting, running, stopped, failed or gone", ret->state);
     if (!e)
         e = get_usage(o, ret, reterr);
     if (!e && json_object_get(o, "filesRevision"))

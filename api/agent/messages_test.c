@@ -101,7 +101,7 @@ static void a_report_of_an_unknown_state_is_refused(void **state)
     json_object_set_new(o, "state", json_string("flying"));
     assert_int_equal(seen_decode(o, &s, &reason), ERR_INVALID);
     assert_string_equal(reason.text,
-                        "state: 'flying' is none of starting, running, stopped, failed, gone");
+                        "state: 'flying' must be starting, running, stopped, failed or gone");
     json_decref(o);
 }
 
@@ -198,7 +198,7 @@ static void facts_survive_the_way_and_are_bounded(void **state)
     assert_memory_equal(&f, &got, sizeof(f));
     json_object_set_new(o, "memory_bytes", json_integer(-1));
     assert_int_equal(facts_decode(o, &got, &reason), ERR_INVALID);
-    assert_string_equal(reason.text, "memory_bytes: must be a number of 0 to 9007199254740992");
+    assert_string_equal(reason.text, "memory_bytes: must be an integer from 0 to 9007199254740992");
     json_object_del(o, "cpus");
     assert_int_equal(facts_decode(o, &got, &reason), ERR_INVALID);
     json_decref(o);

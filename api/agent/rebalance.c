@@ -20,7 +20,7 @@ static err_t get_text(const json_t *o, const char *key, const char **ret, struct
 {
     *ret = json_string_value(json_object_get(o, key));
     if (!*ret || strlen(*ret) > REBALANCE_TEXT_MAX)
-        return why(reterr, ERR_INVALID, "%s: must be a text of at most %d bytes", key, REBALANCE_TEXT_MAX);
+        return why(reterr, ERR_INVALID, "%s: must be a string of at most %d bytes", key, REBALANCE_TEXT_MAX);
     return ERR_OK;
 }
 
@@ -29,7 +29,7 @@ static err_t get_number(const json_t *o, const char *key, int64_t low, int64_t *
     const json_t *v = json_object_get(o, key);
 
     if (!json_is_integer(v) || json_integer_value(v) < low)
-        return why(reterr, ERR_INVALID, "%s: must be a number of %lld or more", key, (long long)low);
+        return why(reterr, ERR_INVALID, "%s: must be an integer of at least %lld", key, (long long)low);
     *ret = json_integer_value(v);
     return ERR_OK;
 }
@@ -40,14 +40,14 @@ static err_t get_drain(const json_t *o, struct rebalance_wish *ret, struct why *
     size_t n = json_array_size(drain);
 
     if (!json_is_array(drain) || n > REBALANCE_DRAIN_MAX)
-        return why(reterr, ERR_INVALID, "drain: must be a list of at most %d broker ids",
+        return why(reterr, ERR_INVALID, "drain: must be a list of at most %d broker IDs",
                    REBALANCE_DRAIN_MAX);
     ret->drain = mem_resize_array(NULL, n + 1, sizeof(*ret->drain));
     for (size_t i = 0; i < n; i++) {
         json_int_t id = json_integer_value(json_array_get(drain, i));
 
         if (!json_is_integer(json_array_get(drain, i)) || id < 0 || id > INT32_MAX)
-            return why(reterr, ERR_INVALID, "drain: must be a list of broker ids");
+            return why(reterr, ERR_INVALID, "drain: must be a list of broker IDs");
         ret->drain[ret->drain_n++] = (int32_t)id;
     }
     return ERR_OK;
@@ -110,7 +110,7 @@ err_t rebalance_seen_decode(const json_t *o, struct rebalance_seen *ret, struct 
         i++;
     if (i == ARRAY_LEN(states))
         return why(reterr, ERR_INVALID,
-                   "state: '%.40s' is none of planning, moving, done, cancelled, failed", ret->state);
+                   "state: '%.40s' must be planning, moving, done, cancelled or failed", ret->state);
     ret->over = i >= 2;
     return ERR_OK;
 }

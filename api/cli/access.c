@@ -5,12 +5,13 @@
 #include "api/cli/print.h"
 
 static const struct cli_option secure_options[] = {
-    { "client-broker", "MODE", "TLS, TLS_PLAINTEXT or PLAINTEXT" },
-    { "unauthenticated", "SWITCH", "on or off: clients that do not say who they are" },
-    { "scram", "SWITCH", "on or off: names and passwords (klamm scram add)" },
-    { "iam", "SWITCH", "on or off: access keys of IAM" },
+    { "client-broker", "MODE", "encryption between clients and brokers: TLS, TLS_PLAINTEXT or PLAINTEXT" },
+    { "unauthenticated", "SWITCH", "on or off: allow unauthenticated clients" },
+    { "scram", "SWITCH",
+      "on or off: SASL/SCRAM authentication (add users with `klamm user add` or `klamm scram add`)" },
+    { "iam", "SWITCH", "on or off: IAM authentication" },
     { "authority", "ARN",
-      "clients show a certificate of it; may stand several times (klamm ca list)" },
+      "enable mutual TLS and trust this certificate authority (see `klamm ca list`); can be repeated" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
@@ -44,7 +45,10 @@ static int read_options(struct cli *c, json_t *body)
     json_decref(authentication);
     json_decref(sasl);
     json_decref(authorities);
-    return code || json_object_size(body) ? code : cli_fail(CLI_USAGE, "give at least one option");
+    return code || json_object_size(body) ? code : cli_fail(CLI_USAGE,
+                                                            "specify at least one of --client-broker, "
+                                                            "--unauthenticated, --scram, --iam and "
+                                                            "--authority");
 }
 
 static int secure(struct cli *c)
@@ -125,15 +129,18 @@ static int scram_remove(struct cli *c)
 }
 
 const struct cli_command cli_access_commands[] = {
-    { "cluster secure", "CLUSTER", "open and close ways for clients (UpdateSecurity)",
-      "What is not named stays as it is. New ways are opened broker by broker, in one roll.", 1, 1,
+    { "cluster secure", "CLUSTER", "change client authentication and encryption",
+      "Calls UpdateSecurity. Settings that you omit are unchanged. New listeners are opened by one rolling "
+      "restart.", 1, 1,
       secure_options, false, secure },
-    { "scram list", "CLUSTER", "list the secrets whose users may log in by SCRAM", NULL, 1, 1,
+    { "scram list", "CLUSTER", "list the SCRAM secrets associated with a cluster", NULL, 1, 1,
       no_options, false, scram_list },
-    { "scram add", "CLUSTER SECRET_ARN...", "let the users of secrets log in by SCRAM",
-      "A secret of Secrets Manager, AmazonMSK_..., with username and password.", 2, ARGS_MAX,
+    { "scram add", "CLUSTER SECRET_ARN...", "associate Secrets Manager secrets with a cluster",
+      "The user in each secret can then authenticate with SASL/SCRAM. The secret's name must start with "
+      "AmazonMSK_, and its value must be JSON with a username and a password.", 2, ARGS_MAX,
       no_options, false, scram_add },
-    { "scram remove", "CLUSTER SECRET_ARN...", "let them log in no longer", NULL, 2, ARGS_MAX,
+    { "scram remove", "CLUSTER SECRET_ARN...", "disassociate secrets and revoke their users' access",
+      NULL, 2, ARGS_MAX,
       no_options, false, scram_remove },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

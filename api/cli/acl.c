@@ -7,29 +7,27 @@
 enum { ACLS_MAX = 100 };
 
 #define RESOURCES                                                                                  \
-    { "topic", "NAME", "of a topic" },                                                             \
-        { "group", "NAME", "of a consumer, share or streams group" },                              \
-        { "transactional-id", "ID", "of a transactional id" },                                     \
-        { "user-principal", "NAME", "of a user's delegation tokens" },                             \
-        { "delegation-token", "ID", "of a delegation token" },                                     \
-        { "on-cluster", NULL, "of the cluster itself" },                                           \
-    {                                                                                              \
-        "prefixed", NULL, "of all whose names begin so"                                            \
-    }
+    { "topic", "NAME", "resource: a topic" },                                                      \
+    { "group", "NAME", "resource: a consumer, share or streams group" },                           \
+    { "transactional-id", "ID", "resource: a transactional ID" },                                  \
+    { "user-principal", "NAME", "resource: a user (for access to the user's delegation tokens)" }, \
+    { "delegation-token", "ID", "resource: a delegation token" },                                  \
+    { "on-cluster", NULL, "resource: the cluster itself" },                                        \
+    { "prefixed", NULL, "treat the resource name as a prefix" }
 
 static const struct cli_option list_options[] = {
-    { "principal", "NAME", "of alice, or User:alice" },
-    { "operation", "NAME", "READ, WRITE, DESCRIBE, ..." },
+    { "principal", "NAME", "only ACLs for this principal, such as alice or User:alice" },
+    { "operation", "NAME", "only ACLs for this operation, such as READ, WRITE or DESCRIBE" },
     RESOURCES,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option change_options[] = {
-    { "principal", "NAME", "alice, or User:alice; User:* is everybody" },
-    { "operation", "NAME", "READ, WRITE, CREATE, ... or ALL" },
+    { "principal", "NAME", "the principal, such as alice or User:alice; User:* means all users" },
+    { "operation", "NAME", "the operation, such as READ, WRITE, CREATE or ALL" },
     RESOURCES,
-    { "host", "ADDRESS", "from this address alone" },
-    { "deny", NULL, "forbid it; what is forbidden no other ACL allows" },
+    { "host", "ADDRESS", "the client IP address that the ACL applies to" },
+    { "deny", NULL, "use the DENY permission, which overrides any ALLOW" },
     { NULL, NULL, NULL },
 };
 
@@ -105,7 +103,7 @@ static int filter_of(struct cli *c, const char *pattern, char **target)
         const char *value = args_get(c->args, resources[i].option);
 
         if (value && name)
-            return cli_fail(CLI_USAGE, "name one resource at a time");
+            return cli_fail(CLI_USAGE, "specify only one resource");
         if (value)
             add_resource_parameters(resources[i].type, value, target);
         name = value ? value : name;
@@ -118,7 +116,7 @@ static int filter_of(struct cli *c, const char *pattern, char **target)
     add_parameter(target, "host", args_get(c->args, "host"));
     add_parameter(target, "permission", args_get(c->args, "deny") ? "DENY" : NULL);
     return args_nth(c->args, "principal", 1) || args_nth(c->args, "operation", 1)
-               ? cli_fail(CLI_USAGE, "name one principal and one operation at a time")
+               ? cli_fail(CLI_USAGE, "specify at most one --principal and one --operation")
                : CLI_OK;
 }
 
@@ -216,9 +214,10 @@ static int add(struct cli *c)
         for (unsigned i = 0; (name = args_nth(c->args, resources[r].option, i)); i++)
             add_resource(c, resources[r].type, name, acls);
     if (!json_array_size(acls))
-        code = cli_fail(CLI_USAGE, "give --principal, --operation and a resource, such as --topic");
+        code = cli_fail(CLI_USAGE, "specify --principal, --operation and a resource, such as --topic");
     else if (json_array_size(acls) > ACLS_MAX)
-        code = cli_fail(CLI_USAGE, "that is more than %d ACLs at once", ACLS_MAX);
+        code = cli_fail(CLI_USAGE, "cannot add more than %d ACLs at once; split them across several commands",
+                        ACLS_MAX);
     else
         code = path_of(c, &target);
     if (!code)
@@ -229,13 +228,16 @@ static int add(struct cli *c)
 
 const struct cli_command cli_acl_commands[] = {
     { "acl list", "CLUSTER", "list a cluster's ACLs",
-      "With the name of a resource: all that apply to it, also those for * and for prefixes.", 1, 1,
+      "If you specify a resource, the list shows every ACL that applies to it, including wildcard and "
+      "prefixed ACLs.", 1, 1,
       list_options, false, list },
-    { "acl add", "CLUSTER", "let a principal do something, or forbid it",
-      "--principal, --operation and resources may stand several times: each is combined with each.",
+    { "acl add", "CLUSTER", "add ACLs that allow or deny operations",
+      "You can repeat --principal, --operation and the resource options. One ACL is added for each "
+      "combination.",
       1, 1, change_options, false, add },
-    { "acl remove", "CLUSTER", "remove the ACLs that fit",
-      "What is not named fits any; a name without --prefixed is that of the ACL, exactly.", 1, 1,
+    { "acl remove", "CLUSTER", "remove the ACLs that match a filter",
+      "An option that you omit matches any value. A resource name matches only literal ACLs with exactly "
+      "that name, or prefixed ACLs if you add --prefixed.", 1, 1,
       change_options, false, remove_acls },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -33,7 +33,7 @@ static err_t take_option(int argc, char **argv, int *at, const struct cli_option
         value = argv[++*at];
     }
     if (ret->options_n == ARGS_MAX)
-        return why(reterr, ERR_TOO_LARGE, "more than %d options", ARGS_MAX);
+        return why(reterr, ERR_TOO_LARGE, "too many options (the limit is %d)", ARGS_MAX);
     ret->options[ret->options_n].name = o->name;
     ret->options[ret->options_n++].value = value;
     return ERR_OK;
@@ -60,7 +60,7 @@ err_t args_parse(int argc, char **argv, const struct cli_option *const *tables, 
         else if (!plain && argv[i][0] == '-' && argv[i][1])
             e = why(reterr, ERR_INVALID, "unknown option %s", argv[i]);
         else if (ret->positional_n == ARGS_MAX)
-            e = why(reterr, ERR_TOO_LARGE, "more than %d arguments", ARGS_MAX);
+            e = why(reterr, ERR_TOO_LARGE, "too many arguments (the limit is %d)", ARGS_MAX);
         else
             ret->positional[ret->positional_n++] = argv[i];
     }
@@ -94,7 +94,7 @@ err_t args_number(const struct args *a, const char *name, int64_t least, int64_t
         return ERR_OK;
     n = strtoll(text, &end, 10);
     if (end == text || *end || n < least || n > most)
-        return why(reterr, ERR_INVALID, "--%s: '%s' must be a whole number of %lld to %lld", name,
+        return why(reterr, ERR_INVALID, "--%s: '%s' must be a whole number from %lld to %lld", name,
                    text, (long long)least, (long long)most);
     *ret = n;
     return ERR_OK;

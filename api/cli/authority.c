@@ -97,7 +97,7 @@ static int list(struct cli *c)
         { "ARN", "certificateAuthorityArn" },
         { "TYPE", "type" },
         { "STATUS", "status" },
-        { "UNTIL", "notAfter" },
+        { "EXPIRES", "notAfter" },
         { "SUBJECT", "subject" },
         { NULL, NULL },
     };
@@ -113,8 +113,8 @@ static int show(struct cli *c)
         { "status", "status" },
         { "subject", "subject" },
         { "serial", "serial" },
-        { "from", "notBefore" },
-        { "until", "notAfter" },
+        { "valid from", "notBefore" },
+        { "expires", "notAfter" },
         { NULL, NULL },
     };
     OWNED_MEM char *target = rest_path("/klamm/v1/authorities/%s", c->args->positional[0]);
@@ -133,16 +133,15 @@ static int show(struct cli *c)
 
 const struct cli_command cli_authority_commands[] = {
     { "ca import", "FILE...",
-      "let clusters take the clients of a certificate authority that you have",
-      "Each FILE has the certificate of one authority, in PEM or DER, and may have those that "
-      "signed\n"
-      "it. A private key in it is not sent. Prints the ARN of each, for "
-      "certificateAuthorityArnList\n"
-      "of a cluster; the same certificate has the same ARN again.",
+      "import your own CA certificates for mutual TLS",
+      "Each FILE contains the certificate of one certificate authority (CA), in PEM or DER format. A PEM "
+      "file can also contain the CA's chain. Private keys in the file are never sent.\n"
+      "Prints an ARN for each CA, for use with `klamm cluster secure --authority`. Importing the same "
+      "certificate again returns the same ARN.",
       1, ARGS_MAX, NULL, false, import },
-    { "ca list", "", "certificate authorities, also those of AWS Private CA's calls", NULL, 0, 0,
+    { "ca list", "", "list imported and ACM Private CA authorities", NULL, 0, 0,
       NULL, false, list },
-    { "ca show", "ARN", "one authority with its certificate, and those that signed it", NULL, 1, 1,
+    { "ca show", "ARN", "show a certificate authority and its chain", NULL, 1, 1,
       NULL, false, show },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -8,15 +8,17 @@
 
 const struct cli_option cli_common_options[] = {
     { "endpoint", "URL",
-      "klammd's address (KLAMM_ENDPOINT, AWS_ENDPOINT_URL_KAFKA, AWS_ENDPOINT_URL)" },
-    { "region", "NAME", "region to sign for (AWS_REGION, AWS_DEFAULT_REGION; us-east-1)" },
+      "URL of klammd, the control plane (default: $KLAMM_ENDPOINT, $AWS_ENDPOINT_URL_KAFKA or "
+      "$AWS_ENDPOINT_URL)" },
+    { "region", "NAME",
+      "region used to sign requests (default: $AWS_REGION, $AWS_DEFAULT_REGION or us-east-1)" },
     { "credentials", "FILE",
-      "credentials file in AWS's format (KLAMM_CREDENTIALS_FILE, then AWS's own rules)" },
-    { "profile", "NAME", "section of the credentials file (AWS_PROFILE; default)" },
-    { "ca-file", "FILE", "CA bundle for https (AWS_CA_BUNDLE)" },
-    { "output", "FORM", "-o table, -o json or -o yaml" },
-    { "dry-run", NULL, "print what a change would do, and do nothing" },
-    { "help", NULL, "-h, this text" },
+      "AWS credentials file (default: $KLAMM_CREDENTIALS_FILE, then the standard AWS variables and files)" },
+    { "profile", "NAME", "profile in the credentials file (default: $AWS_PROFILE or \"default\")" },
+    { "ca-file", "FILE", "CA bundle that verifies an HTTPS endpoint (default: $AWS_CA_BUNDLE)" },
+    { "output", "FORMAT", "output format: table (default), json or yaml; short form -o" },
+    { "dry-run", NULL, "show what the command would change, without changing anything" },
+    { "help", NULL, "show this help; short form -h" },
     { NULL, NULL, NULL },
 };
 
@@ -100,9 +102,9 @@ err_t cli_find_klammd(struct cli *c, struct why *reterr)
     err_t e;
 
     if (!config.endpoint)
-        return why(reterr, ERR_INVALID, "no endpoint: give --endpoint URL or set KLAMM_ENDPOINT (after "
-                                        "`klammd init`: . /etc/klamm/admin.env; after `make run`: . "
-                                        "var/dev/env)");
+        return why(reterr, ERR_INVALID, "no endpoint is configured: pass --endpoint URL or set "
+                                        "KLAMM_ENDPOINT (after `klammd init`, run `. /etc/klamm/admin.env`; "
+                                        "after `make run`, run `. var/dev/env`)");
     e = credentials_find(args_get(c->args, "credentials"), args_get(c->args, "profile"), &credentials,
                          reterr);
     if (e)
@@ -204,7 +206,7 @@ int cli_cluster_arn(struct cli *c, const char *name_or_arn, char **ret)
     int code = cli_find_cluster(c, name_or_arn, ret);
 
     if (code == CLI_NOT_FOUND)
-        cli_fail(code, "no cluster is named '%s'; `klamm cluster list` shows all", name_or_arn);
+        cli_fail(code, "no cluster is named '%s'; run `klamm cluster list` to see all clusters", name_or_arn);
     return code;
 }
 
@@ -218,7 +220,7 @@ int cli_describe(struct cli *c, const char *arn, json_t **ret)
         return code;
     *ret = json_incref(json_object_get(answer, "clusterInfo"));
     json_decref(answer);
-    return *ret ? CLI_OK : cli_fail(CLI_REFUSED, "the answer holds no clusterInfo");
+    return *ret ? CLI_OK : cli_fail(CLI_REFUSED, "unexpected response from klammd: clusterInfo is missing");
 }
 
 int cli_add_switch(struct cli *c, const char *option, json_t *to, const char *name)

@@ -8,32 +8,34 @@
 enum { SUBNETS_MAX = 3 }; /* of a cluster, as MSK has it */
 
 static const struct cli_option create_options[] = {
-    { "subnets", "IDS", "two or three subnet ids in distinct zones, with commas between (default: one of "
-                        "every zone, of the first three)" },
-    { "brokers", "N", "number of brokers, a multiple of the subnets (default: one per subnet)" },
-    { "instance-type", "TYPE", "default kafka.m7g.large" },
-    { "volume-gib", "N", "size of each broker's volume (default 10)" },
-    { "kafka-version", "VERSION", "default: the newest that `klamm versions` shows" },
-    { "configuration", "NAME", "a configuration, by name or ARN (`klamm config list`)" },
-    { "revision", "N", "of the configuration (default: the newest)" },
-    { "client-broker", "HOW", "PLAINTEXT, TLS or TLS_PLAINTEXT (default: TLS)" },
-    { "tag", "KEY=VALUE", "may stand several times" },
+    { "subnets", "IDS", "two or three comma-separated subnet IDs in different zones (default: one subnet "
+                        "from each of the first three zones)" },
+    { "brokers", "N", "number of brokers, a multiple of the number of subnets (default: one per subnet)" },
+    { "instance-type", "TYPE", "broker instance type (default: kafka.m7g.large)" },
+    { "volume-gib", "N", "size of each broker's volume in GiB (default: 10)" },
+    { "kafka-version", "VERSION", "Kafka version (default: the latest in `klamm versions`)" },
+    { "configuration", "NAME", "name or ARN of the configuration to apply (see `klamm config list`)" },
+    { "revision", "N", "revision of the configuration (default: the latest)" },
+    { "client-broker", "MODE",
+      "encryption between clients and brokers: TLS, TLS_PLAINTEXT or PLAINTEXT "
+      "(default: TLS, unless klammd.yaml sets default_client_broker)" },
+    { "tag", "KEY=VALUE", "add a tag; can be repeated" },
     { "request", "FILE",
-      "the whole CreateClusterV2 request as JSON, in place of all options above" },
+      "read the CreateClusterV2 request from a JSON file instead of using the options above" },
     FOLLOW_OPTIONS,
     FOLLOW_WAIT_OPTION,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option delete_options[] = {
-    { "current-version", "V", "delete only this version of the cluster" },
+    { "current-version", "V", "delete the cluster only if its currentVersion is V" },
     FOLLOW_OPTIONS,
     FOLLOW_WAIT_OPTION,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option list_options[] = {
-    { "prefix", "TEXT", "only clusters whose name begins with it" },
+    { "prefix", "TEXT", "only clusters whose name starts with TEXT" },
     { NULL, NULL, NULL },
 };
 
@@ -68,7 +70,8 @@ static int newest_version(struct cli *c, char **ret)
             *ret = mem_strdup(cli_text(v, "version"));
         }
     json_decref(versions);
-    return *ret ? CLI_OK : cli_fail(CLI_REFUSED, "the service offers no Kafka version");
+    return *ret ? CLI_OK : cli_fail(CLI_REFUSED,
+                                    "klammd reports no active Kafka version; see `klamm versions`");
 }
 
 static int tags_of(struct cli *c, json_t **ret)
@@ -134,7 +137,7 @@ static int add_options(struct cli *c, json_t *provisioned)
     if (args_number(c->args, "revision", 1, 1000000, &revision, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
     if (!configuration)
-        return revision ? cli_fail(CLI_USAGE, "--revision is of a --configuration") : CLI_OK;
+        return revision ? cli_fail(CLI_USAGE, "--revision requires --configuration") : CLI_OK;
     code = configurations_find(c, configuration, &arn, revision ? NULL : &revision);
     if (!code)
         json_object_set_new(provisioned, "configurationInfo",
@@ -179,7 +182,7 @@ static int request_of(struct cli *c, json_t **ret)
     }
     *ret = pack(c, version ? version : newest, brokers, gib, subnets, tags);
     return *ret ? add_options(c, json_object_get(*ret, "provisioned"))
-                : cli_fail(CLI_USAGE, "the command line is not UTF-8");
+                : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
 }
 
 static int request_from(const char *path, const char *name, json_t **ret)
@@ -200,7 +203,7 @@ static int created(struct cli *c, const char *arn)
     int code = follow_cluster(c, arn);
 
     if (code == CLI_NOT_FOUND)
-        return cli_fail(code, "the cluster was deleted meanwhile");
+        return cli_fail(code, "the cluster was deleted while it was being created");
     if (!code)
         code = cli_describe(c, arn, &info);
     if (code)
@@ -328,12 +331,13 @@ static int delete (struct cli *c)
 }
 
 const struct cli_command cli_cluster_commands[] = {
-    { "cluster create", "NAME", "create a cluster (CreateClusterV2)",
-      "Prints its ARN when it is ACTIVE. When it cannot become so, the reason and what to do are told,\n"
-      "and the cluster stays, FAILED, until it is deleted.",
+    { "cluster create", "NAME", "create a cluster",
+      "Calls CreateClusterV2, waits until the cluster is ACTIVE, and prints its ARN. If creation fails, the "
+      "command prints the reason, and the cluster stays in the FAILED state until you delete it.",
       1, 1, create_options, false, create },
     { "cluster list", "", "list clusters", NULL, 0, 0, list_options, false, list },
-    { "cluster describe", "CLUSTER", "show one cluster", NULL, 1, 1, NULL, false, describe },
+    { "cluster describe", "CLUSTER", "show a cluster's state and settings",
+      NULL, 1, 1, NULL, false, describe },
     { "cluster delete", "CLUSTER", "delete a cluster and its data", NULL, 1, 1, delete_options,
       false, delete },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },

@@ -1,6 +1,7 @@
 #include "api/cli/commands.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static const struct cli_command *const groups[] = {
     cli_cluster_commands,       cli_update_commands,    cli_storage_commands,
@@ -15,9 +16,46 @@ static const struct cli_command *const groups[] = {
     cli_doctor_commands,        cli_health_commands,    cli_shell_commands,
 };
 
-const char cli_exit_codes[] =
-    "Exit codes: 0 done; 1 refused or failed; 2 wrong command line, file or credentials missing;\n"
-    "3 endpoint unreachable; 4 waited in vain; 5 no such thing.\n";
+const struct cli_section cli_sections[] = {
+    { "Clusters",
+      { "cluster create", "cluster list", "cluster describe", "cluster delete", "bootstrap", "nodes",
+        "wait", "versions", "types" } },
+    { "Cluster changes",
+      { "cluster scale", "cluster grow", "cluster autoscale", "cluster retype", "cluster upgrade",
+        "cluster configure", "cluster update", "cluster reboot", "cluster restart", "rebalance" } },
+    { "Operations", { "operations", "operation describe", "operation wait", "operation cancel" } },
+    { "Topics",
+      { "topic list", "topic create", "topic describe", "topic update", "topic delete", "topic read" } },
+    { "Consumer groups", { "group list", "group describe", "group reset", "group delete" } },
+    { "Monitoring and troubleshooting",
+      { "doctor", "health", "events", "figures", "storage", "cluster monitor", "cluster verify",
+        "console" } },
+    { "Configurations",
+      { "config create", "config list", "config describe", "config revisions", "config update",
+        "config delete" } },
+    { "Authentication",
+      { "cluster secure", "user list", "user add", "user remove", "scram list", "scram add", "scram remove",
+        "ca import", "ca list", "ca show" } },
+    { "Access control",
+      { "acl list", "acl add", "acl remove", "policy show", "policy put", "policy delete",
+        "permissions" } },
+    { "Quotas", { "quota list", "quota set", "quota remove" } },
+    { "Network access", { "vpc open", "vpc allow", "vpc list", "vpc show", "vpc reject", "vpc remove" } },
+    { "Tags", { "tags list", "tags set", "tags remove" } },
+    { "Nodes (the machines that run brokers)", { "node list", "node token", "node remove" } },
+    { "Local tools", { "dev", "failover", "completion", "man" } },
+    { NULL, { NULL } },
+};
+
+const char *const cli_exit_codes[] = {
+    [CLI_OK] = "success",
+    [CLI_REFUSED] = "the request was rejected, or the operation failed",
+    [CLI_USAGE] = "invalid arguments, or a missing file, endpoint or credentials",
+    [CLI_UNREACHABLE] = "the endpoint is unreachable",
+    [CLI_TIMEOUT] = "timed out while waiting",
+    [CLI_NOT_FOUND] = "the cluster or other resource does not exist",
+    NULL,
+};
 
 const struct cli_command *cli_command_at(unsigned i)
 {
@@ -25,6 +63,16 @@ const struct cli_command *cli_command_at(unsigned i)
         for (const struct cli_command *k = groups[g]; k->words; k++)
             if (!i--)
                 return k;
+    return NULL;
+}
+
+const struct cli_command *cli_find_command(const char *words)
+{
+    const struct cli_command *k;
+
+    for (unsigned i = 0; (k = cli_command_at(i)); i++)
+        if (strcmp(k->words, words) == 0)
+            return k;
     return NULL;
 }
 

@@ -4,11 +4,23 @@
 
 #include "api/cli/cli.h"
 
-/* In the order of the help; NULL behind the last. */
-const struct cli_command *cli_command_at(unsigned i);
+enum { CLI_SECTION_COMMANDS_MAX = 16 };
 
-/* "Exit codes: ...", some lines. */
-extern const char cli_exit_codes[];
+/* A heading of the help and the manual page. Every command is in exactly one section. */
+struct cli_section {
+    const char *title;                              /* NULL ends the table */
+    const char *commands[CLI_SECTION_COMMANDS_MAX]; /* command names, followed by NULL */
+};
+
+extern const struct cli_section cli_sections[];
+
+/* NULL behind the last. */
+const struct cli_command *cli_command_at(unsigned i);
+/* The command with this name, such as "cluster create", or NULL. */
+const struct cli_command *cli_find_command(const char *words);
+
+/* The meaning of each exit code, indexed by code and followed by NULL. */
+extern const char *const cli_exit_codes[];
 /* "--name VALUE", the caller frees. */
 char *cli_option_head(const struct cli_option *o);
 

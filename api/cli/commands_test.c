@@ -18,6 +18,33 @@ static void every_command_is_there_once_and_says_what_it_is(void **state)
     }
 }
 
+static unsigned count_listings(const char *words)
+{
+    unsigned count = 0;
+
+    for (const struct cli_section *section = cli_sections; section->title; section++)
+        for (const char *const *name = section->commands; *name; name++)
+            count += strcmp(*name, words) == 0;
+    return count;
+}
+
+static void every_command_is_in_exactly_one_section(void **state)
+{
+    const struct cli_command *k;
+
+    (void)state;
+    for (const struct cli_section *section = cli_sections; section->title; section++) {
+        assert_non_null(section->commands[0]);
+        assert_null(section->commands[CLI_SECTION_COMMANDS_MAX - 1]);
+        for (const char *const *name = section->commands; *name; name++)
+            if (!cli_find_command(*name))
+                fail_msg("section %s lists the unknown command %s", section->title, *name);
+    }
+    for (unsigned i = 0; (k = cli_command_at(i)); i++)
+        if (count_listings(k->words) != 1)
+            fail_msg("%s is listed %u times", k->words, count_listings(k->words));
+}
+
 /* A command's options do not hide those of all commands. */
 static void no_option_is_there_twice(void **state)
 {
@@ -50,7 +77,7 @@ static void the_manual_names_every_command_and_option(void **state)
         for (const struct cli_option *o = k->options; o && o->name; o++)
             assert_non_null(strstr(at, "\n.TP\n.B \\-\\-"));
     }
-    assert_non_null(strstr(buf_text(&text), ".SH EXIT STATUS\nExit codes: 0 done"));
+    assert_non_null(strstr(buf_text(&text), ".SH EXIT STATUS\n.TP\n.B 0\nsuccess\n"));
 }
 
 static void expect_all(const struct buf *script, const char *before, const char *after)
@@ -83,4 +110,5 @@ static void both_shells_complete_every_command(void **state)
 }
 
 TEST_MAIN(TEST(every_command_is_there_once_and_says_what_it_is), TEST(no_option_is_there_twice),
+          TEST(every_command_is_in_exactly_one_section),
           TEST(the_manual_names_every_command_and_option), TEST(both_shells_complete_every_command))

@@ -8,13 +8,13 @@
 #include "common/fs.h"
 
 static const struct cli_option create_options[] = {
-    { "file", "PATH", "the text of server.properties" },
-    { "description", "TEXT", "what it is for" },
+    { "file", "PATH", "file in server.properties format (required)" },
+    { "description", "TEXT", "description of the configuration or revision" },
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option describe_options[] = {
-    { "revision", "N", "default: the newest" },
+    { "revision", "N", "revision to print (default: the latest)" },
     { NULL, NULL, NULL },
 };
 
@@ -41,8 +41,8 @@ int configurations_find(struct cli *c, const char *name_or_arn, char **ret_arn,
     json_decref(all);
     return *ret_arn ? CLI_OK
                     : cli_fail(CLI_NOT_FOUND,
-                               "no configuration is named '%s'; `klamm config list` shows"
-                               " all",
+                               "no configuration is named '%s'; run `klamm config list` to see all "
+                               "configurations",
                                name_or_arn);
 }
 
@@ -55,13 +55,13 @@ static int request(struct cli *c, json_t **ret)
     err_t e;
 
     if (!path)
-        return cli_fail(CLI_USAGE, "--file is missing: the text of server.properties");
+        return cli_fail(CLI_USAGE, "--file is required: specify a file in server.properties format");
     e = fs_read_all(fs_posix(), path, CONFIGURATION_BYTES_MAX, &text);
     if (e)
         return cli_fail(CLI_USAGE, "--file: %s: %s", path, err_text(e));
     base64 = configuration_base64_of(str_make(text.p ? (const char *)text.p : "", text.n));
     *ret = json_pack("{s:s, s:s*}", "serverProperties", base64, "description", description);
-    return *ret ? CLI_OK : cli_fail(CLI_USAGE, "the command line is not UTF-8");
+    return *ret ? CLI_OK : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
 }
 
 static int show(struct cli *c, json_t *answer)
@@ -192,14 +192,13 @@ static int delete(struct cli *c)
 }
 
 const struct cli_command cli_configuration_commands[] = {
-    { "config create", "NAME", "store a server.properties as revision 1", NULL, 1, 1,
+    { "config create", "NAME", "create a configuration from a server.properties file", NULL, 1, 1,
       create_options, false, create },
-    { "config update", "CONFIGURATION", "add a revision",
-      "Clusters stay with the revision that they have:"
-      " `klamm cluster configure` applies another.",
+    { "config update", "CONFIGURATION", "add a revision to a configuration",
+      "Clusters keep their current revision. Run `klamm cluster configure` to apply the new one.",
       1, 1, create_options, false, update },
     { "config list", "", "list configurations", NULL, 0, 0, NULL, false, list },
-    { "config describe", "CONFIGURATION", "print a revision's properties", NULL, 1, 1,
+    { "config describe", "CONFIGURATION", "print the properties of a configuration revision", NULL, 1, 1,
       describe_options, false, describe },
     { "config revisions", "CONFIGURATION", "list a configuration's revisions", NULL, 1, 1, NULL,
       false, revisions },

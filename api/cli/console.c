@@ -40,11 +40,12 @@ static int permissions(struct cli *c)
 }
 
 const struct cli_command cli_console_commands[] = {
-    { "console", "", "print a link that signs you in to the web console",
-      "It holds for one use and five minutes, and may do what your key may, for twelve hours.\n"
-      "Without a link the console asks for an access key: open the endpoint in a browser.",
+    { "console", "", "print a sign-in link for the web console",
+      "The link works once and expires after five minutes. It starts a twelve-hour session with the "
+      "permissions of your access key. You can also open the endpoint in a browser and sign in with an "
+      "access key.",
       0, 0, NULL, false, console },
-    { "permissions", "[CLUSTER]", "list the operations that your key may call", NULL, 0, 1, NULL, false,
+    { "permissions", "[CLUSTER]", "list the API operations your access key can call", NULL, 0, 1, NULL, false,
       permissions },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

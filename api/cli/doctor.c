@@ -10,9 +10,9 @@
 enum { ALIVE_MS = 1500, ANSWER_MS = 8000 };
 
 static const struct cli_option options[] = {
-    { "host", NULL, "look at this machine alone, without klammd" },
-    { "config", "FILE", "klammd's, with --host (/etc/klamm/klammd.yaml)" },
-    { "data-dir", "DIR", "the agent's, with --host (/var/lib/klamm-agent)" },
+    { "host", NULL, "check only this machine, without contacting klammd" },
+    { "config", "FILE", "klammd configuration file for --host (default: /etc/klamm/klammd.yaml)" },
+    { "data-dir", "DIR", "agent data directory for --host (default: /var/lib/klamm-agent)" },
     { NULL, NULL, NULL },
 };
 
@@ -31,7 +31,7 @@ static void put_looked(const json_t *looked, struct buf *ret)
                    number(looked, "nodes") == 1 ? "" : "s", number(looked, "clusters"),
                    number(looked, "clusters") == 1 ? "" : "s");
     if (*config)
-        buf_printf(ret, "klammd of %s", config);
+        buf_printf(ret, "klammd (%s)", config);
     if (*node)
         buf_printf(ret, "%snode %s", ret->n ? ", " : "", node);
     if (!ret->n)
@@ -41,14 +41,14 @@ static void put_looked(const json_t *looked, struct buf *ret)
 /* "2 errors, 1 warning" */
 static void put_count(const json_t *findings, struct buf *ret)
 {
-    static const char *const names[] = { "error", "warning", "thing" };
+    static const char *const names[] = { "error", "warning", "item" };
 
     for (int i = 0; i < FINDING_SEVERITIES; i++) {
         unsigned n = findings_count(findings, i);
 
         if (n)
             buf_printf(ret, "%s%u %s%s%s", ret->n ? ", " : "", n, names[i], n == 1 ? "" : "s",
-                       i == FINDING_UNKNOWN ? " that could not be looked at" : "");
+                       i == FINDING_UNKNOWN ? " that could not be checked" : "");
     }
 }
 
@@ -71,7 +71,7 @@ static void print(const json_t *findings, const json_t *looked)
     put_looked(looked, &where);
     put_count(findings, &count);
     json_array_foreach((json_t *)(uintptr_t)findings, i, f) print_finding(f);
-    printf("%s: looked at %s\n", count.n ? buf_text(&count) : "nothing is wrong", buf_text(&where));
+    printf("%s: checked %s\n", count.n ? buf_text(&count) : "no problems found", buf_text(&where));
 }
 
 static int end(struct cli *c, json_t *findings, json_t *looked)
@@ -98,25 +98,26 @@ static void say_refused(json_t *findings, const struct rest_refusal *refusal)
 
     if (!refusal->status && strstr(said, "ertificate"))
         finding_add(findings, FINDING_ERROR, "certificate", "klammd",
-                    "it answers, and its certificate does not fit: %s\n"
-                    "Name its authority: `--ca-file`, or AWS_CA_BUNDLE (klammd's is pki/ca.crt in "
-                    "its data directory); add other names of it to `names` in klammd.yaml.",
+                    "its TLS certificate could not be verified: %s\n"
+                    "Pass the CA certificate with `--ca-file` or AWS_CA_BUNDLE (klammd's own is pki/ca.crt "
+                    "in its data directory). If the host name does not match, add it to `names` in "
+                    "klammd.yaml.",
                     said);
     else if (!refusal->status)
         finding_add(findings, FINDING_ERROR, "klammd", "klammd",
                     "%s\n"
-                    "On its machine: `systemctl start klammd`, and `klamm doctor --host` says why "
-                    "it does not run. Clusters serve meanwhile.",
+                    "On the klammd host, run `systemctl start klammd`. If it does not start, run `klamm "
+                    "doctor --host` there. Clusters keep serving clients while klammd is down.",
                     said);
     else if (refusal->status == 404)
         finding_add(findings, FINDING_UNKNOWN, "version", "klammd",
-                    "it is too old to say what is wrong\n"
-                    "Upgrade it; `klamm node list` and `klamm cluster list` show some.");
+                    "its version is too old to support `klamm doctor`\n"
+                    "Upgrade klammd. Until then, check `klamm node list` and `klamm cluster list`.");
     else
         finding_add(findings, FINDING_ERROR, "credentials", "klammd",
-                    "it refuses: %s\n"
-                    "See the access key (`--credentials`, AWS_ACCESS_KEY_ID), what it may do, and "
-                    "this machine's clock.",
+                    "it rejected the request: %s\n"
+                    "Check the access key (`--credentials` or AWS_ACCESS_KEY_ID), its permissions, and this "
+                    "machine's clock.",
                     said);
 }
 
@@ -141,7 +142,8 @@ static bool ask_klammd(struct cli *c, json_t *findings, json_t **ret_looked)
 
     if (e && !c->client) {
         finding_add(findings, FINDING_ERROR, "klammd", "this machine",
-                    "klammd cannot be asked: %s\nOn klammd's machine: `. /etc/klamm/admin.env`.",
+                    "cannot contact klammd: %s\n"
+                    "On the klammd host, run `. /etc/klamm/admin.env` to set the endpoint and credentials.",
                     refusal.why.text);
         return false;
     }
@@ -169,11 +171,12 @@ static int doctor(struct cli *c)
 }
 
 const struct cli_command cli_doctor_commands[] = {
-    { "doctor", "", "say what is wrong, and which command mends it",
-      "klammd says what it knows, and has each agent look at its node: ports, names, clocks,\n"
-      "certificates, disks, limits, the way to other nodes. It takes some seconds at most.\n"
-      "--host looks at this machine without klammd, and so does a klammd that does not answer.\n"
-      "Exit code 0: nothing is wrong; 1: there are findings.",
+    { "doctor", "", "find problems and suggest how to fix them",
+      "klammd reports the problems that it knows about, and each agent checks its node's ports, DNS names, "
+      "clock, certificates, disks, resource limits and connections to other nodes. This takes a few seconds "
+      "at most.\n"
+      "With --host, or if klammd does not respond, the command checks only this machine.\n"
+      "The exit code is 0 if there are no findings and 1 otherwise.",
       0, 0, options, CLI_TRIES, doctor },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -110,15 +110,16 @@ static void judge(struct looker *l, json_t *findings, json_t *looked)
         json_object_set(looked, l->member, at);
         if (l->value && json_is_null(at))
             finding_add(findings, FINDING_UNKNOWN, "host", l->value,
-                        "it is not there, or is no %s\n"
-                        "See `%s`: an agent's has a file node-name in it.",
+                        "this path does not exist or does not belong to a %s\n"
+                        "Check the value of `%s`. An agent's data directory contains a file named node-name.",
                         l->member, l->option);
     } else {
-        OWNED_MEM char *subject = mem_printf("%s here", l->program);
+        OWNED_MEM char *subject = mem_printf("%s on this machine", l->program);
 
         finding_add(findings, FINDING_UNKNOWN, "host", subject,
-                    "it did not say within %d seconds what is wrong\n"
-                    "Its disk may hang (`dmesg`), or the program is older than this one.",
+                    "its self-check returned no result within %d seconds\n"
+                    "Check `dmesg` for an unresponsive disk, and check that the program is not older than "
+                    "this klamm command.",
                     DOCTOR_HOST_MS / 1000);
     }
     json_decref(o);

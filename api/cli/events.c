@@ -9,8 +9,8 @@
 enum { FOLLOW_MS = 200 };
 
 static const struct cli_option events_options[] = {
-    { "follow", NULL, "-f, go on printing what happens, until interrupted" },
-    { "last", "N", "the newest N of them (default: all that are kept)" },
+    { "follow", NULL, "keep printing new events until interrupted; short form -f" },
+    { "last", "N", "show only the last N events (default: all retained events)" },
     { NULL, NULL, NULL },
 };
 
@@ -95,9 +95,9 @@ static int events(struct cli *c)
 }
 
 const struct cli_command cli_event_commands[] = {
-    { "events", "CLUSTER", "show what has happened to a cluster, oldest first",
-      "The newest 1,000 events are kept. An ARN also finds a cluster that was deleted in the last days.\n"
-      "With -o json one object a line, with -o yaml one item a line.",
+    { "events", "CLUSTER", "show a cluster's events, oldest first",
+      "The last 1,000 events are retained. To see the events of a recently deleted cluster, specify its ARN. "
+      "With -o json or -o yaml, each event is printed on one line.",
       1, 1, events_options, false, events },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

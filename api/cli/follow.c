@@ -95,7 +95,7 @@ void follow_say_cluster(struct cli *c, const json_t *cluster, struct bar *bar)
 
 static const struct table_column end_fields[] = {
     { "operation", "operationType" }, { "state", "operationState" },
-    { "began", "creationTime" },      { "ended", "endTime" },
+    { "started", "creationTime" },    { "ended", "endTime" },
     { "error", "errorInfo.errorString" }, { "arn", "operationArn" }, { NULL, NULL },
 };
 
@@ -112,7 +112,7 @@ static int end(struct cli *c, json_t *o)
         print_fields(end_fields, o);
     if (!failed(o))
         return CLI_OK;
-    return cli_fail(CLI_REFUSED, "the operation has failed: %s (%s)",
+    return cli_fail(CLI_REFUSED, "the operation failed: %s (%s)",
                     cli_text(o, "errorInfo.errorString"), cli_text(o, "errorInfo.errorCode"));
 }
 
@@ -156,7 +156,8 @@ int follow_check(const struct cli *c)
 
 static int gave_up(int64_t seconds, const char *command, const char *arn)
 {
-    return cli_fail(CLI_TIMEOUT, "the operation goes on after %lld s; `klamm %s %s` follows it",
+    return cli_fail(CLI_TIMEOUT,
+                    "the operation is still running after %lld s; run `klamm %s %s` to keep waiting",
                     (long long)seconds, command, arn);
 }
 
@@ -171,7 +172,7 @@ static int follow_until(struct cli *c, const char *operation_arn, int64_t deadli
         int code = look(c, target, bar, &answer);
 
         if (code == CLI_NOT_FOUND)
-            return cli_fail(code, "there is no operation '%s'", operation_arn);
+            return cli_fail(code, "operation '%s' does not exist", operation_arn);
         o = json_incref(json_object_get(answer, "clusterOperationInfo"));
         json_decref(answer);
         if (*cli_text(o, "endTime")) {
@@ -233,7 +234,8 @@ static int newest(struct cli *c, const char *cluster_arn, char **ret)
     *ret = mem_strdup(cli_text(json_array_get(json_object_get(answer, "clusterOperationInfoList"), 0),
                                "operationArn"));
     json_decref(answer);
-    return **ret ? CLI_OK : cli_fail(CLI_REFUSED, "the answer names no operation");
+    return **ret ? CLI_OK : cli_fail(CLI_REFUSED,
+                                     "unexpected response from klammd: the cluster has no operations");
 }
 
 int follow_cluster(struct cli *c, const char *cluster_arn)
@@ -255,7 +257,7 @@ int follow_cluster(struct cli *c, const char *cluster_arn)
 int follow_call(struct cli *c, const char *method, const char *target, json_t *body)
 {
     json_t *answer = NULL;
-    int code = body ? follow_check(c) : cli_fail(CLI_USAGE, "the command line is not UTF-8");
+    int code = body ? follow_check(c) : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
 
     if (!code)
         code = cli_call(c, method, target, body, &answer);

@@ -6,12 +6,12 @@
 #include "common/bar.h"
 
 /* --no-wait and --timeout: of every command that begins an operation. */
-#define FOLLOW_OPTIONS                                                                  \
-    { "no-wait", NULL, "return at once; `klamm operation wait` follows the operation" }, \
-    { "timeout", "SECONDS", "how long to follow it (default 3600)" }
+#define FOLLOW_OPTIONS                                                                        \
+    { "no-wait", NULL, "return immediately instead of waiting for the operation to finish" }, \
+    { "timeout", "SECONDS", "maximum time to wait (default: 3600)" }
 
 /* --wait: what happens anyway, taken from scripts that ask for it. */
-#define FOLLOW_WAIT_OPTION { "wait", NULL, "what happens without --no-wait" }
+#define FOLLOW_WAIT_OPTION { "wait", NULL, "wait for completion (the default)" }
 
 /* CLI_USAGE: what --timeout says is no number, and that has been said. */
 int follow_check(const struct cli *c);

@@ -7,19 +7,19 @@
 #include "common/word.h"
 
 static const struct cli_option list_options[] = {
-    { "prefix", "TEXT", "groups whose names begin so" },
-    { "state", "NAME", "Stable, Empty, ..." },
-    { "type", "NAME", "classic, consumer, share or streams" },
-    { "order", "ORDER", "name; lag: the 100 that are furthest behind, and how far" },
-    { "topic", "NAME", "with --order lag: groups that read this topic, and how far behind in it" },
+    { "prefix", "TEXT", "only groups whose name starts with TEXT" },
+    { "state", "NAME", "only groups in this state, such as Stable or Empty" },
+    { "type", "NAME", "only groups of this type: classic, consumer, share or streams" },
+    { "order", "ORDER", "sort by name (default) or lag; lag shows the 100 groups with the highest lag" },
+    { "topic", "NAME", "with --order lag: only groups that consume this topic, and only their lag on it" },
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option reset_options[] = {
-    { "to", "PLACE", "earliest, latest, or a time such as 2026-12-24T18:00:00Z" },
-    { "offset", "N", "to this offset; kept within what there is" },
-    { "topic", "NAME", "of this topic alone; without it of all that the group has offsets of" },
-    { "partition", "N", "of this partition alone; may stand several times" },
+    { "to", "POSITION", "reset to earliest, latest, or a time such as 2026-12-24T18:00:00Z" },
+    { "offset", "N", "reset to this offset, or to the nearest one that exists" },
+    { "topic", "NAME", "reset only this topic (default: all topics with committed offsets)" },
+    { "partition", "N", "reset only this partition of --topic; can be repeated" },
     { NULL, NULL, NULL },
 };
 
@@ -71,7 +71,7 @@ static int list_by_lag(struct cli *c, const char *target)
 {
     static const struct table_column columns[] = {
         { "GROUP", "groupId" }, { "STATE", "state" },   { "TYPE", "type" }, { "MEMBERS", "memberCount" },
-        { "LAG", "lag" },       { "BEHIND", "behind" }, { NULL, NULL },
+        { "LAG", "lag" },       { "TIME LAG", "behind" }, { NULL, NULL },
     };
     json_t *answer = NULL;
     int code = cli_call(c, "GET", target, NULL, &answer);
@@ -124,7 +124,7 @@ static void print_group(json_t *group, json_t *partitions)
         { "OFFSET", "committedOffset" },
         { "END", "endOffset" },
         { "LAG", "lag" },
-        { "BEHIND", "behind" },
+        { "TIME LAG", "behind" },
         { "MEMBER", "memberId" },
         { NULL, NULL },
     };
@@ -214,7 +214,7 @@ static int take_place(struct cli *c, json_t *body)
     if (args_number(c->args, "offset", 0, INT64_MAX, &offset, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
     if (!to == (offset < 0))
-        return cli_fail(CLI_USAGE, "give either --to earliest, latest or a time, or --offset N");
+        return cli_fail(CLI_USAGE, "specify exactly one of --to (earliest, latest or a time) and --offset");
     if (!to)
         json_object_set_new(body, "offset", json_integer(offset));
     else
@@ -259,19 +259,22 @@ static int delete_group(struct cli *c)
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        printf("group %s is deleted\n", c->args->positional[1]);
+        printf("group %s was deleted\n", c->args->positional[1]);
     json_decref(answer);
     return code;
 }
 
 const struct cli_command cli_group_commands[] = {
-    { "group list", "CLUSTER", "list a cluster's groups", NULL, 1, 1, list_options, false, list },
-    { "group describe", "CLUSTER GROUP", "show a group's members, and how far behind it is",
-      "BEHIND: how old the first record is that the group has not read.", 2, 2, NULL, false,
+    { "group list", "CLUSTER", "list a cluster's consumer, share and streams groups",
+      NULL, 1, 1, list_options, false, list },
+    { "group describe", "CLUSTER GROUP", "show a group's members, offsets and lag",
+      "LAG is the number of records that the group has not consumed. TIME LAG is the age of the oldest of "
+      "those records.", 2, 2, NULL, false,
       describe },
-    { "group reset", "CLUSTER GROUP", "set a group's offsets anew, while nobody reads in it",
-      "With --dry-run: what they would become.", 2, 2, reset_options, false, reset },
-    { "group delete", "CLUSTER GROUP", "delete a group without members, and its offsets", NULL, 2,
+    { "group reset", "CLUSTER GROUP", "reset the offsets of an inactive group",
+      "Stop the group's consumers first. Use --dry-run to preview the new offsets.",
+      2, 2, reset_options, false, reset },
+    { "group delete", "CLUSTER GROUP", "delete an empty group and its offsets", NULL, 2,
       2, NULL, false, delete_group },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -66,7 +66,7 @@ static int figures(struct cli *c)
     static const struct table_column columns[] = {
         { "BROKER", "brokerId" },    { "IN MIB/S", "in" },   { "OUT MIB/S", "out" },
         { "MESSAGES/S", "messages" }, { "CPU CORES", "cpu" }, { "MEMORY MIB", "memory" },
-        { "PARTITIONS BEHIND", "behind" }, { NULL, NULL },
+        { "UNDER-REPLICATED", "behind" }, { NULL, NULL },
     };
     OWNED_MEM char *arn = NULL;
     OWNED_MEM char *target = NULL;
@@ -90,8 +90,9 @@ static int figures(struct cli *c)
 }
 
 const struct cli_command cli_health_commands[] = {
-    { "health", "[CLUSTER]", "say how clusters are", NULL, 0, 1, NULL, false, health },
-    { "figures", "CLUSTER", "show what brokers do now: traffic, CPU, memory", "-o json has the last hour.",
+    { "health", "[CLUSTER]", "summarize the health of one or all clusters", NULL, 0, 1, NULL, false, health },
+    { "figures", "CLUSTER", "show broker metrics: throughput, CPU and memory",
+      "The table shows the latest sample. Use -o json to get the samples of the last hour.",
       1, 1, NULL, false, figures },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -6,8 +6,8 @@
 
 static const struct cli_option bootstrap_options[] = {
     { "kind", "KIND",
-      "only one string, bare: plaintext, tls, scram, iam, or one of the last three with "
-      "vpc- or public- before it" },
+      "print only the bootstrap string of one listener: plaintext, tls, scram, iam, vpc-tls, vpc-scram, "
+      "vpc-iam, public-tls, public-scram or public-iam" },
     { NULL, NULL, NULL },
 };
 
@@ -39,8 +39,8 @@ static int print_kind(const json_t *answer, const char *kind)
     }
     return cli_fail(
         CLI_USAGE,
-        "--kind: '%s' must be plaintext, tls, scram, iam, or one of the last three with vpc- or "
-        "public- before it",
+        "--kind: '%s' must be plaintext, tls, scram, iam, vpc-tls, vpc-scram, vpc-iam, public-tls, "
+        "public-scram or public-iam",
         kind);
 }
 
@@ -161,7 +161,7 @@ static void print_pair(const json_t *pair)
     json_array_foreach ((json_t *)(uintptr_t)targets, i, to)
         printf("%s -> %s\n", cli_text(pair, "sourceVersion"), json_string_value(to));
     if (!json_array_size(targets))
-        printf("%s is the newest\n", cli_text(pair, "sourceVersion"));
+        printf("%s is the latest version\n", cli_text(pair, "sourceVersion"));
 }
 
 /* GetCompatibleKafkaVersions: from what the cluster has to what it can get. */
@@ -187,7 +187,7 @@ static int versions_for(struct cli *c, const char *cluster)
 }
 
 static const struct cli_option versions_options[] = {
-    { "for", "CLUSTER", "those that this cluster can be updated to" },
+    { "for", "CLUSTER", "only versions that this cluster can be upgraded to" },
     { NULL, NULL, NULL },
 };
 
@@ -214,14 +214,15 @@ static int types(struct cli *c)
 }
 
 const struct cli_command cli_info_commands[] = {
-    { "bootstrap", "CLUSTER", "show what clients connect to", NULL, 1, 1, bootstrap_options, false,
+    { "bootstrap", "CLUSTER", "show a cluster's bootstrap broker addresses",
+      NULL, 1, 1, bootstrap_options, false,
       bootstrap },
     { "nodes", "CLUSTER", "list a cluster's brokers and controllers", NULL, 1, 1, NULL, false,
       nodes },
-    { "operations", "CLUSTER", "list what has been done to a cluster", NULL, 1, 1, NULL, false,
+    { "operations", "CLUSTER", "list a cluster's current and past operations", NULL, 1, 1, NULL, false,
       operations },
-    { "versions", "", "list the Kafka versions on offer", NULL, 0, 0, versions_options, false,
+    { "versions", "", "list the supported Kafka versions", NULL, 0, 0, versions_options, false,
       versions },
-    { "types", "", "list the instance types that brokers can have", NULL, 0, 0, NULL, false, types },
+    { "types", "", "list the broker instance types", NULL, 0, 0, NULL, false, types },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -3,61 +3,31 @@
 #include <string.h>
 
 #include "api/cli/commands.h"
+#include "api/cli/help.h"
 #include "common/version.h"
 
-static void print_options(const struct cli_option *o)
+/* Prints and frees the text. */
+static int print_text(struct buf *text)
 {
-    for (; o && o->name; o++) {
-        OWNED_MEM char *head = cli_option_head(o);
-
-        printf("  %-26s %s\n", head, o->help);
-    }
+    fputs(buf_text(text), stdout);
+    buf_done(text);
+    return CLI_OK;
 }
 
 static int print_help(void)
 {
-    const struct cli_command *k;
+    struct buf text = { 0 };
 
-    printf("usage: klamm COMMAND ... [--help]\n\n");
-    for (unsigned i = 0; (k = cli_command_at(i)); i++)
-        printf("  %-17s %-23s %s\n", k->words, k->arguments, k->summary);
-    printf("  %-17s %-23s %s\n", "plan", "COMMAND ...", "the same as COMMAND ... --dry-run");
-    printf("\nCLUSTER is a name or an ARN. Options of every command:\n");
-    print_options(cli_common_options);
-    printf("\n%s", cli_exit_codes);
-    return CLI_OK;
+    help_format_overview(&text);
+    return print_text(&text);
 }
 
-/* Commands of two words are in the group of their first one: "cluster", "config". */
-static bool is_in_group(const struct cli_command *k, const char *group)
+static int print_noun_help(const char *noun)
 {
-    size_t n = strlen(group);
+    struct buf text = { 0 };
 
-    return strncmp(k->words, group, n) == 0 && k->words[n] == ' ';
-}
-
-static bool is_group(const char *word)
-{
-    const struct cli_command *k;
-
-    for (unsigned i = 0; (k = cli_command_at(i)); i++)
-        if (is_in_group(k, word))
-            return true;
-    return false;
-}
-
-/* False: there is no such group. */
-static bool print_group_help(const char *group)
-{
-    const struct cli_command *k;
-
-    if (!is_group(group))
-        return false;
-    printf("usage: klamm %s COMMAND ... [--help]\n\n", group);
-    for (unsigned i = 0; (k = cli_command_at(i)); i++)
-        if (is_in_group(k, group))
-            printf("  %-17s %-23s %s\n", k->words, k->arguments, k->summary);
-    return true;
+    help_format_noun(noun, &text);
+    return print_text(&text);
 }
 
 static bool is_help(const char *word)
@@ -67,14 +37,10 @@ static bool is_help(const char *word)
 
 static int print_command_help(const struct cli_command *k)
 {
-    printf("usage: klamm %s %s [OPTION...]\n\n%s\n", k->words, k->arguments, k->summary);
-    if (k->help)
-        printf("\n%s\n", k->help);
-    printf("\nOptions:\n");
-    print_options(k->options);
-    print_options(k->local == CLI_LOCAL ? NULL : cli_common_options);
-    printf("\n%s", cli_exit_codes);
-    return CLI_OK;
+    struct buf text = { 0 };
+
+    help_format_command(k, &text);
+    return print_text(&text);
 }
 
 /* How many of argv's words the command's own words take; 0: it is another command. */
@@ -96,7 +62,9 @@ static int exit_of(const struct cli *c, const struct cli_command *k, int code)
     if (code == CLI_PLANNED)
         return CLI_OK;
     if (code == CLI_OK && c->dry)
-        return cli_fail(CLI_USAGE, "`klamm %s` changes nothing: it has no plan", k->words);
+        return cli_fail(CLI_USAGE,
+                        "`klamm %s` changes nothing, so it does not support --dry-run or `klamm plan`",
+                        k->words);
     return code;
 }
 
@@ -110,18 +78,18 @@ static int run(const struct cli_command *k, int argc, char **argv, bool dry)
     int code;
 
     if (args_parse(argc, argv, tables, &args, &reason))
-        return cli_fail(CLI_USAGE, "%s; `klamm %s --help` shows the options", reason.text,
+        return cli_fail(CLI_USAGE, "%s; run `klamm %s --help` to see the options", reason.text,
                         k->words);
     if (args_get(&args, "help"))
         return print_command_help(k);
     if (args.positional_n < k->least || args.positional_n > k->most)
-        return cli_fail(CLI_USAGE, "usage: klamm %s %s; `--help` shows more", k->words,
+        return cli_fail(CLI_USAGE, "usage: klamm %s %s; add --help for details", k->words,
                         k->arguments);
     if (!cli_set_output(&c, args_get(&args, "output")))
         return cli_fail(CLI_USAGE, "--output: '%s' must be table, json or yaml", args_get(&args, "output"));
     c.dry = dry || args_get(&args, "dry-run");
     if (c.dry && k->local == CLI_LOCAL)
-        return cli_fail(CLI_USAGE, "`klamm %s` has no plan", k->words);
+        return cli_fail(CLI_USAGE, "`klamm %s` does not support --dry-run or `klamm plan`", k->words);
     code = k->local == CLI_CALLS ? cli_connect(&c) : CLI_OK;
     if (!code)
         code = k->run(&c);
@@ -137,21 +105,22 @@ int main(int argc, char **argv)
     argc -= dry;
     argv += dry;
     if (argc < 2)
-        return cli_fail(CLI_USAGE, "no command; `klamm --help` lists them");
+        return cli_fail(CLI_USAGE, "no command specified; run `klamm --help` to list the commands");
     if (strcmp(argv[1], "--version") == 0)
         return version_print("klamm");
     if (is_help(argv[1]))
-        return argc > 2 && print_group_help(argv[2]) ? CLI_OK : print_help();
+        return argc > 2 && help_is_noun(argv[2]) ? print_noun_help(argv[2]) : print_help();
     for (unsigned i = 0; (k = cli_command_at(i)); i++) {
         int taken = words_taken(k, argc - 1, argv + 1);
 
         if (taken)
             return run(k, argc - 1 - taken, argv + 1 + taken, dry);
     }
-    if (argc > 2 && is_help(argv[2]) && print_group_help(argv[1]))
-        return CLI_OK;
-    if (argc == 2 && is_group(argv[1]))
-        return cli_fail(CLI_USAGE, "which command of '%s'? `klamm %s --help` lists them", argv[1], argv[1]);
-    return cli_fail(CLI_USAGE, "unknown command '%s%s%s'; `klamm --help` lists them", argv[1],
+    if (argc > 2 && is_help(argv[2]) && help_is_noun(argv[1]))
+        return print_noun_help(argv[1]);
+    if (argc == 2 && help_is_noun(argv[1]))
+        return cli_fail(CLI_USAGE, "'%s' requires a subcommand; run `klamm %s --help` to list them",
+                        argv[1], argv[1]);
+    return cli_fail(CLI_USAGE, "unknown command '%s%s%s'; run `klamm --help` to list the commands", argv[1],
                     argc > 2 ? " " : "", argc > 2 ? argv[2] : "");
 }

@@ -6,7 +6,8 @@
 #include "api/cli/print.h"
 
 static const struct cli_option remove_options[] = {
-    { "data-is-lost", NULL, "what lies on its disks is given up: brokers begin anew elsewhere and catch up" },
+    { "data-is-lost", NULL, "confirm that the node's data is lost; its brokers restart with empty volumes on "
+                            "other nodes and copy data from other replicas" },
     { NULL, NULL, NULL },
 };
 
@@ -47,7 +48,7 @@ static int list(struct cli *c)
         { "NODE", "name" },           { "ZONE", "zone" },
         { "STATE", "state" },         { "VCPUS", "vcpus" },
         { "MEMORY GIB", "memoryGiB" }, { "STORAGE GIB", "storageGiB" },
-        { "PLACED ON IT", "text" },   { NULL, NULL },
+        { "PROCESSES", "text" },   { NULL, NULL },
     };
     json_t *nodes, *node;
     size_t i;
@@ -95,25 +96,29 @@ static int remove_node(struct cli *c)
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        printf("node %s is removed; what was placed on it is placed anew (`klamm cluster list`)\n",
+        printf("node %s was removed; its brokers and controllers will be recreated on other nodes (check "
+               "with `klamm cluster list`)\n",
                c->args->positional[0]);
     json_decref(answer);
     return code;
 }
 
 const struct cli_command cli_node_commands[] = {
-    { "node list", "", "nodes with an agent: what they have, what is placed on them", NULL, 0, 0, NULL, false,
+    { "node list", "", "list nodes with their capacity and processes", NULL, 0, 0, NULL, false,
       list },
-    { "node token", "", "a token by which one machine becomes a node, within an hour",
-      "On that machine, with the package klamm-agent installed:\n"
+    { "node token", "", "create a token that lets one machine join as a node",
+      "The token works once and expires after one hour. Install the klamm-agent package on the new machine, "
+      "then run:\n"
       "  klamm-agent join TOKEN --zone ZONE\n"
-      "The token says where klammd is and which authority to trust. Keep it as you keep a password.",
+      "The token contains klammd's address and the fingerprint of its certificate authority. Keep it secret, "
+      "like a password.",
       0, 0, NULL, false, token },
-    { "node remove", "NODE", "give up a node that is lost for good",
-      "Its brokers are placed on other nodes of their zone, with their ids and addresses, and\n"
-      "catch up. Its agent is refused from then on, and stops what it runs, should it return; the\n"
-      "data on its disks is left alone. Refused while the agent is connected and something is\n"
-      "placed on the node, and when the node holds the only controller of a cluster.",
+    { "node remove", "NODE", "remove a node that is permanently lost",
+      "The node's brokers are recreated on other nodes in the same zone, keep their IDs, and copy their data "
+      "from other replicas. If the node returns, klammd rejects its agent, and the agent stops its "
+      "processes. The data on its disks is not deleted.\n"
+      "The command fails if the agent is connected and the node still hosts processes, or if the node hosts "
+      "a cluster's only controller.",
       1, 1, remove_options, false, remove_node },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

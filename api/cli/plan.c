@@ -28,7 +28,7 @@ static void print_steps(json_t *steps)
     };
 
     if (!json_array_size(steps)) {
-        printf("no process is touched\n");
+        printf("no brokers or controllers are affected\n");
         return;
     }
     name_processes(steps);
@@ -38,7 +38,7 @@ static void print_steps(json_t *steps)
 int cli_planned(struct cli *c, json_t *plan)
 {
     static const struct table_column fields[] = {
-        { "call", "operation" },     { "operation", "operationType" }, { "risk", "risk" },
+        { "API call", "operation" }, { "operation", "operationType" }, { "risk", "risk" },
         { "bytes moved", "bytesMoved" }, { "minutes", "minutes" },     { NULL, NULL },
     };
     json_t *risk;
@@ -53,7 +53,7 @@ int cli_planned(struct cli *c, json_t *plan)
         print_steps(json_object_get(plan, "steps"));
         if (c->tell && json_object_get(plan, "result"))
             c->tell(c, json_object_get(plan, "result"));
-        printf("nothing was done: this is a plan\n");
+        printf("dry run: nothing was changed\n");
     }
     json_decref(plan);
     return CLI_PLANNED;

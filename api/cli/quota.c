@@ -5,15 +5,13 @@
 #include "api/cli/cli.h"
 #include "api/cli/print.h"
 
-#define ENTITY                                                                                     \
-    { "user", "NAME", "of a user" },                                                               \
-        { "client-id", "NAME", "of a client id; with --user: of both together" },                  \
-        { "ip", "ADDRESS", "of an address" },                                                      \
-        { "user-defaults", NULL, "of every user without quotas of his own" },                      \
-        { "client-defaults", NULL, "of every client id without quotas of its own" },               \
-    {                                                                                              \
-        "ip-defaults", NULL, "of every address without quotas of its own"                          \
-    }
+#define ENTITY                                                                                \
+    { "user", "NAME", "quotas for this user" },                                               \
+    { "client-id", "NAME", "quotas for this client ID; with --user, for that combination" },  \
+    { "ip", "ADDRESS", "quotas for this IP address" },                                        \
+    { "user-defaults", NULL, "default quotas for users that have none of their own" },        \
+    { "client-defaults", NULL, "default quotas for client IDs that have none of their own" }, \
+    { "ip-defaults", NULL, "default quotas for IP addresses that have none of their own" }
 
 static const struct cli_option options[] = { ENTITY, { NULL, NULL, NULL } };
 
@@ -164,15 +162,17 @@ static int remove_quotas(struct cli *c)
 }
 
 const struct cli_command cli_quota_commands[] = {
-    { "quota list", "CLUSTER", "list what users, clients and addresses may take",
-      "With --user, --client-id or --ip: all quotas that name them.", 1, 1, options, false, list },
+    { "quota list", "CLUSTER", "list client quotas",
+      "With --user, --client-id or --ip, lists every quota that includes that user, client ID or address.",
+      1, 1, options, false, list },
     { "quota set", "CLUSTER NAME=VALUE...",
-      "set quotas of a user, a client id, both, or an address",
-      "producer_byte_rate, consumer_byte_rate (bytes a second and broker), request_percentage,\n"
-      "controller_mutation_rate; of addresses connection_creation_rate. The value none takes one "
-      "away.",
+      "set quotas for a user, client ID or IP address",
+      "For users and client IDs, NAME is producer_byte_rate or consumer_byte_rate (bytes per second per "
+      "broker), request_percentage, or controller_mutation_rate. For IP addresses, NAME is "
+      "connection_creation_rate. Use NAME=none to remove one quota.",
       2, ARGS_MAX, options, false, set },
-    { "quota remove", "CLUSTER", "remove all quotas of one of them", NULL, 1, 1, options, false,
+    { "quota remove", "CLUSTER", "remove all quotas of a user, client ID or IP address",
+      NULL, 1, 1, options, false,
       remove_quotas },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

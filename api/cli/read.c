@@ -5,12 +5,13 @@
 #include "api/cli/cli.h"
 
 static const struct cli_option options[] = {
-    { "partition", "N", "of this partition alone" },
-    { "from", "PLACE", "earliest, or a time such as 2026-12-24T18:00:00Z; without it the newest" },
-    { "offset", "N", "from this offset on, of a --partition" },
-    { "max", "N", "1 to 50 records; default 10" },
-    { "format", "NAME", "text, json or hex" },
-    { "max-bytes", "N", "of each key, value and header, 1 to 16384; default 1024" },
+    { "partition", "N", "read only this partition" },
+    { "from", "POSITION",
+      "start at earliest, or at a time such as 2026-12-24T18:00:00Z (default: show the latest records)" },
+    { "offset", "N", "start at this offset; requires --partition" },
+    { "max", "N", "maximum number of records, 1 to 50 (default: 10)" },
+    { "format", "NAME", "display records as text, json or hex" },
+    { "max-bytes", "N", "truncate each key, value and header to N bytes, 1 to 16384 (default: 1024)" },
     { NULL, NULL, NULL },
 };
 
@@ -101,10 +102,9 @@ static int read_records(struct cli *c)
 }
 
 const struct cli_command cli_read_commands[] = {
-    { "topic read", "CLUSTER TOPIC", "look at some records of a topic",
-      "One a line: PARTITION-OFFSET, time, key, value, headers. klammd.yaml must have "
-      "read_records: true,\n"
-      "or a policy must allow klamm:ReadRecords.",
+    { "topic read", "CLUSTER TOPIC", "print records from a topic",
+      "Prints one record per line: PARTITION-OFFSET, timestamp, key, value and headers. Requires "
+      "`read_records: true` in klammd.yaml, or an IAM policy that allows klamm:ReadRecords.",
       2, 2, options, false, read_records },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -10,13 +10,14 @@
 enum { FOLLOW_MS = 100, AWAY_MS_MAX = 60000 };
 
 static const struct cli_option rebalance_options[] = {
-    { "drain", "ID", "this broker shall hold nothing; may stand several times" },
-    { "rate-mib", "N", "copy at most so many MiB a second from and to each broker (default: by headroom)" },
-    { "cancel", NULL, "take back what moves now" },
-    { "status", NULL, "print the newest rebalance, begin none" },
-    { "no-wait", NULL, "return at once; --status tells how it goes" },
-    { "no-follow", NULL, "the same as --no-wait" },
-    { "timeout", "SECONDS", "how long to follow it (default: to its end)" },
+    { "drain", "ID", "move all replicas off this broker; can be repeated" },
+    { "rate-mib", "N", "limit copying to N MiB/s into and out of each broker (default: 512 minus the "
+                       "broker's current traffic, at least 8)" },
+    { "cancel", NULL, "cancel the rebalance and roll back the moves in progress" },
+    { "status", NULL, "show the latest rebalance instead of starting one" },
+    { "no-wait", NULL, "return immediately; use --status to check progress" },
+    { "no-follow", NULL, "same as --no-wait" },
+    { "timeout", "SECONDS", "maximum time to wait (default: no limit)" },
     { NULL, NULL, NULL },
 };
 
@@ -80,7 +81,7 @@ static int finish(const struct cli *c, const json_t *o)
     else
         printf("%s: %s\n", cli_text(o, "state"), cli_text(o, "reason"));
     return strcmp(cli_text(o, "state"), "failed") == 0
-               ? cli_fail(CLI_REFUSED, "the rebalance has failed: %s", cli_text(o, "reason"))
+               ? cli_fail(CLI_REFUSED, "the rebalance failed: %s", cli_text(o, "reason"))
                : CLI_OK;
 }
 
@@ -125,7 +126,8 @@ static int follow(struct cli *c, const char *target, int64_t seconds)
     code = follow_until(c, target, deadline, &bar, &o);
     bar_done(&bar);
     if (code == CLI_TIMEOUT)
-        return cli_fail(code, "the rebalance goes on after %lld s; `klamm rebalance %s --status` follows it",
+        return cli_fail(code, "the rebalance is still running after %lld s; run `klamm rebalance %s "
+                              "--status` to keep waiting",
                         (long long)seconds, c->args->positional[0]);
     if (code)
         return code;
@@ -147,7 +149,7 @@ static int body_of(struct cli *c, bool dry, json_t **ret)
 
         if (!*id || *end || n < 0) {
             json_decref(drain);
-            return cli_fail(CLI_USAGE, "--drain: '%s' must be the id of a broker", id);
+            return cli_fail(CLI_USAGE, "--drain: '%s' must be a broker ID", id);
         }
         json_array_append_new(drain, json_integer(n));
     }
@@ -206,11 +208,11 @@ static int rebalance(struct cli *c)
 }
 
 const struct cli_command cli_rebalance_commands[] = {
-    { "rebalance", "CLUSTER", "spread partitions evenly over brokers, or drain brokers",
-      "An agent of the cluster plans and moves: zones first, then disk, traffic and leaders, with as\n"
-      "few copies as can be, under throttles. The plan is printed move by move with its reasons, then\n"
-      "its progress; with --dry-run the plan alone.\n"
-      "Interrupting the command ends the following, not the rebalance: --cancel does.",
+    { "rebalance", "CLUSTER", "spread partitions across brokers, or drain brokers",
+      "Spreads each partition's replicas across zones, then balances disk usage, traffic and leadership. "
+      "Copying is throttled. The command prints each planned move with its reason, then shows progress. With "
+      "--dry-run, it prints only the plan.\n"
+      "Interrupting the command does not stop the rebalance; use --cancel to stop it.",
       1, 1, rebalance_options, false, rebalance },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -9,16 +9,17 @@
 static const struct cli_option upgrade_options[] = { FOLLOW_OPTIONS, { NULL, NULL, NULL } };
 
 static const struct cli_option monitor_options[] = {
-    { "level", "LEVEL", "DEFAULT, PER_BROKER, PER_TOPIC_PER_BROKER or PER_TOPIC_PER_PARTITION" },
-    { "jmx-exporter", "SWITCH", "on or off" },
-    { "node-exporter", "SWITCH", "on or off" },
+    { "level", "LEVEL",
+      "monitoring level: DEFAULT, PER_BROKER, PER_TOPIC_PER_BROKER or PER_TOPIC_PER_PARTITION" },
+    { "jmx-exporter", "SWITCH", "on or off: Prometheus exporter for Kafka metrics" },
+    { "node-exporter", "SWITCH", "on or off: Prometheus exporter for host metrics" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option put_options[] = {
-    { "file", "PATH", "the policy, JSON" },
-    { "current-version", "V", "put it only over this version of the policy" },
+    { "file", "PATH", "JSON file that contains the policy (required)" },
+    { "current-version", "V", "replace the policy only if its current version is V" },
     { NULL, NULL, NULL },
 };
 
@@ -58,7 +59,7 @@ static int monitor(struct cli *c)
     if (args_get(c->args, "level"))
         json_object_set_new(body, "enhancedMonitoring", json_string(args_get(c->args, "level")));
     if (!code && !json_object_size(body))
-        code = cli_fail(CLI_USAGE, "give one of --level, --jmx-exporter and --node-exporter");
+        code = cli_fail(CLI_USAGE, "specify at least one of --level, --jmx-exporter and --node-exporter");
     if (!code)
         return follow_update(c, "PUT", "/v1/clusters/%s/monitoring", body);
     json_decref(body);
@@ -101,13 +102,13 @@ static int policy_put(struct cli *c)
     int code;
 
     if (!path)
-        return cli_fail(CLI_USAGE, "--file is missing: the policy, JSON");
+        return cli_fail(CLI_USAGE, "--file is required: specify a JSON file that contains the policy");
     e = fs_read_all(fs_posix(), path, POLICY_BYTES_MAX, &text);
     if (e)
         return cli_fail(CLI_USAGE, "--file: %s: %s", path, err_text(e));
     body = json_pack("{s:s, s:s*}", "policy", buf_text(&text), "currentVersion", version);
     if (!body)
-        return cli_fail(CLI_USAGE, "--file: %s: is not UTF-8", path);
+        return cli_fail(CLI_USAGE, "--file: %s is not valid UTF-8", path);
     code = call_policy(c, "PUT", body, &answer);
     if (!code && c->json)
         cli_print_json(answer);
@@ -127,16 +128,18 @@ static int policy_delete(struct cli *c)
 }
 
 const struct cli_command cli_settings_commands[] = {
-    { "cluster upgrade", "CLUSTER VERSION", "change the Kafka version (UpdateClusterKafkaVersion)",
-      "The versions are those of `klamm versions`, newer ones alone.", 2, 2, upgrade_options, false,
+    { "cluster upgrade", "CLUSTER VERSION", "upgrade a cluster to a newer Kafka version",
+      "Calls UpdateClusterKafkaVersion. Run `klamm versions --for CLUSTER` to list the versions that you can "
+      "upgrade to.", 2, 2, upgrade_options, false,
       upgrade },
-    { "cluster monitor", "CLUSTER", "set the monitoring level and open monitoring",
-      "GET /metrics at the ports 11001 (Kafka) and 11002 (the node) of every broker and controller.", 1, 1,
+    { "cluster monitor", "CLUSTER", "set the monitoring level and Prometheus exporters",
+      "When the exporters are on, every broker and controller serves /metrics on port 11001 (Kafka metrics) "
+      "and port 11002 (host metrics).", 1, 1,
       monitor_options, false, monitor },
     { "policy show", "CLUSTER", "print a cluster's resource policy", NULL, 1, 1, NULL, false, policy_show },
-    { "policy put", "CLUSTER", "give a cluster a resource policy", NULL, 1, 1, put_options, false,
+    { "policy put", "CLUSTER", "set a cluster's resource policy", NULL, 1, 1, put_options, false,
       policy_put },
-    { "policy delete", "CLUSTER", "remove a cluster's resource policy", NULL, 1, 1, NULL, false,
+    { "policy delete", "CLUSTER", "delete a cluster's resource policy", NULL, 1, 1, NULL, false,
       policy_delete },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

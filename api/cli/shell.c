@@ -8,7 +8,7 @@ static int print(const struct buf *b)
 {
     return fwrite(b->p, 1, b->n, stdout) == b->n
                ? CLI_OK
-               : cli_fail(CLI_REFUSED, "standard output is closed");
+               : cli_fail(CLI_REFUSED, "cannot write to standard output");
 }
 
 static int completion(struct cli *c)
@@ -21,7 +21,7 @@ static int completion(struct cli *c)
     else if (strcmp(shell, "zsh") == 0)
         cli_completion_zsh(&text);
     else
-        return cli_fail(CLI_USAGE, "'%s' must be bash or zsh", shell);
+        return cli_fail(CLI_USAGE, "unsupported shell '%s': specify bash or zsh", shell);
     return print(&text);
 }
 
@@ -35,16 +35,18 @@ static int man(struct cli *c)
 }
 
 static const struct cli_option shell_options[] = {
-    { "help", NULL, "-h, this text" },
+    { "help", NULL, "show this help; short form -h" },
     { NULL, NULL, NULL },
 };
 
 const struct cli_command cli_shell_commands[] = {
-    { "completion", "SHELL", "print the completion script of bash or zsh",
-      "bash: . <(klamm completion bash)\n"
-      "zsh:  klamm completion zsh >\"${fpath[1]}/_klamm\"",
+    { "completion", "SHELL", "print the completion script for bash or zsh",
+      "To enable completion in bash:\n"
+      "  . <(klamm completion bash)\n"
+      "To enable completion in zsh:\n"
+      "  klamm completion zsh >\"${fpath[1]}/_klamm\"",
       1, 1, shell_options, true, completion },
-    { "man", "", "print the manual page klamm(1): klamm man | man -l -", NULL, 0, 0, shell_options,
+    { "man", "", "print the manual page (view with: klamm man | man -l -)", NULL, 0, 0, shell_options,
       true, man },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

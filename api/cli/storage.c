@@ -12,9 +12,9 @@ enum { VOLUME_GIB_MAX = 16384 };
 
 static const struct cli_option autoscale_options[] = {
     { "target", "PERCENT",
-      "grow when the fullest broker uses more of its volume, 10 to 80 (default 60)" },
-    { "max-gib", "N", "the size that a volume never grows above" },
-    { "off", NULL, "volumes grow by hand alone from here on" },
+      "grow the volumes when any broker's usage exceeds this percentage, 10 to 80 (default: 60)" },
+    { "max-gib", "N", "maximum volume size in GiB (required unless --off is used)" },
+    { "off", NULL, "disable storage autoscaling" },
     { NULL, NULL, NULL },
 };
 
@@ -31,7 +31,7 @@ static int call(struct cli *c, const char *operation, json_t *body, json_t **ret
     if (!e)
         return CLI_OK;
     return cli_fail(cli_exit_of(e), "%s (%s)", refusal.why.text,
-                    *refusal.type ? refusal.type : "no answer");
+                    *refusal.type ? refusal.type : "no response");
 }
 
 static json_t *resource(const char *arn)
@@ -85,7 +85,7 @@ static int turn_off(struct cli *c, const char *arn)
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        printf("the volumes of %s grow by hand alone\n", c->args->positional[0]);
+        printf("storage autoscaling is disabled for %s\n", c->args->positional[0]);
     json_decref(answer);
     return code;
 }
@@ -97,7 +97,8 @@ static int turn_on(struct cli *c, const char *arn, int64_t percent, int64_t max)
     int code = policy_name(c, arn, &name);
 
     if (!code && c->dry)
-        cli_fail(CLI_OK, "two calls are made; this is the plan of the first, which the second needs");
+        cli_fail(CLI_OK, "this command makes two API calls; the dry run covers only the first, because the "
+                         "second depends on it");
     if (!code)
         code = call(c, "RegisterScalableTarget", target_of(arn, max), NULL);
     if (!code)
@@ -105,7 +106,8 @@ static int turn_on(struct cli *c, const char *arn, int64_t percent, int64_t max)
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        printf("the volumes of %s grow by themselves above %lld %%, to %lld GiB at most\n",
+        printf("storage autoscaling is enabled for %s: volumes grow when usage exceeds %lld %%, up to %lld "
+               "GiB\n",
                c->args->positional[0], (long long)percent, (long long)max);
     json_decref(answer);
     return code;
@@ -124,7 +126,7 @@ static int autoscale(struct cli *c)
         return cli_fail(CLI_USAGE, "%s", reason.text);
     if (!off && !max)
         return cli_fail(CLI_USAGE,
-                        "--max-gib is missing: the size that a volume never grows above");
+                        "--max-gib is required: specify the maximum volume size in GiB");
     code = cli_cluster_arn(c, c->args->positional[0], &arn);
     if (code)
         return code;
@@ -160,21 +162,22 @@ static void print_scaling(const json_t *scaling)
     const char *refused = cli_text(scaling, "notGrownBecause");
 
     if (!scaling) {
-        printf("volumes grow by hand alone (klamm cluster autoscale)\n");
+        printf("storage autoscaling is disabled (enable it with `klamm cluster autoscale`)\n");
         return;
     }
-    printf("volumes grow by themselves above %.4g %%, to %s GiB at most (policy %s)\n",
+    printf("storage autoscaling is enabled: volumes grow when usage exceeds %.4g %%, up to %s GiB (policy "
+           "%s)\n",
            json_number_value(json_object_get(scaling, "targetUtilization")),
            cli_text(scaling, "maxCapacity"), cli_text(scaling, "policyName"));
     if (*refused)
-        printf("they do not now: %s\n", refused);
+        printf("the volumes cannot grow at the moment: %s\n", refused);
 }
 
 static void print_storage(const json_t *answer)
 {
     static const struct table_column columns[] = {
         { "BROKER", "brokerId" }, { "NODE", "node" },    { "USED GIB", "used" },
-        { "OF GIB", "of" },       { "USED", "percent" }, { "DAYS TO FULL", "full" },
+        { "SIZE GIB", "of" },       { "USED", "percent" }, { "DAYS TO FULL", "full" },
         { NULL, NULL },
     };
     json_t *brokers = json_object_get(answer, "brokers"), *broker;
@@ -205,14 +208,12 @@ static int storage(struct cli *c)
 }
 
 const struct cli_command cli_storage_commands[] = {
-    { "storage", "CLUSTER", "show how full a cluster's volumes are, and when they will be", NULL, 1,
+    { "storage", "CLUSTER", "show volume usage and the estimated days until full", NULL, 1,
       1, NULL, false, storage },
-    { "cluster autoscale", "CLUSTER", "let a cluster's volumes grow by themselves",
-      "As Application Auto Scaling does for MSK, but without its pause of six hours: when the "
-      "fullest broker\n"
-      "uses more than --target of its volume, all volumes grow by the larger of 10 GiB and 10 %, "
-      "or as far as\n"
-      "it takes to be at the target again. They never shrink.",
+    { "cluster autoscale", "CLUSTER", "enable or disable storage autoscaling",
+      "When any broker's volume usage exceeds --target, all volumes grow by 10 GiB or 10%, whichever is "
+      "larger, or by more if that is needed to return to the target. Volumes never shrink. Unlike on MSK, "
+      "there is no six-hour cooldown.",
       1, 1, autoscale_options, false, autoscale },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -72,9 +72,9 @@ static int delete (struct cli *c)
 }
 
 const struct cli_command cli_tag_commands[] = {
-    { "tags list", "CLUSTER", "show a cluster's tags", NULL, 1, 1, NULL, false, list },
-    { "tags set", "CLUSTER KEY=VALUE...", "add or replace tags", NULL, 2, ARGS_MAX, NULL, false,
+    { "tags list", "CLUSTER", "list a cluster's tags", NULL, 1, 1, NULL, false, list },
+    { "tags set", "CLUSTER KEY=VALUE...", "add or replace tags on a cluster", NULL, 2, ARGS_MAX, NULL, false,
       set },
-    { "tags remove", "CLUSTER KEY...", "remove tags", NULL, 2, ARGS_MAX, NULL, false, delete },
+    { "tags remove", "CLUSTER KEY...", "remove tags from a cluster", NULL, 2, ARGS_MAX, NULL, false, delete },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -6,21 +6,21 @@
 #include "api/rest/configuration.h"
 
 static const struct cli_option list_options[] = {
-    { "prefix", "TEXT", "topics whose names begin so" },
+    { "prefix", "TEXT", "only topics whose name starts with TEXT" },
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option create_options[] = {
-    { "partitions", "N", "default 1" },
-    { "replicas", "N", "default 3" },
-    { "config", "NAME=VALUE", "may stand several times" },
+    { "partitions", "N", "number of partitions (default: 1)" },
+    { "replicas", "N", "replication factor (default: 3)" },
+    { "config", "NAME=VALUE", "set a topic configuration property; can be repeated" },
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option update_options[] = {
-    { "partitions", "N", "how many there shall be; they never become fewer" },
-    { "replicas", "N", "how many each partition shall have; by itself: it is a call of its own" },
-    { "config", "NAME=VALUE", "may stand several times" },
+    { "partitions", "N", "new total number of partitions; can only be increased" },
+    { "replicas", "N", "new replication factor; cannot be combined with --partitions or --config" },
+    { "config", "NAME=VALUE", "set a topic configuration property; can be repeated" },
     { NULL, NULL, NULL },
 };
 
@@ -87,7 +87,7 @@ static int change(struct cli *c, const char *method, const char *target, json_t 
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        printf("topic %s is %s\n", c->args->positional[1], done);
+        printf("topic %s was %s\n", c->args->positional[1], done);
     json_decref(answer);
     return code;
 }
@@ -126,7 +126,8 @@ static int set_replicas(struct cli *c, int64_t replicas)
 
     if (args_get(c->args, "partitions") || args_get(c->args, "config"))
         return cli_fail(CLI_USAGE,
-                        "--replicas stands by itself: set partitions and configs by another call");
+                        "--replicas cannot be combined with --partitions or --config; run two separate "
+                        "commands");
     code = cli_cluster_arn(c, c->args->positional[0], &arn);
     if (code)
         return code;
@@ -209,7 +210,7 @@ static void print_topic(const json_t *topic, json_t *partitions)
     json_t *partition;
     size_t i;
 
-    printf("%s partitions, %s replicas\n", cli_text(topic, "partitionCount"),
+    printf("%s partitions, replication factor %s\n", cli_text(topic, "partitionCount"),
            cli_text(topic, "replicationFactor"));
     print_configs(topic);
     json_array_foreach(partitions, i, partition)
@@ -248,9 +249,9 @@ const struct cli_command cli_topic_commands[] = {
     { "topic list", "CLUSTER", "list a cluster's topics", NULL, 1, 1, list_options, false, list },
     { "topic create", "CLUSTER TOPIC", "create a topic", NULL, 2, 2, create_options, false,
       create },
-    { "topic describe", "CLUSTER TOPIC", "show a topic's configs and partitions", NULL, 2, 2, NULL,
+    { "topic describe", "CLUSTER TOPIC", "show a topic's configuration and partitions", NULL, 2, 2, NULL,
       false, describe },
-    { "topic update", "CLUSTER TOPIC", "add partitions to a topic, set its configs or replicas",
+    { "topic update", "CLUSTER TOPIC", "change a topic's partitions, replicas or configuration",
       NULL, 2, 2, update_options, false, update },
     { "topic delete", "CLUSTER TOPIC", "delete a topic and its records", NULL, 2, 2, NULL, false,
       delete_topic },

@@ -7,36 +7,38 @@
 static const struct cli_option follow_options[] = { FOLLOW_OPTIONS, { NULL, NULL, NULL } };
 
 static const struct cli_option configure_options[] = {
-    { "revision", "N", "default: the newest" },
+    { "revision", "N", "revision of the configuration (default: the latest)" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option grow_options[] = {
-    { "volume-gib", "N", "the size of each broker's volume, at least 10 more than now" },
+    { "volume-gib", "N",
+      "new size of each broker's volume in GiB, at least 10 more than the current size (required)" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option scale_options[] = {
-    { "brokers", "N", "how many brokers, a multiple of the cluster's zones" },
-    { "no-rebalance", NULL, "new brokers get no partitions of what there is" },
-    { "rate-mib", "N", "MiB/s that each broker may copy for it (default: by headroom)" },
+    { "brokers", "N", "new number of brokers, a multiple of the number of zones (required)" },
+    { "no-rebalance", NULL, "do not move existing partitions to the new brokers" },
+    { "rate-mib", "N",
+      "limit copying to N MiB/s per broker (default: 512 minus the broker's current traffic, at least 8)" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option update_options[] = {
-    { "version", "VERSION", "of Apache Kafka, a newer one" },
-    { "type", "TYPE", "of the brokers, for example kafka.m7g.xlarge" },
-    { "configuration", "NAME", "of `klamm config list`" },
-    { "revision", "N", "of the configuration (default: the newest)" },
+    { "version", "VERSION", "Kafka version to upgrade to" },
+    { "type", "TYPE", "new broker instance type, such as kafka.m7g.xlarge" },
+    { "configuration", "NAME", "name or ARN of the configuration to apply (see `klamm config list`)" },
+    { "revision", "N", "revision of the configuration (default: the latest)" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option wait_options[] = {
-    { "timeout", "SECONDS", "how long to follow it (default 3600)" },
+    { "timeout", "SECONDS", "maximum time to wait (default: 3600)" },
     { NULL, NULL, NULL },
 };
 
@@ -103,7 +105,7 @@ static int update_number(struct cli *c, const char *option, const char *format, 
     if (args_number(c->args, option, 1, 1000000, &n, &reason))
         code = cli_fail(CLI_USAGE, "%s", reason.text);
     else if (!n)
-        code = cli_fail(CLI_USAGE, "--%s is missing", option);
+        code = cli_fail(CLI_USAGE, "--%s is required", option);
     json_object_set_new(body, member, json_integer(n));
     if (!code)
         return follow_update(c, "PUT", format, body);
@@ -136,7 +138,8 @@ int cli_update_text(struct cli *c, const char *path, const char *member)
 {
     json_t *body = json_pack("{s:s}", member, c->args->positional[1]);
 
-    return body ? follow_update(c, "PUT", path, body) : cli_fail(CLI_USAGE, "the command line is not UTF-8");
+    return body ? follow_update(c, "PUT", path, body) : cli_fail(CLI_USAGE,
+                                                                 "the arguments are not valid UTF-8");
 }
 
 static int retype(struct cli *c)
@@ -155,18 +158,18 @@ static json_t *changes(struct cli *c, int *ret_code)
     int64_t revision = 0;
     struct why reason;
 
-    *ret_code = body ? CLI_OK : cli_fail(CLI_USAGE, "the command line is not UTF-8");
+    *ret_code = body ? CLI_OK : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
     if (body && args_number(c->args, "revision", 1, 1000000, &revision, &reason))
         *ret_code = cli_fail(CLI_USAGE, "%s", reason.text);
     else if (body && revision && !name)
-        *ret_code = cli_fail(CLI_USAGE, "--revision is of a --configuration");
+        *ret_code = cli_fail(CLI_USAGE, "--revision requires --configuration");
     else if (body && name)
         *ret_code = configurations_find(c, name, &configuration, revision ? NULL : &revision);
     if (configuration)
         json_object_set_new(body, "configurationInfo",
                             json_pack("{s:s, s:I}", "arn", configuration, "revision", (json_int_t)revision));
     if (!*ret_code && !json_object_size(body))
-        *ret_code = cli_fail(CLI_USAGE, "--version, --type or --configuration is missing");
+        *ret_code = cli_fail(CLI_USAGE, "specify at least one of --version, --type and --configuration");
     if (!*ret_code)
         return body;
     json_decref(body);
@@ -206,37 +209,39 @@ static int cancel_operation(struct cli *c)
 }
 
 const struct cli_command cli_update_commands[] = {
-    { "cluster reboot", "CLUSTER BROKER...", "restart brokers, one after the other",
-      "Each broker hands over what it leads, restarts and catches up before the next one is "
-      "stopped; none is\n"
-      "stopped while a partition of it misses a replica.",
+    { "cluster reboot", "CLUSTER BROKER...", "restart the specified brokers, one at a time",
+      "BROKER is a broker ID. Each broker hands over its partition leadership, restarts, and catches up "
+      "before the next one stops. A broker is not stopped while any of its partitions has an out-of-sync "
+      "replica.",
       2, ARGS_MAX, follow_options, false, reboot },
-    { "cluster restart", "CLUSTER", "restart all brokers and controllers, one after the other",
-      "With the programs that their nodes have now, so it ends an upgrade of klamm. As `cluster reboot`.",
+    { "cluster restart", "CLUSTER", "restart all brokers and controllers, one at a time",
+      "Each process restarts with the klamm version installed on its node, so run this command to complete a "
+      "klamm upgrade. It uses the same safety checks as `klamm cluster reboot`.",
       1, 1, follow_options, false, restart },
-    { "cluster configure", "CLUSTER CONFIGURATION", "apply a configuration by a rolling restart",
-      "CONFIGURATION is a name or an ARN. When a broker does not come up with it, the brokers that "
-      "were\n"
-      "restarted get back what they had, and the operation fails with the reason.",
+    { "cluster configure", "CLUSTER CONFIGURATION", "apply a configuration with a rolling restart",
+      "CONFIGURATION is a name or an ARN. If a broker fails to start with the new configuration, the "
+      "restarted brokers are rolled back and the operation fails.",
       2, 2, configure_options, false, configure },
-    { "cluster grow", "CLUSTER", "give every broker a larger volume, without a restart", NULL, 1, 1,
+    { "cluster grow", "CLUSTER", "enlarge every broker's volume without a restart", NULL, 1, 1,
       grow_options, false, grow },
-    { "cluster scale", "CLUSTER", "add brokers, one or more in every zone, or remove one in every zone",
-      "New brokers get their share of the partitions that there are. Brokers that go are emptied first;\n"
-      "when that cannot be, the operation fails with the reason and all stay.", 1, 1, scale_options,
+    { "cluster scale", "CLUSTER", "add or remove brokers",
+      "You can add one or more brokers per zone, or remove one broker per zone. Existing partitions are "
+      "rebalanced onto new brokers. Brokers are drained before they are removed; if draining is impossible, "
+      "the operation fails and no broker is removed.", 1, 1, scale_options,
       false, scale },
-    { "cluster retype", "CLUSTER TYPE", "change the instance type by a rolling restart", NULL, 2, 2,
+    { "cluster retype", "CLUSTER TYPE", "change the instance type with a rolling restart", NULL, 2, 2,
       follow_options, false, retype },
-    { "cluster update", "CLUSTER", "change version, type and configuration by one rolling restart",
-      "Whatever is changed, each broker restarts once. When one does not come up, all get back what\n"
-      "they had.", 1, 1, update_options, false, update },
+    { "cluster update", "CLUSTER", "change version, type and configuration together",
+      "All changes are applied in one rolling restart, so each broker restarts once. If a broker fails to "
+      "start, all brokers are rolled back.", 1, 1, update_options, false, update },
     { "operation describe", "OPERATION-ARN", "show an operation and its steps", NULL, 1, 1, NULL, false,
       describe },
-    { "operation cancel", "OPERATION-ARN", "end an operation under way, and take back what it did",
-      "It ends as failed, with the code Cancelled, when that is done: `klamm operation wait` follows it.\n"
-      "Volumes that have grown stay as they are, and what has moved stays where it is.", 1, 1, NULL, false,
+    { "operation cancel", "OPERATION-ARN", "cancel a running operation and roll it back",
+      "When the rollback is complete, the operation fails with the code Cancelled. Use `klamm operation "
+      "wait` to wait for that. Volumes that have grown keep their size, and partitions that have moved are "
+      "not moved back.", 1, 1, NULL, false,
       cancel_operation },
-    { "operation wait", "OPERATION-ARN", "follow an operation to its end", NULL, 1, 1, wait_options,
+    { "operation wait", "OPERATION-ARN", "wait for an operation to finish", NULL, 1, 1, wait_options,
       false, wait_for },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

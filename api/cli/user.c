@@ -12,7 +12,7 @@ enum { PASSWORD_BYTES_MAX = 1024 };
 
 static const struct cli_option add_options[] = {
     { "password-file", "FILE",
-      "its first line; without it the password is read from standard input" },
+      "read the password from the first line of FILE (default: standard input)" },
     { NULL, NULL, NULL },
 };
 
@@ -98,7 +98,7 @@ static int read_password(struct cli *c, struct buf *line, const char **ret)
     if (!**ret)
         return cli_fail(CLI_USAGE, "there is no password in %s", path ? path : "standard input");
     return line->n > PASSWORD_BYTES_MAX
-               ? cli_fail(CLI_USAGE, "the password has more than %d bytes", PASSWORD_BYTES_MAX)
+               ? cli_fail(CLI_USAGE, "the password is longer than %d bytes", PASSWORD_BYTES_MAX)
                : CLI_OK;
 }
 
@@ -113,7 +113,7 @@ static int change(struct cli *c, const char *method, const char *target, const j
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        printf("user %s is %s\n", c->args->positional[1], done);
+        printf("user %s %s\n", c->args->positional[1], done);
     json_decref(answer);
     return code;
 }
@@ -131,9 +131,9 @@ static int add(struct cli *c)
     if (!code)
         body = json_pack("{s:s}", "password", password);
     if (!code && !body)
-        code = cli_fail(CLI_USAGE, "the password is not UTF-8");
+        code = cli_fail(CLI_USAGE, "the password is not valid UTF-8");
     if (!code)
-        code = change(c, "PUT", target, body, "let in by every broker");
+        code = change(c, "PUT", target, body, "can now authenticate to every broker");
     json_decref(body);
     return code;
 }
@@ -143,16 +143,17 @@ static int remove_user(struct cli *c)
     OWNED_MEM char *target = NULL;
     int code = path_of(c, &target);
 
-    return code ? code : change(c, "DELETE", target, NULL, "let in no longer");
+    return code ? code : change(c, "DELETE", target, NULL, "was removed");
 }
 
 const struct cli_command cli_user_commands[] = {
-    { "user list", "CLUSTER", "list who logs in by SCRAM, with a secret or without", NULL, 1, 1,
+    { "user list", "CLUSTER", "list SASL/SCRAM users, including those from secrets", NULL, 1, 1,
       NULL, false, list },
-    { "user add", "CLUSTER NAME", "let a user log in by SCRAM, or give him another password",
-      "The password is read from standard input: klamm user add orders alice <password.txt", 2, 2,
+    { "user add", "CLUSTER NAME", "add a SASL/SCRAM user or change a password",
+      "The password is read from standard input or --password-file, for example:\n"
+      "  klamm user add orders alice <password.txt", 2, 2,
       add_options, false, add },
-    { "user remove", "CLUSTER NAME", "let him log in no longer", NULL, 2, 2, NULL, false,
+    { "user remove", "CLUSTER NAME", "remove a SASL/SCRAM user", NULL, 2, 2, NULL, false,
       remove_user },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -12,10 +12,10 @@
 enum { FOLLOW_MS = 200, AWAY_MS_MAX = 60000, LOG_STEPS = 20 };
 
 static const struct cli_option verify_options[] = {
-    { "status", NULL, "follow or print the newest verification; start none" },
-    { "no-wait", NULL, "return at once; --status follows it" },
+    { "status", NULL, "show the latest verification instead of starting one" },
+    { "no-wait", NULL, "return immediately; use --status to check progress" },
     FOLLOW_WAIT_OPTION,
-    { "timeout", "SECONDS", "how long to follow it (default: to its end)" },
+    { "timeout", "SECONDS", "maximum time to wait (default: no limit)" },
     { NULL, NULL, NULL },
 };
 
@@ -130,8 +130,8 @@ static int follow_verification(struct cli *c, const char *target, int64_t second
     if (e)
         return cli_fail(cli_exit_of(e), "%s", refusal.why.text);
     if (!is_over(*verification))
-        return cli_fail(CLI_TIMEOUT, "the verification is still running after %lld s; "
-                        "`klamm cluster verify %s --status` follows it", (long long)seconds,
+        return cli_fail(CLI_TIMEOUT, "the verification is still running after %lld s; run `klamm cluster "
+                                     "verify %s --status` to keep waiting", (long long)seconds,
                         c->args->positional[0]);
     return CLI_OK;
 }
@@ -161,11 +161,11 @@ static int verify_cluster(struct cli *c)
 }
 
 const struct cli_command cli_verify_commands[] = {
-    { "cluster verify", "CLUSTER", "check all replicas now, compare them, and repair damage",
-      "Every broker reads its segments from the disk, verifies their checksums, compares them with another\n"
-      "replica, and repairs what it can. The cluster keeps serving.\n"
-      "The exit code is 0 only if every broker finished and no replica is damaged, offline or different.\n"
-      "A broker that cannot be asked, or restarts meanwhile, is reported as unknown.\n"
+    { "cluster verify", "CLUSTER", "check and compare all replicas, and repair damage",
+      "Every broker reads its segments from disk, verifies their checksums, compares them with another "
+      "replica, and repairs what it can. The cluster keeps serving clients.\n"
+      "The exit code is 0 only if every broker finished and no replica is damaged, offline or different. A "
+      "broker that is unreachable or restarts during the check is reported as unknown.\n"
       "Interrupting the command does not stop the verification.",
       1, 1, verify_options, CLI_CALLS, verify_cluster },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },

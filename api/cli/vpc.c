@@ -5,16 +5,16 @@
 #include "api/cli/print.h"
 
 static const struct cli_option open_options[] = {
-    { "tls", "SWITCH", "on or off: certificates" },
-    { "scram", "SWITCH", "on or off: names and passwords" },
-    { "iam", "SWITCH", "on or off: access keys of IAM" },
-    { "public", "SWITCH", "on or off: public access, for clients from everywhere" },
+    { "tls", "SWITCH", "on or off: mutual TLS authentication for VPC connections" },
+    { "scram", "SWITCH", "on or off: SASL/SCRAM authentication for VPC connections" },
+    { "iam", "SWITCH", "on or off: IAM authentication for VPC connections" },
+    { "public", "SWITCH", "on or off: public access from any network" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
 
 static const struct cli_option allow_options[] = {
-    { "way", "WAY", "tls, scram or iam" },
+    { "way", "METHOD", "authentication method: tls, scram or iam (required)" },
     { NULL, NULL, NULL },
 };
 
@@ -82,7 +82,7 @@ static int vpc_open(struct cli *c)
     json_t *info = NULL;
     int code = asks_for_any(c)
                    ? cli_cluster_version(c, &arn, &version)
-                   : cli_fail(CLI_USAGE, "give at least one of --tls, --scram, --iam and --public");
+                   : cli_fail(CLI_USAGE, "specify at least one of --tls, --scram, --iam and --public");
 
     if (!code)
         code = get_info(c, arn, &info);
@@ -135,7 +135,7 @@ static int vpc_list(struct cli *c)
 {
     static const struct table_column columns[] = { { "ARN", "vpcConnectionArn" },
                                                    { "STATE", "state" },
-                                                   { "WAY", "authentication" },
+                                                   { "AUTHENTICATION", "authentication" },
                                                    { "VPC", "vpcId" },
                                                    { NULL, NULL } };
     OWNED_MEM char *arn = NULL;
@@ -155,7 +155,7 @@ static int vpc_show(struct cli *c)
 {
     static const struct table_column fields[] = { { "arn", "vpcConnectionArn" },
                                                   { "state", "state" },
-                                                  { "way", "authentication" },
+                                                  { "authentication", "authentication" },
                                                   { "vpc", "vpcId" },
                                                   { "cluster", "targetClusterArn" },
                                                   { "created", "creationTime" },
@@ -200,15 +200,18 @@ static int vpc_remove(struct cli *c)
 }
 
 const struct cli_command cli_vpc_commands[] = {
-    { "vpc open", "CLUSTER", "open and close ways for clients from outside (UpdateConnectivity)",
-      "What is not named stays as it is. New ways are opened broker by broker, in one roll.", 1, 1,
+    { "vpc open", "CLUSTER", "enable or disable multi-VPC and public access",
+      "Calls UpdateConnectivity. Settings that you omit are unchanged. New listeners are opened by one "
+      "rolling restart.", 1, 1,
       open_options, false, vpc_open },
-    { "vpc allow", "CLUSTER VPC", "let clients of a VPC come one way (CreateVpcConnection)",
-      "The VPC is the cluster's own, or one of `networks` in klammd.yaml.", 2, 2, allow_options,
+    { "vpc allow", "CLUSTER VPC", "create a VPC connection to a cluster",
+      "Calls CreateVpcConnection, which lets clients in a VPC connect with one authentication method. VPC is "
+      "the ID of the cluster's own VPC or of an entry under `networks` in klammd.yaml.", 2, 2, allow_options,
       false, vpc_allow },
     { "vpc list", "[CLUSTER]", "list VPC connections", NULL, 0, 1, NULL, false, vpc_list },
-    { "vpc show", "ARN", "show one", NULL, 1, 1, NULL, false, vpc_show },
-    { "vpc reject", "CLUSTER ARN", "cut one off, for good", NULL, 2, 2, NULL, false, vpc_reject },
-    { "vpc remove", "ARN", "delete one", NULL, 1, 1, NULL, false, vpc_remove },
+    { "vpc show", "ARN", "show a VPC connection", NULL, 1, 1, NULL, false, vpc_show },
+    { "vpc reject", "CLUSTER ARN", "permanently reject a VPC connection",
+      NULL, 2, 2, NULL, false, vpc_reject },
+    { "vpc remove", "ARN", "delete a VPC connection", NULL, 1, 1, NULL, false, vpc_remove },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -8,8 +8,8 @@
 enum { WAIT_POLL_MS = 50 };
 
 static const struct cli_option wait_options[] = {
-    { "for", "STATE", "active (default) or deleted" },
-    { "timeout", "SECONDS", "default 600" },
+    { "for", "STATE", "state to wait for: active (default) or deleted" },
+    { "timeout", "SECONDS", "maximum time to wait (default: 600)" },
     { NULL, NULL, NULL },
 };
 
@@ -17,7 +17,7 @@ static int refuse(const json_t *cluster, struct bar *bar, const char *seen)
 {
     bar_done(bar);
     if (strcmp(seen, "FAILED") == 0)
-        return cli_fail(CLI_REFUSED, "the cluster has FAILED: %s (%s)",
+        return cli_fail(CLI_REFUSED, "the cluster is in the FAILED state: %s (%s)",
                         cli_text(cluster, "stateInfo.message"), cli_text(cluster, "stateInfo.code"));
     return cli_fail(CLI_REFUSED, "the cluster is being deleted");
 }
@@ -76,7 +76,8 @@ int cli_wait(struct cli *c, const char *arn, const char *state, int64_t timeout_
     if (code != CLI_TIMEOUT || (c->stop && *c->stop))
         return code;
     return cli_fail(CLI_TIMEOUT,
-                    "%s is not %s after %lld s; `klamm cluster describe` says what it waits for", arn,
+                    "%s is not %s after %lld s; run `klamm cluster describe` to see what it is waiting for",
+                    arn,
                     state, (long long)(timeout_ms / 1000));
 }
 
@@ -101,7 +102,7 @@ static int wait_for(struct cli *c)
 }
 
 const struct cli_command cli_wait_commands[] = {
-    { "wait", "CLUSTER", "return when a cluster is active, or deleted", NULL, 1, 1, wait_options,
+    { "wait", "CLUSTER", "wait until a cluster is active or deleted", NULL, 1, 1, wait_options,
       false, wait_for },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

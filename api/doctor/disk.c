@@ -27,8 +27,8 @@ void disk_look_at_room(const struct disk *d, json_t *findings)
     if (percent >= 90 && free_gib < 20)
         finding_add(findings, percent >= 97 || free_gib < 1 ? FINDING_ERROR : FINDING_WARNING,
                     "disk", d->subject,
-                    "the disk of %s is %d%% full, %.1f GiB are left; once it is full, %s\n"
-                    "Make room there: `du -xh --max-depth=2 %s | sort -h` shows what takes it.",
+                    "the disk that holds %s is %d%% full (%.1f GiB free); when it is full, %s\n"
+                    "Free some space. To see what uses it, run `du -xh --max-depth=2 %s | sort -h`.",
                     d->directory, percent, free_gib, d->hurts, d->directory);
 }
 
@@ -53,14 +53,15 @@ static int64_t write_ms(const char *directory)
 static void say_unwritable(const struct disk *d, int error, json_t *findings)
 {
     const char *remedy =
-        error == EROFS ? "The kernel does so after errors: see `dmesg`, then `mount -o remount,rw`"
-        : error == ENOSPC ? "Make room there"
-        : error == EACCES ? "Look as root"
-                          : "See `dmesg` for errors of the device";
+        error == EROFS ? "The kernel may have made the file system read-only after errors. Check `dmesg`, "
+                         "then run `mount -o remount,rw` on it"
+        : error == ENOSPC ? "Free some space on that disk"
+        : error == EACCES ? "Run the check as root"
+                          : "Check `dmesg` for device errors";
 
     finding_add(findings, error == EACCES ? FINDING_UNKNOWN : FINDING_ERROR, "disk", d->subject,
-                "nothing can be written to %s (%s): %s\n%s.", d->directory, strerror(error),
-                error == EACCES ? "the disk was not looked at" : d->hurts, remedy);
+                "cannot write to %s (%s), so %s\n%s.", d->directory, strerror(error),
+                error == EACCES ? "the disk was not checked" : d->hurts, remedy);
 }
 
 void disk_look(const struct disk *d, json_t *findings)
@@ -78,8 +79,8 @@ void disk_look(const struct disk *d, json_t *findings)
     }
     if (ms > SLOW_MS)
         finding_add(findings, FINDING_WARNING, "disk", d->subject,
-                    "a write takes over a second to reach the disk of %s\n"
-                    "See who else uses it (`iostat -x 1`), or take a faster one.",
+                    "writes to the disk that holds %s take more than a second\n"
+                    "Check the disk's load with `iostat -x 1`, or use a faster disk.",
                     d->directory);
     disk_look_at_room(d, findings);
 }

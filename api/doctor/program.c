@@ -31,7 +31,7 @@ char *program_last_words(const char *unit)
     if (!fs_exists("/run/systemd/system") ||
         command_run(argv, JOURNAL_MS, JOURNAL_BYTES_MAX, &said, &reason) || !said.n)
         return mem_strdup("");
-    return mem_printf("; it said last: %.*s",
+    return mem_printf("; its last log line was: %.*s",
                       (int)strcspn(buf_text(&said), "\n") < WORDS_BYTES
                           ? (int)strcspn(buf_text(&said), "\n")
                           : WORDS_BYTES,

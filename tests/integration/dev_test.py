@@ -109,14 +109,14 @@ def whoever_has_a_brokers_address_is_named() -> None:
         leave_brokers(left)
         done = subprocess.run(fresh.command(), capture_output=True, text=True, timeout=120)
         assert done.returncode == 1, done
-        at, pid = re.search(r"(127\.[0-9.]+:\d+) is among the brokers' addresses, and process (\d+) ", done.stderr).groups()
+        at, pid = re.search(r"(127\.[0-9.]+:\d+) is in the brokers' address range but is in use by process (\d+) ", done.stderr).groups()
         assert at.startswith(left.network) and int(pid) in broker_pids(left.dir), done.stderr
         assert str(left.dir) in done.stderr, done.stderr
     with Dev(start=False) as fresh, socket.socket(socket.AF_INET6) as taken:
         taken.bind((f"::ffff:{fresh.network}.2.11", 9093))  # as Java does
         taken.listen()
         done = subprocess.run(fresh.command(), capture_output=True, text=True, timeout=120)
-        assert f"{fresh.network}.2.11:9093 is among" in done.stderr and f"process {os.getpid()} " in done.stderr, done
+        assert f"{fresh.network}.2.11:9093 is in the brokers' address range" in done.stderr and f"process {os.getpid()} " in done.stderr, done
 
 
 def a_dead_child_is_started_again():
@@ -134,7 +134,7 @@ def a_dead_child_is_started_again():
 def refusals_are_clear():
     with Dev() as dev:
         other = subprocess.run([BUILD / "klamm", "dev", "--data-dir", dev.dir], capture_output=True, text=True)
-        assert other.returncode == 1 and "another `klamm dev` runs" in other.stderr, other.stderr
+        assert other.returncode == 1 and "another `klamm dev` is running" in other.stderr, other.stderr
         fresh = Dev(start=False)
         with fresh:
             with socket.socket() as taken:
@@ -142,7 +142,7 @@ def refusals_are_clear():
                 taken.listen()
                 done = subprocess.run(fresh.command(), capture_output=True, text=True, timeout=120)
             assert done.returncode == 1, done
-            assert f"127.0.0.1:{fresh.port + 1} is needed and taken" in done.stderr, done.stderr
+            assert f"127.0.0.1:{fresh.port + 1} is not available" in done.stderr, done.stderr
         missing = dev.klamm("cluster", "describe", "nope", ok=False)
         assert missing.returncode == 5 and "no cluster is named 'nope'" in missing.stderr, missing
         wrong = dev.klamm("cluster", "list", "--endpoint", "http://127.0.0.1:1", ok=False)
@@ -158,9 +158,9 @@ def what_keeps_it_from_coming_up_is_told_at_once() -> None:
             assert done.returncode == code and all(s in done.stderr for s in says), done
             assert not processes_of(dev.dir), processes_of(dev.dir)
         refused(2, "must have no comma", folder=dev.dir / "a,b")
-        refused(1, "agent-", "ended with code 1", "volume driver lvm")  # it has no --volume-group
+        refused(1, "agent-", "exited with code 1", "volume driver lvm")  # it has no --volume-group
         (dev.dir / "dev.json").write_text('{"zones": "a,b')
-        refused(2, "dev.json: ", "put it back")
+        refused(2, "dev.json: ", "restore it")
 
 
 def a_path_with_blanks_and_quotes_can_be_pasted() -> None:
@@ -264,15 +264,15 @@ def klamm_failover_kills_one_process_and_prints_the_gap():
             killed, gap = re.search(rf"kill -9 of {victim} \(process (\d+)\): the longest gap between two "
                                     r"acknowledgements was (\d+) ms", shown).groups()
             assert int(killed) not in processes_of(dev.dir), shown
-            assert re.search(r"\d+ records were acknowledged \(acks=all\), all of them are there", shown), shown
+            assert re.search(r"\d+ records were acknowledged \(acks=all\), and all were read back", shown), shown
             check_speed(int(gap) < 5000, shown)
             gaps.append(f"{victim} {gap} ms")
         twice = dev.klamm("failover", "broker-1", "--times", "2", "--data-dir", dev.dir).stdout
-        assert twice.count("kill -9 of broker-1") == 2 and "longest gaps of 2 kills" in twice, twice
+        assert twice.count("kill -9 of broker-1") == 2 and "over 2 kills" in twice, twice
         wrong = dev.klamm("failover", "broker-9", "--data-dir", dev.dir, ok=False)
-        assert wrong.returncode == 5 and "no broker-9 runs" in wrong.stderr, wrong
+        assert wrong.returncode == 5 and "broker-9 is not running" in wrong.stderr, wrong
         nowhere = dev.klamm("failover", "broker-1", "--data-dir", dev.dir / "nowhere", ok=False)
-        assert nowhere.returncode == 2 and "no `klamm dev` has run there" in nowhere.stderr, nowhere
+        assert nowhere.returncode == 2 and "is not a `klamm dev` data directory" in nowhere.stderr, nowhere
         return ", ".join(gaps)
 
 

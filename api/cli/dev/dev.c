@@ -10,16 +10,16 @@
 enum { READY_MS = 20000, ACTIVE_MS = 120000, TURN_MS = 10, WATCH_MS = 200 };
 
 static const struct cli_option dev_options[] = {
-    { "data-dir", "DIR", "where everything lives (default var/dev)" },
-    { "cluster", "NAME", "name of the cluster (default dev)" },
-    { "zones", "LIST", "zones, one agent and one subnet each (default a,b,c)" },
-    { "brokers", "N", "brokers of a new cluster (default: one per zone)" },
-    { "port", "N", "http endpoint; N+1 is https, N+2 the agents' (default 9198)" },
-    { "network", "127.N", "loopback network of the brokers' addresses (default 127.16)" },
-    { "volume-driver", "NAME", "of the agents: directory (default), loop, lvm or auto" },
-    { "secure", NULL, "a new cluster has SCRAM and IAM too, and its brokers speak TLS with each other" },
-    { "once", NULL, "stop again as soon as a record went through" },
-    { "help", NULL, "-h, this text" },
+    { "data-dir", "DIR", "directory for all data and logs (default: var/dev)" },
+    { "cluster", "NAME", "name of the cluster (default: dev)" },
+    { "zones", "LIST", "comma-separated zones, each with one agent and one subnet (default: a,b,c)" },
+    { "brokers", "N", "number of brokers, if the cluster is created (default: one per zone)" },
+    { "port", "N", "port of the HTTP endpoint; HTTPS uses N+1 and agents connect to N+2 (default: 9198)" },
+    { "network", "127.N", "loopback network for broker addresses (default: 127.16)" },
+    { "volume-driver", "NAME", "volume driver of the agents: directory (default), loop, lvm or auto" },
+    { "secure", NULL, "create the cluster with SCRAM and IAM authentication, and with TLS between brokers" },
+    { "once", NULL, "exit after a test record has been produced and consumed" },
+    { "help", NULL, "show this help; short form -h" },
     { NULL, NULL, NULL },
 };
 
@@ -86,7 +86,7 @@ static int wait_for_klammd(struct dev *d)
         if (dev_stopping || !dev_child_alive(d, &d->children[0]))
             return CLI_REFUSED;
         if (clock_mono_ms() > deadline)
-            return cli_fail(CLI_TIMEOUT, "klammd does not answer at %s; see %s/logs/klammd.log",
+            return cli_fail(CLI_TIMEOUT, "klammd is not responding at %s; see %s/logs/klammd.log",
                             d->endpoint, d->dir);
         poll(NULL, 0, TURN_MS);
     }
@@ -259,7 +259,7 @@ static int bring_up(struct dev *d)
         code = find_or_create_cluster(d);
     if (!code)
         printf("cluster %s %s; waiting until it is ACTIVE\n", d->cluster,
-               d->created ? "is being created" : "is there");
+               d->created ? "is being created" : "already exists");
     if (!code)
         code = wait_until_active(d);
     if (!code)
@@ -329,19 +329,17 @@ static int dev(struct cli *c)
     if (d.children_n) {
         printf("%sstopping\n", dev_stopping ? "\n" : "");
         dev_children_stop(&d);
-        printf("stopped; the data stays in %s\n", d.dir);
+        printf("stopped; the data is kept in %s\n", d.dir);
     }
     dev_done(&d);
     return dev_stopping ? CLI_OK : code;
 }
 
 const struct cli_command cli_dev_commands[] = {
-    { "dev", "", "run a whole klamm on this machine: control plane, agents, a cluster",
-      "Starts klammd and one agent per zone, creates the cluster when it is not there, waits until "
-      "it is\n"
-      "ACTIVE, sends a record through it, and prints how to reach it. Ctrl-C stops everything; the "
-      "next run\n"
-      "finds the cluster and its data again.",
+    { "dev", "", "run a control plane and a cluster on this machine",
+      "Starts klammd and one agent per zone, and creates the cluster if it does not exist. When the cluster "
+      "is ACTIVE, the command produces and consumes a test record and prints connection details.\n"
+      "Press Ctrl-C to stop everything. The next run reuses the cluster and its data.",
       0, 0, dev_options, true, dev },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -134,7 +134,7 @@ static int make_token(struct dev *d, const char *path)
     err_t e;
 
     if (!run_program(d, argv, &text))
-        return cli_fail(CLI_REFUSED, "klammd made no join token; see %s/logs/klammd.log", d->dir);
+        return cli_fail(CLI_REFUSED, "klammd failed to create a join token; see %s/logs/klammd.log", d->dir);
     e = fs_replace(fs_posix(), path, buf_slice(&text), 0600);
     return e ? cli_fail(CLI_USAGE, "%s: %s", path, err_text(e)) : CLI_OK;
 }
@@ -156,7 +156,7 @@ int dev_child_start(struct dev *d, struct dev_child *child)
     close(fd);
     if (child->pid < 0) {
         child->pid = 0;
-        return cli_fail(CLI_REFUSED, "%s does not start: %s", child->name, strerror(errno));
+        return cli_fail(CLI_REFUSED, "cannot start %s: %s", child->name, strerror(errno));
     }
     child->started_ms = clock_mono_ms();
     save_children(d);
@@ -175,7 +175,7 @@ static void show_log_end(const struct dev *d, const char *name)
         return;
     n = pread(fd, text, 2048, size > 2048 ? size - 2048 : 0);
     close(fd);
-    fprintf(stderr, "the end of %s:\n%.*s", path, n > 0 ? (int)n : 0, text);
+    fprintf(stderr, "last lines of %s:\n%.*s", path, n > 0 ? (int)n : 0, text);
 }
 
 /* Collects a child that has ended; true when it has, with a text of how. */
@@ -186,9 +186,9 @@ static bool reap(struct dev_child *child, char how[64])
     if (!child->pid || waitpid(child->pid, &status, WNOHANG) != child->pid)
         return false;
     if (WIFSIGNALED(status))
-        snprintf(how, 64, "was ended by signal %d", WTERMSIG(status));
+        snprintf(how, 64, "was killed by signal %d", WTERMSIG(status));
     else
-        snprintf(how, 64, "ended with code %d", WEXITSTATUS(status));
+        snprintf(how, 64, "exited with code %d", WEXITSTATUS(status));
     child->pid = 0;
     return true;
 }
@@ -212,7 +212,7 @@ void dev_children_watch(struct dev *d)
         struct dev_child *child = &d->children[i];
 
         if (reap(child, how))
-            cli_fail(0, "%s %s; starting it again", child->name, how);
+            cli_fail(0, "%s %s; restarting it", child->name, how);
         if (!child->pid && clock_mono_ms() - child->started_ms >= RESTART_AFTER_MS)
             (void)dev_child_start(d,
                                   child); /* a failure has been said; the next turn tries again */
@@ -228,7 +228,7 @@ static unsigned signal_children(struct dev *d, unsigned which, int number)
         if (which >> i & 1 && d->children[i].pid) {
             kill(d->children[i].pid, number);
             if (number == SIGKILL)
-                cli_fail(0, "%s does not stop: killed", d->children[i].name);
+                cli_fail(0, "%s did not stop in time and was killed", d->children[i].name);
             n++;
         }
     return n;
@@ -290,7 +290,7 @@ static void end_leftover(pid_t pid, unsigned long long started)
 
     if (dev_start_time(pid) != started)
         return;
-    cli_fail(0, "an earlier run left process %d: ending it", (int)pid);
+    cli_fail(0, "stopping process %d, which is left over from an earlier run", (int)pid);
     kill(pid, SIGTERM);
     while (dev_start_time(pid) == started && !dev_stopping) {
         if (clock_mono_ms() > deadline)
@@ -336,7 +336,7 @@ int dev_children_clear(struct dev *d)
         }
     for (int i = 0; i < 3 && !code; i++)
         code = check_port("127.0.0.1", (int)d->port + i,
-                          "is needed and taken by another program (choose others with --port)");
+                          "is not available (choose another port with --port)");
     if (code)
         return code;
     dev_left_end(d);

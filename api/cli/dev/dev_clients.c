@@ -52,7 +52,7 @@ static int write_truststore(const struct dev *d, const struct buf *pem)
     int n = store ? i2d_PKCS12(store, &der) : 0, code;
 
     code = n > 0 ? write_client_file(d, "truststore.p12", slice_make(der, (size_t)n))
-                 : cli_fail(CLI_USAGE, "%s/klammd/pki/ca.crt: no truststore can be made of it", d->dir);
+                 : cli_fail(CLI_USAGE, "cannot create a truststore from %s/klammd/pki/ca.crt", d->dir);
     OPENSSL_free(der);
     PKCS12_free(store);
     X509_free(authority);

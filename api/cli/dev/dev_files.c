@@ -43,8 +43,8 @@ static int check_dir(const char *path)
     for (const char *p = path; *p; p++)
         if (*p == ',' || *p == '\\' || (uint8_t)*p < ' ')
             return cli_fail(CLI_USAGE,
-                            "--data-dir: '%s' must have no comma, backslash or control character in "
-                            "its path: brokers cannot be told of it",
+                            "--data-dir: '%s' must have no comma, backslash or control character in its "
+                            "path, because the brokers' log.dirs setting cannot contain them",
                             path);
     return CLI_OK;
 }
@@ -80,7 +80,7 @@ static int take_lock(struct dev *d)
         return cli_fail(CLI_USAGE, "%s: %s", path, strerror(errno));
     if (fcntl(d->lock_fd, F_SETLK, &whole))
         return cli_fail(CLI_REFUSED,
-                        "another `klamm dev` runs on %s: stop it, or give another --data-dir",
+                        "another `klamm dev` is running in %s: stop it, or use a different --data-dir",
                         d->dir);
     return CLI_OK;
 }
@@ -94,7 +94,8 @@ static int choose(const struct args *args, const json_t *saved, const char *name
 
     if (given && before && strcmp(given, before) != 0)
         return cli_fail(
-            CLI_USAGE, "--%s: the first run chose %s and it cannot change; give another --data-dir",
+            CLI_USAGE, "--%s: this data directory was created with the value %s, which cannot be changed; "
+                       "use a different --data-dir",
             name, before);
     *ret = mem_strdup(given ? given : before ? before : otherwise);
     return CLI_OK;
@@ -109,10 +110,11 @@ static int split_zones(struct dev *d)
 
         if (n < 1 || n > 8 || strspn(rest, "abcdefghijklmnopqrstuvwxyz0123456789") < n)
             return cli_fail(CLI_USAGE,
-                            "--zones: '%s' must be names of a-z and 0-9 with commas between",
+                            "--zones: '%s' must be a comma-separated list of names, each 1 to 8 characters "
+                            "from a-z and 0-9",
                             d->zones);
         if (d->zones_n == DEV_ZONES_MAX)
-            return cli_fail(CLI_USAGE, "--zones: '%s' names more than %d", d->zones, DEV_ZONES_MAX);
+            return cli_fail(CLI_USAGE, "--zones: '%s' lists more than %d zones", d->zones, DEV_ZONES_MAX);
         d->zone[d->zones_n++] = mem_strndup(rest, n);
         if (!rest[n])
             return CLI_OK;
@@ -127,7 +129,7 @@ static int check_network(const struct dev *d)
 
     if (strncmp(d->network, "127.", 4) == 0 && inet_pton(AF_INET, first, &a) == 1)
         return CLI_OK;
-    return cli_fail(CLI_USAGE, "--network: '%s' must be 127.N with N of 0 to 255", d->network);
+    return cli_fail(CLI_USAGE, "--network: '%s' must be 127.N, where N is from 0 to 255", d->network);
 }
 
 /* NULL: this is the first run. With other settings than the first run's its cluster would be lost. */
@@ -140,9 +142,9 @@ static int load_settings(const struct dev *d, json_t **ret)
     return json_is_object(*ret) || !fs_exists(path)
                ? CLI_OK
                : cli_fail(CLI_USAGE,
-                          "%s: %s: put it back, or give another --data-dir; it holds what the first "
-                          "run chose",
-                          path, *ret ? "not an object" : error.text);
+                          "%s: %s; this file stores the settings of the first run, so restore it or use a "
+                          "different --data-dir",
+                          path, *ret ? "not a JSON object" : error.text);
 }
 
 static int choose_settings(struct dev *d, const struct args *args)

@@ -116,7 +116,7 @@ static void end_left(const struct dev *d, const char *kind, const char *name)
     find_left(d, kind, &l);
     if (!l.n)
         return;
-    cli_fail(0, "%u %s without an agent, the first is process %d: ending %s", l.n, name,
+    cli_fail(0, "found %u %s running without an agent (first: process %d); stopping %s", l.n, name,
              (int)l.of[0].pid, l.n == 1 ? "it" : "them");
     signal_left(&l, SIGTERM);
     while (signal_left(&l, clock_mono_ms() > deadline ? SIGKILL : 0))
@@ -226,7 +226,7 @@ char *dev_holder(const char *host, int port)
     inet_pton(AF_INET, host, &a);
     return find_listener(ntohl(a.s_addr), UINT32_MAX, port, &row)
                ? name_holder(row.inode)
-               : mem_strdup("nobody listens there; a connection may have it");
+               : mem_strdup("no listener was found, so an outgoing connection may be using the port");
 }
 
 static int check_subnet(const char *first, int port)
@@ -242,8 +242,8 @@ static int check_subnet(const char *first, int port)
     a.s_addr = htonl(row.address);
     holder = name_holder(row.inode);
     return cli_fail(CLI_REFUSED,
-                    "%s:%d is among the brokers' addresses, and %s has it: stop it, or take other "
-                    "addresses with --network and another --data-dir",
+                    "%s:%d is in the brokers' address range but is in use by %s: stop that process, or use a "
+                    "different --network and --data-dir",
                     inet_ntop(AF_INET, &a, text, sizeof(text)), port, holder);
 }
 

@@ -14,7 +14,7 @@ static void print_aws(const struct dev *d)
            "  %s/klamm cluster list\n"
            "  %s/klamm console     # a link to the web console\n\n",
            env, d->arn, programs, programs);
-    printf("boto3 (after the first line above):\n"
+    printf("boto3 (after sourcing the env file above):\n"
            "  python3 -c \"import boto3; "
            "print(boto3.client('kafka').list_clusters_v2()['ClusterInfoList'])\"\n\n");
 }
@@ -45,7 +45,7 @@ static void print_secure(const struct dev *d)
 {
     if (!*d->tls)
         return;
-    printf("The same by TLS%s (%s/clients has ca.pem and truststore.p12, password changeit):\n",
+    printf("With TLS%s (%s/clients contains ca.pem and truststore.p12, password changeit):\n",
            *d->scram ? ", SCRAM and IAM" : "", d->dir);
     print_way(d, "tls", d->tls);
     print_way(d, "scram", d->scram);
@@ -58,8 +58,8 @@ static void print_failover(const struct dev *d)
 {
     OWNED_MEM char *programs = dev_quoted(d->programs), *dir = dev_quoted(d->dir);
 
-    printf("Failover: kill -9 of any process under a producer, and the gap that it saw (broker-1 to %d,\n"
-           "controller-10001 and on, agent-%s, klammd; --times N for more):\n"
+    printf("Failover test: kill a process while a producer writes, and measure the pause\n"
+           "(broker-1 to broker-%d, controller-10001 and up, agent-%s or klammd; --times N repeats):\n"
            "  %s/klamm failover broker-1 --data-dir %s\n"
            "  %s/klamm failover controller-10001 --data-dir %s\n"
            "  %s/klamm failover agent-%s --data-dir %s\n\n",
@@ -68,7 +68,7 @@ static void print_failover(const struct dev *d)
 
 static void print_terraform(const struct dev *d)
 {
-    printf("Terraform (klamm/klamm, after the first line above):\n"
+    printf("Terraform (klamm/klamm, after sourcing the env file above):\n"
            "  provider \"klamm\" {}\n\n"
            "Terraform (hashicorp/aws):\n"
            "  provider \"aws\" {\n"
@@ -99,12 +99,12 @@ void dev_print(const struct dev *d, const char *record, int64_t took_ms)
     printf("  cluster      %s  %s\n", d->cluster, d->arn);
     printf("  bootstrap    %s\n", d->bootstrap);
     printf("  record       %s\n", record);
-    printf("  time         %lld.%03lld s from %s to the record\n\n", (long long)took_ms / 1000,
+    printf("  time         %lld.%03lld s from %s to reading the record back\n\n", (long long)took_ms / 1000,
            (long long)took_ms % 1000, d->created ? "CreateCluster" : "finding the cluster");
     print_aws(d);
     print_kafka(d);
     print_secure(d);
     print_failover(d);
     print_terraform(d);
-    printf("Ctrl-C stops everything; the data stays in %s.\n", d->dir);
+    printf("Ctrl-C stops everything; the data is kept in %s.\n", d->dir);
 }

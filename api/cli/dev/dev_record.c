@@ -68,7 +68,8 @@ static err_t read_at(struct kf_client *leader, int64_t offset, char ret[VALUE_MA
     if (e)
         return e;
     e = value_at(batches, offset, ret);
-    return e ? why(reterr, e, "record %lld of %s: %s", (long long)offset, topic, err_text(e))
+    return e ? why(reterr, e, "cannot read offset %lld of topic %s: %s",
+                   (long long)offset, topic, err_text(e))
              : ERR_OK;
 }
 
@@ -158,7 +159,7 @@ static err_t attempt(struct dev *d, struct attempt *t, struct why *reterr)
     if (!e)
         e = read_at(leader, t->offset, back, reterr);
     if (!e && strcmp(back, t->value) != 0)
-        e = why(reterr, ERR_CORRUPT, "the record came back as '%s'", back);
+        e = why(reterr, ERR_CORRUPT, "the test record was read back with a different value: '%s'", back);
     if (!e && t->offset > 0)
         e = read_at(leader, 0, t->first, reterr);
     return e;
@@ -179,11 +180,12 @@ int dev_record(struct dev *d, char **ret_report)
            clock_mono_ms() < deadline)
         poll(NULL, 0, RETRY_MS);
     if (e)
-        return cli_fail(CLI_REFUSED, "no record went through %s: %s", d->bootstrap, reason.text);
+        return cli_fail(CLI_REFUSED, "could not produce and consume a test record at %s: %s",
+                        d->bootstrap, reason.text);
     *ret_report = t.offset == 0
                       ? mem_printf("'%s' written and read back (topic %s, offset 0)", value, topic)
-                      : mem_printf("'%s' written and read back (topic %s, offset %lld); the oldest "
-                                   "there is '%s'",
+                      : mem_printf("'%s' written and read back (topic %s, offset %lld); the oldest record is "
+                                   "'%s'",
                                    value, topic, (long long)t.offset, t.first);
     return CLI_OK;
 }

@@ -17,9 +17,9 @@ enum { CALL_MS = 5000, SYNC_MS = 60000, BACK_MS = 60000, WARM_RECORDS = 100, SET
 static const char topic[] = "klamm-failover";
 
 static const struct cli_option failover_options[] = {
-    { "data-dir", "DIR", "of the `klamm dev` that runs (default var/dev)" },
-    { "times", "N", "kill it N times, one after the other (default 1)" },
-    { "help", NULL, "-h, this text" },
+    { "data-dir", "DIR", "data directory of the running `klamm dev` (default: var/dev)" },
+    { "times", "N", "repeat the test N times (default: 1)" },
+    { "help", NULL, "show this help; short form -h" },
     { NULL, NULL, NULL },
 };
 
@@ -42,7 +42,9 @@ static int open_dev(struct failover *f, struct cli *c)
     path = f->dev.dir ? dev_path(&f->dev, "dev.json") : NULL;
     saved = path ? json_load_file(path, 0, NULL) : NULL;
     if (!saved)
-        return cli_fail(CLI_USAGE, "--data-dir: %s: no `klamm dev` has run there", given ? given : "var/dev");
+        return cli_fail(CLI_USAGE,
+                        "--data-dir: %s is not a `klamm dev` data directory; start `klamm dev` first",
+                        given ? given : "var/dev");
     f->dev.cluster = mem_strdup(cli_text(saved, "cluster"));
     f->dev.endpoint = mem_printf("http://127.0.0.1:%s", cli_text(saved, "port"));
     json_decref(saved);
@@ -99,7 +101,7 @@ static int wait_in_sync(const struct failover *f)
 
     while ((look(f, &in_sync) || !in_sync) && !dev_stopping) {
         if (clock_mono_ms() > deadline)
-            return cli_fail(CLI_TIMEOUT, "topic %s is not in sync on all replicas after %d s", topic,
+            return cli_fail(CLI_TIMEOUT, "topic %s still has out-of-sync replicas after %d s", topic,
                             SYNC_MS / 1000);
         poll(NULL, 0, TURN_MS);
     }
@@ -125,7 +127,8 @@ static int wait_written(struct failover *f)
     (void)load_acknowledged(f->load, &begin);
     do {
         if (clock_mono_ms() > deadline)
-            return cli_fail(CLI_TIMEOUT, "no record was acknowledged for %d s", BACK_MS / 1000);
+            return cli_fail(CLI_TIMEOUT, "the producer's writes did not resume on all partitions within %d s",
+                            BACK_MS / 1000);
         poll(NULL, 0, TURN_MS);
         (void)load_acknowledged(f->load, &least);
     } while (least < begin + WARM_RECORDS && !dev_stopping);
@@ -140,7 +143,7 @@ static int wait_back(const struct failover *f, const struct dev_process *killed)
 
     while ((!find(f, &now) || (now.pid == killed->pid && now.started == killed->started)) && !dev_stopping) {
         if (clock_mono_ms() > deadline)
-            return cli_fail(CLI_TIMEOUT, "%s is not back after %d s", f->victim, BACK_MS / 1000);
+            return cli_fail(CLI_TIMEOUT, "%s did not restart within %d s", f->victim, BACK_MS / 1000);
         poll(NULL, 0, TURN_MS);
     }
     return dev_stopping ? CLI_TIMEOUT : CLI_OK;
@@ -164,7 +167,7 @@ static void settle(void)
 
 static int not_there(const struct failover *f)
 {
-    return cli_fail(CLI_NOT_FOUND, "no %s runs below %s; there are %s", f->victim, f->dev.dir,
+    return cli_fail(CLI_NOT_FOUND, "%s is not running in %s; valid names include %s", f->victim, f->dev.dir,
                     is_broker(f->victim) ? "broker-1, broker-2, ... and controller-10001, ..."
                                          : "klammd, agent-a, ...");
 }
@@ -192,7 +195,7 @@ static int kill_once(struct failover *f, int64_t *ret_gap_ms)
     *ret_gap_ms = load_gap_ms(f->load, &partition);
     if (!code)
         printf("kill -9 of %s (process %d): the longest gap between two acknowledgements was %lld ms "
-               "(partition %d); it was back after %lld ms\n", f->victim, (int)victim.pid,
+               "(partition %d); the process restarted after %lld ms\n", f->victim, (int)victim.pid,
                (long long)*ret_gap_ms, partition, (long long)(back - began));
     return code;
 }
@@ -213,7 +216,7 @@ static int finish(struct failover *f, int code)
 
     if (e)
         return cli_fail(CLI_REFUSED, "%s", reason.text);
-    printf("%lld records were acknowledged (acks=all), all of them are there\n", (long long)records);
+    printf("%lld records were acknowledged (acks=all), and all were read back\n", (long long)records);
     return code;
 }
 
@@ -222,7 +225,7 @@ static int run_kills(struct failover *f)
     int code = CLI_OK;
     int64_t done = 0;
 
-    printf("a producer writes to %d partitions of %s, a record at a time, acks=all\n", LOAD_PARTITIONS,
+    printf("producing to %d partitions of topic %s, one record at a time, with acks=all\n", LOAD_PARTITIONS,
            topic);
     f->load = load_start(f->dev.bootstrap, topic);
     while (!code && done < f->times && !dev_stopping) {
@@ -232,7 +235,7 @@ static int run_kills(struct failover *f)
     code = finish(f, code);
     qsort(f->gaps_ms, (size_t)done, sizeof(f->gaps_ms[0]), by_size);
     if (!code && done > 1)
-        printf("longest gaps of %lld kills: %lld ms at the median, %lld ms at most\n", (long long)done,
+        printf("longest gap per kill, over %lld kills: median %lld ms, maximum %lld ms\n", (long long)done,
                (long long)f->gaps_ms[done / 2], (long long)f->gaps_ms[done - 1]);
     return code;
 }
@@ -270,10 +273,11 @@ static int failover(struct cli *c)
 }
 
 const struct cli_command cli_failover_commands[] = {
-    { "failover", "VICTIM", "kill a process of `klamm dev` under a producer: how long did that wait?",
-      "VICTIM is broker-N, controller-N, agent-ZONE or klammd. While a producer writes to six partitions\n"
-      "with acks=all, the process is killed (kill -9); its supervisor starts it again. Prints the longest\n"
-      "gap between two acknowledgements of a partition, and reads every acknowledged record back.",
+    { "failover", "VICTIM", "kill a `klamm dev` process and measure the write pause",
+      "VICTIM is broker-N, controller-N, agent-ZONE or klammd. The command kills that process with SIGKILL "
+      "while a producer writes to six partitions with acks=all. The process is restarted automatically.\n"
+      "The command prints the longest gap between two acknowledgements on any partition, then checks that "
+      "every acknowledged record can be read back.",
       1, 1, failover_options, true, failover },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -222,7 +222,8 @@ static err_t check(struct reader *r, const struct kf_record *record, struct why 
     }
     if (r->next && record->value.n == (size_t)m && memcmp(record->value.p, before, (size_t)m) == 0)
         return ERR_OK;
-    return why(reterr, ERR_CORRUPT, "%s-%d offset %lld: '%.*s' stands where '%s' must be", r->w->load->topic,
+    return why(reterr, ERR_CORRUPT, "%s-%d offset %lld: found record '%.*s' but expected '%s'",
+               r->w->load->topic,
                r->w->partition, (long long)record->offset, (int)(record->value.n < 64 ? record->value.n : 64),
                record->value.p ? (const char *)record->value.p : "", wanted);
 }
@@ -239,7 +240,8 @@ static err_t check_batches(struct reader *r, struct slice batches, struct why *r
         if (e == ERR_AGAIN)
             return ERR_OK; /* the last one of an answer may be cut */
         if (e || !kf_batch_crc_ok(&b) || kf_records_open(&b, &scratch, UNPACKED_MAX, &records))
-            return why(reterr, ERR_CORRUPT, "%s-%d offset %lld: a damaged batch", r->w->load->topic,
+            return why(reterr, ERR_CORRUPT, "%s-%d offset %lld: the record batch is corrupt",
+                       r->w->load->topic,
                        r->w->partition, (long long)r->offset);
         while (!e && kf_records_next(&records, &record) == ERR_OK) {
             if (record.offset < r->offset)
@@ -281,7 +283,8 @@ static err_t read_back(struct writer *w, struct why *reterr)
     }
     w->leader = kf_client_free(w->leader);
     if (!e && r.next < w->acknowledged)
-        e = why(reterr, ERR_CORRUPT, "%s-%d: %lld of %lld acknowledged records are there", w->load->topic,
+        e = why(reterr, ERR_CORRUPT, "%s-%d: only %lld of %lld acknowledged records could be read back",
+                w->load->topic,
                 w->partition, (long long)r.next, (long long)w->acknowledged);
     return e;
 }

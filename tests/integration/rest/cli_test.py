@@ -90,7 +90,7 @@ def test_every_change_has_a_plan_and_does_nothing():
         words = [path if w == "FILE" else w for w in line.split()]
         plan = result("plan", *words)
         assert plan["dryRun"] and plan["operation"] == call, (line, plan)
-        assert klamm(*words, "--dry-run").stdout.endswith("nothing was done: this is a plan\n")
+        assert klamm(*words, "--dry-run").stdout.endswith("dry run: nothing was changed\n")
     def retype():
         text = klamm("plan", "cluster", "retype", "c", "kafka.m5.large").stdout
         return "restart  broker 1" in text and "low" in text  # once all agents are connected
@@ -139,7 +139,7 @@ def test_create_and_delete_follow_unless_told_otherwise():
     gone = json.loads(klamm("cluster", "delete", "f", "--no-wait", "-o", "json").stdout)
     assert gone == {"clusterArn": made["clusterArn"], "state": "DELETING"}, gone
     late = klamm("cluster", "delete", "f", "--timeout", "0", code=4)
-    assert "REMOVE_BROKERS" in late.stderr and "goes on after 0 s; `klamm operation wait arn:" in late.stderr, late
+    assert "REMOVE_BROKERS" in late.stderr and "still running after 0 s; run `klamm operation wait arn:" in late.stderr, late
     follower = subprocess.Popen([KLAMM, "cluster", "delete", "f", "-o", "json"], env=env(), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                 text=True)
     assert follower.stderr.readline() == "[1/1] REMOVE_BROKERS\n"
@@ -176,7 +176,7 @@ def test_a_create_that_fails_says_why_and_what_to_do():
     words = ["cluster", "create", "bad", "--subnets", "subnet-a,subnet-b,subnet-c"]
     done = klamm(*words, "-o", "json", code=1)
     assert json.loads(done.stdout)["operationState"] == "UPDATE_FAILED", done
-    for text in ("the operation has failed: ", "the disk is full", "then ask again", "delete it and create it anew", "LaunchFailed"):
+    for text in ("the operation failed: ", "the disk is full", "then ask again", "delete it and create it anew", "LaunchFailed"):
         assert text in done.stderr, done.stderr
     assert result("cluster", "describe", "bad")["state"] == "FAILED"
     assert "already exists" in klamm(*words, code=1).stderr
@@ -195,7 +195,7 @@ def test_a_rebalance_is_followed_with_a_bar():
     begun = result("rebalance", "r", "--no-wait")
     assert begun["state"] == "waiting" and not begun["over"], begun
     late = klamm("rebalance", "r", "--status", "--timeout", "1", code=4)
-    assert "[1/4] moving: 2 partitions move\n" in late.stderr and "goes on after 1 s" in late.stderr and not late.stdout, late
+    assert "[1/4] moving: 2 partitions move\n" in late.stderr and "still running after 1 s" in late.stderr and not late.stdout, late
     ours, theirs = pty.openpty()
     child = subprocess.Popen([KLAMM, "rebalance", "r", "--status"], env=env(), stdout=subprocess.PIPE, stderr=theirs)
     seen = b""
@@ -210,7 +210,7 @@ def test_a_rebalance_is_followed_with_a_bar():
     os.close(ours)
     told = {**told, "state": "failed", "reason": "no room"}
     done = klamm("rebalance", "r", code=1)
-    assert "the rebalance has failed: no room" in done.stderr and done.stdout == "failed: no room\n", done
+    assert "the rebalance failed: no room" in done.stderr and done.stdout == "failed: no room\n", done
     for a in K.agents:
         a.on_rebalance = lambda wish: None
     delete("r")
@@ -274,12 +274,30 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
 WITHOUT = {"UpdateRebalancing"}  # there is one way to be yet
 
 
+def list_commands():
+    """The commands in the sections of `klamm --help`, in order."""
+    sections = klamm("--help").stdout.split("\nClusters:\n")[1].split("\nGlobal options")[0]
+    return [line[2:20].strip() for line in sections.splitlines() if line.startswith("  ")]
+
+
+def test_the_reference_lists_exactly_the_commands_that_exist():
+    with open("docs/reference/cli.md") as f:
+        rows = re.findall(r"^\| `klamm ([a-z][a-z ]*?)((?: [A-Z[][^`]*)?)` \|(.*)\|$", f.read().split("\n## Commands\n")[1], re.M)
+    assert [words for words, _, _ in rows] == list_commands()
+    for words, arguments, description in rows:
+        text = klamm(*words.split(), "--help").stdout
+        assert text.startswith("usage: klamm %s%s [OPTION...]\n" % (words, arguments)), text
+        own_options = set(re.findall(r"^  (--[a-z-]+)", text.split("\nGlobal options")[0], re.M))
+        waiting = {"--help", "--wait", "--no-wait", "--no-follow", "--timeout"}  # documented once for all commands
+        assert set(re.findall(r"--[a-z-]+", description)) - waiting == own_options - waiting, words
+
+
 def test_every_operation_has_a_command_and_every_command_a_help():
     with open("controlplane/rest/routes.c") as f:
         table = f.read().split("routes[] = {")[1].split("};")[0]
     routes = [r.group(1) for r in re.finditer(r'\{ "(\w+)", "\w+", "[^"]+",\s+rest_', table)]
     assert len(routes) > 40, routes
-    commands = {line[2:20].strip() for line in klamm("--help").stdout.splitlines() if line.startswith("  ")}
+    commands = list_commands()
     for name in set(routes) - WITHOUT:
         assert COMMANDS[name] in commands, (name, COMMANDS[name])
     for words in set(COMMANDS.values()):
@@ -290,7 +308,7 @@ def test_a_group_of_commands_has_its_help():
     for group in ("cluster", "config", "topic", "operation", "tags", "policy", "node"):
         text = klamm(group, "--help").stdout
         assert "usage: klamm %s COMMAND" % group in text and "klamm %s --help" % group in klamm(group, code=2).stderr
-        listed = [line[2:].split("  ")[0] for line in klamm("--help").stdout.splitlines() if line.startswith("  %s " % group)]
+        listed = [words for words in list_commands() if words.startswith(group + " ")]
         assert listed and all("  " + words in text for words in listed), text
     assert "klamm --help" in klamm("clusters", "--help", code=2).stderr
 
@@ -449,7 +467,7 @@ def test_groups_are_shown_and_reset():
     assert "Stable" in klamm("group", "list", "group", "--state", "stable", "--prefix", "g").stdout and seen[-1]["state"] == "stable", seen
     seen = asked_of_brokers({"groups": [{**group, "memberCount": 2, "lag": 7, "lagMs": 7500000}], "more": True, "last": "x"})
     told = klamm("group", "list", "group", "--order", "lag", "--topic", "t").stdout
-    assert " 2 h" in told and "BEHIND" in told and len(seen) == 1 and (seen[0]["operation"], seen[0]["topicName"]) == ("list-lags", "t"), (told, seen)
+    assert " 2 h" in told and "TIME LAG" in told and len(seen) == 1 and (seen[0]["operation"], seen[0]["topicName"]) == ("list-lags", "t"), (told, seen)
     part = {"topicName": "t", "partition": 0, "committedOffset": 3, "endOffset": 5, "lag": 2, "lagMs": 7500000, "memberId": "m"}
     asked_of_brokers({**group, "lag": 2, "memberCount": 1, "partitions": [part, {**part, "partition": 1, "lagMs": None}],
                       "members": [{"memberId": "m", "clientId": "c", "host": "/10.0.0.1", "partitionCount": 2}]})
@@ -458,13 +476,13 @@ def test_groups_are_shown_and_reset():
     yaml_agrees("group", "describe", "group", "g")
     seen = asked_of_brokers({"partitions": [{"topicName": "t", "partition": 0, "committedOffset": None, "newOffset": 5}], "count": 3})
     told = klamm("group", "reset", "group", "g", "--to", "2026-12-24T18:00:00Z", "--topic", "t", "--partition", "0", "--dry-run").stdout
-    assert "NEW OFFSET" in told and "and 2 more" in told and "nothing was done" in told, told
+    assert "NEW OFFSET" in told and "and 2 more" in told and "nothing was changed" in told, told
     assert seen[-1] == {"operation": "reset-group", "groupId": "g", "topicName": "t", "partitions": [0], "time": 1798135200000, "dry": True}
     klamm("group", "reset", "group", "g", "--offset", "7")
     assert seen[-1]["offset"] == 7 and "dry" not in seen[-1], seen
     for words, code in (("", 2), ("--to latest --offset 1", 2), ("--to soon", 1), ("--to 2026-13-01", 1), ("--to latest --partition 1", 1)):
         klamm("group", "reset", "group", "g", *words.split(), code=code)
-    assert klamm("group", "delete", "group", "g").stdout == "group g is deleted\n"
+    assert klamm("group", "delete", "group", "g").stdout == "group g was deleted\n"
     delete("group")
 
 
@@ -493,7 +511,7 @@ def test_a_password_comes_from_a_file_or_standard_input():
     path = K.path("password")
     with open(path, "wb") as f:
         f.write("\ufeffsesame öffne dich\r\n".encode())
-    assert klamm("user", "add", "user", "alice", "--password-file", path).stdout == "user alice is let in by every broker\n"
+    assert klamm("user", "add", "user", "alice", "--password-file", path).stdout == "user alice can now authenticate to every broker\n"
     done = subprocess.run([KLAMM, "user", "add", "user", "bob", "-o", "json"], env=env(), input=b"sesame", capture_output=True, check=True)
     assert json.loads(done.stdout)["username"] == "bob" and b"sesame" not in done.stdout + done.stderr
     assert [u["username"] for u in result("user", "list", "user")] == ["alice", "bob"]
@@ -711,7 +729,7 @@ def test_the_doctor_tells_what_agents_of_an_older_release_report():
     assert found["severity"] == "error" and "the port is taken" in found["problem"] and "node-a" in found["subject"], found
     text = klamm("doctor", code=1).stdout.splitlines()
     assert text[0].startswith("error ") and "it does not serve: the port is taken. Its log" in text[0], text
-    assert text[-1].endswith(": looked at klammd, 3 nodes, 1 cluster"), text
+    assert text[-1].endswith(": checked klammd, 3 nodes, 1 cluster"), text
     a.failure, a.used = None, {}
     a.report()
     delete("d")
