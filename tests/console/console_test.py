@@ -148,6 +148,8 @@ def brokers_are_added_and_the_operation_is_watched() -> None:
         page.until("[...document.querySelectorAll('.line > li')].some((li) => li.innerText.includes('Increase broker count') && li.innerText.includes('complete'))", 90)
         page.go("#/clusters/second/brokers")
         page.says("Broker 6")
+        page.go("#/clusters/second/security")
+        page.says("Unauthenticated access\nenabled")  # The cluster was created without ClientAuthentication.
 
 
 def names_that_hold_markup_are_text() -> None:
