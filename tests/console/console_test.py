@@ -198,15 +198,21 @@ def offsets_are_set_anew_after_a_look_at_them() -> None:
         assert '"committedOffset": 0' in DEV.klamm("group", "describe", "dev", "readers", "-o", "json").stdout
 
 
+def fetch_records(page: Page, topic: str) -> None:
+    """Waits for the consumer groups first: they load last and move the button."""
+    page.go(f"#/clusters/dev/topics/{topic}")
+    page.says("Fetch records")
+    page.until("!document.body.innerText.includes('Loading consumer groups')")
+    page.click("button", "Fetch records")
+
+
 def records_are_shown_to_who_may_read_them() -> None:
     write(DEV.bootstrap, "odd", 3)
     with signed_in() as page:
-        page.go("#/clusters/dev/topics/odd")
-        page.click("button", "Fetch records")
+        fetch_records(page, "odd")
         page.says("read_records")  # klammd.yaml's keys may not, unless it says so
     with signed_in(link_of("looker", "AdministratorAccess")) as page:
-        page.go("#/clusters/dev/topics/odd")
-        page.click("button", "Fetch records")
+        fetch_records(page, "odd")
         page.says("<i>key 0</i>")
         page.click(".records summary")
         page.says("<u>h</u>")
