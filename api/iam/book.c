@@ -55,9 +55,9 @@ static err_t read_keys(struct iam_book *b, struct why *reterr)
         struct str id = text_at(k, "id");
 
         if (!id.p || !text_at(k, "principal").p || !json_is_object(json_object_get(k, "signing")))
-            return why(reterr, ERR_MALFORMED, "keys[%zu] has no id, principal or signing", i);
+            return why(reterr, ERR_MALFORMED, "keys[%zu] must have the fields id, principal and signing", i);
         if (map_set(&b->keys, id.p, id.n, k))
-            return why(reterr, ERR_MALFORMED, "keys[%zu]: %.*s stands there twice", i, STR_ARG(id));
+            return why(reterr, ERR_MALFORMED, "keys[%zu]: %.*s is listed more than once", i, STR_ARG(id));
     }
     return ERR_OK;
 }
@@ -124,9 +124,9 @@ static err_t read_principal(struct iam_book *b, const json_t *o, size_t at, stru
     struct str arn = text_at(o, "arn");
 
     if (!arn.p || map_get_str(&b->identities, arn))
-        return why(reterr, ERR_MALFORMED, "principals[%zu]: its arn is missing, or another's", at);
+        return why(reterr, ERR_MALFORMED, "principals[%zu]: arn is missing or is a duplicate", at);
     if ((tags && !json_is_object(tags)) || (admin && !json_is_boolean(admin)))
-        return why(reterr, ERR_MALFORMED, "%.*s: tags is no object, or admin neither true nor false",
+        return why(reterr, ERR_MALFORMED, "%.*s: tags must be an object, and admin must be true or false",
                    STR_ARG(arn));
     p = mem_new(struct iam_identity);
     *p = (struct iam_identity){ .arn = arn,
@@ -159,10 +159,10 @@ err_t iam_book_parse(struct str text, struct iam_book **ret, struct why *reterr)
     err_t e;
 
     if (text.n > IAM_BOOK_BYTES_MAX)
-        return why(reterr, ERR_TOO_LARGE, "it has more than %d bytes", IAM_BOOK_BYTES_MAX);
+        return why(reterr, ERR_TOO_LARGE, "the document is larger than %d bytes", IAM_BOOK_BYTES_MAX);
     b->root = json_loadb(text.p ? text.p : "", text.n, JSON_REJECT_DUPLICATES, &fault);
     if (!b->root)
-        return why(reterr, ERR_MALFORMED, "line %d, column %d: no JSON", fault.line, fault.column);
+        return why(reterr, ERR_MALFORMED, "line %d, column %d: invalid JSON", fault.line, fault.column);
     e = read_head(b, reterr);
     if (!e)
         e = read_keys(b, reterr);

@@ -82,7 +82,7 @@ err_t rest_client_new(const struct rest_client_config *config, struct rest_clien
         return why(reterr, ERR_INVALID,
                    "endpoint: '%s' must be http://HOST:PORT or https://HOST:PORT", endpoint);
     if (curl_global_init(CURL_GLOBAL_DEFAULT))
-        return why(reterr, ERR_NOMEM, "libcurl does not start");
+        return why(reterr, ERR_NOMEM, "cannot initialize libcurl");
     c = mem_new(struct rest_client);
     c->endpoint = mem_strndup(endpoint, n);
     c->host = mem_strdup(strstr(c->endpoint, "://") + 3);
@@ -209,21 +209,21 @@ static err_t no_answer(const struct rest_client *c, CURLcode code, const struct 
                        struct rest_refusal *reterr)
 {
     if (a->too_large)
-        return why(&reterr->why, ERR_TOO_LARGE, "%s answered with more than %d bytes", c->endpoint,
+        return why(&reterr->why, ERR_TOO_LARGE, "the response from %s is larger than %d bytes", c->endpoint,
                    REST_ANSWER_BYTES_MAX);
     switch (code) {
     case CURLE_OPERATION_TIMEDOUT:
-        return why(&reterr->why, ERR_TIMEOUT, "%s did not answer within %lld ms", c->endpoint,
+        return why(&reterr->why, ERR_TIMEOUT, "%s did not respond within %lld ms", c->endpoint,
                    (long long)c->timeout_ms);
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
         return why(&reterr->why, ERR_UNREACHABLE,
-                   "%s: its certificate is not trusted (%s); give the CA bundle by --ca-file or "
+                   "%s: its certificate is not trusted (%s); specify the CA bundle with --ca-file or "
                    "AWS_CA_BUNDLE",
                    c->endpoint, curl_easy_strerror(code));
     default:
         return why(&reterr->why, ERR_UNREACHABLE,
-                   "%s cannot be reached: %s; is klammd running there?", c->endpoint,
+                   "%s cannot be reached: %s; check that klammd is running at that address", c->endpoint,
                    curl_easy_strerror(code));
     }
 }
@@ -280,7 +280,7 @@ static err_t read_answer(const struct rest_client *c, const struct answer *a, js
     if (reterr->status < 200 || reterr->status > 299)
         e = refused(a, body, reterr);
     else if (!body)
-        e = why(&reterr->why, ERR_MALFORMED, "%s answered with something that is not JSON",
+        e = why(&reterr->why, ERR_MALFORMED, "the response from %s is not valid JSON",
                 c->endpoint);
     if (!e && ret) {
         *ret = body;

@@ -110,8 +110,8 @@ const char *configuration_name(const json_t *in, struct refusal *r)
         return name;
     refuse(
         r, "name",
-        "The parameter value contains one or more characters that are not valid. name: '%s' must "
-        "have letters, digits and hyphens alone and not begin with a hyphen.",
+        "The parameter value contains one or more characters that are not valid. name: '%s' must contain "
+        "only letters, digits and hyphens, and must not begin with a hyphen.",
         name);
     return NULL;
 }
@@ -129,11 +129,11 @@ char *configuration_text(const char *base64, struct refusal *r)
     text[length < 0 ? 0 : (size_t)length - padding] = '\0';
     if (length < 0 || strlen(text) != (size_t)length - padding)
         refuse(r, "serverProperties",
-               "serverProperties: must be text in base64, without NUL characters; a file in UTF-16 "
-               "has "
-               "them: save it as UTF-8.");
+               "serverProperties: must be base64-encoded text without NUL characters. If the file is "
+               "encoded in UTF-16, save it as UTF-8.");
     else if (strlen(text) > CONFIGURATION_BYTES_MAX)
-        refuse(r, "serverProperties", "serverProperties: %zu bytes are more than %d.", strlen(text),
+        refuse(r, "serverProperties", "serverProperties: the size is %zu bytes, but at most %d are allowed.",
+               strlen(text),
                CONFIGURATION_BYTES_MAX);
     else
         return text;
@@ -179,7 +179,7 @@ static bool is_within(const char *name, const char *value, struct refusal *r)
         if (strcmp(narrower[i].name, name) == 0 && config_parse_int64(value, &n) &&
             (n < narrower[i].low || n > narrower[i].high))
             return refuse(r, "serverProperties",
-                          "serverProperties: %s: '%.64s' must be a whole number of %lld to %lld.",
+                          "serverProperties: %s: '%.64s' must be an integer from %lld to %lld.",
                           name, value, (long long)narrower[i].low, (long long)narrower[i].high);
     return true;
 }
@@ -193,7 +193,7 @@ static const char *read_value(const char *name, const char *value, struct arena 
 
     if (!is_allowed(name)) {
         refuse(r, "serverProperties",
-               "serverProperties: '%.100s' is no property that a configuration may set.", name);
+               "serverProperties: '%.100s' is not a property that can be set in a configuration.", name);
         return NULL;
     }
     if (config_key_check(k, value, &why)) {

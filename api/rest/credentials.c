@@ -107,7 +107,7 @@ err_t credentials_parse(struct str text, const char *profile, struct credentials
 
     for (int line = 1; text.n; line++)
         if (take_line(&r, next_line(&text)))
-            return why(reterr, ERR_MALFORMED, "line %d is neither [section] nor key = value", line);
+            return why(reterr, ERR_MALFORMED, "line %d must have the form [section] or key = value", line);
     if (r.found) {
         fill_in(&c->access_key, &shared->access_key);
         fill_in(&c->secret, &shared->secret);
@@ -115,7 +115,7 @@ err_t credentials_parse(struct str text, const char *profile, struct credentials
     }
     if (!c->access_key || !c->secret || !*c->access_key || !*c->secret)
         return why(reterr, ERR_NOT_FOUND,
-                   "section [%s] does not hold both aws_access_key_id and aws_secret_access_key",
+                   "section [%s] must contain both aws_access_key_id and aws_secret_access_key",
                    profile);
     *ret = c;
     c = NULL;
@@ -162,7 +162,7 @@ static err_t from_environment(struct credentials **ret, struct why *reterr)
         return ERR_NOT_FOUND;
     if (!secret)
         return why(reterr, ERR_INVALID,
-                   "AWS_ACCESS_KEY_ID is set, and AWS_SECRET_ACCESS_KEY is not: set both or none");
+                   "AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not; set both or neither");
     c = mem_new(struct credentials);
     c->access_key = mem_strdup(key);
     c->secret = mem_strdup(secret);
@@ -217,8 +217,8 @@ err_t credentials_find(const char *file, const char *profile, struct credentials
         return ERR_OK;
     if (e == ERR_NOT_FOUND && !fs_exists(path))
         return why(reterr, e,
-                   "no credentials: give --credentials FILE, or set AWS_ACCESS_KEY_ID and "
-                   "AWS_SECRET_ACCESS_KEY, or write %s",
+                   "no credentials found: specify --credentials FILE, set AWS_ACCESS_KEY_ID and "
+                   "AWS_SECRET_ACCESS_KEY, or create %s",
                    path);
     return e;
 }

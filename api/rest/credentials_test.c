@@ -34,7 +34,7 @@ static void half_a_key_is_none(void **state)
     assert_int_equal(credentials_parse(str_of(text), "missing", &c, &reason), ERR_NOT_FOUND);
     assert_int_equal(credentials_parse(str_of("[default]\nnonsense\n"), "default", &c, &reason),
                      ERR_MALFORMED);
-    assert_string_equal(reason.text, "line 2 is neither [section] nor key = value");
+    assert_string_equal(reason.text, "line 2 must have the form [section] or key = value");
 }
 
 static void a_file_asked_for_wins_over_the_environment(void **state)

@@ -229,18 +229,18 @@ static bool check_integer(const struct member *m, const json_t *v, struct refusa
     if (!m->max)
         return refuse(r, m->name, "%s: %lld must be at least %lld.", m->name, (long long)n,
                       (long long)m->min);
-    return refuse(r, m->name, "%s: %lld must be %lld to %lld.", m->name, (long long)n,
+    return refuse(r, m->name, "%s: %lld must be from %lld to %lld.", m->name, (long long)n,
                   (long long)m->min, (long long)m->max);
 }
 
 static bool check_texts(const struct member *m, const json_t *v, struct refusal *r)
 {
     if ((json_int_t)json_array_size(v) > m->max)
-        return refuse(r, m->name, "%s: has %zu items, at most %lld are allowed.", m->name,
+        return refuse(r, m->name, "%s: the list has %zu items, but at most %lld are allowed.", m->name,
                       json_array_size(v), (long long)m->max);
     for (size_t i = 0; i < json_array_size(v); i++)
         if (!json_is_string(json_array_get(v, i)))
-            return refuse(r, m->name, "%s: item %zu must be text.", m->name, i);
+            return refuse(r, m->name, "%s: the item at index %zu must be a string.", m->name, i);
     return true;
 }
 
@@ -263,11 +263,11 @@ static bool has_type(enum member_kind kind, const json_t *v)
 
 static bool check_scalar(const struct member *m, const json_t *v, struct refusal *r)
 {
-    static const char *const names[] = { [MEMBER_TEXT] = "text",
-                                         [MEMBER_INTEGER] = "a whole number",
+    static const char *const names[] = { [MEMBER_TEXT] = "a string",
+                                         [MEMBER_INTEGER] = "an integer",
                                          [MEMBER_BOOLEAN] = "true or false",
                                          [MEMBER_OBJECT] = "an object",
-                                         [MEMBER_TEXT_LIST] = "a list of texts" };
+                                         [MEMBER_TEXT_LIST] = "a list of strings" };
 
     if (!has_type(m->kind, v))
         return refuse(r, m->name, "The parameter %s must be %s.", m->name, names[m->kind]);

@@ -51,10 +51,10 @@ static bool check_pair(const json_t *statement, size_t at, const char *name, con
     const json_t *v = json_object_get(statement, name), *other = json_object_get(statement, not_name);
 
     if (!v == !other)
-        return wrong(r, "policy: statement %zu must have one of %s and %s.", at, name,
+        return wrong(r, "policy: statement %zu must have exactly one of %s or %s.", at, name,
                       not_name);
     return good(v ? v : other) ||
-           wrong(r, "policy: %s of statement %zu is not of the form that IAM has.",
+           wrong(r, "policy: %s of statement %zu does not follow the IAM policy syntax.",
                   v ? name : not_name, at);
 }
 
@@ -81,7 +81,7 @@ static bool check_statements(const json_t *all, struct refusal *r)
     if (json_is_object(all))
         return check_statement(all, 0, r);
     if (!n || n > POLICY_STATEMENTS_MAX)
-        return wrong(r, "policy: Statement has %zu statements, must have 1 to %d.", n,
+        return wrong(r, "policy: the policy has %zu statements, but must have 1 to %d.", n,
                       POLICY_STATEMENTS_MAX);
     for (size_t i = 0; i < n; i++)
         good &= check_statement(json_array_get(all, i), i, r);
@@ -109,11 +109,11 @@ bool policy_check(const char *text, struct refusal *r)
     bool good;
 
     if (n > POLICY_BYTES_MAX)
-        return wrong(r, "policy: has %zu bytes, at most %d are allowed.", n,
+        return wrong(r, "policy: the size is %zu bytes, but at most %d are allowed.", n,
                       POLICY_BYTES_MAX);
     o = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
     if (!o)
-        return wrong(r, "policy: is not JSON: line %d, column %d: %s", error.line,
+        return wrong(r, "policy: invalid JSON at line %d, column %d: %s", error.line,
                       error.column, error.text);
     good = check_document(o, r);
     json_decref(o);

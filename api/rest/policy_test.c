@@ -33,7 +33,7 @@ static void all_else_is_refused_with_member_and_rule(void **state)
     static const struct {
         const char *text, *said;
     } cases[] = {
-        { "", "not JSON" },
+        { "", "invalid JSON" },
         { "{", "line 1" },
         { "[]", "must be a JSON object" },
         { "{}", "Version ''" },
@@ -45,7 +45,7 @@ static void all_else_is_refused_with_member_and_rule(void **state)
         { POLICY("[" GOOD ",1]"), "statement 1 must be an object" },
         { POLICY("[{}]"), "Effect ''" },
         { POLICY("[{\"Effect\":\"allow\"," WHO "," WHAT "}]"), "'allow'" },
-        { POLICY("[{\"Effect\":\"Allow\"," WHAT "}]"), "Principal and NotPrincipal" },
+        { POLICY("[{\"Effect\":\"Allow\"," WHAT "}]"), "Principal or NotPrincipal" },
         { POLICY("[{\"Effect\":\"Allow\",\"NotPrincipal\":\"*\"," WHO "," WHAT "}]"), "one of" },
         { POLICY("[{\"Effect\":\"Allow\",\"Principal\":\"me\"," WHAT "}]"), "Principal of" },
         { POLICY("[{\"Effect\":\"Allow\",\"Principal\":{}," WHAT "}]"), "Principal of" },

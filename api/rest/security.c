@@ -99,7 +99,7 @@ static bool check_certificates(const struct security *s, struct refusal *r)
                    "TLS_PLAINTEXT.");
     if (!json_array_size(s->authorities))
         good = add(r, "certificateAuthorityArnList",
-                   "To turn on TLS client authentication, you must name a private CA in "
+                   "To turn on TLS client authentication, you must specify a private CA in "
                    "tls.certificateAuthorityArnList.");
     return good;
 }
@@ -136,8 +136,8 @@ bool security_check_vpc(const struct security_vpc *vpc, const struct security *s
             continue;
         (void)snprintf(
             text, sizeof(text),
-            "vpcConnectivity: %s can be on for clients of other VPCs only while the cluster's "
-            "clientAuthentication has it on.",
+            "vpcConnectivity: %s can be enabled for clients in other VPCs only if it is also enabled in "
+            "the cluster's clientAuthentication.",
             ways[i].name);
         good = add(r, "vpcConnectivity", text);
     }

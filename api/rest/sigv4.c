@@ -192,7 +192,7 @@ static enum sigv4_verdict parse_query(const struct sigv4_request *r, struct sigv
         !parse_scope(parameter(r->query, "X-Amz-Credential"), ret)) {
         (void)why(reterr, ERR_OK,
                   "A presigned request requires X-Amz-Algorithm=" ALGORITHM ", X-Amz-Credential, "
-                  "X-Amz-Date, X-Amz-SignedHeaders and X-Amz-Expires of 1 to 604800.");
+                  "X-Amz-Date, X-Amz-SignedHeaders and X-Amz-Expires (1 to 604800 seconds).");
         return SIGV4_INCOMPLETE;
     }
     return SIGV4_OK;
@@ -215,7 +215,7 @@ enum sigv4_verdict sigv4_parse(const struct sigv4_request *r, struct sigv4_claim
         return SIGV4_MISSING;
     }
     if (v == SIGV4_OK && !ret->timestamp.n) {
-        (void)why(reterr, ERR_OK, "The request requires an 'X-Amz-Date'.");
+        (void)why(reterr, ERR_OK, "The request requires an 'X-Amz-Date' header.");
         v = SIGV4_INCOMPLETE;
     }
     return v;
@@ -395,7 +395,8 @@ static enum sigv4_verdict check_time(const struct sigv4_claim *c, int64_t now_ms
     sigv4_timestamp(now_ms, now);
     if (!parse_timestamp(c->timestamp, &signed_ms) || memcmp(c->timestamp.p, c->date.p, 8) != 0) {
         (void)why(reterr, ERR_OK,
-                  "X-Amz-Date must be yyyymmddThhmmssZ and its day that of the credential scope.");
+                  "X-Amz-Date must have the format yyyymmddThhmmssZ, and its date must match the date in "
+                  "the credential scope.");
         return SIGV4_INCOMPLETE;
     }
     until = signed_ms + (c->presigned ? c->expires_s * 1000 : SIGV4_SKEW_MS);
@@ -449,7 +450,7 @@ err_t sigv4_sign(const struct sigv4_request *r, struct str access_key, struct st
 
     if (r->headers_n > SIGV4_HEADERS_MAX || c.timestamp.n != 16)
         return why(reterr, ERR_INVALID,
-                   "a request to sign needs X-Amz-Date and at most 100 headers");
+                   "the request cannot be signed: it must have an X-Amz-Date header and at most 100 headers");
     c.date = str_make(c.timestamp.p, 8);
     for (unsigned i = 0; i < r->headers_n; i++) {
         char *lower = arena_text(&a, r->headers[i].name);
@@ -464,7 +465,8 @@ err_t sigv4_sign(const struct sigv4_request *r, struct str access_key, struct st
     c.signed_headers = str_make((char *)names.p, names.n);
     e = put_signature(&signature, r, &c, secret);
     if (e)
-        return why(reterr, e, "the request cannot be signed: no Host header, or a broken query");
+        return why(reterr, e,
+                   "the request cannot be signed: it has no Host header, or its query string is malformed");
     buf_printf(ret,
                ALGORITHM " Credential=%.*s/%.*s/%.*s/%.*s/aws4_request, SignedHeaders=%.*s, "
                          "Signature=%.*s",

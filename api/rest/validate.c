@@ -46,15 +46,14 @@ const char *validate_cluster_name(const json_t *in, struct refusal *r)
     if (!v)
         refuse(r, "clusterName", "The request is missing a required parameter: clusterName.");
     else if (!name)
-        refuse(r, "clusterName", "The parameter clusterName must be text.");
+        refuse(r, "clusterName", "The parameter clusterName must be a string.");
     else if (!*name || strlen(name) > NAME_MAX_CHARACTERS)
         refuse(r, "clusterName", "clusterName: '%.80s' must have 1 to %d characters.", name,
                NAME_MAX_CHARACTERS);
     else if (name[strspn(name, letters)] || *name == '-')
         refuse(r, "clusterName",
-               "The parameter value contains one or more characters that are not valid. "
-               "clusterName: '%s' must have letters, digits and hyphens alone and not begin with a "
-               "hyphen.",
+               "The parameter value contains one or more characters that are not valid. clusterName: '%s' "
+               "must contain only letters, digits and hyphens, and must not begin with a hyphen.",
                name);
     else
         return name;
@@ -65,10 +64,10 @@ static bool check_tag(const char *key, const json_t *value, struct refusal *r)
 {
     if (!*key || strlen(key) > TAG_KEY_MAX || strncmp(key, "aws:", 4) == 0)
         return refuse(r, "tags",
-                      "tags: key '%.128s' must have 1 to %d characters and not begin with aws:.",
+                      "tags: key '%.128s' must have 1 to %d characters and must not begin with aws:.",
                       key, TAG_KEY_MAX);
     return (json_is_string(value) && json_string_length(value) <= TAG_VALUE_MAX) ||
-           refuse(r, "tags", "tags: the value of '%.128s' must be text of at most %d characters.",
+           refuse(r, "tags", "tags: the value of '%.128s' must be a string of at most %d characters.",
                   key, TAG_VALUE_MAX);
 }
 
@@ -81,11 +80,11 @@ json_t *validate_tags(const json_t *tags, struct refusal *r)
     if (!tags || json_is_null(tags))
         return json_object();
     if (!json_is_object(tags)) {
-        refuse(r, "tags", "The parameter tags must be a map of texts.");
+        refuse(r, "tags", "The parameter tags must be a map of strings.");
         return NULL;
     }
     if (json_object_size(tags) > TAGS_MAX) {
-        refuse(r, "tags", "tags: %zu tags are more than the %d that a resource may have.",
+        refuse(r, "tags", "tags: the resource would have %zu tags, but at most %d are allowed.",
                json_object_size(tags), TAGS_MAX);
         return NULL;
     }
@@ -150,8 +149,8 @@ static bool check_instance_type(const json_t *group, struct refusal *r)
         return true;
     if (strncmp(type, "express.", 8) == 0)
         return refuse(r, "instanceType",
-                      "instanceType: '%s': Express brokers are not available yet in klamm; "
-                      "choose a kafka.* type.",
+                      "instanceType: '%s': Express brokers are not supported by klamm. Choose a kafka.* "
+                      "instance type.",
                       type);
     return refuse(r, "instanceType",
                   "Unsupported InstanceType [%s]. Valid values: kafka.t3.small, kafka.m5.* (large "
@@ -177,19 +176,19 @@ static bool check_subnets(const json_t *group, const struct validate_vpc *vpc, s
         return true;
     if (!count_good(subnets))
         return refuse(r, "clientSubnets",
-                      "Specify either two or three client subnets: clientSubnets has %zu.",
+                      "Specify either two or three client subnets: clientSubnets lists %zu.",
                       json_array_size(subnets));
     for (size_t i = 0; i < json_array_size(subnets); i++) {
         const char *id = json_string_value(json_array_get(subnets, i)), *zone = zone_at(subnets, vpc, i);
 
         if (!zone)
-            return refuse(r, "clientSubnets", "clientSubnets: '%.64s' is no subnet of this VPC.",
+            return refuse(r, "clientSubnets", "clientSubnets: '%.64s' is not a subnet of this VPC.",
                           id);
         for (size_t j = 0; j < i; j++)
             if (strcmp(zone, zone_at(subnets, vpc, j)) == 0)
                 return refuse(r, "clientSubnets",
-                              "clientSubnets: '%.64s' lies in zone %s like another one; each "
-                              "subnet must lie in a zone of its own.",
+                              "clientSubnets: '%.64s' is in zone %s, and so is another subnet in the list. "
+                              "Each subnet must be in a different zone.",
                               id, zone);
     }
     return true;
@@ -204,7 +203,7 @@ static bool check_groups(const json_t *group, const struct validate_vpc *vpc, st
 
         if (!vpc->has_security_group(vpc->ctx, id))
             return refuse(r, "securityGroups",
-                          "securityGroups: '%.64s' is no security group of this VPC.", id);
+                          "securityGroups: '%.64s' is not a security group of this VPC.", id);
     }
     return true;
 }
@@ -231,11 +230,12 @@ static bool check_zones(const json_t *group, const struct validate_vpc *vpc, str
 
         if (!has_zone(subnets, vpc, zone))
             return refuse(r, "zoneIds",
-                          "zoneIds: '%.64s' is the zone of none of the clientSubnets.", zone);
+                          "zoneIds: '%.64s' is not the zone of any subnet in clientSubnets.", zone);
     }
     return !zones || !subnets || json_array_size(zones) == json_array_size(subnets) ||
-           refuse(r, "zoneIds", "zoneIds: has %zu zones, clientSubnets lie in %zu; leave it out, or name"
-                  " them all.", json_array_size(zones), json_array_size(subnets));
+           refuse(r, "zoneIds",
+                  "zoneIds: the list has %zu zones, but clientSubnets spans %zu. List all of the zones, or "
+                  "omit zoneIds.", json_array_size(zones), json_array_size(subnets));
 }
 
 static bool check_brokers(const json_t *in, const json_t *group, struct refusal *r)
@@ -244,13 +244,13 @@ static bool check_brokers(const json_t *in, const json_t *group, struct refusal 
     const json_t *subnets = AT(group, "clientSubnets");
 
     if (n > BROKERS_MAX)
-        return refuse(r, "numberOfBrokerNodes", "numberOfBrokerNodes: %lld must be 1 to %d.",
+        return refuse(r, "numberOfBrokerNodes", "numberOfBrokerNodes: %lld must be from 1 to %d.",
                       (long long)n, BROKERS_MAX);
     if (!count_good(subnets) || n % (json_int_t)json_array_size(subnets) == 0)
         return true;
     return refuse(r, "numberOfBrokerNodes",
                   "The number of broker nodes must be a multiple of Availability Zones in the "
-                  "ClientSubnets parameter: numberOfBrokerNodes is %lld, clientSubnets has %zu.",
+                  "ClientSubnets parameter: numberOfBrokerNodes is %lld, but clientSubnets lists %zu.",
                   (long long)n, json_array_size(subnets));
 }
 
@@ -258,7 +258,8 @@ bool validate_throughput(const json_t *in, struct refusal *r)
 {
     return !json_is_true(AT(in, "provisionedThroughput", "enabled")) ||
            refuse(r, "provisionedThroughput",
-                  "provisionedThroughput: not available in klamm, volumes are as fast as the node's disk.");
+                  "provisionedThroughput: this setting is not supported by klamm. Volume throughput "
+                  "depends on the node's disk.");
 }
 
 static bool check_mode(const json_t *in, struct refusal *r)
@@ -266,7 +267,7 @@ static bool check_mode(const json_t *in, struct refusal *r)
     const char *mode = json_string_value(AT(in, "storageMode"));
 
     return !mode || strcmp(mode, "LOCAL") == 0 ||
-           refuse(r, "storageMode", "storageMode: '%s' is not available yet in klamm, LOCAL is.",
+           refuse(r, "storageMode", "storageMode: '%s' is not supported by klamm. Use LOCAL.",
                   mode);
 }
 
@@ -294,8 +295,8 @@ static bool check_public_access(const json_t *group, struct refusal *r)
 
     return !public || strcmp(public, "DISABLED") == 0 ||
            refuse(r, "publicAccess",
-                  "When creating a cluster, the only valid value for the Type parameter in "
-                  "PublicAccess is DISABLED. publicAccess: '%.64s' was given.", public);
+                  "When creating a cluster, the only valid value for the Type parameter in PublicAccess is "
+                  "DISABLED. The request set publicAccess to '%.64s'.", public);
 }
 
 static bool check_vpc_connectivity(const json_t *group, struct refusal *r)
@@ -314,7 +315,7 @@ static bool check_network_type(const json_t *group, struct refusal *r)
     const char *network = json_string_value(AT(group, "connectivityInfo", "networkType"));
 
     return !network || strcmp(network, "IPV4") == 0 ||
-           refuse(r, "networkType", "networkType: '%s' is not available yet in klamm, IPV4 is.",
+           refuse(r, "networkType", "networkType: '%s' is not supported by klamm. Use IPV4.",
                   network);
 }
 
@@ -324,15 +325,16 @@ static bool check_logging(const json_t *in, struct refusal *r)
 
     return !find_enabled(AT(in, "loggingInfo"), &what) ||
            refuse(r, "loggingInfo",
-                  "loggingInfo: %s: log delivery is not available in klamm; brokers log on their "
-                  "nodes.", buf_text(&what));
+                  "loggingInfo: %s: log delivery is not supported by klamm. Brokers write their logs to "
+                  "files on their nodes.", buf_text(&what));
 }
 
 static bool check_rebalancing(const json_t *in, struct refusal *r)
 {
     return !AT(in, "rebalancing") ||
            refuse(r, "rebalancing",
-                  "rebalancing: is for Express brokers, which are not available yet in klamm.");
+                  "rebalancing: this setting applies only to Express brokers, which are not supported by "
+                  "klamm.");
 }
 
 /* Each rule is looked at, so that all refusals come at once. */
@@ -404,7 +406,7 @@ static void refuse_same_monitoring(const json_t *given, struct refusal *r)
     json_t *value;
 
     json_object_foreach ((json_t *)(uintptr_t)given, name, value)
-        buf_printf(&names, " %s: the cluster has it already.", name);
+        buf_printf(&names, " %s: the cluster already has this setting.", name);
     refuse(r, "enhancedMonitoring",
            "The request does not include any updates to the monitoring setting of the cluster. "
            "Verify the request, then try again.%s", names.n ? buf_text(&names) : "");
@@ -450,8 +452,8 @@ static bool check_in_cluster_stays(const json_t *given, const json_t *spec, stru
     security_of(spec, &now);
     return !wanted || json_is_true(wanted) == now.in_cluster ||
            refuse(r, "inCluster",
-                  "Updating the inter-broker encryption setting on your cluster is not currently supported. "
-                  "inCluster: the cluster has %s.", now.in_cluster ? "true" : "false");
+                  "Updating the inter-broker encryption setting on your cluster is not currently "
+                  "supported. inCluster: the current value is %s.", now.in_cluster ? "true" : "false");
 }
 
 json_t *validate_security(const json_t *in, const json_t *spec, struct refusal *r)
@@ -487,7 +489,7 @@ static bool check_zookeeper(const json_t *in, struct refusal *r)
 {
     return !json_is_true(AT(in, "zookeeperAccess", "enabled")) ||
            refuse(r, "zookeeperAccess",
-                  "zookeeperAccess: the cluster has no ZooKeeper, its controllers are KRaft's.");
+                  "zookeeperAccess: the cluster uses KRaft controllers and has no ZooKeeper.");
 }
 
 json_t *validate_connectivity(const json_t *in, struct refusal *r)

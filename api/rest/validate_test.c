@@ -87,8 +87,9 @@ static void types_are_checked_at_every_depth(void **state)
     expect("{}", "brokerNodeGroupInfo", "missing a required parameter");
     expect("{\"brokerNodeGroupInfo\":[]}", "brokerNodeGroupInfo", "must be an object");
     expect(BODY(GROUP(",\"storageInfo\":{\"ebsStorageInfo\":{\"volumeSize\":\"7\"}}"), ""),
-           "volumeSize", "whole number");
-    expect(BODY(GROUP(",\"securityGroups\":[1]"), ""), "securityGroups", "item 0 must be text");
+           "volumeSize", "an integer");
+    expect(BODY(GROUP(",\"securityGroups\":[1]"), ""), "securityGroups",
+           "item at index 0 must be a string");
     expect(BODY(GROUP(""), ",\"encryptionInfo\":{\"encryptionInTransit\":{\"inCluster\":\"no\"}}"),
            "inCluster", "true or false");
     expect(BODY(GROUP(""), ",\"configurationInfo\":{\"arn\":\"a\"}"), "revision",
@@ -99,7 +100,7 @@ static void ranges_and_enums_name_the_value(void **state)
 {
     (void)state;
     expect(BODY(GROUP(",\"storageInfo\":{\"ebsStorageInfo\":{\"volumeSize\":0}}"), ""),
-           "volumeSize", "0 must be 1 to 16384");
+           "volumeSize", "0 must be from 1 to 16384");
     expect(BODY(GROUP(",\"storageInfo\":{\"ebsStorageInfo\":{\"volumeSize\":16385}}"), ""),
            "volumeSize", "16385");
     expect(BODY(GROUP(""), ",\"storageMode\":\"REMOTE\""), "storageMode",
@@ -169,9 +170,10 @@ static void all_refusals_come_at_once(void **state)
            "\"clientAuthentication\":{\"sasl\":{\"iam\":{\"enabled\":true}}}}",
            "numberOfBrokerNodes",
            "The request is missing a required parameter: numberOfBrokerNodes. The parameter"
-           " storageMode must be text. Unsupported KafkaVersion [0.8]. Valid values: [4.0.0, 4.1.0,"
-           " 4.2.0, 4.3.0] zoneIds: has 1 zones, clientSubnets lie in 2; leave it out, or name them"
-           " all. To turn on SASL, you must also turn on encryption in transit by setting inCluster to"
+           " storageMode must be a string. Unsupported KafkaVersion [0.8]. Valid values: [4.0.0, 4.1.0,"
+           " 4.2.0, 4.3.0] zoneIds: the list has 1 zones, but clientSubnets spans 2. List all of the"
+           " zones, or omit zoneIds."
+           " To turn on SASL, you must also turn on encryption in transit by setting inCluster to"
            " true. To turn on SASL, you must set clientBroker to either TLS or TLS_PLAINTEXT.");
 }
 

@@ -83,12 +83,12 @@ static void take_texts(struct call *c, const json_t *in, bool cluster, json_t *t
     host = host ? host : "*";
     if (cluster && strcmp(name, CLUSTER_NAME) != 0)
         call_bad(c, "resourceName",
-                 "resourceName: the one resource of type CLUSTER is " CLUSTER_NAME ".");
+                 "resourceName: the name of a CLUSTER resource must be " CLUSTER_NAME ".");
     if (principal && (!strchr(principal, ':') || *principal == ':'))
-        call_bad(c, "principal", "principal: '%.200s' must be TYPE:NAME, such as User:alice.",
+        call_bad(c, "principal", "principal: '%.200s' must have the form TYPE:NAME, such as User:alice.",
                  principal);
     if (!is_host(host))
-        call_bad(c, "host", "host: '%.200s' must be an address, or * for all.", host);
+        call_bad(c, "host", "host: '%.200s' must be an IP address, or * for all hosts.", host);
     if (call_refused(c))
         return;
     json_object_set_new(to, "resourceName", json_string(name));
@@ -108,7 +108,7 @@ static json_t *take_acl(struct call *c, const json_t *in)
     }
     take_texts(c, in, strcmp(acl_part_name(ACL_PART_RESOURCE, numbers[0]), "CLUSTER") == 0, acl);
     if (!call_refused(c) && !acl_operation_fits(numbers[0], numbers[2]))
-        call_bad(c, "operation", "operation: %s does nothing for a %s.",
+        call_bad(c, "operation", "operation: %s does not apply to a resource of type %s.",
                  acl_part_name(ACL_PART_OPERATION, numbers[2]),
                  acl_part_name(ACL_PART_RESOURCE, numbers[0]));
     return acl;
@@ -176,7 +176,7 @@ void rest_klamm_delete_acls(struct call *c)
 
     if (!json_object_size(filter))
         call_bad(c, "resourceType",
-                 "Name at least one filter: resourceType, resourceName, patternType, "
-                 "principal, host, operation or permission.");
+                 "Specify at least one filter: resourceType, resourceName, patternType, principal, host, "
+                 "operation or permission.");
     admin_ask(c, ADMIN_REMOVE_ACLS, json_pack("{s:o}", "filter", filter), finish_delete);
 }

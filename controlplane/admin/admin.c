@@ -65,7 +65,7 @@ void admin_ask(struct call *c, enum admin_operation o, json_t *with,
 
     if (cluster && (cluster->state == CLUSTER_CREATING || cluster->state == CLUSTER_FAILED ||
                     cluster->state == CLUSTER_DELETING))
-        call_bad(c, "clusterArn", "The brokers of a cluster in %s state can't be asked.",
+        call_bad(c, "clusterArn", "You can't perform this operation on a cluster in %s state.",
                  store_cluster_state_name(cluster->state));
     if (call_refused(c)) {
         json_decref(with);
@@ -89,7 +89,8 @@ void admin_page(struct call *c, json_t *with)
     json_object_set_new(with, "max", json_integer(page.max));
     if (page.after.p &&
         json_object_set_new(with, "after", json_stringn(page.after.p, page.after.n)))
-        call_bad(c, "nextToken", "nextToken: the token is not one that this service gave.");
+        call_bad(c, "nextToken",
+                 "nextToken: the pagination token is not valid. Use the token from the previous response.");
 }
 
 void admin_page_end(struct call *c, const json_t *answer)
@@ -119,7 +120,7 @@ const char *admin_text(struct call *c, const json_t *o, const char *member, bool
         return NULL;
     }
     if (!json_is_string(in)) {
-        call_bad(c, member, "%s: must be a text.", member);
+        call_bad(c, member, "%s: must be a string.", member);
         return NULL;
     }
     return has_good_length(c, member, json_string_length(in)) ? json_string_value(in) : NULL;
@@ -131,7 +132,7 @@ void admin_take_query(struct call *c, const char *name, json_t *to)
 
     if (value.p && has_good_length(c, name, value.n) &&
         json_object_set_new(to, name, json_stringn(value.p, value.n)))
-        call_bad(c, name, "%s: must be UTF-8.", name);
+        call_bad(c, name, "%s: must be valid UTF-8.", name);
 }
 
 /* --- places in a partition --- */
@@ -164,7 +165,7 @@ static void take_timestamp(struct call *c, const json_t *in, json_t *with)
     if ((!json_is_integer(in) && !(text && iam_date_read(str_of(json_string_value(in)), &ms))) ||
         ms < 0)
         call_bad(c, "timestamp",
-                 "timestamp: must be milliseconds since 1970, or a time such as "
+                 "timestamp: must be milliseconds since the Unix epoch, or a time such as "
                  "2026-12-24T18:00:00Z.");
     json_object_set_new(with, "time", json_integer(ms));
 }
@@ -177,7 +178,7 @@ void admin_take_place(struct call *c, const json_t *in, bool required, json_t *w
     int n = (position != NULL) + (timestamp != NULL) + (offset != NULL);
 
     if (n > 1 || (required && !n))
-        call_bad(c, "position", "Give one of position, timestamp and offset.");
+        call_bad(c, "position", "Specify exactly one of position, timestamp or offset.");
     else if (position)
         take_position(c, position, with);
     else if (timestamp)
@@ -187,7 +188,7 @@ void admin_take_place(struct call *c, const json_t *in, bool required, json_t *w
     else if (json_is_integer(offset) && json_integer_value(offset) >= 0)
         json_object_set(with, "offset", (json_t *)(uintptr_t)offset);
     else
-        call_bad(c, "offset", "offset: must be a whole number, 0 or more.");
+        call_bad(c, "offset", "offset: must be a non-negative integer.");
 }
 
 void admin_event(struct call *c, const char *type, json_t *detail, const char *format, ...)

@@ -7,15 +7,15 @@
 static const char *why_not(const struct operation *o)
 {
     if (o->state > OPERATION_IN_PROGRESS)
-        return "it is over";
+        return "it has already finished";
     if (strcmp(o->type, "CREATE_CLUSTER") == 0)
-        return "a cluster that is being created is deleted instead";
+        return "to stop the creation of a cluster, delete the cluster";
     if (strcmp(o->type, "DELETE_CLUSTER") == 0)
-        return "a deletion has no way back";
+        return "deleting a cluster is irreversible";
     if (json_object_get(o->plan, "farewell"))
-        return "the cluster forgets the brokers already";
+        return "the removed brokers are already being unregistered from the cluster";
     if (json_object_get(o->plan, "raise"))
-        return "features are raised already, and never lowered";
+        return "the upgrade has started to raise the Kafka feature levels, which cannot be lowered again";
     return NULL;
 }
 
@@ -31,7 +31,7 @@ void rest_klamm_cancel_operation(struct call *c)
         return;
     }
     if (reason) {
-        call_bad(c, "clusterOperationArn", "The operation %s can't be cancelled: %s.", o->type, reason);
+        call_bad(c, "clusterOperationArn", "The %s operation can't be cancelled: %s.", o->type, reason);
         return;
     }
     store_begin(c->store);

@@ -36,8 +36,8 @@ static void look_at_klammd(struct doctor *d)
     disk_look_at_room(&disk, d->findings);
     if (program_is_replaced(getpid()))
         finding_add(d->findings, FINDING_WARNING, "version", "klammd",
-                    "it runs an older program than is installed\n"
-                    "Restart it: `systemctl restart klammd`; clusters serve meanwhile.");
+                    "it is running an older version than the one installed\n"
+                    "Run `systemctl restart klammd`. Clusters stay available during the restart.");
 }
 
 static void finish(struct call *c, const json_t *told)

@@ -13,24 +13,27 @@ static const char *text_or(const char *text, const char *otherwise)
 
 static void look_at_state(struct doctor *d, const struct cluster *c, const char *subject)
 {
-    const char *why = text_or(c->state_message, text_or(c->state_code, "klammd has not said why"));
+    const char *why = text_or(c->state_message, text_or(c->state_code, "no reason was recorded"));
 
     if (c->state == CLUSTER_FAILED)
         finding_add(
             d->findings, FINDING_ERROR, "cluster", subject,
-            "it could not be made: %s\nMend that, then `klamm cluster delete %s` and make it anew.",
+            "it could not be created: %s\n"
+            "Fix the cause, delete the cluster with `klamm cluster delete %s`, then create it again.",
             why, c->name);
     else if (c->state == CLUSTER_HEALING)
         finding_add(d->findings, FINDING_ERROR, "cluster", subject,
-                    "it heals: %s\nWait, or see what holds it up: `klamm events %s`.", why,
+                    "it is recovering from a failure: %s\n"
+                    "Wait for the recovery to finish. To see its progress, run `klamm events %s`.", why,
                     c->name);
     else if (c->state_code || c->state_message)
         finding_add(d->findings, FINDING_WARNING, "cluster", subject,
-                    "it waits: %s\nSee `klamm events %s`.", why, c->name);
+                    "it is waiting: %s\n"
+                    "For details, run `klamm events %s`.", why, c->name);
     if (c->scaling_refusal)
         finding_add(d->findings, FINDING_WARNING, "storage", subject,
-                    "its volumes should grow by themselves and do not: %s\n"
-                    "Grow them: `klamm cluster grow %s --volume-gib N`.",
+                    "storage autoscaling cannot expand its volumes: %s\n"
+                    "To expand them manually, run `klamm cluster grow %s --volume-gib N`.",
                     c->scaling_refusal, c->name);
 }
 
@@ -45,9 +48,9 @@ static void look_at_run(struct doctor *d, const struct process *p, const char *s
         return;
     if (p->seen == SEEN_FAILED || (why && *why) || settled)
         finding_add(d->findings, FINDING_ERROR, "process", subject,
-                    "it does not serve: %s\n"
-                    "Its log says more: processes/%s/%s-%d/log.txt in the agent's data directory "
-                    "on node %s.",
+                    "it is not available: %s\n"
+                    "For details, see its log: processes/%s/%s-%d/log.txt in the agent's data directory on "
+                    "node %s.",
                     text_or(why, "it is starting"), p->cluster->uuid,
                     store_process_kind_name(p->kind), p->node_id, p->host);
 }
@@ -63,14 +66,15 @@ static void look_at_room(struct doctor *d, const struct process *p, const char *
         finding_add(d->findings, percent >= FULL_PERCENT ? FINDING_ERROR : FINDING_WARNING,
                     "storage", subject,
                     "its volume is %d%% full\n"
-                    "Grow it: `klamm cluster grow %s --volume-gib N`, or keep records for less "
-                    "time.",
+                    "Expand the volumes with `klamm cluster grow %s --volume-gib N`, or reduce topic "
+                    "retention.",
                     percent, p->cluster->name);
     if (t && p->replicas > t->partitions_recommended)
         finding_add(d->findings, FINDING_WARNING, "partitions", subject,
-                    "it holds %lld partitions; its type is meant for %d\n"
-                    "Take a larger type: `klamm cluster retype %s TYPE`, or more brokers: `klamm "
-                    "cluster scale %s --brokers N`.",
+                    "it hosts %lld partition replicas, but the recommended maximum for its instance type "
+                    "is %d\n"
+                    "Change to a larger instance type with `klamm cluster retype %s TYPE`, or add brokers "
+                    "with `klamm cluster scale %s --brokers N`.",
                     (long long)p->replicas, (int)t->partitions_recommended, p->cluster->name,
                     p->cluster->name);
 }
@@ -96,7 +100,7 @@ static void look_at_process(struct doctor *d, const struct process *p)
 {
     OWNED_MEM char *subject =
         mem_printf("%s %d of %s on node %s", store_process_kind_name(p->kind), p->node_id,
-                   p->cluster->name, text_or(p->host, "(none yet)"));
+                   p->cluster->name, text_or(p->host, "(unassigned)"));
 
     look_at_run(d, p, subject);
     look_at_offline_replicas(d, p, subject);

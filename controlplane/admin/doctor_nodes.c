@@ -27,13 +27,14 @@ static void say_away(struct doctor *d, const struct node *n, const char *subject
     OWNED_MEM char *span = finding_span(d->mono_ms - n->silent_since_ms);
     unsigned placed = processes_on(d->store, n);
     OWNED_MEM char *what = placed ? mem_printf("%u brokers and controllers are", placed)
-                                  : mem_strdup("nothing is");
+                                  : mem_strdup("no brokers or controllers are");
 
     finding_add(d->findings, placed ? FINDING_ERROR : FINDING_WARNING, "agent", subject,
-                "its agent has been away for %s%s; %s placed there\n"
-                "On that machine: `systemctl start klamm-agent`, and `klamm doctor --host` says "
-                "why it does not run. Lost for good: `klamm node remove %s --data-is-lost`.",
-                span, n->heard ? "" : ", since klammd's start", what, n->name);
+                "its agent has been disconnected for %s%s; %s assigned to this node\n"
+                "On that machine, run `systemctl start klamm-agent`. If the agent does not start, run "
+                "`klamm doctor --host` there. If the machine is permanently lost, run `klamm node remove "
+                "%s --data-is-lost`.",
+                span, n->heard ? "" : " (since klammd started)", what, n->name);
 }
 
 static void look_at_clock(struct doctor *d, const json_t *answer, const char *subject)
@@ -44,7 +45,7 @@ static void look_at_clock(struct doctor *d, const json_t *answer, const char *su
     if (ahead_ms > CLOCK_MS || ahead_ms < -CLOCK_MS)
         finding_add(d->findings, FINDING_ERROR, "clock", subject,
                     "its clock is %s %s klammd's\n"
-                    "Keep the clocks of all machines right: `timedatectl set-ntp true`.",
+                    "Synchronize the clocks of all machines, for example with `timedatectl set-ntp true`.",
                     span, ahead_ms > 0 ? "ahead of" : "behind");
 }
 
@@ -54,8 +55,8 @@ static void look_at_version(struct doctor *d, const json_t *answer, const char *
 
     if (version && strcmp(version, version_text()) != 0)
         finding_add(d->findings, FINDING_WARNING, "version", subject,
-                    "its agent is of klamm %s, klammd of %s\n"
-                    "Upgrade the packages of the older one; klammd goes first.",
+                    "its agent is version %s, but klammd is version %s\n"
+                    "Upgrade the older of the two. Always upgrade klammd before the agents.",
                     version, version_text());
 }
 
@@ -66,10 +67,10 @@ static void look_at_strays(struct doctor *d, const struct node *n, const char *s
 
     if (strays)
         finding_add(d->findings, FINDING_WARNING, "unknown", subject,
-                    "%zu brokers and controllers run there that klammd does not know since it was "
-                    "restored from a backup\n"
-                    "They run on; copy their topics to a cluster that klammd knows (`klamm node list -o "
-                    "json` names them).",
+                    "it runs %zu brokers and controllers that klammd has no record of, because klammd was "
+                    "restored from an older backup\n"
+                    "They keep running, but klammd cannot manage them. List them with `klamm node list -o "
+                    "json`, and copy their topics to a cluster that klammd manages.",
                     strays);
 }
 
@@ -86,13 +87,13 @@ static void look_at_answer(struct doctor *d, const struct node *n, const char *s
 
     if (!n->examines) {
         finding_add(d->findings, FINDING_UNKNOWN, "node", subject,
-                    "its agent is too old to be asked what is wrong there\n"
-                    "Upgrade klamm-agent on it; `klamm node list` shows the rest.");
+                    "its agent is too old to run diagnostic checks\n"
+                    "Upgrade klamm-agent on that node. For the node's basic status, run `klamm node list`.");
     } else if (!has_answered(d, n)) {
         finding_add(
             d->findings, FINDING_UNKNOWN, "node", subject,
-            "its agent did not say in time what is wrong there\n"
-            "On that machine: `klamm doctor --host`.");
+            "its agent did not return its diagnostic results in time\n"
+            "Run `klamm doctor --host` on that machine.");
     } else {
         look_at_clock(d, answer, subject);
         look_at_version(d, answer, subject);
@@ -117,9 +118,9 @@ static void look_at_zones(struct doctor *d)
         }
         if (!found)
             finding_add(d->findings, FINDING_WARNING, "zone", subject,
-                        "it has no node, so no broker can be placed there\n"
-                        "Make a machine its node: `klamm node token` here, then there `klamm-agent "
-                        "join TOKEN --zone %s`.",
+                        "it has no nodes, so no broker can be placed in it\n"
+                        "To add a node, create a token with `klamm node token`, then run `klamm-agent join "
+                        "TOKEN --zone %s` on the new machine.",
                         zone);
     }
 }

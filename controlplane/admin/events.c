@@ -35,7 +35,7 @@ static int64_t number(struct call *c, const char *name, struct str text)
     long long n = strtoll(digits, &end, 10);
 
     if (!text.n || *end || n < 0)
-        call_bad(c, name, "%s: '%.64s' must be the number of an event.", name, digits);
+        call_bad(c, name, "%s: '%.64s' must be an event number (a non-negative integer).", name, digits);
     return n;
 }
 

@@ -34,7 +34,7 @@ static int64_t after(struct call *c)
     long long n = strtoll(digits, &end, 10);
 
     if (!*digits || *end || n < 0)
-        call_bad(c, "after", "after: '%.64s' must be the time of a sample, in ms since 1970.", digits);
+        call_bad(c, "after", "after: '%.64s' must be a time in milliseconds since the Unix epoch.", digits);
     return n;
 }
 

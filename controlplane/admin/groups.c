@@ -24,7 +24,7 @@ static enum admin_operation take_order(struct call *c)
     if (order.p && !by_lag && !word_is(order, "name"))
         call_bad(c, "order", "order: must be name or lag.");
     if (call_query(c, "topicName", 0).p && !by_lag)
-        call_bad(c, "topicName", "topicName: goes with order=lag alone.");
+        call_bad(c, "topicName", "topicName: can only be used with order=lag.");
     return by_lag ? ADMIN_LIST_LAGS : ADMIN_LIST_GROUPS;
 }
 
@@ -49,7 +49,7 @@ static json_t *take_group(struct call *c)
         json_pack("{s:o}", "groupId", json_stringn(c->parameters[1].p, c->parameters[1].n));
 
     if (!with || c->parameters[1].n > ADMIN_TEXT_MAX)
-        call_bad(c, "groupId", "groupId: must be UTF-8 of at most %d characters.", ADMIN_TEXT_MAX);
+        call_bad(c, "groupId", "groupId: must be a UTF-8 string of at most %d characters.", ADMIN_TEXT_MAX);
     return with ? with : json_object();
 }
 
@@ -78,7 +78,7 @@ static void finish_delete(struct call *c, const json_t *answer)
     if (!admin_is_good(c, answer))
         return;
     admin_event(c, "GROUP_DELETED", json_pack("{s:s}", "groupId", group),
-                "Group %s was deleted, with its offsets.", group);
+                "Group %s and its offsets were deleted.", group);
     c->answer = json_pack("{s:s}", "groupId", group);
 }
 
@@ -97,12 +97,12 @@ static void take_partitions(struct call *c, json_t *with)
     if (!in || json_is_null(in))
         return;
     if (!json_is_array(in) || !json_array_size(in) || json_array_size(in) > PARTITIONS_MAX)
-        call_bad(c, "partitions", "partitions: must be a list of 1 to %d numbers.", PARTITIONS_MAX);
+        call_bad(c, "partitions", "partitions: must be a list of 1 to %d partition numbers.", PARTITIONS_MAX);
     json_array_foreach(in, i, one) if (!json_is_integer(one) || json_integer_value(one) < 0 ||
                                        json_integer_value(one) > INT32_MAX)
-        call_bad(c, "partitions", "partitions: element %zu is no number of a partition.", i);
+        call_bad(c, "partitions", "partitions: the item at index %zu is not a valid partition number.", i);
     if (!json_object_get(with, "topicName"))
-        call_bad(c, "topicName", "topicName: must say whose partitions.");
+        call_bad(c, "topicName", "topicName: is required when partitions is specified.");
     json_object_set(with, "partitions", (json_t *)(uintptr_t)in);
 }
 

@@ -101,12 +101,12 @@ static void say_state(struct health *h)
     else if (c->state_message)
         say(h, c->state == CLUSTER_ACTIVE ? HEALTH_OK : HEALTH_WARNING, c->state_message);
     else if (c->state == CLUSTER_HEALING)
-        say(h, HEALTH_WARNING, "The cluster is healing.");
+        say(h, HEALTH_WARNING, "The cluster is recovering from a failure.");
     else if (c->state != CLUSTER_ACTIVE)
         SAY(h, HEALTH_BUSY, "The cluster is %s.",
             c->state == CLUSTER_CREATING   ? "being created"
             : c->state == CLUSTER_DELETING ? "being deleted"
-                                           : "being changed, and serves meanwhile");
+                                           : "being updated and remains available");
 }
 
 /* Those that an operation launches or restarts are away as planned. */
@@ -129,10 +129,11 @@ static void say_processes(struct health *h)
             SAY(h, away(h, kind), "%d of %d %s are running and in sync.", h->running[kind], h->all[kind],
                 words[kind]);
     if (h->offline)
-        SAY(h, HEALTH_CRITICAL, "%lld replica%s lie%s on a disk that failed.", (long long)h->offline,
-            h->offline == 1 ? "" : "s", h->offline == 1 ? "s" : "");
+        SAY(h, HEALTH_CRITICAL, "%lld replica%s %s offline because a disk failed.", (long long)h->offline,
+            h->offline == 1 ? "" : "s", h->offline == 1 ? "is" : "are");
     if (h->under_replicated)
-        SAY(h, HEALTH_WARNING, "%lld partition%s a replica that is behind.", (long long)h->under_replicated,
+        SAY(h, HEALTH_WARNING, "%lld partition%s a replica that is out of sync.",
+            (long long)h->under_replicated,
             h->under_replicated == 1 ? " has" : "s have");
 }
 
@@ -186,7 +187,7 @@ static void report_replicas(struct health *h)
             report_problem(h, p, kind);
         report_outage(h, p);
         if (p->writes_stopped)
-            SAY(h, HEALTH_CRITICAL, "Broker %d refuses writes: the disk of node %s is nearly full.",
+            SAY(h, HEALTH_CRITICAL, "Broker %d is rejecting writes: the disk of node %s is nearly full.",
                 p->node_id, p->host);
         if (n && !n->session && clock_mono_ms() - n->silent_since_ms >= AGENT_AWAY_MS)
             SAY(h, HEALTH_WARNING, "The state of the replicas on broker %d is unknown: the agent of node %s "
@@ -201,10 +202,12 @@ static void say_volumes(struct health *h)
             "The volume of broker %d is %.0f %% full.", h->fullest->node_id, share(h->fullest));
     if (h->soonest && h->days < DAYS_WARNING)
         SAY(h, h->days < DAYS_CRITICAL ? HEALTH_CRITICAL : HEALTH_WARNING,
-            "The volume of broker %d is full in %.1f days if it goes on like this.", h->soonest->node_id,
+            "The volume of broker %d will be full in %.1f days at the current growth rate.",
+            h->soonest->node_id,
             h->days);
     if (h->cluster->scaling_refusal)
-        SAY(h, HEALTH_WARNING, "Its volumes should grow and do not: %s", h->cluster->scaling_refusal);
+        SAY(h, HEALTH_WARNING, "Storage autoscaling cannot expand the volumes: %s",
+            h->cluster->scaling_refusal);
 }
 
 static void say_good(struct health *h)

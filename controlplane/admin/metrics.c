@@ -11,7 +11,8 @@ static void put_clusters(struct store *s, struct metrics *m)
 {
     unsigned by_state[CLUSTER_STATES] = { 0 };
 
-    metrics_family(m, "klamm_cluster_state", "gauge", "1: the state that the cluster is in.");
+    metrics_family(m, "klamm_cluster_state", "gauge",
+                   "Current state of each cluster, given by the state label. The value is always 1.");
     list_each (node, store_clusters(s)) {
         const struct cluster *c = list_item(node, struct cluster, node);
         struct metric_label l[] = { { "cluster", str_of(c->name) },
@@ -20,7 +21,7 @@ static void put_clusters(struct store *s, struct metrics *m)
         by_state[c->state]++;
         metrics_sample(m, l, 2, 1);
     }
-    metrics_family(m, "klamm_clusters", "gauge", "Clusters by state.");
+    metrics_family(m, "klamm_clusters", "gauge", "Number of clusters, by state.");
     for (int i = 0; i < CLUSTER_STATES; i++) {
         struct metric_label l = { "state",
                                   str_of(store_cluster_state_name((enum cluster_state)i)) };
@@ -55,7 +56,7 @@ static void put_processes_of(const struct cluster *c, struct metrics *m)
 static void put_processes(struct store *s, struct metrics *m)
 {
     metrics_family(m, "klamm_cluster_processes", "gauge",
-                   "Brokers and controllers as their agents saw them last.");
+                   "Number of brokers and controllers, by the state that their agents last reported.");
     list_each (node, store_clusters(s))
         put_processes_of(list_item(node, struct cluster, node), m);
 }
@@ -127,7 +128,7 @@ static void put_operations(struct store *s, struct metrics *m)
         count(all, &n, o->type, store_operation_state_name(o));
     }
     metrics_family(m, "klamm_operations", "gauge",
-                   "Operations that klammd remembers, by type and state.");
+                   "Number of cluster operations that klammd has on record, by type and state.");
     for (unsigned i = 0; i < n; i++) {
         struct metric_label l[] = { { "type", str_of(all[i].type) },
                                     { "state", str_of(all[i].state) } };
@@ -146,7 +147,7 @@ static void put_nodes(struct store *s, struct metrics *m)
 
         by_state[n->removed_ms ? 2 : fleet_node_connected(n)]++;
     }
-    metrics_family(m, "klamm_nodes", "gauge", "Nodes by what their agents are.");
+    metrics_family(m, "klamm_nodes", "gauge", "Number of nodes, by the connection state of their agents.");
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         struct metric_label l = { "state", str_of(names[i]) };
 
@@ -158,10 +159,11 @@ static void render(struct store *s, struct metrics *m)
 {
     put_clusters(s, m);
     put_processes(s, m);
-    put_brokers(s, m, "klamm_broker_volume_used_bytes", "Bytes that a broker's volume holds.",
+    put_brokers(s, m, "klamm_broker_volume_used_bytes", "Bytes used on a broker's volume.",
                 used);
-    put_brokers(s, m, "klamm_broker_volume_total_bytes", "Size of a broker's volume.", total);
-    put_brokers(s, m, "klamm_broker_partitions", "Partitions that a broker holds, replicas included.",
+    put_brokers(s, m, "klamm_broker_volume_total_bytes", "Size of a broker's volume, in bytes.", total);
+    put_brokers(s, m, "klamm_broker_partitions",
+                "Number of partition replicas on a broker, both leaders and followers.",
                 partitions);
     put_operations(s, m);
     put_nodes(s, m);

@@ -11,8 +11,8 @@ static void check_entity(struct call *c, const json_t *entity)
 {
     if (!json_object_size(entity))
         call_bad(c, "entity",
-                 "Name whose quotas: user, clientId, both, or ip; " ADMIN_DEFAULT
-                 " is whoever has none of his own.");
+                 "Specify the quota entity: user, clientId, both of these, or ip. The name " ADMIN_DEFAULT
+                 " selects the default quota, which applies to clients without their own.");
 }
 
 static json_t *entity_of_query(struct call *c)
@@ -74,7 +74,7 @@ static void finish_set(struct call *c, const json_t *answer)
 
     if (!admin_is_good(c, answer))
         return;
-    admin_event(c, "QUOTAS_SET", json_copy(c->given), "Quotas of %s set: %s.", entity, quotas);
+    admin_event(c, "QUOTAS_SET", json_copy(c->given), "Quotas for %s were set: %s.", entity, quotas);
     c->answer = json_incref(c->given);
 }
 
@@ -85,11 +85,11 @@ void rest_klamm_set_quotas(struct call *c)
 
     if (!json_is_object(quotas) || !json_object_size(quotas) ||
         json_object_size(quotas) > QUOTAS_MAX)
-        call_bad(c, "quotas", "quotas: must be a map of 1 to %d quotas and their values.",
+        call_bad(c, "quotas", "quotas: must be a map of 1 to %d quota names to values.",
                  QUOTAS_MAX);
     json_object_foreach (quotas, key, value)
         if (!json_is_number(value) && !json_is_null(value))
-            call_bad(c, "quotas", "quotas: '%.100s' must be a number, or null for no such quota.",
+            call_bad(c, "quotas", "quotas: '%.100s' must be a number, or null to remove the quota.",
                      key);
     c->given = json_pack("{s:o, s:O}", "entity", entity, "quotas", quotas ? quotas : c->body);
     admin_ask(c, ADMIN_SET_QUOTAS, json_copy(c->given), finish_set);
@@ -104,7 +104,7 @@ static void finish_remove(struct call *c, const json_t *answer)
 
     if (!admin_is_good(c, answer))
         return;
-    admin_event(c, "QUOTAS_REMOVED", json_copy((json_t *)(uintptr_t)gone), "Quotas of %s removed.",
+    admin_event(c, "QUOTAS_REMOVED", json_copy((json_t *)(uintptr_t)gone), "Quotas for %s were removed.",
                 entity);
     c->answer = json_incref((json_t *)(uintptr_t)gone);
 }

@@ -49,13 +49,14 @@ static void read_options(struct call *c, struct cluster *cluster, struct rebalan
         call_bad(c, "dryRun", "dryRun: must be true or false.");
     if (rate && (!json_is_integer(rate) || json_integer_value(rate) < 1 ||
                  json_integer_value(rate) > REBALANCE_RATE_MIB_MAX))
-        call_bad(c, "rateMiB", "rateMiB: must be a number of 1 to %d.", REBALANCE_RATE_MIB_MAX);
+        call_bad(c, "rateMiB", "rateMiB: must be an integer from 1 to %d.", REBALANCE_RATE_MIB_MAX);
     if (drain && (!json_is_array(drain) || json_array_size(drain) > REBALANCE_DRAIN_MAX))
-        call_bad(c, "drainBrokerIds", "drainBrokerIds: must be a list of at most %d broker ids.",
+        call_bad(c, "drainBrokerIds", "drainBrokerIds: must be a list of at most %d broker IDs.",
                  REBALANCE_DRAIN_MAX);
     for (size_t i = 0; i < json_array_size(drain) && !call_refused(c); i++)
         if (!is_broker_of(cluster, json_array_get(drain, i)))
-            call_bad(c, "drainBrokerIds", "drainBrokerIds: element %zu is no broker of the cluster.", i);
+            call_bad(c, "drainBrokerIds",
+                     "drainBrokerIds: the item at index %zu is not the ID of a broker in this cluster.", i);
 }
 
 void rest_klamm_rebalance(struct call *c)
@@ -71,7 +72,8 @@ void rest_klamm_rebalance(struct call *c)
         return;
     if (rebalance_under_way(cluster)) {
         call_refuse(c, 409, "ConflictException", "clusterArn",
-                    "A rebalance of the cluster is under way. Wait until it is over, or cancel it.");
+                    "A rebalance of the cluster is already in progress. Wait for it to finish, or cancel "
+                    "it.");
         return;
     }
     store_begin(c->store);
@@ -101,7 +103,7 @@ void rest_klamm_cancel_rebalance(struct call *c)
     if (!cluster)
         return;
     if (!rebalance_under_way(cluster)) {
-        call_refuse(c, 404, "NotFoundException", "clusterArn", "No rebalance of the cluster is under way.");
+        call_refuse(c, 404, "NotFoundException", "clusterArn", "No rebalance of the cluster is in progress.");
         return;
     }
     store_begin(c->store);

@@ -17,7 +17,7 @@ static json_int_t number(struct call *c, const char *name, json_int_t least, jso
     if (!text.p)
         return otherwise;
     if (!admin_number(text, &n) || n < least || n > most)
-        call_bad(c, name, "%s: '%.*s' must be a number of %lld to %lld.", name,
+        call_bad(c, name, "%s: '%.*s' must be an integer from %lld to %lld.", name,
                  text.n < 32 ? (int)text.n : 32, text.p, (long long)least, (long long)most);
     return n;
 }
@@ -61,7 +61,7 @@ static void finish(struct call *c, const json_t *answer)
     if (!admin_is_good(c, answer))
         return;
     admin_event(c, "RECORDS_READ", json_pack("{s:s}", "topicName", topic),
-                "%zu record%s of topic %s read.", json_array_size(records),
+                "%zu record%s read from topic %s.", json_array_size(records),
                 json_array_size(records) == 1 ? " was" : "s were", topic);
     c->answer = json_pack("{s:O, s:O*}", "records", records, "nextOffset",
                           json_object_get(answer, "nextOffset"));
@@ -76,11 +76,11 @@ void rest_klamm_read_records(struct call *c)
 
     if (c->caller->administrator && !c->config->read_records)
         call_refuse(c, 403, "AccessDeniedException", "",
-                    "The keys of klammd.yaml read records only when it has read_records: true. "
-                    "Users and roles do "
-                    "whom a policy allows klamm:ReadRecords.");
+                    "Access keys defined in klammd.yaml can read records only if that file sets "
+                    "read_records: true. Set it, or use an IAM user or role whose policy allows "
+                    "klamm:ReadRecords.");
     if (!with)
-        call_bad(c, "topicName", "topicName: must be UTF-8.");
+        call_bad(c, "topicName", "topicName: must be valid UTF-8.");
     with = with ? with : json_object();
     if (partition >= 0)
         json_object_set_new(with, "partition", json_integer(partition));
@@ -90,7 +90,7 @@ void rest_klamm_read_records(struct call *c)
     take_format(c, with);
     admin_take_place(c, place, false, with);
     if (json_object_get(with, "offset") && partition < 0)
-        call_bad(c, "partition", "partition: an offset is one of a partition: name it.");
+        call_bad(c, "partition", "partition: is required when offset is specified.");
     json_decref(place);
     admin_ask(c, ADMIN_READ_RECORDS, with, finish);
 }

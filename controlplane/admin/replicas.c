@@ -11,7 +11,7 @@ static void finish(struct call *c, const json_t *answer)
         return;
     admin_event(c, "TOPIC_UPDATED",
                 json_pack("{s:s, s:O}", "topicName", topic, "replicationFactor", replicas),
-                "Topic %s was given %lld replicas.", topic,
+                "The replication factor of topic %s was set to %lld.", topic,
                 (long long)json_integer_value(replicas));
     c->answer = json_pack("{s:s, s:O, s:O}", "topicName", topic, "replicationFactor", replicas,
                           "partitionsChanged", json_object_get(answer, "count"));
@@ -24,14 +24,14 @@ void rest_klamm_set_replicas(struct call *c)
     json_t *replicas = json_object_get(c->body, "replicationFactor");
 
     if (!with || c->parameters[1].n > ASK_TOPIC_MAX)
-        call_bad(c, "topicName", "topicName: must be UTF-8 of at most %d characters.",
+        call_bad(c, "topicName", "topicName: must be a UTF-8 string of at most %d characters.",
                  ASK_TOPIC_MAX);
     if (!replicas || json_is_null(replicas))
         call_bad(c, "replicationFactor",
                  "The request is missing a required parameter: replicationFactor.");
     else if (!json_is_integer(replicas) || json_integer_value(replicas) < 1 ||
              json_integer_value(replicas) > INT16_MAX)
-        call_bad(c, "replicationFactor", "replicationFactor: must be a whole number of 1 to %d.",
+        call_bad(c, "replicationFactor", "replicationFactor: must be an integer from 1 to %d.",
                  INT16_MAX);
     if (!with)
         with = json_object();

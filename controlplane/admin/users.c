@@ -89,7 +89,8 @@ void rest_klamm_describe_user(struct call *c)
 static void refuse_secret(struct call *c, const char *key)
 {
     call_refuse(c, 409, "ConflictException", "username",
-                "The user comes from the secret %s: change its value, or disassociate it.", key);
+                "This user is defined by the secret %s. To change the user, update the secret. To remove "
+                "the user, disassociate the secret from the cluster.", key);
 }
 
 static void put(struct call *c, const struct cluster *cluster, const char *name,
@@ -101,14 +102,14 @@ static void put(struct call *c, const struct cluster *cluster, const char *name,
     if (!user) {
         json_decref(all);
         call_refuse(c, 500, "InternalServerErrorException", "",
-                    "The credential could not be computed.");
+                    "The SCRAM credential could not be computed.");
         return;
     }
     all = all ? all : json_object();
     json_object_set_new(all, scram_own_key(c, name), user);
     c->answer = shape(scram_own_key(c, name), user);
     scram_keep(c, cluster, all);
-    admin_event(c, "USER_SET", json_pack("{s:s}", "username", name), "User %s has a new password.",
+    admin_event(c, "USER_SET", json_pack("{s:s}", "username", name), "The password of user %s was set.",
                 name);
     c->handed = cluster;
 }
@@ -124,12 +125,13 @@ void rest_klamm_put_user(struct call *c)
         return;
     scram_check_cluster(c, cluster);
     if (!scram_is_name(name))
-        call_bad(c, "username", "username: must have 1 to %d bytes, and none below a blank.",
+        call_bad(c, "username",
+                 "username: must be 1 to %d bytes long and must not contain control characters.",
                  SCRAM_NAME_MAX);
     if (user && !scram_is_own(key))
         refuse_secret(c, key);
     else if (!user && json_object_size(scram_associated(c, cluster)) >= SCRAM_USERS_MAX)
-        call_bad(c, "username", "A cluster has at most %d users.", SCRAM_USERS_MAX);
+        call_bad(c, "username", "A cluster can have at most %d SCRAM users.", SCRAM_USERS_MAX);
     if (!call_refused(c))
         put(c, cluster, name, password);
 }

@@ -36,8 +36,8 @@ void rest_klamm_verify_cluster(struct call *c)
     }
     if (verification_is_running(cluster)) {
         call_refuse(c, 409, "ConflictException", "clusterArn",
-                    "A verification of the cluster is already running; `klamm cluster verify %s --status` "
-                    "follows it.", cluster->name);
+                    "A verification of the cluster is already running. To see its progress, run `klamm "
+                    "cluster verify %s --status`.", cluster->name);
         return;
     }
     store_begin(c->store);
@@ -53,7 +53,8 @@ void rest_klamm_describe_verification(struct call *c)
     const struct cluster *cluster = call_cluster(c);
 
     if (cluster && !cluster->verification)
-        call_refuse(c, 404, "NotFoundException", "clusterArn", "No verification of the cluster is recorded.");
+        call_refuse(c, 404, "NotFoundException", "clusterArn",
+                    "No verification has been recorded for this cluster.");
     else if (cluster)
         c->answer = describe_verification(cluster);
 }

@@ -45,7 +45,7 @@ struct str call_query(struct call *c, const char *name, unsigned n)
         if (!str_is(key, name) || n--)
             continue;
         if (equals && uri_decode(str_make(equals + 1, pair.n - key.n - 1), true, &value))
-            call_bad(c, name, "The query parameter %s has a broken escape.", name);
+            call_bad(c, name, "The query parameter %s contains invalid percent-encoding.", name);
         return arena_str(c->arena, str_make(value.p ? (char *)value.p : "", value.n));
     }
     return str_make(NULL, 0);
@@ -59,8 +59,7 @@ struct cluster *call_cluster(struct call *c)
         return found;
     if (c->parameters[0].n < 14 || memcmp(c->parameters[0].p, "arn:aws:kafka:", 14) != 0)
         call_bad(c, "clusterArn",
-                 "One or more of the parameters are not valid: clusterArn '%.*s' is not an ARN of "
-                 "a cluster.",
+                 "One or more of the parameters are not valid: clusterArn '%.*s' is not a cluster ARN.",
                  STR_ARG(c->parameters[0]));
     else
         call_refuse(c, 404, "NotFoundException", "clusterArn",
@@ -122,13 +121,14 @@ bool call_page(struct call *c, struct page *ret)
         long n = strtol(max.p, &end, 10);
 
         if (!max.n || *end || n < 1 || n > PAGE_MAX)
-            call_bad(c, "maxResults", "maxResults: '%.*s' must be a number of 1 to 100.",
+            call_bad(c, "maxResults", "maxResults: '%.*s' must be an integer from 1 to 100.",
                      STR_ARG(max));
         else
             ret->max = (int)n;
     }
     if (token.p && !page_token_parse(c, token, &ret->after))
-        call_bad(c, "nextToken", "nextToken: the token is not one that this service gave.");
+        call_bad(c, "nextToken",
+                 "nextToken: the pagination token is not valid. Use the token from the previous response.");
     return !call_refused(c);
 }
 

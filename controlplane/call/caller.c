@@ -24,7 +24,8 @@ bool caller_sealing_key(struct call *c, uint8_t ret[SEAL_KEY_BYTES])
         if (seal_key(c->config->data_dir, known.key, &reason)) {
             log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
             call_refuse(c, 500, "ServiceFailure", "",
-                        "The key that seals klammd's secrets cannot be read: its log says why.");
+                        "klammd cannot load the key that encrypts its stored keys and secrets. See the "
+                        "klammd log for the cause.");
             return false;
         }
         known.of = c->config;
@@ -60,7 +61,9 @@ static const char *unseal(struct call *c, const char *id, const json_t *key)
         return NULL;
     if (!seal_break(sealing, id, text_of(key, "secret"), &secret))
         return arena_text(c->arena, str_make((char *)secret.p, secret.n));
-    call_refuse(c, 500, "ServiceFailure", "", "The access key %s was sealed by another klammd.",
+    call_refuse(c, 500, "ServiceFailure", "",
+                "The access key %s cannot be decrypted, because it was encrypted by a different klammd "
+                "installation.",
                 id);
     return NULL;
 }

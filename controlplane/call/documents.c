@@ -80,14 +80,15 @@ json_t *tags_added(struct call *c, const struct tag_names *n, const json_t *old)
 
         if (!key || !*key || strlen(key) > 128 || (value && strlen(value) > 256))
             target_refuse(c, n->type,
-                          "Tags: a key must have 1 to 128 characters, and its value at most 256.");
+                          "Tags: a key must have 1 to 128 characters, and a value must have at most 256 "
+                          "characters.");
         else if (strncmp(key, "aws:", 4) == 0)
-            target_refuse(c, n->type, "Tags: '%.128s' begins with aws:, which is reserved.", key);
+            target_refuse(c, n->type, "Tags: '%.128s' begins with the reserved prefix aws:.", key);
         else
             json_object_set_new(all, key, json_string(value ? value : ""));
     }
     if (json_object_size(all) > n->most)
-        target_refuse(c, n->type, "Tags: there may be %u at most.", n->most);
+        target_refuse(c, n->type, "Tags: at most %u tags are allowed.", n->most);
     return all;
 }
 
@@ -119,7 +120,9 @@ bool document_page(struct call *c, const char *most, int limit, const char *toke
 
     *ret = (struct page){ .max = (int)target_number(c, most, 1, limit, limit) };
     if (text && !page_token_parse(c, str_of(text), &ret->after))
-        target_refuse(c, wrong, "%s: the token is not one that this service gave.", token);
+        target_refuse(c, wrong,
+                      "%s: the pagination token is not valid. Use the token from the previous response.",
+                      token);
     return !call_refused(c);
 }
 

@@ -45,7 +45,7 @@ json_t *session_new(struct call *c, struct iam_token *t)
     e = iam_token_seal(t, str_of(secret), str_of(c->config->region), tokens, c->now_ms, &token);
     if (e)
         call_refuse(c, 400, "PackedPolicyTooLarge", "",
-                    "Packed size of session policy and tags is more than a token holds.");
+                    "The session policy and tags are too large to fit in a session token.");
     return e ? NULL
              : json_pack("{s:s, s:s, s:s, s:o}", "AccessKeyId", t->id.p, "SecretAccessKey", secret,
                          "SessionToken", buf_text(&token), "Expiration",

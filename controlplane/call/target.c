@@ -8,7 +8,7 @@ const char *target_text(struct call *c, const char *member, bool required)
     const char *text = json_string_value(o);
 
     if (o && !json_is_null(o) && !text)
-        target_refuse(c, "SerializationException", "%s must be text.", member);
+        target_refuse(c, "SerializationException", "%s must be a string.", member);
     else if (!text && required)
         target_bad(
             c,
@@ -36,7 +36,7 @@ json_int_t target_number(struct call *c, const char *member, json_int_t min, jso
         return otherwise;
     if (json_is_integer(o) && n >= min && n <= max)
         return n;
-    target_bad(c, "%s: must be a whole number of %lld to %lld.", member, (long long)min,
+    target_bad(c, "%s: must be an integer from %lld to %lld.", member, (long long)min,
                (long long)max);
     return otherwise;
 }

@@ -93,7 +93,7 @@ static void check_key(struct call *c, json_t *spec)
     if (arn)
         json_object_set_new(at_rest, "dataVolumeKMSKeyId", json_string(arn));
     else if (id)
-        call_bad(c, "dataVolumeKMSKeyId", "dataVolumeKMSKeyId: '%.64s' is no key of KMS.", id);
+        call_bad(c, "dataVolumeKMSKeyId", "dataVolumeKMSKeyId: '%.64s' is not a known KMS key.", id);
 }
 
 /* Name, tags and `provisioned` (NULL: refused already), each refused by itself. NULL: refused. */
@@ -169,7 +169,7 @@ void rest_create_cluster_v2(struct call *c)
         return;
     }
     if (json_is_object(serverless))
-        call_bad(c, "serverless", "serverless: a cluster is either serverless or provisioned.");
+        call_bad(c, "serverless", "serverless: specify either serverless or provisioned, not both.");
     else if (!json_is_object(provisioned))
         call_bad(c, "provisioned", "The request is missing a required parameter: provisioned.");
     create(c, json_is_object(provisioned) ? provisioned : NULL, NULL, true);
@@ -251,7 +251,7 @@ void rest_delete_cluster(struct call *c)
             o->ended_ms = c->now_ms;
             store_set_text(&o->error_code, "Deleted");
             store_set_text(&o->error_message,
-                           "The cluster was deleted before the operation was done.");
+                           "The cluster was deleted before the operation finished.");
             store_put_operation(c->store, o);
         }
         cluster->state = CLUSTER_DELETING;

@@ -26,7 +26,8 @@ static struct configuration *find(struct call *c)
     struct configuration *k = store_configuration(c->store, c->parameters[0]);
 
     if (!k && (c->parameters[0].n < 14 || memcmp(c->parameters[0].p, "arn:aws:kafka:", 14) != 0))
-        call_bad(c, "arn", "Invalid Configuration ARN. '%.*s' is none.", STR_ARG(c->parameters[0]));
+        call_bad(c, "arn", "Invalid Configuration ARN. '%.*s' is not the ARN of an MSK configuration.",
+                 STR_ARG(c->parameters[0]));
     else if (!k)
         call_refuse(c, 404, "NotFoundException", "arn",
                     "The ARN that you supplied doesn't identify an existing configuration: %.*s",
@@ -111,7 +112,8 @@ void rest_create_configuration(struct call *c)
         call_refuse(c, 409, "ConflictException", "name",
                     "A resource with this name already exists.");
     else if (store_configurations_n(c->store) >= CONFIGURATIONS_MAX)
-        call_bad(c, "name", "The account has %d configurations, more are not allowed.",
+        call_bad(c, "name",
+                 "The account has reached the limit of %d configurations. Delete one, then try again.",
                  CONFIGURATIONS_MAX);
     if (call_refused(c))
         return;
@@ -128,7 +130,9 @@ void rest_update_configuration(struct call *c)
     if (!text)
         return;
     if (store_configuration_latest(k)->number >= CONFIGURATION_REVISIONS_MAX) {
-        call_bad(c, "arn", "The configuration has %d revisions, more are not allowed.",
+        call_bad(c, "arn",
+                 "The configuration has reached the limit of %d revisions. Create a new configuration "
+                 "instead.",
                  CONFIGURATION_REVISIONS_MAX);
         return;
     }
@@ -266,12 +270,13 @@ bool configuration_exists(struct call *c, const json_t *info)
 
     if (!k)
         call_bad(c, "configurationInfo",
-                 "Invalid Configuration ARN. '%.200s' identifies no configuration.", arn);
+                 "Invalid Configuration ARN. No configuration has the ARN '%.200s'.", arn);
     else if (!r)
         call_bad(c, "configurationInfo", "The configuration %s has no revision %ld.", k->name,
                  number);
     else if (wanted_check(r->properties, &reason)) /* it may be older than a rule */
-        call_bad(c, "configurationInfo", "No broker can run with revision %ld of %s: %s", number,
+        call_bad(c, "configurationInfo", "Revision %ld of the configuration %s is not valid for brokers: %s",
+                 number,
                  k->name, reason.text);
     return !call_refused(c);
 }

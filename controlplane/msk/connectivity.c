@@ -90,17 +90,16 @@ void rest_check_public(struct call *c, const json_t *spec)
     security_of(spec, &s);
     if (!c->config->client_domain)
         call_bad(c, "publicAccess",
-                 "publicAccess: clients from outside find brokers by client_domain, which "
-                 "klammd.yaml does not have.");
+                 "publicAccess: public access requires client_domain to be set in klammd.yaml, because "
+                 "external clients connect to brokers by DNS name.");
     if (s.open || s.plaintext || !s.in_cluster)
         call_bad(c, "publicAccess",
-                 "publicAccess: a cluster with public access must have unauthenticated access and "
-                 "plaintext turned "
-                 "off, and inCluster on.");
+                 "publicAccess: public access requires unauthenticated access and plaintext client traffic "
+                 "to be turned off, and inCluster encryption to be turned on.");
     if ((s.certificates || s.scram) && !is_closed(c, spec))
         call_bad(c, "publicAccess",
-                 "publicAccess: the configuration of a cluster with public access must say "
-                 "allow.everyone.if.no.acl.found = false.");
+                 "publicAccess: public access with SCRAM or TLS authentication requires the cluster's "
+                 "configuration to set allow.everyone.if.no.acl.found = false.");
 }
 
 /* The spec as it would be; new. */
@@ -127,7 +126,9 @@ static void check(struct call *c, const struct cluster *cluster, const json_t *g
     if (!security_check_vpc(&vpc, &s, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (opens_more(now, next) && strcmp(type, "kafka.t3.small") == 0)
-        call_bad(c, "vpcConnectivity", "vpcConnectivity: %s brokers don't support it.", type);
+        call_bad(c, "vpcConnectivity",
+                 "vpcConnectivity: %s brokers don't support public access or multi-VPC private "
+                 "connectivity.", type);
     whole = spec_with(cluster->spec, next);
     rest_check_public(c, whole);
     json_decref(whole);

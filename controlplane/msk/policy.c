@@ -24,9 +24,10 @@ static void check_version(struct call *c, const struct cluster *cluster)
     if (!version || (cluster->policy && strcmp(version, cluster->policy_version) == 0))
         return;
     call_bad(c, "currentVersion",
-             "The version of the cluster policy isn't current. Check the current version and try "
-             "again. '%.64s' was given, the cluster has %s%s.",
-             version, cluster->policy ? "" : "no policy", cluster->policy ? cluster->policy_version : "");
+             "The version of the cluster policy isn't current. Check the current version and try again. "
+             "The request specified '%.64s', but the cluster has %s%s.",
+             version, cluster->policy ? "version " : "no policy",
+                 cluster->policy ? cluster->policy_version : "");
 }
 
 /* What IAM does not understand, no broker could obey. */

@@ -49,12 +49,12 @@ static void capacity(struct call *c, const json_t *target, const char *member, c
     const json_t *o = json_object_get(c->body, member), *old = json_object_get(target, kept);
 
     if (o && !json_is_integer(o))
-        target_refuse(c, "SerializationException", "%s must be a whole number.", member);
+        target_refuse(c, "SerializationException", "%s must be an integer.", member);
     else if (o && (json_integer_value(o) < 1 || json_integer_value(o) > STORAGE_GIB_MAX))
-        target_bad(c, "%s: %lld must be 1 to %d, the GiB of a broker's volume.", member,
+        target_bad(c, "%s: %lld must be from 1 to %d (the volume size per broker, in GiB).", member,
                     (long long)json_integer_value(o), STORAGE_GIB_MAX);
     else if (!o && !old)
-        target_bad(c, "%s is required for a scalable target that is not registered yet.", member);
+        target_bad(c, "%s is required to register a new scalable target.", member);
     *ret = json_integer_value(o ? o : old);
 }
 
@@ -100,12 +100,12 @@ static bool check_tags(struct call *c, const json_t *tags)
     json_t *value;
 
     if (tags && (!json_is_object(tags) || json_object_size(tags) > TAGS_MAX))
-        target_bad(c, "Tags must be a map of at most %d texts.", TAGS_MAX);
+        target_bad(c, "Tags must be a map of at most %d strings.", TAGS_MAX);
     json_object_foreach ((json_t *)(uintptr_t)tags, key, value)
         if (!*key || strlen(key) > 128 || !json_is_string(value) || json_string_length(value) > 256)
             target_bad(c,
-                        "Tags: '%.128s' must have 1 to 128 characters, and its value be a text of "
-                        "at most 256.",
+                        "Tags: the key '%.128s' must have 1 to 128 characters, and its value must be a "
+                        "string of at most 256 characters.",
                         key);
     return !call_refused(c);
 }
@@ -190,7 +190,7 @@ static bool check_policy_type(struct call *c, bool is_new)
 
     if (type && strcmp(type, "TargetTrackingScaling") != 0)
         target_bad(
-            c, "PolicyType: '%.64s' is not supported for kafka, only TargetTrackingScaling is.",
+            c, "PolicyType: '%.64s' is not supported for the kafka namespace. Use TargetTrackingScaling.",
             type);
     return !call_refused(c);
 }
@@ -202,12 +202,15 @@ static void check_metric(struct call *c, const json_t *in)
 
     if (json_object_get(in, "CustomizedMetricSpecification"))
         target_bad(c,
-                    "CustomizedMetricSpecification: klamm has the predefined metric " SCALING_METRIC
-                    " alone.");
+                    "CustomizedMetricSpecification: custom metrics are not supported by klamm. Use the "
+                    "predefined metric " SCALING_METRIC
+                    " instead.");
     else if (!type)
         target_bad(c, "PredefinedMetricSpecification: PredefinedMetricType is required.");
     else if (strcmp(type, SCALING_METRIC) != 0)
-        target_bad(c, "PredefinedMetricType: '%.64s' is none of kafka's: [" SCALING_METRIC "]",
+        target_bad(c,
+                   "PredefinedMetricType: '%.64s' is not valid for the kafka namespace. Valid values: ["
+                   SCALING_METRIC "]",
                     type);
 }
 
@@ -217,7 +220,7 @@ static void check_cooldown(struct call *c, const json_t *in, const char *member)
     const json_t *seconds = json_object_get(in, member);
 
     if (seconds && (!json_is_integer(seconds) || json_integer_value(seconds) < 0))
-        target_bad(c, "%s must be a whole number of seconds.", member);
+        target_bad(c, "%s must be a non-negative integer number of seconds.", member);
 }
 
 static bool check_settings(struct call *c, const json_t *in, double *ret_percent)
@@ -230,7 +233,7 @@ static bool check_settings(struct call *c, const json_t *in, double *ret_percent
         target_bad(c, "TargetTrackingScalingPolicyConfiguration is required.");
     else if (!json_is_number(value) || *ret_percent < STORAGE_TARGET_MIN ||
              *ret_percent > STORAGE_TARGET_MAX)
-        target_bad(c, "TargetValue: must be a number of %d to %d, percent of a broker's volume.",
+        target_bad(c, "TargetValue: must be a number from %d to %d (volume utilization, in percent).",
                     STORAGE_TARGET_MIN, STORAGE_TARGET_MAX);
     if (no_in && !json_is_boolean(no_in))
         target_refuse(c, "SerializationException", "DisableScaleIn must be true or false.");
@@ -291,7 +294,7 @@ static void check_policy_name(struct call *c, const char *name)
         target_bad(c, "PolicyName: must have 1 to %d characters.", NAME_MAX_BYTES);
     for (; name && *name; name++)
         if ((unsigned char)*name < ' ' || *name == 0x7f)
-            target_bad(c, "PolicyName: must have no control characters.");
+            target_bad(c, "PolicyName: must not contain control characters.");
 }
 
 static void put_scaling_policy(struct call *c)
@@ -416,7 +419,7 @@ static void untag_resource(struct call *c)
 
 static void not_here(struct call *c)
 {
-    target_bad(c, "Scheduled actions and predictive scaling are not supported for kafka.");
+    target_bad(c, "Scheduled actions and predictive scaling are not supported for the kafka namespace.");
 }
 
 static const struct target_operation operations[] = {

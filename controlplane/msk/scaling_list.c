@@ -16,7 +16,7 @@ static const json_t *list_of(struct call *c, const char *member)
     if (json_is_null(list))
         list = NULL;
     if (list && (!json_is_array(list) || json_array_size(list) > RESOURCES_MAX))
-        target_bad(c, "%s must be a list of at most %d texts.", member, RESOURCES_MAX);
+        target_bad(c, "%s must be a list of at most %d strings.", member, RESOURCES_MAX);
     return list && json_array_size(list) ? list : NULL;
 }
 
@@ -32,12 +32,12 @@ static bool begin(struct call *c, const char *answer, struct filter *ret, struct
     *ret_page = (struct page){ .max = PAGE_ITEMS_MAX };
     if (max && (!json_is_integer(max) || json_integer_value(max) < 1 ||
                 json_integer_value(max) > PAGE_ITEMS_MAX))
-        target_bad(c, "MaxResults: must be a whole number of 1 to %d.", PAGE_ITEMS_MAX);
+        target_bad(c, "MaxResults: must be an integer from 1 to %d.", PAGE_ITEMS_MAX);
     else if (max)
         ret_page->max = (int)json_integer_value(max);
     if (token && !page_token_parse(c, str_of(token), &ret_page->after))
         target_refuse(c, "InvalidNextTokenException",
-                       "The token is not one that this service gave.");
+                       "The pagination token is not valid. Use the token from the previous response.");
     c->answer = json_pack("{s:[]}", answer);
     if (!call_refused(c) &&
         strcmp(space, "kafka") != 0) /* another service: klamm has none of its */
@@ -164,7 +164,7 @@ static json_t *activity_item(struct call *c, const struct cluster *cluster,
     long long gib = json_integer_value(json_object_get(info, "volumeSizeGB"));
     const char *message = o->error_message ? o->error_message
                           : o->ended_ms    ? "Successfully set volume size."
-                                           : "The volumes of the brokers are growing.";
+                                           : "The broker volumes are being expanded.";
     json_t *item = item_of(cluster);
 
     json_object_set_new(item, "ActivityId", json_string(strrchr(o->arn, '/') + 1));

@@ -168,7 +168,7 @@ static const char *associate(struct call *c, const char *arn, json_t *all)
     if (json_object_get(all, arn))
         return NULL;
     if (json_object_size(all) >= SCRAM_USERS_MAX)
-        return "A cluster has at most 1000 users.";
+        return "A cluster can have at most 1000 SCRAM users.";
     user = secret_current(c, arn) ? new_user(c, arn, all, &wrong) : nobody_yet();
     if (user)
         json_object_set_new(all, arn, user);
@@ -192,7 +192,7 @@ static const json_t *arns_given(struct call *c)
     if (!members_check(members_secrets, c->body, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     else if (json_array_size(arns) > SECRETS_MAX)
-        call_bad(c, "secretArnList", "secretArnList: at most %d secrets in a call.", SECRETS_MAX);
+        call_bad(c, "secretArnList", "secretArnList: a request can contain at most %d secrets.", SECRETS_MAX);
     return arns;
 }
 
@@ -231,7 +231,8 @@ void scram_check_cluster(struct call *c, const struct cluster *cluster)
     security_of(cluster->spec, &s);
     if (!s.scram)
         call_bad(c, "clusterArn",
-                 "The cluster has no SASL/SCRAM authentication: UpdateSecurity turns it on.");
+                 "SASL/SCRAM authentication is not enabled for the cluster. Enable it with UpdateSecurity, "
+                 "then try again.");
 }
 
 void rest_associate_scram_secrets(struct call *c)

@@ -35,9 +35,8 @@ static void refuse_same(struct call *c, const json_t *spec)
 
     json_decref(now);
     call_bad(c, "clientAuthentication",
-             "The request does not include any updates to the security setting of the cluster. "
-             "Verify the "
-             "request, then try again. The cluster has %s already.",
+             "The request does not include any updates to the security setting of the cluster. Verify the "
+             "request, then try again. The current settings are %s.",
              text);
 }
 
@@ -50,9 +49,9 @@ static void check_plaintext_stays(struct call *c, const json_t *spec, const json
     if (!json_object_get(spec, LISTENERS_APART) && !s.plaintext)
         call_bad(
             c, "clientBroker",
-            "clientBroker: the brokers of this cluster, which is older than encryption, talk with "
-            "each "
-            "other in plain text where clients do: TLS_PLAINTEXT is possible, TLS alone is not.");
+            "clientBroker: this cluster was created by a klamm release without encryption support, and its "
+            "brokers use the plaintext client listener to communicate with each other. That listener "
+            "cannot be turned off: use TLS_PLAINTEXT instead of TLS.");
 }
 
 static bool has_text(const json_t *list, const char *text)
@@ -74,7 +73,7 @@ void rest_check_authorities(struct call *c, const json_t *spec, const json_t *ol
 
         if (!has_text(before.authorities, arn) && (!strstr(arn, ":acm-pca:") || !document_find(c, arn)))
             call_bad(c, "certificateAuthorityArnList",
-                     "certificateAuthorityArnList: there is no certificate authority '%.160s'.",
+                     "certificateAuthorityArnList: the certificate authority '%.160s' was not found.",
                      arn);
     }
 }

@@ -30,8 +30,8 @@ static void check_authentication(struct call *c, const json_t *in)
     refuse_all(c, &refusal);
     if (json_is_false(json_object_get(json_object_get(sasl, "iam"), "enabled")))
         call_bad(c, "clientAuthentication",
-                 "clientAuthentication: a serverless cluster has no way in but IAM, so iam must be "
-                 "enabled.");
+                 "clientAuthentication: a serverless cluster supports only IAM authentication, so iam must "
+                 "be enabled.");
     json_decref(given);
 }
 
@@ -53,7 +53,7 @@ static json_t *take_vpcs(struct call *c, const json_t *in)
     json_t *ret = json_array();
 
     if (!json_is_array(all) || !json_array_size(all) || json_array_size(all) > VPCS_MAX)
-        call_bad(c, "vpcConfigs", "vpcConfigs: must be a list of 1 to %d.", VPCS_MAX);
+        call_bad(c, "vpcConfigs", "vpcConfigs: must be a list of 1 to %d VPC configurations.", VPCS_MAX);
     for (size_t i = 0; i < json_array_size(all) && i < VPCS_MAX; i++)
         json_array_append_new(ret, take_vpc(c, json_array_get(all, i)));
     return ret;

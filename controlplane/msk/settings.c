@@ -67,7 +67,7 @@ void rest_update_rebalancing(struct call *c)
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     else
         call_bad(c, "rebalancing",
-                 "rebalancing: is for clusters with Express brokers, this one has %s; `klamm "
-                 "rebalance` moves its partitions.",
+                 "rebalancing: this setting applies only to Express brokers, and this cluster uses %s. To "
+                 "move partitions between brokers, run `klamm rebalance`.",
                  capacity_instance_type(cluster));
 }

@@ -55,8 +55,8 @@ static json_t *with_advice(const char *reason, const char *code, bool creation)
 
     return json_sprintf("%s%s%s%s", reason, n && reason[n - 1] == '.' ? " " : ". ",
                         advice,
-                        creation ? " A cluster that was never active is not tried again: delete it and"
-                                   " create it anew."
+                        creation ? " klamm does not retry a failed cluster creation. Delete the cluster "
+                                   "and create it again."
                                  : "");
 }
 

@@ -40,8 +40,8 @@ static bool check_growth(struct call *c, const char *parameter, json_int_t now, 
             " the request, then try again.");
     else if (wanted < now + STORAGE_STEP_GIB)
         call_bad(c, parameter,
-                 "To update storage, you must increase it by at least %d GiB. The volumes have %lld"
-                 " GiB, %lld were asked for.",
+                 "To update storage, you must increase it by at least %d GiB. The current size is %lld "
+                 "GiB, and the requested size is %lld GiB.",
                  STORAGE_STEP_GIB, (long long)now, (long long)wanted);
     else if (wanted > STORAGE_GIB_MAX)
         call_bad(c, parameter, "volumeSizeGB: %lld must be at most %d.", (long long)wanted,
@@ -138,8 +138,7 @@ void rest_update_broker_storage(struct call *c)
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (json_array_size(infos) > 1 || (id && strcasecmp(id, "All") != 0))
         call_bad(c, "kafkaBrokerNodeId",
-                 "kafkaBrokerNodeId: '%.32s' must be All: the volumes of all brokers grow"
-                 " together.",
+                 "kafkaBrokerNodeId: '%.32s' must be All, because all broker volumes are expanded together.",
                  id ? id : "");
     set_storage(c, cluster, info);
     json_decref(info);
@@ -159,13 +158,13 @@ void rest_update_storage(struct call *c)
     if (refusal.parameter[0])
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (mode && strcmp(mode, "LOCAL") != 0)
-        call_bad(c, "storageMode", "storageMode: '%.32s' is not available yet in klamm, LOCAL is.", mode);
+        call_bad(c, "storageMode", "storageMode: '%.32s' is not supported by klamm. Use LOCAL.", mode);
     if (!mode || json_object_size(in) > 1 || call_refused(c))
         set_storage(c, cluster, in);
     else
         call_bad(c, "storageMode",
-                 "The request does not include any updates to the EBS volumes of the cluster. Verify"
-                 " the request, then try again. storageMode: the cluster has LOCAL already.");
+                 "The request does not include any updates to the EBS volumes of the cluster. Verify the "
+                 "request, then try again. storageMode: the cluster already uses LOCAL.");
     json_decref(in);
 }
 
@@ -182,26 +181,25 @@ static bool check_count(struct call *c, const struct cluster *cluster, const jso
                  "The request is missing a required parameter: targetNumberOfBrokerNodes.");
     else if (!json_is_integer(wanted) || n < 1 || n > BROKERS_MAX)
         call_bad(c, "targetNumberOfBrokerNodes",
-                 "targetNumberOfBrokerNodes: must be a whole number of 1 to %d.", BROKERS_MAX);
+                 "targetNumberOfBrokerNodes: must be an integer from 1 to %d.", BROKERS_MAX);
     else if (n % zones != 0)
         call_bad(c, "targetNumberOfBrokerNodes",
-                 "The number of broker nodes must be a multiple of Availability Zones in the "
-                 "ClientSubnets"
-                 " parameter: targetNumberOfBrokerNodes is %lld, clientSubnets has %lld.",
+                 "The number of broker nodes must be a multiple of Availability Zones in the ClientSubnets "
+                 "parameter: targetNumberOfBrokerNodes is %lld, but clientSubnets lists %lld.",
                  (long long)n, (long long)zones);
     else if (n == cluster->brokers_n)
         call_bad(c, "targetNumberOfBrokerNodes",
-                 "targetNumberOfBrokerNodes: the cluster has %lld brokers already.", (long long)n);
+                 "targetNumberOfBrokerNodes: the cluster already has %lld brokers.", (long long)n);
     else if (cluster->brokers_n - n > zones)
         call_bad(c, "targetNumberOfBrokerNodes",
-                 "targetNumberOfBrokerNodes: at most one broker per Availability Zone can be removed"
-                 " at a time: from %d brokers in %lld zones %lld is the least.",
+                 "targetNumberOfBrokerNodes: at most one broker per Availability Zone can be removed at a "
+                 "time. With %d brokers in %lld zones, the target must be at least %lld.",
                  cluster->brokers_n, (long long)zones, (long long)(cluster->brokers_n - zones));
     if (fill && !json_is_boolean(fill))
         call_bad(c, "klammRebalance", "klammRebalance: must be true or false.");
     if (rate && (!json_is_integer(rate) || json_integer_value(rate) < 1 ||
                  json_integer_value(rate) > REBALANCE_RATE_MIB_MAX))
-        call_bad(c, "klammRateMiB", "klammRateMiB: must be a number of 1 to %d.", REBALANCE_RATE_MIB_MAX);
+        call_bad(c, "klammRateMiB", "klammRateMiB: must be an integer from 1 to %d.", REBALANCE_RATE_MIB_MAX);
     return !call_refused(c);
 }
 
@@ -314,7 +312,7 @@ void rest_update_broker_type(struct call *c)
                  " kafka.m5.* (large to 24xlarge) and kafka.m7g.* (large to 16xlarge).",
                  type);
     else if (strcmp(type, capacity_instance_type(cluster)) == 0)
-        call_bad(c, "targetInstanceType", "targetInstanceType: the brokers are %s already.", type);
+        call_bad(c, "targetInstanceType", "targetInstanceType: the brokers already use %s.", type);
     if (!call_refused(c))
         set_type(c, cluster, type);
 }

@@ -118,7 +118,7 @@ static void put_change(struct call *c, const char *topic)
     static const struct {
         const char *type, *done;
     } events[ASK_ACTIONS] = { [ASK_CREATE] = { "TOPIC_CREATED", "was created" },
-                              [ASK_UPDATE] = { "TOPIC_UPDATED", "was changed" },
+                              [ASK_UPDATE] = { "TOPIC_UPDATED", "was updated" },
                               [ASK_DELETE] = { "TOPIC_DELETED", "was deleted" } };
     const struct cluster *cluster = store_cluster(c->store, c->parameters[0]);
 
@@ -161,7 +161,7 @@ static bool whole_number(struct call *c, const char *member, bool required, json
         if (required)
             call_bad(c, member, "The request is missing a required parameter: %s.", member);
     } else if (!json_is_integer(in) || json_integer_value(in) < 1 || json_integer_value(in) > max) {
-        call_bad(c, member, "%s: must be a whole number of 1 to %lld.", member, (long long)max);
+        call_bad(c, member, "%s: must be an integer from 1 to %lld.", member, (long long)max);
     }
     *ret = (int32_t)json_integer_value(in);
     return !call_refused(c);
@@ -196,7 +196,8 @@ static json_t *config_value(struct call *c, const char *name, json_t *value)
 
     set_bare(c, name, text != NULL);
     if (!ret)
-        call_bad(c, "configs", "configs: '%.100s' must have a text, a number, true or false.", name);
+        call_bad(c, "configs", "configs: the value of '%.100s' must be a string, a number or a boolean.",
+                 name);
     return ret;
 }
 
@@ -208,7 +209,7 @@ static json_t *configs_of_json(struct call *c, const char *text)
     const char *name;
 
     if (!in)
-        call_bad(c, "configs", "configs: is not JSON: line %d, column %d: %s", error.line, error.column,
+        call_bad(c, "configs", "configs: invalid JSON at line %d, column %d: %s", error.line, error.column,
                  error.text);
     json_object_foreach (in, name, value)
         json_object_set_new(ret, name, config_value(c, name, value));
@@ -233,9 +234,9 @@ static json_t *configs_of_lines(struct call *c, const char *text)
 
         set_bare(c, key, false);
         if (!value.n && !is_ended(text, key))
-            call_bad(c, "configs", "configs: '%.100s' is not NAME=VALUE.", key);
+            call_bad(c, "configs", "configs: '%.100s' must have the form NAME=VALUE.", key);
         else if (json_object_set_new(ret, key, json_stringn(value.p, value.n)))
-            call_bad(c, "configs", "configs: a line is not UTF-8.");
+            call_bad(c, "configs", "configs: a line is not valid UTF-8.");
     }
     return ret;
 }
@@ -248,7 +249,7 @@ static json_t *configs_of(struct call *c, const char *text)
     text += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
     ret = text[strspn(text, " \t\r\n")] == '{' ? configs_of_json(c, text) : configs_of_lines(c, text);
     if (json_object_size(ret) > ASK_CONFIGS_MAX)
-        call_bad(c, "configs", "configs: at most %d may be set at once.", ASK_CONFIGS_MAX);
+        call_bad(c, "configs", "configs: a request can set at most %d properties.", ASK_CONFIGS_MAX);
     return ret;
 }
 
@@ -281,7 +282,8 @@ static bool take_configs(struct call *c)
         return true;
     text = json_is_string(in) ? configuration_text(json_string_value(in), &refusal) : NULL;
     if (!text)
-        call_bad(c, "configs", "configs: must be the base64 of a JSON object, or of lines NAME=VALUE.");
+        call_bad(c, "configs",
+                 "configs: must be a base64-encoded JSON object or base64-encoded NAME=VALUE lines.");
     else
         c->ask.configs = configs_of(c, text);
     part_defaults(&c->ask);
@@ -310,7 +312,7 @@ void rest_update_topic(struct call *c)
     if (!take_configs(c))
         return;
     if (!c->ask.partitions && !c->ask.configs)
-        call_bad(c, "configs", "The request changes nothing: give partitionCount or configs.");
+        call_bad(c, "configs", "The request contains no changes. Specify partitionCount or configs.");
     else if (!c->ask.partitions && !json_object_size(c->ask.configs) && !c->ask.with)
         c->ask.action = c->asked_for = ASK_DESCRIBE;
     if (!call_refused(c))

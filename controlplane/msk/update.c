@@ -13,7 +13,7 @@ static void check_version(struct call *c, const struct cluster *cluster)
     if (!version)
         call_bad(c, "currentVersion", "The request is missing a required parameter: currentVersion.");
     else if (!json_is_string(version))
-        call_bad(c, "currentVersion", "The parameter currentVersion must be text.");
+        call_bad(c, "currentVersion", "The parameter currentVersion must be a string.");
     else if (strcmp(json_string_value(version), cluster->current_version) != 0)
         call_bad(c, "currentVersion",
                  "The version of the cluster isn't current. Check the current version and try again.");
@@ -100,17 +100,18 @@ static json_t *broker_ids(struct call *c, struct cluster *cluster)
     if (!ids)
         call_bad(c, "brokerIds", "The request is missing a required parameter: brokerIds.");
     else if (!json_is_array(ids) || !json_array_size(ids))
-        call_bad(c, "brokerIds", "brokerIds: must be a list of at least one broker's id.");
+        call_bad(c, "brokerIds", "brokerIds: must be a list of at least one broker ID.");
     for (size_t i = 0; i < json_array_size(ids); i++) {
         const char *text = json_string_value(json_array_get(ids, i));
         char *end = NULL;
         long id = text ? strtol(text, &end, 10) : 0;
 
         if (!text || !*text || *end || !has_broker(cluster, id))
-            call_bad(c, "brokerIds", "brokerIds: '%.32s' is no broker of the cluster.", text ? text : "");
+            call_bad(c, "brokerIds", "brokerIds: '%.32s' is not the ID of a broker in this cluster.",
+                     text ? text : "");
         for (size_t k = 0; k < i; k++)
             if (id && json_integer_value(json_array_get(ret, k)) == id)
-                call_bad(c, "brokerIds", "brokerIds: %ld is there twice.", id);
+                call_bad(c, "brokerIds", "brokerIds: broker %ld is listed more than once.", id);
         json_array_append_new(ret, json_integer(id));
     }
     if (!call_refused(c))

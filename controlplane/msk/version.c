@@ -62,8 +62,8 @@ static void refuse_target(struct call *c, const char *target, const char *now)
         buf_printf(&all, "%s%s", i ? ", " : "", json_string_value(json_array_get(newer, i)));
     json_decref(newer);
     call_bad(c, "targetKafkaVersion",
-             "Unsupported KafkaVersion [%.64s]. Valid values: [%s], for a cluster with %s: features are"
-             " raised and never lowered.", target, buf_text(&all), now);
+             "Unsupported KafkaVersion [%.64s]. Valid values: [%s]. The cluster runs %s and can only be "
+             "upgraded to a newer version.", target, buf_text(&all), now);
 }
 
 static void check_target(struct call *c, const char *target, const char *now)
@@ -71,7 +71,7 @@ static void check_target(struct call *c, const char *target, const char *now)
     if (!target)
         call_bad(c, "targetKafkaVersion", "The request is missing a required parameter: targetKafkaVersion.");
     else if (strcmp(target, now) == 0)
-        call_bad(c, "targetKafkaVersion", "targetKafkaVersion: the cluster runs %s already.", now);
+        call_bad(c, "targetKafkaVersion", "targetKafkaVersion: the cluster already runs %s.", now);
     else if (!validate_version_is_newer(target, now))
         refuse_target(c, target, now);
 }

@@ -87,12 +87,12 @@ static void check(struct call *c, const struct cluster *cluster, const json_t *c
     if (!admission_lets_in(cluster, connection, &way))
         call_bad(
             c, "authentication",
-            "authentication: multi-VPC private connectivity with %s is not on for the cluster %s: "
-            "UpdateConnectivity turns it on.",
+            "authentication: multi-VPC private connectivity with %s is not enabled for the cluster %s. "
+            "Enable it with UpdateConnectivity, then try again.",
             authentication, cluster->name);
     if (!config_has_network(c->config, vpc))
         call_bad(c, "vpcId",
-                 "vpcId: '%.64s' is neither the VPC of klammd.yaml nor one of its networks.", vpc);
+                 "vpcId: '%.64s' is not the ID of a VPC or network defined in klammd.yaml.", vpc);
 }
 
 static json_t *new_connection(struct call *c, const struct cluster *cluster, json_t *tags)

@@ -133,7 +133,8 @@ static void authenticate(struct call *c, const struct http_request *r)
 static void dispatch_target(struct call *c, const struct http_request *r)
 {
     if (!str_is(r->path, "/") || !str_is(r->method, "POST"))
-        call_refuse(c, 404, "UnknownOperationException", "", "The service is at POST / alone.");
+        call_refuse(c, 404, "UnknownOperationException", "",
+                    "This service accepts only POST requests to the path /.");
     dispatch_body(c, r->body);
     if (call_refused(c) && c->status == 400)
         c->error_type = "SerializationException";
@@ -148,7 +149,8 @@ static void dispatch_target(struct call *c, const struct http_request *r)
 static void dispatch_query(struct call *c, const struct http_request *r)
 {
     if (!str_is(r->path, "/"))
-        call_refuse(c, 404, "InvalidAction", "", "There is nothing at %.*s.",
+        call_refuse(c, 404, "InvalidAction", "",
+                    "The path %.*s was not found. Send requests for this service to the path /.",
                     (int)(r->path.n < 80 ? r->path.n : 80), r->path.p);
     if (str_is(r->method, "POST"))
         c->query = str_make((const char *)r->body.p, r->body.n);
@@ -188,7 +190,7 @@ static void reply(struct http_request *r, struct call *c)
     }
     body = json_pack("{s:s}", "message", c->why.text);
     if (!body)
-        body = json_pack("{s:s}", "message", "The request holds text that is not UTF-8.");
+        body = json_pack("{s:s}", "message", "The request contains text that is not valid UTF-8.");
     if (c->invalid_parameter[0])
         json_object_set_new(body, "invalidParameter", json_string(c->invalid_parameter));
     if (c->kafka_error)
@@ -305,9 +307,10 @@ static void wait_for_broker(struct http_request *r, struct call *c, struct arena
         return;
     }
     call_refuse(&w->call, 503, "ServiceUnavailableException", "",
-                too_old ? "The klamm-agents of the cluster's nodes are older than this klammd and do not "
-                          "know this call: update them."
-                        : "No broker of the cluster runs on a node whose agent is connected to klammd.");
+                too_old ? "The agents on the cluster's nodes are too old to support this operation. "
+                          "Upgrade klamm-agent on those nodes."
+                        : "klammd cannot reach the cluster: none of its brokers is running on a node with "
+                          "a connected agent. Run `klamm doctor` to find the cause.");
     answer(r, &w->call);
     waiting_free(w);
 }

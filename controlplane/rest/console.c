@@ -32,7 +32,8 @@ void rest_klamm_create_console_link(struct call *c)
 
     if (c->caller->session)
         call_refuse(c, 403, "AccessDeniedException", "",
-                    "Temporary keys make no links. Type them into the console, with their session token.");
+                    "Temporary credentials cannot create sign-in links. Enter the access key, secret key "
+                    "and session token on the console's sign-in page instead.");
     credentials = call_refused(c) ? NULL : session_new(c, &t);
     if (!credentials)
         return;

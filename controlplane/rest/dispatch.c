@@ -11,7 +11,7 @@ static void unescape(struct call *c, struct str parameters[ROUTE_PARAMETERS_MAX]
         OWNED_BUF plain = { 0 };
 
         if (uri_decode(parameters[i], false, &plain))
-            call_bad(c, "", "The path has a broken escape: %.*s", STR_ARG(parameters[i]));
+            call_bad(c, "", "The path contains invalid percent-encoding: %.*s", STR_ARG(parameters[i]));
         c->parameters[i] = arena_str(c->arena, str_make((char *)plain.p, plain.n));
     }
 }
@@ -26,10 +26,11 @@ void dispatch_body(struct call *c, struct slice body)
     }
     c->body = json_loadb((const char *)body.p, body.n, JSON_REJECT_DUPLICATES, &error);
     if (!c->body)
-        call_bad(c, "", "The body is not JSON: line %d, column %d: %s", error.line, error.column,
+        call_bad(c, "", "The request body is not valid JSON: line %d, column %d: %s",
+                 error.line, error.column,
                  error.text);
     else if (!json_is_object(c->body))
-        call_bad(c, "", "The body must be a JSON object.");
+        call_bad(c, "", "The request body must be a JSON object.");
 }
 
 void dispatch(struct call *c, struct str method, struct str path, struct slice body)
@@ -40,13 +41,13 @@ void dispatch(struct call *c, struct str method, struct str path, struct slice b
 
     c->route = route;
     if (!route && path_known)
-        call_refuse(c, 405, "MethodNotAllowedException", "", "Method %.*s is not allowed here.",
+        call_refuse(c, 405, "MethodNotAllowedException", "", "Method %.*s is not allowed for this path.",
                     STR_ARG(method));
     else if (!route)
-        call_refuse(c, 404, "UnknownOperationException", "", "There is no operation at %.*s %.*s.",
+        call_refuse(c, 404, "UnknownOperationException", "", "No API operation matches %.*s %.*s.",
                     STR_ARG(method), STR_ARG(path));
     else if (!route->handle)
-        call_bad(c, "", "%s is not available yet in klamm.", route->name);
+        call_bad(c, "", "%s is not supported by klamm.", route->name);
     if (!call_refused(c))
         unescape(c, parameters);
     if (!call_refused(c))

@@ -26,7 +26,7 @@ void dry_read_header(struct call *c, const char *value, struct str signed_header
         call_refuse(c, 403,
                     c->service == CALL_KAFKA || c->service == CALL_SCALING ? "InvalidSignatureException"
                                                                           : "SignatureDoesNotMatch",
-                    "", "The header " DRY_HEADER " must be signed: SignedHeaders must name it.");
+                    "", "The header " DRY_HEADER " must be signed. Include it in SignedHeaders.");
     c->dry = strcmp(value, "true") == 0;
     if (!c->dry && strcmp(value, "false") != 0)
         call_bad(c, DRY_HEADER, DRY_HEADER ": '%.32s' must be true or false.", value);
@@ -91,7 +91,9 @@ static void ask_for_a_try(struct call *c, struct store *real)
         json_object_set_new(c->ask.with, "dry", json_true());
     } else {
         c->finish = NULL;
-        call_bad(c, DRY_HEADER, "%s has no dry run: Kafka cannot try it.", c->operation);
+        call_bad(c, DRY_HEADER,
+                 "%s does not support dry runs, because Kafka cannot validate this request without "
+                 "executing it.", c->operation);
     }
 }
 

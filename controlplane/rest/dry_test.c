@@ -306,7 +306,7 @@ static void expect_try(const struct route *r, struct called *x)
 
     if (strcmp(r->name, "DeleteTopic") == 0) {
         assert_int_equal(x->c.status, 400);
-        assert_non_null(strstr(x->c.why.text, "DeleteTopic has no dry run"));
+        assert_non_null(strstr(x->c.why.text, "DeleteTopic does not support dry runs"));
         assert_null(x->c.finish);
         return;
     }

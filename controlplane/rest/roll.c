@@ -129,8 +129,9 @@ static void check_members(struct call *c, const json_t *left, const struct sum *
 
     json_object_foreach ((json_t *)(uintptr_t)left, name, value)
         call_bad(c, name,
-                 "%.64s: is nothing that a roll can change. It takes targetKafkaVersion, configurationInfo,"
-                 " targetInstanceType, clientAuthentication, encryptionInfo and connectivityInfo.",
+                 "%.64s: cannot be changed in a combined rolling update. The supported parameters are "
+                 "targetKafkaVersion, configurationInfo, targetInstanceType, clientAuthentication, "
+                 "encryptionInfo and connectivityInfo.",
                  name);
     if (!call_refused(c) && !sum->n)
         call_bad(c, "", "The request does not include any updates to the cluster.");

@@ -47,10 +47,10 @@ void target_dispatch(struct call *c)
         o++;
     if (!o->name)
         target_refuse(c, "UnknownOperationException",
-                      "X-Amz-Target: '%.80s' names no operation of the service.",
+                      "X-Amz-Target: '%.80s' is not an operation of this service.",
                       c->target ? c->target : "");
     else if (!o->handle)
-        target_refuse(c, "UnknownOperationException", "%s is not available in klamm.", name);
+        target_refuse(c, "UnknownOperationException", "%s is not supported by klamm.", name);
     else if (service_of(c)->allow(c, name))
         o->handle(c);
 }
@@ -62,7 +62,7 @@ json_t *target_refusal(const struct call *c)
 
     return body ? body
                 : json_pack("{s:s, s:s}", "__type", c->error_type, message,
-                            "The request holds text that is not UTF-8.");
+                            "The request contains text that is not valid UTF-8.");
 }
 
 /* Only MSK's API and what stands beside it in JSON have plans (dry.h). */
@@ -85,7 +85,7 @@ void query_dispatch(struct call *c)
         call_refuse(c, 400, "MissingAction", "", "The request must contain the parameter Action.");
     else if (c->dry && changes(action))
         call_refuse(c, 400, "InvalidParameterCombination", "",
-                    DRY_HEADER ": %.*s has no dry run, and was not done.",
+                    DRY_HEADER ": %.*s does not support dry runs. No changes were made.",
                     (int)(action.n < 80 ? action.n : 80), action.p);
     if (call_refused(c))
         return;
@@ -95,7 +95,7 @@ void query_dispatch(struct call *c)
     }
     c->body = form_read(c->query, &reason);
     if (!c->body || !json_is_string(json_object_get(c->body, "Action")))
-        call_refuse(c, 400, "MalformedInput", "", "%s", c->body ? "Action must be text." : reason.text);
+        call_refuse(c, 400, "MalformedInput", "", "%s", c->body ? "Action must be a string." : reason.text);
     else if (c->service == CALL_STS)
         sts_dispatch(c);
     else

@@ -19,7 +19,7 @@ const char *ec2_text(struct call *c, const char *name)
     json_t *text = value.p ? json_stringn(value.p, value.n) : NULL;
 
     if (value.p && !text)
-        call_refuse(c, 400, "InvalidParameterValue", "", "%s: is not UTF-8.", name);
+        call_refuse(c, 400, "InvalidParameterValue", "", "%s: must be valid UTF-8.", name);
     json_decref(text);
     return text ? arena_text(c->arena, value) : NULL;
 }
@@ -91,7 +91,8 @@ static void take_page(struct call *c, struct ec2_question *q)
                     q->id_parameter);
     if (token.n && !page_token_parse(c, token, &q->after))
         call_refuse(c, 400, "InvalidPaginationToken", "",
-                    "NextToken: the token is not one that this service gave.");
+                    "NextToken: the pagination token is not valid. Use the token from the previous "
+                    "response.");
     q->max = (unsigned)n;
 }
 
@@ -104,7 +105,7 @@ void ec2_begin(struct call *c, struct ec2_question *q)
            ec2_numbered(c, q->id_parameter, q->ids).p)
         q->ids++;
     if (q->ids == QUERY_VALUES_MAX)
-        call_refuse(c, 400, "InvalidParameterValue", "", "%s: at most %d may be named.",
+        call_refuse(c, 400, "InvalidParameterValue", "", "%s: at most %d values are allowed.",
                     q->id_parameter, QUERY_VALUES_MAX - 1);
     if (q->paged)
         take_page(c, q);
@@ -285,8 +286,8 @@ json_t *ec2_read_tags(struct call *c, const char *prefix)
             strncmp(key, "aws:", 4) == 0)
             call_refuse(
                 c, 400, "InvalidParameterValue", "",
-                "Tag '%.128s': a key has 1 to 128 characters and does not begin with aws:, a value"
-                " has at most 256.",
+                "Tag '%.128s': the key must have 1 to 128 characters and must not begin with aws:, and the "
+                "value must have at most 256 characters.",
                 key);
         else
             json_object_set_new(ret, key, json_string(value ? value : ""));

@@ -37,6 +37,6 @@ void ec2_dispatch(struct call *c, struct str action)
             actions[i].handle(c);
         return;
     }
-    call_refuse(c, 400, "InvalidAction", "", "The action %.*s is not available in klamm.",
+    call_refuse(c, 400, "InvalidAction", "", "The action %.*s is not supported by klamm.",
                 (int)(action.n < 80 ? action.n : 80), action.p);
 }

@@ -14,7 +14,8 @@ static json_t *default_group(struct call *c)
         return made;
     if (!c->default_group)
         c->default_group = json_pack("{s:s, s:s, s:{}, s:{}}", "name", "default", "description",
-                                     "klamm filters no traffic by groups", "tags", "rules");
+                                     "Default security group. klamm does not enforce security group rules.",
+                                     "tags", "rules");
     return c->default_group;
 }
 
@@ -181,8 +182,8 @@ static void check_new(struct call *c, const char *name, const char *description,
         (name && strncmp(name, "sg-", 3) == 0))
         call_refuse(
             c, 400, "InvalidParameterValue", "",
-            "groupName and groupDescription have at most %d characters, and a name does not begin"
-            " with sg-.",
+            "groupName and groupDescription must have at most %d characters, and groupName must not begin "
+            "with sg-.",
             TEXT_MAX);
     if (vpc && strcmp(vpc, c->config->vpc_id) != 0)
         call_refuse(c, 400, "InvalidVpcID.NotFound", "", "The vpc ID '%.80s' does not exist", vpc);

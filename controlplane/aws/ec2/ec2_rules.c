@@ -64,7 +64,7 @@ static int port_of(struct call *c, const char *prefix, const char *name, const c
         return -1; /* all ports, whatever is said */
     if (text && (!*text || *end || port < -1 || port > PORT_MAX))
         call_refuse(c, 400, "InvalidParameterValue", "",
-                    "%s: '%.32s' must be a number of -1 to %d.", name, text, PORT_MAX);
+                    "%s: '%.32s' must be an integer from -1 to %d.", name, text, PORT_MAX);
     else if (!text && needed)
         call_refuse(
             c, 400, "InvalidParameterValue", "",
@@ -111,7 +111,7 @@ static json_t *read_rule(struct call *c, bool egress, const char *prefix, const 
 
     check_source(c, s, value);
     if (description && strlen(description) > DESCRIPTION_MAX)
-        call_refuse(c, 400, "InvalidParameterValue", "", "Description: has at most %d characters.",
+        call_refuse(c, 400, "InvalidParameterValue", "", "Description: must have at most %d characters.",
                     DESCRIPTION_MAX);
     rule = ec2_rule_new(egress, protocol, from, to, s->kind, value);
     if (description)
@@ -138,7 +138,7 @@ static void read_permission(struct call *c, bool egress, const char *prefix, jso
     if (json_array_size(rules) == before)
         call_refuse(
             c, 400, "MissingParameter", "",
-            "The request must contain a range, a prefix list or a group for each permission.");
+            "The request must contain a CIDR range, a prefix list or a security group for each permission.");
 }
 
 /* The rules of IpPermissions, or of the single CidrIp that older clients send; a new list. */
@@ -472,7 +472,7 @@ static json_t *read_change(struct call *c, bool egress, const char *prefix)
             return read_rule(c, egress, prefix, &sources[i], value, description);
     }
     call_refuse(c, 400, "MissingParameter", "",
-                "The request must contain a range, a prefix list or a group for each rule.");
+                "The request must contain a CIDR range, a prefix list or a security group for each rule.");
     return NULL;
 }
 

@@ -267,7 +267,7 @@ void iam_dispatch(struct call *c)
     while (a < actions + ARRAY_LEN(actions) && strcmp(a->name, name) != 0)
         a++;
     if (a == actions + ARRAY_LEN(actions)) {
-        call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not available in klamm.",
+        call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not supported by klamm.",
                     name);
         return;
     }

@@ -54,7 +54,7 @@ const char *entity_text(struct call *c, const char *member, unsigned most, bool 
     const char *text = json_string_value(o);
 
     if (o && !text)
-        entity_invalid(c, "%s must be text.", spoken(c, member));
+        entity_invalid(c, "%s must be a string.", spoken(c, member));
     else if (!text && required)
         entity_invalid(c,
                        "1 validation error detected: Value at '%s' failed to satisfy constraint: "

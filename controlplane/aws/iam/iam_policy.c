@@ -21,7 +21,7 @@ const json_t *iam_policy_named(struct call *c, bool own)
         entity_refuse(c, 400, "InvalidInput", "ARN %.200s is not valid.", arn);
     else if (arn && own && is_of_aws(arn))
         entity_refuse(c, 403, "AccessDenied",
-                      "Cannot perform the operation on the policy %s, which AWS manages.", arn);
+                      "Cannot perform the operation on %s, because it is an AWS managed policy.", arn);
     else if (arn && !policy)
         entity_missing(c, "Policy %s was not found.", arn);
     return call_refused(c) ? NULL : policy;

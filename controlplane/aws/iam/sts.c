@@ -53,5 +53,5 @@ void sts_dispatch(struct call *c)
             actions[i].handle(c);
             return;
         }
-    call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not available in klamm.", name);
+    call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not supported by klamm.", name);
 }

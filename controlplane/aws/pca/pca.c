@@ -103,7 +103,7 @@ bool pca_blob(struct call *c, const char *member, bool required, size_t most, st
                    "be null",
                    member);
     else if (!text || !base64_read(str_of(text), ret))
-        target_refuse(c, "SerializationException", "%s must be base64.", member);
+        target_refuse(c, "SerializationException", "%s must be base64-encoded.", member);
     else if (ret->n > most || !ret->n)
         target_bad(c,
                    "1 validation error detected: Value at '%s' failed to satisfy constraint: "

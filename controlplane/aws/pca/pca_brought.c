@@ -77,7 +77,7 @@ void rest_klamm_describe_authority(struct call *c)
     if (strncmp(arn, prefix, strlen(prefix)) != 0 || !document_find(c, arn) ||
         pca_is_over(c, arn)) {
         call_refuse(c, 404, "NotFoundException", "certificateAuthorityArn",
-                    "There is no certificate authority %s.", arn);
+                    "The certificate authority %s was not found.", arn);
         return;
     }
     pca_advance(c, arn);
@@ -107,16 +107,15 @@ static void check(struct call *c, X509 *x)
 
     if (!x509_is_authority(x))
         call_bad(c, "certificates",
-                 "certificates: %s is no certificate authority: it needs basic constraints CA:TRUE "
-                 "and key usage "
-                 "keyCertSign.",
+                 "certificates: %s is not a CA certificate. It must have the basic constraint CA:TRUE and "
+                 "the key usage keyCertSign.",
                  name);
     if (x509_until_s(x) * 1000 <= c->now_ms)
         call_bad(c, "certificates", "certificates: %s has expired.", name);
     if (!*x509_key_algorithm(X509_get0_pubkey(x)))
         call_bad(c, "certificates",
-                 "certificates: the key of %s is none of RSA with 2048, 3072 or 4096 bits, nor of "
-                 "P-256, P-384 or P-521.",
+                 "certificates: the key of %s is not supported. Use RSA with 2048, 3072 or 4096 bits, or "
+                 "ECDSA with P-256, P-384 or P-521.",
                  name);
 }
 
@@ -168,7 +167,8 @@ static void take(struct call *c, struct tls_store *all)
     /* A broker trusts the authority itself: who is above it need not be known. */
     if (x509_order_chain(own, all, &reason) == ERR_INVALID)
         call_bad(c, "certificates",
-                 "certificates: %s Authorities that are not a chain are imported one by one.",
+                 "certificates: %s If the certificates do not form a single chain, import them one at a "
+                 "time.",
                  reason.text);
     if (!call_refused(c)) {
         json_t *members = pca_certified(own, all);
@@ -189,11 +189,12 @@ void rest_klamm_import_authority(struct call *c)
 
     if (!text)
         call_bad(c, "certificates",
-                 "certificates: must be text, one certificate in PEM or a chain of them.");
+                 "certificates: must be a string that contains a PEM certificate or certificate chain.");
     else if (tls_store_from_pem(str_of(text), NULL, NULL, &all, &reason))
         call_bad(c, "certificates", "certificates: %s.", reason.text);
     else if (all->n > X509_CHAIN_MAX)
-        call_bad(c, "certificates", "certificates: there may be %d.", X509_CHAIN_MAX);
+        call_bad(c, "certificates", "certificates: a chain can contain at most %d certificates.",
+                 X509_CHAIN_MAX);
     else
         take(c, all);
 }

@@ -83,11 +83,15 @@ static err_t check_signer(X509 *signer, X509 *below, unsigned depth, struct why 
     long path = X509_get_pathlen(signer);
 
     if (X509_verify(below, X509_get0_pubkey(signer)) != 1)
-        return why(reterr, ERR_INVALID, "%s has not signed the certificate that names it.", name);
+        return why(reterr, ERR_INVALID,
+                   "%s is named as the issuer of a certificate in the chain, but the signature does not "
+                   "match its key.", name);
     if (!x509_is_authority(signer))
-        return why(reterr, ERR_INVALID, "%s is no certificate authority.", name);
+        return why(reterr, ERR_INVALID, "%s is not a CA certificate.", name);
     if (path >= 0 && (unsigned long)path < depth)
-        return why(reterr, ERR_INVALID, "%s may have %ld authorities below it, not %u.", name, path,
+        return why(reterr, ERR_INVALID,
+                   "%s has a path length constraint of %ld, but the chain has %u CA certificates below it.",
+                   name, path,
                    depth);
     return ERR_OK;
 }
@@ -99,7 +103,8 @@ err_t x509_order_chain(X509 *first, struct tls_store *others, struct why *reterr
     err_t e = ERR_OK;
 
     if (others->n > X509_CHAIN_MAX)
-        return why(reterr, ERR_INVALID, "there are %u certificates, more than %d.", others->n,
+        return why(reterr, ERR_INVALID, "the chain has %u certificates, but at most %d are allowed.",
+                   others->n,
                    X509_CHAIN_MAX);
     for (unsigned i = 0; i < others->n;)
         if (X509_cmp(others->certificates[i], first) == 0)
@@ -121,13 +126,13 @@ err_t x509_order_chain(X509 *first, struct tls_store *others, struct why *reterr
     if (ordered < others->n) {
         OWNED_MEM char *name = dn_text(X509_get_subject_name(others->certificates[ordered]));
 
-        return why(reterr, ERR_INVALID, "%s has signed none of the others.", name);
+        return why(reterr, ERR_INVALID, "%s did not sign any of the other certificates.", name);
     }
     if (!x509_is_own(last)) {
         OWNED_MEM char *name = dn_text(X509_get_issuer_name(last));
 
         return why(reterr, ERR_NOT_FOUND,
-                   "the certificate of %s, which has signed the last one, is missing.", name);
+                   "the chain is incomplete: the certificate of the issuer %s is missing.", name);
     }
     return ERR_OK;
 }

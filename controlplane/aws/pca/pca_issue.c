@@ -12,7 +12,7 @@ static const struct x509_template *template_of(struct call *c)
         x509_template(arn ? arn : "arn:aws:acm-pca:::template/EndEntityCertificate/V1");
 
     if (!t)
-        pca_wrong(c, "TemplateArn: klamm does not have the template '%.200s'.", arn);
+        pca_wrong(c, "TemplateArn: the template '%.200s' is not supported by klamm.", arn);
     return t;
 }
 
@@ -25,9 +25,8 @@ static bool moment(struct call *c, const char *member, int64_t *ret_s)
         x509_validity(pca_text(v, "Type"), json_integer_value(value), c->now_ms / 1000, ret_s))
         return true;
     target_bad(c,
-               "%s: must have a Value that fits its Type, which is END_DATE, ABSOLUTE, DAYS, "
-               "MONTHS or YEARS, "
-               "and end before the year 10000.",
+               "%s: Type must be END_DATE, ABSOLUTE, DAYS, MONTHS or YEARS, and Value must be valid for "
+               "that type and give a date before the year 10000.",
                member);
     return false;
 }
@@ -39,7 +38,7 @@ static void read_validity(struct call *c, struct x509_order *o)
     o->since_s = c->now_ms / 1000 - BACK_S;
     if (since && !json_is_null(since) && moment(c, "ValidityNotBefore", &o->since_s) &&
         strcmp(pca_text(since, "Type"), "ABSOLUTE") != 0)
-        target_bad(c, "ValidityNotBefore: its Type must be ABSOLUTE.");
+        target_bad(c, "ValidityNotBefore: Type must be ABSOLUTE.");
     if (moment(c, "Validity", &o->until_s) &&
         (o->until_s <= c->now_ms / 1000 || o->until_s <= o->since_s))
         target_bad(c, "Validity: must end in the future, and after ValidityNotBefore.");
@@ -71,7 +70,7 @@ static void check_state(struct call *c, const char *arn, const struct x509_templ
                    (pca_is(c, arn, "PENDING_CERTIFICATE") || pca_is(c, arn, "EXPIRED"));
 
     if (t->root && !root)
-        pca_wrong(c, "TemplateArn: %s is for a root CA alone.", t->name);
+        pca_wrong(c, "TemplateArn: %s can only be used with a root CA.", t->name);
     if (!json_object_get(a, "key") || (!of_root && !pca_is(c, arn, "ACTIVE")))
         pca_unfit(c, "The certificate authority is not in a valid state for issuing certificates");
 }
@@ -98,8 +97,8 @@ static void check_path(struct call *c, const struct x509_template *t, X509 *issu
 
     if (t->path >= 0 && path >= 0 && t->path >= path)
         target_bad(c,
-                   "TemplateArn: the certificate authority may have %ld authorities below it, too "
-                   "few for %s.",
+                   "TemplateArn: the certificate authority's path length constraint (%ld) is too small for "
+                   "the template %s.",
                    path, t->name);
 }
 
@@ -108,12 +107,13 @@ static void check_key(struct call *c, const struct x509_order *o, X509_REQ *requ
 {
     if (!x509_signs(key, o->signing_algorithm))
         pca_wrong(c,
-                  "SigningAlgorithm: '%.64s' is none for the key of the certificate authority, "
-                  "which is %s.",
+                  "SigningAlgorithm: '%.64s' cannot be used with the certificate authority's %s key.",
                   o->signing_algorithm, x509_key_algorithm(key));
     if (o->template->root && EVP_PKEY_eq(X509_REQ_get0_pubkey(request), key) != 1)
         pca_wrong(
-            c, "Csr: RootCACertificate/V1 is for the certificate authority's own request alone.");
+            c,
+                  "Csr: the RootCACertificate/V1 template can only be used with the certificate "
+                  "authority's own CSR.");
 }
 
 /* --- issuing --- */
@@ -194,7 +194,7 @@ static char *find(struct call *c, const char *certificate, int64_t *ret_revoked_
     if (e == ERR_NOT_FOUND)
         target_refuse(c, "ResourceNotFoundException", "Could not find specified certificate.");
     else if (e)
-        call_refuse(c, 500, "RequestFailedException", "", "The store cannot be read: %s.",
+        call_refuse(c, 500, "RequestFailedException", "", "klammd cannot read its database: %s.",
                     err_text(e));
     return pem;
 }

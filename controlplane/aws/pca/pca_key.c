@@ -104,7 +104,8 @@ static bool master(struct call *c, uint8_t ret[SEAL_KEY_BYTES])
         return true;
     log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
     call_refuse(c, 500, "RequestFailedException", "",
-                "The key that seals klammd's keys cannot be read: its log says why.");
+                "klammd cannot load the key that encrypts its stored keys and secrets. See the klammd log "
+                "for the cause.");
     return false;
 }
 
@@ -167,6 +168,7 @@ EVP_PKEY *pca_key(struct call *c, const char *arn)
     OPENSSL_cleanse(der.p, der.n);
     if (!key)
         call_refuse(c, 500, "RequestFailedException", "",
-                    "The key of the certificate authority %s was sealed by another klammd.", arn);
+                    "The key of the certificate authority %s cannot be decrypted, because it was encrypted "
+                    "by a different klammd installation.", arn);
     return key;
 }

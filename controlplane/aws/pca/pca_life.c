@@ -32,12 +32,11 @@ static void check_algorithms(struct call *c, const json_t *configuration)
 
     if (!x509_knows_key(key))
         pca_wrong(c,
-                  "KeyAlgorithm: klamm does not make '%.64s', but RSA_2048, RSA_3072, RSA_4096, "
-                  "EC_prime256v1, "
-                  "EC_secp384r1 and EC_secp521r1.",
+                  "KeyAlgorithm: '%.64s' is not supported by klamm. Supported values: RSA_2048, RSA_3072, "
+                  "RSA_4096, EC_prime256v1, EC_secp384r1 and EC_secp521r1.",
                   key);
     else if (!x509_signs_with(key, sign))
-        pca_wrong(c, "SigningAlgorithm: '%.64s' is none for a key of %s.", sign, key);
+        pca_wrong(c, "SigningAlgorithm: '%.64s' cannot be used with the key algorithm %s.", sign, key);
 }
 
 static void check_configuration(struct call *c, const json_t *configuration)
@@ -58,7 +57,7 @@ static void check_configuration(struct call *c, const json_t *configuration)
         pca_wrong(c, "%s", reason.text);
     X509_NAME_free(name);
     if (json_object_size(json_object_get(configuration, "CsrExtensions")))
-        pca_wrong(c, "CsrExtensions: klamm puts none into the request of an authority.");
+        pca_wrong(c, "CsrExtensions: CSR extensions are not supported by klamm.");
 }
 
 static void check_revocation(struct call *c)
@@ -66,9 +65,11 @@ static void check_revocation(struct call *c)
     const json_t *r = json_object_get(c->body, "RevocationConfiguration");
 
     if (json_is_true(json_object_get(json_object_get(r, "CrlConfiguration"), "Enabled")))
-        pca_wrong(c, "CrlConfiguration: klamm writes no revocation lists, and MSK reads none.");
+        pca_wrong(c,
+                  "CrlConfiguration: certificate revocation lists are not supported by klamm. MSK does not "
+                  "use them.");
     if (json_is_true(json_object_get(json_object_get(r, "OcspConfiguration"), "Enabled")))
-        pca_wrong(c, "OcspConfiguration: klamm answers no OCSP, and MSK asks nobody.");
+        pca_wrong(c, "OcspConfiguration: OCSP is not supported by klamm. MSK does not use it.");
 }
 
 /* The authority that the same call has made, in the arena; NULL: none. */

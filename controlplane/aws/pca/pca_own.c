@@ -97,7 +97,7 @@ static X509 *own_of(struct call *c, const json_t *a, const struct tls_store *all
     EVP_PKEY_free(key);
     if (!own)
         target_refuse(c, "CertificateMismatchException",
-                      "The certificate is not one of the key of the certificate authority.");
+                      "The certificate's public key does not match the certificate authority's key.");
     return own;
 }
 
@@ -107,9 +107,8 @@ static void check_own(struct call *c, const json_t *a, X509 *own)
 
     if (!x509_is_authority(own))
         target_refuse(c, "MalformedCertificateException",
-                      "Malformed certificate. It is not one of a certificate authority: basic "
-                      "constraints CA:TRUE "
-                      "and key usage keyCertSign.");
+                      "Malformed certificate. A CA certificate must have the basic constraint CA:TRUE and "
+                      "the key usage keyCertSign.");
     if (x509_until_s(own) * 1000 <= c->now_ms)
         target_refuse(c, "MalformedCertificateException", "Malformed certificate. It has expired.");
     if (root && !x509_is_own(own))

@@ -160,7 +160,7 @@ static const char *permission_named(struct call *c)
                *account = target_text(c, "SourceAccount", false);
 
     if (principal && strcmp(principal, "acm.amazonaws.com") != 0)
-        target_bad(c, "Principal: the only one that is valid is acm.amazonaws.com.");
+        target_bad(c, "Principal: the only valid value is acm.amazonaws.com.");
     return call_refused(c) ? NULL
                            : arena_printf(c->arena, "%s %s", principal,
                                           account ? account : c->config->account_id);

@@ -77,7 +77,8 @@ static bool check_key(const EVP_PKEY *key, struct why *reterr)
     if (EVP_PKEY_is_a(key, "RSA") ? bits >= RSA_BITS_MIN : *x509_key_algorithm(key))
         return true;
     (void)why(reterr, ERR_INVALID,
-              "Its key has %d bits, and must be RSA with %d or more, P-256, P-384 or P-521.", bits,
+              "Its %d-bit key is not supported. Use RSA with at least %d bits, or ECDSA with P-256, P-384 "
+              "or P-521.", bits,
               RSA_BITS_MIN);
     return false;
 }
@@ -103,7 +104,7 @@ static bool check_request(X509_REQ *r, struct why *reterr)
 
     if (key && X509_REQ_verify(r, key) == 1)
         return check_key(key, reterr) && check_names(r, reterr);
-    (void)why(reterr, ERR_INVALID, "Its signature is not that of its own key.");
+    (void)why(reterr, ERR_INVALID, "Its signature does not match its public key.");
     return false;
 }
 

@@ -214,15 +214,15 @@ static bool check_part(const char *member, const json_t *value, struct why *rete
     const char *text = json_string_value(value);
 
     if (!p)
-        (void)why(reterr, ERR_INVALID, "Subject: klamm does not have %s.", member);
+        (void)why(reterr, ERR_INVALID, "Subject: %s is not supported by klamm.", member);
     else if (!text)
-        (void)why(reterr, ERR_INVALID, "Subject: %s must be text.", member);
+        (void)why(reterr, ERR_INVALID, "Subject: %s must be a string.", member);
     else if (characters_in(text) > p->most || (p->nid == NID_countryName && strlen(text) != 2))
         (void)why(reterr, ERR_INVALID, "Subject: %s must have %s%u characters.", member,
                   p->nid == NID_countryName ? "" : "at most ", p->most);
     else if (p->printable && text[strspn(text, printable)])
         (void)why(reterr, ERR_INVALID,
-                  "Subject: %s may have letters, digits and '()+,-./:=? alone.", member);
+                  "Subject: %s can contain only letters, digits and the characters '()+,-./:=?", member);
     else
         return true;
     return false;
@@ -243,7 +243,7 @@ X509_NAME *x509_name(const json_t *subject, struct why *reterr)
         any |= json_string_length(value) > 0;
     }
     if (!any) {
-        (void)why(reterr, ERR_INVALID, "Subject: one of its members must be there.");
+        (void)why(reterr, ERR_INVALID, "Subject: at least one field is required.");
         return NULL;
     }
     name = X509_NAME_new();
@@ -255,7 +255,7 @@ X509_NAME *x509_name(const json_t *subject, struct why *reterr)
         if (X509_NAME_add_entry_by_NID(name, parts[i].nid, MBSTRING_UTF8,
                                        (const unsigned char *)text, -1, -1, 0))
             continue;
-        (void)why(reterr, ERR_INVALID, "Subject: %s: '%.128s' does not fit into a certificate.",
+        (void)why(reterr, ERR_INVALID, "Subject: %s: '%.128s' cannot be encoded in a certificate.",
                   parts[i].member, text);
         X509_NAME_free(name);
         return NULL;

@@ -160,8 +160,8 @@ static void a_chain_with_a_gap_or_a_stranger_is_refused(void **state)
         const char *words;
     } bad[] = {
         { "12", ERR_NOT_FOUND, "CN=level 3" },
-        { "13", ERR_INVALID, "CN=level 3 has signed none" },
-        { "23", ERR_INVALID, "has signed none" },
+        { "13", ERR_INVALID, "CN=level 3 did not sign any" },
+        { "23", ERR_INVALID, "did not sign any" },
     };
     struct chain c, other;
     struct why reason;
@@ -198,7 +198,7 @@ static void an_authority_has_no_more_below_it_than_it_may(void **state)
                       c.keys[0]);
     s = store_of(&c, "0123");
     assert_int_equal(x509_order_chain(below, s, &reason), ERR_INVALID);
-    assert_non_null(strstr(reason.text, "may have 0 authorities below it, not 1"));
+    assert_non_null(strstr(reason.text, "constraint of 0, but the chain has 1 CA"));
     X509_free(below);
     done(&c);
 }

@@ -44,7 +44,8 @@ static bool master(struct call *c, const char *type, uint8_t ret[SEAL_KEY_BYTES]
         return true;
     log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
     call_refuse(c, 500, type, "",
-                "The key that seals klammd's keys cannot be read: its log says why.");
+                "klammd cannot load the key that encrypts its stored keys and secrets. See the klammd log "
+                "for the cause.");
     return false;
 }
 
@@ -58,7 +59,7 @@ static const char *make_key(struct call *c, const char *manager, const char *des
 
     if (!store_has_room(c->store)) /* a call that only reads may need a key of AWS's own */
         call_refuse(c, 500, "KMSInternalException", "",
-                    "klammd's disk is full: no key can be made.");
+                    "The key cannot be created because klammd's disk is full.");
     if (call_refused(c) || !master(c, "KMSInternalException", sealing)) {
         json_decref(tags);
         return NULL;
@@ -108,10 +109,12 @@ static void check_kind(struct call *c)
 
         if (given && strcmp(given, only[i][1]) != 0)
             target_refuse(c, "UnsupportedOperationException",
-                          "%s: klamm has symmetric keys for encryption alone.", only[i][0]);
+                          "%s: klamm supports only symmetric encryption keys that it generates itself.",
+                          only[i][0]);
     }
     if (target_bool(c, "MultiRegion", false))
-        target_refuse(c, "UnsupportedOperationException", "MultiRegion: klamm has one region.");
+        target_refuse(c, "UnsupportedOperationException",
+                      "MultiRegion: multi-Region keys are not supported by klamm.");
 }
 
 /* The text of the body's Policy, in the arena; `otherwise` when there is none or it is refused. */
@@ -210,13 +213,15 @@ bool kms_material(struct call *c, const char *arn, const char *type, uint8_t ret
 
     if (!key || !is_in(key, "Enabled"))
         target_refuse(c, type, "The KMS key %s is %s.", arn,
-                      !key                     ? "gone"
+                      !key                     ? "deleted"
                       : is_in(key, "Disabled") ? "disabled"
                                                : "pending deletion");
     else if (master(c, type, sealing) &&
              (seal_break(sealing, arn, text_of(key, "material"), &plain) ||
               plain.n != SEAL_KEY_BYTES))
-        target_refuse(c, type, "The KMS key %s was sealed by another klammd.", arn);
+        target_refuse(c, type,
+                      "The KMS key %s cannot be decrypted, because it was encrypted by a different klammd "
+                      "installation.", arn);
     if (call_refused(c))
         return false;
     memcpy(ret, plain.p, SEAL_KEY_BYTES);
@@ -285,7 +290,7 @@ static void put_key_policy(struct call *c)
     const char *arn = named(c, true), *policy = policy_given(c, NULL);
 
     if (!policy)
-        target_bad(c, "Policy: must be text.");
+        target_bad(c, "Policy: must be a string.");
     if (!call_refused(c))
         change(c, arn, json_pack("{s:s}", "policy", policy));
 }

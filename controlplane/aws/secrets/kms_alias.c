@@ -35,7 +35,9 @@ static const char *alias_given(struct call *c, bool changes)
         target_refuse(c, "NotAuthorizedException",
                       "Names that begin with alias/aws/ are reserved.");
     else if (strlen(name) > NAME_BYTES_MAX || !is_name(name))
-        target_bad(c, "AliasName: '%.80s' must have at most %d letters, digits, /, _ and -.", name,
+        target_bad(c,
+                   "AliasName: '%.80s' must have at most %d characters and contain only letters, digits, "
+                   "slashes, underscores and hyphens.", name,
                    NAME_BYTES_MAX);
     else
         return kms_arn(c, "alias", name + strlen(prefix));

@@ -90,7 +90,7 @@ static void check_filters(struct call *c, const json_t *filters)
     size_t i;
 
     if (json_array_size(filters) > FILTERS_MAX)
-        secret_wrong(c, "Filters: there may be %d at most.", FILTERS_MAX);
+        secret_wrong(c, "Filters: at most %d filters are allowed.", FILTERS_MAX);
     json_array_foreach((json_t *)(uintptr_t)filters, i, filter)
     {
         const char *key = json_string_value(json_object_get(filter, "Key"));
@@ -100,7 +100,8 @@ static void check_filters(struct call *c, const json_t *filters)
             k++;
         if (!key || k == ARRAY_LEN(keys))
             secret_wrong(c,
-                         "Filters: klamm looks for name, description, tag-key, tag-value and all.");
+                         "Filters: the filter key must be one of: name, description, tag-key, tag-value, "
+                         "all.");
     }
 }
 

@@ -89,7 +89,7 @@ static const char *value_given(struct call *c, bool *ret_binary)
     else if (!text && !bytes)
         secret_unfit(c, "You must provide either SecretString or SecretBinary.");
     else if (strlen(text ? text : bytes) > (text ? VALUE_BYTES_MAX : 4 * VALUE_BYTES_MAX / 3 + 4))
-        secret_wrong(c, "The value must have at most %d bytes.", VALUE_BYTES_MAX);
+        secret_wrong(c, "The secret value must be at most %d bytes long.", VALUE_BYTES_MAX);
     return text ? text : bytes;
 }
 
@@ -205,7 +205,7 @@ void secret_put_value(struct call *c)
 
     json_array_foreach(stages, i, stage) if (!json_is_string(stage) || !json_string_length(stage) ||
                                              json_string_length(stage) > 256)
-        secret_wrong(c, "VersionStages: each must be a text of 1 to 256 characters.");
+        secret_wrong(c, "VersionStages: each staging label must be a string of 1 to 256 characters.");
     if (call_refused(c)) {
         json_decref(stages);
         return;
@@ -312,7 +312,7 @@ static void check_move(struct call *c, const json_t *secret, const char *stage, 
                       "Secrets Manager can't find the specified secret version: %s", to);
     else if (!to && strcmp(stage, SECRET_CURRENT) == 0)
         secret_wrong(c, "You can't remove staging label " SECRET_CURRENT
-                        ": move it to another version.");
+                        ". Move it to another version instead.");
     else if (at && (!to || strcmp(at, to) != 0) && (!from || strcmp(from, at) != 0))
         secret_wrong(
             c,

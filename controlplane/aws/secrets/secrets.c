@@ -171,7 +171,7 @@ static void create_secret(struct call *c)
     json_t *tags, *secret;
 
     if (json_array_size(json_object_get(c->body, "AddReplicaRegions")))
-        secret_wrong(c, "AddReplicaRegions: klamm has one region.");
+        secret_wrong(c, "AddReplicaRegions: replication to other regions is not supported by klamm.");
     if (old && !is_again(c, old) && !call_refused(c))
         target_refuse(c, "ResourceExistsException",
                       "The operation failed because the secret %s already exists.", name);
@@ -231,7 +231,7 @@ static void put_resource_policy(struct call *c)
     struct refusal refusal = { 0 };
 
     if (!policy)
-        secret_wrong(c, "ResourcePolicy: must be text.");
+        secret_wrong(c, "ResourcePolicy: must be a string.");
     else if (!policy_check(policy, &refusal))
         target_refuse(c, "MalformedPolicyDocumentException", "%s", refusal.why.text);
     if (call_refused(c))
@@ -321,7 +321,9 @@ static void restore_secret(struct call *c)
 static void no_rotation(struct call *c)
 {
     secret_unfit(
-        c, "klamm has no Lambda functions, so it rotates no secrets. PutSecretValue changes one.");
+        c,
+                 "Secret rotation requires AWS Lambda and is not supported by klamm. To change a secret's "
+                 "value, use PutSecretValue.");
 }
 
 static const struct target_operation operations[] = {

@@ -93,8 +93,8 @@ def test_agents_that_are_too_old_are_named() -> None:
         agent.says = {}
     client().tag_resource(ResourceArn=arn, Tags={"a": "b"})
     client().reboot_broker(ClusterArn=arn, BrokerIds=["1", "2", "3"])  # so that each polls anew
-    told = wait_until("a refusal", lambda: [t for t in [call(arn, "GET", "acls")] if "older" in t[1].get("message", "")])
-    assert told[0][0] == 503 and "update them" in told[0][1]["message"], told
+    told = wait_until("a refusal", lambda: [t for t in [call(arn, "GET", "acls")] if "too old" in t[1].get("message", "")])
+    assert told[0][0] == 503 and "Upgrade klamm-agent" in told[0][1]["message"], told
     for agent in agents:
         agent.says = {"administers": 1000}
     active(arn)

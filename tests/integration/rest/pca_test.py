@@ -153,7 +153,7 @@ def test_a_chain_of_three_verifies_and_keeps_its_path_lengths():
             path("leaf.pem", told["Certificate"]))
     request = p.get_certificate_authority_csr(CertificateAuthorityArn=made("SUBORDINATE"))["Csr"].encode()
     for arn, template in ((arns[1], "PathLen0"), (arns[0], "PathLen1")):
-        refused(p.issue_certificate, "ValidationException", "too few", CertificateAuthorityArn=arn, Csr=request,
+        refused(p.issue_certificate, "ValidationException", "is too small", CertificateAuthorityArn=arn, Csr=request,
                 SigningAlgorithm="SHA256WITHECDSA", Validity={"Type": "DAYS", "Value": 1},
                 TemplateArn=TEMPLATE % ("SubordinateCACertificate_" + template))
 
@@ -201,12 +201,12 @@ def test_requests_are_taken_as_files_are_and_refused_when_they_are_none():
     changed = "\n".join([lines[0], body[:-24] + "".join(other[1:-2])[-24:], lines[-2], ""]).encode()
     small = csr(kind="-newkey=rsa:1024")
     nameless = csr("/")
-    for text, words in ((b"x", "Malformed CSR."), (named[:200], "Malformed CSR."), (changed, "Malformed CSR."), (small, "1024 bits"),
+    for text, words in ((b"x", "Malformed CSR."), (named[:200], "Malformed CSR."), (changed, "Malformed CSR."), (small, "1024-bit"),
                         (nameless, "neither a subject")):
         refused(p.issue_certificate, "MalformedCSRException", words, Csr=text, **ask)
-    refused(p.issue_certificate, "InvalidArgsException", "none for the key", **{**ask, "SigningAlgorithm": "SHA256WITHRSA"}, Csr=named)
-    refused(p.issue_certificate, "InvalidArgsException", "does not have the template", Csr=named, TemplateArn=TEMPLATE % "None", **ask)
-    refused(p.issue_certificate, "InvalidArgsException", "own request alone", Csr=named, TemplateArn=TEMPLATE % "RootCACertificate", **ask)
+    refused(p.issue_certificate, "InvalidArgsException", "cannot be used with the certificate authority", **{**ask, "SigningAlgorithm": "SHA256WITHRSA"}, Csr=named)
+    refused(p.issue_certificate, "InvalidArgsException", "is not supported by klamm", Csr=named, TemplateArn=TEMPLATE % "None", **ask)
+    refused(p.issue_certificate, "InvalidArgsException", "own CSR", Csr=named, TemplateArn=TEMPLATE % "RootCACertificate", **ask)
 
 
 def test_the_same_token_makes_one():
@@ -266,7 +266,7 @@ def test_a_certificate_from_outside_is_taken_as_files_come():
                                      (own, outside("other"), "CertificateMismatchException"), (own, top + outside("other"), "CertificateMismatchException")):
         refused(p.import_certificate_authority_certificate, code, Certificate=certificate.encode(), CertificateChain=chain.encode(), **take)
     leaf = signed_outside(request, extensions="basicConstraints=CA:FALSE\n")
-    refused(p.import_certificate_authority_certificate, "MalformedCertificateException", "not one of a certificate authority",
+    refused(p.import_certificate_authority_certificate, "MalformedCertificateException", "A CA certificate must have",
             Certificate=leaf.encode(), CertificateChain=top.encode(), **take)
     for certificate, chain in ((own, top), ("\ufeffowner: me\r\n" + own.replace("\n", "\r\n"), top + own), (own, top)):
         p.import_certificate_authority_certificate(Certificate=certificate.encode(), CertificateChain=chain.encode(), **take)
@@ -347,9 +347,9 @@ def test_authorities_are_listed_in_pages_and_wrong_names_refused():
     refused(p.list_certificate_authorities, "InvalidNextTokenException", NextToken="zz")
     refused(p.describe_certificate_authority, "ResourceNotFoundException", "Could not find specified CA", CertificateAuthorityArn=NOBODY)
     refused(p.describe_certificate_authority, "InvalidArnException", "Not a valid arn.", CertificateAuthorityArn="arn:aws:kms:a:1:key/2")
-    for wrong, code, words in (({"KeyAlgorithm": "ML_DSA_44"}, "InvalidArgsException", "does not make"),
+    for wrong, code, words in (({"KeyAlgorithm": "ML_DSA_44"}, "InvalidArgsException", "'ML_DSA_44' is not supported"),
                                ({"SigningAlgorithm": "SHA256WITHRSA"}, "InvalidArgsException", "EC_prime256v1"),
-                               ({"Subject": {}}, "InvalidArgsException", "must be there"),
+                               ({"Subject": {}}, "InvalidArgsException", "at least one field"),
                                ({"Subject": {"CommonName": "x" * 65}}, "InvalidArgsException", "CommonName"),
                                ({"Subject": {"Country": "Germany"}}, "InvalidArgsException", "Country")):
         refused(p.create_certificate_authority, code, words, CertificateAuthorityType="ROOT",

@@ -288,7 +288,7 @@ REFUSED = [
      "Unsupported KafkaVersion [2.1.0]. Valid values: [4.0.0, 4.1.0, 4.2.0, 4.3.0]"),
     ("numberOfBrokerNodes", dict(NumberOfBrokerNodes=4), "multiple"),
     ("instanceType", dict(group=dict(instanceType="kafka.m1.tiny")), "kafka.m1.tiny"),
-    ("instanceType", dict(group=dict(instanceType="express.m7g.large")), "not available yet"),
+    ("instanceType", dict(group=dict(instanceType="express.m7g.large")), "not supported by klamm"),
     ("clientSubnets", dict(group=dict(clientSubnets=["subnet-a"])), "two or three"),
     ("clientSubnets", dict(group=dict(clientSubnets=["subnet-a", "subnet-a2", "subnet-b"])), "us-east-1a"),
     ("clientSubnets", dict(group=dict(clientSubnets=["subnet-a", "subnet-x", "subnet-b"])), "subnet-x"),
@@ -306,7 +306,7 @@ REFUSED = [
     ("securityGroups", dict(group=dict(securityGroups=["sg-other"])), "sg-other"),
     ("zoneIds", dict(group=dict(zoneIds=["us-east-1d"])), "us-east-1d"),
     ("provisionedThroughput", dict(group=dict(storageInfo={"ebsStorageInfo": {"provisionedThroughput": {
-        "enabled": True}}})), "not available"),
+        "enabled": True}}})), "not supported by klamm"),
     ("dataVolumeKMSKeyId", dict(EncryptionInfo={"EncryptionAtRest": {"DataVolumeKMSKeyId": "k"}}), "KMS"),
     ("loggingInfo", dict(LoggingInfo={"BrokerLogs": {"S3": {"Enabled": True}}}), "log delivery"),
     ("rebalancing", dict(Rebalancing={"Status": "ACTIVE"}), "Express"),
@@ -355,7 +355,7 @@ def test_every_other_operation_says_that_it_is_not_available_yet():
             continue
         status, headers, body = raw(operation["http"]["method"], path, b"{}")
         assert status == 400 and headers["x-amzn-errortype"] == "BadRequestException", (name, status, body)
-        assert json.loads(body)["message"] == "%s is not available yet in klamm." % name, body
+        assert json.loads(body)["message"] == "%s is not supported by klamm." % name, body
     status, headers, _ = raw("GET", "/v1/nothing")
     assert (status, headers["x-amzn-errortype"]) == (404, "UnknownOperationException"), status
     assert raw("PATCH", "/v1/clusters", b"{}")[0] in (404, 405)
@@ -741,7 +741,7 @@ def test_what_brokers_say_of_topics_is_told_by_msks_names():
     for wrong, word in (({"Configs": "*"}, "base64"), ({"Configs": base64.b64encode(b"a").decode()}, "NAME=VALUE"),
                         ({"TopicName": "t" * 250}, "249"), ({"ReplicationFactor": 40000}, "32767")):
         refused(c.create_topic, "BadRequestException", word, **{**new, **wrong})
-    refused(c.update_topic, "BadRequestException", "changes nothing", ClusterArn=arn, TopicName="t")
+    refused(c.update_topic, "BadRequestException", "contains no changes", ClusterArn=arn, TopicName="t")
     refused(c.list_topics, "BadRequestException", "nextToken", ClusterArn=arn, NextToken="zz")
     assert len(asked) == 1, asked
     odd = b"\xef\xbb\xbf! no\rcleanup.policy: compact, \\\n  delete\nretention.\\u006ds 7\n"  # as any text of properties
@@ -974,7 +974,7 @@ def test_a_cluster_policy_has_a_version_of_its_own():
     for call in (c.get_cluster_policy, c.delete_cluster_policy):
         refused(call, "NotFoundException", "has no policy", ClusterArn=arn)
     refused(c.put_cluster_policy, "BadRequestException", "no policy", ClusterArn=arn, Policy=policy, CurrentVersion="K1")
-    for bad, words in (("{", "not JSON"), ("{}", "Version"), (policy.replace("Allow", "May"), "'May'"),
+    for bad, words in (("{", "invalid JSON"), ("{}", "Version"), (policy.replace("Allow", "May"), "'May'"),
                        (policy + " " * 20480, "20480")):
         refused(c.put_cluster_policy, "BadRequestException", words, ClusterArn=arn, Policy=bad)
     first = c.put_cluster_policy(ClusterArn=arn, Policy=policy)["CurrentVersion"]
@@ -1064,7 +1064,7 @@ def test_a_dry_run_answers_with_the_plan_and_does_nothing():
     status, plan = dry("POST", path + "/topics", {"topicName": "t", "partitionCount": 1, "replicationFactor": 3})
     assert status == 200 and plan["dryRun"] and plan["steps"] == [], plan
     status, plan = dry("DELETE", path + "/topics/t")
-    assert status == 400 and "DeleteTopic has no dry run" in plan["message"], plan
+    assert status == 400 and "DeleteTopic does not support dry runs" in plan["message"], plan
     assert store() == before and [len(a.wanted) for a in K.agents] == launched
     # boto3, as docs/guides/dry-run.md has it
     planned = client()

@@ -43,13 +43,13 @@ def new_authority():
 # What klamm refuses: the end of the path and its value (None: any), and words of the reason.
 REFUSED = [
     ("serverless.clientAuthentication.sasl.iam.enabled", False, "iam must be enabled"),
-    ("encryptionInfo.encryptionAtRest.dataVolumeKMSKeyId", None, "no key of KMS"),
-    ("clientAuthentication.tls.enabled", True, "name a private CA"),
+    ("encryptionInfo.encryptionAtRest.dataVolumeKMSKeyId", None, "not a known KMS key"),
+    ("clientAuthentication.tls.enabled", True, "specify a private CA"),
     ("clientAuthentication.unauthenticated.enabled", False, "without enabling any"),
     ("cloudWatchLogs.enabled", True, "log delivery"), ("firehose.enabled", True, "log delivery"), ("s3.enabled", True, "log delivery"),
-    ("publicAccess.type", "SERVICE_PROVIDED_EIPS", "DISABLED"), ("networkType", "DUAL", "IPV4 is"),
-    ("provisionedThroughput.enabled", True, "as fast as the node's disk"),
-    ("rebalancing.status", None, "Express"), ("storageMode", "TIERED", "LOCAL is"),
+    ("publicAccess.type", "SERVICE_PROVIDED_EIPS", "DISABLED"), ("networkType", "DUAL", "Use IPV4"),
+    ("provisionedThroughput.enabled", True, "depends on the node's disk"),
+    ("rebalancing.status", None, "Express"), ("storageMode", "TIERED", "Use LOCAL"),
     ("zookeeperAccess.enabled", True, "no ZooKeeper"),
 ]
 # Of single operations: the end of the path, and words of the reason.
@@ -59,11 +59,11 @@ REFUSED_BY = {
                        ("encryptionInfo.encryptionInTransit.inCluster", False, "not currently supported"),
                        ("encryptionInTransit.clientBroker", "TLS", "does not include any updates"),
                        ("encryptionInTransit.inCluster", True, "does not include any updates")],
-    "UpdateStorage": [("storageMode", "LOCAL", "LOCAL already")],
-    "UpdateMonitoring": [("enhancedMonitoring", "DEFAULT", "has it already"), ("enabledInBroker", False, "has it already"),
-                         ("brokerLogs.cloudWatchLogs.enabled", False, "has it already"),
-                         ("brokerLogs.firehose.enabled", False, "has it already"),
-                         ("brokerLogs.s3.enabled", False, "has it already")],
+    "UpdateStorage": [("storageMode", "LOCAL", "already uses LOCAL")],
+    "UpdateMonitoring": [("enhancedMonitoring", "DEFAULT", "already has this setting"), ("enabledInBroker", False, "already has this setting"),
+                         ("brokerLogs.cloudWatchLogs.enabled", False, "already has this setting"),
+                         ("brokerLogs.firehose.enabled", False, "already has this setting"),
+                         ("brokerLogs.s3.enabled", False, "already has this setting")],
     "UpdateTopic": [], "PutClusterPolicy": [("currentVersion", None, "isn't current")],
 }
 VPC_CONNECTIVITY = ("CreateCluster", "CreateClusterV2", "UpdateConnectivity")
@@ -317,7 +317,7 @@ def test_no_call_of_the_model_is_forgotten():
         if operation["http"]["method"] in ("GET", "DELETE") or name in TESTED or name in WITHOUT:
             continue
         status, answer = call(name, {}, **{p: "x" for p in ("clusterArn", "channelArn", "replicatorArn")})
-        assert status == 400 and answer["message"] == name + " is not available yet in klamm.", (name, answer)
+        assert status == 400 and answer["message"] == name + " is not supported by klamm.", (name, answer)
     for name in TESTED:  # the copy beside the tests has the same members
         mine = {p for p, _ in leaves(known, known.operations[name]["input"]["shape"])}
         assert mine == {p for p, _ in leaves(SDK, SDK.operations[name]["input"]["shape"])}, name

@@ -202,7 +202,7 @@ def test_a_secret_may_get_its_value_after_it_is_associated():
     kafka.update_security(ClusterArn=arn, CurrentVersion=kafka.describe_cluster(ClusterArn=arn)["ClusterInfo"]["CurrentVersion"],
                           ClientAuthentication={"Sasl": {"Scram": {"Enabled": False}}, "Unauthenticated": {"Enabled": True}})
     rest_test.active(arn)
-    refused(kafka.batch_associate_scram_secret, "BadRequestException", "no SASL/SCRAM", ClusterArn=arn, SecretArnList=[early])
+    refused(kafka.batch_associate_scram_secret, "BadRequestException", "SASL/SCRAM authentication is not enabled", ClusterArn=arn, SecretArnList=[early])
     told = kafka.batch_disassociate_scram_secret(ClusterArn=arn, SecretArnList=[early, late, same])
     assert told["UnprocessedScramSecrets"] == [], told
     kafka.delete_cluster(ClusterArn=arn)
