@@ -31,7 +31,7 @@ static err_t add_feature(struct format *f, char *text, struct why *reterr)
     int64_t level;
 
     if (!equals || !config_parse_int64(equals + 1, &level) || level < 0 || level > INT16_MAX)
-        return why(reterr, ERR_INVALID, "--feature %s: must read name=level", text);
+        return why(reterr, ERR_INVALID, "--feature %s: the format must be name=level", text);
     if (f->features_n == FEATURES_MAX)
         return why(reterr, ERR_INVALID, "--feature: at most %d may be given", FEATURES_MAX);
     *equals = '\0';
@@ -75,17 +75,18 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
 static err_t check_options(struct format *f, struct why *reterr)
 {
     if (!f->cluster_id || !*f->cluster_id || strlen(f->cluster_id) > CLUSTER_ID_MAX)
-        return why(reterr, ERR_INVALID, "--cluster-id must be given, at most %d characters",
+        return why(reterr, ERR_INVALID, "--cluster-id is required and must have at most %d characters",
                    CLUSTER_ID_MAX);
     if (!f->config_path)
-        return why(reterr, ERR_INVALID, "--config must name a server.properties");
+        return why(reterr, ERR_INVALID, "--config is required and must name a server.properties file");
     if (f->standalone + f->no_initial + (f->initial != NULL) > 1)
-        return why(reterr, ERR_INVALID, "--standalone, --initial-controllers and "
-                   "--no-initial-controllers exclude each other");
+        return why(reterr, ERR_INVALID,
+                   "--standalone, --initial-controllers and --no-initial-controllers are mutually exclusive");
     f->metadata_version = f->release ? release_metadata_version(f->release) : METADATA_VERSION_LATEST;
     if (!f->metadata_version)
-        return why(reterr, ERR_INVALID, "--release-version %s: not a release or metadata version that "
-                   "this broker knows", f->release);
+        return why(reterr, ERR_INVALID,
+                   "--release-version %s: this broker does not support that release or metadata version",
+                   f->release);
     return ERR_OK;
 }
 
@@ -102,7 +103,7 @@ static err_t check_quorum(const struct format *f, struct why *reterr)
         return why(reterr, ERR_INVALID, "controller.quorum.voters is set: the quorum is static, and "
                    "--standalone, --initial-controllers and --no-initial-controllers do not apply");
     if (f->standalone && !c->controller)
-        return why(reterr, ERR_INVALID, "--standalone: process.roles must have the controller role");
+        return why(reterr, ERR_INVALID, "--standalone: process.roles must include controller");
     return ERR_OK;
 }
 
@@ -142,8 +143,9 @@ static err_t read_voters(struct format *f, struct why *reterr)
         struct format_voter *v = &f->voters[f->voters_n];
 
         if (f->voters_n == VOTERS_MAX || !parse_voter(item, v))
-            return why(reterr, ERR_INVALID, "--initial-controllers %.*s: each item must read "
-                       "id@host:port:directory-id", STR_ARG(item));
+            return why(reterr, ERR_INVALID,
+                       "--initial-controllers %.*s: each item must have the format id@host:port:directory-id",
+                       STR_ARG(item));
         v->listener = f->config->controller_listener;
         if (v->id == f->config->node_id)
             f->directory_ids[metadata_index(f->config)] = v->directory_id;
@@ -175,7 +177,8 @@ static err_t read_config(struct format *f, struct why *reterr)
     }
     host_name_advertise(f->config);
     if (f->config->log_dirs_n > ARRAY_LEN(f->directory_ids))
-        return why(reterr, ERR_INVALID, "log.dirs: at most %zu directories", ARRAY_LEN(f->directory_ids));
+        return why(reterr, ERR_INVALID, "log.dirs: at most %zu directories are allowed",
+                   ARRAY_LEN(f->directory_ids));
     for (unsigned i = 0; i < f->config->log_dirs_n; i++)
         f->directory_ids[i] = uuid_random();
     return check_quorum(f, reterr);
@@ -208,7 +211,7 @@ static err_t format_dir(const struct format *f, unsigned i, struct why *reterr)
     err_t e = fs_mkdirs(fs, dir, 0755);
 
     if (e)
-        return why(reterr, e, "log directory %s cannot be made: %s", dir, err_text(e));
+        return why(reterr, e, "cannot create log directory %s: %s", dir, err_text(e));
     printf("Formatting %s%s with metadata.version %s.\n",
            i == metadata_index(f->config) && f->voters_n ? "dynamic metadata voter directory " : "", dir,
            release_metadata_version_name(f->metadata_version));

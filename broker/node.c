@@ -311,7 +311,8 @@ static void metadata_damaged(void *ctx, const char *reason, const char *path)
 {
     (void)ctx;
     log_event(LOG_ERROR, "metadata_log_damaged",
-              "reason=\"%s\" aside=%s next=\"this node has no vote: it fetches the log anew\"", reason, path);
+              "reason=\"%s\" aside=%s next=\"this node is not a voter, so it fetches the log again\"", reason,
+              path);
 }
 
 /* A combined node dials the controller's listener as any other would. */
@@ -450,11 +451,11 @@ static err_t start_broker(struct node *n, struct why *reterr)
     broker_quotas_init(b);
     b->house = house_new(b, broker_open_again);
     if (!b->house)
-        return why(reterr, ERR_NOMEM, "no thread can be started");
+        return why(reterr, ERR_NOMEM, "cannot start a thread");
     b->cleaned = cleaned_new(b);
     b->cleaning = cleaning_new(b);
     if (!b->cleaning)
-        return why(reterr, ERR_NOMEM, "no thread can be started for compaction");
+        return why(reterr, ERR_NOMEM, "cannot start the compaction thread");
     b->moving = moving_new(b, flushed_wake_waiters);
     b->scrubbing = scrubbing_new(b);
     b->replica_status = replica_status_new(b);
@@ -465,7 +466,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     if (!e)
         e = batch_checks_new(b->loop, &b->batch_checks);
     if (e)
-        return why(reterr, e, "no descriptor is left for flushing");
+        return why(reterr, e, "no file descriptor is available for flushing; raise the limit on open files");
     e = start_listeners(b, reterr);
     n->beats = node_beats_new(b);
     if (!e)

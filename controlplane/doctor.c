@@ -31,10 +31,10 @@ static bool runs(const struct config *c, json_t *findings)
     if (fd >= 0)
         close(fd);
     else if (error == EACCES)
-        finding_add(
-            findings, FINDING_UNKNOWN, "klammd", subject,
-            "its data directory %s may not be read\nLook as root: `sudo klamm doctor --host`.",
-            c->data_dir);
+        finding_add(findings, FINDING_UNKNOWN, "klammd", subject,
+                    "its data directory %s is not readable by this user\n"
+                    "Run the check as root: `sudo klamm doctor --host`.",
+                    c->data_dir);
     return ret;
 }
 
@@ -47,8 +47,8 @@ static void look_at_port(const struct address *a, const char *key, json_t *findi
         return;
     owner = port_owner(a->host, a->port, &pid);
     finding_add(findings, FINDING_ERROR, "port", subject,
-                "it cannot start: %s has its port %s:%d\n"
-                "End that process, or set another `%s` in klammd.yaml.",
+                "it cannot start: %s is using its port %s:%d\n"
+                "Stop that process, or change `%s` in klammd.yaml.",
                 owner, a->host, a->port, key);
 }
 
@@ -74,10 +74,11 @@ static void look_at_answer(const struct config *c, json_t *findings)
     if (rest_client_new(&config, &client, &reason))
         return;
     if (rest_client_call(client, "GET", "/health", NULL, NULL, &refusal))
-        finding_add(findings, FINDING_ERROR, "klammd", subject,
-                    "it runs and does not answer: %s\n"
-                    "Restart it: `systemctl restart klammd`; clusters serve meanwhile.",
-                    refusal.why.text);
+        finding_add(
+            findings, FINDING_ERROR, "klammd", subject,
+            "it is running but not responding: %s\n"
+            "Restart it with `systemctl restart klammd`. Clusters keep serving clients during the restart.",
+            refusal.why.text);
 }
 
 static void say_stopped(json_t *findings)
@@ -85,20 +86,22 @@ static void say_stopped(json_t *findings)
     OWNED_MEM char *words = program_last_words("klammd.service");
 
     finding_add(findings, FINDING_ERROR, "klammd", subject,
-                "it does not run; clusters serve, but nobody changes or heals them%s\n"
-                "Start it: `systemctl start klammd`; `journalctl -u klammd` says more.", words);
+                "it is not running; clusters keep serving clients, but cannot be changed, and failed nodes "
+                "are not replaced%s\n"
+                "Start it with `systemctl start klammd`. For its log, run `journalctl -u klammd`.",
+                words);
 }
 
 static void look(const char *path, json_t *findings)
 {
     OWNED(config) c = NULL;
     struct why reason;
-    struct disk disk = { subject, NULL, "nothing can be changed in any cluster" };
+    struct disk disk = { subject, NULL, "clusters cannot be changed" };
 
     if (config_load(path, &c, &reason)) {
         finding_add(findings, FINDING_ERROR, "config", subject,
-                    "it does not start with its configuration: %s\n"
-                    "Mend that line; klammd.yaml(5) has every key.",
+                    "its configuration is invalid: %s\n"
+                    "Correct that setting. klammd.yaml(5) describes all settings.",
                     reason.text);
         return;
     }

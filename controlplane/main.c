@@ -74,8 +74,8 @@ static err_t open_store(struct klammd *k, struct why *reterr)
         return why(reterr, e, "%s: %s", k->config->data_dir, err_text(e));
     if (is_emptied(path, k->config->data_dir))
         return why(reterr, ERR_CORRUPT,
-                   "%s: empty, though %s/pki is there: put it back from a backup, or remove "
-                   "it to begin with no clusters and no nodes",
+                   "%s: the database is empty, although %s/pki exists; restore a backup, or delete the empty "
+                   "file to start with no clusters and no nodes",
                    path, k->config->data_dir);
     return store_open(path, &k->store, reterr);
 }
@@ -124,8 +124,8 @@ static err_t open_authority(struct klammd *k, const char *const *names, struct w
     if (!e || ca_open_without_key(k->config->data_dir, &k->ca, &reason))
         return e;
     log_event(LOG_ERROR, "key_missing", "reason=\"%s\"", reterr->text);
-    store_hold(k->store, "klammd has no use of its key, pki/ca.key in data_dir: nothing can be changed until "
-                         "it is put back from a backup and klammd is started again.");
+    store_hold(k->store, "klammd cannot use its private key, pki/ca.key in data_dir. No changes are possible "
+                         "until you restore the key from a backup and restart klammd.");
     return ERR_OK;
 }
 

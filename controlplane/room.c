@@ -50,7 +50,7 @@ static bool writes(const struct http_request *r)
 /* In the words of the service that was called. */
 static void refuse(struct http_request *r, const char *trouble)
 {
-    OWNED_MEM char *reason = mem_printf("%s Reading goes on.", trouble);
+    OWNED_MEM char *reason = mem_printf("%s Read-only requests still work.", trouble);
     OWNED_MEM char *text = NULL;
     json_t *o;
 

@@ -68,7 +68,7 @@ static bool check_producer(struct broker *b, struct partition *p,
 
     if (e) {
         (void)directories_read_error(b, p, log_start_offset(p->log), e);
-        *ret = refuse(KF_ERR_KAFKA_STORAGE_ERROR, "The partition's producers cannot be read");
+        *ret = refuse(KF_ERR_KAFKA_STORAGE_ERROR, "The partition's producer state cannot be read");
         return false;
     }
     switch (producer_decide(&p->producers, batch, b->verifies_txns, ticket, &old)) {
@@ -81,19 +81,19 @@ static bool check_producer(struct broker *b, struct partition *p,
         };
         return false;
     case PRODUCER_OUT_OF_ORDER:
-        *ret = refuse(KF_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, "The batch's sequence does not follow");
+        *ret = refuse(KF_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, "The batch's sequence number is out of order");
         return false;
     case PRODUCER_OLD_EPOCH:
     case PRODUCER_OLD_COORDINATOR: /* of markers alone */
-        *ret =
-            refuse(KF_ERR_INVALID_PRODUCER_EPOCH, "A newer instance of the producer has written");
+        *ret = refuse(KF_ERR_INVALID_PRODUCER_EPOCH, "The producer was fenced by a newer producer epoch");
         return false;
     case PRODUCER_NO_TXN:
         log_event(LOG_WARN, "txn_batch_refused",
                   "topic=%s partition=%d producer=%lld epoch=%d transactional=%d", p->topic->name, p->index,
                   (long long)batch->producer_id, batch->epoch, batch->transactional);
-        *ret = refuse(KF_ERR_INVALID_TXN_STATE, batch->transactional
-                          ? "The batch is not part of a transaction that is open here"
+        *ret = refuse(KF_ERR_INVALID_TXN_STATE,
+                      batch->transactional
+                          ? "The batch does not belong to a transaction that is open on this partition"
                           : "The producer's transaction is open, and the batch is not part of it");
         return false;
     }
@@ -154,7 +154,7 @@ struct append_result append_with_ticket(struct broker *b, struct partition *p, u
     err_t e;
 
     if (short_of)
-        return refuse(short_of, "The in-sync replicas are fewer than min.insync.replicas");
+        return refuse(short_of, "The number of in-sync replicas is below min.insync.replicas");
     /* First: a batch behind one that a full disk refused is refused alike, not for its sequence. */
     e = log_may_append(p->log);
     if (e)

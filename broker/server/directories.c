@@ -123,7 +123,7 @@ static err_t create(struct broker *b, struct partition *p, const struct partitio
 
     if (!d && perhaps) {
         p->lost = true;
-        return why(reterr, ERR_IO, "it may lie in %s, which is offline", log_dir_path(perhaps->dir));
+        return why(reterr, ERR_IO, "the replica may be in %s, which is offline", log_dir_path(perhaps->dir));
     }
     d = d ? d : fewest(b);
     return d ? open_in(b, d, p, true, reterr) : why(reterr, ERR_IO, "no log directory is online");

@@ -62,7 +62,7 @@ static err_t take_dir(struct broker *b, const char *path, struct why *reterr)
         return e;
     if (log_dir_ignored_checkpoint(d->dir))
         log_event(LOG_WARN, "checkpoint_ignored",
-                  "reason=\"%s\" next=\"all logs of the directory are scanned\"",
+                  "reason=\"%s\" next=\"all logs in the directory will be scanned\"",
                   log_dir_ignored_checkpoint(d->dir));
     b->dirs_n++;
     if (!d->offline && !b->cluster_id)

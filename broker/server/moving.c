@@ -401,7 +401,8 @@ static bool start_thread(struct moving *all)
     if (!all->running)
         all->running = !pthread_create(&all->thread, NULL, moving_thread, all);
     if (!all->running)
-        log_event(LOG_ERROR, "moving_thread_missing", "next=\"no replica can be moved\"");
+        log_event(LOG_ERROR, "moving_thread_missing",
+                  "next=\"replicas cannot be moved between log directories\"");
     return all->running;
 }
 

@@ -35,11 +35,11 @@ static void warn_of(struct broker *b, const char *key, const char *value, bool p
     const char *reason = NULL;
 
     if (!config_dynamic_valid(key, value, per_broker))
-        reason = "it may not be set so, or its value does not fit";
+        reason = "the property cannot be set dynamically at this level, or its value is invalid";
     else if (!k || !(k->flags & CONFIG_USED))
-        reason = k ? "known, but klamm does not obey it" : "unknown property";
+        reason = k ? "the property has no effect in klamm" : "unknown property";
     else if (strncmp(k->name, "sasl.", 5) == 0)
-        reason = "klamm reads it in the file, at the start";
+        reason = "klamm reads this property only from the properties file, at startup";
     if (reason && !map_set(&b->warned_configs, key, strlen(key), b))
         log_event(LOG_WARN, "property_ignored", "property=%s reason=\"%s\"", key, reason);
 }

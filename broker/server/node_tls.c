@@ -102,8 +102,8 @@ static void renew_listener(struct broker *b, const struct config_listener *l)
         config_tls_mark(&all, l->name) == b->tls->marks[l - b->config->listeners])
         return;
     if (node_tls_listener(b, l, &c, &reason)) {
-        log_event(LOG_ERROR, "certificate_not_exchanged", "reason=\"%s\" next=\"the old one stays\"",
-                  reason.text);
+        log_event(LOG_ERROR, "certificate_not_exchanged",
+                  "reason=\"%s\" next=\"the previous certificate remains in use\"", reason.text);
         return;
     }
     hand_over(b, l, c);
@@ -120,8 +120,8 @@ void node_tls_renew(struct broker *b)
     for (unsigned i = 0; i < b->config->listeners_n; i++)
         renew_listener(b, &b->config->listeners[i]);
     if (renew_outgoing(b, &reason))
-        log_event(LOG_ERROR, "certificate_not_exchanged", "reason=\"%s\" next=\"the old one stays\"",
-                  reason.text);
+        log_event(LOG_ERROR, "certificate_not_exchanged",
+                  "reason=\"%s\" next=\"the previous certificate remains in use\"", reason.text);
 }
 
 static void look(struct loop_timer *t)

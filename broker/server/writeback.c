@@ -142,10 +142,10 @@ static void tell(struct writeback *w, const struct write_backlog *l, int64_t now
     if (w->pace.rate_per_ms <= 0 || (w->told_ms && now_ms - w->told_ms < TOLD_MS))
         return;
     w->told_ms = now_ms;
-    log_event(LOG_WARN, "writers_held_back",
-              "reason=\"the disk is behind\" unwritten_mb=%lld limit_mb=%lld disk_mb_per_s=%.0f",
-              (long long)(l->waiting / 1000000), (long long)(l->limit / 1000000),
-              w->pace.taken_per_ms / 1000);
+    log_event(
+        LOG_WARN, "writers_held_back",
+        "reason=\"the disk cannot keep up with writes\" unwritten_mb=%lld limit_mb=%lld disk_mb_per_s=%.0f",
+        (long long)(l->waiting / 1000000), (long long)(l->limit / 1000000), w->pace.taken_per_ms / 1000);
 }
 
 static int64_t wait_ms(struct broker *b, double *clear_ms, int64_t bytes, int64_t share)

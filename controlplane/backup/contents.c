@@ -45,7 +45,7 @@ struct contents_file *contents_add(struct contents *c, const char *name)
 static err_t take(struct contents_source *s, void *p, size_t n, struct why *reterr)
 {
     if ((int64_t)n > s->left)
-        return why(reterr, ERR_CORRUPT, "its content ends within a file");
+        return why(reterr, ERR_CORRUPT, "the backup is truncated in the middle of a file");
     s->left -= (int64_t)n;
     return s->read(s->ctx, p, n, reterr);
 }
@@ -60,16 +60,16 @@ static err_t read_head(struct contents_source *s, char ret_name[CONTENTS_NAME_MA
     if (e)
         return e;
     if (!n || n > CONTENTS_NAME_MAX)
-        return why(reterr, ERR_CORRUPT, "a file in it has a name of %zu bytes", n);
+        return why(reterr, ERR_CORRUPT, "the backup is damaged: it contains a file name of %zu bytes", n);
     ret_name[n] = '\0';
     e = take(s, ret_name, n, reterr);
     if (e)
         return e;
     *ret_bytes = (int64_t)be64_get(head + 2);
     if (strlen(ret_name) != n || !is_known(ret_name))
-        return why(reterr, ERR_CORRUPT, "there is a file in it that no klammd puts there");
+        return why(reterr, ERR_CORRUPT, "the backup contains a file that klammd does not write");
     if (*ret_bytes < 0 || *ret_bytes > s->left)
-        return why(reterr, ERR_CORRUPT, "%s in it ends behind the end", ret_name);
+        return why(reterr, ERR_CORRUPT, "the backup is truncated: %s is incomplete", ret_name);
     return ERR_OK;
 }
 
@@ -80,9 +80,10 @@ static err_t read_file(struct contents_source *s, struct contents *c, const char
     err_t e;
 
     if (bytes > CONTENTS_FILE_BYTES_MAX || c->files_n == CONTENTS_FILES_MAX)
-        return why(reterr, ERR_CORRUPT, "%s in it: larger than klammd makes it, or one too many", name);
+        return why(reterr, ERR_CORRUPT, "the backup exceeds the limit on the size or number of files at %s",
+                   name);
     if (contents_find(c, name))
-        return why(reterr, ERR_CORRUPT, "%s is in it twice", name);
+        return why(reterr, ERR_CORRUPT, "the backup contains %s twice", name);
     f = contents_add(c, name);
     e = take(s, buf_reserve(&f->text, (size_t)bytes + 1), (size_t)bytes, reterr);
     if (!e)
@@ -101,7 +102,7 @@ err_t contents_read(struct contents_source *s, struct contents *ret, struct why 
         if ((e = read_file(s, ret, name, bytes, reterr)))
             return e;
     if (!e && bytes != s->left)
-        e = why(reterr, ERR_CORRUPT, "something is behind the store in it");
+        e = why(reterr, ERR_CORRUPT, "the backup contains unexpected data after the database");
     ret->store_bytes = e ? 0 : bytes;
     return e;
 }

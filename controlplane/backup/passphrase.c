@@ -15,9 +15,9 @@ static err_t check(struct slice text, const char *where, struct buf *ret, struct
     struct str s = utf8_trim(str_make((const char *)text.p, text.n));
 
     if (s.n && (memchr(s.p, '\n', s.n) || memchr(s.p, '\0', s.n)))
-        return why(reterr, ERR_INVALID, "%s: must have one line of text, the passphrase", where);
+        return why(reterr, ERR_INVALID, "%s: must contain the passphrase on a single line of text", where);
     if (s.n < PASSPHRASE_BYTES_MIN || s.n > PASSPHRASE_BYTES_MAX)
-        return why(reterr, ERR_INVALID, "%s: the passphrase has %zu characters, it must have %d to %d",
+        return why(reterr, ERR_INVALID, "%s: the passphrase has %zu characters, but must have %d to %d",
                    where, s.n, PASSPHRASE_BYTES_MIN, PASSPHRASE_BYTES_MAX);
     buf_put(ret, s.p, s.n);
     return ERR_OK;
@@ -43,14 +43,14 @@ static err_t ask(int terminal, const char *question, struct buf *ret, struct why
     err_t e;
 
     if (tcgetattr(terminal, &before) < 0 || write(terminal, question, strlen(question)) < 0)
-        return why(reterr, ERR_IO, "the terminal cannot be asked: use --passphrase-file FILE");
+        return why(reterr, ERR_IO, "cannot read a passphrase from the terminal; use --passphrase-file FILE");
     silent = before;
     silent.c_lflag &= ~(tcflag_t)ECHO;
     (void)tcsetattr(terminal, TCSAFLUSH, &silent);
     n = read(terminal, line, sizeof(line));
     (void)tcsetattr(terminal, TCSAFLUSH, &before);
     (void)!write(terminal, "\n", 1);
-    e = check(slice_make(line, n < 0 ? 0 : (size_t)n), "what was typed", ret, reterr);
+    e = check(slice_make(line, n < 0 ? 0 : (size_t)n), "terminal input", ret, reterr);
     OPENSSL_cleanse(line, sizeof(line));
     return e;
 }
@@ -61,9 +61,9 @@ static err_t ask_twice(int terminal, struct buf *ret, struct why *reterr)
     err_t e = ask(terminal, "Passphrase of the new backup: ", ret, reterr);
 
     if (!e)
-        e = ask(terminal, "The same again: ", &again, reterr);
+        e = ask(terminal, "Repeat the passphrase: ", &again, reterr);
     if (!e && !slice_eq(buf_slice(ret), buf_slice(&again)))
-        e = why(reterr, ERR_INVALID, "two passphrases were typed");
+        e = why(reterr, ERR_INVALID, "the passphrases do not match");
     OPENSSL_cleanse(again.p, again.capacity);
     return e;
 }
@@ -78,7 +78,7 @@ err_t passphrase_get(const char *path, bool new, struct buf *ret, struct why *re
     terminal = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
     if (terminal < 0)
         return why(reterr, ERR_NOT_FOUND,
-                   "no terminal to ask for the passphrase: use --passphrase-file FILE");
+                   "there is no terminal to prompt for the passphrase; use --passphrase-file FILE");
     e = new ? ask_twice(terminal, ret, reterr) : ask(terminal, "Passphrase of the backup: ", ret, reterr);
     close(terminal);
     return e;

@@ -56,12 +56,12 @@ static err_t parse_config(struct restore *r, struct why *reterr)
     if (r->has_config)
         e = yaml_load(r->o->config_file, &r->yaml, reterr);
     else if (!f)
-        e = why(reterr, ERR_CORRUPT, "%s: there is no klammd.yaml in it", r->o->file);
+        e = why(reterr, ERR_CORRUPT, "%s: the backup does not contain klammd.yaml", r->o->file);
     else if ((e = yaml_parse(buf_slice(&f->text), &r->yaml, &reason)))
-        e = why(reterr, e, "%s: its klammd.yaml: %s", r->o->file, reason.text);
+        e = why(reterr, e, "%s: the klammd.yaml in the backup is invalid: %s", r->o->file, reason.text);
     dir = json_string_value(json_object_get(r->yaml, "data_dir"));
     if (!e && !r->o->data_dir && !dir)
-        return why(reterr, ERR_INVALID, "klammd.yaml says no data_dir: give --data-dir DIR");
+        return why(reterr, ERR_INVALID, "klammd.yaml does not set data_dir; pass --data-dir DIR");
     if (!e)
         r->data_dir = r->o->data_dir ? mem_strdup(r->o->data_dir) : config_path_from(r->o->config_file, dir);
     return e;
@@ -91,13 +91,16 @@ static err_t check_target(struct restore *r, struct why *reterr)
 
     if (fs_exists(store) || fs_exists(log))
         return why(reterr, ERR_EXISTS,
-                   "%s: there is a store, and it is left as it is. To restore in its place, stop "
-                   "klammd and move %s away",
+                   "%s: a database already exists and was not changed. To restore over it, stop klammd and "
+                   "move %s elsewhere",
                    store, r->data_dir);
     if (!f || !contents_find(&r->contents, "pki/ca.crt"))
-        return why(reterr, ERR_CORRUPT, "%s: there is no authority in it", r->o->file);
+        return why(reterr, ERR_CORRUPT, "%s: the backup does not contain the certificate authority",
+                   r->o->file);
     if (fs_exists(key) && !is_same(f, key))
-        return why(reterr, ERR_EXISTS, "%s: the key of another klammd: move %s/pki away", key, r->data_dir);
+        return why(reterr, ERR_EXISTS,
+                   "%s: this key belongs to a different klammd installation; move %s/pki elsewhere and retry",
+                   key, r->data_dir);
     return ERR_OK;
 }
 
@@ -111,7 +114,8 @@ static err_t own_data_dir(struct restore *r, struct why *reterr)
     if (!e && !there)
         e = owner_give(r->data_dir, SERVICE_USER, reterr);
     if (e || stat(r->data_dir, &st))
-        return why(reterr, e ? e : ERR_IO, "%s: cannot be made: %s", r->data_dir, strerror(errno));
+        return why(reterr, e ? e : ERR_IO, "%s: cannot create the directory: %s", r->data_dir,
+                   strerror(errno));
     r->owner = st.st_uid;
     r->group = st.st_gid;
     return ERR_OK;
@@ -158,7 +162,10 @@ static err_t open_store(const char *path, struct why *reterr)
     if (!e)
         e = store_succeed(s, clock_wall_ms(), reterr);
     store_free(s);
-    return !e && fs_exists(log) ? why(reterr, ERR_IO, "%s: its log was not taken in", path) : e;
+    return !e && fs_exists(log)
+               ? why(reterr, ERR_IO, "%s: the write-ahead log could not be merged into the restored database",
+                     path)
+               : e;
 }
 
 static err_t write_authority(struct restore *r, struct why *reterr)
@@ -299,28 +306,28 @@ static char *say(const struct restore *r)
     const char *config = r->o->config_file;
     OWNED_BUF b = { 0 };
 
-    buf_printf(&b, "Restored klammd of %s as it was on ", host ? host : "an unnamed host");
+    buf_printf(&b, "Restored the backup of %s, taken at ", host ? host : "an unnamed host");
     say_age(&b, sealed_header_of(r->from)->made_ms);
     buf_printf(&b, ": %lld clusters, %lld nodes.\n",
                (long long)json_integer_value(json_object_get(about, "clusters")),
                (long long)json_integer_value(json_object_get(about, "nodes")));
-    buf_printf(&b, "  store and authority: %s\n", r->data_dir);
+    buf_printf(&b, "  database and certificate authority: %s\n", r->data_dir);
     if (config)
         buf_printf(&b, "  configuration: %s%s\n", config,
-                   r->has_config ? ", which was there and is as it was" : "");
+                   r->has_config ? " (the existing file was kept)" : "");
     if (r->kept_n)
-        buf_printf(
-            &b, "  secrets of credentials that were there already and are others than in the backup: %u\n",
-            r->kept_n);
+        buf_printf(&b, "  existing secret files that differ from the backup and were kept: %u\n", r->kept_n);
     buf_printf(
         &b,
-        "Next:\n"
-        "  1. Stop the lost klammd for good, should it still run. Agents obey the one restored last.\n"
-        "  2. See that rest.listen and agents.listen in klammd.yaml are addresses of this machine.\n"
+        "Next steps:\n"
+        "  1. If the old klammd is still running, stop it permanently. Agents follow the most recently\n"
+        "     restored klammd.\n"
+        "  2. Check that rest.listen and agents.listen in klammd.yaml are addresses of this machine.\n"
         "  3. Start klammd: klammd --config %s\n"
-        "  4. Let the name by which agents and tools call klammd lead to this machine. Agents that know\n"
-        "     its address alone need the new one in --server.\n"
-        "  5. `klamm node list` shows who is back, and what runs that this backup does not know.\n",
+        "  4. Point klammd's DNS name at this machine. For agents that use an IP address instead, set\n"
+        "     --server to the new address.\n"
+        "  5. Run `klamm node list` to see which nodes have reconnected, and which processes are running\n"
+        "     that the backup does not contain.\n",
         config ? config : "klammd.yaml");
     json_decref(about);
     return mem_strdup(buf_text(&b));

@@ -79,30 +79,30 @@ err_t sealed_parse(struct slice begin, int64_t file_bytes, struct sealed_header 
     const uint8_t *p = begin.p;
 
     if (begin.n < MAGIC_BYTES || memcmp(p, magic, MAGIC_BYTES) != 0)
-        return why(reterr, ERR_INVALID, "not a backup of `klammd backup`");
+        return why(reterr, ERR_INVALID, "not a file created by `klammd backup`");
     if (begin.n < SEALED_HEADER_BYTES)
-        return why(reterr, ERR_CORRUPT, "cut off: it ends within its first %d bytes", SEALED_HEADER_BYTES);
+        return why(reterr, ERR_CORRUPT, "the backup is truncated: it is shorter than its %d-byte header",
+                   SEALED_HEADER_BYTES);
     *ret = (struct sealed_header){ .version = be16_get(p + 12),
                                    .log_n = p[14],
                                    .content_bytes = (int64_t)be64_get(p + 32),
                                    .made_ms = (int64_t)be64_get(p + 40) };
     memcpy(ret->salt, p + 16, sizeof(ret->salt));
     if (crc32c(0, p, CRC_AT) != be32_get(p + CRC_AT))
-        return why(reterr, ERR_CORRUPT,
-                   "changed since it was written: its first bytes are not what they were");
+        return why(reterr, ERR_CORRUPT, "the backup is damaged: the checksum of its header does not match");
     if (ret->version != SEALED_VERSION)
         return why(reterr, ERR_UNSUPPORTED,
-                   "of format %u, this klammd knows %d: take the one that made it, or "
-                   "a newer one",
+                   "the backup has format %u, but this klammd supports format %d; use the klammd version "
+                   "that created it, or a newer one",
                    ret->version, SEALED_VERSION);
     if (ret->log_n < SEALED_LOG_N_MIN || ret->log_n > SEALED_LOG_N_MAX || ret->content_bytes < 0 ||
         ret->content_bytes > INT64_MAX / 2)
-        return why(reterr, ERR_CORRUPT, "its first bytes say what no klammd writes");
+        return why(reterr, ERR_CORRUPT, "the backup is damaged: its header contains invalid values");
     if (file_bytes < file_bytes_of(ret->content_bytes))
-        return why(reterr, ERR_CORRUPT, "cut off: it has %lld of its %lld bytes", (long long)file_bytes,
-                   (long long)file_bytes_of(ret->content_bytes));
+        return why(reterr, ERR_CORRUPT, "the backup is truncated: it has %lld of %lld bytes",
+                   (long long)file_bytes, (long long)file_bytes_of(ret->content_bytes));
     if (file_bytes > file_bytes_of(ret->content_bytes))
-        return why(reterr, ERR_CORRUPT, "changed since it was written: it has %lld bytes, and had %lld",
+        return why(reterr, ERR_CORRUPT, "the backup is damaged: it has %lld bytes instead of %lld",
                    (long long)file_bytes, (long long)file_bytes_of(ret->content_bytes));
     return ERR_OK;
 }
@@ -170,8 +170,7 @@ err_t sealed_unlock(struct sealed_reader *r, struct str passphrase, struct why *
     authenticate(&r->keys, r->begin, mac);
     if (CRYPTO_memcmp(mac, r->begin + MAC_AT, MAC_BYTES) == 0)
         return ERR_OK;
-    return why(reterr, ERR_UNAUTHENTICATED, "%s: this is not the passphrase that it was made with",
-               r->path);
+    return why(reterr, ERR_UNAUTHENTICATED, "%s: wrong passphrase", r->path);
 }
 
 static err_t next_chunk(struct sealed_reader *r, struct why *reterr)
@@ -181,11 +180,11 @@ static err_t next_chunk(struct sealed_reader *r, struct why *reterr)
     err_t e = n ? fs_pread(fs_posix(), r->fd, r->chunk, n + SEALED_TAG_BYTES, at) : ERR_CORRUPT;
 
     if (e)
-        return why(reterr, e, "%s: %s", r->path, n ? err_text(e) : "its content ends too early");
+        return why(reterr, e, "%s: %s", r->path,
+                   n ? err_text(e) : "the backup is truncated: its content is incomplete");
     if (!crypt_chunk(&r->keys, r->chunks, r->chunk, n, r->chunk + n, false))
-        return why(reterr, ERR_CORRUPT,
-                   "%s: changed since it was written, within the %zu bytes from %lld on", r->path, n,
-                   (long long)at);
+        return why(reterr, ERR_CORRUPT, "%s: the backup is damaged in the %zu bytes starting at offset %lld",
+                   r->path, n, (long long)at);
     r->chunks++;
     r->n = n;
     r->taken = 0;
@@ -260,7 +259,8 @@ static err_t check_target(const char *path, struct why *reterr)
     if (fd >= 0)
         close(fd);
     if (st.st_size && (n != MAGIC_BYTES || memcmp(begin, magic, MAGIC_BYTES) != 0))
-        return why(reterr, ERR_EXISTS, "%s: there is a file that is no backup: give another name", path);
+        return why(reterr, ERR_EXISTS, "%s: the file exists and is not a klammd backup; choose another name",
+                   path);
     return ERR_OK;
 }
 
@@ -271,7 +271,7 @@ static err_t open_draft(struct sealed_writer *w, struct why *reterr)
     if (e)
         return why(reterr, e, "%s: %s", w->draft, err_text(e));
     if (flock(w->fd, LOCK_EX | LOCK_NB) < 0)
-        return why(reterr, ERR_BUSY, "%s: another backup is being written to it", w->draft);
+        return why(reterr, ERR_BUSY, "%s: another backup is being written to this file", w->draft);
     w->made = true;
     e = fchmod(w->fd, 0600) < 0 ? ERR_IO : fs_truncate(w->fs, w->fd, 0);
     return e ? why(reterr, e, "%s: %s", w->draft, err_text(e)) : ERR_OK;

@@ -33,7 +33,7 @@ static err_t known_keys(const json_t *o, const char *where, const char *const *k
         while (*k && strcmp(*k, key) != 0)
             k++;
         if (!*k)
-            return why(reterr, ERR_INVALID, "%s%s: no such key", where, key);
+            return why(reterr, ERR_INVALID, "%s%s: unknown setting", where, key);
     }
     return ERR_OK;
 }
@@ -44,7 +44,7 @@ static err_t get_text(const json_t *o, const char *where, const char *key, char 
     const char *text = json_string_value(json_object_get(o, key));
 
     if (!text || !*text)
-        return why(reterr, ERR_INVALID, "%s%s: missing, it must be text", where, key);
+        return why(reterr, ERR_INVALID, "%s%s: is required and must be a non-empty string", where, key);
     *ret = mem_strdup(text);
     return ERR_OK;
 }
@@ -56,8 +56,8 @@ static err_t get_word(const json_t *o, const char *where, const char *key, char 
     err_t e = get_text(o, where, key, ret, reterr);
 
     if (!e && (*ret)[strspn(*ret, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")])
-        e = why(reterr, ERR_INVALID, "%s%s: '%s' must have letters, digits, '.', '_' and '-' alone",
-                where, key, *ret);
+        e = why(reterr, ERR_INVALID, "%s%s: '%s' may contain only letters, digits, '.', '_' and '-'", where,
+                key, *ret);
     return e;
 }
 
@@ -82,7 +82,7 @@ static err_t get_address(const json_t *o, const char *where, const char *key, bo
     port = strtol(colon + 1, &end, 10);
     if (*end || port < 1 || port > 65535 || inet_pton(brackets ? AF_INET6 : AF_INET, ret->host, a) != 1)
         return why(reterr, ERR_INVALID,
-                   "%s%s: '%s' must be an IP address, of IPv6 in [], and a port of 1 to 65535", where,
+                   "%s%s: '%s' must be an IP address (IPv6 in brackets) and a port from 1 to 65535", where,
                    key, text);
     ret->port = (uint16_t)port;
     return ERR_OK;
@@ -119,8 +119,9 @@ static err_t get_duration(const json_t *o, const char *where, const char *key, i
     if (text && *end && !end[1])
         unit = *end == 's' ? 1 : *end == 'm' ? 60 : *end == 'h' ? 3600 : *end == 'd' ? 86400 : 0;
     if (!unit || n < 0 || n > high_s / unit || n * unit < low_s)
-        return why(reterr, ERR_INVALID, "%s%s: '%s' must be a number with s, m, h or d behind it, of %llds "
-                   "to %lldd", where, key, text ? text : "", (long long)low_s, (long long)high_s / 86400);
+        return why(reterr, ERR_INVALID,
+                   "%s%s: '%s' must be a whole number followed by s, m, h or d, from %llds to %lldd", where,
+                   key, text ? text : "", (long long)low_s, (long long)high_s / 86400);
     *ret = n * unit;
     return ERR_OK;
 }
@@ -189,10 +190,10 @@ static err_t parse_cidr(const char *key, const char *text, unsigned most, struct
                         struct why *reterr)
 {
     if (!cidr_parse(str_of(text), ret) || ret->bits < 8 || ret->bits > most)
-        return why(reterr, ERR_INVALID, "%s: '%s' must be an IPv4 network of /8 to /%u", key, text,
-                   most);
+        return why(reterr, ERR_INVALID, "%s: '%s' must be an IPv4 CIDR block with a prefix from /8 to /%u",
+                   key, text, most);
     if (!cidr_is_exact(ret))
-        return why(reterr, ERR_INVALID, "%s: '%s' has bits behind its mask", key, text);
+        return why(reterr, ERR_INVALID, "%s: '%s' has host bits set; use the network address", key, text);
     return ERR_OK;
 }
 
@@ -203,7 +204,7 @@ static err_t check_subnet(const struct config *c, const struct subnet *s, struct
     err_t e = parse_cidr("vpc.cidr", c->vpc_cidr, SUBNET_BITS_MAX, &vpc, reterr);
 
     if (!e && (s->mask < vpc.mask || !cidr_has(&vpc, s->network)))
-        return why(reterr, ERR_INVALID, "vpc.subnets.cidr: '%s' does not lie in vpc.cidr '%s'", s->cidr,
+        return why(reterr, ERR_INVALID, "vpc.subnets.cidr: '%s' is not within vpc.cidr '%s'", s->cidr,
                    c->vpc_cidr);
     for (const struct subnet *o = c->subnets; !e && o != s; o++) {
         uint32_t wider = s->mask & o->mask;
@@ -223,7 +224,7 @@ static err_t read_subnet(struct config *c, const json_t *o, struct why *reterr)
     err_t e;
 
     if (c->subnets_n == CONFIG_SUBNETS_MAX)
-        return why(reterr, ERR_TOO_LARGE, "vpc.subnets: at most %d", CONFIG_SUBNETS_MAX);
+        return why(reterr, ERR_TOO_LARGE, "vpc.subnets: at most %d subnets are allowed", CONFIG_SUBNETS_MAX);
     e = known_keys(o, "vpc.subnets.", keys, reterr);
     if (!e)
         e = get_text(o, "vpc.subnets.", "id", &s->id, reterr);
@@ -232,7 +233,7 @@ static err_t read_subnet(struct config *c, const json_t *o, struct why *reterr)
     if (!e)
         e = get_text(o, "vpc.subnets.", "cidr", &s->cidr, reterr);
     if (!e && config_subnet(c, s->id) && config_subnet(c, s->id) != s)
-        e = why(reterr, ERR_INVALID, "vpc.subnets.id: '%s' stands twice", s->id);
+        e = why(reterr, ERR_INVALID, "vpc.subnets.id: '%s' is listed twice", s->id);
     if (!e)
         e = parse_cidr("vpc.subnets.cidr", s->cidr, SUBNET_BITS_MAX, &cidr, reterr);
     s->network = cidr.network;
@@ -256,7 +257,7 @@ static err_t read_vpc(struct config *c, const json_t *root, struct why *reterr)
     if (!e)
         e = get_text(o, "vpc.", "security_group", &c->security_group, reterr);
     if (!e && !json_array_size(subnets))
-        e = why(reterr, ERR_INVALID, "vpc.subnets: at least one subnet with id, zone and cidr");
+        e = why(reterr, ERR_INVALID, "vpc.subnets: must list at least one subnet with id, zone and cidr");
     for (size_t i = 0; !e && i < json_array_size(subnets); i++)
         e = read_subnet(c, json_array_get(subnets, i), reterr);
     return e;
@@ -270,7 +271,7 @@ static err_t read_network(struct config *c, const json_t *o, struct why *reterr)
     err_t e;
 
     if (c->networks_n == CONFIG_NETWORKS_MAX)
-        return why(reterr, ERR_TOO_LARGE, "networks: at most %d", CONFIG_NETWORKS_MAX);
+        return why(reterr, ERR_TOO_LARGE, "networks: at most %d networks are allowed", CONFIG_NETWORKS_MAX);
     c->networks_n++;
     e = known_keys(o, "networks.", keys, reterr);
     if (!e)
@@ -312,8 +313,9 @@ static err_t read_network_of_brokers(struct config *c, const json_t *o, struct w
     if (!e && network && strcmp(network, "host") == 0)
         c->network = CONFIG_HOST;
     else if (!e && network && strcmp(network, own) != 0)
-        e = why(reterr, ERR_INVALID, "brokers.network: '%.40s': with vpc.cidr '%s' it must be %s or host",
-                network, c->vpc_cidr, own);
+        e = why(reterr, ERR_INVALID,
+                "brokers.network: '%.40s' cannot be used with vpc.cidr '%s'; use %s or host", network,
+                c->vpc_cidr, own);
     return e;
 }
 
@@ -380,7 +382,7 @@ static err_t get_number(const json_t *o, const char *where, const char *key, int
     if (!json_object_get(o, key))
         return ERR_OK;
     if (!text || !*text || *end || n < low || n > high)
-        return why(reterr, ERR_INVALID, "%s%s: '%s' must be a whole number of %lld to %lld", where, key,
+        return why(reterr, ERR_INVALID, "%s%s: '%s' must be a whole number from %lld to %lld", where, key,
                    text ? text : "", (long long)low, (long long)high);
     *ret = n;
     return ERR_OK;
@@ -407,12 +409,12 @@ static err_t take_secret(const struct buf *text, const char *path, char **ret, s
 
     if (secret.n < SECRET_BYTES_MIN || secret.n > SECRET_BYTES_MAX)
         return why(reterr, ERR_INVALID,
-                   "credentials.secret_file: %s holds %zu characters, it must be %d to %d", path,
-                   secret.n, SECRET_BYTES_MIN, SECRET_BYTES_MAX);
+                   "credentials.secret_file: the secret in %s has %zu characters, but must have %d to %d",
+                   path, secret.n, SECRET_BYTES_MIN, SECRET_BYTES_MAX);
     for (size_t i = 0; i < secret.n; i++)
         if ((uint8_t)secret.p[i] < ' ')
             return why(reterr, ERR_INVALID,
-                       "credentials.secret_file: %s must hold the secret alone, on one line", path);
+                       "credentials.secret_file: %s must contain only the secret, on one line", path);
     *ret = mem_strndup(secret.p, secret.n);
     return ERR_OK;
 }
@@ -427,14 +429,14 @@ static err_t read_key(struct config *c, const char *config_file, const json_t *o
     err_t e;
 
     if (c->keys_n == CONFIG_KEYS_MAX)
-        return why(reterr, ERR_TOO_LARGE, "credentials: at most %d", CONFIG_KEYS_MAX);
+        return why(reterr, ERR_TOO_LARGE, "credentials: at most %d access keys are allowed", CONFIG_KEYS_MAX);
     e = known_keys(o, "credentials.", keys, reterr);
     if (!e)
         e = get_word(o, "credentials.", "access_key_id", &k->id, reterr);
     if (!e)
         e = get_text(o, "credentials.", "secret_file", &file, reterr);
     if (!e && config_secret(c, str_of(k->id)))
-        e = why(reterr, ERR_INVALID, "credentials.access_key_id: '%s' stands twice", k->id);
+        e = why(reterr, ERR_INVALID, "credentials.access_key_id: '%s' is listed twice", k->id);
     c->keys_n++;
     if (e)
         return e;
@@ -536,7 +538,8 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
     if (!e)
         e = read_networks(c, root, reterr);
     if (!e && !json_array_size(credentials))
-        e = why(reterr, ERR_INVALID, "credentials: at least one access_key_id with its secret_file");
+        e = why(reterr, ERR_INVALID,
+                "credentials: must list at least one access_key_id with its secret_file");
     for (size_t i = 0; !e && i < json_array_size(credentials); i++)
         e = read_key(c, path, json_array_get(credentials, i), reterr);
     return e;
@@ -552,7 +555,7 @@ err_t config_load(const char *path, struct config **ret, struct why *reterr)
     if (e)
         return e;
     if (json_is_object(root) && !json_object_size(root))
-        e = why(&reason, ERR_INVALID, "the file has no settings: data_dir and others are required");
+        e = why(&reason, ERR_INVALID, "the file has no settings; see klammd.yaml(5) for the required ones");
     else
         e = read_all(c, path, root, &reason);
     json_decref(root);

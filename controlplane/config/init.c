@@ -40,15 +40,15 @@ struct first {
 static int usage(FILE *to)
 {
     fputs("usage: klammd init --listen ADDRESS[:PORT] --zone ZONE... [OPTION...]\n"
-          "       klammd init --listen ADDRESS[:PORT] --subnet ZONE=CIDR... [OPTION...]\n"
-          "\n"
-          "With --zone brokers share their nodes' addresses, with --subnet each has its own there.\n"
-          "\n"
+          "       klammd init --listen ADDRESS[:PORT] --subnet ZONE=CIDR... [OPTION...]\n\n"
+          "Writes klammd.yaml and the first administrator's credentials, then starts klammd.\n"
+          "With --zone, brokers use the IP address of their node. With --subnet, each broker gets its own\n"
+          "address in the subnet of its zone.\n\n"
           "  --region NAME      default: us-east-1\n"
-          "  --account-id ID    12 digits for ARNs; default: 123456789012\n"
+          "  --account-id ID    the 12-digit account ID in ARNs; default: 123456789012\n"
           "  --config FILE      default: " SERVICE_CONFIG "\n"
           "  --data-dir DIR     default: " SERVICE_DIR "\n"
-          "  --no-start         only write\n",
+          "  --no-start         write the files, but do not start klammd\n",
           to);
     return to == stdout ? 0 : 2;
 }
@@ -163,20 +163,25 @@ static err_t put_yaml(const struct first *o, struct buf *ret, struct why *reterr
 
     buf_printf(
         ret,
-        "# The control plane of klamm: klammd.yaml(5). A change holds from the next start on.\n"
-        "data_dir: %s\nregion: %s\naccount_id: \"%s\"\n"
-        "rest:\n  listen: %s:%d\n"
-        "  # loopback_http: 127.0.0.1:8080 # without TLS, for tools on this machine and "
-        "Prometheus\n"
-        "agents:\n  listen: %s:%d\n"
-        "vpc:\n  id: vpc-1\n  cidr: ",
+        "# Configuration of the klamm control plane; see klammd.yaml(5). Restart klammd after a change.\n"
+        "data_dir: %s\n"
+        "region: %s\n"
+        "account_id: \"%s\"\n"
+        "rest:\n"
+        "  listen: %s:%d\n"
+        "  # loopback_http: 127.0.0.1:8080 # without TLS, for tools on this machine and Prometheus\n"
+        "agents:\n"
+        "  listen: %s:%d\n"
+        "vpc:\n"
+        "  id: vpc-1\n"
+        "  cidr: ",
         o->data_dir, o->region, o->account_id, o->host, o->port, o->host, o->port + 1);
     e = put_vpc(o, ret, reterr);
     buf_put_text(ret, "\n  security_group: sg-1\n  subnets:\n");
     if (!e)
         put_subnets(o, ret);
     if (o->zones_n)
-        buf_put_text(ret, "brokers: # share their nodes' addresses: nothing is routed to the subnets\n"
+        buf_put_text(ret, "brokers: # use their nodes' addresses; the subnets above need no routes\n"
                           "  network: host\n");
     buf_printf(ret, "credentials:\n  - {access_key_id: %s, secret_file: secrets/%s}\n",
                o->key_id, o->key_id);
@@ -205,7 +210,7 @@ static err_t write_secret(const struct first *o, struct why *reterr)
         e = fs_mkdirs(fs_posix(), dir, 0700);
     if (e)
         return why(reterr, e, "%s: %s%s", dir, strerror(errno),
-                   geteuid() ? "; only root may write there" : "");
+                   geteuid() ? "; try running this command as root" : "");
     buf_printf(&text, "%s\n", o->secret);
     e = write_file(o, name, &text, 0600, reterr);
     if (!e)
@@ -228,13 +233,12 @@ static err_t write_env(const struct first *o, struct why *reterr)
 
     buf_printf(
         &env,
-        "# The first administrator, for klamm and AWS's tools in a shell of root: . %sadmin.env\n"
+        "# Administrator credentials for klamm and the AWS tools. In a root shell, run: . %sadmin.env\n"
         "export KLAMM_ENDPOINT=https://%s:%d AWS_ENDPOINT_URL=https://%s:%d\n"
         "export AWS_CA_BUNDLE=%s/pki/ca.crt AWS_REGION=%s AWS_DEFAULT_REGION=%s\n"
         "export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n"
         "unset AWS_PROFILE AWS_SESSION_TOKEN\n",
-        o->dir, host, o->port, host, o->port, o->data_dir, o->region, o->region, o->key_id,
-        o->secret);
+        o->dir, host, o->port, host, o->port, o->data_dir, o->region, o->region, o->key_id, o->secret);
     return write_file(o, "admin.env", &env, 0600, reterr);
 }
 
@@ -274,7 +278,7 @@ static err_t init(struct first *o, struct why *reterr)
     err_t e = parse_listen(o, reterr);
 
     if (fs_exists(o->config))
-        return why(reterr, ERR_EXISTS, "%s is there already: change it, or move it away first",
+        return why(reterr, ERR_EXISTS, "%s already exists; edit it, or move it elsewhere and retry",
                    o->config);
     if (!e)
         e = check_port(o->host, o->port, reterr);
@@ -298,16 +302,16 @@ static int start(const struct first *o)
     struct why reason;
     err_t e = service ? service_start(SERVICE, &reason) : ERR_NOT_FOUND;
 
-    printf("%s is written\n", o->config);
+    printf("wrote %s\n", o->config);
     if (e && e != ERR_NOT_FOUND) {
         fprintf(stderr, "klammd: %s\n", reason.text);
         return 1;
     }
     if (e)
-        printf("to start klammd: klammd --config %s\n", o->config);
+        printf("to start klammd, run: klammd --config %s\n", o->config);
     else
-        printf(SERVICE " runs (journalctl -u klammd)\n");
-    printf("to use it as the first administrator: . %sadmin.env\n", o->dir);
+        printf(SERVICE " is running; for its log, run: journalctl -u klammd\n");
+    printf("to load the administrator's credentials, run: . %sadmin.env\n", o->dir);
     return 0;
 }
 

@@ -14,7 +14,7 @@ err_t owner_become(const char *data_dir, struct why *reterr)
     if (geteuid() || stat(data_dir, &s) || !s.st_uid)
         return ERR_OK;
     if (setgroups(0, NULL) || setgid(s.st_gid) || setuid(s.st_uid))
-        return why(reterr, ERR_IO, "%s: cannot act as its owner, user %u: %s", data_dir,
+        return why(reterr, ERR_IO, "%s: cannot switch to its owner, user %u: %s", data_dir,
                    (unsigned)s.st_uid, strerror(errno));
     return ERR_OK;
 }
@@ -24,7 +24,6 @@ err_t owner_give(const char *path, const char *user, struct why *reterr)
     const struct passwd *p = geteuid() ? NULL : getpwnam(user);
 
     if (p && lchown(path, p->pw_uid, p->pw_gid))
-        return why(reterr, ERR_IO, "%s: cannot be given to user %s: %s", path, user,
-                   strerror(errno));
+        return why(reterr, ERR_IO, "%s: cannot change its owner to user %s: %s", path, user, strerror(errno));
     return ERR_OK;
 }

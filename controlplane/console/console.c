@@ -95,8 +95,8 @@ static void sign_in(struct http_request *r, const char *region)
     } else {
         http_reply_json(r, 403, "ExpiredTokenException",
                         json_pack("{s:s}", "message",
-                                  "This link was used already, or is older than five minutes. "
-                                  "`klamm console` prints another one."));
+                                  "This link was used already, or is older than five minutes. Run `klamm "
+                                  "console` for a new one."));
     }
 }
 

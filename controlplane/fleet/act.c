@@ -151,12 +151,12 @@ static bool place_all(const struct act *a, struct cluster *c, struct placed *ret
     if (strays_are_unknown(a->store, reterr))
         return false;
     if (a->config->network == CONFIG_HOST && !seats_have_room(a->store, a->config, p.controllers + p.brokers))
-        return !why(reterr, ERR_BUSY, "brokers.ports of klammd's configuration has no ports left");
+        return !why(reterr, ERR_BUSY, "all ports in the brokers.ports range of klammd.yaml are in use");
     p.subnets = subnets;
     p.subnets_n = act_list_subnets(a->config, c, subnets);
     if (p.subnets_n == json_array_size(json_object_get(group, "clientSubnets")))
         return placement_new_cluster(&p, ret, reterr) == ERR_OK;
-    (void)why(reterr, ERR_NOT_FOUND, "a subnet of the cluster is no longer in klammd's configuration");
+    (void)why(reterr, ERR_NOT_FOUND, "one of the cluster's subnets is no longer in klammd.yaml");
     return false;
 }
 
@@ -193,11 +193,12 @@ static char *describe_quiet(const struct cluster *c, const struct reconcile_next
     const char *reason;
 
     if (p)
-        return mem_printf("%s %d on node %s is not running, and has come no further for %lld s (%s)",
+        return mem_printf("%s %d on node %s is not running, and has made no progress for %lld s (%s)",
                           store_process_kind_name(p->kind), p->node_id, p->host, quiet_s,
                           p->reason ? p->reason : store_seen_name(p->seen));
     (void)rebalance_state_of(c, json_integer_value(json_object_get(c->rebalance, "id")), &reason);
-    return mem_printf("nothing has come further for %lld s%s%s", quiet_s, *reason ? ": " : "", reason);
+    return mem_printf("the operation has made no progress for %lld s%s%s", quiet_s, *reason ? ": " : "",
+                      reason);
 }
 
 char *act_describe_end(const struct cluster *c, const struct reconcile_next *next)
@@ -209,7 +210,7 @@ char *act_describe_end(const struct cluster *c, const struct reconcile_next *nex
     if (next->cause == CAUSE_QUIET || !p)
         return describe_quiet(c, next);
     return mem_printf("%s %d on node %s: %s", store_process_kind_name(p->kind), p->node_id, p->host,
-                      p->reason ? p->reason : "failed without a reason");
+                      p->reason ? p->reason : "failed for an unknown reason");
 }
 
 static err_t act_fail(const struct act *a, struct cluster *c, const struct reconcile_next *next,
@@ -265,10 +266,9 @@ static err_t act_say(const struct act *a, struct cluster *c, const struct proces
     OWNED_MEM char *message = NULL;
 
     if (waits_for)
-        message = mem_printf(
-            "The agent of node %s (zone %s) is not connected; %s %d is there. Waiting for it.",
-            waits_for->host, waits_for->zone, store_process_kind_name(waits_for->kind),
-            waits_for->node_id);
+        message = mem_printf("Waiting for the disconnected agent of node %s (zone %s), which hosts %s %d.",
+                             waits_for->host, waits_for->zone, store_process_kind_name(waits_for->kind),
+                             waits_for->node_id);
     store_begin(a->store);
     act_set_state(a->store, c, waits_for ? RECONCILE_WAITING : NULL, message);
     return store_commit(a->store, reterr);
@@ -284,7 +284,7 @@ struct process *act_stored(const struct act *a, const struct process *p)
 static err_t act_heal(const struct act *a, struct cluster *c, const struct process *lost, struct why *reterr)
 {
     OWNED_MEM char *message =
-        mem_printf("Node %s was removed; its %s %d is placed on another node of zone %s.", lost->host,
+        mem_printf("Node %s was removed; its %s %d will be replaced on another node in zone %s.", lost->host,
                    store_process_kind_name(lost->kind), lost->node_id, lost->zone);
 
     store_begin(a->store);
@@ -306,7 +306,7 @@ static err_t act_replace(const struct act *a, struct cluster *c, const struct pr
 
     if (placement_choose(&placement, p->zone, p->kind == PROCESS_CONTROLLER, p->node_id, &to, &reason))
         return act_no_place(a, c, reason.text, false, ret_again_ms, reterr);
-    message = mem_printf("%s %d starts anew on node %s: node %s was removed.",
+    message = mem_printf("A replacement for %s %d is starting on node %s, because node %s was removed.",
                          p->kind == PROCESS_BROKER ? "Broker" : "Controller", p->node_id, to->name, p->host);
     store_begin(a->store);
     store_set_text(&p->host, to->name);

@@ -38,9 +38,9 @@ void fleet_refuse(struct http_request *r, int status, const char *type, const ch
 /* Its agent stops what it runs: that runs elsewhere, under the same ids. */
 static void refuse_removed(struct http_request *r, const struct node *n)
 {
-    OWNED_MEM char *message =
-        mem_printf("node %s was removed and its processes are placed on other nodes; to join again, take "
-                   "another name and an empty data directory", n->name);
+    OWNED_MEM char *message = mem_printf("node %s was removed and its processes were replaced on other "
+                                         "nodes; to join again, use a new name and an empty data directory",
+                                         n->name);
 
     fleet_refuse(r, AGENT_STATUS_REMOVED, "NodeRemoved", message);
 }
@@ -316,8 +316,9 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
 /* Two agents under one name would each launch what is wanted: the one that is here stays. */
 static void refuse_double(const struct node *n, struct http_request *r)
 {
-    OWNED_MEM char *message = mem_printf("another agent is node %s; stop this one, or join it by a token of"
-                                         " its own under another name", n->name);
+    OWNED_MEM char *message = mem_printf("another agent is already connected as node %s; stop this agent, or "
+                                         "join it with a new token and a different name",
+                                         n->name);
 
     log_event(LOG_WARN, "agent_refused", "name=%s reason=\"%s\"", n->name, message);
     fleet_refuse(r, 409, "DoubleAgent", message);
@@ -335,7 +336,8 @@ static bool is_heard(struct node *n, struct http_request *r, const json_t *o)
     if (!number) /* of an agent that is older than this klammd */
         return true;
     if (!reconcile_is_run_of(n, fleet_text(o, "instance"))) {
-        fleet_refuse(r, 409, "NotAsked", "this run of the agent has not asked yet what is wanted");
+        fleet_refuse(r, 409, "NotAsked",
+                     "the agent must poll for its desired state before it sends a report");
         return false;
     }
     if (reconcile_is_news(n, json_integer_value(number)))
@@ -463,8 +465,8 @@ static struct node *take_back(struct fleet *f, struct http_request *r)
         n->silent_since_ms = clock_mono_ms();
         n->revision = store_next_revision(f->store);
         store_node_now(f, n);
-        log_event(LOG_WARN, "node_returned", "name=%s zone=%s reason=\"it has joined since the backup\"",
-                  n->name, zone);
+        log_event(LOG_WARN, "node_returned",
+                  "name=%s zone=%s reason=\"the node joined after the backup was taken\"", n->name, zone);
     }
     json_decref(o);
     return n;
@@ -483,7 +485,7 @@ void fleet_handle(struct http_request *r)
     struct node *n = node_of(f, r);
 
     if (!str_is(r->method, "POST")) {
-        fleet_refuse(r, 405, "NotAllowed", "the agents' endpoint takes POST alone");
+        fleet_refuse(r, 405, "NotAllowed", "the agent endpoint accepts only POST requests");
     } else if (is_replaced(f, r)) {
         return;
     } else if (r->peer && str_is(r->path, "/agent/v1/generation")) {
@@ -497,7 +499,8 @@ void fleet_handle(struct http_request *r)
         log_event(LOG_WARN, "removed_agent_refused", "name=%s path=%.*s", n->name, STR_ARG(r->path));
         refuse_removed(r, n);
     } else if (!n) {
-        fleet_refuse(r, 401, "Unauthenticated", "a certificate of a node that has joined is needed");
+        fleet_refuse(r, 401, "Unauthenticated",
+                     "the request requires the client certificate of a node that has joined");
     } else {
         if (str_is(r->path, "/agent/v1/report"))
             on_report(f, n, r);
@@ -506,6 +509,6 @@ void fleet_handle(struct http_request *r)
         else if (str_is(r->path, "/agent/v1/renew"))
             renew_or_wait(f, n, r);
         else
-            fleet_refuse(r, 404, "NotFound", "no such path");
+            fleet_refuse(r, 404, "NotFound", "unknown path");
     }
 }

@@ -34,8 +34,8 @@ static void end(struct pending *q, const json_t *answer)
 
 static void on_timer(evutil_socket_t fd, short what, void *ctx)
 {
-    json_t *answer = json_pack("{s:s, s:s}", "error", "REQUEST_TIMED_OUT", "message",
-                               "the node's agent did not answer");
+    json_t *answer =
+        json_pack("{s:s, s:s}", "error", "REQUEST_TIMED_OUT", "message", "the node's agent did not respond");
 
     (void)fd;
     (void)what;

@@ -98,7 +98,7 @@ static err_t no_room(const struct placement_node *n, const char *what, int64_t u
                      int64_t taken, int64_t more, struct why *reterr)
 {
     return why(reterr, ERR_NO_SPACE,
-               "node %s has %lld of %lld %s free, its %d brokers would take %lld more.", n->name,
+               "node %s has %lld of %lld %s free, but its %d brokers would need %lld more.", n->name,
                (long long)((has - taken) / unit), (long long)(has / unit), what, n->brokers,
                (long long)(more / unit));
 }
@@ -138,8 +138,8 @@ err_t capacity_partitions_fit(const struct cluster *c, const struct instance_typ
 
         if (p->kind == PROCESS_BROKER && p->replicas > t->partitions_max)
             return why(reterr, ERR_NO_SPACE,
-                       "a broker of type %s may hold %d partitions at most, replicas included, and broker %d"
-                       " holds %lld. Remove %lld of them or choose a larger type first.",
+                       "a broker of type %s may hold at most %d partitions, including replicas, but broker "
+                       "%d holds %lld. Remove %lld of them, or choose a larger type first.",
                        t->name, t->partitions_max, p->node_id, (long long)p->replicas,
                        (long long)(p->replicas - t->partitions_max));
     }
@@ -156,7 +156,8 @@ err_t capacity_partitions_fit_on(const struct cluster *c, int64_t left, struct w
     if (!t || all <= left * t->partitions_max)
         return ERR_OK;
     return why(reterr, ERR_NO_SPACE,
-               "%lld brokers of type %s may hold %d partitions each, replicas included, %lld in all, and the"
-               " cluster has %lld.", (long long)left, t->name, t->partitions_max,
-               (long long)(left * t->partitions_max), (long long)all);
+               "%lld brokers of type %s may hold %d partitions each, including replicas (%lld in total), but "
+               "the cluster has %lld.",
+               (long long)left, t->name, t->partitions_max, (long long)(left * t->partitions_max),
+               (long long)all);
 }

@@ -49,8 +49,9 @@ static void note(struct foreseen *x, const struct process *p, const char *action
     if (p->kind == PROCESS_BROKER)
         note_broker(x->ret, p->node_id);
     if (n && !n->removed_ms && !fleet_node_connected(n))
-        foresee_risk(x->ret, FORESEE_MEDIUM, "The agent of node %s is not connected: %s %d waits for it.",
-                     n->name, kind, p->node_id);
+        foresee_risk(x->ret, FORESEE_MEDIUM,
+                     "The agent of node %s is not connected; %s %d must wait until it reconnects.", n->name,
+                     kind, p->node_id);
 }
 
 /* --- agents that do what they are told --- */
@@ -103,8 +104,8 @@ static void touched(struct foreseen *x, const struct process *next)
     p->seen = SEEN_RUNNING;
     if (restarts)
         foresee_risk(x->ret, FORESEE_LOW,
-                     "One process restarts at a time, when all others are in sync; a partition with a "
-                     "single replica is away while its broker restarts.");
+                     "Processes restart one at a time, and only while all others are in sync. A partition "
+                     "with a single replica is unavailable while its broker restarts.");
 }
 
 /* What was wished is so. */
@@ -130,8 +131,8 @@ static void replaced(struct foreseen *x, const char *from)
             continue;
         foresee_copy(x, p);
         foresee_risk(x->ret, FORESEE_HIGH,
-                     "Broker %d begins with an empty disk: what only node %s held is lost.", p->node_id,
-                     from);
+                     "Broker %d starts with an empty disk. Data that existed only on node %s is lost.",
+                     p->node_id, from);
     }
     launch(x, "replace");
 }
@@ -148,7 +149,8 @@ static bool wait_over(struct foreseen *x)
         if (p->seen == want)
             continue;
         any = true;
-        foresee_risk(x->ret, FORESEE_MEDIUM, "%s %d on node %s is not running now (%s): it is waited for.",
+        foresee_risk(x->ret, FORESEE_MEDIUM,
+                     "%s %d on node %s is not running (%s); the operation will wait for it.",
                      p->kind == PROCESS_BROKER ? "Broker" : "Controller", p->node_id, p->host,
                      store_seen_name(p->seen));
         p->seen = want;
@@ -194,8 +196,9 @@ static bool follow(struct foreseen *x, const struct reconcile_next *next, const 
         moved(x->cluster);
         return true;
     case RECONCILE_RAISE:
-        foresee_risk(x->ret, FORESEE_MEDIUM,
-                     "Features are raised for good: no earlier version can be had again.");
+        foresee_risk(
+            x->ret, FORESEE_MEDIUM,
+            "Raising the feature levels is permanent: the cluster cannot return to an earlier version.");
         new_step(x, "raise");
         moved(x->cluster);
         return true;
@@ -203,13 +206,15 @@ static bool follow(struct foreseen *x, const struct reconcile_next *next, const 
         stopped(x);
         return true;
     case RECONCILE_REMOVE:
-        foresee_risk(x->ret, FORESEE_MEDIUM,
-                     "Brokers are removed for good, with their volumes, once they hold nothing.");
+        foresee_risk(
+            x->ret, FORESEE_MEDIUM,
+            "The brokers and their volumes are deleted permanently after their partitions have moved.");
         removed(x);
         return true;
     case RECONCILE_TOMBSTONE:
         foresee_risk(x->ret, FORESEE_HIGH,
-                     "All brokers of cluster %s go with their volumes: its data is lost.", x->cluster->name);
+                     "All brokers of cluster %s and their volumes are deleted, including all data.",
+                     x->cluster->name);
         removed(x);
         return true;
     case RECONCILE_REPLACE:
@@ -245,10 +250,10 @@ static bool follow(struct foreseen *x, const struct reconcile_next *next, const 
 static bool is_stuck(struct foreseen *x, const struct operation *o, int64_t again_ms)
 {
     if (o && o->state == OPERATION_FAILED)
-        foresee_risk(x->ret, FORESEE_HIGH, "The operation fails (%s): %s", o->error_code ? o->error_code : "",
-                     o->error_message ? o->error_message : "");
+        foresee_risk(x->ret, FORESEE_HIGH, "The operation would fail (%s): %s",
+                     o->error_code ? o->error_code : "", o->error_message ? o->error_message : "");
     else if (again_ms && x->cluster->state_message)
-        foresee_risk(x->ret, FORESEE_HIGH, "It waits: %s", x->cluster->state_message);
+        foresee_risk(x->ret, FORESEE_HIGH, "The operation would wait: %s", x->cluster->state_message);
     return (o && o->state == OPERATION_FAILED) || again_ms;
 }
 

@@ -85,7 +85,8 @@ void foresee_move(struct foreseen *x)
     struct amounts a = amounts_of(x);
 
     x->ret->unknown |= a.unknown;
-    foresee_risk(x->ret, FORESEE_LOW, "Partitions are copied beside the clients' traffic, under throttles.");
+    foresee_risk(x->ret, FORESEE_LOW,
+                 "Partition copies are throttled, but share disks and network with client traffic.");
     if (a.drained)
         copy(x, a.going, a.brokers - a.drained);
     else if (a.added)

@@ -81,8 +81,7 @@ static void put_cause(struct operation *o, const struct cluster *c, const struct
                       int64_t from)
 {
     OWNED_MEM char *cause =
-        mem_printf("the fullest broker uses %.1f %% of its volume, the target of policy %s is"
-                   " %.1f %%",
+        mem_printf("the fullest broker uses %.1f %% of its volume, and the target of policy %s is %.1f %%",
                    storage_utilisation(from, grow_used_bytes(c)), policy_name(c), p->target);
 
     json_object_set_new(o->plan, "cause", json_string(cause));
@@ -133,7 +132,7 @@ err_t grow_by_itself(const struct act *a, struct cluster *c, bool *ret_begun, st
         store_set_text(&c->scaling_refusal, NULL);
         break;
     case STORAGE_AT_MAXIMUM:
-        refuse(a, c, "the volumes are at the maximum capacity of the scalable target");
+        refuse(a, c, "the volumes have reached the maximum capacity of the scalable target");
         break;
     case STORAGE_GROW:
         return grow(a, c, &p, to, ret_begun, reterr);

@@ -106,7 +106,7 @@ static err_t check_zone(const struct fleet *f, const json_t *o, struct why *rete
         return ERR_OK;
     put_zones(f->config, &zones);
     if (json_is_true(json_object_get(o, "known_zone")))
-        return why(reterr, ERR_INVALID, "zone: '%.64s' must be one of klammd's: %.250s", zone,
+        return why(reterr, ERR_INVALID, "zone: '%.64s' is not in klammd.yaml; use one of: %.250s", zone,
                    buf_text(&zones));
     log_event(LOG_WARN, "zone_unknown", "name=%s zone=%s zones=\"%s\"", fleet_text(o, "name"), zone,
               buf_text(&zones));
@@ -122,9 +122,7 @@ static err_t check(struct fleet *f, const json_t *o, struct why *reterr)
         return why(reterr, ERR_INVALID, "name, zone: must be 1 to 64 letters, digits, '.', '_' and '-'");
     if (fleet_was_removed(f, name))
         return why(reterr, ERR_CONFLICT,
-                   "name: node %s was removed, take another name and an empty data "
-                   "directory",
-                   name);
+                   "name: node %s was removed; use a new name and an empty data directory", name);
     return check_zone(f, o, reterr);
 }
 
@@ -136,13 +134,14 @@ static err_t refuse_token(struct store *s, const char *hash, struct why *reterr)
 
     if (!store_find_token(s, hash, &expires_ms, &taker))
         return why(reterr, ERR_UNAUTHENTICATED,
-                   "token: klammd knows none like it; ask for a new one");
+                   "token: klammd does not recognize this token; create a new one with `klamm node token`");
     if (taker) /* "NAME KEY" */
         return why(reterr, ERR_UNAUTHENTICATED,
-                   "token: used by node %.*s, and good for one; ask for a new one",
+                   "token: already used by node %.*s; create a new one with `klamm node token`",
                    (int)strcspn(taker, " "), taker);
     ago_ms = clock_wall_ms() - expires_ms;
-    return why(reterr, ERR_UNAUTHENTICATED, "token: expired %lld minutes ago; ask for a new one",
+    return why(reterr, ERR_UNAUTHENTICATED,
+               "token: expired %lld minutes ago; create a new one with `klamm node token`",
                (long long)(ago_ms / 60000));
 }
 

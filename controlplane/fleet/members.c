@@ -110,7 +110,7 @@ err_t act_return(const struct act *a, struct cluster *c, struct why *reterr)
     const char *reason;
 
     (void)rebalance_state_of(c, json_integer_value(json_object_get(o->plan, "farewell")), &reason);
-    message = mem_printf("%s; the brokers to be removed run again, and are drained again", reason);
+    message = mem_printf("%s; the brokers to be removed are being restarted and drained again", reason);
     store_begin(a->store);
     run_again(a, c, o, returns + 1, reason);
     act_set_state(a->store, c, "DrainingAgain", message);
@@ -159,7 +159,7 @@ static err_t cannot_raise(const struct act *a, struct cluster *c, int64_t wish, 
     const char *reason;
 
     (void)rebalance_state_of(c, wish, &reason);
-    message = mem_printf("%s; the cluster runs on with the features it has", reason);
+    message = mem_printf("%s; the cluster keeps its current feature levels", reason);
     store_begin(a->store);
     return act_end_update(a, c, OPERATION_FAILED, "FinalizeFailed", message, reterr);
 }
@@ -177,7 +177,8 @@ err_t act_give_up(const struct act *a, struct cluster *c, struct why *reterr)
     (void)rebalance_state_of(c, json_integer_value(json_object_get(o->plan, "wish")), &reason);
     if (plan_gives_up(o))
         reason = json_string_value(json_object_get(o->plan, "returned"));
-    message = mem_printf("%s; all brokers stay, and what has moved stays where it is", reason);
+    message = mem_printf(
+        "%s; no broker was removed, and partitions that have already moved are not moved back", reason);
     store_begin(a->store);
     return act_end_update(a, c, OPERATION_FAILED, cancelled ? "Cancelled" : "DrainFailed", message, reterr);
 }

@@ -71,7 +71,7 @@ static void take(const struct act *a, struct node *n, const json_t *stray)
 
     log_event(LOG_WARN, "process_unknown", "node=%s id=%s cluster=\"%s\" reason=\"%s\"", n->name, id,
               text_of(stray, "cluster"),
-              p ? "it runs on another node by now, and is stopped here"
+              p ? "it now runs on another node, so it is being stopped on this one"
                 : "it is not in the backup that klammd was restored from");
     if (p) {
         n->revision = store_next_revision(a->store);
@@ -117,7 +117,7 @@ bool strays_are_unknown(struct store *s, struct why *reterr)
         if (n->removed_ms || strays_of(s, n->name))
             continue;
         (void)why(reterr, ERR_BUSY,
-                  "klammd was restored from a backup, and node %s has not told yet what runs on it",
+                  "klammd was restored from a backup, and node %s has not yet reported its processes",
                   n->name);
         return true;
     }
@@ -147,8 +147,9 @@ bool strays_has_moved(const struct act *a, const struct process *p, const struct
 
 void strays_move(const struct act *a, struct process *p, const struct node *n)
 {
-    log_event(LOG_WARN, "process_moved", "id=%s/%s-%d from=%s to=%s reason=\"since the backup\"",
-              p->cluster->uuid, store_process_kind_name(p->kind), p->node_id, p->host, n->name);
+    log_event(LOG_WARN, "process_moved",
+              "id=%s/%s-%d from=%s to=%s reason=\"it moved after the backup was taken\"", p->cluster->uuid,
+              store_process_kind_name(p->kind), p->node_id, p->host, n->name);
     store_set_text(&p->host, n->name);
     store_set_text(&p->zone, n->zone);
     p->seen = SEEN_STARTING;
@@ -173,7 +174,7 @@ static void forget(const struct act *a, struct cluster *c)
     static const char message[] = "The cluster was deleted after the backup that klammd was restored from.";
 
     log_event(LOG_WARN, "cluster_was_deleted",
-              "name=%s reason=\"after the backup that klammd was restored from\"", c->name);
+              "name=%s reason=\"deleted after the backup that klammd was restored from\"", c->name);
     list_each (node, &c->processes) {
         struct process *p = list_item(node, struct process, node);
 

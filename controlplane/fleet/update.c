@@ -163,9 +163,8 @@ err_t act_abort(const struct act *a, struct cluster *c, const struct reconcile_n
     OWNED_MEM char *end = act_describe_end(c, next);
     bool goes_on = !first && !plan_restarts(o);
     OWNED_MEM char *reason =
-        mem_printf("%s%s", end, goes_on ? "; what agents were told happens all the same" : "");
-    OWNED_MEM char *message =
-        first ? mem_printf("%s, but for this: %s", first, reason) : mem_strdup(reason);
+        mem_printf("%s%s", end, goes_on ? "; the agents will still apply the change" : "");
+    OWNED_MEM char *message = first ? mem_printf("%s, except that: %s", first, reason) : mem_strdup(reason);
     OWNED_MEM char *kept = mem_strdup(code ? code : code_of(next->cause));
 
     store_begin(a->store);
@@ -177,7 +176,7 @@ err_t act_undo(const struct act *a, struct cluster *c, const struct reconcile_ne
 {
     struct operation *o = store_active_operation(a->store, c);
     OWNED_MEM char *reason = act_describe_end(c, next);
-    OWNED_MEM char *message = mem_printf("%s; the cluster is as it was before the update", reason);
+    OWNED_MEM char *message = mem_printf("%s; the update was rolled back", reason);
 
     store_begin(a->store);
     plan_put_back(o, c->spec);
@@ -245,7 +244,7 @@ err_t act_add(const struct act *a, struct cluster *c, int64_t *ret_again_ms, str
     int32_t from = brokers_of(c), n = c->brokers_n - from;
     struct operation *o = store_active_operation(a->store, c);
     OWNED_MEM struct placed *placed = mem_resize_array(NULL, (size_t)n + 1, sizeof(*placed));
-    struct why reason = { "a subnet of the cluster is no longer in klammd's configuration" };
+    struct why reason = { "one of the cluster's subnets is no longer in klammd.yaml" };
     json_t *ids;
 
     *ret_again_ms = strays_are_unknown(a->store, &reason) ? STRAYS_AGAIN_MS : 0;

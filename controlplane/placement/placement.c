@@ -80,7 +80,8 @@ static void say_lack(struct buf *b, const struct placement_node *n, const struct
                    (double)(n->has.storage_bytes - n->taken.storage_bytes) / GIB,
                    (double)n->has.storage_bytes / GIB);
     else
-        buf_printf(b, "%s runs %u processes, at most %d", n->name, n->processes, AGENT_PROCESSES_MAX);
+        buf_printf(b, "%s runs %u processes, and the limit is %d", n->name, n->processes,
+                   AGENT_PROCESSES_MAX);
 }
 
 static err_t refuse(const struct placement *p, const char *zone, bool controller, int32_t node_id,
@@ -90,7 +91,7 @@ static err_t refuse(const struct placement *p, const char *zone, bool controller
     OWNED_BUF text = { 0 };
     unsigned nodes = 0;
 
-    buf_printf(&text, "no node of zone %s has room for %s %d (", zone, controller ? "controller" : "broker",
+    buf_printf(&text, "no node in zone %s has room for %s %d (", zone, controller ? "controller" : "broker",
                node_id);
     if (!controller)
         buf_printf(&text, "%s: ", p->instance_type);
@@ -106,7 +107,7 @@ static err_t refuse(const struct placement *p, const char *zone, bool controller
     if (nodes > NODES_NAMED)
         buf_printf(&text, "; and %u more nodes", nodes - NODES_NAMED);
     if (!nodes)
-        return why(reterr, ERR_AGAIN, "zone %s has no node: start an agent there", zone);
+        return why(reterr, ERR_AGAIN, "zone %s has no node; start an agent in that zone", zone);
     return why(reterr, ERR_BUSY, "%s", buf_text(&text));
 }
 

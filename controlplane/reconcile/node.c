@@ -47,15 +47,19 @@ static err_t check_controllers(const struct node_removal *r, const struct cluste
         }
     }
     if (on_it && on_it == all)
-        return why(reterr, ERR_CONFLICT, "node %s holds controller %d of cluster %s, and the cluster's "
-                   "metadata lies nowhere else: bring the node back, or delete the cluster first",
+        return why(reterr, ERR_CONFLICT,
+                   "node %s hosts controller %d of cluster %s, which has the only copy of the cluster's "
+                   "metadata; bring the node back, or delete the cluster first",
                    r->node->name, lost->node_id, c->name);
     if (on_it > 1)
-        return why(reterr, ERR_CONFLICT, "node %s holds %u of the %u controllers of cluster %s, at most one "
-                   "may be replaced at a time", r->node->name, on_it, all, c->name);
+        return why(reterr, ERR_CONFLICT,
+                   "node %s hosts %u of the %u controllers of cluster %s, but only one controller can be "
+                   "replaced at a time",
+                   r->node->name, on_it, all, c->name);
     if (on_it && away)
-        return why(reterr, ERR_CONFLICT, "node %s holds controller %d of cluster %s, and controller %d on "
-                   "node %s does not run: at most one may be away while one is replaced",
+        return why(reterr, ERR_CONFLICT,
+                   "node %s hosts controller %d of cluster %s, but controller %d on node %s is also down; a "
+                   "controller can be replaced only while the others are running",
                    r->node->name, lost->node_id, c->name, away->node_id, away->host);
     return ERR_OK;
 }
@@ -69,15 +73,19 @@ err_t reconcile_may_remove(const struct node_removal *r, struct why *reterr)
     if (r->node->removed_ms || !count)
         return ERR_OK;
     if (!r->silent_since_ms)
-        return why(reterr, ERR_BUSY, "node %s is there: its agent is connected and %u processes are placed "
-                   "on it, such as %s %d of cluster %s", r->node->name, count,
-                   store_process_kind_name(one->kind), one->node_id, one->cluster->name);
+        return why(reterr, ERR_BUSY,
+                   "node %s is still in use: its agent is connected and it hosts %u processes, including %s "
+                   "%d of cluster %s",
+                   r->node->name, count, store_process_kind_name(one->kind), one->node_id,
+                   one->cluster->name);
     if (r->now_ms - r->silent_since_ms < RECONCILE_SILENT_MS)
-        return why(reterr, ERR_BUSY, "node %s: its agent has been away for %lld ms, it must be %d at least",
+        return why(reterr, ERR_BUSY,
+                   "node %s: its agent has been disconnected for only %lld ms; retry after %d ms",
                    r->node->name, (long long)(r->now_ms - r->silent_since_ms), RECONCILE_SILENT_MS);
     if (!r->data_is_lost)
-        return why(reterr, ERR_INVALID, "node %s: %u processes are placed on it, such as %s %d of cluster "
-                   "%s; they begin anew elsewhere with empty disks: say that the data on it is lost",
+        return why(reterr, ERR_INVALID,
+                   "node %s hosts %u processes, including %s %d of cluster %s. They would restart on other "
+                   "nodes with empty disks. To confirm that their data is lost, use --data-is-lost",
                    r->node->name, count, store_process_kind_name(one->kind), one->node_id,
                    one->cluster->name);
     list_each(node, r->clusters) {

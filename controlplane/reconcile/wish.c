@@ -28,7 +28,7 @@ enum rebalance_state rebalance_state_of(const struct cluster *c, int64_t id, con
     *reason = "replaced by another rebalance";
     if (!c->rebalance || json_integer_value(json_object_get(c->rebalance, "id")) != id)
         return REBALANCE_FAILED;
-    *reason = seen ? text_of(seen, "reason") : "no agent has begun yet";
+    *reason = seen ? text_of(seen, "reason") : "no agent has started the rebalance";
     for (unsigned i = 0; i < ARRAY_LEN(states); i++)
         if (strcmp(text_of(seen, "state"), states[i].name) == 0)
             return states[i].state;

@@ -43,9 +43,8 @@ static const struct {
     const char *name, *id, *description, *version, *text;
     int64_t created_s, updated_s;
 } policies[] = {
-    { "AdministratorAccess", "ANPAIWMBCKSKIEE64ZLYK",
-      "Provides full access to AWS services and resources.", "v1", DOCUMENT(ALLOW("\"*\"", "\"*\"")),
-      1423247986, 1423247986 },
+    { "AdministratorAccess", "ANPAIWMBCKSKIEE64ZLYK", "Provides full access to AWS services and resources.",
+      "v1", DOCUMENT(ALLOW("\"*\"", "\"*\"")), 1423247986, 1423247986 },
     { "AmazonMSKFullAccess", NULL,
       "Provide full access to Amazon MSK and other required permissions for its dependencies.", "v7",
       msk_full, 1547503620, 1697628780 },
@@ -55,7 +54,8 @@ static const struct {
                      "\"ec2:DescribeSubnets\",\"ec2:DescribeVpcs\",\"kms:DescribeKey\"]",
                      "\"*\"")),
       1547504880, 1547504880 },
-    { "KlammReadOnlyAccess", NULL, "Look at clusters, topics and groups, not at records", "v1",
+    { "KlammReadOnlyAccess", NULL,
+      "Provides read-only access to clusters, topics and groups, but not to records.", "v1",
       DOCUMENT(ALLOW("[\"kafka:Describe*\",\"kafka:List*\",\"kafka:Get*\",\"klamm:Describe*\","
                      "\"klamm:List*\",\"kafka-cluster:Connect\",\"kafka-cluster:Describe*\","
                      "\"application-autoscaling:Describe*\",\"ec2:DescribeSecurityGroups\","

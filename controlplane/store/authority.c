@@ -22,10 +22,10 @@ static err_t find(struct store *s, const char *arn, int64_t now_ms, const json_t
         strstr(arn, ":certificate-authority/") ? json_object_get(store_resources(s), arn) : NULL;
 
     if (!a)
-        return why(reterr, ERR_NOT_FOUND, "There is no certificate authority %s.", arn);
+        return why(reterr, ERR_NOT_FOUND, "Certificate authority %s was not found.", arn);
     if (strcmp(authority_state(a, now_ms), "ACTIVE") != 0)
-        return why(reterr, ERR_CONFLICT, "The certificate authority %s is %s, and must be ACTIVE.",
-                   arn, authority_state(a, now_ms));
+        return why(reterr, ERR_CONFLICT, "The certificate authority %s is %s, but must be ACTIVE.", arn,
+                   authority_state(a, now_ms));
     *ret = a;
     return ERR_OK;
 }

@@ -24,7 +24,7 @@ static err_t copy_pages(sqlite3 *from, sqlite3 *to, const char *path, struct why
     if (status == SQLITE_DONE)
         return ERR_OK;
     if (status == SQLITE_BUSY || status == SQLITE_LOCKED)
-        return why(reterr, ERR_BUSY, "%s: locked for too long by another program", path);
+        return why(reterr, ERR_BUSY, "%s: timed out waiting for another program to release its lock", path);
     return failed(status == SQLITE_ERROR && b ? to : from, path, reterr);
 }
 
@@ -41,7 +41,7 @@ static err_t ask(sqlite3 *db, const char *sql, int64_t *ret_number, bool *ret_ok
     if (status == SQLITE_ROW && ret_ok)
         *ret_ok = strcmp(row_text(q, "quick_check"), "ok") == 0;
     sqlite3_finalize(q);
-    return status == SQLITE_ROW ? ERR_OK : failed(db, "the copy of the store", reterr);
+    return status == SQLITE_ROW ? ERR_OK : failed(db, "the copy of the database", reterr);
 }
 
 static err_t check(sqlite3 *db, struct store_copy *ret, struct why *reterr)
@@ -50,7 +50,7 @@ static err_t check(sqlite3 *db, struct store_copy *ret, struct why *reterr)
     err_t e = ask(db, "PRAGMA quick_check(1)", NULL, &whole, reterr);
 
     if (!e && !whole)
-        e = why(reterr, ERR_CORRUPT, "the store is damaged; klammd says more of it when it starts");
+        e = why(reterr, ERR_CORRUPT, "the database is damaged; klammd reports details when it starts");
     if (!e)
         e = ask(db, "SELECT count(*) AS n FROM cluster", &ret->clusters, NULL, reterr);
     return e ? e : ask(db, "SELECT count(*) AS n FROM node", &ret->nodes, NULL, reterr);
@@ -74,7 +74,7 @@ err_t store_copy(const char *path, struct store_copy *ret, struct why *reterr)
         ret->bytes = sqlite3_serialize(to, "main", &n, 0);
     ret->n = n;
     if (!e && !ret->bytes)
-        e = why(reterr, ERR_NOMEM, "%s: no memory for its copy", path);
+        e = why(reterr, ERR_NOMEM, "%s: not enough memory to copy the database", path);
     sqlite3_close(from);
     sqlite3_close(to);
     return e;

@@ -18,26 +18,25 @@ const char *store_advice(const char *error_code)
     static const struct {
         const char *code, *advice;
     } all[] = {
-        { "InsufficientCapacity",
-          "Add a node to the zone that is named, or make room on one (klamm node list), then "
-          "ask again." },
-        { "LaunchFailed", "See the broker's log on the node that is named, mend what it complains "
-                          "of, then ask again." },
-        { "LaunchTimeout",
-          "See that the agent of the node that is named runs and reaches klammd, then ask again." },
-        { "DrainFailed", "Give topics at most as many replicas as brokers stay, or those that stay "
-                         "more room, then ask again." },
-        { "NoProgress", "See the logs of the brokers that are named and what was to be changed, mend "
-                        "what they complain of, then ask again." },
-        { "Cancelled", "Ask again when it is wanted after all." },
-        { "FinalizeFailed", "See to what the reason names, then ask again." },
-        { "Deleted", "Nothing: the cluster is gone." },
+        { "InsufficientCapacity", "Add a node to the zone in the error message, or free capacity on one (see "
+                                  "`klamm node list`), then retry." },
+        { "LaunchFailed",
+          "Check the broker's log on the node in the error message, fix the reported error, then retry." },
+        { "LaunchTimeout", "Check that the agent on the node in the error message is running and can reach "
+                           "klammd, then retry." },
+        { "DrainFailed", "Lower the replication factor of topics that exceed the remaining number of "
+                         "brokers, or add storage to the remaining brokers, then retry." },
+        { "NoProgress", "Review the requested change and the logs of the brokers in the error message, fix "
+                        "the reported error, then retry." },
+        { "Cancelled", "Repeat the request if you still want the change." },
+        { "FinalizeFailed", "Fix the cause in the error message, then retry." },
+        { "Deleted", "No action is needed: the cluster was deleted." },
     };
 
     for (unsigned i = 0; error_code && i < ARRAY_LEN(all); i++)
         if (strcmp(error_code, all[i].code) == 0)
             return all[i].advice;
-    return error_code ? "See the reason, mend what it names, then ask again." : NULL;
+    return error_code ? "Fix the cause in the error message, then retry." : NULL;
 }
 
 /* --- to and from the disk --- */
@@ -184,7 +183,8 @@ static void tell_wait(struct store *s, const struct cluster *c)
     bool was_away = same(c->told.code, WAITING_FOR_AGENT), is_away = same(c->state_code, WAITING_FOR_AGENT);
 
     if (was_away && !is_away)
-        store_put_event(s, c->arn, "NODE_BACK", NULL, "No agent of the cluster is waited for any more.");
+        store_put_event(s, c->arn, "NODE_BACK", NULL,
+                        "The cluster is no longer waiting for a disconnected agent.");
     if (c->state_message && !same(c->told.message, c->state_message))
         store_put_event(s, c->arn, is_away ? "NODE_LOST" : "CLUSTER_WAITS",
                         json_pack("{s:s*}", "code", c->state_code), "%s", c->state_message);
@@ -193,8 +193,8 @@ static void tell_wait(struct store *s, const struct cluster *c)
 void event_cluster(struct store *s, const struct cluster *c)
 {
     if (!c->told.known)
-        store_put_event(s, c->arn, "CLUSTER_CREATED", NULL,
-                        "Cluster %s was created, with %d brokers.", c->name, c->brokers_n);
+        store_put_event(s, c->arn, "CLUSTER_CREATED", NULL, "Cluster %s was created with %d brokers.",
+                        c->name, c->brokers_n);
     else if (c->told.state != c->state)
         tell_state(s, c);
     if (c->told.known && (c->told.state == c->state || c->state != CLUSTER_FAILED))
@@ -215,7 +215,8 @@ void event_told_cluster(struct cluster *c)
 
 void event_cluster_gone(struct store *s, const struct cluster *c)
 {
-    store_put_event(s, c->arn, "CLUSTER_DELETED", NULL, "Cluster %s is gone, with all its brokers.", c->name);
+    store_put_event(s, c->arn, "CLUSTER_DELETED", NULL, "Cluster %s and all its brokers were deleted.",
+                    c->name);
     store_run(s, "DELETE FROM event WHERE cluster_arn NOT IN (SELECT arn FROM cluster) AND cluster_arn IN"
                  " (SELECT cluster_arn FROM event WHERE type = 'CLUSTER_DELETED' AND at_ms < ?)", "i",
               clock_wall_ms() - EVENT_GONE_MS);
@@ -237,7 +238,7 @@ void event_rebalance(struct store *s, const struct cluster *c)
 
     if (id != c->told.rebalance)
         store_put_event(s, c->arn, "REBALANCE_STARTED", json_pack("{s:I}", "rebalanceId", (json_int_t)id),
-                        "Rebalance %lld was asked for.", (long long)id);
+                        "Rebalance %lld was requested.", (long long)id);
     if (over && (id != c->told.rebalance || !c->told.rebalance_over))
         store_put_event(s, c->arn, "REBALANCE_ENDED",
                         json_pack("{s:I, s:s}", "rebalanceId", (json_int_t)id, "state", state),

@@ -38,20 +38,20 @@ static bool died(const struct process *p)
 static void tell_seen(struct store *s, const struct process *p)
 {
     if (died(p))
-        tell_with_reason(s, p, "DIED", "runs no more");
+        tell_with_reason(s, p, "DIED", "stopped unexpectedly");
     else if (p->seen == SEEN_RUNNING)
-        tell(s, p, "RUNNING", "runs");
+        tell(s, p, "RUNNING", "is running");
     else if (p->seen == SEEN_FAILED)
-        tell_with_reason(s, p, "FAILED", "does not run");
+        tell_with_reason(s, p, "FAILED", "has failed");
     else if (p->seen == SEEN_STOPPED && p->wanted == WANTED_STOPPED)
-        tell(s, p, "STOPPED", "is stopped, and keeps its volume");
+        tell(s, p, "STOPPED", "was stopped; its volume is kept");
     else if (p->seen == SEEN_GONE)
-        tell(s, p, "REMOVED", "is gone with its volume");
+        tell(s, p, "REMOVED", "was removed, and its volume was deleted");
 }
 
 static void tell_moved(struct store *s, const struct process *p)
 {
-    OWNED_MEM char *text = mem_printf("starts anew there: it was on node %s", p->told.host);
+    OWNED_MEM char *text = mem_printf("replaces the one on node %s", p->told.host);
 
     tell(s, p, "MOVED", text);
 }
@@ -59,11 +59,11 @@ static void tell_moved(struct store *s, const struct process *p)
 void event_process(struct store *s, const struct process *p)
 {
     if (!p->told.known)
-        tell(s, p, "LAUNCHED", "is to be launched");
+        tell(s, p, "LAUNCHED", "is scheduled to start");
     else if (strcmp(p->told.host, p->host) != 0)
         tell_moved(s, p);
     else if (p->told.restart != p->restart)
-        tell(s, p, "RESTARTED", "is restarted");
+        tell(s, p, "RESTARTED", "is restarting");
     if (p->told.known && p->told.seen != p->seen)
         tell_seen(s, p);
     event_told_process((struct process *)(uintptr_t)p);
@@ -97,10 +97,9 @@ void event_node(struct store *s, const struct node *n)
         struct cluster *c = list_item(node, struct cluster, node);
 
         if (is_on(c, n))
-            store_put_event(s, c->arn, "NODE_REMOVED",
-                            json_pack("{s:s, s:s}", "node", n->name, "zone", n->zone),
-                            "Node %s was given up: what ran there is placed on other nodes.",
-                            n->name);
+            store_put_event(
+                s, c->arn, "NODE_REMOVED", json_pack("{s:s, s:s}", "node", n->name, "zone", n->zone),
+                "Node %s was removed. Its brokers and controllers will be replaced on other nodes.", n->name);
     }
 }
 
@@ -120,10 +119,10 @@ static void tell_end(struct store *s, const struct operation *o)
     json_object_set(detail, "source", o->source);
     json_object_set(detail, "target", o->target);
     if (o->state == OPERATION_FAILED)
-        store_put_event(s, o->cluster_arn, "OPERATION_FAILED", detail, "%s has failed: %s", o->type,
-                        o->error_message ? o->error_message : "no reason is known");
+        store_put_event(s, o->cluster_arn, "OPERATION_FAILED", detail, "%s failed: %s", o->type,
+                        o->error_message ? o->error_message : "the reason is unknown");
     else
-        store_put_event(s, o->cluster_arn, "OPERATION_ENDED", detail, "%s is done.", o->type);
+        store_put_event(s, o->cluster_arn, "OPERATION_ENDED", detail, "%s completed.", o->type);
 }
 
 /* Every volume has its new size when the operation is done. */
@@ -134,8 +133,7 @@ static void tell_growth(struct store *s, const struct operation *o)
 
     if (o->state == OPERATION_COMPLETE && gib)
         store_put_event(s, o->cluster_arn, "STORAGE_GROWN", detail_of(o),
-                        "Every broker has a volume of %lld GiB.",
-                        (long long)json_integer_value(gib));
+                        "Every broker now has a volume of %lld GiB.", (long long)json_integer_value(gib));
 }
 
 static bool is_over(enum operation_state state)
@@ -148,9 +146,10 @@ void event_operation(struct store *s, const struct operation *o)
     bool another_step = o->step && (!o->told.step || strcmp(o->step, o->told.step) != 0);
 
     if (!o->told.known)
-        store_put_event(s, o->cluster_arn, "OPERATION_BEGUN", detail_of(o), "%s was asked for.", o->type);
+        store_put_event(s, o->cluster_arn, "OPERATION_BEGUN", detail_of(o), "%s was requested.", o->type);
     if (another_step && !is_over(o->state))
-        store_put_event(s, o->cluster_arn, "OPERATION_STEP", detail_of(o), "%s is at %s.", o->type, o->step);
+        store_put_event(s, o->cluster_arn, "OPERATION_STEP", detail_of(o), "%s reached step %s.", o->type,
+                        o->step);
     if (is_over(o->state) && (!o->told.known || !is_over(o->told.state))) {
         tell_growth(s, o);
         tell_end(s, o);

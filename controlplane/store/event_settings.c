@@ -60,11 +60,11 @@ static void tell_policy(struct store *s, const struct cluster *c)
 
     if (now && (!before || strcmp(now, before) != 0))
         store_put_event(s, c->arn, "CLUSTER_POLICY_PUT", json_pack("{s:s}", "policyVersion", now),
-                        "The cluster has a policy, version %s%s%s.", now, before ? "; it had version " : "",
-                        before ? before : "");
+                        "The cluster policy was set to version %s%s%s.", now,
+                        before ? "; the previous version was " : "", before ? before : "");
     else if (!now && before)
         store_put_event(s, c->arn, "CLUSTER_POLICY_DELETED", json_pack("{s:s}", "policyVersion", before),
-                        "The cluster's policy, version %s, was deleted.", before);
+                        "The cluster policy, version %s, was deleted.", before);
 }
 
 void event_settings(struct store *s, const struct cluster *c)
@@ -92,9 +92,10 @@ static char *growth_of(const struct cluster *c)
 
     if (!target || !policy || json_is_true(json_object_get(suspended, "DynamicScalingOutSuspended")))
         return NULL;
-    return mem_printf("Volumes grow by themselves when one is fuller than %g %%, up to %lld GiB.",
-                      json_number_value(json_object_get(policy, "percent")),
-                      (long long)json_integer_value(json_object_get(target, "max")));
+    return mem_printf(
+        "Storage autoscaling is enabled: volumes grow when one is more than %g %% full, up to %lld GiB.",
+        json_number_value(json_object_get(policy, "percent")),
+        (long long)json_integer_value(json_object_get(target, "max")));
 }
 
 void event_scaling(struct store *s, const struct cluster *c)
@@ -104,7 +105,7 @@ void event_scaling(struct store *s, const struct cluster *c)
     if (now && (!c->told.growth || strcmp(now, c->told.growth) != 0))
         store_put_event(s, c->arn, "STORAGE_SCALING_SET", NULL, "%s", now);
     else if (!now && c->told.growth)
-        store_put_event(s, c->arn, "STORAGE_SCALING_OFF", NULL, "Volumes grow by hand alone.");
+        store_put_event(s, c->arn, "STORAGE_SCALING_OFF", NULL, "Storage autoscaling is disabled.");
     event_told_scaling((struct cluster *)(uintptr_t)c);
 }
 
@@ -127,7 +128,7 @@ static void tell_revision(struct store *s, const struct cluster *c, const struct
     if (arn && strcmp(arn, k->arn) == 0)
         store_put_event(s, c->arn, "CONFIGURATION_UPDATED",
                         json_pack("{s:s, s:i}", "configurationArn", arn, "configurationRevision", r->number),
-                        "Configuration %s has a revision %d now. The cluster goes on with revision %lld.",
+                        "Configuration %s has a new revision %d. The cluster still uses revision %lld.",
                         k->name, r->number, (long long)revision);
 }
 

@@ -19,7 +19,7 @@ err_t store_lock(const char *data_dir, int *ret_fd, struct why *reterr)
         return why(reterr, ERR_IO, "%s: %s", path, strerror(errno));
     if (flock(fd, LOCK_EX | LOCK_NB) < 0) {
         close(fd);
-        return why(reterr, ERR_BUSY, "%s: another klammd runs on this data directory", path);
+        return why(reterr, ERR_BUSY, "%s: another klammd is using this data directory", path);
     }
     *ret_fd = fd;
     return ERR_OK;

@@ -103,7 +103,7 @@ err_t store_error(sqlite3 *db)
 
 static err_t failed(sqlite3 *db, struct why *reterr)
 {
-    return why(reterr, store_error(db), "the store: %s", sqlite3_errmsg(db));
+    return why(reterr, store_error(db), "database: %s", sqlite3_errmsg(db));
 }
 
 static err_t version_of(sqlite3 *db, int *ret, struct why *reterr)
@@ -149,7 +149,7 @@ static err_t keep_old(sqlite3 *db, int version, struct why *reterr)
     e = sqlite3_exec(db, into, NULL, NULL, NULL) ? failed(db, reterr) : version_of(db, &now, reterr);
     sqlite3_free(into);
     if (!e && now == version && fs_rename(fs_posix(), draft, path))
-        e = why(reterr, ERR_IO, "%s: cannot be kept", path);
+        e = why(reterr, ERR_IO, "%s: cannot save this copy of the database before the upgrade", path);
     (void)unlink(draft);
     return e;
 }
@@ -170,7 +170,9 @@ err_t store_migrate(sqlite3 *db, struct why *reterr)
             e = failed(db, reterr);
     }
     if (!e && version > STEPS)
-        return why(reterr, ERR_UNSUPPORTED, "the store has schema %d, this klammd knows up to %d",
-                   version, STEPS);
+        return why(
+            reterr, ERR_UNSUPPORTED,
+            "the database has schema version %d, but this klammd supports only up to %d; use a newer klammd",
+            version, STEPS);
     return e;
 }

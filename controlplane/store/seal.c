@@ -62,7 +62,7 @@ err_t seal_key(const char *data_dir, uint8_t ret[SEAL_KEY_BYTES], struct why *re
         return why(reterr, e, "%s: %s", path, err_text(e));
     secret_of(buf_text(&pem), &secret);
     if (!secret.n || !derive(&secret, ret))
-        e = why(reterr, ERR_INVALID, "%s: is no private key", path);
+        e = why(reterr, ERR_INVALID, "%s: does not contain a private key", path);
     OPENSSL_cleanse(secret.p, secret.n);
     OPENSSL_cleanse(pem.p, pem.n);
     return e;

@@ -20,7 +20,7 @@ static void fail(struct store *s)
     if (s->failed)
         return;
     s->failed = store_error(s->db);
-    (void)why(&s->reason, s->failed, "the store: %s", sqlite3_errmsg(s->db));
+    (void)why(&s->reason, s->failed, "database: %s", sqlite3_errmsg(s->db));
 }
 
 static void corrupt(struct store *s, const char *what)
@@ -28,7 +28,7 @@ static void corrupt(struct store *s, const char *what)
     if (s->failed)
         return;
     s->failed = ERR_CORRUPT;
-    (void)why(&s->reason, ERR_CORRUPT, "the store: %s does not parse", what);
+    (void)why(&s->reason, ERR_CORRUPT, "database: cannot parse %s", what);
 }
 
 void store_run(struct store *s, const char *sql, const char *types, ...)
@@ -256,7 +256,7 @@ static void check_row(struct store *s, sqlite3_stmt *q)
     if (strcmp(row_text(q, "quick_check"), "ok") == 0)
         return;
     s->failed = ERR_CORRUPT;
-    (void)why(&s->reason, ERR_CORRUPT, "the store: %s", row_text(q, "quick_check"));
+    (void)why(&s->reason, ERR_CORRUPT, "database: %s", row_text(q, "quick_check"));
 }
 
 /* Two that switch a new file to WAL at once may each wait for the other: then SQLite answers BUSY
@@ -291,8 +291,8 @@ static err_t check_remains(const char *path, struct why *reterr)
     if (size_of(path) || !size_of(wal))
         return ERR_OK;
     return why(reterr, ERR_CORRUPT,
-               "not there, or empty, though its log %s has something in it: put both back, "
-               "or a backup in their place",
+               "the database is missing or empty, but its write-ahead log %s is not; put the database file "
+               "back, or restore a backup",
                wal);
 }
 
@@ -332,8 +332,8 @@ static err_t open_cramped(struct store *s, const char *path, struct why *reterr)
     if (sqlite3_open_v2(path, &s->db, SQLITE_OPEN_READWRITE, NULL) ||
         sqlite3_exec(s->db, "PRAGMA locking_mode = EXCLUSIVE; SELECT count(*) FROM cluster", NULL,
                      NULL, NULL))
-        return why(reterr, ERR_NO_SPACE, "no space left on the disk, and %s",
-                   s->db ? sqlite3_errmsg(s->db) : "no memory");
+        return why(reterr, ERR_NO_SPACE, "no space left on the disk: %s",
+                   s->db ? sqlite3_errmsg(s->db) : "out of memory");
     return ERR_OK;
 }
 
@@ -369,11 +369,11 @@ void store_hold(struct store *s, const char *reason)
 const char *store_trouble(struct store *s)
 {
     if (s->replaced)
-        return "Another klammd was restored from a backup and is the one that agents obey: this one changes "
-               "nothing, stop it for good.";
+        return "Another klammd was restored from a backup, and the agents now follow it. This klammd rejects "
+               "all changes; stop it permanently.";
     if (s->held || has_room_to_write(s))
         return s->held;
-    return "klammd's disk (data_dir) is full: nothing can be changed until there is room.";
+    return "klammd's disk (data_dir) is full. No changes are possible until you free some space.";
 }
 
 bool store_has_room(struct store *s)

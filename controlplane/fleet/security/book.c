@@ -85,8 +85,8 @@ static void add_key(struct writer *w, const char *id, const json_t *key)
     if (!user || !json_is_true(json_object_get(key, "active")))
         return;
     if (seal_break(w->sealing, id, text_of(key, "secret"), &secret))
-        log_event(LOG_ERROR, "access_key_unusable", "id=%s reason=\"sealed by another klammd\"",
-                  id);
+        log_event(LOG_ERROR, "access_key_unusable",
+                  "id=%s reason=\"the key was encrypted by a different klammd installation\"", id);
     else
         iam_book_add_key(w->book, str_of(id), str_of(arn), str_make((char *)secret.p, secret.n),
                          w->now_ms);

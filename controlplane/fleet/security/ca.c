@@ -82,9 +82,9 @@ static err_t load(const char *path, EVP_PKEY **ret_key, X509 **ret_certificate, 
     BIO_free(b);
     if (ret_key ? (void *)*ret_key : (void *)*ret_certificate)
         return ERR_OK;
-    return why(reterr, ERR_CORRUPT, "%s: not %s in PEM%s: put it back from a backup", path,
+    return why(reterr, ERR_CORRUPT, "%s: expected %s in PEM format%s; restore the file from a backup", path,
                ret_key ? "a private key" : "a certificate",
-               ret_key && strstr(buf_text(&text), "ENCRYPTED") ? ", but an encrypted one" : "");
+               ret_key && strstr(buf_text(&text), "ENCRYPTED") ? ", without encryption" : "");
 }
 
 static err_t make_key(const char *path, EVP_PKEY **ret, struct why *reterr)
@@ -128,13 +128,15 @@ static err_t open_authority(struct ca *c, struct why *reterr)
     if (e && e != ERR_NOT_FOUND)
         return e;
     if (of_key && !e)
-        return why(reterr, ERR_NOT_FOUND,
-                   "%s: not there, and %s is: put the key back from a backup. Without "
-                   "both a new authority is made, which no agent that has joined trusts",
-                   key_path, path);
+        return why(
+            reterr, ERR_NOT_FOUND,
+            "%s: the key is missing, although %s exists; restore the key from a backup. If you delete both "
+            "files, klammd creates a new certificate authority, which existing agents do not trust",
+            key_path, path);
     if (!of_key && !e && X509_check_private_key(c->certificate, c->key) != 1)
         return why(reterr, ERR_CORRUPT,
-                   "%s: not the certificate of %s: put both back from one backup", path, key_path);
+                   "%s: the certificate does not match the key %s; restore both from the same backup", path,
+                   key_path);
     e = of_key ? make_key(key_path, &c->key, reterr) : ERR_OK;
     if (!e && (!c->certificate || !is_valid_now(c->certificate)))
         e = certify_authority(c, path, reterr);
@@ -313,7 +315,8 @@ static err_t read_request(const char *csr_pem, X509_REQ **ret, struct why *reter
     BIO_free(b);
     if (!key || X509_REQ_verify(request, key) != 1) {
         X509_REQ_free(request);
-        return why(reterr, ERR_INVALID, "csr: not a certificate request in PEM signed by its own key");
+        return why(reterr, ERR_INVALID,
+                   "csr: must be a PEM certificate signing request with a valid signature");
     }
     *ret = request;
     return ERR_OK;

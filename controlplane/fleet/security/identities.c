@@ -235,7 +235,9 @@ static err_t open_authority(const struct identities *i, const struct cluster *c,
     if (!open_sealed(i, c, "authority", "key", json_object_get(json_object_get(o, "authority"), "sealed"),
                      &text))
         return why(reterr, ERR_CORRUPT,
-                   "the authority of cluster %s does not open: pki/ca.key is another one", c->name);
+                   "cannot decrypt the certificate authority of cluster %s: pki/ca.key is not the key that "
+                   "encrypted it",
+                   c->name);
     pem = (struct str){ (const char *)text.p, text.n };
     return tls_store_from_pem(pem, &pem, NULL, ret, reterr);
 }
