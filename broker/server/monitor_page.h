@@ -1,7 +1,7 @@
 /* monitor_page - a broker's numbers under the names of Kafka's MBeans, as the JMX exporter spells them.
  *
  * Collected when somebody asks: a walk over what is counted anyway, its length that of the answer. What klamm
- * does not measure has no line; docs/guides/monitoring.md lists what has one. Owned by the reactor. */
+ * does not measure has no line; docs/reference/metrics.md lists what has one. Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_MONITOR_PAGE_H
 #define KLAMM_BROKER_SERVER_MONITOR_PAGE_H
 

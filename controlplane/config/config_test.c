@@ -159,7 +159,7 @@ static void a_wrong_value_is_refused_by_key_value_and_rule(void **state)
           "placement.memory_overcommit: '4x' must be a whole number of 1 to 1000" },
         { "{memory_overcommit: 4", "{overcommit: 4", "placement.overcommit: no such key" },
         { "id: s-b", "id: s-a", "vpc.subnets.id: 's-a' stands twice" },
-        { "secret_file: secret", "secret_file: nothing", "/nothing: no such thing" },
+        { "secret_file: secret", "secret_file: nothing", "/nothing: not found" },
         { "credentials:\n", "credentials:\n  - {access_key_id: AKIA1, secret_file: secret}\n",
           "credentials.access_key_id: 'AKIA1' stands twice" },
     };

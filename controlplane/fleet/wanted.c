@@ -77,7 +77,8 @@ static int at_least(int low, int n)
 }
 
 /* MSK's numbers of threads (its column of tiered storage: in the other one they stay at what 8 vCPUs have).
- * klamm-broker tells of them and obeys the last one alone (docs/guides/nodes.md): so many open logs. */
+ * klamm-broker tells of them and obeys the last one alone (docs/reference/instance-types.md):
+ * so many open logs. */
 static void add_threads(const struct instance_type *t, json_t *to)
 {
     json_object_set_new(to, "num.io.threads", json_sprintf("%d", at_least(8, t->vcpus)));

@@ -1,4 +1,4 @@
-/* event - what has happened to a cluster, for people who ask later (docs/guides/operations.md).
+/* event - what has happened to a cluster, for people who ask later (docs/reference/events.md).
  *
  * Events are made of what is put: store_put_* compares an object with what was put of it before and
  * writes what is another thing now, in the same transaction. So an event is there exactly when its

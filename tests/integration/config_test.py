@@ -191,7 +191,7 @@ def every_property_says_what_it_is_for():
         broker, topic, group = documentation(c, 4, "1"), documentation(c, 2, "d"), documentation(c, 32, "g")
         assert len(broker) > 300 and len(topic) > 30 and len(group) == 17, (len(broker), len(topic), len(group))
         assert all({**broker, **topic, **group}.values())
-        assert "does not obey" in broker["log.preallocate"] and "obey" not in broker["log.retention.ms"]
+        assert "has no effect" in broker["log.preallocate"] and "no effect" not in broker["log.retention.ms"]
         return f"{len(broker) + len(topic) + len(group)} properties"
 
 

@@ -74,18 +74,18 @@ def a_klamm_that_is_well_takes_one_line_and_a_dead_part_is_named() -> None:
     with Patient() as p:
         p.cluster()
         done = p.klamm("doctor")
-        assert done.stdout == "nothing is wrong: looked at klammd, 3 nodes, 1 cluster\n", done
+        assert done.stdout == "no problems found: checked klammd, 3 nodes, 1 cluster\n", done
         p.kill("agent-a")
         os.kill(broker_pids(p.dir / "agents/agent-a")[0], signal.SIGKILL)
         found = p.doctor()
         expect(found, "error agent node agent-a: its agent has been away for", "2 brokers and controllers", "systemctl start")
-        expect(found, "error reach node agent-b, node agent-c:", "does not listen at", "On node agent-a: `klamm doctor --host`")
+        expect(found, "error reach node agent-b, node agent-c:", "is not listening at", "`klamm doctor --host` on node agent-a")
         here = p.host("agent-a")
-        expect(here, "error agent node agent-a: its agent does not run")
-        expect(here, "error process ", "on node agent-a: it does not run", "/log.txt")
+        expect(here, "error agent node agent-a: its agent is not running")
+        expect(here, "error process ", "on node agent-a: it is not running", "/log.txt")
         for pid in broker_pids(p.dir / "agents/agent-a"):
             os.kill(pid, signal.SIGSTOP)
-        expect(p.host("agent-a"), "error process ", "it runs and does not answer")
+        expect(p.host("agent-a"), "error process ", "it is running but not responding")
         os.kill(p.children["klammd"].pid, signal.SIGSTOP)
         expect(p.doctor(), "error klammd klammd: ", "did not answer", "systemctl start klammd")
         expect(p.host("agent-b"), "error klammd klammd: it runs and does not answer", "systemctl restart klammd")
@@ -105,8 +105,8 @@ def what_a_broker_lacks_is_named() -> None:
         resource.prlimit(p.children["agent-b"].pid, resource.RLIMIT_NOFILE, (4096, 4096))
         found = p.doctor()
         for node in (1, 2, 3):
-            expect(found, f"warning version broker {node} of orders", "an older program", f"`klamm cluster reboot orders {node}`")
-        expect(found, "warning limits node agent-b: its brokers may open 4096 files each", "LimitNOFILE")
+            expect(found, f"warning version broker {node} of orders", "an older version", f"`klamm cluster reboot orders {node}`")
+        expect(found, "warning limits node agent-b: its brokers are limited to 4096 open files each", "LimitNOFILE")
         p.kill("agent-a")
         kill_and_wait(broker_pids(p.dir / "agents/agent-a"), 5)
         with socket.socket() as other:
@@ -115,7 +115,7 @@ def what_a_broker_lacks_is_named() -> None:
             other.listen()
             p.start_agent("a")
             until(lambda: "process_exited" in p.log("agent-a"), 15, "the broker has ended")
-            here = f"(pid {os.getpid()}) has its port {p.network}.1.11:9094"
+            here = f"(pid {os.getpid()}) is using its port {p.network}.1.11:9094"
             until(lambda: any(here in line for line in p.doctor()), 15, "who has the port is named")
         until(lambda: not any(" port " in line or " process " in line for line in p.doctor()), 30, "the broker is back")
         p.klamm("topic", "create", "orders", "one", "--partitions", "3", "--replicas", "1")
@@ -128,7 +128,7 @@ def what_a_broker_lacks_is_named() -> None:
                       "partitions are named")
         expect(found, "error partitions cluster orders: 1 of its partitions cannot be read or written, such as one-")
         expect(found, "warning partitions cluster orders: ", "have a replica that is not in sync, such as all-0")
-        until(lambda: any("does not serve: ended with code 127: cannot start" in line and "Permission denied" in line
+        until(lambda: any("does not serve: exited with code 127: cannot start" in line and "Permission denied" in line
                           for line in p.doctor()), 15, "why the broker does not start is named")
 
 
@@ -154,17 +154,17 @@ def clocks_and_certificates_are_named() -> None:
         p.write("b", "0")
         later = {**clock, "KLAMM_WALL_CLOCK": str(p.write("later", str(340 * 86400 + 3600)))}
         here = p.host("agent-a", **later)
-        expect(here, "warning certificate node agent-a: its agent's certificate ends in 24 days and has not been renewed")
+        expect(here, "warning certificate node agent-a: its agent's certificate expires in 24 days and has not been renewed")
         expect(here, "error clock node agent-a: its clock is 340 days ahead of klammd's")
         p.write("later", str(400 * 86400 + 3600))
-        expect(p.host("agent-a", **later), "error certificate node agent-a: its agent's certificate ended 35 days ago")
+        expect(p.host("agent-a", **later), "error certificate node agent-a: its agent's certificate expired 35 days ago")
         endpoint = f"https://127.0.0.1:{p.port + 1}"
-        expect(p.doctor("--endpoint", endpoint), "error certificate klammd: it answers, and its certificate does not fit")
+        expect(p.doctor("--endpoint", endpoint), "error certificate klammd: its TLS certificate could not be verified")
         expect(p.doctor("--endpoint", endpoint, "--ca-file", p.dir / "klammd/pki/ca.crt"), " certificate ", times=0)
         with Patient() as other:
             other.start_klammd()
             shutil.copy(other.dir / "klammd/pki/ca.crt", p.dir / "agents/agent-c/identity/ca.crt")
-        expect(p.host("agent-c"), "error certificate node agent-c: klammd answers, and its certificate does not fit")
+        expect(p.host("agent-c"), "error certificate node agent-c: klammd's TLS certificate could not be verified")
 
 
 def disks_that_hang_or_crawl_are_named() -> None:
@@ -174,10 +174,10 @@ def disks_that_hang_or_crawl_are_named() -> None:
         p.start_klammd()
         p.agents()
         p.write("slow", "1100")
-        expect(p.doctor(), "warning disk node agent-a: a write takes over a second to reach the disk of")
+        expect(p.doctor(), "warning disk node agent-a: writes to the disk that holds", "take more than a second")
         p.write("slow", "hang")
-        expect(p.doctor(), "error disk node agent-a: a write has not reached the disk", "within 5 seconds", "dmesg")
-        expect(p.host("agent-b", **slow), "unknown host klammd here: it did not say within")
+        expect(p.doctor(), "error disk node agent-a: a test write to the agent's data directory did not finish", "within 5 seconds", "dmesg")
+        expect(p.host("agent-b", **slow), "unknown host klammd on this machine: its self-check returned no result within")
 
 
 def disks_that_take_nothing_are_named() -> None:
@@ -189,7 +189,7 @@ def disks_that_take_nothing_are_named() -> None:
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", full], check=True)
         shutil.copytree(p.dir / "agents/agent-c", full / "agent-c")
         (full / "more").write_bytes(bytes((1 << 20) - 32768 - sum(f.stat().st_size for f in (full / "agent-c").rglob("*"))))
-        expect(p.doctor("--host", "--data-dir", full / "agent-c"), "error disk node agent-c: ", "full", "its brokers take no")
+        expect(p.doctor("--host", "--data-dir", full / "agent-c"), "error disk node agent-c: ", "full", "cannot store records")
         subprocess.run(["mount", "-o", "remount,ro", full], check=True)
         expect(p.doctor("--host", "--data-dir", full / "agent-c"), "error disk node agent-c: ", "Read-only file system",
                "remount")
@@ -217,13 +217,13 @@ def brokers_names_must_lead_to_them() -> None:
             p.before[f"agent-{zone}"] = ["unshare", "-m", "sh", "-c", mounts, "agent"]
         p.cluster()
         names = p.dir / "klammd/names/hosts"
-        expect(p.doctor(), "error names node agent-a, node agent-b, node agent-c: 3 of 3 names of brokers do not resolve, "
+        expect(p.doctor(), "error names node agent-a, node agent-b, node agent-c: 3 of 3 broker host names do not resolve, "
                "such as b-1.orders.", str(names))
         told = until(lambda: names.exists() and names.read_text(), 10, "klammd has written the names")
         hosts.write_text(told)
         assert p.doctor() == []
         hosts.write_text(told.replace(f"{p.network}.2.", "127.0.0."))
-        expect(p.doctor(), "error names node agent-a", "1 of 3 names of brokers lead elsewhere, such as b-2.orders.",
+        expect(p.doctor(), "error names node agent-a", "1 of 3 broker host names resolve to the wrong address, such as b-2.orders.",
                "to 127.0.0.11")
 
 
@@ -235,11 +235,11 @@ def a_klammd_that_cannot_start_is_named() -> None:
         run_of = 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && PATH=$1:$PATH && shift && exec "$@"'
         said = subprocess.run(["unshare", "-m", "sh", "-c", run_of, "klamm", p.dir / "bin", p.build / "klamm", "doctor", "--host",
                                "--config", p.dir / "klammd.yaml"], capture_output=True, text=True, check=False).stdout
-        assert "it does not run" in said and "; it said last: klammd: the disk is full. Start it" in said, said
+        assert "it does not run" in said and "; its last log line was: klammd: the disk is full. Start it" in said, said
         config = p.dir / "klammd.yaml"
         own = config.read_text()
         config.write_text(own + "brockers: {}\n")
-        expect(p.host("none"), "unknown host ", "agents/none: it is not there, or is no node", "`--data-dir`")
+        expect(p.host("none"), "unknown host ", "agents/none: this path does not exist or does not belong to a node", "`--data-dir`")
         expect(p.host("none"), "error config klammd: it does not start with its configuration", "brockers")
         config.write_text(own)
         with socket.create_server(("127.0.0.1", p.port + 2)):
@@ -247,12 +247,12 @@ def a_klammd_that_cannot_start_is_named() -> None:
             expect(here, "error klammd klammd: it does not run")
             expect(here, "error port klammd: it cannot start", f"(pid {os.getpid()}) has its port", "`agents.listen`")
         without = {key: "" for key in p.env() if key.startswith(("KLAMM_", "AWS_"))}
-        expect(p.doctor(**without), "error klammd this machine: klammd cannot be asked: no endpoint", "admin.env")
+        expect(p.doctor(**without), "error klammd this machine: cannot contact klammd: no endpoint", "admin.env")
         p.start_klammd()
         expect(p.doctor(), "warning zone zone us-east-1a: it has no node", "klamm node token")
         (p.dir / "secret.other").write_text("no such secret, but long enough")
         wrong = p.write("wrong", "[default]\naws_access_key_id = AKIATEST\naws_secret_access_key = x\n")
-        expect(p.doctor("--credentials", wrong), "error credentials klammd: it refuses")
+        expect(p.doctor("--credentials", wrong), "error credentials klammd: it rejected the request")
 
 
 if __name__ == "__main__":

@@ -134,7 +134,7 @@ def a_login_is_renewed_on_its_connection() -> None:
             producer.produce("orders", b"x", on_delivery=lambda e, m: delivered.append(e))
             producer.poll(0.01)
         assert producer.flush(20) == 0 and set(delivered) == {None} and not errors, (set(delivered), errors)
-        assert "session is over" not in (c.brokers[0].dir / "log.txt").read_text()
+        assert "SASL session expired" not in (c.brokers[0].dir / "log.txt").read_text()
 
 
 class Careless(IamCluster):

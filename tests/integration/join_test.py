@@ -35,7 +35,7 @@ def a_node_joins_by_a_token_and_starts_with_its_directory_alone() -> None:
             p.read_bytes().decode("latin-1") for p in (parts.dir / "klammd").glob("klammd.db*")), "the store has the secret"
         done = joins(parts, f"  {token}\n", "one")
         assert done.returncode == 0 and "one is a node of https://127.0.0.1:" in done.stdout, done
-        assert "to start it: klamm-agent --data-dir" in done.stdout, done
+        assert "to start the agent, run: klamm-agent --data-dir" in done.stdout, done
         parts.spawn("one", parts.build / "klamm-agent", "--data-dir", parts.dir / "agents/one")
         until(lambda: connected(parts, "one"), 15, "one is connected")
         assert joins(parts, token_of(parts), "one").returncode == 0, "a node may join again"
@@ -55,10 +55,10 @@ def a_refusal_names_the_cause() -> None:
         assert joins(parts, token, "one").returncode == 0, "what was refused has not used the token up"
         assert "used by node one, and good for one" in refused(parts, token, "two")
         assert "klammd knows none like it" in refused(parts, token[:-4] + "0000", "two")
-        assert "the token is not whole" in refused(parts, token[:-1], "two")
+        assert "the token is incomplete" in refused(parts, token[:-1], "two")
         assert "klamm node token" in refused(parts, parts.token(), "two")
         theirs = token_of(other).replace(f":{other.port + 2}/", f":{parts.port + 2}/")
-        assert "the authority there is not the token's" in refused(parts, theirs, "two")
+        assert "certificate authority does not match the token" in refused(parts, theirs, "two")
         assert "is the data directory of node 'one'" in refused(parts, token_of(parts), "two",
                                                                 data_dir=str(parts.dir / "agents/one"))
         with socket.socket() as nobody:
@@ -91,7 +91,7 @@ def a_token_is_good_for_an_hour_and_a_wrong_clock_is_named() -> None:
         ahead = parts.dir / "ahead"
         ahead.write_text(str(600 * 86400))
         parts.environment = dict(parts.environment, KLAMM_WALL_CLOCK=str(ahead))
-        assert "clock is 864000 minutes ahead of klammd's; set it right" in refused(parts, token, "one")
+        assert "clock is 864000 minutes ahead of klammd's; synchronize the clocks" in refused(parts, token, "one")
 
 
 def a_first_configuration_is_one_command() -> None:

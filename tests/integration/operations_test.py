@@ -384,7 +384,7 @@ def volumes_grow_by_themselves_while_they_fill():
     with Cluster(volume_gib=1) as c, Load(c.bootstrap):
         records.create_topic(c.bootstrap, "filling", 3, replicas=3)
         before = c.pids()
-        assert "grow by hand alone" in c.parts.klamm("storage", "ops").stdout
+        assert "storage autoscaling is disabled" in c.parts.klamm("storage", "ops").stdout
         c.parts.klamm("cluster", "autoscale", "ops", "--target", "10", "--max-gib", "12")
         records.fill(c.bootstrap, "filling", 3, 60, SEED)
         until(lambda: all(b.get("usedBytes", 0) > 54e6 for b in storage(c)["brokers"]), 5, "klammd knows", 0.1)
@@ -401,7 +401,7 @@ def volumes_grow_by_themselves_while_they_fill():
         assert [o["OperationType"] for o in done] == ["UPDATE_BROKER_STORAGE", "CREATE_CLUSTER"], done
         c.parts.klamm("cluster", "autoscale", "ops", "--target", "60", "--max-gib", "20")
         until(lambda: "11.00" in c.parts.klamm("storage", "ops").stdout, 5, "the new size is shown", 0.1)
-        assert "above 60 %, to 20 GiB at most" in c.parts.klamm("storage", "ops").stdout
+        assert "exceeds 60 %, up to 20 GiB" in c.parts.klamm("storage", "ops").stdout
         c.parts.klamm("cluster", "autoscale", "ops", "--off")
         assert "autoScaling" not in storage(c)
         assert c.parts.klamm("cluster", "autoscale", "ops", "--off", ok=False).returncode == 1

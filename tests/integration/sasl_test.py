@@ -285,7 +285,7 @@ def a_node_says_why_it_cannot_log_in() -> None:
     with SaslCluster({**NODES, "listener.name.controller.plain.sasl.jaas.config": wrong}) as c:
         log = c.brokers[0].dir / "log.txt"
         until(lambda: "login_failed listener=CONTROLLER" in log.read_text(), 20, "the reason in the broker's log")
-        assert "the node refuses node: SASL_AUTHENTICATION_FAILED Authentication failed: Invalid username or password" in \
+        assert "the node rejected authentication as user node: SASL_AUTHENTICATION_FAILED Authentication failed: Invalid username or password" in \
             log.read_text()
 
 

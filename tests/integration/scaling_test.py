@@ -323,7 +323,7 @@ def brokers_stay_though_one_of_them_never_comes():
         until(lambda: 6 not in alive(c), 30, "the cluster knows that broker 6 is away", 0.2)
         o = c.finished(scale(c, 3), "UPDATE_FAILED")
         words = o["ErrorInfo"]["ErrorString"]
-        assert o["ErrorInfo"]["ErrorCode"] == "DrainFailed" and "wide-" in words and "broker 6 is away" in words, o
+        assert o["ErrorInfo"]["ErrorCode"] == "DrainFailed" and "wide-" in words and "broker 6 is unavailable" in words, o
         c.parts.start_agent("c")
         until(lambda: 6 in alive(c), 20, "broker 6", 0.2)
         records.create_topic(c.bootstrap, "after", 12, replicas=3)
@@ -358,7 +358,7 @@ def what_is_put_on_a_drained_broker_by_hand_is_not_lost():
         assert registered(c) == [1, 2, 3] and sorted(c.pids()) == [1, 2, 3]
         until(lambda: directories(c) == [1, 2, 3], 10, f"volumes of brokers that are there: {directories(c)}", 0.1)
         said = c.parts.klamm("events", "ops").stdout
-        assert "hand-0 was placed on broker 4 after that one was drained" in said, said
+        assert "hand-0 was assigned to broker 4 after the broker was drained" in said, said
         assert holders() <= {1, 2, 3}
         records.check_equal(bootstrap, "hand", 1, 200)
     return f"KLAMM_SEED={SEED}"
