@@ -237,10 +237,10 @@ static void a_command_says_how_it_ended(void **state)
         { { "true", NULL }, ERR_OK, "" },
         { { "sh", "-c", "echo one; echo two >&2; exit 3", NULL },
           ERR_IO,
-          "sh ended with code 3: two" },
-        { { "no-such-program", NULL }, ERR_NOT_FOUND, "no-such-program: no such program" },
-        { { "sh", "-c", "kill -9 $$", NULL }, ERR_IO, "sh ended with code 137: " },
-        { { "sh", "-c", "exec cat /dev/zero", NULL }, ERR_TOO_LARGE, "sh: larger than the limit" },
+          "sh exited with code 3: two" },
+        { { "no-such-program", NULL }, ERR_NOT_FOUND, "no-such-program: command not found" },
+        { { "sh", "-c", "kill -9 $$", NULL }, ERR_IO, "sh exited with code 137: " },
+        { { "sh", "-c", "exec cat /dev/zero", NULL }, ERR_TOO_LARGE, "sh: size limit exceeded" },
     };
     static const char *const hangs[] = { "sh", "-c", "exec tail -f /dev/null", NULL };
 

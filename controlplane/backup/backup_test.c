@@ -150,7 +150,7 @@ static void a_lost_klammd_is_there_again_on_another_machine(void **state)
     assert_non_null(strstr(said, "0 clusters, 1 nodes"));
     check_restored(to, data_dir);
     assert_int_equal(restore_to(fs_posix(), dir, to, NULL, &said, &reason), ERR_EXISTS);
-    assert_non_null(strstr(reason.text, "there is a store"));
+    assert_non_null(strstr(reason.text, "a database already exists"));
     check_restored(to, data_dir);
     if (restore_to(fs_posix(), dir, to, bare, &said_of_bare, &reason))
         fail_msg("%s", reason.text);
@@ -173,7 +173,7 @@ static void what_is_there_stays(void **state)
     put(to, "klammd.yaml",
         "data_dir: elsewhere\ncredentials: [{access_key_id: ONE, secret_file: keys/one}]\n");
     put(to, "keys/one", "a new secret, made for this machine");
-    put(to, "elsewhere/pki/ca.key", "the key of another klammd");
+    put(to, "elsewhere/pki/ca.key", "belongs to a different klammd installation");
     assert_int_equal(restore_to(fs_posix(), dir, to, NULL, &said, &reason), ERR_EXISTS);
     assert_non_null(strstr(reason.text, "another klammd"));
     put(to, "elsewhere/pki/ca.key", "a key"); /* of a restore that was cut off */
@@ -182,7 +182,7 @@ static void what_is_there_stays(void **state)
         fail_msg("%s", reason.text);
     assert_true(has(to, "keys/one", "a new secret, made for this machine"));
     assert_false(is_there(to, "keys/two"));
-    assert_non_null(strstr(said, "others than in the backup: 1"));
+    assert_non_null(strstr(said, "differ from the backup and were kept: 1"));
 }
 
 /* A store, and then all else as well, or nothing at all but what the next try takes for its own. */

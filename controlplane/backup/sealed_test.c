@@ -102,17 +102,17 @@ static void a_wrong_passphrase_a_cut_and_a_change_are_told_apart(void **state)
         assert_int_equal(pread(fd, &before, 1, changed[i]), 1);
         after = before ^ 0x20;
         assert_int_equal(pwrite(fd, &after, 1, changed[i]), 1);
-        expect(read_sealed(path, phrase, BYTES, &reason), ERR_CORRUPT, &reason, "changed since");
+        expect(read_sealed(path, phrase, BYTES, &reason), ERR_CORRUPT, &reason, "is damaged");
         assert_int_equal(pwrite(fd, &before, 1, changed[i]), 1);
     }
     assert_int_equal(pwrite(fd, "x", 1, size), 1);
-    expect(read_sealed(path, phrase, BYTES, &reason), ERR_CORRUPT, &reason, "changed since");
+    expect(read_sealed(path, phrase, BYTES, &reason), ERR_CORRUPT, &reason, "is damaged");
     for (int64_t left = size - 1; left > 12; left = left * 2 / 3) {
         assert_int_equal(ftruncate(fd, left), 0);
-        expect(read_sealed(path, phrase, BYTES, &reason), ERR_CORRUPT, &reason, "cut off");
+        expect(read_sealed(path, phrase, BYTES, &reason), ERR_CORRUPT, &reason, "is truncated");
     }
     assert_int_equal(ftruncate(fd, 5), 0);
-    expect(read_sealed(path, phrase, BYTES, &reason), ERR_INVALID, &reason, "not a backup");
+    expect(read_sealed(path, phrase, BYTES, &reason), ERR_INVALID, &reason, "not a file created by");
     close(fd);
 }
 
@@ -124,7 +124,7 @@ static void a_file_that_is_no_backup_is_not_written_over(void **state)
 
     (void)state;
     assert_ok(fs_replace(fs_posix(), path, slice_make("region: here", 12), 0600));
-    expect(write_sealed(fs_posix(), path, 10, &reason), ERR_EXISTS, &reason, "no backup");
+    expect(write_sealed(fs_posix(), path, 10, &reason), ERR_EXISTS, &reason, "not a klammd backup");
     assert_int_equal(fs_size(path), 12);
     expect(write_sealed(fs_posix(), dir, 10, &reason), ERR_INVALID, &reason, "not a file");
 }

@@ -89,7 +89,7 @@ static void the_network_of_brokers_follows_from_the_vpc(void **state)
     check_brokers("127.16.0.0/16\n", "brokers: {ports: 60000-70000}\n", 0, "'60000-70000' must be");
     check_brokers("127.16.0.0/16\n", "brokers: {domain: \"*.x\"}\n", 0,
                   "brokers.domain: '*.x' must be a DNS name");
-    check_brokers("127.16.0.0/16\n", "brokers: {name: x}\n", 0, "brokers.name: no such key");
+    check_brokers("127.16.0.0/16\n", "brokers: {name: x}\n", 0, "brokers.name: unknown setting");
 }
 
 static void every_key_is_read(void **state)
@@ -121,34 +121,35 @@ static void a_wrong_value_is_refused_by_key_value_and_rule(void **state)
     static const struct {
         const char *from, *to, *says;
     } cases[] = {
-        { "region:", "regoin:", "regoin: no such key" },
+        { "region:", "regoin:", "regoin: unknown setting" },
         { "zone: b", "zone: 'zone b'",
-          "vpc.subnets.zone: 'zone b' must have letters, digits, '.', '_' and '-' alone" },
-        { "region: us-east-1\n", "", "region: missing, it must be text" },
+          "vpc.subnets.zone: 'zone b' may contain only letters, digits, '.', '_' and '-'" },
+        { "region: us-east-1\n", "", "region: is required and must be a non-empty string" },
         { "\"123456789012\"", "12", "account_id: '12' must have 12 digits" },
-        { "listen: 127.0.0.1:8443", "listen: 127.0.0.1",
-          "rest.listen: '127.0.0.1' must be ADDRESS:PORT" },
+        { "listen: 127.0.0.1:8443", "listen: 127.0.0.1", "rest.listen: '127.0.0.1' must be ADDRESS:PORT" },
         { "listen: 127.0.0.1:8443", "listen: 127.0.0.1:70000",
-          "rest.listen: '127.0.0.1:70000' must be an IP address, of IPv6 in [], and a port of 1 to 65535" },
+          "rest.listen: '127.0.0.1:70000' must be an IP address (IPv6 in brackets) and a port from 1 to "
+          "65535" },
         { "loopback_http: 127.0.0.1", "loopback_http: 10.0.0.1",
           "rest.loopback_http: '10.0.0.1' must be a loopback address (127.x.y.z)" },
         { "{listen: \"127.0.0.1:8444\"}", "here", "agents: must be a mapping of keys to values" },
         { "127.16.0.0/16", "127.16.0.0",
-          "vpc.cidr: '127.16.0.0' must be an IPv4 network of /8 to /28" },
+          "vpc.cidr: '127.16.0.0' must be an IPv4 CIDR block with a prefix from /8 to /28" },
         { "127.16.2.0/24", "127.16.2.0/24x",
-          "vpc.subnets.cidr: '127.16.2.0/24x' must be an IPv4 network of /8 to /28" },
+          "vpc.subnets.cidr: '127.16.2.0/24x' must be an IPv4 CIDR block with a prefix from /8 to /28" },
         { "127.16.2.0/24", "127.16.2.1/24",
-          "vpc.subnets.cidr: '127.16.2.1/24' has bits behind its mask" },
+          "vpc.subnets.cidr: '127.16.2.1/24' has host bits set; use the network address" },
         { "127.16.2.0/24", "127.17.2.0/24",
-          "vpc.subnets.cidr: '127.17.2.0/24' does not lie in vpc.cidr '127.16.0.0/16'" },
+          "vpc.subnets.cidr: '127.17.2.0/24' is not within vpc.cidr '127.16.0.0/16'" },
         { "127.16.2.0/24", "127.0.0.0/8",
-          "vpc.subnets.cidr: '127.0.0.0/8' does not lie in vpc.cidr '127.16.0.0/16'" },
+          "vpc.subnets.cidr: '127.0.0.0/8' is not within vpc.cidr '127.16.0.0/16'" },
         { "127.16.2.0/24", "127.16.1.128/25",
           "vpc.subnets.cidr: '127.16.1.128/25' overlaps '127.16.1.0/24' of subnet s-a" },
         { "{listen: \"127.0.0.1:8444\"", "{lost_after: 9s, listen: \"127.0.0.1:8444\"",
-          "agents.lost_after: '9s' must be a number with s, m, h or d behind it, of 10s to 30d" },
+          "agents.lost_after: '9s' must be a whole number followed by s, m, h or d, from 10s to 30d" },
         { "{listen: \"127.0.0.1:8444\"", "{certificate_lifetime: 9s, listen: \"127.0.0.1:8444\"",
-          "agents.certificate_lifetime: '9s' must be a number with s, m, h or d behind it, of 10s to 825d" },
+          "agents.certificate_lifetime: '9s' must be a whole number followed by s, m, h or d, from 10s to "
+          "825d" },
         { "{listen: \"127.0.0.1:8444\"", "{certificate_lifetime: 365, listen: \"127.0.0.1:8444\"",
           "agents.certificate_lifetime: '365' must be" },
         { "{listen: \"127.0.0.1:8444\"", "{certificate_lifetime: 826d, listen: \"127.0.0.1:8444\"",
@@ -157,11 +158,11 @@ static void a_wrong_value_is_refused_by_key_value_and_rule(void **state)
           "placement.memory_overcommit: '0' must be a whole number of 1 to 1000" },
         { "memory_overcommit: 4", "memory_overcommit: 4x",
           "placement.memory_overcommit: '4x' must be a whole number of 1 to 1000" },
-        { "{memory_overcommit: 4", "{overcommit: 4", "placement.overcommit: no such key" },
-        { "id: s-b", "id: s-a", "vpc.subnets.id: 's-a' stands twice" },
+        { "{memory_overcommit: 4", "{overcommit: 4", "placement.overcommit: unknown setting" },
+        { "id: s-b", "id: s-a", "vpc.subnets.id: 's-a' is listed twice" },
         { "secret_file: secret", "secret_file: nothing", "/nothing: not found" },
         { "credentials:\n", "credentials:\n  - {access_key_id: AKIA1, secret_file: secret}\n",
-          "credentials.access_key_id: 'AKIA1' stands twice" },
+          "credentials.access_key_id: 'AKIA1' is listed twice" },
     };
 
     (void)state;
@@ -274,7 +275,8 @@ static void other_networks_are_known_by_their_ids(void **state)
     assert_true(config_has_network(c, "vpc-2") && config_has_network(c, "vpc-1"));
     assert_false(config_has_network(c, "vpc-3"));
     assert_int_equal(load(bits, &d, &reason), ERR_INVALID);
-    assert_non_null(strstr(reason.text, "networks.cidr: '10.9.0.1/16' has bits behind its mask"));
+    assert_non_null(
+        strstr(reason.text, "networks.cidr: '10.9.0.1/16' has host bits set; use the network address"));
     assert_int_equal(load(wild, &d, &reason), ERR_INVALID);
     assert_non_null(strstr(reason.text, "client_domain"));
 }

@@ -306,7 +306,7 @@ static err_t act_replace(const struct act *a, struct cluster *c, const struct pr
 
     if (placement_choose(&placement, p->zone, p->kind == PROCESS_CONTROLLER, p->node_id, &to, &reason))
         return act_no_place(a, c, reason.text, false, ret_again_ms, reterr);
-    message = mem_printf("A replacement for %s %d is starting on node %s, because node %s was removed.",
+    message = mem_printf("%s %d is being recreated on node %s, because node %s was removed.",
                          p->kind == PROCESS_BROKER ? "Broker" : "Controller", p->node_id, to->name, p->host);
     store_begin(a->store);
     store_set_text(&p->host, to->name);

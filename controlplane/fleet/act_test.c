@@ -98,8 +98,8 @@ static void a_cluster_that_fits_nowhere_waits_and_says_why(void **state)
     assert_int_equal(w.cluster->state, CLUSTER_CREATING);
     assert_string_equal(w.cluster->state_code, "WaitingForCapacity");
     assert_string_equal(w.cluster->state_message,
-                        "no node of zone c has room for broker 3 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, "
-                        "40 GiB storage): nc has 1 of 1 vCPUs free");
+                        "no node in zone c has room for broker 3 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, 40 "
+                        "GiB storage): nc has 1 of 1 vCPUs free");
     assert_ok(act_facts(&w.act, store_node(w.store, str_of("nc")), &more, &changed, &reason));
     assert_true(changed);
     assert_ok(act_facts(&w.act, store_node(w.store, str_of("nc")), &more, &changed, &reason));
@@ -197,7 +197,7 @@ static void a_broker_is_placed_anew_with_its_id_and_address_under_a_new_revision
     assert_int_equal(p->seen, SEEN_STOPPED); /* so nobody counts on it until it is placed anew */
     w.act.now_ms += RECONCILE_PLACE_MS_MAX + 1; /* a cluster that has served is not given up */
     assert_true(replace(&w, 2) > 0);
-    assert_string_equal(w.cluster->state_message, "zone b has no node: start an agent there");
+    assert_string_equal(w.cluster->state_message, "zone b has no node; start an agent in that zone");
     assert_int_equal(w.cluster->state, CLUSTER_HEALING);
     store_begin(w.store);
     put_node(&w, "nb2", "b", 2);
@@ -208,7 +208,8 @@ static void a_broker_is_placed_anew_with_its_id_and_address_under_a_new_revision
     assert_true(p->revision > revision);
     assert_int_equal(p->seen, SEEN_NOTHING);
     assert_int_equal(store_node(w.store, str_of("nb2"))->revision, p->revision);
-    assert_string_equal(w.cluster->state_message, "Broker 2 starts anew on node nb2: node nb was removed.");
+    assert_string_equal(w.cluster->state_message,
+                        "Broker 2 is being recreated on node nb2, because node nb was removed.");
     done(&w);
 }
 

@@ -122,7 +122,7 @@ static void a_zone_without_a_node_is_waited_for_and_a_full_subnet_refused(void *
     init(&w, "a");
     w.p.nodes_n = 3;
     assert_int_equal(place(&w), ERR_AGAIN);
-    assert_string_equal(w.reason.text, "zone c has no node: start an agent there");
+    assert_string_equal(w.reason.text, "zone c has no node; start an agent in that zone");
     init(&w, "a");
     w.p.address_taken = all_taken;
     assert_int_equal(place(&w), ERR_BUSY);
@@ -143,18 +143,17 @@ static void what_does_not_fit_is_refused_with_node_value_and_rule(void **state)
     init(&w, "c");
     w.nodes[2] = node("b1", "b", 2, 8, 1000);
     w.nodes[2].taken.vcpus = 1;
-    expect_refusal(&w, "no node of zone b has room for broker 2 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, "
-                       "10 GiB storage): b1 has 1 of 2 vCPUs free");
+    expect_refusal(&w, "no node in zone b has room for broker 2 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, 10 "
+                       "GiB storage): b1 has 1 of 2 vCPUs free");
     init(&w, "b");
     w.nodes[1].taken.memory_bytes = 252 * gib + gib / 2;
     w.nodes[2].taken.storage_bytes = 991 * gib;
-    expect_refusal(&w, "no node of zone b has room for broker 2 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, "
-                       "10 GiB storage): x2 has 3.5 of 256 GiB memory free; b1 has 9 of 1000 GiB storage "
-                       "free");
+    expect_refusal(&w, "no node in zone b has room for broker 2 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, 10 "
+                       "GiB storage): x2 has 3.5 of 256 GiB memory free; b1 has 9 of 1000 GiB storage free");
     init(&w, "a");
     w.nodes[0].processes = w.nodes[1].processes = AGENT_PROCESSES_MAX;
-    expect_refusal(&w, "no node of zone a has room for controller 10001 (1 GiB storage): a1 runs 1000 "
-                       "processes, at most 1000; x2 runs 1000 processes, at most 1000");
+    expect_refusal(&w, "no node in zone a has room for controller 10001 (1 GiB storage): a1 runs 1000 "
+                       "processes, and the limit is 1000; x2 runs 1000 processes, and the limit is 1000");
 }
 
 static void many_nodes_without_room_are_counted_not_listed(void **state)
@@ -165,9 +164,9 @@ static void many_nodes_without_room_are_counted_not_listed(void **state)
     init(&w, "a");
     for (int i = 0; i < NODES; i++)
         w.nodes[i] = node("small", "a", 1, 1, 100);
-    expect_refusal(&w, "no node of zone a has room for broker 1 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, "
-                       "10 GiB storage): small has 1 of 1 vCPUs free; small has 1 of 1 vCPUs free; "
-                       "small has 1 of 1 vCPUs free; and 1 more nodes");
+    expect_refusal(&w, "no node in zone a has room for broker 1 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, 10 "
+                       "GiB storage): small has 1 of 1 vCPUs free; small has 1 of 1 vCPUs free; small has 1 "
+                       "of 1 vCPUs free; and 1 more nodes");
 }
 
 /* P1: whatever is asked for in whatever order. */

@@ -62,8 +62,9 @@ static void a_node_that_is_there_stays_unless_nothing_is_on_it(void **state)
     (void)state;
     init(&w);
     w.removal.silent_since_ms = 0;
-    expect(&w, ERR_BUSY, "node b is there: its agent is connected and 2 processes are placed on it, such as "
-                         "controller 10002 of cluster c");
+    expect(&w, ERR_BUSY,
+           "node b is still in use: its agent is connected and it hosts 2 processes, including controller "
+           "10002 of cluster c");
     for (int i = 0; i < 4; i++)
         w.processes[i].seen = SEEN_GONE;
     expect(&w, ERR_OK, "");
@@ -76,7 +77,7 @@ static void a_node_that_has_just_gone_is_waited_for(void **state)
     (void)state;
     init(&w);
     w.removal.silent_since_ms += 1;
-    expect(&w, ERR_BUSY, "node b: its agent has been away for 9999 ms, it must be 10000 at least");
+    expect(&w, ERR_BUSY, "node b: its agent has been disconnected for only 9999 ms; retry after 10000 ms");
 }
 
 static void nobodys_data_is_given_up_by_accident(void **state)
@@ -86,8 +87,8 @@ static void nobodys_data_is_given_up_by_accident(void **state)
     (void)state;
     init(&w);
     w.removal.data_is_lost = false;
-    expect(&w, ERR_INVALID, "2 processes are placed on it");
-    expect(&w, ERR_INVALID, "say that the data on it is lost");
+    expect(&w, ERR_INVALID, "hosts 2 processes");
+    expect(&w, ERR_INVALID, "use --data-is-lost");
 }
 
 static void the_only_controller_is_never_given_up(void **state)
@@ -97,8 +98,8 @@ static void the_only_controller_is_never_given_up(void **state)
     (void)state;
     init(&w);
     w.processes[1].kind = w.processes[3].kind = PROCESS_BROKER;
-    expect(&w, ERR_CONFLICT, "node b holds controller 10002 of cluster c, and the cluster's metadata lies "
-                             "nowhere else");
+    expect(&w, ERR_CONFLICT,
+           "node b hosts controller 10002 of cluster c, which has the only copy of the cluster's metadata");
     w.cluster.state = CLUSTER_DELETING;
     expect(&w, ERR_OK, "");
 }

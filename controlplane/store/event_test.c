@@ -225,10 +225,14 @@ static void tags_and_policies_are_told_once(void **state)
     put_policy(s, c, NULL);
     expect_types(s, 2, "TAGS_SET CLUSTER_POLICY_PUT CLUSTER_POLICY_PUT TAGS_SET TAGS_REMOVED TAGS_REMOVED"
                        " CLUSTER_POLICY_DELETED ");
-    expect_messages(s, 2, "Tags a, b were set.\nThe cluster has a policy, version V1.\n"
-                          "The cluster has a policy, version V2; it had version V1.\nTags b, c were set.\n"
-                          "Tag a was removed.\nTags b, c were removed.\n"
-                          "The cluster's policy, version V2, was deleted.\n");
+    expect_messages(s, 2,
+                    "Tags a, b were set.\n"
+                    "The cluster policy was set to version V1.\n"
+                    "The cluster policy was set to version V2; the previous version was V1.\n"
+                    "Tags b, c were set.\n"
+                    "Tag a was removed.\n"
+                    "Tags b, c were removed.\n"
+                    "The cluster policy, version V2, was deleted.\n");
     store_free(s);
 }
 
@@ -260,9 +264,11 @@ static void how_volumes_grow_is_told_once(void **state)
     put_growth(s, c, 100, 60, false);
     put_growth(s, c, 200, 60, false);
     put_growth(s, c, 0, 0, false);
-    expect_messages(s, 2, "Volumes grow by themselves when one is fuller than 60 %, up to 100 GiB.\n"
-                          "Volumes grow by themselves when one is fuller than 60 %, up to 200 GiB.\n"
-                          "Volumes grow by hand alone.\n");
+    expect_messages(
+        s, 2,
+        "Storage autoscaling is enabled: volumes grow when one is more than 60 % full, up to 100 GiB.\n"
+        "Storage autoscaling is enabled: volumes grow when one is more than 60 % full, up to 200 GiB.\n"
+        "Storage autoscaling is disabled.\n");
     store_free(s);
 }
 
@@ -355,7 +361,7 @@ static void a_revision_is_told_to_clusters_that_use_the_configuration(void **sta
     put_revision(s, other);
     put_revision(s, k);
     expect_types(s, 2, "CONFIGURATION_UPDATED ");
-    expect_messages(s, 2, "Configuration k has a revision 3 now. The cluster goes on with revision 2.\n");
+    expect_messages(s, 2, "Configuration k has a new revision 3. The cluster still uses revision 2.\n");
     store_free(s);
 }
 

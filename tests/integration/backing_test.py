@@ -92,7 +92,7 @@ def writes_stop_before_a_shared_disk_is_full_and_resume() -> str:
         c.leave_free(420)  # the reserve for two volumes is 384 MiB
         fill(c.bootstrap, "big", 25)
         fill(other, "big", 25)
-        health = c.wait_for_health("Broker 3 refuses writes: the disk of node agent-c is nearly full.")
+        health = c.wait_for_health("Broker 3 is rejecting writes: the disk of node agent-c is nearly full.")
         assert health["severity"] == "CRITICAL" and health["fullestVolume"]["utilization"] < 50, health
         until(lambda: all(f"broker 3 of {name}" in str(c.findings("storage")) for name in ("orders", "other")), 10,
               "both brokers on the node refuse writes")
@@ -155,7 +155,7 @@ def a_disk_that_fills_before_the_agent_reacts_leaves_identical_replicas() -> str
         fill(c.bootstrap, "big", 40)
         until(lambda: has_lost_writes(volume), 60, "writeback fails", 0.2)
         agent.send_signal(signal.SIGCONT)
-        c.wait_for_health("Broker 3 refuses writes")
+        c.wait_for_health("Broker 3 is rejecting writes")
 
         c.ballast.unlink()
         until(lambda: writes_of(c)[-1:] == ["RESUMED"], 60, "writes resume")

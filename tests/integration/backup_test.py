@@ -109,19 +109,19 @@ def what_is_wrong_with_a_backup_is_named_and_nothing_is_restored() -> None:
         parts.start_klammd()
         backup = parts.backup()
         refused = parts.klammd("restore", backup, "--config", parts.dir / "klammd.yaml", ok=False)
-        assert refused.returncode == 1 and "there is a store" in refused.stderr, refused
+        assert refused.returncode == 1 and "a database already exists" in refused.stderr, refused
         parts.lose_klammd()
         content = bytearray(backup.read_bytes())
         content[len(content) // 2] ^= 1
-        for name, data, reason in (("cut", backup.read_bytes()[:-1], "cut off"), ("changed", bytes(content), "changed since"),
-                                   ("other", b"region: here\n", "not a backup")):
+        for name, data, reason in (("cut", backup.read_bytes()[:-1], "is truncated"), ("changed", bytes(content), "is damaged"),
+                                   ("other", b"region: here\n", "not a file created by")):
             (parts.dir / name).write_bytes(data)
             refused = parts.klammd("restore", parts.dir / name, "--config", parts.dir / "klammd.yaml", ok=False)
             assert refused.returncode == 1 and reason in refused.stderr, refused
         (parts.dir / "wrong").write_text("wrong horse battery\n")
         refused = subprocess.run([parts.build / "klammd", "restore", backup, "--config", parts.dir / "klammd.yaml",
                                   "--passphrase-file", parts.dir / "wrong"], capture_output=True, text=True, check=False)
-        assert refused.returncode == 1 and "not the passphrase" in refused.stderr, refused
+        assert refused.returncode == 1 and "wrong passphrase" in refused.stderr, refused
         assert not (parts.dir / "klammd.yaml").exists() and not (parts.dir / "klammd/klammd.db").exists()
         parts.restore(backup)
         parts.start_klammd()

@@ -109,7 +109,7 @@ def an_expired_certificate_is_replaced_with_a_new_token():
         parts.start_agent("a")
         assert parts.children["agent-a"].wait(60) == 1
         assert "certificate_expired" in parts.log("agent-a"), parts.log("agent-a")
-        assert "token: klammd knows none like it" in parts.log("agent-a"), parts.log("agent-a")
+        assert "token: klammd does not recognize this token" in parts.log("agent-a"), parts.log("agent-a")
         token.unlink()
         parts.start_agent("a")
         until(lambda: connected(parts, "agent-a"), 10, "joined again")

@@ -127,7 +127,7 @@ def a_join_that_was_cut_goes_on_with_its_token_and_nobody_else_does():
             (identity / name).unlink()
         parts.start_agent("a")
         assert parts.children["agent-a"].wait(60) == 1
-        assert "token: used by node agent-a, and good for one" in log.read_text(), log.read_text()
+        assert "token: already used by node agent-a" in log.read_text(), log.read_text()
 
 
 def everything_killed_at_once_comes_back_with_its_data():

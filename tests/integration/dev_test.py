@@ -146,7 +146,7 @@ def refusals_are_clear():
         missing = dev.klamm("cluster", "describe", "nope", ok=False)
         assert missing.returncode == 5 and "no cluster is named 'nope'" in missing.stderr, missing
         wrong = dev.klamm("cluster", "list", "--endpoint", "http://127.0.0.1:1", ok=False)
-        assert wrong.returncode == 3 and "is klammd running there?" in wrong.stderr, wrong
+        assert wrong.returncode == 3 and "check that klammd is running at that address" in wrong.stderr, wrong
         usage = dev.klamm("cluster", "creat", ok=False)
         assert usage.returncode == 2, usage
 

@@ -49,12 +49,12 @@ def a_refusal_names_the_cause() -> None:
         parts.start_klammd()
         other.start_klammd()
         token = token_of(parts)
-        assert "must be one of klammd's: us-east-1a, us-east-1b, us-east-1c" in refused(parts, token, "one", "us-east-1x")
-        assert "must be one of klammd's: us-east-1a" in refused(parts, token, "one", "")
+        assert "use one of: us-east-1a, us-east-1b, us-east-1c" in refused(parts, token, "one", "us-east-1x")
+        assert "use one of: us-east-1a" in refused(parts, token, "one", "")
         assert "1 to 64 letters" in refused(parts, token, "o e")
         assert joins(parts, token, "one").returncode == 0, "what was refused has not used the token up"
-        assert "used by node one, and good for one" in refused(parts, token, "two")
-        assert "klammd knows none like it" in refused(parts, token[:-4] + "0000", "two")
+        assert "already used by node one" in refused(parts, token, "two")
+        assert "klammd does not recognize this token" in refused(parts, token[:-4] + "0000", "two")
         assert "the token is incomplete" in refused(parts, token[:-1], "two")
         assert "klamm node token" in refused(parts, parts.token(), "two")
         theirs = token_of(other).replace(f":{other.port + 2}/", f":{parts.port + 2}/")
@@ -105,7 +105,7 @@ def a_first_configuration_is_one_command() -> None:
                               capture_output=True, text=True, check=True)
         assert f". {etc}/admin.env" in done.stdout, done
         again = subprocess.run([*init], capture_output=True, text=True, check=False)
-        assert again.returncode == 1 and "is there already" in again.stderr, again
+        assert again.returncode == 1 and "already exists" in again.stderr, again
         for name, mode in (("klammd.yaml", 0o644), ("admin.env", 0o600), ("secrets", 0o700)):
             assert (etc / name).stat().st_mode & 0o777 == mode, name
         assert [s.stat().st_mode & 0o777 for s in (etc / "secrets").iterdir()] == [0o600], "one secret, of the one configuration"

@@ -104,7 +104,7 @@ def more_partitions_than_a_type_may_hold_refuse_updates():
         small = dict(ClusterArn=c.arn, TargetInstanceType="kafka.t3.small")
         records.create_topic(c.bootstrap, "many", 301, replicas=3)
         all_hold(c, 301, 400)
-        refused(c.client.update_broker_type, "BadRequestException", "kafka.t3.small may hold 300 partitions at most",
+        refused(c.client.update_broker_type, "BadRequestException", "kafka.t3.small may hold at most 300 partitions",
                 CurrentVersion=c.version(), **small)
         planned = c.parts.klamm("cluster", "retype", "ops", "kafka.t3.small", "--dry-run", ok=False)
         assert planned.returncode and "may hold 300 partitions" in planned.stderr, planned.stderr

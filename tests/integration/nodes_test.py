@@ -32,10 +32,10 @@ def a_cluster_waits_for_room_says_why_and_goes_on_by_itself():
         info = info_of(client, second)
         assert info["State"] == "CREATING" and info["StateInfo"]["Code"] == "WaitingForCapacity", info
         assert info["StateInfo"]["Message"] == (
-            "no node of zone us-east-1a has room for broker 1 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, 10 GiB "
+            "no node in zone us-east-1a has room for broker 1 (kafka.m7g.large: 2 vCPUs, 8 GiB memory, 10 GiB "
             "storage): agent-a has 0 of 2 vCPUs free"), info["StateInfo"]
         waits = parts.klamm("wait", "second", "--timeout", "1", ok=False)
-        assert waits.returncode == 4 and "waiting: no node of zone us-east-1a has room" in waits.stderr, waits
+        assert waits.returncode == 4 and "waiting: no node in zone us-east-1a has room" in waits.stderr, waits
         for zone in ZONES:  # the machines grow
             parts.kill(f"agent-{zone}")
             parts.start_agent(zone, options=("--cpus", "4", "--memory-gib", "16", "--storage-gib", "30"))
@@ -120,7 +120,7 @@ def a_removed_agent_is_refused(parts, node, zone):
     (parts.dir / f"agents/{node}.token").unlink()
     parts.start_agent(zone, node)
     assert parts.children[node].wait(100) == 1
-    assert f"name: node {node} was removed, take another name" in parts.log(node), parts.log(node)
+    assert f"name: node {node} was removed; use a new name" in parts.log(node), parts.log(node)
 
 
 def brokers_of_a_lost_node_start_anew_in_its_zone_and_catch_up():
@@ -131,10 +131,10 @@ def brokers_of_a_lost_node_start_anew_in_its_zone_and_catch_up():
         bootstrap = client.get_bootstrap_brokers(ClusterArn=arn)["BootstrapBrokerString"]
         records.create_topic(bootstrap, "t", 6, replicas=3)
         assert len(records.produce(bootstrap, "t", 6, range(3000))) == 3000
-        refused(parts, "node", "remove", "agent-b", says="node agent-b is there: its agent is connected")
+        refused(parts, "node", "remove", "agent-b", says="node agent-b is still in use: its agent is connected")
         lose(parts, "agent-b")
         refused_soon(parts, "node", "remove", "agent-b", says="node agent-b: its agent has been away for")
-        refused_soon(parts, "node", "remove", "agent-b", says="say that the data on it is lost")
+        refused_soon(parts, "node", "remove", "agent-b", says="use --data-is-lost")
         assert state_of(client, arn) == "ACTIVE" and "AWAY" in placed(parts, "agent-b")
         refused(parts, "node", "remove", "agent-a", "--data-is-lost", says="agent-a is there")
         assert parts.klamm("node", "remove", "agent-x", ok=False).returncode == 5
@@ -143,7 +143,7 @@ def brokers_of_a_lost_node_start_anew_in_its_zone_and_catch_up():
         assert "REMOVED" in placed(parts, "agent-b")
         until(lambda: state_of(client, arn) == "HEALING", 10, "HEALING")
         until(lambda: info_of(client, arn).get("StateInfo", {}).get("Message") ==
-              "zone us-east-1b has no node: start an agent there", 10, "it says what it waits for")
+              "zone us-east-1b has no node; start an agent in that zone", 10, "it says what it waits for")
         assert len(records.produce(bootstrap, "t", 6, range(3000, 6000))) == 3000, "it does not serve meanwhile"
         parts.start_agent("b", "agent-b2")
         until(lambda: state_of(client, arn) == "ACTIVE", 40, "ACTIVE again")
@@ -177,9 +177,9 @@ def a_node_that_does_not_come_back_is_replaced_when_that_loses_nothing():
             return any(text in p.read_text() for p in (parts.dir / "logs").glob("klammd*"))
         parts.start_agent("b", "agent-b2")
         parts.kill("agent-b")
-        until(lambda: said("its broker serves"), 20, "the node is kept while its broker serves")
+        until(lambda: said("its broker is still serving"), 20, "the node is kept while its broker is still serving")
         lose(parts, "agent-b")
-        until(lambda: said("no other replica in sync, such as alone-"), 20, "the node is kept for what it alone has")
+        until(lambda: said("no other in-sync replica, for example alone-"), 20, "the node is kept for what it alone has")
         assert "AWAY" in placed(parts, "agent-b") and state_of(client, arn) == "ACTIVE"
         parts.klamm("topic", "delete", "lost", "alone")
         until(lambda: "REMOVED" in placed(parts, "agent-b"), 20, "given up")

@@ -303,7 +303,7 @@ def brokers_that_cannot_be_emptied_stay():
         o = c.finished(scale(c, 3), "UPDATE_FAILED")
         assert o["ErrorInfo"]["ErrorCode"] == "DrainFailed", o
         words = o["ErrorInfo"]["ErrorString"]
-        assert "wide-" in words and "cannot be drained" in words and "all brokers stay" in words, o
+        assert "wide-" in words and "cannot be drained" in words and "no broker was removed" in words, o
         assert c.pids() == before and c.version() == version and c.info()["Provisioned"]["NumberOfBrokerNodes"] == 6
         # New topics find their way to them again.
         records.create_topic(c.bootstrap, "after", 12, replicas=3)

@@ -62,7 +62,7 @@ def clients_of_another_vpc_come_by_a_connection():
         start(parts, "networks:\n  - {id: vpc-partner, cidr: 127.0.0.1/32}\n  - {id: vpc-far, cidr: 192.0.2.0/24}\n")
         arn, _ = active(parts, **request("shared", **BOTH))
         client, own = parts.client(), ways(parts, arn)
-        refused(client.create_vpc_connection, "UpdateConnectivity turns it on", **connection(arn))
+        refused(client.create_vpc_connection, "Enable it with UpdateConnectivity", **connection(arn))
         inside = signed(parts, own["SaslIam"], administrator(parts))
         with Traffic(inside.pop("bootstrap.servers"), "t", **inside):  # nothing is lost while the listeners are opened
             connected(parts, arn, Sasl={"Iam": {"Enabled": True}})

@@ -95,7 +95,7 @@ def test_every_change_has_a_plan_and_does_nothing():
         text = klamm("plan", "cluster", "retype", "c", "kafka.m5.large").stdout
         return "restart  broker 1" in text and "low" in text  # once all agents are connected
     wait_until("a plan of low risk", retype)
-    assert "has no dry run" in klamm("plan", "topic", "delete", "c", "t", code=1).stderr
+    assert "does not support dry runs" in klamm("plan", "topic", "delete", "c", "t", code=1).stderr
     assert "connected" in klamm("plan", "node", "remove", "node-a", "--data-is-lost", code=1).stderr
     assert "changes nothing" in klamm("plan", "cluster", "list", code=2).stderr
     klamm("plan", "cluster", "scale", "c", "--brokers", "5", code=1)
@@ -176,7 +176,7 @@ def test_a_create_that_fails_says_why_and_what_to_do():
     words = ["cluster", "create", "bad", "--subnets", "subnet-a,subnet-b,subnet-c"]
     done = klamm(*words, "-o", "json", code=1)
     assert json.loads(done.stdout)["operationState"] == "UPDATE_FAILED", done
-    for text in ("the operation failed: ", "the disk is full", "then ask again", "delete it and create it anew", "LaunchFailed"):
+    for text in ("the operation failed: ", "the disk is full", "then ask again", "Delete the cluster and create it again", "LaunchFailed"):
         assert text in done.stderr, done.stderr
     assert result("cluster", "describe", "bad")["state"] == "FAILED"
     assert "already exists" in klamm(*words, code=1).stderr
@@ -376,7 +376,7 @@ def test_an_authority_is_brought_as_its_files_are():
     certificate("leaf", "-addext", "basicConstraints=critical,CA:FALSE")
     with open(K.path("two"), "w") as f:
         f.write(pem + other)
-    for file, code, words in (("leaf", 1, "no certificate authority"), ("two", 1, "one by one"), ("mine.key", 2, "no certificate"),
+    for file, code, words in (("leaf", 1, "is not a CA certificate"), ("two", 1, "import them one at a time"), ("mine.key", 2, "no certificate"),
                               ("none", 2, "none")):
         assert words in klamm("ca", "import", K.path(file), code=code).stderr, file
     klamm("ca", "show", arn[:-1] + "x", code=5)
@@ -728,7 +728,7 @@ def test_the_doctor_tells_what_agents_of_an_older_release_report():
     found = findings()["process"]
     assert found["severity"] == "error" and "the port is taken" in found["problem"] and "node-a" in found["subject"], found
     text = klamm("doctor", code=1).stdout.splitlines()
-    assert text[0].startswith("error ") and "it does not serve: the port is taken. Its log" in text[0], text
+    assert text[0].startswith("error ") and "it is not available: the port is taken. For details, see its log" in text[0], text
     assert text[-1].endswith(": checked klammd, 3 nodes, 1 cluster"), text
     a.failure, a.used = None, {}
     a.report()
