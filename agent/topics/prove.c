@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "agent/topics/topics_internal.h"
-#include "api/kafka/metadata_topic.h"
 #include "api/kafka/msg/describe_quorum.h"
 
 /* A topic has its id, a length and tags beside its name. */
@@ -10,7 +9,7 @@ enum {
     NAME_BYTES = 240,
     TOPIC_BYTES = NAME_BYTES + 16 + 2 + 1,
     NAMES = ASK_PROOF_BYTES / TOPIC_BYTES,
-    NUMBERS = ASK_PROOF_BYTES / 5
+    QUORUM_NAMES = ASK_PROOF_BYTES / (NAME_BYTES + 2 + 1 + 1) /* with its length, no partitions and tags */
 };
 
 static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
@@ -49,21 +48,21 @@ static void prove_broker(struct topic_job *j)
     send(j, KF_API_METADATA, &m);
 }
 
+/* Long names make up the size, because a request with many entries exceeds the controller's limit. */
 static void prove_controller(struct topic_job *j)
 {
-    static struct kf_describe_quorum_request_partition_data partitions[NUMBERS];
-    struct kf_describe_quorum_request_topic_data t;
+    static struct kf_describe_quorum_request_topic_data topics[QUORUM_NAMES];
+    static char name[NAME_BYTES];
     struct kf_describe_quorum_request m;
 
+    memset(name, 'x', sizeof(name));
     kf_init(&kf_describe_quorum_request_schema, &m);
-    kf_init(&kf_describe_quorum_request_topic_data_schema, &t);
-    for (int i = 0; i < NUMBERS; i++)
-        kf_init(&kf_describe_quorum_request_partition_data_schema, &partitions[i]);
-    t.topic_name = str_of(METADATA_TOPIC);
-    t.partitions = partitions;
-    t.partitions_n = NUMBERS;
-    m.topics = &t;
-    m.topics_n = 1;
+    for (int i = 0; i < QUORUM_NAMES; i++) {
+        kf_init(&kf_describe_quorum_request_topic_data_schema, &topics[i]);
+        topics[i].topic_name = str_make(name, sizeof(name));
+    }
+    m.topics = topics;
+    m.topics_n = QUORUM_NAMES;
     send(j, KF_API_DESCRIBE_QUORUM, &m);
 }
 

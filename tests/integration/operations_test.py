@@ -656,6 +656,8 @@ def brokers_serve_with_the_least_and_the_largest_numbers_that_are_accepted() -> 
             spent = [cpu_ms(pid) - before for pid, before in zip(c.pids().values(), used)]
             check_speed(max(spent) < 500, f"{name}: an idle broker used {max(spent)} ms of CPU in a second")
         assert len(records.produce(c.bootstrap, "t", 6, range(300))) == 300
+        logs = [path.read_text() for path in c.parts.dir.glob("agents/*/processes/*/controller-*/log.txt")]
+        assert len(logs) == 3 and not any("request_refused" in log for log in logs), "a restart probe exceeded a limit"
 
 
 TESTS = [
