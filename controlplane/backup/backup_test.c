@@ -175,7 +175,7 @@ static void what_is_there_stays(void **state)
     put(to, "keys/one", "a new secret, made for this machine");
     put(to, "elsewhere/pki/ca.key", "belongs to a different klammd installation");
     assert_int_equal(restore_to(fs_posix(), dir, to, NULL, &said, &reason), ERR_EXISTS);
-    assert_non_null(strstr(reason.text, "another klammd"));
+    assert_non_null(strstr(reason.text, "a different klammd installation"));
     put(to, "elsewhere/pki/ca.key", "a key"); /* of a restore that was cut off */
     put(to, "elsewhere/pki/ca.crt", "a certificate");
     if (restore_to(fs_posix(), dir, to, NULL, &said, &reason))

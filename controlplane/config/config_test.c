@@ -81,8 +81,9 @@ static void the_network_of_brokers_follows_from_the_vpc(void **state)
     (void)state;
     check_brokers("127.16.0.0/16\n", "", CONFIG_LOOPBACK, NULL);
     check_brokers("127.16.0.0/16\n", "brokers: {network: loopback}\n", CONFIG_LOOPBACK, NULL);
-    check_brokers("127.16.0.0/16\n", "brokers: {network: addresses}\n", 0,
-                  "brokers.network: 'addresses': with vpc.cidr '127.16.0.0/16' it must be loopback or host");
+    check_brokers(
+        "127.16.0.0/16\n", "brokers: {network: addresses}\n", 0,
+        "brokers.network: 'addresses' cannot be used with vpc.cidr '127.16.0.0/16'; use loopback or host");
     check_brokers("127.16.0.0/16\n", "brokers: {network: host, ports: 1024-1123}\n", CONFIG_HOST, NULL);
     check_brokers("127.16.0.0/16\n", "brokers: {ports: 1024-1122}\n", 0,
                   "brokers.ports: '1024-1122' must be");
@@ -155,9 +156,9 @@ static void a_wrong_value_is_refused_by_key_value_and_rule(void **state)
         { "{listen: \"127.0.0.1:8444\"", "{certificate_lifetime: 826d, listen: \"127.0.0.1:8444\"",
           "agents.certificate_lifetime: '826d' must be" },
         { "memory_overcommit: 4", "memory_overcommit: 0",
-          "placement.memory_overcommit: '0' must be a whole number of 1 to 1000" },
+          "placement.memory_overcommit: '0' must be a whole number from 1 to 1000" },
         { "memory_overcommit: 4", "memory_overcommit: 4x",
-          "placement.memory_overcommit: '4x' must be a whole number of 1 to 1000" },
+          "placement.memory_overcommit: '4x' must be a whole number from 1 to 1000" },
         { "{memory_overcommit: 4", "{overcommit: 4", "placement.overcommit: unknown setting" },
         { "id: s-b", "id: s-a", "vpc.subnets.id: 's-a' is listed twice" },
         { "secret_file: secret", "secret_file: nothing", "/nothing: not found" },

@@ -111,11 +111,11 @@ static void a_second_controller_is_not_given_up_while_one_is_away(void **state)
     (void)state;
     init(&w);
     w.processes[3].seen = SEEN_STARTING;
-    expect(&w, ERR_CONFLICT, "node b holds controller 10002 of cluster c, and controller 10003 on node c "
-                             "does not run");
+    expect(&w, ERR_CONFLICT,
+           "node b hosts controller 10002 of cluster c, but controller 10003 on node c is also down");
     w.processes[3].seen = SEEN_RUNNING;
     w.processes[3].host = w.node.name;
-    expect(&w, ERR_CONFLICT, "node b holds 2 of the 3 controllers of cluster c");
+    expect(&w, ERR_CONFLICT, "node b hosts 2 of the 3 controllers of cluster c");
 }
 
 static void a_node_has_one_agent_and_only_its_newest_word_counts(void **state)

@@ -77,7 +77,7 @@ static bool one_run(struct fault_vfs *disk, int fail_at, int code)
         (void)put_cluster(s, "one", "127.0.0.1");
         told = store_commit(s, &reason) == ERR_OK;
         if (!told) {
-            assert_non_null(strstr(reason.text, "the store: "));
+            assert_non_null(strstr(reason.text, "database: "));
             store_begin(s); /* broken: nothing more is taken */
             assert_int_not_equal(store_commit(s, &reason), ERR_OK);
         } else {
@@ -125,7 +125,7 @@ static void a_full_disk_is_told_as_one(void **state)
         e = store_commit(s, &reason);
     }
     assert_int_equal(e, ERR_NO_SPACE);
-    assert_string_equal(reason.text, "the store: database or disk is full");
+    assert_string_equal(reason.text, "database: database or disk is full");
     store_free(s);
 }
 
@@ -144,7 +144,7 @@ static void a_database_that_another_holds_is_told_as_busy(void **state)
     store_begin(s);
     (void)put_cluster(s, "one", "127.0.0.1");
     assert_int_equal(store_commit(s, &reason), ERR_BUSY);
-    assert_string_equal(reason.text, "the store: database is locked");
+    assert_string_equal(reason.text, "database: database is locked");
     sqlite3_close(other);
     store_free(s);
 }
