@@ -107,11 +107,23 @@ static void examine(struct examined *of)
     print(of->name, findings);
 }
 
+static int print_usage(FILE *to)
+{
+    fputs("usage: klamm-agent doctor [--data-dir DIR] [--server URL]\n\n"
+          "Check this node and print the findings as JSON. For a readable report, run\n"
+          "`klamm doctor --host`.\n\n"
+          "  --data-dir DIR  the agent's data directory; default: " SERVICE_DIR "\n"
+          "  --server URL    the klammd to check the connection to\n",
+          to);
+    return to == stdout ? 0 : 2;
+}
+
 int doctor_command(int argc, char **argv)
 {
     static const struct option options[] = {
         { "data-dir", required_argument, NULL, 'd' },
         { "server", required_argument, NULL, 's' },
+        { "help", no_argument, NULL, 'h' },
         { 0 },
     };
     struct examined of = { .data_dir = SERVICE_DIR, .limits = "", .server = "" };
@@ -123,10 +135,10 @@ int doctor_command(int argc, char **argv)
         else if (letter == 's')
             of.server = optarg;
         else
-            return 2;
+            return print_usage(letter == 'h' ? stdout : stderr);
     }
     if (optind != argc)
-        return 2;
+        return print_usage(stderr);
     curl_global_init(CURL_GLOBAL_DEFAULT);
     of.name = identity_name(of.data_dir);
     if (of.name)

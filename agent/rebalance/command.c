@@ -121,7 +121,7 @@ static void on_progress(void *ctx, const struct execute *x, const char *trouble)
     struct command *c = ctx;
     OWNED_MEM char *count = x->total_n ? mem_printf("[%u/%u] ", x->done_n, x->total_n) : NULL;
     OWNED_MEM char *line =
-        mem_printf("%s%s: %s", count ? count : "", trouble ? "trouble" : execute_state_name(x->state),
+        mem_printf("%s%s: %s", count ? count : "", trouble ? "error" : execute_state_name(x->state),
                    trouble ? trouble : x->reason);
 
     if (!c->json && x->passes > c->shown) {
@@ -148,6 +148,8 @@ static void print_end(const struct command *c, const struct execute *x)
 {
     if (c->json)
         print_json(x);
+    else if (c->run.wish.dry_run && x->state == EXECUTE_DONE)
+        printf("dry run: nothing was moved\n");
     else
         printf("%s: %s\n", execute_state_name(x->state), x->reason);
 }

@@ -96,7 +96,8 @@ void follow_say_cluster(struct cli *c, const json_t *cluster, struct bar *bar)
 static const struct table_column end_fields[] = {
     { "operation", "operationType" }, { "state", "operationState" },
     { "started", "creationTime" },    { "ended", "endTime" },
-    { "error", "errorInfo.errorString" }, { "arn", "operationArn" }, { NULL, NULL },
+    { "error", "errorInfo.errorString" }, { "error code", "errorInfo.errorCode" },
+    { "arn", "operationArn" }, { NULL, NULL },
 };
 
 static bool failed(const json_t *o)

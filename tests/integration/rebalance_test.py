@@ -51,6 +51,8 @@ def command(cluster, *words):
 
 
 def plan(cluster, *words):
+    text = subprocess.run(command(cluster, "--dry-run", *words), capture_output=True, text=True, timeout=60)
+    assert text.stdout.endswith("dry run: nothing was moved\n"), text
     done = subprocess.run(command(cluster, "--dry-run", "--json", *words), capture_output=True, text=True, timeout=60)
     assert done.returncode == 0, done.stdout + done.stderr
     return json.loads(done.stdout)
