@@ -15,8 +15,8 @@ build="gcc make pkg-config ca-certificates libc6-dev libevent-dev libcurl4-opens
  libyaml-dev libsqlite3-dev libssl-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev libxxhash-dev"
 test="$build libcmocka-dev librdkafka-dev python3 python3-venv kcat procps git xfsprogs"
 package="debhelper dpkg-dev"
-check="$test clang-tidy shellcheck iproute2 nftables"
-interop="$check $package lintian clang libclang-rt-14-dev debootstrap chromium fonts-dejavu-core"
+check="$test $package clang-tidy shellcheck iproute2 nftables"
+interop="$check lintian clang libclang-rt-14-dev debootstrap chromium fonts-dejavu-core"
 
 case ${1:-build} in
 build) wanted=$build ;;

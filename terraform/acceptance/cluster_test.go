@@ -137,7 +137,7 @@ resource "klamm_configuration" "c" {
 	if ids := fmt.Sprint(restarted(t, "roll")); ids != "[1 2 3]" {
 		t.Errorf("restarted: %s", ids)
 	}
-	w.refuses(configuration(`kafka_version = "4.2.0"`), "features are raised and never lowered")
+	w.refuses(configuration(`kafka_version = "4.2.0"`), "can only be upgraded to a newer version")
 	w.refuses(configuration(`instance_type = "kafka.none"`), "Unsupported InstanceType")
 	w.refuses(configuration(`subnet_ids = ["subnet-a"]`), "cannot be changed after cluster creation")
 }

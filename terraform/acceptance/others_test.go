@@ -34,7 +34,7 @@ func TestATopicChangedByHandIsSetRightAndWhatIsNotDeclaredIsLeft(t *testing.T) {
   config     = { "retention.ms" = "soon" }`), "retention.ms")
 	w.refuses(topicOf(`
   partitions         = 6
-  replication_factor = 4`), "4 replicas need as many brokers, and there are 3")
+  replication_factor = 4`), "replication factor 4 exceeds the number of available brokers (3)")
 	for _, replicas := range []string{"1", "3"} {
 		w.change(topicOf("partitions = 6\nreplication_factor = "+replicas), "klamm_topic.t", "update")
 	}
