@@ -51,7 +51,7 @@ static void all_else_is_refused_with_member_and_rule(void **state)
         { POLICY("[{\"Effect\":\"Allow\",\"Principal\":{}," WHAT "}]"), "Principal of" },
         { POLICY("[{\"Effect\":\"Allow\",\"Principal\":{\"AWS\":[]}," WHAT "}]"), "Principal of" },
         { POLICY("[{\"Effect\":\"Allow\"," WHO ",\"Action\":[1],\"Resource\":\"*\"}]"), "Action of" },
-        { POLICY("[{\"Effect\":\"Allow\"," WHO ",\"Action\":\"kafka:*\"}]"), "Resource and" },
+        { POLICY("[{\"Effect\":\"Allow\"," WHO ",\"Action\":\"kafka:*\"}]"), "Resource or" },
     };
 
     (void)state;
