@@ -10,7 +10,6 @@
 #include "api/kafka/msg/topic_record.h"
 #include "broker/server/flushed.h"
 #include "broker/server/flushing.h"
-#include "broker/log/flusher.h"
 #include "broker/log/preload.h"
 #include "broker/log/tail.h"
 #include "broker/metadata/record.h"

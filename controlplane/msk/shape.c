@@ -53,11 +53,8 @@ static json_t *with_advice(const char *reason, const char *code, bool creation)
     const char *advice = store_advice(code ? code : "");
     size_t n = strlen(reason);
 
-    return json_sprintf("%s%s%s%s", reason, n && reason[n - 1] == '.' ? " " : ". ",
-                        advice,
-                        creation ? " klamm does not retry a failed cluster creation. Delete the cluster "
-                                   "and create it again."
-                                 : "");
+    return json_sprintf("%s%s%s%s", reason, n && reason[n - 1] == '.' ? " " : ". ", advice,
+                        creation ? " To retry, delete the cluster and create it again." : "");
 }
 
 static json_t *state_info(const struct cluster *cluster)

@@ -92,7 +92,7 @@ def a_klamm_that_is_well_takes_one_line_and_a_dead_part_is_named() -> None:
         p.kill("klammd")
         expect(p.doctor(), "error klammd klammd: ", "cannot be reached", "systemctl start klammd")
         here = p.host("agent-b")
-        expect(here, "error klammd klammd: it does not run")
+        expect(here, "error klammd klammd: it is not running")
         expect(here, "error klammd node agent-b: its agent cannot reach klammd", "Connection refused")
 
 
@@ -128,7 +128,7 @@ def what_a_broker_lacks_is_named() -> None:
                       "partitions are named")
         expect(found, "error partitions cluster orders: 1 of its partitions cannot be read or written, such as one-")
         expect(found, "warning partitions cluster orders: ", "have a replica that is not in sync, such as all-0")
-        until(lambda: any("does not serve: exited with code 127: cannot start" in line and "Permission denied" in line
+        until(lambda: any("is not available: exited with code 127: cannot start" in line and "Permission denied" in line
                           for line in p.doctor()), 15, "why the broker does not start is named")
 
 
@@ -235,7 +235,7 @@ def a_klammd_that_cannot_start_is_named() -> None:
         run_of = 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && PATH=$1:$PATH && shift && exec "$@"'
         said = subprocess.run(["unshare", "-m", "sh", "-c", run_of, "klamm", p.dir / "bin", p.build / "klamm", "doctor", "--host",
                                "--config", p.dir / "klammd.yaml"], capture_output=True, text=True, check=False).stdout
-        assert "it does not run" in said and "; its last log line was: klammd: the disk is full. Start it" in said, said
+        assert "it is not running" in said and "; its last log line was: klammd: the disk is full. Start it" in said, said
         config = p.dir / "klammd.yaml"
         own = config.read_text()
         config.write_text(own + "brockers: {}\n")
@@ -244,7 +244,7 @@ def a_klammd_that_cannot_start_is_named() -> None:
         config.write_text(own)
         with socket.create_server(("127.0.0.1", p.port + 2)):
             here = p.host("none")
-            expect(here, "error klammd klammd: it does not run")
+            expect(here, "error klammd klammd: it is not running")
             expect(here, "error port klammd: it cannot start", f"(pid {os.getpid()}) is using its port", "`agents.listen`")
         without = {key: "" for key in p.env() if key.startswith(("KLAMM_", "AWS_"))}
         expect(p.doctor(**without), "error klammd this machine: cannot contact klammd: no endpoint", "admin.env")

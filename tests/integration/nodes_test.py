@@ -133,10 +133,10 @@ def brokers_of_a_lost_node_start_anew_in_its_zone_and_catch_up():
         assert len(records.produce(bootstrap, "t", 6, range(3000))) == 3000
         refused(parts, "node", "remove", "agent-b", says="node agent-b is still in use: its agent is connected")
         lose(parts, "agent-b")
-        refused_soon(parts, "node", "remove", "agent-b", says="node agent-b: its agent has been away for")
+        refused_soon(parts, "node", "remove", "agent-b", says="node agent-b: its agent has been disconnected for only")
         refused_soon(parts, "node", "remove", "agent-b", says="use --data-is-lost")
         assert state_of(client, arn) == "ACTIVE" and "AWAY" in placed(parts, "agent-b")
-        refused(parts, "node", "remove", "agent-a", "--data-is-lost", says="agent-a is there")
+        refused(parts, "node", "remove", "agent-a", "--data-is-lost", says="agent-a is still in use")
         assert parts.klamm("node", "remove", "agent-x", ok=False).returncode == 5
         parts.klamm("node", "remove", "agent-b", "--data-is-lost")
         parts.klamm("node", "remove", "agent-b", "--data-is-lost")  # once more changes nothing

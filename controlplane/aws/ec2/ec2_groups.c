@@ -14,8 +14,7 @@ static json_t *default_group(struct call *c)
         return made;
     if (!c->default_group)
         c->default_group = json_pack("{s:s, s:s, s:{}, s:{}}", "name", "default", "description",
-                                     "Default security group. klamm does not enforce security group rules.",
-                                     "tags", "rules");
+                                     "klamm filters no traffic by groups", "tags", "rules");
     return c->default_group;
 }
 

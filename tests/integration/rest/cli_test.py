@@ -176,7 +176,7 @@ def test_a_create_that_fails_says_why_and_what_to_do():
     words = ["cluster", "create", "bad", "--subnets", "subnet-a,subnet-b,subnet-c"]
     done = klamm(*words, "-o", "json", code=1)
     assert json.loads(done.stdout)["operationState"] == "UPDATE_FAILED", done
-    for text in ("the operation failed: ", "the disk is full", "then ask again", "Delete the cluster and create it again", "LaunchFailed"):
+    for text in ("the operation failed: ", "the disk is full", "then retry", "delete the cluster and create it again", "LaunchFailed"):
         assert text in done.stderr, done.stderr
     assert result("cluster", "describe", "bad")["state"] == "FAILED"
     assert "already exists" in klamm(*words, code=1).stderr
@@ -655,7 +655,7 @@ def tell_of_settings(name):
     assert [e["type"] for e in found] == ["TAGS_SET", "TAGS_REMOVED", "CLUSTER_POLICY_PUT", "CLUSTER_POLICY_DELETED",
                                           "STORAGE_SCALING_SET", "STORAGE_SCALING_OFF", "CONFIGURATION_UPDATED"], found
     assert found[0]["tags"] == {"a": "1", "b": "2"} and found[1]["tags"] == {"b": "2"}, found
-    assert found[6]["message"] == "Configuration told has a revision 3 now. The cluster goes on with revision 1.", found
+    assert found[6]["message"] == "Configuration told has a new revision 3. The cluster still uses revision 1.", found
     assert all(e["message"] in klamm("events", name).stdout for e in found)
 
 
