@@ -211,7 +211,7 @@ static err_t format_dir(const struct format *f, unsigned i, struct why *reterr)
     err_t e = fs_mkdirs(fs, dir, 0755);
 
     if (e)
-        return why(reterr, e, "cannot create log directory %s: %s", dir, err_text(e));
+        return why(reterr, e, "cannot create log directory %s: %s", dir, fs_error_text(e));
     printf("Formatting %s%s with metadata.version %s.\n",
            i == metadata_index(f->config) && f->voters_n ? "dynamic metadata voter directory " : "", dir,
            release_metadata_version_name(f->metadata_version));
@@ -222,7 +222,7 @@ static err_t format_dir(const struct format *f, unsigned i, struct why *reterr)
         return e;
     memcpy(m.cluster_id, f->cluster_id, strlen(f->cluster_id) + 1);
     e = meta_write(fs, dir, &m);
-    return e ? why(reterr, e, "%s/meta.properties cannot be written: %s", dir, err_text(e)) : ERR_OK;
+    return e ? why(reterr, e, "%s/meta.properties cannot be written: %s", dir, fs_error_text(e)) : ERR_OK;
 }
 
 static err_t format_all(struct format *f, struct why *reterr)

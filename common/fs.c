@@ -165,6 +165,34 @@ struct fs *fs_posix(void)
     return &posix;
 }
 
+const char *fs_error_text(err_t e)
+{
+    if (e != ERR_IO)
+        return err_text(e);
+    switch (errno) {
+    case EACCES:
+        return "permission denied";
+    case EPERM:
+        return "operation not permitted";
+    case EROFS:
+        return "the file system is read-only";
+    case EISDIR:
+        return "the path is a directory, not a file";
+    case ENOTDIR:
+        return "a component of the path is not a directory";
+    default:
+        return err_text(e);
+    }
+}
+
+void fs_remove_temporary(struct fs *fs, const char *path)
+{
+    int cause = errno;
+
+    (void)fs_unlink(fs, path);
+    errno = cause;
+}
+
 err_t fs_close(struct fs *fs, int fd)
 {
     return fd < 0 ? ERR_OK : fs->ops->close(fs, fd);
@@ -224,7 +252,7 @@ err_t fs_put(const char *path, struct slice content, mode_t mode)
     if (!e)
         e = fs_rename(fs, tmp, path);
     if (e)
-        (void)fs_unlink(fs, tmp);
+        fs_remove_temporary(fs, tmp);
     return e;
 }
 
@@ -254,7 +282,7 @@ err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t m
     if (!e)
         e = fs_rename(fs, tmp, path);
     if (e) { /* a full disk gets its room back */
-        (void)fs_unlink(fs, tmp);
+        fs_remove_temporary(fs, tmp);
         return e;
     }
     if (slash)

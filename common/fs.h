@@ -82,6 +82,12 @@ static inline err_t fs_mkdir(struct fs *fs, const char *path, mode_t mode)
     return fs->ops->mkdir(fs, path, mode);
 }
 
+/* The text for `e`, the result of the file call that has just failed. ERR_IO also covers causes that are not
+ * device errors, such as missing permissions; this function names them from errno. Never NULL. */
+const char *fs_error_text(err_t e);
+/* Removes the temporary file of a failed write, if there is one, and keeps errno for fs_error_text. */
+void fs_remove_temporary(struct fs *fs, const char *path);
+
 /* As `mkdir -p`. */
 err_t fs_mkdirs(struct fs *fs, const char *path, mode_t mode);
 /* Makes a rename or a new name in `path` last over a power cut. */

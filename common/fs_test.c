@@ -1,5 +1,6 @@
 #include "tests/lib/test.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 #include "common/fs.h"
@@ -74,6 +75,38 @@ static void a_short_read_is_out_of_range(void **state)
     assert_ok(fs_close(fs_posix(), fd));
 }
 
+static err_t deny_open(struct fs *fs, const char *path, int flags, mode_t mode, int *ret_fd)
+{
+    (void)fs;
+    (void)path;
+    (void)flags;
+    (void)mode;
+    *ret_fd = -1;
+    errno = EACCES;
+    return err_from_errno(errno);
+}
+
+static void the_error_text_names_the_cause_of_a_failed_call(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+    OWNED_MEM char *path = below(dir, "file");
+    struct fs_ops ops = *fs_posix()->ops;
+    struct fs denying = { &ops };
+    err_t e;
+
+    (void)state;
+    ops.open = deny_open;
+    e = fs_replace(&denying, path, slice_make("x", 1), 0600); /* its cleanup fails with ENOENT */
+    assert_string_equal(fs_error_text(e), "permission denied");
+    assert_int_equal(e, ERR_IO);
+    errno = EROFS;
+    assert_string_equal(fs_error_text(ERR_IO), "the file system is read-only");
+    assert_string_equal(fs_error_text(ERR_TOO_LARGE), err_text(ERR_TOO_LARGE));
+    errno = EIO;
+    assert_string_equal(fs_error_text(ERR_IO), "I/O error");
+}
+
 TEST_MAIN(TEST(replace_gives_the_new_content_and_leaves_no_temporary),
           TEST(a_file_beyond_the_limit_is_refused_before_it_is_read),
-          TEST(a_tree_is_removed_whole_and_a_link_is_not_followed), TEST(a_short_read_is_out_of_range))
+          TEST(a_tree_is_removed_whole_and_a_link_is_not_followed), TEST(a_short_read_is_out_of_range),
+          TEST(the_error_text_names_the_cause_of_a_failed_call))

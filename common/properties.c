@@ -320,7 +320,7 @@ err_t properties_read(const char *path, struct properties **ret, struct why *ret
     err_t e = fs_read_all(fs_posix(), path, FILE_BYTES_MAX, &text);
 
     if (e)
-        return why(reterr, e, "%s: %s", path, err_text(e));
+        return why(reterr, e, "%s: %s", path, fs_error_text(e));
     e = properties_parse(str_make((const char *)text.p, text.n), ret, &inner);
     return e ? why(reterr, e, "%s: %s", path, inner.text) : ERR_OK;
 }

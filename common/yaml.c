@@ -162,7 +162,7 @@ err_t yaml_load(const char *path, json_t **ret, struct why *reterr)
     err_t e = fs_read_all(fs_posix(), path, YAML_BYTES_MAX, &text);
 
     if (e)
-        return why(reterr, e, "%s: %s", path, err_text(e));
+        return why(reterr, e, "%s: %s", path, fs_error_text(e));
     e = yaml_parse(buf_slice(&text), ret, &reason);
     return e ? why(reterr, e, "%s: %s", path, reason.text) : ERR_OK;
 }

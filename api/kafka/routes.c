@@ -98,7 +98,7 @@ static void look(struct file *f)
         return;
     e = fs_read_all(fs_posix(), f->path, ROUTES_BYTES_MAX, &text);
     if (e) {
-        log_event(LOG_ERROR, "routes_not_read", "path=%s reason=\"%s\"", f->path, err_text(e));
+        log_event(LOG_ERROR, "routes_not_read", "path=%s reason=\"%s\"", f->path, fs_error_text(e));
         f->seen = (struct stat){ 0 };
         buf_done(&text);
         return;

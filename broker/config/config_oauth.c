@@ -57,7 +57,7 @@ static err_t read_keys(const char *url, struct jwks **ret, struct why *reterr)
                    url);
     e = fs_read_all(fs_posix(), path, KEYS_BYTES_MAX, &b);
     if (e)
-        return why(reterr, e, "sasl.oauthbearer.jwks.endpoint.url: %s: %s", path, err_text(e));
+        return why(reterr, e, "sasl.oauthbearer.jwks.endpoint.url: %s: %s", path, fs_error_text(e));
     e = jwks_parse(str_make((const char *)b.p, b.n), ret, &reason);
     return e ? why(reterr, e, "sasl.oauthbearer.jwks.endpoint.url: %s: %s", path, reason.text)
              : ERR_OK;

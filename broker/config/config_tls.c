@@ -66,7 +66,7 @@ static err_t read_store(const struct store_file *f, struct tls_store **ret, stru
     if (access(f->path, R_OK)) {
         (void)why(&reason, e, "%s", strerrordesc_np(errno));
     } else if ((e = fs_read_all(fs_posix(), f->path, TLS_STORE_BYTES_MAX, &b))) {
-        (void)why(&reason, e, "%s", err_text(e));
+        (void)why(&reason, e, "%s", fs_error_text(e));
     } else if (is_pem(f->type)) {
         text = str_make((const char *)b.p, b.n);
         e = tls_store_from_pem(text, f->with_key ? &text : NULL, f->key_password, ret, &reason);

@@ -165,7 +165,7 @@ err_t batch_file_read(struct fs *fs, const char *path, struct buf *ret, struct w
 
     e = fs_read_all(fs, path, BATCH_FILE_BYTES_MAX, ret);
     if (e)
-        return why(reterr, e, "%s: %s", path, err_text(e));
+        return why(reterr, e, "%s: %s", path, fs_error_text(e));
     e = batch_file_check(buf_slice(ret), &inner);
     return e ? why(reterr, e, "%.120s: %.240s", path, inner.text) : ERR_OK;
 }
@@ -196,7 +196,7 @@ err_t batch_file_write(struct fs *fs, const char *path, struct slice content)
     if (!e)
         e = fs_rename(fs, part, path);
     if (e) { /* a full disk gets its room back */
-        (void)fs_unlink(fs, part);
+        fs_remove_temporary(fs, part);
         return e;
     }
     if (slash)

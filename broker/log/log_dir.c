@@ -65,7 +65,7 @@ static err_t lock_dir(struct log_dir *d, struct why *reterr)
 
     e = fs_open(d->fs, p.text, O_RDWR | O_CREAT, 0644, &d->lock_fd);
     if (e)
-        return why(reterr, e, "%s: %s", p.text, err_text(e));
+        return why(reterr, e, "%s: %s", p.text, fs_error_text(e));
     /* A lock of the open file, which Java's lock of the process respects and is respected by. */
     if (fcntl(d->lock_fd, F_OFD_SETLK, &whole) < 0)
         return why(reterr, ERR_BUSY,
@@ -147,7 +147,7 @@ static err_t list_parts(struct log_dir *d, struct why *reterr)
 
     e = fs_list(d->path, &names);
     if (e)
-        return why(reterr, e, "%s: cannot list the directory: %s", d->path, err_text(e));
+        return why(reterr, e, "%s: cannot list the directory: %s", d->path, fs_error_text(e));
     for (const char *s = names; !e && *s; s += strlen(s) + 1)
         e = take_name(d, s, reterr);
     return e;
@@ -220,7 +220,9 @@ static err_t load_checkpoint(struct log_dir *d, const char *name, size_t field, 
     }
     if (!e && !text.n && field == offsetof(struct part, log_start)) /* Apache Kafka starts with empty ones */
         forget_checkpoint(d, field);
-    return e ? why(reterr, e, "%.120s: %.240s", p.text, inner.text[0] ? inner.text : err_text(e)) : ERR_OK;
+    if (e)
+        return why(reterr, e, "%.120s: %.240s", p.text, inner.text[0] ? inner.text : fs_error_text(e));
+    return ERR_OK;
 }
 
 static err_t load_checkpoints(struct log_dir *d, struct why *reterr)
@@ -251,7 +253,7 @@ static err_t start(struct log_dir *d, struct why *reterr)
         d->last = boot_run_read(d->fs, d->path);
     e = clean_shutdown_remove(d->fs, d->path);
     if (e)
-        return why(reterr, e, "%s: cannot remove .kafka_cleanshutdown: %s", d->path, err_text(e));
+        return why(reterr, e, "%s: cannot remove .kafka_cleanshutdown: %s", d->path, fs_error_text(e));
     e = list_parts(d, reterr);
     if (!e)
         e = load_checkpoints(d, reterr);

@@ -146,7 +146,7 @@ static err_t settle_topic_id(struct log_dir *d, struct part *p, struct log *l, c
                    uuid_print(topic_id).text);
     e = write_topic_id(l, topic_id);
     if (e)
-        return why(reterr, e, "%s/" PARTITION_METADATA ": %s", log_path(l), err_text(e));
+        return why(reterr, e, "%s/" PARTITION_METADATA ": %s", log_path(l), fs_error_text(e));
     p->topic_id = *topic_id;
     return ERR_OK;
 }

@@ -171,7 +171,7 @@ err_t meta_read(struct fs *fs, const char *dir, struct meta *ret, struct why *re
     if (e == ERR_NOT_FOUND)
         return why(reterr, e, "%s: the directory is not formatted: " META_FILE " is missing", dir);
     if (e)
-        return why(reterr, e, "%s: %s", path, err_text(e));
+        return why(reterr, e, "%s: %s", path, fs_error_text(e));
     e = meta_parse(str_make((const char *)text.p, text.n), ret, &inner);
     return e ? why(reterr, e, "%.120s/%.240s", dir, inner.text) : ERR_OK;
 }

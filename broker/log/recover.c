@@ -413,7 +413,7 @@ static err_t recover_segment(struct recovery *r, uint32_t i, int64_t trusted)
     if (!e)
         e = scan_segment(r, s, trusted, &scanned);
     if (e)
-        return why(r->reterr, e, "%s/%020lld.log: %s", r->l->dir, (long long)s->base, err_text(e));
+        return why(r->reterr, e, "%s/%020lld.log: %s", r->l->dir, (long long)s->base, fs_error_text(e));
     if (scanned.bad)
         e = judge(r, i, &scanned);
     else if (!last && s->next > r->l->segments[i + 1]->base)
@@ -564,7 +564,7 @@ static err_t make_first(struct recovery *r, int64_t base)
     s->index_loaded = true;
     e = segment_create(s->fs, s->dir, base, &s->fd);
     r->l->names_dirty = r->l->dir_new = true;
-    return e ? why(r->reterr, e, "%s: cannot create the first segment: %s", r->l->dir, err_text(e)) : e;
+    return e ? why(r->reterr, e, "%s: cannot create the first segment: %s", r->l->dir, fs_error_text(e)) : e;
 }
 
 /* What DeleteRecords has deleted stays so. The epochs tell at once where the log begins, the checkpoint of
@@ -688,7 +688,7 @@ static err_t make_directory(struct recovery *r)
 
     e = fs_mkdir(r->l->fs, r->l->dir, 0755);
     if (e)
-        return why(r->reterr, e, "%s: cannot create the directory: %s", r->l->dir, err_text(e));
+        return why(r->reterr, e, "%s: cannot create the directory: %s", r->l->dir, fs_error_text(e));
     e = make_first(r, r->o->log_start > 0 ? r->o->log_start : 0);
     if (!e)
         set_offsets(r);
@@ -725,7 +725,7 @@ err_t log_recover(struct log *l, const struct log_open *o, struct why *reterr)
     if (e == ERR_NOT_FOUND)
         return make_directory(&r);
     if (e)
-        return why(reterr, e, "%s: cannot list the directory: %s", l->dir, err_text(e));
+        return why(reterr, e, "%s: cannot list the directory: %s", l->dir, fs_error_text(e));
     r.buf = buf = mem_zero(SCAN_HEAP_BYTES);
     return open_existing(&r, &names);
 }

@@ -33,7 +33,7 @@ static err_t each_file(struct tidy *t, tidy_fn fn)
             e = fn(t, s, base, kind, state);
         if (e)
             return why(t->reterr, e, "%s/%s: cannot clean up the file during log recovery: %s",
-                       t->l->dir, s, err_text(e));
+                       t->l->dir, s, fs_error_text(e));
     }
     return e;
 }

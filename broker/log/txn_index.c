@@ -57,7 +57,9 @@ err_t txn_index_read(struct fs *fs, const char *dir, int64_t base, struct buf *r
         return ERR_OK;
     if (!e)
         e = txn_index_check(buf_slice(ret), base, &inner);
-    return e ? why(reterr, e, "%.120s: %.240s", p.text, inner.text[0] ? inner.text : err_text(e)) : ERR_OK;
+    if (e)
+        return why(reterr, e, "%.120s: %.240s", p.text, inner.text[0] ? inner.text : fs_error_text(e));
+    return ERR_OK;
 }
 
 err_t txn_index_append(struct fs *fs, const char *dir, int64_t base, int64_t size,

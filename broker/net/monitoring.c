@@ -69,7 +69,7 @@ static err_t read_wish(const struct monitoring *g, struct monitoring_wish *ret, 
     if (e == ERR_NOT_FOUND)
         return ERR_OK;
     if (e)
-        return why(reterr, e, "%s", err_text(e));
+        return why(reterr, e, "%s", fs_error_text(e));
     return monitoring_parse(str_make((char *)text.p, text.n), ret, reterr);
 }
 

@@ -80,7 +80,7 @@ err_t format_bootstrap(const struct format_bootstrap *f, struct why *reterr)
     batch_file_put(&w, records, n, false);
     batch_file_put_footer(&w);
     e = batch_file_write(f->fs, path, buf_slice(&file));
-    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+    return e ? why(reterr, e, "%s: %s", path, fs_error_text(e)) : ERR_OK;
 }
 
 static err_t voters_check(const struct format_voter *voters, unsigned n, struct why *reterr)
@@ -125,5 +125,5 @@ err_t format_voters(struct fs *fs, const char *metadata_log_dir, int64_t now_ms,
     e = fs_mkdirs(fs, dir, 0755);
     if (!e)
         e = batch_file_write(fs, path, buf_slice(&file));
-    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+    return e ? why(reterr, e, "%s: %s", path, fs_error_text(e)) : ERR_OK;
 }

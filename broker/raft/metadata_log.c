@@ -132,7 +132,7 @@ err_t metadata_log_open(struct fs *fs, const char *metadata_log_dir, int64_t seg
     if (!e)
         e = find_snapshots(m);
     if (e)
-        why(reterr, e, "%s: %s", m->dir, err_text(e));
+        why(reterr, e, "%s: %s", m->dir, fs_error_text(e));
     o.rebooted = boot_changed(fs, m->dir);
     if (!e)
         e = log_new(&o, &m->log, reterr);
@@ -141,7 +141,7 @@ err_t metadata_log_open(struct fs *fs, const char *metadata_log_dir, int64_t seg
     if (!e) {
         e = boot_note(fs, m->dir);
         if (e)
-            why(reterr, e, "%s: cannot write the boot id: %s", m->dir, err_text(e));
+            why(reterr, e, "%s: cannot write the boot id: %s", m->dir, fs_error_text(e));
     }
     if (e) {
         metadata_log_close(m);

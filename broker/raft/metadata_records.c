@@ -85,7 +85,7 @@ err_t quorum_state_read(const struct metadata_log *m, struct quorum_state *ret, 
     err_t e = fs_read_all(m->fs, path, QUORUM_STATE_BYTES_MAX, &text);
 
     if (e)
-        return e == ERR_NOT_FOUND ? e : why(reterr, e, "%s: %s", path, err_text(e));
+        return e == ERR_NOT_FOUND ? e : why(reterr, e, "%s: %s", path, fs_error_text(e));
     j = json_loadb((const char *)text.p, text.n, 0, NULL);
     if (!json_is_object(j) || !json_is_integer(json_object_get(j, "leaderEpoch")) ||
         int_of(j, "data_version") < 0 || int_of(j, "data_version") > 1) {

@@ -29,7 +29,7 @@ static err_t read_book(struct iam_file *f, struct why *reterr)
     err_t e = fs_read_all(fs_posix(), f->path, IAM_BOOK_BYTES_MAX, &text);
 
     if (e)
-        return why(reterr, e, "klamm.iam.file: %s: %s", f->path, err_text(e));
+        return why(reterr, e, "klamm.iam.file: %s: %s", f->path, fs_error_text(e));
     e = iam_book_parse(str_make((const char *)text.p, text.n), &next, &reason);
     if (e)
         return why(reterr, e, "klamm.iam.file: %s: %s", f->path, reason.text);

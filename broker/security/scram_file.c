@@ -40,7 +40,7 @@ static err_t read_users(const char *path, json_t **ret, struct why *reterr)
     json_t *o;
 
     if (e)
-        return why(reterr, e, "%s: %s", path, err_text(e));
+        return why(reterr, e, "%s: %s", path, fs_error_text(e));
     o = json_loadb((const char *)text.p, text.n, 0, &error);
     if (!o)
         return why(reterr, ERR_MALFORMED, "%s: %s", path, error.text);

@@ -63,7 +63,7 @@ static void keep_epoch(const struct broker *b, int64_t epoch)
     err_t e = fs_replace(fs_posix(), path, slice_make(text, strlen(text)), 0600);
 
     if (e)
-        log_event(LOG_WARN, "epoch_not_kept", "path=%s reason=\"%s\"", path, err_text(e));
+        log_event(LOG_WARN, "epoch_not_kept", "path=%s reason=\"%s\"", path, fs_error_text(e));
 }
 
 /* For the process after this one. */

@@ -28,7 +28,7 @@ static err_t read_meta(struct broker *b, struct broker_dir *d, const char *path,
         d->meta.directory_id = uuid_random();
         e = meta_write(fs, path, &d->meta);
         if (e)
-            (void)why(reterr, e, "%s: its directory.id cannot be written: %s", path, err_text(e));
+            (void)why(reterr, e, "%s: its directory.id cannot be written: %s", path, fs_error_text(e));
     }
     return e;
 }

@@ -69,7 +69,7 @@ static void read_file(struct networks *n)
     err_t e = fs_read_all(fs_posix(), n->path, NETWORKS_BYTES_MAX, &text);
 
     if (e)
-        log_event(LOG_ERROR, "networks_unreadable", "path=%s reason=\"%s\"", n->path, err_text(e));
+        log_event(LOG_ERROR, "networks_unreadable", "path=%s reason=\"%s\"", n->path, fs_error_text(e));
     else
         apply(n, str_make((const char *)text.p, text.n));
 }

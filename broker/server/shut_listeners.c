@@ -36,7 +36,7 @@ static void read_names(struct shut_listeners *s)
 
     if (e) {
         log_event(LOG_ERROR, "shut_listeners_unreadable", "path=%s reason=\"%s\"", s->path,
-                  err_text(e));
+                  fs_error_text(e));
         return;
     }
     buf_done(&s->names);
