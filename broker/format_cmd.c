@@ -31,9 +31,9 @@ static err_t add_feature(struct format *f, char *text, struct why *reterr)
     int64_t level;
 
     if (!equals || !config_parse_int64(equals + 1, &level) || level < 0 || level > INT16_MAX)
-        return why(reterr, ERR_INVALID, "--feature %s: the format must be name=level", text);
+        return why(reterr, ERR_INVALID, "--feature %s: the value must have the form NAME=LEVEL", text);
     if (f->features_n == FEATURES_MAX)
-        return why(reterr, ERR_INVALID, "--feature: at most %d may be given", FEATURES_MAX);
+        return why(reterr, ERR_INVALID, "--feature can be specified at most %d times", FEATURES_MAX);
     *equals = '\0';
     f->features[f->features_n++] = (struct format_feature){ text, (int16_t)level };
     return ERR_OK;
@@ -66,7 +66,10 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
         case 'r': f->release = optarg; break;
         case 'f': e = add_feature(f, optarg, reterr); break;
         case 'g': f->ignore_formatted = true; break;
-        default: e = why(reterr, ERR_INVALID, "format: unknown option or missing value"); break;
+        default:
+            e = why(reterr, ERR_INVALID,
+                    "unknown option or missing option value; run klamm-broker --help for usage");
+            break;
         }
     }
     return e;
@@ -100,10 +103,11 @@ static err_t check_quorum(const struct format *f, struct why *reterr)
                    "you must specify one of --standalone, --initial-controllers or "
                    "--no-initial-controllers");
     if (c->voters_n && any)
-        return why(reterr, ERR_INVALID, "controller.quorum.voters is set: the quorum is static, and "
-                   "--standalone, --initial-controllers and --no-initial-controllers do not apply");
+        return why(reterr, ERR_INVALID,
+                   "--standalone, --initial-controllers and --no-initial-controllers cannot be used when "
+                   "controller.quorum.voters is set, because that property defines a static quorum");
     if (f->standalone && !c->controller)
-        return why(reterr, ERR_INVALID, "--standalone: process.roles must include controller");
+        return why(reterr, ERR_INVALID, "--standalone requires process.roles to include controller");
     return ERR_OK;
 }
 

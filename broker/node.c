@@ -103,7 +103,7 @@ static err_t catch_signals(struct node *n, struct why *reterr)
     n->signals = (struct loop_watch){ .fd = signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC),
                                       .events = EPOLLIN, .ready = on_signal };
     if (n->signals.fd < 0)
-        return why(reterr, ERR_IO, "signalfd failed");
+        return why(reterr, ERR_IO, "cannot set up signal handling: signalfd failed");
     return loop_watch(n->b.loop, &n->signals);
 }
 
@@ -311,8 +311,9 @@ static void metadata_damaged(void *ctx, const char *reason, const char *path)
 {
     (void)ctx;
     log_event(LOG_ERROR, "metadata_log_damaged",
-              "reason=\"%s\" aside=%s next=\"this node is not a voter, so it fetches the log again\"", reason,
-              path);
+              "reason=\"%s\" aside=%s next=\"this node is not a quorum voter, so it fetches the metadata log "
+              "again from the active controller\"",
+              reason, path);
 }
 
 /* A combined node dials the controller's listener as any other would. */
@@ -451,7 +452,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     broker_quotas_init(b);
     b->house = house_new(b, broker_open_again);
     if (!b->house)
-        return why(reterr, ERR_NOMEM, "cannot start a thread");
+        return why(reterr, ERR_NOMEM, "cannot start the log maintenance thread");
     b->cleaned = cleaned_new(b);
     b->cleaning = cleaning_new(b);
     if (!b->cleaning)
@@ -466,7 +467,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     if (!e)
         e = batch_checks_new(b->loop, &b->batch_checks);
     if (e)
-        return why(reterr, e, "no file descriptor is available for flushing; raise the limit on open files");
+        return why(reterr, e, "out of file descriptors at startup; raise the open file limit (ulimit -n)");
     e = start_listeners(b, reterr);
     n->beats = node_beats_new(b);
     if (!e)

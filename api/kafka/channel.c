@@ -125,7 +125,7 @@ static void on_timer(struct loop_timer *t)
 static void want(struct kf_channel *c, uint32_t events)
 {
     if (loop_rewatch(c->o.loop, &c->watch, events))
-        fail(c, ERR_IO, "epoll failed");
+        fail(c, ERR_IO, "cannot monitor the connection: epoll failed");
 }
 
 static void send_out(struct loop_task *t)
@@ -176,7 +176,8 @@ static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t ver
 static void login_over(struct loop_timer *t)
 {
     fail(container_of(t, struct kf_channel, over), ERR_CLOSED,
-         "the SASL session is about to expire; the next connection authenticates again");
+         "closed the connection because its SASL session is about to expire; the next connection "
+         "authenticates again");
 }
 
 static void is_up(struct kf_channel *c)
@@ -512,8 +513,8 @@ err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct w
     if (!c->up)
         return why(reterr, ERR_UNREACHABLE, "the connection is not established");
     if (version < 0)
-        return why(reterr, ERR_UNSUPPORTED, "the node supports no version of API key %d that klamm supports",
-                   call->api_key);
+        return why(reterr, ERR_UNSUPPORTED,
+                   "the node and klamm have no version of Kafka API key %d in common", call->api_key);
     e = queue(c, call, version, reterr);
     if (!e && call->timeout_ms)
         arm(c);

@@ -73,7 +73,7 @@ const char *kf_describe_limits(const struct kf_api *api, struct arena *a)
 {
     struct kf_request_limits limits = kf_request_limits(api->key);
 
-    return arena_printf(a, "%s requests may have at most %d entries%s", api->name, limits.entries,
+    return arena_printf(a, "%s requests are limited to %d entries%s", api->name, limits.entries,
                         limits.bytes == SIZE_MAX ? "" : arena_printf(a, " and %zu MiB", limits.bytes / MIB));
 }
 

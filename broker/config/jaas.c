@@ -83,12 +83,13 @@ static enum token next(struct reader *r)
 
 static err_t no_value(const char *before, enum token t, struct why *reterr)
 {
-    return why(
-        reterr, ERR_INVALID, "%s follows %s in JAAS config",
-        t == UNCLOSED
-            ? "an unterminated quoted string"
-            : "an option without a value (in a properties file, write a quote in a password as \\\\\")",
-        before);
+    if (t == UNCLOSED)
+        return why(reterr, ERR_INVALID, "an unterminated quoted string follows %s in the JAAS config",
+                   before);
+    return why(reterr, ERR_INVALID,
+               "an option without a value follows %s in the JAAS config. If a password contains a double "
+               "quote, escape it as \\\\\" in the properties file",
+               before);
 }
 
 static err_t read_options(struct reader *r, struct jaas *j, struct why *reterr)

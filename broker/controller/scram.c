@@ -58,8 +58,7 @@ static struct refusal put_upsertion(struct call *k, const upsertion *u)
     struct kf_user_scram_credential_record r;
 
     if (!scram_keys(h, u->salted_password, NULL, stored, server))
-        return (struct refusal){ KF_ERR_UNKNOWN_SERVER_ERROR,
-                                 "The credential could not be computed" };
+        return (struct refusal){ KF_ERR_UNKNOWN_SERVER_ERROR, "The SCRAM credential could not be computed" };
     kf_init(&kf_user_scram_credential_record_schema, &r);
     r.name = u->name;
     r.mechanism = u->mechanism;

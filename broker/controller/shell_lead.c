@@ -100,7 +100,7 @@ static err_t bootstrap(struct controller *c, struct why *reterr)
         return e;
     if (level < METADATA_VERSION_MIN || level > METADATA_VERSION_LATEST)
         return why(reterr, ERR_INVALID,
-                   "bootstrap.checkpoint: metadata.version %d is outside the supported range %d..%d", level,
+                   "bootstrap.checkpoint: metadata.version %d is outside the supported range %d to %d", level,
                    METADATA_VERSION_MIN, METADATA_VERSION_LATEST);
     kept = c->decided;
     c->decided = (struct records){ 0 };

@@ -449,9 +449,9 @@ static struct refusal delete_refusal(const struct deleting *x, struct str name, 
         return (struct refusal){ KF_ERR_INVALID_REQUEST,
                                  "Neither topic name nor id were specified." };
     if (!x->enabled)
-        return (struct refusal){ x->k->version < 3 ? KF_ERR_INVALID_REQUEST
-                                                   : KF_ERR_TOPIC_DELETION_DISABLED,
-                                 "delete.topic.enable is false on this controller." };
+        return (
+            struct refusal){ x->k->version < 3 ? KF_ERR_INVALID_REQUEST : KF_ERR_TOPIC_DELETION_DISABLED,
+                             "Topic deletion is disabled: delete.topic.enable is false on the controller." };
     return fine;
 }
 

@@ -51,7 +51,7 @@ static const char *find_exceeded_limit(struct reply_stream *s, const resource_in
 
     key[in->resource_name.n] = (char)in->resource_type;
     if (!repeats_admit(&s->repeats, key, in->resource_name.n + 1, s->elements.bytes.n))
-        return "The request repeats this resource too many times.";
+        return "The same resource appears too many times in the request.";
     if (in->configuration_keys_n > KEYS_MAX)
         return "A request can specify at most 1000 configuration keys per resource.";
     return s->elements.bytes.n > RESPONSE_BYTES_MAX ? "The response is too large. Request fewer resources."

@@ -481,7 +481,8 @@ static void produce_all(struct produce *p)
     else if (p->q->acks)
         reply(p);
     else if (p->failed)
-        request_close(p->r, "a Produce request with acks=0 failed");
+        request_close(p->r, "a Produce request with acks=0 failed; the connection is closed so that the "
+                            "client notices the failure");
     else
         request_done(p->r);
 }

@@ -19,7 +19,8 @@ static inline bool partition_limit_admits(struct request *r, size_t cost)
 {
     if (cost <= REQUEST_PARTITIONS_MAX)
         return true;
-    request_close(r, arena_printf(r->arena, "more than %d partitions", REQUEST_PARTITIONS_MAX));
+    request_close(
+        r, arena_printf(r->arena, "the request exceeds the limit of %d partitions", REQUEST_PARTITIONS_MAX));
     return false;
 }
 

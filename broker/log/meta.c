@@ -111,7 +111,7 @@ static err_t take_directory_id(struct meta *m, const struct property *p, struct 
     if (!uuid_parse(str_of(p->value), &m->directory_id))
         return bad(reterr, p, "it must be a 22-character UUID");
     if (!uuid_usable(&m->directory_id))
-        return bad(reterr, p, "Kafka reserves this directory id");
+        return bad(reterr, p, "this value is reserved by Kafka and cannot be used as a directory id");
     return ERR_OK;
 }
 
@@ -119,7 +119,10 @@ static err_t take_property(struct meta *m, struct seen *seen, const struct prope
 {
     if (!strcmp(p->key, "version")) {
         seen->version = true;
-        return strcmp(p->value, "1") ? bad(reterr, p, "it must be 1; version 0 predates KRaft") : ERR_OK;
+        return strcmp(p->value, "1") ? bad(reterr, p,
+                                           "it must be 1; version 0 is the format of ZooKeeper-based "
+                                           "clusters, which klamm does not support")
+                                     : ERR_OK;
     }
     if (!strcmp(p->key, "cluster.id")) {
         seen->cluster_id = true;
@@ -197,8 +200,9 @@ err_t meta_check(const struct meta *m, const char *dir, const char *cluster_id, 
                    "%s/" META_FILE ": cluster.id is \"%s\", but this node belongs to cluster \"%s\"", dir,
                    m->cluster_id, cluster_id);
     if (m->node_id != node_id)
-        return why(reterr, ERR_CONFLICT, "%s/" META_FILE ": node.id is %d, but node.id is configured as %d",
-                   dir, m->node_id, node_id);
+        return why(reterr, ERR_CONFLICT,
+                   "%s/" META_FILE ": node.id is %d in this file, but %d in the node's configuration", dir,
+                   m->node_id, node_id);
     return ERR_OK;
 }
 

@@ -279,13 +279,13 @@ static err_t judge(struct recovery *r, uint32_t i, const struct scanned *scanned
     err_t e;
 
     if (r->o->clean)
-        return damage(r, s, "corrupt batch in a log that was shut down cleanly");
+        return damage(r, s, "found a corrupt batch although the log was shut down cleanly");
     /* The checksum does not cover the offset: this one or one before it was flipped. */
     if (scanned->misplaced && (!r->o->rebooted || s->next < r->promised))
         return damage(r, s,
                       "the batch has a valid checksum, but its offset does not follow the previous batch");
     if (s->next < r->promised)
-        return damage(r, s, "corrupt batch below the recovery point");
+        return damage(r, s, "found a corrupt batch in data that was already flushed to disk");
     if (r->o->rebooted)
         return ERR_OK;
     e = never_written(s, scanned->file_size, &yes);
@@ -294,7 +294,9 @@ static err_t judge(struct recovery *r, uint32_t i, const struct scanned *scanned
     e = good_behind(r, i, scanned->file_size, &yes);
     if (e)
         return e;
-    return yes ? damage(r, s, "corrupt batch followed by valid batches, so this is not an interrupted write")
+    return yes ? damage(r, s,
+                        "found a corrupt batch followed by valid batches, which an interrupted write cannot "
+                        "cause")
                : ERR_OK;
 }
 
@@ -419,7 +421,7 @@ static err_t recover_segment(struct recovery *r, uint32_t i, int64_t trusted)
     else if (!last && s->next > r->l->segments[i + 1]->base)
         e = damage(r, s, "the segment's offsets overlap those of the next segment");
     else if (hole_behind(r, i) && s->next < r->promised)
-        e = damage(r, s, "offsets are missing below the recovery point");
+        e = damage(r, s, "records that were already flushed to disk are missing");
     cut = scanned.bad || hole_behind(r, i) || e == ERR_CORRUPT;
     if (e == ERR_CORRUPT && r->o->repair)
         e = scanned.misplaced ? distrust(s) : ERR_OK;
@@ -624,8 +626,8 @@ static err_t check_end(struct recovery *r)
     if (r->o->repair)
         return take_promise_back(r, s->next);
     return why(r->reterr, s->next < r->o->recovery_point ? ERR_CORRUPT : ERR_STALE,
-               "%s: the log ends at offset %lld, but its checkpoint is at offset %lld", r->l->dir,
-               (long long)s->next, (long long)expected);
+               "%s: records are missing: the log ends at offset %lld, but its checkpoint is at offset %lld",
+               r->l->dir, (long long)s->next, (long long)expected);
 }
 
 /* Either sign alone can be harmless: an outdated checkpoint, or a topic that was once compacted. */

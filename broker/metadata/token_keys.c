@@ -115,7 +115,8 @@ struct token_keys *token_keys_new(const char *secret_key)
     list_init(&t->fresh);
     if (pthread_create(&t->thread, NULL, run, t) == 0)
         return t;
-    log_event(LOG_ERROR, "delegation_tokens_off", "reason=\"cannot start a thread\"");
+    log_event(LOG_ERROR, "delegation_tokens_off",
+              "reason=\"cannot start the thread that computes delegation token credentials\"");
     mem_free(t);
     return NULL;
 }

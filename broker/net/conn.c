@@ -228,7 +228,7 @@ static size_t next_frame(struct conn *c)
     n = be32_get(c->in->bytes + c->taken);
     if ((n < FRAME_BYTES_MIN && !c->raw) || n > conn_frame_bytes_max(c)) {
         conn_tls_suspect(c, c->in->bytes + c->taken);
-        conn_close(c, "the request size is outside the allowed range");
+        conn_close(c, "the request is too short, or exceeds the size limit");
         return 0;
     }
     return SIZE_BYTES + (size_t)n;

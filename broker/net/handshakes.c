@@ -188,7 +188,7 @@ static void go_on(struct loop_watch *w, uint32_t events)
     else if (e != ERR_AGAIN)
         refuse(s, reason.text);
     else if (loop_rewatch(s->all->loop, w, wanted))
-        fail(s, "epoll failed");
+        fail(s, "cannot monitor the connection: epoll failed");
 }
 
 /* What it sent was read only now, or not yet. */

@@ -85,14 +85,16 @@ static void evict(struct loop_timer *t)
         bool is_parked = is_parked_long(c, now_ms);
 
         if (is_parked && parked + r->bytes > m->budget / 4) {
-            conn_close(c, "a long-waiting request holds memory that other requests need");
+            conn_close(c, "closed to free memory: a request on this connection has waited a long time, and "
+                          "other requests need its memory");
             continue;
         }
         parked += is_parked ? r->bytes : 0;
         if (conn_is_paused_by_broker(c))
             r->begun_ms = r->read_ms = now_ms;
         else if (now_ms - r->read_ms >= REQUEST_SILENT_MS || now_ms - r->begun_ms >= REQUEST_SLOW_MS)
-            conn_close(c, "a partly received request has stalled and holds memory that other requests need");
+            conn_close(c, "closed to free memory: the client stopped sending in the middle of a request, and "
+                          "other requests need its memory");
     }
     loop_timer_in(m->loop, t, EVICT_EVERY_MS);
 }

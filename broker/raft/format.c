@@ -15,7 +15,7 @@
 static err_t check(const struct format_bootstrap *f, struct why *reterr)
 {
     if (!release_metadata_version_name(f->metadata_version))
-        return why(reterr, ERR_INVALID, "metadata.version %d is outside the supported range %d..%d",
+        return why(reterr, ERR_INVALID, "metadata.version %d is outside the supported range %d to %d",
                    f->metadata_version, METADATA_VERSION_MIN, METADATA_VERSION_LATEST);
     for (unsigned n = 0; n < f->features_n; n++) {
         const struct format_feature *x = &f->features[n];
@@ -24,7 +24,7 @@ static err_t check(const struct format_bootstrap *f, struct why *reterr)
         if (!max)
             return why(reterr, ERR_INVALID, "unknown feature %s", x->name);
         if (x->level < 0 || x->level > max)
-            return why(reterr, ERR_INVALID, "feature %s level %d is outside the supported range 0..%d",
+            return why(reterr, ERR_INVALID, "feature %s level %d is outside the supported range 0 to %d",
                        x->name, x->level, max);
         if (f->metadata_version < needs)
             return why(reterr, ERR_INVALID,

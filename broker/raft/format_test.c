@@ -12,7 +12,7 @@ static void a_feature_beyond_its_range_is_refused_with_a_sentence(void **state)
 
     (void)state;
     assert_int_equal(format_bootstrap(&b, &why), ERR_INVALID);
-    assert_string_equal(why.text, "feature group.version level 2 is outside the supported range 0..1");
+    assert_string_equal(why.text, "feature group.version level 2 is outside the supported range 0 to 1");
     f = (struct format_feature){ "eligible.leader.replicas.version", 1 };
     b.metadata_version = 22;
     assert_int_equal(format_bootstrap(&b, &why), ERR_INVALID);

@@ -141,7 +141,7 @@ err_t metadata_log_open(struct fs *fs, const char *metadata_log_dir, int64_t seg
     if (!e) {
         e = boot_note(fs, m->dir);
         if (e)
-            why(reterr, e, "%s: cannot write the boot id: %s", m->dir, fs_error_text(e));
+            why(reterr, e, "%s: cannot record the machine's boot ID: %s", m->dir, fs_error_text(e));
     }
     if (e) {
         metadata_log_close(m);

@@ -358,8 +358,8 @@ static err_t open_or_begin_anew(struct observer *o, struct why *reterr)
         return ERR_OK;
     e = metadata_log_set_aside(o->o.fs, o->o.metadata_log_dir, &path);
     if (e)
-        return why(reterr, e, "%s; moving the damaged metadata log aside also failed: %s",
-                   damage.text, err_text(e));
+        return why(reterr, e, "%s; the damaged metadata log also could not be renamed: %s", damage.text,
+                   err_text(e));
     if (o->o.callbacks.damaged)
         o->o.callbacks.damaged(o->o.ctx, damage.text, path);
     return open_log(o, reterr);
@@ -370,7 +370,9 @@ static err_t start_flusher(struct observer *o, struct why *reterr)
     err_t e = flusher_new(o->o.loop, NULL, NULL, &o->flusher);
 
     if (e)
-        return why(reterr, e, "no file descriptor is available for the metadata log");
+        return why(reterr, e,
+                   "cannot open the metadata log: out of file descriptors; raise the limit on open files "
+                   "(ulimit -n)");
     flusher_set_age(o->flusher, INT64_MAX); /* what is lost of it is fetched anew */
     log_set_flusher(o->log->log, o->flusher);
     return ERR_OK;

@@ -91,7 +91,7 @@ static void settle_dispute(struct check *c)
         return;
     c->found->foreign = against >= 2;
     c->found->differs = !c->found->foreign;
-    describe(c, "other replicas have different records", c->disputed.base);
+    describe(c, "the records differ from those on other replicas", c->disputed.base);
 }
 
 /* A topic that was once compacted has gaps, so a gap is damage only if an index or a peer shows it to be. */

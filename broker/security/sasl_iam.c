@@ -32,10 +32,12 @@ static const char *check_when_and_where(const struct iam_claim *c, const struct 
                             "the request is signed for region %.*s, but the cluster is in region %.*s",
                             STR_ARG(c->region), STR_ARG(iam_book_region(b)));
     if (l->now_ms >= c->until_ms)
-        return arena_printf(l->arena, "signature expired: it was created at %.*s", STR_ARG(c->date_time));
-    if (c->signed_ms > l->now_ms + IAM_CLAIM_SKEW_MS)
-        return arena_printf(l->arena, "signature not yet current: it was created at %.*s",
+        return arena_printf(l->arena, "signature expired: it was created at %.*s; check the client's clock",
                             STR_ARG(c->date_time));
+    if (c->signed_ms > l->now_ms + IAM_CLAIM_SKEW_MS)
+        return arena_printf(
+            l->arena, "signature not yet current: its date, %.*s, is in the future; check the client's clock",
+            STR_ARG(c->date_time));
     return NULL;
 }
 

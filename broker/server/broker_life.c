@@ -298,8 +298,10 @@ static void carry_out(struct broker *b, unsigned effects)
         serve_when_listed(b);
     }
     if (effects & LIFE_GIVE_UP) {
-        log_event(LOG_ERROR, "broker_gave_up", "node=%d reason=\"not registered within "
-                  "initial.broker.registration.timeout.ms\"", b->config->node_id);
+        log_event(LOG_ERROR, "broker_gave_up",
+                  "node=%d reason=\"the broker could not register with the controller within "
+                  "initial.broker.registration.timeout.ms\"",
+                  b->config->node_id);
         b->exit_code = 1;
     }
     if (effects & LIFE_QUIT)

@@ -60,7 +60,8 @@ static err_t open_in(struct broker *b, struct broker_dir *d, struct partition *p
     err_t e;
 
     if (d->offline)
-        return create ? why(reterr, ERR_IO, "%s is offline", log_dir_path(d->dir)) : ERR_NOT_FOUND;
+        return create ? why(reterr, ERR_IO, "log directory %s is offline", log_dir_path(d->dir))
+                      : ERR_NOT_FOUND;
     p->dir = d->dir;
     e = log_dir_open_partition(d->dir, str_of(p->topic->name), p->index, &p->topic->id,
                                &p->topic->config, create, &p->log, reterr);
@@ -103,13 +104,15 @@ static err_t check_not_missing(struct broker *b, struct partition *p, const stru
             continue;
         if (s->replicas_n == 1)
             replica_status_event(b, p, REPLICA_DAMAGED,
-                                 "the directory is missing and there is no other replica; "
-                                 "the log starts empty, and had ended at offset %lld",
+                                 "the partition's directory is missing and no other replica exists, so the "
+                                 "partition restarts empty; its log previously ended at offset %lld",
                                  (long long)remains.extent.end);
         if (repairing_is_allowed(b, p, s, DAMAGE_MISSING))
             continue;
         p->dir = b->dirs[i].dir;
-        return why(reterr, ERR_CORRUPT, "%s/%s-%d is missing; its checkpoint is at offset %lld",
+        return why(reterr, ERR_CORRUPT,
+                   "partition directory %s/%s-%d is missing; according to the checkpoint, its log ended at "
+                   "offset %lld",
                    log_dir_path(p->dir), p->topic->name, p->index, (long long)remains.extent.end);
     }
     return ERR_OK;
@@ -123,7 +126,10 @@ static err_t create(struct broker *b, struct partition *p, const struct partitio
 
     if (!d && perhaps) {
         p->lost = true;
-        return why(reterr, ERR_IO, "the replica may be in %s, which is offline", log_dir_path(perhaps->dir));
+        return why(
+            reterr, ERR_IO,
+            "the replica cannot be opened because it may be stored in log directory %s, which is offline",
+            log_dir_path(perhaps->dir));
     }
     d = d ? d : fewest(b);
     return d ? open_in(b, d, p, true, reterr) : why(reterr, ERR_IO, "no log directory is online");
@@ -132,8 +138,9 @@ static err_t create(struct broker *b, struct partition *p, const struct partitio
 void directories_tell_damaged(struct broker *b, struct partition *p, const char *reason)
 {
     p->damaged = true;
-    replica_status_event(b, p, REPLICA_DAMAGED, "%s; the replica is offline until a complete replica leads",
-                         reason);
+    replica_status_event(
+        b, p, REPLICA_DAMAGED,
+        "%s; this replica stays offline until a replica with complete data becomes the leader", reason);
 }
 
 /* The replica lies in `d` too: a move between directories was cut between its last two renames, when

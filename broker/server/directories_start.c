@@ -28,7 +28,8 @@ static err_t read_meta(struct broker *b, struct broker_dir *d, const char *path,
         d->meta.directory_id = uuid_random();
         e = meta_write(fs, path, &d->meta);
         if (e)
-            (void)why(reterr, e, "%s: its directory.id cannot be written: %s", path, fs_error_text(e));
+            (void)why(reterr, e, "%s: cannot write directory.id to meta.properties: %s", path,
+                      fs_error_text(e));
     }
     return e;
 }
@@ -82,6 +83,9 @@ err_t directories_start(struct broker *b, struct why *reterr)
         offline += !e && b->dirs[i].offline;
     }
     if (!e && offline == b->dirs_n)
-        return why(reterr, ERR_IO, "log.dirs: none of the %u directories can be used", offline);
+        return why(reterr, ERR_IO,
+                   "log.dirs: none of the %u directories can be used; see the directory_offline log entries "
+                   "for the causes",
+                   offline);
     return e;
 }

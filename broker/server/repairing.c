@@ -60,7 +60,7 @@ static void run(struct flusher_task *t)
         return;
     r->error = log_dir_set_aside(r->dir, str_of(r->topic), r->index, true);
     if (r->error)
-        (void)why(&r->reason, r->error, "the directory cannot be renamed: %s", err_text(r->error));
+        (void)why(&r->reason, r->error, "cannot rename the partition's directory: %s", err_text(r->error));
     else
         log_event(LOG_WARN, "stray_partition", "dir=%s topic=%s partition=%d", log_dir_path(r->dir), r->topic,
                   r->index);
@@ -81,9 +81,10 @@ static void is_repaired(struct repair *r, struct partition *p)
         return;
     }
     if (p->damaged)
-        replica_status_event(r->b, p, REPLICA_REPAIRED, "%s, and missing records are fetched from the leader",
-                             r->damage == DAMAGE_FOREIGN ? "the directory was set aside"
-                                                         : "the log now ends before the damage");
+        replica_status_event(
+            r->b, p, REPLICA_REPAIRED, "%s, and the missing records are being fetched from the leader",
+            r->damage == DAMAGE_FOREIGN ? "the replica's directory was renamed and replaced with an empty one"
+                                        : "the log was truncated to remove the damaged records");
     p->damaged = false;
     p->unopened = true;
     house_unopened(r->b->house);

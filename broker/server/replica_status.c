@@ -198,14 +198,17 @@ void replica_status_metrics(const struct broker *b, struct metrics *m)
     const struct scrub_progress *p = scrubbing_progress(b->scrubbing);
 
     put_problem_counts(b, m);
-    metrics_single(m, "klamm_scrub_checked_bytes_total", "counter", "Bytes that the scrub has read",
+    metrics_single(m, "klamm_scrub_checked_bytes_total", "counter",
+                   "Bytes read by the background scrub, which checks log segments for corruption",
                    (double)p->checked_bytes);
-    metrics_single(m, "klamm_scrub_passes_total", "counter", "Finished passes", (double)p->passes);
-    metrics_single(m, "klamm_scrub_remaining_bytes", "gauge", "Bytes left in the current pass",
+    metrics_single(m, "klamm_scrub_passes_total", "counter", "Completed scrub passes over all log segments",
+                   (double)p->passes);
+    metrics_single(m, "klamm_scrub_remaining_bytes", "gauge", "Bytes left to check in the current scrub pass",
                    p->running ? (double)(p->bytes_total - p->bytes_done) : 0);
-    metrics_single(m, "klamm_scrub_repairs_total", "counter", "Repaired segments", (double)p->repairs);
-    metrics_single(m, "klamm_scrub_fetched_bytes_total", "counter", "Bytes that peers supplied for repairs",
-                   (double)p->fetched_bytes);
+    metrics_single(m, "klamm_scrub_repairs_total", "counter", "Log segments repaired by the scrub",
+                   (double)p->repairs);
+    metrics_single(m, "klamm_scrub_fetched_bytes_total", "counter",
+                   "Bytes fetched from other replicas to repair log segments", (double)p->fetched_bytes);
 }
 
 struct replica_status *replica_status_new(struct broker *b)

@@ -151,9 +151,9 @@ static struct share_decision write_refusal(const struct share_key *k, const stru
         enum { UNORDERED_MAX = 1000 }; /* each of them moves the batches behind it */
 
         if (!share_batch_legal(&w->batches[i]))
-            return refuse_state(KF_ERR_INVALID_REQUEST,
-                                "A state batch has an illegal range, state or "
-                                "delivery count.");
+            return refuse_state(
+                KF_ERR_INVALID_REQUEST,
+                "A state batch has an invalid offset range, delivery state or delivery count.");
         if (i && w->batches[i].first < w->batches[i - 1].first && ++unordered > UNORDERED_MAX)
             return refuse_state(KF_ERR_INVALID_REQUEST, "Too many state batches are out of order.");
     }

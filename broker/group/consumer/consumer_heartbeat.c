@@ -28,7 +28,8 @@ static struct refusal check_joining(const struct group_call *call, beat_in *q)
     /* librdkafka sends an incremental heartbeat with epoch 0 when its leave is answered very quickly. Apache
      * Kafka's INVALID_REQUEST would be fatal for it; a fenced member joins again with all fields. */
     if (q->rebalance_timeout_ms == NOT_GIVEN && q->topic_partitions_n < 0)
-        return refusal(KF_ERR_FENCED_MEMBER_EPOCH, "The member must rejoin with a full request.");
+        return refusal(KF_ERR_FENCED_MEMBER_EPOCH,
+                       "The member must rejoin the group with a heartbeat that includes all fields.");
     if (q->rebalance_timeout_ms == NOT_GIVEN)
         return refusal(KF_ERR_INVALID_REQUEST,
                        "RebalanceTimeoutMs must be provided in first request.");
@@ -74,7 +75,7 @@ static struct refusal check_consumer_beat(const struct step *s, const struct gro
     if (q->instance_id.p && !q->instance_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "InstanceId can't be empty.");
     if (q->subscribed_topic_names_n > SUBSCRIBED_TOPICS_MAX)
-        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames has more than 25000 names.");
+        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames can't contain more than 25000 topics.");
     if (q->rack_id.p && !q->rack_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "RackId can't be empty.");
     if (q->member_epoch == EPOCH_JOIN) {

@@ -65,7 +65,7 @@ static struct refusal check_share_beat(beat_in *q)
     if (!q->member_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "MemberId can't be empty.");
     if (q->subscribed_topic_names_n > SUBSCRIBED_TOPICS_MAX)
-        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames has more than 25000 names.");
+        return refusal(KF_ERR_INVALID_REQUEST, "SubscribedTopicNames can't contain more than 25000 topics.");
     if (q->rack_id.p && !q->rack_id.n)
         return refusal(KF_ERR_INVALID_REQUEST, "RackId can't be empty.");
     if (q->member_epoch < EPOCH_LEAVE)

@@ -126,7 +126,8 @@ static bool count_lookups(struct plan *p, int64_t n)
 {
     p->lookups += n;
     if (p->lookups > LOOKUPS_MAX)
-        refuse_topology(p, "The topology is too complex.");
+        refuse_topology(
+            p, "The topology is too complex: resolving its partition counts exceeds the broker's limit.");
     return p->lookups <= LOOKUPS_MAX;
 }
 
