@@ -8,7 +8,7 @@
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
 TEST_SUITES  := integration unit rest sim lint bench-method
 CHECK_SUITES := upgrade lint-go unit-asan lint-new lint-console fuzz sim-more faults power-cuts power-model \
-                  mixed-cluster recorded-tools
+                  docs mixed-cluster recorded-tools
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-long terraform terraform-aws console packages \
@@ -47,6 +47,8 @@ needs.sim-more       = sims
 suite.faults         = tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7
 suite.power-cuts     = tests/faults/run.sh power --cuts 15 --seed 7
 suite.power-model    = tests/faults/run.sh disk
+suite.docs           = tests/docs/run.sh
+needs.docs           = $B/tests/hosts/switch
 suite.mixed-cluster  = tests/interop/replication/run.sh \
                           replicas_of_both_kinds_hold_the_same_bytes_under_klamms_controller
 suite.recorded-tools = tests/interop/tools/run.sh --recorded

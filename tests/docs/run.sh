@@ -1,0 +1,26 @@
+#!/bin/sh
+# Tests the documentation: all links, then the commands of the README and the getting-started pages.
+#
+#   tests/docs/run.sh             everything; needs root and the programs in build/debug
+#   tests/docs/run.sh links       links, markers and the checkers' own tests; needs neither
+#   tests/docs/run.sh TEST...     the named tests of commands_test.py
+set -eu
+cd "$(dirname "$0")"
+python=$(../integration/venv.sh)
+export PYTHONDONTWRITEBYTECODE=1
+
+status=0
+if [ $# = 0 ] || [ "$1" = links ]; then
+    "$python" static_test.py || status=1
+    [ $# = 0 ] || exit $status
+fi
+if [ "$(id -u)" != 0 ]; then
+    echo "tests/docs/run.sh: running the documented commands needs root" >&2
+    exit 1
+fi
+# The pages use fixed ports and addresses. Processes and mounts end with these namespaces.
+scratch=$(mktemp -d)
+trap 'rm -rf --one-file-system "$scratch"' EXIT
+KLAMM_DOCS_SCRATCH=$scratch unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private \
+    bash -c '"$@"; exit $?' init "$python" commands_test.py "$@" || status=1
+exit $status
