@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -39,9 +40,12 @@ func readExamples() (map[string]string, error) {
 	return ret, err
 }
 
+// kindNames maps a block keyword to the term that Terraform's documentation uses, where the two differ.
+var kindNames = map[string]string{"data": "data source", "ephemeral": "ephemeral resource", "list": "list resource"}
+
 func page(kind, name string, s *tfprotov6.Schema, examples map[string]string) []byte {
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "# %s (%s)\n\n%s\n", name, kind, s.Block.Description)
+	fmt.Fprintf(&out, "# %s (%s)\n\n%s\n", name, cmp.Or(kindNames[kind], kind), s.Block.Description)
 	if example := examples[kind+" "+name]; example != "" {
 		fmt.Fprintf(&out, "\n## Example\n```hcl\n%s\n```\n", example)
 	}

@@ -254,6 +254,6 @@ func tell(name string, plans []*client.Plan, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddWarning(fmt.Sprintf("This change to cluster %s %s", name, strings.Join(what, ", ")),
-		fmt.Sprintf("klammd estimates %.1f MiB to copy and up to %.1f minutes on otherwise idle machines.\n%s",
+		fmt.Sprintf("klammd estimates that the change copies %.1f MiB and takes up to %.1f minutes on otherwise idle machines.\n%s",
 			bytes/(1<<20), minutes, strings.Join(risks, "\n")))
 }

@@ -2,6 +2,8 @@ package provider
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
@@ -119,6 +121,23 @@ func naming(description string, checks ...validator.String) schema.StringAttribu
 		PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()}}
 }
 
+// timeoutsAttribute adds descriptions to the library's attribute, which has no option for its own description.
+func timeoutsAttribute(ctx context.Context) schema.Attribute {
+	describe := func(event string, limit time.Duration) string {
+		return fmt.Sprintf("Maximum time to wait for the cluster to be %s, such as `30m` or `2h45m`. Default: %.0f minutes.",
+			event, limit.Minutes())
+	}
+	attribute := timeouts.Attributes(ctx, timeouts.Opts{
+		Create: true, CreateDescription: describe("created", createTimeout),
+		Update: true, UpdateDescription: describe("updated", updateTimeout),
+		Delete: true, DeleteDescription: describe("deleted", deleteTimeout) +
+			" Apply a new value before you run `terraform destroy`.",
+	}).(schema.SingleNestedAttribute)
+	attribute.MarkdownDescription = "Limits on how long Terraform waits for an operation. After a timeout, klammd " +
+		"continues the operation."
+	return attribute
+}
+
 func (r *clusterResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a Kafka cluster, with brokers and controllers spread across availability " +
@@ -172,7 +191,7 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 			MarkdownDescription: "All tags of the cluster, including the provider's `default_tags`."},
 		"deletion_protection": yes("If true, Terraform refuses to delete the cluster. Set it to false and apply before you "+
 			"run `terraform destroy`. Default: true.", true),
-		"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Update: true, Delete: true}),
+		"timeouts": timeoutsAttribute(ctx),
 		"state":    told("State of the cluster. `ACTIVE` means that it is running and no operation is in progress."),
 		"current_version": told("Version of the cluster's settings. It changes with every update, including updates made " +
 			"outside Terraform."),
@@ -234,8 +253,9 @@ func monitoringAttribute() schema.Attribute {
 
 func connectivityAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{Optional: true, Computed: true,
-		MarkdownDescription: "Access for clients outside the cluster's VPC. Changing it causes one rolling restart; on a " +
-			"new cluster, that restart follows creation. If omitted, a new cluster allows no outside access, and an " +
+		MarkdownDescription: "Access for clients outside the cluster's VPC. Changing it causes one rolling restart. A " +
+			"new cluster is created first and then restarted to enable this access. " +
+			"If omitted, a new cluster allows no outside access, and an " +
 			"existing cluster keeps its current settings.",
 		PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 		Attributes: map[string]schema.Attribute{

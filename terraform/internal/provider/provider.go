@@ -78,7 +78,8 @@ func (p *klamm) Schema(_ context.Context, _ provider.SchemaRequest, resp *provid
 			"credentials_file": text("Path to a credentials file in AWS format. Default: `KLAMM_CREDENTIALS_FILE`. If " +
 				"neither is set, the provider uses the standard AWS environment variables, then the shared AWS " +
 				"credentials file."),
-			"profile": text("Profile to read from the credentials file. Default: `AWS_PROFILE`, otherwise `default`."),
+			"profile": text("Profile to read from the credentials file. Default: the first of `AWS_DEFAULT_PROFILE` " +
+				"and `AWS_PROFILE` that is set, otherwise `default`."),
 			"ca_file": text("Path to a PEM file of CA certificates used to verify klammd's certificate. Default: " +
 				"`AWS_CA_BUNDLE`, otherwise the system trust store."),
 			"skip_dry_run": schema.BoolAttribute{Optional: true, MarkdownDescription: "Do not send planned changes to klammd " +

@@ -36,7 +36,7 @@ func newSCRAMUser() resource.Resource {
 				Validators:          []validator.String{stringvalidator.LengthBetween(1, 1024)}},
 			"password_wo_version": schema.Int64Attribute{Optional: true,
 				MarkdownDescription: "Change this number to update the password to the current value of `password_wo`."},
-			"mechanism": fixed("`SCRAM-SHA-512`."),
+			"mechanism": fixed("SASL mechanism that the user authenticates with. Always `SCRAM-SHA-512`."),
 		},
 		create: putUser, read: readUser, remove: removeUser, secret: passwordOf,
 		update: func(ctx context.Context, s *session, m, _ *userModel, diags *diag.Diagnostics) {

@@ -33,7 +33,7 @@ type simple[M any] struct {
 const separator = ","
 
 func (r *simple[M]) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	all := map[string]schema.Attribute{"id": fixed("ID for `terraform import`, in the format `" + strings.Join(r.key, separator) + "`.")}
+	all := map[string]schema.Attribute{"id": fixed(describeID(r.key))}
 	for name, a := range r.attributes {
 		all[name] = a
 	}
@@ -175,4 +175,12 @@ func stringMap(description string) schema.MapAttribute {
 
 func clusterARN() schema.StringAttribute {
 	return naming("ARN of the cluster.")
+}
+
+// describeID returns the description of an id attribute that consists of the attributes in key.
+func describeID(key []string) string {
+	if len(key) == 1 {
+		return "ID for `terraform import`. It has the same value as `" + key[0] + "`."
+	}
+	return "ID for `terraform import`, in the format `" + strings.Join(key, separator) + "`."
 }

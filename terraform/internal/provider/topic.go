@@ -46,10 +46,10 @@ func newTopic() resource.Resource {
 					"stays available while new replicas are copied.",
 				Validators:    []validator.Int64{int64validator.AtLeast(1)},
 				PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
-			"config": stringMap("Topic properties, such as `retention.ms`. Properties that were never listed here are left " +
-				"unchanged. Removing a property from this map resets it to its default."),
+			"config": stringMap("Topic properties, such as `retention.ms`. Terraform does not change properties that " +
+				"this map has never contained. Removing a property from this map resets it to its default."),
 			"deletion_protection": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "If true, Terraform refuses to delete the topic."},
+				MarkdownDescription: "If true, Terraform refuses to delete the topic. Default: false."},
 			"arn": fixed("ARN of the topic."),
 		},
 		create: createTopic, read: readTopic, update: updateTopic, remove: removeTopic, plan: planTopic,
