@@ -72,7 +72,8 @@ static void begin(struct admins *all, struct ask *ask)
     list_push(&all->all, &a->node);
     work_init(&a->work, a->ask.with, host ? host : "", port, a->security);
     if (!host)
-        work_fail(&a->work, ASK_UNREACHABLE, "the broker is not on this node");
+        work_fail(&a->work, ASK_UNREACHABLE,
+                  "the requested broker does not run on the node that received the request");
     else if (pthread_create(&thread, NULL, run, a))
         work_fail(&a->work, ASK_UNREACHABLE, "the node's agent could not start a thread for the request");
     else

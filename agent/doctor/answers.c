@@ -42,9 +42,9 @@ static void on_up(void *ctx)
 static void say(const struct asked *a, const char *reason)
 {
     finding_add(a->all->look->findings, FINDING_ERROR, "process", a->subject,
-                "it is running but not responding: %s\n"
-                "Check log.txt in its directory under processes/ in the agent's data directory. If the agent "
-                "is running, it restarts the process automatically.",
+                "the process is running but not responding: %s\n"
+                "Check its log.txt, under processes/ in the agent's data directory. If the agent is running, "
+                "it restarts the process automatically.",
                 reason);
 }
 
@@ -98,7 +98,7 @@ static void look_at_one(void *ctx, struct wanted_process *w)
             OWNED_MEM char *subject = look_subject(all->look, w);
 
             finding_add(all->look->findings, FINDING_ERROR, "process", subject,
-                        "it is not running\n"
+                        "the process is not running\n"
                         "Start the agent with `systemctl start klamm-agent`; the agent then starts the "
                         "process. To see why the process exited, read %s/log.txt.",
                         dir);

@@ -70,7 +70,7 @@ static void look_at_agent(const struct examined *of, json_t *findings)
                     (int)strcspn(buf_text(&removed), "\n"), buf_text(&removed));
     else if (!of->agent)
         finding_add(findings, FINDING_ERROR, "agent", subject,
-                    "its agent is not running, so brokers that fail will not be restarted%s\n"
+                    "the node's agent is not running, so brokers that fail will not be restarted%s\n"
                     "Run `systemctl start klamm-agent`. For details, see `journalctl -u klamm-agent`.",
                     words);
 }
@@ -113,7 +113,7 @@ static int print_usage(FILE *to)
           "Check this node and print the findings as JSON. For a readable report, run\n"
           "`klamm doctor --host`.\n\n"
           "  --data-dir DIR  the agent's data directory; default: " SERVICE_DIR "\n"
-          "  --server URL    the klammd to check the connection to\n",
+          "  --server URL    URL of klammd, for the connection check\n",
           to);
     return to == stdout ? 0 : 2;
 }

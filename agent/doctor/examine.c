@@ -33,14 +33,14 @@ static const struct part {
       "Run `klamm doctor` again.", FINDING_UNKNOWN },
     { look_at_machine, "node", "the checks of resource limits, memory and networks did not finish",
       "The disk that holds the agent's data directory may be unresponsive. Check `dmesg`.", FINDING_UNKNOWN },
-    { look_at_processes, "process", "the files of its brokers and controllers could not be read",
+    { look_at_processes, "process", "the files of the node's brokers and controllers could not be read",
       "The disk that holds the agent's data directory may be unresponsive. Check `dmesg`.", FINDING_UNKNOWN },
-    { look_at_partitions, "partitions", "its brokers did not report the state of their partitions",
+    { look_at_partitions, "partitions", "the node's brokers did not report the state of their partitions",
       "Run `klamm doctor` again. `klamm topic list CLUSTER` also shows out-of-sync replicas.",
       FINDING_UNKNOWN },
     { look_at_klammd, "klammd", "klammd did not respond to the node's agent",
       "Run `klamm doctor --host` on the klammd host.", FINDING_ERROR },
-    { look_at_answers, "process", "some of its brokers and controllers did not respond",
+    { look_at_answers, "process", "some of the node's brokers and controllers did not respond",
       "Run `klamm doctor` again.", FINDING_UNKNOWN },
 };
 

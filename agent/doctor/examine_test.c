@@ -48,17 +48,17 @@ static void brokers_without_limits_are_told_of_when_there_are_several(void **sta
     keep_broker(dir, 1);
     found = examine_node(&of);
     assert_int_equal(count(found, "without CPU and memory limits"), 0);
-    assert_int_equal(count(found, "it is not running"), 1);
+    assert_int_equal(count(found, "the process is not running"), 1);
     json_decref(found);
     keep_broker(dir, 2);
     found = examine_node(&of);
     assert_int_equal(
-        count(found, "its 2 brokers run without CPU and memory limits (none: no cgroups)"), 1);
+        count(found, "the node's 2 brokers run without CPU and memory limits (none: no cgroups)"), 1);
     json_decref(found);
     of.limits = "cgroup version 2";
     found = examine_node(&of);
     assert_int_equal(count(found, "without CPU and memory limits"), 0);
-    assert_int_equal(count(found, "it is not running"), 2);
+    assert_int_equal(count(found, "the process is not running"), 2);
     json_decref(found);
 }
 

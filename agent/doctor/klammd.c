@@ -59,7 +59,7 @@ static void look_at_clock(struct look *l, int64_t theirs_ms, int64_t asked_ms, i
 
     if (ahead_ms > CLOCK_MS || ahead_ms < -CLOCK_MS)
         finding_add(l->findings, FINDING_ERROR, "clock", l->subject,
-                    "its clock is %s %s klammd's\n"
+                    "the node's clock is %s %s klammd's clock\n"
                     "Synchronize the clocks of all machines, for example with `timedatectl set-ntp true`.",
                     span, ahead_ms > 0 ? "ahead of" : "behind");
 }
@@ -85,7 +85,7 @@ void look_at_klammd(struct look *l)
                       clock_wall_ms());
     else if (*l->of.server)
         finding_add(l->findings, FINDING_ERROR, "klammd", l->subject,
-                    "its agent cannot reach klammd: %s\n"
+                    "the node's agent cannot reach klammd: %s\n"
                     "On the klammd host, run `systemctl start klammd`, or `klamm doctor --host` for details. "
                     "Brokers keep serving clients in the meantime.",
                     reason.text);

@@ -41,7 +41,7 @@ static void look_at_files(struct look *l)
         sscanf(value_of(path, "Max open files", &text), "%lld %lld", &soft, &hard) == 2 &&
         hard < FILES_MIN)
         finding_add(l->findings, FINDING_WARNING, "limits", l->subject,
-                    "its brokers are limited to %lld open files each, too few for large numbers of "
+                    "the node's brokers are limited to %lld open files each, too few for large numbers of "
                     "partitions and clients\n"
                     "Raise the limit with `LimitNOFILE=1048576` in the agent's systemd unit (or `ulimit "
                     "-n`), then restart the agent.",
@@ -81,7 +81,7 @@ static void look_at_limits(struct look *l, const struct counted *c)
 {
     if (strncmp(l->of.limits, "none", 4) == 0 && c->brokers > 1)
         finding_add(l->findings, FINDING_WARNING, "limits", l->subject,
-                    "its %u brokers run without CPU and memory limits (%s)\n"
+                    "the node's %u brokers run without CPU and memory limits (%s)\n"
                     "Run the agent as root, with `Delegate=yes` in its systemd unit.",
                     c->brokers, l->of.limits);
 }
@@ -97,8 +97,8 @@ static void look_at_capabilities(struct look *l)
 
     if (l->of.agent && *has && (strtoull(has, NULL, 16) & needed) != needed)
         finding_add(l->findings, FINDING_ERROR, "capabilities", l->subject,
-                    "its agent cannot assign IP addresses to brokers because it lacks CAP_NET_ADMIN or "
-                    "CAP_NET_RAW\n"
+                    "the node's agent cannot assign IP addresses to brokers because it lacks CAP_NET_ADMIN "
+                    "or CAP_NET_RAW\n"
                     "Run the agent as root, or with `AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW` in its "
                     "systemd unit.");
 }
@@ -124,8 +124,8 @@ static void look_at_subnets(struct look *l, const json_t *subnets)
     freeifaddrs(all);
     if (!found)
         finding_add(l->findings, FINDING_ERROR, "subnet", l->subject,
-                    "it has no address in the subnet of its zone (%s), only %s, so its brokers would be "
-                    "unreachable\n"
+                    "the node has no address in the subnet of its zone (%s), only %s, so its brokers would "
+                    "be unreachable\n"
                     "Add an address in that subnet to a network interface, or set `vpc.subnets` in "
                     "klammd.yaml to the node's network.",
                     buf_text(&want), has.n ? buf_text(&has) : "loopback");
@@ -147,7 +147,7 @@ static void look_at_certificate(struct look *l)
         OWNED_MEM char *span = finding_span((now_s - v.not_after_s) * 1000);
 
         finding_add(l->findings, FINDING_ERROR, "certificate", l->subject,
-                    "its agent's certificate expired %s ago, so klammd rejects the agent\n"
+                    "the agent's certificate expired %s ago, so klammd rejects the agent\n"
                     "Join the node again under the same name: run `klamm node token`, then `klamm-agent join "
                     "TOKEN --zone ZONE` on the node.",
                     span);
@@ -155,7 +155,7 @@ static void look_at_certificate(struct look *l)
         OWNED_MEM char *span = finding_span((v.not_after_s - now_s) * 1000);
 
         finding_add(l->findings, FINDING_WARNING, "certificate", l->subject,
-                    "its agent's certificate expires in %s and has not been renewed\n"
+                    "the agent's certificate expires in %s and has not been renewed\n"
                     "To see why, run `journalctl -u klamm-agent | grep renewal` on the node.",
                     span);
     }

@@ -59,14 +59,16 @@ void look_at_names(struct look *l)
     if (unknown)
         finding_add(l->findings, FINDING_ERROR, "names", l->subject,
                     "%u of %zu broker host names do not resolve, such as %s (%s)\n"
-                    "Configure your DNS server to load %s/hosts or %s/zone from the klammd host.",
-                    unknown_n, json_array_size(names), text_of(unknown, "name"),
-                    text_of(unknown, "address"), dir, dir);
+                    "Configure your DNS server to load the file %s/hosts or %s/zone, which klammd writes on "
+                    "its own host.",
+                    unknown_n, json_array_size(names), text_of(unknown, "name"), text_of(unknown, "address"),
+                    dir, dir);
     if (elsewhere)
         finding_add(
             l->findings, FINDING_ERROR, "names", l->subject,
-            "%u of %zu broker host names resolve to the wrong address, such as %s to %s instead of %s\n"
-            "Reload %s/hosts or %s/zone from the klammd host into your DNS server.",
+            "%u of %zu broker host names resolve to the wrong address; for example, %s resolves to %s "
+            "instead of %s\n"
+            "Make your DNS server reload the file %s/hosts or %s/zone, which klammd writes on its own host.",
             elsewhere_n, json_array_size(names), text_of(elsewhere, "name"), wrong,
             text_of(elsewhere, "address"), dir, dir);
 }

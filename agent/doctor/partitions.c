@@ -40,18 +40,17 @@ void partitions_judge(const struct kf_metadata_response *m, const char *cluster,
     if (dead.n)
         finding_add(
             findings, FINDING_ERROR, "partitions", subject,
-            "%d of its partitions cannot be read or written, such as %.*s-%d, because no in-sync replica is "
-            "available\n"
+            "%d of the cluster's partitions cannot be read or written, such as %.*s-%d, because no in-sync "
+            "replica is available\n"
             "Start the brokers that hold them. To list those brokers, run `klamm topic describe %s %.*s`.",
             dead.n, STR_ARG(dead.topic), dead.partition, cluster, STR_ARG(dead.topic));
     if (short_of.n)
-        finding_add(
-            findings, FINDING_WARNING, "partitions", subject,
-            "%d of its partitions have a replica that is not in sync, such as %.*s-%d\n"
-            "Replicas catch up automatically once all brokers are running. For details, run `klamm topic "
-            "describe %s %.*s`.",
-            short_of.n, STR_ARG(short_of.topic), short_of.partition, cluster,
-            STR_ARG(short_of.topic));
+        finding_add(findings, FINDING_WARNING, "partitions", subject,
+                    "%d of the cluster's partitions have a replica that is not in sync, such as %.*s-%d\n"
+                    "Replicas catch up automatically once all brokers are running. For details, run `klamm "
+                    "topic describe %s %.*s`.",
+                    short_of.n, STR_ARG(short_of.topic), short_of.partition, cluster,
+                    STR_ARG(short_of.topic));
 }
 
 /* A broker that does not answer is another finding. */

@@ -52,10 +52,10 @@ static void partitions_without_leader_or_replicas_are_counted_and_the_first_name
     partitions_judge(&m, "c", all);
     assert_int_equal(json_array_size(all), 2);
     assert_non_null(strstr(text(all, 0, "problem"),
-                           "2 of its partitions cannot be read or written, such as t-2"));
+                           "2 of the cluster's partitions cannot be read or written, such as t-2"));
     assert_string_equal(text(all, 0, "severity"), "error");
     assert_non_null(strstr(text(all, 1, "problem"),
-                           "1 of its partitions have a replica that is not in sync, such as t-1"));
+                           "1 of the cluster's partitions have a replica that is not in sync, such as t-1"));
     assert_string_equal(text(all, 1, "subject"), "cluster c");
     json_decref(all);
 }

@@ -38,9 +38,9 @@ static void look_at_port(struct look *l, const char *subject, const char *addres
         return;
     owner = port_owner(address, port, &pid);
     finding_add(l->findings, FINDING_ERROR, "port", subject,
-                "it cannot start because %s is using its port %s:%d\n"
-                "Stop that process or move it to another port. The agent then starts the broker or "
-                "controller automatically.",
+                "the broker or controller cannot start because %s is using its port %s:%d\n"
+                "Stop the process that is using the port, or move it to another port. The agent then starts "
+                "the broker or controller automatically.",
                 owner, address, port);
 }
 
@@ -71,14 +71,13 @@ static void look_at_program(struct look *l, pid_t pid, const char *subject,
     if (!program_is_replaced(pid))
         return;
     if (w && strcmp(w->kind, "broker") == 0)
-        finding_add(
-            l->findings, FINDING_WARNING, "version", subject,
-            "it is running an older version than the one installed\n"
-            "Restart it with `klamm cluster reboot %s %d`.",
-            w->cluster_name, w->node_id);
+        finding_add(l->findings, FINDING_WARNING, "version", subject,
+                    "the process is running an older version than the one installed\n"
+                    "Restart it with `klamm cluster reboot %s %d`.",
+                    w->cluster_name, w->node_id);
     else if (!w)
         finding_add(l->findings, FINDING_WARNING, "version", subject,
-                    "its agent is running an older version than the one installed\n"
+                    "the node's agent is running an older version than the one installed\n"
                     "Run `systemctl restart klamm-agent` on the node. Brokers keep running.");
 }
 
@@ -109,7 +108,7 @@ static void look_at_certificates(struct look *l, const char *dir, const char *su
 
         if (end_s && end_s <= clock_wall_ms() / 1000) {
             finding_add(l->findings, FINDING_ERROR, "certificate", subject,
-                        "its certificate has expired, so %s reject its connections\n"
+                        "the process's TLS certificate has expired, so %s reject its connections\n"
                         "klammd renews the certificate automatically. Check that klammd is running, that "
                         "this node's agent can reach it, and that both clocks are correct.",
                         i ? "clients" : "the other brokers and controllers");
@@ -139,11 +138,11 @@ static void look_at_one(void *ctx, struct wanted_process *w)
         }
         look_at_certificates(l, dir, subject);
         if (limit_is_stopped(dir))
-            finding_add(l->findings, FINDING_ERROR, "storage", subject,
-                        "it rejects writes because the disk that holds its volume is nearly full\n"
-                        "Free space on the disk that holds %s, or delete topics. Writes then resume "
-                        "automatically.",
-                        l->of.data_dir);
+            finding_add(
+                l->findings, FINDING_ERROR, "storage", subject,
+                "the broker rejects writes because the disk that holds its volume is nearly full\n"
+                "Free space on the disk that holds %s, or delete topics. Writes then resume automatically.",
+                l->of.data_dir);
     }
     wanted_done(w);
 }

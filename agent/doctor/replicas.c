@@ -13,12 +13,14 @@ struct problem_kind {
 
 static const struct problem_kind kinds[] = {
     { "damaged", "damaged",
-      "The broker repairs it as soon as another replica can supply the records. Start every broker that "
-      "holds a replica. If no replica has them, they are lost; the files are kept." },
-    { "offline", "offline", "The broker's log gives the reason. Check its disk, then restart it." },
+      "The broker repairs a damaged replica as soon as another replica can supply the records. Start every "
+      "broker that holds a replica. If no replica has the records, they are lost; the damaged files are "
+      "kept." },
+    { "offline", "offline",
+      "The broker's log gives the reason. Check the broker's disk, then restart the broker." },
     { "differs", "different from another replica",
-      "There is no majority of replicas to decide which copy is correct. Compare the segments named in the "
-      "broker's log." },
+      "klamm cannot decide which copy is correct, because no majority of the replicas agrees. Compare the "
+      "segments named in the broker's log." },
 };
 
 static void report_kind(struct look *l, const json_t *status, const struct problem_kind *kind,

@@ -144,7 +144,7 @@ static bool clocks_differ(const struct joining *j, struct buf *ret)
 
     if (minutes < CLOCKS_APART_MINUTES)
         return false;
-    buf_printf(ret, "this machine's clock is %lld minutes %s klammd's; synchronize the clocks",
+    buf_printf(ret, "this machine's clock is %lld minutes %s klammd's clock; synchronize the clocks",
                (long long)minutes, ahead ? "ahead of" : "behind");
     return true;
 }
@@ -348,7 +348,7 @@ int join_command(int argc, char **argv)
         fprintf(stderr, "klamm-agent: %s\n", reason.text[0] ? reason.text : err_text(e));
         return 1;
     }
-    printf("%s is a node of %s, in zone %s\n", j.name, j.server, j.zone);
+    printf("node %s has joined klammd at %s, in zone %s\n", j.name, j.server, j.zone);
     if (clocks_differ(&j, &clocks))
         fprintf(stderr, "klamm-agent: %s\n", buf_text(&clocks));
     return start(&j);

@@ -115,7 +115,7 @@ static bool take(struct execute *x, const struct rebalance_move *m, const struct
         same(now->replicas, now->replicas_n, m->replicas, m->replicas_n))
         return false;
     if (!same(now->replicas, now->replicas_n, in->replicas, in->replicas_n)) {
-        execute_refused(x, &t, "its replica assignment changed after the plan was computed");
+        execute_refused(x, &t, "the partition's replica assignment changed after the plan was computed");
         return false;
     }
     x->batch[x->batch_n++] = t;

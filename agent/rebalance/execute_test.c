@@ -397,7 +397,7 @@ static void what_cannot_be_drained_fails_with_the_reason_and_the_rest_is_drained
     begin(&m, 9, 3, 3, 1);
     assert_int_equal(run(&m, false), EXECUTE_FAILED);
     assert_non_null(strstr(m.x.reason, "broker 3 cannot be drained: t-"));
-    assert_non_null(strstr(m.x.reason, "3 replicas need as many brokers, but only 2 would remain"));
+    assert_non_null(strstr(m.x.reason, "3 replicas each need a different broker, but only 2 would remain"));
     check_quiet(&m);
     finish(&m);
 }

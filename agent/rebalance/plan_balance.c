@@ -100,10 +100,11 @@ static const char *disk_text(struct board *b, int32_t from, int32_t to)
     const struct board_broker *f = &b->brokers[from], *t = &b->brokers[to];
     bool is_new = t->in->state == REBALANCE_IS_NEW;
 
-    return arena_printf(b->a, "broker %d holds %s in %d replicas, while %sbroker %d holds %s in %d",
-                        f->in->id,
-                        board_size(b, (double)f->bytes), f->held_n, is_new ? "the new " : "", t->in->id,
-                        board_size(b, (double)t->bytes), t->held_n);
+    return arena_printf(
+        b->a,
+        "uneven disk usage: broker %d holds %s in %d replicas, while %sbroker %d holds %s in %d replicas",
+        f->in->id, board_size(b, (double)f->bytes), f->held_n, is_new ? "the new " : "", t->in->id,
+        board_size(b, (double)t->bytes), t->held_n);
 }
 
 /* One replica from `from` to the lightest broker that may take one; false: there is none. */

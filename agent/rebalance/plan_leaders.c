@@ -101,7 +101,8 @@ static bool hand_over(struct board *b, int32_t start, const struct ways *w)
 
         board_note(b, (unsigned)p, REBALANCE_LEADERS,
                    arena_printf(b->a,
-                                "broker %d is the preferred leader of %d partitions, and broker %d of %d",
+                                "uneven leadership: broker %d is the preferred leader of %d partitions, "
+                                "while broker %d is the preferred leader of %d partitions",
                                 b->brokers[from].in->id, b->brokers[from].leaders, b->brokers[to].in->id,
                                 b->brokers[to].leaders));
         board_lead(b, (unsigned)p, slot_of(&b->partitions[p], to));

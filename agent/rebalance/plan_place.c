@@ -41,12 +41,16 @@ static const char *why_stuck(struct board *b, unsigned p, int slot)
         full += !board_drains(b, i) && !board_holds(of, i) && !board_has_room(b, p, i);
     }
     if (holds == stay)
-        return arena_printf(b->a, "%d replicas need as many brokers, but only %u would remain", of->n, stay);
+        return arena_printf(
+            b->a, "the partition's %d replicas each need a different broker, but only %u would remain", of->n,
+            stay);
     if (holds + full == stay)
-        return arena_printf(b->a, "no other broker can store %s more and stay below %.0f %% of its volume",
+        return arena_printf(b->a, "no other broker can store %s more and keep its volume usage below %.0f %%",
                             board_size(b, (double)board_in(b, p)->bytes), REBALANCE_FILL_MAX * 100);
-    return arena_printf(b->a, "its replicas would span fewer zones, because no remaining broker in zone "
-                              "'%.*s' can take this one", STR_ARG(from->zone));
+    return arena_printf(b->a,
+                        "the partition's replicas would span fewer zones, because no remaining broker in "
+                        "zone '%.*s' can take this replica",
+                        STR_ARG(from->zone));
 }
 
 static void note_stuck(struct board *b, unsigned p, int slot)
@@ -148,9 +152,10 @@ static bool spread_once(struct board *b, unsigned p)
     if (to == BOARD_NOBODY || zones <= now)
         return false;
     board_move(b, p, slot, to, REBALANCE_ZONES,
-               arena_printf(b->a, "its %d replicas were in %d of %d zones; broker %d is in zone '%.*s', "
-                            "which had none", of->n, now, b->zones_n, b->brokers[to].in->id,
-                            STR_ARG(b->brokers[to].in->zone)));
+               arena_printf(b->a,
+                            "the partition's %d replicas were in only %d of %d zones; broker %d is in zone "
+                            "'%.*s', which had no replica",
+                            of->n, now, b->zones_n, b->brokers[to].in->id, STR_ARG(b->brokers[to].in->zone)));
     return true;
 }
 

@@ -345,7 +345,8 @@ static void what_cannot_leave_a_draining_broker_says_why(void **state)
     c.brokers[2].state = REBALANCE_DRAINS; /* three replicas, two brokers */
     plan = plan_of(&c);
     assert_int_equal(plan.stuck_n, 3);
-    assert_string_equal(plan.stuck[0].text, "3 replicas need as many brokers, but only 2 would remain");
+    assert_string_equal(plan.stuck[0].text,
+                        "the partition's 3 replicas each need a different broker, but only 2 would remain");
     for (unsigned p = 0; p < 3; p++)
         spread(&c, p, 1, 1, 0); /* zone a, of a broker that has no room elsewhere */
     c.brokers[0].state = REBALANCE_DRAINS;
@@ -353,14 +354,14 @@ static void what_cannot_leave_a_draining_broker_says_why(void **state)
     c.brokers[1].capacity_bytes = c.brokers[2].capacity_bytes = 50 * MIB;
     plan = plan_of(&c);
     assert_string_equal(plan.stuck[0].text,
-                        "no other broker can store 100.0 MiB more and stay below 90 % of its volume");
+                        "no other broker can store 100.0 MiB more and keep its volume usage below 90 %");
     for (unsigned p = 0; p < 3; p++)
         put(&c, p, (int32_t[]){ 1, 2 }, 2); /* zones a and b: only b would be left */
     c.brokers[1].capacity_bytes = c.brokers[2].capacity_bytes = 0;
     c.brokers[2].zone = str_of("b");
     plan = plan_of(&c);
-    assert_string_equal(plan.stuck[0].text, "its replicas would span fewer zones, because no remaining "
-                                            "broker in zone 'a' can take this one");
+    assert_string_equal(plan.stuck[0].text, "the partition's replicas would span fewer zones, because no "
+                                            "remaining broker in zone 'a' can take this replica");
     arena_done(&c.a);
 }
 

@@ -294,8 +294,8 @@ static bool raise_features(struct run *r)
     if (stopped(r))
         return false;
     r->x->state = e ? EXECUTE_FAILED : EXECUTE_DONE;
-    (void)snprintf(r->x->reason, sizeof(r->x->reason), e ? "%s" : "feature levels match Kafka %s",
-                   e ? reason.text : r->o->release);
+    (void)snprintf(r->x->reason, sizeof(r->x->reason),
+                   e ? "%s" : "the cluster's feature levels match Kafka %s", e ? reason.text : r->o->release);
     return true;
 }
 

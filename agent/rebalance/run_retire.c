@@ -57,7 +57,7 @@ static err_t set_cordoned(struct run *r, int32_t broker, log_dirs *dirs, bool co
     q.resources_n = 1;
     e = run_call(r, broker, KF_API_INCREMENTAL_ALTER_CONFIGS, &q, &a, (const void **)&got, reterr);
     if (!e && got->responses_n && got->responses[0].error_code)
-        e = why(reterr, ERR_INVALID, "cordoned.log.dirs of broker %d: %s: %.*s", broker,
+        e = why(reterr, ERR_INVALID, "cannot change cordoned.log.dirs on broker %d: %s: %.*s", broker,
                 kf_error_name(got->responses[0].error_code), STR_ARG(got->responses[0].error_message));
     return e ? e : why(reterr, ERR_AGAIN, "waiting for broker %d to confirm that its log directories are %s",
                        broker,
@@ -169,8 +169,8 @@ static err_t unregister(struct run *r, int32_t broker, struct why *reterr)
     err_t e = run_call(r, -1, KF_API_UNREGISTER_BROKER, &q, &a, (const void **)&got, reterr);
 
     if (!e && got->error_code && got->error_code != KF_ERR_BROKER_ID_NOT_REGISTERED)
-        e = why(reterr, ERR_IO, "UnregisterBroker of %d: %s: %.*s", broker, kf_error_name(got->error_code),
-                STR_ARG(got->error_message));
+        e = why(reterr, ERR_IO, "cannot unregister broker %d: %s: %.*s", broker,
+                kf_error_name(got->error_code), STR_ARG(got->error_message));
     return e;
 }
 

@@ -44,7 +44,8 @@ static err_t alter(struct run *r, int32_t broker, struct kf_incremental_alter_co
         int16_t code = got->responses[i].error_code;
 
         if (code && code != KF_ERR_UNKNOWN_TOPIC_OR_PARTITION)
-            e = why(reterr, ERR_INVALID, "IncrementalAlterConfigs of %.*s: %s: %.*s",
+            e = why(reterr, ERR_INVALID,
+                    "cannot change the replication throttle of topic or broker %.*s: %s: %.*s",
                     STR_ARG(got->responses[i].resource_name), kf_error_name(code),
                     STR_ARG(got->responses[i].error_message));
     }

@@ -281,7 +281,8 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
         (*ret_status != 200 || !json_is_integer(json_object_get(*ret, "revision"))))
         e = why(reterr, ERR_INVALID, "klammd returned HTTP status %ld", *ret_status);
     if (!e && !servers_heard(l->servers, *ret))
-        e = why(reterr, ERR_STALE, "the klammd at %s has been replaced by one restored from its backup", url);
+        e = why(reterr, ERR_STALE,
+                "the klammd at %s has been replaced by another klammd that was restored from a backup", url);
     if (e == ERR_OK || e == ERR_CLOSED)
         return e;
     if (servers_failed(l->servers, at) || e == ERR_STALE)

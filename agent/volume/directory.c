@@ -97,9 +97,9 @@ err_t volume_may_go(struct fs *fs, const char *data_dir, const struct volume_own
         return e;
     if (o->revision <= ret->revision)
         return why(reterr, ERR_INVALID,
-                   "%s: the volume was not deleted, because the delete request (revision %lld) is not newer "
-                   "than the volume (revision %lld)", path,
-                   (long long)o->revision, (long long)ret->revision);
+                   "%s: the volume was not deleted, because the delete request is out of date (request "
+                   "revision %lld, volume revision %lld)",
+                   path, (long long)o->revision, (long long)ret->revision);
     return ERR_OK;
 }
 

@@ -130,17 +130,16 @@ static int scram_remove(struct cli *c)
 
 const struct cli_command cli_access_commands[] = {
     { "cluster secure", "CLUSTER", "change client authentication and encryption",
-      "Calls UpdateSecurity. Settings that you omit are unchanged. New listeners are opened by one rolling "
-      "restart.", 1, 1,
-      secure_options, false, secure },
-    { "scram list", "CLUSTER", "list the SCRAM secrets associated with a cluster", NULL, 1, 1,
-      no_options, false, scram_list },
+      "Calls UpdateSecurity. Settings that you omit are unchanged. Enabling a new listener causes one "
+      "rolling restart.",
+      1, 1, secure_options, false, secure },
+    { "scram list", "CLUSTER", "list the SCRAM secrets associated with a cluster", NULL, 1, 1, no_options,
+      false, scram_list },
     { "scram add", "CLUSTER SECRET_ARN...", "associate Secrets Manager secrets with a cluster",
       "The user in each secret can then authenticate with SASL/SCRAM. The secret's name must start with "
-      "AmazonMSK_, and its value must be JSON with a username and a password.", 2, ARGS_MAX,
-      no_options, false, scram_add },
-    { "scram remove", "CLUSTER SECRET_ARN...", "disassociate secrets and revoke their users' access",
-      NULL, 2, ARGS_MAX,
-      no_options, false, scram_remove },
+      "AmazonMSK_, and its value must be JSON with a username and a password.",
+      2, ARGS_MAX, no_options, false, scram_add },
+    { "scram remove", "CLUSTER SECRET_ARN...", "disassociate secrets and revoke their users' access", NULL, 2,
+      ARGS_MAX, no_options, false, scram_remove },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -27,7 +27,7 @@ static const struct cli_option change_options[] = {
     { "operation", "NAME", "the operation, such as READ, WRITE, CREATE or ALL" },
     RESOURCES,
     { "host", "ADDRESS", "the client IP address that the ACL applies to" },
-    { "deny", NULL, "use the DENY permission, which overrides any ALLOW" },
+    { "deny", NULL, "deny the operation instead of allowing it; a DENY ACL overrides any ALLOW ACL" },
     { NULL, NULL, NULL },
 };
 

@@ -132,16 +132,14 @@ static int show(struct cli *c)
 }
 
 const struct cli_command cli_authority_commands[] = {
-    { "ca import", "FILE...",
-      "import your own CA certificates for mutual TLS",
+    { "ca import", "FILE...", "import your own CA certificates for mutual TLS",
       "Each FILE contains the certificate of one certificate authority (CA), in PEM or DER format. A PEM "
       "file can also contain the CA's chain. Private keys in the file are never sent.\n"
       "Prints an ARN for each CA, for use with `klamm cluster secure --authority`. Importing the same "
       "certificate again returns the same ARN.",
       1, ARGS_MAX, NULL, false, import },
-    { "ca list", "", "list imported and ACM Private CA authorities", NULL, 0, 0,
-      NULL, false, list },
-    { "ca show", "ARN", "show a certificate authority and its chain", NULL, 1, 1,
-      NULL, false, show },
+    { "ca list", "", "list certificate authorities (imported or ACM Private CA)", NULL, 0, 0, NULL, false,
+      list },
+    { "ca show", "ARN", "show a certificate authority and its chain", NULL, 1, 1, NULL, false, show },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -98,10 +98,10 @@ static void say_refused(json_t *findings, const struct rest_refusal *refusal)
 
     if (!refusal->status && strstr(said, "ertificate"))
         finding_add(findings, FINDING_ERROR, "certificate", "klammd",
-                    "its TLS certificate could not be verified: %s\n"
-                    "Pass the CA certificate with `--ca-file` or AWS_CA_BUNDLE (klammd's own is pki/ca.crt "
-                    "in its data directory). If the host name does not match, add it to `names` in "
-                    "klammd.yaml.",
+                    "the server's TLS certificate could not be verified: %s\n"
+                    "Pass the CA certificate with `--ca-file` or AWS_CA_BUNDLE (klammd's own CA certificate "
+                    "is pki/ca.crt in its data directory). If the host name does not match, add it to "
+                    "`names` in klammd.yaml.",
                     said);
     else if (!refusal->status)
         finding_add(findings, FINDING_ERROR, "klammd", "klammd",
@@ -111,11 +111,11 @@ static void say_refused(json_t *findings, const struct rest_refusal *refusal)
                     said);
     else if (refusal->status == 404)
         finding_add(findings, FINDING_UNKNOWN, "version", "klammd",
-                    "its version is too old to support `klamm doctor`\n"
+                    "this version of klammd is too old to support `klamm doctor`\n"
                     "Upgrade klammd. Until then, check `klamm node list` and `klamm cluster list`.");
     else
         finding_add(findings, FINDING_ERROR, "credentials", "klammd",
-                    "it rejected the request: %s\n"
+                    "the server rejected the request: %s\n"
                     "Check the access key (`--credentials` or AWS_ACCESS_KEY_ID), its permissions, and this "
                     "machine's clock.",
                     said);

@@ -117,7 +117,7 @@ static void judge(struct looker *l, json_t *findings, json_t *looked)
         OWNED_MEM char *subject = mem_printf("%s on this machine", l->program);
 
         finding_add(findings, FINDING_UNKNOWN, "host", subject,
-                    "its self-check returned no result within %d seconds\n"
+                    "the program's self-check returned no result within %d seconds\n"
                     "Check `dmesg` for an unresponsive disk, and check that the program is not older than "
                     "this klamm command.",
                     DOCTOR_HOST_MS / 1000);

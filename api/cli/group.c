@@ -10,8 +10,10 @@ static const struct cli_option list_options[] = {
     { "prefix", "TEXT", "only groups whose name starts with TEXT" },
     { "state", "NAME", "only groups in this state, such as Stable or Empty" },
     { "type", "NAME", "only groups of this type: classic, consumer, share or streams" },
-    { "order", "ORDER", "sort by name (default) or lag; lag shows the 100 groups with the highest lag" },
-    { "topic", "NAME", "with --order lag: only groups that consume this topic, and only their lag on it" },
+    { "order", "ORDER",
+      "sort by name (default) or by lag; sorting by lag lists only the 100 groups with the highest lag" },
+    { "topic", "NAME",
+      "with --order lag: list only groups that consume this topic, and count only their lag on this topic" },
     { NULL, NULL, NULL },
 };
 

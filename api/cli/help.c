@@ -84,7 +84,7 @@ void help_format_overview(struct buf *out)
         for (const char *const *name = section->commands; *name; name++)
             put_row(out, NAME_WIDTH, *name, cli_find_command(*name)->summary);
     }
-    put_options(out, "Global options (not for the local tools)", cli_common_options);
+    put_options(out, "Global options (for all commands except the local tools)", cli_common_options);
     put_exit_codes(out);
     buf_printf(out, "\nRun `klamm COMMAND --help` to see a command's arguments and options.\n");
 }

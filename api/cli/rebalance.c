@@ -11,8 +11,9 @@ enum { FOLLOW_MS = 100, AWAY_MS_MAX = 60000 };
 
 static const struct cli_option rebalance_options[] = {
     { "drain", "ID", "move all replicas off this broker; can be repeated" },
-    { "rate-mib", "N", "limit copying to N MiB/s into and out of each broker (default: 512 minus the "
-                       "broker's current traffic, at least 8)" },
+    { "rate-mib", "N",
+      "limit copying to N MiB/s into and out of each broker (default: 512 MiB/s minus the broker's current "
+      "traffic, but at least 8 MiB/s)" },
     { "cancel", NULL, "cancel the rebalance and roll back the moves in progress" },
     { "status", NULL, "show the latest rebalance instead of starting one" },
     { "no-wait", NULL, "return immediately; use --status to check progress" },

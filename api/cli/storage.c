@@ -208,12 +208,12 @@ static int storage(struct cli *c)
 }
 
 const struct cli_command cli_storage_commands[] = {
-    { "storage", "CLUSTER", "show volume usage and the estimated days until full", NULL, 1,
-      1, NULL, false, storage },
+    { "storage", "CLUSTER", "show volume usage and the estimated days until full", NULL, 1, 1, NULL, false,
+      storage },
     { "cluster autoscale", "CLUSTER", "enable or disable storage autoscaling",
       "When any broker's volume usage exceeds --target, all volumes grow by 10 GiB or 10%, whichever is "
-      "larger, or by more if that is needed to return to the target. Volumes never shrink. Unlike on MSK, "
-      "there is no six-hour cooldown.",
+      "larger. They grow further if that is needed to bring usage back down to the target. Volumes never "
+      "shrink. Unlike on MSK, there is no six-hour cooldown.",
       1, 1, autoscale_options, false, autoscale },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -14,7 +14,7 @@ static const struct cli_option configure_options[] = {
 
 static const struct cli_option grow_options[] = {
     { "volume-gib", "N",
-      "new size of each broker's volume in GiB, at least 10 more than the current size (required)" },
+      "new size of each broker's volume in GiB, at least 10 GiB more than the current size (required)" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
@@ -23,7 +23,8 @@ static const struct cli_option scale_options[] = {
     { "brokers", "N", "new number of brokers, a multiple of the number of zones (required)" },
     { "no-rebalance", NULL, "do not move existing partitions to the new brokers" },
     { "rate-mib", "N",
-      "limit copying to N MiB/s per broker (default: 512 minus the broker's current traffic, at least 8)" },
+      "limit copying to N MiB/s per broker (default: 512 MiB/s minus the broker's current traffic, but at "
+      "least 8 MiB/s)" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
@@ -222,26 +223,27 @@ const struct cli_command cli_update_commands[] = {
       "CONFIGURATION is a name or an ARN. If a broker fails to start with the new configuration, the "
       "restarted brokers are rolled back and the operation fails.",
       2, 2, configure_options, false, configure },
-    { "cluster grow", "CLUSTER", "enlarge every broker's volume without a restart", NULL, 1, 1,
-      grow_options, false, grow },
+    { "cluster grow", "CLUSTER", "enlarge every broker's volume without a restart", NULL, 1, 1, grow_options,
+      false, grow },
     { "cluster scale", "CLUSTER", "add or remove brokers",
       "You can add one or more brokers per zone, or remove one broker per zone. Existing partitions are "
       "rebalanced onto new brokers. Brokers are drained before they are removed; if draining is impossible, "
-      "the operation fails and no broker is removed.", 1, 1, scale_options,
-      false, scale },
+      "the operation fails and no broker is removed.",
+      1, 1, scale_options, false, scale },
     { "cluster retype", "CLUSTER TYPE", "change the instance type with a rolling restart", NULL, 2, 2,
       follow_options, false, retype },
-    { "cluster update", "CLUSTER", "change version, type and configuration together",
+    { "cluster update", "CLUSTER", "change Kafka version, instance type and configuration",
       "All changes are applied in one rolling restart, so each broker restarts once. If a broker fails to "
-      "start, all brokers are rolled back.", 1, 1, update_options, false, update },
+      "start, all brokers are rolled back.",
+      1, 1, update_options, false, update },
     { "operation describe", "OPERATION-ARN", "show an operation and its steps", NULL, 1, 1, NULL, false,
       describe },
     { "operation cancel", "OPERATION-ARN", "cancel a running operation and roll it back",
-      "When the rollback is complete, the operation fails with the code Cancelled. Use `klamm operation "
-      "wait` to wait for that. Volumes that have grown keep their size, and partitions that have moved are "
-      "not moved back.", 1, 1, NULL, false,
-      cancel_operation },
-    { "operation wait", "OPERATION-ARN", "wait for an operation to finish", NULL, 1, 1, wait_options,
-      false, wait_for },
+      "When the rollback is complete, the operation fails with the error code Cancelled. Use `klamm "
+      "operation wait` to wait for the rollback. Volumes that have grown keep their size, and partitions "
+      "that have moved are not moved back.",
+      1, 1, NULL, false, cancel_operation },
+    { "operation wait", "OPERATION-ARN", "wait for an operation to finish", NULL, 1, 1, wait_options, false,
+      wait_for },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -147,13 +147,12 @@ static int remove_user(struct cli *c)
 }
 
 const struct cli_command cli_user_commands[] = {
-    { "user list", "CLUSTER", "list SASL/SCRAM users, including those from secrets", NULL, 1, 1,
-      NULL, false, list },
+    { "user list", "CLUSTER", "list SASL/SCRAM users, including Secrets Manager users", NULL, 1, 1, NULL,
+      false, list },
     { "user add", "CLUSTER NAME", "add a SASL/SCRAM user or change a password",
       "The password is read from standard input or --password-file, for example:\n"
-      "  klamm user add orders alice <password.txt", 2, 2,
-      add_options, false, add },
-    { "user remove", "CLUSTER NAME", "remove a SASL/SCRAM user", NULL, 2, 2, NULL, false,
-      remove_user },
+      "  klamm user add orders alice <password.txt",
+      2, 2, add_options, false, add },
+    { "user remove", "CLUSTER NAME", "remove a SASL/SCRAM user", NULL, 2, 2, NULL, false, remove_user },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -164,8 +164,8 @@ const struct cli_command cli_verify_commands[] = {
     { "cluster verify", "CLUSTER", "check and compare all replicas, and repair damage",
       "Every broker reads its segments from disk, verifies their checksums, compares them with another "
       "replica, and repairs what it can. The cluster keeps serving clients.\n"
-      "The exit code is 0 only if every broker finished and no replica is damaged, offline or different. A "
-      "broker that is unreachable or restarts during the check is reported as unknown.\n"
+      "The exit code is 0 only if every broker finished and no replica is damaged, offline or different from "
+      "the others. A broker that is unreachable or restarts during the check is reported as unknown.\n"
       "Interrupting the command does not stop the verification.",
       1, 1, verify_options, CLI_CALLS, verify_cluster },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },

@@ -201,17 +201,17 @@ static int vpc_remove(struct cli *c)
 
 const struct cli_command cli_vpc_commands[] = {
     { "vpc open", "CLUSTER", "enable or disable multi-VPC and public access",
-      "Calls UpdateConnectivity. Settings that you omit are unchanged. New listeners are opened by one "
-      "rolling restart.", 1, 1,
-      open_options, false, vpc_open },
+      "Calls UpdateConnectivity. Settings that you omit are unchanged. Enabling a new listener causes one "
+      "rolling restart.",
+      1, 1, open_options, false, vpc_open },
     { "vpc allow", "CLUSTER VPC", "create a VPC connection to a cluster",
       "Calls CreateVpcConnection, which lets clients in a VPC connect with one authentication method. VPC is "
-      "the ID of the cluster's own VPC or of an entry under `networks` in klammd.yaml.", 2, 2, allow_options,
-      false, vpc_allow },
+      "a VPC ID: either the cluster's own VPC or one listed under `networks` in klammd.yaml.",
+      2, 2, allow_options, false, vpc_allow },
     { "vpc list", "[CLUSTER]", "list VPC connections", NULL, 0, 1, NULL, false, vpc_list },
     { "vpc show", "ARN", "show a VPC connection", NULL, 1, 1, NULL, false, vpc_show },
-    { "vpc reject", "CLUSTER ARN", "permanently reject a VPC connection",
-      NULL, 2, 2, NULL, false, vpc_reject },
+    { "vpc reject", "CLUSTER ARN", "permanently reject a VPC connection", NULL, 2, 2, NULL, false,
+      vpc_reject },
     { "vpc remove", "ARN", "delete a VPC connection", NULL, 1, 1, NULL, false, vpc_remove },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -52,12 +52,12 @@ static int64_t write_ms(const char *directory)
 
 static void say_unwritable(const struct disk *d, int error, json_t *findings)
 {
-    const char *remedy =
-        error == EROFS ? "The kernel may have made the file system read-only after errors. Check `dmesg`, "
-                         "then run `mount -o remount,rw` on it"
-        : error == ENOSPC ? "Free some space on that disk"
-        : error == EACCES ? "Run the check as root"
-                          : "Check `dmesg` for device errors";
+    const char *remedy = error == EROFS
+                             ? "The kernel may have made the file system read-only after errors. Check "
+                               "`dmesg`, then remount the file system with `mount -o remount,rw`"
+                         : error == ENOSPC ? "Free some space on that disk"
+                         : error == EACCES ? "Run the check as root"
+                                           : "Check `dmesg` for device errors";
 
     finding_add(findings, error == EACCES ? FINDING_UNKNOWN : FINDING_ERROR, "disk", d->subject,
                 "cannot write to %s (%s), so %s\n%s.", d->directory, strerror(error),

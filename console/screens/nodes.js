@@ -20,7 +20,7 @@ async function join(ctx) {
 function remove(ctx, n) {
   begin({ title: `Remove node ${n.name}`, verb: "Remove node permanently", danger: true,
     fields: () => [h("p", null, "Remove a node only if its machine will not return. Its brokers and controllers are recreated on other nodes in the same zone and copy their data from the remaining replicas. Partitions with no other replica lose their records."),
-      h("label.check", null, h("input", { type: "checkbox", name: "lost", value: "true" }), h("span", null, "Discard the data on this node's disks (required if the node has brokers or controllers)"))],
+      h("label.check", null, h("input", { type: "checkbox", name: "lost", value: "true" }), h("span", null, "I accept that the data on this node is lost (required if the node has brokers or controllers)"))],
     wish: (f) => ({ method: "DELETE", target: target("/klamm/v1/nodes/{}", [n.name], { dataIsLost: f.get("lost") ? "true" : undefined }) }),
     command: (f) => `klamm node remove ${n.name}${f.get("lost") ? " --data-is-lost" : ""}`, done: ctx.reload });
 }

@@ -64,7 +64,7 @@ export const operations = {
   view: (ctx) => [
     h("div.row.apart", null, h("h1", null, "Operations"), h("p.quiet", null, ctx.data.busy ? "An operation is in progress" : "No operation is in progress")),
     card("History", h("ol.line", null, ctx.data.list.map((/** @type {any} */ o) => entry(o, ctx))), { key: "list" }),
-    ctx.data.more && h("button", { type: "button", onclick: () => { ctx.ui.most = 100; ctx.reload(); } }, "Show up to 100"),
+    ctx.data.more && h("button", { type: "button", onclick: () => { ctx.ui.most = 100; ctx.reload(); } }, "Show up to 100 operations"),
     asCommands({ klamm: `klamm operations ${ctx.name}\nklamm events ${ctx.name} --follow`, aws: `aws kafka list-cluster-operations --cluster-arn ${ctx.arn}` }, ctx),
   ],
 };

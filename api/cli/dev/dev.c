@@ -13,7 +13,7 @@ static const struct cli_option dev_options[] = {
     { "data-dir", "DIR", "directory for all data and logs (default: var/dev)" },
     { "cluster", "NAME", "name of the cluster (default: dev)" },
     { "zones", "LIST", "comma-separated zones, each with one agent and one subnet (default: a,b,c)" },
-    { "brokers", "N", "number of brokers, if the cluster is created (default: one per zone)" },
+    { "brokers", "N", "number of brokers; ignored if the cluster already exists (default: one per zone)" },
     { "port", "N", "port of the HTTP endpoint; HTTPS uses N+1 and agents connect to N+2 (default: 9198)" },
     { "network", "127.N", "loopback network for broker addresses (default: 127.16)" },
     { "volume-driver", "NAME", "volume driver of the agents: directory (default), loop, lvm or auto" },

@@ -58,8 +58,9 @@ static void print_failover(const struct dev *d)
 {
     OWNED_MEM char *programs = dev_quoted(d->programs), *dir = dev_quoted(d->dir);
 
-    printf("Failover test: kill a process while a producer writes, and measure the pause\n"
-           "(broker-1 to broker-%d, controller-10001 and up, agent-%s or klammd; --times N repeats):\n"
+    printf("Failover test: kill a process while a producer writes, and measure how long writes pause.\n"
+           "You can kill broker-1 to broker-%d, controller-10001 and up, agent-%s or klammd.\n"
+           "Add --times N to repeat the test.\n"
            "  %s/klamm failover broker-1 --data-dir %s\n"
            "  %s/klamm failover controller-10001 --data-dir %s\n"
            "  %s/klamm failover agent-%s --data-dir %s\n\n",

@@ -273,7 +273,7 @@ static int failover(struct cli *c)
 }
 
 const struct cli_command cli_failover_commands[] = {
-    { "failover", "VICTIM", "kill a `klamm dev` process and measure the write pause",
+    { "failover", "VICTIM", "kill a `klamm dev` process and measure the pause in writes",
       "VICTIM is broker-N, controller-N, agent-ZONE or klammd. The command kills that process with SIGKILL "
       "while a producer writes to six partitions with acks=all. The process is restarted automatically.\n"
       "The command prints the longest gap between two acknowledgements on any partition, then checks that "
