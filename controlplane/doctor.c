@@ -32,7 +32,7 @@ static bool runs(const struct config *c, json_t *findings)
         close(fd);
     else if (error == EACCES)
         finding_add(findings, FINDING_UNKNOWN, "klammd", subject,
-                    "its data directory %s is not readable by this user\n"
+                    "klammd's data directory %s is not readable by this user\n"
                     "Run the check as root: `sudo klamm doctor --host`.",
                     c->data_dir);
     return ret;
@@ -47,7 +47,7 @@ static void look_at_port(const struct address *a, const char *key, json_t *findi
         return;
     owner = port_owner(a->host, a->port, &pid);
     finding_add(findings, FINDING_ERROR, "port", subject,
-                "it cannot start: %s is using its port %s:%d\n"
+                "klammd cannot start: %s is already using %s:%d\n"
                 "Stop that process, or change `%s` in klammd.yaml.",
                 owner, a->host, a->port, key);
 }
@@ -76,7 +76,7 @@ static void look_at_answer(const struct config *c, json_t *findings)
     if (rest_client_call(client, "GET", "/health", NULL, NULL, &refusal))
         finding_add(
             findings, FINDING_ERROR, "klammd", subject,
-            "it is running but not responding: %s\n"
+            "klammd is running but not responding: %s\n"
             "Restart it with `systemctl restart klammd`. Clusters keep serving clients during the restart.",
             refusal.why.text);
 }
@@ -86,8 +86,8 @@ static void say_stopped(json_t *findings)
     OWNED_MEM char *words = program_last_words("klammd.service");
 
     finding_add(findings, FINDING_ERROR, "klammd", subject,
-                "it is not running; clusters keep serving clients, but cannot be changed, and failed nodes "
-                "are not replaced%s\n"
+                "klammd is not running, so clusters cannot be changed and failed nodes are not replaced "
+                "(clusters keep serving clients)%s\n"
                 "Start it with `systemctl start klammd`. For its log, run `journalctl -u klammd`.",
                 words);
 }
@@ -100,7 +100,7 @@ static void look(const char *path, json_t *findings)
 
     if (config_load(path, &c, &reason)) {
         finding_add(findings, FINDING_ERROR, "config", subject,
-                    "its configuration is invalid: %s\n"
+                    "klammd's configuration is invalid: %s\n"
                     "Correct that setting. klammd.yaml(5) describes all settings.",
                     reason.text);
         return;

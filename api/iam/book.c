@@ -30,16 +30,16 @@ static err_t read_head(struct iam_book *b, struct why *reterr)
     struct str parts[IAM_ARN_PARTS];
 
     if (!json_is_integer(version) || json_integer_value(version) != IAM_BOOK_VERSION)
-        return why(reterr, ERR_UNSUPPORTED, "version is not %d", IAM_BOOK_VERSION);
+        return why(reterr, ERR_UNSUPPORTED, "the version field must be %d", IAM_BOOK_VERSION);
     b->region = text_at(b->root, "region");
     b->cluster = text_at(b->root, "cluster");
     if (!b->region.p)
-        return why(reterr, ERR_MALFORMED, "region is missing");
+        return why(reterr, ERR_MALFORMED, "the region field is missing");
     if (iam_arn_split(b->cluster, false, parts) < IAM_ARN_PARTS || parts[5].n < 9 ||
         memcmp(parts[5].p, "cluster/", 8) != 0)
-        return why(reterr, ERR_MALFORMED, "cluster is not the ARN of a cluster");
+        return why(reterr, ERR_MALFORMED, "the cluster field must be a cluster ARN");
     if (!base64_read(text_at(b->root, "seal"), &seal) || seal.n != sizeof(b->seal))
-        return why(reterr, ERR_MALFORMED, "seal is not 32 bytes in base64");
+        return why(reterr, ERR_MALFORMED, "the seal field must be a base64-encoded 32-byte key");
     memcpy(b->seal, seal.p, seal.n);
     return ERR_OK;
 }
@@ -49,13 +49,14 @@ static err_t read_keys(struct iam_book *b, struct why *reterr)
     const json_t *keys = json_object_get(b->root, "keys");
 
     if (!json_is_array(keys))
-        return why(reterr, ERR_MALFORMED, "keys is not a list");
+        return why(reterr, ERR_MALFORMED, "the keys field must be a list");
     for (size_t i = 0; i < json_array_size(keys); i++) {
         json_t *k = json_array_get(keys, i);
         struct str id = text_at(k, "id");
 
         if (!id.p || !text_at(k, "principal").p || !json_is_object(json_object_get(k, "signing")))
-            return why(reterr, ERR_MALFORMED, "keys[%zu] must have the fields id, principal and signing", i);
+            return why(reterr, ERR_MALFORMED,
+                       "keys[%zu] must have the fields 'id', 'principal' and 'signing'", i);
         if (map_set(&b->keys, id.p, id.n, k))
             return why(reterr, ERR_MALFORMED, "keys[%zu]: %.*s is listed more than once", i, STR_ARG(id));
     }
@@ -81,7 +82,7 @@ static err_t read_policies(const json_t *o, struct iam_identity *p, struct why *
     err_t e = ERR_OK;
 
     if (!json_is_array(all))
-        return why(reterr, ERR_MALFORMED, "%.*s: policies is not a list", STR_ARG(p->arn));
+        return why(reterr, ERR_MALFORMED, "%.*s: the policies field must be a list", STR_ARG(p->arn));
     p->policies = list = mem_zero((json_array_size(all) + 1) * sizeof(void *));
     for (size_t i = 0; !e && i < json_array_size(all); i++) {
         e = iam_policy_read(json_array_get(all, i), IAM_IDENTITY_POLICY, &one, &reason);
@@ -126,7 +127,8 @@ static err_t read_principal(struct iam_book *b, const json_t *o, size_t at, stru
     if (!arn.p || map_get_str(&b->identities, arn))
         return why(reterr, ERR_MALFORMED, "principals[%zu]: arn is missing or is a duplicate", at);
     if ((tags && !json_is_object(tags)) || (admin && !json_is_boolean(admin)))
-        return why(reterr, ERR_MALFORMED, "%.*s: tags must be an object, and admin must be true or false",
+        return why(reterr, ERR_MALFORMED,
+                   "%.*s: the tags field must be an object, and the admin field must be true or false",
                    STR_ARG(arn));
     p = mem_new(struct iam_identity);
     *p = (struct iam_identity){ .arn = arn,
@@ -168,7 +170,7 @@ err_t iam_book_parse(struct str text, struct iam_book **ret, struct why *reterr)
         e = read_keys(b, reterr);
     principals = json_object_get(b->root, "principals");
     if (!e && !json_is_array(principals))
-        e = why(reterr, ERR_MALFORMED, "principals is not a list");
+        e = why(reterr, ERR_MALFORMED, "the principals field must be a list");
     for (size_t i = 0; !e && i < json_array_size(principals); i++)
         e = read_principal(b, json_array_get(principals, i), i, reterr);
     if (!e)

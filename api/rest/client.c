@@ -265,7 +265,7 @@ static err_t refused(const struct answer *a, const json_t *body, struct rest_ref
     if (!a->type[0] && type)
         (void)snprintf(reterr->type, sizeof(reterr->type), "%s", type);
     if (!message)
-        message = "the service gave no reason";
+        message = "the error response contains no message";
     (void)snprintf(reterr->message, sizeof(reterr->message), "%s", message);
     return why(&reterr->why,
                is_not_found(message) ? ERR_NOT_FOUND : refusal_kind(reterr->status), "%s", message);

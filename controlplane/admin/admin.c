@@ -153,7 +153,7 @@ static void take_position(struct call *c, const json_t *in, json_t *with)
     bool latest = text && strcasecmp(text, "latest") == 0;
 
     if (!text || (!latest && strcasecmp(text, "earliest") != 0))
-        call_bad(c, "position", "position: must be earliest or latest.");
+        call_bad(c, "position", "position: must be 'earliest' or 'latest'.");
     json_object_set_new(with, "time", json_integer(latest ? -1 : -2));
 }
 

@@ -31,12 +31,12 @@ static unsigned count_nodes(struct store *s)
 /* Its disk: what hangs there hangs klammd anyway. */
 static void look_at_klammd(struct doctor *d)
 {
-    const struct disk disk = { "klammd", d->config->data_dir, "nothing can be changed in any cluster" };
+    const struct disk disk = { "klammd", d->config->data_dir, "no cluster can be created or changed" };
 
     disk_look_at_room(&disk, d->findings);
     if (program_is_replaced(getpid()))
         finding_add(d->findings, FINDING_WARNING, "version", "klammd",
-                    "it is running an older version than the one installed\n"
+                    "klammd is running an older version than the one installed\n"
                     "Run `systemctl restart klammd`. Clusters stay available during the restart.");
 }
 

@@ -16,23 +16,23 @@ static void look_at_state(struct doctor *d, const struct cluster *c, const char 
     const char *why = text_or(c->state_message, text_or(c->state_code, "no reason was recorded"));
 
     if (c->state == CLUSTER_FAILED)
-        finding_add(
-            d->findings, FINDING_ERROR, "cluster", subject,
-            "it could not be created: %s\n"
-            "Fix the cause, delete the cluster with `klamm cluster delete %s`, then create it again.",
-            why, c->name);
+        finding_add(d->findings, FINDING_ERROR, "cluster", subject,
+                    "the cluster could not be created: %s\n"
+                    "Fix the cause, delete the cluster with `klamm cluster delete %s`, then create it again.",
+                    why, c->name);
     else if (c->state == CLUSTER_HEALING)
         finding_add(d->findings, FINDING_ERROR, "cluster", subject,
-                    "it is recovering from a failure: %s\n"
-                    "Wait for the recovery to finish. To see its progress, run `klamm events %s`.", why,
-                    c->name);
+                    "the cluster is recovering from a failure: %s\n"
+                    "Wait for the recovery to finish. To see its progress, run `klamm events %s`.",
+                    why, c->name);
     else if (c->state_code || c->state_message)
         finding_add(d->findings, FINDING_WARNING, "cluster", subject,
-                    "it is waiting: %s\n"
-                    "For details, run `klamm events %s`.", why, c->name);
+                    "the cluster is waiting: %s\n"
+                    "For details, run `klamm events %s`.",
+                    why, c->name);
     if (c->scaling_refusal)
         finding_add(d->findings, FINDING_WARNING, "storage", subject,
-                    "storage autoscaling cannot expand its volumes: %s\n"
+                    "storage autoscaling cannot expand the broker volumes: %s\n"
                     "To expand them manually, run `klamm cluster grow %s --volume-gib N`.",
                     c->scaling_refusal, c->name);
 }
@@ -47,12 +47,12 @@ static void look_at_run(struct doctor *d, const struct process *p, const char *s
     if (p->wanted != WANTED_RUN || p->seen == SEEN_RUNNING || !n || !fleet_node_connected(n))
         return;
     if (p->seen == SEEN_FAILED || (why && *why) || settled)
-        finding_add(d->findings, FINDING_ERROR, "process", subject,
-                    "it is not available: %s\n"
-                    "For details, see its log: processes/%s/%s-%d/log.txt in the agent's data directory on "
-                    "node %s.",
-                    text_or(why, "it is starting"), p->cluster->uuid,
-                    store_process_kind_name(p->kind), p->node_id, p->host);
+        finding_add(
+            d->findings, FINDING_ERROR, "process", subject,
+            "the process is not available: %s\n"
+            "For details, see its log: processes/%s/%s-%d/log.txt in the agent's data directory on node %s.",
+            text_or(why, "it is starting"), p->cluster->uuid, store_process_kind_name(p->kind), p->node_id,
+            p->host);
 }
 
 static void look_at_room(struct doctor *d, const struct process *p, const char *subject)
@@ -63,16 +63,15 @@ static void look_at_room(struct doctor *d, const struct process *p, const char *
     if (p->kind != PROCESS_BROKER)
         return;
     if (percent >= CROWDED_PERCENT)
-        finding_add(d->findings, percent >= FULL_PERCENT ? FINDING_ERROR : FINDING_WARNING,
-                    "storage", subject,
-                    "its volume is %d%% full\n"
-                    "Expand the volumes with `klamm cluster grow %s --volume-gib N`, or reduce topic "
-                    "retention.",
-                    percent, p->cluster->name);
+        finding_add(
+            d->findings, percent >= FULL_PERCENT ? FINDING_ERROR : FINDING_WARNING, "storage", subject,
+            "the broker's volume is %d%% full\n"
+            "Expand the volumes with `klamm cluster grow %s --volume-gib N`, or reduce topic retention.",
+            percent, p->cluster->name);
     if (t && p->replicas > t->partitions_recommended)
         finding_add(d->findings, FINDING_WARNING, "partitions", subject,
-                    "it hosts %lld partition replicas, but the recommended maximum for its instance type "
-                    "is %d\n"
+                    "the broker hosts %lld partition replicas, but the recommended maximum for its instance "
+                    "type is %d\n"
                     "Change to a larger instance type with `klamm cluster retype %s TYPE`, or add brokers "
                     "with `klamm cluster scale %s --brokers N`.",
                     (long long)p->replicas, (int)t->partitions_recommended, p->cluster->name,
@@ -88,11 +87,13 @@ static void look_at_offline_replicas(struct doctor *d, const struct process *p, 
         return;
     if (p->is_down)
         finding_add(d->findings, FINDING_ERROR, "replicas", subject,
-                    "all its replicas are offline, because the broker is down\n"
-                    "The agent keeps restarting it. If its log directory has failed, check the node's disk.");
+                    "the broker is down, so all its replicas are offline\n"
+                    "The agent keeps trying to restart the broker. If the broker's log directory has failed, "
+                    "check the node's disk.");
     else if (offline && !p->problems && p->seen == SEEN_RUNNING) /* otherwise its agent reports them */
         finding_add(d->findings, FINDING_ERROR, "replicas", subject,
-                    "%lld %s offline\nThe broker's log gives the reason. Check its disk, then restart it.",
+                    "%lld %s offline\n"
+                    "See the broker's log for the reason. Check the node's disk, then restart the broker.",
                     (long long)offline, offline == 1 ? "replica is" : "replicas are");
 }
 

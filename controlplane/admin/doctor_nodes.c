@@ -29,12 +29,12 @@ static void say_away(struct doctor *d, const struct node *n, const char *subject
     OWNED_MEM char *what = placed ? mem_printf("%u brokers and controllers are", placed)
                                   : mem_strdup("no brokers or controllers are");
 
-    finding_add(d->findings, placed ? FINDING_ERROR : FINDING_WARNING, "agent", subject,
-                "its agent has been disconnected for %s%s; %s assigned to this node\n"
-                "On that machine, run `systemctl start klamm-agent`. If the agent does not start, run "
-                "`klamm doctor --host` there. If the machine is permanently lost, run `klamm node remove "
-                "%s --data-is-lost`.",
-                span, n->heard ? "" : " (since klammd started)", what, n->name);
+    finding_add(
+        d->findings, placed ? FINDING_ERROR : FINDING_WARNING, "agent", subject,
+        "the node's agent has been disconnected for %s%s; %s assigned to this node\n"
+        "On that machine, run `systemctl start klamm-agent`. If the agent does not start, run `klamm doctor "
+        "--host` there. If the machine is permanently lost, run `klamm node remove %s --data-is-lost`.",
+        span, n->heard ? "" : " (since klammd started)", what, n->name);
 }
 
 static void look_at_clock(struct doctor *d, const json_t *answer, const char *subject)
@@ -44,7 +44,7 @@ static void look_at_clock(struct doctor *d, const json_t *answer, const char *su
 
     if (ahead_ms > CLOCK_MS || ahead_ms < -CLOCK_MS)
         finding_add(d->findings, FINDING_ERROR, "clock", subject,
-                    "its clock is %s %s klammd's\n"
+                    "the node's clock is %s %s klammd's clock\n"
                     "Synchronize the clocks of all machines, for example with `timedatectl set-ntp true`.",
                     span, ahead_ms > 0 ? "ahead of" : "behind");
 }
@@ -55,7 +55,7 @@ static void look_at_version(struct doctor *d, const json_t *answer, const char *
 
     if (version && strcmp(version, version_text()) != 0)
         finding_add(d->findings, FINDING_WARNING, "version", subject,
-                    "its agent is version %s, but klammd is version %s\n"
+                    "the node's agent is version %s, but klammd is version %s\n"
                     "Upgrade the older of the two. Always upgrade klammd before the agents.",
                     version, version_text());
 }
@@ -67,8 +67,8 @@ static void look_at_strays(struct doctor *d, const struct node *n, const char *s
 
     if (strays)
         finding_add(d->findings, FINDING_WARNING, "unknown", subject,
-                    "it runs %zu brokers and controllers that klammd has no record of, because klammd was "
-                    "restored from an older backup\n"
+                    "the node runs %zu brokers and controllers that klammd has no record of, because klammd "
+                    "was restored from an older backup\n"
                     "They keep running, but klammd cannot manage them. List them with `klamm node list -o "
                     "json`, and copy their topics to a cluster that klammd manages.",
                     strays);
@@ -87,13 +87,12 @@ static void look_at_answer(struct doctor *d, const struct node *n, const char *s
 
     if (!n->examines) {
         finding_add(d->findings, FINDING_UNKNOWN, "node", subject,
-                    "its agent is too old to run diagnostic checks\n"
+                    "the node's agent is too old to run diagnostic checks\n"
                     "Upgrade klamm-agent on that node. For the node's basic status, run `klamm node list`.");
     } else if (!has_answered(d, n)) {
-        finding_add(
-            d->findings, FINDING_UNKNOWN, "node", subject,
-            "its agent did not return its diagnostic results in time\n"
-            "Run `klamm doctor --host` on that machine.");
+        finding_add(d->findings, FINDING_UNKNOWN, "node", subject,
+                    "the node's agent did not return its diagnostic results in time\n"
+                    "Run `klamm doctor --host` on that machine.");
     } else {
         look_at_clock(d, answer, subject);
         look_at_version(d, answer, subject);
@@ -118,7 +117,7 @@ static void look_at_zones(struct doctor *d)
         }
         if (!found)
             finding_add(d->findings, FINDING_WARNING, "zone", subject,
-                        "it has no nodes, so no broker can be placed in it\n"
+                        "the zone has no nodes, so no broker can be placed in it\n"
                         "To add a node, create a token with `klamm node token`, then run `klamm-agent join "
                         "TOKEN --zone %s` on the new machine.",
                         zone);

@@ -22,7 +22,7 @@ static enum admin_operation take_order(struct call *c)
     bool by_lag = order.p && word_is(order, "lag");
 
     if (order.p && !by_lag && !word_is(order, "name"))
-        call_bad(c, "order", "order: must be name or lag.");
+        call_bad(c, "order", "order: must be 'name' or 'lag'.");
     if (call_query(c, "topicName", 0).p && !by_lag)
         call_bad(c, "topicName", "topicName: can only be used with order=lag.");
     return by_lag ? ADMIN_LIST_LAGS : ADMIN_LIST_GROUPS;

@@ -10,9 +10,10 @@ static const char *const parts[] = { "user", "clientId", "ip" };
 static void check_entity(struct call *c, const json_t *entity)
 {
     if (!json_object_size(entity))
-        call_bad(c, "entity",
-                 "Specify the quota entity: user, clientId, both of these, or ip. The name " ADMIN_DEFAULT
-                 " selects the default quota, which applies to clients without their own.");
+        call_bad(
+            c, "entity",
+            "Specify the quota entity: user, clientId, both user and clientId, or ip. The name " ADMIN_DEFAULT
+            " selects the default quota, which applies to clients that have no quota of their own.");
 }
 
 static json_t *entity_of_query(struct call *c)

@@ -75,10 +75,10 @@ void rest_klamm_read_records(struct call *c)
     json_int_t partition = number(c, "partition", 0, INT32_MAX, -1);
 
     if (c->caller->administrator && !c->config->read_records)
-        call_refuse(c, 403, "AccessDeniedException", "",
-                    "Access keys defined in klammd.yaml can read records only if that file sets "
-                    "read_records: true. Set it, or use an IAM user or role whose policy allows "
-                    "klamm:ReadRecords.");
+        call_refuse(
+            c, 403, "AccessDeniedException", "",
+            "Access keys defined in klammd.yaml can read records only if that file sets read_records: true. "
+            "Add that setting, or use an IAM user or role whose policy allows klamm:ReadRecords.");
     if (!with)
         call_bad(c, "topicName", "topicName: must be valid UTF-8.");
     with = with ? with : json_object();

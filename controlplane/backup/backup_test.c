@@ -182,7 +182,7 @@ static void what_is_there_stays(void **state)
         fail_msg("%s", reason.text);
     assert_true(has(to, "keys/one", "a new secret, made for this machine"));
     assert_false(is_there(to, "keys/two"));
-    assert_non_null(strstr(said, "differ from the backup and were kept: 1"));
+    assert_non_null(strstr(said, "a different version already exists: 1"));
 }
 
 /* A store, and then all else as well, or nothing at all but what the next try takes for its own. */

@@ -67,7 +67,8 @@ static err_t read_head(struct contents_source *s, char ret_name[CONTENTS_NAME_MA
         return e;
     *ret_bytes = (int64_t)be64_get(head + 2);
     if (strlen(ret_name) != n || !is_known(ret_name))
-        return why(reterr, ERR_CORRUPT, "the backup contains a file that klammd does not write");
+        return why(reterr, ERR_CORRUPT,
+                   "the backup contains an unexpected file that is not part of the klammd backup format");
     if (*ret_bytes < 0 || *ret_bytes > s->left)
         return why(reterr, ERR_CORRUPT, "the backup is truncated: %s is incomplete", ret_name);
     return ERR_OK;
@@ -80,7 +81,8 @@ static err_t read_file(struct contents_source *s, struct contents *c, const char
     err_t e;
 
     if (bytes > CONTENTS_FILE_BYTES_MAX || c->files_n == CONTENTS_FILES_MAX)
-        return why(reterr, ERR_CORRUPT, "the backup exceeds the limit on the size or number of files at %s",
+        return why(reterr, ERR_CORRUPT,
+                   "cannot read %s from the backup: the file is too large, or the backup has too many files",
                    name);
     if (contents_find(c, name))
         return why(reterr, ERR_CORRUPT, "the backup contains %s twice", name);

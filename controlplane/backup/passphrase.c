@@ -58,7 +58,7 @@ static err_t ask(int terminal, const char *question, struct buf *ret, struct why
 static err_t ask_twice(int terminal, struct buf *ret, struct why *reterr)
 {
     OWNED_BUF again = { 0 };
-    err_t e = ask(terminal, "Passphrase of the new backup: ", ret, reterr);
+    err_t e = ask(terminal, "Passphrase for the new backup: ", ret, reterr);
 
     if (!e)
         e = ask(terminal, "Repeat the passphrase: ", &again, reterr);
@@ -79,7 +79,7 @@ err_t passphrase_get(const char *path, bool new, struct buf *ret, struct why *re
     if (terminal < 0)
         return why(reterr, ERR_NOT_FOUND,
                    "there is no terminal to prompt for the passphrase; use --passphrase-file FILE");
-    e = new ? ask_twice(terminal, ret, reterr) : ask(terminal, "Passphrase of the backup: ", ret, reterr);
+    e = new ? ask_twice(terminal, ret, reterr) : ask(terminal, "Passphrase for the backup: ", ret, reterr);
     close(terminal);
     return e;
 }

@@ -91,8 +91,8 @@ static err_t check_target(struct restore *r, struct why *reterr)
 
     if (fs_exists(store) || fs_exists(log))
         return why(reterr, ERR_EXISTS,
-                   "%s: a database already exists and was not changed. To restore over it, stop klammd and "
-                   "move %s elsewhere",
+                   "%s: a database already exists, so nothing was restored. To replace it, stop klammd, move "
+                   "%s elsewhere and retry",
                    store, r->data_dir);
     if (!f || !contents_find(&r->contents, "pki/ca.crt"))
         return why(reterr, ERR_CORRUPT, "%s: the backup does not contain the certificate authority",
@@ -316,18 +316,19 @@ static char *say(const struct restore *r)
         buf_printf(&b, "  configuration: %s%s\n", config,
                    r->has_config ? " (the existing file was kept)" : "");
     if (r->kept_n)
-        buf_printf(&b, "  existing secret files that differ from the backup and were kept: %u\n", r->kept_n);
+        buf_printf(&b, "  secret files not restored because a different version already exists: %u\n",
+                   r->kept_n);
     buf_printf(
         &b,
         "Next steps:\n"
-        "  1. If the old klammd is still running, stop it permanently. Agents follow the most recently\n"
-        "     restored klammd.\n"
+        "  1. If the old klammd is still running, stop it permanently. Agents accept instructions only\n"
+        "     from the most recently restored klammd.\n"
         "  2. Check that rest.listen and agents.listen in klammd.yaml are addresses of this machine.\n"
         "  3. Start klammd: klammd --config %s\n"
         "  4. Point klammd's DNS name at this machine. For agents that use an IP address instead, set\n"
         "     --server to the new address.\n"
-        "  5. Run `klamm node list` to see which nodes have reconnected, and which processes are running\n"
-        "     that the backup does not contain.\n",
+        "  5. Run `klamm node list` to see which nodes have reconnected, and whether they run any\n"
+        "     brokers or controllers that are not in the backup.\n",
         config ? config : "klammd.yaml");
     json_decref(about);
     return mem_strdup(buf_text(&b));

@@ -38,7 +38,9 @@ static err_t derive(const struct sealed_header *h, struct str passphrase, struct
     if (EVP_PBE_scrypt(passphrase.p, passphrase.n, h->salt, sizeof(h->salt), n, SCRYPT_R, 1, memory,
                        (uint8_t *)ret, sizeof(*ret)) == 1)
         return ERR_OK;
-    return why(reterr, ERR_NOMEM, "scrypt needs %llu MiB of memory", (unsigned long long)(memory >> 20));
+    return why(reterr, ERR_NOMEM,
+               "cannot derive the encryption key from the passphrase: scrypt needs %llu MiB of memory",
+               (unsigned long long)(memory >> 20));
 }
 
 static void authenticate(const struct keys *k, const uint8_t *header, uint8_t ret[MAC_BYTES])

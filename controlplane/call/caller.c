@@ -24,8 +24,8 @@ bool caller_sealing_key(struct call *c, uint8_t ret[SEAL_KEY_BYTES])
         if (seal_key(c->config->data_dir, known.key, &reason)) {
             log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
             call_refuse(c, 500, "ServiceFailure", "",
-                        "klammd cannot load the key that encrypts its stored keys and secrets. See the "
-                        "klammd log for the cause.");
+                        "klammd cannot load the encryption key that protects its stored keys and secrets. "
+                        "See the klammd log for the cause.");
             return false;
         }
         known.of = c->config;

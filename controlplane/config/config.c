@@ -120,8 +120,9 @@ static err_t get_duration(const json_t *o, const char *where, const char *key, i
         unit = *end == 's' ? 1 : *end == 'm' ? 60 : *end == 'h' ? 3600 : *end == 'd' ? 86400 : 0;
     if (!unit || n < 0 || n > high_s / unit || n * unit < low_s)
         return why(reterr, ERR_INVALID,
-                   "%s%s: '%s' must be a whole number followed by s, m, h or d, from %llds to %lldd", where,
-                   key, text ? text : "", (long long)low_s, (long long)high_s / 86400);
+                   "%s%s: '%s' must be a duration from %llds to %lldd, written as a whole number followed by "
+                   "s, m, h or d",
+                   where, key, text ? text : "", (long long)low_s, (long long)high_s / 86400);
     *ret = n * unit;
     return ERR_OK;
 }
@@ -314,7 +315,7 @@ static err_t read_network_of_brokers(struct config *c, const json_t *o, struct w
         c->network = CONFIG_HOST;
     else if (!e && network && strcmp(network, own) != 0)
         e = why(reterr, ERR_INVALID,
-                "brokers.network: '%.40s' cannot be used with vpc.cidr '%s'; use %s or host", network,
+                "brokers.network: '%.40s' cannot be used with vpc.cidr '%s'; use '%s' or 'host'", network,
                 c->vpc_cidr, own);
     return e;
 }
@@ -331,9 +332,10 @@ static err_t read_ports(struct config *c, const json_t *o, struct why *reterr)
     if (!e && text &&
         (sscanf(text, "%5d-%5d%c", &c->ports_first, &c->ports_last, &rest) != 2 || c->ports_first < 1024 ||
          c->ports_last > UINT16_MAX || c->ports_last - c->ports_first + 1 < CONFIG_PORTS_MIN))
-        e = why(reterr, ERR_INVALID,
-                "brokers.ports: '%.40s' must be FIRST-LAST with at least %d ports from 1024 to 65535", text,
-                CONFIG_PORTS_MIN);
+        e = why(
+            reterr, ERR_INVALID,
+            "brokers.ports: '%.40s' must be a range FIRST-LAST of at least %d ports between 1024 and 65535",
+            text, CONFIG_PORTS_MIN);
     return e;
 }
 

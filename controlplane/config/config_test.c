@@ -147,10 +147,11 @@ static void a_wrong_value_is_refused_by_key_value_and_rule(void **state)
         { "127.16.2.0/24", "127.16.1.128/25",
           "vpc.subnets.cidr: '127.16.1.128/25' overlaps '127.16.1.0/24' of subnet s-a" },
         { "{listen: \"127.0.0.1:8444\"", "{lost_after: 9s, listen: \"127.0.0.1:8444\"",
-          "agents.lost_after: '9s' must be a whole number followed by s, m, h or d, from 10s to 30d" },
+          "agents.lost_after: '9s' must be a duration from 10s to 30d, written as a whole number followed by "
+          "s, m, h or d" },
         { "{listen: \"127.0.0.1:8444\"", "{certificate_lifetime: 9s, listen: \"127.0.0.1:8444\"",
-          "agents.certificate_lifetime: '9s' must be a whole number followed by s, m, h or d, from 10s to "
-          "825d" },
+          "agents.certificate_lifetime: '9s' must be a duration from 10s to 825d, written as a whole number "
+          "followed by s, m, h or d" },
         { "{listen: \"127.0.0.1:8444\"", "{certificate_lifetime: 365, listen: \"127.0.0.1:8444\"",
           "agents.certificate_lifetime: '365' must be" },
         { "{listen: \"127.0.0.1:8444\"", "{certificate_lifetime: 826d, listen: \"127.0.0.1:8444\"",

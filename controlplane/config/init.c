@@ -181,8 +181,9 @@ static err_t put_yaml(const struct first *o, struct buf *ret, struct why *reterr
     if (!e)
         put_subnets(o, ret);
     if (o->zones_n)
-        buf_put_text(ret, "brokers: # use their nodes' addresses; the subnets above need no routes\n"
-                          "  network: host\n");
+        buf_put_text(
+            ret, "brokers: # brokers use the IP address of their node, so the subnets above need no routes\n"
+                 "  network: host\n");
     buf_printf(ret, "credentials:\n  - {access_key_id: %s, secret_file: secrets/%s}\n",
                o->key_id, o->key_id);
     return e;

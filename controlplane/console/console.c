@@ -78,7 +78,7 @@ static void answer_get(struct http_request *r, struct str path, const char *regi
             return;
         }
     http_reply_json(r, 404, "NotFoundException",
-                    json_pack("{s:s}", "message", "The console has no such file."));
+                    json_pack("{s:s}", "message", "The requested file was not found in the web console."));
 }
 
 static void sign_in(struct http_request *r, const char *region)
@@ -95,8 +95,8 @@ static void sign_in(struct http_request *r, const char *region)
     } else {
         http_reply_json(r, 403, "ExpiredTokenException",
                         json_pack("{s:s}", "message",
-                                  "This link was used already, or is older than five minutes. Run `klamm "
-                                  "console` for a new one."));
+                                  "This sign-in link has already been used, or is more than five minutes "
+                                  "old. Run `klamm console` to get a new one."));
     }
 }
 

@@ -197,7 +197,8 @@ static void a_broker_is_placed_anew_with_its_id_and_address_under_a_new_revision
     assert_int_equal(p->seen, SEEN_STOPPED); /* so nobody counts on it until it is placed anew */
     w.act.now_ms += RECONCILE_PLACE_MS_MAX + 1; /* a cluster that has served is not given up */
     assert_true(replace(&w, 2) > 0);
-    assert_string_equal(w.cluster->state_message, "zone b has no node; start an agent in that zone");
+    assert_string_equal(w.cluster->state_message,
+                        "zone b has no node; add a node to that zone with `klamm-agent join`");
     assert_int_equal(w.cluster->state, CLUSTER_HEALING);
     store_begin(w.store);
     put_node(&w, "nb2", "b", 2);

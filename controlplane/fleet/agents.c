@@ -38,9 +38,10 @@ void fleet_refuse(struct http_request *r, int status, const char *type, const ch
 /* Its agent stops what it runs: that runs elsewhere, under the same ids. */
 static void refuse_removed(struct http_request *r, const struct node *n)
 {
-    OWNED_MEM char *message = mem_printf("node %s was removed and its processes were replaced on other "
-                                         "nodes; to join again, use a new name and an empty data directory",
-                                         n->name);
+    OWNED_MEM char *message =
+        mem_printf("node %s was removed, and its brokers and controllers were replaced on other nodes; to "
+                   "join again, use a new name and an empty data directory",
+                   n->name);
 
     fleet_refuse(r, AGENT_STATUS_REMOVED, "NodeRemoved", message);
 }
@@ -302,7 +303,7 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
 
     reterr->text[0] = '\0';
     if (!json_is_array(processes) || json_array_size(processes) > AGENT_PROCESSES_MAX)
-        (void)why(reterr, ERR_INVALID, "processes: must be a list of at most %d", AGENT_PROCESSES_MAX);
+        (void)why(reterr, ERR_INVALID, "processes: must be a list of at most %d items", AGENT_PROCESSES_MAX);
     else if (!node || !facts_decode(node, &facts, reterr)) {
         if (act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
@@ -500,7 +501,7 @@ void fleet_handle(struct http_request *r)
         refuse_removed(r, n);
     } else if (!n) {
         fleet_refuse(r, 401, "Unauthenticated",
-                     "the request requires the client certificate of a node that has joined");
+                     "the request must be authenticated with the client certificate of a registered node");
     } else {
         if (str_is(r->path, "/agent/v1/report"))
             on_report(f, n, r);

@@ -138,8 +138,8 @@ err_t capacity_partitions_fit(const struct cluster *c, const struct instance_typ
 
         if (p->kind == PROCESS_BROKER && p->replicas > t->partitions_max)
             return why(reterr, ERR_NO_SPACE,
-                       "a broker of type %s may hold at most %d partitions, including replicas, but broker "
-                       "%d holds %lld. Remove %lld of them, or choose a larger type first.",
+                       "a broker of type %s may hold at most %d partition replicas, but broker %d holds "
+                       "%lld. First move or delete %lld of them, or choose a larger instance type.",
                        t->name, t->partitions_max, p->node_id, (long long)p->replicas,
                        (long long)(p->replicas - t->partitions_max));
     }
@@ -156,8 +156,8 @@ err_t capacity_partitions_fit_on(const struct cluster *c, int64_t left, struct w
     if (!t || all <= left * t->partitions_max)
         return ERR_OK;
     return why(reterr, ERR_NO_SPACE,
-               "%lld brokers of type %s may hold %d partitions each, including replicas (%lld in total), but "
-               "the cluster has %lld.",
+               "%lld brokers of type %s may hold %d partition replicas each (%lld in total), but the cluster "
+               "has %lld replicas.",
                (long long)left, t->name, t->partitions_max, (long long)(left * t->partitions_max),
                (long long)all);
 }

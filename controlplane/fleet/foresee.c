@@ -104,8 +104,8 @@ static void touched(struct foreseen *x, const struct process *next)
     p->seen = SEEN_RUNNING;
     if (restarts)
         foresee_risk(x->ret, FORESEE_LOW,
-                     "Processes restart one at a time, and only while all others are in sync. A partition "
-                     "with a single replica is unavailable while its broker restarts.");
+                     "Brokers and controllers restart one at a time, and only while all the others are in "
+                     "sync. A partition with a single replica is unavailable while its broker restarts.");
 }
 
 /* What was wished is so. */
@@ -206,9 +206,9 @@ static bool follow(struct foreseen *x, const struct reconcile_next *next, const 
         stopped(x);
         return true;
     case RECONCILE_REMOVE:
-        foresee_risk(
-            x->ret, FORESEE_MEDIUM,
-            "The brokers and their volumes are deleted permanently after their partitions have moved.");
+        foresee_risk(x->ret, FORESEE_MEDIUM,
+                     "The removed brokers and their volumes are deleted permanently after their partitions "
+                     "have moved to other brokers.");
         removed(x);
         return true;
     case RECONCILE_TOMBSTONE:

@@ -86,7 +86,8 @@ void foresee_move(struct foreseen *x)
 
     x->ret->unknown |= a.unknown;
     foresee_risk(x->ret, FORESEE_LOW,
-                 "Partition copies are throttled, but share disks and network with client traffic.");
+                 "Copying partitions is throttled, but still competes with client traffic for disk and "
+                 "network bandwidth.");
     if (a.drained)
         copy(x, a.going, a.brokers - a.drained);
     else if (a.added)

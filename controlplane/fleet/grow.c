@@ -132,7 +132,9 @@ err_t grow_by_itself(const struct act *a, struct cluster *c, bool *ret_begun, st
         store_set_text(&c->scaling_refusal, NULL);
         break;
     case STORAGE_AT_MAXIMUM:
-        refuse(a, c, "the volumes have reached the maximum capacity of the scalable target");
+        refuse(a, c,
+               "the volumes have reached the maximum size allowed for autoscaling (MaxCapacity of the "
+               "scalable target)");
         break;
     case STORAGE_GROW:
         return grow(a, c, &p, to, ret_begun, reterr);

@@ -119,7 +119,9 @@ static err_t check(struct fleet *f, const json_t *o, struct why *reterr)
 
     if (!good_name(name) ||
         (!good_name(fleet_text(o, "zone")) && !json_object_get(o, "known_zone")))
-        return why(reterr, ERR_INVALID, "name, zone: must be 1 to 64 letters, digits, '.', '_' and '-'");
+        return why(reterr, ERR_INVALID,
+                   "the node name and the zone must each have 1 to 64 characters, using only letters, "
+                   "digits, '.', '_' and '-'");
     if (fleet_was_removed(f, name))
         return why(reterr, ERR_CONFLICT,
                    "name: node %s was removed; use a new name and an empty data directory", name);

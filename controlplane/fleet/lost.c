@@ -83,11 +83,12 @@ static void on_answer(void *ctx, const json_t *answer)
 
     c->waits--;
     if (error)
-        reason = mem_printf("its cluster cannot be queried: %s", message ? message : error);
+        reason = mem_printf("the cluster of a broker on this node cannot be queried: %s",
+                            message ? message : error);
     else if (!json_is_false(json_object_get(answer, "alive")))
-        reason = mem_strdup("its agent is disconnected, but its broker is still serving clients");
+        reason = mem_strdup("the node's agent is disconnected, but its broker is still serving clients");
     else if (lost || !json_object_get(answer, "lost"))
-        reason = mem_printf("%lld partitions have no other in-sync replica, for example %s", lost,
+        reason = mem_printf("%lld partitions have no in-sync replica on another node, for example %s", lost,
                             such ? such : "?");
     if (reason)
         keep(c, reason);
@@ -101,7 +102,7 @@ static void ask(struct check *c, struct cluster *cluster, const struct process *
     if (fleet_ask(c->all->fleet, cluster, &a, on_answer, c))
         c->waits++;
     else
-        keep(c, "no other broker of its cluster is reachable");
+        keep(c, "the node hosts a broker, and no other broker of that cluster is reachable");
 }
 
 /* Whether nodes that are there take all of it: what is found a place counts as placed. */
@@ -161,7 +162,7 @@ static void look(struct check *c, struct cluster *cluster)
             continue;
         any = true;
         if (cluster->state == CLUSTER_CREATING)
-            keep(c, "a cluster is being created on it");
+            keep(c, "a cluster is being created on this node");
         else if (p->kind == PROCESS_BROKER && lives(cluster) && !c->keep)
             ask(c, cluster, p);
     }

@@ -48,7 +48,7 @@ static void note_failure(struct process *p, const json_t *answer)
 {
     const char *message = json_string_value(json_object_get(answer, "message"));
     OWNED_MEM char *reason =
-        mem_printf("it is running, but a test request of %d KiB failed: %s", ASK_PROOF_BYTES / 1024,
+        mem_printf("the process is running, but a test request of %d KiB failed: %s", ASK_PROOF_BYTES / 1024,
                    message && *message ? message : json_string_value(json_object_get(answer, "error")));
 
     p->proofs++;

@@ -71,8 +71,8 @@ static void take(const struct act *a, struct node *n, const json_t *stray)
 
     log_event(LOG_WARN, "process_unknown", "node=%s id=%s cluster=\"%s\" reason=\"%s\"", n->name, id,
               text_of(stray, "cluster"),
-              p ? "it now runs on another node, so it is being stopped on this one"
-                : "it is not in the backup that klammd was restored from");
+              p ? "the process now runs on another node, so it is being stopped on this one"
+                : "the process is not in the backup that klammd was restored from");
     if (p) {
         n->revision = store_next_revision(a->store);
         store_put_node(a->store, n);
@@ -171,10 +171,13 @@ static bool are_all_buried(const struct act *a, struct cluster *c)
 /* All its tombstones were obeyed already: nothing is left to be asked of anybody. */
 static void forget(const struct act *a, struct cluster *c)
 {
-    static const char message[] = "The cluster was deleted after the backup that klammd was restored from.";
+    static const char message[] =
+        "klammd was restored from a backup, and the cluster was deleted after that backup was taken.";
 
     log_event(LOG_WARN, "cluster_was_deleted",
-              "name=%s reason=\"deleted after the backup that klammd was restored from\"", c->name);
+              "name=%s reason=\"klammd was restored from a backup, and the cluster was deleted after that "
+              "backup was taken\"",
+              c->name);
     list_each (node, &c->processes) {
         struct process *p = list_item(node, struct process, node);
 

@@ -164,7 +164,8 @@ err_t act_abort(const struct act *a, struct cluster *c, const struct reconcile_n
     bool goes_on = !first && !plan_restarts(o);
     OWNED_MEM char *reason =
         mem_printf("%s%s", end, goes_on ? "; the agents will still apply the change" : "");
-    OWNED_MEM char *message = first ? mem_printf("%s, except that: %s", first, reason) : mem_strdup(reason);
+    OWNED_MEM char *message =
+        first ? mem_printf("%s, but the rollback did not finish: %s", first, reason) : mem_strdup(reason);
     OWNED_MEM char *kept = mem_strdup(code ? code : code_of(next->cause));
 
     store_begin(a->store);

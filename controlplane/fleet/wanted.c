@@ -117,9 +117,9 @@ static err_t check_sizes(const struct properties *p, struct why *reterr)
         const char *key, *why;
         int64_t least;
     } sizes[] = {
-        { "socket.request.max.bytes", "brokers and controllers send each other requests of that size",
+        { "socket.request.max.bytes", "brokers and controllers send each other requests of up to that size",
           REQUEST_BYTES_MIN },
-        { "message.max.bytes", "that is the size of a batch with one empty record", BATCH_BYTES_MIN },
+        { "message.max.bytes", "that is the size of the smallest record batch", BATCH_BYTES_MIN },
     };
 
     for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {

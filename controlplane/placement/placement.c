@@ -107,7 +107,8 @@ static err_t refuse(const struct placement *p, const char *zone, bool controller
     if (nodes > NODES_NAMED)
         buf_printf(&text, "; and %u more nodes", nodes - NODES_NAMED);
     if (!nodes)
-        return why(reterr, ERR_AGAIN, "zone %s has no node; start an agent in that zone", zone);
+        return why(reterr, ERR_AGAIN, "zone %s has no node; add a node to that zone with `klamm-agent join`",
+                   zone);
     return why(reterr, ERR_BUSY, "%s", buf_text(&text));
 }
 

@@ -122,7 +122,7 @@ static void a_zone_without_a_node_is_waited_for_and_a_full_subnet_refused(void *
     init(&w, "a");
     w.p.nodes_n = 3;
     assert_int_equal(place(&w), ERR_AGAIN);
-    assert_string_equal(w.reason.text, "zone c has no node; start an agent in that zone");
+    assert_string_equal(w.reason.text, "zone c has no node; add a node to that zone with `klamm-agent join`");
     init(&w, "a");
     w.p.address_taken = all_taken;
     assert_int_equal(place(&w), ERR_BUSY);

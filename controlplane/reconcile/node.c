@@ -48,8 +48,8 @@ static err_t check_controllers(const struct node_removal *r, const struct cluste
     }
     if (on_it && on_it == all)
         return why(reterr, ERR_CONFLICT,
-                   "node %s hosts controller %d of cluster %s, which has the only copy of the cluster's "
-                   "metadata; bring the node back, or delete the cluster first",
+                   "node %s hosts controller %d of cluster %s, and that controller has the only copy of the "
+                   "cluster's metadata; bring the node back online, or delete the cluster first",
                    r->node->name, lost->node_id, c->name);
     if (on_it > 1)
         return why(reterr, ERR_CONFLICT,
@@ -74,20 +74,21 @@ err_t reconcile_may_remove(const struct node_removal *r, struct why *reterr)
         return ERR_OK;
     if (!r->silent_since_ms)
         return why(reterr, ERR_BUSY,
-                   "node %s is still in use: its agent is connected and it hosts %u processes, including %s "
-                   "%d of cluster %s",
+                   "node %s is still in use: its agent is connected, and the node hosts %u processes, "
+                   "including %s %d of cluster %s",
                    r->node->name, count, store_process_kind_name(one->kind), one->node_id,
                    one->cluster->name);
     if (r->now_ms - r->silent_since_ms < RECONCILE_SILENT_MS)
         return why(reterr, ERR_BUSY,
-                   "node %s: its agent has been disconnected for only %lld ms; retry after %d ms",
+                   "node %s: its agent has been disconnected for only %lld ms; the node can be removed once "
+                   "the agent has been disconnected for %d ms",
                    r->node->name, (long long)(r->now_ms - r->silent_since_ms), RECONCILE_SILENT_MS);
     if (!r->data_is_lost)
-        return why(reterr, ERR_INVALID,
-                   "node %s hosts %u processes, including %s %d of cluster %s. They would restart on other "
-                   "nodes with empty disks. To confirm that their data is lost, use --data-is-lost",
-                   r->node->name, count, store_process_kind_name(one->kind), one->node_id,
-                   one->cluster->name);
+        return why(
+            reterr, ERR_INVALID,
+            "node %s hosts %u processes, including %s %d of cluster %s. If the node is removed, they restart "
+            "on other nodes with empty disks. To accept the loss of their data, use --data-is-lost",
+            r->node->name, count, store_process_kind_name(one->kind), one->node_id, one->cluster->name);
     list_each(node, r->clusters) {
         struct cluster *c = list_item(node, struct cluster, node);
 

@@ -63,8 +63,8 @@ static void a_node_that_is_there_stays_unless_nothing_is_on_it(void **state)
     init(&w);
     w.removal.silent_since_ms = 0;
     expect(&w, ERR_BUSY,
-           "node b is still in use: its agent is connected and it hosts 2 processes, including controller "
-           "10002 of cluster c");
+           "node b is still in use: its agent is connected, and the node hosts 2 processes, including "
+           "controller 10002 of cluster c");
     for (int i = 0; i < 4; i++)
         w.processes[i].seen = SEEN_GONE;
     expect(&w, ERR_OK, "");
@@ -77,7 +77,9 @@ static void a_node_that_has_just_gone_is_waited_for(void **state)
     (void)state;
     init(&w);
     w.removal.silent_since_ms += 1;
-    expect(&w, ERR_BUSY, "node b: its agent has been disconnected for only 9999 ms; retry after 10000 ms");
+    expect(&w, ERR_BUSY,
+           "node b: its agent has been disconnected for only 9999 ms; the node can be removed once the agent "
+           "has been disconnected for 10000 ms");
 }
 
 static void nobodys_data_is_given_up_by_accident(void **state)
@@ -99,7 +101,8 @@ static void the_only_controller_is_never_given_up(void **state)
     init(&w);
     w.processes[1].kind = w.processes[3].kind = PROCESS_BROKER;
     expect(&w, ERR_CONFLICT,
-           "node b hosts controller 10002 of cluster c, which has the only copy of the cluster's metadata");
+           "node b hosts controller 10002 of cluster c, and that controller has the only copy of the "
+           "cluster's metadata");
     w.cluster.state = CLUSTER_DELETING;
     expect(&w, ERR_OK, "");
 }

@@ -603,8 +603,8 @@ static void expect_with(int64_t replicas, const char *name, const char *body, co
 
 static void more_partitions_than_the_type_may_hold_refuse_what_rolls(void **state)
 {
-    static const char words[] = "a broker of type kafka.m7g.large may hold at most 1500 partitions, "
-                                "including replicas, but broker 2 holds 1501. Remove 1 of them";
+    static const char words[] = "a broker of type kafka.m7g.large may hold at most 1500 partition replicas, "
+                                "but broker 2 holds 1501. First move or delete 1 of them";
     static const char small[] = "{" VERSION ", \"targetInstanceType\": \"kafka.t3.small\"}";
     static const char newer[] = "{" VERSION ", \"targetKafkaVersion\": \"4.3.0\"}";
     const char *configure = example_of("UpdateClusterConfiguration")->body;
@@ -648,8 +648,8 @@ static void brokers_that_stay_must_hold_what_all_hold(void **state)
         tell_replicas(&w, 2, 1500);
         tell_replicas(&w, 3, 1500 + more);
         expect_partitions(&w, "UpdateBrokerCount", in,
-                          more ? "3 brokers of type kafka.m7g.large may hold 1500 partitions each, including "
-                                 "replicas (4500 in total), but the cluster has 4501."
+                          more ? "3 brokers of type kafka.m7g.large may hold 1500 partition replicas each "
+                                 "(4500 in total), but the cluster has 4501 replicas."
                                : NULL);
         done(&w);
     }

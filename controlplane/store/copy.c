@@ -50,7 +50,8 @@ static err_t check(sqlite3 *db, struct store_copy *ret, struct why *reterr)
     err_t e = ask(db, "PRAGMA quick_check(1)", NULL, &whole, reterr);
 
     if (!e && !whole)
-        e = why(reterr, ERR_CORRUPT, "the database is damaged; klammd reports details when it starts");
+        e = why(reterr, ERR_CORRUPT,
+                "the database is damaged; for details, see the log that klammd writes at startup");
     if (!e)
         e = ask(db, "SELECT count(*) AS n FROM cluster", &ret->clusters, NULL, reterr);
     return e ? e : ask(db, "SELECT count(*) AS n FROM node", &ret->nodes, NULL, reterr);

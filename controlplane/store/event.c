@@ -18,25 +18,25 @@ const char *store_advice(const char *error_code)
     static const struct {
         const char *code, *advice;
     } all[] = {
-        { "InsufficientCapacity", "Add a node to the zone in the error message, or free capacity on one (see "
-                                  "`klamm node list`), then retry." },
-        { "LaunchFailed",
-          "Check the broker's log on the node in the error message, fix the reported error, then retry." },
-        { "LaunchTimeout", "Check that the agent on the node in the error message is running and can reach "
-                           "klammd, then retry." },
-        { "DrainFailed", "Lower the replication factor of topics that exceed the remaining number of "
-                         "brokers, or add storage to the remaining brokers, then retry." },
-        { "NoProgress", "Review the requested change and the logs of the brokers in the error message, fix "
-                        "the reported error, then retry." },
+        { "InsufficientCapacity", "Add a node to the zone named in the error message, or free capacity on an "
+                                  "existing node there (see `klamm node list`), then retry." },
+        { "LaunchFailed", "Check the broker's log on the node named in the error message, fix the reported "
+                          "error, then retry." },
+        { "LaunchTimeout", "Check that the agent on the node named in the error message is running and can "
+                           "reach klammd, then retry." },
+        { "DrainFailed", "If a topic's replication factor exceeds the number of remaining brokers, lower it. "
+                         "If the remaining brokers lack space, add storage. Then retry." },
+        { "NoProgress", "Review the requested change and the logs of the brokers named in the error message, "
+                        "fix the reported error, then retry." },
         { "Cancelled", "Repeat the request if you still want the change." },
-        { "FinalizeFailed", "Fix the cause in the error message, then retry." },
+        { "FinalizeFailed", "Fix the cause given in the error message, then retry." },
         { "Deleted", "No action is needed: the cluster was deleted." },
     };
 
     for (unsigned i = 0; error_code && i < ARRAY_LEN(all); i++)
         if (strcmp(error_code, all[i].code) == 0)
             return all[i].advice;
-    return error_code ? "Fix the cause in the error message, then retry." : NULL;
+    return error_code ? "Fix the cause given in the error message, then retry." : NULL;
 }
 
 /* --- to and from the disk --- */

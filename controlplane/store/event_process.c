@@ -51,7 +51,7 @@ static void tell_seen(struct store *s, const struct process *p)
 
 static void tell_moved(struct store *s, const struct process *p)
 {
-    OWNED_MEM char *text = mem_printf("replaces the one on node %s", p->told.host);
+    OWNED_MEM char *text = mem_printf("replaces the process that ran on node %s", p->told.host);
 
     tell(s, p, "MOVED", text);
 }

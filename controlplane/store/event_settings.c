@@ -92,10 +92,10 @@ static char *growth_of(const struct cluster *c)
 
     if (!target || !policy || json_is_true(json_object_get(suspended, "DynamicScalingOutSuspended")))
         return NULL;
-    return mem_printf(
-        "Storage autoscaling is enabled: volumes grow when one is more than %g %% full, up to %lld GiB.",
-        json_number_value(json_object_get(policy, "percent")),
-        (long long)json_integer_value(json_object_get(target, "max")));
+    return mem_printf("Storage autoscaling is enabled: when any broker's volume is more than %g %% full, all "
+                      "volumes are expanded, up to %lld GiB each.",
+                      json_number_value(json_object_get(policy, "percent")),
+                      (long long)json_integer_value(json_object_get(target, "max")));
 }
 
 void event_scaling(struct store *s, const struct cluster *c)

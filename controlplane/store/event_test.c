@@ -264,11 +264,12 @@ static void how_volumes_grow_is_told_once(void **state)
     put_growth(s, c, 100, 60, false);
     put_growth(s, c, 200, 60, false);
     put_growth(s, c, 0, 0, false);
-    expect_messages(
-        s, 2,
-        "Storage autoscaling is enabled: volumes grow when one is more than 60 % full, up to 100 GiB.\n"
-        "Storage autoscaling is enabled: volumes grow when one is more than 60 % full, up to 200 GiB.\n"
-        "Storage autoscaling is disabled.\n");
+    expect_messages(s, 2,
+                    "Storage autoscaling is enabled: when any broker's volume is more than 60 % full, all "
+                    "volumes are expanded, up to 100 GiB each.\n"
+                    "Storage autoscaling is enabled: when any broker's volume is more than 60 % full, all "
+                    "volumes are expanded, up to 200 GiB each.\n"
+                    "Storage autoscaling is disabled.\n");
     store_free(s);
 }
 

@@ -149,7 +149,8 @@ static err_t keep_old(sqlite3 *db, int version, struct why *reterr)
     e = sqlite3_exec(db, into, NULL, NULL, NULL) ? failed(db, reterr) : version_of(db, &now, reterr);
     sqlite3_free(into);
     if (!e && now == version && fs_rename(fs_posix(), draft, path))
-        e = why(reterr, ERR_IO, "%s: cannot save this copy of the database before the upgrade", path);
+        e = why(reterr, ERR_IO,
+                "%s: cannot save this backup copy of the database before upgrading its schema", path);
     (void)unlink(draft);
     return e;
 }

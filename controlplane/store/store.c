@@ -291,8 +291,8 @@ static err_t check_remains(const char *path, struct why *reterr)
     if (size_of(path) || !size_of(wal))
         return ERR_OK;
     return why(reterr, ERR_CORRUPT,
-               "the database is missing or empty, but its write-ahead log %s is not; put the database file "
-               "back, or restore a backup",
+               "the database file is missing or empty, but its write-ahead log %s contains data; put the "
+               "database file back, or restore a backup",
                wal);
 }
 
@@ -369,8 +369,8 @@ void store_hold(struct store *s, const char *reason)
 const char *store_trouble(struct store *s)
 {
     if (s->replaced)
-        return "Another klammd was restored from a backup, and the agents now follow it. This klammd rejects "
-               "all changes; stop it permanently.";
+        return "This klammd was replaced by another one that was restored from a backup, and the agents now "
+               "use that one. This klammd rejects all changes; stop it permanently.";
     if (s->held || has_room_to_write(s))
         return s->held;
     return "klammd's disk (data_dir) is full. No changes are possible until you free some space.";

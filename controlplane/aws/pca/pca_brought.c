@@ -166,10 +166,10 @@ static void take(struct call *c, struct tls_store *all)
     check(c, own);
     /* A broker trusts the authority itself: who is above it need not be known. */
     if (x509_order_chain(own, all, &reason) == ERR_INVALID)
-        call_bad(c, "certificates",
-                 "certificates: %s If the certificates do not form a single chain, import them one at a "
-                 "time.",
-                 reason.text);
+        call_bad(
+            c, "certificates",
+            "certificates: %s If the certificates belong to different chains, import each chain separately.",
+            reason.text);
     if (!call_refused(c)) {
         json_t *members = pca_certified(own, all);
         const char *arn = brought_before(c, pca_text(members, "certificate"));

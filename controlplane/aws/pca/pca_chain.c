@@ -126,7 +126,7 @@ err_t x509_order_chain(X509 *first, struct tls_store *others, struct why *reterr
     if (ordered < others->n) {
         OWNED_MEM char *name = dn_text(X509_get_subject_name(others->certificates[ordered]));
 
-        return why(reterr, ERR_INVALID, "%s did not sign any of the other certificates.", name);
+        return why(reterr, ERR_INVALID, "%s is not part of the certificate chain.", name);
     }
     if (!x509_is_own(last)) {
         OWNED_MEM char *name = dn_text(X509_get_issuer_name(last));

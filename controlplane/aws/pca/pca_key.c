@@ -104,8 +104,8 @@ static bool master(struct call *c, uint8_t ret[SEAL_KEY_BYTES])
         return true;
     log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
     call_refuse(c, 500, "RequestFailedException", "",
-                "klammd cannot load the key that encrypts its stored keys and secrets. See the klammd log "
-                "for the cause.");
+                "klammd cannot load the encryption key that protects its stored keys and secrets. See the "
+                "klammd log for the cause.");
     return false;
 }
 

@@ -77,9 +77,9 @@ static bool check_key(const EVP_PKEY *key, struct why *reterr)
     if (EVP_PKEY_is_a(key, "RSA") ? bits >= RSA_BITS_MIN : *x509_key_algorithm(key))
         return true;
     (void)why(reterr, ERR_INVALID,
-              "Its %d-bit key is not supported. Use RSA with at least %d bits, or ECDSA with P-256, P-384 "
-              "or P-521.", bits,
-              RSA_BITS_MIN);
+              "The CSR's %d-bit key is not supported. Use RSA with at least %d bits, or ECDSA with P-256, "
+              "P-384 or P-521.",
+              bits, RSA_BITS_MIN);
     return false;
 }
 
@@ -91,8 +91,8 @@ static bool check_names(const X509_REQ *r, struct why *reterr)
 
     if (!good)
         (void)why(reterr, ERR_INVALID, "%s",
-                  names ? "Its subject alternative name cannot be read."
-                        : "It has neither a subject nor a subject alternative name.");
+                  names ? "The CSR's subject alternative name cannot be parsed."
+                        : "The CSR has neither a subject nor a subject alternative name.");
     GENERAL_NAMES_free(read);
     X509_EXTENSION_free(names);
     return good;
@@ -104,7 +104,7 @@ static bool check_request(X509_REQ *r, struct why *reterr)
 
     if (key && X509_REQ_verify(r, key) == 1)
         return check_key(key, reterr) && check_names(r, reterr);
-    (void)why(reterr, ERR_INVALID, "Its signature does not match its public key.");
+    (void)why(reterr, ERR_INVALID, "The CSR's signature does not match its public key.");
     return false;
 }
 

@@ -160,8 +160,8 @@ static void a_chain_with_a_gap_or_a_stranger_is_refused(void **state)
         const char *words;
     } bad[] = {
         { "12", ERR_NOT_FOUND, "CN=level 3" },
-        { "13", ERR_INVALID, "CN=level 3 did not sign any" },
-        { "23", ERR_INVALID, "did not sign any" },
+        { "13", ERR_INVALID, "CN=level 3 is not part of the certificate chain" },
+        { "23", ERR_INVALID, "is not part of the certificate chain" },
     };
     struct chain c, other;
     struct why reason;

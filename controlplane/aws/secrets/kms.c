@@ -44,8 +44,8 @@ static bool master(struct call *c, const char *type, uint8_t ret[SEAL_KEY_BYTES]
         return true;
     log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
     call_refuse(c, 500, type, "",
-                "klammd cannot load the key that encrypts its stored keys and secrets. See the klammd log "
-                "for the cause.");
+                "klammd cannot load the encryption key that protects its stored keys and secrets. See the "
+                "klammd log for the cause.");
     return false;
 }
 

@@ -89,8 +89,9 @@ static void record_omission(struct store *s, const struct process *p, struct his
 {
     if (!h->has_omitted)
         store_put_event(s, p->cluster->arn, OMITTED, describe_broker(p),
-                        "Broker %d reported more than %d damage and repair events within an hour. "
-                        "Its log on node %s has all of them.", p->node_id, REPLICA_EVENTS_PER_HOUR, p->host);
+                        "Broker %d reported more than %d replica damage and repair events within an hour, so "
+                        "some are omitted here. For the full list, see the broker's log on node %s.",
+                        p->node_id, REPLICA_EVENTS_PER_HOUR, p->host);
     h->has_omitted = true;
 }
 
@@ -174,13 +175,15 @@ void replica_events_note_writes(struct store *s, struct process *p, bool are_sto
     detail = describe_broker(p);
     if (!are_stopped) {
         store_put_event(s, p->cluster->arn, "STORAGE_WRITES_RESUMED", detail,
-                        "Broker %d accepts writes again: the disk of node %s has room.", p->node_id, p->host);
+                        "Broker %d is accepting writes again: the disk of node %s has enough free space.",
+                        p->node_id, p->host);
         return;
     }
     json_object_set_new(detail, "whatToDo",
                         json_string("Free space on the node's disk; writes resume automatically."));
     store_put_event(s, p->cluster->arn, STOPPED, detail,
-                    "Broker %d refuses writes: the disk of node %s is nearly full.", p->node_id, p->host);
+                    "Broker %d is rejecting writes: the disk of node %s is nearly full.", p->node_id,
+                    p->host);
 }
 
 json_t *replica_events_acknowledge(const struct process *p)

@@ -154,10 +154,11 @@ static const char *find_obstacle(struct store *s, struct cluster *c, const json_
     if (!n || n->removed_ms || (!n->session && mono_ms - n->silent_since_ms >= VERIFICATION_AWAY_MS))
         return "the node's agent is not connected";
     if (n->heard && !n->verifies)
-        return "the node's agent runs an older release that cannot verify; upgrade it";
+        return "the node's agent runs an older release that cannot verify replicas; upgrade klamm-agent on "
+               "that node";
     if (state == VERIFY_WAITING &&
         mono_ms - get_number(c->verification, "askedMonoMs") >= VERIFICATION_ANSWER_MS)
-        return "the node's agent did not answer";
+        return "the node's agent did not respond";
     return NULL;
 }
 

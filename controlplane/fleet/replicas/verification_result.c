@@ -61,9 +61,11 @@ static json_t *encode_broker(const json_t *entry, const struct verify_progress *
     if (p->state == VERIFY_UNKNOWN)
         json_object_set_new(o, "reason", json_string(p->reason));
     else if (p->state == VERIFY_FINISHED && p->bytes_uncompared)
-        json_object_set_new(o, "reason", json_sprintf("%lld bytes were not compared, because no other "
-                                                      "replica could supply them",
-                                                      (long long)p->bytes_uncompared));
+        json_object_set_new(
+            o, "reason",
+            json_sprintf(
+                "%lld bytes were not compared, because they could not be fetched from any other replica",
+                (long long)p->bytes_uncompared));
     if (p->problems)
         json_object_set_new(o, "problems", json_deep_copy(json_object_get(p->problems, "replicas")));
     return o;
@@ -91,7 +93,8 @@ static void print_size(int64_t bytes, struct buf *ret)
 static void write_message(const struct totals *t, size_t broker_count, struct buf *ret)
 {
     if (t->open_count) {
-        buf_printf(ret, "%zu of %zu brokers are done.", broker_count - (size_t)t->open_count, broker_count);
+        buf_printf(ret, "Verification has finished on %zu of %zu brokers.",
+                   broker_count - (size_t)t->open_count, broker_count);
         return;
     }
     buf_printf(ret, "Checked ");
