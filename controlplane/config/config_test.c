@@ -81,9 +81,9 @@ static void the_network_of_brokers_follows_from_the_vpc(void **state)
     (void)state;
     check_brokers("127.16.0.0/16\n", "", CONFIG_LOOPBACK, NULL);
     check_brokers("127.16.0.0/16\n", "brokers: {network: loopback}\n", CONFIG_LOOPBACK, NULL);
-    check_brokers(
-        "127.16.0.0/16\n", "brokers: {network: addresses}\n", 0,
-        "brokers.network: 'addresses' cannot be used with vpc.cidr '127.16.0.0/16'; use loopback or host");
+    check_brokers("127.16.0.0/16\n", "brokers: {network: addresses}\n", 0,
+                  "brokers.network: 'addresses' cannot be used with vpc.cidr '127.16.0.0/16'; use 'loopback' "
+                  "or 'host'");
     check_brokers("127.16.0.0/16\n", "brokers: {network: host, ports: 1024-1123}\n", CONFIG_HOST, NULL);
     check_brokers("127.16.0.0/16\n", "brokers: {ports: 1024-1122}\n", 0,
                   "brokers.ports: '1024-1122' must be");

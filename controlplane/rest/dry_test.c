@@ -615,7 +615,7 @@ static void more_partitions_than_the_type_may_hold_refuse_what_rolls(void **stat
     expect_with(1500, "UpdateClusterKafkaVersion", newer, NULL);
     expect_with(1501, "UpdateClusterKafkaVersion", newer, words);
     expect_with(300, "UpdateBrokerType", small, NULL);
-    expect_with(301, "UpdateBrokerType", small, "kafka.t3.small may hold at most 300 partitions");
+    expect_with(301, "UpdateBrokerType", small, "kafka.t3.small may hold at most 300 partition replicas");
     expect_with(0, "UpdateBrokerType", small, NULL); /* nothing was heard of it yet */
     expect_with(1501, "RebootBroker", "{\"brokerIds\": [\"2\"]}", NULL); /* not refused by MSK */
     expect_with(1501, "UpdateStorage", "{" VERSION ", \"volumeSizeGB\": 60}", NULL);
