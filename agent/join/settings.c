@@ -55,7 +55,7 @@ err_t settings_recall(const char *data_dir, struct join_options *o, const char *
     err_t e = fs_read_all(fs_posix(), path, FILE_BYTES_MAX, &text);
 
     if (e)
-        return e == ERR_NOT_FOUND ? ERR_OK : why(reterr, e, "%s: %s", path, err_text(e));
+        return e == ERR_NOT_FOUND ? ERR_OK : why(reterr, e, "%s: %s", path, fs_error_text(e));
     saved = json_loadb(buf_text(&text), text.n, 0, NULL);
     if (!json_is_object(saved)) {
         json_decref(saved);

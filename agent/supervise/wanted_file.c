@@ -41,7 +41,7 @@ static void load_one(const char *dir, void (*found)(void *ctx, struct wanted_pro
 
     e = fs_read_all(fs_posix(), path, WANTED_BYTES_MAX, &text);
     if (e && e != ERR_NOT_FOUND)
-        log_event(LOG_ERROR, "wanted_unreadable", "path=%s reason=\"%s\"", path, err_text(e));
+        log_event(LOG_ERROR, "wanted_unreadable", "path=%s reason=\"%s\"", path, fs_error_text(e));
     if (e)
         return; /* made, but never wanted; and klammd says it again */
     o = json_loadb((char *)text.p, text.n, 0, NULL);

@@ -44,7 +44,7 @@ static int read_file(const char *path, struct buf *ret)
     err_t e = fs_read_all(fs_posix(), path, FILE_BYTES_MAX, &file);
 
     if (e)
-        return cli_fail(CLI_USAGE, "%s: %s", path, err_text(e));
+        return cli_fail(CLI_USAGE, "%s: %s", path, fs_error_text(e));
     if (put_der(ret, &file))
         return CLI_OK;
     if (tls_store_from_pem(str_make((char *)file.p, file.n), NULL, NULL, &all, &reason))

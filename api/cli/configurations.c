@@ -58,7 +58,7 @@ static int request(struct cli *c, json_t **ret)
         return cli_fail(CLI_USAGE, "--file is required: specify a file in server.properties format");
     e = fs_read_all(fs_posix(), path, CONFIGURATION_BYTES_MAX, &text);
     if (e)
-        return cli_fail(CLI_USAGE, "--file: %s: %s", path, err_text(e));
+        return cli_fail(CLI_USAGE, "--file: %s: %s", path, fs_error_text(e));
     base64 = configuration_base64_of(str_make(text.p ? (const char *)text.p : "", text.n));
     *ret = json_pack("{s:s, s:s*}", "serverProperties", base64, "description", description);
     return *ret ? CLI_OK : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");

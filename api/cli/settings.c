@@ -105,7 +105,7 @@ static int policy_put(struct cli *c)
         return cli_fail(CLI_USAGE, "--file is required: specify a JSON file that contains the policy");
     e = fs_read_all(fs_posix(), path, POLICY_BYTES_MAX, &text);
     if (e)
-        return cli_fail(CLI_USAGE, "--file: %s: %s", path, err_text(e));
+        return cli_fail(CLI_USAGE, "--file: %s: %s", path, fs_error_text(e));
     body = json_pack("{s:s, s:s*}", "policy", buf_text(&text), "currentVersion", version);
     if (!body)
         return cli_fail(CLI_USAGE, "--file: %s is not valid UTF-8", path);

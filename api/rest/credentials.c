@@ -130,7 +130,7 @@ static err_t from_file(const char *path, const char *profile, struct credentials
     err_t e = fs_read_all(fs_posix(), path, CREDENTIALS_BYTES_MAX, &text);
 
     if (e)
-        return why(reterr, e, "credentials file %s: %s", path, err_text(e));
+        return why(reterr, e, "credentials file %s: %s", path, fs_error_text(e));
     e = credentials_parse(str_make((const char *)text.p, text.n), profile, ret, &reason);
     if (text.n)
         explicit_bzero(text.p, text.n);

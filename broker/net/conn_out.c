@@ -310,7 +310,7 @@ void request_reply_raw(struct request *r, struct buf *body, struct log_span *spa
         end_frame(r, b, frame, spans_bytes);
         return;
     }
-    log_event(LOG_ERROR, "reply_not_read", "error=%s", err_text(e));
+    log_event(LOG_ERROR, "reply_not_read", "error=\"%s\"", err_text(e));
     conn_close(c, "storage error while reading records for a response");
     conn_request_over(r);
 }

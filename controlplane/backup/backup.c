@@ -14,7 +14,7 @@ static err_t read_file(struct contents *c, const char *path, const char *name, s
 {
     err_t e = fs_read_all(fs_posix(), path, CONTENTS_FILE_BYTES_MAX, &contents_add(c, name)->text);
 
-    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+    return e ? why(reterr, e, "%s: %s", path, fs_error_text(e)) : ERR_OK;
 }
 
 /* What a klammd in another place would make anew is left out when it is not there. */

@@ -28,7 +28,7 @@ static err_t from_file(const char *path, struct buf *ret, struct why *reterr)
     OWNED_BUF text = { 0 };
     err_t e = fs_read_all(fs_posix(), path, (size_t)2 * PASSPHRASE_BYTES_MAX, &text);
 
-    e = e ? why(reterr, e, "--passphrase-file %s: %s", path, err_text(e))
+    e = e ? why(reterr, e, "--passphrase-file %s: %s", path, fs_error_text(e))
           : check(buf_slice(&text), path, ret, reterr);
     OPENSSL_cleanse(text.p, text.capacity);
     return e;

@@ -445,7 +445,7 @@ static err_t read_key(struct config *c, const char *config_file, const json_t *o
     path = config_path_from(config_file, file);
     e = fs_read_all(fs_posix(), path, SECRET_FILE_BYTES_MAX, &secret);
     if (e)
-        return why(reterr, e, "credentials.secret_file: %s: %s", path, err_text(e));
+        return why(reterr, e, "credentials.secret_file: %s: %s", path, fs_error_text(e));
     return take_secret(&secret, path, &k->secret, reterr);
 }
 

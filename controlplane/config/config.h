@@ -50,7 +50,7 @@ struct network {
 enum config_network {
     CONFIG_LOOPBACK,  /* addresses of 127.0.0.0/8: one machine */
     CONFIG_ADDRESSES, /* an address of their subnet for each, which agents put on their node */
-    CONFIG_HOST,      /* their node's address, and a block of its ports for each (fleet/seats.h) */
+    CONFIG_HOST,      /* their node's address, and a block of its ports for each (network/seats.h) */
 };
 
 /* Below which clients find the names of brokers; NULL: they use addresses. */
@@ -77,7 +77,7 @@ struct config {
     enum config_network network;
     int ports_first, ports_last; /* for CONFIG_HOST */
     char *domain;        /* below which clients find brokers' names; NULL: by address */
-    char *names_dir;     /* where these names are written (fleet/records.h) */
+    char *names_dir;     /* where these names are written (fleet/network/records.h) */
     char *client_domain; /* the same for clients of other networks */
     struct access_key keys[CONFIG_KEYS_MAX];
     unsigned keys_n;

@@ -1,6 +1,6 @@
 /* grow - the volumes of a running cluster grow: by a call, or by themselves as the cluster's scaling says.
  *
- * cluster->scaling, an object (the Application Auto Scaling calls make it, rest/scaling.c):
+ * cluster->scaling, an object (the Application Auto Scaling calls make it, msk/scaling.c):
  *   target  {arn, min, max, createdMs, suspended, roleArn}   absent: the cluster is no scalable target
  *   policy  {arn, name, percent, createdMs, settings}        absent: its volumes grow by hand alone
  *   tags    of the target, texts by name */

@@ -59,7 +59,7 @@ err_t seal_key(const char *data_dir, uint8_t ret[SEAL_KEY_BYTES], struct why *re
     err_t e = fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &pem);
 
     if (e)
-        return why(reterr, e, "%s: %s", path, err_text(e));
+        return why(reterr, e, "%s: %s", path, fs_error_text(e));
     secret_of(buf_text(&pem), &secret);
     if (!secret.n || !derive(&secret, ret))
         e = why(reterr, ERR_INVALID, "%s: does not contain a private key", path);

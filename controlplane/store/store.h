@@ -70,8 +70,8 @@ struct cluster {
     struct operation *newest;     /* of its operations, NULL: none; not stored */
     json_t *rebalance;            /* the newest wish (controlplane/fleet/rebalance.h), or NULL: none ever */
     struct progress progress;     /* of its rebalance */
-    json_t *verification;         /* the newest (fleet/verification.h), or NULL; not stored */
-    json_t *handed;               /* what all its brokers are handed (fleet/admission.h); not stored */
+    json_t *verification;         /* the newest (fleet/replicas/verification.h), or NULL; not stored */
+    json_t *handed;               /* what all its brokers are handed (admission.h); not stored */
     int64_t handed_of[3];         /* of what that was made */
     int64_t puts;                 /* how often it was stored by this klammd */
     bool lives;                   /* a process of it was seen since klammd's start, not gone; not stored */

@@ -69,7 +69,7 @@ def a_link_signs_in_once() -> None:
         page.says("Overview")
         assert "link" not in page.value("location.href")
     page = BROWSER.page(link)
-    page.says("This link was used already")
+    page.says("This sign-in link has already been used")
     page.close()
 
 

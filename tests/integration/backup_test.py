@@ -150,7 +150,7 @@ def agents_find_the_restored_klammd_and_the_lost_one_says_that_it_was_replaced()
             parts.call(parts.first)
             parts.start_klammd()
             until(lambda: "klammd_replaced" in parts.log("klammd"), 20, "the first klammd has heard of the second")
-            assert "Another klammd was restored" in refusal(parts)
+            assert "replaced by another one that was restored" in refusal(parts)
             parts.kill("klammd")
         parts.call(parts.second)
         assert connected(parts) == 3

@@ -78,22 +78,22 @@ def a_klamm_that_is_well_takes_one_line_and_a_dead_part_is_named() -> None:
         p.kill("agent-a")
         os.kill(broker_pids(p.dir / "agents/agent-a")[0], signal.SIGKILL)
         found = p.doctor()
-        expect(found, "error agent node agent-a: its agent has been disconnected for", "2 brokers and controllers", "systemctl start")
+        expect(found, "error agent node agent-a: the node's agent has been disconnected for", "2 brokers and controllers", "systemctl start")
         expect(found, "error reach node agent-b, node agent-c:", "is not listening at", "`klamm doctor --host` on node agent-a")
         here = p.host("agent-a")
-        expect(here, "error agent node agent-a: its agent is not running")
-        expect(here, "error process ", "on node agent-a: it is not running", "/log.txt")
+        expect(here, "error agent node agent-a: the node's agent is not running")
+        expect(here, "error process ", "on node agent-a: the process is not running", "/log.txt")
         for pid in broker_pids(p.dir / "agents/agent-a"):
             os.kill(pid, signal.SIGSTOP)
-        expect(p.host("agent-a"), "error process ", "it is running but not responding")
+        expect(p.host("agent-a"), "error process ", "the process is running but not responding")
         os.kill(p.children["klammd"].pid, signal.SIGSTOP)
         expect(p.doctor(), "error klammd klammd: ", "did not respond", "systemctl start klammd")
-        expect(p.host("agent-b"), "error klammd klammd: it is running but not responding", "systemctl restart klammd")
+        expect(p.host("agent-b"), "error klammd klammd: klammd is running but not responding", "systemctl restart klammd")
         p.kill("klammd")
         expect(p.doctor(), "error klammd klammd: ", "cannot be reached", "systemctl start klammd")
         here = p.host("agent-b")
-        expect(here, "error klammd klammd: it is not running")
-        expect(here, "error klammd node agent-b: its agent cannot reach klammd", "Connection refused")
+        expect(here, "error klammd klammd: klammd is not running")
+        expect(here, "error klammd node agent-b: the node's agent cannot reach klammd", "Connection refused")
 
 
 def what_a_broker_lacks_is_named() -> None:
@@ -106,7 +106,7 @@ def what_a_broker_lacks_is_named() -> None:
         found = p.doctor()
         for node in (1, 2, 3):
             expect(found, f"warning version broker {node} of orders", "an older version", f"`klamm cluster reboot orders {node}`")
-        expect(found, "warning limits node agent-b: its brokers are limited to 4096 open files each", "LimitNOFILE")
+        expect(found, "warning limits node agent-b: the node's brokers are limited to 4096 open files each", "LimitNOFILE")
         p.kill("agent-a")
         kill_and_wait(broker_pids(p.dir / "agents/agent-a"), 5)
         with socket.socket() as other:
@@ -126,7 +126,7 @@ def what_a_broker_lacks_is_named() -> None:
         os.kill(broker_pids(p.dir / "agents/agent-c")[0], signal.SIGKILL)
         found = until(lambda: [line for line in p.doctor() if " partitions cluster " in line][1:] and p.doctor(), 15,
                       "partitions are named")
-        expect(found, "error partitions cluster orders: 1 of its partitions cannot be read or written, such as one-")
+        expect(found, "error partitions cluster orders: 1 of the cluster's partitions cannot be read or written, such as one-")
         expect(found, "warning partitions cluster orders: ", "have a replica that is not in sync, such as all-0")
         until(lambda: any("is not available: exited with code 127: cannot start" in line and "Permission denied" in line
                           for line in p.doctor()), 15, "why the broker does not start is named")
@@ -145,21 +145,21 @@ def clocks_and_certificates_are_named() -> None:
         other.write_bytes(program.replace(f"klamm {version}\0".encode(), f"klamm {version[:-1]}x\0".encode()))
         other.chmod(0o755)
         p.kill("agent-c")
-        expect(p.doctor(), "warning agent node agent-c: its agent has been disconnected for", "; no brokers or controllers are assigned to this node")
+        expect(p.doctor(), "warning agent node agent-c: the node's agent has been disconnected for", "; no brokers or controllers are assigned to this node")
         p.before["agent-c"] = ["sh", "-c", 'program=$1; shift 2; exec "$program" "$@"', "agent", other]
         p.agents("c")
-        expect(p.doctor(), f"warning version node agent-c: its agent is version {version[:-1]}x, but klammd is version {version}", "Upgrade")
+        expect(p.doctor(), f"warning version node agent-c: the node's agent is version {version[:-1]}x, but klammd is version {version}", "Upgrade")
         p.write("b", "-150")
-        expect(p.doctor(), "error clock node agent-b: its clock is 2 minutes behind klammd's", "timedatectl set-ntp true")
+        expect(p.doctor(), "error clock node agent-b: the node's clock is 2 minutes behind klammd's clock", "timedatectl set-ntp true")
         p.write("b", "0")
         later = {**clock, "KLAMM_WALL_CLOCK": str(p.write("later", str(340 * 86400 + 3600)))}
         here = p.host("agent-a", **later)
-        expect(here, "warning certificate node agent-a: its agent's certificate expires in 24 days and has not been renewed")
-        expect(here, "error clock node agent-a: its clock is 340 days ahead of klammd's")
+        expect(here, "warning certificate node agent-a: the agent's certificate expires in 24 days and has not been renewed")
+        expect(here, "error clock node agent-a: the node's clock is 340 days ahead of klammd's clock")
         p.write("later", str(400 * 86400 + 3600))
-        expect(p.host("agent-a", **later), "error certificate node agent-a: its agent's certificate expired 35 days ago")
+        expect(p.host("agent-a", **later), "error certificate node agent-a: the agent's certificate expired 35 days ago")
         endpoint = f"https://127.0.0.1:{p.port + 1}"
-        expect(p.doctor("--endpoint", endpoint), "error certificate klammd: its TLS certificate could not be verified")
+        expect(p.doctor("--endpoint", endpoint), "error certificate klammd: the server's TLS certificate could not be verified")
         expect(p.doctor("--endpoint", endpoint, "--ca-file", p.dir / "klammd/pki/ca.crt"), " certificate ", times=0)
         with Patient() as other:
             other.start_klammd()
@@ -177,7 +177,7 @@ def disks_that_hang_or_crawl_are_named() -> None:
         expect(p.doctor(), "warning disk node agent-a: writes to the disk that holds", "take more than a second")
         p.write("slow", "hang")
         expect(p.doctor(), "error disk node agent-a: a test write to the agent's data directory did not finish", "within 5 seconds", "dmesg")
-        expect(p.host("agent-b", **slow), "unknown host klammd on this machine: its self-check returned no result within")
+        expect(p.host("agent-b", **slow), "unknown host klammd on this machine: the program's self-check returned no result within")
 
 
 def disks_that_take_nothing_are_named() -> None:
@@ -204,7 +204,7 @@ def a_node_that_cannot_have_brokers_addresses_is_named() -> None:
         p.start_klammd()
         p.agents()
         found = p.doctor()
-        expect(found, "error subnet node agent-a: it has no address in the subnet of its zone (10.213.1.0/24)", "vpc.subnets")
+        expect(found, "error subnet node agent-a: the node has no address in the subnet of its zone (10.213.1.0/24)", "vpc.subnets")
         expect(found, "error capabilities node agent-b: ", "CAP_NET_ADMIN")
 
 
@@ -223,7 +223,7 @@ def brokers_names_must_lead_to_them() -> None:
         hosts.write_text(told)
         assert p.doctor() == []
         hosts.write_text(told.replace(f"{p.network}.2.", "127.0.0."))
-        expect(p.doctor(), "error names node agent-a", "1 of 3 broker host names resolve to the wrong address, such as b-2.orders.",
+        expect(p.doctor(), "error names node agent-a", "1 of 3 broker host names resolve to the wrong address; for example, b-2.orders.",
                "to 127.0.0.11")
 
 
@@ -235,24 +235,24 @@ def a_klammd_that_cannot_start_is_named() -> None:
         run_of = 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && PATH=$1:$PATH && shift && exec "$@"'
         said = subprocess.run(["unshare", "-m", "sh", "-c", run_of, "klamm", p.dir / "bin", p.build / "klamm", "doctor", "--host",
                                "--config", p.dir / "klammd.yaml"], capture_output=True, text=True, check=False).stdout
-        assert "it is not running" in said and "; its last log line was: klammd: the disk is full. Start it" in said, said
+        assert "klammd is not running" in said and "; its last log line was: klammd: the disk is full. Start it" in said, said
         config = p.dir / "klammd.yaml"
         own = config.read_text()
         config.write_text(own + "brockers: {}\n")
         expect(p.host("none"), "unknown host ", "agents/none: this path does not exist or does not belong to a node", "`--data-dir`")
-        expect(p.host("none"), "error config klammd: its configuration is invalid", "brockers")
+        expect(p.host("none"), "error config klammd: klammd's configuration is invalid", "brockers")
         config.write_text(own)
         with socket.create_server(("127.0.0.1", p.port + 2)):
             here = p.host("none")
-            expect(here, "error klammd klammd: it is not running")
-            expect(here, "error port klammd: it cannot start", f"(pid {os.getpid()}) is using its port", "`agents.listen`")
+            expect(here, "error klammd klammd: klammd is not running")
+            expect(here, "error port klammd: klammd cannot start", f"(pid {os.getpid()}) is already using", "`agents.listen`")
         without = {key: "" for key in p.env() if key.startswith(("KLAMM_", "AWS_"))}
         expect(p.doctor(**without), "error klammd this machine: cannot contact klammd: no endpoint", "admin.env")
         p.start_klammd()
-        expect(p.doctor(), "warning zone zone us-east-1a: it has no node", "klamm node token")
+        expect(p.doctor(), "warning zone zone us-east-1a: the zone has no node", "klamm node token")
         (p.dir / "secret.other").write_text("no such secret, but long enough")
         wrong = p.write("wrong", "[default]\naws_access_key_id = AKIATEST\naws_secret_access_key = x\n")
-        expect(p.doctor("--credentials", wrong), "error credentials klammd: it rejected the request")
+        expect(p.doctor("--credentials", wrong), "error credentials klammd: the server rejected the request")
 
 
 if __name__ == "__main__":

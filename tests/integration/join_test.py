@@ -34,7 +34,7 @@ def a_node_joins_by_a_token_and_starts_with_its_directory_alone() -> None:
         assert token.rpartition("/")[2] not in "".join(
             p.read_bytes().decode("latin-1") for p in (parts.dir / "klammd").glob("klammd.db*")), "the store has the secret"
         done = joins(parts, f"  {token}\n", "one")
-        assert done.returncode == 0 and "one is a node of https://127.0.0.1:" in done.stdout, done
+        assert done.returncode == 0 and "node one has joined klammd at https://127.0.0.1:" in done.stdout, done
         assert "to start the agent, run: klamm-agent --data-dir" in done.stdout, done
         parts.spawn("one", parts.build / "klamm-agent", "--data-dir", parts.dir / "agents/one")
         until(lambda: connected(parts, "one"), 15, "one is connected")
@@ -51,7 +51,7 @@ def a_refusal_names_the_cause() -> None:
         token = token_of(parts)
         assert "use one of: us-east-1a, us-east-1b, us-east-1c" in refused(parts, token, "one", "us-east-1x")
         assert "use one of: us-east-1a" in refused(parts, token, "one", "")
-        assert "1 to 64 letters" in refused(parts, token, "o e")
+        assert "1 to 64 characters, using only letters" in refused(parts, token, "o e")
         assert joins(parts, token, "one").returncode == 0, "what was refused has not used the token up"
         assert "already used by node one" in refused(parts, token, "two")
         assert "klammd does not recognize this token" in refused(parts, token[:-4] + "0000", "two")
@@ -91,7 +91,7 @@ def a_token_is_good_for_an_hour_and_a_wrong_clock_is_named() -> None:
         ahead = parts.dir / "ahead"
         ahead.write_text(str(600 * 86400))
         parts.environment = dict(parts.environment, KLAMM_WALL_CLOCK=str(ahead))
-        assert "clock is 864000 minutes ahead of klammd's; synchronize the clocks" in refused(parts, token, "one")
+        assert "clock is 864000 minutes ahead of klammd's clock; synchronize the clocks" in refused(parts, token, "one")
 
 
 def a_first_configuration_is_one_command() -> None:

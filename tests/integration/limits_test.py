@@ -104,10 +104,10 @@ def more_partitions_than_a_type_may_hold_refuse_updates():
         small = dict(ClusterArn=c.arn, TargetInstanceType="kafka.t3.small")
         records.create_topic(c.bootstrap, "many", 301, replicas=3)
         all_hold(c, 301, 400)
-        refused(c.client.update_broker_type, "BadRequestException", "kafka.t3.small may hold at most 300 partitions",
+        refused(c.client.update_broker_type, "BadRequestException", "kafka.t3.small may hold at most 300 partition replicas",
                 CurrentVersion=c.version(), **small)
         planned = c.parts.klamm("cluster", "retype", "ops", "kafka.t3.small", "--dry-run", ok=False)
-        assert planned.returncode and "may hold 300 partitions" in planned.stderr, planned.stderr
+        assert planned.returncode and "may hold at most 300 partition replicas" in planned.stderr, planned.stderr
     return "301 partitions of 3 replicas"
 
 

@@ -143,7 +143,7 @@ def brokers_of_a_lost_node_start_anew_in_its_zone_and_catch_up():
         assert "REMOVED" in placed(parts, "agent-b")
         until(lambda: state_of(client, arn) == "HEALING", 10, "HEALING")
         until(lambda: info_of(client, arn).get("StateInfo", {}).get("Message") ==
-              "zone us-east-1b has no node; start an agent in that zone", 10, "it says what it waits for")
+              "zone us-east-1b has no node; add a node to that zone with `klamm-agent join`", 10, "it says what it waits for")
         assert len(records.produce(bootstrap, "t", 6, range(3000, 6000))) == 3000, "it does not serve meanwhile"
         parts.start_agent("b", "agent-b2")
         until(lambda: state_of(client, arn) == "ACTIVE", 40, "ACTIVE again")
@@ -179,7 +179,7 @@ def a_node_that_does_not_come_back_is_replaced_when_that_loses_nothing():
         parts.kill("agent-b")
         until(lambda: said("its broker is still serving"), 20, "the node is kept while its broker is still serving")
         lose(parts, "agent-b")
-        until(lambda: said("no other in-sync replica, for example alone-"), 20, "the node is kept for what it alone has")
+        until(lambda: said("no in-sync replica on another node, for example alone-"), 20, "the node is kept for what it alone has")
         assert "AWAY" in placed(parts, "agent-b") and state_of(client, arn) == "ACTIVE"
         parts.klamm("topic", "delete", "lost", "alone")
         until(lambda: "REMOVED" in placed(parts, "agent-b"), 20, "given up")

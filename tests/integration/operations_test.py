@@ -284,7 +284,7 @@ def a_configuration_is_rolled_out_under_a_producer_and_one_that_does_not_start_i
             ConfigurationInfo=dict(Arn=k["Arn"], Revision=2))["ClusterOperationArn"]
         o = c.finished(arn, "UPDATE_FAILED")
         words = o["ErrorInfo"]["ErrorString"]
-        assert "will not start so" in words and "Check the broker's log on the node in the error message" in words, o
+        assert "will not start so" in words and "Check the broker's log on the node named in the error message" in words, o
         assert c.info()["Provisioned"]["CurrentBrokerSoftwareInfo"]["ConfigurationRevision"] == 1
         assert c.version() == version
         after = c.pids()

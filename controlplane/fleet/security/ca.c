@@ -73,7 +73,7 @@ static err_t load(const char *path, EVP_PKEY **ret_key, X509 **ret_certificate, 
     BIO *b;
 
     if (e)
-        return why(reterr, e, "%s: %s", path, err_text(e));
+        return why(reterr, e, "%s: %s", path, fs_error_text(e));
     b = BIO_new_mem_buf(text.n ? text.p : (const uint8_t *)"", (int)text.n);
     if (ret_key)
         *ret_key = PEM_read_bio_PrivateKey(b, NULL, no_passphrase, NULL);

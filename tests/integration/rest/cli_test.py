@@ -376,7 +376,7 @@ def test_an_authority_is_brought_as_its_files_are():
     certificate("leaf", "-addext", "basicConstraints=critical,CA:FALSE")
     with open(K.path("two"), "w") as f:
         f.write(pem + other)
-    for file, code, words in (("leaf", 1, "is not a CA certificate"), ("two", 1, "import them one at a time"), ("mine.key", 2, "no certificate"),
+    for file, code, words in (("leaf", 1, "is not a CA certificate"), ("two", 1, "import each chain separately"), ("mine.key", 2, "no certificate"),
                               ("none", 2, "none")):
         assert words in klamm("ca", "import", K.path(file), code=code).stderr, file
     klamm("ca", "show", arn[:-1] + "x", code=5)
@@ -728,7 +728,7 @@ def test_the_doctor_tells_what_agents_of_an_older_release_report():
     found = findings()["process"]
     assert found["severity"] == "error" and "the port is taken" in found["problem"] and "node-a" in found["subject"], found
     text = klamm("doctor", code=1).stdout.splitlines()
-    assert text[0].startswith("error ") and "it is not available: the port is taken. For details, see its log" in text[0], text
+    assert text[0].startswith("error ") and "the process is not available: the port is taken. For details, see its log" in text[0], text
     assert text[-1].endswith(": checked klammd, 3 nodes, 1 cluster"), text
     a.failure, a.used = None, {}
     a.report()
