@@ -6,8 +6,9 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/fs.h"
 
-enum { READY_MS = 20000, ACTIVE_MS = 120000, TURN_MS = 10, WATCH_MS = 200 };
+enum { READY_MS = 20000, JOIN_MS = 2000, ACTIVE_MS = 120000, TURN_MS = 10, WATCH_MS = 200 };
 
 static const struct cli_option dev_options[] = {
     { "data-dir", "DIR", "directory for all data and logs (default: var/dev)" },
@@ -221,6 +222,18 @@ static bool all_alive(struct dev *d)
     return true;
 }
 
+/* A cluster that is created before its nodes have joined would report that its zones have no node. */
+static void wait_for_agents(struct dev *d)
+{
+    int64_t deadline = clock_mono_ms() + JOIN_MS;
+
+    something_ended = 0;
+    for (unsigned i = 0; i < d->children_n; i++)
+        while (d->children[i].certificate && !fs_exists(d->children[i].certificate) && !dev_stopping &&
+               !something_ended && clock_mono_ms() < deadline)
+            poll(NULL, 0, TURN_MS);
+}
+
 /* Without one of its agents it would never be. */
 static int wait_until_active(struct dev *d)
 {
@@ -254,6 +267,8 @@ static int bring_up(struct dev *d)
         printf("control plane is up at %s; starting %u agents\n", d->endpoint, d->zones_n);
     for (unsigned i = 0; i < d->zones_n && !code && !dev_stopping; i++)
         code = start_agent(d, i);
+    if (!code)
+        wait_for_agents(d);
     began = clock_mono_ms();
     if (!code)
         code = find_or_create_cluster(d);
