@@ -10,12 +10,12 @@ import { code, note, one, panel, tabs } from "./ui.js";
  */
 const ways = [
   { id: "plaintext", name: "Plaintext", member: "bootstrapBrokerString", protocol: "PLAINTEXT", shows: "no encryption and no authentication" },
-  { id: "tls", name: "TLS", member: "bootstrapBrokerStringTls", protocol: "SSL", shows: "encrypted with TLS" },
-  { id: "scram", name: "SASL/SCRAM", member: "bootstrapBrokerStringSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "encrypted with TLS. Clients authenticate with a username and password" },
-  { id: "iam", name: "IAM", member: "bootstrapBrokerStringSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "encrypted with TLS. Clients authenticate with an IAM access key" },
-  { id: "public-tls", name: "Public TLS", member: "bootstrapBrokerStringPublicTls", protocol: "SSL", shows: "public listener. Clients authenticate with a TLS certificate" },
-  { id: "public-scram", name: "Public SASL/SCRAM", member: "bootstrapBrokerStringPublicSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "public listener. Clients authenticate with a username and password" },
-  { id: "public-iam", name: "Public IAM", member: "bootstrapBrokerStringPublicSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "public listener. Clients authenticate with an IAM access key" },
+  { id: "tls", name: "TLS", member: "bootstrapBrokerStringTls", protocol: "SSL", shows: "connections are encrypted with TLS" },
+  { id: "scram", name: "SASL/SCRAM", member: "bootstrapBrokerStringSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "connections are encrypted with TLS. Clients authenticate with a username and password" },
+  { id: "iam", name: "IAM", member: "bootstrapBrokerStringSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "connections are encrypted with TLS. Clients authenticate with an IAM access key" },
+  { id: "public-tls", name: "Public TLS", member: "bootstrapBrokerStringPublicTls", protocol: "SSL", shows: "this is a public listener. Clients authenticate with a TLS certificate" },
+  { id: "public-scram", name: "Public SASL/SCRAM", member: "bootstrapBrokerStringPublicSaslScram", protocol: "SASL_SSL", mechanism: "SCRAM-SHA-512", shows: "this is a public listener. Clients authenticate with a username and password" },
+  { id: "public-iam", name: "Public IAM", member: "bootstrapBrokerStringPublicSaslIam", protocol: "SASL_SSL", mechanism: "AWS_MSK_IAM", shows: "this is a public listener. Clients authenticate with an IAM access key" },
 ];
 
 const TLS_FILE = "ca.crt";

@@ -153,8 +153,8 @@ static bool spread_once(struct board *b, unsigned p)
         return false;
     board_move(b, p, slot, to, REBALANCE_ZONES,
                arena_printf(b->a,
-                            "the partition's %d replicas were in only %d of %d zones; broker %d is in zone "
-                            "'%.*s', which had no replica",
+                            "the partition's %d replicas were in only %d of %d zones, so one moves to broker "
+                            "%d in zone '%.*s'",
                             of->n, now, b->zones_n, b->brokers[to].in->id, STR_ARG(b->brokers[to].in->zone)));
     return true;
 }

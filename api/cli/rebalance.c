@@ -79,6 +79,8 @@ static int finish(const struct cli *c, const json_t *o)
 {
     if (c->json)
         cli_print_json(o);
+    else if (json_is_true(json_object_get(o, "dryRun")) && strcmp(cli_text(o, "state"), "done") == 0)
+        printf("dry run: nothing was moved\n");
     else
         printf("%s: %s\n", cli_text(o, "state"), cli_text(o, "reason"));
     return strcmp(cli_text(o, "state"), "failed") == 0

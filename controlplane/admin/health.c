@@ -200,7 +200,10 @@ static void say_volumes(struct health *h)
     if (h->fullest && share(h->fullest) >= FULL_WARNING)
         SAY(h, share(h->fullest) >= FULL_CRITICAL ? HEALTH_CRITICAL : HEALTH_WARNING,
             "The volume of broker %d is %.0f %% full.", h->fullest->node_id, share(h->fullest));
-    if (h->soonest && h->days < DAYS_WARNING)
+    if (h->soonest && h->days < 0.1)
+        SAY(h, HEALTH_CRITICAL, "The volume of broker %d will be full within 3 hours at the current growth "
+            "rate.", h->soonest->node_id);
+    else if (h->soonest && h->days < DAYS_WARNING)
         SAY(h, h->days < DAYS_CRITICAL ? HEALTH_CRITICAL : HEALTH_WARNING,
             "The volume of broker %d will be full in %.1f days at the current growth rate.",
             h->soonest->node_id,

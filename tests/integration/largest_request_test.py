@@ -3,8 +3,8 @@
     largest_request_test.py Metadata Fetch    all cases of these APIs, with the figures of each
     largest_request_test.py all               the same for every API
 
-The limits are those in docs/reference/request-limits.md. For named APIs, KLAMM_ACLS=allow or deny adds an authorizer, and
-KLAMM_SHAPES=distinct,long selects cases (see largest_requests.py)."""
+The limits are those in docs/reference/request-limits.md. For named APIs, KLAMM_ACLS=allow or deny adds an authorizer,
+and KLAMM_SHAPES=distinct,long selects cases (see largest_requests.py)."""
 
 import os
 import sys

@@ -208,6 +208,7 @@ def test_a_rebalance_is_followed_with_a_bar():
     assert child.communicate(timeout=60)[0] == b"done: 4 moves, 9 bytes copied\n" and child.returncode == 0
     os.close(theirs)
     os.close(ours)
+    assert klamm("rebalance", "r", "--dry-run").stdout == "dry run: nothing was moved\n"
     told = {**told, "state": "failed", "reason": "no room"}
     done = klamm("rebalance", "r", code=1)
     assert "the rebalance failed: no room" in done.stderr and done.stdout == "failed: no room\n", done
