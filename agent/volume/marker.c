@@ -49,7 +49,10 @@ static err_t decode(const char *path, json_t *json, const struct volume_owner *o
 
     if (json_unpack(json, "{s:s, s:s, s:i, s:I, s?s, s?b}", "id", &id, "clusterId", &cluster_id,
                     "nodeId", &node_id, "revision", &revision, "driver", &driver, "made", &made))
-        return why(reterr, ERR_INVALID, "%s: not a valid volume marker file", path);
+        return why(
+            reterr, ERR_INVALID,
+            "%s: this file, which identifies the owner of the volume, is damaged or has an unknown format",
+            path);
     if (strcmp(id, o->id) != 0 || strcmp(cluster_id, o->cluster_id) != 0 || node_id != o->node_id)
         return why(reterr, ERR_INVALID,
                    "%s: the volume belongs to %s (cluster %s, node ID %d), not to node ID %d of cluster %s",

@@ -94,8 +94,8 @@ void rest_check_public(struct call *c, const json_t *spec)
                  "external clients connect to brokers by DNS name.");
     if (s.open || s.plaintext || !s.in_cluster)
         call_bad(c, "publicAccess",
-                 "publicAccess: public access requires unauthenticated access and plaintext client traffic "
-                 "to be turned off, and inCluster encryption to be turned on.");
+                 "publicAccess: before you enable public access, turn off unauthenticated access and "
+                 "plaintext client traffic. The cluster must also have inCluster encryption.");
     if ((s.certificates || s.scram) && !is_closed(c, spec))
         call_bad(c, "publicAccess",
                  "publicAccess: public access with SCRAM or TLS authentication requires the cluster's "
