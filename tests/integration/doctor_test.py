@@ -117,7 +117,7 @@ def what_a_broker_lacks_is_named() -> None:
             until(lambda: "process_exited" in p.log("agent-a"), 15, "the broker has ended")
             here = f"(pid {os.getpid()}) is using its port {p.network}.1.11:9094"
             until(lambda: any(here in line for line in p.doctor()), 15, "who has the port is named")
-        until(lambda: not any(" port " in line or " process " in line for line in p.doctor()), 30, "the broker is back")
+        until(lambda: not any(line.split()[1] in ("port", "process") for line in p.doctor()), 30, "the broker is back")
         p.klamm("topic", "create", "orders", "one", "--partitions", "3", "--replicas", "1")
         p.klamm("topic", "create", "orders", "all", "--partitions", "3", "--replicas", "3")
         expect(p.doctor(), " partitions cluster ", times=0)
