@@ -31,7 +31,7 @@ func TestThePartnerExampleLetsInByCertificateAndFromAnotherVPC(t *testing.T) {
 	// The way for others is closed together with what it needs.
 	closed := strings.Replace(string(text), "connectivity = { vpc_scram = true }", "connectivity = { vpc_scram = false }", 1)
 	closed = strings.Replace(closed, "scram                      = true", "scram                      = false", 1)
-	start, end := strings.Index(closed, `resource "klamm_vpc_connection"`), strings.Index(closed, "# Once")
+	start, end := strings.Index(closed, `resource "klamm_vpc_connection"`), strings.Index(closed, "# The provisioner below")
 	w.writeWhole(closed[:start] + closed[end:])
 	w.wants("klamm_cluster.shared", "update", "klamm_vpc_connection.partner", "delete")
 	w.apply()
