@@ -375,6 +375,7 @@ static err_t start_flusher(struct observer *o, struct why *reterr)
                    "(ulimit -n)");
     flusher_set_age(o->flusher, INT64_MAX); /* what is lost of it is fetched anew */
     log_set_flusher(o->log->log, o->flusher);
+    o->preload = preload_new(o->o.loop);
     return ERR_OK;
 }
 
@@ -426,6 +427,8 @@ struct observer *observer_free(struct observer *o)
     loop_timer_clear(o->o.loop, &o->again);
     kf_channel_free(o->channel);
     o->dead = true;
+    preload_forget(&o->evicted);
+    preload_free(o->preload);
     flusher_free(o->flusher);
     metadata_log_close(o->log);
     voters_done(&o->voters);

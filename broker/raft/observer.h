@@ -15,7 +15,7 @@
  *   O2  after snapshot_begin everything handed over before is void
  *
  * A full disk ends nothing: records are handed over as they come, and stored, fetched once more,
- * when there is room.
+ * when there is room. The same happens while the end of the log is read back into the page cache.
  *
  * Works against klamm and Apache Kafka controllers alike. Owned by one loop; the
  * callbacks run on it and may call the accessors below, never observer_free. */

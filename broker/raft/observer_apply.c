@@ -217,12 +217,34 @@ static bool snapshot_due(const struct observer *o)
             clock_mono_ms() - o->last_snapshot_ms >= o->o.snapshot_interval_ms);
 }
 
+/* The kernel reads the last page of a file before appending to it. If that page has been evicted, another
+ * thread starts to load it, so that a stalled disk does not block the loop. */
+static bool is_end_evicted(struct observer *o)
+{
+    int64_t end = metadata_log_end(o->log);
+    OWNED_BUF last = { 0 };
+    err_t e;
+
+    if (end <= metadata_log_start(o->log))
+        return false;
+    o->evicted.misses = 0;
+    do {
+        preload_look(&o->evicted);
+        e = metadata_log_read(o->log, end - 1, 1, &last);
+    } while (!preload_looked(o->preload, &o->evicted, &e));
+    return e == ERR_BUSY;
+}
+
 static err_t append(struct observer *o, struct slice records, struct why *reterr)
 {
     err_t e;
 
     if (!records.n || !stores(o))
         return ERR_OK;
+    if (is_end_evicted(o)) {
+        skip(o);
+        return ERR_OK;
+    }
     e = log_append_as_is(o->log->log, records.p, records.n);
     if (err_is_shortage(e)) {
         skip(o);

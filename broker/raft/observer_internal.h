@@ -4,6 +4,7 @@
 
 #include "api/kafka/channel.h"
 #include "broker/log/flusher.h"
+#include "broker/log/preload.h"
 #include "broker/raft/metadata_log.h"
 #include "broker/raft/observer.h"
 #include "broker/raft/voters.h"
@@ -49,6 +50,8 @@ struct observer {
     int64_t unstored;
     bool skips; /* fetches at `applied` and stores nothing, until store_again_ms */
     int64_t store_again_ms, snapshot_not_before_ms;
+    struct preload *preload; /* loads the end of the log after an eviction; NULL without a log */
+    struct preload_wait evicted;
 
     struct snapshot_id fetching; /* end_offset -1: none */
     struct buf snapshot;

@@ -442,7 +442,7 @@ def commits(cluster):
 
 
 def a_broker_whose_only_disk_hangs_serves_what_is_in_memory():
-    """The log of the metadata lies on it, too, and goes on."""
+    """The metadata log is on that disk too, and the kernel has evicted its last page."""
     with BreakableCluster({**OFTEN, "offsets.topic.replication.factor": 1}, brokers=("klamm",)) as c:
         c.topic(TOPIC, 2, replicas=[[1]] * 2)
         clients = [Client(c, 0), Client(c, 1)]
@@ -456,6 +456,7 @@ def a_broker_whose_only_disk_hangs_serves_what_is_in_memory():
             c.controllers[0].start()
             until(lambda: c.brokers_up() == 1, WHOLE_SECONDS, "the controller is back", 0.1)
             until(lambda: commits(c), WHOLE_SECONDS, "an offset is committed, whose log was new", 0.1)
+        forget(c.brokers[0].dir / "data/__cluster_metadata-0")
         return hung(c, c.brokers[0], clients, NAMES, much_happens, "data")
 
 
