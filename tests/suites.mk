@@ -17,7 +17,9 @@ SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak r
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
 # These run with nothing beside them: a starved JVM misses its own timeouts, and speed is measured on an idle machine.
-EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed
+# packages and systemd relink the programs with the package version, which would break a suite that starts them.
+EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
+                  packages systemd
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 HOSTS_TOOLS := $B/tests/hosts/switch $B/tests/bench/load
