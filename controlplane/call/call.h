@@ -129,7 +129,7 @@ const char *page_key_newest(struct call *c, unsigned left);
 bool page_token_parse(struct call *c, struct str token, struct str *ret_key);
 json_t *page_token_print(const char *key);
 
-/* Of a cluster in lists of them (struct page). */
+/* Returns the pagination key of a cluster (struct page), in the arena. */
 const char *rest_cluster_key(struct call *c, const struct cluster *cluster);
 /* A random UUID with MSK's "-1" behind it, in the arena. */
 char *rest_new_uuid(struct arena *a);

@@ -11,24 +11,18 @@ static bool is(const struct call *c, const char *operation)
 
 static const char *arn(struct call *c, const char *kind, const char *name)
 {
-    return arena_printf(c->arena, "arn:aws:kafka:%s:%s:%s/%s/*", c->config->region,
-                        c->config->account_id, kind, name ? name : "");
-}
-
-static const char *named(struct call *c, const char *member)
-{
-    return json_string_value(json_object_get(c->body, member));
+    return allow_arn(c, "kafka", arena_printf(c->arena, "%s/%s/*", kind, name ? name : ""));
 }
 
 /* The path's first parameter is an ARN of something, but an operation's, which has no policies. */
 static const char *resource_of(struct call *c)
 {
     if (is(c, "CreateCluster") || is(c, "CreateClusterV2"))
-        return arn(c, "cluster", named(c, "clusterName"));
+        return arn(c, "cluster", allow_member(c, "clusterName"));
     if (is(c, "CreateConfiguration"))
-        return arn(c, "configuration", named(c, "name"));
+        return arn(c, "configuration", allow_member(c, "name"));
     if (is(c, "CreateVpcConnection"))
-        return named(c, "targetClusterArn") ? named(c, "targetClusterArn") : "*";
+        return allow_member(c, "targetClusterArn") ? allow_member(c, "targetClusterArn") : "*";
     if (!c->parameters[0].p || strstr(c->route->pattern, "/operations/{}") ||
         strstr(c->route->pattern, "/nodes/{}"))
         return "*";
@@ -68,7 +62,7 @@ static const char *topic_arn(struct call *c)
     static const char kind[] = ":cluster/";
     const char *cluster = arena_text(c->arena, c->parameters[0]), *at = strstr(cluster, kind),
                *name = c->parameters[1].p ? arena_text(c->arena, c->parameters[1])
-                                          : named(c, "topicName");
+                                          : allow_member(c, "topicName");
 
     if (!at)
         return cluster;

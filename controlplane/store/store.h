@@ -239,8 +239,8 @@ int64_t store_resources_revision(const struct store *s);
 /* Of fleet/strays.h: an object, lists by the names of nodes, borrowed; not stored. */
 json_t *store_strays(struct store *s);
 
-/* Who may call what: users, roles, keys and so on of IAM (controlplane/aws/iam/iam.h says what is in them).
- * An object, a document by its name, borrowed; `kind` is a word such as "user". */
+/* Returns the IAM entities of one `kind`, such as "user", as a borrowed object that maps names to documents.
+ * controlplane/aws/iam/iam.h describes the documents. */
 json_t *store_identities(struct store *s, const char *kind);
 /* A number that grows with each change of an identity or of a cluster's resource policy, and with each
  * start of klammd; less than 2^48. */
