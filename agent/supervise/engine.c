@@ -5,6 +5,8 @@
 #include "api/config/config_rules.h"
 #include "common/log.h"
 
+#define MANAGED_PROPERTY "klamm.managed.directory="
+
 /* A property's value: '\' begins an escape in Java's format. */
 static void put_value(struct buf *b, const char *key, const char *value)
 {
@@ -78,10 +80,24 @@ void engine_properties(const struct wanted_process *w, const char *dir, struct b
     if (broker)
         put_value(ret, "broker.rack", w->zone);
     buf_printf(ret, "log.dirs=%s/data\n", dir);
+    buf_printf(ret, MANAGED_PROPERTY "%s\n", dir);
     buf_printf(ret, "klamm.monitoring.file=%s/monitoring\n", dir);
     if (w->volume_bytes)
         buf_printf(ret, "klamm.volume.limit.file=%s/volume.limit\n", dir);
     put_configured(w, dir, ret);
+}
+
+/* A process that an older agent launched lacks MANAGED_PROPERTY, which is no change of its configuration. */
+static bool same_properties(struct slice running, struct slice wanted)
+{
+    static const char start[] = "\n" MANAGED_PROPERTY;
+    const uint8_t *line = memmem(wanted.p, wanted.n, start, sizeof(start) - 1), *end = wanted.p + wanted.n;
+    const uint8_t *rest = memchr(line + 1, '\n', (size_t)(end - line - 1));
+    OWNED_BUF without = { 0 };
+
+    buf_put(&without, wanted.p, (size_t)(line - wanted.p));
+    buf_put(&without, rest, (size_t)(end - rest));
+    return slice_eq(running, wanted) || slice_eq(running, buf_slice(&without));
 }
 
 bool engine_is_outdated(const struct wanted_process *w, const char *dir, struct slice running)
@@ -95,7 +111,7 @@ bool engine_is_outdated(const struct wanted_process *w, const char *dir, struct 
     (void)json_object_del(earlier.properties, "queued.max.request.bytes");
     engine_properties(&earlier, dir, &before);
     json_decref(earlier.properties);
-    return !slice_eq(running, buf_slice(&now)) && !slice_eq(running, buf_slice(&before));
+    return !same_properties(running, buf_slice(&now)) && !same_properties(running, buf_slice(&before));
 }
 
 void engine_format_args(const char *program, const struct wanted_process *w, const char *dir,

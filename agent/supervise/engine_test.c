@@ -19,4 +19,24 @@ static void a_default_of_a_newer_klammd_does_not_outdate_a_running_broker(void *
     json_decref(w.properties);
 }
 
-TEST_MAIN(TEST(a_default_of_a_newer_klammd_does_not_outdate_a_running_broker))
+static void a_broker_that_an_older_agent_launched_is_not_outdated(void **state)
+{
+    static const char line[] = "klamm.managed.directory=/d\n";
+    struct wanted_process w = { .id = "c/broker-1", .cluster_name = "c", .kind = "broker", .zone = "a",
+                                .address = "127.0.0.1", .voters = "1@127.0.0.1:9093", .port = 9092 };
+    OWNED_BUF running = { 0 };
+    uint8_t *at;
+
+    (void)state;
+    engine_properties(&w, "/d", &running);
+    at = memmem(running.p, running.n, line, strlen(line));
+    assert_non_null(at);
+    running.n -= strlen(line);
+    memmove(at, at + strlen(line), running.n - (size_t)(at - running.p));
+    assert_false(engine_is_outdated(&w, "/d", buf_slice(&running)));
+    w.zone = "b";
+    assert_true(engine_is_outdated(&w, "/d", buf_slice(&running)));
+}
+
+TEST_MAIN(TEST(a_default_of_a_newer_klammd_does_not_outdate_a_running_broker),
+          TEST(a_broker_that_an_older_agent_launched_is_not_outdated))

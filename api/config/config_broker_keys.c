@@ -174,6 +174,8 @@ const struct config_key config_broker_keys[] = {
     K("klamm.durable.acks", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     /* Not of Kafka: who may log in by AWS_MSK_IAM, and their policies (api/iam/book.h). */
     K("klamm.iam.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    /* klamm only: the process's directory, if klamm-agent runs it. */
+    K("klamm.managed.directory", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     /* Not of Kafka: a file that says where Prometheus' metrics are served (monitoring.h). */
     K("klamm.monitoring.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     /* Not of Kafka: what all clients together fetch and produce (client_quotas.h). */

@@ -212,6 +212,8 @@ static const struct words all[] = {
       "Whether records produced with acks=all are flushed to disk before they are acknowledged." },
     { "klamm.iam.file",
       "File with the IAM identities, signing keys and policies for AWS_MSK_IAM authentication." },
+    { "klamm.managed.directory",
+      "Directory that klamm-agent maintains for this process. It marks the process as managed by klammd." },
     { "klamm.monitoring.file",
       "File, written by klamm-agent, that enables Prometheus metrics and sets their level of detail." },
     { "klamm.network.egress.bytes.per.second",
