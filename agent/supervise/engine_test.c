@@ -22,8 +22,9 @@ static void a_default_of_a_newer_klammd_does_not_outdate_a_running_broker(void *
 static void a_broker_that_an_older_agent_launched_is_not_outdated(void **state)
 {
     static const char line[] = "klamm.managed.directory=/d\n";
-    struct wanted_process w = { .id = "c/broker-1", .cluster_name = "c", .kind = "broker", .zone = "a",
-                                .address = "127.0.0.1", .voters = "1@127.0.0.1:9093", .port = 9092 };
+    char text[] = "x", kind[] = "broker";
+    struct wanted_process w = { .id = text, .cluster_name = text, .kind = kind, .zone = text, .address = text,
+                                .voters = text };
     OWNED_BUF running = { 0 };
     uint8_t *at;
 
@@ -34,7 +35,7 @@ static void a_broker_that_an_older_agent_launched_is_not_outdated(void **state)
     running.n -= strlen(line);
     memmove(at, at + strlen(line), running.n - (size_t)(at - running.p));
     assert_false(engine_is_outdated(&w, "/d", buf_slice(&running)));
-    w.zone = "b";
+    w.zone = kind;
     assert_true(engine_is_outdated(&w, "/d", buf_slice(&running)));
 }
 
