@@ -31,6 +31,19 @@ void sasl_session_done(struct sasl_session *s)
 {
     arena_done(&s->arena);
     str_drop(&s->name);
+    slice_drop(&s->credential);
+}
+
+const char *sasl_revalidate(const struct sasl_session *s, int64_t now_ms, struct arena *a,
+                            int64_t *ret_again_ms)
+{
+    struct sasl_check c = {
+        .credential = s->credential, .name = s->name, .host = s->host, .now_ms = now_ms, .arena = a
+    };
+    const char *reason = s->revalidate ? s->revalidate(s->mechanism->ctx, &c) : NULL;
+
+    *ret_again_ms = c.again_ms;
+    return reason;
 }
 
 void sasl_fail(struct sasl_session *s)
@@ -148,6 +161,9 @@ static void prove(struct sasl_session *s, int64_t now_ms, struct sasl_answer *re
     str_drop(&s->name);
     s->name = str_keep(s->login.name);
     s->name_n = name.n;
+    slice_drop(&s->credential);
+    s->credential = slice_keep(s->login.credential);
+    s->revalidate = s->login.revalidate;
     move(s, SASL_KNOWN);
     ret->proved = true;
     ret->lifetime_ms = lifetime(s, now_ms);

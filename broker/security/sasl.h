@@ -14,6 +14,20 @@
 
 enum sasl_verdict { SASL_MORE, SASL_PROVED, SASL_REFUSED };
 
+/* A completed login whose credential is checked again. */
+struct sasl_check {
+    struct slice credential; /* as the mechanism recorded it in struct sasl_login */
+    struct str name, host;   /* of the login */
+    int64_t now_ms;          /* since 1970 */
+    struct arena *arena;     /* lives until the caller has logged the result */
+    int64_t again_ms;        /* output: check again at this time even if nothing changes; 0: no need */
+};
+
+/* Returns NULL if the credential is still valid, or else the reason, for the log. `ctx` is the mechanism's.
+ * It is called for every open connection when the mechanism's credentials change, so it should cost no more
+ * than a few lookups. A session that only reached expires_ms is not revoked: its client may renew it. */
+typedef const char *(*sasl_revalidate_fn)(void *ctx, struct sasl_check *c);
+
 /* One login, as its mechanism sees it. */
 struct sasl_login {
     struct arena *arena; /* lives until the login ends */
@@ -29,6 +43,9 @@ struct sasl_login {
     bool by_token;       /* a delegation token said it (KIP-48) */
     const char *refusal; /* for the client; NULL: the text for all wrong credentials */
     const char *detail;  /* of a refusal, for this node's log alone; or NULL */
+    /* With SASL_PROVED, for a credential that can be revoked: */
+    sasl_revalidate_fn revalidate;
+    struct slice credential; /* identifies it to `revalidate`; copied. It should hold no secret. */
 };
 
 struct sasl_mechanism {
@@ -57,6 +74,9 @@ struct sasl_session {
     size_t name_n;      /* of it what stays */
     struct str host;    /* for its logins; borrowed, set by who has the connection */
     int64_t renewed_ms; /* when the last renewal began */
+    /* Of the last completed login. They stay in force while a renewal is under way. */
+    sasl_revalidate_fn revalidate;
+    struct slice credential;
     struct sasl_login login;
     struct arena arena; /* of the login */
 };
@@ -81,6 +101,10 @@ void sasl_on_handshake(struct sasl_session *s, int16_t version, struct str mecha
 /* SaslAuthenticate, or raw bytes. */
 void sasl_on_token(struct sasl_session *s, struct slice token, int64_t now_ms,
                    struct sasl_answer *ret);
+/* Returns NULL unless the credential of the last completed login has been revoked, or else the reason, which
+ * may lie in `a`. `ret_again_ms` is sasl_check.again_ms. */
+const char *sasl_revalidate(const struct sasl_session *s, int64_t now_ms, struct arena *a,
+                            int64_t *ret_again_ms);
 /* What comes in another way ends the connection. */
 void sasl_fail(struct sasl_session *s);
 
