@@ -24,6 +24,12 @@ static char *write_session(const struct iam_token *t, struct str secret, struct 
                           signing);
     char *ret;
 
+    if (t->owner_id.n)
+        (void)json_object_set_new(o, "owner", text_of(t->owner_id));
+    if (t->source_identity.n)
+        (void)json_object_set_new(o, "source", text_of(t->source_identity));
+    if (t->transitive)
+        (void)json_object_set(o, "transitive", (json_t *)(uintptr_t)t->transitive);
     if (t->policy)
         (void)json_object_set(o, "policy", (json_t *)(uintptr_t)t->policy);
     if (t->tags)
@@ -107,6 +113,9 @@ err_t iam_token_open(struct str text, const uint8_t seal[IAM_KEY_BYTES], int64_t
     *ret = (struct iam_token){ .id = member(o, "id"),
                                .principal = member(o, "principal"),
                                .role = member(o, "role"),
+                               .owner_id = member(o, "owner"),
+                               .source_identity = member(o, "source"),
+                               .transitive = json_object_get(o, "transitive"),
                                .issued_ms = json_integer_value(json_object_get(o, "issued")),
                                .expires_ms = json_integer_value(json_object_get(o, "expires")),
                                .policy = json_object_get(o, "policy"),

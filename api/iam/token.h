@@ -21,6 +21,9 @@ enum { IAM_TOKEN_BYTES_MAX = 16384, IAM_SESSION_MS_MAX = 36 * 3600 * 1000 };
 
 struct iam_token {
     struct str id, principal, role;
+    struct str owner_id;        /* unique ID of the role or user; null in tokens of earlier releases */
+    struct str source_identity; /* null: none */
+    const json_t *transitive;   /* list of the tag keys that pass to chained sessions; NULL: none */
     int64_t issued_ms, expires_ms;
     const json_t *policy; /* the session's own; NULL: none */
     const json_t *tags;   /* {"name": "value"}; NULL: none */

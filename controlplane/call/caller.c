@@ -39,7 +39,7 @@ static void be_administrator(struct call *c, struct caller *who, const char *key
 {
     who->administrator = true;
     who->arn = arena_printf(c->arena, "arn:aws:iam::%s:user/%s", c->config->account_id, key);
-    who->id = key;
+    who->id = who->owner_id = key;
 }
 
 static void be_user(struct call *c, struct caller *who, const json_t *user)
@@ -48,7 +48,7 @@ static void be_user(struct call *c, struct caller *who, const json_t *user)
 
     who->user = user;
     who->arn = arena_printf(c->arena, "%s", arn);
-    who->id = text_of(user, "id");
+    who->id = who->owner_id = text_of(user, "id");
 }
 
 /* The secret of a user's key, in the arena; NULL: refused. */
@@ -92,8 +92,10 @@ bool caller_find(struct call *c, const struct sigv4_claim *claim, const char **r
 
 void caller_done(const struct caller *who)
 {
-    if (who)
-        json_decref(who->session_tags);
+    if (!who)
+        return;
+    json_decref(who->session_tags);
+    json_decref(who->transitive_keys);
 }
 
 /* --- when a key was used last --- */

@@ -20,6 +20,10 @@ struct caller {
     bool session;         /* a temporary key */
     const char *session_policy; /* of it, or NULL */
     json_t *session_tags;       /* {"name": "value"}, or NULL */
+    json_t *transitive_keys;    /* list of the session tags that pass to chained sessions, or NULL */
+    const char *owner_id;       /* unique ID of the user or role */
+    const char *source_identity; /* of the session, or NULL */
+    int64_t issued_ms;          /* when the session began; 0 for a long-term key */
 };
 
 /* Sets c->caller and `ret_secret`, in the arena. False: nobody has such a key, or it does not hold

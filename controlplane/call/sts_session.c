@@ -86,6 +86,10 @@ static void take(struct call *c, const struct iam_token *t, struct caller *who)
     who->arn = arena_text(c->arena, t->principal);
     who->session_policy = policy ? arena_printf(c->arena, "%s", policy) : NULL;
     who->session_tags = json_incref((json_t *)(uintptr_t)t->tags);
+    who->transitive_keys = json_incref((json_t *)(uintptr_t)t->transitive);
+    who->source_identity = t->source_identity.n ? arena_text(c->arena, t->source_identity) : NULL;
+    who->issued_ms = t->issued_ms;
+    who->owner_id = who->id;
     if (who->role)
         who->id = arena_printf(c->arena, "%s:%s", who->id, strrchr(who->arn, '/') + 1);
     mem_free(policy);

@@ -20,6 +20,7 @@ static void get_session_token(struct call *c)
         entity_number(c, "DurationSeconds", SECONDS_LEAST, SECONDS_MOST, SECONDS_USUAL);
     struct iam_token t = { .principal = str_of(c->caller->arn),
                            .role = str_of(c->caller->arn),
+                           .owner_id = str_of(c->caller->owner_id),
                            .expires_ms = c->now_ms + seconds * 1000 };
     json_t *credentials;
 

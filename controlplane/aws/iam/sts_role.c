@@ -128,6 +128,7 @@ void sts_assume_role(struct call *c)
         (!json_object_size(tags) || may(c, "sts:TagSession", arn, role)))
         t.expires_ms = end_of(c, role);
     if (!call_refused(c)) {
+        t.owner_id = str_of(text_of(role, "id"));
         t.tags = json_object_size(tags) ? tags : NULL;
         t.principal = str_of(arena_printf(c->arena, "arn:aws:sts::%s:assumed-role/%s/%s",
                                           c->config->account_id, text_of(role, "name"), session));
