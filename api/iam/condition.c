@@ -300,3 +300,31 @@ bool iam_conditions_hold(const struct iam_condition *c, unsigned n, const struct
             return false;
     return true;
 }
+
+static bool visit_variables(const struct iam_pattern *p, bool negated, iam_key_visitor visit, void *ctx)
+{
+    struct iam_variable v;
+
+    for (unsigned at = 0; iam_pattern_next_variable(p, &at, &v);)
+        if (!visit(ctx, v.key, negated || v.has_default))
+            return false;
+    return true;
+}
+
+bool iam_conditions_visit_keys(const struct iam_condition *c, unsigned n, iam_key_visitor visit, void *ctx)
+{
+    static const struct iam_request empty;
+    bool more = true;
+
+    for (unsigned i = 0; more && i < n; i++) {
+        bool negated = c[i].operator->negated;
+
+        more = visit(ctx, c[i].key, holds(&c[i], &empty));
+        for (unsigned j = 0; more && j < c[i].n; j++) {
+            more = visit_variables(&c[i].wanted[j].text, negated, visit, ctx);
+            for (unsigned k = 0; more && k < IAM_ARN_PARTS; k++)
+                more = visit_variables(&c[i].wanted[j].arn.parts[k], negated, visit, ctx);
+        }
+    }
+    return more;
+}

@@ -24,4 +24,9 @@ bool iam_conditions_read(const json_t *block, bool variables, struct arena *a,
 /* Whether all hold. */
 bool iam_conditions_hold(const struct iam_condition *c, unsigned n, const struct iam_request *r);
 
+/* `holds_if_absent`: the condition can be true for a request that lacks the key. Returns false to stop. */
+typedef bool (*iam_key_visitor)(void *ctx, struct str key, bool holds_if_absent);
+/* Visits the key of each condition and each variable in its values. Returns false if `visit` stopped. */
+bool iam_conditions_visit_keys(const struct iam_condition *c, unsigned n, iam_key_visitor visit, void *ctx);
+
 #endif

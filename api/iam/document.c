@@ -15,6 +15,8 @@ static struct iam_arn arn_new(struct iam_policy *p, const char *text)
         ret.parts[i] = iam_pattern_new(
             &p->arena, i < n ? parts[i] : str_of("*"),
             IAM_WILDCARDS | (i == IAM_ARN_PARTS - 1 && p->current ? IAM_VARIABLES : 0));
+    for (unsigned i = 0; p->current && i < n && i < IAM_ARN_PARTS - 1; i++)
+        ret.misplaced_variable |= memmem(parts[i].p, parts[i].n, "${", 2) != NULL;
     return ret;
 }
 
@@ -31,11 +33,15 @@ static void add_resources(struct iam_policy *p, const json_t *v, struct iam_stat
 static void add_actions(struct iam_policy *p, const json_t *v, struct iam_statement *s)
 {
     struct iam_pattern *patterns = arena_array(&p->arena, iam_texts_n(v) + 1, sizeof(*patterns));
+    struct str *texts = arena_array(&p->arena, iam_texts_n(v) + 1, sizeof(*texts));
 
     s->actions = patterns;
+    s->action_texts = texts;
     s->actions_n = (unsigned)iam_texts_n(v);
-    for (unsigned i = 0; i < s->actions_n; i++)
-        patterns[i] = iam_pattern_new(&p->arena, str_of(iam_text_at(v, i)), IAM_WILDCARDS);
+    for (unsigned i = 0; i < s->actions_n; i++) {
+        texts[i] = arena_str(&p->arena, str_of(iam_text_at(v, i)));
+        patterns[i] = iam_pattern_new(&p->arena, texts[i], IAM_WILDCARDS);
+    }
 }
 
 static bool is_account(struct str s)

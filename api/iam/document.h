@@ -14,6 +14,7 @@ struct iam_principal {
 struct iam_statement {
     struct str sid; /* null: none */
     const struct iam_pattern *actions;
+    const struct str *action_texts; /* as written, in the order of `actions` */
     const struct iam_arn *resources;
     const struct iam_principal *principals;
     const struct iam_condition *conditions;

@@ -100,6 +100,19 @@ struct iam_pattern iam_pattern_new(struct arena *a, struct str text, unsigned ma
     return ret;
 }
 
+bool iam_pattern_next_variable(const struct iam_pattern *p, unsigned *at, struct iam_variable *ret)
+{
+    while (*at < p->n) {
+        const struct iam_piece *piece = &p->pieces[(*at)++];
+
+        if (piece->kind == PIECE_VARIABLE) {
+            *ret = (struct iam_variable){ piece->text, piece->fallback.p != NULL };
+            return true;
+        }
+    }
+    return false;
+}
+
 /* What stands for a variable; null: nothing does. */
 static struct str value_of(const struct iam_piece *p, const struct iam_request *r)
 {

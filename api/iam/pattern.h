@@ -31,6 +31,15 @@ bool iam_pattern_has_values(const struct iam_pattern *p, const struct iam_reques
 bool iam_pattern_fits(const struct iam_pattern *p, struct str text, const struct iam_request *r,
                       bool fold);
 
+/* A policy variable: ${key} or ${key, 'default'}. */
+struct iam_variable {
+    struct str key;
+    bool has_default;
+};
+
+/* Iterates over the pattern's variables. Start with `*at` at 0. Returns false after the last one. */
+bool iam_pattern_next_variable(const struct iam_pattern *p, unsigned *at, struct iam_variable *ret);
+
 /* The six parts of an ARN, which a wildcard does not cross:
  * arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE, where RESOURCE may have more colons. */
 enum { IAM_ARN_PARTS = 6 };
@@ -42,6 +51,7 @@ struct iam_arn {
     struct iam_pattern parts[IAM_ARN_PARTS];
     bool all;  /* "*" */
     bool none; /* no ARN: fits nothing */
+    bool misplaced_variable; /* a variable precedes the last part, where it is plain text */
 };
 
 bool iam_arn_fits(const struct iam_arn *p, unsigned parts_n, const struct str parts[IAM_ARN_PARTS],

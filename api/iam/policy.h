@@ -48,6 +48,18 @@ DEFINE_OWNED(iam_policy)
 /* Whether its version is 2012-10-17: IAM's own calls take no other. */
 bool iam_policy_is_current(const struct iam_policy *p);
 
+/* Checks that the policy restricts what it appears to restrict. Returns ERR_UNSUPPORTED, and names the
+ * statement and the key, if a key that klamm cannot evaluate (condition_keys.h) is used
+ *
+ *   in a Deny     anywhere: as a condition key or as a policy variable
+ *   in an Allow   so that the statement applies when the key is missing: with a negated operator, IfExists,
+ *                 ForAllValues or Null, or as a variable with a default
+ *
+ * A variable before the last part of a resource ARN is never replaced, and is refused likewise. Statements
+ * that can match no request to klamm are exempt: those for other AWS services, and those whose principals
+ * are all services or federated. Only new policies must pass; stored ones are evaluated without the key. */
+err_t iam_policy_check_keys(const struct iam_policy *p, struct why *reterr);
+
 /* A key of the request's context, such as aws:SourceIp. Its name counts in any case. A key that is
  * not there is left out; more than one value is for ForAnyValue and ForAllValues alone. */
 struct iam_key {

@@ -1,8 +1,8 @@
 /* PutClusterPolicy and its kin: the text is kept with a version of its own, apart from the cluster's. */
 #include "api/rest/policy.h"
-#include "api/iam/policy.h"
 
 #include "common/log.h"
+#include "controlplane/call/new_policy.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/msk/msk_handlers.h"
 
@@ -30,14 +30,17 @@ static void check_version(struct call *c, const struct cluster *cluster)
                  cluster->policy ? cluster->policy_version : "");
 }
 
-/* What IAM does not understand, no broker could obey. */
-static void check_meaning(struct call *c, const char *policy)
+/* Returns the text to store, or NULL if the call is refused. */
+static const char *accept_policy(struct call *c, const char *policy)
 {
-    OWNED(iam_policy) read = NULL;
     struct why reason = { "" };
 
-    if (!call_refused(c) && iam_policy_parse(str_of(policy), IAM_RESOURCE_POLICY, &read, &reason))
+    if (call_refused(c))
+        return NULL;
+    policy = new_policy_accept(c, policy, IAM_RESOURCE_POLICY, &reason);
+    if (!policy)
         call_bad(c, "policy", "policy: %s", reason.text);
+    return policy;
 }
 
 void rest_put_cluster_policy(struct call *c)
@@ -51,7 +54,7 @@ void rest_put_cluster_policy(struct call *c)
         return;
     if (!members_check(members_policy, c->body, &refusal) || !policy_check(policy, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    check_meaning(c, policy);
+    policy = accept_policy(c, policy);
     check_version(c, cluster);
     if (call_refused(c))
         return;

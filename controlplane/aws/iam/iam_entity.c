@@ -8,6 +8,7 @@
 
 #include "api/rest/sigv4.h"
 #include "common/rng.h"
+#include "controlplane/call/new_policy.h"
 
 enum { PATH_MAX_CHARACTERS = 512, DOCUMENT_MAX = 131072, PAGE_MOST = 1000, PAGE_USUAL = 100 };
 
@@ -125,16 +126,13 @@ json_int_t entity_number(struct call *c, const char *member, json_int_t min, jso
 const char *entity_document(struct call *c, const char *member, enum iam_policy_kind kind)
 {
     const char *text = entity_text(c, member, DOCUMENT_MAX, true);
-    OWNED(iam_policy) policy = NULL;
     struct why reason = { "" };
 
     if (!text)
         return NULL;
-    if (iam_policy_parse(str_of(text), kind, &policy, &reason))
+    text = new_policy_accept(c, text, kind, &reason);
+    if (!text)
         entity_refuse(c, 400, "MalformedPolicyDocument", "%s", reason.text);
-    else if (kind == IAM_IDENTITY_POLICY && !iam_policy_is_current(policy))
-        entity_refuse(c, 400, "MalformedPolicyDocument",
-                      "Policy document must be version 2012-10-17 or greater.");
     return call_refused(c) ? NULL : text;
 }
 

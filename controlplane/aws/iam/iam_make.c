@@ -2,10 +2,22 @@
 #include "controlplane/aws/iam/iam.h"
 
 #include "common/log.h"
+#include "controlplane/store/access_binding.h"
 
 enum { SESSION_LEAST = 3600, SESSION_MOST = 43200, TRUST_MOST = 2048, DESCRIPTION_MOST = 1000 };
 
 static const struct tag_names tag_names = { "Key", "Value", "InvalidInput", 50 };
+
+/* Whether a resource policy can name this kind of entity. */
+static bool is_principal(const struct entity_kind *k)
+{
+    return k == &entity_user || k == &entity_role;
+}
+
+static void drop_stale_grants(struct call *c, const struct entity_kind *k, const json_t *document)
+{
+    access_drop_stale_grants(c->store, c->config->account_id, k->key, document, entity_id(c, k->prefix, 17));
+}
 
 /* --- making --- */
 
@@ -35,6 +47,18 @@ static void take_boundary(struct call *c, json_t *document)
     json_object_set_new(document, "boundary", json_string(arn));
 }
 
+/* Takes `document` over. */
+static void store_new(struct call *c, const struct entity_kind *k, json_t *document)
+{
+    OWNED_MEM char *key = access_name(text_of(document, "name"));
+
+    store_begin(c->store);
+    if (is_principal(k))
+        drop_stale_grants(c, k, document);
+    store_put_identity(c->store, k->key, key, document);
+    call_commit(c);
+}
+
 void iam_create(struct call *c, const struct entity_kind *k)
 {
     const char *name = entity_name(c, entity_member(c, k, "Name"), k->name_most, true);
@@ -54,7 +78,7 @@ void iam_create(struct call *c, const struct entity_kind *k)
         json_decref(document);
         return;
     }
-    entity_put(c, k, document);
+    store_new(c, k, document);
     c->answer = json_pack("{s:o}", k->element, entity_told(c, k, document, true));
     log_event(LOG_INFO, "identity_created", "arn=%s", entity_arn(c, k, document));
 }
@@ -136,6 +160,10 @@ static void move(struct call *c, const struct entity_kind *k, const json_t *was,
     json_t *document = document_with(was, json_pack("{s:s, s:s}", "name", name, "path", path));
 
     store_begin(c->store);
+    if (k == &entity_user && !json_equal(was, document)) {
+        drop_stale_grants(c, k, document);
+        access_rebind(c->store, c->config->account_id, was, document);
+    }
     if (strcmp(old, key) != 0) {
         store_remove_identity(c->store, k->key, old);
         if (k == &entity_user)
@@ -209,6 +237,7 @@ void iam_delete(struct call *c, const struct entity_kind *k)
 {
     const json_t *document = entity_named(c, k);
     OWNED_MEM char *key = NULL;
+    json_t *removed;
 
     if (document)
         check_unused(c, k, document);
@@ -217,6 +246,10 @@ void iam_delete(struct call *c, const struct entity_kind *k)
     key = access_name(text_of(document, "name"));
     log_event(LOG_INFO, "identity_deleted", "arn=%s", entity_arn(c, k, document));
     store_begin(c->store);
+    removed = json_deep_copy(document);
     store_remove_identity(c->store, k->key, key);
+    if (is_principal(k))
+        access_unbind(c->store, c->config->account_id, k->key, removed);
     call_commit(c);
+    json_decref(removed);
 }
