@@ -38,6 +38,8 @@ static const struct part {
     { look_at_partitions, "partitions", "the node's brokers did not report the state of their partitions",
       "Run `klamm doctor` again. `klamm topic list CLUSTER` also shows out-of-sync replicas.",
       FINDING_UNKNOWN },
+    { look_at_overrides, "overrides", "the node's brokers did not report their dynamic configuration",
+      "Run `klamm doctor` again.", FINDING_UNKNOWN },
     { look_at_klammd, "klammd", "klammd did not respond to the node's agent",
       "Run `klamm doctor --host` on the klammd host.", FINDING_ERROR },
     { look_at_answers, "process", "some of the node's brokers and controllers did not respond",

@@ -25,6 +25,8 @@ void look_at_processes(struct look *l);
 void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject);
 /* partitions.c: those of the clusters that this node is asked for. */
 void look_at_partitions(struct look *l);
+/* overrides.c: security settings that clients have changed on the node's brokers. */
+void look_at_overrides(struct look *l);
 /* klammd.c: whether klammd is reached, by its certificate and its clock. */
 void look_at_klammd(struct look *l);
 /* answers.c: whether what runs here answers. */

@@ -1,4 +1,5 @@
 /* Dynamic configs: ConfigRecords, and what a change of them brings about (KIP-339, KIP-966). */
+#include "api/config/config_managed.h"
 #include "api/kafka/resource.h"
 #include "broker/controller/core.h"
 
@@ -120,6 +121,16 @@ static bool too_early_to_cordon(struct alter *a, const char *name)
     return true;
 }
 
+/* Deleting such a setting is allowed, since that restores the value from klammd. */
+static bool belongs_to_klammd(struct alter *a, const char *name, struct str value)
+{
+    if (a->type != RESOURCE_BROKER || !value.p || !config_managed_owns(name) ||
+        !core_config_text(a->k->c, CONFIG_MANAGED_DIRECTORY))
+        return false;
+    refuse_alter(a, KF_ERR_INVALID_REQUEST, core_text(a->k, CONFIG_MANAGED_REFUSAL, name));
+    return true;
+}
+
 static bool turns_on(const char *name, struct str value, struct arena *a)
 {
     bool on;
@@ -142,7 +153,8 @@ static void set_config(struct alter *a, struct str key, struct str value)
         refuse_alter(a, KF_ERR_INVALID_CONFIG,
                      "The configuration value cannot be added because it exceeds the "
                      "maximum value size of 32767 bytes.");
-    if (a->f.error || elr_forbids(a, name, value) || too_early_to_cordon(a, name))
+    if (a->f.error || elr_forbids(a, name, value) || too_early_to_cordon(a, name) ||
+        belongs_to_klammd(a, name, value))
         return;
     config_set_put(&a->after, key, value);
     a->unclean_on |= turns_on(name, value, a->k->a);

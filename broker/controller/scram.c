@@ -2,6 +2,7 @@
  * UserScramCredentialRecords. The salted password itself is kept nowhere. */
 #include "broker/controller/core.h"
 
+#include "api/config/config_managed.h"
 #include "api/kafka/msg/alter_user_scram_credentials.h"
 #include "api/kafka/msg/remove_user_scram_credential_record.h"
 #include "api/kafka/msg/user_scram_credential_record.h"
@@ -44,6 +45,10 @@ static struct refusal check_upsertion(const struct call *k, const upsertion *u)
 {
     struct refusal f = check_user(k, u->name, u->mechanism);
 
+    if (!f.error && str_is(u->name, CONFIG_MANAGED_PRINCIPAL) &&
+        core_config_text(k->c, CONFIG_MANAGED_DIRECTORY))
+        f = (struct refusal){ KF_ERR_UNACCEPTABLE_CREDENTIAL,
+                              "The user name " CONFIG_MANAGED_PRINCIPAL " is reserved for the cluster's nodes" };
     if (!f.error && u->iterations < SCRAM_ITERATIONS_MIN)
         f = (struct refusal){ KF_ERR_UNACCEPTABLE_CREDENTIAL, "Too few iterations" };
     if (!f.error && u->iterations > SCRAM_ITERATIONS_MAX)

@@ -1,6 +1,7 @@
 #include "api/kafka/msg/alter_configs.h"
 #include "api/kafka/msg/incremental_alter_configs.h"
 
+#include "api/config/config_managed.h"
 #include "api/kafka/resource.h"
 #include "broker/server/broker.h"
 #include "broker/config/config_dynamic.h"
@@ -82,12 +83,27 @@ static struct config_fault not_this_node(const struct altering *x, const struct 
     return fine;
 }
 
+/* The controller refuses these too. Checking first keeps the broker from opening a file that a client names. */
+static struct config_fault refuse_managed(const struct altering *x, const struct alteration *a)
+{
+    for (int32_t n = 0; config_get(x->b->config, CONFIG_MANAGED_DIRECTORY) && n < a->n; n++) {
+        const char *name = arena_text(x->r->arena, a->ops[n].key);
+
+        if (a->ops[n].op != OP_DELETE && config_managed_owns(name))
+            return (struct config_fault){ KF_ERR_INVALID_REQUEST,
+                                          arena_printf(x->r->arena, CONFIG_MANAGED_REFUSAL, name) };
+    }
+    return fine;
+}
+
 static struct config_fault judge_broker(const struct altering *x, const struct alteration *a)
 {
     struct config_levels l = config_levels(x->b->config, x->b->image);
     struct config_fault f = a->name.n ? not_this_node(x, a) : fine;
     struct config_set after = { .a = x->r->arena, .capacity = a->n };
 
+    if (!f.error)
+        f = refuse_managed(x, a);
     if (f.error)
         return f;
     if (!a->whole) {

@@ -1,5 +1,6 @@
 #include "broker/metadata/scram_users.h"
 
+#include "api/config/config_managed.h"
 #include "api/kafka/msg/user_scram_credential_record.h"
 #include "broker/metadata/record.h"
 
@@ -14,6 +15,9 @@ bool scram_users_find(void *users, enum scram_hash h, struct str name, bool toke
 
     if (token)
         return i && u->tokens && token_keys_find(u->tokens, i, h, name, a, ret);
+    /* Older releases let a client create a credential for the super user of a managed cluster. */
+    if (u->file && str_is(name, CONFIG_MANAGED_PRINCIPAL))
+        return false;
     if (u->file && h == SCRAM_SHA_512 && scram_file_find(u->file, name, a, ret))
         return true;
     if (!i || !image_record_find(i, RECORD_USER_SCRAM_CREDENTIAL, &r, &record))

@@ -1,13 +1,14 @@
 #include "controlplane/fleet/network/listeners.h"
 
 #include "api/agent/messages.h"
+#include "api/config/config_managed.h"
 #include "common/buf.h"
 
 enum { REPLICATION_PORT = 9093 };
 
 /* The principal of nodes and agents: no certificate of a client's is called so, for names of
  * certificates have a '='. */
-#define NODES "__klamm"
+#define NODES CONFIG_MANAGED_PRINCIPAL
 
 static void set(json_t *o, const char *key, const char *value)
 {

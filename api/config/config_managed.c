@@ -1,0 +1,51 @@
+#include "api/config/config_managed.h"
+
+#include <string.h>
+
+#include "common/mem.h"
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static bool ends_with(const char *text, const char *suffix)
+{
+    size_t n = strlen(text), suffix_n = strlen(suffix);
+
+    return n >= suffix_n && strcmp(text + n - suffix_n, suffix) == 0;
+}
+
+static bool is_listener_limit(const char *listener_and_key)
+{
+    static const char *const limits[] = { ".max.connections", ".max.connection.creation.rate",
+                                          ".num.network.threads" };
+    const char *key = strchr(listener_and_key, '.');
+
+    for (size_t i = 0; key && i < ARRAY_LEN(limits); i++)
+        if (strcmp(key, limits[i]) == 0)
+            return true;
+    return false;
+}
+
+bool config_managed_owns(const char *name)
+{
+    static const char per_listener[] = "listener.name.";
+    static const char *const prefixes[] = {
+        "advertised.listeners",
+        "config.providers",
+        "listener.",
+        "listeners",
+        "principal.builder.",
+        "sasl.",
+        "ssl.",
+    };
+
+    if (starts_with(name, per_listener))
+        return !is_listener_limit(name + strlen(per_listener));
+    for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
+        if (starts_with(name, prefixes[i]))
+            return true;
+    return starts_with(name, "klamm.") &&
+           (ends_with(name, ".file") || ends_with(name, ".directory"));
+}
