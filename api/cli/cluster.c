@@ -4,6 +4,7 @@
 #include "api/cli/configurations.h"
 #include "api/cli/follow.h"
 #include "api/cli/print.h"
+#include "api/rest/exposure.h"
 
 enum { SUBNETS_MAX = 3 }; /* of a cluster, as MSK has it */
 
@@ -216,6 +217,25 @@ static int created(struct cli *c, const char *arn)
     return CLI_OK;
 }
 
+/* klammd fills in the defaults, so this reads the cluster back. A caller who may create clusters but not
+ * describe them gets no warning, and no error either. */
+static void warn_if_open(struct cli *c, const char *arn)
+{
+    OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", arn), *remedy = NULL;
+    const char *name = c->args->positional[0];
+    struct rest_refusal refusal;
+    json_t *answer = NULL, *spec;
+
+    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
+        return;
+    spec = json_object_get(json_object_get(answer, "clusterInfo"), "provisioned");
+    if (spec && exposure_problem(spec)) {
+        remedy = exposure_remedy(spec, name);
+        fprintf(stderr, "klamm: warning: cluster %s %s. %s\n", name, exposure_problem(spec), remedy);
+    }
+    json_decref(answer);
+}
+
 static int create(struct cli *c)
 {
     const char *file = args_get(c->args, "request");
@@ -229,6 +249,7 @@ static int create(struct cli *c)
     json_decref(request);
     if (code)
         return code;
+    warn_if_open(c, cli_text(answer, "clusterArn"));
     if (!args_get(c->args, "no-wait"))
         code = created(c, cli_text(answer, "clusterArn"));
     else if (c->json)
@@ -257,6 +278,15 @@ static int list(struct cli *c)
     return cli_list(c, target, "clusterInfoList", columns);
 }
 
+/* Serverless clusters always require IAM authentication over TLS. */
+static json_t *access_text(const json_t *info)
+{
+    const json_t *spec = json_object_get(info, "provisioned");
+    const char *problem = spec ? exposure_problem(spec) : NULL;
+
+    return problem ? json_sprintf("OPEN: %s", problem) : json_string("requires authentication and TLS");
+}
+
 static int describe(struct cli *c)
 {
     static const struct table_column fields[] = {
@@ -272,6 +302,7 @@ static int describe(struct cli *c)
         { "instance type", "provisioned.brokerNodeGroupInfo.instanceType" },
         { "volume GiB", "provisioned.brokerNodeGroupInfo.storageInfo.ebsStorageInfo.volumeSize" },
         { "client to broker", "provisioned.encryptionInfo.encryptionInTransit.clientBroker" },
+        { "client access", "access" },
         { "active operation", "activeOperationArn" },
         { NULL, NULL },
     };
@@ -283,10 +314,12 @@ static int describe(struct cli *c)
         code = cli_describe(c, arn, &info);
     if (code)
         return code;
-    if (c->json)
+    if (c->json) {
         cli_print_json(info);
-    else
+    } else {
+        json_object_set_new(info, "access", access_text(info));
         print_fields(fields, info);
+    }
     json_decref(info);
     return CLI_OK;
 }

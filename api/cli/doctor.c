@@ -53,16 +53,16 @@ static void put_count(const json_t *findings, struct buf *ret)
 }
 
 /* What others have said may end with a mark of its own. */
-static void print_finding(const json_t *f)
+static void print_finding(const char *label, const json_t *f)
 {
     const char *problem = cli_text(f, "problem");
 
-    printf("%-7s  %s: %s%s %s\n", cli_text(f, "severity"), cli_text(f, "subject"), problem,
+    printf("%-7s  %s: %s%s %s\n", label, cli_text(f, "subject"), problem,
            *problem && strchr(".?!", problem[strlen(problem) - 1]) ? "" : ".",
            cli_text(f, "remedy"));
 }
 
-static void print(const json_t *findings, const json_t *looked)
+static void print(const json_t *findings, const json_t *notices, const json_t *looked)
 {
     OWNED_BUF where = { 0 }, count = { 0 };
     const json_t *f;
@@ -70,20 +70,21 @@ static void print(const json_t *findings, const json_t *looked)
 
     put_looked(looked, &where);
     put_count(findings, &count);
-    json_array_foreach((json_t *)(uintptr_t)findings, i, f) print_finding(f);
+    json_array_foreach((json_t *)(uintptr_t)findings, i, f) print_finding(cli_text(f, "severity"), f);
+    json_array_foreach((json_t *)(uintptr_t)notices, i, f) print_finding("notice", f);
     printf("%s: checked %s\n", count.n ? buf_text(&count) : "no problems found", buf_text(&where));
 }
 
-static int end(struct cli *c, json_t *findings, json_t *looked)
+static int end(struct cli *c, json_t *findings, json_t *notices, json_t *looked)
 {
     json_t *sorted = findings_sorted(findings);
-    json_t *all = json_pack("{s:O, s:O}", "findings", sorted, "lookedAt", looked);
+    json_t *all = json_pack("{s:O, s:o, s:O}", "findings", sorted, "notices", notices, "lookedAt", looked);
     int code = json_array_size(sorted) ? CLI_REFUSED : CLI_OK;
 
     if (c->json)
         cli_print_json(all);
     else
-        print(sorted, looked);
+        print(sorted, notices, looked);
     json_decref(all);
     json_decref(sorted);
     json_decref(looked);
@@ -134,7 +135,7 @@ static err_t call(struct cli *c, const char *target, int64_t timeout_ms, json_t 
 }
 
 /* False: klammd is not there. What it has not said, and why, is a finding. */
-static bool ask_klammd(struct cli *c, json_t *findings, json_t **ret_looked)
+static bool ask_klammd(struct cli *c, json_t *findings, json_t *notices, json_t **ret_looked)
 {
     struct rest_refusal refusal = { 0 };
     json_t *answer = NULL;
@@ -155,6 +156,7 @@ static bool ask_klammd(struct cli *c, json_t *findings, json_t **ret_looked)
     if (e)
         say_refused(findings, &refusal);
     findings_take(findings, json_object_get(answer, "findings"));
+    findings_take(notices, json_object_get(answer, "notices"));
     *ret_looked = e ? json_object() : json_incref(json_object_get(answer, "lookedAt"));
     json_decref(answer);
     return true;
@@ -163,11 +165,11 @@ static bool ask_klammd(struct cli *c, json_t *findings, json_t **ret_looked)
 /* Without klammd this machine is looked at: the cause may be here. */
 static int doctor(struct cli *c)
 {
-    json_t *findings = json_array(), *looked = NULL;
+    json_t *findings = json_array(), *notices = json_array(), *looked = NULL;
 
-    if (args_get(c->args, "host") || !ask_klammd(c, findings, &looked))
+    if (args_get(c->args, "host") || !ask_klammd(c, findings, notices, &looked))
         doctor_host(c->args, findings, &looked);
-    return end(c, findings, looked);
+    return end(c, findings, notices, looked);
 }
 
 const struct cli_command cli_doctor_commands[] = {
@@ -176,7 +178,8 @@ const struct cli_command cli_doctor_commands[] = {
       "clock, certificates, disks, resource limits and connections to other nodes. This takes a few seconds "
       "at most.\n"
       "With --host, or if klammd does not respond, the command checks only this machine.\n"
-      "The exit code is 0 if there are no findings and 1 otherwise.",
+      "The exit code is 0 if there are no findings and 1 otherwise. Notices, which name the clusters that "
+      "accept unauthenticated or unencrypted clients, do not change the exit code.",
       0, 0, options, CLI_TRIES, doctor },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -17,7 +17,7 @@ const FINDINGS_MS = 60000;
 async function learnFindings({ ui, redraw }) {
   if (Date.now() - (ui.askedAt || 0) < FINDINGS_MS) return;
   ui.askedAt = Date.now();
-  ui.found = await get("/klamm/v1/findings", { aside: true }).then((a) => a.findings, () => []);
+  ui.found = await get("/klamm/v1/findings", { aside: true }).then((a) => [...a.findings, ...(a.notices || [])], () => []);
   redraw();
 }
 

@@ -3,6 +3,7 @@
 import { begin } from "../act.js";
 import { all, get, target } from "../api.js";
 import { h } from "../dom.js";
+import { accessOf, exposureNote } from "../exposure.js";
 import { count, many, moment, percent, rate, words } from "../format.js";
 import { quoted, value } from "../text.js";
 import { asCommands, badge, card, facts, field, refused, table } from "../ui.js";
@@ -36,7 +37,7 @@ function addUser(ctx) {
 
 /** @param {import("../main.js").Context} ctx @param {any} u */
 function removeUser(ctx, u) {
-  begin({ title: `Delete user ${u.username}`, verb: "Delete user", danger: true, fields: () => [h("p", null, "The user can no longer authenticate. Existing connections stay open.")],
+  begin({ title: `Delete user ${u.username}`, verb: "Delete user", danger: true, fields: () => [h("p", null, "The user can no longer authenticate, and the brokers close the user's open connections.")],
     wish: () => ({ method: "DELETE", target: target("/klamm/v1/clusters/{}/users/{}", [ctx.arn, u.username]) }), done: ctx.reload });
 }
 
@@ -69,15 +70,16 @@ const quotaText = (/** @type {any} */ q) => Object.entries(q.quotas).map(([k, v]
 export const security = {
   title: (ctx) => `Security of ${ctx.name}`, label: "Security", calls: 5, load,
   view: (ctx) => {
-    const { cluster, users, acls, quotas, authorities } = ctx.data, auth = cluster.provisioned.clientAuthentication || { unauthenticated: { enabled: true } }, wire = cluster.provisioned.encryptionInfo?.encryptionInTransit || {};
-    const on = (/** @type {any} */ x) => (x?.enabled ? badge("good", "enabled") : badge("", "disabled"));
+    const { cluster, users, acls, quotas, authorities } = ctx.data, auth = cluster.provisioned.clientAuthentication || {}, access = accessOf(cluster.provisioned), wire = cluster.provisioned.encryptionInfo?.encryptionInTransit || {};
+    const on = (/** @type {boolean} */ enabled, tone = "good") => (enabled ? badge(tone, "enabled") : badge("", "disabled"));
     const trusted = auth.tls?.certificateAuthorityArnList || [];
     const button = (/** @type {string} */ operation, /** @type {string} */ label, /** @type {(ctx: any) => void} */ act) => ctx.may(operation) && h("button.tiny", { type: "button", onclick: () => act(ctx) }, label);
     return [
       h("h1", null, "Security"),
-      card("Authentication", facts([["SASL/SCRAM", on(auth.sasl?.scram)], ["IAM", on(auth.sasl?.iam)], ["TLS client certificates", on(auth.tls)], ["Unauthenticated access", on(auth.unauthenticated)]]), { key: "ways" }),
-      card("Encryption in transit", facts([["Plaintext client connections", on({ enabled: wire.clientBroker !== "TLS" })], ["Between brokers", badge(wire.inCluster ? "good" : "warn", wire.inCluster ? "TLS" : "plaintext")]]), { key: "encryption" }),
-      card("SASL/SCRAM users", shown(users, (rows) => table([{ name: "User", wide: true, of: (u) => u.username }, { name: "Mechanism", of: (u) => u.mechanism || "–" }, { name: "Source", of: (u) => (u.secretArn ? "Secrets Manager" : "klamm") },
+      exposureNote(cluster.provisioned),
+      card("Authentication", facts([["SASL/SCRAM", on(access.scram)], ["IAM", on(access.iam)], ["TLS client certificates", on(access.certificates)], ["Unauthenticated access", on(access.unauthenticated, "warn")]]), { key: "ways" }),
+      card("Encryption in transit", facts([["Plaintext client connections", on(access.plaintext, "warn")], ["Between brokers", badge(wire.inCluster ? "good" : "warn", wire.inCluster ? "TLS" : "plaintext")]]), { key: "encryption" }),
+      card("SASL/SCRAM users", shown(users, (rows) => table([{ name: "User", wide: true, of: (u) => u.username }, { name: "Mechanism", of: (u) => u.mechanism || "–" }, { name: "Source", of: (u) => (u.secretArn ? "Secrets Manager" : u.source === "kafka" ? "Kafka protocol" : "klamm") },
         ...(ctx.may("KlammDeleteUser") ? [{ name: "", of: (/** @type {any} */ u) => !u.secretArn && h("button.tiny", { type: "button", "aria-label": `Delete user ${u.username}`, onclick: () => removeUser(ctx, u) }, "Delete") }] : [])],
       rows, { key: (u) => u.username, empty: "No users.", label: "Users" })), { flush: true, key: "users", actions: button("KlammPutUser", "Add user", addUser) }),
       card("ACLs", shown(acls, (rows) => table([{ name: "Principal", wide: true, of: (a) => a.principal }, { name: "Permission", of: (a) => badge(a.permission === "DENY" ? "bad" : "good", `${a.permission === "DENY" ? "deny" : "allow"} ${words(a.operation).toLowerCase()}`) }, { name: "Resource", wide: true, of: (a) => [h("span.quiet", null, `${words(a.resourceType).toLowerCase()} `), a.resourceName, a.patternType === "PREFIXED" && h("span.quiet", null, " (prefix)")] }, { name: "Host", of: (a) => (a.host === "*" ? "any" : a.host) },

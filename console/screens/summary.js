@@ -5,6 +5,7 @@ import { get, regionName, target } from "../api.js";
 import { chart } from "../chart.js";
 import { connectionBox } from "../connect.js";
 import { h } from "../dom.js";
+import { exposureNote } from "../exposure.js";
 import { figuresOf, FIGURES_STEP_MS, totalOf } from "../figures.js";
 import { count, many, rate } from "../format.js";
 import { slug } from "../text.js";
@@ -78,6 +79,7 @@ export const summary = {
       h("div.row.apart", null, h("div.row", null, h("h1", null, c.clusterName), stateBadge(c.state)),
         h("div.row", null, ctx.may("UpdateBrokerCount") && c.state === "ACTIVE" && h("button", { type: "button", onclick: () => scale(ctx) }, "Edit broker count"),
           ctx.may("DeleteCluster") && h("button.danger", { type: "button", onclick: () => remove(ctx) }, "Delete"))),
+      exposureNote(p),
       h("section.card", { key: "health", "aria-label": "Health" }, h("div.body.stack", null, health && healthLine(health),
         facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")}`], ["Kafka version", p.currentBrokerSoftwareInfo.kafkaVersion], ["Storage per broker", `${p.brokerNodeGroupInfo.storageInfo?.ebsStorageInfo?.volumeSize} GiB`],
           ["Zones", p.brokerNodeGroupInfo.zoneIds?.length || p.brokerNodeGroupInfo.clientSubnets.length], ["Encryption", encryption[p.encryptionInfo?.encryptionInTransit?.clientBroker] || "–"], ["Created", when(c.creationTime)]]))),

@@ -150,6 +150,7 @@ def brokers_are_added_and_the_operation_is_watched() -> None:
         page.says("Broker 6")
         page.go("#/clusters/second/security")
         page.says("Unauthenticated access\nenabled")  # The cluster was created without ClientAuthentication.
+        page.says("This cluster accepts unauthenticated")
 
 
 def names_that_hold_markup_are_text() -> None:
