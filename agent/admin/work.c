@@ -56,6 +56,8 @@ void work_run(struct work *w)
         [ADMIN_RESET_GROUP] = work_reset_group,   [ADMIN_DELETE_GROUP] = work_delete_group,
         [ADMIN_READ_RECORDS] = work_read_records, [ADMIN_LIST_LAGS] = work_list_lags,
         [ADMIN_SET_REPLICAS] = work_set_replicas,
+        [ADMIN_LIST_USERS] = work_list_users,
+        [ADMIN_REMOVE_USER] = work_remove_user,
     };
     enum admin_operation o = admin_operation_in(w->with);
 

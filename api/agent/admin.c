@@ -9,7 +9,8 @@ static const char *const names[ADMIN_OPERATIONS] = {
     [ADMIN_LIST_GROUPS] = "list-groups",   [ADMIN_DESCRIBE_GROUP] = "describe-group",
     [ADMIN_RESET_GROUP] = "reset-group",   [ADMIN_DELETE_GROUP] = "delete-group",
     [ADMIN_READ_RECORDS] = "read-records", [ADMIN_LIST_LAGS] = "list-lags",
-    [ADMIN_SET_REPLICAS] = "set-replicas",
+    [ADMIN_SET_REPLICAS] = "set-replicas", [ADMIN_LIST_USERS] = "list-users",
+    [ADMIN_REMOVE_USER] = "remove-user",
 };
 
 const char *admin_operation_name(enum admin_operation o)

@@ -17,6 +17,8 @@
  *   delete-group   groupId                 -
  *   read-records   topicName, partition, time or offset, max, format, maxBytes   records, nextOffset
  *   set-replicas   topicName, replicas     count: of partitions that had another number
+ *   list-users     username, after, max    users: the SCRAM users in Kafka's metadata, last, more
+ *   remove-user    username                count: of deleted credentials, confirmed: IDs of brokers
  *
  * `time` is in ms, or what ListOffsets takes: -2 the earliest, -1 the latest. `topicName` and
  * `partitions` may be missing: all.
@@ -49,6 +51,8 @@ enum admin_operation {
     ADMIN_READ_RECORDS,
     ADMIN_LIST_LAGS,
     ADMIN_SET_REPLICAS,
+    ADMIN_LIST_USERS,
+    ADMIN_REMOVE_USER,
     ADMIN_OPERATIONS,
 };
 

@@ -134,6 +134,8 @@ int cli_call(struct cli *c, const char *method, const char *target, const json_t
 
     if (!e && dry)
         return cli_planned(c, plan);
+    if (!e && ret && json_is_string(json_object_get(*ret, "warning")))
+        fprintf(stderr, "klamm: warning: %s\n", cli_text(*ret, "warning"));
     if (!e)
         return CLI_OK;
     if (!refusal.status)

@@ -17,7 +17,8 @@ static const struct cli_option add_options[] = {
 };
 
 static const struct table_column columns[] = {
-    { "USER", "username" }, { "MECHANISM", "mechanism" }, { "SECRET", "secretArn" }, { NULL, NULL }
+    { "USER", "username" }, { "MECHANISM", "mechanism" }, { "SECRET", "secretArn" },
+    { "SOURCE", "source" }, { NULL, NULL }
 };
 
 static int path_of(struct cli *c, char **ret)
@@ -147,8 +148,10 @@ static int remove_user(struct cli *c)
 }
 
 const struct cli_command cli_user_commands[] = {
-    { "user list", "CLUSTER", "list SASL/SCRAM users, including Secrets Manager users", NULL, 1, 1, NULL,
-      false, list },
+    { "user list", "CLUSTER", "list SASL/SCRAM users, including Secrets Manager users",
+      "SOURCE is klamm for `klamm user add`, secret for Secrets Manager, and kafka for a user that was "
+      "created through the Kafka protocol.",
+      1, 1, NULL, false, list },
     { "user add", "CLUSTER NAME", "add a SASL/SCRAM user or change a password",
       "The password is read from standard input or --password-file, for example:\n"
       "  klamm user add orders alice <password.txt",

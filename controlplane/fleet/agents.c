@@ -181,6 +181,11 @@ static struct process *broker_to_ask(struct fleet *f, struct cluster *c, const s
     return NULL;
 }
 
+bool fleet_can_ask(struct fleet *f, struct cluster *c, const struct ask *a)
+{
+    return broker_to_ask(f, c, a, false) || broker_to_ask(f, c, a, true);
+}
+
 bool fleet_is_too_old(struct fleet *f, struct cluster *c, const struct ask *a)
 {
     static const struct ask any = { .action = ASK_LIST };

@@ -38,6 +38,8 @@ struct pending *fleet_ask_node(struct fleet *f, struct node *n, int wait_ms, str
 
 /* Whether that fails for no other reason than that the agents do not know what `a` asks. */
 bool fleet_is_too_old(struct fleet *f, struct cluster *c, const struct ask *a);
+/* Whether fleet_ask would find a broker. */
+bool fleet_can_ask(struct fleet *f, struct cluster *c, const struct ask *a);
 
 /* SHA-256 of a join token's secret in hex, as the store keeps it. */
 void fleet_token_hash(const char *token, char ret[65]);
