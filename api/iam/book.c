@@ -1,5 +1,6 @@
 #include "api/iam/book.h"
 
+#include "api/iam/book_shared.h"
 #include "api/iam/pattern.h"
 #include "common/base64.h"
 #include "common/map.h"
@@ -12,6 +13,9 @@ struct iam_book {
     struct map identities; /* by their ARNs */
     struct map roles;      /* those that are roles, by "ACCOUNT/NAME" */
     struct iam_policy *resource;
+    struct str journal;
+    struct iam_entries *entries; /* NULL: the book is self-contained */
+    struct map *resolved;        /* identities made from `entries` so far, by ARN */
 };
 
 /* "" counts as absent. */
@@ -33,6 +37,9 @@ static err_t read_head(struct iam_book *b, struct why *reterr)
         return why(reterr, ERR_UNSUPPORTED, "the version field must be %d", IAM_BOOK_VERSION);
     b->region = text_at(b->root, "region");
     b->cluster = text_at(b->root, "cluster");
+    b->journal = text_at(b->root, "journal");
+    if (json_object_get(b->root, "journal") && (!b->journal.p || memchr(b->journal.p, '/', b->journal.n)))
+        return why(reterr, ERR_MALFORMED, "the journal field must be a file name without a directory");
     if (!b->region.p)
         return why(reterr, ERR_MALFORMED, "the region field is missing");
     if (iam_arn_split(b->cluster, false, parts) < IAM_ARN_PARTS || parts[5].n < 9 ||
@@ -118,6 +125,20 @@ static void index_role(struct iam_book *b, struct iam_identity *p)
     (void)map_set(&b->roles, name.p, name.n, p);
 }
 
+/* Without its policies. */
+static struct iam_identity *identity_new(const json_t *o)
+{
+    struct iam_identity *p = mem_new(struct iam_identity);
+
+    *p = (struct iam_identity){ .arn = text_at(o, "arn"),
+                                .name = text_at(o, "name"),
+                                .id = text_at(o, "id"),
+                                .admin = json_is_true(json_object_get(o, "admin")),
+                                .tags = json_object_get(o, "tags"),
+                                .created_ms = json_integer_value(json_object_get(o, "created")) };
+    return p;
+}
+
 static err_t read_principal(struct iam_book *b, const json_t *o, size_t at, struct why *reterr)
 {
     const json_t *tags = json_object_get(o, "tags"), *admin = json_object_get(o, "admin");
@@ -130,12 +151,7 @@ static err_t read_principal(struct iam_book *b, const json_t *o, size_t at, stru
         return why(reterr, ERR_MALFORMED,
                    "%.*s: the tags field must be an object, and the admin field must be true or false",
                    STR_ARG(arn));
-    p = mem_new(struct iam_identity);
-    *p = (struct iam_identity){ .arn = arn,
-                                .name = text_at(o, "name"),
-                                .id = text_at(o, "id"),
-                                .admin = json_is_true(admin),
-                                .tags = tags };
+    p = identity_new(o);
     (void)map_set(&b->identities, arn.p, arn.n, p);
     index_role(b, p);
     return read_policies(o, p, reterr);
@@ -182,6 +198,51 @@ err_t iam_book_parse(struct str text, struct iam_book **ret, struct why *reterr)
     return ERR_OK;
 }
 
+static void forget_resolved(struct iam_book *b)
+{
+    struct slice name;
+    size_t at = 0;
+    void *p;
+
+    if (!b->resolved)
+        return;
+    while (map_next(b->resolved, &at, &name, &p)) {
+        mem_free((void *)(uintptr_t)((struct iam_identity *)p)->policies);
+        mem_free(p);
+    }
+    map_done(b->resolved);
+    mem_free(b->resolved);
+}
+
+struct str iam_book_journal(const struct iam_book *b)
+{
+    return b->journal;
+}
+
+void iam_book_use_entries(struct iam_book *b, struct iam_entries *entries)
+{
+    forget_resolved(b);
+    b->entries = entries;
+    b->resolved = mem_new(struct map);
+}
+
+/* `principal` is an entry, or NULL. */
+static const struct iam_identity *resolve_identity(const struct iam_book *b, const json_t *principal)
+{
+    struct str arn = text_at(principal, "arn");
+    struct iam_identity *p = arn.p ? map_get_str(b->resolved, arn) : NULL;
+
+    if (p || !arn.p)
+        return p;
+    p = identity_new(principal);
+    if (!iam_shared_policies(b->entries, principal, p)) {
+        mem_free(p);
+        return NULL;
+    }
+    (void)map_set(b->resolved, arn.p, arn.n, p);
+    return p;
+}
+
 struct iam_book *iam_book_free(struct iam_book *b)
 {
     struct slice name;
@@ -192,6 +253,7 @@ struct iam_book *iam_book_free(struct iam_book *b)
         return NULL;
     while (map_next(&b->identities, &at, &name, &p))
         identity_free(p);
+    forget_resolved(b);
     map_done(&b->keys);
     map_done(&b->identities);
     map_done(&b->roles);
@@ -224,7 +286,7 @@ const struct iam_policy *iam_book_resource(const struct iam_book *b)
 bool iam_book_signing(const struct iam_book *b, struct str id, struct str date,
                       struct str *ret_principal, uint8_t ret[IAM_KEY_BYTES])
 {
-    const json_t *k = map_get_str(&b->keys, id);
+    const json_t *k = b->entries ? iam_shared_key(b->entries, id) : map_get_str(&b->keys, id);
 
     *ret_principal = text_at(k, "principal");
     return k && iam_signing_find(json_object_get(k, "signing"), date, ret);
@@ -232,6 +294,8 @@ bool iam_book_signing(const struct iam_book *b, struct str id, struct str date,
 
 const struct iam_identity *iam_book_identity(const struct iam_book *b, struct str arn)
 {
+    if (b->entries)
+        return resolve_identity(b, iam_shared_principal(b->entries, arn));
     return map_get_str(&b->identities, arn);
 }
 
@@ -249,6 +313,9 @@ const struct iam_identity *iam_book_role(const struct iam_book *b, struct str se
     slash = memchr(name.p, '/', name.n);
     if (!slash)
         return NULL;
-    put_role_name(&key, parts[4], str_make(name.p, (size_t)(slash - name.p)));
+    name.n = (size_t)(slash - name.p);
+    if (b->entries)
+        return resolve_identity(b, iam_shared_role(b->entries, parts[4], name));
+    put_role_name(&key, parts[4], name);
     return map_get(&b->roles, key.p, key.n);
 }

@@ -25,29 +25,42 @@ json_t *iam_book_new(struct str region, struct str cluster_arn, const uint8_t se
                      "keys", "principals");
 }
 
+json_t *iam_book_key_new(struct str region, struct str id, struct str principal, struct str secret,
+                         int64_t now_ms)
+{
+    json_t *signing =
+        iam_signing_keys(secret, region, now_ms - DAY_MS, now_ms + (int64_t)IAM_BOOK_DAYS * DAY_MS);
+
+    return json_pack("{s:o, s:o, s:o}", "id", text_of(id), "principal", text_of(principal), "signing",
+                     signing);
+}
+
 void iam_book_add_key(json_t *book, struct str id, struct str principal, struct str secret,
                       int64_t now_ms)
 {
-    const json_t *region = json_object_get(book, "region");
-    json_t *signing = iam_signing_keys(
-        secret, str_make(json_string_value(region), json_string_length(region)), now_ms - DAY_MS,
-        now_ms + (int64_t)IAM_BOOK_DAYS * DAY_MS);
+    struct str region = str_of(json_string_value(json_object_get(book, "region")));
 
     (void)json_array_append_new(json_object_get(book, "keys"),
-                                json_pack("{s:o, s:o, s:o}", "id", text_of(id), "principal",
-                                          text_of(principal), "signing", signing));
+                                iam_book_key_new(region, id, principal, secret, now_ms));
 }
 
-void iam_book_add_principal(json_t *book, const struct iam_book_principal *p)
+json_t *iam_book_principal_new(const struct iam_book_principal *p)
 {
     json_t *o = json_pack("{s:o, s:o, s:o, s:b, s:o, s:o}", "arn", text_of(p->arn), "name",
                           text_of(p->name), "id", text_of(p->id), "admin", p->admin, "tags",
                           p->tags ? shared(p->tags) : json_object(), "policies",
                           p->policies ? shared(p->policies) : json_array());
 
+    if (p->created_ms)
+        (void)json_object_set_new(o, "created", json_integer(p->created_ms));
     if (p->boundary)
         (void)json_object_set_new(o, "boundary", shared(p->boundary));
-    (void)json_array_append_new(json_object_get(book, "principals"), o);
+    return o;
+}
+
+void iam_book_add_principal(json_t *book, const struct iam_book_principal *p)
+{
+    (void)json_array_append_new(json_object_get(book, "principals"), iam_book_principal_new(p));
 }
 
 void iam_book_set_resource(json_t *book, const json_t *document)
