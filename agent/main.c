@@ -53,6 +53,8 @@
 
 /* The brokers of other nodes may be stopping as well, and hand over to controllers of this one. */
 enum { PROCESSES_MAX = AGENT_PROCESSES_MAX, GIB = 1 << 30, CONTROLLERS_STAY_MS = 200 };
+/* How long a starting agent waits for klammd's access files before it launches processes with its own. */
+enum { HOLD_MS = 5000, HOLD_CHECK_MS = 20 };
 
 struct agent {
     struct loop *loop;
@@ -73,7 +75,8 @@ struct agent {
     struct self self;
     struct loop_watch signals;
     struct loop_task report;
-    struct loop_timer controllers_stay;
+    struct loop_timer controllers_stay, hold;
+    int64_t hold_until_ms; /* 0: not set yet */
 };
 
 static int usage(FILE *to)
@@ -282,6 +285,56 @@ static json_t *facts(struct agent *a)
     return o;
 }
 
+static json_t *list_legacy(const struct agent *a)
+{
+    json_t *ids = json_array();
+
+    for (unsigned i = 0; i < a->processes_n; i++) {
+        struct seen_process s;
+
+        process_seen(a->processes[i], &s);
+        if (!s.confirms)
+            json_array_append_new(ids, json_string(s.id));
+        seen_done(&s);
+    }
+    return ids;
+}
+
+static bool needs_identities(const struct agent *a)
+{
+    for (unsigned i = 0; i < a->processes_n; i++)
+        if (process_shares_identities(a->processes[i]))
+            return true;
+    return false;
+}
+
+static void check_hold(struct loop_timer *t)
+{
+    struct agent *a = container_of(t, struct agent, hold);
+
+    if (!a->hold_until_ms)
+        a->hold_until_ms = loop_now_ms(a->loop) + HOLD_MS;
+    if (loop_now_ms(a->loop) < a->hold_until_ms && !link_is_failing(a->link)) {
+        loop_timer_in(a->loop, t, HOLD_CHECK_MS);
+        return;
+    }
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_hold(a->processes[i], false);
+}
+
+/* Access may have been revoked while the agent was down, so klammd is asked before anything is launched. */
+static err_t start_link(struct agent *a, struct link_options *o, struct why *reterr)
+{
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_hold(a->processes[i], true);
+    a->hold.fire = check_hold;
+    loop_timer_in(a->loop, &a->hold, HOLD_CHECK_MS);
+    o->data_dir = a->data_dir;
+    o->legacy = list_legacy(a);
+    o->needs_identities = needs_identities(a);
+    return link_start(o, &a->link, reterr);
+}
+
 static void send_report(struct loop_task *t)
 {
     struct agent *a = container_of(t, struct agent, report);
@@ -299,6 +352,8 @@ static void send_report(struct loop_task *t)
         process_report_replicas(a->processes[i], json_array_get(all, i), &event_budget);
         seen_done(&s);
     }
+    if (a->link)
+        link_describe(a->link, list_legacy(a), needs_identities(a));
     if (a->link && !a->stopping) /* a stop for now is no news: the next agent starts them again */
         link_report(a->link, json_pack("{s:o, s:o, s:o, s:o}", "processes", all, "node", facts(a),
                                        "rebalances", jobs_seen(&a->rebalances), "answers",
@@ -467,7 +522,7 @@ static err_t start(struct agent *a, struct why *reterr)
     if (!e)
         e = watch_signals(a, reterr);
     if (!e)
-        e = link_start(&link, &a->link, reterr);
+        e = start_link(a, &link, reterr);
     return e;
 }
 

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "agent/report/http.h"
+#include "agent/report/link_identities.h"
 #include "agent/report/lookout.h"
 #include "agent/report/pki.h"
 #include "agent/report/servers.h"
@@ -33,7 +34,8 @@ struct link {
     char *ca, *key, *certificate;
     pthread_t poller, reporter;
     struct http_client *poll, *post; /* of the two threads */
-    atomic_bool stop;
+    struct link_identities *identities; /* of the poller */
+    atomic_bool stop, is_failing;
     atomic_uint identity;  /* counts the certificates of this run */
     /* Of the reporter. When its certificate ends, the wall clock says; how long to wait, the
      * monotonic one. */
@@ -42,6 +44,8 @@ struct link {
     int64_t renew_not_before_ms;
     pthread_mutex_t lock;  /* guards what follows */
     pthread_cond_t changed;
+    json_t *legacy;        /* link_describe */
+    bool needs_identities;
     json_t *report;        /* the newest, not yet taken by a thread that sends it */
     int64_t made, taken;   /* reports so far */
     bool between;          /* no poll waits: the poller sends the report, over its own connection */
@@ -273,6 +277,10 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
 
     json_object_set_new(body, "administers", json_integer(ADMIN_OPERATIONS));
     json_object_set_new(body, "verifies", json_true());
+    json_object_set_new(body, "identities", link_identities_request(l->identities));
+    pthread_mutex_lock(&l->lock);
+    json_object_set_new(body, "legacy", json_deep_copy(l->legacy));
+    pthread_mutex_unlock(&l->lock);
     servers_tell(l->servers, body);
     call.identity = atomic_load(&l->identity);
     e = http_post(l->poll, &call, body, ret_status, ret, reterr);
@@ -290,6 +298,26 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     return e;
 }
 
+/* Removes the identities from the answer and stores them. Errors are those of link_identities_take. */
+static err_t take_identities(struct link *l, json_t *answer, struct why *reterr)
+{
+    const json_t *update = json_object_get(answer, "identities");
+    bool is_needed;
+    err_t e;
+
+    if (update) {
+        e = link_identities_take(l->identities, update, reterr);
+        json_object_del(answer, "identities");
+        return e;
+    }
+    pthread_mutex_lock(&l->lock);
+    is_needed = l->needs_identities || l->given;
+    pthread_mutex_unlock(&l->lock);
+    if (!is_needed)
+        link_identities_drop(l->identities);
+    return ERR_OK;
+}
+
 static void *poll_for_ever(void *ctx)
 {
     struct link *l = ctx;
@@ -297,6 +325,7 @@ static void *poll_for_ever(void *ctx)
     unsigned changes = 0;
     bool failing = false;
 
+    l->identities = link_identities_new(fs_posix(), l->o.data_dir);
     while (!atomic_load(&l->stop)) {
         json_t *answer = NULL;
         struct why reason = { "" };
@@ -313,6 +342,15 @@ static void *poll_for_ever(void *ctx)
         if (!e && status == AGENT_STATUS_REMOVED) {
             give(l, answer, true);
             break;
+        }
+        atomic_store(&l->is_failing, e != ERR_OK);
+        if (!e) {
+            revision = -1; /* if this answer is not used, the next poll must not wait */
+            e = take_identities(l, answer, &reason);
+        }
+        if (e == ERR_AGAIN) {
+            json_decref(answer);
+            continue;
         }
         note(&failing, e && e != ERR_CLOSED, "poll_failing", reason.text);
         if (e) {
@@ -421,6 +459,8 @@ err_t link_start(const struct link_options *o, struct link **ret, struct why *re
         return e;
     }
     l->o = *o;
+    l->legacy = o->legacy;
+    l->needs_identities = o->needs_identities;
     rng_system(instance, sizeof(instance));
     for (int i = 0; i < INSTANCE_BYTES; i++)
         (void)snprintf(l->instance + 2 * i, 3, "%02x", instance[i]);
@@ -465,6 +505,8 @@ struct link *link_stop(struct link *l)
     servers_free(l->servers);
     json_decref(l->report);
     json_decref(l->given);
+    json_decref(l->legacy);
+    link_identities_free(l->identities);
     pthread_mutex_destroy(&l->lock);
     pthread_cond_destroy(&l->changed);
     mem_free(l->ca);
@@ -482,4 +524,18 @@ void link_report(struct link *l, json_t *report)
     l->made++;
     pthread_cond_broadcast(&l->changed);
     pthread_mutex_unlock(&l->lock);
+}
+
+void link_describe(struct link *l, json_t *legacy, bool needs_identities)
+{
+    pthread_mutex_lock(&l->lock);
+    json_decref(l->legacy);
+    l->legacy = legacy;
+    l->needs_identities = needs_identities;
+    pthread_mutex_unlock(&l->lock);
+}
+
+bool link_is_failing(const struct link *l)
+{
+    return atomic_load(&l->is_failing);
 }

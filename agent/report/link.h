@@ -23,8 +23,11 @@ struct link_options {
     struct loop *loop;        /* kept */
     const char *server;       /* https://host:port, or several with commas (servers.h), kept */
     const char *identity_dir; /* agent.key, agent.crt, ca.crt; kept */
+    const char *data_dir;     /* for the journal of IAM identities (link_identities.h); kept */
     const char *name, *zone;  /* of the node; kept */
     const char *installation; /* identity.h; kept */
+    json_t *legacy;           /* as for link_describe; taken over */
+    bool needs_identities;
     /* {revision, processes}, borrowed; on the loop's thread. */
     void (*wanted)(void *ctx, const json_t *wanted);
     /* klammd has given this node up for good, and says so: nothing is asked or reported from here on. */
@@ -37,6 +40,11 @@ err_t link_start(const struct link_options *o, struct link **ret, struct why *re
 struct link *link_stop(struct link *l);
 /* The newest report, taken over; sent as soon as the one before is through. */
 void link_report(struct link *l, json_t *report);
+/* For later polls: the IDs of the processes that an older agent launched (a list, taken over), and whether
+ * any process reads the journal of IAM identities. */
+void link_describe(struct link *l, json_t *legacy, bool needs_identities);
+/* Whether the last poll failed. */
+bool link_is_failing(const struct link *l);
 
 struct join_options {
     const char *server; /* as above */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/config/config_rules.h"
+#include "common/fs.h"
 #include "common/log.h"
 
 #define MANAGED_PROPERTY "klamm.managed.directory="
@@ -112,6 +113,30 @@ bool engine_is_outdated(const struct wanted_process *w, const char *dir, struct 
     engine_properties(&earlier, dir, &before);
     json_decref(earlier.properties);
     return !same_properties(running, buf_slice(&now)) && !same_properties(running, buf_slice(&before));
+}
+
+err_t engine_write_properties(const struct wanted_process *w, const char *dir, struct why *reterr)
+{
+    OWNED_MEM char *path = mem_printf("%s/server.properties", dir);
+    OWNED_BUF text = { 0 };
+    OWNED_BUF old = { 0 };
+    err_t e;
+
+    engine_properties(w, dir, &text);
+    if (!fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &old) &&
+        slice_eq(buf_slice(&old), buf_slice(&text)))
+        return ERR_OK;
+    e = fs_replace(fs_posix(), path, buf_slice(&text), 0600);
+    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+}
+
+bool engine_is_unmanaged(const char *dir)
+{
+    OWNED_MEM char *path = mem_printf("%s/server.properties", dir);
+    OWNED_BUF text = { 0 };
+
+    return !fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &text) &&
+           !strstr(buf_text(&text), "\n" MANAGED_PROPERTY);
 }
 
 void engine_format_args(const char *program, const struct wanted_process *w, const char *dir,

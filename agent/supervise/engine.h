@@ -11,11 +11,16 @@ void engine_properties(const struct wanted_process *w, const char *dir, struct b
  * upgrade of klammd alone is no reason for a restart. */
 bool engine_is_outdated(const struct wanted_process *w, const char *dir, struct slice running);
 
-enum { ENGINE_ARGS_MAX = 10 };
+enum { ENGINE_ARGS_MAX = 10, ENGINE_PROPERTIES_BYTES_MAX = 1 << 20 };
 /* argv of formatting and of running; the texts are new, the caller frees each (engine_args_done). */
 void engine_format_args(const char *program, const struct wanted_process *w, const char *dir,
                         char *ret[ENGINE_ARGS_MAX]);
 void engine_run_args(const char *program, const char *dir, char *ret[ENGINE_ARGS_MAX]);
 void engine_args_done(char *args[ENGINE_ARGS_MAX]);
+
+/* Writes <dir>/server.properties, unless it has the right content: such a restart waits for no disk. */
+err_t engine_write_properties(const struct wanted_process *w, const char *dir, struct why *reterr);
+/* Whether <dir>/server.properties was written by an agent that did not set klamm.managed.directory. */
+bool engine_is_unmanaged(const char *dir);
 
 #endif

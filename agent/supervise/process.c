@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/network/addresses.h"
+#include "agent/supervise/access.h"
 #include "agent/supervise/engine.h"
 #include "agent/supervise/exporters.h"
 #include "agent/supervise/graves.h"
@@ -25,7 +26,7 @@
 #include "common/log.h"
 #include "common/rng.h"
 
-enum { REASON_BYTES = 400, SPAWN_FAILED_CODE = 125, JOURNAL_MS = 30000, PROPERTIES_BYTES_MAX = 1 << 20 };
+enum { REASON_BYTES = 400, SPAWN_FAILED_CODE = 125, JOURNAL_MS = 30000 };
 
 struct process {
     const struct process_options *o;
@@ -41,6 +42,8 @@ struct process {
     bool limited;     /* its volume has the limit that is wanted */
     bool monitored;   /* it has been told what is wanted of open monitoring */
     bool handed;      /* it has the files that are wanted */
+    bool held;        /* process_hold */
+    struct access access;
     struct kf_security *security; /* of what this agent dials */
     char *routes;     /* where that is, if nodes share addresses */
     bool adopted;     /* it was there before this agent: it may serve already */
@@ -98,6 +101,7 @@ static void on_pidfd(struct loop_watch *w, uint32_t events)
     loop_unwatch(p->o->loop, &p->pidfd);
     close(p->pidfd.fd);
     p->pidfd.fd = -1;
+    access_stopped(&p->access);
     probe_end(&p->probe);
     pulse_end(&p->pulse);
     usage_end(&p->usage);
@@ -120,20 +124,6 @@ static bool watch(struct process *p, int fd)
 static struct volume_owner owner_of(const struct process *p)
 {
     return (struct volume_owner){ p->wanted.id, p->wanted.cluster_id, p->wanted.node_id, p->wanted.revision };
-}
-
-static bool has_content(const char *path, struct slice content)
-{
-    OWNED_BUF old = { 0 };
-
-    return !fs_read_all(fs_posix(), path, PROPERTIES_BYTES_MAX, &old) &&
-           slice_eq(buf_slice(&old), content);
-}
-
-/* A restart that changes nothing waits for no disk. */
-static err_t replace_changed(const char *path, struct slice content)
-{
-    return has_content(path, content) ? ERR_OK : fs_replace(fs_posix(), path, content, 0600);
 }
 
 /* Its own address, or its node's. */
@@ -184,7 +174,7 @@ static void hand_files(struct process *p)
 {
     struct why reason = { "" };
 
-    p->handed = p->wanted.gone || handed_write(p->dir, p->wanted.files, &reason) == ERR_OK;
+    p->handed = p->wanted.gone || access_write(&p->access, &p->wanted, &reason) == ERR_OK;
     if (!p->handed)
         log_event(LOG_ERROR, "files_not_handed", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
     if (handed_security(p->wanted.files, p->security, &reason))
@@ -216,9 +206,7 @@ static void leave_volume(struct process *p)
 /* The volume is this process' own, its properties are those of the newest wish. */
 static err_t prepare(struct process *p, struct why *reterr)
 {
-    OWNED_MEM char *path = mem_printf("%s/server.properties", p->dir);
     struct volume_owner owner = owner_of(p);
-    OWNED_BUF text = { 0 };
     err_t e = address_hold(p->dir, listens_at(p), p->o->interface, reterr);
 
     if (!e)
@@ -226,13 +214,11 @@ static err_t prepare(struct process *p, struct why *reterr)
     if (e)
         return e;
     space_guard_add(p->o->space_guard, p->dir);
-    e = handed_write(p->dir, p->wanted.files, reterr);
+    e = access_write(&p->access, &p->wanted, reterr);
     if (e)
         return e;
     journal_rotate(p->dir, JOURNAL_BYTES_MAX);
-    engine_properties(&p->wanted, p->dir, &text);
-    e = replace_changed(path, buf_slice(&text));
-    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+    return engine_write_properties(&p->wanted, p->dir, reterr);
 }
 
 static void note_limits(struct process *p, err_t e, const struct why *reason)
@@ -250,11 +236,12 @@ static void make_group(struct process *p, char *ret_join[CGROUP_CONTROLLERS + 1]
     note_limits(p, cgroup_make(p->o->cgroups, p->dir, p->wanted.id, &limits, ret_join, &reason), &reason);
 }
 
-static void adopt_group(struct process *p)
+static void adopt_process(struct process *p)
 {
     const struct cgroup_limits limits = { p->wanted.cpus, p->wanted.memory_bytes };
     struct why reason;
 
+    access_adopted(&p->access);
     note_limits(p, cgroup_adopt(p->o->cgroups, p->dir, p->wanted.id, &limits, p->pid, &reason), &reason);
 }
 
@@ -275,6 +262,8 @@ static err_t spawn_wanted(struct process *p, bool format, int *ret_fd, struct wh
     engine_args_done(args);
     if (!e)
         p->launched = p->wanted.restart;
+    if (!e && !format)
+        access_launched(&p->access);
     p->adopted = false;
     return e;
 }
@@ -284,7 +273,7 @@ static bool is_here_already(struct process *p, err_t e, int *ret_fd)
 {
     p->adopted = e == ERR_BUSY && spawn_find(p->dir, &p->pid, ret_fd, &p->launched);
     if (p->adopted)
-        adopt_group(p);
+        adopt_process(p);
     return p->adopted;
 }
 
@@ -445,7 +434,7 @@ static bool is_ahead(const struct process *p)
     if (p->pidfd.fd < 0 || p->launched <= p->wanted.restart || p->wanted.gone || p->wanted.stopped)
         return false;
     path = mem_printf("%s/server.properties", p->dir);
-    return fs_read_all(fs_posix(), path, PROPERTIES_BYTES_MAX, &text) ||
+    return fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &text) ||
            engine_is_outdated(&p->wanted, p->dir, buf_slice(&text));
 }
 
@@ -531,10 +520,21 @@ static void on_start(struct loop_task *t)
     p->adopted = alive;
     if (alive) {
         log_event(LOG_INFO, "process_adopted", "id=%s pid=%d", p->wanted.id, p->pid);
-        adopt_group(p);
+        adopt_process(p);
         space_guard_add(p->o->space_guard, p->dir);
+    } else {
+        access_stopped(&p->access);
     }
-    feed(p, (struct supervise_event){ .type = SUPERVISE_START, .alive = alive, .formatted = formatted(p) });
+    if (alive || !p->held)
+        feed(p, (struct supervise_event){ .type = SUPERVISE_START, .alive = alive,
+                                          .formatted = formatted(p) });
+}
+
+void process_hold(struct process *p, bool hold)
+{
+    if (p->held && !hold && p->core.state == SUPERVISE_NEW)
+        loop_defer(p->o->loop, &p->start);
+    p->held = hold && p->wanted.files;
 }
 
 static pid_t find_broker(void *ctx, bool *ret_is_ready)
@@ -585,6 +585,7 @@ err_t process_new(const struct process_options *o, struct wanted_process *w, str
     p->security = kf_security_new();
     p->routes = mem_printf("%s/files/" WANTED_ROUTES, p->dir);
     routes_add(p->routes);
+    access_begin(&p->access, o->loop, p->dir, o->volumes->data_dir, o->changed, o->ctx);
     tell_by_files(p);
     p->probe = (struct probe){ .loop = o->loop, .host = p->wanted.address, .port = p->wanted.port,
                                .security = p->security,
@@ -621,6 +622,7 @@ struct process *process_free(struct process *p)
     exporters_end(&p->exporters);
     sync_end(&p->sync);
     notice_end(&p->notice);
+    access_end(&p->access);
     replica_watch_free(p->replicas);
     space_guard_remove(p->o->space_guard, p->dir);
     loop_timer_clear(p->o->loop, &p->timer);
@@ -647,6 +649,7 @@ static void take_files(struct process *p, struct wanted_process *w)
 
     p->wanted.files = w->files;
     p->wanted.files_revision = w->files_revision;
+    p->wanted.shares_identities = w->shares_identities;
     w->files = old;
     if (wanted_file_keep(p->dir, &p->wanted, &reason)) /* klammd says it again to the next agent */
         log_event(LOG_ERROR, "wanted_not_kept", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
@@ -658,13 +661,16 @@ void process_want(struct process *p, struct wanted_process *w)
 {
     struct why reason;
 
-    if (w->revision == p->wanted.revision && w->files_revision > p->wanted.files_revision && !p->wanted.gone)
+    process_hold(p, false);
+    if (w->revision == p->wanted.revision && access_is_update(&p->wanted, w) && !p->wanted.gone)
         take_files(p, w);
     /* Older or the same: a stale instruction does nothing. And nothing comes back from gone. */
     if (w->revision <= p->wanted.revision || (p->wanted.gone && !w->gone))
         return;
     if (wanted_file_keep(p->dir, w, &reason)) {
         log_event(LOG_ERROR, "wanted_not_kept", "id=%s reason=\"%s\"", w->id, reason.text);
+        if (!w->gone && access_is_update(&p->wanted, w))
+            take_files(p, w);
         if (!w->gone) /* klammd says it again with the next poll */
             return;
     }
@@ -691,6 +697,7 @@ void process_want(struct process *p, struct wanted_process *w)
 
 void process_shutdown(struct process *p)
 {
+    process_hold(p, false);
     feed_type(p, SUPERVISE_SHUTDOWN, 0);
 }
 
@@ -735,6 +742,7 @@ void process_seen(const struct process *p, struct seen_process *ret)
         .id = mem_strdup(p->wanted.id), .state = mem_strdup(state),
         .reason = *reason ? mem_strdup(reason) : NULL,
         .revision = p->wanted.revision, .files_revision = p->handed ? p->wanted.files_revision : 0,
+        .applied_revision = access_applied(&p->access), .confirms = !p->access.is_legacy,
         .used_bytes = p->usage.used_bytes, .total_bytes = p->usage.total_bytes,
         .replicas = p->usage.replicas, .ahead = is_ahead(p), .figures = p->usage.figures,
         .going = p->wanted.gone && !process_is_gone(p),
@@ -761,6 +769,11 @@ void process_want_replicas(struct process *p, const json_t *replicas)
 {
     if (p->replicas)
         replica_watch_want(p->replicas, json_object_get(replicas, p->wanted.id));
+}
+
+bool process_shares_identities(const struct process *p)
+{
+    return p->wanted.shares_identities;
 }
 
 bool process_is_gone(const struct process *p)

@@ -7,7 +7,7 @@
  *     lock, pid           spawn.h
  *     cgroup              cgroup.h
  *     address             agent/network/addresses.h
- *     files/              handed.h
+ *     files/, applied     handed.h, access.h
  *     log.txt, log.1.txt  journal.h
  *     data/               log.dirs: formatted when it holds meta.properties
  *   <agent's data>/trash/ what a tombstone has removed, until it is deleted
@@ -47,6 +47,9 @@ struct process *process_free(struct process *p);
 /* A newer wish, moved when it is newer than the one held; older or equal ones are dropped. */
 void process_want(struct process *p, struct wanted_process *w);
 void process_shutdown(struct process *p);
+/* Right after process_new: postpones the launch of a process that has access files, which may be outdated,
+ * until this is called with false or klammd sends its desired state. A running process is adopted at once. */
+void process_hold(struct process *p, bool hold);
 
 const char *process_id(const struct process *p);
 /* Where it listens, and how it is spoken to; the text lives until the next process_want. */
@@ -64,6 +67,8 @@ void process_tell_place(const struct process *p, json_t *seen);
 void process_report_replicas(const struct process *p, json_t *seen, size_t *event_budget);
 /* Takes `replicas` of the answer to a poll, which may be NULL. */
 void process_want_replicas(struct process *p, const json_t *replicas);
+/* Whether it reads the node's journal of IAM identities. */
+bool process_shares_identities(const struct process *p);
 bool process_is_gone(const struct process *p);
 /* It is gone, and `w`, newer than its tombstone, wants it to be: with a new volume, as a new process. */
 bool process_is_wanted_anew(const struct process *p, const struct wanted_process *w);

@@ -14,12 +14,25 @@ static bool says(const char *path, struct slice text)
            slice_eq(buf_slice(&old), text);
 }
 
+/* An older agent does not maintain the journal of identities. After a rollback, it must replace such files
+ * with any that klammd offers, so it is shown the lowest revision. */
+static json_t *encode_stored(const struct wanted_process *w)
+{
+    json_t *o = wanted_encode(w);
+
+    if (w->shares_identities) {
+        json_object_set_new(o, "sharedFilesRevision", json_integer(w->files_revision));
+        json_object_set_new(o, "filesRevision", json_integer(1));
+    }
+    return o;
+}
+
 /* What it says already is not written again: an agent that starts on a full disk looks after all it
  * has. */
 err_t wanted_file_keep(const char *dir, const struct wanted_process *w, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/wanted.json", dir);
-    json_t *o = wanted_encode(w);
+    json_t *o = encode_stored(w);
     char *text = json_dumps(o, JSON_INDENT(1));
     err_t e = fs_mkdirs(fs_posix(), dir, 0700);
 
@@ -45,6 +58,8 @@ static void load_one(const char *dir, void (*found)(void *ctx, struct wanted_pro
     if (e)
         return; /* made, but never wanted; and klammd says it again */
     o = json_loadb((char *)text.p, text.n, 0, NULL);
+    if (json_object_get(o, "sharedFilesRevision"))
+        json_object_set(o, "filesRevision", json_object_get(o, "sharedFilesRevision"));
     if (wanted_decode(o, &w, &reason))
         log_event(LOG_ERROR, "wanted_unreadable", "path=%s reason=\"%s\"", path, reason.text);
     else

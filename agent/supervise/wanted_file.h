@@ -7,7 +7,8 @@
 
 #include "api/agent/messages.h"
 
-enum { WANTED_BYTES_MAX = 16 << 20 };
+/* Above the largest answer to a poll: a process of an older release has all IAM identities in its files. */
+enum { WANTED_BYTES_MAX = 65 << 20 };
 
 /* Old or new, never a mix; makes `dir`. */
 err_t wanted_file_keep(const char *dir, const struct wanted_process *w, struct why *reterr);

@@ -61,6 +61,8 @@ json_t *wanted_encode(const struct wanted_process *w)
         json_object_set(o, "files", w->files);
         json_object_set_new(o, "filesRevision", json_integer(w->files_revision));
     }
+    if (w->shares_identities)
+        json_object_set_new(o, "sharesIdentities", json_true());
     return o;
 }
 
@@ -84,6 +86,10 @@ json_t *seen_encode(const struct seen_process *s)
     }
     if (s->files_revision)
         json_object_set_new(o, "filesRevision", json_integer(s->files_revision));
+    if (s->applied_revision)
+        json_object_set_new(o, "appliedRevision", json_integer(s->applied_revision));
+    if (s->confirms)
+        json_object_set_new(o, "confirms", json_true());
     if (s->ahead)
         json_object_set_new(o, "ahead", json_true());
     if (s->figures.at_ms)
@@ -270,6 +276,7 @@ err_t wanted_decode(const json_t *o, struct wanted_process *ret, struct why *ret
     ret->port = (uint16_t)port;
     ret->gone = json_is_true(json_object_get(o, "gone"));
     ret->stopped = json_is_true(json_object_get(o, "stopped"));
+    ret->shares_identities = json_is_true(json_object_get(o, "sharesIdentities"));
     ret->properties = json_incref(json_object_get(o, "properties"));
     ret->files = json_incref(json_object_get(o, "files"));
     if (!e)
@@ -329,6 +336,9 @@ err_t seen_decode(const json_t *o, struct seen_process *ret, struct why *reterr)
         e = get_usage(o, ret, reterr);
     if (!e && json_object_get(o, "filesRevision"))
         e = field_number(o, "filesRevision", 1, INT64_MAX, &ret->files_revision, reterr);
+    if (!e && json_object_get(o, "appliedRevision"))
+        e = field_number(o, "appliedRevision", 1, INT64_MAX, &ret->applied_revision, reterr);
+    ret->confirms = json_is_true(json_object_get(o, "confirms"));
     if (!e && json_object_get(o, "figures"))
         e = figures_decode(json_object_get(o, "figures"), &ret->figures, reterr);
     ret->ahead = json_is_true(json_object_get(o, "ahead"));

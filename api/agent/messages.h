@@ -37,6 +37,18 @@
  * Files that are handed to a process (certificates, who may log in) have a revision of their own: a newer one
  * is taken at once, without a restart, and whatever becomes of the process meanwhile.
  *
+ * Seen `filesRevision` is the revision on disk, and `appliedRevision` the one that the process enforces.
+ *
+ * IAM identities (api/iam/entries.h) are sent once per node, as changes:
+ *
+ *   poll     identities: {digest, cursor}, legacy: [id]
+ *   answer   identities: {reset, changes, cursor, digest}
+ *
+ * `cursor` is opaque to the agent. If klammd cannot continue from it and the digests differ, it sets `reset`
+ * and starts from the beginning. An answer without `digest` is one page of several and has no processes; the
+ * agent polls again at once. The answer has no `identities` if no process of the node uses them. The
+ * processes in `legacy`, and all those of an agent that sends no `identities`, get a self-contained iam.json.
+ *
  * Wanted "stopped": it is stopped in order, keeps its volume and is not launched until a newer revision
  * wants it to run; the agent answers with seen "stopped". An agent that does not know the word goes on
  * running it, and says so.
@@ -84,6 +96,9 @@ enum {
 /* Who logs in by SCRAM (broker/security/scram_file.h); listeners that are closed, one a line. */
 #define WANTED_SCRAM "scram.json"
 #define WANTED_IAM "iam.json" /* api/iam/book.h */
+/* The journal of identities that iam.json may name, and its path in the agent's data directory. */
+#define WANTED_IAM_JOURNAL "iam.journal"
+#define AGENT_IAM_JOURNAL "iam/journal"
 #define WANTED_SHUT "shut"
 #define WANTED_NETWORKS "networks" /* broker/server/networks.h */
 #define WANTED_ROUTES "routes"     /* api/kafka/routes.h */
@@ -118,6 +133,7 @@ struct wanted_process {
     json_t *properties; /* more of server.properties, text to text; may be NULL */
     json_t *files;      /* handed to it, text by name; may be NULL */
     int64_t files_revision; /* newer ones are taken whatever `revision` is; 0: there are none */
+    bool shares_identities; /* its iam.json names the node's journal */
 };
 
 struct seen_process {
@@ -126,6 +142,8 @@ struct seen_process {
     char *reason;       /* why it does not run, or what it waits for; NULL: nothing to say */
     int64_t revision;   /* of the wanted process that this answers */
     int64_t files_revision; /* of the files that it has; 0: none, or an older agent */
+    int64_t applied_revision; /* of the files that it enforces; 0: none, or unknown */
+    bool confirms;      /* it reports `applied_revision`: neither it nor its agent is of an older release */
     int64_t used_bytes, total_bytes; /* of its volume; total 0: not known */
     int64_t replicas;   /* of partitions that it holds, when total is known; 0: none, or an older agent */
     bool ahead;         /* it runs with other properties than wanted, of a newer restart */

@@ -1,0 +1,143 @@
+#include "agent/supervise/access.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "agent/supervise/engine.h"
+#include "agent/supervise/handed.h"
+#include "common/fs.h"
+
+/* API calls wait for a confirmation, so it is checked often at first. */
+enum { CHECK_MS = 10, URGENT_MS = 10000, LATE_CHECK_MS = 500, NUMBER_BYTES = 24 };
+
+static int64_t read_applied(const struct access *a)
+{
+    OWNED_MEM char *path = mem_printf("%s/applied", a->dir);
+    OWNED_BUF text = { 0 };
+    long long revision;
+    char *end;
+
+    if (fs_read_all(fs_posix(), path, NUMBER_BYTES, &text))
+        return 0;
+    revision = strtoll(buf_text(&text), &end, 10);
+    return *end == '\n' && revision <= a->written ? revision : 0;
+}
+
+static void watch_if_pending(struct access *a)
+{
+    bool is_urgent = loop_now_ms(a->loop) - a->written_ms < URGENT_MS;
+
+    if (a->is_running && !a->is_legacy && a->applied < a->written)
+        loop_timer_in(a->loop, &a->timer, is_urgent ? CHECK_MS : LATE_CHECK_MS);
+    else
+        loop_timer_clear(a->loop, &a->timer);
+}
+
+static void on_timer(struct loop_timer *t)
+{
+    struct access *a = container_of(t, struct access, timer);
+    int64_t applied = read_applied(a);
+
+    if (applied > a->applied) {
+        a->applied = applied;
+        a->changed(a->ctx);
+    }
+    watch_if_pending(a);
+}
+
+void access_begin(struct access *a, struct loop *loop, const char *dir, const char *data_dir,
+                  void (*changed)(void *ctx), void *ctx)
+{
+    *a = (struct access){ .loop = loop, .dir = dir, .data_dir = data_dir, .changed = changed, .ctx = ctx };
+    a->timer.fire = on_timer;
+    a->is_running = true; /* until the agent has looked */
+    a->is_legacy = engine_is_unmanaged(a->dir);
+}
+
+void access_end(struct access *a)
+{
+    loop_timer_clear(a->loop, &a->timer);
+}
+
+static err_t link_journal(const struct access *a, struct why *reterr)
+{
+    OWNED_MEM char *files = mem_printf("%s/files", a->dir);
+    OWNED_MEM char *path = mem_printf("%s/" WANTED_IAM_JOURNAL, files);
+    OWNED_MEM char *target = mem_printf("%s/" AGENT_IAM_JOURNAL, a->data_dir);
+    char before[PATH_MAX];
+    ssize_t n = readlink(path, before, sizeof(before));
+
+    if (n > 0 && str_is(str_make(before, (size_t)n), target))
+        return ERR_OK;
+    (void)mkdir(files, 0700);
+    (void)unlink(path);
+    return symlink(target, path) ? why(reterr, err_from_errno(errno), "%s: %s", path, strerror(errno))
+                                 : ERR_OK;
+}
+
+err_t access_write(struct access *a, const struct wanted_process *w, struct why *reterr)
+{
+    json_t *revision;
+    err_t e;
+
+    if (!json_object_size(w->files))
+        return ERR_OK;
+    e = w->shares_identities ? link_journal(a, reterr) : ERR_OK;
+    if (!e)
+        e = handed_write(a->dir, w->files, reterr);
+    if (e)
+        return e;
+    revision = json_pack("{s:o}", "revision", json_sprintf("%lld\n", (long long)w->files_revision));
+    e = handed_write(a->dir, revision, reterr);
+    json_decref(revision);
+    if (e)
+        return e;
+    a->written = w->files_revision;
+    a->written_ms = loop_now_ms(a->loop);
+    if (a->applied > a->written)
+        a->applied = 0;
+    watch_if_pending(a);
+    return ERR_OK;
+}
+
+/* The same revision comes in another form after an upgrade of the process. An older klammd that was put back
+ * has older revisions, and does not maintain the journal. */
+bool access_is_update(const struct wanted_process *held, const struct wanted_process *offered)
+{
+    if (offered->files_revision == held->files_revision)
+        return offered->files && !json_equal(offered->files, held->files);
+    return offered->files_revision > held->files_revision ||
+           (offered->files && held->shares_identities && !offered->shares_identities);
+}
+
+void access_launched(struct access *a)
+{
+    a->is_running = true;
+    a->is_legacy = false;
+    a->applied = a->written;
+    watch_if_pending(a);
+}
+
+void access_adopted(struct access *a)
+{
+    a->is_running = true;
+    a->applied = a->is_legacy ? 0 : read_applied(a);
+    watch_if_pending(a);
+}
+
+void access_stopped(struct access *a)
+{
+    OWNED_MEM char *path = mem_printf("%s/applied", a->dir);
+
+    (void)unlink(path);
+    a->is_running = a->is_legacy = false;
+    watch_if_pending(a);
+}
+
+int64_t access_applied(const struct access *a)
+{
+    return a->is_running ? a->applied : a->written;
+}
