@@ -15,11 +15,24 @@ static const char *const supplied[] = {
     "aws:CalledVia", "aws:CalledViaFirst", "aws:CalledViaLast",
 
     /* Service keys, which klammd sets for the operations that define them. */
-    "iam:PassedToService", "iam:PermissionsBoundary", "iam:PolicyARN",
-    "kms:CallerAccount", "kms:EncryptionAlgorithm", "kms:EncryptionContext:", "kms:EncryptionContextKeys",
-    "kms:GrantIsForAWSResource", "kms:GrantOperations", "kms:KeyOrigin", "kms:KeySpec", "kms:KeyUsage",
-    "kms:MultiRegion", "kms:RequestAlias", "kms:ResourceAliases", "kms:ViaService",
-    "sts:ExternalId", "sts:RoleSessionName",
+    "acm-pca:TemplateArn", "application-autoscaling:scalable-dimension",
+    "application-autoscaling:service-namespace",
+    "ec2:AvailabilityZone", "ec2:AvailabilityZoneId", "ec2:CreateAction", "ec2:Region", "ec2:ResourceTag/",
+    "ec2:SecurityGroupID", "ec2:SubnetID", "ec2:Tenancy", "ec2:Vpc", "ec2:VpcID",
+    "iam:PassedToService", "iam:PermissionsBoundary", "iam:PolicyARN", "iam:ResourceTag/",
+    "kafka:publicAccessEnabled",
+    "kms:BypassPolicyLockoutSafetyCheck", "kms:CallerAccount", "kms:CustomerMasterKeySpec",
+    "kms:CustomerMasterKeyUsage", "kms:EncryptionAlgorithm", "kms:EncryptionContext:",
+    "kms:EncryptionContextKeys", "kms:GrantIsForAWSResource", "kms:GrantOperations", "kms:KeyOrigin",
+    "kms:KeySpec", "kms:KeyUsage", "kms:MultiRegion", "kms:RequestAlias", "kms:ResourceAliases",
+    "kms:RotationPeriodInDays", "kms:ScheduleKeyDeletionPendingWindowInDays", "kms:ViaService",
+    "secretsmanager:AddReplicaRegions", "secretsmanager:BlockPublicPolicy", "secretsmanager:Description",
+    "secretsmanager:ForceDeleteWithoutRecovery", "secretsmanager:ForceOverwriteReplicaSecret",
+    "secretsmanager:KmsKeyArn", "secretsmanager:KmsKeyId", "secretsmanager:Name",
+    "secretsmanager:RecoveryWindowInDays", "secretsmanager:ResourceTag/", "secretsmanager:RotateImmediately",
+    "secretsmanager:RotationLambdaARN", "secretsmanager:SecretId", "secretsmanager:Type",
+    "secretsmanager:VersionId", "secretsmanager:VersionStage",
+    "sts:ExternalId", "sts:RoleSessionName", "sts:SourceIdentity", "sts:TransitiveTagKeys",
 };
 
 /* A client sends its user agent only when it logs in, and a request that is forwarded to a controller
@@ -40,6 +53,19 @@ static const char *const absent[] = {
     "aws:FederatedProvider", "aws:MultiFactorAuthAge", "aws:SignInSessionArn", "codebuild:BuildArn",
     "codebuild:ProjectArn", "ec2:RoleDelivery", "ec2:SourceInstanceArn", "glue:CredentialIssuingService",
     "glue:RoleAssumedBy", "identitystore:UserId", "lambda:SourceFunctionArn", "ssm:SourceInstanceArn",
+
+    /* Service keys of operations and features that klamm does not have. */
+    "ec2:Encrypted", "ec2:InstanceType", "ec2:MetadataHttpPutResponseHopLimit", "ec2:MetadataHttpTokens",
+    "ec2:Owner", "ec2:VolumeSize", "ec2:VolumeType",
+    "iam:AWSServiceName", "iam:OrganizationsPolicyId", "iam:RegisterSecurityKey",
+    "iam:ServiceSpecificCredentialAgeDays", "iam:ServiceSpecificCredentialServiceName",
+    "kms:DataKeyPairSpec", "kms:ExpirationModel", "kms:KeyAgreementAlgorithm", "kms:MacAlgorithm",
+    "kms:MessageType", "kms:MultiRegionKeyType", "kms:PrimaryRegion", "kms:ReEncryptOnSameKey",
+    "kms:ReplicaRegion", "kms:SigningAlgorithm", "kms:ValidTo", "kms:WrappingAlgorithm",
+    "kms:WrappingKeySpec",
+    "secretsmanager:ModifyRotationRules", "secretsmanager:resource/AllowRotationLambdaArn",
+    "secretsmanager:resource/Type", "secretsmanager:SecretPrimaryRegion",
+    "sts:AWSServiceName", "sts:DurationSeconds",
 };
 
 /* Key names are compared literally, so a wildcard, a variable or a malformed default would never match. */

@@ -31,7 +31,7 @@ struct iam_facts {
     int64_t now_ms;
     struct str region, source_ip, user_agent, referer;
     bool secure; /* the request arrived over TLS */
-    const json_t *request_tags;
+    const json_t *request_tags; /* a key with a JSON null appears only in aws:TagKeys */
 
     struct str resource; /* an ARN, or "*" */
     const json_t *resource_tags;

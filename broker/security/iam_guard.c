@@ -1,7 +1,6 @@
 #include "broker/security/iam_guard.h"
 
-#include <time.h>
-
+#include "api/iam/condition_keys.h"
 #include "api/iam/pattern.h"
 #include "broker/security/iam_file.h"
 #include "common/clock.h"
@@ -15,12 +14,9 @@ struct subject {
     const struct iam_identity *identity; /* NULL: the book has none; he may do nothing */
     struct str arn, role;                /* role: null for a user */
     struct iam_policy *session;          /* NULL: none */
-    struct iam_key *keys;                /* first those of the request: MOMENT_KEYS */
-    unsigned keys_n;
+    json_t *credentials;                 /* the JSON in the name of a session; NULL: long-term */
+    struct iam_facts facts;              /* those that are the same for every request */
 };
-
-/* Keys that each request has anew. */
-enum { KEY_SOURCE_IP, KEY_CURRENT_TIME, KEY_EPOCH_TIME, MOMENT_KEYS };
 
 struct iam_guard {
     struct iam_file *file;
@@ -29,8 +25,8 @@ struct iam_guard {
     struct map subjects;     /* by the principal's name */
     struct iam_policy *all;  /* allows everything: an administrator's */
     struct buf resource;     /* the ARN in question */
-    int64_t second;          /* since 1970: of `current`, `epoch` and `decisions` */
-    char current[24], epoch[24];
+    struct arena scratch;    /* the condition keys of one decision */
+    int64_t second;          /* since 1970: of `decisions` */
     struct map decisions;    /* &yes or &no, by what `key` has */
     struct buf key;
 };
@@ -78,6 +74,10 @@ struct str iam_principal_of(const struct iam_token *t, struct arena *a)
         (void)json_object_set(o, "policy", (json_t *)(uintptr_t)t->policy);
     if (t->tags)
         (void)json_object_set(o, "tags", (json_t *)(uintptr_t)t->tags);
+    if (t->owner_id.p)
+        (void)json_object_set_new(o, "owner", json_stringn(t->owner_id.p, t->owner_id.n));
+    if (t->source_identity.p)
+        (void)json_object_set_new(o, "source", json_stringn(t->source_identity.p, t->source_identity.n));
     text = json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS);
     ret = str_of(arena_printf(a, "%.*s %s", STR_ARG(t->principal), text));
     free(text);
@@ -97,6 +97,7 @@ struct str iam_principal_arn(struct str name)
 static struct subject *subject_free(struct subject *s)
 {
     iam_policy_free(s->session);
+    json_decref(s->credentials);
     arena_done(&s->arena);
     mem_free(s);
     return NULL;
@@ -121,93 +122,65 @@ static void forget_subjects(struct iam_guard *g)
     forget_decisions(g); /* they name subjects by where they lie */
 }
 
-static void add_key(struct subject *s, const char *name, struct str value)
+static struct str get_text(const json_t *object, const char *member)
 {
-    struct str *v = arena_new(&s->arena, struct str);
-
-    *v = arena_str(&s->arena, value);
-    s->keys[s->keys_n++] = (struct iam_key){ arena_str(&s->arena, str_of(name)), v, 1 };
+    return str_of(json_string_value(json_object_get(object, member)));
 }
 
-/* The first of a name counts: a session's tags stand before its role's. */
-static void add_tags(struct subject *s, const json_t *tags)
+static void set_facts(const struct iam_guard *g, struct subject *s)
 {
-    json_t *value, *all = (json_t *)(uintptr_t)tags;
-    const char *name;
+    const struct iam_identity *i = s->identity;
 
-    json_object_foreach (all, name, value)
-        if (json_is_string(value))
-            add_key(s, arena_printf(&s->arena, "aws:PrincipalTag/%s", name),
-                    str_make(json_string_value(value), json_string_length(value)));
-}
-
-static void add_session_keys(struct subject *s, const json_t *session)
-{
-    struct str user_id = { 0 };
-    const char *slash = memrchr(s->arn.p, '/', s->arn.n);
-    time_t issued = json_integer_value(json_object_get(session, "issued")) / 1000;
-    char text[24];
-    struct tm tm;
-
-    gmtime_r(&issued, &tm);
-    (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
-    user_id = str_of(arena_printf(&s->arena, "%.*s:%.*s", STR_ARG(s->identity->id),
-                                  (int)(s->arn.p + s->arn.n - slash - 1), slash + 1));
-    add_key(s, "aws:userid", user_id);
-    add_key(s, "aws:PrincipalType", str_of("AssumedRole"));
-    add_key(s, "aws:TokenIssueTime", str_of(text));
-    add_tags(s, json_object_get(session, "tags"));
-}
-
-static void add_keys(const struct iam_guard *g, struct subject *s, const json_t *session)
-{
-    struct str parts[IAM_ARN_PARTS];
-
-    (void)iam_arn_split(s->arn, false, parts);
-    add_key(s, "aws:PrincipalArn", s->identity->arn);
-    add_key(s, "aws:PrincipalAccount", parts[4]);
-    add_key(s, "aws:RequestedRegion", iam_book_region(g->book));
-    add_key(s, "aws:SecureTransport", str_of("true")); /* config_sasl takes no other listener */
-    add_key(s, "aws:PrincipalIsAWSService", str_of("false"));
-    add_key(s, "aws:ViaAWSService", str_of("false"));
+    s->facts = (struct iam_facts){
+        .principal_arn = i->arn,
+        .user_id = i->id,
+        .temporary = s->credentials != NULL,
+        .issued_ms = json_integer_value(json_object_get(s->credentials, "issued")),
+        .source_identity = get_text(s->credentials, "source"),
+        .session_tags = json_object_get(s->credentials, "tags"),
+        .principal_tags = i->tags,
+        .region = iam_book_region(g->book),
+        .secure = true, /* config_sasl accepts no other listener */
+    };
     if (s->role.p) {
-        add_session_keys(s, session);
+        const char *session = (const char *)memrchr(s->arn.p, '/', s->arn.n) + 1;
+
+        s->facts.user_id = str_of(arena_printf(&s->arena, "%.*s:%.*s", STR_ARG(i->id),
+                                               (int)(s->arn.p + s->arn.n - session), session));
     } else {
-        add_key(s, "aws:username", s->identity->name);
-        add_key(s, "aws:userid", s->identity->id);
-        add_key(s, "aws:PrincipalType", str_of("User"));
+        s->facts.user_name = i->name.p ? i->name : str_of("");
     }
-    add_tags(s, s->identity->tags);
 }
 
-/* Who has credentials that cannot be read has none. */
+/* Finds the role of an AssumeRole session, or the user of a GetSessionToken session. Returns NULL if the
+ * credentials are unreadable, or were issued for an earlier role or user of the same name. */
+static const struct iam_identity *read_session(const struct iam_guard *g, struct subject *s, struct str json)
+{
+    const struct iam_identity *role = iam_book_role(g->book, s->arn),
+                              *owner = role ? role : iam_book_identity(g->book, s->arn);
+    const json_t *policy;
+    struct str owner_id;
+
+    s->credentials = json_loadb(json.p, json.n, 0, NULL);
+    policy = json_object_get(s->credentials, "policy");
+    owner_id = get_text(s->credentials, "owner");
+    if (!owner || !s->credentials || (owner_id.p && !str_eq(owner_id, owner->id)) ||
+        (policy && iam_policy_read(policy, IAM_IDENTITY_POLICY, &s->session, NULL)))
+        return NULL;
+    if (role)
+        s->role = role->arn;
+    return owner;
+}
+
 static void read_name(const struct iam_guard *g, struct subject *s, struct str name)
 {
-    enum { KEYS_MAX = MOMENT_KEYS + 12 };
-    const json_t *policy, *tags;
-    struct why ignored;
-    json_t *session = NULL;
+    struct str arn = iam_principal_arn(name);
 
-    s->arn = arena_str(&s->arena, iam_principal_arn(name));
-    s->identity = iam_book_identity(g->book, s->arn);
-    if (s->arn.n < name.n) {
-        s->identity = iam_book_role(g->book, s->arn);
-        session = json_loadb(name.p + s->arn.n, name.n - s->arn.n, 0, NULL);
-    }
-    policy = json_object_get(session, "policy");
-    tags = json_object_get(session, "tags");
-    if ((s->arn.n < name.n && !session) ||
-        (policy && iam_policy_read(policy, IAM_IDENTITY_POLICY, &s->session, &ignored)))
-        s->identity = NULL;
-    if (s->identity) {
-        s->role = session ? s->identity->arn : str_make(NULL, 0);
-        s->keys = arena_array(
-            &s->arena, KEYS_MAX + json_object_size(tags) + json_object_size(s->identity->tags),
-            sizeof(*s->keys));
-        s->keys_n = MOMENT_KEYS;
-        add_keys(g, s, session);
-    }
-    json_decref(session);
+    s->arn = arena_str(&s->arena, arn);
+    s->identity = arn.n < name.n ? read_session(g, s, str_make(name.p + arn.n, name.n - arn.n))
+                                 : iam_book_identity(g->book, s->arn);
+    if (s->identity)
+        set_facts(g, s);
 }
 
 static struct subject *subject_of(struct iam_guard *g, struct str name)
@@ -237,48 +210,45 @@ const struct iam_book *iam_guard_book(struct iam_guard *g)
     return g->book;
 }
 
-/* A new second has a new text, and no decisions yet. */
+/* Conditions see the time in whole seconds, so decisions are valid until the next one. */
 static void look_at_clock(struct iam_guard *g)
 {
-    time_t seconds = clock_wall_ms() / 1000;
-    struct tm tm;
+    int64_t second = clock_wall_ms() / 1000;
 
-    if (seconds == g->second)
+    if (second == g->second)
         return;
-    g->second = seconds;
+    g->second = second;
     forget_decisions(g);
-    gmtime_r(&seconds, &tm);
-    (void)strftime(g->current, sizeof(g->current), "%Y-%m-%dT%H:%M:%SZ", &tm);
-    (void)snprintf(g->epoch, sizeof(g->epoch), "%lld", (long long)seconds);
 }
 
-static void set_moment(struct iam_guard *g, struct subject *s, struct str *host, struct str now[2])
+/* As on AWS, only the cluster has tags; its topics, groups and transactional IDs do not inherit them. */
+static struct iam_request make_request(struct iam_guard *g, const struct subject *s, struct str host,
+                                       enum acl_resource type, struct str resource)
 {
-    now[0] = str_of(g->current);
-    now[1] = str_of(g->epoch);
-    s->keys[KEY_SOURCE_IP] = (struct iam_key){ STR_LIT("aws:SourceIp"), host, 1 };
-    s->keys[KEY_CURRENT_TIME] = (struct iam_key){ STR_LIT("aws:CurrentTime"), &now[0], 1 };
-    s->keys[KEY_EPOCH_TIME] = (struct iam_key){ STR_LIT("aws:EpochTime"), &now[1], 1 };
+    struct iam_request r = { .resource = resource, .principal = s->arn, .role = s->role };
+    struct iam_facts facts = s->facts;
+
+    facts.now_ms = g->second * 1000;
+    facts.source_ip = host;
+    facts.resource = resource;
+    facts.resource_tags = type == ACL_CLUSTER ? iam_book_cluster_tags(g->book) : NULL;
+    arena_clear(&g->scratch);
+    iam_global_keys(&facts, NULL, 0, &g->scratch, &r);
+    return r;
 }
 
-static bool may(const struct iam_guard *g, const struct subject *s, const char *action,
-                struct str resource)
+static bool may(const struct iam_guard *g, const struct subject *s, struct iam_request *r, const char *action)
 {
     const struct iam_policy *const all[] = { g->all };
     const struct iam_identity *i = s->identity;
-    struct iam_request r = { .action = str_of(action),
-                             .resource = resource,
-                             .principal = s->arn,
-                             .role = s->role,
-                             .keys = s->keys,
-                             .keys_n = s->keys_n };
     struct iam_policies p = { .identity = i->admin ? all : i->policies,
                               .identity_n = i->admin ? 1 : i->policies_n,
                               .resource = i->admin ? NULL : iam_book_resource(g->book),
                               .boundary = i->admin ? NULL : i->boundary,
                               .session = s->session };
 
-    return iam_decide(&r, &p).verdict == IAM_ALLOW;
+    r->action = str_of(action);
+    return iam_decide(r, &p).verdict == IAM_ALLOW;
 }
 
 /* .../topic/CLUSTER/UUID/NAME of the cluster's .../cluster/CLUSTER/UUID */
@@ -290,8 +260,6 @@ static struct str resource_of(struct iam_guard *g, enum acl_resource type, struc
     struct str parts[IAM_ARN_PARTS], cluster = iam_book_cluster(g->book);
     size_t skip = strlen("cluster");
 
-    if (type == ACL_CLUSTER)
-        return cluster;
     (void)iam_arn_split(cluster, false, parts);
     buf_clear(&g->resource);
     buf_put(&g->resource, cluster.p, (size_t)(parts[5].p - cluster.p));
@@ -305,16 +273,15 @@ static struct str resource_of(struct iam_guard *g, enum acl_resource type, struc
 static bool decide(struct iam_guard *g, struct subject *s, struct str host, const struct question *q,
                    struct str name)
 {
-    struct str now[2], resource;
+    struct iam_request r = make_request(g, s, host, ACL_CLUSTER, iam_book_cluster(g->book));
 
-    set_moment(g, s, &host, now);
-    if (!may(g, s, ACTION("Connect"), iam_book_cluster(g->book)))
+    if (!may(g, s, &r, ACTION("Connect")))
         return false;
     if (!q)
         return true;
-    resource = resource_of(g, q->type, name);
-    return may(g, s, q->actions[0], resource) &&
-           (!q->actions[1] || may(g, s, q->actions[1], resource));
+    if (q->type != ACL_CLUSTER)
+        r = make_request(g, s, host, q->type, resource_of(g, q->type, name));
+    return may(g, s, &r, q->actions[0]) && (!q->actions[1] || may(g, s, &r, q->actions[1]));
 }
 
 /* Who, what, from where, to which: each of its own length, or with an end. */
@@ -394,6 +361,7 @@ struct iam_guard *iam_guard_free(struct iam_guard *g)
     iam_file_free(g->file);
     buf_done(&g->resource);
     buf_done(&g->key);
+    arena_done(&g->scratch);
     mem_free(g);
     return NULL;
 }

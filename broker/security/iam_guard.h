@@ -3,7 +3,11 @@
  * A principal's type is "IAM". Its name is an ARN; behind that of a session stand a blank and what its
  * credentials say of it, so that a controller that gets the request in an Envelope decides alike:
  *
- *   arn:aws:sts::111122223333:assumed-role/ops/me {"issued":1798070400000,"policy":{...},"tags":{...}}
+ *   arn:aws:sts::111122223333:assumed-role/ops/me {"issued":1798070400000,"owner":"AROA...",
+ *                                                  "policy":{...},"source":"...","tags":{...}}
+ *
+ * "owner" is the unique ID of the role, or of the user for credentials from GetSessionToken, and "source"
+ * is the source identity. Condition keys come from api/iam/condition_keys.h.
  *
  * Kafka's operations ask for these actions (of service kafka-cluster), each with Connect to the
  * cluster, and with the actions in brackets on the same resource. Anything else is nobody's.

@@ -52,6 +52,7 @@ static bool may(struct call *c, const struct route *route, struct str resource)
 {
     struct call asked = { .store = c->store, .config = c->config, .fleet = c->fleet, .arena = c->arena,
                           .now_ms = c->now_ms, .caller = c->caller, .source_ip = c->source_ip,
+                          .user_agent = c->user_agent, .referer = c->referer,
                           .secure = c->secure, .body = json_object(), .route = route };
     bool ret;
 

@@ -40,7 +40,8 @@ static void map_element(struct mapping *m, const json_t *element, bool grants)
 
     for (size_t i = 0; i < count_items(entries); i++) {
         json_t *entry = get_item(entries, i);
-        OWNED_MEM char *text = json_is_string(entry) ? m->map(m->ctx, json_string_value(entry), grants) : NULL;
+        const char *principal = json_string_value(entry);
+        OWNED_MEM char *text = principal ? m->map(m->ctx, principal, grants) : NULL;
 
         if (text && json_string_set(entry, text) == 0)
             m->changed = true;

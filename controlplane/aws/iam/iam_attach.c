@@ -1,5 +1,5 @@
 /* Managed policies of users, groups and roles, and the boundaries of users and roles. */
-#include "controlplane/aws/iam/iam.h"
+#include "controlplane/aws/iam/iam_members.h"
 
 enum { ATTACHED_MOST = 10, ARN_MOST = 2048 };
 
@@ -97,6 +97,11 @@ void iam_delete_boundary(struct call *c, const struct entity_kind *k)
 
 /* --- the other way round --- */
 
+struct entity_filter {
+    const char *kind, *usage; /* "": any */
+    const char *path;         /* a prefix; NULL: any */
+};
+
 static bool uses(const json_t *document, const char *arn, const char *usage)
 {
     const char *boundary = text_of(document, "boundary");
@@ -105,18 +110,19 @@ static bool uses(const json_t *document, const char *arn, const char *usage)
            (strcmp(usage, "PermissionsPolicy") != 0 && boundary && strcmp(boundary, arn) == 0);
 }
 
-static json_t *users_of_policy(struct call *c, const struct entity_kind *k, const char *arn)
+static json_t *users_of_policy(struct call *c, const struct entity_kind *k, const char *arn,
+                               const struct entity_filter *filter)
 {
-    const char *usage = text_of(c->body, "PolicyUsageFilter"),
-               *only = text_of(c->body, "EntityFilter"), **names;
+    const char **names;
     json_t *list = json_array();
     size_t n;
 
     names = entity_names(c, k->key, &n);
-    for (size_t i = 0; i < n && (!only || strcmp(only, k->element) == 0); i++) {
+    for (size_t i = 0; i < n && (!*filter->kind || strcmp(filter->kind, k->element) == 0); i++) {
         const json_t *one = access_find(c->store, k->key, names[i]);
 
-        if (uses(one, arn, usage ? usage : ""))
+        if (uses(one, arn, filter->usage) &&
+            (!filter->path || strncmp(text_of(one, "path"), filter->path, strlen(filter->path)) == 0))
             json_array_append_new(list,
                                   json_pack("{s:O, s:O}", entity_member(c, k, "Name"),
                                             json_object_get(one, "name"), entity_member(c, k, "Id"),
@@ -127,14 +133,19 @@ static json_t *users_of_policy(struct call *c, const struct entity_kind *k, cons
 
 void iam_list_entities(struct call *c, const struct entity_kind *k)
 {
+    static const char *const kinds[] = {
+        "User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy", NULL
+    };
     const char *arn = policy_arn(c, "PolicyArn");
+    struct entity_filter filter = { iam_member_choice(c, "EntityFilter", kinds), iam_member_usage(c),
+                                    entity_text(c, "PathPrefix", 512, false) };
 
     (void)k;
     if (arn && !access_policy(c->store, c->config->account_id, arn))
         entity_missing(c, "Policy %s was not found.", arn);
     if (!call_refused(c))
         c->answer = json_pack("{s:o, s:o, s:o, s:b}", "PolicyGroups",
-                              users_of_policy(c, &entity_group, arn), "PolicyUsers",
-                              users_of_policy(c, &entity_user, arn), "PolicyRoles",
-                              users_of_policy(c, &entity_role, arn), "IsTruncated", false);
+                              users_of_policy(c, &entity_group, arn, &filter), "PolicyUsers",
+                              users_of_policy(c, &entity_user, arn, &filter), "PolicyRoles",
+                              users_of_policy(c, &entity_role, arn, &filter), "IsTruncated", false);
 }

@@ -1,12 +1,10 @@
 /* Users, groups, roles and instance profiles: made, read, renamed, deleted. */
-#include "controlplane/aws/iam/iam.h"
+#include "controlplane/aws/iam/iam_members.h"
 
 #include "common/log.h"
 #include "controlplane/store/access_binding.h"
 
 enum { SESSION_LEAST = 3600, SESSION_MOST = 43200, TRUST_MOST = 2048, DESCRIPTION_MOST = 1000 };
-
-static const struct tag_names tag_names = { "Key", "Value", "InvalidInput", 50 };
 
 /* Whether a resource policy can name this kind of entity. */
 static bool is_principal(const struct entity_kind *k)
@@ -67,7 +65,7 @@ void iam_create(struct call *c, const struct entity_kind *k)
                                  "created", (json_int_t)c->now_ms);
 
     if (k->tagged)
-        json_object_set_new(document, "tags", tags_added(c, &tag_names, NULL));
+        json_object_set_new(document, "tags", iam_tags_added(c, k, NULL));
     if (k == &entity_role)
         take_role(c, document);
     if (k == &entity_role || k == &entity_user)

@@ -1,5 +1,5 @@
 /* Managed policies: made, read, listed, deleted. */
-#include "controlplane/aws/iam/iam.h"
+#include "controlplane/aws/iam/iam_members.h"
 
 #include "common/log.h"
 
@@ -86,13 +86,35 @@ void iam_get_policy(struct call *c, const struct entity_kind *k)
 
 /* --- listing --- */
 
-static void list_one(struct call *c, struct page *page, const char *key, const json_t *policy)
-{
-    const char *prefix = text_of(c->body, "PathPrefix"), *only = text_of(c->body, "OnlyAttached");
+struct policy_filter {
+    const char *path; /* a prefix; NULL: any */
+    json_t *arns;     /* the policies to list, as keys; NULL: all */
+};
 
-    if (prefix && strncmp(text_of(policy, "path"), prefix, strlen(prefix)) != 0)
+/* Returns a new object whose keys are the ARNs of the permissions boundaries, or of the attached policies. */
+static json_t *find_used(struct call *c, bool as_boundary)
+{
+    static const char *const kinds[] = { "user", "group", "role" };
+    json_t *arns = json_object(), *one, *arn;
+    const char *name;
+    size_t at;
+
+    for (unsigned i = 0; i < ARRAY_LEN(kinds); i++)
+        json_object_foreach (store_identities(c->store, kinds[i]), name, one) {
+            if (as_boundary && text_of(one, "boundary"))
+                json_object_set_new(arns, text_of(one, "boundary"), json_true());
+            json_array_foreach (as_boundary ? NULL : json_object_get(one, "attached"), at, arn)
+                json_object_set_new(arns, json_string_value(arn), json_true());
+        }
+    return arns;
+}
+
+static void list_one(struct call *c, const struct policy_filter *filter, struct page *page, const char *key,
+                     const json_t *policy)
+{
+    if (filter->path && strncmp(text_of(policy, "path"), filter->path, strlen(filter->path)) != 0)
         return;
-    if (only && strcmp(only, "true") == 0 && !count(c, arn_of(c, policy), false))
+    if (filter->arns && !json_object_get(filter->arns, arn_of(c, policy)))
         return;
     if (page_take(page, key))
         json_array_append_new(json_object_get(c->answer, "Policies"), told(c, policy, false));
@@ -100,20 +122,27 @@ static void list_one(struct call *c, struct page *page, const char *key, const j
 
 void iam_list_policies(struct call *c, const struct entity_kind *k)
 {
-    const char *scope = text_of(c->body, "Scope"), **names, *name;
+    static const char *const scopes[] = { "All", "AWS", "Local", NULL };
+    const char *scope = iam_member_choice(c, "Scope", scopes), *usage = iam_member_usage(c), **names, *name;
+    bool as_boundary = strcmp(usage, "PermissionsBoundary") == 0,
+         only_attached = iam_member_flag(c, "OnlyAttached");
+    struct policy_filter filter = { .path = entity_text(c, "PathPrefix", 512, false) };
     struct page page;
     size_t n;
 
     if (!entity_page(c, &page))
         return;
+    if (*usage || only_attached)
+        filter.arns = find_used(c, as_boundary);
     c->answer = json_pack("{s:[]}", "Policies");
-    for (unsigned i = 0; (name = access_managed_name(i)) && (!scope || strcmp(scope, "Local") != 0);
+    for (unsigned i = 0; (name = access_managed_name(i)) && strcmp(scope, "Local") != 0;
          i++) /* keys of AWS's own stand before all others: names have no blanks */
-        list_one(c, &page, arena_printf(c->arena, " %s", name), access_managed(name));
+        list_one(c, &filter, &page, arena_printf(c->arena, " %s", name), access_managed(name));
     names = entity_names(c, k->key, &n);
-    for (size_t i = 0; i < n && (!scope || strcmp(scope, "AWS") != 0); i++)
-        list_one(c, &page, names[i], access_find(c->store, k->key, names[i]));
+    for (size_t i = 0; i < n && strcmp(scope, "AWS") != 0; i++)
+        list_one(c, &filter, &page, names[i], access_find(c->store, k->key, names[i]));
     entity_page_end(c, &page);
+    json_decref(filter.arns);
 }
 
 /* --- making and deleting --- */

@@ -1,5 +1,5 @@
 /* Tags of users, roles, instance profiles and policies. */
-#include "controlplane/aws/iam/iam.h"
+#include "controlplane/aws/iam/iam_members.h"
 
 static const struct tag_names tag_names = { "Key", "Value", "InvalidInput", 50 };
 
@@ -12,7 +12,7 @@ static const json_t *tagged(struct call *c, const struct entity_kind *k)
 void iam_tag(struct call *c, const struct entity_kind *k)
 {
     const json_t *document = tagged(c, k);
-    json_t *tags = tags_added(c, &tag_names, json_object_get(document, "tags"));
+    json_t *tags = iam_tags_added(c, k, json_object_get(document, "tags"));
 
     if (call_refused(c))
         json_decref(tags);
@@ -27,7 +27,7 @@ void iam_untag(struct call *c, const struct entity_kind *k)
     if (document)
         entity_change(
             c, k, document,
-            json_pack("{s:o}", "tags", tags_removed(c, json_object_get(document, "tags"))));
+            json_pack("{s:o}", "tags", iam_tags_removed(c, k, json_object_get(document, "tags"))));
 }
 
 void iam_list_tags(struct call *c, const struct entity_kind *k)

@@ -1,5 +1,5 @@
 /* Versions of a managed policy: at most five, of which one holds. */
-#include "controlplane/aws/iam/iam.h"
+#include "controlplane/aws/iam/iam_members.h"
 
 enum { VERSIONS_MOST = 5 };
 
@@ -34,8 +34,8 @@ static const char *named(struct call *c, const json_t *policy)
 void iam_create_version(struct call *c, const struct entity_kind *k)
 {
     const json_t *policy = iam_policy_named(c, true);
-    const char *text = entity_document(c, "PolicyDocument", IAM_IDENTITY_POLICY),
-               *as_default = text_of(c->body, "SetAsDefault"), *id;
+    const char *text = entity_document(c, "PolicyDocument", IAM_IDENTITY_POLICY), *id;
+    bool as_default = iam_member_flag(c, "SetAsDefault");
     json_int_t next = json_integer_value(json_object_get(policy, "next")),
                now = c->now_ms / 1000 * 1000;
     json_t *changed;
@@ -52,7 +52,7 @@ void iam_create_version(struct call *c, const struct entity_kind *k)
     changed = document_with(policy, json_pack("{s:I, s:I}", "next", next + 1, "updated", now));
     json_object_set_new(versions_of(changed), id,
                         json_pack("{s:s, s:I}", "text", text, "created", now));
-    if (as_default && strcmp(as_default, "true") == 0)
+    if (as_default)
         json_object_set_new(changed, "default", json_string(id));
     entity_put(c, k, changed);
     c->answer = json_pack("{s:o}", "PolicyVersion", told(changed, id, false));
