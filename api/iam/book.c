@@ -45,6 +45,8 @@ static err_t read_head(struct iam_book *b, struct why *reterr)
     if (iam_arn_split(b->cluster, false, parts) < IAM_ARN_PARTS || parts[5].n < 9 ||
         memcmp(parts[5].p, "cluster/", 8) != 0)
         return why(reterr, ERR_MALFORMED, "the cluster field must be a cluster ARN");
+    if (iam_book_cluster_tags(b) && !json_is_object(iam_book_cluster_tags(b)))
+        return why(reterr, ERR_MALFORMED, "the tags field must be an object");
     if (!base64_read(text_at(b->root, "seal"), &seal) || seal.n != sizeof(b->seal))
         return why(reterr, ERR_MALFORMED, "the seal field must be a base64-encoded 32-byte key");
     memcpy(b->seal, seal.p, seal.n);
@@ -281,6 +283,11 @@ const uint8_t *iam_book_seal(const struct iam_book *b)
 const struct iam_policy *iam_book_resource(const struct iam_book *b)
 {
     return b->resource;
+}
+
+const json_t *iam_book_cluster_tags(const struct iam_book *b)
+{
+    return json_object_get(b->root, "tags");
 }
 
 bool iam_book_signing(const struct iam_book *b, struct str id, struct str date,

@@ -85,6 +85,8 @@ struct str iam_book_region(const struct iam_book *b);
 struct str iam_book_cluster(const struct iam_book *b);
 const uint8_t *iam_book_seal(const struct iam_book *b);
 const struct iam_policy *iam_book_resource(const struct iam_book *b); /* NULL: none */
+/* The top-level member "tags": the cluster's tags as {"key": "value"}. NULL: none. */
+const json_t *iam_book_cluster_tags(const struct iam_book *b);
 
 /* Whose access key it is, and its key for a day; a null ARN: there is no such key. False when it has
  * none for the day. */

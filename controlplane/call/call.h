@@ -37,6 +37,7 @@ struct call {
     struct str access_key;        /* whose signature was found good */
     const struct caller *caller;  /* whose key that is (caller.h) */
     const char *source_ip;        /* where the call came from */
+    const char *user_agent, *referer; /* HTTP headers, or NULL */
     bool secure;                  /* by TLS */
     struct str parameters[3];     /* of the path, unescaped */
     struct str query;             /* still escaped: call_query */

@@ -352,6 +352,7 @@ void api_handle(struct http_request *r)
         .store = api->store, .config = api->config, .fleet = api->fleet, .arena = &arena,
         .now_ms = clock_wall_ms(), .query = r->query, .status = 200,
         .source_ip = http_address(r), .secure = http_is_secure(r),
+        .user_agent = http_header(r, "User-Agent"), .referer = http_header(r, "Referer"),
     };
 
     if (str_is(r->method, "GET") && str_is(r->path, "/health")) {

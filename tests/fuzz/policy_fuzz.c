@@ -52,6 +52,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
             INVARIANT(*why.text);
         else
             ask(p, (enum iam_policy_kind)kind);
+        if (p && iam_policy_check_keys(p, &why))
+            INVARIANT(*why.text);
     }
     return 0;
 }

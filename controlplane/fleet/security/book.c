@@ -135,6 +135,8 @@ err_t book_write(struct store *s, const struct config *config, const struct clus
     add_principals(&w, "user");
     add_principals(&w, "role");
     add_policy(&w, c);
+    if (json_object_size(c->tags))
+        json_object_set_new(w.book, "tags", json_deep_copy(c->tags));
     iam_book_write(w.book, ret);
     json_decref(w.book);
     OPENSSL_cleanse(w.sealing, sizeof(w.sealing));
