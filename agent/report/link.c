@@ -10,6 +10,7 @@
 #include "agent/report/link_identities.h"
 #include "agent/report/lookout.h"
 #include "agent/report/pki.h"
+#include "agent/report/revocations.h"
 #include "agent/report/servers.h"
 #include "api/agent/admin.h"
 #include "api/agent/messages.h"
@@ -50,6 +51,7 @@ struct link {
     int64_t made, taken;   /* reports so far */
     bool between;          /* no poll waits: the poller sends the report, over its own connection */
     struct loop_task take; /* hands `given` to the loop; posted when `given` was NULL */
+    json_t *revocations;   /* of the poller's thread: revocations.h */
     json_t *given;         /* the newest answer to a poll */
     bool removed;          /* `given` says that the node was removed: the last of all */
     char instance[2 * INSTANCE_BYTES + 1]; /* tells this run of the agent from any other */
@@ -281,6 +283,7 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     pthread_mutex_lock(&l->lock);
     json_object_set_new(body, "legacy", json_deep_copy(l->legacy));
     pthread_mutex_unlock(&l->lock);
+    json_object_set(body, "revocations", l->revocations);
     servers_tell(l->servers, body);
     call.identity = atomic_load(&l->identity);
     e = http_post(l->poll, &call, body, ret_status, ret, reterr);
@@ -326,6 +329,7 @@ static void *poll_for_ever(void *ctx)
     bool failing = false;
 
     l->identities = link_identities_new(fs_posix(), l->o.data_dir);
+    l->revocations = revocations_load(l->o.identity_dir);
     while (!atomic_load(&l->stop)) {
         json_t *answer = NULL;
         struct why reason = { "" };
@@ -360,8 +364,10 @@ static void *poll_for_ever(void *ctx)
         }
         wait_ms = 0;
         revision = json_integer_value(json_object_get(answer, "revision"));
+        revocations_take(l->o.identity_dir, answer, &l->revocations);
         give_and_report(l, answer);
     }
+    json_decref(l->revocations);
     return NULL;
 }
 

@@ -24,6 +24,7 @@
  *                          another instance (a random text per start of an agent) is under way, and for
  *                          another installation (a random text per data directory) than the node's first
  *
+ * Polls and their responses also carry `revocations`: see controlplane/fleet/revocations/revocations.h.
  * Reports and the answers to polls also carry the state of replicas: see replicas.h.
  *
  * A node that was removed for good gets AGENT_STATUS_REMOVED with {message} for whatever it says: its

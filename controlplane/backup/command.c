@@ -13,7 +13,8 @@ static int usage(FILE *to)
 {
     fputs("usage: klammd backup FILE --config klammd.yaml [--passphrase-file FILE]\n"
           "       klammd restore FILE --config klammd.yaml [--data-dir DIR] [--passphrase-file FILE]\n"
-          "       klammd restore FILE --data-dir DIR [--passphrase-file FILE]\n",
+          "       klammd restore FILE --data-dir DIR [--passphrase-file FILE]\n"
+          "restore --undo-revocations also restores access that was revoked after the backup.\n",
           to);
     return to == stdout ? 0 : 2;
 }
@@ -30,6 +31,7 @@ static bool parse(int argc, char **argv, struct arguments *ret)
         { "config", required_argument, NULL, 'c' },
         { "data-dir", required_argument, NULL, 'd' },
         { "passphrase-file", required_argument, NULL, 'p' },
+        { "undo-revocations", no_argument, NULL, 'u' },
         { "help", no_argument, NULL, 'h' },
         { 0 },
     };
@@ -41,6 +43,8 @@ static bool parse(int argc, char **argv, struct arguments *ret)
             ret->o.config_file = optarg;
         else if (c == 'd' && ret->restores)
             ret->o.data_dir = optarg;
+        else if (c == 'u' && ret->restores)
+            ret->o.undo_revocations = true;
         else if (c == 'p')
             ret->passphrase_file = optarg;
         else if (c == 'h')

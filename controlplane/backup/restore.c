@@ -153,7 +153,7 @@ static err_t write_store(struct restore *r, const char *path, struct why *reterr
 }
 
 /* An older release's store is brought up to date, and one that is damaged is noticed, before it counts. */
-static err_t open_store(const char *path, struct why *reterr)
+static err_t open_store(const char *path, bool undo_revocations, struct why *reterr)
 {
     OWNED_MEM char *log = mem_printf("%s-wal", path);
     struct store *s = NULL;
@@ -161,6 +161,8 @@ static err_t open_store(const char *path, struct why *reterr)
 
     if (!e)
         e = store_succeed(s, clock_wall_ms(), reterr);
+    if (!e && undo_revocations)
+        e = store_undo_revocations(s, reterr);
     store_free(s);
     return !e && fs_exists(log)
                ? why(reterr, ERR_IO, "%s: the write-ahead log could not be merged into the restored database",
@@ -197,7 +199,7 @@ static err_t write_draft(struct restore *r, struct why *reterr)
         return why(reterr, e, "%s: %s", r->draft, err_text(e));
     e = write_store(r, store, reterr);
     if (!e)
-        e = open_store(store, reterr);
+        e = open_store(store, r->o->undo_revocations, reterr);
     give(r, store);
     return e ? e : write_authority(r, reterr);
 }
@@ -328,8 +330,12 @@ static char *say(const struct restore *r)
         "  4. Point klammd's DNS name at this machine. For agents that use an IP address instead, set\n"
         "     --server to the new address.\n"
         "  5. Run `klamm node list` to see which nodes have reconnected, and whether they run any\n"
-        "     brokers or controllers that are not in the backup.\n",
-        config ? config : "klammd.yaml");
+        "     brokers or controllers that are not in the backup.\n"
+        "  6. Repeat any policy changes, certificate revocations and node removals that you made after the\n"
+        "     backup. %s\n",
+        config ? config : "klammd.yaml",
+        r->o->undo_revocations ? "Credentials and listeners that you revoked since then work again."
+                               : "Credentials and listeners that you revoked since then stay revoked.");
     json_decref(about);
     return mem_strdup(buf_text(&b));
 }

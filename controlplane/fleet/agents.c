@@ -68,6 +68,7 @@ static void poll_answer(struct poll *p)
         wanted = wanted_of_node(p->fleet->store, &p->fleet->identities, p->node);
         json_object_set_new(wanted, "asks", asks_of_node(&p->fleet->asks, p->node));
         json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
+        json_object_set(wanted, "revocations", revocations_copy(&p->fleet->revocations, p->revocations));
         say_servers(p->fleet, wanted);
         http_reply_json(r, 200, NULL, wanted);
     }
@@ -115,13 +116,19 @@ bool fleet_was_removed(void *ctx, const char *host)
     return n && n->removed_ms;
 }
 
+static bool has_news(struct poll *p)
+{
+    return p->revision != p->node->revision || asks_any_untold(&p->fleet->asks, p->node) ||
+           revocations_copy(&p->fleet->revocations, p->revocations);
+}
+
 void fleet_answer_polls(struct fleet *f)
 {
     list_each(node, store_nodes(f->store)) {
         struct node *n = list_item(node, struct node, node);
         struct poll *p = n->session;
 
-        if (p && (p->revision != n->revision || asks_any_untold(&f->asks, n)))
+        if (p && has_news(p))
             poll_answer(p);
     }
 }
@@ -411,6 +418,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
         poll_answer(p);
     p = mem_new(struct poll);
     *p = (struct poll){ .fleet = f, .node = n, .request = r, .revision = revision };
+    p->revocations = revocations_held(&f->revocations, json_object_get(o, "revocations"));
     p->timer = evtimer_new(f->base, on_poll_timer, p);
     if (reconcile_bind(n, fleet_text(o, "installation"), instance))
         store_node_now(f, n);
@@ -422,16 +430,28 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     json_decref(o);
     n->session = p;
     http_park(r, p, on_poll_cancelled);
-    if (revision != n->revision || asks_any_untold(&f->asks, n))
+    if (has_news(p))
         poll_answer(p);
     else
         event_add(p->timer, &wait);
 }
 
+/* Returns false if the poll was refused, because the store cannot be changed. */
+static bool take_revocations(struct fleet *f, struct http_request *r)
+{
+    json_t *o = store_generation(f->store) ? fleet_body(r) : NULL, *copy = json_object_get(o, "revocations");
+    bool missing = revocations_are_missing(&f->revocations, copy), refused = missing && is_held(f, r);
+
+    if (missing && !refused)
+        fleet_repeat_revocations(f, copy);
+    json_decref(o);
+    return !refused;
+}
+
 /* The first poll of an agent binds the node to it, which is stored. */
 static void ask_or_wait(struct fleet *f, struct node *n, struct http_request *r)
 {
-    if (*n->installation || !is_held(f, r))
+    if ((*n->installation || !is_held(f, r)) && take_revocations(f, r))
         on_poll(f, n, r);
 }
 

@@ -160,6 +160,7 @@ static bool is_held(struct fleet *f)
 static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
 {
     struct fleet *f = ctx;
+    struct why reason;
     int64_t soonest;
 
     (void)fd;
@@ -172,6 +173,8 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     soonest = lost_look(&f->lost, clock_mono_ms());
     list_each(node, store_clusters(f->store))
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
+    if (revocations_update(&f->revocations, clock_wall_ms(), &reason))
+        fleet_stop_broken(&reason);
     list_each(node, store_clusters(f->store))
         soonest = sooner(identify(f, list_item(node, struct cluster, node)), soonest);
     list_each(node, store_clusters(f->store))
@@ -187,6 +190,15 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     records_look(&f->records, f->store, f->config, clock_wall_ms() / 1000);
 }
 
+void fleet_repeat_revocations(struct fleet *f, const json_t *copy)
+{
+    struct why reason;
+
+    if (revocations_repeat(&f->revocations, copy, clock_wall_ms(), &reason))
+        fleet_stop_broken(&reason);
+    reconcile_all(-1, 0, f);
+}
+
 struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca, const struct config *config)
 {
     struct fleet *f = mem_new(struct fleet);
@@ -200,6 +212,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     if (ca && seal_key(config->data_dir, f->seal, &reason)) /* simulations have none */
         log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
     list_init(&f->asks.all);
+    f->revocations = (struct revocations){ .store = s, .seal = f->seal };
     list_init(&f->proofs);
     list_init(&f->handings);
     f->lost = (struct lost){ .fleet = f, .store = s, .config = config };
@@ -223,6 +236,7 @@ struct fleet *fleet_free(struct fleet *f)
     handings_done(f);
     lost_done(&f->lost);
     records_done(&f->records);
+    revocations_done(&f->revocations);
     event_free(f->wake);
     event_free(f->later);
     mem_free(f);

@@ -6,6 +6,7 @@
 #include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/lost.h"
 #include "controlplane/fleet/network/records.h"
+#include "controlplane/fleet/revocations/revocations.h"
 #include "controlplane/fleet/security/identities.h"
 
 struct fleet {
@@ -22,6 +23,7 @@ struct fleet {
     struct lost lost;
     struct identities identities;
     struct records records;
+    struct revocations revocations;
     uint8_t seal[SEAL_KEY_BYTES];
 };
 
@@ -32,6 +34,7 @@ struct poll {
     struct http_request *request;
     struct event *timer;
     int64_t revision; /* that the agent holds */
+    int64_t revocations; /* revocations_held */
 };
 
 /* Of a node by its name, `ctx` being the fleet (struct reconcile_view). Since when its agent is
@@ -47,6 +50,9 @@ const char *fleet_text(const json_t *o, const char *key);
 /* join.c: what is asked without a certificate. */
 void fleet_join(struct fleet *f, struct http_request *r);
 void fleet_tell_authority(struct fleet *f, struct http_request *r);
+
+/* After a restore, applies an agent's copy of the revocations to the store and to the desired state. */
+void fleet_repeat_revocations(struct fleet *f, const json_t *copy);
 
 /* Answers the polls of all nodes of which something else is wanted now, or that are asked something. */
 void fleet_answer_polls(struct fleet *f);

@@ -139,3 +139,15 @@ err_t store_succeed(struct store *s, int64_t now_ms, struct why *reterr)
     store_run(s, "INSERT OR REPLACE INTO counter VALUES ('generation', ?)", "i", s->generation);
     return store_commit(s, reterr);
 }
+
+err_t store_undo_revocations(struct store *s, struct why *reterr)
+{
+    const json_t *old = json_object_get(store_resources(s), REVOCATIONS_ID);
+    json_t *record = old ? json_deep_copy(old) : json_object();
+
+    json_object_set_new(record, "generation", json_integer(s->generation));
+    json_object_set_new(record, "known", json_integer(INT64_MAX));
+    store_begin(s);
+    store_put_resource(s, REVOCATIONS_ID, record);
+    return store_commit(s, reterr);
+}

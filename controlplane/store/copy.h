@@ -19,6 +19,12 @@ struct store_copy {
 err_t store_copy(const char *path, struct store_copy *ret, struct why *reterr);
 void store_copy_done(struct store_copy *c);
 
+/* The resource that controlplane/fleet/revocations/revocations.h describes. */
+#define REVOCATIONS_ID "revocations"
+
+/* After store_succeed: what was revoked after the backup stays valid, instead of being revoked again. */
+err_t store_undo_revocations(struct store *s, struct why *reterr);
+
 /* 0: it was never restored. */
 int64_t store_generation(const struct store *s);
 /* Whether an agent can have been given this revision before the store was opened. One that was restored

@@ -1,0 +1,367 @@
+#include "controlplane/fleet/revocations/revocations.h"
+
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/revocations/grants.h"
+#include "controlplane/store/copy.h"
+#include "controlplane/store/event.h"
+
+enum { HASH_BYTES = 8 };
+
+struct hash {
+    char text[2 * HASH_BYTES + 1];
+};
+
+static struct hash hash_of(const char *name)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    struct hash h;
+
+    SHA256((const uint8_t *)name, strlen(name), digest);
+    for (size_t i = 0; i < HASH_BYTES; i++)
+        (void)snprintf(h.text + 2 * i, 3, "%02x", digest[i]);
+    return h;
+}
+
+static int64_t number(const json_t *o, const char *member)
+{
+    return json_integer_value(json_object_get(o, member));
+}
+
+static void set_number(json_t *o, const char *member, int64_t value)
+{
+    json_object_set_new(o, member, json_integer(value));
+}
+
+static json_t *stored(const struct revocations *r)
+{
+    return json_object_get(store_resources(r->store), REVOCATIONS_ID);
+}
+
+/* Until a restored store first writes the record, everything in it is from before the backup. */
+static int64_t known(const struct revocations *r)
+{
+    const json_t *record = stored(r);
+
+    return number(record, number(record, "generation") == store_generation(r->store) ? "known"
+                                                                                     : "sequence");
+}
+
+void revocations_done(struct revocations *r)
+{
+    json_decref(r->grants);
+    json_decref(r->copy);
+}
+
+/* --- changing the record --- */
+
+struct change {
+    struct revocations *r;
+    int64_t sequence;
+    json_t *record; /* NULL until something changes */
+};
+
+static struct change change_begin(struct revocations *r, int64_t now_ms)
+{
+    int64_t last = number(stored(r), "sequence");
+
+    return (struct change){ r, now_ms > last ? now_ms : last + 1, NULL };
+}
+
+static json_t *edit(struct change *c, const char *member)
+{
+    if (!c->record) {
+        c->record = stored(c->r) ? json_deep_copy(stored(c->r)) : json_object();
+        set_number(c->record, "known", known(c->r));
+        set_number(c->record, "generation", store_generation(c->r->store));
+    }
+    if (!json_object_get(c->record, member))
+        json_object_set_new(c->record, member, json_object());
+    return json_object_get(c->record, member);
+}
+
+/* In the open transaction. */
+static void change_put(struct change *c)
+{
+    json_t *revoked = edit(c, "revoked");
+
+    while (json_object_size(revoked) > REVOCATIONS_MAX) {
+        void *oldest = json_object_iter(revoked);
+
+        set_number(c->record, "dropped", json_integer_value(json_object_iter_value(oldest)));
+        json_object_del(revoked, json_object_iter_key(oldest));
+    }
+    set_number(c->record, "sequence", c->sequence);
+    store_put_resource(c->r->store, REVOCATIONS_ID, c->record);
+    store_set_json(&c->r->copy, NULL);
+}
+
+/* --- grants --- */
+
+struct census {
+    struct change *change;
+    json_t *names;
+    size_t n;
+};
+
+static void count_grant(void *ctx, const struct grant *g)
+{
+    struct census *census = ctx;
+    struct hash h;
+
+    census->n++;
+    if (json_object_get(census->names, g->name))
+        return;
+    json_object_set_new(census->names, g->name, json_true());
+    h = hash_of(g->name);
+    if (json_object_get(json_object_get(stored(census->change->r), "revoked"), h.text))
+        json_object_del(edit(census->change, "revoked"), h.text); /* it was granted again */
+}
+
+static void add_name(void *names, const struct grant *g)
+{
+    json_object_set_new(names, g->name, json_true());
+}
+
+static void record_grants(struct change *c)
+{
+    struct census census = { c, c->r->grants, 0 };
+    json_t *current, *value;
+    const char *name;
+
+    grants_each(c->r->store, count_grant, &census);
+    if (census.n == json_object_size(census.names))
+        return;
+    current = json_object();
+    grants_each(c->r->store, add_name, current);
+    json_object_foreach (census.names, name, value)
+        if (!json_object_get(current, name))
+            set_number(edit(c, "revoked"), hash_of(name).text, c->sequence);
+    store_set_json(&c->r->grants, current);
+}
+
+/* --- the access settings of clusters --- */
+
+static json_t *settings_of(const struct cluster *c)
+{
+    return json_pack(
+        "{s:O*, s:O*, s:O*}", "encryptionInfo", json_object_get(c->spec, "encryptionInfo"),
+        "clientAuthentication", json_object_get(c->spec, "clientAuthentication"),
+        "connectivityInfo",
+        json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"), "connectivityInfo"));
+}
+
+/* The settings of an unfinished update are not recorded, since some brokers still lack its
+ * listeners. */
+static void record_cluster(struct change *c, const struct cluster *cluster)
+{
+    const json_t *entry = json_object_get(json_object_get(stored(c->r), "clusters"), cluster->uuid);
+    json_t *settings = settings_of(cluster);
+    bool updating =
+        cluster->state == CLUSTER_UPDATING || json_object_get(cluster->spec, LISTENERS_BEFORE);
+    /* A backup of an older release has no entries, and any agent's entry is newer than its
+     * settings. */
+    json_int_t sequence = !entry && store_is_fresh(c->r->store) ? 0 : c->sequence;
+
+    if (!updating && !json_equal(settings, json_object_get(entry, "settings")))
+        json_object_set_new(
+            edit(c, "clusters"), cluster->uuid,
+            json_pack("{s:I, s:o}", "sequence", sequence, "settings", json_deep_copy(settings)));
+    json_decref(settings);
+}
+
+static void record_clusters(struct change *c)
+{
+    json_t *existing = json_object(), *entry;
+    const char *uuid;
+
+    list_each (node, store_clusters(c->r->store)) {
+        const struct cluster *cluster = list_item(node, struct cluster, node);
+
+        json_object_set_new(existing, cluster->uuid, json_true());
+        record_cluster(c, cluster);
+    }
+    json_object_foreach (json_object_get(stored(c->r), "clusters"), uuid, entry)
+        if (!json_object_get(existing, uuid))
+            json_object_del(edit(c, "clusters"), uuid);
+    json_decref(existing);
+}
+
+static int64_t grants_revision(const struct store *s)
+{
+    return store_access_revision(s) + store_resources_revision(s);
+}
+
+err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *reterr)
+{
+    struct change c = change_begin(r, now_ms);
+
+    if (!r->grants)
+        r->grants = json_object();
+    if (r->store_revision != grants_revision(r->store))
+        record_grants(&c);
+    r->store_revision = grants_revision(r->store);
+    record_clusters(&c);
+    if (!c.record)
+        return ERR_OK;
+    store_begin(r->store);
+    change_put(&c);
+    return store_commit(r->store, reterr);
+}
+
+/* --- after a restore --- */
+
+bool revocations_are_missing(struct revocations *r, const json_t *copy)
+{
+    return copy && number(copy, "generation") < store_generation(r->store) &&
+           number(copy, "sequence") > known(r);
+}
+
+struct repetition {
+    const json_t *revoked;
+    int64_t after;
+    json_t *found; /* [kind, id, cluster ARN] of each grant to revoke */
+};
+
+static void find_revoked(void *ctx, const struct grant *g)
+{
+    struct repetition *x = ctx;
+
+    if (number(x->revoked, hash_of(g->name).text) > x->after)
+        json_array_append_new(
+            x->found, json_pack("[iss]", (int)g->kind, g->id, g->cluster ? g->cluster->arn : ""));
+}
+
+static void repeat_grants(struct change *c, const json_t *theirs)
+{
+    struct store *s = c->r->store;
+    struct repetition x = { json_object_get(theirs, "revoked"), known(c->r), json_array() };
+    const char *hash;
+    json_t *item;
+    size_t i;
+
+    grants_each(s, find_revoked, &x);
+    json_array_foreach(x.found, i, item)
+    {
+        const struct grant g = {
+            .kind = (enum grant_kind)json_integer_value(json_array_get(item, 0)),
+            .id = json_string_value(json_array_get(item, 1)),
+            .cluster = store_cluster(s, str_of(json_string_value(json_array_get(item, 2))))
+        };
+
+        grant_revoke(s, &g);
+    }
+    json_decref(x.found);
+    /* A second restore needs these entries too. */
+    json_object_foreach (json_object_get(theirs, "revoked"), hash, item)
+        if (json_integer_value(item) > x.after)
+            json_object_set(edit(c, "revoked"), hash, item);
+    if (number(theirs, "dropped") > x.after)
+        log_event(LOG_ERROR, "revocations_incomplete",
+                  "reason=\"more than %d credentials were revoked after the backup, and the oldest "
+                  "of them are "
+                  "valid again\"",
+                  REVOCATIONS_MAX);
+}
+
+static void copy_member(json_t *to, const json_t *from, const char *member)
+{
+    if (json_object_get(from, member))
+        json_object_set_new(to, member, json_deep_copy(json_object_get(from, member)));
+    else
+        json_object_del(to, member);
+}
+
+static void repeat_settings(struct change *c, struct cluster *cluster, json_t *theirs)
+{
+    const json_t *own = json_object_get(edit(c, "clusters"), cluster->uuid);
+    const json_t *settings = json_object_get(theirs, "settings");
+    json_t *current = settings_of(cluster);
+    bool same = json_equal(current, settings);
+
+    json_decref(current);
+    if (number(theirs, "sequence") <= number(own, "sequence"))
+        return;
+    json_object_set(edit(c, "clusters"), cluster->uuid, theirs);
+    if (same)
+        return;
+    copy_member(cluster->spec, settings, "encryptionInfo");
+    copy_member(cluster->spec, settings, "clientAuthentication");
+    copy_member(json_object_get(cluster->spec, "brokerNodeGroupInfo"), settings,
+                "connectivityInfo");
+    store_put_cluster(c->r->store, cluster);
+    store_put_event(
+        c->r->store, cluster->arn, "SECURITY_KEPT", json_deep_copy(settings),
+        "The security and connectivity settings were changed after the backup that klammd was "
+        "restored from. The cluster keeps the newer settings.");
+}
+
+static json_t *unseal(const struct revocations *r, const json_t *copy)
+{
+    const char *sealed = json_string_value(json_object_get(copy, "sealed"));
+    OWNED_BUF text = { 0 };
+
+    if (!sealed || seal_break(r->seal, REVOCATIONS_ID, sealed, &text))
+        return NULL;
+    return json_loadb((const char *)text.p, text.n, 0, NULL);
+}
+
+err_t revocations_repeat(struct revocations *r, const json_t *copy, int64_t now_ms,
+                         struct why *reterr)
+{
+    struct change c = change_begin(r, now_ms);
+    json_t *theirs = unseal(r, copy);
+
+    /* Only the sealed numbers can be trusted. */
+    if (!revocations_are_missing(r, theirs)) {
+        log_event(LOG_WARN, "revocations_unreadable", "reason=\"an agent's copy is damaged\"");
+        json_decref(theirs);
+        return ERR_OK;
+    }
+    if (c.sequence <= number(theirs, "sequence"))
+        c.sequence = number(theirs, "sequence") + 1;
+    store_begin(r->store);
+    repeat_grants(&c, theirs);
+    list_each (node, store_clusters(r->store)) {
+        struct cluster *cluster = list_item(node, struct cluster, node);
+
+        repeat_settings(&c, cluster,
+                        json_object_get(json_object_get(theirs, "clusters"), cluster->uuid));
+    }
+    (void)edit(&c, "revoked");
+    set_number(c.record, "known", number(theirs, "sequence"));
+    change_put(&c);
+    json_decref(theirs);
+    return store_commit(r->store, reterr);
+}
+
+/* --- the agents' copies --- */
+
+int64_t revocations_held(const struct revocations *r, const json_t *copy)
+{
+    if (!copy)
+        return -1;
+    return number(copy, "generation") == store_generation(r->store) ? number(copy, "sequence") : 0;
+}
+
+json_t *revocations_copy(struct revocations *r, int64_t held)
+{
+    const json_t *record = stored(r);
+
+    /* A record from the backup must not replace the agents' copies. */
+    if (held < 0 || !record || held == number(record, "sequence") ||
+        number(record, "generation") != store_generation(r->store))
+        return NULL;
+    if (!r->copy) {
+        OWNED_MEM char *text = json_dumps(record, JSON_COMPACT);
+        OWNED_MEM char *sealed = seal(r->seal, REVOCATIONS_ID, slice_make(text, strlen(text)));
+
+        r->copy = json_pack("{s:O, s:O, s:s}", "generation", json_object_get(record, "generation"),
+                            "sequence", json_object_get(record, "sequence"), "sealed", sealed);
+    }
+    return r->copy;
+}
