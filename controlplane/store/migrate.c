@@ -81,6 +81,9 @@ static const char *const steps[] = {
     "  arn TEXT PRIMARY KEY, authority TEXT NOT NULL, request TEXT, pem TEXT NOT NULL,"
     "  issued_ms INTEGER NOT NULL, revoked_ms INTEGER NOT NULL DEFAULT 0, revoked_for TEXT) STRICT;"
     "CREATE INDEX certificate_request ON certificate(authority, request);",
+    /* No table changes, but klammd converts documents into forms that older releases would misread, such as
+     * sealed SCRAM verifiers. The step keeps those releases out, and saves a copy for a rollback. */
+    "",
 };
 
 enum { STEPS = sizeof(steps) / sizeof(steps[0]) };
