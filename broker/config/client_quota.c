@@ -1,5 +1,6 @@
 #include "broker/config/client_quota.h"
 
+#include "broker/security/iam_guard.h"
 #include "common/buf.h"
 #include "common/mem.h"
 
@@ -57,6 +58,11 @@ static double limit_at(const void *ctx, enum quota_kind kind, const struct quota
     entity_key(&key, user, client);
     l = map_get(&q->limits, key.p, key.n);
     return l ? l->bytes_per_s[kind] : -1;
+}
+
+struct str quota_user_name(struct str principal_type, struct str principal_name)
+{
+    return str_is(principal_type, IAM_PRINCIPAL_TYPE) ? iam_principal_arn(principal_name) : principal_name;
 }
 
 struct quota_match quota_find_match(quota_lookup_fn lookup, const void *ctx, enum quota_kind kind,

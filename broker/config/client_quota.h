@@ -56,6 +56,10 @@ struct quota_part {
     struct str name;
 };
 
+/* Returns the user name under which a principal's quotas are set. For an IAM session, that is its ARN, as on
+ * Amazon MSK, without the details that follow it in the principal's name. */
+struct str quota_user_name(struct str principal_type, struct str principal_name);
+
 /* All limits of clients go; what was counted stays. */
 void client_quotas_clear(struct client_quotas *q);
 void client_quotas_limit(struct client_quotas *q, const struct quota_part *user,

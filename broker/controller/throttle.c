@@ -36,7 +36,8 @@ static double look_up_limit(const void *ctx, enum quota_kind kind, const struct 
 
 static struct quota_match match_caller(const struct call *k, enum quota_kind kind)
 {
-    return k->who ? quota_find_match(look_up_limit, k, kind, k->who->name, k->who->client_id)
+    return k->who ? quota_find_match(look_up_limit, k, kind, quota_user_name(k->who->type, k->who->name),
+                                     k->who->client_id)
                   : (struct quota_match){ .per_s = -1 };
 }
 

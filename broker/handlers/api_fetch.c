@@ -667,7 +667,9 @@ static bool enter_session(struct fetch *f, const struct kf_fetch_request *q, int
 static void limit_by_quota(struct fetch *f)
 {
     int64_t most = client_quotas_any(&f->b->quotas)
-                       ? client_quotas_most(&f->b->quotas, QUOTA_FETCH, f->r->principal_name, f->r->client_id)
+                       ? client_quotas_most(&f->b->quotas, QUOTA_FETCH,
+                                            quota_user_name(f->r->principal_type, f->r->principal_name),
+                                            f->r->client_id)
                        : INT64_MAX;
 
     if (most < f->max_bytes)

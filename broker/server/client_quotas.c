@@ -36,8 +36,9 @@ static int32_t charge_request(struct request *r, int64_t ns)
 
     if (is_cluster_action(r))
         return 0;
-    return (int32_t)client_quotas_record(&b->quotas, QUOTA_REQUEST, r->principal_name, r->client_id, ns,
-                                         loop_now_ms(b->loop));
+    return (int32_t)client_quotas_record(&b->quotas, QUOTA_REQUEST,
+                                         quota_user_name(r->principal_type, r->principal_name), r->client_id,
+                                         ns, loop_now_ms(b->loop));
 }
 
 void broker_quotas_init(struct broker *b)
@@ -121,7 +122,8 @@ int32_t broker_quotas_record(struct broker *b, enum quota_kind kind, struct requ
 
     if (!client_quotas_any(&b->quotas))
         return 0;
-    ms = client_quotas_record(&b->quotas, kind, r->principal_name, client, bytes, loop_now_ms(b->loop));
+    ms = client_quotas_record(&b->quotas, kind, quota_user_name(r->principal_type, r->principal_name), client,
+                              bytes, loop_now_ms(b->loop));
     if (ms)
         request_mute(r, ms);
     return (int32_t)ms;
