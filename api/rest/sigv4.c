@@ -138,12 +138,29 @@ static bool parse_scope(struct str s, struct sigv4_claim *ret)
     return str_is(s, "aws4_request") && ret->date.n == 8;
 }
 
+/* Also finds the service, so that the refusal has the format that the client expects. The scope of this
+ * algorithm is AKID/20260101/kafka/aws4_request. */
+static enum sigv4_verdict refuse_sigv4a(struct str text, struct sigv4_claim *ret, struct why *reterr)
+{
+    const char *end = text.n ? memmem(text.p, text.n, "/aws4_request", 13) : NULL;
+    const char *slash = end ? memrchr(text.p, '/', (size_t)(end - text.p)) : NULL;
+
+    if (slash)
+        ret->service = str_make(slash + 1, (size_t)(end - slash - 1));
+    (void)why(reterr, ERR_OK,
+              "Signature Version 4A (" SIGV4A_ALGORITHM ") is not supported by klamm. Sign with " ALGORITHM
+              ".");
+    return SIGV4_INCOMPLETE;
+}
+
 static enum sigv4_verdict parse_header(struct str value, struct sigv4_claim *ret,
                                        struct why *reterr)
 {
-    struct str scope = { 0 };
+    struct str scope = { 0 }, algorithm = cut(&value, ' ');
 
-    if (!str_is(cut(&value, ' '), ALGORITHM)) {
+    if (str_is(algorithm, SIGV4A_ALGORITHM))
+        return refuse_sigv4a(value, ret, reterr);
+    if (!str_is(algorithm, ALGORITHM)) {
         (void)why(reterr, ERR_OK, "Authorization header requires algorithm " ALGORITHM ".");
         return SIGV4_INCOMPLETE;
     }
@@ -182,6 +199,8 @@ static int64_t parse_seconds(struct str s)
 static enum sigv4_verdict parse_query(const struct sigv4_request *r, struct sigv4_claim *ret,
                                       struct why *reterr)
 {
+    if (str_is(parameter(r->query, "X-Amz-Algorithm"), SIGV4A_ALGORITHM))
+        return refuse_sigv4a(parameter(r->query, "X-Amz-Credential"), ret, reterr);
     ret->presigned = true;
     ret->signature = parameter(r->query, "X-Amz-Signature");
     ret->signed_headers = parameter(r->query, "X-Amz-SignedHeaders");

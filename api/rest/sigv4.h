@@ -9,6 +9,8 @@
 #include "common/buf.h"
 #include "common/err.h"
 
+#define SIGV4A_ALGORITHM "AWS4-ECDSA-P256-SHA256" /* refused */
+
 enum {
     SIGV4_SKEW_MS = 5 * 60 * 1000,
     SIGV4_HEADERS_MAX = 100,

@@ -94,6 +94,8 @@ static const char *check(struct iam_claim *c)
     c->region = cut(&left, '/');
     if (!str_is(c->action, "kafka-cluster:Connect"))
         return "the signed action is not kafka-cluster:Connect";
+    if (str_is(c->algorithm, SIGV4A_ALGORITHM))
+        return "Signature Version 4A is not supported; sign with AWS4-HMAC-SHA256";
     if (!str_is(c->algorithm, "AWS4-HMAC-SHA256") || !str_is(c->signed_headers, "host") ||
         !c->host.n || !c->signature.n)
         return "the request must be signed with AWS4-HMAC-SHA256, with host as the only signed header";
@@ -154,10 +156,12 @@ const char *iam_claim_read_url(struct str token, struct arena *a, struct iam_cla
         memcmp(b.p, scheme, n) != 0)
         return "the token is not a base64url-encoded URL";
     left = arena_str(a, str_make((const char *)b.p + n, b.n - n));
-    ret->host = cut(&left, '/');
-    if (!left.n || *left.p != '?')
+    ret->host = cut(&left, '?');
+    if (ret->host.n && ret->host.p[ret->host.n - 1] == '/') /* the Java library omits it */
+        ret->host.n--;
+    if (!left.n || memchr(ret->host.p, '/', ret->host.n))
         return "the URL in the token must have a query string and no path";
-    for (left = str_make(left.p + 1, left.n - 1); left.n;) {
+    while (left.n) {
         struct str v = cut(&left, '&'), name = cut(&v, '=');
         bool good;
 

@@ -5,7 +5,8 @@
  *
  *   AWS_MSK_IAM   {"version":"2020_10_22","host":"b-1...","action":"kafka-cluster:Connect",
  *                  "x-amz-credential":"AKIA.../20261224/eu-west-1/kafka-cluster/aws4_request",...}
- *   OAUTHBEARER   base64url of "https://kafka.REGION.amazonaws.com/?Action=...&X-Amz-Signature=..."
+ *   OAUTHBEARER   base64url of "https://kafka.REGION.amazonaws.com/?Action=...&X-Amz-Signature=...",
+ *                 with or without the "/" before the query
  *
  * The host is part of what is signed, and not compared with this node's names: clients reach it by
  * others, and the second form names none of them. */
