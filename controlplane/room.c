@@ -5,9 +5,10 @@
 #include "common/buf.h"
 #include "common/mem.h"
 
+/* Whether an operation stores nothing. */
 static bool reads(const char *operation)
 {
-    static const char *const words[] = { "Describe", "List", "Get" };
+    static const char *const words[] = { "Describe", "List", "Get", "AssumeRole", "Validate" };
 
     for (unsigned i = 0; i < ARRAY_LEN(words); i++)
         if (strncmp(operation, words[i], strlen(words[i])) == 0)
@@ -34,14 +35,22 @@ static bool is_form(const struct http_request *r)
     return type && strncasecmp(type, "application/x-www-form-urlencoded", 33) == 0;
 }
 
-/* Calls of the services beside MSK are all POST: their operation stands in a header or in a form. */
+/* As in a presigned URL of EC2, IAM or STS. */
+static bool has_action_in_query(const struct http_request *r)
+{
+    return str_is(r->path, "/") && r->query.n && memmem(r->query.p, r->query.n, "Action=", 7);
+}
+
+/* The services beside MSK name their operation in a header, in a form or in the query. */
 static bool writes(const struct http_request *r)
 {
     const char *target = http_header(r, "x-amz-target"), *dry = http_header(r, "x-klamm-dry-run"),
                *dot = target ? strrchr(target, '.') : NULL;
 
-    if (str_is(r->method, "GET") || (dry && strcmp(dry, "true") == 0))
+    if ((dry && strcmp(dry, "true") == 0) || str_is(r->path, "/klamm/v1/console/links"))
         return false;
+    if (str_is(r->method, "GET"))
+        return has_action_in_query(r) && !form_reads(slice_make(r->query.p, r->query.n));
     if (dot)
         return !reads(dot + 1);
     return !is_form(r) || !form_reads(r->body);
@@ -59,7 +68,7 @@ static void refuse(struct http_request *r, const char *trouble)
         text = json_dumps(o, JSON_COMPACT);
         json_decref(o);
         http_reply(r, 503, NULL, "application/x-amz-json-1.1", slice_make(text, strlen(text)));
-    } else if (is_form(r)) {
+    } else if (is_form(r) || has_action_in_query(r)) {
         text = mem_printf("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Response><Errors><Error>"
                           "<Code>ServiceUnavailable</Code><Message>%s</Message></Error></Errors></Response>",
                           reason);

@@ -1,5 +1,5 @@
-/* room - a klammd that can change nothing, its disk being full for example (store_trouble): what reads is
- * answered, what writes is refused with 503 and the reason. */
+/* room - a klammd that can change nothing, its disk being full for example (store_trouble): a call that
+ * stores nothing, such as AssumeRole, is answered, and any other is refused with 503 and the reason. */
 #ifndef KLAMM_CONTROLPLANE_ROOM_H
 #define KLAMM_CONTROLPLANE_ROOM_H
 
