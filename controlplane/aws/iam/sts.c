@@ -1,10 +1,48 @@
 #include "controlplane/aws/iam/sts.h"
 
+#include "api/rest/form.h"
 #include "controlplane/aws/iam/iam.h"
 #include "controlplane/call/caller.h"
 #include "controlplane/call/sts_session.h"
 
 enum { SECONDS_LEAST = 900, SECONDS_MOST = 129600, SECONDS_USUAL = 43200 };
+
+enum { PADDED_BYTES_MAX = 4096 };
+
+const json_t *sts_read_list(struct call *c, const char *member, unsigned most)
+{
+    const json_t *list = json_object_get(c->body, member);
+
+    if (!list || (json_is_string(list) && !json_string_length(list))) /* how a form sends an empty list */
+        return NULL;
+    if (json_is_array(list) && json_array_size(list) <= most)
+        return list;
+    entity_invalid(c, "%s must be a list of at most %u items.", member, most);
+    return NULL;
+}
+
+void sts_read_common(struct call *c, struct iam_token *t)
+{
+    t->min_bytes = (size_t)entity_number(c, "MinimumSessionTokenSize", 0, PADDED_BYTES_MAX, 0);
+    if (json_object_get(c->body, "SerialNumber") || json_object_get(c->body, "TokenCode"))
+        entity_refuse(c, 403, "AccessDenied",
+                      "MultiFactorAuthentication failed: SerialNumber and TokenCode are not supported by "
+                      "klamm, which has no MFA devices.");
+}
+
+void sts_issue(struct call *c, struct iam_token *t)
+{
+    json_t *credentials = call_refused(c) ? NULL : session_new(c, t);
+    json_int_t bytes = (json_int_t)json_string_length(json_object_get(credentials, "SessionToken"));
+    json_int_t percent = (100 * bytes + IAM_TOKEN_BYTES_MAX - 1) / IAM_TOKEN_BYTES_MAX;
+
+    if (!credentials)
+        return;
+    c->answer = json_pack("{s:o, s:I, s:I}", "Credentials", credentials, "SessionTokenSize", bytes,
+                          "SessionTokenUtilization", percent);
+    if (t->policy || t->tags)
+        (void)json_object_set_new(c->answer, "PackedPolicySize", json_integer(percent));
+}
 
 /* Nobody needs a permission for it. */
 static void get_caller_identity(struct call *c)
@@ -20,19 +58,13 @@ static void get_session_token(struct call *c)
         entity_number(c, "DurationSeconds", SECONDS_LEAST, SECONDS_MOST, SECONDS_USUAL);
     struct iam_token t = { .principal = str_of(c->caller->arn),
                            .role = str_of(c->caller->arn),
-                           .owner_id = str_of(c->caller->owner_id),
                            .expires_ms = c->now_ms + seconds * 1000 };
-    json_t *credentials;
 
     if (c->caller->session)
         entity_refuse(c, 403, "AccessDenied",
                       "Cannot call GetSessionToken with session credentials");
-    if (text_of(c->body, "TokenCode"))
-        entity_refuse(c, 403, "AccessDenied",
-                      "MultiFactorAuthentication failed with invalid MFA one time pass code. ");
-    credentials = call_refused(c) ? NULL : session_new(c, &t);
-    if (credentials)
-        c->answer = json_pack("{s:o}", "Credentials", credentials);
+    sts_read_common(c, &t);
+    sts_issue(c, &t);
 }
 
 static const struct action {
@@ -55,4 +87,17 @@ void sts_dispatch(struct call *c)
             return;
         }
     call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not supported by klamm.", name);
+}
+
+void sts_refuse_unsigned(struct call *c, struct str form)
+{
+    struct why ignored;
+    json_t *request = form_read(form, &ignored);
+    const char *name = text_of(request, "Action");
+
+    if (name && (strcmp(name, "AssumeRoleWithWebIdentity") == 0 || strcmp(name, "AssumeRoleWithSAML") == 0)) {
+        c->service = CALL_STS;
+        call_refuse(c, 400, "InvalidAction", "", "The action %s is not supported by klamm.", name);
+    }
+    json_decref(request);
 }

@@ -1,12 +1,14 @@
 /* AssumeRole: whom a role trusts gets keys that may do what the role may. */
+#include <ctype.h>
+
+#include "api/rest/form.h"
 #include "controlplane/aws/iam/iam.h"
 #include "controlplane/aws/iam/sts.h"
 #include "controlplane/call/allow.h"
 #include "controlplane/call/sts_session.h"
 
 enum { SECONDS_LEAST = 900, SECONDS_MOST = 43200, SECONDS_USUAL = 3600, CHAIN_MOST = 3600 };
-
-static const struct tag_names tag_names = { "Key", "Value", "ValidationError", 50 };
+enum { POLICY_ARNS_MAX = 10, EXTERNAL_ID_MAX = 1224, NAME_MAX_CHARACTERS = 64 };
 
 /* --- the session's own policy --- */
 
@@ -27,12 +29,13 @@ static json_t *session_policy(struct call *c)
     const char *text = json_object_get(c->body, "Policy")
                            ? entity_document(c, "Policy", IAM_IDENTITY_POLICY)
                            : NULL;
+    const json_t *arns = sts_read_list(c, "PolicyArns", POLICY_ARNS_MAX);
     json_t *statements = json_array(), *one;
     size_t i;
 
     if (text)
         add_statements(statements, text);
-    json_array_foreach(json_object_get(c->body, "PolicyArns"), i, one)
+    json_array_foreach(arns, i, one)
     {
         const char *arn = text_of(one, "arn");
         const json_t *policy = arn ? access_policy(c->store, c->config->account_id, arn) : NULL;
@@ -43,7 +46,9 @@ static json_t *session_policy(struct call *c)
             entity_invalid(c, "PolicyArn %.200s does not exist or is not attachable.",
                            arn ? arn : "");
     }
-    if (json_array_size(statements) && !call_refused(c))
+    json_array_foreach(statements, i, one)
+        (void)json_object_del(one, "Sid"); /* two policies may use the same one */
+    if ((text || arns) && !call_refused(c))
         return json_pack("{s:s, s:o}", "Version", "2012-10-17", "Statement", statements);
     json_decref(statements);
     return NULL;
@@ -64,22 +69,30 @@ static const json_t *role_of(struct call *c, const char *arn)
     return role && strcmp(entity_arn(c, &entity_role, role), arn) == 0 ? role : NULL;
 }
 
-static bool may(struct call *c, const char *action, const char *arn, const json_t *role)
+static bool may_assume(struct call *c, const char *arn, const json_t *role, const struct iam_token *t)
 {
     struct str values[] = { str_of(text_of(c->body, "RoleSessionName")),
-                            str_of(text_of(c->body, "ExternalId")) };
-    struct iam_key keys[] = { { str_of("sts:RoleSessionName"), &values[0], 1 },
-                              { str_of("sts:ExternalId"), &values[1], 1 } };
-    struct deed d = { .action = action,
-                      .resource = arn,
+                            str_of(text_of(c->body, "ExternalId")), t->source_identity };
+    const char *const names[] = { "sts:RoleSessionName", "sts:ExternalId", "sts:SourceIdentity" };
+    const char *const actions[] = { "sts:AssumeRole", t->tags ? "sts:TagSession" : NULL,
+                                    t->source_identity.p ? "sts:SetSourceIdentity" : NULL };
+    struct iam_key keys[ARRAY_LEN(names)];
+    struct deed d = { .resource = arn,
                       .tags = json_object_get(role, "tags"),
                       .policy = role ? text_of(role, "trust") : TRUSTS_NOBODY,
                       .strict = true,
                       .trust = true,
-                      .more = keys,
-                      .more_n = values[1].p ? 2 : 1 };
+                      .more = keys };
 
-    return allow(c, &d);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (values[i].p)
+            keys[d.more_n++] = (struct iam_key){ str_of(names[i]), &values[i], 1 };
+    for (size_t i = 0; i < ARRAY_LEN(actions); i++) {
+        d.action = actions[i];
+        if (d.action && !allow(c, &d))
+            return false;
+    }
+    return true;
 }
 
 static int64_t end_of(struct call *c, const json_t *role)
@@ -98,42 +111,64 @@ static int64_t end_of(struct call *c, const json_t *role)
     return c->now_ms + seconds * 1000;
 }
 
-static void answer(struct call *c, const json_t *role, struct iam_token *t, const char *session)
+static const char *read_name(struct call *c, const char *member, bool required)
 {
-    json_t *credentials = session_new(c, t);
+    const char *name = entity_name(c, member, NAME_MAX_CHARACTERS, required);
 
-    if (credentials)
-        c->answer = json_pack(
-            "{s:o, s:{s:s, s:s}}", "Credentials", credentials, "AssumedRoleUser", "AssumedRoleId",
-            arena_printf(c->arena, "%s:%s", text_of(role, "id"), session), "Arn", t->principal.p);
+    if (name && strlen(name) == 1)
+        entity_invalid(c,
+                       "1 validation error detected: Value '%s' at '%c%s' failed to satisfy constraint: "
+                       "Member must have length greater than or equal to 2",
+                       name, tolower((unsigned char)*member), member + 1);
+    return name;
+}
+
+/* Once set, it stays the same along a chain of roles. */
+static const char *read_source_identity(struct call *c)
+{
+    const char *given = read_name(c, "SourceIdentity", false), *inherited = c->caller->source_identity;
+
+    if (given && inherited && strcmp(given, inherited) != 0)
+        entity_invalid(c, "SourceIdentity is already set for the calling session, and cannot be changed.");
+    return inherited ? inherited : given;
+}
+
+static void issue_for_role(struct call *c, const json_t *role, struct iam_token *t, const char *session)
+{
+    const char *id = text_of(role, "id");
+
+    t->owner_id = str_of(id);
+    t->principal = str_of(arena_printf(c->arena, "arn:aws:sts::%s:assumed-role/%s/%s", c->config->account_id,
+                                       text_of(role, "name"), session));
+    t->expires_ms = end_of(c, role);
+    sts_issue(c, t);
+    if (call_refused(c))
+        return;
+    (void)json_object_set_new(c->answer, "AssumedRoleUser",
+                              json_pack("{s:s, s:s}", "AssumedRoleId",
+                                        arena_printf(c->arena, "%s:%s", id, session), "Arn", t->principal.p));
+    if (t->source_identity.p)
+        (void)json_object_set_new(c->answer, "SourceIdentity", json_string(t->source_identity.p));
 }
 
 void sts_assume_role(struct call *c)
 {
-    const char *arn = entity_text(c, "RoleArn", 2048, true),
-               *session = entity_name(c, "RoleSessionName", 64, true);
+    const char *arn = entity_text(c, "RoleArn", 2048, true), *session = read_name(c, "RoleSessionName", true);
     const json_t *role = arn ? role_of(c, arn) : NULL;
-    json_t *policy = session_policy(c), *tags = tags_added(c, &tag_names, NULL);
+    json_t *policy = session_policy(c), *tags = json_object(), *transitive = json_array();
     struct iam_token t = { .role = str_of(arn), .policy = policy };
 
-    if (session && strlen(session) < 2)
-        entity_invalid(c,
-                       "1 validation error detected: Value '%s' at 'roleSessionName' failed to "
-                       "satisfy constraint: Member must have length greater than or equal to 2",
-                       session);
-    if (text_of(c->body, "TokenCode"))
-        entity_refuse(c, 403, "AccessDenied",
-                      "MultiFactorAuthentication failed with invalid MFA one time pass code. ");
-    if (!call_refused(c) && may(c, "sts:AssumeRole", arn, role) &&
-        (!json_object_size(tags) || may(c, "sts:TagSession", arn, role)))
-        t.expires_ms = end_of(c, role);
-    if (!call_refused(c)) {
-        t.owner_id = str_of(text_of(role, "id"));
-        t.tags = json_object_size(tags) ? tags : NULL;
-        t.principal = str_of(arena_printf(c->arena, "arn:aws:sts::%s:assumed-role/%s/%s",
-                                          c->config->account_id, text_of(role, "name"), session));
-        answer(c, role, &t, session);
-    }
+    t.source_identity = str_of(read_source_identity(c));
+    (void)entity_text(c, "ExternalId", EXTERNAL_ID_MAX, false);
+    if (sts_read_list(c, "ProvidedContexts", FORM_PAIRS_MAX))
+        entity_invalid(c, "ProvidedContexts is not supported by klamm.");
+    sts_read_common(c, &t);
+    sts_read_tags(c, tags, transitive);
+    t.tags = json_object_size(tags) ? tags : NULL;
+    t.transitive = json_array_size(transitive) ? transitive : NULL;
+    if (!call_refused(c) && may_assume(c, arn, role, &t))
+        issue_for_role(c, role, &t, session);
     json_decref(policy);
     json_decref(tags);
+    json_decref(transitive);
 }
