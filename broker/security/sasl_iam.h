@@ -2,7 +2,11 @@
  * the client is (iam_claim.h). One message each way.
  *
  * Who is refused hears "[<uuid>]: Access denied", whatever the fault; the log has the reason beside the
- * same uuid. */
+ * same uuid.
+ *
+ * A login is revoked (sasl_revalidate) when its access key is deleted or deactivated, when its user or role
+ * is deleted or recreated, or when kafka-cluster:Connect is no longer allowed. Temporary credentials that
+ * expire only end the SASL session: the client must re-authenticate before its next request (KIP-368). */
 #ifndef KLAMM_BROKER_SECURITY_SASL_IAM_H
 #define KLAMM_BROKER_SECURITY_SASL_IAM_H
 

@@ -2,7 +2,9 @@
 
 #include "common/base64.h"
 #include "controlplane/call/documents.h"
+#include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
+#include "controlplane/store/copy.h"
 
 enum { SECRET_BYTES = 30 }; /* 40 characters */
 
@@ -11,7 +13,8 @@ static char *sorted(const json_t *o)
     return o ? json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
 }
 
-/* Whatever else stood in the token, the secret would be another. */
+/* The secret depends on the token's content, which protects the unsigned tokens of earlier releases. The
+ * formula must not change, because their holders already have the secret. */
 static const char *secret_of(struct call *c, const uint8_t sealing[SEAL_KEY_BYTES],
                              const struct iam_token *t)
 {
@@ -32,17 +35,23 @@ static const char *secret_of(struct call *c, const uint8_t sealing[SEAL_KEY_BYTE
 
 json_t *session_new(struct call *c, struct iam_token *t)
 {
-    uint8_t sealing[SEAL_KEY_BYTES], tokens[SEAL_KEY_BYTES];
+    uint8_t sealing[SEAL_KEY_BYTES];
+    struct iam_token_issuer issuer;
     OWNED_BUF token = { 0 };
     const char *secret;
     err_t e;
 
-    if (!caller_sealing_key(c, sealing))
+    /* Brokers would accept the token, although this klammd misses all later revocations. */
+    if (store_replaced(c->store))
+        call_refuse(c, 503, "ServiceUnavailable", "", "%s", store_trouble(c->store));
+    if (call_refused(c) || !caller_sealing_key(c, sealing))
         return NULL;
     t->id = str_of(entity_id(c, SESSION_PREFIX, 16));
+    if (!t->owner_id.p)
+        t->owner_id = str_of(c->caller->owner_id);
     secret = secret_of(c, sealing, t);
-    access_token_key(sealing, tokens);
-    e = iam_token_seal(t, str_of(secret), str_of(c->config->region), tokens, c->now_ms, &token);
+    token_keys_issuer(c->store, sealing, c->now_ms, &issuer);
+    e = iam_token_issue(t, str_of(secret), str_of(c->config->region), &issuer, c->now_ms, &token);
     if (e)
         call_refuse(c, 400, "PackedPolicyTooLarge", "",
                     "The session policy and tags are too large to fit in a session token.");
@@ -54,27 +63,40 @@ json_t *session_new(struct call *c, struct iam_token *t)
 
 /* --- the way back --- */
 
-/* Whoever `arn` names, if he was there when the session began. */
+static bool find_administrator(struct call *c, const struct iam_token *t, struct caller *who)
+{
+    for (unsigned i = 0; i < c->config->keys_n; i++) {
+        const char *id = c->config->keys[i].id;
+
+        if (str_is(t->role, arena_printf(c->arena, "arn:aws:iam::%s:user/%s", c->config->account_id, id)) &&
+            iam_token_is_owned_by(t, str_of(id), 0)) {
+            who->administrator = true;
+            who->id = id;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Finds the role or user of the session. One that was created again under the same name does not count. */
 static bool find_owner(struct call *c, const struct iam_token *t, struct caller *who)
 {
     const char *arn = arena_text(c->arena, t->role), *name = strrchr(arn, '/');
-    bool role = strstr(arn, ":role/") != NULL;
+    bool role = !str_eq(t->role, t->principal);
     const json_t *owner = name ? access_find(c->store, role ? "role" : "user", name + 1) : NULL;
+    const char *id = json_string_value(json_object_get(owner, "id"));
     OWNED_MEM char *owner_arn =
         owner ? access_arn(c->config->account_id, role ? "role" : "user", owner) : NULL;
 
-    if (!owner && name && !role && config_secret(c->config, str_of(name + 1))) {
-        who->administrator = true;
-        who->id = name + 1;
-        return true;
-    }
-    if (!owner || strcmp(owner_arn, arn) != 0 ||
-        json_integer_value(json_object_get(owner, "created")) > t->issued_ms)
+    if (!owner)
+        return !role && find_administrator(c, t, who);
+    if (strcmp(owner_arn, arn) != 0 ||
+        !iam_token_is_owned_by(t, str_of(id), json_integer_value(json_object_get(owner, "created"))))
         return false;
     who->user = role ? NULL : owner;
     who->role = role ? owner : NULL;
     who->role_arn = role ? arn : NULL;
-    who->id = json_string_value(json_object_get(owner, "id"));
+    who->id = id;
     return true;
 }
 
@@ -108,15 +130,16 @@ bool session_find(struct call *c, const struct sigv4_claim *claim, struct caller
 {
     struct str text =
         claim->session_token.n ? claim->session_token : call_query(c, "X-Amz-Security-Token", 0);
-    uint8_t sealing[SEAL_KEY_BYTES], tokens[SEAL_KEY_BYTES];
+    uint8_t sealing[SEAL_KEY_BYTES];
+    struct iam_token_issuer issuer;
     struct iam_token t;
     bool good;
     err_t e;
 
     if (!text.n || !caller_sealing_key(c, sealing))
         return false;
-    access_token_key(sealing, tokens);
-    e = iam_token_open(text, tokens, c->now_ms, &t);
+    token_keys_issuer(c->store, sealing, c->now_ms, &issuer);
+    e = iam_token_redeem(text, &issuer, c->now_ms, &t);
     if (e == ERR_STALE)
         refuse_old(c);
     if (e)
