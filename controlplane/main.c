@@ -15,6 +15,7 @@
 #include <event2/event.h>
 #include <event2/thread.h>
 
+#include "common/clock.h"
 #include "common/fs.h"
 #include "common/log.h"
 #include "common/service.h"
@@ -27,6 +28,7 @@
 #include "controlplane/console/console.h"
 #include "controlplane/doctor.h"
 #include "controlplane/fleet/fleet.h"
+#include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/rest/api.h"
 #include "controlplane/room.h"
 #include "controlplane/store/lock.h"
@@ -142,6 +144,8 @@ static err_t start(struct klammd *k, struct why *reterr)
     if (!e)
         e = open_authority(k, (const char *const *)names, reterr);
     names_free(names);
+    if (!e)
+        e = token_keys_update(k->store, NULL, clock_wall_ms(), reterr);
     if (!e)
         e = ca_server_context(k->ca, false, &k->rest_tls, reterr);
     if (!e)

@@ -280,6 +280,11 @@ const uint8_t *iam_book_seal(const struct iam_book *b)
     return b->seal;
 }
 
+const json_t *iam_book_sessions(const struct iam_book *b)
+{
+    return json_object_get(b->root, "sessions");
+}
+
 const struct iam_policy *iam_book_resource(const struct iam_book *b)
 {
     return b->resource;

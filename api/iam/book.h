@@ -84,6 +84,7 @@ void iam_book_use_entries(struct iam_book *b, struct iam_entries *entries);
 struct str iam_book_region(const struct iam_book *b);
 struct str iam_book_cluster(const struct iam_book *b);
 const uint8_t *iam_book_seal(const struct iam_book *b);
+const json_t *iam_book_sessions(const struct iam_book *b); /* see token.h; NULL: none */
 const struct iam_policy *iam_book_resource(const struct iam_book *b); /* NULL: none */
 /* The top-level member "tags": the cluster's tags as {"key": "value"}. NULL: none. */
 const json_t *iam_book_cluster_tags(const struct iam_book *b);

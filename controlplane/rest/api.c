@@ -4,6 +4,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "controlplane/aws/iam/sts.h"
 #include "controlplane/call/caller.h"
 #include "controlplane/call/errors.h"
 #include "controlplane/call/query.h"
@@ -110,6 +111,8 @@ static void authenticate(struct call *c, const struct http_request *r)
     const char *secret;
 
     c->service = service_of(claim.service);
+    if (v == SIGV4_MISSING && str_is(r->path, "/"))
+        sts_refuse_unsigned(c, r->body.n ? str_make((const char *)r->body.p, r->body.n) : r->query);
     if (v != SIGV4_OK) {
         refuse_signature(c, v, reason.text);
         return;

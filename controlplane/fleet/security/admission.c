@@ -11,6 +11,7 @@
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/security/book.h"
 #include "controlplane/fleet/security/identities.h"
+#include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
 #include "controlplane/store/authority.h"
 
@@ -79,18 +80,18 @@ static json_t *identities(struct store *s, const struct config *config, const st
 }
 
 /* The same without anybody. */
-static json_t *nobody(const struct config *config, const struct cluster *c)
+static json_t *nobody(struct store *s, const struct config *config, const struct cluster *c, int64_t now_ms)
 {
-    uint8_t sealing[SEAL_KEY_BYTES], tokens[SEAL_KEY_BYTES];
+    uint8_t sealing[SEAL_KEY_BYTES], tokens[SEAL_KEY_BYTES] = { 0 };
     struct why reason;
     OWNED_BUF text = { 0 };
     json_t *book;
 
     if (seal_key(config->data_dir, sealing, &reason))
         return text_of(&text);
-    access_token_key(sealing, tokens);
-    OPENSSL_cleanse(sealing, sizeof(sealing));
     book = iam_book_new(str_of(config->region), str_of(c->arn), tokens);
+    token_keys_add_to_book(book, s, sealing, c, false, now_ms);
+    OPENSSL_cleanse(sealing, sizeof(sealing));
     iam_book_write(book, &text);
     json_decref(book);
     return text_of(&text);
@@ -176,7 +177,7 @@ static json_t *make(struct store *s, const struct config *config, const struct c
         json_object_set_new(o, WANTED_SCRAM, scram_users(s, c));
     if (security.nodes)
         json_object_set_new(o, WANTED_IAM,
-                            security.iam ? identities(s, config, c, now_ms) : nobody(config, c));
+                            security.iam ? identities(s, config, c, now_ms) : nobody(s, config, c, now_ms));
     return o;
 }
 
@@ -212,11 +213,11 @@ err_t admission_look(struct store *s, const struct config *config, struct cluste
                      int64_t now_ms, struct why *reterr)
 {
     char hash[2 * HASH_BYTES + 1];
-    err_t e;
+    err_t e = token_keys_update(s, c, now_ms, reterr);
 
-    if (c->state == CLUSTER_DELETING || list_empty(&c->processes) ||
+    if (e || c->state == CLUSTER_DELETING || list_empty(&c->processes) ||
         admission_is_current(s, c, now_ms))
-        return ERR_OK;
+        return e;
     store_set_json(&c->handed, make(s, config, c, now_ms));
     hash_of(c->handed, hash);
     e = identities_hand(s, c, hash, reterr);

@@ -4,6 +4,7 @@
 
 #include "api/iam/book.h"
 #include "common/log.h"
+#include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
 
 enum { DAY_MS = 86400 * 1000, ACCESS_BITS = 48 };
@@ -51,6 +52,7 @@ static void add_principal(struct writer *w, const char *kind, const json_t *docu
     OWNED_MEM char *arn = access_arn(account, kind, document);
     json_t *texts = access_policies(w->store, account, document), *policies = json_array(), *text,
            *boundary = limit ? read_policy(limit, IAM_IDENTITY_POLICY) : NULL;
+    int64_t created_ms = json_integer_value(json_object_get(document, "created"));
     size_t i;
 
     json_array_foreach(texts, i, text)
@@ -59,6 +61,7 @@ static void add_principal(struct writer *w, const char *kind, const json_t *docu
                            &(struct iam_book_principal){ .arn = str_of(arn),
                                                          .name = str_of(text_of(document, "name")),
                                                          .id = str_of(text_of(document, "id")),
+                                                         .created_ms = created_ms,
                                                          .tags = json_object_get(document, "tags"),
                                                          .policies = policies,
                                                          .boundary = boundary });
@@ -119,15 +122,15 @@ err_t book_write(struct store *s, const struct config *config, const struct clus
                  int64_t now_ms, struct buf *ret, struct why *reterr)
 {
     struct writer w = { .store = s, .config = config, .now_ms = now_ms };
-    uint8_t tokens[SEAL_KEY_BYTES];
+    const uint8_t tokens[SEAL_KEY_BYTES] = { 0 };
     const char *id;
     json_t *key;
     err_t e = seal_key(config->data_dir, w.sealing, reterr);
 
     if (e)
         return e;
-    access_token_key(w.sealing, tokens);
     w.book = iam_book_new(str_of(config->region), str_of(c->arn), tokens);
+    token_keys_add_to_book(w.book, s, w.sealing, c, true, now_ms);
     for (unsigned i = 0; i < config->keys_n; i++)
         add_administrator(&w, &config->keys[i]);
     json_object_foreach (store_identities(s, "access-key"), id, key)
