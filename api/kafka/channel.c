@@ -14,9 +14,10 @@
 #include "api/kafka/routes.h"
 #include "common/invariant.h"
 #include "common/limits.h"
+#include "common/log.h"
 #include "common/tls/tls.h"
 
-enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000 };
+enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000, TRUST_CHECK_MS = 1000 };
 
 struct call {
     struct list node;
@@ -36,6 +37,9 @@ struct kf_channel {
     struct sasl_client *login; /* NULL: nobody asks who we are */
     struct loop_timer over;    /* the login ends */
     struct loop_timer timer; /* connect, then the earliest deadline */
+    struct kf_security *trust; /* NULL: the peer is checked only in the handshake */
+    uint64_t trust_edition;
+    struct loop_timer trust_timer;
     struct loop_task flush;
     bool dialled;            /* the socket is connected */
     bool connected, up, failed, *freed; /* freed: told when a callback frees the channel */
@@ -56,6 +60,7 @@ static void close_fd(struct kf_channel *c)
     loop_unwatch(c->o.loop, &c->watch);
     c->tls = tls_free(c->tls);
     loop_timer_clear(c->o.loop, &c->over);
+    loop_timer_clear(c->o.loop, &c->trust_timer);
     close(c->watch.fd);
     c->watch.fd = -1;
     loop_timer_clear(c->o.loop, &c->timer);
@@ -128,12 +133,36 @@ static void want(struct kf_channel *c, uint32_t events)
         fail(c, ERR_IO, "cannot monitor the connection: epoll failed");
 }
 
+/* Called before each send and receive, so that a revoked peer exchanges no more data. Returns false if the
+ * channel failed, and may have been freed. */
+static bool check_trust(struct kf_channel *c)
+{
+    const char *reason = c->trust ? kf_security_check_peer(c->trust, c->tls, &c->trust_edition) : NULL;
+    OWNED_MEM char *subject = NULL;
+
+    if (!reason)
+        return true;
+    subject = tls_peer_name(c->tls);
+    log_event(LOG_INFO, "outgoing_connection_revoked", "port=%u subject=\"%s\" reason=\"%s\"", c->o.port,
+              subject ? subject : "", reason);
+    fail(c, ERR_UNAUTHENTICATED, reason);
+    return false;
+}
+
+static void check_idle_trust(struct loop_timer *t)
+{
+    struct kf_channel *c = container_of(t, struct kf_channel, trust_timer);
+
+    if (check_trust(c))
+        loop_timer_in(c->o.loop, t, TRUST_CHECK_MS);
+}
+
 static void send_out(struct loop_task *t)
 {
     struct kf_channel *c = container_of(t, struct kf_channel, flush);
     ssize_t n;
 
-    if (!c->connected || c->failed)
+    if (!c->connected || c->failed || !check_trust(c))
         return;
     while (c->out.n) {
         n = c->tls ? tls_send(c->tls, c->out.p, c->out.n)
@@ -341,6 +370,8 @@ static void receive(struct kf_channel *c)
 static void begin_talk(struct kf_channel *c)
 {
     c->connected = true;
+    if (c->trust)
+        loop_timer_in(c->o.loop, &c->trust_timer, TRUST_CHECK_MS);
     ask_versions(c, kf_api(KF_API_API_VERSIONS)->max);
     want(c, EPOLLIN);
 }
@@ -391,7 +422,7 @@ static void on_ready(struct loop_watch *w, uint32_t events)
     }
     if (events & EPOLLOUT)
         loop_defer(c->o.loop, &c->flush);
-    if (events & ~(uint32_t)EPOLLOUT)
+    if ((events & ~(uint32_t)EPOLLOUT) && check_trust(c))
         receive(c);
 }
 
@@ -443,6 +474,8 @@ err_t kf_channel_new(const struct kf_channel_options *o, struct kf_channel **ret
     c->o.host = NULL; /* borrowed for the call alone */
     c->login = kf_security_login(c->o.security);
     c->over.fire = login_over;
+    c->trust = c->tls ? kf_security_watch(c->o.security) : NULL;
+    c->trust_timer.fire = check_idle_trust;
     c->o.security = NULL;
     if (e)
         return e;
@@ -466,6 +499,7 @@ struct kf_channel *kf_channel_free(struct kf_channel *c)
         mem_free(call);
     }
     sasl_client_free(c->login);
+    kf_security_free(c->trust);
     buf_done(&c->in);
     buf_done(&c->out);
     buf_done(&c->node_bytes);

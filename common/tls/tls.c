@@ -11,6 +11,7 @@
 #include "common/net.h"
 #include "common/tls/dn.h"
 #include "common/tls/tls_groups.h"
+#include "common/tls/tls_revoked.h"
 
 enum {
     RECORD_BYTES_MAX = 16384,      /* RFC 8446, 5.1 */
@@ -161,6 +162,8 @@ err_t tls_context_new(const struct tls_options *o, SSL_CTX **ret, struct why *re
         e = set_own(c, o->own, reterr);
     if (!e && (!o->server || o->peer))
         e = set_trusted(c, o->trusted, o->server, reterr);
+    if (!e && !tls_revoked_attach(c, o->trusted))
+        e = why(reterr, ERR_NOMEM, "cannot create a TLS context: %s", reason_of());
     ERR_clear_error();
     if (e)
         c = tls_context_free(c);

@@ -21,6 +21,9 @@ struct tls_store *tls_store_free(struct tls_store *s)
     for (unsigned i = 0; i < s->n; i++)
         X509_free(s->certificates[i]);
     mem_free(s->certificates);
+    for (unsigned i = 0; i < s->crls_n; i++)
+        X509_CRL_free(s->crls[i]);
+    mem_free(s->crls);
     mem_free(s);
     return NULL;
 }
@@ -30,6 +33,28 @@ static void add(struct tls_store *s, X509 *c)
 {
     s->certificates = mem_resize_array(s->certificates, s->n + 1, sizeof(X509 *));
     s->certificates[s->n++] = c;
+}
+
+/* Takes over `crl`. */
+static void add_crl(struct tls_store *s, X509_CRL *crl)
+{
+    s->crls = mem_resize_array(s->crls, s->crls_n + 1, sizeof(X509_CRL *));
+    s->crls[s->crls_n++] = crl;
+}
+
+struct tls_store *tls_store_copy_trust(const struct tls_store *s)
+{
+    struct tls_store *copy = mem_new(struct tls_store);
+
+    for (unsigned i = 0; i < s->n; i++) {
+        X509_up_ref(s->certificates[i]);
+        add(copy, s->certificates[i]);
+    }
+    for (unsigned i = 0; i < s->crls_n; i++) {
+        X509_CRL_up_ref(s->crls[i]);
+        add_crl(copy, s->crls[i]);
+    }
+    return copy;
 }
 
 /* ---- PEM ---- */
@@ -129,6 +154,29 @@ static err_t read_certificates(struct tls_store *s, struct str text, struct why 
     return s->n ? ERR_OK : why(reterr, ERR_INVALID, "no certificate in PEM format was found");
 }
 
+static err_t read_crls(struct tls_store *s, struct str text, struct why *reterr)
+{
+    OWNED_BUF b = { 0 };
+    struct str name;
+
+    while (next_block(&text, &b, &name)) {
+        X509_CRL *crl;
+        BIO *in;
+
+        if (!str_is(name, "X509 CRL"))
+            continue;
+        if (s->crls_n == TLS_STORE_CERTIFICATES_MAX)
+            return why(reterr, ERR_INVALID, "too many CRLs; the limit is %d", TLS_STORE_CERTIFICATES_MAX);
+        in = BIO_new_mem_buf(b.p, (int)b.n);
+        crl = PEM_read_bio_X509_CRL(in, NULL, NULL, NULL);
+        BIO_free(in);
+        if (!crl)
+            return why(reterr, ERR_INVALID, "CRL %u cannot be read: %s", s->crls_n + 1, reason_of());
+        add_crl(s, crl);
+    }
+    return ERR_OK;
+}
+
 static int tell_password(char *to, int size, int writing, void *password)
 {
     size_t n = password ? strlen(password) : 0;
@@ -208,7 +256,10 @@ err_t tls_store_from_pem(struct str text, const struct str *key_text, const char
     err_t e;
 
     ERR_clear_error();
-    e = read_certificates(s, narrowed(text, &narrow), reterr);
+    text = narrowed(text, &narrow);
+    e = read_certificates(s, text, reterr);
+    if (!e && !key_text)
+        e = read_crls(s, text, reterr);
     if (!e && key_text)
         e = read_key(s, narrowed(*key_text, &narrow_key), password, reterr);
     if (!e && key_text)

@@ -1,7 +1,8 @@
 /* tls_store - a keystore or truststore as Kafka's users have them: PEM or PKCS12.
  *
  * A keystore has a private key and its certificate, with those that signed it behind it in order,
- * however they stood in the file. A truststore has certificates alone. Pure: bytes in. */
+ * however they stood in the file. A truststore has certificates and, in PEM, optional CRLs.
+ * Pure: bytes in. */
 #ifndef KLAMM_COMMON_TLS_TLS_STORE_H
 #define KLAMM_COMMON_TLS_TLS_STORE_H
 
@@ -17,6 +18,8 @@ struct tls_store {
     EVP_PKEY *key;  /* NULL: a truststore */
     X509 **certificates;
     unsigned n;
+    X509_CRL **crls; /* of a PEM truststore; see tls_revoked.h */
+    unsigned crls_n;
 };
 
 /* PEM: any line ends, text around the blocks, or blanks where lines ended. `key_text` is where the
@@ -27,6 +30,8 @@ err_t tls_store_from_pem(struct str text, const struct str *key_text, const char
 /* PKCS12; a JKS file is told by its first bytes and refused with the command that converts it. */
 err_t tls_store_from_pkcs12(struct slice bytes, const char *password, bool with_key,
                             struct tls_store **ret, struct why *reterr);
+/* A new store that shares the certificates and CRLs of `s`, and has no key. */
+struct tls_store *tls_store_copy_trust(const struct tls_store *s);
 /* NULL is fine; returns NULL. */
 struct tls_store *tls_store_free(struct tls_store *s);
 DEFINE_OWNED(tls_store)
