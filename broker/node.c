@@ -1,5 +1,6 @@
 #include "api/kafka/routes.h"
 #include "broker/node.h"
+#include "broker/node_access.h"
 #include "broker/node_beats.h"
 #include "broker/node_sasl.h"
 
@@ -8,6 +9,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "broker/config/config_revocation.h"
 #include "broker/controller/controller_shell.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/roles.h"
@@ -62,6 +64,7 @@ struct node {
     struct controller *controller;
     struct authorizer *controller_authorizer; /* the broker has one of its own */
     struct node_beats *beats;
+    struct node_access *access;
     struct loop_watch signals;
     struct loop_timer failure;
 };
@@ -371,7 +374,7 @@ static err_t start_listeners(struct broker *b, struct why *reterr)
             .connections_max = (uint32_t)config_int(c, "max.connections"), .limits = b->conn_limits,
             .principal_rules = node_tls_principals(b, l),
             .handle = broker_handle, .ctx = b, .counters = b->counters, .paused = true,
-            .meter = &b->request_meter,
+            .meter = &b->request_meter, .reviews_certificates = config_closes_revoked(c),
         };
         err_t e;
 
@@ -567,6 +570,8 @@ static err_t start(struct node *n, struct why *reterr)
     }
     if (!e && n->b.config->broker)
         e = start_broker(n, reterr);
+    if (!e)
+        n->access = node_access_new(&n->b, n->controller);
     return e;
 }
 
@@ -589,6 +594,7 @@ int broker_run(const struct config *c)
     } else {
         e = loop_run(loop);
     }
+    n.access = node_access_free(n.access);
     n.beats = node_beats_free(n.beats);
     stop_broker(&n.b);
     loop_timer_clear(loop, &n.failure);

@@ -71,7 +71,9 @@ err_t node_sasl_listener(struct broker *b, const struct config_listener *l,
                                        .config = b->config,
                                        .listener = l->name,
                                        .find = scram_users_find,
+                                       .refresh = scram_users_refresh,
                                        .versions = broker_versions };
+    err_t e;
 
     if (!config_asks_who(l))
         return ERR_OK;
@@ -82,7 +84,10 @@ err_t node_sasl_listener(struct broker *b, const struct config_listener *l,
     s.find_ctx = b->scram_users;
     o->greet = broker_greet;
     o->greet_bytes_max = (size_t)config_int(b->config, "sasl.server.max.receive.size");
-    return sasl_listener_new(&s, &b->sasl[b->listeners_n], reterr);
+    e = sasl_listener_new(&s, &b->sasl[b->listeners_n], reterr);
+    if (!e)
+        o->logins = sasl_listener_reviewer(b->sasl[b->listeners_n]);
+    return e;
 }
 
 void node_sasl_stop(struct broker *b)

@@ -101,6 +101,9 @@ void controller_stop(struct controller *c);
 /* New connections of that listener begin with `t`, which is counted. From any thread; the listener
  * has spoken TLS from its start. */
 void controller_set_tls(struct controller *c, const char *listener, SSL_CTX *t);
+/* listener_confirm for the controller's listeners and its authorizer, from another thread. It covers the
+ * contexts that were set before. ERR_AGAIN: call again. ERR_INVALID: a file could not be loaded. */
+err_t controller_confirm(struct controller *c, uint64_t round);
 
 uint16_t controller_port(const struct controller *c);
 /* ERR_OK while it serves; the reason when it has given up (a failed disk). From any thread. */

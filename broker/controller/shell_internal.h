@@ -110,6 +110,7 @@ struct controller {
     struct uuid incarnation;
     struct loop_task leave, take_tls;
     _Atomic bool tls_comes; /* take_tls is under way */
+    _Atomic uint64_t round_wanted, round_confirmed, round_failed; /* of controller_confirm */
     struct loop_timer room;
     struct monitoring *monitoring;
     struct request_counters *counters;

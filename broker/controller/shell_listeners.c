@@ -1,9 +1,11 @@
 /* Where others reach this controller: one listener, and more while the cluster goes from one to the next. */
 #include "broker/controller/shell_internal.h"
 
+#include "broker/config/config_revocation.h"
 #include "broker/config/config_sasl.h"
 #include "broker/net/conn_limits.h"
 #include "broker/net/sasl_listener.h"
+#include "broker/security/authorizer.h"
 #include "common/invariant.h"
 #include "common/tls/tls.h"
 
@@ -40,8 +42,10 @@ static err_t ask_who(struct controller *c, struct own_listener *own, struct list
                                        .config = c->o.node,
                                        .listener = own->o.name,
                                        .find = scram_users_find,
+                                       .refresh = scram_users_refresh,
                                        .find_ctx = &c->scram_users,
                                        .versions = controller_handle };
+    err_t e;
 
     if (!l || !config_asks_who(l))
         return ERR_OK;
@@ -50,7 +54,10 @@ static err_t ask_who(struct controller *c, struct own_listener *own, struct list
         c->scram_users.tokens = token_keys_new(config_get(c->o.node, "delegation.token.secret.key"));
     o->greet = greet;
     o->greet_bytes_max = (size_t)config_int(c->o.node, "sasl.server.max.receive.size");
-    return sasl_listener_new(&s, &own->sasl, reterr);
+    e = sasl_listener_new(&s, &own->sasl, reterr);
+    if (!e)
+        o->logins = sasl_listener_reviewer(own->sasl);
+    return e;
 }
 
 static err_t open_one(struct controller *c, struct own_listener *own, struct why *reterr)
@@ -70,6 +77,7 @@ static err_t open_one(struct controller *c, struct own_listener *own, struct why
         .ctx = c,
         .counters = c->counters,
         .tls = own->o.tls,
+        .reviews_certificates = c->o.node && config_closes_revoked(c->o.node),
         .principal_rules = own->o.principal_rules,
     };
     err_t e = ask_who(c, own, &l, reterr);
@@ -116,12 +124,25 @@ bool own_listeners_serve(const struct controller *c)
 
 /* ---- certificates ---- */
 
+static void confirm_round(struct controller *c, uint64_t round)
+{
+    err_t e = authorizer_refresh(c->o.authorizer);
+
+    for (unsigned i = 0; i < c->own_n && !e; i++)
+        if (c->own[i].listener)
+            e = listener_confirm(c->own[i].listener, round);
+    if (e != ERR_AGAIN)
+        atomic_store(e ? &c->round_failed : &c->round_confirmed, round);
+}
+
 /* On the controller's thread. */
 static void take_tls(struct loop_task *t)
 {
     struct controller *c = container_of(t, struct controller, take_tls);
+    uint64_t round;
 
     atomic_store(&c->tls_comes, false);
+    round = atomic_load(&c->round_wanted); /* first, so that the contexts of this round are taken below */
     for (unsigned i = 0; i < c->own_n; i++) {
         struct own_listener *l = &c->own[i];
         SSL_CTX *next = atomic_exchange(&l->next_tls, NULL);
@@ -133,6 +154,18 @@ static void take_tls(struct loop_task *t)
         if (l->listener)
             listener_set_tls(l->listener, next);
     }
+    if (round != atomic_load(&c->round_confirmed))
+        confirm_round(c, round);
+}
+
+err_t controller_confirm(struct controller *c, uint64_t round)
+{
+    if (atomic_load(&c->round_confirmed) == round)
+        return ERR_OK;
+    atomic_store(&c->round_wanted, round);
+    if (!atomic_exchange(&c->tls_comes, true))
+        loop_post(c->loop, &c->take_tls);
+    return atomic_load(&c->round_failed) == round ? ERR_INVALID : ERR_AGAIN;
 }
 
 void controller_set_tls(struct controller *c, const char *listener, SSL_CTX *t)

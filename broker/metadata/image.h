@@ -118,6 +118,8 @@ err_t image_apply(struct image *i, int64_t offset, struct slice record, image_ch
                   void *ctx, struct why *reterr);
 
 int64_t image_offset(const struct image *i); /* of the last applied record, -1 none */
+/* Changes with each SCRAM credential or delegation token that is set or removed. */
+uint64_t image_credentials_edition(const struct image *i);
 const struct topic_state *image_topic(const struct image *i, struct str name);
 const struct topic_state *image_topic_by_id(const struct image *i, const struct uuid *id);
 const struct partition_state *image_partition(const struct image *i, struct str topic,

@@ -54,6 +54,7 @@ struct image {
     struct vec topics, brokers, controllers, features, configs, kept;
     size_t partitions_n;
     int64_t next_producer_id;
+    uint64_t credentials_edition;
     bool in_transaction;
     struct buf pending; /* of the open transaction: [be64 offset][be32 size][record]... */
     struct arena arena; /* of the record being applied */

@@ -130,6 +130,8 @@ err_t apply_kept(const struct applying *a, enum metadata_record type, const void
                    "RemoveAccessControlEntryRecord at offset %lld refers to an unknown ACL id",
                    (long long)a->offset);
     }
+    if (k->type == RECORD_USER_SCRAM_CREDENTIAL || k->type == RECORD_DELEGATION_TOKEN)
+        a->i->credentials_edition = (uint64_t)a->offset + 2; /* a snapshot's offset may be -1 */
     if (found) {
         index_acl(a->i, a->i->kept.p[at], acls_remove);
         kept_free(a->i->kept.p[at]);
@@ -149,6 +151,11 @@ err_t apply_kept(const struct applying *a, enum metadata_record type, const void
 const struct acls *image_acls(const struct image *i)
 {
     return i->acls;
+}
+
+uint64_t image_credentials_edition(const struct image *i)
+{
+    return i->credentials_edition;
 }
 
 int64_t image_next_producer_id(const struct image *i)

@@ -31,3 +31,16 @@ bool scram_users_find(void *users, enum scram_hash h, struct str name, bool toke
                                       .iterations = r.iterations };
     return true;
 }
+
+err_t scram_users_refresh(void *users, uint64_t *ret_edition)
+{
+    struct scram_users *u = users;
+    uint64_t image = *u->image ? image_credentials_edition(*u->image) : 0, file = 0;
+    err_t e = u->file ? scram_file_refresh(u->file, &file) : ERR_OK;
+
+    u->edition += image != u->image_edition || file != u->file_edition;
+    u->image_edition = image;
+    u->file_edition = file;
+    *ret_edition = u->edition;
+    return e;
+}

@@ -197,6 +197,7 @@ void conn_destroy(struct conn *c)
     tls_free(c->tls);
     close(c->watch.fd);
     list_remove(&c->node);
+    list_remove(&c->review);
     l->conns_n--;
     conn_limits_count(l, c->peer, c->peer_n, -1);
     reservation_release(c->memory, c);
@@ -503,6 +504,7 @@ struct conn *conn_new(struct listener *l, int fd, const uint8_t *peer, uint8_t p
         return NULL;
     }
     conn_limits_count(l, peer, peer_n, 1);
+    list_push(&l->review.checked, &c->review);
     listener_touch(l, c);
     return c;
 }

@@ -13,7 +13,7 @@
  *   C4  a connection is destroyed only in its own end-of-turn task
  *   C5  answers leave in the order of the requests: one that comes early is held
  *
- * Private to broker/net/{listener,conn,conn_request,conn_out,conn_meter,conn_tls}.c. */
+ * Private to broker/net/{listener,conn,conn_request,conn_out,conn_meter,conn_tls,conn_review}.c. */
 #ifndef KLAMM_BROKER_NET_CONN_H
 #define KLAMM_BROKER_NET_CONN_H
 
@@ -66,6 +66,8 @@ struct conn {
     struct loop_task turn; /* end of turn: flush, go on reading, or die */
     struct listener *l;    /* NULL: the listener is gone, only the request is awaited */
     struct list node;      /* of l->conns, least recently active first */
+    struct list review;    /* of l->review.checked or unchecked */
+    uint64_t tls_edition;  /* l->review.tls_edition when its certificate was last checked */
     int64_t active_ms;
     int64_t yield_ns;      /* when its share of this turn ends */
     int64_t share_turn_ms; /* the loop's time in the turn in which that share began */
@@ -110,7 +112,17 @@ struct conn {
     bool tls_more;         /* `tls` holds bytes of which the socket says nothing */
 };
 
+/* Passes over all connections of a listener, which close the revoked ones. Passes are numbered from 1. */
+struct review {
+    struct list checked, unchecked; /* `unchecked` is what the current pass has left */
+    struct loop_timer poll, slice;
+    uint64_t requested, started, finished;
+    uint64_t tls_edition;           /* grows with each new context */
+    uint64_t round, round_pass;     /* of listener_confirm, and the pass that it waits for */
+};
+
 struct listener {
+    struct review review;
     struct listener_options o;
     struct loop_watch watch;
     char *name;
@@ -189,6 +201,16 @@ ssize_t conn_tls_recv(struct conn *c, void *p, size_t n);
 ssize_t conn_tls_sendfile(struct conn *c, int fd, int64_t at, size_t n);
 /* The first frame makes no sense: says so when it is a greeting of TLS. */
 void conn_tls_suspect(struct conn *c, const uint8_t *first);
+
+/* conn_review.c */
+void conn_review_init(struct listener *l);
+void conn_review_done(struct listener *l);
+/* Checks all connections again, over the following turns. */
+void conn_review_request(struct listener *l);
+/* Checks the peer's certificate against the listener's current context; false: the connection is closing. */
+bool conn_review_certificate(struct conn *c);
+/* conn_close, with a log line that names the client. */
+void conn_revoke(struct conn *c, const char *reason);
 
 /* conn_limits.c. All of them do little without o.limits. */
 void conn_limits_join(struct listener *l);

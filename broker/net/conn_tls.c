@@ -37,8 +37,9 @@ static bool name_client(struct conn *c, const char *name)
 void conn_tls_new(void *listener, const struct handshaken *h)
 {
     struct listener *l = listener;
-    struct conn *c =
-        listener_lets_in(l, h->peer, h->peer_n) ? conn_new(l, h->fd, h->peer, h->peer_n) : NULL;
+    /* The listener may have been shut, or its networks or context replaced, during the handshake. */
+    bool admitted = !listener_is_shut(l) && listener_lets_in(l, h->peer, h->peer_n);
+    struct conn *c = admitted ? conn_new(l, h->fd, h->peer, h->peer_n) : NULL;
 
     if (!c) {
         mem_free(h->name);
@@ -49,10 +50,10 @@ void conn_tls_new(void *listener, const struct handshaken *h)
     c->tls = h->tls;
     c->tls_more = tls_has_more(h->tls);
     tell_way(l, h->tls);
-    if (name_client(c, h->name))
-        conn_wake(c);
-    else
+    if (!name_client(c, h->name))
         conn_close(c, "the client certificate does not map to a principal");
+    else if (conn_review_certificate(c))
+        conn_wake(c);
     mem_free(h->name);
 }
 

@@ -309,6 +309,7 @@ err_t listener_new(const struct listener_options *o, struct listener **ret, stru
     l->o.name = l->name;
     list_init(&l->conns);
     list_init(&l->limited);
+    conn_review_init(l);
     l->rate_most = INT32_MAX;
     l->idle.fire = idle_check;
     l->retry_accept.fire = accept_resume;
@@ -357,6 +358,7 @@ struct listener *listener_free(struct listener *l)
         loop_unwatch(l->o.loop, &l->watch);
         close(l->watch.fd);
     }
+    conn_review_done(l);
     l->handshakes = handshakes_free(l->handshakes);
     tls_context_free(l->o.tls);
     loop_timer_clear(l->o.loop, &l->idle);
@@ -378,7 +380,6 @@ void listener_resume(struct listener *l)
         (void)loop_rewatch(l->o.loop, &l->watch, EPOLLIN);
 }
 
-/* Who is in a handshake becomes a connection, and is cut off the next time. */
 void listener_shut(struct listener *l)
 {
     if (l->watch.fd >= 0) {
@@ -388,7 +389,12 @@ void listener_shut(struct listener *l)
         l->watch.fd = -1;
     }
     list_each(node, &l->conns)
-        conn_close(list_item(node, struct conn, node), "the listener was closed");
+        conn_revoke(list_item(node, struct conn, node), "the listener was closed");
+}
+
+bool listener_is_shut(const struct listener *l)
+{
+    return l->watch.fd < 0;
 }
 
 void listener_let_in(struct listener *l, const struct cidr *from, unsigned n)
@@ -402,7 +408,7 @@ void listener_let_in(struct listener *l, const struct cidr *from, unsigned n)
         struct conn *c = list_item(node, struct conn, node);
 
         if (!listener_lets_in(l, c->peer, c->peer_n))
-            conn_close(c, "the client's address is not in an allowed network");
+            conn_revoke(c, "the client's address is not in an allowed network");
     }
 }
 
@@ -423,4 +429,8 @@ void listener_set_tls(struct listener *l, SSL_CTX *c)
     INVARIANT(l->handshakes && c);
     l->o.tls = tls_context_ref(c);
     tls_context_free(old);
+    if (l->o.reviews_certificates) {
+        l->review.tls_edition++;
+        conn_review_request(l);
+    }
 }

@@ -76,6 +76,16 @@ struct request {
 
 typedef void (*request_fn)(struct request *r);
 
+/* Decides whether the logins that `greet` admitted are still valid. */
+struct login_reviewer {
+    /* Reloads the credentials if they have changed, and sets `ret_changed` if a login may have become
+     * invalid since the last call. Returns an error while the current credentials cannot be loaded. */
+    err_t (*refresh)(void *ctx, bool *ret_changed);
+    /* Returns NULL if the login of `session` (request.session) is valid, or else the reason. */
+    const char *(*check)(void *ctx, void *session, struct arena *a);
+    void *ctx;
+};
+
 struct listener_options {
     struct loop *loop;
     const char *name;          /* "PLAINTEXT", "CONTROLLER" */
@@ -95,6 +105,8 @@ struct listener_options {
      * User:ANONYMOUS and go to `handle` at once. */
     request_fn greet;
     size_t greet_bytes_max;    /* of a frame until then */
+    struct login_reviewer logins; /* all zero: a login is never checked again */
+    bool reviews_certificates; /* listener_set_tls closes the connections that are no longer trusted */
     SSL_CTX *tls;              /* clients speak TLS (common/tls/tls.h); counted; NULL: plain text */
     /* Whose a connection with a client certificate is, where nobody greets; NULL: the certificate's
      * name; kept. */
@@ -107,14 +119,18 @@ err_t listener_new(const struct listener_options *o, struct listener **ret, stru
 struct listener *listener_free(struct listener *l);
 DEFINE_OWNED(listener)
 void listener_resume(struct listener *l);
-/* New connections begin with `c`, which is counted; those that are there go on. The listener has
- * spoken TLS from its start. */
+/* New connections begin with `c`, which is counted; open ones go on, subject to
+ * `reviews_certificates`. The listener has spoken TLS from its start. */
 void listener_set_tls(struct listener *l, SSL_CTX *c);
 /* Nobody is accepted any more and those who are there are cut off. Until it is freed it may be said again. */
 void listener_shut(struct listener *l);
+bool listener_is_shut(const struct listener *l);
 /* From now on clients from these networks alone are let in; who is there from elsewhere is cut off.
  * Copied. */
 void listener_let_in(struct listener *l, const struct cidr *from, unsigned n);
+/* Whether every revocation that preceded the first call with this `round` (not 0) has taken effect.
+ * ERR_AGAIN: connections are still being checked; call again. Other errors are those of `logins.refresh`. */
+err_t listener_confirm(struct listener *l, uint64_t round);
 uint16_t listener_port(const struct listener *l);
 uint32_t listener_connections(const struct listener *l);
 

@@ -6,6 +6,7 @@
 #include "api/kafka/msg/sasl_authenticate.h"
 #include "api/kafka/msg/sasl_handshake.h"
 #include "broker/config/config_oauth.h"
+#include "broker/config/config_revocation.h"
 #include "broker/net/conn_request.h"
 #include "broker/net/jwks_source.h"
 #include "broker/security/authorizer.h"
@@ -25,6 +26,11 @@ struct sasl_listener {
     struct jwks_source *keys; /* of OAUTHBEARER, when they come from a URL */
     struct iam_guard *iam;    /* of AWS_MSK_IAM */
     int64_t delay_ms;         /* connection.failed.authentication.delay.ms */
+    bool closes_revoked;      /* config_closes_revoked */
+    bool uses_scram;
+    bool new_keys;            /* of OAUTHBEARER, since the last refresh */
+    uint64_t scram_edition, iam_edition; /* at the last refresh */
+    int64_t again_ms;         /* the earliest sasl_check.again_ms; 0: none */
 };
 
 /* A connection's. */
@@ -42,6 +48,7 @@ static void set_scram(struct sasl_listener *l, struct sasl_scram *s, enum scram_
 {
     *s = (struct sasl_scram){ .hash = h, .find = l->o.find, .ctx = l->o.find_ctx };
     rng_system(s->secret, sizeof(s->secret));
+    l->uses_scram = true;
 }
 
 static void take_keys(void *ctx, struct jwks *k)
@@ -50,6 +57,7 @@ static void take_keys(void *ctx, struct jwks *k)
 
     jwks_free(l->oauth.rules.keys);
     l->oauth.rules.keys = k;
+    l->new_keys = true;
 }
 
 static err_t set_oauth(struct sasl_listener *l, const struct config_sasl_mechanism *m,
@@ -126,6 +134,7 @@ err_t sasl_listener_new(const struct sasl_listener_options *o, struct sasl_liste
     l = mem_new(struct sasl_listener);
     *l = (struct sasl_listener){ .o = *o, .config = c };
     l->delay_ms = config_int(o->config, "connection.failed.authentication.delay.ms");
+    l->closes_revoked = config_closes_revoked(o->config);
     l->mechanisms = mem_zero(c->n * sizeof(*l->mechanisms));
     l->scram = mem_zero(c->n * sizeof(*l->scram));
     l->offer = (struct sasl_offer){ l->mechanisms, c->n };
@@ -159,6 +168,45 @@ static void visitor_gone(struct conn_end *e)
     loop_timer_clear(v->loop, &v->late);
     sasl_session_done(&v->session);
     mem_free(v);
+}
+
+static const char *check_login(void *ctx, void *session, struct arena *a)
+{
+    struct sasl_listener *l = ctx;
+    const struct sasl_session *s = &((struct visitor *)session)->session;
+    const char *reason;
+    int64_t again_ms;
+
+    if (!s->revalidate || (s->mechanism->token == sasl_scram_token && !l->closes_revoked))
+        return NULL;
+    reason = sasl_revalidate(s, clock_wall_ms(), a, &again_ms);
+    if (!reason && again_ms && (!l->again_ms || again_ms < l->again_ms))
+        l->again_ms = again_ms;
+    return reason;
+}
+
+static err_t refresh_credentials(void *ctx, bool *ret_changed)
+{
+    struct sasl_listener *l = ctx;
+    uint64_t scram = 0, iam = 0;
+    err_t scram_error = l->closes_revoked && l->uses_scram ? l->o.refresh(l->o.find_ctx, &scram) : ERR_OK;
+    err_t iam_error = l->iam ? iam_guard_refresh(l->iam, &iam) : ERR_OK;
+
+    *ret_changed = scram != l->scram_edition || iam != l->iam_edition || l->new_keys ||
+                   (l->again_ms && l->again_ms <= clock_wall_ms());
+    l->scram_edition = scram;
+    l->iam_edition = iam;
+    l->new_keys = false;
+    if (*ret_changed)
+        l->again_ms = 0; /* the pass that follows finds the next one */
+    return scram_error ? scram_error : iam_error;
+}
+
+struct login_reviewer sasl_listener_reviewer(struct sasl_listener *l)
+{
+    if (!l->closes_revoked && !l->iam && !l->oauth.url)
+        return (struct login_reviewer){ 0 };
+    return (struct login_reviewer){ .refresh = refresh_credentials, .check = check_login, .ctx = l };
 }
 
 static void put_mechanisms(const struct sasl_offer *o, struct request *r,
@@ -308,9 +356,15 @@ static bool step(struct visitor *v, struct request *r, struct sasl_answer *ret)
 static void serve(struct sasl_listener *l, struct visitor *v, struct request *r)
 {
     struct sasl_answer a;
+    const char *revoked;
 
     if (!step(v, r, &a))
         return;
+    revoked = a.proved ? check_login(l, v, r->arena) : NULL;
+    if (revoked) {
+        request_close(r, revoked);
+        return;
+    }
     if (a.last)
         tell_failure(l, v, r, &a);
     if (a.proved)

@@ -14,6 +14,7 @@ struct sasl_listener_options {
     const struct config *config; /* kept */
     const char *listener;
     scram_find_fn find;          /* SCRAM's users */
+    err_t (*refresh)(void *find_ctx, uint64_t *ret_edition); /* see scram_users_refresh */
     void *find_ctx;
     request_fn versions;        /* answers ApiVersions */
 };
@@ -26,5 +27,7 @@ struct sasl_listener *sasl_listener_free(struct sasl_listener *l);
 DEFINE_OWNED(sasl_listener)
 
 void sasl_listener_greet(struct sasl_listener *l, struct request *r);
+/* For listener_options.logins. SCRAM logins are checked again only if config_closes_revoked. */
+struct login_reviewer sasl_listener_reviewer(struct sasl_listener *l);
 
 #endif

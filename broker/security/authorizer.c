@@ -59,6 +59,13 @@ err_t authorizer_read_iam(struct authorizer *a, const char *path, struct why *re
     return iam_guard_new(path, &a->iam, reterr);
 }
 
+err_t authorizer_refresh(struct authorizer *a)
+{
+    uint64_t edition;
+
+    return a && a->iam ? iam_guard_refresh(a->iam, &edition) : ERR_OK;
+}
+
 struct authorizer *authorizer_free(struct authorizer *a)
 {
     if (!a)

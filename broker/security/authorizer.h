@@ -16,6 +16,8 @@ err_t authorizer_new(const char *super_users, const char *allow_everyone, struct
 /* Principals of IAM are asked about by their policies (iam_guard.h), and by no ACL; without this they
  * may do nothing. `path`: klamm.iam.file; errors are those of iam_guard_new. */
 err_t authorizer_read_iam(struct authorizer *a, const char *path, struct why *reterr);
+/* Reloads the IAM file now, if there is one; see iam_guard_refresh. NULL is fine. */
+err_t authorizer_refresh(struct authorizer *a);
 /* NULL is fine. Always returns NULL. */
 struct authorizer *authorizer_free(struct authorizer *a);
 const struct acl_rules *authorizer_rules(const struct authorizer *a);

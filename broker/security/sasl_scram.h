@@ -2,7 +2,10 @@
  *
  * The client hashes its password thousands of times, the server a handful: a wrong password costs
  * it microseconds. An unknown user is answered like a known one with a wrong password: a salt that
- * is always the same for a name, the same work, the same text. */
+ * is always the same for a name, the same work, the same text.
+ *
+ * A login is revoked (sasl_revalidate) when its user is deleted or gets another password or salt, and when
+ * its delegation token is removed or expires. */
 #ifndef KLAMM_BROKER_SECURITY_SASL_SCRAM_H
 #define KLAMM_BROKER_SECURITY_SASL_SCRAM_H
 

@@ -12,6 +12,8 @@ struct scram_file {
     char *path;
     struct stat seen;
     json_t *users; /* NULL: none */
+    uint64_t edition;
+    err_t error;   /* of the last attempt to load it */
 };
 
 struct scram_file *scram_file_new(const char *path)
@@ -52,21 +54,32 @@ static err_t read_users(const char *path, json_t **ret, struct why *reterr)
     return why(reterr, ERR_MALFORMED, "%s: the 'users' object is missing", path);
 }
 
-static void look(struct scram_file *f)
+/* `retry`: an unchanged file is read again after a failure that may pass, such as a lack of descriptors. */
+static void look(struct scram_file *f, bool retry)
 {
+    bool changed = fs_changed(f->path, &f->seen);
     struct why reason = { "" };
     json_t *users = NULL;
 
-    if (!fs_changed(f->path, &f->seen))
+    if (!changed && (!retry || !f->error || f->error == ERR_MALFORMED))
         return;
-    if (read_users(f->path, &users, &reason)) {
+    f->error = read_users(f->path, &users, &reason);
+    if (f->error && changed)
         log_event(LOG_ERROR, "scram_file_refused", "reason=\"%s\" kept=\"the previously loaded users\"",
                   reason.text);
+    if (f->error)
         return;
-    }
+    f->edition++;
     json_decref(f->users);
     f->users = users;
     log_event(LOG_INFO, "scram_file_read", "users=%zu", json_object_size(users));
+}
+
+err_t scram_file_refresh(struct scram_file *f, uint64_t *ret_edition)
+{
+    look(f, true);
+    *ret_edition = f->edition;
+    return f->error;
 }
 
 static bool get_bytes(const json_t *user, const char *name, struct arena *a, struct slice *ret)
@@ -87,7 +100,7 @@ bool scram_file_find(struct scram_file *f, struct str name, struct arena *a,
     const json_t *user;
     json_int_t iterations;
 
-    look(f);
+    look(f, false);
     user = json_object_getn(f->users, name.p, name.n);
     iterations = json_integer_value(json_object_get(user, "iterations"));
     *ret = (struct scram_credential){ .iterations = (int32_t)iterations };

@@ -20,6 +20,10 @@ struct scram_file *scram_file_new(const char *path);
 /* NULL is fine; returns NULL. */
 struct scram_file *scram_file_free(struct scram_file *f);
 
+/* Reloads the file if it has changed. `ret_edition` grows with each load. Returns an error while the users in
+ * force are not those of the current file. */
+err_t scram_file_refresh(struct scram_file *f, uint64_t *ret_edition);
+
 /* False: it does not name the user. What is found lies in `a`. */
 bool scram_file_find(struct scram_file *f, struct str name, struct arena *a,
                      struct scram_credential *ret);

@@ -12,6 +12,7 @@ struct networks {
     const char *path, *listeners;
     struct stat seen;
     struct loop_timer look;
+    err_t error; /* of the last attempt to read the file */
 };
 
 /* The next piece of `left` up to `end`, which is taken off. */
@@ -68,18 +69,26 @@ static void read_file(struct networks *n)
     OWNED_BUF text = { 0 };
     err_t e = fs_read_all(fs_posix(), n->path, NETWORKS_BYTES_MAX, &text);
 
-    if (e)
+    if (e && !n->error)
         log_event(LOG_ERROR, "networks_unreadable", "path=%s reason=\"%s\"", n->path, fs_error_text(e));
-    else
+    if (!e)
         apply(n, str_make((const char *)text.p, text.n));
+    n->error = e;
+}
+
+err_t networks_refresh(struct networks *n)
+{
+    if (!n || (!fs_changed(n->path, &n->seen) && !n->error))
+        return ERR_OK;
+    read_file(n);
+    return n->error;
 }
 
 static void look(struct loop_timer *t)
 {
     struct networks *n = container_of(t, struct networks, look);
 
-    if (fs_changed(n->path, &n->seen))
-        read_file(n);
+    (void)networks_refresh(n);
     loop_timer_in(n->b->loop, t, NETWORKS_LOOK_MS);
 }
 

@@ -15,6 +15,8 @@ struct networks;
 
 /* Before the listeners accept anybody. NULL: no listener is named. */
 struct networks *networks_new(struct broker *b);
+/* Applies the file now if it has changed. Returns an error while it cannot be read. NULL is fine. */
+err_t networks_refresh(struct networks *n);
 /* NULL is fine; returns NULL. Before the listeners. */
 struct networks *networks_free(struct networks *n);
 

@@ -1,17 +1,29 @@
 #include "broker/server/node_tls.h"
 
+#include "broker/config/config_revocation.h"
 #include "broker/config/config_tls.h"
 #include "broker/config/principal_rules.h"
+#include "broker/server/revoked_nodes.h"
 #include "common/log.h"
 #include "common/tls/tls.h"
+#include "common/tls/tls_revoked.h"
 
-enum { LOOK_MS = 10000 };
+enum { LOOK_MS = 10000, ENFORCING_LOOK_MS = 1000, RETRY_MS = 1000 };
+
+/* What a context was last made of. */
+struct made {
+    uint64_t mark;
+    bool failed;
+    int64_t retry_ms; /* if `failed`: when to try the same files again, since the cause may have passed */
+};
 
 struct node_tls {
     struct broker *b;
     struct loop_timer look;
-    uint64_t *marks; /* of each listener of the configuration: what its context was made of */
-    uint64_t to_brokers, to_controllers; /* the same of who is dialled */
+    bool enforces; /* config_closes_revoked */
+    struct revoked_nodes revoked;
+    struct made *listeners; /* for each listener of the configuration */
+    struct made to_brokers, to_controllers;
     void (*set_controller)(void *ctx, const char *listener, SSL_CTX *c);
     void *ctx;
 };
@@ -26,16 +38,52 @@ static struct config_levels levels(const struct broker *b)
     return config_levels(b->config, b->image);
 }
 
+static uint64_t compute_mark(const struct broker *b, const char *listener)
+{
+    struct config_levels all = levels(b);
+
+    return config_tls_mark(&all, listener) + 2 * b->tls->revoked.edition; /* stays odd, so never 0 */
+}
+
+/* Whether to make the context now. `ret_retry`: the last attempt failed with the same input. */
+static bool begin_attempt(const struct broker *b, struct made *m, const char *listener, bool *ret_retry)
+{
+    uint64_t mark = compute_mark(b, listener);
+    int64_t now_ms = loop_now_ms(b->loop);
+
+    *ret_retry = mark == m->mark;
+    if (*ret_retry && (!m->failed || now_ms < m->retry_ms))
+        return false;
+    *m = (struct made){ .mark = mark, .retry_ms = now_ms + RETRY_MS };
+    return true;
+}
+
+static void log_failure(const struct why *reason)
+{
+    log_event(LOG_ERROR, "certificate_not_exchanged",
+              "reason=\"%s\" next=\"the previous certificate remains in use\"", reason->text);
+}
+
+static void enforce(const struct node_tls *t, SSL_CTX *c)
+{
+    if (t->enforces)
+        tls_revoked_enforce(c, buf_slice(&t->revoked.keys));
+}
+
 err_t node_tls_listener(const struct broker *b, const struct config_listener *l, SSL_CTX **ret,
                         struct why *reterr)
 {
     struct config_levels all = levels(b);
+    err_t e;
 
     *ret = NULL;
     if (!config_has_tls(l->protocol))
         return ERR_OK;
-    b->tls->marks[l - b->config->listeners] = config_tls_mark(&all, l->name);
-    return config_tls_server(&all, l, warn, ret, reterr);
+    b->tls->listeners[l - b->config->listeners].mark = compute_mark(b, l->name);
+    e = config_tls_server(&all, l, warn, ret, reterr);
+    if (!e)
+        enforce(b->tls, *ret);
+    return e;
 }
 
 /* ---- who is dialled ---- */
@@ -48,26 +96,26 @@ static err_t secure(const struct broker *b, struct kf_security *s, const char *l
     bool check_host;
     err_t e = config_tls_client(&all, listener, &c, &check_host, reterr);
 
-    if (!e)
+    if (!e) {
+        enforce(b->tls, c);
         kf_security_set_tls(s, c, check_host);
+    }
     tls_context_free(c);
     return e;
 }
 
-/* Only what has changed since `mark`. */
+/* Only if its properties or files have changed. Returns an error once for each change that fails. */
 static err_t renew_security(const struct broker *b, struct kf_security *s, const char *listener,
-                            enum security_protocol p, uint64_t *mark, struct why *reterr)
+                            enum security_protocol p, struct made *m, struct why *reterr)
 {
-    struct config_levels all = levels(b);
-    uint64_t now;
+    bool retry;
+    err_t e;
 
-    if (!listener || !config_has_tls(p))
+    if (!listener || !config_has_tls(p) || !begin_attempt(b, m, listener, &retry))
         return ERR_OK;
-    now = config_tls_mark(&all, listener);
-    if (now == *mark)
-        return ERR_OK;
-    *mark = now;
-    return secure(b, s, listener, reterr);
+    e = secure(b, s, listener, reterr);
+    m->failed = e != ERR_OK;
+    return retry ? ERR_OK : e;
 }
 
 static err_t renew_outgoing(struct broker *b, struct why *reterr)
@@ -92,44 +140,65 @@ static void hand_over(const struct broker *b, const struct config_listener *l, S
             listener_set_tls(b->listeners[i], c);
 }
 
-static void renew_listener(struct broker *b, const struct config_listener *l)
+static bool is_shut(const struct broker *b, const struct config_listener *l)
 {
-    struct config_levels all = levels(b);
+    for (unsigned i = 0; i < b->listeners_n; i++)
+        if (strcmp(b->listener_names[i], l->name) == 0)
+            return listener_is_shut(b->listeners[i]);
+    return false;
+}
+
+/* Returns false while the listener's context is older than its properties or files. */
+static bool renew_listener(struct broker *b, const struct config_listener *l)
+{
+    struct made *m = &b->tls->listeners[l - b->config->listeners];
     struct why reason;
     SSL_CTX *c = NULL;
+    bool retry;
 
-    if (!l->bound || !config_has_tls(l->protocol) ||
-        config_tls_mark(&all, l->name) == b->tls->marks[l - b->config->listeners])
-        return;
-    if (node_tls_listener(b, l, &c, &reason)) {
-        log_event(LOG_ERROR, "certificate_not_exchanged",
-                  "reason=\"%s\" next=\"the previous certificate remains in use\"", reason.text);
-        return;
-    }
+    /* A listener that was never started, or is shut, has no use for a context. */
+    if (!m->mark || is_shut(b, l))
+        return true;
+    if (!begin_attempt(b, m, l->name, &retry))
+        return !m->failed;
+    m->failed = node_tls_listener(b, l, &c, &reason) != ERR_OK;
+    if (m->failed && !retry)
+        log_failure(&reason);
+    if (m->failed)
+        return false;
     hand_over(b, l, c);
     tls_context_free(c);
     log_event(LOG_INFO, "certificate_exchanged", "listener=%s", l->name);
+    return true;
 }
 
-void node_tls_renew(struct broker *b)
+bool node_tls_renew(struct broker *b)
 {
+    struct node_tls *t = b->tls;
     struct why reason;
+    bool current;
 
-    if (!b->tls)
-        return;
+    if (!t)
+        return true;
+    current = revoked_nodes_refresh(&t->revoked, &reason) == ERR_OK;
     for (unsigned i = 0; i < b->config->listeners_n; i++)
-        renew_listener(b, &b->config->listeners[i]);
-    if (renew_outgoing(b, &reason))
-        log_event(LOG_ERROR, "certificate_not_exchanged",
-                  "reason=\"%s\" next=\"the previous certificate remains in use\"", reason.text);
+        current &= renew_listener(b, &b->config->listeners[i]);
+    while (renew_outgoing(b, &reason)) /* it stops at its first new failure */
+        log_failure(&reason);
+    return current && !t->to_brokers.failed && !t->to_controllers.failed;
+}
+
+static void schedule_look(struct node_tls *t)
+{
+    loop_timer_in(t->b->loop, &t->look, t->enforces ? ENFORCING_LOOK_MS : LOOK_MS);
 }
 
 static void look(struct loop_timer *t)
 {
     struct node_tls *all = container_of(t, struct node_tls, look);
 
-    node_tls_renew(all->b);
-    loop_timer_in(all->b->loop, t, LOOK_MS);
+    (void)node_tls_renew(all->b);
+    schedule_look(all);
 }
 
 void node_tls_on_controller(struct broker *b, void (*set)(void *ctx, const char *listener, SSL_CTX *c),
@@ -181,20 +250,27 @@ err_t node_tls_start(struct broker *b, struct why *reterr)
     if (e)
         return e;
     b->tls = mem_new(struct node_tls);
-    *b->tls = (struct node_tls){ .b = b, .look = { .fire = look },
-                                 .marks = mem_zero((c->listeners_n + 1) * sizeof(*b->tls->marks)) };
+    *b->tls = (struct node_tls){ .b = b, .look = { .fire = look }, .enforces = config_closes_revoked(c) };
+    b->tls->listeners = mem_zero((c->listeners_n + 1) * sizeof(*b->tls->listeners));
     b->to_brokers = kf_security_new();
     b->to_controllers = kf_security_new();
+    if (b->tls->enforces) {
+        kf_security_enforce_revocations(b->to_brokers);
+        kf_security_enforce_revocations(b->to_controllers);
+    }
     if (uses_tls(c))
-        loop_timer_in(b->loop, &b->tls->look, LOOK_MS);
-    return renew_outgoing(b, reterr);
+        schedule_look(b->tls);
+    revoked_nodes_init(&b->tls->revoked, config_text(c, "klamm.managed.directory"));
+    e = revoked_nodes_refresh(&b->tls->revoked, reterr);
+    return e ? e : renew_outgoing(b, reterr);
 }
 
 void node_tls_stop(struct broker *b)
 {
     if (b->tls) {
         loop_timer_clear(b->loop, &b->tls->look);
-        mem_free(b->tls->marks);
+        revoked_nodes_done(&b->tls->revoked);
+        mem_free(b->tls->listeners);
         mem_free(b->tls);
         b->tls = NULL;
     }

@@ -23,7 +23,8 @@ void node_tls_on_controller(struct broker *b, void (*set)(void *ctx, const char 
                             void *ctx);
 
 /* Looks whether properties or files have changed. New connections take what is new; where that cannot be
- * read, the log says so and the old one stays. */
-void node_tls_renew(struct broker *b);
+ * read, the log says so and the old one stays, and the result is false. If config_closes_revoked, open
+ * connections whose peers are no longer trusted are closed. */
+bool node_tls_renew(struct broker *b);
 
 #endif

@@ -12,6 +12,7 @@ struct shut_listeners {
     struct stat seen;
     struct loop_timer look;
     struct buf names; /* as the file has them */
+    err_t error;      /* of the last attempt to read it */
 };
 
 static bool names(const struct buf *text, const char *name)
@@ -34,11 +35,12 @@ static void read_names(struct shut_listeners *s)
     OWNED_BUF text = { 0 };
     err_t e = fs_read_all(fs_posix(), s->path, SHUT_LISTENERS_BYTES_MAX, &text);
 
-    if (e) {
+    if (e && !s->error)
         log_event(LOG_ERROR, "shut_listeners_unreadable", "path=%s reason=\"%s\"", s->path,
                   fs_error_text(e));
+    s->error = e;
+    if (e)
         return;
-    }
     buf_done(&s->names);
     s->names = text;
     text = (struct buf){ 0 };
@@ -47,19 +49,27 @@ static void read_names(struct shut_listeners *s)
             log_event(LOG_INFO, "listener_shut", "listener=%s", s->b->listener_names[i]);
 }
 
-/* Again and again: who was in a handshake is connected by now. */
-static void look(struct loop_timer *t)
+err_t shut_listeners_refresh(struct shut_listeners *s)
 {
-    struct shut_listeners *s = container_of(t, struct shut_listeners, look);
-    struct broker *b = s->b;
+    struct broker *b;
 
-    if (fs_changed(s->path, &s->seen))
-        read_names(s);
+    if (!s || (!fs_changed(s->path, &s->seen) && !s->error))
+        return ERR_OK;
+    b = s->b;
+    read_names(s);
     for (unsigned i = 0; i < b->listeners_n; i++)
         if (names(&s->names, b->listener_names[i]) &&
             strcmp(b->listener_names[i], b->config->inter_broker_listener) != 0)
             listener_shut(b->listeners[i]);
-    loop_timer_in(b->loop, t, SHUT_LISTENERS_LOOK_MS);
+    return s->error;
+}
+
+static void look(struct loop_timer *t)
+{
+    struct shut_listeners *s = container_of(t, struct shut_listeners, look);
+
+    (void)shut_listeners_refresh(s);
+    loop_timer_in(s->b->loop, t, SHUT_LISTENERS_LOOK_MS);
 }
 
 struct shut_listeners *shut_listeners_new(struct broker *b)
@@ -71,7 +81,7 @@ struct shut_listeners *shut_listeners_new(struct broker *b)
         return NULL;
     s = mem_new(struct shut_listeners);
     *s = (struct shut_listeners){ .b = b, .path = path, .look = { .fire = look } };
-    loop_timer_in(b->loop, &s->look, SHUT_LISTENERS_LOOK_MS);
+    look(&s->look); /* before the listeners accept their first client */
     return s;
 }
 

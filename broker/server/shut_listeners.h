@@ -15,6 +15,8 @@ struct shut_listeners;
 
 /* NULL: no file is named. */
 struct shut_listeners *shut_listeners_new(struct broker *b);
+/* Applies the file now if it has changed. Returns an error while it cannot be read. NULL is fine. */
+err_t shut_listeners_refresh(struct shut_listeners *s);
 /* NULL is fine; returns NULL. Before the listeners. */
 struct shut_listeners *shut_listeners_free(struct shut_listeners *s);
 
