@@ -77,3 +77,29 @@ err_t store_certificate_requested(struct store *s, const char *authority, const 
     sqlite3_finalize(q);
     return e;
 }
+
+err_t store_revoked_serials(struct store *s, const char *authority, json_t **ret)
+{
+    json_t *serials = json_array();
+    sqlite3_stmt *q;
+    err_t e = first_row(s, &q, "SELECT arn FROM certificate WHERE authority = ? AND revoked_ms > 0", "s",
+                        authority);
+
+    while (!e) {
+        const char *serial = strrchr(row_text(q, "arn"), '/');
+        int status;
+
+        if (serial)
+            json_array_append_new(serials, json_string(serial + 1));
+        status = sqlite3_step(q);
+        if (status != SQLITE_ROW)
+            e = status == SQLITE_DONE ? ERR_NOT_FOUND : store_error(sqlite3_db_handle(q));
+    }
+    sqlite3_finalize(q);
+    if (e != ERR_NOT_FOUND) {
+        json_decref(serials);
+        return e;
+    }
+    *ret = serials;
+    return ERR_OK;
+}

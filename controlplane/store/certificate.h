@@ -27,5 +27,8 @@ err_t store_certificate(struct store *s, const char *arn, char **ret_pem, int64_
  * above. */
 err_t store_certificate_requested(struct store *s, const char *authority, const char *request,
                                   int64_t since_ms, char **ret_arn);
+/* A new array with the hexadecimal serial numbers of the authority's revoked certificates. Errors are those
+ * of store_error, and leave `ret` unchanged. */
+err_t store_revoked_serials(struct store *s, const char *authority, json_t **ret);
 
 #endif

@@ -6,8 +6,9 @@
  *
  * klammd's own key seals an authority's (controlplane/store/seal.h), which leaves klammd by no
  * call. An authority may have no key: its certificate was brought (pca_brought.c), and others sign.
- * There are no revocation lists and no OCSP: what is revoked is recorded. Policy and permissions
- * are kept and given back.
+ * No revocation list is published and there is no OCSP: klammd sends revocations to the brokers
+ * (controlplane/store/authority_trust.h). Permissions are stored, but their only principal, ACM, does not
+ * exist here. Only CAs from earlier releases have the member `standard`.
  *
  *   authority   type ROOT|SUBORDINATE, state, before (that of a deletion), created, changed,
  * deletionMs, configuration, usage, standard, request (pca_request), tags, policy, permissions {id:
@@ -45,6 +46,8 @@ const char *pca_text(const json_t *authority, const char *member);
 bool pca_is(struct call *c, const char *arn, const char *state);
 /* Members replaced; they are taken over. */
 void pca_change(struct call *c, const char *arn, json_t *members);
+/* In a transaction: revokes `certificate`, an ARN, which the authority `arn` issued. */
+void pca_record_revocation(struct call *c, const char *arn, const char *certificate, const char *reason);
 /* What is the same when a call with an IdempotencyToken is sent again: a digest in the arena; NULL:
  * it has none. */
 const char *pca_request(struct call *c);

@@ -142,13 +142,13 @@ static const char *keep(struct call *c, X509 *own, json_t *members)
     const char *arn = arena_printf(c->arena, "%s%s", pca_prefix(c), document_uuid(c)),
                *algorithm = x509_key_algorithm(X509_get0_pubkey(own));
     json_t *a = json_pack(
-        "{s:s, s:s, s:I, s:I, s:{s:s, s:s, s:o}, s:s, s:s, s:{}, s:{s:O, s:O}}", "type",
+        "{s:s, s:s, s:I, s:I, s:{s:s, s:s, s:o}, s:s, s:{}, s:{s:O, s:O}}", "type",
         x509_is_own(own) ? "ROOT" : "SUBORDINATE", "state", "ACTIVE", "created",
         (json_int_t)c->now_ms, "changed", (json_int_t)c->now_ms, "configuration", "KeyAlgorithm",
         algorithm, "SigningAlgorithm",
         x509_signs_with(algorithm, "SHA256WITHRSA") ? "SHA256WITHRSA" : "SHA256WITHECDSA",
-        "Subject", x509_subject(X509_get_subject_name(own)), "usage", "GENERAL_PURPOSE", "standard",
-        "FIPS_140_2_LEVEL_3_OR_HIGHER", "tags", "given", "certificate",
+        "Subject", x509_subject(X509_get_subject_name(own)), "usage", "GENERAL_PURPOSE",
+        "tags", "given", "certificate",
         json_object_get(members, "certificate"), "chain", json_object_get(members, "chain"));
 
     document_put(c, arn, document_with(a, members));

@@ -82,7 +82,7 @@ static void check_life(struct call *c, const char *arn, const struct x509_order 
     if (o->until_s * 1000 > json_integer_value(json_object_get(a, "notAfterMs")))
         target_bad(
             c, "The certificate validity specified exceeds the certificate authority validity.");
-    if (o->until_s - c->now_ms / 1000 > SHORT_LIFE_S && o->template->path == X509_NO_AUTHORITY &&
+    if (o->until_s - c->now_ms / 1000 > SHORT_LIFE_S &&
         strcmp(pca_text(a, "usage"), "SHORT_LIVED_CERTIFICATE") == 0)
         target_bad(c, "The requested certificate validity exceeds the maximum allowed by the usage "
                       "mode. Reduce the "
@@ -176,6 +176,9 @@ void pca_issue(struct call *c)
     X509_REQ *request = read_csr(c);
 
     read_validity(c, &o);
+    if (json_object_size(json_object_get(c->body, "ApiPassthrough")))
+        pca_wrong(c, "ApiPassthrough: not supported by klamm. Put the subject and its alternative names in "
+                     "the CSR.");
     if (!call_refused(c))
         check_state(c, arn, o.template);
     if (!call_refused(c) && !is_again(c, arn, again))
@@ -304,7 +307,7 @@ void pca_revoke(struct call *c)
     if (call_refused(c))
         return;
     store_begin(c->store);
-    store_revoke_certificate(c->store, certificate, c->now_ms, reason);
+    pca_record_revocation(c, arn, certificate, reason);
     call_commit(c);
     log_event(LOG_INFO, "certificate_revoked", "arn=%s reason=%s", certificate, reason);
 }

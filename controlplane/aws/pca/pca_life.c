@@ -60,16 +60,30 @@ static void check_configuration(struct call *c, const json_t *configuration)
         pca_wrong(c, "CsrExtensions: CSR extensions are not supported by klamm.");
 }
 
+static bool is_enabled(const json_t *configuration)
+{
+    const json_t *enabled = json_object_get(configuration, "Enabled");
+
+    return enabled && !json_is_null(enabled) && !json_is_false(enabled);
+}
+
 static void check_revocation(struct call *c)
 {
     const json_t *r = json_object_get(c->body, "RevocationConfiguration");
 
-    if (json_is_true(json_object_get(json_object_get(r, "CrlConfiguration"), "Enabled")))
-        pca_wrong(c,
-                  "CrlConfiguration: certificate revocation lists are not supported by klamm. MSK does not "
-                  "use them.");
-    if (json_is_true(json_object_get(json_object_get(r, "OcspConfiguration"), "Enabled")))
-        pca_wrong(c, "OcspConfiguration: OCSP is not supported by klamm. MSK does not use it.");
+    if (is_enabled(json_object_get(r, "CrlConfiguration")))
+        pca_wrong(c, "CrlConfiguration: klamm does not publish certificate revocation lists. Brokers enforce "
+                     "RevokeCertificate without them.");
+    if (is_enabled(json_object_get(r, "OcspConfiguration")))
+        pca_wrong(c, "OcspConfiguration: OCSP is not supported by klamm. Brokers enforce RevokeCertificate "
+                     "without it.");
+}
+
+static void check_key_storage(struct call *c)
+{
+    if (target_text(c, "KeyStorageSecurityStandard", false))
+        pca_wrong(c, "KeyStorageSecurityStandard: not supported by klamm, which keeps CA keys encrypted in "
+                     "its database and not in a hardware security module. Omit the member.");
 }
 
 /* The authority that the same call has made, in the arena; NULL: none. */
@@ -92,17 +106,17 @@ static const char *made_before(struct call *c, const char *request)
 }
 
 /* Takes `tags` over. */
-static const char *make(struct call *c, const char *type, const char *usage, const char *standard,
-                        const char *request, json_t *tags)
+static const char *make(struct call *c, const char *type, const char *usage, const char *request,
+                        json_t *tags)
 {
     const char *arn = arena_printf(c->arena, "%s%s", pca_prefix(c), document_uuid(c));
 
     document_put(c, arn,
-                 json_pack("{s:s, s:s, s:I, s:I, s:O, s:s, s:s, s:s*, s:o}", "type", type, "state",
+                 json_pack("{s:s, s:s, s:I, s:I, s:O, s:s, s:s*, s:o}", "type", type, "state",
                            "CREATING", "created", (json_int_t)c->now_ms, "changed",
                            (json_int_t)c->now_ms, "configuration",
                            json_object_get(c->body, "CertificateAuthorityConfiguration"), "usage",
-                           usage, "standard", standard, "request", request, "tags", tags));
+                           usage, "request", request, "tags", tags));
     pca_advance(c, arn);
     return arn;
 }
@@ -111,24 +125,20 @@ void pca_create(struct call *c)
 {
     static const char *const types[] = { "ROOT", "SUBORDINATE", NULL },
                              *const usages[] = { "GENERAL_PURPOSE", "SHORT_LIVED_CERTIFICATE",
-                                                 NULL },
-                             *const standards[] = { "FIPS_140_2_LEVEL_2_OR_HIGHER",
-                                                    "FIPS_140_2_LEVEL_3_OR_HIGHER",
-                                                    "CCPC_LEVEL_1_OR_HIGHER", NULL };
+                                                 NULL };
     const char *type = target_text(c, "CertificateAuthorityType", true)
                            ? one_of(c, c->body, "CertificateAuthorityType", types, NULL)
                            : NULL,
                *usage = one_of(c, c->body, "UsageMode", usages, usages[0]),
-               *standard =
-                   one_of(c, c->body, "KeyStorageSecurityStandard", standards, standards[1]),
                *request = pca_request(c), *arn = made_before(c, request);
     json_t *tags;
 
     check_configuration(c, json_object_get(c->body, "CertificateAuthorityConfiguration"));
     check_revocation(c);
+    check_key_storage(c);
     tags = pca_tags_given(c, NULL);
     if (!call_refused(c) && !arn)
-        arn = make(c, type, usage, standard, request, json_incref(tags));
+        arn = make(c, type, usage, request, json_incref(tags));
     json_decref(tags);
     if (!call_refused(c))
         c->answer = json_pack("{s:s}", PCA_ARN, arn);
@@ -154,7 +164,7 @@ static json_t *told(struct call *c, const char *arn)
     const json_t *a = document_find(c, arn);
     json_int_t until_ms = json_integer_value(json_object_get(a, "deletionMs"));
     json_t *ret = json_pack(
-        "{s:s, s:s, s:o, s:o, s:O, s:s, s:O, s:{s:{s:b}, s:{s:b}}, s:O, s:O}", "Arn", arn,
+        "{s:s, s:s, s:o, s:o, s:O, s:s, s:O, s:{s:{s:b}, s:{s:b}}, s:O*, s:O}", "Arn", arn,
         "OwnerAccount", c->config->account_id, "CreatedAt",
         target_seconds(json_integer_value(json_object_get(a, "created"))), "LastStateChangeAt",
         target_seconds(json_integer_value(json_object_get(a, "changed"))), "Type",

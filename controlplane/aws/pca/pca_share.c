@@ -3,6 +3,7 @@
 
 #include "api/rest/policy.h"
 #include "controlplane/aws/pca/pca.h"
+#include "controlplane/call/new_policy.h"
 
 enum { PAGE_MAX = 1000 };
 
@@ -132,9 +133,12 @@ void pca_put_policy(struct call *c)
 {
     const char *arn = pca_find_kept(c, "ResourceArn"), *policy = pca_text(c->body, "Policy");
     struct refusal refusal = { 0 };
+    struct why reason;
 
     if (!policy_check(policy, &refusal))
         target_refuse(c, "InvalidPolicyException", "InvalidPolicy: %s", refusal.why.text);
+    else if (!(policy = new_policy_accept(c, policy, IAM_RESOURCE_POLICY, &reason)))
+        target_refuse(c, "InvalidPolicyException", "InvalidPolicy: %s", reason.text);
     if (!call_refused(c))
         pca_change(c, arn, json_pack("{s:s}", "policy", policy));
 }
