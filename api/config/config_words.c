@@ -208,6 +208,8 @@ static const struct words all[] = {
     { "kafka.metrics.polling.interval.secs",
       "How often the reporters in kafka.metrics.reporters collect metrics." },
     { "kafka.metrics.reporters", "Java classes that report the broker's Yammer metrics." },
+    { "klamm.close.revoked.connections",
+      "Whether open connections are closed when their SCRAM credential, token or certificate is revoked." },
     { "klamm.durable.acks",
       "Whether records produced with acks=all are flushed to disk before they are acknowledged." },
     { "klamm.iam.file",

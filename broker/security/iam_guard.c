@@ -210,6 +210,15 @@ const struct iam_book *iam_guard_book(struct iam_guard *g)
     return g->book;
 }
 
+err_t iam_guard_refresh(struct iam_guard *g, uint64_t *ret_edition)
+{
+    err_t e = iam_file_refresh(g->file);
+
+    (void)iam_guard_book(g);
+    *ret_edition = g->edition;
+    return e;
+}
+
 /* Conditions see the time in whole seconds, so decisions are valid until the next one. */
 static void look_at_clock(struct iam_guard *g)
 {

@@ -55,6 +55,8 @@ DEFINE_OWNED(iam_guard)
 
 /* The book of now, until the next call of any of these. */
 const struct iam_book *iam_guard_book(struct iam_guard *g);
+/* Reloads the book now; errors are those of iam_file_refresh. `ret_edition` grows with each new book. */
+err_t iam_guard_refresh(struct iam_guard *g, uint64_t *ret_edition);
 bool iam_guard_allows(struct iam_guard *g, const struct acl_client *who, enum acl_operation operation,
                       enum acl_resource type, struct str name);
 /* Whether `who` may log in: kafka-cluster:Connect. */

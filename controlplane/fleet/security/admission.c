@@ -13,7 +13,7 @@
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
-#include "controlplane/store/authority.h"
+#include "controlplane/store/authority_trust.h"
 
 enum { HASH_BYTES = 32 };
 
@@ -32,17 +32,7 @@ static json_t *clients(struct store *s, const struct cluster *c, const json_t *a
 {
     OWNED_BUF all = { 0 };
 
-    for (size_t i = 0; i < json_array_size(arns); i++) {
-        OWNED_MEM char *pem = NULL;
-        struct why reason = { "" };
-
-        if (authority_certificate(s, json_string_value(json_array_get(arns, i)), now_ms, &pem,
-                                  &reason))
-            log_event(LOG_WARN, "authority_left_out", "cluster=%s reason=\"%s\"", c->name,
-                      reason.text);
-        else
-            buf_put_text(&all, pem);
-    }
+    authority_trust_put(s, c->name, arns, now_ms, &all);
     return text_of(&all);
 }
 
