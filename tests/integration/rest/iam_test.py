@@ -262,6 +262,7 @@ def test_the_other_services_ask_too():
     denied(mine.create_alias, "mia", "kms:CreateAlias", two, AliasName="alias/two", TargetKeyId=two)
     mine.create_alias(AliasName="alias/mine", TargetKeyId=one)
     denied(mine.update_alias, "mia", "kms:UpdateAlias", two, AliasName="alias/mine", TargetKeyId=two)
+    client("iam").create_user(UserName="nobody")
     m.put_key_policy(KeyId=one, PolicyName="default", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
         {"Effect": "Allow", "Principal": {"AWS": ARN + "user/nobody"}, "Action": "kms:*", "Resource": "*"}]}))
     denied(mine.describe_key, "mia", "kms:DescribeKey", one, "because no resource-based policy allows the kms:DescribeKey action", KeyId=one)
