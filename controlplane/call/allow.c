@@ -83,28 +83,6 @@ static void read_policies(struct call *c, const struct deed *d, struct read *r)
                                                   : keep(r, d->policy, IAM_RESOURCE_POLICY);
 }
 
-/* Tags that a call gives: {"a": "b"}, or a list of {Key, Value}. NULL: none; else a new object. */
-static json_t *tags_given(struct call *c)
-{
-    const json_t *given = json_object_get(c->body, "tags"), *tag;
-    json_t *tags;
-    size_t i;
-
-    if (json_is_object(given))
-        return json_deep_copy(given);
-    tags = json_object();
-    json_array_foreach(json_object_get(c->body, "Tags"), i, tag)
-    {
-        const char *key = json_string_value(json_object_get(tag, "Key")),
-                   *kms = json_string_value(json_object_get(tag, "TagKey"));
-        json_t *value = json_object_get(tag, key ? "Value" : "TagValue");
-
-        if (key || kms)
-            json_object_set(tags, key ? key : kms, value);
-    }
-    return tags;
-}
-
 /* --- the answer --- */
 
 /* Which policy it was that denied, or that does not allow. */
@@ -165,24 +143,18 @@ bool allow(struct call *c, const struct deed *d)
     struct read read = { 0 };
     struct iam_decision decision;
     struct iam_request request;
-    json_t *given;
+    bool allowed;
 
     if (c->caller->administrator && !d->trust)
         return true;
-    given = tags_given(c);
     read_policies(c, d, &read);
-    context_read(c, d, given, &request);
+    context_read(c, d, d->request_tags, &request);
     decision = iam_decide(&request, &read.policies);
-    if (decision.verdict != IAM_ALLOW)
+    allowed = decision.verdict == IAM_ALLOW || (d->deny_only && decision.verdict == IAM_IMPLICIT_DENY);
+    if (!allowed)
         deny(c, d, reason_of(c, d, &request, &read.policies, &decision));
     done(&read);
-    json_decref(given);
-    return decision.verdict == IAM_ALLOW;
-}
-
-struct deed allow_operation(struct call *c, const char *service, const char *operation)
-{
-    return (struct deed){ .action = arena_printf(c->arena, "%s:%s", service, operation), .resource = "*" };
+    return allowed;
 }
 
 const char *allow_arn(struct call *c, const char *service, const char *resource)

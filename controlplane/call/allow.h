@@ -1,16 +1,10 @@
-/* allow - may who calls do what he asks for? Every call asks, with the action and the resource that
- * AWS's service authorization reference names for it.
+/* allow - evaluates the caller's policies for one action on one resource.
  *
- *   the keys of klammd.yaml        everything
- *   users and sessions             what their policies say, and the policy of a cluster, a secret
- * or a key (api/iam/policy.h). A KMS key's policy must allow in any case.
+ * The access keys of klammd.yaml may do everything, except assume a role that does not trust them. Users and
+ * sessions are subject to their own policies and to the resource's policy (api/iam/policy.h).
  *
- * What AWS has not is `klamm:` and the operation's name: klamm:ListNodes, klamm:Rebalance.
- *
- * Keys of a request's context: aws:CurrentTime, aws:EpochTime, aws:PrincipalAccount,
- * aws:PrincipalArn, aws:PrincipalTag/..., aws:PrincipalType, aws:RequestTag/...,
- * aws:RequestedRegion, aws:ResourceTag/..., aws:SecureTransport, aws:SourceIp, aws:TagKeys,
- * aws:userid, aws:username. */
+ * controlplane/permissions/table.h lists the actions of each operation, and context.h supplies the global
+ * condition keys. Nothing here reads the request's members. */
 #ifndef KLAMM_CONTROLPLANE_CALL_ALLOW_H
 #define KLAMM_CONTROLPLANE_CALL_ALLOW_H
 
@@ -26,15 +20,13 @@ struct deed {
     bool trust;           /* it is a role's, which administrators are asked for, too */
     struct iam_key *more; /* keys of the context that only this action has, or NULL */
     unsigned more_n;
+    const json_t *request_tags; /* {"key": "value"}, where a null value sets only aws:TagKeys; or NULL */
+    bool deny_only;             /* only an explicit Deny refuses the call */
 };
 
 /* False: refused, in AWS's words. */
 bool allow(struct call *c, const struct deed *d);
 
-/* Helpers for the services, which each derive their actions and resources from the request. */
-
-/* Returns the action "service:operation" on the resource "*". */
-struct deed allow_operation(struct call *c, const char *service, const char *operation);
 /* Returns "arn:aws:service:region:account:resource", in the arena. */
 const char *allow_arn(struct call *c, const char *service, const char *resource);
 /* Returns a string member of the request body, or NULL. Never refuses the call. */

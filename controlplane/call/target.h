@@ -17,7 +17,6 @@ struct target_service {
     const char *prefix;                        /* with the dot */
     const char *message;                       /* the member that bears a refusal's sentence */
     const struct target_operation *operations; /* NULL ends */
-    bool (*allow)(struct call *c, const char *operation); /* checks the caller's permissions (allow.h) */
 };
 
 /* Refuses with one of the service's own names. */

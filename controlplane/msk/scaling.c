@@ -1,7 +1,6 @@
 #include "controlplane/msk/scaling.h"
 
 #include "common/log.h"
-#include "controlplane/call/allow.h"
 #include "controlplane/fleet/grow.h"
 
 enum { NAME_MAX_BYTES = 256, TAGS_MAX = 200 };
@@ -79,18 +78,21 @@ static json_t *suspended_state(struct call *c, const json_t *old)
     return ret;
 }
 
+static const char *service_linked_role(struct call *c)
+{
+    return arena_printf(c->arena,
+                        "arn:aws:iam::%s:role/aws-service-role/kafka.application-autoscaling.amazonaws.com/"
+                        "AWSServiceRoleForApplicationAutoScaling_KafkaCluster",
+                        c->config->account_id);
+}
+
 static json_t *new_target(struct call *c)
 {
     const char *arn =
         arena_printf(c->arena, "arn:aws:application-autoscaling:%s:%s:scalable-target/%s",
                      c->config->region, c->config->account_id, rest_new_uuid(c->arena));
-    const char *role = arena_printf(
-        c->arena,
-        "arn:aws:iam::%s:role/aws-service-role/kafka.application-autoscaling.amazonaws.com/"
-        "AWSServiceRoleForApplicationAutoScaling_KafkaCluster",
-        c->config->account_id);
 
-    return json_pack("{s:s, s:s, s:I}", "arn", arn, "roleArn", role, "createdMs",
+    return json_pack("{s:s, s:s, s:I}", "arn", arn, "roleArn", service_linked_role(c), "createdMs",
                      (json_int_t)c->now_ms);
 }
 
@@ -138,7 +140,16 @@ static void put_target(struct call *c, struct cluster *cluster, int64_t min, int
     c->answer = json_pack("{s:O}", "ScalableTargetARN", json_object_get(target, "arn"));
 }
 
-/* RoleARN is as good as AWS's, which uses the service-linked role whatever is given. */
+/* klammd grows volumes itself, so the policies of another role would restrict nothing. */
+static void check_role(struct call *c)
+{
+    const char *role = target_text(c, "RoleARN", false);
+
+    if (role && *role && strcmp(role, service_linked_role(c)) != 0)
+        target_bad(c, "RoleARN: klamm does not scale storage with a role that you specify. Omit RoleARN, or "
+                      "set it to %s.", service_linked_role(c));
+}
+
 static void register_target(struct call *c)
 {
     struct cluster *cluster = scaling_cluster(c);
@@ -146,6 +157,7 @@ static void register_target(struct call *c)
     json_t *suspended = suspended_state(c, json_object_get(old, "suspended"));
     int64_t min, max;
 
+    check_role(c);
     capacity(c, old, "MinCapacity", "min", &min);
     capacity(c, old, "MaxCapacity", "max", &max);
     if (max && min > max)
@@ -297,6 +309,12 @@ static void check_policy_name(struct call *c, const char *name)
             target_bad(c, "PolicyName: must not contain control characters.");
 }
 
+static void check_other_settings(struct call *c, const char *member)
+{
+    if (json_object_size(json_object_get(c->body, member)))
+        target_bad(c, "%s is not supported for the kafka namespace.", member);
+}
+
 static void put_scaling_policy(struct call *c)
 {
     struct cluster *cluster = scaling_cluster(c);
@@ -314,6 +332,8 @@ static void put_scaling_policy(struct call *c)
             c,
             "Only one TargetTrackingScaling policy for a given metric specification is allowed.");
     (void)check_policy_type(c, !old);
+    check_other_settings(c, "StepScalingPolicyConfiguration");
+    check_other_settings(c, "PredictiveScalingPolicyConfiguration");
     if (check_settings(c, json_object_get(c->body, "TargetTrackingScalingPolicyConfiguration"), &percent))
         put_policy(c, cluster, name, percent);
 }
@@ -440,14 +460,4 @@ static const struct target_operation operations[] = {
     { NULL, NULL },
 };
 
-static bool allow_scaling(struct call *c, const char *operation)
-{
-    struct deed d = allow_operation(c, "application-autoscaling", operation);
-
-    if (!allow_has_prefix(operation, "Describe"))
-        d.resource = allow_arn(c, "application-autoscaling", "scalable-target/*");
-    return allow(c, &d);
-}
-
-const struct target_service scaling_service = { "AnyScaleFrontendService.", "Message", operations,
-                                                allow_scaling };
+const struct target_service scaling_service = { "AnyScaleFrontendService.", "Message", operations };

@@ -1,7 +1,8 @@
 #include "controlplane/rest/dispatch.h"
 
 #include "api/rest/sigv4.h"
-#include "controlplane/msk/allow_kafka.h"
+#include "controlplane/permissions/models.h"
+#include "controlplane/permissions/permissions.h"
 #include "controlplane/rest/dry.h"
 #include "controlplane/rest/routes.h"
 
@@ -12,6 +13,8 @@ static void unescape(struct call *c, struct str parameters[ROUTE_PARAMETERS_MAX]
 
         if (uri_decode(parameters[i], false, &plain))
             call_bad(c, "", "The path contains invalid percent-encoding: %.*s", STR_ARG(parameters[i]));
+        else if (plain.n && memchr(plain.p, 0, plain.n)) /* the permission check would see a shorter name */
+            call_bad(c, "", "The path must not contain %%00: %.*s", STR_ARG(parameters[i]));
         c->parameters[i] = arena_str(c->arena, str_make((char *)plain.p, plain.n));
     }
 }
@@ -52,7 +55,7 @@ void dispatch(struct call *c, struct str method, struct str path, struct slice b
         unescape(c, parameters);
     if (!call_refused(c))
         dispatch_body(c, body);
-    if (call_refused(c) || !allow_kafka(c))
+    if (call_refused(c) || !model_filter(c, route->name) || !permissions_check(c, route->name))
         return;
     if (c->dry && !str_is(method, "GET"))
         dry_run(c, route->name, route->handle);

@@ -4,8 +4,9 @@
  * store, as the updates before it have left that. What has come of the copy is begun in the store, whole or
  * not at all. */
 #include "common/log.h"
-#include "controlplane/msk/allow_kafka.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/permissions/models.h"
+#include "controlplane/permissions/permissions.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/rest/routes.h"
 
@@ -82,7 +83,7 @@ static void try_part(struct call *c, const struct part *part, json_t *body, stru
 
     c->route = route_named(part->operation);
     c->body = body;
-    if (allow_kafka(c))
+    if (model_filter(c, part->operation) && permissions_check(c, part->operation))
         c->route->handle(c);
     json_decref(c->answer);
     c->answer = NULL;

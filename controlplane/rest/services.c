@@ -8,6 +8,9 @@
 #include "controlplane/aws/secrets/kms.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/msk/scaling.h"
+#include "controlplane/permissions/models.h"
+#include "controlplane/permissions/permissions.h"
+#include "controlplane/permissions/table.h"
 #include "controlplane/rest/dry.h"
 
 static const struct target_service *service_of(const struct call *c)
@@ -51,7 +54,7 @@ void target_dispatch(struct call *c)
                       c->target ? c->target : "");
     else if (!o->handle)
         target_refuse(c, "UnknownOperationException", "%s is not supported by klamm.", name);
-    else if (service_of(c)->allow(c, name))
+    else if (model_filter(c, name) && permissions_check(c, name))
         o->handle(c);
 }
 
@@ -76,26 +79,40 @@ static bool changes(struct str action)
     return true;
 }
 
+/* Sets c->body and returns the action, or NULL if the call was refused. The form is parsed once, so the
+ * last value of a repeated parameter counts everywhere. */
+static const char *read_form(struct call *c)
+{
+    struct why reason = { "" };
+    const char *action;
+
+    c->body = form_read(c->query, &reason);
+    action = json_string_value(json_object_get(c->body, "Action"));
+    if (!c->body)
+        call_refuse(c, 400, c->service == CALL_EC2 ? "InvalidParameterValue" : "MalformedInput", "", "%s",
+                    reason.text);
+    else if (!action || !*action)
+        call_refuse(c, 400, "MissingAction", "", "The request must contain the parameter Action.");
+    else if (c->dry && changes(str_of(action)))
+        call_refuse(c, 400, "InvalidParameterCombination", "",
+                    DRY_HEADER ": %.80s does not support dry runs. No changes were made.", action);
+    return call_refused(c) ? NULL : action;
+}
+
 void query_dispatch(struct call *c)
 {
-    struct str action = call_query(c, "Action", 0);
-    struct why reason = { "" };
+    const char *action = read_form(c);
+    const struct permission *row = action ? permission_find(c->service, action) : NULL;
 
-    if (!action.n)
-        call_refuse(c, 400, "MissingAction", "", "The request must contain the parameter Action.");
-    else if (c->dry && changes(action))
-        call_refuse(c, 400, "InvalidParameterCombination", "",
-                    DRY_HEADER ": %.*s does not support dry runs. No changes were made.",
-                    (int)(action.n < 80 ? action.n : 80), action.p);
-    if (call_refused(c))
+    if (action && !row)
+        call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not supported by klamm.", action);
+    if (!row)
         return;
-    if (c->service == CALL_EC2) {
-        ec2_dispatch(c, action);
+    c->action = row->operation;
+    if (!model_filter(c, c->action) || !permissions_check(c, c->action))
         return;
-    }
-    c->body = form_read(c->query, &reason);
-    if (!c->body || !json_is_string(json_object_get(c->body, "Action")))
-        call_refuse(c, 400, "MalformedInput", "", "%s", c->body ? "Action must be a string." : reason.text);
+    if (c->service == CALL_EC2)
+        ec2_dispatch(c);
     else if (c->service == CALL_STS)
         sts_dispatch(c);
     else

@@ -98,9 +98,6 @@ static void take_page(struct call *c, struct ec2_question *q)
 
 void ec2_begin(struct call *c, struct ec2_question *q)
 {
-    if (str_is(call_query(c, "DryRun", 0), "true"))
-        call_refuse(c, 412, "DryRunOperation", "",
-                    "Request would have succeeded, but DryRun flag is set.");
     while (q->id_parameter && q->ids < QUERY_VALUES_MAX &&
            ec2_numbered(c, q->id_parameter, q->ids).p)
         q->ids++;

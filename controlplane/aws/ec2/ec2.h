@@ -21,7 +21,7 @@
 
 #include "controlplane/call/call.h"
 
-enum { QUERY_VALUES_MAX = 200, QUERY_FILTERS_MAX = 20 };
+enum { QUERY_VALUES_MAX = 200, QUERY_FILTERS_MAX = 20, EC2_ITEMS_MAX = 100 };
 
 /* One thing in an answer: its elements, each with the filter that looks at it (NULL: none does). An
  * element "" is not told, only looked at. */
@@ -84,10 +84,19 @@ void ec2_put_permissions(struct call *c, const json_t *group, bool egress, struc
 /* Keeps it, in a transaction of its own. */
 void ec2_keep(struct call *c, const char *id, json_t *document);
 
-/* Checks the caller's permissions for `action` and runs it. Fills c->xml or refuses. */
-void ec2_dispatch(struct call *c, struct str action);
-/* Checks the caller's permissions for an action (allow.h). Returns false if the call was refused. */
-bool allow_ec2(struct call *c, const char *operation);
+/* Returns the ID of the group with that name, or NULL. */
+const char *ec2_group_id(struct call *c, const char *name);
+/* Returns the rule with that ID, borrowed, or NULL. */
+const json_t *ec2_rule(struct call *c, const char *id);
+
+/* Runs c->action, which the caller is permitted to call. c->body and c->query must hold the same request
+ * (controlplane/permissions/models.h). Fills c->xml or refuses. */
+void ec2_dispatch(struct call *c);
+/* Returns the name of the i-th supported action, or NULL after the last. */
+const char *ec2_action_name(unsigned i);
+/* Refuses the parts of a request that a handler would skip, and answers DryRun. Returns false if the call was
+ * refused. */
+bool ec2_check_request(struct call *c);
 
 /* The actions of ec2*.c; each fills c->xml or refuses. */
 void ec2_describe_subnets(struct call *c);

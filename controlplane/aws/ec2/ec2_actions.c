@@ -27,16 +27,19 @@ static const struct action {
     { "DescribeTags", ec2_describe_tags },
 };
 
-void ec2_dispatch(struct call *c, struct str action)
+const char *ec2_action_name(unsigned i)
+{
+    return i < ARRAY_LEN(actions) ? actions[i].name : NULL;
+}
+
+void ec2_dispatch(struct call *c)
 {
     for (size_t i = 0; i < ARRAY_LEN(actions); i++) {
-        if (!str_is(action, actions[i].name))
+        if (strcmp(c->action, actions[i].name) != 0)
             continue;
-        c->action = actions[i].name;
-        if (allow_ec2(c, c->action))
+        if (ec2_check_request(c))
             actions[i].handle(c);
         return;
     }
-    call_refuse(c, 400, "InvalidAction", "", "The action %.*s is not supported by klamm.",
-                (int)(action.n < 80 ? action.n : 80), action.p);
+    call_refuse(c, 400, "InvalidAction", "", "The action %s is not supported by klamm.", c->action);
 }

@@ -64,16 +64,21 @@ static void look_at_name(struct call *c, const char *id, json_t *group, void *ct
         s->id = id;
 }
 
+const char *ec2_group_id(struct call *c, const char *name)
+{
+    struct search search = { .name = name };
+
+    ec2_each_group(c, look_at_name, &search);
+    return search.id;
+}
+
 json_t *ec2_named_group(struct call *c, const char **ret_id)
 {
     const char *id = ec2_text(c, "GroupId"), *name = ec2_text(c, "GroupName");
-    struct search search = { .name = name };
     json_t *group;
 
-    if (!id && name) {
-        ec2_each_group(c, look_at_name, &search);
-        id = search.id;
-    }
+    if (!id && name)
+        id = ec2_group_id(c, name);
     group = id ? ec2_group(c, id) : NULL;
     if (!id && !name)
         call_refuse(c, 400, "MissingParameter", "",

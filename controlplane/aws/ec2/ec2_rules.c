@@ -4,7 +4,7 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 
-enum { RULES_MAX = 200, ITEMS_MAX = 100, DESCRIPTION_MAX = 255, PORT_MAX = 65535 };
+enum { RULES_MAX = 200, DESCRIPTION_MAX = 255, PORT_MAX = 65535 };
 
 /* What a rule may let in, as requests and as answers name it. */
 static const struct source {
@@ -125,7 +125,7 @@ static void read_permission(struct call *c, bool egress, const char *prefix, jso
     size_t before = json_array_size(rules);
 
     for (unsigned s = 0; s < ARRAY_LEN(sources); s++)
-        for (unsigned i = 1; i <= ITEMS_MAX; i++) {
+        for (unsigned i = 1; i <= EC2_ITEMS_MAX; i++) {
             const char *at = arena_printf(c->arena, "%s%s.%u.", prefix, sources[s].list, i);
             const char *value = ec2_text(c, arena_printf(c->arena, "%s%s", at, sources[s].item));
 
@@ -147,7 +147,7 @@ static json_t *read_permissions(struct call *c, bool egress)
     const char *single = ec2_text(c, "CidrIp");
     json_t *rules = json_array();
 
-    for (unsigned i = 1; i <= ITEMS_MAX; i++) {
+    for (unsigned i = 1; i <= EC2_ITEMS_MAX; i++) {
         const char *prefix = arena_printf(c->arena, "IpPermissions.%u.", i);
 
         if (!call_query(c, arena_printf(c->arena, "%sIpProtocol", prefix), 0).p)
@@ -406,17 +406,27 @@ void ec2_authorize_egress(struct call *c)
     authorize(c, true);
 }
 
+/* Each direction has its own IAM action, so an ID must not reach a rule of the other direction. */
+static json_t *find_by_id(struct call *c, json_t *rules, const char *id, bool egress)
+{
+    json_t *rule = json_object_get(rules, id);
+
+    if (rule && json_is_true(json_object_get(json_object_get(rule, "is"), "egress")) == egress)
+        return rule;
+    call_refuse(c, 400, "InvalidSecurityGroupRuleId.NotFound", "",
+                "The security group rule ID '%.80s' does not exist", id);
+    return NULL;
+}
+
 /* By their ids. How many were named. */
-static unsigned remove_named(struct call *c, json_t *rules)
+static unsigned remove_named(struct call *c, json_t *rules, bool egress)
 {
     unsigned n = 0;
     struct str id;
 
     for (; (id = ec2_numbered(c, "SecurityGroupRuleId", n)).p; n++)
-        if (json_object_del(rules, arena_text(c->arena, id)))
-            call_refuse(c, 400, "InvalidSecurityGroupRuleId.NotFound", "",
-                        "The security group rule ID '%.80s' does not exist",
-                        arena_text(c->arena, id));
+        if (find_by_id(c, rules, id.p, egress))
+            json_object_del(rules, id.p);
     return n;
 }
 
@@ -428,7 +438,7 @@ static void revoke(struct call *c, bool egress)
 
     group = group ? json_deep_copy(group) : NULL;
     rules = json_object_get(group, "rules");
-    if (group && !remove_named(c, rules) && !json_array_size(given))
+    if (group && !remove_named(c, rules, egress) && !json_array_size(given))
         call_refuse(c, 400, "MissingParameter", "",
                     "The request must contain the parameter ipPermissions");
     json_array_foreach(given, i, rule)
@@ -483,7 +493,7 @@ void ec2_modify_rules(struct call *c)
 
     group = group ? json_deep_copy(group) : NULL;
     rules = json_object_get(group, "rules");
-    for (unsigned i = 1; group && i <= ITEMS_MAX; i++) {
+    for (unsigned i = 1; group && i <= EC2_ITEMS_MAX; i++) {
         const char *at = arena_printf(c->arena, "SecurityGroupRule.%u.", i);
         json_t *old, *rule;
 
@@ -510,6 +520,26 @@ void ec2_modify_rules(struct call *c)
     json_decref(group);
 }
 
+static void describe_by_id(struct call *c, json_t *rules, bool egress)
+{
+    json_t *item;
+    size_t i;
+
+    json_array_foreach(json_object_get(c->body, "SecurityGroupRuleDescription"), i, item)
+    {
+        const char *id = json_string_value(json_object_get(item, "SecurityGroupRuleId"));
+        json_t *rule = find_by_id(c, rules, id, egress), *description = json_object_get(item, "Description");
+
+        if (json_string_length(description) > DESCRIPTION_MAX)
+            call_refuse(c, 400, "InvalidParameterValue", "", "Description: must have at most %d characters.",
+                        DESCRIPTION_MAX);
+        else if (rule && description)
+            json_object_set(rule, "description", description);
+        else if (rule)
+            json_object_del(rule, "description");
+    }
+}
+
 /* UpdateSecurityGroupRuleDescriptions: IpPermissions name the rules and say what their descriptions
  * become. */
 static void describe_anew(struct call *c, bool egress)
@@ -520,6 +550,8 @@ static void describe_anew(struct call *c, bool egress)
 
     group = group ? json_deep_copy(group) : NULL;
     rules = json_object_get(group, "rules");
+    if (group)
+        describe_by_id(c, rules, egress);
     json_array_foreach(given, i, rule)
     {
         same = group ? find_same(rules, json_object_get(rule, "is")) : NULL;

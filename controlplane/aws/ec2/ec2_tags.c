@@ -14,6 +14,14 @@ static void look_for_rule(struct call *c, const char *id, json_t *group, void *c
         o->group = id;
 }
 
+const json_t *ec2_rule(struct call *c, const char *id)
+{
+    struct owner owner = { .rule = id };
+
+    ec2_each_group(c, look_for_rule, &owner);
+    return owner.group ? json_object_get(json_object_get(ec2_group(c, owner.group), "rules"), id) : NULL;
+}
+
 /* A copy of the document that has the tags of `id`: where it is kept, and the tags in it. NULL:
  * nothing has that id. */
 static json_t *copy_of(struct call *c, const char *id, const char **ret_kept, json_t **ret_tags)

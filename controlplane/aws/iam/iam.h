@@ -30,6 +30,8 @@ typedef void (*iam_fn)(struct call *c, const struct entity_kind *k);
 
 /* The action of c->body. Sets c->answer, unless it answers nothing, or refuses. */
 void iam_dispatch(struct call *c);
+/* Returns the name of the i-th supported action, or NULL after the last. */
+const char *iam_action_name(unsigned i);
 
 /* --- iam_entity.c: what all calls share --- */
 
