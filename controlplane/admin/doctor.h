@@ -20,6 +20,8 @@ void doctor_nodes(struct doctor *d);
 void doctor_clusters(struct doctor *d);
 /* Stored IAM and resource policies that do not take effect as written. */
 void doctor_policies(struct doctor *d);
+/* Users or roles in an installation without strict_permissions. */
+void doctor_permissions(struct doctor *d);
 /* Returns a new list of the clusters that accept unauthenticated or unencrypted clients. These are notices:
  * they have the form of findings, but an open cluster may be intended, so they do not fail `klamm doctor`. */
 json_t *doctor_exposure(struct doctor *d);

@@ -501,7 +501,8 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
     static const char *const keys[] = { "data_dir", "region",    "account_id",  "rest",
                                         "agents",   "vpc",       "credentials", "placement",
                                         "names",    "audit_log", "networks",    "client_domain",
-                                        "brokers",  "read_records", "default_client_broker", NULL };
+                                        "brokers",  "read_records", "default_client_broker",
+                                        "strict_permissions", NULL };
     const json_t *credentials = json_object_get(root, "credentials");
     OWNED_MEM char *data_dir = NULL;
     OWNED_MEM char *audit_log = NULL;
@@ -523,6 +524,8 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
         e = why(reterr, ERR_INVALID, "account_id: '%s' must have 12 digits", c->account_id);
     if (!e)
         e = read_flag(root, "read_records", &c->read_records, reterr);
+    if (!e)
+        e = read_flag(root, "strict_permissions", &c->strict_permissions, reterr);
     if (!e)
         e = read_default_client_broker(c, root, reterr);
     if (!e)

@@ -67,6 +67,7 @@ struct config {
     char *data_dir, *region, *account_id;
     char *audit_log; /* a file for who has called what; NULL: none */
     bool read_records; /* the keys below may look at records (controlplane/admin/records.c) */
+    bool strict_permissions; /* require the STRICT rows of controlplane/permissions/table.c */
     const char *default_client_broker; /* static text; NULL: MSK's default, TLS */
     struct address rest, rest_http, agents;
     char *vpc_id, *vpc_cidr, *security_group;

@@ -4,7 +4,7 @@
 
 #include "common/clock.h"
 #include "controlplane/call/sts_session.h"
-#include "controlplane/msk/allow_kafka.h"
+#include "controlplane/permissions/permissions.h"
 #include "controlplane/rest/routes.h"
 
 enum { KEYS_MS = 12 * 3600 * 1000 };
@@ -58,7 +58,7 @@ static bool may(struct call *c, const struct route *route, struct str resource)
 
     if (strchr(route->pattern, '{'))
         asked.parameters[0] = resource;
-    ret = allow_kafka(&asked);
+    ret = permissions_check(&asked, route->name);
     json_decref(asked.body);
     return ret;
 }

@@ -238,6 +238,7 @@ static int write_yaml(const struct dev *d, const char *key_id)
     /* Every agent measures this machine as if it were its own, and all is for trying. */
     buf_printf(&y, "placement: {cpu_overcommit: %d, memory_overcommit: %d, storage_overcommit: %d}\n",
                OVERCOMMIT, OVERCOMMIT, OVERCOMMIT);
+    buf_put_text(&y, "strict_permissions: true\n");
     buf_printf(&y, "credentials:\n  - access_key_id: %s\n    secret_file: secret\n", key_id);
     return write_file(d, "klammd.yaml", &y, 0600);
 }

@@ -76,6 +76,11 @@ static const struct action {
     { "AssumeRole", sts_assume_role },
 };
 
+const char *sts_action_name(unsigned i)
+{
+    return i < ARRAY_LEN(actions) ? actions[i].name : NULL;
+}
+
 void sts_dispatch(struct call *c)
 {
     const char *name = text_of(c->body, "Action");

@@ -7,6 +7,8 @@
 
 /* The action of c->body. Sets c->answer or refuses. */
 void sts_dispatch(struct call *c);
+/* Returns the name of the i-th supported action, or NULL after the last. */
+const char *sts_action_name(unsigned i);
 /* For a request without a signature: refuses it by name if `form` asks for one of the federation actions,
  * which SDKs do not sign. */
 void sts_refuse_unsigned(struct call *c, struct str form);

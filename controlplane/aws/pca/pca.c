@@ -171,4 +171,4 @@ static const struct target_operation operations[] = {
     { NULL, NULL },
 };
 
-const struct target_service pca_service = { "ACMPrivateCA.", "message", operations, allow_authority };
+const struct target_service pca_service = { "ACMPrivateCA.", "message", operations };

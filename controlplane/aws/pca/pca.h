@@ -96,9 +96,6 @@ void pca_create_permission(struct call *c);
 void pca_list_permissions(struct call *c);
 void pca_delete_permission(struct call *c);
 
-/* Checks the caller's permissions for an operation (allow.h). Returns false if the call was refused. */
-bool allow_authority(struct call *c, const char *operation);
-
 /* klamm's own operations for certificate authorities (rest_fn). */
 void rest_klamm_import_authority(struct call *c);
 void rest_klamm_list_authorities(struct call *c);

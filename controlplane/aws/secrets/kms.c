@@ -449,4 +449,4 @@ static const struct target_operation operations[] = {
     { NULL, NULL },
 };
 
-const struct target_service kms_service = { "TrentService.", "message", operations, allow_key };
+const struct target_service kms_service = { "TrentService.", "message", operations };

@@ -33,9 +33,4 @@ void kms_list_aliases(struct call *c);
 /* All aliases of a key, which goes. */
 void kms_drop_aliases(struct call *c, const char *key_arn);
 
-/* Checks the caller's permissions for an operation (allow.h). Returns false if the call was refused. */
-bool allow_key(struct call *c, const char *operation);
-/* Checks d->action on the key that `id` names by ID, ARN or alias. Overwrites the rest of `d`. */
-bool allow_on_key(struct call *c, struct deed *d, const char *id);
-
 #endif

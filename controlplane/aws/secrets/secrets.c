@@ -347,4 +347,4 @@ static const struct target_operation operations[] = {
     { NULL, NULL },
 };
 
-const struct target_service secrets_service = { "secretsmanager.", "Message", operations, allow_secret };
+const struct target_service secrets_service = { "secretsmanager.", "Message", operations };

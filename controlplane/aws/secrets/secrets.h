@@ -54,7 +54,4 @@ json_t *secret_stages(const json_t *secret);
 json_t *secret_described(const json_t *secret);
 void secret_list(struct call *c);
 
-/* Checks the caller's permissions for an operation (allow.h). Returns false if the call was refused. */
-bool allow_secret(struct call *c, const char *operation);
-
 #endif
