@@ -93,8 +93,10 @@ char *certificate_key_text(const struct certificate *c, const char *password)
 SSL_CTX *certificate_context(const struct certificate *own, const struct certificate *authority,
                              bool server, enum tls_peer peer, const char *protocols)
 {
-    struct tls_store mine = { own ? own->key : NULL, own ? (X509 *[]){ own->x } : NULL, own ? 1 : 0 };
-    struct tls_store trusted = { NULL, (X509 *[]){ authority->x }, 1 };
+    struct tls_store mine = { .key = own ? own->key : NULL,
+                              .certificates = own ? (X509 *[]){ own->x } : NULL,
+                              .n = own ? 1 : 0 };
+    struct tls_store trusted = { .certificates = (X509 *[]){ authority->x }, .n = 1 };
     struct tls_options o = { .server = server, .own = own ? &mine : NULL, .trusted = &trusted,
                              .peer = peer, .protocols = protocols };
     struct why reason = { "" };
