@@ -456,6 +456,38 @@ static bool check_in_cluster_stays(const json_t *given, const json_t *spec, stru
                   "supported. inCluster: the current value is %s.", now.in_cluster ? "true" : "false");
 }
 
+/* members_take drops an empty list, which here would leave the cluster's CAs trusted. */
+static void keep_empty_authorities(const json_t *in, const json_t *spec, json_t *given)
+{
+    static const char name[] = "certificateAuthorityArnList";
+    const json_t *list = AT(in, "clientAuthentication", "tls", name);
+
+    if (json_is_array(list) && !json_array_size(list) && AT(spec, "clientAuthentication", "tls", name))
+        json_object_set_new(AT(given, "clientAuthentication", "tls"), name, json_array());
+}
+
+/* A cluster without any authentication method is open unless `unauthenticated` says otherwise. */
+static bool check_stays_closed(const json_t *given, const json_t *spec, const json_t *next, struct refusal *r)
+{
+    struct security before, after;
+
+    security_of(spec, &before);
+    security_of(next, &after);
+    return before.open || !after.open || AT(given, "clientAuthentication", "unauthenticated", "enabled") ||
+           refuse(r, "clientAuthentication",
+                  "clientAuthentication: the request turns off the cluster's last authentication method. To "
+                  "admit every client without authentication, also set unauthenticated to true.");
+}
+
+/* The plaintext listener admits every client. A cluster that already has this combination can keep it. */
+static bool check_plaintext_is_open(const json_t *spec, const json_t *next, struct refusal *r)
+{
+    return !security_contradicts_closed(next) || (spec && security_contradicts_closed(spec)) ||
+           refuse(r, "unauthenticated",
+                  "unauthenticated: the plaintext listener of clientBroker TLS_PLAINTEXT cannot authenticate "
+                  "clients. Set clientBroker to TLS, or set unauthenticated to true.");
+}
+
 json_t *validate_security(const json_t *in, const json_t *spec, struct refusal *r)
 {
     static const rule_fn rules[] = { check_at_rest_stays, NULL }, of_all[] = { security_check, NULL };
@@ -465,8 +497,13 @@ json_t *validate_security(const json_t *in, const json_t *spec, struct refusal *
     check_all(rules, given, &all);
     if (!check_in_cluster_stays(given, spec, &one))
         refusal_add(&all, &one);
+    keep_empty_authorities(in, spec, given);
     ret = security_update(spec, given);
     check_all(of_all, ret, &all);
+    if (!check_stays_closed(given, spec, ret, &one))
+        refusal_add(&all, &one);
+    if (!check_plaintext_is_open(spec, ret, &one))
+        refusal_add(&all, &one);
     json_decref(given);
     if (!all.parameter[0])
         return ret;
@@ -551,7 +588,7 @@ json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc, s
                                         check_network_type, NULL };
     static const rule_fn rules[] = { check_mode, security_check, check_rebalancing, check_logging, NULL };
     static const rule_fn of_version[] = { check_version, NULL }, of_ebs[] = { validate_throughput, NULL };
-    struct refusal all = { 0 };
+    struct refusal all = { 0 }, one = { 0 };
     json_t *spec = members_take(members_provisioned, in, &all);
 
     security_complete(spec);
@@ -560,6 +597,8 @@ json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc, s
     check_all(of_group, AT(spec, "brokerNodeGroupInfo"), &all);
     check_all(of_ebs, AT(spec, "brokerNodeGroupInfo", "storageInfo", "ebsStorageInfo"), &all);
     check_all(rules, spec, &all);
+    if (!check_plaintext_is_open(NULL, spec, &one))
+        refusal_add(&all, &one);
     if (!all.parameter[0]) {
         complete(spec);
         return spec;

@@ -13,6 +13,7 @@ import urllib.parse
 import botocore.loaders
 
 import rest_test
+from authorities import active_authority
 from klammd import Klammd, run_tests
 from model import Model
 from rest_test import active, client, gone, raw
@@ -32,12 +33,6 @@ VALUES = {
     "tags": [{"a": "b", "c": ""}], "configs": [base64.b64encode(b'{"retention.ms": "1000"}').decode()],
     "vpcConfigs": [[{"subnetIds": ["subnet-a", "subnet-b"], "securityGroupIds": ["sg-1"]}]],
 }
-
-
-def new_authority():
-    return client("acm-pca").create_certificate_authority(
-        CertificateAuthorityType="ROOT", CertificateAuthorityConfiguration={
-            "KeyAlgorithm": "EC_prime256v1", "SigningAlgorithm": "SHA256WITHECDSA", "Subject": {"CommonName": "round"}})["CertificateAuthorityArn"]
 
 
 # What klamm refuses: the end of the path and its value (None: any), and words of the reason.
@@ -193,7 +188,7 @@ def test_what_creates_a_cluster_is_read_back():
     configuration = client().create_configuration(Name="round", ServerProperties=b"")["Arn"]
     VALUES["configurationInfo.arn"] = [configuration]
     counted = itertools.count()
-    VALUES["certificateAuthorityArnList"] = [[new_authority()]]
+    VALUES["certificateAuthorityArnList"] = [[active_authority()]]
     for operation, below in (("CreateCluster", ()), ("CreateClusterV2", ("provisioned",))):
         for path, value, model_name in cases(operation):
             base = {} if path[0] == "serverless" or not below else {"provisioned": smallest(SDK, "ProvisionedRequest", below)}
@@ -245,7 +240,7 @@ def test_what_updates_a_cluster_is_read_back():
                                        "bytesTotal": 0, "bytesDone": 0}
     configuration = c.create_configuration(Name="round", ServerProperties=b"")["Arn"]
     VALUES["configurationInfo.arn"] = [configuration]
-    VALUES["certificateAuthorityArnList"] = [[new_authority()]]
+    VALUES["certificateAuthorityArnList"] = [[active_authority()]]
     checked = 0
     for operation in ("UpdateBrokerStorage", "UpdateStorage", "UpdateMonitoring", "UpdateSecurity", "UpdateConnectivity",
                       "UpdateClusterKafkaVersion"):

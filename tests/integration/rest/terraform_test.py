@@ -8,6 +8,7 @@ import sys
 import time
 
 import rest_test
+from authorities import active_authority
 from klammd import Klammd, run_tests
 from rest_test import active, client, gone, refused, scaled, tracking
 from terraform import (CLUSTER, differences, one, read_cluster, send_authentication, send_cluster, send_configuration,
@@ -161,9 +162,7 @@ def test_each_update_of_a_cluster_ends_with_nothing_to_change():
 
 
 def test_each_way_into_a_cluster_is_turned_on_and_off():
-    ours = client("acm-pca").create_certificate_authority(
-        CertificateAuthorityType="ROOT", CertificateAuthorityConfiguration={
-            "KeyAlgorithm": "EC_prime256v1", "SigningAlgorithm": "SHA256WITHECDSA", "Subject": {"CommonName": "a"}})["CertificateAuthorityArn"]
+    ours = active_authority()
     transit = lambda mode: [{"encryption_in_transit": [{"client_broker": mode, "in_cluster": True}]}]  # noqa: E731
     sasl = lambda scram, iam: [{"scram": scram, "iam": iam}]  # noqa: E731
     config = cluster("ways", encryption_info=transit("TLS"), client_authentication=[{"sasl": [{"scram": True}]}])
