@@ -9,7 +9,7 @@
 #include "common/log.h"
 #include "common/rng.h"
 #include "controlplane/aws/secrets/secrets.h"
-#include "controlplane/fleet/security/admission.h"
+#include "controlplane/store/scram_users.h"
 
 enum { SECRETS_MAX = 10, SALT_BYTES = 32 };
 
@@ -52,132 +52,119 @@ const char *scram_own_key(struct call *c, const char *name)
     return arena_printf(c->arena, OWN "%s", name);
 }
 
-json_t *scram_credential(const char *name, const char *password, const char *version)
+static json_t *derive_credential(const char *name, const char *password, const char *version,
+                                 struct slice salt)
 {
     struct scram_key salted, stored, server;
-    uint8_t salt[SALT_BYTES];
     json_t *o;
 
-    rng_system(salt, sizeof(salt));
-    if (!scram_salt_password(SCRAM_SHA_512, str_of(password), slice_make(salt, sizeof(salt)),
-                             SCRAM_ITERATIONS_MIN, &salted) ||
+    if (!scram_salt_password(SCRAM_SHA_512, str_of(password), salt, SCRAM_ITERATIONS_MIN, &salted) ||
         !scram_keys(SCRAM_SHA_512, slice_make(salted.p, scram_key_n(SCRAM_SHA_512)), NULL, &stored,
                     &server))
         return NULL;
     OPENSSL_cleanse(&salted, sizeof(salted));
     o = json_pack("{s:s, s:i, s:s}", "name", name, "iterations", SCRAM_ITERATIONS_MIN, "versionId",
                   version);
-    set_bytes(o, "salt", salt, sizeof(salt));
+    set_bytes(o, "salt", salt.p, salt.n);
     set_bytes(o, "storedKey", stored.p, scram_key_n(SCRAM_SHA_512));
     set_bytes(o, "serverKey", server.p, scram_key_n(SCRAM_SHA_512));
     return o;
 }
 
-/* The user of a secret's current value; NULL, and `ret_wrong` says why. */
-static json_t *user_of(struct call *c, const char *arn, const char **ret_wrong)
+json_t *scram_credential(const char *name, const char *password, const char *version)
 {
-    OWNED_BUF value = { 0 };
-    const char *version, *name, *password;
-    json_t *o, *user = NULL;
+    uint8_t salt[SALT_BYTES];
 
-    *ret_wrong = "Amazon MSK wasn't able to access the provided secret.";
-    if (!secret_read(c, arn, &value, &version))
-        return NULL;
-    *ret_wrong = "The provided secret has an invalid format. Its value must be JSON with username "
-                 "and password.";
-    o = json_loadb((const char *)value.p, value.n, 0, NULL);
-    name = text_of(o, "username");
-    password = text_of(o, "password");
-    if (name && *name && strlen(name) <= SCRAM_NAME_MAX && strcmp(name, NODES) != 0 && password &&
-        *password)
-        user = scram_credential(name, password, version);
-    json_decref(o);
-    if (value.n)
-        OPENSSL_cleanse(value.p, value.n);
-    return user;
+    rng_system(salt, sizeof(salt));
+    return derive_credential(name, password, version, slice_make(salt, sizeof(salt)));
+}
+
+json_t *scram_credential_for(struct call *c, const struct cluster *cluster, const char *key, const char *name,
+                             const char *password)
+{
+    json_t *old = scram_users_open_one(c->store, c->config->data_dir, cluster, key), *user = NULL;
+    OWNED_BUF salt = { 0 };
+    bool same;
+
+    if (old && strcmp(text_of(old, "name"), name) == 0 && base64_read(str_of(text_of(old, "salt")), &salt))
+        user = derive_credential(name, password, "", buf_slice(&salt));
+    same = json_equal(json_object_get(user, "storedKey"), json_object_get(old, "storedKey"));
+    json_decref(old);
+    if (same)
+        return user;
+    json_decref(user);
+    return scram_credential(name, password, "");
 }
 
 /* --- the association --- */
 
 const json_t *scram_associated(struct call *c, const struct cluster *cluster)
 {
-    char id[ADMISSION_ID_BYTES];
+    return scram_users_stored(c->store, cluster);
+}
 
-    admission_scram_id(cluster, id);
-    return json_object_get(store_resources(c->store), id);
+bool scram_seal(struct call *c, const struct cluster *cluster, json_t *all)
+{
+    struct why reason;
+
+    if (!scram_users_seal(c->config->data_dir, cluster, all, &reason))
+        return true;
+    log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
+    call_refuse(c, 500, "InternalServerErrorException", "",
+                "klammd cannot load the encryption key that protects SCRAM credentials. See the klammd log "
+                "for the cause.");
+    return false;
 }
 
 void scram_keep(struct call *c, const struct cluster *cluster, json_t *all)
 {
-    char id[ADMISSION_ID_BYTES];
-
-    admission_scram_id(cluster, id);
-    document_put(c, id, all);
+    if (scram_seal(c, cluster, all))
+        document_put(c, arena_printf(c->arena, SCRAM_USERS_PREFIX "%s", cluster->uuid), all);
+    else
+        json_decref(all);
 }
 
-/* Whether another secret than `own` has the user. */
-static bool is_taken(const json_t *all, const char *own, const char *name)
+/* Returns why the secret defines no user, or NULL after adding it to `all`. */
+static const char *add_entry(struct call *c, const struct cluster *cluster, const char *arn, json_t *all)
 {
-    json_t *user;
-    const char *arn;
+    json_t *owners = scram_name_owners(all), *entry = scram_examine_secret(c, cluster, arn, owners);
+    const char *problem = text_of(entry, "problem");
 
-    json_object_foreach ((json_t *)(uintptr_t)all, arn, user) {
-        const char *its = text_of(user, "name");
-
-        if (its && strcmp(its, name) == 0 && strcmp(arn, own) != 0)
-            return true;
-    }
-    return false;
-}
-
-/* The user of a secret that may be associated; NULL, and `ret_wrong` says why not. */
-static json_t *new_user(struct call *c, const char *arn, const json_t *all, const char **ret_wrong)
-{
-    json_t *user = user_of(c, arn, ret_wrong);
-
-    if (!user || !is_taken(all, arn, text_of(user, "name")))
-        return user;
-    *ret_wrong = "Another secret that is associated with the cluster has the same username.";
-    json_decref(user);
-    return NULL;
-}
-
-/* Of a secret that has no value yet: nobody, until scram_follow finds one. Terraform makes a secret
- * and its value one after the other, and associates the secret meanwhile: an MSK cluster takes so
- * long to be made that the value is always there first. */
-static json_t *nobody_yet(void)
-{
-    return json_pack("{s:s}", "versionId", "");
+    if (problem)
+        problem = arena_printf(c->arena, "%s", problem);
+    else
+        json_object_set(all, arn, entry);
+    json_decref(entry);
+    json_decref(owners);
+    return problem;
 }
 
 /* Why a secret is not taken; NULL: it is in `all`. */
-static const char *associate(struct call *c, const char *arn, json_t *all)
+static const char *associate(struct call *c, const struct cluster *cluster, const char *arn, json_t *all)
 {
     const json_t *secret = document_find(c, arn);
-    const char *wrong, *key = text_of(secret, "kmsKeyId");
-    json_t *user;
+    const char *key = kms_lookup(c, secret_key_id(secret)), *current_key = secret_current_key(c, arn);
 
-    if (!strstr(arn, ":secret:") || !secret)
+    if (strncmp(arn, SECRET_ARN_PREFIX, strlen(SECRET_ARN_PREFIX)) != 0 || !secret ||
+        json_object_get(secret, "deletionMs") || (current_key && kms_unusable_state(c, current_key)))
         return "Amazon MSK wasn't able to access the provided secret.";
     if (strncmp(text_of(secret, "name"), "AmazonMSK_", 10) != 0)
         return "The provided secret arn cannot be used with Amazon MSK. Secret names must have the "
                "prefix 'AmazonMSK_'";
-    if (!key || strstr(key, "alias/aws/"))
+    if (strstr(secret_key_id(secret), "alias/aws/") || (key && kms_is_aws_managed(c, key)))
         return "The provided secret is encrypted with the default key. You can't use this secret "
                "with Amazon MSK.";
-    if (json_object_get(all, arn))
-        return NULL;
-    if (json_object_size(all) >= SCRAM_USERS_MAX)
+    if (!json_object_get(all, arn) && json_object_size(all) >= SCRAM_USERS_MAX)
         return "A cluster can have at most 1000 SCRAM users.";
-    user = secret_current(c, arn) ? new_user(c, arn, all, &wrong) : nobody_yet();
-    if (user)
-        json_object_set_new(all, arn, user);
-    return user ? NULL : wrong;
+    return add_entry(c, cluster, arn, all);
 }
 
-static const char *disassociate(struct call *c, const char *arn, json_t *all)
+static const char *disassociate(struct call *c, const struct cluster *cluster, const char *arn, json_t *all)
 {
     (void)c;
+    (void)cluster;
+    if (scram_is_own(arn)) /* a user without a secret, whom only klamm:DeleteUser may remove */
+        return "The provided secret isn't associated with the cluster.";
     return json_object_del(all, arn) ? "The provided secret isn't associated with the cluster."
                                      : NULL;
 }
@@ -197,8 +184,8 @@ static const json_t *arns_given(struct call *c)
 }
 
 /* Each secret by itself; the answer waits until the brokers know of it. */
-static void each(struct call *c,
-                 const char *(*change)(struct call *c, const char *arn, json_t *all))
+static void each(struct call *c, const char *(*change)(struct call *c, const struct cluster *cluster,
+                                                       const char *arn, json_t *all))
 {
     struct cluster *cluster = call_cluster(c);
     const json_t *arns = cluster ? arns_given(c) : NULL, *arn;
@@ -211,7 +198,7 @@ static void each(struct call *c,
     failed = json_array();
     json_array_foreach(arns, i, arn)
     {
-        const char *wrong = change(c, json_string_value(arn), all);
+        const char *wrong = change(c, cluster, json_string_value(arn), all);
 
         if (wrong)
             json_array_append_new(failed,
@@ -276,45 +263,4 @@ void rest_list_scram_secrets(struct call *c)
         if (page_take(&page, arns[i]))
             json_array_append_new(items, json_string(arns[i]));
     page_end(c, &page);
-}
-
-/* --- secrets change --- */
-
-/* True: `all` has something new. */
-static bool follow(struct call *c, const struct cluster *cluster, json_t *all)
-{
-    bool news = false;
-    const char *arn;
-    json_t *old;
-    void *next;
-
-    json_object_foreach_safe(all, next, arn, old)
-    {
-        const char *version = secret_current(c, arn), *wrong;
-        json_t *user;
-
-        if (!version || strcmp(version, text_of(old, "versionId")) == 0)
-            continue;
-        user = new_user(c, arn, all, &wrong);
-        if (!user)
-            log_event(LOG_WARN, "scram_secret_unusable", "cluster=%s secret=%s reason=\"%s\"",
-                      cluster->name, arn, wrong);
-        else
-            json_object_set_new(all, arn, user);
-        news |= user != NULL;
-    }
-    return news;
-}
-
-void scram_follow(struct call *c)
-{
-    list_each (node, store_clusters(c->store)) {
-        const struct cluster *cluster = list_item(node, struct cluster, node);
-        json_t *all = json_deep_copy(scram_associated(c, cluster));
-
-        if (all && follow(c, cluster, all))
-            scram_keep(c, cluster, all);
-        else
-            json_decref(all);
-    }
 }

@@ -4,7 +4,8 @@
  * followed by a user name, to an entry:
  *
  *   name, iterations   absent if the secret does not define a user at present
- *   versionId          the version of the secret that was last examined; "" if none
+ *   versionId          the version of the secret that the user comes from; "" if none
+ *   source             identifies the state of the secret when it was last examined; absent: versionId
  *   sealed             salt, storedKey and serverKey, sealed (seal.h) for this cluster, entry and name
  *   problem            why the secret cannot be used; absent if it can, or if it has no value yet
  *

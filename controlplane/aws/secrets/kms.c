@@ -1,8 +1,6 @@
 #include "controlplane/aws/secrets/kms.h"
 
-#include "api/rest/policy.h"
 #include "common/log.h"
-#include "common/rng.h"
 #include "controlplane/store/sober.h"
 
 #define NOT_FOUND "NotFoundException"
@@ -35,43 +33,25 @@ static const char *default_policy(struct call *c)
                         c->config->account_id);
 }
 
-/* The key that seals keys. */
-static bool master(struct call *c, const char *type, uint8_t ret[SEAL_KEY_BYTES])
-{
-    struct why reason;
-
-    if (!seal_key(c->config->data_dir, ret, &reason))
-        return true;
-    log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
-    call_refuse(c, 500, type, "",
-                "klammd cannot load the encryption key that protects its stored keys and secrets. See the "
-                "klammd log for the cause.");
-    return false;
-}
-
-/* A new key; NULL: refused. */
+/* Returns the ARN of a new key, or NULL if the call was refused. `policy` NULL: the default policy. */
 static const char *make_key(struct call *c, const char *manager, const char *description,
                             const char *policy, json_t *tags)
 {
-    uint8_t bytes[SEAL_KEY_BYTES], sealing[SEAL_KEY_BYTES];
-    const char *arn;
-    OWNED_MEM char *sealed = NULL;
+    const char *arn = kms_arn(c, "key", document_uuid(c));
+    json_t *key = json_pack("{s:I, s:s, s:s, s:s, s:i, s:s, s:o}", "created", (json_int_t)c->now_ms,
+                            "description", description, "state", "Enabled", "manager", manager,
+                            "rotationDays", 0, "policy", default_policy(c), "tags", tags);
 
     if (!store_has_room(c->store)) /* a call that only reads may need a key of AWS's own */
         call_refuse(c, 500, "KMSInternalException", "",
                     "The key cannot be created because klammd's disk is full.");
-    if (call_refused(c) || !master(c, "KMSInternalException", sealing)) {
-        json_decref(tags);
+    if (!call_refused(c) && (!policy || kms_set_policy(c, arn, key, policy)))
+        json_object_set_new(key, "material", kms_new_material(c, arn, "KMSInternalException"));
+    if (call_refused(c)) {
+        json_decref(key);
         return NULL;
     }
-    arn = kms_arn(c, "key", document_uuid(c));
-    rng_system(bytes, sizeof(bytes));
-    sealed = seal(sealing, arn, slice_make(bytes, sizeof(bytes)));
-    document_put(c, arn,
-                 json_pack("{s:I, s:s, s:s, s:s, s:i, s:s, s:o, s:s}", "created",
-                           (json_int_t)c->now_ms, "description", description, "state", "Enabled",
-                           "manager", manager, "rotationDays", 0, "policy", policy, "tags", tags,
-                           "material", sealed));
+    document_put(c, arn, key);
     log_event(LOG_INFO, "key_created", "arn=%s", arn);
     return arn;
 }
@@ -117,15 +97,14 @@ static void check_kind(struct call *c)
                       "MultiRegion: multi-Region keys are not supported by klamm.");
 }
 
-/* The text of the body's Policy, in the arena; `otherwise` when there is none or it is refused. */
-static const char *policy_given(struct call *c, const char *otherwise)
+/* The text of the body's Policy, or NULL. It can be longer than target_text permits. */
+static const char *policy_given(struct call *c)
 {
-    const char *policy = json_string_value(json_object_get(c->body, "Policy"));
-    struct refusal refusal = { 0 };
+    const json_t *policy = json_object_get(c->body, "Policy");
 
-    if (policy && !policy_check(policy, &refusal))
-        target_refuse(c, "MalformedPolicyDocumentException", "%s", refusal.why.text);
-    return policy ? policy : otherwise;
+    if (policy && !json_is_null(policy) && !json_is_string(policy))
+        target_refuse(c, "SerializationException", "Policy must be a string.");
+    return json_string_value(policy);
 }
 
 static const char *description_given(struct call *c)
@@ -140,7 +119,7 @@ static const char *description_given(struct call *c)
 static void create_key(struct call *c)
 {
     json_t *tags = tags_added(c, &key_tags, NULL);
-    const char *policy = policy_given(c, default_policy(c)), *description = description_given(c),
+    const char *policy = policy_given(c), *description = description_given(c),
                *arn;
 
     check_kind(c);
@@ -171,20 +150,40 @@ static const char *unless_over(struct call *c, const char *arn)
     return NULL;
 }
 
-static const char *of_alias(struct call *c, const char *arn)
+static const char *arn_of_id(struct call *c, const char *id)
 {
-    static const char own[] = ":alias/aws/";
-    const json_t *alias = document_find(c, arn);
-    const char *key;
+    return strncmp(id, "arn:", 4) == 0     ? arena_printf(c->arena, "%s", id)
+           : strncmp(id, "alias/", 6) == 0 ? kms_arn(c, "alias", id + 6)
+                                           : kms_arn(c, "key", id);
+}
 
-    if (alias)
-        return arena_printf(c->arena, "%s", text_of(alias, "target"));
-    if (!strstr(arn, own) || strlen(strstr(arn, own)) == sizeof(own) - 1)
+/* Whether `arn` is the ARN of a key or alias of this account whose name continues after `name`. */
+static bool is_under(struct call *c, const char *arn, const char *kind, const char *name)
+{
+    const char *prefix = kms_arn(c, kind, name);
+
+    return strncmp(arn, prefix, strlen(prefix)) == 0 && arn[strlen(prefix)];
+}
+
+const char *kms_lookup(struct call *c, const char *id)
+{
+    const char *arn = arn_of_id(c, id);
+
+    if (is_under(c, arn, "alias", ""))
+        arn = text_of(document_find(c, arn), "target");
+    /* The store also holds the documents of other services, under their ARNs. */
+    if (!arn || !is_under(c, arn, "key", "") || !document_find(c, arn))
         return NULL;
-    key = make_key(c, "AWS", "Default key that protects data when no other key is defined",
-                   default_policy(c), json_object());
+    return arena_printf(c->arena, "%s", arn);
+}
+
+static const char *make_aws_managed_key(struct call *c, const char *alias)
+{
+    const char *key = make_key(c, "AWS", "Default key that protects data when no other key is defined",
+                               NULL, json_object());
+
     if (key)
-        document_put(c, arn,
+        document_put(c, alias,
                      json_pack("{s:s, s:I, s:I}", "target", key, "created", (json_int_t)c->now_ms,
                                "updated", (json_int_t)c->now_ms));
     return key;
@@ -192,11 +191,10 @@ static const char *of_alias(struct call *c, const char *arn)
 
 const char *kms_find(struct call *c, const char *id, const char *type)
 {
-    const char *arn = strncmp(id, "arn:", 4) == 0     ? arena_printf(c->arena, "%s", id)
-                      : strncmp(id, "alias/", 6) == 0 ? kms_arn(c, "alias", id + 6)
-                                                      : kms_arn(c, "key", id);
-    const char *key = strstr(arn, ":alias/") ? of_alias(c, arn) : arn;
+    const char *arn = arn_of_id(c, id), *key = kms_lookup(c, id);
 
+    if (!key && is_under(c, arn, "alias", "aws/"))
+        key = make_aws_managed_key(c, arn);
     key = key ? unless_over(c, key) : NULL;
     if (!key && !call_refused(c))
         target_refuse(c, type,
@@ -205,27 +203,11 @@ const char *kms_find(struct call *c, const char *id, const char *type)
     return key;
 }
 
-bool kms_material(struct call *c, const char *arn, const char *type, uint8_t ret[SEAL_KEY_BYTES])
+bool kms_is_aws_managed(struct call *c, const char *arn)
 {
-    const json_t *key = document_find(c, arn);
-    uint8_t sealing[SEAL_KEY_BYTES];
-    OWNED_BUF plain = { 0 };
+    const char *manager = text_of(document_find(c, arn), "manager");
 
-    if (!key || !is_in(key, "Enabled"))
-        target_refuse(c, type, "The KMS key %s is %s.", arn,
-                      !key                     ? "deleted"
-                      : is_in(key, "Disabled") ? "disabled"
-                                               : "pending deletion");
-    else if (master(c, type, sealing) &&
-             (seal_break(sealing, arn, text_of(key, "material"), &plain) ||
-              plain.n != SEAL_KEY_BYTES))
-        target_refuse(c, type,
-                      "The KMS key %s cannot be decrypted, because it was encrypted by a different klammd "
-                      "installation.", arn);
-    if (call_refused(c))
-        return false;
-    memcpy(ret, plain.p, SEAL_KEY_BYTES);
-    return true;
+    return manager && strcmp(manager, "AWS") == 0;
 }
 
 /* The ARN of KeyId, for what changes a key that is not to be deleted when `changes`. */
@@ -238,6 +220,17 @@ static const char *named(struct call *c, bool changes)
     return call_refused(c) ? NULL : arn;
 }
 
+/* Like named(c, true), for a change that only customer managed keys accept. */
+static const char *named_customer_key(struct call *c)
+{
+    const char *arn = named(c, true);
+
+    if (!arn || !kms_is_aws_managed(c, arn))
+        return arn;
+    target_refuse(c, "AccessDeniedException", "%s is an AWS managed key, which cannot be changed.", arn);
+    return NULL;
+}
+
 /* Calls that only change something answer nothing. */
 static void change(struct call *c, const char *arn, json_t *members)
 {
@@ -248,8 +241,21 @@ static void describe_key(struct call *c)
 {
     const char *arn = named(c, false);
 
-    if (arn)
+    if (json_array_size(json_object_get(c->body, "GrantTokens")))
+        target_bad(c, "GrantTokens: grants are not supported by klamm.");
+    else if (arn)
         c->answer = json_pack("{s:o}", "KeyMetadata", metadata(c, arn));
+}
+
+/* No other account shares keys with this one. */
+static bool asks_for_own_keys(struct call *c)
+{
+    const json_t *owners = json_object_get(c->body, "ResourceOwners");
+
+    for (size_t i = 0; i < json_array_size(owners); i++)
+        if (str_is(str_of(json_string_value(json_array_get(owners, i))), "SELF"))
+            return true;
+    return !json_array_size(owners);
 }
 
 static void list_keys(struct call *c)
@@ -260,7 +266,8 @@ static void list_keys(struct call *c)
     size_t n;
 
     c->answer = json_pack("{s:o, s:b}", "Keys", keys, "Truncated", false);
-    if (!document_page(c, "Limit", 1000, "Marker", "InvalidMarkerException", &page))
+    if (!document_page(c, "Limit", 1000, "Marker", "InvalidMarkerException", &page) ||
+        !asks_for_own_keys(c))
         return;
     arns = document_list(c, prefix, &n);
     for (size_t i = 0; i < n; i++)
@@ -275,11 +282,20 @@ static void list_keys(struct call *c)
 
 /* --- what is kept of it --- */
 
+static bool check_policy_name(struct call *c)
+{
+    const char *name = target_text(c, "PolicyName", false);
+
+    if (name && strcmp(name, "default") != 0)
+        target_refuse(c, NOT_FOUND, "PolicyName: a key has only one policy, named default.");
+    return !call_refused(c);
+}
+
 static void get_key_policy(struct call *c)
 {
     const char *arn = named(c, false);
 
-    if (arn)
+    if (arn && check_policy_name(c))
         c->answer =
             json_pack("{s:O, s:s}", "Policy", json_object_get(document_find(c, arn), "policy"),
                       "PolicyName", "default");
@@ -287,12 +303,18 @@ static void get_key_policy(struct call *c)
 
 static void put_key_policy(struct call *c)
 {
-    const char *arn = named(c, true), *policy = policy_given(c, NULL);
+    const char *arn = named_customer_key(c), *policy = policy_given(c);
+    json_t *key;
 
     if (!policy)
         target_bad(c, "Policy: must be a string.");
-    if (!call_refused(c))
-        change(c, arn, json_pack("{s:s}", "policy", policy));
+    if (!check_policy_name(c))
+        return;
+    key = json_deep_copy(document_find(c, arn));
+    if (kms_set_policy(c, arn, key, policy))
+        document_put(c, arn, key);
+    else
+        json_decref(key);
 }
 
 static void list_key_policies(struct call *c)
@@ -311,51 +333,60 @@ static void get_key_rotation_status(struct call *c)
         return;
     c->answer =
         json_pack("{s:b, s:s}", "KeyRotationEnabled", days > 0, "KeyId", strrchr(arn, '/') + 1);
-    if (days)
-        json_object_set_new(c->answer, "RotationPeriodInDays", json_integer(days));
+    if (!days)
+        return;
+    json_object_set_new(c->answer, "RotationPeriodInDays", json_integer(days));
+    json_object_set_new(c->answer, "NextRotationDate",
+                        target_seconds(kms_next_rotation_ms(document_find(c, arn), c->now_ms)));
+}
+
+/* `days` 0 disables rotation. Changing the period of a rotating key does not start a new period. */
+static void set_rotation(struct call *c, json_int_t days)
+{
+    const char *arn = named_customer_key(c);
+    json_t *members;
+
+    if (!arn || !kms_rotate_if_due(c, arn, "KMSInternalException"))
+        return;
+    members = json_pack("{s:I}", "rotationDays", days);
+    if (!json_integer_value(json_object_get(document_find(c, arn), "rotationDays")))
+        json_object_set_new(members, "periodStartMs", json_integer(c->now_ms));
+    change(c, arn, members);
 }
 
 static void enable_key_rotation(struct call *c)
 {
-    json_int_t days = target_number(c, "RotationPeriodInDays", 90, 2560, 365);
-    const char *arn = named(c, true);
-
-    if (arn)
-        change(c, arn, json_pack("{s:I}", "rotationDays", days));
+    set_rotation(c, target_number(c, "RotationPeriodInDays", 90, 2560, 365));
 }
 
 static void disable_key_rotation(struct call *c)
 {
-    const char *arn = named(c, true);
-
-    if (arn)
-        change(c, arn, json_pack("{s:i}", "rotationDays", 0));
+    set_rotation(c, 0);
 }
 
 static void update_key_description(struct call *c)
 {
-    const char *arn = named(c, true), *description = description_given(c);
+    const char *arn = named_customer_key(c), *description = description_given(c);
 
     if (!call_refused(c))
         change(c, arn, json_pack("{s:s}", "description", description));
 }
 
-static void switch_key(struct call *c, const char *state)
+/* Also for an AWS managed key, which older releases allowed to be disabled. */
+static void enable_key(struct call *c)
 {
     const char *arn = named(c, true);
 
     if (arn)
-        change(c, arn, json_pack("{s:s}", "state", state));
-}
-
-static void enable_key(struct call *c)
-{
-    switch_key(c, "Enabled");
+        change(c, arn, json_pack("{s:s}", "state", "Enabled"));
 }
 
 static void disable_key(struct call *c)
 {
-    switch_key(c, "Disabled");
+    const char *arn = named_customer_key(c);
+
+    if (arn)
+        change(c, arn, json_pack("{s:s}", "state", "Disabled"));
 }
 
 static void list_resource_tags(struct call *c)
@@ -377,7 +408,7 @@ static void put_tags(struct call *c, const char *arn, json_t *tags)
 
 static void tag_resource(struct call *c)
 {
-    const char *arn = named(c, true);
+    const char *arn = named_customer_key(c);
 
     if (arn)
         put_tags(c, arn, tags_added(c, &key_tags, json_object_get(document_find(c, arn), "tags")));
@@ -397,7 +428,7 @@ static void schedule_key_deletion(struct call *c)
 {
     json_int_t days = target_number(c, "PendingWindowInDays", DAYS_MIN, DAYS_MAX, DAYS_MAX),
                at_ms = c->now_ms + days * DAY_MS;
-    const char *arn = named(c, true);
+    const char *arn = named_customer_key(c);
 
     if (!arn)
         return;
@@ -446,6 +477,13 @@ static const struct target_operation operations[] = {
     { "Encrypt", NULL },
     { "Decrypt", NULL },
     { "GenerateDataKey", NULL },
+    { "CreateGrant", NULL },
+    { "ListGrants", NULL },
+    { "RetireGrant", NULL },
+    { "RevokeGrant", NULL },
+    { "ImportKeyMaterial", NULL },
+    { "ReplicateKey", NULL },
+    { "RotateKeyOnDemand", NULL },
     { NULL, NULL },
 };
 

@@ -1,9 +1,9 @@
 /* The values of a secret, and which one is current. */
+#include <openssl/crypto.h>
+
 #include "controlplane/aws/secrets/secrets.h"
 
 enum { VALUE_BYTES_MAX = 65536, VERSIONS_MAX = 100, TOKEN_MIN = 32, TOKEN_MAX = 64 };
-
-#define DEFAULT_KEY "alias/aws/secretsmanager"
 
 static json_t *stages_of(const json_t *version)
 {
@@ -20,7 +20,7 @@ static bool has_stage(const json_t *version, const char *stage)
     return false;
 }
 
-static const char *id_at(const json_t *secret, const char *stage)
+const char *secret_version_at(const json_t *secret, const char *stage)
 {
     json_t *version;
     const char *id;
@@ -46,7 +46,7 @@ static void take_stage(json_t *secret, const char *stage)
 static void put_stage(json_t *secret, const char *stage, const char *id)
 {
     json_t *versions = json_object_get(secret, "versions");
-    const char *was = id_at(secret, stage);
+    const char *was = secret_version_at(secret, stage);
     OWNED_MEM char *old = was ? mem_strdup(was) : NULL;
 
     if (old && strcmp(old, id) == 0)
@@ -113,14 +113,53 @@ static bool unseal(struct call *c, const char *arn, const char *id, const json_t
 {
     uint8_t key[SEAL_KEY_BYTES];
     const char *key_arn = json_string_value(json_object_get(version, "key"));
+    size_t generation = (size_t)json_integer_value(json_object_get(version, "generation"));
 
-    if (kms_material(c, key_arn, "DecryptionFailure", key) &&
+    if (kms_material(c, key_arn, generation, "DecryptionFailure", key) &&
         seal_break(key, place_of(c, arn, id), json_string_value(json_object_get(version, "sealed")),
                    ret))
         target_refuse(
             c, "DecryptionFailure",
             "Secrets Manager can't decrypt the protected secret text using the provided KMS key.");
     return !call_refused(c);
+}
+
+static bool unseal_for_caller(struct call *c, const char *arn, const char *id, const json_t *version,
+                              struct buf *ret)
+{
+    const struct kms_secret_use use = { json_string_value(json_object_get(version, "key")), NULL, arn, id };
+
+    /* A deleted key has no policy; unseal reports that it is gone. */
+    if (document_find(c, use.key) && !kms_allow_for_secret(c, "kms:Decrypt", &use))
+        return false;
+    return unseal(c, arn, id, version, ret);
+}
+
+/* Sets the members of `version` that hold its value. False: refused, and nothing is set. */
+static bool seal_into(struct call *c, const char *place, json_t *version, const char *key, struct slice value)
+{
+    uint8_t bytes[SEAL_KEY_BYTES];
+    OWNED_MEM char *sealed = NULL;
+    size_t generation;
+
+    if (!kms_current_material(c, key, "EncryptionFailure", &generation, bytes))
+        return false;
+    sealed = seal(bytes, place, value);
+    OPENSSL_cleanse(bytes, sizeof(bytes));
+    json_object_update_new(version, json_pack("{s:s, s:I, s:s}", "key", key, "generation",
+                                              (json_int_t)generation, "sealed", sealed));
+    return true;
+}
+
+bool secret_reseal_version(struct call *c, const char *arn, const char *id, json_t *version, const char *key)
+{
+    OWNED_BUF plain = { 0 };
+    bool done = unseal(c, arn, id, version, &plain) &&
+                seal_into(c, place_of(c, arn, id), version, key, buf_slice(&plain));
+
+    if (plain.n)
+        OPENSSL_cleanse(plain.p, plain.n);
+    return done;
 }
 
 /* Versions without a stage are nobody's: the oldest ones go. */
@@ -142,7 +181,7 @@ static bool is_same(struct call *c, const char *arn, const char *id, const json_
     OWNED_BUF plain = { 0 };
     bool same;
 
-    if (!unseal(c, arn, id, version, &plain))
+    if (!unseal_for_caller(c, arn, id, version, &plain))
         return false;
     same = plain.n == strlen(value) &&
            memcmp(plain.n ? plain.p : (const uint8_t *)"", value, plain.n) == 0;
@@ -158,16 +197,17 @@ static bool is_same(struct call *c, const char *arn, const char *id, const json_
 static json_t *new_version(struct call *c, const char *arn, const json_t *secret, const char *id,
                            const char *value, bool binary)
 {
-    const char *name = json_string_value(json_object_get(secret, "kmsKeyId")),
-               *key = kms_find(c, name ? name : DEFAULT_KEY, "EncryptionFailure");
-    uint8_t bytes[SEAL_KEY_BYTES];
-    OWNED_MEM char *sealed = NULL;
+    const char *key_id = secret_key_id(secret);
+    const struct kms_secret_use use = { kms_find(c, key_id, "EncryptionFailure"), key_id, arn, id };
+    json_t *version;
 
-    if (!key || !kms_material(c, key, "EncryptionFailure", bytes))
+    if (!use.key || !secret_allow_new_value(c, &use))
         return NULL;
-    sealed = seal(bytes, place_of(c, arn, id), slice_make(value, strlen(value)));
-    return json_pack("{s:I, s:[], s:s, s:b, s:s}", "created", (json_int_t)c->now_ms, "stages",
-                     "key", key, "binary", binary, "sealed", sealed);
+    version = json_pack("{s:I, s:[], s:b}", "created", (json_int_t)c->now_ms, "stages", "binary", binary);
+    if (seal_into(c, place_of(c, arn, id), version, use.key, slice_make(value, strlen(value))))
+        return version;
+    json_decref(version);
+    return NULL;
 }
 
 bool secret_add_version(struct call *c, const char *arn, json_t *secret, json_t *stages,
@@ -206,6 +246,8 @@ void secret_put_value(struct call *c)
     json_array_foreach(stages, i, stage) if (!json_is_string(stage) || !json_string_length(stage) ||
                                              json_string_length(stage) > 256)
         secret_wrong(c, "VersionStages: each staging label must be a string of 1 to 256 characters.");
+    if (target_text(c, "RotationToken", false))
+        secret_wrong(c, "RotationToken: secret rotation is not supported by klamm.");
     if (call_refused(c)) {
         json_decref(stages);
         return;
@@ -228,7 +270,7 @@ static const json_t *version_asked(struct call *c, const json_t *secret, const c
                *stage = target_text(c, "VersionStage", false);
     const json_t *version;
 
-    *ret_id = id ? id : id_at(secret, stage ? stage : SECRET_CURRENT);
+    *ret_id = id ? id : secret_version_at(secret, stage ? stage : SECRET_CURRENT);
     version = *ret_id ? json_object_get(json_object_get(secret, "versions"), *ret_id) : NULL;
     if (!version)
         target_refuse(c, "ResourceNotFoundException",
@@ -247,7 +289,15 @@ const char *secret_current(struct call *c, const char *arn)
 {
     const json_t *secret = document_find(c, arn);
 
-    return secret ? id_at(secret, SECRET_CURRENT) : NULL;
+    return secret ? secret_version_at(secret, SECRET_CURRENT) : NULL;
+}
+
+const char *secret_current_key(struct call *c, const char *arn)
+{
+    const char *id = secret_current(c, arn);
+    const json_t *versions = json_object_get(document_find(c, arn), "versions");
+
+    return id ? json_string_value(json_object_get(json_object_get(versions, id), "key")) : NULL;
 }
 
 bool secret_read(struct call *c, const char *arn, struct buf *ret, const char **ret_id)
@@ -267,7 +317,7 @@ void secret_get_value(struct call *c)
     const json_t *version = arn ? version_asked(c, document_find(c, arn), &id) : NULL;
     OWNED_BUF plain = { 0 };
 
-    if (!version || !unseal(c, arn, id, version, &plain))
+    if (!version || !unseal_for_caller(c, arn, id, version, &plain))
         return;
     c->answer = secret_told(
         c, arn,
@@ -304,7 +354,7 @@ void secret_list_versions(struct call *c)
 static void check_move(struct call *c, const json_t *secret, const char *stage, const char *from,
                        const char *to)
 {
-    const char *at = id_at(secret, stage);
+    const char *at = secret_version_at(secret, stage);
     const json_t *versions = json_object_get(secret, "versions");
 
     if (to && !json_object_get(versions, to))

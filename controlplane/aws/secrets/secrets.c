@@ -1,6 +1,5 @@
 #include "controlplane/aws/secrets/secrets.h"
 
-#include "api/rest/policy.h"
 #include "common/log.h"
 #include "common/rng.h"
 #include "controlplane/store/sober.h"
@@ -114,7 +113,7 @@ static const char *name_given(struct call *c)
 }
 
 /* What CreateSecret and UpdateSecret have in common, into `secret`. */
-static void take_settings(struct call *c, json_t *secret)
+static void take_settings(struct call *c, const char *arn, json_t *secret)
 {
     const char *description = json_string_value(json_object_get(c->body, "Description")),
                *key = target_text(c, "KmsKeyId", false);
@@ -123,8 +122,10 @@ static void take_settings(struct call *c, json_t *secret)
         secret_wrong(c, "Description: must have at most %d characters.", DESCRIPTION_BYTES_MAX);
     else if (description)
         json_object_set_new(secret, "description", json_string(description));
-    if (key && kms_find(c, key, "InvalidParameterException"))
-        json_object_set_new(secret, "kmsKeyId", json_string(key));
+    if (target_text(c, "Type", false))
+        secret_wrong(c, "Type: managed external secrets are not supported by klamm.");
+    if (key && !call_refused(c))
+        secret_set_key(c, arn, secret, key);
     json_object_set_new(secret, "changed", json_integer(c->now_ms));
 }
 
@@ -157,33 +158,40 @@ static void keep(struct call *c, const char *arn, json_t *secret)
     c->answer = secret_told(c, arn, more);
 }
 
-/* The same token again is the same call again. */
-static bool is_again(struct call *c, const char *arn)
+/* A retry has the token and the value of a version that exists. It changes nothing: permission to create
+ * secrets is not permission to change one. */
+static void repeat_creation(struct call *c, const char *arn, const char *name)
 {
     const char *token = target_text(c, "ClientRequestToken", false);
 
-    return token && json_object_get(json_object_get(document_find(c, arn), "versions"), token);
+    if (token && secret_is_given(c) &&
+        json_object_get(json_object_get(document_find(c, arn), "versions"), token))
+        keep(c, arn, json_deep_copy(document_find(c, arn)));
+    else
+        target_refuse(c, "ResourceExistsException",
+                      "The operation failed because the secret %s already exists.", name);
 }
 
 static void create_secret(struct call *c)
 {
-    const char *name = name_given(c), *old = name ? secret_named(c, name) : NULL;
-    json_t *tags, *secret;
+    const char *name = name_given(c), *arn = name ? secret_named(c, name) : NULL;
+    json_t *secret;
 
     if (json_array_size(json_object_get(c->body, "AddReplicaRegions")))
         secret_wrong(c, "AddReplicaRegions: replication to other regions is not supported by klamm.");
-    if (old && !is_again(c, old) && !call_refused(c))
-        target_refuse(c, "ResourceExistsException",
-                      "The operation failed because the secret %s already exists.", name);
+    if (target_text(c, "CrossAccountPrimaryARN", false))
+        secret_wrong(c, "CrossAccountPrimaryARN: replication between accounts is not supported by klamm.");
     if (call_refused(c))
         return;
-    tags = tags_added(c, &secret_tags, NULL);
-    secret = old ? json_deep_copy(document_find(c, old))
-                 : json_pack("{s:s, s:I, s:{}}", "name", name, "created", (json_int_t)c->now_ms,
-                             "versions");
-    json_object_set_new(secret, "tags", tags);
-    take_settings(c, secret);
-    keep(c, old ? old : new_arn(c, name), secret);
+    if (arn) {
+        repeat_creation(c, arn, name);
+        return;
+    }
+    arn = new_arn(c, name);
+    secret = json_pack("{s:s, s:I, s:{}, s:o}", "name", name, "created", (json_int_t)c->now_ms, "versions",
+                       "tags", tags_added(c, &secret_tags, NULL));
+    take_settings(c, arn, secret);
+    keep(c, arn, secret);
     if (!call_refused(c))
         log_event(LOG_INFO, "secret_created", "name=%s", name);
 }
@@ -196,7 +204,7 @@ static void update_secret(struct call *c)
     if (!arn)
         return;
     secret = json_deep_copy(document_find(c, arn));
-    take_settings(c, secret);
+    take_settings(c, arn, secret);
     keep(c, arn, secret);
 }
 
@@ -212,47 +220,7 @@ static void describe_secret(struct call *c)
     c->answer = secret_told(c, arn, more);
 }
 
-/* --- policy and tags --- */
-
-static void get_resource_policy(struct call *c)
-{
-    const char *arn = secret_find(c, true);
-    json_t *policy = arn ? json_object_get(document_find(c, arn), "policy") : NULL;
-
-    if (arn)
-        c->answer = secret_told(
-            c, arn, policy ? json_pack("{s:O}", "ResourcePolicy", policy) : json_object());
-}
-
-static void put_resource_policy(struct call *c)
-{
-    const char *arn = secret_find(c, false),
-               *policy = json_string_value(json_object_get(c->body, "ResourcePolicy"));
-    struct refusal refusal = { 0 };
-
-    if (!policy)
-        secret_wrong(c, "ResourcePolicy: must be a string.");
-    else if (!policy_check(policy, &refusal))
-        target_refuse(c, "MalformedPolicyDocumentException", "%s", refusal.why.text);
-    if (call_refused(c))
-        return;
-    document_put(c, arn,
-                 document_with(document_find(c, arn), json_pack("{s:s}", "policy", policy)));
-    c->answer = secret_told(c, arn, json_object());
-}
-
-static void delete_resource_policy(struct call *c)
-{
-    const char *arn = secret_find(c, false);
-    json_t *secret;
-
-    if (!arn)
-        return;
-    secret = json_deep_copy(document_find(c, arn));
-    json_object_del(secret, "policy");
-    document_put(c, arn, secret);
-    c->answer = secret_told(c, arn, json_object());
-}
+/* --- tags --- */
 
 static void put_tags(struct call *c, const char *arn, json_t *tags)
 {
@@ -337,13 +305,16 @@ static const struct target_operation operations[] = {
     { "PutSecretValue", secret_put_value },
     { "ListSecretVersionIds", secret_list_versions },
     { "UpdateSecretVersionStage", secret_update_stage },
-    { "GetResourcePolicy", get_resource_policy },
-    { "PutResourcePolicy", put_resource_policy },
-    { "DeleteResourcePolicy", delete_resource_policy },
+    { "GetResourcePolicy", secret_get_policy },
+    { "PutResourcePolicy", secret_put_policy },
+    { "DeleteResourcePolicy", secret_delete_policy },
     { "TagResource", tag_resource },
     { "UntagResource", untag_resource },
     { "RotateSecret", no_rotation },
     { "CancelRotateSecret", no_rotation },
+    { "BatchGetSecretValue", NULL },
+    { "ReplicateSecretToRegions", NULL },
+    { "ValidateResourcePolicy", NULL },
     { NULL, NULL },
 };
 
