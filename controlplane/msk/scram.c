@@ -90,10 +90,13 @@ json_t *scram_credential_for(struct call *c, const struct cluster *cluster, cons
         user = derive_credential(name, password, "", buf_slice(&salt));
     same = json_equal(json_object_get(user, "storedKey"), json_object_get(old, "storedKey"));
     json_decref(old);
-    if (same)
-        return user;
     json_decref(user);
-    return scram_credential(name, password, "");
+    if (!same)
+        return scram_credential(name, password, "");
+    user = document_with(json_object_get(scram_associated(c, cluster), key),
+                         json_pack("{s:s}", "versionId", ""));
+    json_object_del(user, "problem");
+    return user;
 }
 
 /* --- the association --- */

@@ -52,7 +52,8 @@ bool scram_is_name(const char *name);
 /* What a broker needs to know of a user, a new object; NULL: OpenSSL has no memory. */
 json_t *scram_credential(const char *name, const char *password, const char *version);
 /* The same for the entry under `key`, with versionId "". If that user already has this name and password, the
- * verifier stays the same, because brokers close the connections of a user whose verifier changes. */
+ * sealed verifier stays the same, because brokers and the record of revocations treat a new one as a
+ * revocation of the old one. */
 json_t *scram_credential_for(struct call *c, const struct cluster *cluster, const char *key, const char *name,
                              const char *password);
 
