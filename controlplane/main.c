@@ -29,6 +29,7 @@
 #include "controlplane/doctor.h"
 #include "controlplane/fleet/fleet.h"
 #include "controlplane/fleet/security/token_keys.h"
+#include "controlplane/msk/scram.h"
 #include "controlplane/rest/api.h"
 #include "controlplane/room.h"
 #include "controlplane/store/lock.h"
@@ -152,6 +153,7 @@ static err_t start(struct klammd *k, struct why *reterr)
         e = ca_server_context(k->ca, true, &k->agents_tls, reterr);
     if (e)
         return e;
+    scram_start(k->store, k->config);
     k->base = event_base_new();
     k->fleet = fleet_new(k->base, k->store, k->ca, k->config);
     k->api = (struct api){ k->store, k->config, k->fleet };

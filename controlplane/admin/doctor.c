@@ -49,6 +49,7 @@ static void finish(struct call *c, const json_t *told)
     doctor_clusters(&d);
     doctor_policies(&d);
     doctor_permissions(&d);
+    doctor_secrets(&d);
     c->answer =
         json_pack("{s:o, s:{s:i, s:i}}", "findings", findings_sorted(d.findings), "lookedAt",
                   "nodes", count_nodes(c->store), "clusters", count(store_clusters(c->store)));

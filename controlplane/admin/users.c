@@ -188,7 +188,7 @@ static void put(struct call *c, const struct cluster *cluster, const char *name,
                 const char *password)
 {
     json_t *all = json_deep_copy(scram_associated(c, cluster)),
-           *user = scram_credential(name, password, "");
+           *user = scram_credential_for(c, cluster, scram_own_key(c, name), name, password);
 
     if (!user) {
         json_decref(all);

@@ -9,6 +9,7 @@
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/store/authority.h"
 
 static const char *const members[] = { "encryptionInfo", "clientAuthentication" };
 
@@ -70,11 +71,19 @@ void rest_check_authorities(struct call *c, const json_t *spec, const json_t *ol
     security_of(old, &before);
     for (size_t i = 0; i < json_array_size(s.authorities); i++) {
         const char *arn = json_string_value(json_array_get(s.authorities, i));
+        const json_t *authority = strstr(arn, ":acm-pca:") ? document_find(c, arn) : NULL;
 
-        if (!has_text(before.authorities, arn) && (!strstr(arn, ":acm-pca:") || !document_find(c, arn)))
+        if (has_text(before.authorities, arn))
+            continue;
+        if (!authority)
             call_bad(c, "certificateAuthorityArnList",
                      "certificateAuthorityArnList: the certificate authority '%.160s' was not found.",
                      arn);
+        else if (strcmp(authority_state(authority, c->now_ms), "ACTIVE") != 0)
+            call_bad(c, "certificateAuthorityArnList",
+                     "certificateAuthorityArnList: the certificate authority '%.160s' is %s, but must be "
+                     "ACTIVE.",
+                     arn, authority_state(authority, c->now_ms));
     }
 }
 

@@ -329,7 +329,7 @@ static void wait_for_agents(struct http_request *r, struct call *c, struct arena
 /* Who may do what has changed perhaps. */
 static void tell_brokers(struct call *c)
 {
-    if (c->service == CALL_SECRETS)
+    if (c->service == CALL_SECRETS || c->service == CALL_KMS)
         scram_follow(c);
     fleet_wake(c->fleet);
 }

@@ -14,13 +14,9 @@
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
 #include "controlplane/store/authority_trust.h"
+#include "controlplane/store/scram_users.h"
 
 enum { HASH_BYTES = 32 };
-
-void admission_scram_id(const struct cluster *c, char ret[ADMISSION_ID_BYTES])
-{
-    (void)snprintf(ret, ADMISSION_ID_BYTES, "scram/%s", c->uuid);
-}
 
 static json_t *text_of(struct buf *b)
 {
@@ -36,22 +32,12 @@ static json_t *clients(struct store *s, const struct cluster *c, const json_t *a
     return text_of(&all);
 }
 
-static json_t *scram_users(struct store *s, const struct cluster *c)
+static json_t *scram_users(struct store *s, const struct config *config, const struct cluster *c)
 {
-    json_t *users = json_object(), *o = json_pack("{s:o}", "users", users), *secret, *ret;
-    char id[ADMISSION_ID_BYTES];
-    const char *arn;
-    char *text;
+    json_t *o = json_pack("{s:o}", "users", scram_users_open(s, config->data_dir, c));
+    char *text = json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS);
+    json_t *ret = json_string(text);
 
-    admission_scram_id(c, id);
-    json_object_foreach (json_object_get(store_resources(s), id), arn, secret) {
-        const char *name = json_string_value(json_object_get(secret, "name"));
-
-        if (name) /* the others have no value yet */
-            json_object_set(users, name, secret);
-    }
-    text = json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS);
-    ret = json_string(text);
     mem_free(text);
     json_decref(o);
     return ret;
@@ -164,7 +150,7 @@ static json_t *make(struct store *s, const struct config *config, const struct c
     if (security.certificates)
         json_object_set_new(o, WANTED_CLIENTS_PEM, clients(s, c, security.authorities, now_ms));
     if (security.scram)
-        json_object_set_new(o, WANTED_SCRAM, scram_users(s, c));
+        json_object_set_new(o, WANTED_SCRAM, scram_users(s, config, c));
     if (security.nodes)
         json_object_set_new(o, WANTED_IAM,
                             security.iam ? identities(s, config, c, now_ms) : nobody(s, config, c, now_ms));

@@ -10,10 +10,7 @@
  *
  * It is made anew when something that it stands on has changed, and nodes have it moments later.
  *
- * Associated secrets stand in the store's resource admission_scram_id: {<ARN of the secret>: {name,
- * salt, storedKey, serverKey, iterations, versionId}}, without a name while the secret has no
- * value; controlplane/msk/scram.c writes it. A user without a secret has
- * the key "user:" and his name. A VPC connection is a resource under its ARN
+ * SCRAM users come from controlplane/store/scram_users.h. A VPC connection is a resource under its ARN
  * (controlplane/msk/vpc_connections.h). */
 #ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_ADMISSION_H
 #define KLAMM_CONTROLPLANE_FLEET_SECURITY_ADMISSION_H
@@ -21,10 +18,6 @@
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/store/store.h"
-
-enum { ADMISSION_ID_BYTES = 96 };
-
-void admission_scram_id(const struct cluster *c, char ret[ADMISSION_ID_BYTES]);
 
 /* In the ARN of every VPC connection, and of nothing else. */
 #define ADMISSION_VPC_CONNECTION ":vpc-connection/"
