@@ -28,6 +28,7 @@ struct world {
     char *dir, *path;
     struct iam_guard *guard;
     int64_t now_ms;
+    int64_t role_created_ms;
 };
 
 static void write_book(struct world *w, const char *statement)
@@ -50,6 +51,7 @@ static void write_book(struct world *w, const char *statement)
     iam_book_add_principal(book, &(struct iam_book_principal){ .arn = str_of(ROLE),
                                                                .name = str_of("ops"),
                                                                .id = str_of("AROA1"),
+                                                               .created_ms = w->role_created_ms,
                                                                .policies = policies });
     json_decref(policies);
     iam_book_write(book, &b);
@@ -504,9 +506,75 @@ static void a_token_of_other_keys_is_refused(void **state)
     stop(&w);
 }
 
+static const char *revalidate(struct world *w, const struct sasl_session *session)
+{
+    static char reason[200];
+    OWNED_ARENA arena = { 0 };
+    uint64_t edition;
+    int64_t again_ms;
+    const char *fault;
+
+    assert_ok(iam_guard_refresh(w->guard, &edition));
+    fault = sasl_revalidate(session, w->now_ms, &arena, &again_ms);
+    (void)snprintf(reason, sizeof(reason), "%s", fault ? fault : "");
+    return reason;
+}
+
+/* The tokens of earlier releases have no unique ID, like those of seal_session. */
+static void a_session_without_an_id_must_be_younger_than_its_role(void **state)
+{
+    struct sasl_session session = { 0 };
+    OWNED_BUF token = { 0 };
+    struct sasl_answer a;
+    struct signer s;
+    struct world w;
+
+    (void)state;
+    start(&w, CONNECT);
+    seal_session(&w, NULL, &token);
+    s = (struct signer){ "ASIA1", "temporary", "eu-west-1", "kafka-cluster:Connect", w.now_ms,
+                         str_make((char *)token.p, token.n) };
+    log_in(&w, false, &s, &session, &a);
+    assert_true(a.proved);
+    w.role_created_ms = w.now_ms;
+    write_book(&w, CONNECT);
+    assert_string_equal(revalidate(&w, &session), "");
+    w.role_created_ms++;
+    write_book(&w, CONNECT);
+    assert_non_null(strstr(revalidate(&w, &session), "deleted role"));
+    refused(&w, s, "deleted role");
+    sasl_session_done(&session);
+    stop(&w);
+}
+
+/* An idle client re-authenticates before its next request, and must find its connection open. */
+static void expiry_does_not_revoke_a_login(void **state)
+{
+    struct sasl_session session = { 0 };
+    OWNED_BUF token = { 0 };
+    struct sasl_answer a;
+    struct signer s;
+    struct world w;
+
+    (void)state;
+    start(&w, CONNECT);
+    seal_session(&w, NULL, &token);
+    s = (struct signer){ "ASIA1", "temporary", "eu-west-1", "kafka-cluster:Connect", w.now_ms,
+                         str_make((char *)token.p, token.n) };
+    log_in(&w, false, &s, &session, &a);
+    assert_true(a.proved && a.lifetime_ms == HOUR_MS);
+    w.now_ms += 2 * (int64_t)HOUR_MS;
+    assert_string_equal(revalidate(&w, &session), "");
+    write_book(&w, MAY("'*'", ON("topic", "a")));
+    assert_non_null(strstr(revalidate(&w, &session), "kafka-cluster:Connect"));
+    sasl_session_done(&session);
+    stop(&w);
+}
+
 TEST_MAIN(TEST(who_signs_with_his_secret_is_let_in), TEST(all_others_are_denied_access),
           TEST(a_policy_for_one_topic_is_for_one_topic), TEST(each_operation_asks_its_action),
           TEST(each_address_and_name_has_a_decision_of_its_own),
           TEST(a_decision_lasts_no_longer_than_its_condition),
           TEST(a_new_file_counts_at_once_and_a_bad_one_never),
-          TEST(a_session_has_its_role_less_its_own_policy), TEST(a_token_of_other_keys_is_refused))
+          TEST(a_session_has_its_role_less_its_own_policy), TEST(a_token_of_other_keys_is_refused),
+          TEST(a_session_without_an_id_must_be_younger_than_its_role), TEST(expiry_does_not_revoke_a_login))
