@@ -28,7 +28,9 @@
 #include "controlplane/console/console.h"
 #include "controlplane/doctor.h"
 #include "controlplane/fleet/fleet.h"
+#include "controlplane/fleet/security/expiry.h"
 #include "controlplane/fleet/security/token_keys.h"
+#include "controlplane/fleet/trust.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/rest/api.h"
 #include "controlplane/room.h"
@@ -46,6 +48,7 @@ struct klammd {
     struct api api;
     SSL_CTX *rest_tls, *agents_tls;
     struct http_server *rest, *rest_http, *agents;
+    json_t *logged_expiries; /* of expiry_log */
 };
 
 static int usage(FILE *to)
@@ -96,7 +99,7 @@ static void handle_api_or_metrics(struct http_request *r)
     const struct api *api = r->ctx;
 
     if (!console_handle(r, api->config->region) && !room_refuses(api->store, r) &&
-        !metrics_handle(api->store, r))
+        !metrics_handle(api->store, fleet_rotation(api->fleet)->ca, r))
         api_handle(r);
 }
 
@@ -212,6 +215,7 @@ static void refresh(evutil_socket_t fd, short what, void *ctx)
     if (ca_refresh(k->ca, (const char *const *)names, &reason))
         log_event(LOG_ERROR, "certificate_not_renewed", "reason=\"%s\"", reason.text);
     names_free(names);
+    expiry_log(k->ca, k->store, clock_wall_ms(), k->logged_expiries);
 }
 
 static void run(struct klammd *k)
@@ -228,8 +232,11 @@ static void run(struct klammd *k)
     event_add(interrupt, NULL);
     log_event(LOG_INFO, "klammd_ready", "rest=%s:%u agents=%s:%u", k->config->rest.host, k->config->rest.port,
               k->config->agents.host, k->config->agents.port);
+    k->logged_expiries = json_object();
+    expiry_log(k->ca, k->store, clock_wall_ms(), k->logged_expiries);
     service_ready();
     event_base_dispatch(k->base);
+    json_decref(k->logged_expiries);
     event_free(certificate);
     event_free(clock);
     event_free(term);

@@ -179,6 +179,7 @@ static err_t keep(struct joining *j, const char *certificate, struct why *reterr
     err_t e;
 
     forget_others(j);
+    pki_forget_rotation(j->identity_dir);
     e = pki_trust(j->identity_dir, j->authority_path, reterr);
 
     if (!e)

@@ -31,10 +31,15 @@ static size_t receive(char *p, size_t size, size_t n, void *ctx)
 }
 
 /* The one authority that counts has signed it: that a clock was ahead then, or this one is behind,
- * is no reason to be shut out. */
+ * is no reason to be shut out. Nor is the expiry of the pinned CA certificate itself (RFC 5280 does not check
+ * a trust anchor): the agent must still reach klammd to learn of its successor. */
 static int verify(int good, X509_STORE_CTX *ctx)
 {
-    if (good || X509_STORE_CTX_get_error(ctx) != X509_V_ERR_CERT_NOT_YET_VALID)
+    int error = X509_STORE_CTX_get_error(ctx);
+    bool is_anchor = X509_STORE_CTX_get_error_depth(ctx) >= X509_STORE_CTX_get_num_untrusted(ctx);
+
+    if (good || !(error == X509_V_ERR_CERT_NOT_YET_VALID ||
+                  (is_anchor && error == X509_V_ERR_CERT_HAS_EXPIRED)))
         return good;
     X509_STORE_CTX_set_error(ctx, X509_V_OK);
     return 1;
@@ -71,6 +76,7 @@ static void set_up(CURL *h, const struct http_call *c, const char *body, struct 
         curl_easy_setopt(h, CURLOPT_SSL_VERIFYHOST, 0L);
     } else {
         curl_easy_setopt(h, CURLOPT_CAINFO, c->ca_file);
+        curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
         curl_easy_setopt(h, CURLOPT_SSL_CTX_FUNCTION, on_tls);
     }
     curl_easy_setopt(h, CURLOPT_CAPATH,

@@ -54,7 +54,10 @@ static err_t call(struct http_client *client, const struct join_options *o, stru
 {
     unsigned at;
     OWNED_MEM char *url = servers_url(servers, "/agent/v1/join", &at);
-    struct http_call call = { .url = url, .ca_file = o->ca_file, .timeout_s = JOIN_TIMEOUT_S };
+    OWNED_MEM char *kept = mem_printf("%s/ca.crt", o->identity_dir);
+    struct why ignored; /* --ca-file may appear while klammd is waited for; until then, the call fails */
+    const char *ca_file = pki_trust(o->identity_dir, o->ca_file, &ignored) ? o->ca_file : kept;
+    struct http_call call = { .url = url, .ca_file = ca_file, .timeout_s = JOIN_TIMEOUT_S };
     err_t e = http_post(client, &call, body, ret_status, ret, reterr);
 
     if (e)

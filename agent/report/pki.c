@@ -1,12 +1,18 @@
 #include "agent/report/pki.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <time.h>
 
 #include <openssl/pem.h>
 
 #include "common/fs.h"
+#include "common/log.h"
 #include "common/mem.h"
+#include "common/tls/tls_store.h"
+
+/* ca.crt as it was before klammd first replaced it. */
+#define SUPERSEDED "ca.superseded"
 
 enum { PEM_BYTES_MAX = 64 * 1024, RETRY_S_MAX = 3600 };
 
@@ -20,9 +26,14 @@ static char *bio_text(BIO *b)
 
 static err_t save(const char *dir, const char *name, const char *text, struct why *reterr)
 {
+    /* Both threads of the link can renew the certificate, and would share a temporary file. */
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     OWNED_MEM char *path = mem_printf("%s/%s", dir, name);
-    err_t e = fs_replace(fs_posix(), path, slice_make(text, strlen(text)), 0600);
+    err_t e;
 
+    pthread_mutex_lock(&lock);
+    e = fs_replace(fs_posix(), path, slice_make(text, strlen(text)), 0600);
+    pthread_mutex_unlock(&lock);
     return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }
 
@@ -111,11 +122,62 @@ static X509 *parse(const void *pem, size_t n)
     return x;
 }
 
+static bool has_content(const char *dir, const char *name, struct slice content)
+{
+    OWNED_MEM char *path = mem_printf("%s/%s", dir, name);
+    OWNED_BUF text = { 0 };
+
+    return !fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &text) && slice_eq(buf_slice(&text), content);
+}
+
+void pki_forget_rotation(const char *identity_dir)
+{
+    OWNED_MEM char *path = mem_printf("%s/" SUPERSEDED, identity_dir);
+
+    if (fs_exists(path))
+        (void)fs_unlink(fs_posix(), path);
+}
+
+err_t pki_follow_rotation(const char *identity_dir, const char *bundle, struct why *reterr)
+{
+    OWNED_MEM char *path = mem_printf("%s/ca.crt", identity_dir);
+    OWNED_MEM char *superseded = mem_printf("%s/" SUPERSEDED, identity_dir);
+    OWNED(tls_store) parsed = NULL;
+    OWNED_BUF kept = { 0 };
+    err_t e;
+
+    if (has_content(identity_dir, "ca.crt", slice_make(bundle, strlen(bundle))))
+        return ERR_OK;
+    if (strlen(bundle) > PEM_BYTES_MAX)
+        return why(reterr, ERR_INVALID, "the CA bundle from klammd is too large");
+    e = tls_store_from_pem(str_of(bundle), NULL, NULL, &parsed, reterr);
+    if (!e && !fs_exists(superseded) && !fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &kept))
+        e = save(identity_dir, SUPERSEDED, buf_text(&kept), reterr);
+    if (!e)
+        e = save(identity_dir, "ca.crt", bundle, reterr);
+    if (!e)
+        log_event(LOG_INFO, "ca_bundle_updated", "certificates=%u", parsed->n);
+    return e;
+}
+
+void pki_hash_trust(const char *identity_dir, char ret[65])
+{
+    OWNED_MEM char *path = mem_printf("%s/ca.crt", identity_dir);
+    OWNED_BUF text = { 0 };
+    uint8_t digest[32];
+
+    *ret = '\0';
+    if (fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &text) ||
+        !EVP_Digest(text.p, text.n, digest, NULL, EVP_sha256(), NULL))
+        return;
+    for (size_t i = 0; i < sizeof(digest); i++)
+        (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+}
+
 err_t pki_trust(const char *identity_dir, const char *ca_file, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/ca.crt", identity_dir);
     OWNED_BUF named = { 0 };
-    OWNED_BUF kept = { 0 };
     err_t e = fs_read_all(fs_posix(), ca_file, PEM_BYTES_MAX, &named);
     X509 *x;
 
@@ -127,8 +189,10 @@ err_t pki_trust(const char *identity_dir, const char *ca_file, struct why *reter
     if (!x)
         return why(reterr, ERR_CORRUPT, "--ca-file %s: not a certificate in PEM format", ca_file);
     X509_free(x);
-    if (!fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &kept) &&
-        slice_eq(buf_slice(&kept), buf_slice(&named)))
+    if (fs_exists(path) && has_content(identity_dir, SUPERSEDED, buf_slice(&named)))
+        return ERR_OK;
+    pki_forget_rotation(identity_dir);
+    if (has_content(identity_dir, "ca.crt", buf_slice(&named)))
         return ERR_OK;
     return save(identity_dir, "ca.crt", buf_text(&named), reterr);
 }

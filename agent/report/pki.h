@@ -20,8 +20,18 @@ struct pki_validity {
 err_t pki_request(const char *identity_dir, const char *name, char **ret_csr, struct why *reterr);
 
 /* ca.crt becomes what `ca_file` (PEM, one certificate or several) says: no other authority counts, now
- * and when the file has gone. ERR_NOT_FOUND: neither is there; ERR_CORRUPT: it holds no certificate. */
+ * and when the file has gone. ERR_NOT_FOUND: neither is there; ERR_CORRUPT: it holds no certificate.
+ * The exception is a `ca_file` that has not changed since pki_follow_rotation replaced its content: ca.crt
+ * then stays, because that CA may have been retired. */
 err_t pki_trust(const char *identity_dir, const char *ca_file, struct why *reterr);
+
+/* Replaces ca.crt with the PEM `bundle`, which klammd has sent over a verified connection. ERR_INVALID: it is
+ * not a list of certificates, and nothing is changed. */
+err_t pki_follow_rotation(const char *identity_dir, const char *bundle, struct why *reterr);
+/* Makes the next pki_trust apply its `ca_file` in any case. */
+void pki_forget_rotation(const char *identity_dir);
+/* SHA-256 of the content of ca.crt as hex; empty if it cannot be read. */
+void pki_hash_trust(const char *identity_dir, char ret[65]);
 
 /* The first certificate in a PEM text, printed anew: whatever else stands in the text is not in it.
  * NULL: there is none. `ret`: its SHA-256 (DER) as hex. The caller frees. */

@@ -4,6 +4,7 @@
 
 #include "common/metrics/metrics_process.h"
 #include "controlplane/fleet/agents.h"
+#include "controlplane/fleet/security/expiry.h"
 
 enum { KINDS = 2, SEEN_STATES = SEEN_GONE + 1, NUMBER_TEXT = 12, TYPES_MAX = 64 };
 
@@ -155,7 +156,21 @@ static void put_nodes(struct store *s, struct metrics *m)
     }
 }
 
-static void render(struct store *s, struct metrics *m)
+static void put_expiries(struct store *s, const struct ca *ca, struct metrics *m)
+{
+    size_t n;
+    OWNED_MEM struct expiry *all = expiry_list(ca, s, &n);
+
+    metrics_family(m, "klamm_certificate_expiry_timestamp_seconds", "gauge",
+                   "Expiry of klammd's CA and of the client CAs that clusters use, as a Unix time.");
+    for (size_t i = 0; i < n; i++) {
+        struct metric_label l = { "ca", str_of(all[i].arn ? all[i].arn : "klammd") };
+
+        metrics_sample(m, &l, 1, (double)all[i].at_ms / 1000);
+    }
+}
+
+static void render(struct store *s, const struct ca *ca, struct metrics *m)
 {
     put_clusters(s, m);
     put_processes(s, m);
@@ -167,17 +182,18 @@ static void render(struct store *s, struct metrics *m)
                 partitions);
     put_operations(s, m);
     put_nodes(s, m);
+    put_expiries(s, ca, m);
     metrics_process(m);
 }
 
-bool metrics_handle(struct store *store, struct http_request *r)
+bool metrics_handle(struct store *store, const struct ca *ca, struct http_request *r)
 {
     OWNED_BUF text = { 0 };
     struct metrics m = { .out = &text };
 
     if (!str_is(r->method, "GET") || !str_is(r->path, "/metrics"))
         return false;
-    render(store, &m);
+    render(store, ca, &m);
     if (m.full)
         http_reply(r, 503, NULL, NULL, slice_make(NULL, 0));
     else

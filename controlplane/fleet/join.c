@@ -163,6 +163,7 @@ static void put_node(struct fleet *f, const json_t *o, const struct node_facts *
     n->revision = store_next_revision(f->store);
     n->installation[0] = n->instance[0] = '\0'; /* whoever has a token may come with another disk */
     store_put_node(f->store, n);
+    rotation_forget_agent(&f->rotation, name);
 }
 
 /* A node that joins again under its name (a reinstalled agent with a new token) keeps its

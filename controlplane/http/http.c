@@ -71,6 +71,23 @@ static bool has_expired(const X509 *certificate)
     return X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0;
 }
 
+/* It may also live longer than the trust in the CA at the end of the chain. */
+static bool has_trusted_root(const SSL *ssl)
+{
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(ssl); /* NULL in a resumed session */
+    X509 *last = chain ? sk_X509_value(chain, sk_X509_num(chain) - 1) : SSL_get0_peer_certificate(ssl);
+    X509_STORE_CTX *lookup = X509_STORE_CTX_new();
+    X509_OBJECT *root = NULL;
+    bool found;
+
+    if (X509_STORE_CTX_init(lookup, SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)), NULL, NULL))
+        root = X509_STORE_CTX_get_obj_by_subject(lookup, X509_LU_X509, X509_get_issuer_name(last));
+    found = root != NULL;
+    X509_OBJECT_free(root);
+    X509_STORE_CTX_free(lookup);
+    return found;
+}
+
 /* The common name of a verified client certificate, in `ret`; NULL without one. */
 static const char *peer_name(struct evhttp_request *raw, char ret[HTTP_PEER_BYTES])
 {
@@ -78,7 +95,8 @@ static const char *peer_name(struct evhttp_request *raw, char ret[HTTP_PEER_BYTE
     X509 *certificate = ssl ? SSL_get0_peer_certificate(ssl) : NULL;
     int n = -1;
 
-    if (certificate && SSL_get_verify_result(ssl) == X509_V_OK && !has_expired(certificate))
+    if (certificate && SSL_get_verify_result(ssl) == X509_V_OK && !has_expired(certificate) &&
+        has_trusted_root(ssl))
         n = X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, ret,
                                       HTTP_PEER_BYTES);
     return n > 0 ? ret : NULL;
@@ -247,6 +265,11 @@ const char *http_address(const struct http_request *r)
     if (connection)
         evhttp_connection_get_peer(connection, &address, &port);
     return address;
+}
+
+const X509 *http_peer_certificate(const struct http_request *r)
+{
+    return r->peer ? SSL_get0_peer_certificate(bufferevent_openssl_get_ssl(buffer_of(r->raw))) : NULL;
 }
 
 bool http_is_secure(const struct http_request *r)

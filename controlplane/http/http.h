@@ -74,6 +74,8 @@ const char *http_header(const struct http_request *r, const char *name);
 
 /* The client's IPv4 address, borrowed from the connection; NULL: it has gone. */
 const char *http_address(const struct http_request *r);
+/* The certificate that `peer` comes from, borrowed from the connection; NULL if `peer` is. */
+const X509 *http_peer_certificate(const struct http_request *r);
 bool http_is_secure(const struct http_request *r);
 
 /* A header of the answer, before http_reply; both texts are copied. */

@@ -51,19 +51,59 @@ static bool derive(const struct buf *secret, uint8_t ret[SEAL_KEY_BYTES])
     return good;
 }
 
+static bool read_stored_key(const char *pem, uint8_t ret[SEAL_KEY_BYTES])
+{
+    BIO *b = BIO_new_mem_buf(pem, -1);
+    char no_passphrase[] = "";
+    uint8_t *key = NULL;
+    long n = 0;
+    bool good =
+        PEM_bytes_read_bio(&key, &n, NULL, SEAL_PEM_LABEL, b, NULL, no_passphrase) && n == SEAL_KEY_BYTES;
+
+    if (good)
+        memcpy(ret, key, SEAL_KEY_BYTES);
+    OPENSSL_clear_free(key, (size_t)n);
+    BIO_free(b);
+    return good;
+}
+
+bool seal_parse_key(const char *pem, uint8_t ret[SEAL_KEY_BYTES])
+{
+    OWNED_BUF secret = { 0 };
+    bool good;
+
+    if (strstr(pem, SEAL_PEM_LABEL))
+        return read_stored_key(pem, ret);
+    secret_of(pem, &secret);
+    good = secret.n && derive(&secret, ret);
+    OPENSSL_cleanse(secret.p, secret.n);
+    return good;
+}
+
+char *seal_print_key(const char *pem)
+{
+    uint8_t key[SEAL_KEY_BYTES];
+    OWNED_BUF text = { 0 };
+
+    if (!seal_parse_key(pem, key))
+        return NULL;
+    buf_put_text(&text, "-----BEGIN " SEAL_PEM_LABEL "-----\n");
+    base64_put(&text, slice_make(key, sizeof(key)));
+    buf_put_text(&text, "\n-----END " SEAL_PEM_LABEL "-----\n");
+    OPENSSL_cleanse(key, sizeof(key));
+    return mem_strdup(buf_text(&text));
+}
+
 err_t seal_key(const char *data_dir, uint8_t ret[SEAL_KEY_BYTES], struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/pki/ca.key", data_dir);
     OWNED_BUF pem = { 0 };
-    OWNED_BUF secret = { 0 };
     err_t e = fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &pem);
 
     if (e)
         return why(reterr, e, "%s: %s", path, fs_error_text(e));
-    secret_of(buf_text(&pem), &secret);
-    if (!secret.n || !derive(&secret, ret))
+    if (!seal_parse_key(buf_text(&pem), ret))
         e = why(reterr, ERR_INVALID, "%s: does not contain a private key", path);
-    OPENSSL_cleanse(secret.p, secret.n);
     OPENSSL_cleanse(pem.p, pem.n);
     return e;
 }

@@ -7,7 +7,12 @@
  *
  * Clocks are set. The authority holds from 2020 on, a server's certificate from a year ago, an
  * agent's from a tenth of its life ago; and an agent's that is not valid yet is taken, since nobody
- * else can have signed it. */
+ * else can have signed it.
+ *
+ * During a rotation (rotation.h) there are two CAs, the current one and the next one, and agents of both are
+ * accepted. Once the next CA signs, every certificate comes with a cross-certificate from the current CA, so
+ * a peer may trust either. The next CA never certifies the current one: such a certificate would keep the old
+ * key usable after its retirement. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_CA_H
 #define KLAMM_CONTROLPLANE_FLEET_SECURITY_CA_H
 
@@ -29,7 +34,8 @@ err_t ca_open_without_key(const char *data_dir, struct ca **ret, struct why *ret
 /* ca_sign and ca_certify are for one that has. NULL (a simulation's) has. */
 bool ca_has_key(const struct ca *c);
 /* From time to time: makes the server's certificate anew, for connections from then on, when two
- * thirds of it are over, the clock has left it, or the server's names are others. */
+ * thirds of it are over, the clock has left it, or the server's names are others. A CA certificate that
+ * has expired is issued again for the same key, as in ca_open. */
 err_t ca_refresh(struct ca *c, const char *const *names, struct why *reterr);
 struct ca *ca_free(struct ca *c);
 DEFINE_OWNED(ca)
@@ -47,9 +53,29 @@ void ca_certify(const struct ca *c, const char *name, const char *names, int64_t
                 char **ret_certificate);
 /* SHA-256 of the request's public key as hex; ERR_INVALID as ca_sign. */
 err_t ca_request_key(const char *csr_pem, char ret[65], struct why *reterr);
-/* The authority's own certificate as PEM, borrowed. */
+/* The current CA's certificate as PEM, borrowed. */
 const char *ca_certificate(const struct ca *c);
 /* SHA-256 of that certificate (DER) as hex, as `openssl x509 -fingerprint -sha256` shows it with colons. */
 void ca_fingerprint(const struct ca *c, char ret[65]);
+
+/* The certificates of the current and the next CA as PEM, as in pki/ca.crt. All of these are borrowed until
+ * the next call that changes `c`. */
+const char *ca_bundle(const struct ca *c);
+const X509 *ca_current(const struct ca *c);
+/* NULL unless a rotation is in progress. */
+const X509 *ca_next(const struct ca *c);
+bool ca_next_signs(const struct ca *c);
+/* Whether the current CA has replaced an earlier one. */
+bool ca_was_rotated(const struct ca *c);
+/* A text that changes whenever ca_certify starts to use another CA or chain. It is empty for the
+ * installation's first CA, and if `c` is NULL. */
+const char *ca_issuer_id(const struct ca *c);
+
+/* The steps of a rotation. The first and the last are durable, and can be repeated after an error. */
+err_t ca_create_next(struct ca *c, struct why *reterr);
+/* Changes only memory and server.crt; repeat it after ca_open. It takes effect even if it fails. */
+err_t ca_sign_with_next(struct ca *c, struct why *reterr);
+/* Deletes the current CA's key; the next CA becomes the current one. */
+err_t ca_retire_current(struct ca *c, struct why *reterr);
 
 #endif

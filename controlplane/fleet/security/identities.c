@@ -10,7 +10,9 @@
 #include "common/net.h"
 #include "common/tls/tls_store.h"
 #include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/security/node_keys.h"
 #include "controlplane/fleet/security/x509.h"
+#include "controlplane/store/copy.h"
 #include "controlplane/store/sober.h"
 
 enum {
@@ -72,27 +74,33 @@ static bool open_sealed(const struct identities *i, const struct cluster *c, con
     return json_is_string(text) && !seal_break(i->seal, under, json_string_value(text), ret);
 }
 
-/* The authority's key and certificate; made when there is none. */
-static json_t *new_authority(const struct identities *i, const struct cluster *c)
+static int64_t authority_renew_ms(const X509 *x)
 {
-    EVP_PKEY *key = EVP_EC_gen("P-256");
+    return x509_expires_ms(x) - (int64_t)AUTHORITY_S * 1000 / 3;
+}
+
+/* The CA's key with a new certificate. The name stays the same, so every certificate that the key has signed
+ * is valid under both the old and the new one, and processes can load it at different times. */
+static json_t *new_authority(const struct identities *i, const struct cluster *c, EVP_PKEY *key)
+{
     OWNED_MEM char *name = mem_printf("klamm cluster %s", c->uuid);
     X509 *x = x509_new(name, key, 86400, AUTHORITY_S);
     OWNED_MEM char *key_pem = x509_key_pem(key);
     OWNED_MEM char *pem = NULL;
+    int64_t renew_ms;
 
     x509_identify(x, x, true);
     x509_sign(x, x, key);
     pem = x509_pem(x);
+    renew_ms = authority_renew_ms(x);
     X509_free(x);
-    EVP_PKEY_free(key);
-    return json_pack("{s:o, s:s}", "sealed", sealed(i, c, "authority", "key", key_pem, pem), "certificate",
-                     pem);
+    return json_pack("{s:o, s:s, s:I}", "sealed", sealed(i, c, "authority", "key", key_pem, pem),
+                     "certificate", pem, "renew", (json_int_t)renew_ms);
 }
 
 /* A certificate by which nodes of the cluster know each other. */
 static json_t *new_own(const struct identities *i, const struct process *p, const char *name,
-                       const char *names, const struct tls_store *authority)
+                       const char *names, const struct tls_store *authority, json_t *keys)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
     X509 *x = x509_new(name, key, i->lifetime_s / 10, i->lifetime_s);
@@ -103,6 +111,7 @@ static json_t *new_own(const struct identities *i, const struct process *p, cons
     x509_extend(x, authority->certificates[0], NID_ext_key_usage, "serverAuth,clientAuth");
     x509_extend(x, authority->certificates[0], NID_subject_alt_name, names);
     x509_sign(x, authority->certificates[0], authority->key);
+    node_keys_add(keys, x, name, p->host, 0);
     pem = x509_pem(x);
     X509_free(x);
     EVP_PKEY_free(key);
@@ -149,14 +158,16 @@ static void put_names(struct store *s, const struct process *p, const struct lis
 }
 
 static json_t *new_identity(const struct identities *i, struct store *s, const struct process *p,
-                            const char *name, const struct tls_store *authority, int64_t now_ms)
+                            const char *name, const struct tls_store *authority, json_t *keys, int64_t now_ms)
 {
     OWNED_BUF all = { 0 };
     const char *names = (put_names(s, p, &i->domains, &all), buf_text(&all));
     json_t *o = json_pack("{s:s, s:I, s:o}", "address", p->address, "renew",
                           (json_int_t)(now_ms + i->lifetime_s * 1000 * 2 / 3), WANTED_OWN_PEM,
-                          new_own(i, p, name, names, authority));
+                          new_own(i, p, name, names, authority, keys));
 
+    json_object_set_new(o, "host", json_string(p->host));
+    json_object_set_new(o, "issuer", json_string(ca_issuer_id(i->ca)));
     json_object_set_new(o, "names", json_string(names));
     if (i->domains.outer) /* older releases look at it */
         json_object_set_new(o, "domain", json_string(i->domains.outer));
@@ -194,11 +205,34 @@ static bool is_of_the_future(const struct identities *i, const json_t *identity,
     return now_ms >= SOBER_SINCE_MS && made_ms - i->lifetime_s * 1000 / 10 > now_ms;
 }
 
+/* A key never goes to a second node. Releases that did not record the node left `host` out. */
+static bool is_of_host(const json_t *identity, const struct process *p)
+{
+    const char *host = json_string_value(json_object_get(identity, "host"));
+
+    return !host || strcmp(host, p->host) == 0;
+}
+
+static bool is_of_issuer(const struct ca *ca, const json_t *identity)
+{
+    const char *issuer = json_string_value(json_object_get(identity, "issuer"));
+
+    return !json_object_get(identity, WANTED_SERVER_PEM) ||
+           strcmp(issuer ? issuer : "", ca_issuer_id(ca)) == 0;
+}
+
 static bool is_good(const struct identities *i, struct store *s, const json_t *identity,
                     const struct process *p, int64_t now_ms)
 {
     return is_of_names(i, s, identity, p) && renewed_ms(identity) > now_ms &&
-           !is_of_the_future(i, identity, now_ms);
+           !is_of_the_future(i, identity, now_ms) && is_of_host(identity, p) && is_of_issuer(i->ca, identity);
+}
+
+static bool needs_identity(struct store *s, const struct process *p)
+{
+    const struct node *n = store_node(s, str_of(p->host));
+
+    return p->wanted != WANTED_GONE && !(n && n->removed_ms);
 }
 
 /* Until the first one is to be made anew; 0 or less: one is. */
@@ -206,9 +240,12 @@ static int64_t good_for_ms(const struct identities *i, struct store *s, const js
                            struct cluster *c, int64_t now_ms)
 {
     const json_t *nodes = json_object_get(document, "nodes");
-    int64_t ret = LOOK_MS_MAX;
+    json_t *keys = json_object_get(document, "keys");
+    int64_t ret = node_keys_due_in_ms(keys, s, c, now_ms, LOOK_MS_MAX);
     char name[NAME_BYTES];
 
+    if (!keys || renewed_ms(json_object_get(document, "authority")) <= now_ms)
+        return 0;
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
         const json_t *identity;
@@ -217,7 +254,7 @@ static int64_t good_for_ms(const struct identities *i, struct store *s, const js
         name_of(p, name);
         identity = json_object_get(nodes, name);
         left = is_good(i, s, identity, p, now_ms) ? renewed_ms(identity) - now_ms : 0;
-        if (p->wanted != WANTED_GONE && left < ret)
+        if (left < ret && needs_identity(s, p))
             ret = left;
     }
     return ret;
@@ -230,8 +267,12 @@ static err_t open_authority(const struct identities *i, const struct cluster *c,
     OWNED_BUF text = { 0 };
     struct str pem;
 
-    if (!json_object_get(o, "authority"))
-        json_object_set_new(o, "authority", new_authority(i, c));
+    if (!json_object_get(o, "authority")) {
+        EVP_PKEY *key = EVP_EC_gen("P-256");
+
+        json_object_set_new(o, "authority", new_authority(i, c, key));
+        EVP_PKEY_free(key);
+    }
     if (!open_sealed(i, c, "authority", "key", json_object_get(json_object_get(o, "authority"), "sealed"),
                      &text))
         return why(reterr, ERR_CORRUPT,
@@ -242,6 +283,55 @@ static err_t open_authority(const struct identities *i, const struct cluster *c,
     return tls_store_from_pem(pem, &pem, NULL, ret, reterr);
 }
 
+static void renew_authority(const struct identities *i, const struct cluster *c, json_t *o,
+                            const struct tls_store *authority, int64_t now_ms)
+{
+    int64_t renew_ms = authority_renew_ms(authority->certificates[0]);
+
+    json_object_set_new(json_object_get(o, "authority"), "renew", json_integer(renew_ms));
+    if (renew_ms > now_ms)
+        return;
+    json_object_set_new(o, "authority", new_authority(i, c, authority->key));
+    log_event(LOG_INFO, "cluster_ca_renewed", "cluster=%s", c->name);
+}
+
+/* Earlier releases gave a replacement process the key of the process that it replaced. A restored database
+ * may not know of the removal. */
+static bool may_have_shared_keys(struct store *s)
+{
+    list_each (node, store_nodes(s))
+        if (list_item(node, struct node, node)->removed_ms)
+            return true;
+    return store_generation(s) != 0;
+}
+
+/* Records the keys in a document of an earlier release. Those that may be shared are replaced in
+ * `revision`. */
+static void adopt_keys(const struct identities *i, struct store *s, const struct cluster *c, json_t *o,
+                       int64_t revision)
+{
+    bool is_shared = may_have_shared_keys(s);
+    json_t *keys = json_object(), *identity;
+    const char *name;
+
+    json_object_foreach (json_object_get(o, "nodes"), name, identity) {
+        OWNED_MEM char *id = mem_printf("%s/%s", c->uuid, name);
+        const struct process *p = store_process(s, str_of(id));
+        OWNED_BUF text = { 0 };
+        X509 *x = open_sealed(i, c, name, WANTED_OWN_PEM, json_object_get(identity, WANTED_OWN_PEM), &text)
+                      ? x509_parse(buf_text(&text))
+                      : NULL;
+
+        if (x)
+            node_keys_add(keys, x, name, p ? p->host : "", is_shared ? revision : 0);
+        if (is_shared || !x)
+            json_object_set_new(identity, "renew", json_integer(0));
+        json_object_set_new(identity, "host", json_string(p ? p->host : ""));
+        X509_free(x);
+    }
+    json_object_set_new(o, "keys", keys);
+}
+
 static void renew_all(const struct identities *i, struct store *s, struct cluster *c, json_t *o,
                       const struct tls_store *authority, int64_t now_ms)
 {
@@ -250,16 +340,19 @@ static void renew_all(const struct identities *i, struct store *s, struct cluste
 
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
-        json_t *was;
+        json_t *identity;
 
-        name_of(p, name);
-        was = json_object_get(old, name);
-        if (p->wanted == WANTED_GONE)
+        if (!needs_identity(s, p))
             continue;
-        if (is_good(i, s, was, p, now_ms))
-            json_object_set(nodes, name, was);
-        else
-            json_object_set_new(nodes, name, new_identity(i, s, p, name, authority, now_ms));
+        name_of(p, name);
+        identity = json_object_get(old, name);
+        if (is_good(i, s, identity, p, now_ms)) {
+            json_object_set(nodes, name, identity);
+            continue;
+        }
+        identity = new_identity(i, s, p, name, authority, json_object_get(o, "keys"), now_ms);
+        json_object_set(identity, "revision", json_object_get(o, "revision"));
+        json_object_set_new(nodes, name, identity);
     }
     json_object_set_new(o, "nodes", nodes);
 }
@@ -277,12 +370,21 @@ static void tell_nodes(struct store *s, struct cluster *c, int64_t revision)
     }
 }
 
+/* Opens the transaction that `put` commits. Returns the document's new revision. */
+static int64_t begin_revision(struct store *s, json_t *o)
+{
+    int64_t revision;
+
+    store_begin(s);
+    revision = store_next_revision(s);
+    json_object_set_new(o, "revision", json_integer(revision));
+    return revision;
+}
+
 static err_t put(struct store *s, struct cluster *c, json_t *o, struct why *reterr)
 {
     char id[ID_BYTES];
 
-    store_begin(s);
-    json_object_set_new(o, "revision", json_integer(store_next_revision(s)));
     tell_nodes(s, c, json_integer_value(json_object_get(o, "revision")));
     document_id(c, id);
     store_put_resource(s, id, o);
@@ -295,14 +397,20 @@ static err_t make(const struct identities *i, struct store *s, struct cluster *c
     const json_t *document = document_of(s, c);
     OWNED(tls_store) authority = NULL;
     struct why reason = { "" };
-    json_t *o = document ? json_copy((json_t *)(uintptr_t)document) : json_object();
+    json_t *o = document ? json_deep_copy(document) : json_object();
+    int64_t revision;
 
     if (open_authority(i, c, o, &authority, &reason)) {
         log_event(LOG_ERROR, "certificates_not_made", "reason=\"%s\"", reason.text);
         json_decref(o);
         return ERR_OK;
     }
+    revision = begin_revision(s, o);
+    if (!json_object_get(o, "keys"))
+        adopt_keys(i, s, c, o, revision);
+    renew_authority(i, c, o, authority, now_ms);
     renew_all(i, s, c, o, authority, now_ms);
+    node_keys_update(json_object_get(o, "keys"), s, c, now_ms);
     return put(s, c, o, reterr);
 }
 
@@ -316,6 +424,7 @@ err_t identities_hand(struct store *s, struct cluster *c, const char *hash, stru
         return ERR_OK;
     o = json_copy((json_t *)(uintptr_t)document);
     json_object_set_new(o, "handed", json_string(hash));
+    (void)begin_revision(s, o);
     return put(s, c, o, reterr);
 }
 
@@ -361,6 +470,7 @@ static bool put_own(const struct identities *i, const json_t *document, const st
     if (!s.nodes)
         return identity != NULL;
     json_object_set(to, WANTED_CLUSTER_PEM, authority);
+    json_object_set_new(to, NODE_KEYS_FILE, node_keys_list_revoked(json_object_get(document, "keys")));
     return authority && put_file(i, p, identity, WANTED_OWN_PEM, to);
 }
 
@@ -374,8 +484,28 @@ bool identities_files(const struct identities *i, struct store *s, const struct 
     name_of(p, name);
     identity = json_object_get(json_object_get(document, "nodes"), name);
     *ret_revision = identities_revision(s, p->cluster);
-    return put_own(i, document, p, identity, to) &&
+    return is_of_host(identity, p) && put_own(i, document, p, identity, to) &&
            (p->kind != PROCESS_BROKER || put_file(i, p, identity, WANTED_SERVER_PEM, to));
+}
+
+bool identities_has_current_issuer(const struct ca *ca, struct store *s, const struct process *p)
+{
+    char name[NAME_BYTES];
+    const json_t *identity;
+
+    name_of(p, name);
+    identity = json_object_get(json_object_get(document_of(s, p->cluster), "nodes"), name);
+    return !json_object_get(identity, WANTED_SERVER_PEM) ||
+           (is_of_issuer(ca, identity) &&
+            p->files_revision >= json_integer_value(json_object_get(identity, "revision")));
+}
+
+bool identities_has_shared_key(struct store *s, const struct process *p)
+{
+    char name[NAME_BYTES];
+
+    name_of(p, name);
+    return node_keys_has_shared(json_object_get(document_of(s, p->cluster), "keys"), name);
 }
 
 void identities_forget(struct store *s, const struct cluster *c)

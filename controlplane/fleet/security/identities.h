@@ -5,7 +5,9 @@
  * brokers show to clients is signed by klammd's authority (ca.h), which clients trust.
  *
  * They are kept in the store (store_put_resource), the keys sealed (controlplane/store/seal.h), and made anew
- * when two thirds of their life are over: nodes take a new one without a restart. */
+ * when two thirds of their life are over: nodes take a new one without a restart. The cluster's CA is
+ * renewed in the same way, with the same key. A process also gets new keys when it is placed on another node,
+ * and a broker when klammd's CA is rotated. node_keys.h describes which keys are revoked. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_SECURITY_IDENTITIES_H
 #define KLAMM_CONTROLPLANE_FLEET_SECURITY_IDENTITIES_H
 
@@ -42,6 +44,11 @@ bool identities_needed(struct store *s, const struct cluster *c);
 /* What all brokers of `c` are handed beside that is another one, named by its hash: the agents are told. An
  * error: the store is broken. */
 err_t identities_hand(struct store *s, struct cluster *c, const char *hash, struct why *reterr);
+
+/* Whether the process has received a certificate for clients from the CA that signs now, or needs none. */
+bool identities_has_current_issuer(const struct ca *ca, struct store *s, const struct process *p);
+/* Whether the process has a key that a removed node may also hold, and that cannot be revoked yet. */
+bool identities_has_shared_key(struct store *s, const struct process *p);
 
 /* Between store_begin and store_commit: those of a cluster that goes. */
 void identities_forget(struct store *s, const struct cluster *c);

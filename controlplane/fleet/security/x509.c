@@ -1,10 +1,13 @@
 #include "controlplane/fleet/security/x509.h"
 
+#include <stdio.h>
 #include <time.h>
 
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include "common/invariant.h"
 #include "common/mem.h"
 #include "common/rng.h"
 
@@ -100,4 +103,59 @@ void x509_sign(X509 *x, X509 *issuer, EVP_PKEY *key)
 {
     X509_set_issuer_name(x, X509_get_subject_name(issuer));
     X509_sign(x, key, EVP_sha256());
+}
+
+X509 *x509_parse(const char *pem)
+{
+    BIO *b = BIO_new_mem_buf(pem ? pem : "", -1);
+    X509 *x = PEM_read_bio_X509(b, NULL, NULL, NULL);
+
+    BIO_free(b);
+    ERR_clear_error();
+    return x;
+}
+
+int64_t x509_expires_ms(const X509 *x)
+{
+    struct tm tm;
+
+    return ASN1_TIME_to_tm(X509_get0_notAfter(x), &tm) == 1 ? (int64_t)timegm(&tm) * 1000 : 0;
+}
+
+bool x509_is_valid_now(const X509 *x)
+{
+    return X509_cmp_current_time(X509_get0_notBefore(x)) < 0 &&
+           X509_cmp_current_time(X509_get0_notAfter(x)) > 0;
+}
+
+void x509_hash_bytes(const void *p, size_t n, char ret[X509_HASH_BYTES])
+{
+    uint8_t digest[32];
+
+    MUST(EVP_Digest(p, n, digest, NULL, EVP_sha256(), NULL));
+    for (size_t i = 0; i < sizeof(digest); i++)
+        (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+}
+
+static void hash_der(uint8_t *der, int n, char ret[X509_HASH_BYTES])
+{
+    INVARIANT(n > 0);
+    x509_hash_bytes(der, (size_t)n, ret);
+    OPENSSL_free(der);
+}
+
+void x509_hash_key(const EVP_PKEY *key, char ret[X509_HASH_BYTES])
+{
+    uint8_t *der = NULL;
+    int n = i2d_PUBKEY(key, &der);
+
+    hash_der(der, n, ret);
+}
+
+void x509_hash_certificate(const X509 *x, char ret[X509_HASH_BYTES])
+{
+    uint8_t *der = NULL;
+    int n = i2d_X509(x, &der);
+
+    hash_der(der, n, ret);
 }

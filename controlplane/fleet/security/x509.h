@@ -20,4 +20,15 @@ void x509_sign(X509 *x, X509 *issuer, EVP_PKEY *key);
 char *x509_pem(X509 *x);
 char *x509_key_pem(EVP_PKEY *key);
 
+/* Returns the first certificate of a PEM text, or NULL. `pem` may be NULL. The caller frees. */
+X509 *x509_parse(const char *pem);
+int64_t x509_expires_ms(const X509 *x);
+bool x509_is_valid_now(const X509 *x);
+
+/* SHA-256 in lower-case hex: of bytes, of a key's DER SubjectPublicKeyInfo, of a DER certificate. */
+enum { X509_HASH_BYTES = 65 };
+void x509_hash_bytes(const void *p, size_t n, char ret[X509_HASH_BYTES]);
+void x509_hash_key(const EVP_PKEY *key, char ret[X509_HASH_BYTES]);
+void x509_hash_certificate(const X509 *x, char ret[X509_HASH_BYTES]);
+
 #endif

@@ -271,6 +271,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammSetReplicas": "topic update",
     "KlammListQuotas": "quota list", "KlammSetQuotas": "quota set", "KlammRemoveQuotas": "quota remove",
     "ListScramSecrets": "scram list", "KlammImportAuthority": "ca import", "KlammListAuthorities": "ca list", "KlammDescribeAuthority": "ca show",
+    "KlammDescribeCa": "ca status", "KlammRotateCa": "ca rotate", "KlammRetireCa": "ca retire",
 }
 WITHOUT = {"UpdateRebalancing"}  # there is one way to be yet
 
