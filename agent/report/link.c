@@ -275,8 +275,11 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     json_t *body = json_pack("{s:I, s:s, s:s, s:s, s:b, s:b}", "revision", (json_int_t)revision, "instance",
                              l->instance, "installation", l->o.installation, "zone", l->o.zone, "proves", 1,
                              "examines", 1);
+    char trusts[65];
     err_t e;
 
+    pki_hash_trust(l->o.identity_dir, trusts);
+    json_object_set_new(body, "trusts", json_string(trusts));
     json_object_set_new(body, "administers", json_integer(ADMIN_OPERATIONS));
     json_object_set_new(body, "verifies", json_true());
     json_object_set_new(body, "identities", link_identities_request(l->identities));
@@ -319,6 +322,39 @@ static err_t take_identities(struct link *l, json_t *answer, struct why *reterr)
     if (!is_needed)
         link_identities_drop(l->identities);
     return ERR_OK;
+}
+
+/* Asks for a new certificate of the same key and puts it in the old one's place. */
+static err_t renew(struct link *l, struct http_client *c, struct why *reterr)
+{
+    OWNED_MEM char *csr = NULL;
+    json_t *body, *answer = NULL;
+    const char *certificate;
+    err_t e = pki_request(l->o.identity_dir, l->o.name, &csr, reterr);
+
+    if (e)
+        return e;
+    body = json_pack("{s:s}", "csr", csr);
+    e = post(l, c, "/agent/v1/renew", body, &answer, reterr);
+    json_decref(body);
+    certificate = json_string_value(json_object_get(answer, "certificate"));
+    if (!e)
+        e = pki_keep(l->o.identity_dir, certificate ? certificate : "", reterr);
+    json_decref(answer);
+    if (!e)
+        atomic_fetch_add(&l->identity, 1);
+    return e;
+}
+
+/* Follows a rotation of klammd's CA. The next poll reports the result; a failure is retried after it. */
+static void follow_rotation(struct link *l, const json_t *trust)
+{
+    const char *bundle = json_string_value(json_object_get(trust, "bundle"));
+    struct why reason;
+
+    if (bundle && (pki_follow_rotation(l->o.identity_dir, bundle, &reason) ||
+                   (json_is_true(json_object_get(trust, "renew")) && renew(l, l->poll, &reason))))
+        log_event(LOG_WARN, "ca_rotation_failing", "reason=\"%s\"", reason.text);
 }
 
 static void *poll_for_ever(void *ctx)
@@ -365,32 +401,11 @@ static void *poll_for_ever(void *ctx)
         wait_ms = 0;
         revision = json_integer_value(json_object_get(answer, "revision"));
         revocations_take(l->o.identity_dir, answer, &l->revocations);
+        follow_rotation(l, json_object_get(answer, "trust"));
         give_and_report(l, answer);
     }
     json_decref(l->revocations);
     return NULL;
-}
-
-/* Asks for a new certificate of the same key and puts it in the old one's place. */
-static err_t renew(struct link *l, struct why *reterr)
-{
-    OWNED_MEM char *csr = NULL;
-    json_t *body, *answer = NULL;
-    const char *certificate;
-    err_t e = pki_request(l->o.identity_dir, l->o.name, &csr, reterr);
-
-    if (e)
-        return e;
-    body = json_pack("{s:s}", "csr", csr);
-    e = post(l, l->post, "/agent/v1/renew", body, &answer, reterr);
-    json_decref(body);
-    certificate = json_string_value(json_object_get(answer, "certificate"));
-    if (!e)
-        e = pki_keep(l->o.identity_dir, certificate ? certificate : "", reterr);
-    json_decref(answer);
-    if (!e)
-        atomic_fetch_add(&l->identity, 1);
-    return e;
 }
 
 /* Reads what is there, and when to look at it again at the earliest. */
@@ -411,7 +426,7 @@ static void renew_when_due(struct link *l, bool *failing)
 
     if (due_in_ms(l) > 0)
         return;
-    e = renew(l, &reason);
+    e = renew(l, l->post, &reason);
     note(failing, e && e != ERR_CLOSED, "renewal_failing", reason.text);
     l->renew_not_before_ms = clock_mono_ms() + pki_retry_s(&l->validity) * 1000;
     if (e)

@@ -27,6 +27,10 @@
  * Polls and their responses also carry `revocations`: see controlplane/fleet/revocations/revocations.h.
  * Reports and the answers to polls also carry the state of replicas: see replicas.h.
  *
+ * A poll carries `trusts`, the SHA-256 of the agent's ca.crt; older agents leave it out. From the first
+ * rotation of klammd's CA on, the answer carries `trust`: {bundle, renew}. The agent stores `bundle` as its
+ * ca.crt, and with `renew` requests a new certificate immediately.
+ *
  * A node that was removed for good gets AGENT_STATUS_REMOVED with {message} for whatever it says: its
  * processes are placed elsewhere, so its agent stops them, keeps their volumes and ends.
  *

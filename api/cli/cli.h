@@ -55,6 +55,7 @@ extern const struct cli_command cli_wait_commands[];
 extern const struct cli_command cli_tag_commands[];
 extern const struct cli_command cli_node_commands[];
 extern const struct cli_command cli_authority_commands[];
+extern const struct cli_command cli_ca_rotation_commands[];
 extern const struct cli_command cli_update_commands[];
 extern const struct cli_command cli_storage_commands[];
 extern const struct cli_command cli_event_commands[];

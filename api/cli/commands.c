@@ -13,6 +13,7 @@ static const struct cli_command *const groups[] = {
     cli_group_commands,         cli_read_commands,
     cli_acl_commands,           cli_user_commands,      cli_quota_commands,
     cli_event_commands,         cli_authority_commands, cli_console_commands,
+    cli_ca_rotation_commands,
     cli_doctor_commands,        cli_health_commands,    cli_shell_commands,
 };
 
@@ -36,6 +37,7 @@ const struct cli_section cli_sections[] = {
     { "Authentication",
       { "cluster secure", "user list", "user add", "user remove", "scram list", "scram add", "scram remove",
         "ca import", "ca list", "ca show" } },
+    { "klammd's certificate authority", { "ca status", "ca bundle", "ca rotate", "ca retire" } },
     { "Access control",
       { "acl list", "acl add", "acl remove", "policy show", "policy put", "policy delete",
         "permissions" } },

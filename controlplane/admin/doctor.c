@@ -9,6 +9,7 @@
 #include "api/doctor/program.h"
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/admin/ca.h"
 
 static unsigned count(const struct list *all)
 {
@@ -45,6 +46,7 @@ static void finish(struct call *c, const json_t *told)
     struct doctor d = { c->store, c->config, clock_mono_ms(), told, json_array() };
 
     look_at_klammd(&d);
+    doctor_certificates(&d, c->fleet);
     doctor_nodes(&d);
     doctor_clusters(&d);
     doctor_policies(&d);

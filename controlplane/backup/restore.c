@@ -16,6 +16,7 @@
 #include "controlplane/config/owner.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/lock.h"
+#include "controlplane/store/seal.h"
 
 #define DRAFT "restore.draft"
 #define SERVICE_USER "klammd"
@@ -81,6 +82,17 @@ static bool is_same(const struct contents_file *f, const char *path)
            str_eq(trimmed(&there), trimmed(&f->text));
 }
 
+/* A CA rotation changes ca.key, but not the sealing key that it yields. */
+static bool is_same_installation(const struct contents_file *key, const char *data_dir)
+{
+    OWNED_MEM char *pem = mem_strndup((const char *)key->text.p, key->text.n);
+    uint8_t saved[SEAL_KEY_BYTES], present[SEAL_KEY_BYTES];
+    struct why reason;
+
+    return seal_parse_key(pem, saved) && !seal_key(data_dir, present, &reason) &&
+           memcmp(saved, present, sizeof(saved)) == 0;
+}
+
 /* Nothing of another klammd is there. What this backup has put there before it was cut off is fine. */
 static err_t check_target(struct restore *r, struct why *reterr)
 {
@@ -97,7 +109,7 @@ static err_t check_target(struct restore *r, struct why *reterr)
     if (!f || !contents_find(&r->contents, "pki/ca.crt"))
         return why(reterr, ERR_CORRUPT, "%s: the backup does not contain the certificate authority",
                    r->o->file);
-    if (fs_exists(key) && !is_same(f, key))
+    if (fs_exists(key) && !is_same(f, key) && !is_same_installation(f, r->data_dir))
         return why(reterr, ERR_EXISTS,
                    "%s: this key belongs to a different klammd installation; move %s/pki elsewhere and retry",
                    key, r->data_dir);

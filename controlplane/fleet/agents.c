@@ -70,6 +70,7 @@ static void poll_answer(struct poll *p)
         json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
         json_object_set(wanted, "revocations", revocations_copy(&p->fleet->revocations, p->revocations));
         say_servers(p->fleet, wanted);
+        rotation_answer_poll(&p->fleet->rotation, p->node->name, wanted);
         http_reply_json(r, 200, NULL, wanted);
     }
     poll_free(p);
@@ -422,6 +423,8 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     p->timer = evtimer_new(f->base, on_poll_timer, p);
     if (reconcile_bind(n, fleet_text(o, "installation"), instance))
         store_node_now(f, n);
+    if (rotation_take_poll(&f->rotation, n->name, o, http_peer_certificate(r)))
+        fleet_wake(f);
     n->heard = true;
     n->proves = json_is_true(json_object_get(o, "proves"));
     n->examines = json_is_true(json_object_get(o, "examines"));
@@ -514,7 +517,7 @@ void fleet_handle(struct http_request *r)
         fleet_refuse(r, 405, "NotAllowed", "the agent endpoint accepts only POST requests");
     } else if (is_replaced(f, r)) {
         return;
-    } else if (r->peer && str_is(r->path, "/agent/v1/generation")) {
+    } else if (r->peer && !(n && n->removed_ms) && str_is(r->path, "/agent/v1/generation")) {
         on_generation(f, r);
     } else if (str_is(r->path, "/agent/v1/join")) {
         if (!is_held(f, r))

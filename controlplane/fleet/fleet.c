@@ -10,6 +10,7 @@
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
 #include "controlplane/fleet/security/admission.h"
+#include "controlplane/fleet/trust.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/store/sober.h"
 
@@ -171,6 +172,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
         return;
     }
     soonest = lost_look(&f->lost, clock_mono_ms());
+    soonest = sooner(fleet_rotate_ca(f), soonest);
     list_each(node, store_clusters(f->store))
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
     if (revocations_update(&f->revocations, clock_wall_ms(), &reason))
@@ -211,6 +213,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
                              { config->domain, config->client_domain } };
     if (ca && seal_key(config->data_dir, f->seal, &reason)) /* simulations have none */
         log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
+    rotation_init(&f->rotation, ca, s);
     list_init(&f->asks.all);
     f->revocations = (struct revocations){ .store = s, .seal = f->seal };
     list_init(&f->proofs);
@@ -234,6 +237,7 @@ struct fleet *fleet_free(struct fleet *f)
     asks_done(&f->asks);
     proofs_done(f);
     handings_done(f);
+    rotation_done(&f->rotation);
     lost_done(&f->lost);
     records_done(&f->records);
     revocations_done(&f->revocations);

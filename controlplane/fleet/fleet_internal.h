@@ -8,6 +8,7 @@
 #include "controlplane/fleet/network/records.h"
 #include "controlplane/fleet/revocations/revocations.h"
 #include "controlplane/fleet/security/identities.h"
+#include "controlplane/fleet/security/rotation.h"
 
 struct fleet {
     struct event_base *base;
@@ -22,6 +23,7 @@ struct fleet {
     bool held;          /* store_trouble: nothing is begun or taken from a report */
     struct lost lost;
     struct identities identities;
+    struct rotation rotation;
     struct records records;
     struct revocations revocations;
     uint8_t seal[SEAL_KEY_BYTES];

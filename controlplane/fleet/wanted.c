@@ -270,6 +270,8 @@ static void add_doubles(struct store *s, const struct identities *i, const struc
             continue;
         json_object_set_new(wanted, "stopped", json_true());
         json_object_set_new(wanted, "gone", json_false());
+        json_object_del(wanted, "files"); /* they hold the keys of the other node */
+        json_object_del(wanted, "filesRevision");
         json_array_append_new(to, wanted);
     }
 }

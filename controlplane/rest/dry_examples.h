@@ -95,6 +95,8 @@ static const struct example examples[] = {
     { "KlammImportAuthority", "", NULL, "", "{\"certificate\": \"none\"}", "PEM" },
     { "KlammCreateConsoleLink", "", NULL, "", "", "cannot load the encryption key" },
     { "KlammRemoveNode", "na", NULL, "dataIsLost=true", "", NULL },
+    { "KlammRotateCa", "", NULL, "", "", NULL },
+    { "KlammRetireCa", "", NULL, "", "", "No CA rotation is in progress" },
     { "KlammCreateNodeToken", NULL, NULL, "", "", NULL },
     { "KlammCancelOperation", "x", NULL, "", "", "doesn't identify an existing cluster operation" },
     { "KlammUpdateCluster", NULL, NULL, "",

@@ -1,6 +1,7 @@
 #include "controlplane/rest/routes.h"
 
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/admin/ca.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scram.h"
@@ -99,6 +100,10 @@ static const struct route routes[] = {
     { "KlammImportAuthority", "POST", "/klamm/v1/authorities", rest_klamm_import_authority },
     { "KlammListAuthorities", "GET", "/klamm/v1/authorities", rest_klamm_list_authorities },
     { "KlammDescribeAuthority", "GET", "/klamm/v1/authorities/{}", rest_klamm_describe_authority },
+    /* klammd's own CA. docs/guides/ca-rotation.md. */
+    { "KlammDescribeCa", "GET", "/klamm/v1/ca", rest_klamm_describe_ca },
+    { "KlammRotateCa", "POST", "/klamm/v1/ca/rotation", rest_klamm_rotate_ca },
+    { "KlammRetireCa", "POST", "/klamm/v1/ca/retirement", rest_klamm_retire_ca },
     /* What the web console needs to begin. docs/guides/console.md. */
     { "KlammCreateConsoleLink", "POST", "/klamm/v1/console/links", rest_klamm_create_console_link },
     { "KlammListPermissions", "GET", "/klamm/v1/permissions", rest_klamm_list_permissions },
