@@ -291,8 +291,12 @@ static void identities_are_kept_by_kind_and_each_change_is_counted(void **state)
     store_set_text(&c->policy_version, "V1");
     store_put_cluster(s, c);
     store_put_cluster(s, c);
-    assert_ok(store_commit(s, &reason));
     assert_int_equal(store_access_revision(s), seen + 1);
+    json_object_set_new(c->tags, "env", json_string("prod"));
+    store_put_cluster(s, c);
+    store_put_cluster(s, c);
+    assert_ok(store_commit(s, &reason));
+    assert_int_equal(store_access_revision(s), seen + 2);
     store_free(s);
     s = stores_open(dir);
     assert_string_equal(path_of(s, "alice"), "/a/");
