@@ -481,7 +481,8 @@ void store_put_cluster(struct store *s, const struct cluster *c)
         c->policy, c->policy_version);
     mem_free(spec);
     mem_free(tags);
-    s->access += has_new_policy(c);
+    /* Brokers evaluate aws:ResourceTag, so tags affect access too. */
+    s->access += has_new_policy(c) || (c->told.known && !json_equal(c->told.tags, c->tags));
     event_cluster(s, c);
 }
 

@@ -242,7 +242,7 @@ json_t *store_strays(struct store *s);
 /* Returns the IAM entities of one `kind`, such as "user", as a borrowed object that maps names to documents.
  * controlplane/aws/iam/iam.h describes the documents. */
 json_t *store_identities(struct store *s, const char *kind);
-/* A number that grows with each change of an identity or of a cluster's resource policy, and with each
+/* A number that grows with each change of an identity or of a cluster's policy or tags, and with each
  * start of klammd; less than 2^48. */
 int64_t store_access_revision(const struct store *s);
 
