@@ -11,7 +11,7 @@ static err_t check(const char *path, struct why *reterr)
     err_t e = properties_read(path, &p, reterr);
 
     if (!e)
-        e = config_new(p, NULL, &c, reterr);
+        e = config_load(p, NULL, &c, reterr);
     if (e)
         properties_free(p);
     return e;

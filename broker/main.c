@@ -77,7 +77,7 @@ static int run(int argc, char **argv)
         return usage(stderr);
     }
     if (!e)
-        e = config_new(p, warn, &c, &reason);
+        e = config_load(p, warn, &c, &reason);
     if (e) {
         properties_free(p);
         fprintf(stderr, "klamm-broker: %s\n", reason.text);

@@ -44,7 +44,7 @@ const struct config_key config_broker_keys[] = {
     K("compression.type", STRING, CLUSTER_WIDE, MIN, MAX, USED,
       "producer", "uncompressed,zstd,lz4,snappy,gzip,producer", NULL)
     K("compression.zstd.level", INT, CLUSTER_WIDE, -131072, 22, USED, "3", NULL, NULL)
-    K("config.providers", LIST, CLUSTER_WIDE, MIN, MAX, DISTINCT, "", NULL, NULL)
+    K("config.providers", LIST, CLUSTER_WIDE, MIN, MAX, DISTINCT | USED, "", NULL, NULL)
     K("connection.failed.authentication.delay.ms", INT, READ_ONLY, 0, MAX, USED, "100", NULL, NULL)
     K("connections.max.idle.ms", LONG, READ_ONLY, MIN, MAX, USED, "600000", NULL, NULL)
     K("connections.max.reauth.ms", LONG, READ_ONLY, MIN, MAX, USED, "0", NULL, NULL)
@@ -422,7 +422,7 @@ const struct config_key config_broker_keys[] = {
     K("sasl.oauthbearer.jwks.endpoint.url", STRING, READ_ONLY, MIN, MAX, USED, NULL, NULL, NULL)
     K("sasl.oauthbearer.jwt.retriever.class", CLASS, READ_ONLY, MIN, MAX, 0,
       "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", NULL, NULL)
-    K("sasl.oauthbearer.jwt.validator.class", CLASS, READ_ONLY, MIN, MAX, 0,
+    K("sasl.oauthbearer.jwt.validator.class", CLASS, READ_ONLY, MIN, MAX, USED,
       "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", NULL, NULL)
     K("sasl.oauthbearer.scope", STRING, READ_ONLY, MIN, MAX, 0, NULL, NULL, NULL)
     K("sasl.oauthbearer.scope.claim.name", STRING, READ_ONLY, MIN, MAX, USED, "scope", NULL, NULL)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "api/config/config_security_rules.h"
 #include "common/mem.h"
 #include "common/slice.h"
 
@@ -331,7 +332,7 @@ err_t config_change_check(const char *name, const char *text, struct why *reterr
                        : why(reterr, ERR_INVALID,
                              "Invalid value %s for configuration %s: Value must not be %" PRId64, text,
                              name, v);
-    return e;
+    return e ? e : config_security_check_change(name, text, reterr);
 }
 
 /* Whether a record of one broker, or of the cluster, may set it (KIP-226). */

@@ -81,7 +81,8 @@ bool config_listener_key_is_clusters(const char *base);
 err_t config_key_check(const struct config_key *k, const char *text, struct why *reterr);
 
 /* The same of a node's property that changes while it runs, where some values would take all
- * records or lock everybody out. */
+ * records or lock everybody out, and where a security property must take effect at once
+ * (config_security_rules.h). */
 err_t config_change_check(const char *name, const char *text, struct why *reterr);
 
 /* The value once read, as Kafka shows it: trimmed, numbers without sign and zeros in front,

@@ -3,7 +3,9 @@
 #include <stdio.h>
 
 #include "api/config/config_rules.h"
+#include "broker/config/config_providers.h"
 #include "broker/config/config_sasl.h"
+#include "broker/config/config_security.h"
 #include "common/invariant.h"
 
 struct config *config_free(struct config *c)
@@ -28,6 +30,7 @@ struct config *config_free(struct config *c)
     mem_free(c->inter_broker_listener);
     mem_free(c->controller_listener);
     properties_free(c->properties);
+    properties_free(c->provided);
     properties_free(c->values);
     mem_free(c);
     return NULL;
@@ -94,7 +97,8 @@ static void warn_about(const char *name, const struct config_key *k, config_warn
 {
     char text[512];
 
-    if (!warn || (k && k->flags & (CONFIG_USED | CONFIG_TOLD)) || is_authorizers(name))
+    if (!warn || (k && k->flags & (CONFIG_USED | CONFIG_TOLD)) || is_authorizers(name) ||
+        config_is_provider_property(name))
         return;
     snprintf(text, sizeof(text),
              k ? "property=%s reason=\"klamm accepts this Kafka property, but it has no effect\""
@@ -225,7 +229,9 @@ static err_t read_all(struct config *c, const struct properties *p, config_warni
         e = config_check_roles(c, reterr);
     if (!e)
         e = config_read_outgoing(c, reterr);
-    return e ? e : config_check_sasl(c, reterr);
+    if (!e)
+        e = config_check_sasl(c, reterr);
+    return e ? e : config_check_security(c, warn, reterr);
 }
 
 err_t config_new(struct properties *p, config_warning_fn warn, struct config **ret,
@@ -242,5 +248,42 @@ err_t config_new(struct properties *p, config_warning_fn warn, struct config **r
     c->rack = config_get(c, "broker.rack");
     *ret = c;
     c = NULL;
+    return ERR_OK;
+}
+
+/* The usual messages quote the value, or the option names of a JAAS entry. A provider's value may be a
+ * secret, and a quote in a password turns the rest of it into option names. */
+static err_t check_provided(const struct properties *p, const struct properties *provided, struct why *reterr)
+{
+    for (size_t i = 0; i < properties_n(provided); i++) {
+        const char *name = properties_key(provided, i), *value = properties_get(p, name);
+        const struct config_key *k = config_broker_key_of(name, NULL);
+        OWNED(jaas) j = NULL;
+
+        if (k && config_key_check(k, value, NULL))
+            return why(reterr, ERR_INVALID,
+                       "Invalid value for configuration %s: the value from config.providers is not valid for "
+                       "this property", name);
+        if (strcasestr(name, "sasl.jaas.config") && jaas_parse(value, &j, NULL))
+            return why(reterr, ERR_INVALID,
+                       "Invalid value for configuration %s: the JAAS config is not valid after the values "
+                       "from config.providers are inserted; check them for quotes and line breaks", name);
+    }
+    return ERR_OK;
+}
+
+err_t config_load(struct properties *p, config_warning_fn warn, struct config **ret, struct why *reterr)
+{
+    OWNED(properties) provided = properties_new();
+    err_t e = config_providers_resolve(p, provided, reterr);
+
+    if (!e)
+        e = check_provided(p, provided, reterr);
+    if (!e)
+        e = config_new(p, warn, ret, reterr);
+    if (e)
+        return e;
+    (*ret)->provided = provided;
+    provided = NULL;
     return ERR_OK;
 }

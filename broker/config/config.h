@@ -2,7 +2,8 @@
  *
  * Every name of Apache Kafka 4.3 is accepted; one that klamm does not obey, or that
  * nobody knows, is a warning line; a value that breaks its rule, or a combination
- * that Kafka does not start with, refuses the start with a sentence.
+ * that Kafka does not start with, refuses the start with a sentence. So does a security
+ * property whose restriction klamm would not apply (config_security.h).
  *
  * Immutable after config_new; readable from any thread. */
 #ifndef KLAMM_BROKER_CONFIG_CONFIG_H
@@ -37,7 +38,8 @@ struct config_voter {
 };
 
 struct config {
-    struct properties *properties; /* as the file has them */
+    struct properties *properties; /* as the file has them, with placeholders resolved */
+    struct properties *provided;   /* those that had placeholders, unresolved; NULL without config_load */
     struct properties *values;     /* read: by the rule of each key (config_key_text) */
     bool broker, controller;       /* process.roles */
     int32_t node_id;
@@ -60,6 +62,9 @@ typedef void (*config_warning_fn)(const char *text);
 /* `p` is moved on success. ERR_INVALID names property, value and rule. */
 err_t config_new(struct properties *p, config_warning_fn warn, struct config **ret,
                  struct why *reterr);
+/* The same for the contents of server.properties: first resolves the placeholders in `p`
+ * (config_providers.h). `p` must hold nothing that a client has sent. */
+err_t config_load(struct properties *p, config_warning_fn warn, struct config **ret, struct why *reterr);
 /* NULL is fine. Always returns NULL. */
 struct config *config_free(struct config *c);
 DEFINE_OWNED(config)

@@ -65,9 +65,22 @@ static struct str documentation(const struct describing *d, const struct config_
                          : "klamm accepts this property, but it has no effect."));
 }
 
+/* Free text from a config provider may hold a secret, such as a URL with a token. */
+static bool is_secret(const struct describing *d, const struct entry *e)
+{
+    const struct properties *provided = d->l->config->provided;
+
+    if (!e->k || e->k->type == CONFIG_PASSWORD)
+        return true;
+    for (unsigned i = 0; i < e->n && provided && e->k->type == CONFIG_STRING && !e->k->choices; i++)
+        if (properties_get(provided, e->chain[i].name))
+            return true;
+    return false;
+}
+
 static void put(const struct describing *d, const struct entry *e)
 {
-    bool secret = !e->k || e->k->type == CONFIG_PASSWORD;
+    bool secret = is_secret(d, e);
     entry_out *out;
 
     if (!is_wanted(d, e->name))

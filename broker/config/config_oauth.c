@@ -2,9 +2,7 @@
 
 #include <strings.h>
 
-#include "common/fs.h"
-
-enum { KEYS_BYTES_MAX = 1024 * 1024 };
+#include "api/config/config_security_rules.h"
 
 static const char oauthbearer[] = "OAUTHBEARER";
 
@@ -17,10 +15,12 @@ static const char *text(const struct config *c, const char *listener, const char
 
 static int64_t number(const struct config *c, const char *listener, const char *key)
 {
-    const char *t = text(c, listener, key);
-    int64_t v;
+    return config_sasl_int(c, listener, oauthbearer, key);
+}
 
-    return t && config_parse_int64(t, &v) ? v : config_int(c, key);
+static bool has_scheme(const char *url, const char *scheme)
+{
+    return url && strncasecmp(url, scheme, strlen(scheme)) == 0;
 }
 
 /* Kafka has two: one for tokens that are signed, and, without a word, one for unsecured ones. */
@@ -41,26 +41,80 @@ static err_t check_class(const struct config *c, const char *listener, const cha
     return ERR_OK;
 }
 
-/* file:///path, file:/path */
-static err_t read_keys(const char *url, struct jwks **ret, struct why *reterr)
+/* Without keys, anyone can write a token. These properties show that the administrator expects otherwise,
+ * unless the handler for unsecured tokens is chosen by name. */
+static err_t check_unsecured(const struct config *c, const char *listener, struct why *reterr)
 {
-    const char *path = url + strlen("file:");
-    OWNED_BUF b = { 0 };
-    struct why reason = { "" };
-    err_t e;
+    static const char *const keys[] = { "sasl.oauthbearer.expected.issuer",
+                                        "sasl.oauthbearer.expected.audience" };
+    const char *validator = text(c, listener, "sasl.oauthbearer.jwt.validator.class"), *found = NULL;
 
-    if (strncmp(path, "//", 2) == 0)
+    if (text(c, listener, "sasl.server.callback.handler.class"))
+        return ERR_OK;
+    if (strstr(validator, ".BrokerJwtValidator"))
+        found = "sasl.oauthbearer.jwt.validator.class";
+    for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+        const char *value = text(c, listener, keys[i]);
+
+        if (value && *value)
+            found = keys[i];
+    }
+    if (!found)
+        return ERR_OK;
+    return why(reterr, ERR_INVALID,
+               "listener %s: %s would have no effect: without sasl.oauthbearer.jwks.endpoint.url, the "
+               "listener accepts unsigned tokens", listener, found);
+}
+
+/* Returns why klamm cannot honor an option of the JAAS entry, or NULL. */
+static const char *find_option_fault(const char *name, const char *value, const char *url)
+{
+    const struct config_key *k = config_broker_key(name);
+
+    if (strncmp(name, "sasl.oauthbearer.", 17) == 0 || strncmp(name, "oauth.", 6) == 0)
+        return "token validation is configured only by the sasl.oauthbearer.* properties";
+    if (url && *value && strcmp(name, "unsecuredValidatorRequiredScope") == 0)
+        return "it does not apply to signed tokens";
+    if (strncmp(name, "ssl.", 4) != 0 || !has_scheme(url, "https://"))
+        return NULL;
+    if (!k)
+        return "it is not a TLS property of Kafka";
+    if (config_security_check_value(config_security_rule(name), name, value, NULL))
+        return "klamm cannot load Java classes or security providers";
+    return NULL;
+}
+
+/* file:///path, file:/path. NULL for other URLs. */
+static const char *find_path(const char *url)
+{
+    const char *path = has_scheme(url, "file:") ? url + strlen("file:") : NULL;
+
+    if (path && strncmp(path, "//", 2) == 0)
         path = strchr(path + 2, '/');
-    if (!path || *path != '/')
-        return why(reterr, ERR_INVALID,
-                   "sasl.oauthbearer.jwks.endpoint.url %s is not a valid file URL; use the form file:///path",
-                   url);
-    e = fs_read_all(fs_posix(), path, KEYS_BYTES_MAX, &b);
-    if (e)
-        return why(reterr, e, "sasl.oauthbearer.jwks.endpoint.url: %s: %s", path, fs_error_text(e));
-    e = jwks_parse(str_make((const char *)b.p, b.n), ret, &reason);
-    return e ? why(reterr, e, "sasl.oauthbearer.jwks.endpoint.url: %s: %s", path, reason.text)
-             : ERR_OK;
+    return path && *path == '/' ? path : NULL;
+}
+
+err_t config_oauth_check(const struct config *c, const char *listener, const struct config_sasl_mechanism *m,
+                         struct why *reterr)
+{
+    const char *url = text(c, listener, "sasl.oauthbearer.jwks.endpoint.url");
+    err_t e = check_class(c, listener, url, reterr);
+
+    if (!e && !url)
+        e = check_unsecured(c, listener, reterr);
+    if (!e && url && !find_path(url) && !has_scheme(url, "http://") && !has_scheme(url, "https://"))
+        e = why(reterr, ERR_INVALID,
+                "listener %s: sasl.oauthbearer.jwks.endpoint.url must start with file:///, http:// or "
+                "https://", listener);
+    for (size_t i = 0; !e && m->jaas && i < properties_n(m->jaas->options); i++) {
+        const char *name = properties_key(m->jaas->options, i);
+        const char *fault = find_option_fault(name, properties_value(m->jaas->options, i), url);
+
+        if (fault)
+            e = why(reterr, ERR_INVALID, "listener %s: the JAAS option %s would have no effect: %s", listener,
+                    name, fault);
+    }
+    return e;
 }
 
 static const char *option(const struct config_sasl_mechanism *m, const char *name,
@@ -87,7 +141,7 @@ err_t config_oauth_read(const struct config *c, const char *listener,
                         struct why *reterr)
 {
     const char *url = text(c, listener, "sasl.oauthbearer.jwks.endpoint.url");
-    err_t e = check_class(c, listener, url, reterr);
+    err_t e = config_oauth_check(c, listener, m, reterr);
 
     *ret = (struct config_oauth){ 0 };
     if (e)
@@ -104,13 +158,9 @@ err_t config_oauth_read(const struct config *c, const char *listener,
         .audience = text(c, listener, "sasl.oauthbearer.expected.audience"),
         .skew_ms = 1000 * number(c, listener, "sasl.oauthbearer.clock.skew.seconds"),
     };
-    if (strncasecmp(url, "file:", 5) == 0)
-        return read_keys(url, &ret->rules.keys, reterr);
-    if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
-        return why(
-            reterr, ERR_INVALID,
-            "sasl.oauthbearer.jwks.endpoint.url %s must start with file:, http:// or https://", url);
     ret->url = url;
+    ret->path = find_path(url);
+    ret->tls = m->jaas && has_scheme(url, "https://") ? m->jaas->options : NULL;
     ret->refresh_ms = number(c, listener, "sasl.oauthbearer.jwks.endpoint.refresh.ms");
     ret->retry_ms = number(c, listener, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms");
     ret->retry_ms_max = number(c, listener, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms");

@@ -9,13 +9,17 @@
 #include "broker/security/sasl_oauth.h"
 
 struct config_oauth {
-    struct sasl_oauth rules; /* keys: of a file; NULL with `url`, and when tokens are unsecured */
-    const char *url;         /* http:// or https://, from where keys come while the node runs */
+    struct sasl_oauth rules; /* without keys, which come from `url` (broker/net/jwks_source.h) */
+    const char *url;         /* NULL: tokens are unsecured. It may hold a secret. */
+    const char *path;        /* of a file: URL; otherwise NULL */
+    const struct properties *tls; /* for an https: URL, the JAAS options; otherwise, or without any, NULL */
     int64_t refresh_ms, retry_ms, retry_ms_max;
 };
 
-/* Texts are borrowed from `c` and `m`. Reads the file of keys. ERR_INVALID names property and
- * fault. */
+/* Fails if a property or JAAS option asks for a check that the listener would not make. Reads no file. */
+err_t config_oauth_check(const struct config *c, const char *listener, const struct config_sasl_mechanism *m,
+                         struct why *reterr);
+/* Texts are borrowed from `c` and `m`. Fails like config_oauth_check. */
 err_t config_oauth_read(const struct config *c, const char *listener,
                         const struct config_sasl_mechanism *m, struct config_oauth *ret,
                         struct why *reterr);

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "api/kafka/sasl_client.h"
+#include "broker/config/config_oauth.h"
 
 static const struct {
     const char *name, *module; /* module: of the login, behind org.apache.kafka.common.security. */
@@ -41,6 +42,14 @@ const char *config_sasl_own(const struct config *c, const char *listener, const 
     return closest ? closest : own(c, listener, NULL, key, NULL);
 }
 
+static bool is_kafka_module(const char *name, const char *module)
+{
+    static const char package[] = "org.apache.kafka.common.security.";
+
+    return strncmp(name, package, sizeof(package) - 1) == 0 &&
+           strcmp(name + sizeof(package) - 1, module) == 0;
+}
+
 static err_t read_jaas(const struct config *c, const char *listener,
                        struct config_sasl_mechanism *m, const char *module, struct why *reterr)
 {
@@ -50,7 +59,7 @@ static err_t read_jaas(const struct config *c, const char *listener,
 
     if (e)
         return why(reterr, e, "Invalid value for configuration %s: %s", name, reason.text);
-    if (text && !strstr(m->jaas->module, module))
+    if (text && *module && !is_kafka_module(m->jaas->module, module))
         return why(reterr, ERR_INVALID,
                    "Invalid value for configuration %s: "
                    "the login module for %s must be org.apache.kafka.common.security.%s",
@@ -63,12 +72,20 @@ static err_t read_jaas(const struct config *c, const char *listener,
     return ERR_OK;
 }
 
-static int64_t reauth_ms(const struct config *c, const char *listener, const char *mechanism)
+int64_t config_sasl_int(const struct config *c, const char *listener, const char *mechanism, const char *key)
 {
-    const char *text = config_sasl_own(c, listener, mechanism, "connections.max.reauth.ms");
-    int64_t ms;
+    const char *text = config_sasl_own(c, listener, mechanism, key);
+    int64_t v;
 
-    return text && config_parse_int64(text, &ms) ? ms : config_int(c, "connections.max.reauth.ms");
+    return text && config_parse_int64(text, &v) ? v : config_int(c, key);
+}
+
+bool config_sasl_is_mechanism(struct str name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(known); i++)
+        if (strlen(known[i].name) == name.n && strncasecmp(known[i].name, name.p, name.n) == 0)
+            return true;
+    return false;
 }
 
 static err_t add(const struct config *c, const char *listener, struct str name,
@@ -86,9 +103,8 @@ static err_t add(const struct config *c, const char *listener, struct str name,
                    listener, STR_ARG(name));
     s->mechanisms = mem_resize_array(s->mechanisms, s->n + 1, sizeof(*s->mechanisms));
     m = &s->mechanisms[s->n++];
-    *m = (struct config_sasl_mechanism){ .kind = known[i].kind,
-                                         .name = known[i].name,
-                                         .reauth_ms = reauth_ms(c, listener, known[i].name) };
+    *m = (struct config_sasl_mechanism){ .kind = known[i].kind, .name = known[i].name };
+    m->reauth_ms = config_sasl_int(c, listener, m->name, "connections.max.reauth.ms");
     return read_jaas(c, listener, m, known[i].module, reterr);
 }
 
@@ -236,6 +252,9 @@ err_t config_check_sasl(const struct config *c, struct why *reterr)
 
         if (c->listeners[i].bound && config_asks_who(&c->listeners[i]))
             e = config_sasl_new(c, c->listeners[i].name, &s, reterr);
+        for (unsigned m = 0; s && m < s->n && !e; m++)
+            if (s->mechanisms[m].kind == CONFIG_SASL_OAUTH)
+                e = config_oauth_check(c, c->listeners[i].name, &s->mechanisms[m], reterr);
     }
     return e;
 }

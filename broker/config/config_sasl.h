@@ -49,6 +49,11 @@ DEFINE_OWNED(config_sasl)
 const char *config_sasl_own(const struct config *c, const char *listener, const char *mechanism,
                             const char *key);
 
+/* The same of a number, falling back to KEY and its default. `mechanism` may be NULL. */
+int64_t config_sasl_int(const struct config *c, const char *listener, const char *mechanism, const char *key);
+/* Whether klamm has a mechanism of that name, in any case. */
+bool config_sasl_is_mechanism(struct str name);
+
 /* Who this node is at `listener` of others, by the same properties as its own listener's: `key` is
  * sasl.mechanism.inter.broker.protocol or sasl.mechanism.controller.protocol. Texts rest on `c` and
  * `*ret_jaas`. */

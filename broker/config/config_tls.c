@@ -17,6 +17,7 @@ enum { NAME_BYTES = 320 };
 struct source {
     const struct config_levels *l;
     const char *listener;
+    const struct properties *options; /* if not NULL, they replace the node's properties */
 };
 
 static const char *of_listener(const struct source *s, const char *key)
@@ -33,14 +34,16 @@ static const char *of_listener(const struct source *s, const char *key)
 
 static const char *value(const struct source *s, const char *key)
 {
-    const char *own = of_listener(s, key);
+    const char *own = s->options ? properties_get(s->options, key) : of_listener(s, key);
 
-    return own ? own : broker_config_value(s->l, key);
+    if (own)
+        return own;
+    return s->options ? config_broker_key(key)->value : broker_config_value(s->l, key);
 }
 
 const char *config_tls_value(const struct config_levels *l, const char *listener, const char *key)
 {
-    return value(&(struct source){ l, listener }, key);
+    return value(&(struct source){ l, listener, NULL }, key);
 }
 
 static bool is_pem(const char *type)
@@ -172,7 +175,16 @@ static err_t trusted_store(const struct source *s, struct tls_store **ret, struc
 err_t config_tls_stores(const struct config_levels *l, const char *listener, struct tls_store **ret_own,
                         struct tls_store **ret_trusted, struct why *reterr)
 {
-    struct source s = { l, listener };
+    struct source s = { l, listener, NULL };
+    err_t e = own_store(&s, ret_own, reterr);
+
+    return e ? e : trusted_store(&s, ret_trusted, reterr);
+}
+
+err_t config_tls_stores_of_options(const struct properties *options, struct tls_store **ret_own,
+                                   struct tls_store **ret_trusted, struct why *reterr)
+{
+    struct source s = { .options = options };
     err_t e = own_store(&s, ret_own, reterr);
 
     return e ? e : trusted_store(&s, ret_trusted, reterr);
@@ -237,7 +249,7 @@ static void check_dates(const struct tls_store *own, const char *listener, confi
 err_t config_tls_server(const struct config_levels *l, const struct config_listener *listener,
                         config_warning_fn warn, SSL_CTX **ret, struct why *reterr)
 {
-    struct source s = { l, listener->name };
+    struct source s = { l, listener->name, NULL };
     struct tls_options o = { .server = true, .peer = client_auth(&s, listener->protocol) };
     OWNED(tls_store) own = NULL;
     struct why reason = { "" };
@@ -257,7 +269,7 @@ err_t config_tls_server(const struct config_levels *l, const struct config_liste
 err_t config_tls_client(const struct config_levels *l, const char *listener, SSL_CTX **ret,
                         bool *ret_check_host, struct why *reterr)
 {
-    struct source s = { l, listener };
+    struct source s = { l, listener, NULL };
     const char *algorithm = value(&s, "ssl.endpoint.identification.algorithm");
     struct tls_options o = { 0 };
     OWNED(tls_store) own = NULL;
@@ -298,7 +310,7 @@ uint64_t config_tls_mark(const struct config_levels *l, const char *listener)
         "ssl.truststore.password", "ssl.truststore.certificates", "ssl.client.auth",
         "ssl.enabled.protocols", "ssl.cipher.suites", "ssl.endpoint.identification.algorithm",
     };
-    struct source s = { l, listener };
+    struct source s = { l, listener, NULL };
     uint64_t h = 0xcbf29ce484222325ull;
 
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {

@@ -42,5 +42,8 @@ err_t config_tls_check_change(const struct config_levels *now, const struct conf
 /* What a listener has; each stays NULL where none is configured. */
 err_t config_tls_stores(const struct config_levels *l, const char *listener, struct tls_store **ret_own,
                         struct tls_store **ret_trusted, struct why *reterr);
+/* The same for the ssl.* options of a JAAS entry. */
+err_t config_tls_stores_of_options(const struct properties *options, struct tls_store **ret_own,
+                                   struct tls_store **ret_trusted, struct why *reterr);
 
 #endif

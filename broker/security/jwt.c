@@ -2,9 +2,12 @@
 
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 #include <openssl/rsa.h>
+#include <openssl/sha.h>
+#include <openssl/x509.h>
 
 #include "common/base64.h"
 
@@ -12,7 +15,7 @@ enum { JSON_DEPTH_BYTES = 256 * 1024, KEYS_MAX = 256, KEY_BYTES_MAX = 1024 };
 
 struct algorithm {
     const char *name, *kind; /* `kind`: kty of its keys */
-    const EVP_MD *(*md)(void);
+    const EVP_MD *(*md)(void); /* NULL for EdDSA */
     const char *curve; /* of ES... */
     int half_n;        /* bytes of each half of an ES... signature */
     bool pss;
@@ -28,6 +31,7 @@ static const struct algorithm algorithms[] = {
     { "ES256", "EC", EVP_sha256, "P-256", 32, false },
     { "ES384", "EC", EVP_sha384, "P-384", 48, false },
     { "ES512", "EC", EVP_sha512, "P-521", 66, false },
+    { "EdDSA", "OKP", NULL, NULL, 0, false },
 };
 
 struct key {
@@ -36,6 +40,13 @@ struct key {
     char *algorithm; /* alg; NULL: any of its kind */
     const char *kind;
     char curve[8];
+    uint8_t fingerprint[SHA256_DIGEST_LENGTH];
+};
+
+/* The result of jwt_is_signed. If the token has a kid, it follows with its NUL. */
+struct signer {
+    uint8_t fingerprint[SHA256_DIGEST_LENGTH];
+    uint8_t algorithm; /* index in `algorithms` */
 };
 
 struct jwks {
@@ -159,12 +170,70 @@ static EVP_PKEY *ec_key(const json_t *o, char ret_curve[8])
     return key;
 }
 
+static EVP_PKEY *read_edwards_key(const json_t *o)
+{
+    const char *curve = text_of(o, "crv");
+    OWNED_BUF x = { 0 };
+
+    if (!curve || (strcmp(curve, "Ed25519") != 0 && strcmp(curve, "Ed448") != 0) || !read_number(o, "x", &x))
+        return NULL;
+    return EVP_PKEY_new_raw_public_key_ex(NULL, curve, NULL, x.p, x.n);
+}
+
+static bool may_verify(const json_t *o)
+{
+    const json_t *operations = json_object_get(o, "key_ops"), *one;
+    const char *use = text_of(o, "use");
+    size_t i;
+
+    if (use && strcmp(use, "sig") != 0)
+        return false;
+    json_array_foreach(operations, i, one)
+        if (json_is_string(one) && strcmp(json_string_value(one), "verify") == 0)
+            return true;
+    return !operations || json_is_null(operations);
+}
+
+/* RFC 7517, 4.7. As in Apache Kafka, the certificate's issuer and dates are not checked. */
+static bool matches_certificate(const json_t *o, const EVP_PKEY *key)
+{
+    const char *text = json_string_value(json_array_get(json_object_get(o, "x5c"), 0));
+    OWNED_BUF compact = { 0 }, der = { 0 };
+    X509 *certificate = NULL;
+    const uint8_t *at;
+    bool same;
+
+    if (!text)
+        return true;
+    for (; *text; text++) /* some issuers keep the line breaks of PEM */
+        if ((unsigned char)*text > ' ')
+            buf_put_u8(&compact, (uint8_t)*text);
+    if (base64_read(str_of(buf_text(&compact)), &der) && der.n) {
+        at = der.p;
+        certificate = d2i_X509(NULL, &at, (long)der.n);
+    }
+    same = certificate && X509_get0_pubkey(certificate) &&
+           EVP_PKEY_eq(X509_get0_pubkey(certificate), key) == 1;
+    X509_free(certificate);
+    return same;
+}
+
+static bool set_fingerprint(struct key *key)
+{
+    uint8_t *der = NULL;
+    int n = i2d_PUBKEY(key->pkey, &der);
+    bool ok = n > 0 && EVP_Digest(der, (size_t)n, key->fingerprint, NULL, EVP_sha256(), NULL) == 1;
+
+    OPENSSL_free(der);
+    return ok;
+}
+
 static void add(struct jwks *k, const json_t *o)
 {
-    const char *kind = text_of(o, "kty"), *use = text_of(o, "use");
+    const char *kind = text_of(o, "kty");
     struct key key = { 0 };
 
-    if (!kind || k->n == KEYS_MAX || (use && strcmp(use, "sig") != 0))
+    if (!kind || k->n == KEYS_MAX || !may_verify(o))
         return;
     if (strcmp(kind, "RSA") == 0) {
         key.kind = "RSA";
@@ -172,9 +241,15 @@ static void add(struct jwks *k, const json_t *o)
     } else if (strcmp(kind, "EC") == 0) {
         key.kind = "EC";
         key.pkey = ec_key(o, key.curve);
+    } else if (strcmp(kind, "OKP") == 0) {
+        key.kind = "OKP";
+        key.pkey = read_edwards_key(o);
     }
-    if (!key.pkey)
+    if (!key.pkey || !matches_certificate(o, key.pkey) || !set_fingerprint(&key)) {
+        EVP_PKEY_free(key.pkey);
+        ERR_clear_error();
         return;
+    }
     key.id = text_of(o, "kid") ? mem_strdup(text_of(o, "kid")) : NULL;
     key.algorithm = text_of(o, "alg") ? mem_strdup(text_of(o, "alg")) : NULL;
     k->keys = mem_resize_array(k->keys, k->n + 1, sizeof(key));
@@ -197,11 +272,6 @@ err_t jwks_parse(struct str json, struct jwks **ret, struct why *reterr)
     k = mem_new(struct jwks);
     json_array_foreach(keys, i, one) add(k, one);
     json_decref(v);
-    if (!k->n) {
-        jwks_free(k);
-        return why(reterr, ERR_INVALID,
-                   "the JSON Web Key Set has no RSA or EC key for verifying signatures");
-    }
     *ret = k;
     return ERR_OK;
 }
@@ -218,6 +288,11 @@ struct jwks *jwks_free(struct jwks *k)
     mem_free(k->keys);
     mem_free(k);
     return NULL;
+}
+
+size_t jwks_count(const struct jwks *k)
+{
+    return k->n;
 }
 
 /* Tokens have both numbers side by side, OpenSSL wants them in DER. */
@@ -247,7 +322,7 @@ static bool verifies(const struct algorithm *a, EVP_PKEY *key, const struct buf 
 {
     EVP_MD_CTX *c = EVP_MD_CTX_new();
     EVP_PKEY_CTX *k;
-    bool ok = c && EVP_DigestVerifyInit(c, &k, a->md(), NULL, key) == 1;
+    bool ok = c && EVP_DigestVerifyInit(c, &k, a->md ? a->md() : NULL, NULL, key) == 1;
 
     if (ok && a->pss)
         ok = EVP_PKEY_CTX_set_rsa_padding(k, RSA_PKCS1_PSS_PADDING) == 1 &&
@@ -265,7 +340,29 @@ static bool fits(const struct key *k, const struct algorithm *a, const char *id)
            (!id || (k->id && strcmp(k->id, id) == 0));
 }
 
-bool jwt_is_signed(const struct jwt *t, const struct jwks *k)
+static void put_signer(struct buf *b, const struct key *k, const struct algorithm *a, const char *id)
+{
+    struct signer s = { .algorithm = (uint8_t)(a - algorithms) };
+
+    memcpy(s.fingerprint, k->fingerprint, sizeof(s.fingerprint));
+    buf_put(b, &s, sizeof(s));
+    if (id)
+        buf_put(b, id, strlen(id) + 1);
+}
+
+bool jwks_has_signer(const struct jwks *k, struct slice signer)
+{
+    const struct signer *s = (const struct signer *)signer.p;
+    const char *id = signer.n > sizeof(*s) ? (const char *)(s + 1) : NULL;
+
+    for (size_t i = 0; i < k->n; i++)
+        if (memcmp(k->keys[i].fingerprint, s->fingerprint, sizeof(s->fingerprint)) == 0 &&
+            fits(&k->keys[i], &algorithms[s->algorithm], id))
+            return true;
+    return false;
+}
+
+bool jwt_is_signed(const struct jwt *t, const struct jwks *k, struct buf *ret_signer)
 {
     const char *name = text_of(t->header, "alg"), *id = text_of(t->header, "kid");
     const struct algorithm *a = NULL;
@@ -283,7 +380,10 @@ bool jwt_is_signed(const struct jwt *t, const struct jwks *k)
     if (a->curve)
         signature = &der;
     for (size_t i = 0; i < k->n; i++)
-        if (fits(&k->keys[i], a, id) && verifies(a, k->keys[i].pkey, signature, t->signed_part))
+        if (fits(&k->keys[i], a, id) && verifies(a, k->keys[i].pkey, signature, t->signed_part)) {
+            if (ret_signer)
+                put_signer(ret_signer, &k->keys[i], a, id);
             return true;
+        }
     return false;
 }

@@ -25,6 +25,9 @@
 #define EC_TOKEN                                                                                   \
     "eyJhbGciOiJFUzI1NiJ9." CLAIMS                                                                 \
     ".DtEhU3ljbEg8L38VWAfUAqOyKAM6-Xx-F4GawxaepmXFCgfTjDxw5djxLa8ISlSApmWQxfKTUJqPP3-Kg6NU1Q"
+/* RFC 8037, A.2. */
+#define EDWARDS_X "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"
+#define EDWARDS_MEMBERS "\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"" EDWARDS_X "\""
 
 static bool is_signed(const char *token, const char *keys)
 {
@@ -36,7 +39,7 @@ static bool is_signed(const char *token, const char *keys)
     if (jwks_parse(str_of(keys), &k, &why))
         fail_msg("%s", why.text);
     assert_ok(jwt_read(str_of(token), &t));
-    ok = jwt_is_signed(&t, k);
+    ok = jwt_is_signed(&t, k, NULL);
     jwt_done(&t);
     return ok;
 }
@@ -75,18 +78,9 @@ static void other_texts_are_no_tokens(void **state)
             fail_msg("taken: %s", bad[i]);
 }
 
-static void keys_that_do_not_check_signatures_are_passed_over(void **state)
+static void other_texts_are_no_key_sets(void **state)
 {
-    static const char *const bad[] = {
-        "",
-        "[]",
-        "{}",
-        "{\"keys\":{}}",
-        "{\"keys\":[]}",
-        "{\"keys\":[1,null,{\"kty\":\"oct\",\"k\":\"AA\"}]}",
-        "{\"keys\":[{\"kty\":\"RSA\",\"n\":\"\",\"e\":\"AQAB\"}]}",
-        "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AA\",\"y\":\"AA\"}]}"
-    };
+    static const char *const bad[] = { "", "[]", "{}", "{\"keys\":{}}" };
     struct jwks *k;
     struct why why;
 
@@ -96,5 +90,55 @@ static void keys_that_do_not_check_signatures_are_passed_over(void **state)
             fail_msg("taken: %s", bad[i]);
 }
 
+static void keys_that_do_not_check_signatures_are_passed_over(void **state)
+{
+    static const char *const empty[] = {
+        "{\"keys\":[]}",
+        "{\"keys\":[1,null,{\"kty\":\"oct\",\"k\":\"AA\"}]}",
+        "{\"keys\":[{\"kty\":\"RSA\",\"n\":\"\",\"e\":\"AQAB\"}]}",
+        "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AA\",\"y\":\"AA\"}]}",
+        "{\"keys\":[{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"AA\"}]}",
+        "{\"keys\":[{\"kty\":\"OKP\",\"crv\":\"X25519\",\"x\":\"" EDWARDS_X "\"}]}",
+        "{\"keys\":[{" EDWARDS_MEMBERS ",\"key_ops\":\"verify\"}]}",
+        "{\"keys\":[{" EDWARDS_MEMBERS ",\"x5c\":[\"\"]}]}",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(empty); i++) {
+        OWNED(jwks) k = NULL;
+
+        assert_ok(jwks_parse(str_of(empty[i]), &k, NULL));
+        if (jwks_count(k))
+            fail_msg("taken: %s", empty[i]);
+    }
+}
+
+static bool has_signer(const char *keys, const struct buf *signer)
+{
+    OWNED(jwks) k = NULL;
+
+    assert_ok(jwks_parse(str_of(keys), &k, NULL));
+    return jwks_has_signer(k, buf_slice(signer));
+}
+
+static void a_signer_is_found_only_while_its_key_is_in_the_set(void **state)
+{
+    OWNED(jwks) k = NULL;
+    OWNED_BUF signer = { 0 };
+    struct jwt t;
+
+    (void)state;
+    assert_ok(jwks_parse(str_of("{\"keys\":[{" EDWARDS_MEMBERS "}," EC_KEY "]}"), &k, NULL));
+    assert_int_equal(jwks_count(k), 2);
+    assert_ok(jwt_read(str_of(EC_TOKEN), &t));
+    assert_true(jwt_is_signed(&t, k, &signer));
+    jwt_done(&t);
+    assert_true(has_signer("{\"keys\":[" EC_KEY "," RSA_KEY "]}", &signer));
+    assert_false(has_signer("{\"keys\":[" RSA_KEY "]}", &signer));
+    assert_false(has_signer("{\"keys\":[]}", &signer));
+}
+
 TEST_MAIN(TEST(the_rfcs_tokens_are_signed_by_their_keys), TEST(a_changed_token_is_not_signed),
-          TEST(other_texts_are_no_tokens), TEST(keys_that_do_not_check_signatures_are_passed_over))
+          TEST(other_texts_are_no_tokens), TEST(other_texts_are_no_key_sets),
+          TEST(keys_that_do_not_check_signatures_are_passed_over),
+          TEST(a_signer_is_found_only_while_its_key_is_in_the_set))

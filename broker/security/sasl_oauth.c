@@ -109,7 +109,7 @@ static bool has_scope(const struct sasl_oauth *o, const json_t *claims)
     return true;
 }
 
-static const char *check_origin(const struct sasl_oauth *o, const struct jwt *t)
+static const char *check_origin(const struct sasl_oauth *o, const struct jwt *t, struct buf *ret_signer)
 {
     const char *algorithm = json_string_value(json_object_get(t->header, "alg"));
     const char *issuer = json_string_value(json_object_get(t->claims, "iss"));
@@ -119,7 +119,7 @@ static const char *check_origin(const struct sasl_oauth *o, const struct jwt *t)
                    ? NULL
                    : "the token is signed, but the broker has no keys to verify it: "
                      "sasl.oauthbearer.jwks.endpoint.url is not set";
-    if (!o->keys || !jwt_is_signed(t, o->keys)) {
+    if (!o->keys || !jwt_is_signed(t, o->keys, ret_signer)) {
         if (o->missed)
             o->missed(o->missed_ctx);
         return "the token's signature does not match any key in the JSON Web Key Set";
@@ -129,24 +129,38 @@ static const char *check_origin(const struct sasl_oauth *o, const struct jwt *t)
     return is_for_us(o, t->claims) ? NULL : "the token's audience (aud) is not an expected audience";
 }
 
-const char *sasl_oauth_check(const struct sasl_oauth *o, struct str token, int64_t now_ms,
-                             struct arena *a, struct str *ret_name, int64_t *ret_expires_ms)
+static const char *check_signer(void *ctx, struct sasl_check *c)
 {
+    const struct sasl_oauth *o = ctx;
+
+    return o->keys && jwks_has_signer(o->keys, c->credential)
+               ? NULL
+               : "the key that signed the token is no longer in the JSON Web Key Set";
+}
+
+/* Returns NULL after filling in `l`, or else a reason for the log, which never repeats the token. */
+static const char *check_token(const struct sasl_oauth *o, struct str token, struct sasl_login *l)
+{
+    OWNED_BUF signer = { 0 };
     struct jwt t;
     const char *fault, *name;
 
     if (jwt_read(token, &t))
         return "the token is not a valid JSON Web Token";
     name = json_string_value(json_object_get(t.claims, o->name_claim));
-    fault = check_origin(o, &t);
+    fault = check_origin(o, &t, &signer);
     if (!fault)
-        fault = check_times(o, t.claims, now_ms, ret_expires_ms);
+        fault = check_times(o, t.claims, l->now_ms, &l->expires_ms);
     if (!fault && (!name || !utf8_trim(str_of(name)).n))
         fault = "the token's subject claim is missing or empty";
     if (!fault && !has_scope(o, t.claims))
         fault = "the token does not have the required scope";
     if (!fault)
-        *ret_name = arena_str(a, str_of(name));
+        l->name = arena_str(l->arena, str_of(name));
+    if (!fault && signer.n) {
+        l->credential = slice_make(memcpy(arena_alloc(l->arena, signer.n), signer.p, signer.n), signer.n);
+        l->revalidate = check_signer;
+    }
     jwt_done(&t);
     return fault;
 }
@@ -197,7 +211,7 @@ enum sasl_verdict sasl_oauth_token(void *ctx, struct sasl_login *l, struct slice
     }
     if (!text.p)
         return SASL_REFUSED;
-    l->detail = sasl_oauth_check(ctx, text, l->now_ms, l->arena, &l->name, &l->expires_ms);
+    l->detail = check_token(ctx, text, l);
     if (l->detail) {
         l->state = l;
         l->answer = slice_make(invalid, sizeof(invalid) - 1);

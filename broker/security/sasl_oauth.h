@@ -25,16 +25,12 @@ struct sasl_oauth {
     void *missed_ctx;
 };
 
-/* NULL, or why the token is none of ours: for the log, it never repeats the token. `ret_name` lies
- * in `a`. */
-const char *sasl_oauth_check(const struct sasl_oauth *o, struct str token, int64_t now_ms,
-                             struct arena *a, struct str *ret_name, int64_t *ret_expires_ms);
-
 /* The token of a client's first message; null when it has another form. `ret_authzid`: as whom it wants
  * to act; null: it does not say. */
 struct str sasl_oauth_bearer(struct str message, struct str *ret_authzid);
 
-/* A sasl_mechanism's `token` with a struct sasl_oauth as its ctx. */
+/* A sasl_mechanism's `token` with a struct sasl_oauth as its ctx. A login with a signed token is revoked
+ * when its key is no longer in `keys`. */
 enum sasl_verdict sasl_oauth_token(void *ctx, struct sasl_login *l, struct slice token);
 
 #endif

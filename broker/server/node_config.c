@@ -38,8 +38,6 @@ static void warn_of(struct broker *b, const char *key, const char *value, bool p
         reason = "the property cannot be set dynamically at this level, or its value is invalid";
     else if (!k || !(k->flags & CONFIG_USED))
         reason = k ? "the property has no effect in klamm" : "unknown property";
-    else if (strncmp(k->name, "sasl.", 5) == 0)
-        reason = "klamm reads this property only from the properties file, at startup";
     if (reason && !map_set(&b->warned_configs, key, strlen(key), b))
         log_event(LOG_WARN, "property_ignored", "property=%s reason=\"%s\"", key, reason);
 }

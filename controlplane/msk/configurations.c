@@ -1,5 +1,6 @@
 /* Configurations: named texts of server.properties with revisions that never change. */
 #include "api/rest/configuration.h"
+#include "api/rest/security.h"
 #include "common/log.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/msk/configurations.h"
@@ -300,14 +301,31 @@ void configuration_set(struct cluster *cluster, struct operation *o, json_t *inf
     json_object_set(cluster->spec, "configurationInfo", info);
 }
 
-/* Public access asks for something of it, whichever call brings it. */
-static void check_public(struct call *c, const struct cluster *cluster, const json_t *info)
+/* The rules that depend on the cluster, whichever call brings the configuration. */
+static void check_against_cluster(struct call *c, const struct cluster *cluster, const json_t *info)
 {
     json_t *whole = json_copy(cluster->spec);
 
     json_object_set(whole, "configurationInfo", (json_t *)(uintptr_t)info);
     rest_check_public(c, whole);
+    if (!is_the_same(info, json_object_get(cluster->spec, "configurationInfo")))
+        configuration_check_authorizer(c, whole, false);
     json_decref(whole);
+}
+
+void configuration_check_authorizer(struct call *c, const json_t *spec, bool on_network)
+{
+    json_t *properties = wanted_configured(c->store, spec);
+    const char *allowed = json_string_value(json_object_get(properties, "allow.everyone.if.no.acl.found"));
+    struct security s;
+
+    security_of(spec, &s);
+    if (allowed && strcmp(allowed, "false") == 0 && !s.nodes && !on_network)
+        call_bad(c, "configurationInfo",
+                 "The configuration sets allow.everyone.if.no.acl.found=false, which would have no effect: "
+                 "in the loopback network mode, a cluster enforces ACLs only if "
+                 "encryptionInTransit.inCluster is true.");
+    json_decref(properties);
 }
 
 json_t *configuration_wanted(struct call *c, const struct cluster *cluster, const json_t *info)
@@ -320,7 +338,7 @@ json_t *configuration_wanted(struct call *c, const struct cluster *cluster, cons
     else if (!members_check(members_configuration_info, info, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     else if (configuration_exists(c, info))
-        check_public(c, cluster, info);
+        check_against_cluster(c, cluster, info);
     if (!call_refused(c))
         return json_pack("{s:O, s:O}", "arn", json_object_get(info, "arn"), "revision",
                          json_object_get(info, "revision"));
