@@ -83,7 +83,7 @@ err_t node_sasl_listener(struct broker *b, const struct config_listener *l,
         b->scram_users = users_new(b);
     s.find_ctx = b->scram_users;
     o->greet = broker_greet;
-    o->greet_bytes_max = (size_t)config_int(b->config, "sasl.server.max.receive.size");
+    o->greet_bytes_max = (size_t)config_sasl_int(b->config, l->name, NULL, "sasl.server.max.receive.size");
     e = sasl_listener_new(&s, &b->sasl[b->listeners_n], reterr);
     if (!e)
         o->logins = sasl_listener_reviewer(b->sasl[b->listeners_n]);

@@ -53,7 +53,7 @@ static err_t ask_who(struct controller *c, struct own_listener *own, struct list
     if (!c->scram_users.tokens)
         c->scram_users.tokens = token_keys_new(config_get(c->o.node, "delegation.token.secret.key"));
     o->greet = greet;
-    o->greet_bytes_max = (size_t)config_int(c->o.node, "sasl.server.max.receive.size");
+    o->greet_bytes_max = (size_t)config_sasl_int(c->o.node, l->name, NULL, "sasl.server.max.receive.size");
     e = sasl_listener_new(&s, &own->sasl, reterr);
     if (!e)
         o->logins = sasl_listener_reviewer(own->sasl);

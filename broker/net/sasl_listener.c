@@ -23,7 +23,7 @@ struct sasl_listener {
     struct sasl_mechanism *mechanisms; /* of `offer` */
     struct sasl_scram *scram;          /* of each mechanism, used or not */
     struct config_oauth oauth;
-    struct jwks_source *keys; /* of OAUTHBEARER, when they come from a URL */
+    struct jwks_source *keys; /* of OAUTHBEARER, unless tokens are unsecured */
     struct iam_guard *iam;    /* of AWS_MSK_IAM */
     int64_t delay_ms;         /* connection.failed.authentication.delay.ms */
     bool closes_revoked;      /* config_closes_revoked */
@@ -64,19 +64,15 @@ static err_t set_oauth(struct sasl_listener *l, const struct config_sasl_mechani
                        struct why *reterr)
 {
     struct config_oauth *o = &l->oauth;
-    struct jwks_source_options s = { .loop = l->o.loop, .fresh = take_keys, .ctx = l };
+    struct jwks_source_options s = { .loop = l->o.loop, .listener = l->o.listener, .config = o,
+                                     .fresh = take_keys, .ctx = l };
     err_t e = config_oauth_read(l->o.config, l->o.listener, m, o, reterr);
 
     if (e || !o->url)
         return e;
-    s.url = o->url;
-    s.refresh_ms = o->refresh_ms;
-    s.retry_ms = o->retry_ms;
-    s.retry_ms_max = o->retry_ms_max;
-    l->keys = jwks_source_new(&s);
-    if (!l->keys)
-        return why(reterr, ERR_NOMEM,
-                   "cannot start the thread that fetches keys from sasl.oauthbearer.jwks.endpoint.url");
+    e = jwks_source_new(&s, &l->keys, &o->rules.keys, reterr);
+    if (e)
+        return e;
     o->rules.missed = jwks_source_hurry;
     o->rules.missed_ctx = l->keys;
     return ERR_OK;
@@ -133,7 +129,7 @@ err_t sasl_listener_new(const struct sasl_listener_options *o, struct sasl_liste
         return e;
     l = mem_new(struct sasl_listener);
     *l = (struct sasl_listener){ .o = *o, .config = c };
-    l->delay_ms = config_int(o->config, "connection.failed.authentication.delay.ms");
+    l->delay_ms = config_sasl_int(o->config, o->listener, NULL, "connection.failed.authentication.delay.ms");
     l->closes_revoked = config_closes_revoked(o->config);
     l->mechanisms = mem_zero(c->n * sizeof(*l->mechanisms));
     l->scram = mem_zero(c->n * sizeof(*l->scram));

@@ -112,6 +112,8 @@ static const char *check(struct call *c, const json_t *provisioned, json_t **ret
     if (provisioned && !*ret_spec)
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     check_configuration(c, provisioned);
+    if (*ret_spec)
+        configuration_check_authorizer(c, *ret_spec, c->config->network != CONFIG_LOOPBACK);
     check_key(c, *ret_spec);
     rest_check_authorities(c, *ret_spec, NULL);
     if (name && store_cluster_named(c->store, str_of(name)))
