@@ -52,8 +52,7 @@ const char *scram_own_key(struct call *c, const char *name)
     return arena_printf(c->arena, OWN "%s", name);
 }
 
-static json_t *derive_credential(const char *name, const char *password, const char *version,
-                                 struct slice salt)
+static json_t *derive_credential(const char *name, const char *password, struct slice salt)
 {
     struct scram_key salted, stored, server;
     json_t *o;
@@ -63,20 +62,19 @@ static json_t *derive_credential(const char *name, const char *password, const c
                     &server))
         return NULL;
     OPENSSL_cleanse(&salted, sizeof(salted));
-    o = json_pack("{s:s, s:i, s:s}", "name", name, "iterations", SCRAM_ITERATIONS_MIN, "versionId",
-                  version);
+    o = json_pack("{s:s, s:i, s:s}", "name", name, "iterations", SCRAM_ITERATIONS_MIN, "versionId", "");
     set_bytes(o, "salt", salt.p, salt.n);
     set_bytes(o, "storedKey", stored.p, scram_key_n(SCRAM_SHA_512));
     set_bytes(o, "serverKey", server.p, scram_key_n(SCRAM_SHA_512));
     return o;
 }
 
-json_t *scram_credential(const char *name, const char *password, const char *version)
+static json_t *new_credential(const char *name, const char *password)
 {
     uint8_t salt[SALT_BYTES];
 
     rng_system(salt, sizeof(salt));
-    return derive_credential(name, password, version, slice_make(salt, sizeof(salt)));
+    return derive_credential(name, password, slice_make(salt, sizeof(salt)));
 }
 
 json_t *scram_credential_for(struct call *c, const struct cluster *cluster, const char *key, const char *name,
@@ -87,12 +85,12 @@ json_t *scram_credential_for(struct call *c, const struct cluster *cluster, cons
     bool same;
 
     if (old && strcmp(text_of(old, "name"), name) == 0 && base64_read(str_of(text_of(old, "salt")), &salt))
-        user = derive_credential(name, password, "", buf_slice(&salt));
+        user = derive_credential(name, password, buf_slice(&salt));
     same = json_equal(json_object_get(user, "storedKey"), json_object_get(old, "storedKey"));
     json_decref(old);
     json_decref(user);
     if (!same)
-        return scram_credential(name, password, "");
+        return new_credential(name, password);
     user = document_with(json_object_get(scram_associated(c, cluster), key),
                          json_pack("{s:s}", "versionId", ""));
     json_object_del(user, "problem");
@@ -225,6 +223,22 @@ void scram_check_cluster(struct call *c, const struct cluster *cluster)
                  "then try again.");
 }
 
+/* A denial refuses the whole request, before any secret is associated. */
+static void check_key_permissions(struct call *c)
+{
+    const json_t *arns = arns_given(c);
+
+    for (size_t i = 0; i < json_array_size(arns) && !call_refused(c); i++) {
+        const char *arn = json_string_value(json_array_get(arns, i));
+        const char *keys[] = { secret_current_key(c, arn),
+                               kms_lookup(c, secret_key_id(document_find(c, arn))) };
+
+        for (size_t k = 0; k < ARRAY_LEN(keys); k++)
+            if (keys[k] && document_find(c, keys[k]) && !kms_is_aws_managed(c, keys[k]))
+                (void)kms_allow_grant_to_msk(c, keys[k]);
+    }
+}
+
 void rest_associate_scram_secrets(struct call *c)
 {
     const struct cluster *cluster = call_cluster(c);
@@ -232,6 +246,7 @@ void rest_associate_scram_secrets(struct call *c)
     if (!cluster)
         return;
     scram_check_cluster(c, cluster);
+    check_key_permissions(c);
     each(c, associate);
 }
 

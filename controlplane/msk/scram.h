@@ -49,11 +49,9 @@ const char *scram_own_key(struct call *c, const char *name);
 bool scram_is_own(const char *key);
 /* Whether a user may be called so. */
 bool scram_is_name(const char *name);
-/* What a broker needs to know of a user, a new object; NULL: OpenSSL has no memory. */
-json_t *scram_credential(const char *name, const char *password, const char *version);
-/* The same for the entry under `key`, with versionId "". If that user already has this name and password, the
- * sealed verifier stays the same, because brokers and the record of revocations treat a new one as a
- * revocation of the old one. */
+/* Returns a new entry for `key`, with versionId "", or NULL if OpenSSL fails. If that user already has this
+ * name and password, the sealed verifier stays the same, because brokers and the record of revocations treat
+ * a new one as a revocation of the old one. */
 json_t *scram_credential_for(struct call *c, const struct cluster *cluster, const char *key, const char *name,
                              const char *password);
 

@@ -7,7 +7,7 @@
     "{\"Version\":\"2012-10-17\",\"Statement\":{\"Effect\":\"Allow\",\"Principal\":\"*\","                   \
     "\"Action\":\"kms:*\",\"Resource\":\"*\"}}"
 
-enum { CONDITION_KEYS_MAX = 20 };
+enum { CONDITION_KEYS_MAX = 24 };
 
 static void add_values(struct deed *d, const char *name, const struct str *values, unsigned n)
 {
@@ -54,29 +54,49 @@ struct deed kms_deed(struct call *c, const char *action, const char *arn, const 
     add_value(c, &d, "kms:KeyOrigin", "AWS_KMS");
     add_value(c, &d, "kms:KeySpec", "SYMMETRIC_DEFAULT");
     add_value(c, &d, "kms:KeyUsage", "ENCRYPT_DECRYPT");
+    add_value(c, &d, "kms:CustomerMasterKeySpec", "SYMMETRIC_DEFAULT");
+    add_value(c, &d, "kms:CustomerMasterKeyUsage", "ENCRYPT_DECRYPT");
     add_value(c, &d, "kms:MultiRegion", "false");
     add_aliases(c, &d);
     return d;
 }
 
+/* Adds the condition keys of a request that an AWS service, such as "kafka", makes for the caller. */
+static struct deed deed_via_service(struct call *c, const char *action, const char *arn, const char *service)
+{
+    struct deed d = kms_deed(c, action, arn, document_find(c, arn));
+    const char *principal = arena_printf(c->arena, "%s.amazonaws.com", service);
+
+    if (kms_is_aws_managed(c, arn))
+        d.policy = AWS_MANAGED_POLICY;
+    add_value(c, &d, "kms:ViaService",
+              arena_printf(c->arena, "%s.%s.amazonaws.com", service, c->config->region));
+    add_value(c, &d, "aws:ViaAWSService", "true");
+    add_value(c, &d, "aws:CalledVia", principal);
+    add_value(c, &d, "aws:CalledViaFirst", principal);
+    add_value(c, &d, "aws:CalledViaLast", principal);
+    return d;
+}
+
+bool kms_allow_grant_to_msk(struct call *c, const char *arn)
+{
+    struct deed d = deed_via_service(c, "kms:CreateGrant", arn, "kafka");
+
+    d.deny_only = !c->config->strict_permissions;
+    add_value(c, &d, "kms:GrantIsForAWSResource", "true");
+    add_value(c, &d, "kms:GrantOperations", "Decrypt");
+    return allow(c, &d);
+}
+
 bool kms_allow_for_secret(struct call *c, const char *action, const struct kms_secret_use *use)
 {
     static const struct str context_keys[] = { { "SecretARN", 9 }, { "SecretVersionId", 15 } };
-    static const char service[] = "secretsmanager.amazonaws.com";
-    struct deed d = kms_deed(c, action, use->key, document_find(c, use->key));
+    struct deed d = deed_via_service(c, action, use->key, "secretsmanager");
 
-    if (kms_is_aws_managed(c, use->key))
-        d.policy = AWS_MANAGED_POLICY;
-    add_value(c, &d, "kms:ViaService",
-              arena_printf(c->arena, "secretsmanager.%s.amazonaws.com", c->config->region));
     add_value(c, &d, "kms:EncryptionAlgorithm", "SYMMETRIC_DEFAULT");
     add_value(c, &d, "kms:EncryptionContext:SecretARN", use->secret);
     add_value(c, &d, "kms:EncryptionContext:SecretVersionId", use->version);
     add_values(&d, "kms:EncryptionContextKeys", context_keys, ARRAY_LEN(context_keys));
     add_value(c, &d, "kms:RequestAlias", use->key_id ? strstr(use->key_id, "alias/") : NULL);
-    add_value(c, &d, "aws:ViaAWSService", "true");
-    add_value(c, &d, "aws:CalledVia", service);
-    add_value(c, &d, "aws:CalledViaFirst", service);
-    add_value(c, &d, "aws:CalledViaLast", service);
     return allow(c, &d);
 }

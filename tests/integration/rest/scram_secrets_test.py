@@ -11,9 +11,9 @@ import urllib.parse
 from pathlib import Path
 
 import rest_test
-from klammd import Klammd, run_tests, wait_until
-from rest_test import client, raw
-from secret_access_test import new_keys, stored_resources, unique
+from klammd import REGION, Klammd, run_tests, wait_until
+from rest_test import client, raw, refused
+from secret_access_test import User, new_keys, statement, stored_resources, unique
 
 
 def value_of(name, password):
@@ -134,6 +134,27 @@ def test_an_unusable_secret_cannot_be_associated():
     kms.disable_key(KeyId=keys[1])
     for arn, words in [(deleted, "able to access"), (disabled, "able to access"), (default, "default key")]:
         assert words in cluster.associate(arn)[0]
+
+
+def test_associating_a_secret_needs_a_grant_on_its_key():
+    cluster, user, (key,) = Cluster(), User(), new_keys(1)
+    arn = cluster.secrets.create_secret(Name="AmazonMSK_" + unique(), KmsKeyId=key,
+                                        SecretString=value_of("a", "b"))["ARN"]
+    associate = client(**user.keys).batch_associate_scram_secret
+    request = {"ClusterArn": cluster.arn, "SecretArnList": [arn]}
+    user.may(statement("kafka:*"), statement("kms:CreateGrant", key, effect="Deny"))
+    refused(associate, "AccessDeniedException", "kms:CreateGrant", key, **request)
+    assert cluster.kafka.list_scram_secrets(ClusterArn=cluster.arn)["SecretArnList"] == []
+    user.may(statement("kafka:*"))
+    assert associate(**request)["UnprocessedScramSecrets"] == []
+
+    with stored_resources(), open(rest_test.K.path("klammd.yaml"), "a") as config:
+        config.write("strict_permissions: true\n")
+    refused(associate, "AccessDeniedException", "kms:CreateGrant", **request)
+    user.may(statement("kafka:*"), statement("kms:CreateGrant", key, Condition={
+        "Bool": {"kms:GrantIsForAWSResource": "true"},
+        "StringEquals": {"kms:ViaService": f"kafka.{REGION}.amazonaws.com"}}))
+    assert associate(**request)["UnprocessedScramSecrets"] == []
 
 
 def test_a_verifier_stays_the_same_while_the_password_does():
