@@ -16,22 +16,29 @@ from iam_book import REGION, IamCluster, allow, arn
 TOOLS = "org.apache.kafka.tools"
 CONNECT = allow("Connect", arn("cluster", ""))
 CLIENT = """security.protocol=SASL_SSL
-sasl.mechanism=AWS_MSK_IAM
-sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required;
-sasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler
 ssl.truststore.type=PEM
 ssl.truststore.location={authority}
 socket.connection.setup.timeout.ms=60000
 socket.connection.setup.timeout.max.ms=60000
+"""
+MSK_IAM = """sasl.mechanism=AWS_MSK_IAM
+sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required;
+sasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler
+"""
+OAUTHBEARER = """sasl.mechanism=OAUTHBEARER
+sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;
+sasl.login.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler
+sasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler
 """
 
 
 class Java:
     """A user with credentials in his environment: no other place is asked for any."""
 
-    def __init__(self, cluster: IamCluster, key: str = "AKIAALICE", secret: str = "wonderland", token: str = "") -> None:
+    def __init__(self, cluster: IamCluster, key: str = "AKIAALICE", secret: str = "wonderland", token: str = "",
+                 mechanism: str = MSK_IAM) -> None:
         self.properties = cluster.dir / "client.properties"
-        self.properties.write_text(CLIENT.format(authority=cluster.certificates.authority))
+        self.properties.write_text(CLIENT.format(authority=cluster.certificates.authority) + mechanism)
         self.servers = str(cluster.client()["bootstrap.servers"])
         self.env = {k: v for k, v in os.environ.items() if not k.startswith("AWS_")} | {
             "AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret, "AWS_REGION": REGION, "AWS_EC2_METADATA_DISABLED": "true"}
@@ -70,11 +77,23 @@ def apaches_tools_do_what_the_policy_allows() -> None:
         assert "Access denied" in (said := Java(c, secret="looking-glass").writes("orders", "x")), said
 
 
-def temporary_credentials_have_their_role_less_their_policy() -> None:
-    def token(*more: str) -> str:
-        return subprocess.run([BUILD / "tests/interop/iam/seal_tool", "ASIAOPS", "temporary", *more], check=True,
-                              capture_output=True, text=True).stdout.strip()
+def token(*more: str) -> str:
+    return subprocess.run([BUILD / "tests/interop/iam/seal_tool", "ASIAOPS", "temporary", *more], check=True,
+                          capture_output=True, text=True).stdout.strip()
 
+
+def the_java_library_logs_in_by_oauthbearer() -> None:
+    with IamCluster(CONNECT, allow("DescribeTopic", arn("topic", "orders"))) as c:
+        for name in ("orders", "bills"):
+            c.topic(name, replicas=[[1]])
+        for credentials in (("AKIAALICE", "wonderland", ""), ("ASIAOPS", "temporary", token("3600"))):
+            listed = Java(c, *credentials, mechanism=OAUTHBEARER).run("TopicCommand", "--list")
+            assert listed.stdout.split() == ["orders"], listed
+        other = Java(c, secret="looking-glass", mechanism=OAUTHBEARER).run("TopicCommand", "--list")
+        assert "Access denied" in other.stderr + other.stdout, other
+
+
+def temporary_credentials_have_their_role_less_their_policy() -> None:
     only = json.dumps({"Version": "2012-10-17", "Statement": [CONNECT, allow("*", arn("topic", "orders"))]})
     with IamCluster(CONNECT, allow("*", arn("topic", "*"))) as c:
         until(lambda: c.brokers_up() == 1, 20, "the broker is up", 0.1)
@@ -89,16 +108,17 @@ def temporary_credentials_have_their_role_less_their_policy() -> None:
 
 
 def javascripts_tokens_are_taken() -> None:
-    def token(_: str) -> tuple[str, float]:
+    def sign(_: str) -> tuple[str, float]:
         made = subprocess.run(["node", Path(__file__).with_name("token.js"), os.environ["KLAMM_NODE"], "AKIAALICE", "wonderland"],
                               check=True, capture_output=True, text=True, env=os.environ | {"AWS_EC2_METADATA_DISABLED": "true"})
         return made.stdout.strip(), time.time() + 900
     with IamCluster(CONNECT, allow("DescribeTopic", arn("topic", "orders"))) as c:
         for name in ("orders", "bills"):
             c.topic(name, replicas=[[1]])
-        client = {**c.client(), "security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER", "oauth_cb": token}
+        client = {**c.client(), "security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER", "oauth_cb": sign}
         assert set(AdminClient(client).list_topics(timeout=30).topics) == {"orders"}
 
 
 if __name__ == "__main__":
-    run([javascripts_tokens_are_taken, apaches_tools_do_what_the_policy_allows, temporary_credentials_have_their_role_less_their_policy])
+    run([javascripts_tokens_are_taken, apaches_tools_do_what_the_policy_allows, the_java_library_logs_in_by_oauthbearer,
+         temporary_credentials_have_their_role_less_their_policy])
