@@ -2,6 +2,9 @@
 
     sts_test.py KLAMMD [TEST...]"""
 import json
+import os
+import shutil
+import subprocess
 import sys
 import urllib.error
 import urllib.request
@@ -168,6 +171,39 @@ def test_a_clock_may_differ_by_five_minutes() -> None:
                 refused(client("sts").get_caller_identity, "SignatureDoesNotMatch", words)
             else:
                 assert client("sts").get_caller_identity()
+
+
+def check_full_disk(role: dict[str, str]) -> None:
+    iam = client("iam")
+    status, text = fetch(iam.generate_presigned_url("create_user", {"UserName": "late"}, HttpMethod="GET"))
+    assert status == 503 and "is full" in text, text
+    for made in client("sts").assume_role(**role), client("sts").get_session_token():
+        assert session(made).get_caller_identity()
+    assert fetch(client("sts").generate_presigned_url("assume_role", role, HttpMethod="GET"))[0] == 200
+
+
+def test_credentials_are_issued_when_the_disk_is_full() -> None:
+    klammd, role = rest_test.K, create_role("full")
+    data = klammd.path("data")
+    for agent in klammd.agents:  # their polls would be refused
+        agent.stopped = True
+    klammd.kill()
+    shutil.copytree(data, data + "-copy")
+    mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m,mode=700", "none", data], check=False)
+    if mounted.returncode:
+        print("NOT SHOWN ON THIS MACHINE, WHICH MOUNTS NOTHING: credentials on a full disk")
+        klammd.start()
+        return
+    try:
+        shutil.copytree(data + "-copy", data, dirs_exist_ok=True)
+        with open(data + "/fill", "wb") as fill:
+            os.posix_fallocate(fill.fileno(), 0, shutil.disk_usage(data).free - 65536)
+        klammd.start()
+        check_full_disk(role)
+    finally:
+        klammd.kill()
+        subprocess.run(["umount", data], check=True)
+        klammd.start()
 
 
 def main() -> int:
