@@ -340,7 +340,7 @@ static void renew_all(const struct identities *i, struct store *s, struct cluste
 
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
-        json_t *identity;
+        json_t *identity, *since;
 
         if (!needs_identity(s, p))
             continue;
@@ -350,8 +350,9 @@ static void renew_all(const struct identities *i, struct store *s, struct cluste
             json_object_set(nodes, name, identity);
             continue;
         }
+        since = is_of_issuer(i->ca, identity) ? json_object_get(identity, "issuerRevision") : NULL;
         identity = new_identity(i, s, p, name, authority, json_object_get(o, "keys"), now_ms);
-        json_object_set(identity, "revision", json_object_get(o, "revision"));
+        json_object_set(identity, "issuerRevision", since ? since : json_object_get(o, "revision"));
         json_object_set_new(nodes, name, identity);
     }
     json_object_set_new(o, "nodes", nodes);
@@ -488,16 +489,17 @@ bool identities_files(const struct identities *i, struct store *s, const struct 
            (p->kind != PROCESS_BROKER || put_file(i, p, identity, WANTED_SERVER_PEM, to));
 }
 
-bool identities_has_current_issuer(const struct ca *ca, struct store *s, const struct process *p)
+int64_t identities_issuer_revision(const struct ca *ca, struct store *s, const struct process *p)
 {
     char name[NAME_BYTES];
     const json_t *identity;
 
     name_of(p, name);
     identity = json_object_get(json_object_get(document_of(s, p->cluster), "nodes"), name);
-    return !json_object_get(identity, WANTED_SERVER_PEM) ||
-           (is_of_issuer(ca, identity) &&
-            p->files_revision >= json_integer_value(json_object_get(identity, "revision")));
+    if (!json_object_get(identity, WANTED_SERVER_PEM))
+        return 0;
+    return is_of_issuer(ca, identity) ? json_integer_value(json_object_get(identity, "issuerRevision"))
+                                      : INT64_MAX;
 }
 
 bool identities_has_shared_key(struct store *s, const struct process *p)

@@ -45,8 +45,9 @@ bool identities_needed(struct store *s, const struct cluster *c);
  * error: the store is broken. */
 err_t identities_hand(struct store *s, struct cluster *c, const char *hash, struct why *reterr);
 
-/* Whether the process has received a certificate for clients from the CA that signs now, or needs none. */
-bool identities_has_current_issuer(const struct ca *ca, struct store *s, const struct process *p);
+/* Returns the revision since which the files of the process hold a certificate for clients from the CA that
+ * signs now. 0: it has no such certificate at all; INT64_MAX: it still has one from another CA. */
+int64_t identities_issuer_revision(const struct ca *ca, struct store *s, const struct process *p);
 /* Whether the process has a key that a removed node may also hold, and that cannot be revoked yet. */
 bool identities_has_shared_key(struct store *s, const struct process *p);
 

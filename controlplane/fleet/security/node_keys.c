@@ -5,10 +5,6 @@
 #include "controlplane/fleet/security/x509.h"
 #include "controlplane/store/sober.h"
 
-/* The time that a process is given to load a new key after its agent has written the file. Brokers of
- * earlier releases look at their files every 10 s. */
-enum { RELOAD_MS = 12000 };
-
 enum verdict { KEEP, FORGET, SCHEDULE, REVOKE };
 
 static const char *get_text(const json_t *key, const char *member)
@@ -103,7 +99,7 @@ void node_keys_update(json_t *keys, struct store *s, const struct cluster *c, in
             json_object_del(keys, hash);
             break;
         case SCHEDULE:
-            json_object_set_new(key, "revokeAtMs", json_integer(now_ms + RELOAD_MS));
+            json_object_set_new(key, "revokeAtMs", json_integer(now_ms + NODE_KEYS_RELOAD_MS));
             break;
         case REVOKE:
             json_object_set_new(key, "revoked", json_true());

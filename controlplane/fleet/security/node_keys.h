@@ -17,6 +17,10 @@
 /* The file that lists the revoked keys, one hash per line. */
 #define NODE_KEYS_FILE "revoked-nodes"
 
+/* The time that a process is given to load a new key after its agent has written the file. Brokers of
+ * earlier releases do not confirm that, and look at their files every 10 s. */
+enum { NODE_KEYS_RELOAD_MS = 12000 };
+
 /* Records the key of `certificate`. `process` is a name such as "broker-1".
  *
  * If `replaced_in` is not 0, another node may hold a copy of the key, and the files of that revision replace

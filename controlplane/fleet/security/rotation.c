@@ -3,6 +3,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/fleet/security/identities.h"
+#include "controlplane/fleet/security/node_keys.h"
 #include "controlplane/fleet/security/x509.h"
 #include "controlplane/store/sober.h"
 
@@ -145,13 +146,29 @@ static const char *explain_node(const struct rotation *r, const struct node *n, 
                   : "its agent has not stored the new CA yet";
 }
 
+static bool uses_new_certificate(const struct rotation *r, const struct process *p)
+{
+    int64_t revision = identities_issuer_revision(r->ca, r->store, p);
+    OWNED_MEM char *id = store_process_id(p);
+
+    if (!revision)
+        return true;
+    if (p->files_revision < revision)
+        return false;
+    if (p->seen != SEEN_RUNNING && p->seen != SEEN_STARTING)
+        return true;
+    if (!json_object_get(r->written, id))
+        json_object_set_new(r->written, id, json_integer(clock_mono_ms()));
+    return clock_mono_ms() - get_number(r->written, id) >= NODE_KEYS_RELOAD_MS;
+}
+
 static void add_broker_waits(const struct rotation *r, struct cluster *c, json_t *waits)
 {
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
         OWNED_MEM char *subject = NULL;
 
-        if (p->wanted == WANTED_GONE || identities_has_current_issuer(r->ca, r->store, p))
+        if (p->wanted == WANTED_GONE || uses_new_certificate(r, p))
             continue;
         subject = mem_printf("broker %d of cluster %s", p->node_id, c->name);
         add_wait(waits, subject, "it has not confirmed its certificate from the new CA yet");
@@ -242,6 +259,7 @@ static void start_reissuing(struct rotation *r)
 {
     struct why reason;
 
+    json_object_clear(r->written);
     if (ca_sign_with_next(r->ca, &reason))
         log_event(LOG_ERROR, "certificate_not_renewed", "reason=\"%s\"", reason.text);
 }
@@ -300,7 +318,7 @@ err_t rotation_look(struct rotation *r, int64_t *ret_again_ms, struct why *reter
     if (e || !find_record(r->store))
         return e;
     left_ms = get_number(find_record(r->store), "retireMs") - sober_now_ms(r->store);
-    if (r->failure.text[0] || !ca_next_signs(r->ca))
+    if (r->failure.text[0] || !ca_next_signs(r->ca) || is_waiting(r))
         *ret_again_ms = AGAIN_MS;
     else
         *ret_again_ms = left_ms > 0 && left_ms < AGAIN_MS_MAX ? left_ms : AGAIN_MS_MAX;
@@ -309,7 +327,7 @@ err_t rotation_look(struct rotation *r, int64_t *ret_again_ms, struct why *reter
 
 void rotation_init(struct rotation *r, struct ca *ca, struct store *s)
 {
-    *r = (struct rotation){ .ca = ca, .store = s, .agents = json_object() };
+    *r = (struct rotation){ .ca = ca, .store = s, .agents = json_object(), .written = json_object() };
     if (ca && ca_has_key(ca) && ca_next(ca) &&
         json_is_true(json_object_get(find_active_record(ca, s), "reissuing")))
         start_reissuing(r);
@@ -318,5 +336,6 @@ void rotation_init(struct rotation *r, struct ca *ca, struct store *s)
 void rotation_done(struct rotation *r)
 {
     json_decref(r->agents);
-    r->agents = NULL;
+    json_decref(r->written);
+    r->agents = r->written = NULL;
 }
