@@ -201,3 +201,24 @@ void authority_trust_put(struct store *s, const char *cluster, const json_t *arn
     EVP_PKEY_free(b.key);
     BIO_free(b.text);
 }
+
+void authority_trust_revoke(struct store *s, const char *arn, const char *certificate, int64_t now_ms,
+                            const char *reason)
+{
+    store_revoke_certificate(s, certificate, now_ms, reason);
+    /* Storing the document, though unchanged, makes klammd rebuild the brokers' truststores. */
+    store_put_resource(s, arn, json_deep_copy(json_object_get(store_resources(s), arn)));
+}
+
+void authority_trust_remove(struct store *s, const char *arn, int64_t now_ms)
+{
+    const json_t *authority = json_object_get(store_resources(s), arn);
+    const char *pem = json_string_value(json_object_get(authority, "certificate"));
+    json_t *revoked = NULL;
+
+    if (pem && (store_revoked_serials(s, arn, &revoked) || json_array_size(revoked)))
+        store_revoke_certificate_by_text(s, pem, now_ms, "CESSATION_OF_OPERATION");
+    json_decref(revoked);
+    store_remove_certificates(s, arn);
+    store_remove_resource(s, arn);
+}

@@ -21,4 +21,12 @@
 void authority_trust_put(struct store *s, const char *cluster, const json_t *arns, int64_t now_ms,
                          struct buf *to);
 
+/* In a transaction: revokes `certificate`, an ARN, which the CA `arn` issued. */
+void authority_trust_revoke(struct store *s, const char *arn, const char *certificate, int64_t now_ms,
+                            const char *reason);
+/* In a transaction: deletes a CA and the record of its certificates. A cluster that trusts its parent would
+ * then accept the revoked ones again, so if there are any, the parent revokes the CA's own certificate. That
+ * is possible only if klammd issued it. */
+void authority_trust_remove(struct store *s, const char *arn, int64_t now_ms);
+
 #endif

@@ -22,6 +22,13 @@ void store_revoke_certificate(struct store *s, const char *arn, int64_t now_ms, 
               now_ms, reason, arn);
 }
 
+void store_revoke_certificate_by_text(struct store *s, const char *pem, int64_t now_ms, const char *reason)
+{
+    INVARIANT(s->in_transaction);
+    store_run(s, "UPDATE certificate SET revoked_ms = ?, revoked_for = ? WHERE pem = ? AND revoked_ms = 0",
+              "iss", now_ms, reason, pem);
+}
+
 void store_remove_certificates(struct store *s, const char *authority)
 {
     INVARIANT(s->in_transaction);

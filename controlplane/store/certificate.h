@@ -18,6 +18,8 @@ struct certificate {
 /* In a transaction. */
 void store_put_certificate(struct store *s, const struct certificate *c);
 void store_revoke_certificate(struct store *s, const char *arn, int64_t now_ms, const char *reason);
+/* The certificate with exactly this PEM text, if there is one and it is not yet revoked. */
+void store_revoke_certificate_by_text(struct store *s, const char *pem, int64_t now_ms, const char *reason);
 /* All that an authority has issued. */
 void store_remove_certificates(struct store *s, const char *authority);
 

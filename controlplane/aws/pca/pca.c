@@ -29,36 +29,6 @@ void pca_change(struct call *c, const char *arn, json_t *members)
     document_put(c, arn, document_with(document_find(c, arn), members));
 }
 
-void pca_record_revocation(struct call *c, const char *arn, const char *certificate, const char *reason)
-{
-    store_revoke_certificate(c->store, certificate, c->now_ms, reason);
-    /* Storing the document, though unchanged, makes klammd rebuild the brokers' truststores. */
-    store_put_resource(c->store, arn, json_deep_copy(document_find(c, arn)));
-}
-
-/* The record of a CA's revoked certificates is deleted with the CA. A cluster that trusts its parent would
- * then accept them again, so the parent revokes the CA's own certificate. */
-static void revoke_in_parent(struct call *c, const char *arn)
-{
-    X509 *own = pca_parse(pca_text(document_find(c, arn), "certificate"));
-    OWNED_MEM char *serial = own ? x509_serial(own, false) : NULL;
-    json_t *revoked = NULL;
-    bool needed = store_revoked_serials(c->store, arn, &revoked) || json_array_size(revoked);
-    size_t n = 0;
-    const char **arns = serial && needed ? document_list(c, pca_prefix(c), &n) : NULL;
-
-    for (size_t i = 0; i < n; i++) {
-        const char *certificate = arena_printf(c->arena, "%s/certificate/%s", arns[i], serial);
-        OWNED_MEM char *pem = NULL;
-        int64_t revoked_ms;
-
-        if (!store_certificate(c->store, certificate, &pem, &revoked_ms) && !revoked_ms)
-            pca_record_revocation(c, arns[i], certificate, "CESSATION_OF_OPERATION");
-    }
-    json_decref(revoked);
-    X509_free(own);
-}
-
 bool pca_is_over(struct call *c, const char *arn)
 {
     json_int_t at_ms = json_integer_value(json_object_get(document_find(c, arn), "deletionMs"));
@@ -67,9 +37,7 @@ bool pca_is_over(struct call *c, const char *arn)
         return false;
     if (store_has_room(c->store) && sober_is_steady(c->store)) {
         store_begin(c->store);
-        revoke_in_parent(c, arn);
-        store_remove_certificates(c->store, arn);
-        store_remove_resource(c->store, arn);
+        authority_trust_remove(c->store, arn, c->now_ms);
         call_commit(c);
         log_event(LOG_INFO, "authority_deleted", "arn=%s", arn);
     }

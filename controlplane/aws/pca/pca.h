@@ -23,6 +23,7 @@
 #include "controlplane/aws/pca/pca_x509.h"
 #include "controlplane/call/documents.h"
 #include "controlplane/store/authority.h"
+#include "controlplane/store/authority_trust.h"
 #include "controlplane/store/certificate.h"
 
 extern const struct target_service pca_service;
@@ -46,8 +47,6 @@ const char *pca_text(const json_t *authority, const char *member);
 bool pca_is(struct call *c, const char *arn, const char *state);
 /* Members replaced; they are taken over. */
 void pca_change(struct call *c, const char *arn, json_t *members);
-/* In a transaction: revokes `certificate`, an ARN, which the authority `arn` issued. */
-void pca_record_revocation(struct call *c, const char *arn, const char *certificate, const char *reason);
 /* What is the same when a call with an IdempotencyToken is sent again: a digest in the arena; NULL:
  * it has none. */
 const char *pca_request(struct call *c);

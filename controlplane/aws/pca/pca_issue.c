@@ -307,7 +307,7 @@ void pca_revoke(struct call *c)
     if (call_refused(c))
         return;
     store_begin(c->store);
-    pca_record_revocation(c, arn, certificate, reason);
+    authority_trust_revoke(c->store, arn, certificate, c->now_ms, reason);
     call_commit(c);
     log_event(LOG_INFO, "certificate_revoked", "arn=%s reason=%s", certificate, reason);
 }
