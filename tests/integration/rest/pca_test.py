@@ -241,6 +241,24 @@ def test_what_is_revoked_is_revoked_once():
     assert p.get_certificate(CertificateAuthorityArn=arn, CertificateArn=certificate)["Certificate"] == told["Certificate"]
 
 
+def test_members_that_would_have_no_effect_are_refused_by_name():
+    p, arn = client("acm-pca"), root(UsageMode="SHORT_LIVED_CERTIFICATE")
+    assert "KeyStorageSecurityStandard" not in p.describe_certificate_authority(CertificateAuthorityArn=arn)["CertificateAuthority"]
+    refused(p.create_certificate_authority, "InvalidArgsException", "KeyStorageSecurityStandard", CertificateAuthorityType="ROOT",
+            CertificateAuthorityConfiguration=configured(), KeyStorageSecurityStandard="FIPS_140_2_LEVEL_3_OR_HIGHER")
+    refused(p.update_certificate_authority, "InvalidArgsException", "OcspConfiguration", CertificateAuthorityArn=arn,
+            RevocationConfiguration={"OcspConfiguration": {"Enabled": True}})
+    ask = {"CertificateAuthorityArn": arn, "Csr": csr(), "SigningAlgorithm": "SHA256WITHECDSA"}
+    refused(p.issue_certificate, "InvalidArgsException", "ApiPassthrough", Validity={"Type": "DAYS", "Value": 1},
+            ApiPassthrough={"Subject": {"CommonName": "bob"}}, **ask)
+    refused(p.issue_certificate, "ValidationException", "usage mode", Validity={"Type": "DAYS", "Value": 8},
+            TemplateArn=TEMPLATE % "SubordinateCACertificate_PathLen0", **ask)
+    deny = {"Effect": "Deny", "Principal": {"AWS": ACCOUNT}, "Action": "acm-pca:IssueCertificate", "Resource": arn,
+            "Condition": {"StringEquals": {"example:Unknown": "x"}}}
+    refused(p.put_policy, "InvalidPolicyException", "example:Unknown", ResourceArn=arn,
+            Policy=json.dumps({"Version": "2012-10-17", "Statement": [deny]}))
+
+
 def outside(name="outside"):
     """An authority that klammd has nothing to do with: its certificate and key as files."""
     openssl("req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-days", "99", "-subj", f"/CN={name}",
