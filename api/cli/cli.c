@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/cli/print.h"
+#include "api/rest/unconfirmed.h"
 
 const struct cli_option cli_common_options[] = {
     { "endpoint", "URL",
@@ -87,6 +88,18 @@ static const char *setting(const struct cli *c, const char *option, const char *
     return value ? value : otherwise;
 }
 
+/* The change was made, so the exit code stays 0. */
+static void warn_unconfirmed(const char *header)
+{
+    OWNED_BUF lines = { 0 };
+
+    unconfirmed_explain_header(header, &lines);
+    fprintf(stderr,
+            "klamm: warning: the change is saved, but these processes may still enforce the previous access "
+            "rules:\n%sRun `klamm doctor` for their current state and for what to do.\n",
+            buf_text(&lines));
+}
+
 err_t cli_find_klammd(struct cli *c, struct why *reterr)
 {
     static const char *const endpoints[] = { "KLAMM_ENDPOINT", "AWS_ENDPOINT_URL_KAFKA",
@@ -112,9 +125,11 @@ err_t cli_find_klammd(struct cli *c, struct why *reterr)
         return e;
     config.credentials = credentials;
     e = rest_client_new(&config, &c->client, reterr);
-    if (!e)
-        rest_client_dry(c->client, c->dry);
-    return e;
+    if (e)
+        return e;
+    rest_client_dry(c->client, c->dry);
+    rest_client_on_unconfirmed(c->client, warn_unconfirmed);
+    return ERR_OK;
 }
 
 int cli_connect(struct cli *c)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/rest/sigv4.h"
+#include "api/rest/unconfirmed.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 
@@ -15,11 +16,12 @@ struct rest_client {
     int64_t timeout_ms;
     int64_t behind_ms; /* this clock, as an answer to a signature that was too old or too new has told */
     bool dry;
+    void (*warn)(const char *header);
 };
 
 /* One call's answer; the bytes are bounded before they are kept. */
 struct answer {
-    struct buf body;
+    struct buf body, unconfirmed;
     char type[80];
     time_t date; /* -1: not told */
     bool too_large;
@@ -49,6 +51,14 @@ static void take_date(struct answer *a, const char *p, size_t n)
     a->date = curl_getdate(text, NULL);
 }
 
+static void take_unconfirmed(struct answer *a, const char *p, size_t n)
+{
+    static const char name[] = UNCONFIRMED_HEADER ":";
+
+    if (n >= sizeof(name) && !a->unconfirmed.n && strncasecmp(p, name, sizeof(name) - 1) == 0)
+        buf_put(&a->unconfirmed, p + sizeof(name) - 1, n - (sizeof(name) - 1));
+}
+
 /* x-amzn-errortype: BadRequestException[:URL] */
 static size_t take_header(char *p, size_t size, size_t n, void *user)
 {
@@ -57,6 +67,7 @@ static size_t take_header(char *p, size_t size, size_t n, void *user)
     size_t total = size * n, at = sizeof(name) - 1, used = 0;
 
     take_date(a, p, total);
+    take_unconfirmed(a, p, total);
     if (total < at || strncasecmp(p, name, at) != 0)
         return total;
     while (at < total && p[at] == ' ')
@@ -326,6 +337,9 @@ static err_t call(struct rest_client *c, const struct question *q, const json_t 
             e = read_answer(c, &a, ret, reterr);
         }
     }
+    if (a.unconfirmed.n && c->warn)
+        c->warn(buf_text(&a.unconfirmed));
+    buf_done(&a.unconfirmed);
     again = e && learn_time(c, &a, reterr);
     curl_slist_free_all(headers);
     free(text);
@@ -336,6 +350,11 @@ static err_t call(struct rest_client *c, const struct question *q, const json_t 
 const char *rest_client_endpoint(const struct rest_client *c)
 {
     return c->endpoint;
+}
+
+void rest_client_on_unconfirmed(struct rest_client *c, void (*warn)(const char *header))
+{
+    c->warn = warn;
 }
 
 void rest_client_dry(struct rest_client *c, bool dry)

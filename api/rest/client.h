@@ -48,6 +48,10 @@ const char *rest_client_endpoint(const struct rest_client *c);
  * (docs/guides/dry-run.md). */
 void rest_client_dry(struct rest_client *c, bool dry);
 
+/* Calls `warn` for every response, of any service, that lists processes which have not confirmed a change of
+ * access (unconfirmed.h). NULL turns that off. */
+void rest_client_on_unconfirmed(struct rest_client *c, void (*warn)(const char *header));
+
 /* `target` is path and query as on the request line; `body` may be NULL. On success `*ret` is the
  * answer, the caller's (json_decref); an empty answer is an empty object; `ret` may be NULL.
  * ERR_UNREACHABLE, ERR_TIMEOUT: no answer. ERR_MALFORMED: the answer is no JSON. A refusal by the

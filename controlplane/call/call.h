@@ -59,8 +59,8 @@ struct call {
     void (*finish)(struct call *c, const json_t *answer);
     void (*dry_finish)(struct call *c, const json_t *answer); /* that of the operation itself */
 
-    /* The answer waits until its brokers have what they are handed (controlplane/fleet/handing.h).
-     * NULL: it does not. */
+    /* Even if the call only grants access, the answer waits until this cluster's agents have written its
+     * files. May be NULL. Calls that take access away wait without it (controlplane/fleet/handing.h). */
     const struct cluster *handed;
 
     /* The answer. */

@@ -460,8 +460,11 @@ static bool note_ahead(struct process *p, const struct seen_process *s)
 /* True when it has other files than before. */
 static bool note_files(struct process *p, const struct seen_process *s)
 {
-    bool news = s->files_revision != p->files_revision;
+    bool news = s->files_revision != p->files_revision || s->applied_revision != p->applied_revision ||
+                s->confirms != p->confirms;
 
+    p->applied_revision = s->applied_revision;
+    p->confirms = s->confirms;
     p->files_revision = s->files_revision;
     return news;
 }

@@ -23,6 +23,7 @@ static void poll_free(struct poll *p)
     p->node->session = NULL;
     p->node->silent_since_ms = clock_mono_ms();
     event_free(p->timer);
+    json_decref(p->body);
     mem_free(p);
 }
 
@@ -57,6 +58,12 @@ static void say_servers(const struct fleet *f, json_t *to)
     generation_say(f->store, f->seal, to);
 }
 
+/* Until the catalog is complete, an answer lacks the processes of clusters with IAM. */
+static bool is_starting(const struct fleet *f)
+{
+    return !book_catalog_edition(f->catalog)->number;
+}
+
 static void poll_answer(struct poll *p)
 {
     struct http_request *r = p->request;
@@ -66,7 +73,10 @@ static void poll_answer(struct poll *p)
         refuse_removed(r, p->node);
     } else {
         wanted = wanted_of_node(p->fleet->store, &p->fleet->identities, p->node);
-        json_object_set_new(wanted, "asks", asks_of_node(&p->fleet->asks, p->node));
+        if (book_hand_out(&p->fleet->handout, p->fleet->catalog, p->body, wanted))
+            json_object_set_new(wanted, "asks", asks_of_node(&p->fleet->asks, p->node));
+        if (is_starting(p->fleet))
+            json_object_set_new(wanted, "revision", json_integer(-1));
         json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
         json_object_set(wanted, "revocations", revocations_copy(&p->fleet->revocations, p->revocations));
         say_servers(p->fleet, wanted);
@@ -119,7 +129,8 @@ bool fleet_was_removed(void *ctx, const char *host)
 
 static bool has_news(struct poll *p)
 {
-    return p->revision != p->node->revision || asks_any_untold(&p->fleet->asks, p->node) ||
+    return (p->revision != p->node->revision && !is_starting(p->fleet)) ||
+           asks_any_untold(&p->fleet->asks, p->node) ||
            revocations_copy(&p->fleet->revocations, p->revocations);
 }
 
@@ -430,7 +441,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     n->examines = json_is_true(json_object_get(o, "examines"));
     n->verifies = json_is_true(json_object_get(o, "verifies"));
     n->administers = (int)json_integer_value(json_object_get(o, "administers"));
-    json_decref(o);
+    p->body = o;
     n->session = p;
     http_park(r, p, on_poll_cancelled);
     if (has_news(p))

@@ -3,92 +3,228 @@
 #include "common/clock.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/security/admission.h"
+#include "controlplane/fleet/security/unconfirmed.h"
 
-enum { AWAY_MS = 3000 };
+enum { AWAY_MS = 5000, LOOK_MS = 250 };
+
+/* What a call needs of one cluster. */
+struct demand {
+    char *arn;
+    int64_t applied;   /* the revision to confirm; 0: the call only grants */
+    int64_t delivered; /* the revision that agents must have written; 0: none */
+};
 
 struct handing {
     struct list node;
-    char *arn;
-    struct event *timer;
-    void (*done)(void *ctx);
+    struct handing_mark mark;
+    char *delivered_arn;
+    bool changes_identities, is_planned;
+    struct demand *demands;
+    size_t demands_n;
+    void (*done)(void *ctx, const json_t *unconfirmed);
     void *ctx;
 };
+
+struct handing_mark handing_mark(const struct store *s)
+{
+    return (struct handing_mark){ store_revision(s), store_access_revision(s), store_resources_revision(s),
+                                  clock_wall_ms(), clock_mono_ms() };
+}
+
+bool handing_has_changed(const struct store *s, const struct handing_mark *mark)
+{
+    return store_access_revision(s) != mark->access || store_resources_revision(s) != mark->resources;
+}
+
+bool handing_refuses(const struct fleet *f, struct str action)
+{
+    return book_catalog_refuses(f->catalog, action);
+}
+
+static void handing_free(struct handing *h)
+{
+    for (size_t i = 0; i < h->demands_n; i++)
+        mem_free(h->demands[i].arn);
+    mem_free(h->demands);
+    mem_free(h->delivered_arn);
+    mem_free(h);
+}
 
 void handing_cancel(struct handing *h)
 {
     list_remove(&h->node);
-    event_free(h->timer);
-    mem_free(h->arn);
-    mem_free(h);
+    handing_free(h);
 }
 
-static void end(struct handing *h)
+struct handing *handing_wait(struct fleet *f, const struct handing_mark *mark,
+                             const struct cluster *delivered,
+                             void (*done)(void *ctx, const json_t *unconfirmed), void *ctx)
 {
-    void (*done)(void *ctx) = h->done;
-    void *ctx = h->ctx;
-
-    handing_cancel(h);
-    done(ctx);
-}
-
-static void on_timer(evutil_socket_t fd, short what, void *ctx)
-{
-    (void)fd;
-    (void)what;
-    end(ctx);
-}
-
-struct handing *handing_wait(struct fleet *f, const struct cluster *c, void (*done)(void *ctx),
-                             void *ctx)
-{
-    static const struct timeval longest = { HANDING_S, 0 };
     struct handing *h = mem_new(struct handing);
 
-    *h = (struct handing){ .arn = mem_strdup(c->arn), .done = done, .ctx = ctx };
-    h->timer = evtimer_new(f->base, on_timer, h);
-    event_add(h->timer, &longest);
+    *h = (struct handing){ .mark = *mark, .delivered_arn = delivered ? mem_strdup(delivered->arn) : NULL,
+                           .changes_identities = store_access_revision(f->store) != mark->access,
+                           .done = done, .ctx = ctx };
     list_push(&f->handings, &h->node);
     fleet_wake(f);
     return h;
 }
 
-/* Between two polls an agent is not connected, and there all the same. */
-static bool is_there(const struct node *n)
+/* Between two polls an agent is not connected, and is present all the same. */
+static bool is_present(const struct node *n)
 {
-    return n && !n->removed_ms &&
-           (fleet_node_connected(n) || clock_mono_ms() - n->silent_since_ms < AWAY_MS);
+    return fleet_node_connected(n) || clock_mono_ms() - n->silent_since_ms < AWAY_MS;
 }
 
-static bool is_awaited(struct fleet *f, const struct process *p)
+/* Returns why `p` is not known to enforce `revision`, or CONFIRMED. */
+static enum unconfirmed_reason judge(struct fleet *f, const struct process *p, int64_t revision)
 {
-    return p->kind == PROCESS_BROKER && p->wanted == WANTED_RUN && p->seen == SEEN_RUNNING &&
-           is_there(store_node(f->store, str_of(p->host)));
+    const struct node *n = store_node(f->store, str_of(p->host));
+    bool is_down = p->seen == SEEN_GONE || (p->wanted == WANTED_STOPPED && p->seen == SEEN_STOPPED);
+
+    if (!n || n->removed_ms || is_down || p->applied_revision >= revision)
+        return CONFIRMED;
+    if (!is_present(n))
+        return UNCONFIRMED_DISCONNECTED;
+    return !p->confirms && p->files_revision >= revision ? UNCONFIRMED_OLD : UNCONFIRMED_SILENT;
 }
 
-static bool has_all(struct fleet *f, struct cluster *c)
+static void add_demand(struct fleet *f, struct handing *h, const struct cluster *c)
 {
-    int64_t revision = identities_revision(f->store, c);
+    int64_t newest = identities_revision(f->store, c), restricted = admission_restricted(f->store, c);
+    bool is_named = h->delivered_arn && strcmp(h->delivered_arn, c->arn) == 0;
+    bool is_touched =
+        is_named || newest > h->mark.revision || (h->changes_identities && admission_uses_iam(c));
+    struct demand d = { .applied = restricted > h->mark.revision ? restricted : 0,
+                        .delivered = is_named ? newest : 0 };
 
-    if (!admission_is_current(f->store, c, clock_wall_ms()))
-        return false;
+    /* The files could not be made in time, so no revision has the change yet. */
+    if ((f->held || !c->handed) && !admission_is_current(f->store, f->catalog, c, clock_wall_ms()))
+        d.applied = INT64_MAX;
+    if (!newest || c->state == CLUSTER_DELETING || (!is_touched && !d.applied) ||
+        (c->state == CLUSTER_CREATING && c->created_ms >= h->mark.wall_ms))
+        return;
+    d.arn = mem_strdup(c->arn);
+    h->demands = mem_resize_array(h->demands, h->demands_n + 1, sizeof(d));
+    h->demands[h->demands_n++] = d;
+}
+
+static void record(struct fleet *f, const struct process *p, int64_t revision, enum unconfirmed_reason reason)
+{
+    struct why why;
+
+    if (!f->held && revision != INT64_MAX && unconfirmed_set(f->store, p, revision, reason, &why))
+        fleet_stop_broken(&why);
+}
+
+/* Returns whether the call should wait for `c`. With `ret`, adds the unconfirmed processes to that list. */
+static bool check_demand(struct fleet *f, const struct demand *d, struct cluster *c, json_t *ret)
+{
+    bool is_pending = false;
+
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
+        int64_t revision = d->applied ? d->applied : unconfirmed_revision(f->store, p);
+        enum unconfirmed_reason reason = judge(f, p, revision ? revision : INT64_MAX);
+        bool is_undelivered = reason != CONFIRMED && reason != UNCONFIRMED_DISCONNECTED &&
+                              p->wanted != WANTED_GONE && p->files_revision < d->delivered;
 
-        if (is_awaited(f, p) && p->files_revision < revision)
-            return false;
+        is_pending |= is_undelivered || (d->applied && reason == UNCONFIRMED_SILENT);
+        if (!ret || reason == CONFIRMED || (reason == UNCONFIRMED_SILENT && !revision && !is_undelivered))
+            continue;
+        json_array_append_new(ret, unconfirmed_describe(p, reason));
+        if (d->applied)
+            record(f, p, d->applied, reason);
     }
-    return true;
+    return is_pending;
 }
 
-void handings_look(struct fleet *f)
+static bool check_demands(struct fleet *f, const struct handing *h, json_t *ret)
 {
-    list_each (node, &f->handings) {
-        struct handing *h = list_item(node, struct handing, node);
-        struct cluster *c = store_cluster(f->store, str_of(h->arn));
+    bool is_pending = false;
 
-        if (!c || has_all(f, c))
-            end(h);
+    for (size_t i = 0; i < h->demands_n; i++) {
+        struct cluster *c = store_cluster(f->store, str_of(h->demands[i].arn));
+
+        if (c && c->state != CLUSTER_DELETING)
+            is_pending |= check_demand(f, &h->demands[i], c, ret);
     }
+    return is_pending;
+}
+
+static void end_if_over(struct fleet *f, struct handing *h)
+{
+    bool is_late = clock_mono_ms() - h->mark.mono_ms >= HANDING_MS;
+    json_t *unconfirmed;
+
+    if (!h->is_planned && !is_late && !book_catalog_edition(f->catalog)->number)
+        return;
+    if (!h->is_planned) {
+        list_each (node, store_clusters(f->store))
+            add_demand(f, h, list_item(node, struct cluster, node));
+    }
+    h->is_planned = true;
+    if (!is_late && check_demands(f, h, NULL))
+        return;
+    unconfirmed = json_array();
+    (void)check_demands(f, h, unconfirmed);
+    list_remove(&h->node);
+    h->done(h->ctx, unconfirmed);
+    json_decref(unconfirmed);
+    handing_free(h);
+}
+
+/* Follows changes that no call is waiting for. Returns whether `p` may have to be recorded later. */
+static bool follow_process(struct fleet *f, struct process *p, int64_t restricted)
+{
+    int64_t recorded = unconfirmed_revision(f->store, p);
+    enum unconfirmed_reason reason;
+
+    if (recorded) {
+        record(f, p, recorded, judge(f, p, recorded));
+        return false;
+    }
+    /* Certificates and signing keys are renewed, too: only a call reports a process that cannot confirm. */
+    reason = judge(f, p, p->awaited.revision);
+    if (reason == CONFIRMED || reason == UNCONFIRMED_OLD) {
+        p->awaited.revision = restricted;
+        p->awaited.since_ms = clock_mono_ms();
+        reason = judge(f, p, restricted);
+    }
+    if (reason == CONFIRMED || reason == UNCONFIRMED_OLD)
+        return false;
+    if (clock_mono_ms() - p->awaited.since_ms < HANDING_MS)
+        return true;
+    record(f, p, p->awaited.revision, reason);
+    return false;
+}
+
+static bool follow_cluster(struct fleet *f, struct cluster *c)
+{
+    int64_t restricted = admission_restricted(f->store, c);
+    bool is_pending = false;
+
+    if (!restricted || c->state == CLUSTER_DELETING)
+        return false;
+    if (restricted <= store_opened_revision(f->store) || c->state == CLUSTER_CREATING)
+        restricted = 0;
+    list_each (node, &c->processes)
+        is_pending |= follow_process(f, list_item(node, struct process, node), restricted);
+    return is_pending;
+}
+
+int64_t handings_look(struct fleet *f)
+{
+    bool is_pending = false;
+    struct why why;
+
+    list_each (node, &f->handings)
+        end_if_over(f, list_item(node, struct handing, node));
+    list_each (node, store_clusters(f->store))
+        is_pending |= follow_cluster(f, list_item(node, struct cluster, node));
+    if (!f->held && unconfirmed_sweep(f->store, &why))
+        fleet_stop_broken(&why);
+    return !list_empty(&f->handings) ? LOOK_MS : is_pending ? 4 * LOOK_MS : 0;
 }
 
 void handings_done(struct fleet *f)

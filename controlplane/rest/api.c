@@ -11,11 +11,13 @@
 #include "controlplane/call/target.h"
 #include "controlplane/fleet/exam.h"
 #include "controlplane/fleet/handing.h"
+#include "controlplane/fleet/security/book_catalog.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/rest/audit.h"
 #include "controlplane/rest/dispatch.h"
 #include "controlplane/rest/dry.h"
 #include "controlplane/rest/services.h"
+#include "controlplane/rest/unconfirmed.h"
 
 static bool is_target(enum call_service service)
 {
@@ -157,6 +159,11 @@ static void dispatch_query(struct call *c, const struct http_request *r)
                     (int)(r->path.n < 80 ? r->path.n : 80), r->path.p);
     if (str_is(r->method, "POST"))
         c->query = str_make((const char *)r->body.p, r->body.n);
+    if (!call_refused(c) && c->service == CALL_IAM && handing_refuses(c->fleet, call_query(c, "Action", 0)))
+        call_refuse(c, 409, "LimitExceeded", "",
+                    "The users, roles, groups, policies and access keys of this installation have reached "
+                    "their size limit of %d MiB. Delete some of them, or remove tags.",
+                    BOOK_CATALOG_BYTES_MAX >> 20);
     if (!call_refused(c))
         query_dispatch(c);
 }
@@ -201,7 +208,7 @@ static void reply(struct http_request *r, struct call *c)
     http_reply_json(r, c->status, c->error_type, body);
 }
 
-static void answer(struct http_request *r, struct call *c)
+static void record_result(struct http_request *r, struct call *c)
 {
     if (call_refused(c))
         errors_fit(c);
@@ -209,12 +216,22 @@ static void answer(struct http_request *r, struct call *c)
     log_event(call_refused(c) ? LOG_WARN : LOG_DEBUG, "rest_call",
               "method=%.*s path=%.*s status=%d error=%s", STR_ARG(r->method), STR_ARG(r->path),
               c->status, call_refused(c) ? c->error_type : "-");
+}
+
+static void send_result(struct http_request *r, struct call *c)
+{
     if (c->service == CALL_KAFKA)
         reply(r, c);
     else if (is_target(c->service))
         reply_target(r, c);
     else
         reply_query(r, c);
+}
+
+static void answer(struct http_request *r, struct call *c)
+{
+    record_result(r, c);
+    send_result(r, c);
 }
 
 static void done(struct call *c)
@@ -238,6 +255,8 @@ struct waiting {
     struct pending *pending;
     struct handing *handing;
     struct exam *exam; /* one of the three */
+    struct handing_mark mark;
+    bool has_changed; /* the call has changed the store, so it may have changed who has access */
 };
 
 static void waiting_free(struct waiting *w)
@@ -247,23 +266,40 @@ static void waiting_free(struct waiting *w)
     mem_free(w);
 }
 
-static void on_answer(void *ctx, const json_t *told)
+static void on_handed(void *ctx, const json_t *unconfirmed)
 {
     struct waiting *w = ctx;
 
-    audit_begin(w->request, &w->call);
-    w->call.finish(&w->call, told);
-    audit_end(&w->call);
-    answer(w->request, &w->call);
+    rest_report_unconfirmed(w->request, &w->call, unconfirmed);
+    send_result(w->request, &w->call);
     waiting_free(w);
 }
 
-static void on_handed(void *ctx)
+/* The audit log gets the call before the wait, which the caller could end by disconnecting. */
+static void conclude(struct waiting *w)
+{
+    w->pending = NULL;
+    w->exam = NULL;
+    if (!w->has_changed) {
+        answer(w->request, &w->call);
+        waiting_free(w);
+        return;
+    }
+    record_result(w->request, &w->call);
+    w->handing = handing_wait(w->call.fleet, &w->mark, w->call.handed, on_handed, w);
+}
+
+static void on_answer(void *ctx, const json_t *told)
 {
     struct waiting *w = ctx;
+    struct handing_mark before = handing_mark(w->call.store);
 
-    answer(w->request, &w->call);
-    waiting_free(w);
+    w->call.handed = NULL; /* the cluster may be gone */
+    audit_begin(w->request, &w->call);
+    w->call.finish(&w->call, told);
+    audit_end(&w->call);
+    w->has_changed |= handing_has_changed(w->call.store, &before);
+    conclude(w);
 }
 
 static void on_cancelled(struct http_request *r)
@@ -291,39 +327,39 @@ static struct waiting *waiting_new(struct http_request *r, struct call *c, struc
     return w;
 }
 
-static void wait_for_all(struct http_request *r, struct call *c, struct arena *arena)
+static void wait_for_broker(struct waiting *w, struct ask *ask)
 {
-    struct waiting *w = waiting_new(r, c, arena);
+    struct call *c = &w->call;
+    bool too_old = fleet_is_too_old(c->fleet, c->asked, ask);
 
-    w->handing = handing_wait(c->fleet, c->handed, on_handed, w);
-    http_park(r, w, on_cancelled);
-}
-
-static void wait_for_broker(struct http_request *r, struct call *c, struct arena *arena)
-{
-    bool too_old = fleet_is_too_old(c->fleet, c->asked, &c->ask);
-    struct waiting *w = waiting_new(r, c, arena);
-
-    w->pending = fleet_ask(c->fleet, c->asked, &c->ask, on_answer, w);
-    if (w->pending) {
-        http_park(r, w, on_cancelled);
+    w->pending = fleet_ask(c->fleet, c->asked, ask, on_answer, w);
+    if (w->pending)
         return;
-    }
-    call_refuse(&w->call, 503, "ServiceUnavailableException", "",
+    call_refuse(c, 503, "ServiceUnavailableException", "",
                 too_old ? "The agents on the cluster's nodes are too old to support this operation. "
                           "Upgrade klamm-agent on those nodes."
                         : "klammd cannot reach the cluster: none of its brokers is running on a node with "
                           "a connected agent. Run `klamm doctor` to find the cause.");
-    answer(r, &w->call);
-    waiting_free(w);
+    conclude(w);
 }
 
-static void wait_for_agents(struct http_request *r, struct call *c, struct arena *arena)
+static void wait_for_nodes(struct http_request *r, struct call *c, struct arena *arena,
+                           const struct handing_mark *mark, bool has_changed)
 {
     struct waiting *w = waiting_new(r, c, arena);
 
-    w->exam = exam_new(c->fleet, on_answer, w);
+    w->mark = *mark;
+    w->has_changed = has_changed;
     http_park(r, w, on_cancelled);
+    if (!call_refused(c) && c->finish && c->asked) {
+        wait_for_broker(w, &c->ask);
+        return;
+    }
+    ask_done(&c->ask);
+    if (!call_refused(c) && c->finish)
+        w->exam = exam_new(c->fleet, on_answer, w);
+    else
+        conclude(w);
 }
 
 /* Who may do what has changed perhaps. */
@@ -349,7 +385,8 @@ static void carry_out(const struct http_request *r, struct call *c)
 void api_handle(struct http_request *r)
 {
     struct api *api = r->ctx;
-    int64_t before;
+    struct handing_mark mark;
+    bool has_changed;
     OWNED_ARENA arena = { 0 };
     struct call c = {
         .store = api->store, .config = api->config, .fleet = api->fleet, .arena = &arena,
@@ -362,18 +399,18 @@ void api_handle(struct http_request *r)
         http_reply_json(r, 200, NULL, json_pack("{s:s}", "status", "ok"));
         return;
     }
-    before = store_resources_revision(api->store) + store_access_revision(api->store);
     authenticate(&c, r);
+    mark = handing_mark(api->store);
     if (!call_refused(&c))
         carry_out(r, &c);
-    if (store_resources_revision(api->store) + store_access_revision(api->store) != before)
+    has_changed = handing_has_changed(api->store, &mark);
+    if (has_changed)
         tell_brokers(&c);
-    if (!call_refused(&c) && c.finish) {
-        (c.asked ? wait_for_broker : wait_for_agents)(r, &c, &arena);
-        return;
-    }
-    if (!call_refused(&c) && c.handed && !c.dry) {
-        wait_for_all(r, &c, &arena);
+    /* Clusters and nodes have no counter of changes. */
+    if (c.service == CALL_KAFKA && !call_refused(&c) && !c.dry && !c.finish && !str_is(r->method, "GET"))
+        has_changed = true;
+    if (has_changed || (!call_refused(&c) && c.finish)) {
+        wait_for_nodes(r, &c, &arena, &mark, has_changed);
         return;
     }
     answer(r, &c);

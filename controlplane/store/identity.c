@@ -1,5 +1,6 @@
 /* Users, groups, roles, policies and keys of IAM: a document each, under its kind and name. */
 #include "common/invariant.h"
+#include "controlplane/store/identity_watch.h"
 #include "controlplane/store/store_private.h"
 
 json_t *store_identities(struct store *s, const char *kind)
@@ -18,11 +19,20 @@ int64_t store_access_revision(const struct store *s)
     return s->access;
 }
 
+void store_watch_identities(struct store *s, void (*changed)(void *ctx, const char *kind, const char *name),
+                            void *ctx)
+{
+    s->identity_changed = changed;
+    s->identity_watcher = ctx;
+}
+
 void store_put_identity(struct store *s, const char *kind, const char *name, json_t *document)
 {
     char *text = json_dumps(document, JSON_COMPACT);
 
     INVARIANT(s->in_transaction);
+    if (s->identity_changed)
+        s->identity_changed(s->identity_watcher, kind, name);
     store_run(s,
               "INSERT INTO identity VALUES (?,?,?) ON CONFLICT (kind, name) DO UPDATE SET"
               " document = excluded.document",
@@ -35,6 +45,8 @@ void store_put_identity(struct store *s, const char *kind, const char *name, jso
 void store_remove_identity(struct store *s, const char *kind, const char *name)
 {
     INVARIANT(s->in_transaction);
+    if (s->identity_changed)
+        s->identity_changed(s->identity_watcher, kind, name);
     store_run(s, "DELETE FROM identity WHERE kind = ? AND name = ?", "ss", kind, name);
     json_object_del(store_identities(s, kind), name);
     s->access++;

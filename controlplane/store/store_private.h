@@ -20,6 +20,8 @@ struct store {
     struct list clusters, operations, nodes, configurations;
     struct map nodes_by_name; /* asked for of every process again and again */
     json_t *resources, *identities; /* documents by id, and by kind and name */
+    void (*identity_changed)(void *ctx, const char *kind, const char *name); /* identity_watch.h */
+    void *identity_watcher;
     int64_t access;                 /* changes of who may do what */
     int64_t resources_revision;
     const char *actor, *actor_address; /* store_set_actor */

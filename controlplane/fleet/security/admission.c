@@ -1,22 +1,27 @@
 #include "controlplane/fleet/security/admission.h"
 
-#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 
 #include "api/agent/messages.h"
-#include "api/iam/book.h"
 #include "common/buf.h"
 #include "common/log.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/security/book.h"
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/security/token_keys.h"
-#include "controlplane/store/access.h"
 #include "controlplane/store/authority_trust.h"
 #include "controlplane/store/scram_users.h"
 
-enum { HASH_BYTES = 32 };
+enum { HASH_BYTES = 32, DAY_MS = 86400 * 1000 };
+
+bool admission_uses_iam(const struct cluster *c)
+{
+    struct security security;
+
+    security_of(c->spec, &security);
+    return security.nodes && security.iam;
+}
 
 static json_t *text_of(struct buf *b)
 {
@@ -50,26 +55,8 @@ static json_t *identities(struct store *s, const struct config *config, const st
     struct why reason = { "" };
     OWNED_BUF text = { 0 };
 
-    if (book_write(s, config, c, now_ms, &text, &reason))
+    if (book_write(s, config, c, admission_uses_iam(c), now_ms, &text, &reason))
         log_event(LOG_ERROR, "book_not_written", "cluster=%s reason=\"%s\"", c->name, reason.text);
-    return text_of(&text);
-}
-
-/* The same without anybody. */
-static json_t *nobody(struct store *s, const struct config *config, const struct cluster *c, int64_t now_ms)
-{
-    uint8_t sealing[SEAL_KEY_BYTES], tokens[SEAL_KEY_BYTES] = { 0 };
-    struct why reason;
-    OWNED_BUF text = { 0 };
-    json_t *book;
-
-    if (seal_key(config->data_dir, sealing, &reason))
-        return text_of(&text);
-    book = iam_book_new(str_of(config->region), str_of(c->arn), tokens);
-    token_keys_add_to_book(book, s, sealing, c, false, now_ms);
-    OPENSSL_cleanse(sealing, sizeof(sealing));
-    iam_book_write(book, &text);
-    json_decref(book);
     return text_of(&text);
 }
 
@@ -152,14 +139,15 @@ static json_t *make(struct store *s, const struct config *config, const struct c
     if (security.scram)
         json_object_set_new(o, WANTED_SCRAM, scram_users(s, config, c));
     if (security.nodes)
-        json_object_set_new(o, WANTED_IAM,
-                            security.iam ? identities(s, config, c, now_ms) : nobody(s, config, c, now_ms));
+        json_object_set_new(o, WANTED_IAM, identities(s, config, c, now_ms));
     return o;
 }
 
-static void hash_of(const json_t *o, char ret[2 * HASH_BYTES + 1])
+/* `identities` is the digest of the catalog, or "". */
+static void hash_of(const json_t *o, const char *identities, char ret[2 * HASH_BYTES + 1])
 {
-    char *text = json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS);
+    OWNED_MEM char *files = json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS);
+    char *text = mem_printf("%s%s", files, identities);
     uint8_t digest[HASH_BYTES];
 
     EVP_Digest(text, strlen(text), digest, NULL, EVP_sha256(), NULL);
@@ -168,35 +156,100 @@ static void hash_of(const json_t *o, char ret[2 * HASH_BYTES + 1])
         (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
 }
 
-/* Of what it is made: numbers that change with it. */
-static void sources_of(const struct store *s, const struct cluster *c, int64_t now_ms,
-                       int64_t ret[ARRAY_LEN(c->handed_of)])
-{
-    const int64_t of[] = { store_resources_revision(s), book_revision(s, now_ms), c->puts };
+/* Numbers that change whenever the files may change. */
+enum { OF_RESOURCES, OF_CLUSTER, OF_DAY, OF_EDITION, OF_RESTRICTIONS, OF_COUNT };
+_Static_assert(OF_COUNT <= ARRAY_LEN(((struct cluster *)0)->handed_of), "handed_of holds all sources");
 
-    memcpy(ret, of, sizeof(of));
+static void sources_of(struct store *s, const struct book_catalog *catalog, const struct cluster *c,
+                       int64_t now_ms, int64_t ret[OF_COUNT])
+{
+    const struct book_edition *edition = book_catalog_edition(catalog);
+    bool uses_iam = admission_uses_iam(c);
+
+    ret[OF_RESOURCES] = store_resources_revision(s);
+    ret[OF_CLUSTER] = c->puts;
+    ret[OF_DAY] = now_ms / DAY_MS;
+    ret[OF_EDITION] = uses_iam ? edition->number : 0;
+    ret[OF_RESTRICTIONS] = uses_iam ? edition->restrictions : 0;
 }
 
-bool admission_is_current(struct store *s, const struct cluster *c, int64_t now_ms)
+bool admission_is_current(struct store *s, const struct book_catalog *catalog, const struct cluster *c,
+                          int64_t now_ms)
 {
-    int64_t of[ARRAY_LEN(c->handed_of)];
+    int64_t of[OF_COUNT];
 
-    sources_of(s, c, now_ms, of);
-    return !identities_needed(s, c) || (c->handed && memcmp(of, c->handed_of, sizeof(of)) == 0);
+    if (!identities_needed(s, c))
+        return true;
+    sources_of(s, catalog, c, now_ms, of);
+    return c->handed && memcmp(of, c->handed_of, sizeof(of)) == 0;
 }
 
-err_t admission_look(struct store *s, const struct config *config, struct cluster *c,
-                     int64_t now_ms, struct why *reterr)
+static bool only_adds_users(const json_t *before, const json_t *after)
 {
+    json_t *old = json_loads(json_string_value(before), 0, NULL), *user;
+    json_t *now = json_loads(json_string_value(after), 0, NULL);
+    const char *name;
+    bool ret = old && now;
+
+    json_object_foreach (json_object_get(old, "users"), name, user)
+        ret = ret && json_equal(user, json_object_get(json_object_get(now, "users"), name));
+    json_decref(old);
+    json_decref(now);
+    return ret;
+}
+
+/* Any change that is not known to be harmless may take access away. */
+static bool only_grants(const json_t *before, json_t *after)
+{
+    const char *name;
+    json_t *text;
+
+    json_object_foreach (after, name, text) {
+        const json_t *old = json_object_get(before, name);
+
+        if (!json_equal(old, text) &&
+            (!old || strcmp(name, WANTED_SCRAM) != 0 || !only_adds_users(old, text)))
+            return false;
+    }
+    return json_object_size(before) == json_object_size(after);
+}
+
+int64_t admission_restricted(struct store *s, const struct cluster *c)
+{
+    int64_t newest = identities_revision(s, c);
+
+    return newest == c->granted.until ? c->granted.since : newest;
+}
+
+err_t admission_look(struct store *s, const struct config *config, const struct book_catalog *catalog,
+                     struct cluster *c, int64_t now_ms, struct why *reterr)
+{
+    const struct book_edition *edition = book_catalog_edition(catalog);
+    int64_t before = identities_revision(s, c), restricted = admission_restricted(s, c);
+    bool uses_iam, restricts_iam, is_grant;
     char hash[2 * HASH_BYTES + 1];
+    json_t *files;
     err_t e = token_keys_update(s, c, now_ms, reterr);
 
     if (e || c->state == CLUSTER_DELETING || list_empty(&c->processes) ||
-        admission_is_current(s, c, now_ms))
+        admission_is_current(s, catalog, c, now_ms))
         return e;
-    store_set_json(&c->handed, make(s, config, c, now_ms));
-    hash_of(c->handed, hash);
+    uses_iam = admission_uses_iam(c);
+    if (uses_iam && !edition->number)
+        return ERR_OK;
+    files = make(s, config, c, now_ms);
+    restricts_iam = uses_iam && c->handed && edition->restrictions != c->handed_of[OF_RESTRICTIONS];
+    is_grant = !restricts_iam && only_grants(c->handed, files);
+    store_set_json(&c->handed, files);
+    hash_of(files, uses_iam ? edition->digest : "", hash);
     e = identities_hand(s, c, hash, reterr);
-    sources_of(s, c, now_ms, c->handed_of); /* with what was just stored */
+    /* The change undoes a grant that was not published yet, but that some agents may have received. */
+    if (!e && restricts_iam && identities_revision(s, c) == before)
+        e = identities_hand(s, c, "", reterr) ? ERR_IO : identities_hand(s, c, hash, reterr);
+    if (is_grant) {
+        c->granted.since = restricted;
+        c->granted.until = identities_revision(s, c);
+    }
+    sources_of(s, catalog, c, now_ms, c->handed_of); /* with what was just stored */
     return e;
 }

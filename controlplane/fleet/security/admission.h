@@ -3,7 +3,8 @@
  *
  *   clients.pem  who signs the certificates of clients: those of certificateAuthorityArnList
  *   scram.json   users of SCRAM, of the secrets that are associated with the cluster
- *   iam.json     users, roles, their keys and policies (book.h); nobody as long as IAM is off.
+ *   iam.json     the cluster's part of IAM (book.h). The identities are sent separately (book_handout.h),
+ *                but a change of them raises the revision of the files. Without IAM, it admits nobody.
  *                Controllers have it too: they decide what brokers pass on
  *   shut         listeners that nobody uses any more
  *   networks     from where clients of other VPCs may come (broker/server/networks.h)
@@ -17,6 +18,7 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/security/book_catalog.h"
 #include "controlplane/store/store.h"
 
 /* In the ARN of every VPC connection, and of nothing else. */
@@ -27,11 +29,18 @@ bool admission_lets_in(const struct cluster *c, const json_t *connection,
                        enum listeners_outer *ret_way);
 
 /* Whether nothing that it stands on has changed since. */
-bool admission_is_current(struct store *s, const struct cluster *c, int64_t now_ms);
+bool admission_is_current(struct store *s, const struct book_catalog *catalog, const struct cluster *c,
+                          int64_t now_ms);
 
-/* Renews c->handed, when the cluster needs it, and has the agents told. An error: the store is
- * broken. */
-err_t admission_look(struct store *s, const struct config *config, struct cluster *c,
-                     int64_t now_ms, struct why *reterr);
+/* Whether the cluster's brokers and controllers need the IAM identities. */
+bool admission_uses_iam(const struct cluster *c);
+
+/* Returns the newest revision of the cluster's files that may have taken access away; 0 if it has none. */
+int64_t admission_restricted(struct store *s, const struct cluster *c);
+
+/* Renews c->handed, when the cluster needs it, and has the agents told. A cluster with IAM has to wait until
+ * the catalog is complete. An error: the store is broken. */
+err_t admission_look(struct store *s, const struct config *config, const struct book_catalog *catalog,
+                     struct cluster *c, int64_t now_ms, struct why *reterr);
 
 #endif
