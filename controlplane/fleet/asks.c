@@ -67,6 +67,11 @@ struct pending *asks_new(struct asks *all, const struct process *p, struct ask *
     return asks_new_at(all, p->host, id, WAIT_MS, a, done, ctx);
 }
 
+void asks_set_timeout(struct pending *q, int wait_ms)
+{
+    event_add(q->timer, &(struct timeval){ wait_ms / 1000, wait_ms % 1000 * 1000L });
+}
+
 void asks_cancel(struct pending *q)
 {
     pending_free(q);

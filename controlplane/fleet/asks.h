@@ -29,6 +29,8 @@ struct pending *asks_new(struct asks *all, const struct process *p, struct ask *
 /* The same of the agent of a node, for so long; `process` is what the ask says of it. */
 struct pending *asks_new_at(struct asks *all, const char *host, const char *process, int wait_ms,
                             struct ask *a, asks_done_fn done, void *ctx);
+/* Ends the wait `wait_ms` from now instead. */
+void asks_set_timeout(struct pending *q, int wait_ms);
 /* Nobody waits any more; `done` is not called. */
 void asks_cancel(struct pending *q);
 /* All end without `done`. */

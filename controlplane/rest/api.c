@@ -333,6 +333,8 @@ static void wait_for_broker(struct waiting *w, struct ask *ask)
     bool too_old = fleet_is_too_old(c->fleet, c->asked, ask);
 
     w->pending = fleet_ask(c->fleet, c->asked, ask, on_answer, w);
+    if (w->pending && w->has_changed)
+        asks_set_timeout(w->pending, HANDING_MS);
     if (w->pending)
         return;
     call_refuse(c, 503, "ServiceUnavailableException", "",
