@@ -52,6 +52,7 @@ static void finish(struct call *c, const json_t *told)
     doctor_policies(&d);
     doctor_permissions(&d);
     doctor_secrets(&d);
+    doctor_delivery(&d);
     c->answer =
         json_pack("{s:o, s:{s:i, s:i}}", "findings", findings_sorted(d.findings), "lookedAt",
                   "nodes", count_nodes(c->store), "clusters", count(store_clusters(c->store)));

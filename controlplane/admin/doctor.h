@@ -27,5 +27,7 @@ void doctor_secrets(struct doctor *d);
 /* Returns a new list of the clusters that accept unauthenticated or unencrypted clients. These are notices:
  * they have the form of findings, but an open cluster may be intended, so they do not fail `klamm doctor`. */
 json_t *doctor_exposure(struct doctor *d);
+/* Processes that have not confirmed a change of access, or that lack some IAM identities. */
+void doctor_delivery(struct doctor *d);
 
 #endif

@@ -91,7 +91,7 @@ static int64_t identify(struct fleet *f, struct cluster *c)
     int64_t now_ms = clock_wall_ms(), again;
 
     if (identities_look(&f->identities, f->store, c, sober_now_ms(f->store), &again, &reason) ||
-        admission_look(f->store, f->config, c, now_ms, &reason))
+        admission_look(f->store, f->config, f->catalog, c, now_ms, &reason))
         fleet_stop_broken(&reason);
     return again;
 }
@@ -162,16 +162,16 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
 {
     struct fleet *f = ctx;
     struct why reason;
-    int64_t soonest;
+    int64_t soonest = book_catalog_update(f->catalog, clock_wall_ms(), clock_mono_ms());
 
     (void)fd;
     (void)what;
     if (is_held(f)) {
-        look_again_in(f, HELD_AGAIN_MS);
+        look_again_in(f, sooner(sooner(handings_look(f), soonest), HELD_AGAIN_MS));
         fleet_answer_polls(f);
         return;
     }
-    soonest = lost_look(&f->lost, clock_mono_ms());
+    soonest = sooner(lost_look(&f->lost, clock_mono_ms()), soonest);
     soonest = sooner(fleet_rotate_ca(f), soonest);
     list_each(node, store_clusters(f->store))
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
@@ -185,10 +185,10 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
         soonest = sooner(follow_verification(f, list_item(node, struct cluster, node)), soonest);
     list_each(node, store_clusters(f->store))
         scale(f, list_item(node, struct cluster, node));
+    fleet_answer_polls(f);
+    soonest = sooner(handings_look(f), soonest);
     if (soonest)
         look_again_in(f, soonest);
-    fleet_answer_polls(f);
-    handings_look(f);
     records_look(&f->records, f->store, f->config, clock_wall_ms() / 1000);
 }
 
@@ -214,6 +214,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     if (ca && seal_key(config->data_dir, f->seal, &reason)) /* simulations have none */
         log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
     rotation_init(&f->rotation, ca, s);
+    f->catalog = book_catalog_new(s, config, f->seal);
     list_init(&f->asks.all);
     f->revocations = (struct revocations){ .store = s, .seal = f->seal };
     list_init(&f->proofs);
@@ -238,6 +239,8 @@ struct fleet *fleet_free(struct fleet *f)
     proofs_done(f);
     handings_done(f);
     rotation_done(&f->rotation);
+    book_handout_done(&f->handout);
+    book_catalog_free(f->catalog);
     lost_done(&f->lost);
     records_done(&f->records);
     revocations_done(&f->revocations);

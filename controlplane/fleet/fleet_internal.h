@@ -7,6 +7,7 @@
 #include "controlplane/fleet/lost.h"
 #include "controlplane/fleet/network/records.h"
 #include "controlplane/fleet/revocations/revocations.h"
+#include "controlplane/fleet/security/book_handout.h"
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/security/rotation.h"
 
@@ -24,6 +25,8 @@ struct fleet {
     struct lost lost;
     struct identities identities;
     struct rotation rotation;
+    struct book_catalog *catalog;
+    struct book_handout handout;
     struct records records;
     struct revocations revocations;
     uint8_t seal[SEAL_KEY_BYTES];
@@ -36,6 +39,7 @@ struct poll {
     struct http_request *request;
     struct event *timer;
     int64_t revision; /* that the agent holds */
+    json_t *body;     /* of the request */
     int64_t revocations; /* revocations_held */
 };
 

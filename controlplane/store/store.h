@@ -72,7 +72,10 @@ struct cluster {
     struct progress progress;     /* of its rebalance */
     json_t *verification;         /* the newest (fleet/replicas/verification.h), or NULL; not stored */
     json_t *handed;               /* what all its brokers are handed (admission.h); not stored */
-    int64_t handed_of[3];         /* of what that was made */
+    int64_t handed_of[5];         /* of what that was made */
+    struct {                      /* the revisions of its files in (since, until] only granted access */
+        int64_t since, until;
+    } granted;                    /* not stored */
     int64_t puts;                 /* how often it was stored by this klammd */
     bool lives;                   /* a process of it was seen since klammd's start, not gone; not stored */
     int64_t refused_ms;           /* when its history told of a refused call last; not stored */
@@ -104,6 +107,12 @@ struct process {
     int64_t used_bytes, total_bytes; /* of its volume; total 0: not known. Not stored */
     int64_t replicas;                /* that it holds, as last told; 0: none, or not known. Not stored */
     int64_t files_revision;          /* of the files that it has, as last told; not stored */
+    int64_t applied_revision;        /* of the files that it enforces, as last reported; not stored */
+    bool confirms;                   /* it is known to report that (api/agent/messages.h); not stored */
+    int64_t identities_left_out;     /* of its IAM file (fleet/security/book_handout.h); not stored */
+    struct {                         /* the confirmation that fleet/handing.c is waiting for; not stored */
+        int64_t revision, since_ms;
+    } awaited;
     bool ahead;                      /* seen so (api/agent/messages.h); not stored */
     bool buried;                     /* seen gone by a wish that is not stored (fleet/strays.h); not stored */
     json_t *problems;                /* of its replicas (api/agent/replicas.h); NULL: unknown. Not stored */

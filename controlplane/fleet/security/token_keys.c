@@ -126,7 +126,7 @@ static void count_broker(struct store *s, const struct process *p, struct broker
 
     if (p->kind != PROCESS_BROKER || p->wanted == WANTED_GONE || !host || host->removed_ms)
         return;
-    census->has_legacy = true;
+    census->has_legacy |= !p->confirms;
     if (p->seen == SEEN_RUNNING && p->files_revision < census->oldest_files)
         census->oldest_files = p->files_revision;
 }
