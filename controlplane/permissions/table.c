@@ -232,9 +232,7 @@ static const struct permission ec2[] = {
     { .operation = NULL },
 };
 
-/* iam:PermissionsBoundary is the boundary that a request sets. Otherwise it is the stored one.
- * iam:PolicyARN is also set for operations on a policy. AWS omits it there, but stored policies may rely on
- * it. */
+/* iam:PermissionsBoundary is the boundary that a request sets. Otherwise it is the stored one. */
 static const struct permission iam[] = {
     ROW("CreateUser", ON(NEW_USER, MEMBER("UserName")), TAGS(ADDED, MEMBER("Tags[]")),
         KEYS(KEY("iam:PermissionsBoundary", MEMBER("PermissionsBoundary")))),
@@ -512,7 +510,8 @@ static const struct permission scaling[] = {
     { .operation = NULL },
 };
 
-/* Every resource with tags also has aws:ResourceTag. klamm has only one kind of KMS key. */
+/* Every resource with tags also has aws:ResourceTag. klamm has only one kind of KMS key. AWS does not
+ * set iam:PolicyARN for operations on a policy; klamm does, because stored policies may rely on it. */
 static const struct {
     const struct condition_key *keys;
 } resources[RESOURCE_TYPES] = {

@@ -13,8 +13,6 @@ static void unescape(struct call *c, struct str parameters[ROUTE_PARAMETERS_MAX]
 
         if (uri_decode(parameters[i], false, &plain))
             call_bad(c, "", "The path contains invalid percent-encoding: %.*s", STR_ARG(parameters[i]));
-        else if (plain.n && memchr(plain.p, 0, plain.n)) /* the permission check would see a shorter name */
-            call_bad(c, "", "The path must not contain %%00: %.*s", STR_ARG(parameters[i]));
         c->parameters[i] = arena_str(c->arena, str_make((char *)plain.p, plain.n));
     }
 }
