@@ -249,13 +249,11 @@ static void find_new_ec2(struct call *c, const char *id, struct resource *r)
 
 const char *resource_key_arn(struct call *c, const char *id)
 {
-    const char *named = allow_has_prefix(id, "arn:") ? id
-                        : allow_has_prefix(id, "alias/")
-                            ? allow_arn(c, "kms", id)
-                            : allow_arn(c, "kms", arena_printf(c->arena, "key/%s", id));
-    const char *target = strstr(named, ":alias/") ? text_of(document_find(c, named), "target") : NULL;
+    const char *found = kms_lookup(c, id);
 
-    return target ? arena_printf(c->arena, "%s", target) : named;
+    if (found || allow_has_prefix(id, "arn:"))
+        return found ? found : id;
+    return allow_arn(c, "kms", allow_has_prefix(id, "alias/") ? id : arena_printf(c->arena, "key/%s", id));
 }
 
 static void find_key(struct call *c, const char *id, struct resource *r)
@@ -266,7 +264,10 @@ static void find_key(struct call *c, const char *id, struct resource *r)
 
     if (!id)
         return;
-    use_document(c, resource_key_arn(c, id), r);
+    r->arn = resource_key_arn(c, id);
+    if (!kms_lookup(c, id))
+        return;
+    use_document(c, r->arn, r);
     r->policy_required = r->policy != NULL;
     aliases = json_array();
     arns = document_list(c, allow_arn(c, "kms", "alias/"), &n);

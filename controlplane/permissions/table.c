@@ -61,6 +61,7 @@ static const struct permission kafka[] = {
     ROW("GetClusterPolicy", ON(CLUSTER, PATH(0))),
     ROW("PutClusterPolicy", ON(CLUSTER, PATH(0))),
     ROW("DeleteClusterPolicy", ON(CLUSTER, PATH(0))),
+    /* The handler also checks kms:CreateGrant on the key of each secret. */
     ROW("BatchAssociateScramSecret", ON(CLUSTER, PATH(0))),
     ROW("BatchDisassociateScramSecret", ON(CLUSTER, PATH(0))),
     ROW("ListScramSecrets", ON(CLUSTER, PATH(0))),
@@ -152,9 +153,6 @@ static const struct permission kafka[] = {
     ROW("KlammListInstanceTypes"),
     ROW("KlammListHealth"),
     ROW("KlammListFindings"),
-    ROW("KlammDescribeCa"),
-    ROW("KlammRotateCa"),
-    ROW("KlammRetireCa"),
     ROW("KlammImportAuthority"),
     ROW("KlammListAuthorities"),
     ROW("KlammDescribeAuthority", ON(AUTHORITY, PATH(0))),
