@@ -488,6 +488,20 @@ static bool check_plaintext_is_open(const json_t *spec, const json_t *next, stru
                   "clients. Set clientBroker to TLS, or set unauthenticated to true.");
 }
 
+/* DescribeClusterV2 reports IAM as the only authentication method of a serverless cluster. */
+static bool check_serverless_stays_iam(const json_t *spec, const json_t *next, struct refusal *r)
+{
+    struct security before, after;
+
+    security_of(spec, &before);
+    security_of(next, &after);
+    return !AT(spec, "serverless") ||
+           (after.open <= before.open && after.scram <= before.scram &&
+            after.certificates <= before.certificates) ||
+           refuse(r, "clientAuthentication",
+                  "clientAuthentication: a serverless cluster supports only IAM authentication.");
+}
+
 json_t *validate_security(const json_t *in, const json_t *spec, struct refusal *r)
 {
     static const rule_fn rules[] = { check_at_rest_stays, NULL }, of_all[] = { security_check, NULL };
@@ -501,6 +515,8 @@ json_t *validate_security(const json_t *in, const json_t *spec, struct refusal *
     ret = security_update(spec, given);
     check_all(of_all, ret, &all);
     if (!check_stays_closed(given, spec, ret, &one))
+        refusal_add(&all, &one);
+    if (!check_serverless_stays_iam(spec, ret, &one))
         refusal_add(&all, &one);
     if (!check_plaintext_is_open(spec, ret, &one))
         refusal_add(&all, &one);

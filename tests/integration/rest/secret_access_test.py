@@ -317,6 +317,12 @@ def test_cluster_security_members_take_effect_or_are_refused():
     assert describe()["ClientAuthentication"]["Tls"] == {"Enabled": False, "CertificateAuthorityArnList": []}
     update(ClientAuthentication={"Sasl": {"Scram": {"Enabled": False}}, "Unauthenticated": {"Enabled": True}})
 
+    arn = kafka.create_cluster_v2(ClusterName="serverless", Serverless={
+        "VpcConfigs": [{"SubnetIds": ["subnet-a", "subnet-b"]}]})["ClusterArn"]
+    rest_test.active(arn)
+    for method in (scram, {"Unauthenticated": {"Enabled": True}}, tls(active_authority())["ClientAuthentication"]):
+        refused(update, "BadRequestException", "only IAM", ClientAuthentication=method)
+
 
 def main():
     rest_test.K = Klammd(sys.argv[1])
