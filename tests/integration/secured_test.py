@@ -173,6 +173,10 @@ def secrets_are_users_of_a_cluster_while_they_are_associated():
         told = client.batch_disassociate_scram_secret(ClusterArn=arn, SecretArnList=[bob])
         assert told["UnprocessedScramSecrets"] == [], told
         assert not enters(scram(parts, found["SaslScram"], "bob", "two"))
+        for change, admitted in (secrets.delete_secret, False), (secrets.restore_secret, True):
+            change(SecretId=alice)
+            until(lambda a=admitted: all(enters(scram(parts, b, "alice", "new")) == a for b in each_broker), 10,
+                  f"every broker follows {change.__name__}")
         return f"associated in {took * 1000:.0f} ms"
 
 
