@@ -48,7 +48,7 @@ static struct refusal check_upsertion(const struct call *k, const upsertion *u)
     if (!f.error && str_is(u->name, CONFIG_MANAGED_PRINCIPAL) &&
         core_config_text(k->c, CONFIG_MANAGED_DIRECTORY))
         f = (struct refusal){ KF_ERR_UNACCEPTABLE_CREDENTIAL,
-                              "The user name " CONFIG_MANAGED_PRINCIPAL " is reserved for the cluster's nodes" };
+                              "The user name " CONFIG_MANAGED_PRINCIPAL " is reserved for klamm" };
     if (!f.error && u->iterations < SCRAM_ITERATIONS_MIN)
         f = (struct refusal){ KF_ERR_UNACCEPTABLE_CREDENTIAL, "Too few iterations" };
     if (!f.error && u->iterations > SCRAM_ITERATIONS_MAX)

@@ -83,7 +83,7 @@ static struct config_fault not_this_node(const struct altering *x, const struct 
     return fine;
 }
 
-/* The controller refuses these too. Checking first keeps the broker from opening a file that a client names. */
+/* The controller refuses these too. The early check keeps the broker from opening files for a client. */
 static struct config_fault refuse_managed(const struct altering *x, const struct alteration *a)
 {
     for (int32_t n = 0; config_get(x->b->config, CONFIG_MANAGED_DIRECTORY) && n < a->n; n++) {
