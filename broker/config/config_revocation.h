@@ -5,9 +5,6 @@
 #include "broker/config/config.h"
 
 /* Apache Kafka leaves them open, so only a managed process closes them by default. */
-static inline bool config_closes_revoked(const struct config *c)
-{
-    return config_text(c, "klamm.managed.directory") || config_bool(c, "klamm.close.revoked.connections");
-}
+bool config_closes_revoked(const struct config *c);
 
 #endif
