@@ -1,9 +1,14 @@
 """Changes of access reach the brokers, at the size of IAM's quotas too, and a caller learns where they have not."""
+import hmac
+import http.client
 import json
 import os
+import re
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
+from hashlib import sha256
+from urllib.parse import urlencode
 
 from harness import Parts, check_speed, long, run, until
 from managed import Managed
@@ -135,15 +140,39 @@ def large_policy(name, topics):
     return policy(allow("ReadData", *(f"{prefix}/{name}-{i:03}-*" for i in range(topics))))
 
 
-def add_users(iam, numbers):
+class QuickIam:
+    """Calls IAM at a tenth of boto3's CPU cost."""
+
+    def __init__(self, parts):
+        self.host = f"127.0.0.1:{parts.port}"
+        self.connection = http.client.HTTPConnection(self.host)
+        self.secret = (parts.dir / "secret").read_text()
+
+    def call(self, action, **members):
+        body = urlencode({"Action": action, "Version": "2010-05-08", **members}).encode()
+        now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+        scope, key = f"{now[:8]}/us-east-1/iam/aws4_request", f"AWS4{self.secret}".encode()
+        canonical = f"POST\n/\n\nhost:{self.host}\nx-amz-date:{now}\n\nhost;x-amz-date\n{sha256(body).hexdigest()}"
+        for part in *scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{sha256(canonical.encode()).hexdigest()}":
+            key = hmac.digest(key, part.encode(), "sha256")
+        self.connection.request("POST", "/", body, {"X-Amz-Date": now, "Authorization": (
+            f"AWS4-HMAC-SHA256 Credential=AKIATEST/{scope}, SignedHeaders=host;x-amz-date, Signature={key.hex()}")})
+        response = self.connection.getresponse()
+        text = response.read().decode()
+        assert response.status == 200, text
+        return dict(re.findall(r"<(\w+)>([^<]*)</", text))
+
+
+def add_users(parts, numbers):
     """Each has two keys and an inline policy near its quota, and is in a group. Returns the last key."""
+    iam = QuickIam(parts)
     for n in numbers:
         name = f"u{n}"
-        iam.create_user(UserName=name)
-        iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=large_policy(name, 27))
-        iam.add_user_to_group(GroupName=f"g{n % 10}", UserName=name)
-        iam.create_access_key(UserName=name)
-        key = iam.create_access_key(UserName=name)["AccessKey"]
+        iam.call("CreateUser", UserName=name)
+        iam.call("PutUserPolicy", UserName=name, PolicyName="own", PolicyDocument=large_policy(name, 27))
+        iam.call("AddUserToGroup", GroupName=f"g{n % 10}", UserName=name)
+        iam.call("CreateAccessKey", UserName=name)
+        key = iam.call("CreateAccessKey", UserName=name)
     return key
 
 
@@ -160,7 +189,7 @@ def five_thousand_users_with_large_policies():
                 iam.attach_group_policy(GroupName=group, PolicyArn=made["Arn"])
         began = time.monotonic()
         with ThreadPoolExecutor(4) as pool:
-            keys = list(pool.map(add_users, [iam] * 4, [range(n, 5000, 4) for n in range(4)]))
+            keys = list(pool.map(add_users, [parts] * 4, [range(n, 5000, 4) for n in range(4)]))
         notes = [f"25,000 calls in {time.monotonic() - began:.0f} s"]
 
         def revoke(key, when):

@@ -6,7 +6,7 @@
 #include "controlplane/store/access.h"
 #include "controlplane/store/identity_watch.h"
 
-enum { DAY_MS = 86400 * 1000, SLICE_MS = 20, BATCH_MS = 100 };
+enum { DAY_MS = 86400 * 1000, SLICE_MS = 20, BATCH_MS = 200 };
 
 #define KEYS "access-key"
 
