@@ -174,7 +174,7 @@ static err_t read_config(struct format *f, struct why *reterr)
     err_t e = properties_read(f->config_path, &p, reterr);
 
     if (!e)
-        e = config_load(p, NULL, &f->config, reterr);
+        e = config_load_for_format(p, &f->config, reterr);
     if (e) {
         properties_free(p);
         return e;

@@ -227,21 +227,22 @@ static err_t read_all(struct config *c, const struct properties *p, config_warni
         e = config_read_listeners(c, reterr);
     if (!e)
         e = config_check_roles(c, reterr);
-    if (!e)
-        e = config_read_outgoing(c, reterr);
-    if (!e)
-        e = config_check_sasl(c, reterr);
-    return e ? e : config_check_security(c, warn, reterr);
+    return e ? e : config_read_outgoing(c, reterr);
 }
 
-err_t config_new(struct properties *p, config_warning_fn warn, struct config **ret,
-                 struct why *reterr)
+/* `incomplete`: security properties are missing, so the rest of them cannot be checked. */
+static err_t build_config(struct properties *p, config_warning_fn warn, bool incomplete, struct config **ret,
+                          struct why *reterr)
 {
     OWNED(config) c = mem_new(struct config);
     err_t e;
 
     c->values = properties_new();
     e = read_all(c, p, warn, reterr);
+    if (!e && !incomplete)
+        e = config_check_sasl(c, reterr);
+    if (!e && !incomplete)
+        e = config_check_security(c, warn, reterr);
     if (e)
         return e;
     c->properties = p;
@@ -249,6 +250,12 @@ err_t config_new(struct properties *p, config_warning_fn warn, struct config **r
     *ret = c;
     c = NULL;
     return ERR_OK;
+}
+
+err_t config_new(struct properties *p, config_warning_fn warn, struct config **ret,
+                 struct why *reterr)
+{
+    return build_config(p, warn, false, ret, reterr);
 }
 
 /* The usual messages quote the value, or the option names of a JAAS entry. A provider's value may be a
@@ -272,18 +279,30 @@ static err_t check_provided(const struct properties *p, const struct properties 
     return ERR_OK;
 }
 
-err_t config_load(struct properties *p, config_warning_fn warn, struct config **ret, struct why *reterr)
+static err_t resolve_and_build(struct properties *p, config_warning_fn warn, bool for_format,
+                               struct config **ret, struct why *reterr)
 {
     OWNED(properties) provided = properties_new();
-    err_t e = config_providers_resolve(p, provided, reterr);
+    bool incomplete = false;
+    err_t e = config_providers_resolve(p, provided, for_format ? &incomplete : NULL, reterr);
 
     if (!e)
         e = check_provided(p, provided, reterr);
     if (!e)
-        e = config_new(p, warn, ret, reterr);
+        e = build_config(p, warn, incomplete, ret, reterr);
     if (e)
         return e;
     (*ret)->provided = provided;
     provided = NULL;
     return ERR_OK;
+}
+
+err_t config_load(struct properties *p, config_warning_fn warn, struct config **ret, struct why *reterr)
+{
+    return resolve_and_build(p, warn, false, ret, reterr);
+}
+
+err_t config_load_for_format(struct properties *p, struct config **ret, struct why *reterr)
+{
+    return resolve_and_build(p, NULL, true, ret, reterr);
 }

@@ -65,6 +65,9 @@ err_t config_new(struct properties *p, config_warning_fn warn, struct config **r
 /* The same for the contents of server.properties: first resolves the placeholders in `p`
  * (config_providers.h). `p` must hold nothing that a client has sent. */
 err_t config_load(struct properties *p, config_warning_fn warn, struct config **ret, struct why *reterr);
+/* The same, but secrets need not be available: storage is often formatted in a separate step, such as an init
+ * container. No node may run with the result. */
+err_t config_load_for_format(struct properties *p, struct config **ret, struct why *reterr);
 /* NULL is fine. Always returns NULL. */
 struct config *config_free(struct config *c);
 DEFINE_OWNED(config)

@@ -8,6 +8,7 @@
 
 #include "api/config/config_keys.h"
 #include "api/config/config_placeholder.h"
+#include "api/config/config_security_rules.h"
 #include "broker/config/pattern.h"
 #include "common/fs.h"
 #include "common/map.h"
@@ -35,6 +36,7 @@ struct provider_class {
 struct resolver {
     struct arena arena;
     struct map providers; /* by name */
+    bool *incomplete;     /* see config_providers_resolve */
 };
 
 static err_t set_allowlist(struct provider *p, const char *value, struct arena *a, struct why *reterr)
@@ -223,6 +225,7 @@ static err_t append_value(struct resolver *r, const struct provider *p, const st
     return ERR_OK;
 }
 
+/* ERR_NOT_FOUND if a provider has no value for a placeholder. */
 static err_t resolve_value(struct resolver *r, const char *name, const char *text, struct buf *ret,
                            struct why *reterr)
 {
@@ -235,7 +238,7 @@ static err_t resolve_value(struct resolver *r, const char *name, const char *tex
 
         buf_put(ret, text, (size_t)(h.whole.p - text));
         if (p && append_value(r, p, &h, ret, &reason))
-            return why(reterr, ERR_INVALID, "%s: cannot resolve %.*s: %s", name, STR_ARG(h.whole),
+            return why(reterr, ERR_NOT_FOUND, "%s: cannot resolve %.*s: %s", name, STR_ARG(h.whole),
                        reason.text);
         /* The message omits the placeholder, which may be part of a real password. */
         if (!p && password && config_has_placeholder(arena_text(&r->arena, h.whole)))
@@ -249,9 +252,18 @@ static err_t resolve_value(struct resolver *r, const char *name, const char *tex
     return ERR_OK;
 }
 
+static bool may_be_omitted(const char *name)
+{
+    const char *base;
+
+    return !config_broker_key_of(name, &base) || config_security_rule(base);
+}
+
 static err_t resolve_all(struct resolver *r, struct properties *p, struct properties *originals,
                          struct why *reterr)
 {
+    OWNED(properties) omitted = properties_new();
+
     for (size_t i = 0; i < properties_n(p); i++) {
         const char *name = properties_key(p, i), *text = properties_value(p, i);
         OWNED_BUF value = { 0 };
@@ -260,6 +272,11 @@ static err_t resolve_all(struct resolver *r, struct properties *p, struct proper
         if (config_is_provider_property(name))
             continue;
         e = resolve_value(r, name, text, &value, reterr);
+        if (e == ERR_NOT_FOUND && r->incomplete && may_be_omitted(name)) {
+            properties_set(omitted, name, "");
+            *r->incomplete = true;
+            continue;
+        }
         if (e)
             return e;
         if (strcmp(text, buf_text(&value)) == 0)
@@ -267,10 +284,13 @@ static err_t resolve_all(struct resolver *r, struct properties *p, struct proper
         properties_set(originals, name, text);
         properties_set(p, name, buf_text(&value));
     }
+    for (size_t i = 0; i < properties_n(omitted); i++)
+        properties_remove(p, properties_key(omitted, i));
     return ERR_OK;
 }
 
-err_t config_providers_resolve(struct properties *p, struct properties *originals, struct why *reterr)
+err_t config_providers_resolve(struct properties *p, struct properties *originals, bool *ret_incomplete,
+                               struct why *reterr)
 {
     struct resolver r = { 0 };
     const char *at = properties_get(p, PREFIX);
@@ -279,6 +299,7 @@ err_t config_providers_resolve(struct properties *p, struct properties *original
     struct str name;
     err_t e = ERR_OK;
 
+    r.incomplete = ret_incomplete;
     while (!e && config_next_item(&at, &name))
         e = add_provider(&r, p, name, reterr);
     if (!e)

@@ -18,8 +18,12 @@
 
 /* Replaces the placeholders in `p`, and adds each changed property to `originals` with its previous value.
  * Fails if a provider is unsupported or misconfigured, if it cannot resolve a placeholder, or if a password
- * names a provider that is not configured. The message never contains a resolved value or a password. */
-err_t config_providers_resolve(struct properties *p, struct properties *originals, struct why *reterr);
+ * names a provider that is not configured. The message never contains a resolved value or a password.
+ *
+ * With `ret_incomplete`, a security property or an unknown one whose value is not available is removed from
+ * `p` instead, and `*ret_incomplete` is set. No process may run with the result. */
+err_t config_providers_resolve(struct properties *p, struct properties *originals, bool *ret_incomplete,
+                               struct why *reterr);
 
 /* Whether `name` is config.providers or configures one of the providers. */
 bool config_is_provider_property(const char *name);

@@ -37,6 +37,11 @@ static bool equals_ignoring_case(struct str a, const char *b)
     return b && strlen(b) == a.n && strncasecmp(a.p, b, a.n) == 0;
 }
 
+static bool uses_sasl(enum security_protocol p)
+{
+    return p == PROTOCOL_SASL_PLAINTEXT || p == PROTOCOL_SASL_SSL;
+}
+
 static bool applies_to(const struct property *p, const char *listener, enum security_protocol protocol)
 {
     if (!listener || (p->listener.n && !equals_ignoring_case(p->listener, listener)))
@@ -44,7 +49,7 @@ static bool applies_to(const struct property *p, const char *listener, enum secu
     if (p->rule->flags & SECURITY_RULE_TLS)
         return protocol == PROTOCOL_SSL || protocol == PROTOCOL_SASL_SSL;
     if (p->rule->flags & SECURITY_RULE_SASL)
-        return protocol == PROTOCOL_SASL_PLAINTEXT || protocol == PROTOCOL_SASL_SSL;
+        return uses_sasl(protocol);
     return true;
 }
 
@@ -71,6 +76,9 @@ static const char *find_prefix_fault(const struct property *p)
     if (p->mechanism.n && !config_sasl_is_mechanism(p->mechanism) &&
         !equals_ignoring_case(p->mechanism, "GSSAPI"))
         return "the prefix names an unknown SASL mechanism";
+    if (p->mechanism.n && strstr(p->base, "sasl.oauthbearer.") &&
+        !equals_ignoring_case(p->mechanism, "OAUTHBEARER"))
+        return "the prefix names a mechanism other than OAUTHBEARER";
     for (size_t i = 0; i < p->listener.n && flags & SECURITY_RULE_TLS; i++)
         if (isupper((unsigned char)p->listener.p[i]))
             return "the listener's name in the prefix must be in lower case";
@@ -152,10 +160,35 @@ static err_t check_authorizer(const struct config *c, config_warning_fn warn, st
     return ERR_OK;
 }
 
+/* Kafka's listeners do not inherit these two either, and working configurations rely on that. */
+static void warn_of_uninherited(const struct config *c, config_warning_fn warn)
+{
+    for (unsigned i = 0; i < c->listeners_n && strcmp(config_text(c, "ssl.client.auth"), "none") != 0; i++) {
+        const struct config_listener *l = &c->listeners[i];
+        OWNED_MEM char *reason =
+            mem_printf("the SASL_SSL listener %s applies it only with the listener's prefix", l->name);
+
+        if (l->bound && l->protocol == PROTOCOL_SASL_SSL &&
+            !config_sasl_own(c, l->name, NULL, "ssl.client.auth"))
+            warn_ignored(warn, "ssl.client.auth", reason);
+    }
+    if (config_get(c, "sasl.jaas.config") && !uses_sasl(c->controller_protocol) &&
+        !uses_sasl(c->inter_broker_protocol))
+        warn_ignored(warn, "sasl.jaas.config", "listeners need the prefix listener.name.NAME.MECHANISM.");
+}
+
+bool config_security_lacks_listener(const struct config *c, const char *name)
+{
+    struct property p = split_property(name, "");
+
+    return p.rule && p.rule->flags & SECURITY_RULE_RESTRICTS && p.listener.n && !is_relevant(c, &p);
+}
+
 err_t config_check_security(const struct config *c, config_warning_fn warn, struct why *reterr)
 {
     err_t e = check_authorizer(c, warn, reterr);
 
+    warn_of_uninherited(c, warn);
     for (size_t i = 0; i < properties_n(c->values) && !e; i++) {
         struct property p = split_property(properties_key(c->values, i), properties_value(c->values, i));
 

@@ -9,5 +9,7 @@
 
 /* `c` has its listeners. `warn` may be NULL. The message names the property but not its value. */
 err_t config_check_security(const struct config *c, config_warning_fn warn, struct why *reterr);
+/* Whether `name` restricts a listener that the node does not have, or that does not use TLS or SASL. */
+bool config_security_lacks_listener(const struct config *c, const char *name);
 
 #endif

@@ -3,12 +3,14 @@ tests/interop/sasl/jwks_interop.py."""
 import tempfile
 from pathlib import Path
 
+import raw
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from harness import PATIENCE, run
-from nodes import BROKER_PORT
+from nodes import BROKER_PORT, CONTROLLER_PORT
 from standalone import Standalone
 
+INVALID_REQUEST = 42
 JAAS = "listener.name.a.plain.sasl.jaas.config"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 PROVIDERS = {"config.providers": "env,file,dir", "sasl.enabled.mechanisms": "PLAIN",
@@ -59,19 +61,40 @@ def clients_can_neither_read_nor_resolve_secrets() -> None:
         assert "property=config.providers" not in node.log()
 
 
-def every_command_refuses_what_it_cannot_resolve() -> None:
-    for name, value in ((JAAS, f'{PLAIN} user_alice="${{env:KLAMM_UNSET}}";'),
-                        (JAAS, f'{PLAIN} user_alice="${{env:OTHER}}";'),
-                        (JAAS, f'{PLAIN} user_alice="${{vault:hunter2}}";'),
-                        (JAAS, f'{PLAIN} user_alice="${{env:KLAMM_QUOTED}}";'),
-                        ("num.partitions", "${env:KLAMM_SECRET}"), ("config.providers.env.class", "com.example.Vault")):
+def a_controller_refuses_security_properties_that_brokers_would_ignore() -> None:
+    def compact(text: str) -> bytes:
+        return bytes([len(text) + 1]) + text.encode()
+
+    with Standalone([], {}) as node:
+        for name, value, error in (("allow.everyone.if.no.acl.found", "false", INVALID_REQUEST),
+                                   ("plugin.password", "${env:HOME}", INVALID_REQUEST), ("plugin.password", "a", 0)):
+            # IncrementalAlterConfigs, version 1: sets one property for all brokers.
+            body = b"\2\4" + compact("") + b"\2" + compact(name) + b"\0" + compact(value) + b"\0\0\0\0"
+            answer = raw.ask(node.host, CONTROLLER_PORT, 44, 1, body, raw.FLEXIBLE)
+            answer.bytes(1 + 4 + 1)  # tags, throttle time, number of responses
+            assert answer.take("h") == error and (not error or name in answer.short_text()), answer.data
+
+
+def every_command_refuses_what_it_needs_and_cannot_resolve() -> None:
+    for name, value, formats in ((JAAS, f'{PLAIN} user_alice="${{env:KLAMM_UNSET}}";', True),
+                                 (JAAS, f'{PLAIN} user_alice="${{env:OTHER}}";', True),
+                                 (JAAS, "${env:KLAMM_UNSET}", True),
+                                 (JAAS, f'{PLAIN} user_alice="${{vault:hunter2}}";', False),
+                                 (JAAS, f'{PLAIN} user_alice="${{env:KLAMM_QUOTED}}";', False),
+                                 ("num.partitions", "${env:KLAMM_SECRET}", False),
+                                 ("log.dirs", "${env:KLAMM_UNSET}", False),
+                                 ("config.providers.env.class", "com.example.Vault", False)):
         node = Standalone(["A"], {**PROVIDERS, JAAS: f"{PLAIN} user_a=b;", name: value}, environment=ENVIRONMENT)
         with node.temporary:
-            for done in (node.format(), node.execute("check-config", node.file), node.execute(node.file)):
+            results = [node.format(), node.execute("check-config", node.file), node.execute(node.file)]
+            if formats:
+                assert results.pop(0).returncode == 0, value
+            for done in results:
                 output = done.stdout + done.stderr
                 assert done.returncode == 1 and name in output and "hunter2" not in output, (value, output)
 
 
 if __name__ == "__main__":
     run([each_provider_supplies_a_password, clients_can_neither_read_nor_resolve_secrets,
-         every_command_refuses_what_it_cannot_resolve], together=3)
+         a_controller_refuses_security_properties_that_brokers_would_ignore,
+         every_command_refuses_what_it_needs_and_cannot_resolve], together=3)
