@@ -62,7 +62,8 @@ class Key:
     def message(self, kid: str | None, alg: str = "ES256", **header: object) -> str:
         """The first OAUTHBEARER message of a client, with a token that this key has signed."""
         now = int(time.time())
-        parts = ({"alg": alg, **({"kid": kid} if kid else {}), **header}, {"sub": "olga", "iat": now, "exp": now + 3600})
+        parts = ({"alg": alg, **({"kid": kid} if kid else {}), **header},
+                 {"sub": "olga", "iat": now, "exp": now + 3600})
         text = ".".join(encode(json.dumps(part).encode()) for part in parts)
         return f"n,,\1auth=Bearer {text}.{encode(self.sign(alg, text.encode()))}\1\1"
 

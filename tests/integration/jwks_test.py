@@ -100,7 +100,7 @@ def changed_keys_take_effect(engine: str = "klamm") -> None:
                                 ([old.jwk("1")], {"old"})):
                 publish(*keys)
                 for listener in listeners:
-                    until(lambda at=listener, valid=valid: accepted(at) == valid, 10, f"{listener} accepts {valid}", 0.1)
+                    until(lambda at=listener, valid=valid: accepted(at) == valid, 10, f"{listener}: {valid}", 0.1)
                 for (listener, case), session in sessions.items():
                     if case in valid or engine == "apache":  # Apache Kafka never closes them
                         assert session.is_served(), (listener, case)
