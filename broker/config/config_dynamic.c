@@ -2,6 +2,7 @@
 
 #include "api/kafka/errors.h"
 #include "api/kafka/resource.h"
+#include "broker/config/config_security.h"
 #include "broker/config/config_tls.h"
 
 enum { OP_SET, OP_DELETE, OP_APPEND, OP_SUBTRACT };
@@ -135,6 +136,13 @@ static bool needs_restart(const struct judging *j, const char *name)
         if (strcmp(name, keys[i]) == 0)
             return !now || strcmp(now, config_set_get(j->after, name)) != 0;
     return false;
+}
+
+/* A value that is already stored must not block other changes. */
+static bool lacks_listener(const struct judging *j, const char *name)
+{
+    return config_security_lacks_listener(j->l->config, name) &&
+           !config_at_level(j->l, SOURCE_DYNAMIC_BROKER, name);
 }
 
 /* NULL when none is bad, else the rule and their names. */
@@ -334,6 +342,8 @@ struct config_fault config_dynamic_check(const struct config_levels *l, bool per
     if (!message)
         message =
             bad_ones(&j, needs_restart, "klamm cannot change these configs while the broker runs");
+    if (!message)
+        message = bad_ones(&j, lacks_listener, "This broker has no TLS listener for these configs");
     if (message)
         return invalid(message);
     j.all = combined(&j);

@@ -85,6 +85,8 @@ static void only_what_can_change_at_run_time_may(void **state)
     refused(&n, true, "listener.name.plaintext.max.connections", "0", "max.connections");
     refused(&n, true, "node.id", "2", "Cannot update these configs dynamically: [node.id]");
     refused(&n, true, "ssl.keystore.location", "/k", "listener prefix");
+    refused(&n, true, "listener.name.plaintext.ssl.client.auth", "required", "no TLS listener");
+    refused(&n, true, "listener.name.other.ssl.client.auth", "required", "no TLS listener");
     assert_int_equal(try(&n, true, 0, "listener.name.plaintext.ssl.keystore.location", "/k").error,
                      0);
     refused(&n, false, "listener.name.plaintext.ssl.keystore.location", "/k",

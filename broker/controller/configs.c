@@ -1,5 +1,6 @@
 /* Dynamic configs: ConfigRecords, and what a change of them brings about (KIP-339, KIP-966). */
 #include "api/config/config_managed.h"
+#include "api/config/config_security_rules.h"
 #include "api/kafka/resource.h"
 #include "broker/controller/core.h"
 
@@ -131,6 +132,18 @@ static bool belongs_to_klammd(struct alter *a, const char *name, struct str valu
     return true;
 }
 
+/* A broker checks what it forwards, and an Apache Kafka broker can apply more than klamm. */
+static bool would_be_ignored(struct alter *a, const char *name, struct str value)
+{
+    struct why reason;
+
+    if (a->type != RESOURCE_BROKER || !value.p || !a->k->who || a->k->who->forwarded ||
+        !config_security_check_change(name, arena_text(a->k->a, value), &reason))
+        return false;
+    refuse_alter(a, KF_ERR_INVALID_REQUEST, core_text(a->k, "%s", reason.text));
+    return true;
+}
+
 static bool turns_on(const char *name, struct str value, struct arena *a)
 {
     bool on;
@@ -154,7 +167,7 @@ static void set_config(struct alter *a, struct str key, struct str value)
                      "The configuration value cannot be added because it exceeds the "
                      "maximum value size of 32767 bytes.");
     if (a->f.error || elr_forbids(a, name, value) || too_early_to_cordon(a, name) ||
-        belongs_to_klammd(a, name, value))
+        belongs_to_klammd(a, name, value) || would_be_ignored(a, name, value))
         return;
     config_set_put(&a->after, key, value);
     a->unclean_on |= turns_on(name, value, a->k->a);
