@@ -37,15 +37,6 @@ void security_of(const json_t *spec, struct security *ret)
     ret->open = open ? json_is_true(open) : !ret->certificates && !ret->scram && !ret->iam;
 }
 
-bool security_contradicts_closed(const json_t *spec)
-{
-    struct security s;
-
-    security_of(spec, &s);
-    return s.plaintext && s.tls && s.certificates &&
-           json_is_false(AT(spec, "clientAuthentication", "unauthenticated", "enabled"));
-}
-
 void security_of_vpc(const json_t *connectivity, struct security_vpc *ret)
 {
     const json_t *auth = AT(connectivity, "vpcConnectivity", "clientAuthentication");

@@ -29,10 +29,6 @@ struct security {
 
 void security_of(const json_t *spec, struct security *ret);
 
-/* Whether `spec` explicitly turns unauthenticated access off and yet has a plaintext listener beside mutual
- * TLS. Older releases accepted this. */
-bool security_contradicts_closed(const json_t *spec);
-
 /* Those that clients of other networks have, too: vpcConnectivity of connectivityInfo. */
 struct security_vpc {
     bool certificates, scram, iam;

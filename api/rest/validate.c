@@ -479,15 +479,6 @@ static bool check_stays_closed(const json_t *given, const json_t *spec, const js
                   "admit every client without authentication, also set unauthenticated to true.");
 }
 
-/* The plaintext listener admits every client. A cluster that already has this combination can keep it. */
-static bool check_plaintext_is_open(const json_t *spec, const json_t *next, struct refusal *r)
-{
-    return !security_contradicts_closed(next) || (spec && security_contradicts_closed(spec)) ||
-           refuse(r, "unauthenticated",
-                  "unauthenticated: the plaintext listener of clientBroker TLS_PLAINTEXT cannot authenticate "
-                  "clients. Set clientBroker to TLS, or set unauthenticated to true.");
-}
-
 /* DescribeClusterV2 reports IAM as the only authentication method of a serverless cluster. */
 static bool check_serverless_stays_iam(const json_t *spec, const json_t *next, struct refusal *r)
 {
@@ -517,8 +508,6 @@ json_t *validate_security(const json_t *in, const json_t *spec, struct refusal *
     if (!check_stays_closed(given, spec, ret, &one))
         refusal_add(&all, &one);
     if (!check_serverless_stays_iam(spec, ret, &one))
-        refusal_add(&all, &one);
-    if (!check_plaintext_is_open(spec, ret, &one))
         refusal_add(&all, &one);
     json_decref(given);
     if (!all.parameter[0])
@@ -604,7 +593,7 @@ json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc, s
                                         check_network_type, NULL };
     static const rule_fn rules[] = { check_mode, security_check, check_rebalancing, check_logging, NULL };
     static const rule_fn of_version[] = { check_version, NULL }, of_ebs[] = { validate_throughput, NULL };
-    struct refusal all = { 0 }, one = { 0 };
+    struct refusal all = { 0 };
     json_t *spec = members_take(members_provisioned, in, &all);
 
     security_complete(spec);
@@ -613,8 +602,6 @@ json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc, s
     check_all(of_group, AT(spec, "brokerNodeGroupInfo"), &all);
     check_all(of_ebs, AT(spec, "brokerNodeGroupInfo", "storageInfo", "ebsStorageInfo"), &all);
     check_all(rules, spec, &all);
-    if (!check_plaintext_is_open(NULL, spec, &one))
-        refusal_add(&all, &one);
     if (!all.parameter[0]) {
         complete(spec);
         return spec;

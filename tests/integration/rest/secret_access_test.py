@@ -288,7 +288,6 @@ def test_a_key_change_of_an_older_release_is_completed_once():
 
 def test_cluster_security_members_take_effect_or_are_refused():
     kafka, trusted, pending = client(), active_authority(), pending_authority()
-    both = {"EncryptionInfo": {"EncryptionInTransit": {"ClientBroker": "TLS_PLAINTEXT"}}}
 
     def tls(*arns, enabled=True, **more):
         return {"ClientAuthentication": {"Tls": {"Enabled": enabled, "CertificateAuthorityArnList": arns}, **more}}
@@ -304,8 +303,7 @@ def test_cluster_security_members_take_effect_or_are_refused():
     rest_test.active(arn)
     scram = {"Sasl": {"Scram": {"Enabled": True}}}
     for members, words in [(tls(trusted, pending), "PENDING_CERTIFICATE, but must be ACTIVE"),
-                           (tls(**scram), "must specify a private CA"),
-                           ({**tls(trusted, Unauthenticated={"Enabled": False}), **both}, "plaintext listener")]:
+                           (tls(**scram), "must specify a private CA")]:
         refused(kafka.create_cluster, "BadRequestException", words, **rest_test.v1("refused", **members))
         refused(update, "BadRequestException", words, **members)
     refused(update, "BadRequestException", "last authentication method", **tls(trusted, enabled=False))
