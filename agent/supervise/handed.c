@@ -5,6 +5,7 @@
 #include "api/agent/messages.h"
 #include "common/fs.h"
 #include "common/tls/tls.h"
+#include "common/tls/tls_revoked.h"
 
 static bool says(const char *path, struct slice text)
 {
@@ -56,6 +57,7 @@ err_t handed_security(const json_t *files, struct kf_security *s, struct why *re
     OWNED(tls_store) key = NULL;
     OWNED(tls_store) trusted = NULL;
     struct tls_options o = { .peer = TLS_PEER_REQUIRED };
+    OWNED_BUF revoked = { 0 };
     SSL_CTX *c;
     err_t e;
 
@@ -64,12 +66,15 @@ err_t handed_security(const json_t *files, struct kf_security *s, struct why *re
     e = tls_store_from_pem(own, &own, NULL, &key, reterr);
     if (!e)
         e = tls_store_from_pem(cluster, NULL, NULL, &trusted, reterr);
+    if (!e)
+        e = tls_revoked_parse_keys(text_of(files, "revoked-nodes"), &revoked, reterr);
     o.own = key;
     o.trusted = trusted;
     if (!e)
         e = tls_context_new(&o, &c, reterr);
     if (e)
         return e;
+    tls_revoked_enforce(c, buf_slice(&revoked));
     kf_security_set_tls(s, c, true);
     tls_context_free(c);
     return ERR_OK;

@@ -83,7 +83,7 @@ static const char *const steps[] = {
     "CREATE INDEX certificate_request ON certificate(authority, request);",
     /* No table changes, but klammd converts documents into forms that older releases would misread, such as
      * sealed SCRAM verifiers. The step keeps those releases out, and saves a copy for a rollback. */
-    "",
+    "CREATE INDEX IF NOT EXISTS certificate_revoked ON certificate(authority) WHERE revoked_ms > 0;",
 };
 
 enum { STEPS = sizeof(steps) / sizeof(steps[0]) };
