@@ -326,17 +326,20 @@ def passwords_are_told_nowhere() -> None:
         c.topic("t", replicas=[[1, 2]])
         c.user("SCRAM-SHA-256", "alice", "wonderland")
         line = f'{PLAIN} required user_x="wonderland";'
-        for key in ("sasl.jaas.config", "listener.name.client.plain.sasl.jaas.config"):
+        errors = []
+        for key in ("sasl.jaas.config", "listener.name.client.plain.sasl.jaas.config", "listener.name.client.ssl.key.password"):
             entry = ConfigEntry(key, line, incremental_operation=AlterConfigOpType.SET)
             resource = ConfigResource(ConfigResource.Type.BROKER, "1", incremental_configs=[entry])
             admin = c.admin()
-            admin.incremental_alter_configs([resource])[resource].result(10 * PATIENCE)
+            error = admin.incremental_alter_configs([resource])[resource].exception(10 * PATIENCE)
+            assert key in str(error) if "jaas" in key else error is None, error
+            errors.append(str(error))
         assert refused(c.login("PLAIN", "otto", "Geheim"))
         resource = ConfigResource(ConfigResource.Type.BROKER, "1")
         admin = c.admin()
         found = admin.describe_configs([resource])[resource].result(10 * PATIENCE)
         assert found["listener.name.client.plain.sasl.jaas.config"].value is None
-        told = [str(e.value) for e in found.values()]
+        told = errors + [str(e.value) for e in found.values()]
         for node in c.nodes():
             told += [(node.dir / "log.txt").read_text(), Path(f"/proc/{node.process.pid}/cmdline").read_text()]
         for secret in SECRETS:
