@@ -231,6 +231,7 @@ def an_absent_agent_prevents_the_retirement_and_catches_up():
                         "--data-dir", parts.dir / "agents/late"], check=True, capture_output=True)
 
 
+@long
 def backups_from_before_during_and_after_a_rotation_can_be_restored():
     with Rotating() as parts:
         parts.start_klammd()

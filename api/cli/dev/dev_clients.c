@@ -5,6 +5,7 @@
 
 #include "api/cli/dev/dev.h"
 #include "common/fs.h"
+#include "common/tls/tls_store.h"
 #include "common/rng.h"
 
 enum { PEM_BYTES_MAX = 64 * 1024, PASSWORD_N = 24 };
@@ -23,21 +24,32 @@ static int write_client_file(const struct dev *d, const char *name, struct slice
     return e ? cli_fail(CLI_USAGE, "%s: %s", path, err_text(e)) : CLI_OK;
 }
 
-static PKCS12 *truststore_of(X509 *authority)
+/* Java keeps only one entry for each name. */
+static bool add_trusted(STACK_OF(PKCS12_SAFEBAG) **bags, X509 *authority, unsigned index)
+{
+    PKCS12_SAFEBAG *bag = PKCS12_add_cert(bags, authority);
+    ASN1_OBJECT *any = OBJ_txt2obj("2.5.29.37.0", 1);
+    OWNED_MEM char *name = index ? mem_printf("klamm-%u", index + 1) : mem_strdup("klamm");
+    bool good = bag && PKCS12_add_friendlyname_utf8(bag, name, -1) &&
+                PKCS12_add1_attr_by_txt(bag, JAVA_TRUSTS, V_ASN1_OBJECT, (const unsigned char *)any, -1);
+
+    ASN1_OBJECT_free(any);
+    return good;
+}
+
+static PKCS12 *truststore_of(const struct tls_store *authorities)
 {
     STACK_OF(PKCS12_SAFEBAG) *bags = NULL;
     STACK_OF(PKCS7) *safes = NULL;
-    PKCS12_SAFEBAG *bag = PKCS12_add_cert(&bags, authority);
-    ASN1_OBJECT *any = OBJ_txt2obj("2.5.29.37.0", 1);
     PKCS12 *ret = NULL;
+    bool good = true;
 
-    if (bag && PKCS12_add_friendlyname_utf8(bag, "klamm", -1) &&
-        PKCS12_add1_attr_by_txt(bag, JAVA_TRUSTS, V_ASN1_OBJECT, (const unsigned char *)any, -1) &&
-        PKCS12_add_safe(&safes, bags, -1, 0, NULL))
+    for (unsigned i = 0; good && i < authorities->n; i++)
+        good = add_trusted(&bags, authorities->certificates[i], i);
+    if (good && PKCS12_add_safe(&safes, bags, -1, 0, NULL))
         ret = PKCS12_add_safes(safes, 0);
     if (ret)
         PKCS12_set_mac(ret, TRUST_PASSWORD, -1, NULL, 0, 0, EVP_sha256());
-    ASN1_OBJECT_free(any);
     sk_PKCS7_pop_free(safes, PKCS7_free);
     sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
     return ret;
@@ -45,9 +57,10 @@ static PKCS12 *truststore_of(X509 *authority)
 
 static int write_truststore(const struct dev *d, const struct buf *pem)
 {
-    BIO *b = BIO_new_mem_buf(pem->p, (int)pem->n);
-    X509 *authority = PEM_read_bio_X509(b, NULL, NULL, NULL);
-    PKCS12 *store = authority ? truststore_of(authority) : NULL;
+    OWNED(tls_store) authorities = NULL;
+    struct why reason;
+    err_t e = tls_store_from_pem(str_make((const char *)pem->p, pem->n), NULL, NULL, &authorities, &reason);
+    PKCS12 *store = e ? NULL : truststore_of(authorities);
     uint8_t *der = NULL;
     int n = store ? i2d_PKCS12(store, &der) : 0, code;
 
@@ -55,8 +68,6 @@ static int write_truststore(const struct dev *d, const struct buf *pem)
                  : cli_fail(CLI_USAGE, "cannot create a truststore from %s/klammd/pki/ca.crt", d->dir);
     OPENSSL_free(der);
     PKCS12_free(store);
-    X509_free(authority);
-    BIO_free(b);
     return code;
 }
 

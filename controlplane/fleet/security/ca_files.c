@@ -171,15 +171,19 @@ err_t ca_files_promote_next(const struct ca_files *f, struct why *reterr)
 /* --- ca.crt --- */
 
 /* The name depends only on the key, so a certificate that is issued again denotes the same CA. */
-static X509 *new_certificate(EVP_PKEY *key, bool is_first)
+static char *derive_name(const EVP_PKEY *key)
 {
     char hash[X509_HASH_BYTES];
-    OWNED_MEM char *name = NULL;
-    X509 *x;
 
     x509_hash_key(key, hash);
-    name = is_first ? mem_strdup("klamm") : mem_printf("klamm %.12s", hash);
-    x = x509_new(name, key, 0, (int64_t)CA_DAYS * DAY_S);
+    return mem_printf("klamm %.12s", hash);
+}
+
+static X509 *new_certificate(EVP_PKEY *key, bool is_first)
+{
+    OWNED_MEM char *name = is_first ? mem_strdup("klamm") : derive_name(key);
+    X509 *x = x509_new(name, key, 0, (int64_t)CA_DAYS * DAY_S);
+
     ASN1_TIME_set_string(X509_getm_notBefore(x), CA_SINCE);
     x509_identify(x, x, true);
     return x;
@@ -217,6 +221,16 @@ char *ca_files_print_bundle(const struct ca_files *f)
     return mem_printf("%s%s", current, next ? next : "");
 }
 
+/* Whether the certificate is that of a CA that a rotation has created. */
+static bool is_successor(const X509 *x)
+{
+    OWNED_MEM char *derived = derive_name(X509_get0_pubkey(x));
+    char name[X509_HASH_BYTES] = "";
+
+    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(x), NID_commonName, name, sizeof(name));
+    return strcmp(name, derived) == 0;
+}
+
 static X509 *take_certificate_of(const EVP_PKEY *key, X509 *found[2])
 {
     X509 *ret = NULL;
@@ -243,6 +257,8 @@ static err_t match_certificates(struct ca_files *f, X509 *found[2], struct why *
                    "%s/ca.crt: the certificate does not match the key %s/ca.key; restore both from the same "
                    "backup",
                    f->dir, f->dir);
+    if (!f->sealing_block && f->current.certificate && is_successor(f->current.certificate))
+        return refuse_file(f, "ca.key", "the sealing key", "", reterr);
     is_stale = found[0]; /* a retired CA */
     is_stale |= certify_pair(&f->current, !f->sealing_block);
     is_stale |= certify_pair(&f->next, false);
