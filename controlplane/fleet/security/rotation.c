@@ -151,12 +151,14 @@ static bool uses_new_certificate(const struct rotation *r, const struct process 
     int64_t revision = identities_issuer_revision(r->ca, r->store, p);
     OWNED_MEM char *id = store_process_id(p);
 
-    if (!revision)
+    if (!revision || p->applied_revision >= revision)
         return true;
     if (p->files_revision < revision)
         return false;
     if (p->seen != SEEN_RUNNING && p->seen != SEEN_STARTING)
         return true;
+    if (p->confirms)
+        return false;
     if (!json_object_get(r->written, id))
         json_object_set_new(r->written, id, json_integer(clock_mono_ms()));
     return clock_mono_ms() - get_number(r->written, id) >= NODE_KEYS_RELOAD_MS;

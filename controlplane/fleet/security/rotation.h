@@ -22,7 +22,7 @@ struct rotation {
     struct ca *ca; /* NULL in simulations */
     struct store *store;
     json_t *agents;     /* by node name: {trusts, issuer}, as of the last poll */
-    json_t *written;    /* by process ID: when its new certificate was first known to be on disk */
+    json_t *written;    /* by process ID: since when an older broker's new certificate is on disk */
     bool has_notified;  /* the agents, since klammd started */
     struct why failure; /* why the last step failed; empty if it did not */
 };
