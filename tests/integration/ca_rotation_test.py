@@ -1,5 +1,4 @@
 """klammd's CA is rotated while clients run, and certificates that expire soon are reported."""
-import http.client
 import json
 import shutil
 import socket
@@ -91,10 +90,8 @@ class NewConnections:
         self.thread = threading.Thread(target=self.connect_repeatedly)
 
     def call_api(self):
-        api = http.client.HTTPSConnection("127.0.0.1", self.parts.port + 1, context=strict_context(self.ca_file))
-        api.request("GET", "/health")
-        assert api.getresponse().status == 200
-        api.close()
+        self.parts.klamm("cluster", "list", "--endpoint", f"https://127.0.0.1:{self.parts.port + 1}",
+                         "--ca-file", self.ca_file)
 
     def connect_repeatedly(self):
         while not self.stop.wait(0.02):

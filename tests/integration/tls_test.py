@@ -144,6 +144,14 @@ def records_of_any_size_pass() -> None:
         assert read(c.client(), len(values)) == values
 
 
+def certificates_that_expire_soon_are_logged() -> None:
+    with TlsCluster({"listener.name.client.ssl.client.auth": "required"}) as c:
+        broker = c.brokers[0]
+        for store, subject in (("keystore", broker.host), ("keystore", "authority"), ("truststore", "authority")):
+            line = f'certificate_expires listener=CLIENT store={store} subject="/CN={subject}" days_left='
+            until(lambda line=line: line in (broker.dir / "log.txt").read_text(), 10, line)
+
+
 def who_shows_no_certificate_is_refused_where_one_is_required() -> None:
     with TlsCluster({"listener.name.client.ssl.client.auth": "required"}) as c:
         c.topic("t", replicas=[[1]])
@@ -280,6 +288,7 @@ def shaken(tls: ssl.SSLObject) -> bool:
 
 
 if __name__ == "__main__":
-    run([records_of_any_size_pass, who_shows_no_certificate_is_refused_where_one_is_required, a_whole_cluster_speaks_tls,
+    run([certificates_that_expire_soon_are_logged,
+         records_of_any_size_pass, who_shows_no_certificate_is_refused_where_one_is_required, a_whole_cluster_speaks_tls,
          certificates_are_exchanged_while_the_broker_runs, a_storm_of_clients_is_served_and_others_do_not_wait_for_it,
          a_keystore_that_cannot_be_used_keeps_the_broker_from_starting, a_client_is_not_blamed_for_a_broker_that_stood_still])
