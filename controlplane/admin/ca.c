@@ -24,8 +24,9 @@ void rest_klamm_describe_ca(struct call *c)
     struct rotation_status status;
 
     rotation_describe(r, &status);
-    c->answer = json_pack("{s:s, s:o, s:o*, s:o*, s:o*, s:o, s:s}", "state", rotation_state_name(status.state),
-                          "current", describe_certificate(ca_current(r->ca)), "next",
+    c->answer = json_pack("{s:s, s:o, s:o*, s:o*, s:o*, s:o, s:s}", "state",
+                          rotation_state_name(status.state), "current",
+                          describe_certificate(ca_current(r->ca)), "next",
                           ca_next(r->ca) ? describe_certificate(ca_next(r->ca)) : NULL, "startTime",
                           status.started_ms ? json_time(status.started_ms) : NULL, "retireTime",
                           status.retire_ms ? json_time(status.retire_ms) : NULL, "waitingFor", status.waits,

@@ -33,8 +33,8 @@ static void check_shared_keys(struct doctor *d, struct cluster *c)
         subject = mem_printf("%s %d of cluster %s", store_process_kind_name(p->kind), p->node_id, c->name);
         finding_add(d->findings, FINDING_WARNING, "node-key", subject,
                     "a removed node may hold a copy of its previous key, which is not revoked yet\n"
-                    "Make sure that the agent of node %s is connected. The key is revoked a few seconds after "
-                    "the agent has received the new one.",
+                    "Make sure that the agent of node %s is connected. The key is revoked a few seconds "
+                    "after the agent has received the new one.",
                     p->host);
     }
 }
