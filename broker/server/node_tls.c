@@ -4,6 +4,7 @@
 #include "broker/config/config_tls.h"
 #include "broker/config/principal_rules.h"
 #include "broker/server/revoked_nodes.h"
+#include "broker/server/tls_expiry.h"
 #include "common/log.h"
 #include "common/tls/tls.h"
 #include "common/tls/tls_revoked.h"
@@ -20,6 +21,7 @@ struct made {
 struct node_tls {
     struct broker *b;
     struct loop_timer look;
+    int64_t expiry_due_ms;
     bool enforces; /* config_closes_revoked */
     struct revoked_nodes revoked;
     struct made *listeners; /* for each listener of the configuration */
@@ -198,6 +200,7 @@ static void look(struct loop_timer *t)
     struct node_tls *all = container_of(t, struct node_tls, look);
 
     (void)node_tls_renew(all->b);
+    tls_expiry_check(all->b, &all->expiry_due_ms);
     schedule_look(all);
 }
 
@@ -260,6 +263,7 @@ err_t node_tls_start(struct broker *b, struct why *reterr)
     }
     if (uses_tls(c))
         schedule_look(b->tls);
+    tls_expiry_check(b, &b->tls->expiry_due_ms);
     revoked_nodes_init(&b->tls->revoked, config_text(c, "klamm.managed.directory"));
     e = revoked_nodes_refresh(&b->tls->revoked, reterr);
     return e ? e : renew_outgoing(b, reterr);
