@@ -7,7 +7,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 from harness import BUILD, ZONES, run, state_of, until
 from node_keys_test import files_on, is_admitted, keys_on, remove_node, revoked_in
-from rolling_test import RELEASED, Installation
+from rolling_test import Installation
 from secured_test import active, request, tls, ways
 from service_test import Traffic
 
@@ -61,8 +61,5 @@ def older_agents_delay_the_retirement_and_stay_connected():
 
 
 if __name__ == "__main__":
-    has_tls = b"node.pem" in (RELEASED / "klammd").read_bytes()
-    if not has_tls:
-        print("not applicable: this release has no certificates for brokers")
-    run([shared_keys_are_replaced_and_revoked_under_load, older_agents_delay_the_retirement_and_stay_connected]
-        if has_tls else [], together=2)
+    run([shared_keys_are_replaced_and_revoked_under_load, older_agents_delay_the_retirement_and_stay_connected],
+        together=2)

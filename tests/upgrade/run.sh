@@ -11,7 +11,7 @@ while read -r number commit; do
     echo "format version $number, written by $commit"
     export KLAMM_RELEASED="$build" PYTHONDONTWRITEBYTECODE=1
     files="upgrade_test.py rolling_test.py"
-    [ "$number" != 4 ] || files="$files access_test.py" # the only version with all the gaps that it checks
+    [ "$number" != 4 ] || files="$files access_test.py pki_test.py" # the only version with all the gaps that it checks
     for tests in $files; do
         "$python" $tests </dev/null || bad=1
     done
