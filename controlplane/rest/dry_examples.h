@@ -91,7 +91,7 @@ static const struct example examples[] = {
     { "KlammResetGroup", NULL, "g", "", "{\"position\": \"earliest\"}", NULL },
     { "KlammDeleteGroup", NULL, "g", "", "", NULL },
     { "KlammPutUser", NULL, "a", "", "{\"password\": \"b\"}", "SCRAM authentication is not enabled" },
-    { "KlammDeleteUser", NULL, "a", "", "", "has no user" },
+    { "KlammDeleteUser", NULL, "a", "", "", "no broker is running" },
     { "KlammImportAuthority", "", NULL, "", "{\"certificate\": \"none\"}", "PEM" },
     { "KlammCreateConsoleLink", "", NULL, "", "", "cannot load the encryption key" },
     { "KlammRemoveNode", "na", NULL, "dataIsLost=true", "", NULL },

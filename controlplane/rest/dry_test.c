@@ -116,6 +116,7 @@ static void init(struct world *w)
     for (unsigned i = 0; i < 3; i++)
         w->config.subnets[i] = (struct subnet){ ids[i], zones[i], 0x7f100000 + (i << 8), 0xffffff00, NULL };
     w->config.subnets_n = 3;
+    w->config.data_dir = w->dir;
     w->config.region = region;
     w->config.account_id = w->config.vpc_id = account;
     w->config.security_group = group;
@@ -281,10 +282,13 @@ static void called_done(struct called *x)
 static void prepare(struct world *w, const struct example *e)
 {
     static const struct example rebalance = { "", NULL, NULL, "", "{}", NULL };
+    static char no_keys[] = "/nonexistent";
     struct str parameters[ROUTE_PARAMETERS_MAX];
     struct called x;
     bool known;
 
+    if (strcmp(e->name, "KlammCreateConsoleLink") == 0) /* a link is not stored, so test its refusal */
+        w->config.data_dir = no_keys;
     if (strcmp(e->name, "DeleteClusterPolicy") == 0) {
         call(w, route_find(str_of("PUT"), str_of("/v1/clusters/x/policy"), parameters, &known),
              example_of("PutClusterPolicy"), false, &x);
@@ -322,7 +326,8 @@ static void expect_try(const struct route *r, struct called *x)
 static void expect_plan(const struct example *e, struct called *x)
 {
     if (e->refused) {
-        assert_non_null(strstr(x->c.why.text, e->refused));
+        if (!strstr(x->c.why.text, e->refused))
+            fail_msg("%s: expected a refusal with \"%s\", got \"%s\"", e->name, e->refused, x->c.why.text);
         return;
     }
     if (call_refused(&x->c) && strcmp(e->name, "DeleteTopic") != 0)
