@@ -8,7 +8,7 @@ import textwrap
 from pathlib import Path
 from typing import Any
 
-import botocore.session
+import botocore.session  # type: ignore[import-not-found]
 
 FOLDER = Path(__file__).resolve().parents[1] / "controlplane/permissions"
 OUTPUT = FOLDER / "models_generated.c"

@@ -234,7 +234,8 @@ def test_ec2_rule_members_take_effect_or_are_refused():
     group = ec2.create_security_group(GroupName="members", Description="d")["GroupId"]
 
     def list_rules():
-        return ec2.describe_security_group_rules(Filters=[{"Name": "group-id", "Values": [group]}])["SecurityGroupRules"]
+        filters = [{"Name": "group-id", "Values": [group]}]
+        return ec2.describe_security_group_rules(Filters=filters)["SecurityGroupRules"]
 
     def from_group(**pair):
         return {"IpPermissions": [{"IpProtocol": "-1", "IpRanges": [{"CidrIp": "10.0.0.0/8"}],
