@@ -128,6 +128,7 @@ class Agent(threading.Thread):
         self.wanted, self.used, self.asks, self.rebalances, self.failure = [], {}, [], [], None
         self.on_rebalance = lambda wish: None  # what it has come to; None: nothing yet
         self.says = {"administers": 1000}  # of api/agent/admin.h, in every poll
+        self.confirms = True  # False: like an older release, it does not report what its processes enforce
         self.on_ask = lambda ask: {"error": "UNREACHABLE", "message": "there is no broker"}
         key, csr, crt = (klammd.path(name + x) for x in (".key", ".csr", ".crt"))
         subprocess.run(["openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout",
@@ -159,6 +160,8 @@ class Agent(threading.Thread):
             one = {"id": p["id"], "revision": p["revision"], "state": "gone" if p.get("gone") else "running"}
             if "filesRevision" in p:
                 one["filesRevision"] = p["filesRevision"]
+            if "filesRevision" in p and self.confirms:
+                one.update(confirms=True, appliedRevision=p["filesRevision"])
             if p["id"] in self.used and p.get("volumeBytes"):
                 one.update(usedBytes=self.used[p["id"]], totalBytes=p["volumeBytes"])
             if self.failure and not p.get("gone"):
