@@ -13,9 +13,10 @@
 /* API calls wait for a confirmation, so it is checked often at first. */
 enum { CHECK_MS = 10, URGENT_MS = 10000, LATE_CHECK_MS = 500, NUMBER_BYTES = 24 };
 
-static int64_t read_applied(const struct access *a)
+/* Returns 0 if the file has no revision. */
+static int64_t read_revision(const struct access *a, const char *name)
 {
-    OWNED_MEM char *path = mem_printf("%s/applied", a->dir);
+    OWNED_MEM char *path = mem_printf("%s/%s", a->dir, name);
     OWNED_BUF text = { 0 };
     long long revision;
     char *end;
@@ -23,7 +24,14 @@ static int64_t read_applied(const struct access *a)
     if (fs_read_all(fs_posix(), path, NUMBER_BYTES, &text))
         return 0;
     revision = strtoll(buf_text(&text), &end, 10);
-    return *end == '\n' && revision <= a->written ? revision : 0;
+    return *end == '\n' ? revision : 0;
+}
+
+static int64_t read_applied(const struct access *a)
+{
+    int64_t revision = read_revision(a, "applied");
+
+    return revision <= a->written ? revision : 0;
 }
 
 static void watch_if_pending(struct access *a)
@@ -78,12 +86,26 @@ static err_t link_journal(const struct access *a, struct why *reterr)
                                  : ERR_OK;
 }
 
+/* The agent before this one may have written newer files than it could save in wanted.json. */
+static bool would_go_back(struct access *a, const struct wanted_process *w)
+{
+    int64_t on_disk = a->written ? 0 : read_revision(a, "files/revision");
+
+    if (on_disk > w->files_revision) {
+        a->outdated = w->files_revision;
+        a->written = on_disk;
+    }
+    if (a->outdated != w->files_revision)
+        a->outdated = 0;
+    return a->outdated;
+}
+
 err_t access_write(struct access *a, const struct wanted_process *w, struct why *reterr)
 {
     json_t *revision;
     err_t e;
 
-    if (!json_object_size(w->files))
+    if (!json_object_size(w->files) || would_go_back(a, w))
         return ERR_OK;
     e = w->shares_identities ? link_journal(a, reterr) : ERR_OK;
     if (!e)

@@ -20,6 +20,7 @@ struct access {
     void *ctx;
     bool is_running;
     int64_t written, applied, written_ms;
+    int64_t outdated; /* the revision in wanted.json at startup, if the files on disk were newer; else 0 */
     struct loop_timer timer;
 };
 
@@ -28,7 +29,7 @@ void access_begin(struct access *a, struct loop *loop, const char *dir, const ch
                   void (*changed)(void *ctx), void *ctx);
 void access_end(struct access *a);
 
-/* Writes the files of `w`, then their revision. */
+/* Writes the files of `w`, then their revision. Newer files from before the agent's start are kept. */
 err_t access_write(struct access *a, const struct wanted_process *w, struct why *reterr);
 /* Whether the files of `offered` are to replace those of `held`, which is the same process. */
 bool access_is_update(const struct wanted_process *held, const struct wanted_process *offered);

@@ -1,5 +1,5 @@
-/* Any bytes as a journal of IAM identities, which is then replicated, resolved and expanded; and as the header
- * that lists unconfirmed processes. */
+/* Any bytes as a journal of IAM identities, which is then replicated, resolved and expanded; and as the
+ * header that lists unconfirmed processes. */
 #include "api/iam/book_shared.h"
 #include "api/rest/unconfirmed.h"
 #include "common/invariant.h"
