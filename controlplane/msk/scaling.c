@@ -140,16 +140,7 @@ static void put_target(struct call *c, struct cluster *cluster, int64_t min, int
     c->answer = json_pack("{s:O}", "ScalableTargetARN", json_object_get(target, "arn"));
 }
 
-/* klammd grows volumes itself, so the policies of another role would restrict nothing. */
-static void check_role(struct call *c)
-{
-    const char *role = target_text(c, "RoleARN", false);
-
-    if (role && *role && strcmp(role, service_linked_role(c)) != 0)
-        target_bad(c, "RoleARN: klamm does not scale storage with a role that you specify. Omit RoleARN, or "
-                      "set it to %s.", service_linked_role(c));
-}
-
+/* RoleARN is as good as AWS's, which uses the service-linked role whatever is given. */
 static void register_target(struct call *c)
 {
     struct cluster *cluster = scaling_cluster(c);
@@ -157,7 +148,6 @@ static void register_target(struct call *c)
     json_t *suspended = suspended_state(c, json_object_get(old, "suspended"));
     int64_t min, max;
 
-    check_role(c);
     capacity(c, old, "MinCapacity", "min", &min);
     capacity(c, old, "MaxCapacity", "max", &max);
     if (max && min > max)

@@ -221,6 +221,16 @@ static int make_credentials(const struct dev *d, char **ret_key_id)
     return write_file(d, "secret", &bare, 0600);
 }
 
+/* A directory of an older release keeps its permission checks, so that its IAM users are not locked out. */
+static bool has_strict_permissions(const struct dev *d)
+{
+    static const char line[] = "\nstrict_permissions: true\n";
+    OWNED_MEM char *path = dev_path(d, "klammd.yaml");
+    OWNED_BUF old = { 0 };
+
+    return fs_read_all(fs_posix(), path, 1 << 20, &old) || memmem(old.p, old.n, line, strlen(line));
+}
+
 static int write_yaml(const struct dev *d, const char *key_id)
 {
     OWNED_BUF y = { 0 };
@@ -238,7 +248,8 @@ static int write_yaml(const struct dev *d, const char *key_id)
     /* Every agent measures this machine as if it were its own, and all is for trying. */
     buf_printf(&y, "placement: {cpu_overcommit: %d, memory_overcommit: %d, storage_overcommit: %d}\n",
                OVERCOMMIT, OVERCOMMIT, OVERCOMMIT);
-    buf_put_text(&y, "strict_permissions: true\n");
+    if (has_strict_permissions(d))
+        buf_put_text(&y, "strict_permissions: true\n");
     buf_printf(&y, "credentials:\n  - access_key_id: %s\n    secret_file: secret\n", key_id);
     return write_file(d, "klammd.yaml", &y, 0600);
 }

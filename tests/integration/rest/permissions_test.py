@@ -263,9 +263,9 @@ def test_scaling_refuses_a_role_that_it_would_not_use():
     scaling, cluster = client("application-autoscaling"), walk().resources["CLUSTER"][0].arn
     target = {"ServiceNamespace": "kafka", "ResourceId": cluster,
               "ScalableDimension": "kafka:broker-storage:VolumeSize"}
-    refused(scaling.register_scalable_target, "ValidationException", "RoleARN", RoleARN=IAM + "role/p/walk", **target)
+    scaling.register_scalable_target(RoleARN=IAM + "role/p/walk", **target)
     reported = scaling.describe_scalable_targets(ServiceNamespace="kafka")["ScalableTargets"][0]["RoleARN"]
-    scaling.register_scalable_target(RoleARN=reported, **target)
+    assert "/aws-service-role/" in reported, reported
 
 
 def test_doctor_warns_while_strict_permissions_is_off():
