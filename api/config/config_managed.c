@@ -3,6 +3,9 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/utf8.h"
+
+enum { USER_BYTES_MAX = 1024, REPLACEMENT_CHARACTER = 0xfffd };
 
 static bool starts_with(const char *text, const char *prefix)
 {
@@ -48,4 +51,19 @@ bool config_managed_owns(const char *name)
             return true;
     return starts_with(name, "klamm.") &&
            (ends_with(name, ".file") || ends_with(name, ".directory"));
+}
+
+const char *config_managed_user_problem(struct str name)
+{
+    if (str_is(name, CONFIG_MANAGED_PRINCIPAL))
+        return "The user name " CONFIG_MANAGED_PRINCIPAL " is reserved for klamm";
+    if (name.n > USER_BYTES_MAX)
+        return "The user name must not be longer than 1024 bytes";
+    for (size_t at = 0; at < name.n;) {
+        uint32_t c = utf8_next(name, &at);
+
+        if (!c || c == REPLACEMENT_CHARACTER)
+            return "The user name must be valid UTF-8, without U+0000 or U+FFFD";
+    }
+    return NULL;
 }

@@ -7,6 +7,8 @@
 
 #include <stdbool.h>
 
+#include "common/slice.h"
+
 /* Set by klamm-agent for every process that it launches. */
 #define CONFIG_MANAGED_DIRECTORY "klamm.managed.directory"
 
@@ -23,5 +25,9 @@
  * SASL, config providers or one of klamm's files. A listener's connection limits and thread count
  * do not. */
 bool config_managed_owns(const char *name);
+
+/* Returns why a Kafka client may not create a SCRAM user of this name, or NULL if it may. Besides klamm's own
+ * principal, that applies to names that `klamm user remove` could not express. */
+const char *config_managed_user_problem(struct str name);
 
 #endif

@@ -48,4 +48,19 @@ static void other_settings_stay_dynamic(void **state)
             fail_msg("%s", names[i]);
 }
 
-TEST_MAIN(TEST(security_settings_belong_to_klammd), TEST(other_settings_stay_dynamic))
+static void a_user_name_must_be_one_that_klamm_can_remove(void **state)
+{
+    char letters[1025];
+
+    (void)state;
+    memset(letters, 'a', sizeof(letters));
+    assert_null(config_managed_user_problem(str_of("zo\xc3\xab/../ %")));
+    assert_null(config_managed_user_problem(str_make(letters, sizeof(letters) - 1)));
+    assert_non_null(config_managed_user_problem(str_make(letters, sizeof(letters))));
+    assert_non_null(config_managed_user_problem(str_of(CONFIG_MANAGED_PRINCIPAL)));
+    assert_non_null(config_managed_user_problem(str_of("zo\xeb")));
+    assert_non_null(config_managed_user_problem(str_make("a\0b", 3)));
+}
+
+TEST_MAIN(TEST(security_settings_belong_to_klammd), TEST(other_settings_stay_dynamic),
+          TEST(a_user_name_must_be_one_that_klamm_can_remove))

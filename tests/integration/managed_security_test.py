@@ -83,6 +83,10 @@ def check_settings(admin):
 
 def check_users(parts, arn, admin):
     assert "reserved" in create_user(admin, "__klamm", "second")
+    assert "1024 bytes" in create_user(admin, "x" * 1025, "second")
+    for name in ("\u00e9" * 512, "..", "a/b?c=%2F +", "tab\there", "-x"):  # any name that is accepted can be removed
+        assert create_user(admin, name, "second") is None
+        parts.klamm("user", "remove", "orders", "--", name)
     many = [f"u{n:03}" for n in range(120)]  # more than one page
     for name in ["bob", "carol", *many]:
         assert create_user(admin, name, "second") is None
