@@ -343,11 +343,12 @@ static char *say(const struct restore *r)
         "     --server to the new address.\n"
         "  5. Run `klamm node list` to see which nodes have reconnected, and whether they run any\n"
         "     brokers or controllers that are not in the backup.\n"
-        "  6. Repeat any policy changes, certificate revocations and node removals that you made after the\n"
-        "     backup. %s\n",
+        "  6. Repeat any node removals, and any changes to policies, cluster configurations and the keys in\n"
+        "     klammd.yaml, that you made after the backup.\n"
+        "     %s\n",
         config ? config : "klammd.yaml",
-        r->o->undo_revocations ? "Credentials and listeners that you revoked since then work again."
-                               : "Credentials and listeners that you revoked since then stay revoked.");
+        r->o->undo_revocations ? "Other credentials and listeners that you revoked since then work again."
+                               : "Other credentials and listeners that you revoked since then stay revoked.");
     json_decref(about);
     return mem_strdup(buf_text(&b));
 }

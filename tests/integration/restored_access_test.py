@@ -1,11 +1,13 @@
 """Restoring a backup of klammd does not bring back access that was revoked after the backup."""
 import json
 import socket
+import subprocess
 
 from backup_test import Restorable, connected
-from harness import run, state_of, until
+from harness import long, run, state_of, until
+from logins import REFUSED, Connection, tls_context
 from managed_security_test import SCRAM, add_user, logs_in, users
-from secured_test import active, request, ways
+from secured_test import active, new_authority, new_client, request, tls, ways
 
 TRUST = json.dumps({"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": "sts:AssumeRole"}]})
@@ -20,6 +22,14 @@ def accepts_connections(address):
     return True
 
 
+def restore(parts, backup, *options):
+    parts.lose_klammd()
+    said = parts.klammd("restore", backup, "--config", parts.dir / "klammd.yaml", *options).stdout
+    parts.start_klammd()
+    until(lambda: connected(parts) == 3, 30, "the agents reconnect")
+    return said
+
+
 class Scene:
     """A backup, and what was revoked after it."""
 
@@ -32,7 +42,9 @@ class Scene:
         self.iam.create_user(UserName="alice")
         self.deleted, self.kept = (self.iam.create_access_key(UserName="alice")["AccessKey"]["AccessKeyId"] for _ in "ab")
         self.iam.create_role(RoleName="old", AssumeRolePolicyDocument=TRUST)
+        self.iam.create_user(UserName="left")
         self.backup = parts.backup()
+        self.iam.delete_user(UserName="left")
         self.iam.delete_access_key(UserName="alice", AccessKeyId=self.deleted)
         for status in ("Inactive", "Active"):
             self.iam.update_access_key(UserName="alice", AccessKeyId=self.kept, Status=status)
@@ -42,11 +54,7 @@ class Scene:
         parts.klamm("user", "remove", "orders", "removed")
 
     def restore(self, *options):
-        self.parts.lose_klammd()
-        said = self.parts.klammd("restore", self.backup, "--config", self.parts.dir / "klammd.yaml", *options).stdout
-        self.parts.start_klammd()
-        until(lambda: connected(self.parts) == 3, 30, "the agents reconnect")
-        return said
+        return restore(self.parts, self.backup, *options)
 
     def keys(self):
         return {k["AccessKeyId"]: k["Status"] for k in self.iam.list_access_keys(UserName="alice")["AccessKeyMetadata"]}
@@ -54,6 +62,7 @@ class Scene:
     def check_revoked(self):
         assert self.keys() == {self.deleted: "Inactive", self.kept: "Active"}, self.keys()
         assert self.iam.list_roles()["Roles"] == []
+        assert [user["UserName"] for user in self.iam.list_users()["Users"]] == ["alice"]
         assert list(users(self.parts)) == ["kept"]
         assert list(ways(self.parts, self.arn)) == ["SaslScram"]
         assert not accepts_connections(self.open_listener)
@@ -85,5 +94,37 @@ def revocations_survive_a_restore_unless_they_are_undone():
         until(lambda: logs_in(parts, scene.arn, "removed", "first"), 30, "the user is admitted again")
 
 
+def admits(parts, arn, files):
+    host, port = ways(parts, arn)["Tls"].split(",")[0].split(":")
+    context = tls_context(tls(parts, "")["ssl.ca.location"])
+    context.load_cert_chain(files["ssl.certificate.location"], files["ssl.key.location"])
+    try:
+        return bool(Connection((host, int(port)), context).ping())
+    except REFUSED:
+        return False
+
+
+@long
+def revoked_certificates_stay_revoked():
+    with Restorable() as parts:
+        parts.start()
+        authority = new_authority(parts)
+        arn, _ = active(parts, **request("orders", Tls={"Enabled": True, "CertificateAuthorityArnList": [authority]}))
+        kept, older = (new_client(parts, authority, name) for name in ("kept", "older"))
+        backup = parts.backup()
+        newer = new_client(parts, authority, "newer")
+        for files in (older, newer):
+            assert admits(parts, arn, files)
+            serial = subprocess.check_output(
+                ["openssl", "x509", "-noout", "-serial", "-in", files["ssl.certificate.location"]], text=True)
+            parts.client("acm-pca").revoke_certificate(
+                CertificateAuthorityArn=authority, RevocationReason="KEY_COMPROMISE",
+                CertificateSerial=serial.strip().removeprefix("serial="))
+        restore(parts, backup)
+        until(lambda: state_of(parts.client(), arn) == "ACTIVE", 60, "the cluster is ACTIVE")
+        parts.klamm("cluster", "reboot", "orders", "1")  # it starts with the files of the restored klammd
+        assert [admits(parts, arn, files) for files in (kept, older, newer)] == [True, False, False]
+
+
 if __name__ == "__main__":
-    run([revocations_survive_a_restore_unless_they_are_undone])
+    run([revocations_survive_a_restore_unless_they_are_undone, revoked_certificates_stay_revoked])

@@ -28,6 +28,8 @@ static void visit_identities(struct store *s, const struct walk *w)
     json_object_foreach (store_identities(s, "access-key"), id, document)
         if (json_is_true(json_object_get(document, "active")))
             w->visit(w->ctx, &(struct grant){ GRANT_ACCESS_KEY, id, id, NULL });
+    json_object_foreach (store_identities(s, "user"), id, document)
+        w->visit(w->ctx, &(struct grant){ GRANT_USER, text_in(document, "id"), id, NULL });
     json_object_foreach (store_identities(s, "role"), id, document)
         w->visit(w->ctx, &(struct grant){ GRANT_ROLE, text_in(document, "id"), id, NULL });
 }
@@ -76,6 +78,21 @@ static json_t *with_member(json_t *documents, const char *id, const char *member
     return copy;
 }
 
+static void remove_user(struct store *s, const char *user)
+{
+    json_t *keys = json_array(), *item;
+    const char *id;
+    size_t i;
+
+    json_object_foreach (store_identities(s, "access-key"), id, item)
+        if (strcmp(text_in(item, "user"), user) == 0)
+            json_array_append_new(keys, json_string(id));
+    json_array_foreach (keys, i, item)
+        store_remove_identity(s, "access-key", json_string_value(item));
+    json_decref(keys);
+    store_remove_identity(s, "user", user);
+}
+
 static void remove_scram_user(struct store *s, const struct grant *g)
 {
     OWNED_MEM char *id = mem_printf(SCRAM_USERS_PREFIX "%s", g->cluster->uuid);
@@ -92,8 +109,9 @@ static void remove_scram_user(struct store *s, const struct grant *g)
 
 void grant_revoke(struct store *s, const struct grant *g)
 {
-    static const char *const kinds[] = { "access-key", "role", "scram-user", "client-ca",
-                                         "vpc-connection" };
+    static const char *const kinds[] = {
+        "access-key", "user", "role", "scram-user", "client-ca", "vpc-connection",
+    };
 
     log_event(LOG_WARN, "revoked_after_restore", "kind=%s id=\"%s\"", kinds[g->kind], g->id);
     switch (g->kind) {
@@ -101,6 +119,9 @@ void grant_revoke(struct store *s, const struct grant *g)
         store_put_identity(
             s, "access-key", g->id,
             with_member(store_identities(s, "access-key"), g->id, "active", json_false()));
+        break;
+    case GRANT_USER:
+        remove_user(s, g->id);
         break;
     case GRANT_ROLE:
         store_remove_identity(s, "role", g->id);

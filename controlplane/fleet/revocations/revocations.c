@@ -7,6 +7,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/revocations/grants.h"
+#include "controlplane/store/certificate.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
 
@@ -54,6 +55,7 @@ static int64_t known(const struct revocations *r)
 void revocations_done(struct revocations *r)
 {
     json_decref(r->grants);
+    json_decref(r->certificates);
     json_decref(r->copy);
 }
 
@@ -84,6 +86,13 @@ static json_t *edit(struct change *c, const char *member)
     return json_object_get(c->record, member);
 }
 
+/* An entry that exists already moves to the end, where the newest ones are. */
+static void add_revoked(struct change *c, const char *name)
+{
+    json_object_del(edit(c, "revoked"), name);
+    set_number(edit(c, "revoked"), name, c->sequence);
+}
+
 /* In the open transaction. */
 static void change_put(struct change *c)
 {
@@ -91,8 +100,10 @@ static void change_put(struct change *c)
 
     while (json_object_size(revoked) > REVOCATIONS_MAX) {
         void *oldest = json_object_iter(revoked);
+        int64_t sequence = json_integer_value(json_object_iter_value(oldest));
 
-        set_number(c->record, "dropped", json_integer_value(json_object_iter_value(oldest)));
+        if (sequence > number(c->record, "dropped"))
+            set_number(c->record, "dropped", sequence);
         json_object_del(revoked, json_object_iter_key(oldest));
     }
     set_number(c->record, "sequence", c->sequence);
@@ -140,8 +151,48 @@ static void record_grants(struct change *c)
     grants_each(c->r->store, add_name, current);
     json_object_foreach (census.names, name, value)
         if (!json_object_get(current, name))
-            set_number(edit(c, "revoked"), hash_of(name).text, c->sequence);
+            add_revoked(c, hash_of(name).text);
     store_set_json(&c->r->grants, current);
+}
+
+/* --- client certificates --- */
+
+/* Returns a new object that maps the hash of each CA's ARN to the ARN. */
+static json_t *list_authorities(struct store *s)
+{
+    json_t *all = json_object(), *document;
+    const char *id;
+
+    json_object_foreach (store_resources(s), id, document)
+        if (strstr(id, ":certificate-authority/"))
+            json_object_set_new(all, hash_of(id).text, json_string(id));
+    return all;
+}
+
+/* The first call only learns which certificates were revoked before klammd started. */
+static void record_certificates(struct change *c)
+{
+    json_t *authorities = list_authorities(c->r->store), *arn;
+    bool is_first = !c->r->certificates;
+    const char *hash;
+
+    if (is_first)
+        c->r->certificates = json_object();
+    json_object_foreach (authorities, hash, arn) {
+        json_t *serials = NULL;
+
+        if (store_revoked_serials(c->r->store, json_string_value(arn), &serials))
+            continue; /* a later call records them */
+        for (size_t i = 0; i < json_array_size(serials); i++) {
+            OWNED_MEM char *name = mem_printf("%s/%s", hash, json_string_value(json_array_get(serials, i)));
+
+            if (!is_first && !json_object_get(c->r->certificates, name))
+                add_revoked(c, name);
+            json_object_set_new(c->r->certificates, name, json_true());
+        }
+        json_decref(serials);
+    }
+    json_decref(authorities);
 }
 
 /* --- the access settings of clusters --- */
@@ -205,6 +256,9 @@ err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *rete
     if (r->store_revision != grants_revision(r->store))
         record_grants(&c);
     r->store_revision = grants_revision(r->store);
+    if (!r->certificates || r->resources_revision != store_resources_revision(r->store))
+        record_certificates(&c);
+    r->resources_revision = store_resources_revision(r->store);
     record_clusters(&c);
     if (!c.record)
         return ERR_OK;
@@ -245,8 +299,7 @@ static void repeat_grants(struct change *c, const json_t *theirs)
     size_t i;
 
     grants_each(s, find_revoked, &x);
-    json_array_foreach(x.found, i, item)
-    {
+    json_array_foreach (x.found, i, item) {
         const struct grant g = {
             .kind = (enum grant_kind)json_integer_value(json_array_get(item, 0)),
             .id = json_string_value(json_array_get(item, 1)),
@@ -263,9 +316,28 @@ static void repeat_grants(struct change *c, const json_t *theirs)
     if (number(theirs, "dropped") > x.after)
         log_event(LOG_ERROR, "revocations_incomplete",
                   "reason=\"more than %d credentials were revoked after the backup, and the oldest "
-                  "of them are "
-                  "valid again\"",
+                  "of them are valid again\"",
                   REVOCATIONS_MAX);
+}
+
+/* Storing the record afterwards makes klammd rebuild the brokers' truststores. */
+static void repeat_certificates(struct change *c, const json_t *theirs, int64_t now_ms)
+{
+    json_t *authorities = list_authorities(c->r->store), *sequence;
+    const char *name;
+
+    json_object_foreach (json_object_get(theirs, "revoked"), name, sequence) {
+        size_t n = strcspn(name, "/");
+        const char *authority = json_string_value(json_object_getn(authorities, name, n));
+        OWNED_MEM char *arn = NULL;
+
+        if (!name[n] || !authority || json_integer_value(sequence) <= known(c->r))
+            continue;
+        arn = mem_printf("%s/certificate%s", authority, name + n);
+        log_event(LOG_WARN, "revoked_after_restore", "kind=certificate id=\"%s\"", arn);
+        store_repeat_certificate_revocation(c->r->store, arn, authority, now_ms);
+    }
+    json_decref(authorities);
 }
 
 static void copy_member(json_t *to, const json_t *from, const char *member)
@@ -326,6 +398,7 @@ err_t revocations_repeat(struct revocations *r, const json_t *copy, int64_t now_
         c.sequence = number(theirs, "sequence") + 1;
     store_begin(r->store);
     repeat_grants(&c, theirs);
+    repeat_certificates(&c, theirs, now_ms);
     list_each (node, store_clusters(r->store)) {
         struct cluster *cluster = list_item(node, struct cluster, node);
 

@@ -1,16 +1,18 @@
 /* revocations - keeps a restore from bringing back access that was revoked after the backup.
  *
- * klammd records the grants that it has revoked (grants.h), and the current access settings of each
- * cluster. Every agent stores a sealed copy of this record and returns it with each poll. A
- * restored klammd repeats the changes that are newer than its backup before it responds to that
- * poll, so no node is sent the older state.
+ * klammd records the grants (grants.h) and client certificates that it has revoked, and the current access
+ * settings of each cluster. Every agent stores a sealed copy of this record and returns it with each poll. A
+ * restored klammd repeats the changes that are newer than its backup before it responds to that poll, so no
+ * node is sent the older state.
  *
  * The record is the resource REVOCATIONS_ID (controlplane/store/copy.h):
  *
  *   generation   of the store that last wrote it
- *   sequence     of its newest change: the time in ms, increased if necessary so that it always
- * grows known        the sequence up to which the changes of earlier generations are already in the
- * store revoked      {hash of a grant's name: sequence}, oldest first, at most REVOCATIONS_MAX
+ *   sequence     of its newest change: the time in ms, increased if necessary so that it always grows
+ *   known        the sequence up to which the changes of earlier generations are already in the store
+ *   revoked      {name: sequence}, oldest first, at most REVOCATIONS_MAX. The name of a grant is hashed. That
+ *                of a certificate is the hash of its CA's ARN, a slash and its serial number, since a backup
+ *                does not know of certificates that were issued later.
  *   dropped      the sequence of the newest entry that was dropped from `revoked`
  *   clusters     {uuid: {sequence, settings}}
  *
@@ -29,7 +31,9 @@ struct revocations {
     struct store *store;
     const uint8_t *seal;
     json_t *grants;         /* their names at the last update, as a set */
+    json_t *certificates;   /* the names of the revoked ones, as a set */
     int64_t store_revision; /* at the last update */
+    int64_t resources_revision;
     json_t *copy;           /* for agents; NULL until one needs it */
 };
 
