@@ -44,11 +44,10 @@ static struct refusal check_deletion(const struct call *k, const deletion *d)
 static struct refusal check_upsertion(const struct call *k, const upsertion *u)
 {
     struct refusal f = check_user(k, u->name, u->mechanism);
+    const char *problem = config_managed_user_problem(u->name);
 
-    if (!f.error && str_is(u->name, CONFIG_MANAGED_PRINCIPAL) &&
-        core_config_text(k->c, CONFIG_MANAGED_DIRECTORY))
-        f = (struct refusal){ KF_ERR_UNACCEPTABLE_CREDENTIAL,
-                              "The user name " CONFIG_MANAGED_PRINCIPAL " is reserved for klamm" };
+    if (!f.error && problem && core_config_text(k->c, CONFIG_MANAGED_DIRECTORY))
+        f = (struct refusal){ KF_ERR_UNACCEPTABLE_CREDENTIAL, problem };
     if (!f.error && u->iterations < SCRAM_ITERATIONS_MIN)
         f = (struct refusal){ KF_ERR_UNACCEPTABLE_CREDENTIAL, "Too few iterations" };
     if (!f.error && u->iterations > SCRAM_ITERATIONS_MAX)

@@ -29,6 +29,17 @@ void store_revoke_certificate_by_text(struct store *s, const char *pem, int64_t 
               "iss", now_ms, reason, pem);
 }
 
+void store_repeat_certificate_revocation(struct store *s, const char *arn, const char *authority,
+                                         int64_t now_ms)
+{
+    INVARIANT(s->in_transaction);
+    store_run(s,
+              "INSERT INTO certificate (arn, authority, pem, issued_ms, revoked_ms, revoked_for)"
+              " VALUES (?, ?, '', 0, ?, 'UNSPECIFIED') ON CONFLICT (arn) DO UPDATE"
+              " SET revoked_ms = excluded.revoked_ms, revoked_for = 'UNSPECIFIED' WHERE revoked_ms = 0",
+              "ssi", arn, authority, now_ms);
+}
+
 void store_remove_certificates(struct store *s, const char *authority)
 {
     INVARIANT(s->in_transaction);
@@ -60,7 +71,8 @@ static err_t first_row(struct store *s, sqlite3_stmt **ret, const char *sql, con
 err_t store_certificate(struct store *s, const char *arn, char **ret_pem, int64_t *ret_revoked_ms)
 {
     sqlite3_stmt *q;
-    err_t e = first_row(s, &q, "SELECT pem, revoked_ms FROM certificate WHERE arn = ?", "s", arn);
+    err_t e = first_row(s, &q, "SELECT pem, revoked_ms FROM certificate WHERE arn = ? AND pem != ''", "s",
+                        arn);
 
     if (!e) {
         *ret_pem = mem_strdup(row_text(q, "pem"));

@@ -20,6 +20,10 @@ void store_put_certificate(struct store *s, const struct certificate *c);
 void store_revoke_certificate(struct store *s, const char *arn, int64_t now_ms, const char *reason);
 /* The certificate with exactly this PEM text, if there is one and it is not yet revoked. */
 void store_revoke_certificate_by_text(struct store *s, const char *pem, int64_t now_ms, const char *reason);
+/* After a restore. Of a certificate that was issued after the backup, only the revocation is stored:
+ * store_revoked_serials lists it, and store_certificate does not find it. */
+void store_repeat_certificate_revocation(struct store *s, const char *arn, const char *authority,
+                                         int64_t now_ms);
 /* All that an authority has issued. */
 void store_remove_certificates(struct store *s, const char *authority);
 
