@@ -7,6 +7,7 @@
 #define BAD_STATE "KMSInvalidStateException"
 
 enum { DAY_MS = 86400 * 1000, DESCRIPTION_MAX = 8192, DAYS_MIN = 7, DAYS_MAX = 30 };
+enum { SERVICE_NAME_MAX = 64, AWS_MANAGED_KEYS_MAX = 200 };
 
 static const struct tag_names key_tags = { "TagKey", "TagValue", "TagException", 50 };
 
@@ -157,10 +158,10 @@ static const char *arn_of_id(struct call *c, const char *id)
                                            : kms_arn(c, "key", id);
 }
 
-/* Whether `arn` is the ARN of a key or alias of this account whose name continues after `name`. */
-static bool is_under(struct call *c, const char *arn, const char *kind, const char *name)
+/* Whether `arn` is the ARN of a key or alias of this account. */
+static bool is_under(struct call *c, const char *arn, const char *kind)
 {
-    const char *prefix = kms_arn(c, kind, name);
+    const char *prefix = kms_arn(c, kind, "");
 
     return strncmp(arn, prefix, strlen(prefix)) == 0 && arn[strlen(prefix)];
 }
@@ -169,12 +170,30 @@ const char *kms_lookup(struct call *c, const char *id)
 {
     const char *arn = arn_of_id(c, id);
 
-    if (is_under(c, arn, "alias", ""))
+    if (is_under(c, arn, "alias"))
         arn = text_of(document_find(c, arn), "target");
     /* The store also holds the documents of other services, under their ARNs. */
-    if (!arn || !is_under(c, arn, "key", "") || !document_find(c, arn))
+    if (!arn || !is_under(c, arn, "key") || !document_find(c, arn))
         return NULL;
     return arena_printf(c->arena, "%s", arn);
+}
+
+/* Even a read-only caller can cause such a key to be created, so names and number are limited. Other modules
+ * recognize their documents by a part of the ARN, such as ":vpc-connection/", which a name must not have. */
+static bool can_make_aws_managed_key(struct call *c, const char *alias)
+{
+    const char *prefix = kms_arn(c, "alias", "aws/"), *service;
+    size_t length, existing;
+
+    if (!allow_has_prefix(alias, prefix))
+        return false;
+    service = alias + strlen(prefix);
+    length = strspn(service, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_-");
+    if (!length || service[length] || length > SERVICE_NAME_MAX)
+        return false;
+    (void)document_list(c, prefix, &existing);
+    return existing < AWS_MANAGED_KEYS_MAX || strcmp(service, "kafka") == 0 ||
+           strcmp(service, "secretsmanager") == 0;
 }
 
 static const char *make_aws_managed_key(struct call *c, const char *alias)
@@ -193,7 +212,7 @@ const char *kms_find(struct call *c, const char *id, const char *type)
 {
     const char *arn = arn_of_id(c, id), *key = kms_lookup(c, id);
 
-    if (!key && is_under(c, arn, "alias", "aws/"))
+    if (!key && can_make_aws_managed_key(c, arn))
         key = make_aws_managed_key(c, arn);
     key = key ? unless_over(c, key) : NULL;
     if (!key && !call_refused(c))

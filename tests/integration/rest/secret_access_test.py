@@ -255,6 +255,20 @@ def test_unsupported_members_are_refused_by_name():
     assert kms.list_keys(ResourceOwners=["OTHER_ACCOUNTS_VIA_RAM"])["Keys"] == []
 
 
+def test_reading_cannot_create_arbitrary_aws_managed_keys():
+    kms = client("kms")
+    for name in ("x:vpc-connection/y", "x:certificate-authority/y", "a b", "x" * 65):
+        refused(kms.describe_key, "NotFoundException", KeyId="alias/aws/" + name)
+    assert client().list_vpc_connections()["VpcConnections"] == []
+    key = kms.describe_key(KeyId="alias/aws/ebs")["KeyMetadata"]["Arn"]
+    alias = key.split(":key/")[0] + ":alias/aws/"
+    with stored_resources() as documents:
+        documents.update({f"{alias}filler{n}": documents[alias + "ebs"] for n in range(200)})
+    kms = client("kms")
+    refused(kms.describe_key, "NotFoundException", KeyId="alias/aws/s3")
+    assert kms.describe_key(KeyId="alias/aws/kafka")["KeyMetadata"]["KeyManager"] == "AWS"
+
+
 def test_rotation_adds_material_and_keeps_old_versions_readable():
     secrets, kms, (key,) = client("secretsmanager"), client("kms"), new_keys(1)
     kms.enable_key_rotation(KeyId=key, RotationPeriodInDays=90)
