@@ -1,5 +1,6 @@
 #include "controlplane/call/new_policy.h"
 
+#include "api/iam/document.h"
 #include "api/iam/pattern.h"
 #include "controlplane/store/access.h"
 #include "controlplane/store/access_binding.h"
@@ -119,6 +120,43 @@ static void refuse_principal(struct call *c, const char *principal, struct why *
               shown);
 }
 
+/* An ARN under "Service" or "Federated" would match the caller, but escape the checks of this module and the
+ * binding to a user or role. */
+static bool has_misplaced_arn(const json_t *element)
+{
+    const char *type;
+    json_t *entries;
+
+    json_object_foreach ((json_t *)(uintptr_t)element, type, entries) {
+        for (size_t i = 0; strcmp(type, "AWS") != 0 && i < iam_texts_n(entries); i++) {
+            const char *text = iam_text_at(entries, i);
+
+            if (skip_prefix(text, "arn:") &&
+                (strstr(text, ":user/") || strstr(text, ":role/") || strstr(text, ":assumed-role/")))
+                return true;
+        }
+    }
+    return false;
+}
+
+static err_t check_principal_types(const char *text, struct why *reterr)
+{
+    json_t *document = json_loads(text, 0, NULL), *all = json_object_get(document, "Statement");
+    bool misplaced = false;
+
+    for (size_t i = 0; i < iam_texts_n(all); i++) {
+        const json_t *statement = json_is_array(all) ? json_array_get(all, i) : all;
+
+        misplaced |= has_misplaced_arn(json_object_get(statement, "Principal")) ||
+                     has_misplaced_arn(json_object_get(statement, "NotPrincipal"));
+    }
+    json_decref(document);
+    if (!misplaced)
+        return ERR_OK;
+    return why(reterr, ERR_MALFORMED,
+               "Invalid principal in policy: the ARN of a user, role or session must be under \"AWS\".");
+}
+
 const char *new_policy_accept(struct call *c, const char *text, enum iam_policy_kind kind, struct why *reterr)
 {
     struct principal_check check = { .call = c };
@@ -131,7 +169,7 @@ const char *new_policy_accept(struct call *c, const char *text, enum iam_policy_
         (void)why(reterr, ERR_MALFORMED, "Policy document must be version 2012-10-17 or greater.");
         return NULL;
     }
-    if (iam_policy_check_keys(policy, reterr))
+    if (iam_policy_check_keys(policy, reterr) || check_principal_types(text, reterr))
         return NULL;
     resolved = access_map_principals(text, check_principal, &check);
     json_decref(check.arns);

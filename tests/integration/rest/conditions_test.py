@@ -202,6 +202,9 @@ def test_principals_must_exist():
                       f"arn:aws:sts::{ACCOUNT}:assumed-role/principals/*"):
         call, arguments, error = resources.saves(trust(principal))[0]
         refused(call, error, "Invalid principal", **arguments)
+    for kind in ("Service", "Federated"):
+        for call, arguments, error in resources.saves({**trust(ACCOUNT), "Principal": {kind: user["Arn"]}}):
+            refused(call, error, "Invalid principal", **arguments)
     valid = [ACCOUNT, ARN + "root", ARN + "user/" + KEY, "arn:aws:iam::999999999999:role/elsewhere"]
     for call, arguments, _ in resources.saves(trust(*valid, user["UserId"])):
         call(**arguments)
