@@ -7,6 +7,8 @@
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/aws/secrets/kms.h"
 #include "controlplane/aws/secrets/secrets.h"
+#include "controlplane/fleet/handing.h"
+#include "controlplane/fleet/security/book_catalog.h"
 #include "controlplane/msk/scaling.h"
 #include "controlplane/permissions/models.h"
 #include "controlplane/permissions/permissions.h"
@@ -115,6 +117,11 @@ void query_dispatch(struct call *c)
         ec2_dispatch(c);
     else if (c->service == CALL_STS)
         sts_dispatch(c);
+    else if (handing_refuses(c->fleet, str_of(c->action)))
+        call_refuse(c, 409, "LimitExceeded", "",
+                    "The users, roles, groups, policies and access keys of this installation have reached "
+                    "their size limit of %d MiB. Delete some of them, or remove tags.",
+                    BOOK_CATALOG_BYTES_MAX >> 20);
     else
         iam_dispatch(c);
 }
