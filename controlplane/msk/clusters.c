@@ -90,9 +90,9 @@ static void check_key(struct call *c, json_t *spec)
     const char *id = json_string_value(json_object_get(at_rest, "dataVolumeKMSKeyId"));
     const char *arn = id ? kms_find(c, id, "BadRequestException") : NULL;
 
-    if (arn)
+    if (arn && kms_allow_grant_to_msk(c, arn))
         json_object_set_new(at_rest, "dataVolumeKMSKeyId", json_string(arn));
-    else if (id)
+    else if (id && !arn)
         call_bad(c, "dataVolumeKMSKeyId", "dataVolumeKMSKeyId: '%.64s' is not a known KMS key.", id);
 }
 

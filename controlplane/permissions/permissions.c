@@ -1,13 +1,15 @@
 #include "controlplane/permissions/permissions.h"
 
+#include <strings.h>
+
 #include "api/iam/policy.h"
 #include "common/log.h"
 #include "controlplane/call/allow.h"
 #include "controlplane/permissions/table.h"
 #include "controlplane/store/access.h"
 
-/* No service accepts more tags. The limit bounds the work of allow_each_spelling. */
-enum { SPELLINGS_MAX = 200 };
+/* These bound the time and memory of allow_each_spelling. No service accepts more tags. */
+enum { SPELLED_TAGS_MAX = 200, REPEATS_PER_ROW_MAX = 1000 };
 
 static size_t count_keys(const struct condition_key *keys, const struct resource *r)
 {
@@ -63,10 +65,9 @@ static void add_keys(struct call *c, struct deed *d, const struct condition_key 
 
 /* The names of condition keys are case-insensitive, but most services keep the tags "env" and "ENV" apart.
  * A policy sees only the first of them, so the check is repeated with each of the others in front. */
-static bool allow_each_spelling(struct call *c, struct deed *d, json_t *tags)
+static bool allow_each_spelling(struct call *c, struct deed *d, json_t *tags, unsigned *repeats)
 {
     json_t *seen = json_object(), *value;
-    unsigned spellings = 0;
     const char *key;
     bool allowed;
 
@@ -82,7 +83,7 @@ static bool allow_each_spelling(struct call *c, struct deed *d, json_t *tags)
             json_object_set_new(seen, lower, json_true());
             continue;
         }
-        if (++spellings > SPELLINGS_MAX) {
+        if (json_object_size(tags) > SPELLED_TAGS_MAX || ++*repeats > REPEATS_PER_ROW_MAX) {
             call_refuse(c, 400, c->service == CALL_KAFKA ? "BadRequestException" : "ValidationException", "",
                         "The request has too many tags.");
             allowed = false;
@@ -98,7 +99,34 @@ static bool allow_each_spelling(struct call *c, struct deed *d, json_t *tags)
     return allowed;
 }
 
-static bool check_resource(struct call *c, const struct permission *row, const char *id)
+/* For a user or role, a request for the tag "TEAM" replaces or removes the stored tag "team". A Deny that
+ * protects the stored key must therefore see that key in aws:TagKeys. */
+static bool allow_stored_spelling(struct call *c, struct deed *d, json_t *tags, const struct resource *r)
+{
+    json_t *respelled, *stored, *value;
+    const char *stored_key, *key;
+    bool allowed;
+
+    if (r->type != RESOURCE_USER && r->type != RESOURCE_ROLE)
+        return true;
+    respelled = json_copy(tags);
+    json_object_foreach ((json_t *)(uintptr_t)r->tags, stored_key, stored) {
+        json_object_foreach (tags, key, value) {
+            if (strcasecmp(key, stored_key) != 0)
+                continue;
+            if (!json_object_get(r->tags, key))
+                json_object_del(respelled, key);
+            json_object_set(respelled, stored_key, value);
+        }
+    }
+    d->request_tags = respelled;
+    d->deny_only = true;
+    allowed = json_equal(respelled, tags) || allow(c, d);
+    json_decref(respelled);
+    return allowed;
+}
+
+static bool check_resource(struct call *c, const struct permission *row, const char *id, unsigned *repeats)
 {
     struct deed d = { .action = permission_action(c, row),
                       .trust = row->resource == RESOURCE_ASSUMED_ROLE,
@@ -124,7 +152,8 @@ static bool check_resource(struct call *c, const struct permission *row, const c
     d.more = arena_array(c->arena, n, sizeof(*d.more));
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
         add_keys(c, &d, lists[i], &r);
-    allowed = !call_refused(c) && allow_each_spelling(c, &d, tags);
+    allowed = !call_refused(c) && allow_each_spelling(c, &d, tags, repeats) &&
+              allow_stored_spelling(c, &d, tags, &r);
     json_decref(tags);
     json_decref(r.attributes);
     return allowed;
@@ -132,6 +161,7 @@ static bool check_resource(struct call *c, const struct permission *row, const c
 
 static bool check_row(struct call *c, const struct permission *row)
 {
+    unsigned repeats = 0;
     json_t *ids;
     size_t i = 0;
     bool allowed;
@@ -141,7 +171,7 @@ static bool check_row(struct call *c, const struct permission *row)
         return true;
     ids = source_values(c, &row->identifier, NULL);
     do /* a request without an identifier is checked once */
-        allowed = check_resource(c, row, json_string_value(json_array_get(ids, i)));
+        allowed = check_resource(c, row, json_string_value(json_array_get(ids, i)), &repeats);
     while (allowed && ++i < json_array_size(ids));
     json_decref(ids);
     return allowed;

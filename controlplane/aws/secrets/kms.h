@@ -59,8 +59,9 @@ struct kms_secret_use {
 };
 /* Checks that the caller may perform `action` through Secrets Manager. False: refused. */
 bool kms_allow_for_secret(struct call *c, const char *action, const struct kms_secret_use *use);
-/* Checks kms:CreateGrant, with which MSK gains access to the key of a SCRAM secret. klamm stores no grant.
- * Without strict_permissions in klammd.yaml, only an explicit Deny refuses the call. */
+/* Checks kms:CreateGrant, with which MSK gains access to the key of a SCRAM secret or of a cluster's
+ * volumes. klamm stores no grant. Without strict_permissions in klammd.yaml, only an explicit Deny refuses
+ * the call. */
 bool kms_allow_grant_to_msk(struct call *c, const char *arn);
 
 /* kms_alias.c */

@@ -173,6 +173,42 @@ def test_a_tag_cannot_hide_behind_another_spelling_or_a_missing_value():
                       "secretsmanager:TagResource")
 
 
+def test_another_spelling_cannot_change_a_protected_tag_of_a_user_or_role():
+    walk()
+    caller = with_policy(EVERYTHING, deny("*", {"aws:TagKeys": "owner"}))
+    for kind in ("User", "Role"):
+        name = {kind + "Name": "walk"}
+        for verb, members in (("Tag", {"Tags": [{"Key": "OWNER", "Value": "x"}]}), ("Untag", {"TagKeys": ["Owner"]})):
+            expect_denied(Request("iam", verb + kind, {**name, **members}).send(caller), f"iam:{verb}{kind}")
+        expect_success(Request("iam", "Tag" + kind, {**name, "Tags": [{"Key": "a", "Value": "x"}]}).send(caller))
+        expect_success(Request("iam", "Untag" + kind, {**name, "TagKeys": ["A"]}).send(caller))
+
+
+def test_the_repeated_checks_for_spellings_are_limited():
+    caller, cluster = with_policy(EVERYTHING), walk().resources["CLUSTER"][0].arn
+    spellings = ["".join(letters) for letters in itertools.product(*zip("abcde", "ABCDE", strict=True))]
+    for request in (Request("kafka", "TagResource", {"tags": dict.fromkeys([*spellings, *map(str, range(200))], "")},
+                            {0: cluster}),
+                    Request("ec2", "CreateTags", {"ResourceId": ["subnet-c"] * 50,
+                                                  "Tag": [{"Key": key} for key in spellings]})):
+        status, text = request.send(caller)
+        assert status == 400 and "The request has too many tags" in text, text
+
+
+def test_the_key_of_a_new_cluster_needs_a_grant():
+    key = walk().resources["KEY"][0].arn
+    encryption = {"encryptionAtRest": {"dataVolumeKMSKeyId": "alias/walk"}}
+    request = Request("kafka", "CreateCluster", {
+        "clusterName": "keyed", "kafkaVersion": "4.3.0", "numberOfBrokerNodes": 3,
+        "brokerNodeGroupInfo": rest_test.group(), "encryptionInfo": encryption})
+    expect_denied(request.send(with_policy(EVERYTHING, deny("kms:CreateGrant", resource=key))), "kms:CreateGrant")
+    set_strict(True)
+    expect_denied(request.send(with_policy(allow(["kafka:*", "ec2:*"]))), "kms:CreateGrant")
+    status, text = request.send(with_policy(allow(["kafka:*", "ec2:*", "kms:CreateGrant"])))
+    assert status == 200, text
+    client().delete_cluster(ClusterArn=json.loads(text)["clusterArn"])
+
+
 def test_the_check_and_the_handler_read_the_same_form():
     ec2 = client("ec2")
     ec2.create_tags(Resources=["subnet-b"], Tags=[{"Key": key, "Value": "v"} for key in ("locked", "a", "b")])
