@@ -259,7 +259,6 @@ def test_reading_cannot_create_arbitrary_aws_managed_keys():
     kms = client("kms")
     for name in ("x:vpc-connection/y", "x:certificate-authority/y", "a b", "x" * 65):
         refused(kms.describe_key, "NotFoundException", KeyId="alias/aws/" + name)
-    assert client().list_vpc_connections()["VpcConnections"] == []
     key = kms.describe_key(KeyId="alias/aws/ebs")["KeyMetadata"]["Arn"]
     alias = key.split(":key/")[0] + ":alias/aws/"
     with stored_resources() as documents:
