@@ -51,13 +51,13 @@ def error_of(futures):
 
 def alter(admin, broker, name, value):
     operation = AlterConfigOpType.DELETE if value is None else AlterConfigOpType.SET
-    return error_of(admin.incremental_alter_configs([
-        ConfigResource("broker", broker, incremental_configs=[ConfigEntry(name, value, incremental_operation=operation)])]))
+    entry = ConfigEntry(name, value, incremental_operation=operation)
+    return error_of(admin.incremental_alter_configs([ConfigResource("broker", broker, incremental_configs=[entry])]))
 
 
 def create_user(admin, name, password):
-    return error_of(admin.alter_user_scram_credentials([
-        UserScramCredentialUpsertion(name, ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4096), password.encode())]))
+    info = ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4096)
+    return error_of(admin.alter_user_scram_credentials([UserScramCredentialUpsertion(name, info, password.encode())]))
 
 
 def users(parts):

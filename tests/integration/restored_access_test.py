@@ -40,7 +40,8 @@ class Scene:
         for name in ("removed", "changed", "kept"):
             add_user(parts, "orders", name, "first")
         self.iam.create_user(UserName="alice")
-        self.deleted, self.kept = (self.iam.create_access_key(UserName="alice")["AccessKey"]["AccessKeyId"] for _ in "ab")
+        self.deleted, self.kept = (
+            self.iam.create_access_key(UserName="alice")["AccessKey"]["AccessKeyId"] for _ in "ab")
         self.iam.create_role(RoleName="old", AssumeRolePolicyDocument=TRUST)
         self.iam.create_user(UserName="left")
         self.backup = parts.backup()
