@@ -53,7 +53,8 @@ async function send(dry) {
       at.plan = answer;
     } else {
       box.close();
-      say("good", `${at.act.title}: request accepted.`);
+      if (answer.warning) say("warn", `${at.act.title}: request accepted. ${answer.warning}`);
+      else say("good", `${at.act.title}: request accepted.`);
       await at.act.done(answer);
     }
   } catch (e) {

@@ -72,6 +72,8 @@ async function read(answer) {
     const type = (answer.headers.get("x-amzn-errortype") || json.__type || "").split(":")[0];
     throw new Refusal(answer.status, type, json.message || json.Message || `klammd returned HTTP status ${answer.status}.`);
   }
+  const unconfirmed = answer.headers.get("x-klamm-unconfirmed");
+  if (unconfirmed) json.warning = `These brokers and controllers have not confirmed the change, and may still use the old access rules: ${unconfirmed.split(",").map((item) => item.split(";")[0].trim()).join(", ")}.`;
   return json;
 }
 

@@ -39,7 +39,7 @@ document.body.append(page, live);
 setSay((tone, text) => {
   render(live, note(tone, text));
   clearTimeout(state.signing.toast);
-  state.signing.toast = setTimeout(() => render(live), 5000);
+  state.signing.toast = setTimeout(() => render(live), tone === "warn" ? 30000 : 5000);
 });
 
 /** "#/clusters/orders/topics?search=a" */

@@ -58,7 +58,8 @@ suite.recorded-tools = tests/interop/tools/run.sh --recorded
 # make slow
 $(foreach s,$(INTEROP),$(eval suite.$s = tests/interop/$(s:interop-%=%)/run.sh))
 $(foreach s,$(INTEROP),$(eval needs.$s = $(patsubst %.c,$B/%,$(wildcard tests/interop/$(s:interop-%=%)/*.c))))
-suite.integration-all = tests/integration/run.sh --full
+suite.integration-all = tests/integration/run.sh --full && \
+                          KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/delivery_test.py $B/klammd
 suite.speed           = tests/speed.sh
 needs.speed           = all
 suite.bare-debian     = tests/bare/run.sh

@@ -46,7 +46,8 @@ static int compare(const void *a, const void *b)
 }
 
 /* Asks an agent about the credentials in Kafka's metadata. klammd's own users stay available while no broker
- * is: `finish` then runs at once, with an error. Takes over `with`. */
+ * is: `finish` then runs at once, with a `message`. Older agents are no `error`, so that a user who does not
+ * exist is still reported as such during an upgrade. Takes over `with`. */
 static void ask_kafka(struct call *c, struct cluster *cluster, enum admin_operation o, json_t *with,
                       void (*finish)(struct call *c, const json_t *answer))
 {
@@ -57,9 +58,11 @@ static void ask_kafka(struct call *c, struct cluster *cluster, enum admin_operat
     if (cluster->state == CLUSTER_CREATING || cluster->state == CLUSTER_FAILED ||
         cluster->state == CLUSTER_DELETING) {
         answer = json_object();
+    } else if (fleet_is_too_old(c->fleet, cluster, &ask)) {
+        answer = json_pack("{s:s}", "message", "the agents run an older release");
     } else if (!fleet_can_ask(c->fleet, cluster, &ask)) {
         answer = json_pack("{s:s, s:s}", "error", ASK_UNREACHABLE, "message",
-                           "no broker is running on a node with a connected, up-to-date agent");
+                           "no broker is running on a node with a connected agent");
     } else {
         admin_ask(c, o, with, finish);
         return;
@@ -74,8 +77,7 @@ static void warn_unchecked(struct call *c, const json_t *answer)
     json_object_set_new(c->answer, "warning",
                         json_sprintf("SCRAM credentials that were created through the Kafka protocol could "
                                      "not be checked: %s.",
-                                     text_of(answer, "message") ? text_of(answer, "message")
-                                                                : text_of(answer, "error")));
+                                     text_of(answer, "message")));
 }
 
 static json_t *kafka_user(const json_t *listed)
@@ -110,7 +112,7 @@ static void finish_list(struct call *c, const json_t *answer)
     c->answer = json_pack("{s:o}", "users", items);
     if (i && (i < n || json_is_true(json_object_get(answer, "more"))))
         json_object_set_new(c->answer, "nextToken", page_token_print(text_of(sorted[i - 1], "username")));
-    if (text_of(answer, "error"))
+    if (text_of(answer, "message"))
         warn_unchecked(c, answer);
 }
 
@@ -136,10 +138,14 @@ void rest_klamm_list_users(struct call *c)
     ask_kafka(c, cluster, ADMIN_LIST_USERS, with, finish_list);
 }
 
-static void refuse_unknown(struct call *c)
+/* `answer` may be NULL. */
+static void refuse_unknown(struct call *c, const json_t *answer)
 {
-    call_refuse(c, 404, "NotFoundException", "username", "The cluster has no user '%.256s'.",
-                arena_text(c->arena, c->parameters[1]));
+    call_refuse(c, 404, "NotFoundException", "username", "The cluster has no user '%.256s'.%s",
+                arena_text(c->arena, c->parameters[1]),
+                text_of(answer, "message") ? " Users that were created through the Kafka protocol were not "
+                                             "checked, because the agents run an older release."
+                                           : "");
 }
 
 /* The arguments for an agent; NULL if no user can have the name in the path. */
@@ -157,7 +163,7 @@ static void finish_describe(struct call *c, const json_t *answer)
     if (user)
         c->answer = kafka_user(user);
     else if (admin_is_good(c, answer))
-        refuse_unknown(c);
+        refuse_unknown(c, answer);
 }
 
 void rest_klamm_describe_user(struct call *c)
@@ -172,7 +178,7 @@ void rest_klamm_describe_user(struct call *c)
     else if (with)
         ask_kafka(c, cluster, ADMIN_LIST_USERS, with, finish_describe);
     else if (cluster)
-        refuse_unknown(c);
+        refuse_unknown(c, NULL);
 }
 
 /* --- changes: the answer waits until the brokers know of them --- */
@@ -271,13 +277,13 @@ static void finish_delete(struct call *c, const json_t *answer)
     if (!own && !admin_is_good(c, answer))
         return;
     if (!own && !in_kafka) {
-        refuse_unknown(c);
+        refuse_unknown(c, answer);
         return;
     }
     if (!own)
         record_deletion(c);
     c->answer = json_pack("{s:s}", "username", text_of(c->given, "username"));
-    if (text_of(answer, "error"))
+    if (text_of(answer, "message"))
         warn_unchecked(c, answer);
     else if (in_kafka)
         warn_unconfirmed(c, json_object_get(answer, "confirmed"));
@@ -294,7 +300,7 @@ void rest_klamm_delete_user(struct call *c)
 
     c->given = named_user(c);
     if (cluster && !c->given)
-        refuse_unknown(c);
+        refuse_unknown(c, NULL);
     else if (user && !scram_is_own(key))
         refuse_secret(c, key);
     if (call_refused(c))

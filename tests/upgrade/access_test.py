@@ -117,6 +117,8 @@ def every_identity_keeps_its_access():
             parts.replace("klammd", BUILD)
             access.check("old agents")
             access.check_revocation("old agents")
+            assert "agents run an older release" in parts.klamm("user", "list", "orders").stderr
+            assert "has no user 'nobody'" in parts.klamm("user", "remove", "orders", "nobody", ok=False).stderr
             for zone in ZONES:
                 parts.replace(f"agent-{zone}", BUILD)
             access.check("old brokers")

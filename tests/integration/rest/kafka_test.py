@@ -136,16 +136,22 @@ def test_each_call_has_a_permission_of_its_own() -> None:
     delete(arn)
 
 
+def confirmed_or_not(response: tuple[int, dict]) -> tuple[int, dict]:
+    """The simulated agents cannot confirm a change of access."""
+    return response[0], {name: value for name, value in response[1].items() if name != "unconfirmed"}
+
+
 def test_users_live_beside_those_of_secrets() -> None:
+    brokers_say({"users": [], "count": 0})
     arn = cluster("users", ClientAuthentication={"Sasl": {"Scram": {"Enabled": True}}})
     secret = client("secretsmanager").create_secret(Name="AmazonMSK_s", KmsKeyId=client("kms").create_key()["KeyMetadata"]["Arn"],
                                                     SecretString='{"username": "sam", "password": "one"}')["ARN"]
     client().batch_associate_scram_secret(ClusterArn=arn, SecretArnList=[secret])
     dry = call(arn, "PUT", "users/alice", {"password": "wonder"}, headers={"x-klamm-dry-run": "true"})
     assert dry[0] == 200 and dry[1]["dryRun"] and call(arn, "GET", "users/alice")[0] == 404, dry
-    alice = {"username": "alice b/c", "mechanism": "SCRAM-SHA-512", "iterations": 4096}
-    assert call(arn, "PUT", "users/alice%20b%2Fc", {"password": "wonder"}) == (200, alice)
-    sam = {**alice, "username": "sam", "secretArn": secret}
+    alice = {"username": "alice b/c", "mechanism": "SCRAM-SHA-512", "iterations": 4096, "source": "klamm"}
+    assert confirmed_or_not(call(arn, "PUT", "users/alice%20b%2Fc", {"password": "wonder"})) == (200, alice)
+    sam = {**alice, "username": "sam", "source": "secret", "secretArn": secret}
     assert call(arn, "GET", "users") == (200, {"users": [alice, sam]})
     assert call(arn, "GET", "users", maxResults="1")[1]["users"] == [alice] and call(arn, "GET", "users/sam") == (200, sam)
     assert client().list_scram_secrets(ClusterArn=arn)["SecretArnList"] == [secret]
@@ -157,7 +163,7 @@ def test_users_live_beside_those_of_secrets() -> None:
         assert call(arn, "PUT", "users/" + name, body)[0] == 400, (name, body)
     wanted = [p["files"]["scram.json"] for a in rest_test.K.agents for p in a.wanted if "/broker-" in p["id"] and arn.endswith(p["id"].split("/")[0])]
     assert len(wanted) == 3 and all(set(json.loads(w)["users"]) == {"sam", "alice b/c"} and "wonder" not in w for w in wanted), wanted
-    assert call(arn, "DELETE", "users/alice%20b%2Fc") == (200, {"username": "alice b/c"})
+    assert confirmed_or_not(call(arn, "DELETE", "users/alice%20b%2Fc")) == (200, {"username": "alice b/c"})
     assert call(arn, "DELETE", "users/alice%20b%2Fc")[0] == 404
     delete(arn)
 
