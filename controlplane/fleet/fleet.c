@@ -177,6 +177,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
     if (revocations_update(&f->revocations, clock_wall_ms(), &reason))
         fleet_stop_broken(&reason);
+    soonest = sooner(revocations_due_in_ms(&f->revocations, clock_wall_ms()), soonest);
     list_each(node, store_clusters(f->store))
         soonest = sooner(identify(f, list_item(node, struct cluster, node)), soonest);
     list_each(node, store_clusters(f->store))

@@ -11,7 +11,7 @@
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
 
-enum { HASH_BYTES = 8 };
+enum { HASH_BYTES = 8, GRANTS_PER_PAUSE_MS = 50 };
 
 struct hash {
     char text[2 * HASH_BYTES + 1];
@@ -184,7 +184,8 @@ static void record_certificates(struct change *c)
         if (store_revoked_serials(c->r->store, json_string_value(arn), &serials))
             continue; /* a later call records them */
         for (size_t i = 0; i < json_array_size(serials); i++) {
-            OWNED_MEM char *name = mem_printf("%s/%s", hash, json_string_value(json_array_get(serials, i)));
+            OWNED_MEM char *name =
+                mem_printf("%s/%s", hash, json_string_value(json_array_get(serials, i)));
 
             if (!is_first && !json_object_get(c->r->certificates, name))
                 add_revoked(c, name);
@@ -247,15 +248,32 @@ static int64_t grants_revision(const struct store *s)
     return store_access_revision(s) + store_resources_revision(s);
 }
 
+/* Each comparison visits every grant, so with many grants a burst of changes shares one. */
+static int64_t pause_left_ms(const struct revocations *r, int64_t now_ms)
+{
+    int64_t pause_ms = (int64_t)json_object_size(r->grants) / GRANTS_PER_PAUSE_MS;
+
+    return now_ms < r->compared_ms || now_ms >= r->compared_ms + pause_ms
+               ? 0
+               : r->compared_ms + pause_ms - now_ms;
+}
+
+int64_t revocations_due_in_ms(const struct revocations *r, int64_t now_ms)
+{
+    return r->store_revision == grants_revision(r->store) ? 0 : pause_left_ms(r, now_ms) + 1;
+}
+
 err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *reterr)
 {
     struct change c = change_begin(r, now_ms);
 
     if (!r->grants)
         r->grants = json_object();
-    if (r->store_revision != grants_revision(r->store))
+    if (r->store_revision != grants_revision(r->store) && !pause_left_ms(r, now_ms)) {
         record_grants(&c);
-    r->store_revision = grants_revision(r->store);
+        r->store_revision = grants_revision(r->store);
+        r->compared_ms = now_ms;
+    }
     if (!r->certificates || r->resources_revision != store_resources_revision(r->store))
         record_certificates(&c);
     r->resources_revision = store_resources_revision(r->store);
@@ -299,7 +317,8 @@ static void repeat_grants(struct change *c, const json_t *theirs)
     size_t i;
 
     grants_each(s, find_revoked, &x);
-    json_array_foreach (x.found, i, item) {
+    json_array_foreach(x.found, i, item)
+    {
         const struct grant g = {
             .kind = (enum grant_kind)json_integer_value(json_array_get(item, 0)),
             .id = json_string_value(json_array_get(item, 1)),

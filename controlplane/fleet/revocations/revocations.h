@@ -1,20 +1,19 @@
 /* revocations - keeps a restore from bringing back access that was revoked after the backup.
  *
- * klammd records the grants (grants.h) and client certificates that it has revoked, and the current access
- * settings of each cluster. Every agent stores a sealed copy of this record and returns it with each poll. A
- * restored klammd repeats the changes that are newer than its backup before it responds to that poll, so no
- * node is sent the older state.
+ * klammd records the grants (grants.h) and client certificates that it has revoked, and the current
+ * access settings of each cluster. Every agent stores a sealed copy of this record and returns it
+ * with each poll. A restored klammd repeats the changes that are newer than its backup before it
+ * responds to that poll, so no node is sent the older state.
  *
  * The record is the resource REVOCATIONS_ID (controlplane/store/copy.h):
  *
  *   generation   of the store that last wrote it
- *   sequence     of its newest change: the time in ms, increased if necessary so that it always grows
- *   known        the sequence up to which the changes of earlier generations are already in the store
- *   revoked      {name: sequence}, oldest first, at most REVOCATIONS_MAX. The name of a grant is hashed. That
- *                of a certificate is the hash of its CA's ARN, a slash and its serial number, since a backup
- *                does not know of certificates that were issued later.
- *   dropped      the sequence of the newest entry that was dropped from `revoked`
- *   clusters     {uuid: {sequence, settings}}
+ *   sequence     of its newest change: the time in ms, increased if necessary so that it always
+ * grows known        the sequence up to which the changes of earlier generations are already in the
+ * store revoked      {name: sequence}, oldest first, at most REVOCATIONS_MAX. The name of a grant
+ * is hashed. That of a certificate is the hash of its CA's ARN, a slash and its serial number,
+ * since a backup does not know of certificates that were issued later. dropped      the sequence of
+ * the newest entry that was dropped from `revoked` clusters     {uuid: {sequence, settings}}
  *
  * An agent holds {generation, sequence, sealed} as the member `revocations` of polls and their
  * responses. */
@@ -34,7 +33,8 @@ struct revocations {
     json_t *certificates;   /* the names of the revoked ones, as a set */
     int64_t store_revision; /* at the last update */
     int64_t resources_revision;
-    json_t *copy;           /* for agents; NULL until one needs it */
+    int64_t compared_ms; /* when `grants` was last compared with the store */
+    json_t *copy;        /* for agents; NULL until one needs it */
 };
 
 void revocations_done(struct revocations *r);
@@ -42,6 +42,9 @@ void revocations_done(struct revocations *r);
 /* Records what has changed since the last call, in a transaction of its own. An error: the store is
  * broken. */
 err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *reterr);
+/* An update can postpone changes, by 20 ms for each 1,000 grants. Returns when to update again; 0:
+ * no need. */
+int64_t revocations_due_in_ms(const struct revocations *r, int64_t now_ms);
 
 /* Whether an agent's copy, which may be NULL, has changes that the store lacks because it was
  * restored. */

@@ -12,7 +12,7 @@ static int64_t now_ms = 1000;
 
 static void update(struct revocations *r)
 {
-    assert_ok(revocations_update(r, ++now_ms, NULL));
+    assert_ok(revocations_update(r, now_ms += 1000, NULL));
 }
 
 static void commit(struct revocations *r)
