@@ -11,7 +11,6 @@
 #include "controlplane/call/target.h"
 #include "controlplane/fleet/exam.h"
 #include "controlplane/fleet/handing.h"
-#include "controlplane/fleet/security/book_catalog.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/rest/audit.h"
 #include "controlplane/rest/dispatch.h"
@@ -159,11 +158,6 @@ static void dispatch_query(struct call *c, const struct http_request *r)
                     (int)(r->path.n < 80 ? r->path.n : 80), r->path.p);
     if (str_is(r->method, "POST"))
         c->query = str_make((const char *)r->body.p, r->body.n);
-    if (!call_refused(c) && c->service == CALL_IAM && handing_refuses(c->fleet, call_query(c, "Action", 0)))
-        call_refuse(c, 409, "LimitExceeded", "",
-                    "The users, roles, groups, policies and access keys of this installation have reached "
-                    "their size limit of %d MiB. Delete some of them, or remove tags.",
-                    BOOK_CATALOG_BYTES_MAX >> 20);
     if (!call_refused(c))
         query_dispatch(c);
 }
