@@ -89,14 +89,19 @@ static err_t replace_journal(struct link_identities *i)
     return e ? e : fs_replace(i->fs, i->path, buf_slice(&text), 0600);
 }
 
-static void delete_journal(struct link_identities *i)
+/* Returns whether the journal is gone. */
+static bool delete_journal(struct link_identities *i)
 {
-    if (!fs_unlink(i->fs, i->path))
+    err_t e = fs_unlink(i->fs, i->path);
+
+    if (!e)
         (void)fs_sync_dir(i->fs, i->dir);
     i->written = -1;
+    return !e || !fs_exists(i->path);
 }
 
-static void write_journal(struct link_identities *i)
+/* Returns false if an outdated journal remains, which a broker would take for the current one. */
+static bool write_journal(struct link_identities *i)
 {
     OWNED_BUF text = { 0 };
     bool is_appended = false;
@@ -105,7 +110,7 @@ static void write_journal(struct link_identities *i)
     if (i->written >= 0 && fs_size(i->path) != (int64_t)i->file_bytes)
         i->written = -1;
     if (i->written == i->entries.sequence)
-        return;
+        return true;
     if (i->written >= 0 && i->file_bytes < 2 * i->entries.bytes + GARBAGE_BYTES_MIN) {
         (void)iam_entries_write(&i->entries, i->written, SIZE_MAX, &text);
         is_appended = append_batch(i, buf_slice(&text)) == ERR_OK;
@@ -113,9 +118,9 @@ static void write_journal(struct link_identities *i)
     e = is_appended ? ERR_OK : replace_journal(i);
     i->written = i->entries.sequence;
     if (!e)
-        return;
+        return true;
     log_event(LOG_ERROR, "identities_not_written", "path=%s reason=\"%s\"", i->path, fs_error_text(e));
-    delete_journal(i);
+    return delete_journal(i);
 }
 
 err_t link_identities_take(struct link_identities *i, const json_t *update, struct why *reterr)
@@ -137,12 +142,13 @@ err_t link_identities_take(struct link_identities *i, const json_t *update, stru
         forget_all(i);
         return why(reterr, ERR_CORRUPT, "the node's IAM identities differ from klammd's; starting over");
     }
-    write_journal(i);
+    if (!write_journal(i))
+        return why(reterr, ERR_IO, "%s is outdated, and can be neither replaced nor deleted", i->path);
     return ERR_OK;
 }
 
 void link_identities_drop(struct link_identities *i)
 {
     forget_all(i);
-    delete_journal(i);
+    (void)delete_journal(i);
 }

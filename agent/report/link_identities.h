@@ -22,7 +22,8 @@ struct link_identities *link_identities_free(struct link_identities *i);
 /* Returns the member `identities` of a poll, as a new reference. */
 json_t *link_identities_request(const struct link_identities *i);
 /* Applies the member `identities` of an answer. ERR_AGAIN: more pages follow. ERR_CORRUPT: the copy differed
- * from klammd's and was discarded. In both cases, the caller ignores the answer and polls again. */
+ * from klammd's and was discarded. ERR_IO: an outdated journal remains on disk. In each case, the caller
+ * ignores the answer and polls again, so that no process confirms its revision. */
 err_t link_identities_take(struct link_identities *i, const json_t *update, struct why *reterr);
 /* Deletes the copy, once no process of the node uses it. */
 void link_identities_drop(struct link_identities *i);

@@ -85,6 +85,24 @@ static void a_failed_write_never_leaves_an_outdated_journal(void **state)
     assert_true(call > 2);
 }
 
+static void an_outdated_journal_that_cannot_be_deleted_is_an_error(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+    OWNED_MEM char *path = mem_printf("%s/" AGENT_IAM_JOURNAL, dir);
+    struct link_identities *i = link_identities_new(fs_posix(), dir);
+    struct iam_entries source;
+
+    (void)state;
+    iam_entries_init(&source, true);
+    assert_ok(fs_mkdirs(fs_posix(), path, 0700)); /* a directory can be neither written nor unlinked */
+    assert_int_equal(send_change(i, &source, "key/a", "{}"), ERR_IO);
+    assert_ok(fs_remove_tree(fs_posix(), path));
+    assert_ok(send_change(i, &source, "key/a", "{}"));
+    assert_true(is_on_disk(dir, &source));
+    link_identities_free(i);
+    iam_entries_clear(&source);
+}
+
 static void the_journal_is_compacted_and_a_gap_is_noticed(void **state)
 {
     enum { TEXT_BYTES = 100000 };
@@ -115,4 +133,5 @@ static void the_journal_is_compacted_and_a_gap_is_noticed(void **state)
 }
 
 TEST_MAIN(TEST(a_failed_write_never_leaves_an_outdated_journal),
+          TEST(an_outdated_journal_that_cannot_be_deleted_is_an_error),
           TEST(the_journal_is_compacted_and_a_gap_is_noticed))
