@@ -46,6 +46,7 @@ struct link {
     pthread_mutex_t lock;  /* guards what follows */
     pthread_cond_t changed;
     json_t *legacy;        /* link_describe */
+    bool is_legacy_new;    /* it has changed since the last poll began */
     bool needs_identities;
     json_t *report;        /* the newest, not yet taken by a thread that sends it */
     int64_t made, taken;   /* reports so far */
@@ -285,6 +286,9 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     json_object_set_new(body, "identities", link_identities_request(l->identities));
     pthread_mutex_lock(&l->lock);
     json_object_set_new(body, "legacy", json_deep_copy(l->legacy));
+    if (l->is_legacy_new) /* the same revision of the files now has another form */
+        json_object_set_new(body, "revision", json_integer(-1));
+    l->is_legacy_new = false;
     pthread_mutex_unlock(&l->lock);
     json_object_set(body, "revocations", l->revocations);
     servers_tell(l->servers, body);
@@ -550,6 +554,7 @@ void link_report(struct link *l, json_t *report)
 void link_describe(struct link *l, json_t *legacy, bool needs_identities)
 {
     pthread_mutex_lock(&l->lock);
+    l->is_legacy_new |= !json_equal(l->legacy, legacy);
     json_decref(l->legacy);
     l->legacy = legacy;
     l->needs_identities = needs_identities;
