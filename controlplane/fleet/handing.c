@@ -202,14 +202,17 @@ static bool follow_process(struct fleet *f, struct process *p, int64_t restricte
 static bool follow_cluster(struct fleet *f, struct cluster *c)
 {
     int64_t restricted = admission_restricted(f->store, c);
-    bool is_pending = false;
+    bool is_of_earlier_run = restricted <= store_opened_revision(f->store), is_pending = false;
 
     if (!restricted || c->state == CLUSTER_DELETING)
         return false;
-    if (restricted <= store_opened_revision(f->store) || c->state == CLUSTER_CREATING)
-        restricted = 0;
-    list_each (node, &c->processes)
-        is_pending |= follow_process(f, list_item(node, struct process, node), restricted);
+    list_each (node, &c->processes) {
+        struct process *p = list_item(node, struct process, node);
+        /* Confirmations are not stored, so a process that has not reported yet may have confirmed before. */
+        bool is_unknown = is_of_earlier_run && !p->confirms && !p->files_revision;
+
+        is_pending |= follow_process(f, p, is_unknown || c->state == CLUSTER_CREATING ? 0 : restricted);
+    }
     return is_pending;
 }
 

@@ -10,9 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 from hashlib import sha256
 from urllib.parse import urlencode
 
+from backup_test import Restorable, connected
+from botocore.exceptions import BotoCoreError
 from harness import Parts, check_speed, long, run, until
 from managed import Managed
-from managed_security_test import add_user
+from managed_security_test import SCRAM, add_user, logs_in, users
 from secured_test import active, allow, enters, request, signed, ways
 
 BOTH = {"Sasl": {"Iam": {"Enabled": True}, "Scram": {"Enabled": True}}}
@@ -135,6 +137,47 @@ def a_broker_that_does_not_respond_delays_a_call_for_a_bounded_time():
         assert len(parts.findings("revocation")) == 1
 
 
+def a_user_that_a_restored_klammd_does_not_know_is_refused():
+    with Restorable() as parts:
+        parts.start()
+        arn, _ = active(parts, **request("orders", **SCRAM))
+        add_user(parts, "orders", "early", "secret")
+        backup = parts.backup()
+        add_user(parts, "orders", "late", "secret")
+        assert logs_in(parts, arn, "late", "secret")
+        parts.lose_klammd()
+        parts.klammd("restore", backup, "--config", parts.dir / "klammd.yaml")
+        parts.start_klammd()
+        until(lambda: connected(parts) == 3, 30, "the agents reconnect")
+        files = list(parts.dir.glob("agents/*/processes/*/broker-*/files/scram.json"))
+        assert len(files) == 3, files
+        until(lambda: all(list(json.loads(file.read_text())["users"]) == ["early"] for file in files), 10,
+              "every broker has the users of the backup")
+        assert list(users(parts)) == ["early"]
+        assert logs_in(parts, arn, "early", "secret")
+        assert not logs_in(parts, arn, "late", "secret")
+
+
+@long
+def a_missing_confirmation_is_reported_although_klammd_was_killed_during_the_call():
+    with Secured() as parts, ThreadPoolExecutor(1) as pool:
+        key, applied = parts.new_key(), parts.folder(2) / "applied"
+        revision = parts.folder(2) / "files/revision"
+        until(lambda: applied.read_text() == revision.read_text(), 10, "the new key is confirmed")
+        before = revision.read_text()
+        applied.unlink()
+        applied.mkdir()  # the broker cannot write its confirmation
+        call = pool.submit(delete_key, parts.iam, key)
+        until(lambda: revision.read_text() != before, 10, "the revocation reaches the node")
+        parts.kill("klammd")
+        assert isinstance(call.exception(), BotoCoreError)
+        parts.start_klammd()
+        findings = until(lambda: parts.findings("revocation"), 30, "the broker is reported", 0.5)
+        assert len(findings) == 1 and "broker 2 of orders" in findings[0], findings
+        applied.rmdir()
+        until(lambda: not parts.findings("revocation"), 10, "the finding is gone", 0.2)
+
+
 def large_policy(name, topics):
     prefix = "arn:aws:kafka:us-east-1:123456789012:topic/orders/*"
     return policy(allow("ReadData", *(f"{prefix}/{name}-{i:03}-*" for i in range(topics))))
@@ -219,4 +262,6 @@ def five_thousand_users_with_large_policies():
 if __name__ == "__main__":
     run([a_revocation_is_in_effect_when_the_call_returns, processes_that_do_not_confirm_are_reported_until_they_do,
          a_node_without_iam_clusters_gets_no_keys, a_broker_that_does_not_respond_delays_a_call_for_a_bounded_time,
+         a_user_that_a_restored_klammd_does_not_know_is_refused,
+         a_missing_confirmation_is_reported_although_klammd_was_killed_during_the_call,
          five_thousand_users_with_large_policies], together=3)

@@ -11,6 +11,7 @@
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/authority_trust.h"
+#include "controlplane/store/copy.h"
 #include "controlplane/store/scram_users.h"
 
 enum { HASH_BYTES = 32, DAY_MS = 86400 * 1000 };
@@ -221,30 +222,45 @@ int64_t admission_restricted(struct store *s, const struct cluster *c)
     return newest == c->granted.until ? c->granted.since : newest;
 }
 
+/* After a restore, a node can have files of a later revision than `newest`, and ignores those of klammd. */
+static bool has_node_ahead(struct store *s, struct cluster *c, int64_t newest)
+{
+    bool ret = false;
+
+    list_each (node, &c->processes) {
+        const struct process *p = list_item(node, struct process, node);
+        int64_t held = p->files_revision > p->applied_revision ? p->files_revision : p->applied_revision;
+
+        ret |= newest && held > newest && store_has_given(s, held);
+    }
+    return ret;
+}
+
 err_t admission_look(struct store *s, const struct config *config, const struct book_catalog *catalog,
                      struct cluster *c, int64_t now_ms, struct why *reterr)
 {
     const struct book_edition *edition = book_catalog_edition(catalog);
     int64_t before = identities_revision(s, c), restricted = admission_restricted(s, c);
-    bool uses_iam, restricts_iam, is_grant;
+    bool is_behind = has_node_ahead(s, c, before), uses_iam, restricts_iam, is_grant;
     char hash[2 * HASH_BYTES + 1];
     json_t *files;
     err_t e = token_keys_update(s, c, now_ms, reterr);
 
     if (e || c->state == CLUSTER_DELETING || list_empty(&c->processes) ||
-        admission_is_current(s, catalog, c, now_ms))
+        (!is_behind && admission_is_current(s, catalog, c, now_ms)))
         return e;
     uses_iam = admission_uses_iam(c);
     if (uses_iam && !edition->number)
         return ERR_OK;
     files = make(s, config, c, now_ms);
     restricts_iam = uses_iam && c->handed && edition->restrictions != c->handed_of[OF_RESTRICTIONS];
-    is_grant = !restricts_iam && only_grants(c->handed, files);
+    is_grant = !is_behind && !restricts_iam && only_grants(c->handed, files);
     store_set_json(&c->handed, files);
     hash_of(files, uses_iam ? edition->digest : "", hash);
     e = identities_hand(s, c, hash, reterr);
-    /* The change undoes a grant that was not published yet, but that some agents may have received. */
-    if (!e && restricts_iam && identities_revision(s, c) == before)
+    /* Nodes may have other content although the hash is the same: from before a restore, or a grant that
+     * was undone before it was published. */
+    if (!e && (is_behind || restricts_iam) && identities_revision(s, c) == before)
         e = identities_hand(s, c, "", reterr) ? ERR_IO : identities_hand(s, c, hash, reterr);
     if (is_grant) {
         c->granted.since = restricted;
