@@ -1,11 +1,13 @@
 """Revokes each kind of identity on a managed cluster while it is in use, and measures how long it keeps access."""
 import json
+import resource
 import subprocess
 import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
+from itertools import cycle
 from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -148,14 +150,17 @@ class Secured(Parts):
         return measure(self.brokers["SaslIam"], self.by_key(old), self.by_key(new),
                        lambda: self.iam.delete_access_key(UserName="app", AccessKeyId=old["AccessKeyId"]))
 
-    def revoke_role_session(self) -> float:
+    def create_role(self, name: str) -> str:
         trust = policy(Effect="Allow", Action="sts:AssumeRole", Principal={"AWS": "arn:aws:iam::123456789012:root"})
-        sessions = []
-        for name in ("revoked", "kept"):
-            arn = self.iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-            self.iam.put_role_policy(RoleName=name, PolicyName="all",
-                                     PolicyDocument=policy(Effect="Allow", Action="kafka-cluster:*", Resource="*"))
-            sessions.append(self.client("sts").assume_role(RoleArn=arn, RoleSessionName="test")["Credentials"])
+        arn: str = self.iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+        self.iam.put_role_policy(RoleName=name, PolicyName="all",
+                                 PolicyDocument=policy(Effect="Allow", Action="kafka-cluster:*", Resource="*"))
+        return arn
+
+    def revoke_role_session(self) -> float:
+        sts = self.client("sts")
+        sessions = [sts.assume_role(RoleArn=self.create_role(name), RoleSessionName="test")["Credentials"]
+                    for name in ("revoked", "kept")]
 
         def revoke() -> None:
             """AWS's policy for revoking the sessions of a role."""
@@ -261,6 +266,37 @@ def a_broker_restarts_and_admits_no_certificate_when_no_ca_is_active() -> None:
         until(lambda: all(map(alice.try_login, s.brokers["Tls"])), 10, "the CA is trusted again", 0.1)
 
 
+@long
+def thousands_of_connections_are_closed_and_the_others_are_served() -> str:
+    """More sessions than a broker caches, on one broker. Each identity has every second connection."""
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+    with Secured() as s:
+        s.create()
+        sts, roles = s.client("sts"), [s.create_role(name) for name in ("revoked", "kept")]
+        sessions = [s.by_key(sts.assume_role(RoleArn=roles[n % 2], RoleSessionName=f"job{n}")["Credentials"])
+                    for n in range(1200)]
+        certificates = list(map(s.by_certificate, s.authorities, ("erin", "frank")))
+        kinds = [("SaslIam", sessions, 2400, lambda: s.iam.delete_role_policy(RoleName="revoked", PolicyName="all")),
+                 ("Tls", certificates, 4000, lambda: s.pca.update_certificate_authority(
+                     CertificateAuthorityArn=s.authorities[0], Status="DISABLED"))]
+        notes = []
+        for way, identities, count, revoke in kinds:
+            address = s.brokers[way][0]
+            until(lambda a=address, i=identities: Load(i[1], [a]).try_login(a), 10, "the broker knows both identities")
+            with ThreadPoolExecutor(8) as pool:
+                connections = list(pool.map(lambda connect, a: connect(a).ping(), cycle(identities), [address] * count))
+            with Load(identities[1], [address]) as bystander:
+                began = time.monotonic()
+                headers = revoke()["ResponseMetadata"]["HTTPHeaders"]
+                took = time.monotonic() - began
+            assert "x-klamm-unconfirmed" not in headers and not bystander.errors, (headers, bystander.errors)
+            assert [connection.is_served() for connection in connections] == [False, True] * (count // 2)
+            notes.append(f"{way}: {count // 2} of {count} connections closed in {took * 1000:.0f} ms")
+        return "; ".join(notes)
+
+
 if __name__ == "__main__":
     run([revoked_clients_lose_their_connections, every_kind_of_identity_is_revoked_within_ten_seconds,
-         a_broker_restarts_and_admits_no_certificate_when_no_ca_is_active])
+         a_broker_restarts_and_admits_no_certificate_when_no_ca_is_active,
+         thousands_of_connections_are_closed_and_the_others_are_served])
