@@ -97,6 +97,14 @@ class Access:
             if wanted:
                 iam.delete_access_key(UserName="dave", AccessKeyId=key["AccessKeyId"])
 
+    def check_seals(self):
+        """The shared seal of older releases is replaced with the agent's next poll, without any change of access."""
+        files = list(self.parts.dir.glob("agents/*/processes/*/*/files/iam.json"))
+        assert len(files) == 6, files
+        until(lambda: all(book["seal"] != book["sessions"]["legacySeal"] and "journal" in book
+                          for book in (json.loads(file.read_text()) for file in files)), 30,
+              "every process has its cluster's seal", 0.1)
+
     def check_changes_by_clients(self):
         parts = self.parts
         assert not enters(scram(parts, self.listeners["SaslScram"], "__klamm", "four"))
@@ -125,6 +133,7 @@ def every_identity_keeps_its_access():
             access.check_revocation("old brokers")
             parts.klamm("cluster", "restart", "orders")
             access.check("all new")
+            access.check_seals()
             access.check_revocation("all new")
             access.check_changes_by_clients()
             go_back(parts)
