@@ -14,13 +14,17 @@ WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointe
         -Wundef -Wvla -Wformat=2 -Wmissing-format-attribute -Wcast-qual -Wwrite-strings -Werror
 CFLAGS.debug := -O1 -DKLAMM_EAGER_CHECKS
 CFLAGS.rel   := -O2 -D_FORTIFY_SOURCE=2 -fno-plt
-CFLAGS.asan  := -O1 -DKLAMM_EAGER_CHECKS -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
+# -g1: the sanitizers need only line numbers, and it compiles faster.
+CFLAGS.asan  := -O1 -g1 -DKLAMM_EAGER_CHECKS -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 CFLAGS.tsan  := -O1 -fsanitize=thread
 KLAMM_CFLAGS  = -std=gnu17 -g -D_GNU_SOURCE -I. -pthread -fno-strict-aliasing -fstack-protector-strong \
                 $(WARN) $(CFLAGS.$(MODE)) $(CFLAGS)
 KLAMM_LDLIBS  = -levent -levent_openssl -levent_pthreads -lcurl -ljansson -lyaml -lsqlite3 -lssl -lcrypto \
                 -llz4 -lzstd -lz -lsnappy -lxxhash -lm -pthread $(LDLIBS.$(MODE)) $(LDLIBS)
 LDLIBS.rel   := -Wl,-z,relro,-z,now
+# gold links the hundreds of test programs three times as fast as the default linker.
+LDLIBS.debug := $(if $(shell command -v ld.gold),-fuse-ld=gold)
+LDLIBS.asan  := $(LDLIBS.debug)
 
 AREAS    := $(wildcard common api broker controlplane agent)
 SRC      := $(shell find $(AREAS) tests/lib -name '*.c')
