@@ -55,9 +55,13 @@ def alter(admin, broker, name, value):
     return error_of(admin.incremental_alter_configs([ConfigResource("broker", broker, incremental_configs=[entry])]))
 
 
-def create_user(admin, name, password):
+def upsertion(name, password):
     info = ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4096)
-    return error_of(admin.alter_user_scram_credentials([UserScramCredentialUpsertion(name, info, password.encode())]))
+    return UserScramCredentialUpsertion(name, info, password.encode())
+
+
+def create_user(admin, name, password):
+    return error_of(admin.alter_user_scram_credentials([upsertion(name, password)]))
 
 
 def users(parts):
@@ -88,8 +92,9 @@ def check_users(parts, arn, admin):
         assert create_user(admin, name, "second") is None
         parts.klamm("user", "remove", "orders", "--", name)
     many = [f"u{n:03}" for n in range(120)]  # more than one page
-    for name in ["bob", "carol", *many]:
-        assert create_user(admin, name, "second") is None
+    upsertions = [upsertion(name, "second") for name in ["bob", "carol", *many]]
+    for created in admin.alter_user_scram_credentials(upsertions).values():
+        created.result(30)
     add_user(parts, "orders", "u0995", "builder")
     until(lambda: len(users(parts)) == 123, 10, "all users are listed")
     listed = users(parts)

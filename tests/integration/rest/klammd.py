@@ -129,6 +129,8 @@ class Agent(threading.Thread):
         self.on_rebalance = lambda wish: None  # what it has come to; None: nothing yet
         self.says = {"administers": 1000}  # of api/agent/admin.h, in every poll
         self.confirms = True  # False: like an older release, it does not report what its processes enforce
+        self.state = "running"  # that it reports for its processes
+        self.reporting = threading.Lock()  # keeps the reports of a test and of this thread in order
         self.on_ask = lambda ask: {"error": "UNREACHABLE", "message": "there is no broker"}
         key, csr, crt = (klammd.path(name + x) for x in (".key", ".csr", ".crt"))
         subprocess.run(["openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout",
@@ -155,9 +157,13 @@ class Agent(threading.Thread):
 
     def report(self):
         """`used` has bytes by the id of a process: how full its volume is."""
+        with self.reporting:
+            self.send_report()
+
+    def send_report(self):
         seen = []
         for p in self.wanted:
-            one = {"id": p["id"], "revision": p["revision"], "state": "gone" if p.get("gone") else "running"}
+            one = {"id": p["id"], "revision": p["revision"], "state": "gone" if p.get("gone") else self.state}
             if "filesRevision" in p:
                 one["filesRevision"] = p["filesRevision"]
             if "filesRevision" in p and self.confirms:

@@ -716,9 +716,14 @@ def says(**answer):
 
 def test_what_brokers_say_of_topics_is_told_by_msks_names():
     c = client()
+    for agent in K.agents:  # otherwise the cluster can be ACTIVE before the next request
+        agent.state = "starting"
     arn = c.create_cluster(**v1("topical"))["ClusterArn"]
     new = dict(ClusterArn=arn, TopicName="t", PartitionCount=1, ReplicationFactor=1)
     refused(c.create_topic, "BadRequestException", "CREATING", **new)
+    for agent in K.agents:
+        agent.state = "running"
+        agent.report()
     active(arn)
     for error, kind in (("TOPIC_ALREADY_EXISTS", "TopicExistsException"), ("NOT_CONTROLLER", "NotControllerException"),
                         ("REQUEST_TIMED_OUT", "KafkaTimeoutException"), ("UNREACHABLE", "ClusterConnectivityException"),
