@@ -377,7 +377,7 @@ def a_failed_directory_moves_its_leaders_and_no_others():
         lost = {int(p.name.split("-")[1]) for p in gone.glob("dirs-*")}
         kept = set(range(8)) - lost
         assert lost and kept, (lost, kept)
-        shutil.rmtree(gone)
+        gone.rename(victim.dir / "removed")  # in one step, since the broker keeps creating files in it
         failed = write(c, "dirs", 3000, 1000)
         assert not failed, failed[0]
         for i in lost:
