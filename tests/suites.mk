@@ -12,7 +12,7 @@ CHECK_SUITES := upgrade lint-go unit-asan lint-new lint-console fuzz sim-more fa
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-long terraform terraform-aws console packages \
-                hosts speed $(INTEROP) faults-mixed migrate
+                hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
@@ -60,6 +60,8 @@ $(foreach s,$(INTEROP),$(eval suite.$s = tests/interop/$(s:interop-%=%)/run.sh))
 $(foreach s,$(INTEROP),$(eval needs.$s = $(patsubst %.c,$B/%,$(wildcard tests/interop/$(s:interop-%=%)/*.c))))
 suite.integration-all = tests/integration/run.sh --full && \
                           KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/delivery_test.py $B/klammd
+suite.upgrade-all     = tests/upgrade/run.sh --all
+suite.lint-deep       = tests/lint/new_files.py --deep
 suite.speed           = tests/speed.sh
 needs.speed           = all
 suite.bare-debian     = tests/bare/run.sh

@@ -19,6 +19,8 @@ BASE = "17ef051"
 LANGUAGES = {".c": "c", ".h": "c", ".sh": "shell", ".bash": "shell", ".py": "python"}
 # The first line of a clang-tidy finding. Notes and source excerpts follow it.
 FINDING = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): )", re.MULTILINE)
+# The static analyzer's effort for each function: that of Clang's shallow mode, which is a third of the default.
+ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=75000"]
 
 
 class MissingTool(Exception):
@@ -67,11 +69,11 @@ def read_compiler_flags() -> list[str]:
 
 
 class Linters:
-    def __init__(self, repository: Path, added: list[str]) -> None:
+    def __init__(self, repository: Path, added: list[str], deep: bool) -> None:
         self.repository = repository
         self.added = {repository / path for path in added}
         self.python_tools = install_python_linters()
-        self.compiler_flags = read_compiler_flags()
+        self.compiler_flags = read_compiler_flags() + ([] if deep else ANALYZER_BUDGET)
 
     def build_command(self, linter: str, path: str) -> list[str | Path]:
         if linter == "clang-tidy":
@@ -105,12 +107,13 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--repository", type=Path, default=ROOT, help="root of the work tree (default: this one)")
     parser.add_argument("--base", default=BASE, help="the commit whose files are exempt (default: %(default)s)")
+    parser.add_argument("--deep", action="store_true", help="let the static analyzer explore three times as many paths")
     options = parser.parse_args()
     repository = options.repository.resolve()
     try:
         require_programs("git", "make", "clang-tidy", "shellcheck")
         added = find_added_files(repository, options.base)
-        linters = Linters(repository, added)
+        linters = Linters(repository, added, options.deep)
     except (MissingHistory, MissingTool) as error:
         print(f"FAIL  setup\n{error}\n0 passed, 1 failed")
         return 1

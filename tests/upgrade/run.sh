@@ -1,19 +1,28 @@
 #!/bin/sh
 # What each released version has stored is opened by the programs of KLAMM_BUILD (default build/debug).
+#
+#   tests/upgrade/run.sh         the format versions that a release writes
+#   tests/upgrade/run.sh --all   also the versions between releases, and the longer tests
 set -eu
 cd "$(dirname "$0")"
 python=$(../integration/venv.sh)
+all=${1:-}
 bad=0
-while read -r number commit; do
+while read -r number commit between; do
     case $number in '#' | '') continue ;; esac
     [ "$commit" != current ] || continue
+    if [ -n "$between" ] && [ -z "$all" ]; then
+        echo "format version $number: left to the suite upgrade-all"
+        continue
+    fi
     build=$(./released.sh "$commit")
     echo "format version $number, written by $commit"
     export KLAMM_RELEASED="$build" PYTHONDONTWRITEBYTECODE=1
     files="upgrade_test.py rolling_test.py"
-    [ "$number" != 4 ] || files="$files access_test.py pki_test.py" # the only version with all the gaps that it checks
+    # These need the access control of version 4.
+    [ "$number" != 4 ] || files="$files access_test.py ${all:+pki_test.py}"
     for tests in $files; do
-        "$python" $tests </dev/null || bad=1
+        "$python" "$tests" </dev/null || bad=1
     done
 done <versions.txt
 exit $bad
