@@ -35,6 +35,12 @@ VALUES = {
 KNOWN = {
     r"\.ssl\.key\.password$": "a password that no key needs does no harm",
 }
+# Apache Kafka stores these changes although they have no effect on a running listener. klamm refuses them by name, but
+# must never refuse a setting that it applies.
+WITHOUT_EFFECT = (r"42 Cannot update {key} dynamically: klamm would not apply", r"42 {key}: this value is not supported",
+                  r"42 This broker has no TLS listener for these configs: \[{key}\]")
+APPLIED = (r"max\.connection|^listener\.name\.(secured|tls)\.ssl\.(keystore\.|truststore\.|client\.auth|cipher\.suites"
+           r"|enabled\.protocols)")
 # Around an answer of Apache Kafka's, or of klamm's.
 WRAPPED = [(r"org\.apache\.kafka\.common\.\w+\.?\w*Exception: ", ""), (r"Invalid value (.*) for configuration Invalid dynamic configuration",
            r"\1"), (r"Validation of dynamic config update of SSLFactory failed: ", ""), (r"^requirement failed: ", ""), (r"listener \w+: ", ""),
@@ -201,10 +207,16 @@ def answers(engine: str) -> tuple[list[str], list[int], list[str]]:
         return said, limits(c), telemetry(c)
 
 
+def is_refused_for_having_no_effect(line: str) -> bool:
+    key = line.split("=")[0].split(" ", 1)[1]
+    return not re.search(APPLIED, key) and any(re.search(form.format(key=re.escape(key)), line) for form in WITHOUT_EFFECT)
+
+
 def changes_are_answered_as_by_apache_kafka() -> str:
     (klamm, let_in, spoken), (apache, apache_let_in, apache_spoken) = answers("klamm"), answers("apache")
     wrong = [f"klamm  {ours}\napache {theirs}" for ours, theirs in zip(klamm, apache, strict=True)
-             if ours != theirs and not any(re.search(known, ours.split("=")[0]) for known in KNOWN)]
+             if ours != theirs and not is_refused_for_having_no_effect(ours)
+             and not any(re.search(known, ours.split("=")[0]) for known in KNOWN)]
     assert not wrong, f"{len(wrong)} of {len(klamm)}\n" + "\n".join(wrong[:30])
     assert let_in == apache_let_in == [most for _, most in LIMITS], (let_in, apache_let_in)
     assert spoken == apache_spoken, (spoken, apache_spoken)
