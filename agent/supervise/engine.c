@@ -2,11 +2,12 @@
 
 #include <string.h>
 
+#include "api/config/config_managed.h"
 #include "api/config/config_rules.h"
 #include "common/fs.h"
 #include "common/log.h"
 
-#define MANAGED_PROPERTY "klamm.managed.directory="
+#define MANAGED_PROPERTY CONFIG_MANAGED_DIRECTORY "="
 
 /* A property's value: '\' begins an escape in Java's format. */
 static void put_value(struct buf *b, const char *key, const char *value)

@@ -74,7 +74,7 @@ struct sasl_session {
     size_t name_n;      /* of it what stays */
     struct str host;    /* for its logins; borrowed, set by who has the connection */
     int64_t renewed_ms; /* when the last renewal began */
-    /* Of the last completed login. They stay in force while a renewal is under way. */
+    /* These describe the last completed login, and stay in force during re-authentication. */
     sasl_revalidate_fn revalidate;
     struct slice credential;
     struct sasl_login login;

@@ -1,7 +1,7 @@
 /* SCRAM users of a cluster without Secrets Manager: klamm's own calls. docs/reference/klamm-api.md.
  *
- * They stand among the secrets that are associated with the cluster (scram.h), so brokers have both
- * the same way. Nobody is told a password, and none is kept.
+ * They are stored with the cluster's associated secrets (scram.h), so brokers receive both alike. Passwords
+ * are never stored or returned.
  *
  * Users that clients create through the Kafka protocol are in the cluster's metadata. An agent lists and
  * deletes those. */

@@ -64,6 +64,13 @@ static bool is_starting(const struct fleet *f)
     return !book_catalog_edition(f->catalog)->number;
 }
 
+static json_t *newer_revocations(struct poll *p)
+{
+    struct revocations *r = &p->fleet->revocations;
+
+    return revocations_copy(r, revocations_held(r, json_object_get(p->body, "revocations")));
+}
+
 static void poll_answer(struct poll *p)
 {
     struct http_request *r = p->request;
@@ -78,7 +85,7 @@ static void poll_answer(struct poll *p)
         if (is_starting(p->fleet))
             json_object_set_new(wanted, "revision", json_integer(-1));
         json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
-        json_object_set(wanted, "revocations", revocations_copy(&p->fleet->revocations, p->revocations));
+        json_object_set(wanted, "revocations", newer_revocations(p));
         say_servers(p->fleet, wanted);
         rotation_answer_poll(&p->fleet->rotation, p->node->name, wanted);
         http_reply_json(r, 200, NULL, wanted);
@@ -130,8 +137,7 @@ bool fleet_was_removed(void *ctx, const char *host)
 static bool has_news(struct poll *p)
 {
     return (p->revision != p->node->revision && !is_starting(p->fleet)) ||
-           asks_any_untold(&p->fleet->asks, p->node) ||
-           revocations_copy(&p->fleet->revocations, p->revocations);
+           asks_any_untold(&p->fleet->asks, p->node) || newer_revocations(p);
 }
 
 void fleet_answer_polls(struct fleet *f)
@@ -209,8 +215,7 @@ bool fleet_is_too_old(struct fleet *f, struct cluster *c, const struct ask *a)
 {
     static const struct ask any = { .action = ASK_LIST };
 
-    return !broker_to_ask(f, c, a, false) && !broker_to_ask(f, c, a, true) &&
-           (broker_to_ask(f, c, &any, false) || broker_to_ask(f, c, &any, true));
+    return !fleet_can_ask(f, c, a) && fleet_can_ask(f, c, &any);
 }
 
 struct pending *fleet_ask(struct fleet *f, struct cluster *c, struct ask *a, asks_done_fn done, void *ctx)
@@ -430,7 +435,6 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
         poll_answer(p);
     p = mem_new(struct poll);
     *p = (struct poll){ .fleet = f, .node = n, .request = r, .revision = revision };
-    p->revocations = revocations_held(&f->revocations, json_object_get(o, "revocations"));
     p->timer = evtimer_new(f->base, on_poll_timer, p);
     if (reconcile_bind(n, fleet_text(o, "installation"), instance))
         store_node_now(f, n);

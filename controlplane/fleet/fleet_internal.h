@@ -40,7 +40,6 @@ struct poll {
     struct event *timer;
     int64_t revision; /* that the agent holds */
     json_t *body;     /* of the request */
-    int64_t revocations; /* revocations_held */
 };
 
 /* Of a node by its name, `ctx` being the fleet (struct reconcile_view). Since when its agent is

@@ -2,6 +2,7 @@
 
 #include <openssl/crypto.h>
 
+#include "api/config/config_managed.h"
 #include "api/kafka/scram.h"
 #include "api/rest/members.h"
 #include "api/rest/security.h"
@@ -17,7 +18,7 @@ enum { SECRETS_MAX = 10, SALT_BYTES = 32 };
 #define OWN "user:"
 
 /* The principal of a cluster's own nodes (controlplane/fleet/network/listeners.c). */
-#define NODES "__klamm"
+#define NODES CONFIG_MANAGED_PRINCIPAL
 
 static const char *text_of(const json_t *o, const char *name)
 {
