@@ -8,7 +8,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 import boto3
 from harness import BUILD, ZONES, run, until
 from managed_security_test import add_user, alter, create_user, scram_client, users
-from rolling_test import RELEASED, Installation, go_back
+from rolling_test import Installation, go_back
 from secured_test import (
     active,
     allow,
@@ -137,8 +137,6 @@ def every_identity_keeps_its_access():
             access.check_revocation("all new")
             access.check_changes_by_clients()
             go_back(parts)
-            for zone in ZONES:
-                parts.replace(f"agent-{zone}", RELEASED)
             parts.klamm("cluster", "restart", "orders")
             access.check("rolled back")
         return f"{len(traffic.acknowledged)} records, the longest wait {traffic.longest * 1000:.0f} ms"

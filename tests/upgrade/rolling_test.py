@@ -1,5 +1,5 @@
 """A released installation gets the new programs one after the other, and the old ones back, while clients write and read.
-KLAMM_RELEASED is the directory of the released version's programs."""
+KLAMM_RELEASED is the directory of the released version's programs, and KLAMM_RELEASED_FORMAT its format version."""
 import json
 import os
 import subprocess
@@ -7,10 +7,11 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
-from harness import BUILD, ZONES, Parts, broker_pids, cluster_request, processes_of, run, state_of, until
+from harness import BUILD, PROCESSES, ZONES, Parts, broker_pids, cluster_request, processes_of, run, state_of, until
 from service_test import Traffic
 
 RELEASED = Path(os.environ["KLAMM_RELEASED"])
+RELEASED_ROLLS_AFTER_RESTORE = int(os.environ.get("KLAMM_RELEASED_FORMAT", "4")) >= 3
 RELEASED_VERIFIES = "cluster verify" in subprocess.run([RELEASED / "klamm", "--help"], capture_output=True, text=True).stdout
 
 
@@ -30,7 +31,8 @@ class Installation(Parts):
 
 
 def programs(parts, kind):
-    return {os.readlink(f"/proc/{pid}/exe") for pid in broker_pids(parts.dir) if f"/{kind}" in processes_of(parts.dir)[pid]}
+    lines = processes_of(parts.dir)
+    return {os.readlink(f"/proc/{pid}/exe") for pid, line in lines.items() if line.split()[0].endswith("klamm-broker") and f"/{kind}" in line}
 
 
 def restarted(parts, arn, build):
@@ -42,12 +44,19 @@ def restarted(parts, arn, build):
 
 def go_back(parts):
     """Where the store has changed since, it is beside the new one as the old klammd has left it."""
+    pids = set(broker_pids(parts.dir))
+    saved = list((parts.dir / "klammd").glob("klammd.db.schema-*"))
     parts.kill("klammd")
-    for kept in (parts.dir / "klammd").glob("klammd.db.schema-*"):
+    for kept in saved:
         for rest in "-wal", "-shm":
             (parts.dir / f"klammd/klammd.db{rest}").unlink(missing_ok=True)
         kept.rename(parts.dir / "klammd/klammd.db")
     parts.replace("klammd", RELEASED)
+    for zone in ZONES:
+        parts.replace(f"agent-{zone}", RELEASED)
+    if saved and RELEASED_ROLLS_AFTER_RESTORE:
+        # The saved database predates the last restart, so klammd restarts every process, outside any operation.
+        until(lambda: len(set(broker_pids(parts.dir)) - pids) == PROCESSES, 60, "the restored klammd has restarted every process", 0.1)
 
 
 def a_topic_comes_and_goes(parts, arn, name):
@@ -101,8 +110,6 @@ def the_programs_are_exchanged_and_come_back():
             a_topic_comes_and_goes(parts, arn, "all-new")
             verification_fits_the_releases(parts, None)
             go_back(parts)
-            for zone in ZONES:
-                parts.replace(f"agent-{zone}", RELEASED)
             parts.klamm("cluster", "reboot", "orders", "1", "2", "3")
             assert programs(parts, "broker-") == {str(RELEASED / "klamm-broker")}
             a_topic_comes_and_goes(parts, arn, "all-old")

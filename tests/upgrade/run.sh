@@ -17,7 +17,7 @@ while read -r number commit between; do
     fi
     build=$(./released.sh "$commit")
     echo "format version $number, written by $commit"
-    export KLAMM_RELEASED="$build" PYTHONDONTWRITEBYTECODE=1
+    export KLAMM_RELEASED="$build" KLAMM_RELEASED_FORMAT="$number" PYTHONDONTWRITEBYTECODE=1
     files="upgrade_test.py rolling_test.py"
     # These need the access control of version 4.
     [ "$number" != 4 ] || files="$files access_test.py ${all:+pki_test.py}"
