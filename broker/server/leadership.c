@@ -34,6 +34,16 @@ static bool can_be_elected(const struct broker *b, const struct partition *p, co
     return topic_config_bool(&levels, str_of(p->topic->name), "unclean.leader.election.enable");
 }
 
+/* Whether a fetch that still counts as recent may predate an election. The session can end earlier here than
+ * at the controller, which ignores metadata fetches. */
+static bool election_may_be_recent(const struct broker *b)
+{
+    int64_t within_ms = b->sessions.follower_gap_ms + ELECTION_MS;
+
+    return life_was_in_session(b, within_ms) ||
+           lifecycle_expired_within(&b->life, loop_now_ms(b->loop), within_ms);
+}
+
 /* Requests that were queued while this broker stood still arrive all at once and prove nothing, so a follower
  * must have fetched without a gap for a while. An idle partition is only in its session. */
 static enum leadership by_follower(const struct broker *b, const struct partition *p,
@@ -48,7 +58,7 @@ static enum leadership by_follower(const struct broker *b, const struct partitio
 
         if (s->replica != r->id || f->leader_epoch != p->leader_epoch || s->used_ms <= recent_ms)
             continue;
-        if (s->steady_ms <= recent_ms - ELECTION_MS && !life_was_in_session(b, gap_ms + ELECTION_MS))
+        if (s->steady_ms <= recent_ms - ELECTION_MS && !election_may_be_recent(b))
             return LEADERSHIP_CONFIRMED;
         recent = true;
     }

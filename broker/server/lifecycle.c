@@ -47,6 +47,11 @@ bool lifecycle_in_session(const struct lifecycle *l, int64_t now_ms)
     return now_ms - l->heard_ms < l->session_ms;
 }
 
+bool lifecycle_expired_within(const struct lifecycle *l, int64_t now_ms, int64_t within_ms)
+{
+    return !lifecycle_in_session(l, now_ms) && lifecycle_in_session(l, now_ms - within_ms - l->heartbeat_ms);
+}
+
 bool lifecycle_wants_fence(const struct lifecycle *l)
 {
     return l->state < LIFE_UNFENCING;

@@ -87,6 +87,9 @@ bool lifecycle_wants_fence(const struct lifecycle *l);
 bool lifecycle_wants_stop(const struct lifecycle *l);
 /* False once the controller may have fenced it and elected others without its knowing. */
 bool lifecycle_in_session(const struct lifecycle *l, int64_t now_ms);
+/* Whether heartbeats stopped so recently that the controller's session timeout may have passed within the
+ * last `within_ms`, or is about to. The controller may have received one heartbeat more than it answered. */
+bool lifecycle_expired_within(const struct lifecycle *l, int64_t now_ms, int64_t within_ms);
 const char *life_state_name(enum life_state s);
 
 #endif

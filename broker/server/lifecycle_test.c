@@ -74,6 +74,17 @@ static void who_has_not_been_heard_for_a_session_does_not_trust_its_roles(void *
     assert_true(lifecycle_in_session(&l, 22003));
 }
 
+static void the_controller_may_expire_a_session_one_heartbeat_later(void **state)
+{
+    struct lifecycle l = running(); /* its heartbeat left at 4 */
+
+    (void)state;
+    assert_false(lifecycle_expired_within(&l, 9003, 1500));
+    assert_true(lifecycle_expired_within(&l, 9004, 1500));
+    assert_true(lifecycle_expired_within(&l, 9003 + 2000 + 1500, 1500));
+    assert_false(lifecycle_expired_within(&l, 9004 + 2000 + 1500, 1500));
+}
+
 static void a_broker_registers_recovers_and_is_unfenced(void **state)
 {
     struct lifecycle l = fresh();
@@ -196,6 +207,7 @@ static void a_stop_before_running_is_immediate(void **state)
 
 TEST_MAIN(TEST(who_stops_does_not_wait_for_the_others_next_heartbeat),
           TEST(who_has_not_been_heard_for_a_session_does_not_trust_its_roles),
+          TEST(the_controller_may_expire_a_session_one_heartbeat_later),
           TEST(a_broker_registers_recovers_and_is_unfenced),
           TEST(the_record_may_arrive_before_the_answer),
           TEST(a_refused_registration_is_tried_again_until_the_deadline),

@@ -16,15 +16,20 @@ from replication_test import WHOLE_SECONDS, Cluster, write
 NONE, OUT_OF_RANGE, NOT_LEADER, LOADING, NOT_COORDINATOR, UNKNOWN_MEMBER, NOT_AVAILABLE = 0, 1, 6, 14, 16, 25, 78
 LATEST, EARLIEST = -1, -2
 TOPIC = "t"
+FETCH_KEY = struct.pack(">h", 1)
 CONFIG = {"min.insync.replicas": 1, "replica.lag.time.max.ms": 30000, "auto.leader.rebalance.enable": "false"}
 
 
 class Relay:
-    """Forwards connections to the controller; those of the node `gated` only while `open` is set."""
+    """Forwards connections to the controller; those of the node `gated` only while `open` is set.
+
+    Its metadata fetches also need `metadata_open`."""
 
     def __init__(self, controller, gated):
         self.target, self.gated, self.open = (controller, CONTROLLER_PORT), gated, threading.Event()
+        self.metadata_open = threading.Event()
         self.open.set()
+        self.metadata_open.set()
         self.listener = socket.create_server((controller, 0))
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -37,13 +42,15 @@ class Relay:
             host, port = near.getpeername()
             owner = subprocess.check_output(["ss", "-Htnp", "src", f"{host}:{port}"], text=True)
             gated = self.gated.running() and f"pid={self.gated.process.pid}," in owner
-            threading.Thread(target=self.forward, args=(far, near, gated), daemon=True).start()
-            self.forward(near, far, gated)
+            threading.Thread(target=self.forward, args=(far, near, gated, False), daemon=True).start()
+            self.forward(near, far, gated, True)
 
-    def forward(self, source, sink, gated):
+    def forward(self, source, sink, gated, requests):
         with suppress(OSError):
             while data := source.recv(65536):
                 if gated:
+                    if requests and data[4:6] == FETCH_KEY:
+                        self.metadata_open.wait()
                     self.open.wait()
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_RDWR)
@@ -150,7 +157,8 @@ def a_deposed_broker_gives_no_stale_answer():
         assert not write(c, TOPIC, 50, **{"bootstrap.servers": f"{new.address}:{BROKER_PORT}"})
 
         def doubts():
-            assert old.offset(LATEST)[0] == old.offset(moment)[0] == old.fetch(75) == NOT_AVAILABLE
+            errors = old.offset(LATEST)[0], old.offset(moment)[0], old.fetch(75)
+            assert errors == (NOT_AVAILABLE,) * 3, errors
             assert old.delete_records(75, 0)[0] == old.delete_records(-1, 0)[0] == NOT_LEADER
             assert old.offset(0) == old.offset(EARLIEST) == (NONE, 0) and old.fetch(10) == NONE
             return (old.produce_nothing(), old.heartbeat(group), old.end_txn(txn), old.list_groups()) == \
@@ -159,6 +167,23 @@ def a_deposed_broker_gives_no_stale_answer():
         for _ in range(30):  # beyond the time after which followers could confirm it
             assert doubts()
             time.sleep(0.1)
+
+
+def fetches_from_before_the_election_confirm_no_leader():
+    """The broker's session ends with its metadata fetches, but the controller goes by heartbeats, which stop later."""
+    with RelayedCluster(CONFIG) as c:
+        c.topic(TOPIC, replicas=[[1, 2, 3]])
+        c.wait_whole(TOPIC)
+        assert not write(c, TOPIC, 50)
+        old, new = Asker(c, c.broker(1)), Asker(c, c.broker(2))
+        c.relay.metadata_open.clear()
+        time.sleep(2)  # the session ends
+        until(lambda: old.offset(LATEST) == (NONE, 50), WHOLE_SECONDS, "the followers confirm the leader", 0.05)
+        c.relay.open.clear()
+        until(lambda: new.offset(LATEST) == (NONE, 50), WHOLE_SECONDS, "broker 2 leads", 0.01)
+        for _ in range(30):  # beyond the time for which the followers' last fetches count as recent
+            assert old.offset(LATEST)[0] == NOT_AVAILABLE
+            time.sleep(0.05)
 
 
 def a_returning_leader_that_is_behind_resets_no_consumer():
@@ -206,6 +231,7 @@ def delete_records_without_a_timeout_waits_only_for_the_leader():
 
 
 if __name__ == "__main__":
-    run([a_deposed_broker_gives_no_stale_answer, a_returning_leader_that_is_behind_resets_no_consumer,
+    run([a_deposed_broker_gives_no_stale_answer, fetches_from_before_the_election_confirm_no_leader,
+         a_returning_leader_that_is_behind_resets_no_consumer,
          leaders_and_coordinators_serve_while_only_the_controller_is_down,
          delete_records_without_a_timeout_waits_only_for_the_leader])
