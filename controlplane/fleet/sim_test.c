@@ -526,13 +526,19 @@ static void turn_of_agent(struct sim *s, int i)
 
 static void check_addresses(const struct sim *s)
 {
-    for (int i = 0; i < AGENTS * SLOTS; i++)
-        for (int k = 0; k < i; k++) {
-            const struct slot *a = &s->agents[i / SLOTS].slots[i % SLOTS];
-            const struct slot *b = &s->agents[k / SLOTS].slots[k % SLOTS];
+    const char *taken[AGENTS * SLOTS];
+    int taken_n = 0;
 
-            assert_false(a->running && b->running && strcmp(a->address, b->address) == 0);
-        }
+    for (int i = 0; i < AGENTS * SLOTS; i++) {
+        const struct slot *slot = &s->agents[i / SLOTS].slots[i % SLOTS];
+
+        if (!slot->running)
+            continue;
+        for (int k = 0; k < taken_n; k++)
+            if (strcmp(taken[k], slot->address) == 0)
+                fail_msg("two running processes have the address %s", slot->address);
+        taken[taken_n++] = slot->address;
+    }
 }
 
 static void step(struct sim *s)
