@@ -3,15 +3,16 @@
 #   suite.NAME   its command; it ends with `N passed, N failed` and must contain no single quote
 #   needs.NAME   make targets to build first, in addition to the four programs
 #
-# Suites start in the order listed, two at a time, so the longest come first.
+# Suites start in the order listed, two at a time, so the longest come first. Linters and simulators have no
+# deadlines, so they run with `nice` and use the processor time that the other suite leaves while it waits.
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
-TEST_SUITES  := integration unit rest sim lint bench-method
-CHECK_SUITES := upgrade lint-go unit-asan lint-new lint-console fuzz sim-more faults power-cuts power-model \
-                  docs mixed-cluster recorded-tools
+TEST_SUITES  := integration rest unit sim lint bench-method
+CHECK_SUITES := upgrade lint-go lint-new faults docs power-cuts power-model unit-asan lint-console fuzz \
+                  mixed-cluster recorded-tools
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum)
-SLOW_SUITES  := integration-all bare-debian sim-mutants sim-long terraform terraform-aws console packages \
+SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
@@ -29,23 +30,21 @@ suite.integration  = tests/integration/run.sh
 suite.unit         = scripts/unit.sh $(TESTS)
 needs.unit         = all
 suite.rest         = tests/integration/rest/run.sh
-suite.sim          = tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 compaction=1-300 fleet=1-12
+suite.sim          = nice tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 \
+                        compaction=1-300 fleet=1-12
 needs.sim          = sims
-suite.lint         = tests/lint/all.sh
+suite.lint         = nice tests/lint/all.sh
 suite.bench-method = python3 -B tests/bench/method_test.py
 
 # make check
 suite.upgrade        = tests/upgrade/run.sh
-suite.lint-go        = tests/terraform/checks.sh
-suite.lint-new       = tests/lint/new_files_test.py && tests/lint/new_files.py
+suite.lint-go        = nice tests/terraform/checks.sh
+suite.lint-new       = tests/lint/new_files_test.py && nice tests/lint/new_files.py
 suite.lint-console   = tests/console/types.sh
 suite.unit-asan      = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
 needs.unit-asan      = sanitized
 suite.fuzz           = scripts/fuzz.sh replay build/asan
 needs.fuzz           = sanitized
-suite.sim-more       = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
-                          compaction=301-1000 fleet=13-60
-needs.sim-more       = sims
 suite.faults         = tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7
 suite.power-cuts     = tests/faults/run.sh power --cuts 15 --seed 7
 suite.power-model    = tests/faults/run.sh disk
@@ -68,6 +67,9 @@ suite.bare-debian     = tests/bare/run.sh
 suite.packages        = tests/packages/run.sh
 suite.sim-mutants     = tests/sim/mutants.sh $B
 needs.sim-mutants     = all sims
+suite.sim-more        = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
+                            compaction=301-1000 fleet=13-60
+needs.sim-more        = sims
 suite.sim-long        = tests/sim/run.sh $B raft=10001-27000 cluster=10001-15400 group=1001-1530 txn=1001-4800 \
                             share=1001-1600 compaction=1001-3200 fleet=1001-1080
 needs.sim-long        = sims

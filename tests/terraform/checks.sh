@@ -6,8 +6,8 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 go=$root/scripts/go.sh
 cd "$root/terraform"
 
-# The same flags as in scripts/provider.sh, so that Go compiles each package only once.
-export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath"
+# Most of the time goes into compiling dependencies, which the checks need neither optimized nor debuggable.
+export CGO_ENABLED=0 GOGC=400 GOFLAGS="${GOFLAGS:-} -trimpath '-gcflags=all=-N -l -dwarf=false'"
 goroot=$("$go" env GOROOT)
 passed=0
 failed=0
