@@ -6,75 +6,33 @@
 #include <unistd.h>
 
 #include "agent/network/addresses.h"
-#include "agent/supervise/access.h"
-#include "agent/supervise/engine.h"
-#include "agent/supervise/exporters.h"
 #include "agent/supervise/graves.h"
 #include "agent/supervise/handed.h"
 #include "agent/supervise/journal.h"
 #include "agent/supervise/notice.h"
-#include "agent/supervise/probe.h"
-#include "agent/supervise/pulse.h"
-#include "agent/supervise/replica_watch.h"
+#include "agent/supervise/process_internal.h"
+#include "agent/supervise/process_volume.h"
 #include "agent/supervise/spawn.h"
-#include "agent/supervise/supervise.h"
-#include "agent/supervise/sync.h"
-#include "agent/supervise/usage.h"
 #include "agent/supervise/wanted_file.h"
 #include "api/kafka/routes.h"
 #include "common/fs.h"
 #include "common/log.h"
 #include "common/rng.h"
 
-enum { REASON_BYTES = 400, SPAWN_FAILED_CODE = 125, JOURNAL_MS = 30000 };
-
-struct process {
-    const struct process_options *o;
-    struct wanted_process wanted;
-    char *dir;
-    struct supervise core;
-    struct loop_task start;
-    struct loop_timer timer, journal;
-    struct loop_watch pidfd; /* fd -1: nothing runs */
-    pid_t pid;
-    int64_t launched; /* what runs was launched for this restart */
-    bool addressed;   /* the node has its address */
-    bool limited;     /* its volume has the limit that is wanted */
-    bool monitored;   /* it has been told what is wanted of open monitoring */
-    bool handed;      /* it has the files that are wanted */
-    bool held;        /* process_hold */
-    struct access access;
-    struct kf_security *security; /* of what this agent dials */
-    char *routes;     /* where that is, if nodes share addresses */
-    bool adopted;     /* it was there before this agent: it may serve already */
-    struct sync sync; /* under way: it runs, and is to be restarted or catches up */
-    struct probe probe;
-    struct pulse pulse;
-    struct usage usage;
-    struct exporters exporters;
-    struct notice notice;
-    struct replica_watch *replicas; /* NULL for a controller */
-    char reason[REASON_BYTES];
-};
+enum { SPAWN_FAILED_CODE = 125, JOURNAL_MS = 30000 };
 
 static void feed(struct process *p, struct supervise_event e);
 
-static bool formatted(const struct process *p)
-{
-    OWNED_MEM char *path = mem_printf("%s/data/meta.properties", p->dir);
-
-    return fs_exists(path);
-}
-
 static void feed_type(struct process *p, enum supervise_event_type type, int code)
 {
-    feed(p, (struct supervise_event){ .type = type, .code = code, .formatted = formatted(p) });
+    feed(p, (struct supervise_event){ .type = type, .code = code,
+                                      .formatted = process_volume_is_formatted(p) });
 }
 
 /* The last line of its log says best why it ended. */
 static void note_reason(struct process *p, int code)
 {
-    char line[REASON_BYTES / 2];
+    char line[PROCESS_REASON_BYTES / 2];
 
     if (journal_last_line(p->dir, line, sizeof(line)))
         (void)snprintf(p->reason, sizeof(p->reason), "exited with code %d: %s", code, line);
@@ -121,41 +79,15 @@ static bool watch(struct process *p, int fd)
     return loop_watch(p->o->loop, &p->pidfd) == ERR_OK;
 }
 
-static struct volume_owner owner_of(const struct process *p)
-{
-    return (struct volume_owner){ p->wanted.id, p->wanted.cluster_id, p->wanted.node_id, p->wanted.revision };
-}
-
-/* Its own address, or its node's. */
-static const char *listens_at(const struct process *p)
-{
-    return p->wanted.host ? p->wanted.host : p->wanted.address;
-}
-
 /* Said again with every look at the journal: interfaces come and go, and neighbours forget. */
 static void hold_address(struct process *p)
 {
     struct why reason = { "" };
 
     p->addressed = p->wanted.gone || p->wanted.stopped ||
-                   address_hold(p->dir, listens_at(p), p->o->interface, &reason) == ERR_OK;
+                   address_hold(p->dir, process_listens_at(p), p->o->interface, &reason) == ERR_OK;
     if (!p->addressed)
         log_event(LOG_ERROR, "address_not_held", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
-}
-
-/* Tried again with every look at the journal: a full disk has room again some day. */
-static void limit_volume(struct process *p)
-{
-    struct volume_owner owner = owner_of(p);
-    struct why reason = { "" };
-
-    if (p->wanted.gone || !p->wanted.volume_bytes) {
-        p->limited = true;
-        return;
-    }
-    p->limited = volume_grow(p->o->volumes, &owner, p->wanted.volume_bytes, &reason) == ERR_OK;
-    if (!p->limited)
-        log_event(LOG_ERROR, "volume_not_limited", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
 }
 
 /* The same. */
@@ -164,7 +96,7 @@ static void monitor(struct process *p)
     struct why reason = { "" };
 
     p->monitored = p->wanted.gone ||
-                   exporters_want(&p->exporters, listens_at(p), &p->wanted.monitoring, &reason);
+                   exporters_want(&p->exporters, process_listens_at(p), &p->wanted.monitoring, &reason);
     if (!p->monitored)
         log_event(LOG_ERROR, "monitoring_not_switched", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
 }
@@ -185,87 +117,9 @@ static void hand_files(struct process *p)
 static void tell_by_files(struct process *p)
 {
     hold_address(p);
-    limit_volume(p);
+    process_volume_limit(p);
     monitor(p);
     hand_files(p);
-}
-
-static bool was_told(const struct process *p)
-{
-    return p->addressed && p->limited && p->monitored && p->handed;
-}
-
-/* Other threads must not be using a volume when it is unmounted. */
-static void leave_volume(struct process *p)
-{
-    space_guard_remove(p->o->space_guard, p->dir);
-    if (p->replicas)
-        replica_watch_wait_idle(p->replicas);
-}
-
-/* The volume is this process' own, its properties are those of the newest wish. */
-static err_t prepare(struct process *p, struct why *reterr)
-{
-    struct volume_owner owner = owner_of(p);
-    err_t e = address_hold(p->dir, listens_at(p), p->o->interface, reterr);
-
-    if (!e)
-        e = volume_up(p->o->volumes, &owner, p->wanted.volume_bytes, reterr);
-    if (e)
-        return e;
-    space_guard_add(p->o->space_guard, p->dir);
-    e = access_write(&p->access, &p->wanted, reterr);
-    if (e)
-        return e;
-    journal_rotate(p->dir, JOURNAL_BYTES_MAX);
-    return engine_write_properties(&p->wanted, p->dir, reterr);
-}
-
-static void note_limits(struct process *p, err_t e, const struct why *reason)
-{
-    if (e)
-        log_event(LOG_ERROR, "limits_not_set", "id=%s reason=\"%s\"", p->wanted.id, reason->text);
-}
-
-/* A broker without limits serves better than none. */
-static void make_group(struct process *p, char *ret_join[CGROUP_CONTROLLERS + 1])
-{
-    const struct cgroup_limits limits = { p->wanted.cpus, p->wanted.memory_bytes };
-    struct why reason;
-
-    note_limits(p, cgroup_make(p->o->cgroups, p->dir, p->wanted.id, &limits, ret_join, &reason), &reason);
-}
-
-static void adopt_process(struct process *p)
-{
-    const struct cgroup_limits limits = { p->wanted.cpus, p->wanted.memory_bytes };
-    struct why reason;
-
-    access_adopted(&p->access);
-    note_limits(p, cgroup_adopt(p->o->cgroups, p->dir, p->wanted.id, &limits, p->pid, &reason), &reason);
-}
-
-static err_t spawn_wanted(struct process *p, bool format, int *ret_fd, struct why *reterr)
-{
-    char *args[ENGINE_ARGS_MAX], *join[CGROUP_CONTROLLERS + 1];
-    err_t e = prepare(p, reterr);
-
-    if (e)
-        return e;
-    if (format)
-        engine_format_args(p->o->broker_program, &p->wanted, p->dir, args);
-    else
-        engine_run_args(p->o->broker_program, p->dir, args);
-    make_group(p, join);
-    e = spawn_process(p->dir, args, join, p->wanted.restart, &p->pid, ret_fd, reterr);
-    cgroup_join_done(join);
-    engine_args_done(args);
-    if (!e)
-        p->launched = p->wanted.restart;
-    if (!e && !format)
-        access_launched(&p->access);
-    p->adopted = false;
-    return e;
 }
 
 /* One that the agent before started as it died: it was not to be found yet, but it holds the lock. */
@@ -273,7 +127,7 @@ static bool is_here_already(struct process *p, err_t e, int *ret_fd)
 {
     p->adopted = e == ERR_BUSY && spawn_find(p->dir, &p->pid, ret_fd, &p->launched);
     if (p->adopted)
-        adopt_process(p);
+        process_adopt(p);
     return p->adopted;
 }
 
@@ -282,7 +136,7 @@ static void spawn(struct process *p, bool format)
 {
     struct why reason = { "" };
     int fd = -1;
-    err_t e = spawn_wanted(p, format, &fd, &reason);
+    err_t e = process_launch(p, format, &fd, &reason);
     bool adopted = is_here_already(p, e, &fd);
 
     if (e && !adopted) {
@@ -331,11 +185,10 @@ static err_t make_sure_it_is_dead(struct process *p, struct why *reterr)
 
 static void remove_volume(struct process *p)
 {
-    struct volume_owner owner = owner_of(p);
     struct why reason = { "" };
     err_t e = make_sure_it_is_dead(p, &reason);
 
-    leave_volume(p);
+    process_volume_leave(p);
     if (!e)
         e = address_release(p->dir, &reason);
     if (!e)
@@ -343,7 +196,7 @@ static void remove_volume(struct process *p)
     if (!e && fs_exists(p->dir))
         graves_add(p->o->volumes->data_dir, p->wanted.id, p->wanted.revision);
     if (!e)
-        e = volume_gone(p->o->volumes, &owner, &reason);
+        e = process_volume_remove(p, &reason);
     if (e) {
         (void)snprintf(p->reason, sizeof(p->reason), "%s", reason.text);
         log_event(LOG_ERROR, "volume_remove_failed", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
@@ -358,14 +211,11 @@ static void remove_volume(struct process *p)
  * address, for another node may have the process by then. */
 static void release(struct process *p)
 {
-    struct volume_owner owner = owner_of(p);
     struct why reason;
 
     if (address_release(p->dir, &reason))
         log_event(LOG_ERROR, "address_not_released", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
-    leave_volume(p);
-    if (volume_down(p->o->volumes, &owner, &reason))
-        log_event(LOG_ERROR, "volume_not_released", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
+    process_volume_release(p);
     if (cgroup_remove(p->dir, &reason))
         log_event(LOG_ERROR, "cgroup_not_removed", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
 }
@@ -411,31 +261,11 @@ static void on_journal(struct loop_timer *t)
     loop_timer_in(p->o->loop, t, JOURNAL_MS);
     if (p->pidfd.fd >= 0)
         hold_address(p);
-    if (was_told(p))
+    if (process_was_told(p))
         return;
     tell_by_files(p);
-    if (was_told(p))
+    if (process_was_told(p))
         p->o->changed(p->o->ctx);
-}
-
-/* What runs was launched for an older restart than is wanted. */
-static bool is_to_restart(const struct process *p)
-{
-    return p->pidfd.fd >= 0 && p->launched < p->wanted.restart && !p->wanted.gone && !p->wanted.stopped &&
-           (p->core.state == SUPERVISE_STARTING || p->core.state == SUPERVISE_RUNNING);
-}
-
-/* What runs was launched for a newer restart than is wanted, and with other properties. */
-static bool is_ahead(const struct process *p)
-{
-    OWNED_MEM char *path = NULL;
-    OWNED_BUF text = { 0 };
-
-    if (p->pidfd.fd < 0 || p->launched <= p->wanted.restart || p->wanted.gone || p->wanted.stopped)
-        return false;
-    path = mem_printf("%s/server.properties", p->dir);
-    return fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &text) ||
-           engine_is_outdated(&p->wanted, p->dir, buf_slice(&text));
 }
 
 static void restart(struct process *p)
@@ -453,7 +283,7 @@ static void restart_when_due(struct process *p)
 
     if (p->pidfd.fd < 0 && p->launched < p->wanted.restart)
         feed_type(p, SUPERVISE_RESTART, 0); /* one that fails is tried anew at once */
-    if (!is_to_restart(p) || (p->adopted && !ready)) /* on_ready looks again */
+    if (!process_is_to_restart(p) || (p->adopted && !ready)) /* on_ready looks again */
         return;
     if (p->probe.broker && ready)
         sync_begin(&p->sync, SYNC_MAY_STOP);
@@ -465,7 +295,7 @@ static void on_sync_reached(struct sync *s)
 {
     struct process *p = container_of(s, struct process, sync);
 
-    if (is_to_restart(p))
+    if (process_is_to_restart(p))
         restart(p);
     else
         p->o->changed(p->o->ctx);
@@ -520,14 +350,14 @@ static void on_start(struct loop_task *t)
     p->adopted = alive;
     if (alive) {
         log_event(LOG_INFO, "process_adopted", "id=%s pid=%d", p->wanted.id, p->pid);
-        adopt_process(p);
-        space_guard_add(p->o->space_guard, p->dir);
+        process_adopt(p);
+        process_volume_adopt(p);
     } else {
         access_stopped(&p->access);
     }
     if (alive || !p->held)
         feed(p, (struct supervise_event){ .type = SUPERVISE_START, .alive = alive,
-                                          .formatted = formatted(p) });
+                                          .formatted = process_volume_is_formatted(p) });
 }
 
 void process_hold(struct process *p, bool hold)
@@ -728,41 +558,6 @@ struct kf_security *process_cluster_security(const struct process *p, const char
 bool process_is_controller(const struct process *p)
 {
     return !p->probe.broker;
-}
-
-void process_seen(const struct process *p, struct seen_process *ret)
-{
-    /* One that is to be restarted, or catches up, is not there yet. */
-    bool there = p->core.state == SUPERVISE_RUNNING && !sync_under_way(&p->sync) && !is_to_restart(p) &&
-                 was_told(p);
-    const char *state = p->core.state == SUPERVISE_RUNNING && !there ? "starting" : supervise_seen(&p->core);
-    const char *reason = p->sync.reason[0] ? p->sync.reason : p->reason;
-
-    *ret = (struct seen_process){
-        .id = mem_strdup(p->wanted.id), .state = mem_strdup(state),
-        .reason = *reason ? mem_strdup(reason) : NULL,
-        .revision = p->wanted.revision, .files_revision = p->handed ? p->wanted.files_revision : 0,
-        .applied_revision = access_applied(&p->access), .confirms = !p->access.is_legacy,
-        .used_bytes = p->usage.used_bytes, .total_bytes = p->usage.total_bytes,
-        .replicas = p->usage.replicas, .ahead = is_ahead(p), .figures = p->usage.figures,
-        .going = p->wanted.gone && !process_is_gone(p),
-    };
-}
-
-void process_tell_place(const struct process *p, json_t *seen)
-{
-    json_object_set_new(seen, "cluster", json_string(p->wanted.cluster_name));
-    json_object_set_new(seen, "address", json_string(p->wanted.address));
-}
-
-void process_report_replicas(const struct process *p, json_t *seen, size_t *event_budget)
-{
-    if (p->replicas)
-        replica_watch_report(p->replicas, seen, event_budget);
-    if (p->replicas && p->core.state != SUPERVISE_RUNNING && p->core.failures && p->reason[0])
-        json_object_set_new(seen, "down", json_true());
-    if (space_guard_has_stopped(p->o->space_guard, p->dir))
-        json_object_set_new(seen, "writesStopped", json_true());
 }
 
 void process_want_replicas(struct process *p, const json_t *replicas)

@@ -1,0 +1,70 @@
+/* Prepares a process's directory and cgroup, and starts or adopts the broker program. */
+#include "agent/network/addresses.h"
+#include "agent/supervise/engine.h"
+#include "agent/supervise/journal.h"
+#include "agent/supervise/process_internal.h"
+#include "agent/supervise/process_volume.h"
+#include "agent/supervise/spawn.h"
+#include "common/log.h"
+
+/* The volume is this process' own, its properties are those of the newest wish. */
+static err_t prepare(struct process *p, struct why *reterr)
+{
+    err_t e = address_hold(p->dir, process_listens_at(p), p->o->interface, reterr);
+
+    if (!e)
+        e = process_volume_up(p, reterr);
+    if (!e)
+        e = access_write(&p->access, &p->wanted, reterr);
+    if (e)
+        return e;
+    journal_rotate(p->dir, JOURNAL_BYTES_MAX);
+    return engine_write_properties(&p->wanted, p->dir, reterr);
+}
+
+static void note_limits(struct process *p, err_t e, const struct why *reason)
+{
+    if (e)
+        log_event(LOG_ERROR, "limits_not_set", "id=%s reason=\"%s\"", p->wanted.id, reason->text);
+}
+
+/* A broker without limits serves better than none. */
+static void make_group(struct process *p, char *ret_join[CGROUP_CONTROLLERS + 1])
+{
+    const struct cgroup_limits limits = { p->wanted.cpus, p->wanted.memory_bytes };
+    struct why reason;
+
+    note_limits(p, cgroup_make(p->o->cgroups, p->dir, p->wanted.id, &limits, ret_join, &reason), &reason);
+}
+
+void process_adopt(struct process *p)
+{
+    const struct cgroup_limits limits = { p->wanted.cpus, p->wanted.memory_bytes };
+    struct why reason;
+
+    access_adopted(&p->access);
+    note_limits(p, cgroup_adopt(p->o->cgroups, p->dir, p->wanted.id, &limits, p->pid, &reason), &reason);
+}
+
+err_t process_launch(struct process *p, bool format, int *ret_fd, struct why *reterr)
+{
+    char *args[ENGINE_ARGS_MAX], *join[CGROUP_CONTROLLERS + 1];
+    err_t e = prepare(p, reterr);
+
+    if (e)
+        return e;
+    if (format)
+        engine_format_args(p->o->broker_program, &p->wanted, p->dir, args);
+    else
+        engine_run_args(p->o->broker_program, p->dir, args);
+    make_group(p, join);
+    e = spawn_process(p->dir, args, join, p->wanted.restart, &p->pid, ret_fd, reterr);
+    cgroup_join_done(join);
+    engine_args_done(args);
+    if (!e)
+        p->launched = p->wanted.restart;
+    if (!e && !format)
+        access_launched(&p->access);
+    p->adopted = false;
+    return e;
+}
