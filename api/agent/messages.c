@@ -55,6 +55,7 @@ json_t *wanted_encode(const struct wanted_process *w)
                      monitoring_encode(&w->monitoring), "properties", w->properties, "release",
                      w->release);
 
+    wanted_encryption_encode(&w->encryption, o);
     if (w->host)
         json_object_set_new(o, "host", json_string(w->host));
     if (w->files_revision) {
@@ -79,6 +80,7 @@ json_t *seen_encode(const struct seen_process *s)
         text = json_string(reason);
     o = json_pack("{s:s, s:s, s:o*, s:I}", "id", s->id, "state", s->state, "reason", text, "revision",
                   (json_int_t)s->revision);
+    seen_encryption_encode(&s->encryption, o);
     if (s->total_bytes) {
         json_object_set_new(o, "usedBytes", json_integer(s->used_bytes));
         json_object_set_new(o, "totalBytes", json_integer(s->total_bytes));
@@ -126,6 +128,7 @@ void facts_encode(const struct node_facts *f, json_t *o)
     json_object_set_new(o, "cpus", json_integer(f->cpus));
     json_object_set_new(o, "memory_bytes", json_integer(f->memory_bytes));
     json_object_set_new(o, "disk_bytes", json_integer(f->disk_bytes));
+    node_encryption_encode(&f->encryption, o);
     if (f->limits[0])
         json_object_set_new(o, "limits", json_string(f->limits));
     if (f->volumes[0])
@@ -163,6 +166,8 @@ err_t facts_decode(const json_t *o, struct node_facts *ret, struct why *reterr)
         e = field_number(o, "memory_bytes", 0, AGENT_BYTES_MAX, &ret->memory_bytes, reterr);
     if (!e)
         e = field_number(o, "disk_bytes", 0, AGENT_BYTES_MAX, &ret->disk_bytes, reterr);
+    if (!e)
+        e = node_encryption_decode(o, &ret->encryption, reterr);
     if (!e)
         e = get_fact(o, "limits", ret->limits, reterr);
     if (!e)
@@ -266,6 +271,8 @@ err_t wanted_decode(const json_t *o, struct wanted_process *ret, struct why *ret
         e = field_number(o, "volumeBytes", 0, AGENT_BYTES_MAX, &ret->volume_bytes, reterr);
     if (!e)
         e = monitoring_decode(json_object_get(o, "monitoring"), &ret->monitoring, reterr);
+    if (!e)
+        e = wanted_encryption_decode(o, &ret->encryption, reterr);
     if (!e && json_object_get(o, "cpus"))
         e = field_number(o, "cpus", 0, AGENT_CPUS_MAX, &ret->cpus, reterr);
     if (!e && json_object_get(o, "memoryBytes"))
@@ -334,6 +341,8 @@ err_t seen_decode(const json_t *o, struct seen_process *ret, struct why *reterr)
                 "state: '%s' must be starting, running, stopped, failed or gone", ret->state);
     if (!e)
         e = get_usage(o, ret, reterr);
+    if (!e)
+        e = seen_encryption_decode(o, &ret->encryption, reterr);
     if (!e && json_object_get(o, "filesRevision"))
         e = field_number(o, "filesRevision", 1, INT64_MAX, &ret->files_revision, reterr);
     if (!e && json_object_get(o, "appliedRevision"))

@@ -26,6 +26,7 @@
  *
  * Polls and their responses also carry `revocations`: see controlplane/fleet/revocations/revocations.h.
  * Reports and the answers to polls also carry the state of replicas: see replicas.h.
+ * Encryption at rest, including the delivery of keys, is described in encryption.h.
  *
  * A poll carries `trusts`, the SHA-256 of the agent's ca.crt; older agents leave it out. From the first
  * rotation of klammd's CA on, the answer carries `trust`: {bundle, renew}. The agent stores `bundle` as its
@@ -72,6 +73,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/agent/encryption.h"
 #include "api/agent/figures.h"
 #include "common/err.h"
 
@@ -135,6 +137,7 @@ struct wanted_process {
     bool gone;          /* a tombstone */
     bool stopped;       /* it shall not run now */
     struct wanted_monitoring monitoring;
+    struct wanted_encryption encryption;
     json_t *properties; /* more of server.properties, text to text; may be NULL */
     json_t *files;      /* handed to it, text by name; may be NULL */
     int64_t files_revision; /* newer ones are taken whatever `revision` is; 0: there are none */
@@ -154,6 +157,7 @@ struct seen_process {
     bool ahead;         /* it runs with other properties than wanted, of a newer restart */
     bool going;         /* a tombstone is being obeyed */
     struct figures figures; /* at_ms 0: none */
+    struct seen_encryption encryption;
 };
 
 enum { AGENT_FACT_MAX = 200 };
@@ -165,6 +169,7 @@ struct node_facts {
     char volumes[AGENT_FACT_MAX]; /* the driver of new volumes */
     char address[AGENT_FACT_MAX]; /* by which other nodes reach it; "": an older agent */
     char advertised[AGENT_FACT_MAX]; /* what clients call it; "": by that address */
+    struct node_encryption encryption;
 };
 
 /* Its members in `o`. */
