@@ -2,6 +2,7 @@
 
 #include "common/map.h"
 #include "controlplane/fleet/network/seats.h"
+#include "controlplane/fleet/nodes/node_state.h"
 
 static const int64_t gib = 1 << 30;
 
@@ -74,7 +75,8 @@ struct placement_node *capacity_nodes(struct store *s, const struct config *conf
         if (it->removed_ms || (config->network == CONFIG_HOST && !seats_knows(s, it->name)))
             continue;
         nodes[n] = (struct placement_node){ .name = it->name, .zone = it->zone,
-                                            .has = capacity_of_node(config, it) };
+                                            .has = capacity_of_node(config, it),
+                                            .closed = node_state_closed_reason(s, it->name) };
         (void)map_set(&by_name, it->name, strlen(it->name), &nodes[n++]);
     }
     list_each(node, store_clusters(s)) {

@@ -68,7 +68,9 @@ static void say_amount(struct buf *b, const struct placement_amount *a)
 /* The first resource that a node lacks: what is free of what it has. */
 static void say_lack(struct buf *b, const struct placement_node *n, const struct placement_amount *need)
 {
-    if (fullness(n->has.vcpus, n->taken.vcpus, need->vcpus) > PERMILLE)
+    if (n->closed)
+        buf_printf(b, "%s is %s", n->name, n->closed);
+    else if (fullness(n->has.vcpus, n->taken.vcpus, need->vcpus) > PERMILLE)
         buf_printf(b, "%s has %lld of %lld vCPUs free", n->name, (long long)(n->has.vcpus - n->taken.vcpus),
                    (long long)n->has.vcpus);
     else if (fullness(n->has.memory_bytes, n->taken.memory_bytes, need->memory_bytes) > PERMILLE)
@@ -130,7 +132,7 @@ err_t placement_choose(struct placement *p, const char *zone, bool controller, i
     for (unsigned i = 0; i < p->nodes_n; i++) {
         struct placement_node *n = &p->nodes[i];
 
-        if (strcmp(n->zone, zone) == 0 && fullest(n, need) <= PERMILLE &&
+        if (strcmp(n->zone, zone) == 0 && !n->closed && fullest(n, need) <= PERMILLE &&
             (!best || better(n, best, need, controller)))
             best = n;
     }

@@ -6,6 +6,7 @@
  *   P1  on no node do the processes take more vCPUs, memory or storage than it has
  *   P2  no node has more than AGENT_PROCESSES_MAX processes
  *   P3  no two processes have one address, so each has all ports for itself
+ *   P4  nothing is placed on a closed node (cordoned, in maintenance or being drained)
  *
  * Of those that have room: the one with the fewest processes of this kind and cluster, then the one
  * that is the least full afterwards (by its fullest resource), then the fewest processes, then the name. */
@@ -28,6 +29,7 @@ struct placement_node {
     struct placement_amount has, taken; /* placing counts `taken` and the next two up */
     unsigned processes;
     unsigned brokers, controllers;      /* of the cluster that is placed */
+    const char *closed;                 /* why it accepts nothing new, such as "cordoned"; NULL: it does */
 };
 
 struct placement_subnet {
