@@ -44,6 +44,7 @@
 #include "agent/supervise/process.h"
 #include "agent/supervise/wanted_file.h"
 #include "agent/topics/topics.h"
+#include "agent/transfer/transfers.h"
 #include "agent/volume/volume.h"
 #include "api/agent/replicas.h"
 #include "common/clock.h"
@@ -71,6 +72,7 @@ struct agent {
     struct topics topics;
     struct exams exams;
     struct admins admins;
+    struct transfers transfers;
     struct link *link;
     struct self self;
     struct loop_watch signals;
@@ -195,6 +197,7 @@ static void on_wanted(void *ctx, const json_t *wanted)
     topics_want(&a->topics, a->stopping ? NULL : json_object_get(wanted, "asks"));
     exams_want(&a->exams, a->stopping ? NULL : json_object_get(wanted, "asks"));
     admins_want(&a->admins, a->stopping ? NULL : json_object_get(wanted, "asks"));
+    transfers_want(&a->transfers, a->stopping ? NULL : json_object_get(wanted, "asks"));
     /* klammd may have missed what was said to another life of it. */
     loop_defer(a->loop, &a->report);
 }
@@ -262,6 +265,14 @@ static const char *address_for_long(void *ctx, const char *id, uint16_t *ret_por
         return NULL;
     *ret_security = process_cluster_security(p, NULL);
     return process_address(p, ret_port, &now);
+}
+
+static err_t open_data(void *ctx, const char *id, int64_t revision, int *ret_dir, struct why *reterr)
+{
+    struct process *p = find(ctx, id);
+
+    return p ? process_open_data(p, revision, ret_dir, reterr)
+             : why(reterr, ERR_NOT_FOUND, "the controller is not on this node");
 }
 
 static struct kf_security *security(void *ctx, const char *cluster_id)
@@ -343,6 +354,7 @@ static void send_report(struct loop_task *t)
 
     exams_answer(&a->exams, answers);
     admins_answer(&a->admins, answers);
+    transfers_answer(&a->transfers, answers);
     for (unsigned i = 0; i < a->processes_n; i++) {
         struct seen_process s;
 
@@ -504,6 +516,7 @@ static err_t start(struct agent *a, struct why *reterr)
     a->admins = (struct admins){ .loop = a->loop, .address = address_for_long, .changed = on_changed,
                                  .ctx = a };
     list_init(&a->admins.all);
+    a->transfers = (struct transfers){ .open = open_data, .ctx = a };
     a->self.data_dir = a->data_dir;
     a->self.count = count;
     a->self.ctx = a;

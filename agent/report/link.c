@@ -273,9 +273,9 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     unsigned at;
     OWNED_MEM char *url = servers_url(l->servers, "/agent/v1/poll", &at);
     struct http_call call = call_of(l, url, AGENT_POLL_MS / 1000 + 15);
-    json_t *body = json_pack("{s:I, s:s, s:s, s:s, s:b, s:b}", "revision", (json_int_t)revision, "instance",
-                             l->instance, "installation", l->o.installation, "zone", l->o.zone, "proves", 1,
-                             "examines", 1);
+    json_t *body = json_pack("{s:I, s:s, s:s, s:s, s:b, s:b, s:b}", "revision", (json_int_t)revision,
+                             "instance", l->instance, "installation", l->o.installation, "zone", l->o.zone,
+                             "proves", 1, "examines", 1, "transfers", 1);
     char trusts[65];
     err_t e;
 

@@ -51,6 +51,10 @@ void process_shutdown(struct process *p);
  * until this is called with false or klammd sends its desired state. A running process is adopted at once. */
 void process_hold(struct process *p, bool hold);
 
+/* Opens the data directory of a controller that is stopped at `revision`, after creating or mounting its
+ * volume. The caller closes the descriptor before it returns to the loop. */
+err_t process_open_data(struct process *p, int64_t revision, int *ret_dir, struct why *reterr);
+
 const char *process_id(const struct process *p);
 /* Where it listens, and how it is spoken to; the text lives until the next process_want. */
 const char *process_address(const struct process *p, uint16_t *ret_port,

@@ -288,6 +288,7 @@ void topic_job_begin(struct topic_job *j)
     case ASK_LOSSES:
     case ASK_EXAMINE:
     case ASK_ADMIN:
+    case ASK_TRANSFER:
     case ASK_ACTIONS:
         ask_metadata(j);
         break;

@@ -111,7 +111,7 @@ static void want(struct topics *t, const json_t *o)
         log_event(LOG_ERROR, "ask_refused", "reason=\"%s\"", reason.text);
         return;
     }
-    if (a.action == ASK_EXAMINE || a.action == ASK_ADMIN) { /* agent/doctor's, agent/admin's */
+    if (a.action == ASK_EXAMINE || a.action == ASK_ADMIN || a.action == ASK_TRANSFER) { /* other modules' */
         ask_done(&a);
         return;
     }

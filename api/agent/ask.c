@@ -7,7 +7,7 @@
 
 static const char *const actions[ASK_ACTIONS] = { "list",   "describe", "partitions", "create",    "update",
                                                   "delete", "losses",   "try-create", "try-update", "prove",
-                                                  "examine", "admin" };
+                                                  "examine", "admin", "transfer" };
 
 json_t *ask_encode(const struct ask *a)
 {
@@ -104,7 +104,7 @@ static err_t get_exam(const json_t *o, json_t **ret, struct why *reterr)
 static bool is_of_a_topic(enum ask_action action)
 {
     return action != ASK_LIST && action != ASK_LOSSES && action != ASK_PROVE && action != ASK_EXAMINE &&
-           action != ASK_ADMIN;
+           action != ASK_ADMIN && action != ASK_TRANSFER;
 }
 
 err_t ask_decode(const json_t *o, struct ask *ret, struct why *reterr)

@@ -58,6 +58,8 @@ enum ask_action {
     /* What `with` says (admin.h), with the answer that stands there. Only of agents that say when they poll
      * that they know the operation. */
     ASK_ADMIN,
+    /* What `with` says (transfer.h). Only of agents whose polls have `transfers`. */
+    ASK_TRANSFER,
     ASK_ACTIONS,
 };
 

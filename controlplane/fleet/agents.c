@@ -12,6 +12,7 @@
 #include "controlplane/fleet/generation.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/replicas.h"
+#include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/copy.h"
@@ -337,6 +338,7 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
         if (act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
             replicas_take_report(f->store, n, processes, &verified, &reason) ||
+            leftovers_take_report(f->store, n, processes, &moved, &reason) ||
             (node && act_facts(&a, n, &facts, &grown, &reason)))
             fleet_stop_broken(&reason);
     }
@@ -444,6 +446,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     n->proves = json_is_true(json_object_get(o, "proves"));
     n->examines = json_is_true(json_object_get(o, "examines"));
     n->verifies = json_is_true(json_object_get(o, "verifies"));
+    n->transfers = json_is_true(json_object_get(o, "transfers"));
     n->administers = (int)json_integer_value(json_object_get(o, "administers"));
     p->body = o;
     n->session = p;

@@ -10,6 +10,7 @@
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
 #include "controlplane/fleet/security/admission.h"
+#include "controlplane/fleet/transfers.h"
 #include "controlplane/fleet/trust.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/store/sober.h"
@@ -172,6 +173,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
         return;
     }
     soonest = sooner(lost_look(&f->lost, clock_mono_ms()), soonest);
+    soonest = sooner(transfers_look(f), soonest); /* before a controller of a removed node is replaced */
     soonest = sooner(fleet_rotate_ca(f), soonest);
     list_each(node, store_clusters(f->store))
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
@@ -220,6 +222,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     f->revocations = (struct revocations){ .store = s, .seal = f->seal };
     list_init(&f->proofs);
     list_init(&f->handings);
+    list_init(&f->copies);
     f->lost = (struct lost){ .fleet = f, .store = s, .config = config };
     list_init(&f->lost.checks);
     list_each(node, store_nodes(s))
@@ -239,6 +242,7 @@ struct fleet *fleet_free(struct fleet *f)
     asks_done(&f->asks);
     proofs_done(f);
     handings_done(f);
+    transfers_done(f);
     rotation_done(&f->rotation);
     book_handout_done(&f->handout);
     book_catalog_free(f->catalog);

@@ -21,6 +21,7 @@ struct fleet {
     struct asks asks;
     struct list proofs; /* of prove.c */
     struct list handings; /* of handing.c */
+    struct list copies;   /* of transfers.c */
     bool held;          /* store_trouble: nothing is begun or taken from a report */
     struct lost lost;
     struct identities identities;

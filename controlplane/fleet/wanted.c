@@ -13,6 +13,8 @@
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/strays.h"
+#include "controlplane/fleet/transfer/leftovers.h"
+#include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/plan.h"
 
 /* What is restarted must take one of ASK_PROOF_BYTES, and its head. */
@@ -280,13 +282,14 @@ json_t *wanted_of_node(struct store *s, const struct identities *i, const struct
 {
     json_t *processes = json_array();
 
+    leftovers_of_node(s, n, processes);
     list_each(node, store_clusters(s)) {
         struct cluster *c = list_item(node, struct cluster, node);
 
         list_each(at, &c->processes) {
             const struct process *p = list_item(at, struct process, node);
 
-            json_t *wanted = strcmp(p->host, n->name) == 0 ? encode(s, i, p) : NULL;
+            json_t *wanted = strcmp(p->host, n->name) == 0 ? encode(s, i, p) : transfer_wanted(s, p, n);
 
             if (wanted)
                 json_array_append_new(processes, wanted);

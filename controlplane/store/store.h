@@ -182,6 +182,7 @@ struct node {
     /* It has polled; it can be asked to prove a process, and to examine itself. Not stored. */
     bool heard, proves, examines;
     bool verifies;                /* it supports api/agent/replicas.h; not stored */
+    bool transfers;               /* it supports api/agent/transfer.h; not stored */
     int administers;              /* so many operations of api/agent/admin.h it knows; not stored */
     char limits[200], volumes[200]; /* as its agent says them (api/agent/messages.h); not stored */
     void *session;                /* of fleet: not stored */

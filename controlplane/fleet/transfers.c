@@ -1,0 +1,147 @@
+#include "controlplane/fleet/transfers.h"
+
+#include <string.h>
+
+#include "api/agent/transfer.h"
+#include "common/clock.h"
+#include "controlplane/fleet/fleet_internal.h"
+#include "controlplane/fleet/transfer/relay.h"
+#include "controlplane/fleet/transfer/transfer.h"
+
+enum { LOOK_MS = 1000, AGAIN_MS = 100, ANSWER_MS = 60000, NOT_READY_MAX = 100 };
+
+struct copy {
+    struct list node; /* fleet.copies */
+    struct fleet *fleet;
+    char *id;
+    struct relay relay;
+    struct pending *pending;
+    struct why error;
+    int not_ready;    /* answers with TRANSFER_NOT_READY so far */
+    int64_t again_ms; /* when to repeat that request */
+};
+
+static struct copy *find(struct fleet *f, const char *id)
+{
+    list_each (node, &f->copies) {
+        struct copy *c = list_item(node, struct copy, node);
+
+        if (strcmp(c->id, id) == 0)
+            return c;
+    }
+    return NULL;
+}
+
+static void copy_free(struct copy *c)
+{
+    if (c->pending)
+        asks_cancel(c->pending);
+    list_remove(&c->node);
+    relay_done(&c->relay);
+    mem_free(c->id);
+    mem_free(c);
+}
+
+static void on_answer(void *ctx, const json_t *answer)
+{
+    struct copy *c = ctx;
+
+    c->pending = NULL;
+    if (strcmp(fleet_text(answer, "error"), TRANSFER_NOT_READY) == 0 && ++c->not_ready < NOT_READY_MAX)
+        c->again_ms = clock_mono_ms() + AGAIN_MS;
+    else
+        (void)relay_take(&c->relay, answer, &c->error);
+    fleet_wake(c->fleet);
+}
+
+static void continue_copy(struct fleet *f, struct copy *c, const char *id)
+{
+    struct ask a = { .action = ASK_TRANSFER };
+    const struct node *n;
+    int64_t revision;
+    bool to_target;
+
+    if (!c) {
+        c = mem_new(struct copy);
+        *c = (struct copy){ .fleet = f, .id = mem_strdup(id) };
+        list_push(&f->copies, &c->node);
+    }
+    if (c->pending || clock_mono_ms() < c->again_ms)
+        return;
+    a.with = relay_request(&c->relay, &to_target);
+    n = transfer_end(f->store, id, to_target, &revision);
+    json_object_set_new(a.with, "revision", json_integer(revision));
+    c->pending = asks_new_at(&f->asks, n->name, id, ANSWER_MS, &a, on_answer, c);
+}
+
+/* An agent is between two polls for a moment after each answer. */
+static int64_t absent_ms(const struct node *n)
+{
+    return !n || n->session ? 0 : clock_mono_ms() - n->silent_since_ms + 1;
+}
+
+/* The last report of a disconnected agent does not show that its controller is still running. */
+static bool are_controllers_connected(struct store *s, const struct process *p)
+{
+    list_each (node, &p->cluster->processes) {
+        const struct process *other = list_item(node, struct process, node);
+
+        if (other->kind == PROCESS_CONTROLLER &&
+            absent_ms(store_node(s, str_of(other->host))) >= TRANSFER_ABSENT_MS_MAX)
+            return false;
+    }
+    return true;
+}
+
+/* Returns true while the transfer is active. */
+static bool look(struct fleet *f, const char *id)
+{
+    while (json_object_get(transfer_all(f->store), id)) {
+        struct copy *c = find(f, id);
+        struct why reason, broken;
+        enum transfer_action action;
+        struct transfer_view v;
+        int64_t revision;
+
+        transfer_look(f->store, id, &v);
+        v.source.absent_ms = absent_ms(transfer_end(f->store, id, false, &revision));
+        v.target.absent_ms = absent_ms(transfer_end(f->store, id, true, &revision));
+        v.others_running =
+            v.others_running && are_controllers_connected(f->store, store_process(f->store, str_of(id)));
+        v.copied = c && c->relay.step == RELAY_DONE;
+        v.copy_error = c && *c->error.text ? c->error.text : NULL;
+        action = transfer_decide(&v, &reason);
+        if (action == TRANSFER_NOTHING) {
+            if (v.phase == PHASE_COPY)
+                continue_copy(f, c, id);
+            return v.phase != PHASE_FAILED;
+        }
+        if (transfer_act(f->store, id, &v, action, reason.text, &broken))
+            fleet_stop_broken(&broken);
+        if (c)
+            copy_free(c);
+    }
+    return false;
+}
+
+int64_t transfers_look(struct fleet *f)
+{
+    json_t *all = json_incref(transfer_all(f->store)), *record;
+    bool active = false;
+    const char *id;
+
+    json_object_foreach (all, id, record)
+        active |= look(f, id);
+    json_decref(all);
+    return !active ? 0 : list_empty(&f->copies) ? LOOK_MS : AGAIN_MS;
+}
+
+void transfers_done(struct fleet *f)
+{
+    list_each (node, &f->copies) {
+        struct copy *c = list_item(node, struct copy, node);
+
+        c->pending = NULL;
+        copy_free(c);
+    }
+}
