@@ -27,10 +27,9 @@ static err_t take_list(struct relay *r, json_t *files, struct why *reterr)
         const char *path = json_string_value(member(files, i, "path"));
         int64_t bytes = json_integer_value(member(files, i, "bytes"));
 
-        if (!path || bytes < 0 || bytes > INT64_MAX / TRANSFER_FILES_MAX || i >= TRANSFER_FILES_MAX)
+        if (!path || bytes < 0 || i >= TRANSFER_FILES_MAX)
             return why(reterr, ERR_INVALID, "the list of files is malformed");
         formatted |= strcmp(path, "meta.properties") == 0;
-        r->total_bytes += bytes;
     }
     if (!formatted)
         return why(reterr, ERR_INVALID, "the controller's data directory has no meta.properties");
@@ -46,7 +45,6 @@ static void advance(struct relay *r)
 
     json_decref(r->chunk);
     r->chunk = NULL;
-    r->copied_bytes += bytes;
     r->offset = bytes < left ? r->offset + bytes : 0;
     r->file += bytes == left;
     r->step = r->file < json_array_size(r->files) ? RELAY_READ : RELAY_COMPARE;

@@ -19,7 +19,7 @@ struct relay {
     enum relay_step step;
     json_t *files, *chunk;
     size_t file;
-    int64_t offset, copied_bytes, total_bytes;
+    int64_t offset;
 };
 
 /* Returns the next request, which the caller owns. `r` must not be at RELAY_DONE. */
