@@ -71,7 +71,8 @@ static err_t make_plan(struct execute *x, const struct survey *s)
 
     arena_clear(&x->a);
     x->in = keep_input(s, &x->a);
-    e = rebalance_plan(&x->in, &x->a, &x->plan, &reason);
+    e = x->wish.handover.successor ? handover_plan(&x->in, &x->wish.handover, &x->a, &x->plan, &reason)
+                                   : rebalance_plan(&x->in, &x->a, &x->plan, &reason);
     if (e) {
         say(x, "%s", reason.text);
         return e;

@@ -16,6 +16,7 @@
 #ifndef KLAMM_AGENT_REBALANCE_EXECUTE_H
 #define KLAMM_AGENT_REBALANCE_EXECUTE_H
 
+#include "agent/rebalance/handover.h"
 #include "agent/rebalance/plan.h"
 #include "agent/rebalance/survey.h"
 
@@ -33,6 +34,7 @@ enum {
 struct execute_wish {
     bool dry_run, cancel;
     int64_t rate_bytes; /* a second, for each broker and direction; 0: by headroom */
+    struct handover handover;
 };
 
 enum execute_action {

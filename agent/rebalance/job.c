@@ -101,7 +101,8 @@ static void *run(void *ctx)
         .drain = j->wish.drain, .drain_n = j->wish.drain_n,
         .retire = j->wish.retire, .unregister = j->wish.unregister,
         .release = j->wish.release,
-        .wish = { j->wish.dry_run, j->wish.cancel, j->wish.rate_bytes },
+        .wish = { j->wish.dry_run, j->wish.cancel, j->wish.rate_bytes,
+                  { j->wish.successor, j->wish.replicas_max } },
         .stop = &j->stop, .cancel = &j->cancel, .progress = on_progress, .ctx = j,
     };
     struct why reason = { "" };

@@ -108,6 +108,8 @@ static err_t look(struct run *r, bool sized, struct why *reterr)
 
     if (!e)
         e = look_at_ongoing(r, reterr);
+    if (!e && sized && !r->x->wish.cancel)
+        e = run_find_successor(r, reterr);
     if (!e && sized)
         e = wait_for_all(r, reterr);
     if (e || !sized)
@@ -228,7 +230,12 @@ static err_t insist_until(struct run *r, attempt what, unsigned refusals, int64_
 
 static err_t cordon_unless_cancelled(struct run *r, struct why *reterr)
 {
-    return cancelled(r) ? ERR_OK : run_cordon(r, reterr);
+    err_t e;
+
+    if (cancelled(r))
+        return ERR_OK;
+    e = run_uncordon_successor(r, reterr);
+    return e ? e : run_cordon(r, reterr);
 }
 
 /* False: it is refused. */

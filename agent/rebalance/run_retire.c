@@ -109,6 +109,40 @@ err_t run_uncordon(struct run *r, struct why *reterr)
     return cordon_all(r, false, reterr);
 }
 
+err_t run_find_successor(struct run *r, struct why *reterr)
+{
+    int32_t id = r->o->wish.handover.successor;
+
+    if (id && !survey_find_broker(&r->survey, id))
+        return why(reterr, ERR_AGAIN, "waiting for broker %d to become available", id);
+    return ERR_OK;
+}
+
+/* The setting is always deleted, because it may name a directory on the node where the broker ran before. */
+err_t run_uncordon_successor(struct run *r, struct why *reterr)
+{
+    int32_t id = r->o->wish.handover.successor;
+    OWNED_ARENA a = { 0 };
+    int16_t level = 0;
+    log_dirs *dirs;
+    err_t e;
+
+    if (!id)
+        return ERR_OK;
+    e = run_look(r, reterr);
+    if (!e)
+        e = run_find_successor(r, reterr);
+    if (!e)
+        e = run_feature(r, "metadata.version", &level, reterr);
+    if (e || level < CORDONS_SINCE)
+        return e;
+    e = ask_log_dirs(r, id, &a, &dirs, reterr);
+    if (e)
+        return e;
+    e = set_cordoned(r, id, dirs, false, reterr);
+    return e == ERR_AGAIN && all_are(dirs, false) ? ERR_OK : e;
+}
+
 err_t run_confirm_empty(struct run *r, int32_t broker, struct why *reterr)
 {
     OWNED_ARENA a = { 0 };

@@ -6,14 +6,19 @@
 
 json_t *rebalance_wish_encode(const struct rebalance_wish *w)
 {
-    json_t *drain = json_array();
+    json_t *drain = json_array(), *o;
 
     for (unsigned i = 0; i < w->drain_n; i++)
         json_array_append_new(drain, json_integer(w->drain[i]));
-    return json_pack("{s:s, s:I, s:s, s:o, s:b, s:b, s:b, s:b, s:I, s:s*}", "clusterId", w->cluster_id, "id",
-                     (json_int_t)w->id, "bootstrap", w->bootstrap, "drain", drain, "dryRun", w->dry_run,
-                     "cancel", w->cancel, "retire", w->retire, "unregister", w->unregister, "rate",
-                     (json_int_t)w->rate_bytes, "release", w->release);
+    o = json_pack("{s:s, s:I, s:s, s:o, s:b, s:b, s:b, s:b, s:I, s:s*}", "clusterId", w->cluster_id, "id",
+                  (json_int_t)w->id, "bootstrap", w->bootstrap, "drain", drain, "dryRun", w->dry_run,
+                  "cancel", w->cancel, "retire", w->retire, "unregister", w->unregister, "rate",
+                  (json_int_t)w->rate_bytes, "release", w->release);
+    if (w->successor) {
+        json_object_set_new(o, "successor", json_integer(w->successor));
+        json_object_set_new(o, "replicasMax", json_integer(w->replicas_max));
+    }
+    return o;
 }
 
 static err_t get_text(const json_t *o, const char *key, const char **ret, struct why *reterr)
@@ -53,6 +58,20 @@ static err_t get_drain(const json_t *o, struct rebalance_wish *ret, struct why *
     return ERR_OK;
 }
 
+static err_t get_handover(const json_t *o, struct rebalance_wish *ret, struct why *reterr)
+{
+    json_int_t successor = json_integer_value(json_object_get(o, "successor"));
+    json_int_t replicas_max = json_integer_value(json_object_get(o, "replicasMax"));
+
+    if (successor < 1 || successor > INT32_MAX)
+        return why(reterr, ERR_INVALID, "successor: must be a broker ID");
+    if (replicas_max < 1 || replicas_max > INT32_MAX)
+        return why(reterr, ERR_INVALID, "replicasMax: must be a number of brokers");
+    ret->successor = (int32_t)successor;
+    ret->replicas_max = (int32_t)replicas_max;
+    return ERR_OK;
+}
+
 err_t rebalance_wish_decode(const json_t *o, struct rebalance_wish *ret, struct why *reterr)
 {
     const char *cluster_id = NULL, *bootstrap = NULL, *release = NULL;
@@ -67,6 +86,8 @@ err_t rebalance_wish_decode(const json_t *o, struct rebalance_wish *ret, struct 
         e = get_number(o, "rate", 0, &ret->rate_bytes, reterr);
     if (!e)
         e = get_drain(o, ret, reterr);
+    if (!e && json_object_get(o, "successor"))
+        e = get_handover(o, ret, reterr);
     if (!e && json_object_get(o, "release"))
         e = get_text(o, "release", &release, reterr);
     if (e) {
