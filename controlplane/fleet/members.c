@@ -3,6 +3,7 @@
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/store/temporary.h"
 
 #define LAST_BROKER_ID "lastBrokerId"
 
@@ -13,7 +14,7 @@ int32_t act_last_broker_id(const struct cluster *c)
     for (const struct list *n = c->processes.next; n != &c->processes; n = n->next) {
         const struct process *p = list_item((struct list *)(uintptr_t)n, struct process, node);
 
-        if (p->kind == PROCESS_BROKER && p->node_id > last)
+        if (p->kind == PROCESS_BROKER && !process_is_temporary(p) && p->node_id > last)
             last = p->node_id;
     }
     return last;

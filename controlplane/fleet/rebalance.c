@@ -40,6 +40,8 @@ int64_t rebalance_want(struct store *s, struct cluster *c, const struct rebalanc
                              o->drain ? o->drain : json_array()));
     if (o->release)
         json_object_set_new(c->rebalance, "release", json_string(o->release));
+    if (o->successor)
+        json_object_set_new(c->rebalance, "successor", json_integer(o->successor));
     store_put_rebalance(s, c);
     return id;
 }
@@ -77,6 +79,10 @@ static json_t *encode(struct cluster *c)
                   json_integer_value(json_object_get(c->rebalance, "rate")));
     if (json_object_get(c->rebalance, "release"))
         json_object_set(o, "release", json_object_get(c->rebalance, "release"));
+    if (json_object_get(c->rebalance, "successor")) {
+        json_object_set(o, "successor", json_object_get(c->rebalance, "successor"));
+        json_object_set_new(o, "replicasMax", json_integer(c->brokers_n));
+    }
     for (unsigned i = 0; i < ARRAY_LEN(flags); i++)
         json_object_set_new(o, flags[i], json_boolean(json_is_true(json_object_get(c->rebalance, flags[i]))));
     return o;

@@ -5,6 +5,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/temporary.h"
 
 enum { BROKERS_MAX = 1000000 };
 
@@ -54,7 +55,7 @@ static bool keep_id_free(struct store *s, const char *id)
         struct cluster *c = list_item(node, struct cluster, node);
 
         if (strncmp(c->uuid, id, strlen(c->uuid)) != 0 || id[strlen(c->uuid)] != '/' ||
-            number <= act_last_broker_id(c) || number > BROKERS_MAX)
+            number <= act_last_broker_id(c) || number > BROKERS_MAX || broker_id_is_temporary(number))
             continue;
         act_keep_broker_id(c, (int32_t)number);
         store_put_cluster(s, c);

@@ -276,11 +276,31 @@ static bool is_news(const struct cluster *c, const struct process *p)
            (!c->state_message || !strstr(c->state_message, p->reason));
 }
 
+/* A node drain takes its own steps, also for the broker that it is moving and for the temporary broker. Other
+ * processes whose node was removed are replaced here. */
+static struct reconcile_next draining(const struct cluster *c, const json_t *drain,
+                                      const struct reconcile_view *v)
+{
+    json_int_t temporary = json_integer_value(json_object_get(drain, "temporary"));
+    json_int_t moved = temporary ? json_integer_value(json_object_get(drain, "process")) : 0;
+
+    for (struct list *n = c->processes.next; n != &c->processes; n = n->next) {
+        const struct process *p = list_item(n, struct process, node);
+
+        if (p->node_id != temporary && p->node_id != moved && p->wanted == WANTED_RUN &&
+            v->removed(v->ctx, p->host))
+            return replace(c, p, v);
+    }
+    return act(RECONCILE_NOTHING, NULL);
+}
+
 static struct reconcile_next updating(const struct cluster *c, const struct reconcile_view *v)
 {
     const struct process *lost = first_lost(c, v);
     struct plan_next next;
 
+    if (v->operation && json_object_get(v->operation->plan, PLAN_DRAIN))
+        return draining(c, json_object_get(v->operation->plan, PLAN_DRAIN), v);
     if (lost && lost->wanted != WANTED_RUN) /* it held nothing, and nobody will say that it is gone */
         return act(RECONCILE_WRITE_OFF, lost);
     if (!v->operation) /* a store that was mended by hand */

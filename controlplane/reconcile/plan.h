@@ -45,11 +45,14 @@
  *   hurt        [ids] of what had not come up with the update by then; absent (an older klammd's):
  *               any may be
  *   forced      [ids] of what was stopped out of order for that
+ *   drainNode   the state of a node drain, which takes its own steps (controlplane/fleet/drain/move.h)
  *   cancel      true: somebody wants the operation to end */
 #ifndef KLAMM_CONTROLPLANE_RECONCILE_PLAN_H
 #define KLAMM_CONTROLPLANE_RECONCILE_PLAN_H
 
 #include "controlplane/store/store.h"
+
+#define PLAN_DRAIN "drainNode"
 
 enum plan_action {
     PLAN_WAIT,
