@@ -3,6 +3,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/fleet/act_internal.h"
+#include "controlplane/fleet/drain/drain.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/handing.h"
@@ -123,6 +124,17 @@ static int64_t follow_verification(struct fleet *f, struct cluster *c)
     return VERIFICATION_CHECK_MS;
 }
 
+/* Returns when to look again; 0: no node is being drained. */
+static int64_t follow_drains(struct fleet *f)
+{
+    struct why reason;
+    int64_t again;
+
+    if (drain_advance(&(struct act){ f->store, f->config, clock_wall_ms() }, &again, &reason))
+        fleet_stop_broken(&reason);
+    return again;
+}
+
 /* Volumes that are to grow by themselves; the reconciler carries on with the operation that is begun. */
 static void scale(struct fleet *f, struct cluster *c)
 {
@@ -173,6 +185,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
         return;
     }
     soonest = sooner(lost_look(&f->lost, clock_mono_ms()), soonest);
+    soonest = sooner(follow_drains(f), soonest);
     soonest = sooner(transfers_look(f), soonest); /* before a controller of a removed node is replaced */
     soonest = sooner(fleet_rotate_ca(f), soonest);
     list_each(node, store_clusters(f->store))

@@ -3,6 +3,7 @@
 #include "api/agent/messages.h"
 #include "api/config/config_managed.h"
 #include "common/buf.h"
+#include "controlplane/store/temporary.h"
 
 enum { REPLICATION_PORT = 9093 };
 
@@ -182,10 +183,11 @@ void listeners_outer_host(const struct process *p, const struct seat *seat, enum
         buf_put_text(ret, seat->advertised);
 }
 
-/* Those that are to run, and whose node is known. */
+/* Those that are to run, and whose node is known. A node drain does not change the list. */
 static bool is_told(struct store *s, const struct process *p, struct seat *ret)
 {
-    return p->kind == PROCESS_BROKER && p->wanted == WANTED_RUN && seats_find(s, p, ret);
+    return p->kind == PROCESS_BROKER && !process_is_temporary(p) &&
+           (p->wanted == WANTED_RUN || cluster_has_temporary(p->cluster)) && seats_find(s, p, ret);
 }
 
 static void put_endpoint(struct buf *name, int port, struct buf *ret)
