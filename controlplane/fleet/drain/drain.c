@@ -58,8 +58,8 @@ static bool is_in_progress(enum drain_state state)
 static json_t *describe_move(const struct process *p, const char *to)
 {
     json_t *move = json_pack("{s:s, s:s, s:s, s:i, s:s, s:s, s:s}", "clusterArn", p->cluster->arn,
-                             "clusterName", p->cluster->name, "process", store_process_kind_name(p->kind), "id",
-                             p->node_id, "from", p->host, "to", to, "state", "pending");
+                             "clusterName", p->cluster->name, "process", store_process_kind_name(p->kind),
+                             "id", p->node_id, "from", p->host, "to", to, "state", "pending");
 
     if (p->total_bytes)
         json_object_set_new(move, "bytes", json_integer(p->used_bytes));
@@ -91,10 +91,11 @@ static err_t check_cluster(struct store *s, const struct cluster *c, struct why 
     const struct process *p = node_state_process_in_maintenance(s, c);
 
     if (c->state == CLUSTER_FAILED)
-        return why(reterr, ERR_CONFLICT, "cluster %s is FAILED and cannot be moved; delete it first", c->name);
+        return why(reterr, ERR_CONFLICT, "cluster %s is FAILED and cannot be moved; delete it first",
+                   c->name);
     if (p)
-        return why(reterr, ERR_CONFLICT, "node %s, which hosts %s %d of cluster %s, is in maintenance", p->host,
-                   store_process_kind_name(p->kind), p->node_id, c->name);
+        return why(reterr, ERR_CONFLICT, "node %s, which hosts %s %d of cluster %s, is in maintenance",
+                   p->host, store_process_kind_name(p->kind), p->node_id, c->name);
     return target_check_agents(s, c, reterr);
 }
 
@@ -148,8 +149,8 @@ err_t drain_plan(const struct act *a, const struct node *n, json_t **ret, struct
 void drain_start(const struct act *a, const struct node *n, const json_t *moves, int64_t rate_bytes)
 {
     put_document(a->store, n->name,
-                 json_pack("{s:I, s:I, s:o}", "startedMs", (json_int_t)a->now_ms, "rate", (json_int_t)rate_bytes,
-                           "moves", json_deep_copy(moves)),
+                 json_pack("{s:I, s:I, s:o}", "startedMs", (json_int_t)a->now_ms, "rate",
+                           (json_int_t)rate_bytes, "moves", json_deep_copy(moves)),
                  DRAIN_RUNNING);
 }
 
@@ -209,8 +210,8 @@ static err_t end_drain(const struct act *a, const char *node, enum drain_state s
     json_object_del(document, "operationArn");
     json_object_set_new(document, "reason", json_string(reason));
     json_object_set_new(document, "endedMs", json_integer(a->now_ms));
-    log_event(state == DRAIN_FAILED ? LOG_WARN : LOG_INFO, "drain_ended", "node=%s state=%s reason=\"%s\"", node,
-              state_names[state], reason);
+    log_event(state == DRAIN_FAILED ? LOG_WARN : LOG_INFO, "drain_ended", "node=%s state=%s reason=\"%s\"",
+              node, state_names[state], reason);
     store_begin(a->store);
     put_document(a->store, node, document, state);
     return store_commit(a->store, reterr);

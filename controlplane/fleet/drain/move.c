@@ -308,10 +308,11 @@ static struct process *find_lost(const struct situation *x)
 static struct move_next decide_lost(const struct situation *x, struct process *lost)
 {
     enum move_phase phase = x->move->phase;
-    struct move_next next = { .action = MOVE_REPLACE, .process = lost, .phase = phase, .code = "NodeRemoved" };
+    struct move_next next = { .action = MOVE_REPLACE, .process = lost, .phase = phase };
 
     if (lost->wanted == WANTED_GONE) /* it was empty */
         return enter_phase(MOVE_START);
+    next.code = "NodeRemoved";
     if (phase != MOVE_DELETE && phase != MOVE_START && phase != MOVE_DELETE_TEMPORARY)
         next.phase = MOVE_TAKE_BACK;
     return explain(next, "node %s was removed, and the data that only broker %d held there is lost",

@@ -344,8 +344,9 @@ static err_t change_phase(struct context *x, const struct move_next *next, struc
         json_object_set_new(x->state, "returning", json_true());
     if (next->action == MOVE_REPEAT) {
         json_object_set_new(x->state, "attempts", json_integer(x->move.attempts + 1));
-        store_put_event(x->store, x->cluster->arn, "CLUSTER_WAITS", json_pack("{s:s}", "code", "DrainingAgain"),
-                        "%s; broker %d is being emptied again", next->reason.text, x->move.process->node_id);
+        store_put_event(x->store, x->cluster->arn, "CLUSTER_WAITS",
+                        json_pack("{s:s}", "code", "DrainingAgain"), "%s; broker %d is being emptied again",
+                        next->reason.text, x->move.process->node_id);
     }
     enter_phase(x, next->phase);
     return store_commit(x->store, reterr);

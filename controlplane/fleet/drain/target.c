@@ -96,8 +96,9 @@ err_t target_choose(const struct act *a, struct placement *placement, const stru
 {
     struct placement_node *to = NULL;
     struct why reason;
-    err_t e = p->kind == PROCESS_BROKER ? place_temporary(a, placement, p, ret, &reason)
-                                        : placement_choose(placement, p->zone, true, p->node_id, &to, &reason);
+    err_t e = p->kind == PROCESS_BROKER
+                  ? place_temporary(a, placement, p, ret, &reason)
+                  : placement_choose(placement, p->zone, true, p->node_id, &to, &reason);
 
     if (e)
         return why(reterr, ERR_CONFLICT, "cluster %s: %s", p->cluster->name, reason.text);
