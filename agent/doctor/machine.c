@@ -72,7 +72,8 @@ static void count(void *ctx, struct wanted_process *w)
     struct counted *c = ctx;
 
     c->brokers += !w->gone && strcmp(w->kind, "broker") == 0;
-    c->addressed |= !w->gone && strncmp(w->address, "127.", 4) != 0;
+    /* With `host`, the process listens on its node's own address. */
+    c->addressed |= !w->gone && !w->host && strncmp(w->address, "127.", 4) != 0;
     wanted_done(w);
 }
 

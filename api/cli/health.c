@@ -1,7 +1,8 @@
 /* klamm health, klamm figures */
+#include "api/cli/health.h"
+
 #include <stdio.h>
 
-#include "api/cli/cli.h"
 #include "api/cli/print.h"
 
 /* All sentences in a member of its own. */
@@ -14,6 +15,21 @@ static void add_text(json_t *cluster)
     json_array_foreach (json_object_get(cluster, "sentences"), i, s)
         buf_printf(&text, "%s%s", i ? " " : "", json_string_value(s));
     json_object_set_new(cluster, "text", json_string(buf_text(&text)));
+}
+
+json_t *cli_health_text(struct cli *c, const char *arn)
+{
+    OWNED_MEM char *target = rest_query("/klamm/v1/health", "clusterArn", arn);
+    struct rest_refusal refusal;
+    json_t *answer = NULL, *cluster, *text;
+
+    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
+        return json_string("unknown (run `klamm health` for the reason)");
+    cluster = json_array_get(json_object_get(answer, "clusters"), 0);
+    add_text(cluster);
+    text = json_sprintf("%s: %s", cli_text(cluster, "severity"), cli_text(cluster, "text"));
+    json_decref(answer);
+    return text;
 }
 
 static int health(struct cli *c)
@@ -51,6 +67,8 @@ static void add_newest(json_t *broker)
     const json_t *samples = json_object_get(broker, "samples"),
                  *s = json_array_get(samples, json_array_size(samples) - 1);
 
+    if (json_is_true(json_object_get(broker, "stale")))
+        return;
     for (size_t i = 1; s && i < ARRAY_LEN(members); i++) {
         double n = json_number_value(json_array_get(s, i)), mib = 1 << 20;
         OWNED_MEM char *text = i == 3 || i == 6 ? mem_printf("%.0f", n)

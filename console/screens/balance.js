@@ -49,7 +49,7 @@ export const balance = {
         ctx.may("KlammCancelRebalance") && r && !r.over && h("button", { type: "button", onclick: () => cancel(ctx) }, "Cancel rebalance"))),
       !r && h("p.empty.card", null, "No rebalance has been planned. Planning moves no data: it shows how replicas would be distributed across the brokers."),
       r && card(r.dryRun ? "Plan" : "Progress", h("div.stack.tight", null,
-        h("div.row", null, stateBadge(r.state), h("span", null, r.movesTotal === undefined ? "" : r.movesTotal ? `${r.dryRun ? "" : `${count(r.movesDone)} of `}${many(r.movesTotal, "move")}, ${r.dryRun ? "" : `${bytes(r.bytesDone)} of `}${bytes(r.bytesTotal)}` : "The cluster is balanced. No partitions need to move.")),
+        h("div.row", null, stateBadge(r.dryRun && r.state === "done" ? "planned" : r.state), h("span", null, r.movesTotal === undefined ? "" : r.movesTotal ? `${r.dryRun ? "" : `${count(r.movesDone)} of `}${many(r.movesTotal, "move")}, ${r.dryRun ? "" : `${bytes(r.bytesDone)} of `}${bytes(r.bytesTotal)}` : "The cluster is balanced. No partitions need to move.")),
         !r.over && r.movesTotal > 0 && bar((100 * r.movesDone) / r.movesTotal, "Moves completed"), r.reason && r.movesTotal !== 0 && note(r.state === "failed" ? "bad" : "", r.reason)), { key: "state" }),
       r?.brokers && card("Brokers", table([{ name: "Broker", of: (b) => `Broker ${b.id}` }, { name: "Zone", of: (b) => b.zone }, { name: "Size", number: true, of: change(bytes, "bytes") },
         { name: "Replicas", number: true, of: change(count, "replicas") }, { name: "Leaders", number: true, of: change(count, "leaders") }], r.brokers, { key: (b) => b.id, empty: "", label: "Brokers before and after" }), { flush: true, key: "brokers" }),

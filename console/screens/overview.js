@@ -48,7 +48,7 @@ function healthCard(c) {
   const points = c.bytesInByMinute.map((/** @type {number | null} */ v, /** @type {number} */ i) => [now - (59.5 - i) * 60000, v]).filter((/** @type {any} */ p) => p[1] !== null);
   return h("section.card", { key: c.clusterArn, "aria-label": c.clusterName }, head(c), h("div.body.stack", null, healthLine(c),
     c.operation && h("p.small.busy", null, `${words(c.operation.operationType)}${c.operation.step ? `: ${words(c.operation.step).toLowerCase()}` : ""}`),
-    facts([["Brokers", `${c.brokersRunning} of ${c.brokers}`], ["Bytes in", rate(c.bytesInPerSecond)], ["Bytes out", rate(c.bytesOutPerSecond)],
+    facts([["Brokers", `${c.brokersRunning} of ${c.brokers}`, c.brokersUnknown ? `${c.brokersUnknown} unknown` : ""], ["Bytes in", rate(c.bytesInPerSecond)], ["Bytes out", rate(c.bytesOutPerSecond)],
       ["Fullest volume", c.fullestVolume ? percent(c.fullestVolume.utilization) : "–", c.daysToFull !== undefined ? daysToFull(c.daysToFull) : ""]]),
     points.length > 1 && spark(points, `Bytes in, last hour, now ${bytes(c.bytesInPerSecond)} per second`, 60000)));
 }

@@ -1,8 +1,11 @@
 /* What is wrong with clusters, as far as klammd has been told. */
+#include <ctype.h>
+#include <string.h>
+
 #include "api/doctor/finding.h"
 #include "controlplane/admin/doctor.h"
-#include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/health/checks.h"
 
 enum { FULL_PERCENT = 90, CROWDED_PERCENT = 80 };
 
@@ -37,14 +40,12 @@ static void look_at_state(struct doctor *d, const struct cluster *c, const char 
                     c->scaling_refusal, c->name);
 }
 
-/* What does not run while its agent is there; of an agent that is away nothing is known. */
 static void look_at_run(struct doctor *d, const struct process *p, const char *subject)
 {
-    const struct node *n = store_node(d->store, str_of(p->host));
     bool settled = p->cluster->state == CLUSTER_ACTIVE;
     const char *why = p->said ? p->said : p->reason;
 
-    if (p->wanted != WANTED_RUN || p->seen == SEEN_RUNNING || !n || !fleet_node_connected(n))
+    if (p->wanted != WANTED_RUN || p->seen == SEEN_RUNNING)
         return;
     if (p->seen == SEEN_FAILED || (why && *why) || settled)
         finding_add(
@@ -80,10 +81,9 @@ static void look_at_room(struct doctor *d, const struct process *p, const char *
 
 static void look_at_offline_replicas(struct doctor *d, const struct process *p, const char *subject)
 {
-    const struct node *n = store_node(d->store, str_of(p->host));
     int64_t offline = p->hour ? p->hour->last.offline : 0;
 
-    if (p->wanted != WANTED_RUN || !n || !fleet_node_connected(n))
+    if (p->wanted != WANTED_RUN)
         return;
     if (p->is_down)
         finding_add(d->findings, FINDING_ERROR, "replicas", subject,
@@ -103,9 +103,40 @@ static void look_at_process(struct doctor *d, const struct process *p)
         mem_printf("%s %d of %s on node %s", store_process_kind_name(p->kind), p->node_id,
                    p->cluster->name, text_or(p->host, "(unassigned)"));
 
+    if (!liveness_is_current(store_node(d->store, str_of(p->host)), d->mono_ms))
+        return;
     look_at_run(d, p, subject);
     look_at_offline_replicas(d, p, subject);
     look_at_room(d, p, subject);
+}
+
+/* The causes of `klamm health` that no other check reports. Agents report offline partitions themselves. */
+static void look_at_health(struct doctor *d, const struct cluster *c, const char *subject)
+{
+    static const struct {
+        const char *code, *check, *remedy;
+    } checks[] = {
+        { CAUSE_QUORUM_LOST, "quorum",
+          "Bring a majority of the controllers back online, and check the network between their nodes." },
+        { CAUSE_UNDER_MIN_ISR, "partitions",
+          "Bring those brokers back online. Writes resume when their replicas have caught up." },
+        { CAUSE_BROKER_FENCED, "process", "Check the network between that node and the controllers' nodes." },
+    };
+    struct health h;
+
+    health_of_cluster(d->store, d->config, c, &h);
+    for (size_t i = 0; i < json_array_size(h.causes); i++) {
+        const json_t *cause = json_array_get(h.causes, i);
+        const char *message = health_cause_text(cause, "message");
+
+        for (size_t k = 0; k < ARRAY_LEN(checks); k++)
+            if (strcmp(health_cause_text(cause, "code"), checks[k].code) == 0 &&
+                health_cause_severity(cause) >= HEALTH_WARNING)
+                finding_add(d->findings, FINDING_ERROR, checks[k].check, subject, "%c%.*s\n%s",
+                            tolower((unsigned char)message[0]), (int)strlen(message) - 2, message + 1,
+                            checks[k].remedy);
+    }
+    health_done(&h);
 }
 
 void doctor_clusters(struct doctor *d)
@@ -117,6 +148,7 @@ void doctor_clusters(struct doctor *d)
         look_at_state(d, c, subject);
         if (c->state == CLUSTER_DELETING)
             continue;
+        look_at_health(d, c, subject);
         list_each (at, &c->processes)
             look_at_process(d, list_item(at, struct process, node));
     }

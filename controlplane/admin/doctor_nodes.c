@@ -4,8 +4,9 @@
 #include "api/doctor/finding.h"
 #include "common/version.h"
 #include "controlplane/admin/doctor.h"
-#include "controlplane/fleet/agents.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/strays.h"
+#include "controlplane/health/liveness.h"
 
 enum { CLOCK_MS = 1000 };
 
@@ -24,7 +25,8 @@ static unsigned processes_on(struct store *s, const struct node *n)
 
 static void say_away(struct doctor *d, const struct node *n, const char *subject)
 {
-    OWNED_MEM char *span = finding_span(d->mono_ms - n->silent_since_ms);
+    int64_t since_ms = n->reported_ms ? n->reported_ms : n->silent_since_ms;
+    OWNED_MEM char *span = finding_span(d->mono_ms - since_ms);
     unsigned placed = processes_on(d->store, n);
     OWNED_MEM char *what = placed ? mem_printf("%u brokers and controllers are", placed)
                                   : mem_strdup("no brokers or controllers are");
@@ -133,9 +135,9 @@ void doctor_nodes(struct doctor *d)
 
         if (n->removed_ms)
             continue;
-        if (has_answered(d, n) || fleet_node_connected(n))
+        if (has_answered(d, n) || liveness_is_connected(n, d->mono_ms))
             look_at_answer(d, n, subject);
-        else
+        else if (!node_state_in_maintenance(d->store, n->name))
             say_away(d, n, subject);
         look_at_strays(d, n, subject);
     }

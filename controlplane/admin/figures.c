@@ -1,7 +1,9 @@
 /* klamm's own call: the last hour of a cluster's brokers, as klammd has heard it from their agents. */
 #include <stdlib.h>
 
+#include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/health/liveness.h"
 
 /* Whole numbers where that is enough: an hour of many brokers is a long answer. */
 static json_t *sample(const struct hour_sample *s)
@@ -12,15 +14,17 @@ static json_t *sample(const struct hour_sample *s)
                      (json_int_t)s->under_replicated);
 }
 
-static json_t *broker(const struct process *p, int64_t after_ms)
+static json_t *broker(struct store *store, const struct process *p, int64_t after_ms)
 {
+    bool is_current = liveness_is_current(store_node(store, str_of(p->host)), clock_mono_ms());
     json_t *o = json_pack("{s:i}", "brokerId", p->node_id), *samples = json_array();
     const struct hour_sample *s;
 
     for (unsigned i = 0; p->hour && (s = hour_at(p->hour, i)); i++)
         if (s->at_ms > after_ms)
             json_array_append_new(samples, sample(s));
-    if (p->hour)
+    json_object_set_new(o, "stale", json_boolean(!is_current));
+    if (p->hour && is_current)
         json_object_set_new(o, "now", figures_encode(&p->hour->last));
     json_object_set_new(o, "samples", samples);
     return o;
@@ -51,7 +55,7 @@ void rest_klamm_describe_figures(struct call *c)
         const struct process *p = list_item(node, struct process, node);
 
         if (p->kind == PROCESS_BROKER)
-            json_array_append_new(brokers, broker(p, after_ms));
+            json_array_append_new(brokers, broker(c->store, p, after_ms));
     }
     c->answer = json_pack("{s:[s, s, s, s, s, s, s], s:o}", "members", "time", "bytesInPerSecond",
                           "bytesOutPerSecond", "messagesInPerSecond", "cpuCores", "memoryBytes",

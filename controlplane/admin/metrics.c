@@ -2,11 +2,14 @@
 
 #include <stdio.h>
 
+#include "common/clock.h"
 #include "common/metrics/metrics_process.h"
 #include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/security/expiry.h"
+#include "controlplane/health/health_metrics.h"
+#include "controlplane/health/liveness.h"
 
-enum { KINDS = 2, SEEN_STATES = SEEN_GONE + 1, NUMBER_TEXT = 12, TYPES_MAX = 64 };
+enum { KINDS = 2, SEEN_UNKNOWN = SEEN_GONE + 1, SEEN_STATES, NUMBER_TEXT = 12, TYPES_MAX = 64 };
 
 static void put_clusters(struct store *s, struct metrics *m)
 {
@@ -31,14 +34,15 @@ static void put_clusters(struct store *s, struct metrics *m)
     }
 }
 
-static void put_processes_of(const struct cluster *c, struct metrics *m)
+static void put_processes_of(struct store *s, const struct cluster *c, struct metrics *m)
 {
     unsigned n[KINDS][SEEN_STATES] = { 0 };
 
     list_each (node, &((struct cluster *)(uintptr_t)c)->processes) {
         const struct process *p = list_item(node, struct process, node);
+        const char *state = liveness_process_state(store_node(s, str_of(p->host)), p, clock_mono_ms());
 
-        n[p->kind == PROCESS_BROKER][p->seen]++;
+        n[p->kind == PROCESS_BROKER][strcmp(state, "unknown") == 0 ? SEEN_UNKNOWN : (int)p->seen]++;
     }
     for (int k = 0; k < KINDS; k++)
         for (int i = 0; i < SEEN_STATES; i++) {
@@ -46,7 +50,7 @@ static void put_processes_of(const struct cluster *c, struct metrics *m)
                 { "cluster", str_of(c->name) },
                 { "kind",
                   str_of(store_process_kind_name(k ? PROCESS_BROKER : PROCESS_CONTROLLER)) },
-                { "seen", str_of(store_seen_name((enum process_seen)i)) },
+                { "seen", str_of(i == SEEN_UNKNOWN ? "unknown" : store_seen_name((enum process_seen)i)) },
             };
 
             if (n[k][i])
@@ -57,9 +61,9 @@ static void put_processes_of(const struct cluster *c, struct metrics *m)
 static void put_processes(struct store *s, struct metrics *m)
 {
     metrics_family(m, "klamm_cluster_processes", "gauge",
-                   "Number of brokers and controllers, by the state that their agents last reported.");
+                   "Number of brokers and controllers, by the state that their agents report, or unknown.");
     list_each (node, store_clusters(s))
-        put_processes_of(list_item(node, struct cluster, node), m);
+        put_processes_of(s, list_item(node, struct cluster, node), m);
 }
 
 static double used(const struct process *p)
@@ -91,7 +95,8 @@ static void put_brokers(struct store *s, struct metrics *m, const char *family, 
             const struct process *p = list_item(at, struct process, node);
             struct metric_label l[] = { { "cluster", str_of(c->name) }, { "broker", { 0 } } };
 
-            if (p->kind != PROCESS_BROKER || !p->total_bytes)
+            if (p->kind != PROCESS_BROKER || !p->total_bytes ||
+                !liveness_is_current(store_node(s, str_of(p->host)), clock_mono_ms()))
                 continue;
             l[1].value =
                 str_make(number, (size_t)snprintf(number, sizeof(number), "%d", p->node_id));
@@ -146,7 +151,7 @@ static void put_nodes(struct store *s, struct metrics *m)
     list_each (node, store_nodes(s)) {
         const struct node *n = list_item(node, struct node, node);
 
-        by_state[n->removed_ms ? 2 : fleet_node_connected(n)]++;
+        by_state[n->removed_ms ? 2 : liveness_is_connected(n, clock_mono_ms())]++;
     }
     metrics_family(m, "klamm_nodes", "gauge", "Number of nodes, by the connection state of their agents.");
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
@@ -170,10 +175,11 @@ static void put_expiries(struct store *s, const struct ca *ca, struct metrics *m
     }
 }
 
-static void render(struct store *s, const struct ca *ca, struct metrics *m)
+static void render(struct store *s, const struct config *config, const struct ca *ca, struct metrics *m)
 {
     put_clusters(s, m);
     put_processes(s, m);
+    health_put_metrics(s, config, m);
     put_brokers(s, m, "klamm_broker_volume_used_bytes", "Bytes used on a broker's volume.",
                 used);
     put_brokers(s, m, "klamm_broker_volume_total_bytes", "Size of a broker's volume, in bytes.", total);
@@ -186,14 +192,15 @@ static void render(struct store *s, const struct ca *ca, struct metrics *m)
     metrics_process(m);
 }
 
-bool metrics_handle(struct store *store, const struct ca *ca, struct http_request *r)
+bool metrics_handle(struct store *store, const struct config *config, const struct ca *ca,
+                    struct http_request *r)
 {
     OWNED_BUF text = { 0 };
     struct metrics m = { .out = &text };
 
     if (!str_is(r->method, "GET") || !str_is(r->path, "/metrics"))
         return false;
-    render(store, ca, &m);
+    render(store, config, ca, &m);
     if (m.full)
         http_reply(r, 503, NULL, NULL, slice_make(NULL, 0));
     else

@@ -5,11 +5,13 @@
 #ifndef KLAMM_CONTROLPLANE_ADMIN_METRICS_H
 #define KLAMM_CONTROLPLANE_ADMIN_METRICS_H
 
+#include "controlplane/config/config.h"
 #include "controlplane/fleet/security/ca.h"
 #include "controlplane/http/http.h"
 #include "controlplane/store/store.h"
 
 /* Answers GET /metrics. Returns false, without answering, for any other request. */
-bool metrics_handle(struct store *store, const struct ca *ca, struct http_request *r);
+bool metrics_handle(struct store *store, const struct config *config, const struct ca *ca,
+                    struct http_request *r);
 
 #endif

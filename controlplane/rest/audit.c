@@ -25,6 +25,13 @@ static const char *action_of(const struct call *c)
     return dot ? dot + 1 : c->route ? c->route->name : c->action;
 }
 
+/* KlammRebalance also accepts a dry run in its body, because an agent has to make that plan. */
+static bool is_dry_run(const struct call *c)
+{
+    return c->dry || (c->route && strcmp(c->route->name, "KlammRebalance") == 0 &&
+                      json_is_true(json_object_get(c->body, "dryRun")));
+}
+
 static json_t *line_of(const struct http_request *r, const struct call *c)
 {
     bool refused = call_refused(c);
@@ -37,7 +44,7 @@ static json_t *line_of(const struct http_request *r, const struct call *c)
         json_object_set_new(o, "accessKey", json_stringn(c->access_key.p, c->access_key.n));
     if (c->parameters[0].n)
         json_object_set_new(o, "resource", json_stringn(c->parameters[0].p, c->parameters[0].n));
-    if (c->dry)
+    if (is_dry_run(c))
         json_object_set_new(o, "dryRun", json_true());
     if (refused) {
         json_object_set_new(o, "error", json_string(c->error_type));

@@ -5,7 +5,8 @@
  *    "resource": "arn:...", "status": 200, "error": "...", "message": "..."}
  *
  * Members that nobody knows are absent: a call without a good signature has no principal. Nothing of a
- * request's body is in it. The file is opened for each line, so it may be moved away at any time. */
+ * request's body is in it. The file is opened for each line, so it may be moved away at any time. A dry run
+ * has "dryRun": true. */
 #ifndef KLAMM_CONTROLPLANE_REST_AUDIT_H
 #define KLAMM_CONTROLPLANE_REST_AUDIT_H
 

@@ -10,9 +10,6 @@
 
 enum { MESSAGE_BYTES = 1023 };
 
-/* That an agent is away is a state of the clusters that wait for it (reconcile/cluster.h). */
-#define WAITING_FOR_AGENT "WaitingForAgent"
-
 const char *store_advice(const char *error_code)
 {
     static const struct {
@@ -177,17 +174,12 @@ static void tell_state(struct store *s, const struct cluster *c)
                         c->state_message ? ": " : "", c->state_message ? c->state_message : "");
 }
 
-/* What the cluster waits for, or that it no longer does. */
+/* What the cluster waits for. NODE_LOST and NODE_BACK come from controlplane/health. */
 static void tell_wait(struct store *s, const struct cluster *c)
 {
-    bool was_away = same(c->told.code, WAITING_FOR_AGENT), is_away = same(c->state_code, WAITING_FOR_AGENT);
-
-    if (was_away && !is_away)
-        store_put_event(s, c->arn, "NODE_BACK", NULL,
-                        "The cluster is no longer waiting for a disconnected agent.");
     if (c->state_message && !same(c->told.message, c->state_message))
-        store_put_event(s, c->arn, is_away ? "NODE_LOST" : "CLUSTER_WAITS",
-                        json_pack("{s:s*}", "code", c->state_code), "%s", c->state_message);
+        store_put_event(s, c->arn, "CLUSTER_WAITS", json_pack("{s:s*}", "code", c->state_code), "%s",
+                        c->state_message);
 }
 
 void event_cluster(struct store *s, const struct cluster *c)
@@ -235,11 +227,12 @@ void event_rebalance(struct store *s, const struct cluster *c)
     int64_t id = json_integer_value(json_object_get(c->rebalance, "id"));
     bool over = json_is_true(json_object_get(c->rebalance, "over"));
     const char *state = text_in(seen, "state"), *reason = text_in(seen, "reason");
+    bool is_dry_run = json_is_true(json_object_get(c->rebalance, "dryRun")); /* it moves nothing */
 
-    if (id != c->told.rebalance)
+    if (!is_dry_run && id != c->told.rebalance)
         store_put_event(s, c->arn, "REBALANCE_STARTED", json_pack("{s:I}", "rebalanceId", (json_int_t)id),
                         "Rebalance %lld was requested.", (long long)id);
-    if (over && (id != c->told.rebalance || !c->told.rebalance_over))
+    if (!is_dry_run && over && (id != c->told.rebalance || !c->told.rebalance_over))
         store_put_event(s, c->arn, "REBALANCE_ENDED",
                         json_pack("{s:I, s:s}", "rebalanceId", (json_int_t)id, "state", state),
                         "Rebalance %lld is %s: %s", (long long)id, state, reason);

@@ -169,7 +169,7 @@ static void an_agent_that_is_away_and_back_is_told(void **state)
     store_set_text(&c->state_message, NULL);
     store_put_cluster(s, c);
     stores_commit(s);
-    expect_types(s, 2, "CLUSTER_ACTIVE NODE_LOST NODE_BACK ");
+    expect_types(s, 2, "CLUSTER_ACTIVE CLUSTER_WAITS ");
     store_free(s);
 }
 

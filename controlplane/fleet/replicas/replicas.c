@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "api/agent/cluster_view.h"
 #include "api/agent/replicas.h"
 #include "common/clock.h"
 #include "controlplane/fleet/replicas/replica_events.h"
@@ -28,6 +29,16 @@ static err_t record_events(struct store *s, struct process *p, const json_t *see
     return store_commit(s, reterr);
 }
 
+static void take_view(struct process *p, const json_t *view)
+{
+    if (view && !p->view)
+        p->view = mem_new(struct cluster_view);
+    if (view && cluster_view_decode(view, clock_mono_ms(), p->view))
+        return;
+    mem_free(p->view);
+    p->view = NULL;
+}
+
 err_t replicas_take_report(struct store *s, const struct node *n, const json_t *processes, bool *ret_changed,
                            struct why *reterr)
 {
@@ -42,6 +53,7 @@ err_t replicas_take_report(struct store *s, const struct node *n, const json_t *
         if (!is_broker_on(p, n))
             continue;
         store_set_json(&p->problems, replica_problems_new(problems, json_object_get(problems, "replicas")));
+        take_view(p, json_object_get(seen, "view"));
         p->is_down = json_is_true(json_object_get(seen, "down"));
         *ret_changed |= verification_take_report(p, json_object_get(seen, "verification"));
         e = record_events(s, p, seen, reterr);

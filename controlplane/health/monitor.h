@@ -1,0 +1,23 @@
+/* monitor - watches nodes and clusters once a second, and stores the events of history.h.
+ *
+ * If a node with processes has not reported for LIVENESS_PROBE_MS, the monitor answers its poll. An agent of
+ * any release then reports and polls again, while a frozen or cut-off node is left without an open poll.
+ * Time during which klammd could not receive reports does not count against a node.
+ *
+ * The recorded causes of a cluster are the document "health/UUID" of the resource table. */
+#ifndef KLAMM_CONTROLPLANE_HEALTH_MONITOR_H
+#define KLAMM_CONTROLPLANE_HEALTH_MONITOR_H
+
+#include <event2/event.h>
+
+#include "controlplane/fleet/agents.h"
+
+struct health_monitor;
+
+/* All arguments must outlive the monitor. */
+struct health_monitor *health_monitor_new(struct event_base *base, struct store *s, struct fleet *f,
+                                          const struct config *config);
+/* Accepts NULL, and returns NULL. */
+struct health_monitor *health_monitor_free(struct health_monitor *m);
+
+#endif
