@@ -46,6 +46,7 @@
 #include "agent/topics/topics.h"
 #include "agent/transfer/transfers.h"
 #include "agent/volume/volume.h"
+#include "api/agent/cluster_view.h"
 #include "api/agent/replicas.h"
 #include "common/clock.h"
 #include "common/fs.h"
@@ -77,7 +78,7 @@ struct agent {
     struct self self;
     struct loop_watch signals;
     struct loop_task report;
-    struct loop_timer controllers_stay, hold;
+    struct loop_timer controllers_stay, hold, heartbeat;
     int64_t hold_until_ms; /* 0: not set yet */
 };
 
@@ -373,7 +374,14 @@ static void send_report(struct loop_task *t)
     else
         json_decref(all);
     json_decref(answers);
+    if (a->processes_n)
+        loop_timer_in(a->loop, &a->heartbeat, AGENT_REPORT_INTERVAL_MS);
     check_stopped(a);
+}
+
+static void on_heartbeat(struct loop_timer *t)
+{
+    on_changed(container_of(t, struct agent, heartbeat));
 }
 
 static void on_signal(struct loop_watch *w, uint32_t events)
@@ -737,6 +745,7 @@ int main(int argc, char **argv)
     a.process_options.changed = on_changed;
     a.process_options.ctx = &a;
     a.report.run = send_report;
+    a.heartbeat.fire = on_heartbeat;
     a.controllers_stay.fire = stop_controllers;
     e = start(&a, &reason);
     if (e) {

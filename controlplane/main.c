@@ -31,6 +31,7 @@
 #include "controlplane/fleet/security/expiry.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/fleet/trust.h"
+#include "controlplane/health/monitor.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/rest/api.h"
 #include "controlplane/room.h"
@@ -45,6 +46,7 @@ struct klammd {
     struct ca *ca;
     struct event_base *base;
     struct fleet *fleet;
+    struct health_monitor *health;
     struct api api;
     SSL_CTX *rest_tls, *agents_tls;
     struct http_server *rest, *rest_http, *agents;
@@ -99,7 +101,7 @@ static void handle_api_or_metrics(struct http_request *r)
     const struct api *api = r->ctx;
 
     if (!console_handle(r, api->config->region) && !room_refuses(api->store, r) &&
-        !metrics_handle(api->store, fleet_rotation(api->fleet)->ca, r))
+        !metrics_handle(api->store, api->config, fleet_rotation(api->fleet)->ca, r))
         api_handle(r);
 }
 
@@ -159,6 +161,7 @@ static err_t start(struct klammd *k, struct why *reterr)
     scram_start(k->store, k->config);
     k->base = event_base_new();
     k->fleet = fleet_new(k->base, k->store, k->ca, k->config);
+    k->health = health_monitor_new(k->base, k->store, k->fleet, k->config);
     k->api = (struct api){ k->store, k->config, k->fleet };
     e = listen_at(k, &k->config->rest, k->rest_tls, false, &k->rest, reterr);
     if (!e)
@@ -173,6 +176,7 @@ static void stop(struct klammd *k)
     http_server_free(k->rest);
     http_server_free(k->rest_http);
     http_server_free(k->agents);
+    health_monitor_free(k->health);
     fleet_free(k->fleet);
     if (k->base)
         event_base_free(k->base);

@@ -63,6 +63,7 @@ static void on_pidfd(struct loop_watch *w, uint32_t events)
     probe_end(&p->probe);
     pulse_end(&p->pulse);
     usage_end(&p->usage);
+    p->view = view_watch_free(p->view);
     sync_end(&p->sync);
     if (p->core.state == SUPERVISE_STARTING || p->core.state == SUPERVISE_RUNNING || code)
         note_reason(p, code);
@@ -326,6 +327,10 @@ static void on_ready(struct probe *probe)
     if (p->probe.broker) {
         sync_begin(&p->sync, SYNC_CAUGHT_UP);
         usage_begin(&p->usage);
+        view_watch_free(p->view);
+        p->view = view_watch_new(&(struct view_watch_options){
+            p->o->loop, p->wanted.address, p->wanted.port, p->wanted.node_id, p->security, p->o->changed,
+            p->o->ctx });
     }
     feed_type(p, SUPERVISE_READY, 0);
     restart_when_due(p);
@@ -454,6 +459,7 @@ struct process *process_free(struct process *p)
     notice_end(&p->notice);
     access_end(&p->access);
     replica_watch_free(p->replicas);
+    view_watch_free(p->view);
     space_guard_remove(p->o->space_guard, p->dir);
     loop_timer_clear(p->o->loop, &p->timer);
     loop_timer_clear(p->o->loop, &p->journal);

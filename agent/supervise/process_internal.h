@@ -13,6 +13,7 @@
 #include "agent/supervise/supervise.h"
 #include "agent/supervise/sync.h"
 #include "agent/supervise/usage.h"
+#include "agent/supervise/view_watch.h"
 
 enum { PROCESS_REASON_BYTES = 400 };
 
@@ -39,6 +40,7 @@ struct process {
     struct probe probe;
     struct pulse pulse;
     struct usage usage;
+    struct view_watch *view; /* NULL unless it is a broker that is ready */
     struct exporters exporters;
     struct notice notice;
     struct replica_watch *replicas; /* NULL for a controller */

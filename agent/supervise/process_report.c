@@ -45,6 +45,7 @@ void process_report_replicas(const struct process *p, json_t *seen, size_t *even
 {
     if (p->replicas)
         replica_watch_report(p->replicas, seen, event_budget);
+    view_watch_report(p->view, seen);
     if (p->replicas && p->core.state != SUPERVISE_RUNNING && p->core.failures && p->reason[0])
         json_object_set_new(seen, "down", json_true());
     if (space_guard_has_stopped(p->o->space_guard, p->dir))

@@ -3,6 +3,7 @@
 
 #include "api/cli/configurations.h"
 #include "api/cli/follow.h"
+#include "api/cli/health.h"
 #include "api/cli/print.h"
 #include "api/rest/exposure.h"
 
@@ -295,6 +296,7 @@ static int describe(struct cli *c)
         { "state", "state" },
         { "state code", "stateInfo.code" },
         { "state message", "stateInfo.message" },
+        { "health", "health" },
         { "version", "currentVersion" },
         { "created", "creationTime" },
         { "kafka", "provisioned.currentBrokerSoftwareInfo.kafkaVersion" },
@@ -318,6 +320,7 @@ static int describe(struct cli *c)
         cli_print_json(info);
     } else {
         json_object_set_new(info, "access", access_text(info));
+        json_object_set_new(info, "health", cli_health_text(c, arn));
         print_fields(fields, info);
     }
     json_decref(info);

@@ -77,6 +77,7 @@ static void poll_answer(struct poll *p)
     struct http_request *r = p->request;
     json_t *wanted;
 
+    p->node->has_hung_up |= http_peer_gone(r);
     if (p->node->removed_ms) {
         refuse_removed(r, p->node);
     } else {
@@ -94,6 +95,12 @@ static void poll_answer(struct poll *p)
     poll_free(p);
 }
 
+void fleet_answer_poll(struct node *n)
+{
+    if (n->session)
+        poll_answer(n->session);
+}
+
 static void on_poll_timer(evutil_socket_t fd, short what, void *ctx)
 {
     (void)fd;
@@ -106,6 +113,7 @@ static void on_poll_cancelled(struct http_request *r)
     struct poll *p = r->parked;
     struct fleet *f = p->fleet;
 
+    p->node->has_hung_up = true;
     poll_free(p);
     fleet_wake(f); /* its agent is gone perhaps: whoever waits for it begins to count */
 }
@@ -245,7 +253,7 @@ static int64_t away_since_ms(struct node *n)
         return 0;
     if (n->session)
         poll_answer(n->session);
-    return n->silent_since_ms;
+    return n->reported_ms > n->silent_since_ms ? n->reported_ms : n->silent_since_ms;
 }
 
 err_t fleet_remove_node(struct fleet *f, struct store *s, struct str name, bool data_is_lost,
@@ -335,6 +343,8 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
     if (!json_is_array(processes) || json_array_size(processes) > AGENT_PROCESSES_MAX)
         (void)why(reterr, ERR_INVALID, "processes: must be a list of at most %d items", AGENT_PROCESSES_MAX);
     else if (!node || !facts_decode(node, &facts, reterr)) {
+        n->reported_ms = clock_mono_ms();
+        n->has_hung_up = false;
         if (act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
             replicas_take_report(f->store, n, processes, &verified, &reason) ||

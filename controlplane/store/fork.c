@@ -11,6 +11,7 @@ static void copy_process(struct cluster *to, const struct process *p)
     q->cluster = to;
     q->host = q->zone = q->subnet_id = q->address = q->reason = q->said = NULL;
     q->hour = NULL;
+    q->view = NULL;
     q->problems = NULL;
     memset(&q->told, 0, sizeof(q->told));
     store_set_text(&q->host, p->host);

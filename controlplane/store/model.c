@@ -207,6 +207,7 @@ void process_forget(struct process *p)
     mem_free(p->said);
     mem_free(p->told.host);
     mem_free(p->hour);
+    mem_free(p->view);
     json_decref(p->problems);
     mem_free(p);
 }

@@ -24,6 +24,7 @@
 #include "controlplane/scaling/forecast.h"
 #include "controlplane/scaling/hour.h"
 
+struct cluster_view;
 struct store;
 
 /* MSK's names of these are in store_cluster_state_name. */
@@ -116,6 +117,7 @@ struct process {
     bool ahead;                      /* seen so (api/agent/messages.h); not stored */
     bool buried;                     /* seen gone by a wish that is not stored (fleet/strays.h); not stored */
     json_t *problems;                /* of its replicas (api/agent/replicas.h); NULL: unknown. Not stored */
+    struct cluster_view *view;       /* api/agent/cluster_view.h; NULL: none. Not stored */
     bool is_down;                    /* it has exited and is not serving again yet; not stored */
     bool writes_stopped, writes_known; /* for lack of space on its node; not stored */
     struct {                         /* the newest event that its agent has reported; not stored */
@@ -174,6 +176,10 @@ struct node {
     int64_t joined_ms;
     int64_t removed_ms;           /* not 0: given up for good, a tombstone that no agent comes back from */
     int64_t silent_since_ms;      /* by the monotonic clock; not stored */
+    /* For health/liveness.h, by the monotonic clock, and not stored: its last report, since when klammd has
+     * been expecting reports, and whether the agent has closed its poll since the last report. */
+    int64_t reported_ms, expected_ms;
+    bool has_hung_up;
     int64_t revision;             /* the newest of what is wanted on it */
     /* Whose word counts (reconcile/node.h): the data directory that its agent has, "": not known yet; and,
      * not stored, the run of it that has asked last, and the number of its newest report. */
