@@ -84,6 +84,9 @@ static const char *const steps[] = {
     /* No table changes, but klammd converts documents into forms that older releases would misread, such as
      * sealed SCRAM verifiers. The step keeps those releases out, and saves a copy for a rollback. */
     "CREATE INDEX IF NOT EXISTS certificate_revoked ON certificate(authority) WHERE revoked_ms > 0;",
+    /* The same for the keys of encrypted volumes, and for node maintenance and drains, which older releases
+     * would ignore. */
+    "SELECT 1;",
 };
 
 enum { STEPS = sizeof(steps) / sizeof(steps[0]) };
