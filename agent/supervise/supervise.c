@@ -142,6 +142,15 @@ static unsigned on_restart(struct supervise *s, const struct supervise_event *e)
     return stop(s, e->now_ms) | SUPERVISE_REPORT;
 }
 
+static unsigned on_blocked(struct supervise *s)
+{
+    if (s->state != SUPERVISE_FORMATTING && s->state != SUPERVISE_STARTING)
+        return 0;
+    move(s, SUPERVISE_WAITING);
+    s->failures = 0;
+    return SUPERVISE_REPORT;
+}
+
 static unsigned on_ready(struct supervise *s)
 {
     if (s->state != SUPERVISE_STARTING)
@@ -240,6 +249,8 @@ unsigned supervise_step(struct supervise *s, const struct supervise_event *e)
         return on_removed(s, e);
     case SUPERVISE_RESTART:
         return on_restart(s, e);
+    case SUPERVISE_BLOCKED:
+        return on_blocked(s);
     case SUPERVISE_SHUTDOWN:
         s->shutdown = true;
         return on_end(s, e);

@@ -57,6 +57,7 @@ enum supervise_event_type {
     SUPERVISE_WANT_STOPPED, /* its volume stays */
     SUPERVISE_WANT_RUN, /* after that: launched again */
     SUPERVISE_RESTART,  /* what runs is stopped and launched anew; what waits is launched at once */
+    SUPERVISE_BLOCKED,  /* the format or launch must wait for SUPERVISE_RESTART; it is no failure */
     SUPERVISE_SHUTDOWN, /* the agent stops its processes and itself */
 };
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/volume/ext4.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -29,7 +30,7 @@ static enum block_step next_up(const struct block_seen *s, int64_t bytes,
         return BLOCK_DROP_DRAFT;
     if (!s->made)
         return BLOCK_NOTE;
-    if (s->bytes < bytes)
+    if (s->bytes < bytes && !s->is_fixed)
         return BLOCK_EXTEND;
     if (!s->attached)
         return BLOCK_ATTACH;
@@ -37,7 +38,7 @@ static enum block_step next_up(const struct block_seen *s, int64_t bytes,
         return BLOCK_REFRESH;
     if (!s->mounted)
         return BLOCK_MOUNT;
-    if (s->xfs_bytes + BLOCK_SLACK_BYTES < s->device_bytes)
+    if (s->xfs_bytes + BLOCK_SLACK_BYTES < s->device_bytes && !s->is_fixed)
         return done->grown ? BLOCK_STUCK : BLOCK_GROW;
     return BLOCK_DONE;
 }
@@ -58,13 +59,18 @@ enum block_step block_next(const struct block_seen *s, enum block_wish wish, int
     return wish == BLOCK_GONE && s->whole ? BLOCK_ERASE : BLOCK_DONE;
 }
 
+static char *get_mount_point(const struct block *b)
+{
+    return mem_printf("%s/%s", b->dir, b->is_encrypted ? VOLUME_ENCRYPTED_ROOT : "data");
+}
+
 static err_t look(struct block *b, struct block_seen *ret, struct why *reterr)
 {
-    OWNED_MEM char *data = mem_printf("%s/data", b->dir);
+    OWNED_MEM char *data = get_mount_point(b);
     uint64_t mounted = 0;
     err_t e;
 
-    *ret = (struct block_seen){ .made = b->marker.made };
+    *ret = (struct block_seen){ .made = b->marker.made, .is_fixed = b->is_fixed };
     b->device = (struct host_device){ .path = "" };
     e = b->driver->look(b, ret, reterr);
     if (!e)
@@ -73,18 +79,22 @@ static err_t look(struct block *b, struct block_seen *ret, struct why *reterr)
         return e;
     ret->mounted = mounted && ret->attached && mounted == b->device.number;
     ret->foreign = mounted && !ret->mounted;
-    e = ret->mounted ? b->host->ops->xfs_bytes(b->host, data, &ret->xfs_bytes, reterr) : ERR_OK;
+    if (ret->mounted)
+        e = b->is_encrypted ? ext4_read_size(b->device.path, data, &ret->xfs_bytes, reterr)
+                            : b->host->ops->xfs_bytes(b->host, data, &ret->xfs_bytes, reterr);
     ret->shut_down = e == ERR_CLOSED;
     return ret->shut_down ? ERR_OK : e;
 }
 
-static err_t format(struct block *b, struct why *reterr)
+static err_t format(struct block *b, int64_t bytes, struct why *reterr)
 {
     OWNED_MEM char *path = b->driver->draft_path(b);
     /* Nothing is there to be discarded, and a draft may be overwritten. */
     const char *const argv[] = { "mkfs.xfs", "-q", "-f", "-K", path, NULL };
     OWNED_BUF out = { 0 };
 
+    if (b->is_encrypted)
+        return ext4_format(b->host, path, bytes, b->driver->in_directory, reterr);
     return b->host->ops->run(b->host, argv, &out, reterr);
 }
 
@@ -94,7 +104,7 @@ static err_t note(struct block *b, struct why *reterr)
     err_t e;
 
     m.made = true;
-    e = marker_put(b->fs, b->dir, b->owner, &m, reterr);
+    e = b->is_encrypted ? ERR_OK : marker_put(b->fs, b->dir, b->owner, &m, reterr);
     if (!e)
         b->marker = m;
     return e;
@@ -103,6 +113,7 @@ static err_t note(struct block *b, struct why *reterr)
 static err_t refuse(const struct block *b, enum block_step step, struct why *reterr)
 {
     const char *driver = volume_driver_name(b->driver->id);
+    OWNED_MEM char *data = get_mount_point(b);
 
     if (step == BLOCK_LOST)
         return why(reterr, ERR_INVALID,
@@ -111,15 +122,32 @@ static err_t refuse(const struct block *b, enum block_step step, struct why *ret
                    b->dir, driver);
     if (step == BLOCK_FOREIGN)
         return why(reterr, ERR_INVALID,
-                   "%s/data: the file system mounted here is not on this volume's %s device",
-                   b->dir, driver);
-    return why(reterr, ERR_IO, "%s/data: the file system did not grow to the size of its device",
-               b->dir);
+                   "%s: the file system mounted here is not on this volume's %s device", data, driver);
+    return why(reterr, ERR_IO, "%s: the file system did not grow to the size of its device", data);
+}
+
+static err_t mount_device(struct block *b, const char *at, struct why *reterr)
+{
+    bool is_image = b->driver->in_directory;
+
+    if (b->is_encrypted)
+        return ext4_mount(b->device.path, at, is_image, is_image && !b->reserve, reterr);
+    return b->host->ops->mount(b->host, b->device.path, at, b->reserve ? NULL : b->driver->options, reterr);
+}
+
+/* An encrypted directory is also mounted at data/, which would keep the device in use. */
+static err_t unmount_encrypted_directory(struct block *b, struct why *reterr)
+{
+    OWNED_MEM char *data = mem_printf("%s/data", b->dir);
+    uint64_t mounted = 0;
+    err_t e = b->host->ops->mounted(b->host, data, &mounted, reterr);
+
+    return e || mounted != b->device.number ? e : b->host->ops->unmount(b->host, data, reterr);
 }
 
 static err_t carry_out(struct block *b, enum block_step step, int64_t bytes, struct why *reterr)
 {
-    OWNED_MEM char *data = mem_printf("%s/data", b->dir);
+    OWNED_MEM char *data = get_mount_point(b);
     const struct block_driver *d = b->driver;
     const struct host_ops *ops = b->host->ops;
 
@@ -133,7 +161,7 @@ static err_t carry_out(struct block *b, enum block_step step, int64_t bytes, str
     case BLOCK_DRAFT:
         return d->draft(b, bytes, reterr);
     case BLOCK_FORMAT:
-        return format(b, reterr);
+        return format(b, bytes, reterr);
     case BLOCK_PUBLISH:
         return d->publish(b, reterr);
     case BLOCK_NOTE:
@@ -145,9 +173,10 @@ static err_t carry_out(struct block *b, enum block_step step, int64_t bytes, str
     case BLOCK_REFRESH:
         return d->refresh(b, reterr);
     case BLOCK_MOUNT:
-        return ops->mount(b->host, b->device.path, data, b->reserve ? NULL : d->options, reterr);
+        return mount_device(b, data, reterr);
     case BLOCK_GROW:
-        return ops->xfs_grow(b->host, data, b->device.bytes, reterr);
+        return b->is_encrypted ? ext4_grow(data, b->device.bytes, reterr)
+                               : ops->xfs_grow(b->host, data, b->device.bytes, reterr);
     case BLOCK_UNMOUNT:
         return ops->unmount(b->host, data, reterr);
     case BLOCK_DETACH:
@@ -173,21 +202,28 @@ static err_t note_unclean(struct block *b, struct why *reterr)
     return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }
 
-/* Without its boot ID (broker/log/boot.h), the broker recovers as after a power failure. */
-static err_t require_recovery(struct block *b, struct why *reterr)
+bool block_is_unclean(const char *dir)
 {
-    OWNED_MEM char *unclean = mem_printf("%s/" UNCLEAN_FILE, b->dir);
-    OWNED_MEM char *data = mem_printf("%s/data", b->dir);
+    OWNED_MEM char *unclean = mem_printf("%s/" UNCLEAN_FILE, dir);
+
+    return fs_exists(unclean);
+}
+
+/* Without its boot ID (broker/log/boot.h), the broker recovers as after a power failure. */
+err_t block_require_recovery(struct fs *fs, const char *dir, struct why *reterr)
+{
+    OWNED_MEM char *unclean = mem_printf("%s/" UNCLEAN_FILE, dir);
+    OWNED_MEM char *data = mem_printf("%s/data", dir);
     OWNED_MEM char *boot_id = mem_printf("%s/.boot_id", data);
     err_t e;
 
     if (!fs_exists(unclean))
         return ERR_OK;
-    e = fs_unlink(b->fs, boot_id);
+    e = fs_unlink(fs, boot_id);
     if (!e || e == ERR_NOT_FOUND)
-        e = fs_sync_dir(b->fs, data);
+        e = fs_sync_dir(fs, data);
     if (!e)
-        e = fs_unlink(b->fs, unclean);
+        e = fs_unlink(fs, unclean);
     return e ? why(reterr, e, "%s: %s", boot_id, err_text(e)) : ERR_OK;
 }
 
@@ -206,6 +242,8 @@ static err_t steps(struct block *b, enum block_wish wish, int64_t bytes, bool ke
             return e;
         if (step == BLOCK_UNMOUNT && seen.shut_down && keeps_data)
             e = note_unclean(b, reterr);
+        if (!e && b->is_encrypted && (step == BLOCK_UNMOUNT || step == BLOCK_DETACH))
+            e = unmount_encrypted_directory(b, reterr);
         if (!e)
             e = carry_out(b, step, bytes, reterr);
         if (e)
@@ -228,11 +266,11 @@ err_t block_run(struct block *b, enum block_wish wish, int64_t bytes, struct why
         wish = BLOCK_DOWN;
     if (wish == BLOCK_UP && bytes < BLOCK_BYTES_MIN)
         return why(reterr, ERR_INVALID,
-                   "%s: a volume of %lld bytes is too small; XFS needs at least %d bytes", b->dir,
+                   "%s: a volume of %lld bytes is too small; the minimum is %d bytes", b->dir,
                    (long long)bytes, BLOCK_BYTES_MIN);
     e = steps(b, wish, bytes, keeps_data, reterr);
-    if (!e && wish == BLOCK_UP)
-        e = require_recovery(b, reterr);
+    if (!e && wish == BLOCK_UP && !b->is_encrypted)
+        e = block_require_recovery(b->fs, b->dir, reterr);
     if (b->fd >= 0)
         close(b->fd); /* an attached device that is not mounted detaches itself */
     return e;

@@ -16,6 +16,8 @@
  * A file system that has shut down after an I/O error is unmounted and mounted again. <dir>/volume.unclean
  * exists from before the unmount until the broker is sure to recover as after a power failure.
  *
+ * The storage of an encrypted volume (encrypted.h) takes the same steps with ext4, at <dir>/encrypted.
+ *
  * Belongs to the agent's loop, and blocks it for as long as the machine takes. */
 #ifndef KLAMM_AGENT_VOLUME_BLOCK_H
 #define KLAMM_AGENT_VOLUME_BLOCK_H
@@ -55,6 +57,7 @@ struct block_seen {
     bool made; /* by the marker */
     bool draft, whole, attached, mounted, foreign;
     bool shut_down;       /* mounted, but unusable until it is mounted again */
+    bool is_fixed;        /* its file system cannot be grown */
     int64_t bytes;        /* of what is whole */
     int64_t device_bytes; /* when it is attached */
     int64_t xfs_bytes;    /* when it is mounted */
@@ -107,6 +110,8 @@ struct block {
     const char *dir;   /* of the volume: data/ in it is the mount point, and is there */
     const char *group; /* lvm: the volume group */
     bool reserve;      /* loop: all blocks of the file at once */
+    bool is_encrypted; /* the caller records that it was made, and calls block_require_recovery */
+    bool is_fixed;     /* the size applies only at creation */
     const struct volume_owner *owner;
     struct volume_marker marker;
     /* private */
@@ -117,5 +122,10 @@ struct block {
 /* Until `wish` is so. A failure leaves what is there for the next run; ERR_INVALID: B3, B4, or not
  * the owner's. */
 err_t block_run(struct block *b, enum block_wish wish, int64_t bytes, struct why *reterr);
+
+/* Whether the file system was unmounted after it had shut down, and the broker does not know yet. */
+bool block_is_unclean(const char *dir);
+/* If so, makes the broker in <dir>/data recover as after a power failure. */
+err_t block_require_recovery(struct fs *fs, const char *dir, struct why *reterr);
 
 #endif

@@ -40,12 +40,12 @@ err_t volume_claim(struct fs *fs, const char *data_dir, const struct volume_owne
     if (e && e != ERR_NOT_FOUND)
         return e;
     if (e) {
-        m = (struct volume_marker){ .revision = o->revision, .driver = driver };
+        m = (struct volume_marker){ .revision = o->revision, .has_plain = true, .driver = driver };
         e = fs_mkdirs(fs, dir, 0700);
         if (!e)
             e = marker_put(fs, dir, o, &m, reterr);
     }
-    if (!e)
+    if (!e && !m.is_encrypted)
         e = fs_mkdirs(fs, data, 0700);
     if (!e && ret)
         *ret = m;

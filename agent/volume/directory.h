@@ -20,6 +20,13 @@
 #include "common/err.h"
 #include "common/fs.h"
 
+/* Names in a volume's directory (encrypted.h). */
+#define VOLUME_IMAGE "volume.img"
+#define VOLUME_ENCRYPTED_IMAGE "encrypted.img"
+#define VOLUME_ENCRYPTED_DRAFT "encrypted.new"
+#define VOLUME_ENCRYPTED_ROOT "encrypted"
+#define VOLUME_RETIRED "unencrypted"
+
 enum volume_driver { VOLUME_DIRECTORY, VOLUME_LOOP, VOLUME_LVM, VOLUME_DRIVERS };
 
 struct volume_marker;

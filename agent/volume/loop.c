@@ -8,12 +8,12 @@
 
 static char *image(const struct block *b)
 {
-    return mem_printf("%s/volume.img", b->dir);
+    return mem_printf("%s/%s", b->dir, b->is_encrypted ? VOLUME_ENCRYPTED_IMAGE : VOLUME_IMAGE);
 }
 
 static char *draft_path(const struct block *b)
 {
-    return mem_printf("%s/volume.new", b->dir);
+    return mem_printf("%s/%s", b->dir, b->is_encrypted ? VOLUME_ENCRYPTED_DRAFT : "volume.new");
 }
 
 static err_t look(struct block *b, struct block_seen *ret, struct why *reterr)

@@ -8,7 +8,9 @@
 
 static char *name_of(const struct block *b)
 {
-    return volume_name(b->owner->id);
+    OWNED_MEM char *name = volume_name(b->owner->id);
+
+    return mem_printf("%s%s", name, b->is_encrypted ? ".encrypted" : "");
 }
 
 static char *draft_name_of(const struct block *b)

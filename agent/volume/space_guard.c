@@ -217,9 +217,9 @@ static struct guarded_volume *find_volume(struct space_guard *g, const char *dir
     return NULL;
 }
 
-void space_guard_add(struct space_guard *g, const char *dir)
+void space_guard_add(struct space_guard *g, const char *dir, const char *image_name)
 {
-    OWNED_MEM char *image = mem_printf("%s/volume.img", dir);
+    OWNED_MEM char *image = mem_printf("%s/%s", dir, image_name);
     struct guarded_volume *v;
 
     if (!g || find_volume(g, dir) || !fs_exists(image))

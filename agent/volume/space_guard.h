@@ -18,8 +18,8 @@ struct space_guard *space_guard_new(struct loop *loop, const char *data_dir, voi
 
 /* In these three, `g` may be NULL, and `dir` is a process's directory. */
 
-/* Guards the mounted volume in `dir`. Does nothing if it is guarded already or is not a file. */
-void space_guard_add(struct space_guard *g, const char *dir);
+/* Guards the mounted volume in `dir`. Does nothing if it is guarded already or has no file `image_name`. */
+void space_guard_add(struct space_guard *g, const char *dir, const char *image_name);
 /* Call it before unmounting: waits until the thread has left the volume. */
 void space_guard_remove(struct space_guard *g, const char *dir);
 bool space_guard_has_stopped(struct space_guard *g, const char *dir);

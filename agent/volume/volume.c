@@ -4,44 +4,11 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "agent/volume/encrypted.h"
+#include "agent/volume/storage.h"
 #include "common/mem.h"
 
 #define PROBE "volume-probe"
-
-static const struct block_driver *block_driver_of(enum volume_driver d)
-{
-    return d == VOLUME_LOOP ? &block_loop : d == VOLUME_LVM ? &block_lvm : NULL;
-}
-
-/* Of a marker that was read; false: a directory has no device. */
-static bool block_of(const struct volumes *v, const struct volume_owner *o, const char *dir,
-                     const struct volume_marker *m, struct block *ret)
-{
-    *ret = (struct block){ .driver = block_driver_of(m->driver),
-                           .fs = v->fs,
-                           .host = v->host,
-                           .dir = dir,
-                           .group = v->group,
-                           .reserve = v->reserve && m->driver == VOLUME_LOOP,
-                           .owner = o,
-                           .marker = *m };
-    return ret->driver;
-}
-
-static err_t run(const struct volumes *v, const struct volume_owner *o,
-                 const struct volume_marker *m, enum block_wish wish, int64_t bytes,
-                 struct why *reterr)
-{
-    OWNED_MEM char *dir = volume_path(v->data_dir, o->id);
-    struct block b;
-
-    if (!block_of(v, o, dir, m, &b))
-        return ERR_OK;
-    if (m->driver == VOLUME_LVM && !v->group)
-        return why(reterr, ERR_INVALID, "%s: this is an LVM volume; start the agent with --volume-group",
-                   dir);
-    return block_run(&b, wish, bytes, reterr);
-}
 
 err_t volume_up(const struct volumes *v, const struct volume_owner *o, int64_t bytes,
                 struct why *reterr)
@@ -49,7 +16,32 @@ err_t volume_up(const struct volumes *v, const struct volume_owner *o, int64_t b
     struct volume_marker m;
     err_t e = volume_claim(v->fs, v->data_dir, o, bytes ? v->driver : VOLUME_DIRECTORY, &m, reterr);
 
-    return e ? e : run(v, o, &m, BLOCK_UP, bytes, reterr);
+    if (e)
+        return e;
+    return m.is_encrypted ? encrypted_open(v, o, bytes, NULL, reterr)
+                          : storage_run_plain(v, o, &m, BLOCK_UP, bytes, reterr);
+}
+
+/* Needs no key. The target of a conversion is grown when it is opened. */
+static err_t grow_storage(const struct volumes *v, const struct volume_owner *o,
+                          const struct volume_marker *m, int64_t bytes, struct why *reterr)
+{
+    err_t e;
+
+    if (!m->is_encrypted)
+        return m->made ? storage_run_plain(v, o, m, BLOCK_UP, bytes, reterr) : ERR_OK;
+    if (!m->encryption.fingerprint[0])
+        return ERR_OK;
+    e = storage_run_encrypted(v, o, m, BLOCK_UP, bytes, reterr);
+    return e ? e : storage_check_size(v, o, m, bytes, reterr);
+}
+
+static err_t close_storage(const struct volumes *v, const struct volume_owner *o,
+                           const struct volume_marker *m, enum block_wish wish, struct why *reterr)
+{
+    err_t e = encrypted_close(v, o, m, wish, reterr);
+
+    return e || !m->has_plain ? e : storage_run_plain(v, o, m, wish, 0, reterr);
 }
 
 err_t volume_grow(const struct volumes *v, const struct volume_owner *o, int64_t bytes,
@@ -61,7 +53,7 @@ err_t volume_grow(const struct volumes *v, const struct volume_owner *o, int64_t
 
     if (e && e != ERR_NOT_FOUND)
         return e;
-    e = !e && m.made ? run(v, o, &m, BLOCK_UP, bytes, reterr) : ERR_OK;
+    e = e ? ERR_OK : grow_storage(v, o, &m, bytes, reterr);
     return e ? e : volume_limit(v->fs, dir, bytes, reterr);
 }
 
@@ -73,7 +65,7 @@ err_t volume_down(const struct volumes *v, const struct volume_owner *o, struct 
 
     if (e == ERR_NOT_FOUND)
         return ERR_OK;
-    return e ? e : run(v, o, &m, BLOCK_DOWN, 0, reterr);
+    return e ? e : close_storage(v, o, &m, BLOCK_DOWN, reterr);
 }
 
 err_t volume_gone(const struct volumes *v, const struct volume_owner *o, struct why *reterr)
@@ -85,7 +77,7 @@ err_t volume_gone(const struct volumes *v, const struct volume_owner *o, struct 
     if (fs_exists(dir)) {
         e = volume_may_go(v->fs, v->data_dir, o, &m, reterr);
         if (!e)
-            e = run(v, o, &m, BLOCK_GONE, 0, reterr);
+            e = close_storage(v, o, &m, BLOCK_GONE, reterr);
         if (e)
             return e;
     }
@@ -123,7 +115,7 @@ static err_t probe_loop(const struct volumes *v, struct why *reterr)
 /* The probe needs space, and an agent must be able to restart on a full disk. A volume is proof enough. */
 static bool is_full_with_loop_volumes(const struct volumes *v)
 {
-    OWNED_MEM char *pattern = mem_printf("%s/processes/*/*/volume.img", v->data_dir);
+    OWNED_MEM char *pattern = mem_printf("%s/processes/*/*/*.img", v->data_dir);
     struct statvfs disk;
     glob_t found;
 

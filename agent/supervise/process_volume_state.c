@@ -1,0 +1,54 @@
+#include "agent/supervise/process_volume_state.h"
+
+#include "agent/volume/encryption_probe.h"
+
+enum { RETRY_MS_MIN = 250, RETRY_DOUBLINGS_MAX = 6 };
+
+struct volume_owner process_volume_get_owner(const struct process *p)
+{
+    return (struct volume_owner){ p->wanted.id, p->wanted.cluster_id, p->wanted.node_id, p->wanted.revision };
+}
+
+err_t process_volume_read_marker(struct process *p, struct why *reterr)
+{
+    struct volume_owner owner = process_volume_get_owner(p);
+    err_t e = marker_read(p->o->volumes->fs, p->dir, &owner, &p->volume.marker, reterr);
+
+    p->volume.exists = !e;
+    if (e)
+        p->volume.marker = (struct volume_marker){ 0 };
+    return e;
+}
+
+/* The probe at the agent's start may have failed for a passing reason, such as a full disk. */
+err_t process_volume_choose_driver(const struct process *p, enum volume_driver *ret, struct why *reterr)
+{
+    struct encryption_support support = p->o->volumes->encryption;
+
+    if (support.node.supported != ENCRYPTED_YES)
+        encryption_probe(p->o->volumes, &support);
+    if (support.node.supported != ENCRYPTED_YES)
+        return why(reterr, ERR_UNSUPPORTED, "this node cannot encrypt volumes: %s", support.node.reason);
+    if (p->wanted.volume_bytes)
+        *ret = p->o->volumes->driver;
+    else
+        *ret = support.in_directory ? VOLUME_DIRECTORY : VOLUME_LOOP;
+    return ERR_OK;
+}
+
+void process_volume_back_off(struct process *p)
+{
+    struct process_volume *v = &p->volume;
+    unsigned doublings = v->failures < RETRY_DOUBLINGS_MAX ? v->failures : RETRY_DOUBLINGS_MAX;
+
+    v->failures++;
+    v->retry_ms = loop_now_ms(p->o->loop) + (int64_t)RETRY_MS_MIN * (1U << doublings);
+}
+
+bool process_volume_is_converting(const struct process *p)
+{
+    const struct process_volume *v = &p->volume;
+
+    return p->wanted.encryption.convert && !p->wanted.gone && v->exists && !v->marker.is_encrypted &&
+           v->failed_revision != p->wanted.revision;
+}
