@@ -155,6 +155,21 @@ static void a_tombstone_kills_removes_and_then_says_gone(void **state)
     assert_string_equal(supervise_seen(&s), "gone");
 }
 
+static void a_blocked_launch_waits_without_a_timer_and_never_counts_as_failed(void **state)
+{
+    struct supervise s = { 0 };
+
+    (void)state;
+    assert_true(step(&s, SUPERVISE_START, 0, false, 0) & SUPERVISE_FORMAT);
+    for (int i = 1; i <= 2 * SUPERVISE_FAILURES_MAX; i++) {
+        assert_int_equal(step(&s, SUPERVISE_BLOCKED, i, false, 0), SUPERVISE_REPORT);
+        assert_string_equal(supervise_seen(&s), "starting");
+        assert_true(step(&s, SUPERVISE_RESTART, i, true, 0) & SUPERVISE_SET_TIMER);
+        assert_int_equal(s.timer_ms, i);
+        assert_true(step(&s, SUPERVISE_TIMER, i, true, 0) & SUPERVISE_LAUNCH);
+    }
+}
+
 /* Whatever comes in whatever order: nothing is removed without a tombstone, nothing is launched while
  * something runs. The model runs at most one process. */
 static void no_order_of_events_removes_without_a_tombstone_or_runs_two(void **state)
@@ -178,7 +193,9 @@ static void no_order_of_events_removes_without_a_tombstone_or_runs_two(void **st
             }
             if (type == SUPERVISE_EXITED && !alive)
                 type = SUPERVISE_TIMER;
-            if (type == SUPERVISE_EXITED)
+            if (type == SUPERVISE_BLOCKED && !(effects & (SUPERVISE_LAUNCH | SUPERVISE_FORMAT)))
+                type = SUPERVISE_TIMER;
+            if (type == SUPERVISE_EXITED || type == SUPERVISE_BLOCKED)
                 alive = false;
             tombstone |= type == SUPERVISE_WANT_GONE;
             effects = step(&s, type, i, type != SUPERVISE_START || alive, (int)rng_below(&r, 2));
@@ -187,6 +204,7 @@ static void no_order_of_events_removes_without_a_tombstone_or_runs_two(void **st
 }
 
 TEST_MAIN(TEST(a_new_process_is_formatted_launched_and_reported_running),
+          TEST(a_blocked_launch_waits_without_a_timer_and_never_counts_as_failed),
           TEST(an_adopted_process_is_probed_and_not_launched_again),
           TEST(a_restart_stops_what_runs_with_time_to_hand_over_and_launches_at_once),
           TEST(a_restart_that_is_overtaken_by_a_shutdown_or_a_tombstone_launches_nothing),

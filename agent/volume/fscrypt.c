@@ -81,10 +81,9 @@ static err_t explain_error(int error, const char *dir, const char *action, struc
 err_t fscrypt_add_key(const char *dir, const uint8_t key[VOLUME_KEY_BYTES], struct why *reterr)
 {
     const size_t size = sizeof(struct fscrypt_add_key_arg) + VOLUME_KEY_BYTES;
-    struct fscrypt_add_key_arg *arg = mem_alloc(size);
+    struct fscrypt_add_key_arg *arg = mem_zero(size);
     int error;
 
-    memset(arg, 0, size);
     arg->key_spec.type = FSCRYPT_KEY_SPEC_TYPE_IDENTIFIER;
     arg->raw_size = VOLUME_KEY_BYTES;
     memcpy(arg->raw, key, VOLUME_KEY_BYTES);
@@ -156,10 +155,9 @@ static long find_spare(const char *name)
 err_t fscrypt_keep_spare(const char *name, const uint8_t key[VOLUME_KEY_BYTES], struct why *reterr)
 {
     const size_t size = sizeof(struct fscrypt_provisioning_key_payload) + VOLUME_KEY_BYTES;
-    struct fscrypt_provisioning_key_payload *payload = mem_alloc(size);
+    struct fscrypt_provisioning_key_payload *payload = mem_zero(size);
     int error;
 
-    memset(payload, 0, size);
     payload->type = FSCRYPT_KEY_SPEC_TYPE_IDENTIFIER;
     memcpy(payload->raw, key, VOLUME_KEY_BYTES);
     error = syscall(SYS_add_key, SPARE_TYPE, name, payload, size, KEY_SPEC_USER_KEYRING) < 0 ? errno : 0;

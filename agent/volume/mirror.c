@@ -308,8 +308,8 @@ err_t mirror_run_pass(struct mirror *m, bool is_source_idle, int64_t *ret_change
 {
     struct pass p = { .mirror = m,
                       .is_source_idle = is_source_idle,
-                      .wanted = mem_alloc(CHUNK_BYTES),
-                      .found = mem_alloc(CHUNK_BYTES),
+                      .wanted = mem_zero(CHUNK_BYTES),
+                      .found = mem_zero(CHUNK_BYTES),
                       .verified = json_object(),
                       .reterr = reterr };
     struct pair root = { .path = "", .source = open(m->source, O_RDONLY | O_DIRECTORY | OPEN_FLAGS) };
