@@ -45,7 +45,7 @@
 #include "agent/supervise/wanted_file.h"
 #include "agent/topics/topics.h"
 #include "agent/transfer/transfers.h"
-#include "agent/volume/volume.h"
+#include "agent/volume/encryption_probe.h"
 #include "api/agent/cluster_view.h"
 #include "api/agent/replicas.h"
 #include "common/clock.h"
@@ -194,6 +194,9 @@ static void on_wanted(void *ctx, const json_t *wanted)
         forget_gone(a, processes);
     for (unsigned i = 0; i < a->processes_n; i++)
         process_want_replicas(a->processes[i], json_object_get(wanted, "replicas"));
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_take_key(a->processes[i], json_object_get(wanted, "keys"));
+    volume_keys_wipe(json_object_get(wanted, "keys"));
     jobs_want(&a->rebalances, a->stopping ? NULL : json_object_get(wanted, "rebalances"));
     topics_want(&a->topics, a->stopping ? NULL : json_object_get(wanted, "asks"));
     exams_want(&a->exams, a->stopping ? NULL : json_object_get(wanted, "asks"));
@@ -481,6 +484,10 @@ static err_t choose_driver(struct agent *a, struct why *reterr)
     (void)snprintf(a->join.facts.volumes, sizeof(a->join.facts.volumes), "%s", volume_driver_name(v->driver));
     log_event(LOG_INFO, "volume_driver", "driver=%s chosen=%s reason=\"%s\"", volume_driver_name(v->driver),
               a->driver_given ? "asked" : "auto", reason.text);
+    encryption_probe(v, &v->encryption);
+    a->join.facts.encryption = v->encryption.node;
+    log_event(LOG_INFO, "volume_encryption", "supported=%s reason=\"%s\"",
+              v->encryption.node.supported == ENCRYPTED_YES ? "yes" : "no", v->encryption.node.reason);
     return ERR_OK;
 }
 

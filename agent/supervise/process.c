@@ -140,6 +140,11 @@ static void spawn(struct process *p, bool format)
     err_t e = process_launch(p, format, &fd, &reason);
     bool adopted = is_here_already(p, e, &fd);
 
+    if (e == ERR_AGAIN && p->volume.is_waiting) {
+        probe_end(&p->probe);
+        feed_type(p, SUPERVISE_BLOCKED, 0);
+        return;
+    }
     if (e && !adopted) {
         (void)snprintf(p->reason, sizeof(p->reason), "%s", reason.text);
         log_event(LOG_ERROR, "spawn_failed", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
@@ -292,6 +297,14 @@ static void restart_when_due(struct process *p)
         restart(p);
 }
 
+static void on_volume_ready(struct process *p)
+{
+    if (p->pidfd.fd < 0)
+        feed_type(p, SUPERVISE_RESTART, 0);
+    else
+        restart_when_due(p);
+}
+
 static void on_sync_reached(struct sync *s)
 {
     struct process *p = container_of(s, struct process, sync);
@@ -421,6 +434,7 @@ err_t process_new(const struct process_options *o, struct wanted_process *w, str
     p->routes = mem_printf("%s/files/" WANTED_ROUTES, p->dir);
     routes_add(p->routes);
     access_begin(&p->access, o->loop, p->dir, o->volumes->data_dir, o->changed, o->ctx);
+    process_volume_begin(p, on_volume_ready);
     tell_by_files(p);
     p->probe = (struct probe){ .loop = o->loop, .host = p->wanted.address, .port = p->wanted.port,
                                .security = p->security,
@@ -458,6 +472,7 @@ struct process *process_free(struct process *p)
     sync_end(&p->sync);
     notice_end(&p->notice);
     access_end(&p->access);
+    process_volume_end(p);
     replica_watch_free(p->replicas);
     view_watch_free(p->view);
     space_guard_remove(p->o->space_guard, p->dir);

@@ -46,6 +46,8 @@ struct process *process_free(struct process *p);
 
 /* A newer wish, moved when it is newer than the one held; older or equal ones are dropped. */
 void process_want(struct process *p, struct wanted_process *w);
+/* Uses the key that its volume is waiting for, if it is among the `keys` of a poll response. */
+void process_take_key(struct process *p, const json_t *keys);
 void process_shutdown(struct process *p);
 /* Right after process_new: postpones the launch of a process that has access files, which may be outdated,
  * until this is called with false or klammd sends its desired state. A running process is adopted at once. */

@@ -58,10 +58,10 @@ static inline bool process_was_told(const struct process *p)
     return p->addressed && p->volume.limited && p->monitored && p->handed;
 }
 
-/* What runs was launched for an older restart than is wanted. */
+/* What runs was launched for an older restart than is wanted, or its volume is ready to be converted. */
 static inline bool process_is_to_restart(const struct process *p)
 {
-    return p->pidfd.fd >= 0 && p->launched < p->wanted.restart && !p->wanted.gone && !p->wanted.stopped &&
+    return p->pidfd.fd >= 0 && process_volume_needs_restart(p) && !p->wanted.gone && !p->wanted.stopped &&
            (p->core.state == SUPERVISE_STARTING || p->core.state == SUPERVISE_RUNNING);
 }
 

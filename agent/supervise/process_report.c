@@ -33,6 +33,7 @@ void process_seen(const struct process *p, struct seen_process *ret)
         .replicas = p->usage.replicas, .ahead = is_ahead(p), .figures = p->usage.figures,
         .going = p->wanted.gone && !process_is_gone(p),
     };
+    process_volume_report(p, ret);
 }
 
 void process_tell_place(const struct process *p, json_t *seen)

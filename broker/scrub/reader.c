@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/log/names.h"
@@ -10,16 +11,32 @@
 
 /* XFS blocks appends during a direct read of the same file, so each read is short. */
 enum { BLOCK_BYTES = 4096, READ_BYTES = 256 * 1024, BATCH_BYTES_MAX = 256 * 1024 * 1024 };
+enum { EVICT_BYTES = 2 * 1024 * 1024 }; /* the largest unit of the page cache */
 
 err_t scrub_reader_open(struct scrub_reader *r, struct scrub_job *job)
 {
     struct path path = path_of(job->dir, job->segment.base, FILE_LOG, FILE_LIVE);
+    struct statx status;
 
     *r = (struct scrub_reader){ .job = job, .next_offset = job->segment.base };
     r->fd = open(path.text, O_RDONLY | O_CLOEXEC | O_DIRECT);
     if (r->fd < 0 && errno == EINVAL)
         r->fd = open(path.text, O_RDONLY | O_CLOEXEC);
-    return r->fd < 0 ? err_from_errno(errno) : ERR_OK;
+    if (r->fd < 0)
+        return err_from_errno(errno);
+    r->is_encrypted =
+        statx(r->fd, "", AT_EMPTY_PATH, 0, &status) == 0 && (status.stx_attributes & STATX_ATTR_ENCRYPTED);
+    return ERR_OK;
+}
+
+/* The kernel reads encrypted files through the page cache in spite of O_DIRECT. Drops the pages that are read
+ * next, so that they come from the disk, and those that were just read. */
+static void evict_pages(const struct scrub_reader *r)
+{
+    int64_t from = r->window_to ? r->window_to - EVICT_BYTES : 0;
+
+    if (r->is_encrypted && r->window_to % EVICT_BYTES == 0)
+        (void)posix_fadvise(r->fd, from, r->window_to + EVICT_BYTES - from, POSIX_FADV_DONTNEED);
 }
 
 void scrub_reader_close(struct scrub_reader *r)
@@ -76,6 +93,7 @@ static err_t load_range(struct scrub_reader *r, int64_t position, int64_t n, con
     while (position + n > r->window_to) {
         int64_t left = r->job->segment.size - r->window_to;
 
+        evict_pages(r);
         read_blocks(r->fd, r->window + (r->window_to - r->window_from), READ_BYTES, r->window_to);
         r->window_to += READ_BYTES;
         if (!r->job->pace(r->job->arg, (size_t)(left < READ_BYTES ? left : READ_BYTES)))

@@ -17,6 +17,7 @@ struct scrub_batch {
 struct scrub_reader {
     struct scrub_job *job;
     int fd;
+    bool is_encrypted;
     uint8_t *window;
     size_t capacity;
     int64_t window_from, window_to;
