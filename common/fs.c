@@ -13,10 +13,35 @@
 
 enum { PROC_READ_BYTES = 4096 };
 
+static struct str local_directory;
+
+void fs_set_local(const char *path)
+{
+    local_directory = path && *path == '/' ? str_of(path) : (struct str){ 0 };
+}
+
+/* Returns the length of the part of `path` that names the working directory, or 0. */
+static size_t measure_local_prefix(const char *path)
+{
+    size_t n = local_directory.n;
+
+    return n && strncmp(path, local_directory.p, n) == 0 && (!path[n] || path[n] == '/') ? n : 0;
+}
+
+const char *fs_local(const char *path)
+{
+    size_t n = measure_local_prefix(path);
+
+    if (!n)
+        return path;
+    n += strspn(path + n, "/");
+    return path[n] ? path + n : ".";
+}
+
 static err_t posix_open(struct fs *fs, const char *path, int flags, mode_t mode, int *ret_fd)
 {
     bool now = fs_memory_holds() && !(flags & (O_CREAT | O_TRUNC));
-    int fd = now ? fs_memory_open(path, flags) : open(path, flags | O_CLOEXEC, mode);
+    int fd = now ? fs_memory_open(path, flags) : open(fs_local(path), flags | O_CLOEXEC, mode);
 
     (void)fs;
     if (fd < 0)
@@ -124,25 +149,25 @@ static err_t posix_allocate(struct fs *fs, int fd, int64_t offset, int64_t n)
 static err_t posix_rename(struct fs *fs, const char *from, const char *to)
 {
     (void)fs;
-    return rename(from, to) < 0 ? err_from_errno(errno) : ERR_OK;
+    return rename(fs_local(from), fs_local(to)) < 0 ? err_from_errno(errno) : ERR_OK;
 }
 
 static err_t posix_unlink(struct fs *fs, const char *path)
 {
     (void)fs;
-    return unlink(path) < 0 ? err_from_errno(errno) : ERR_OK;
+    return unlink(fs_local(path)) < 0 ? err_from_errno(errno) : ERR_OK;
 }
 
 static err_t posix_mkdir(struct fs *fs, const char *path, mode_t mode)
 {
     (void)fs;
-    return mkdir(path, mode) < 0 ? err_from_errno(errno) : ERR_OK;
+    return mkdir(fs_local(path), mode) < 0 ? err_from_errno(errno) : ERR_OK;
 }
 
 static err_t posix_rmdir(struct fs *fs, const char *path)
 {
     (void)fs;
-    return rmdir(path) < 0 ? err_from_errno(errno) : ERR_OK;
+    return rmdir(fs_local(path)) < 0 ? err_from_errno(errno) : ERR_OK;
 }
 
 struct fs *fs_posix(void)
@@ -208,9 +233,10 @@ err_t fs_pwrite(struct fs *fs, int fd, const void *p, size_t n, int64_t offset)
 err_t fs_mkdirs(struct fs *fs, const char *path, mode_t mode)
 {
     OWNED_MEM char *copy = mem_strdup(path);
+    size_t known = measure_local_prefix(path);
     err_t e;
 
-    for (char *slash = strchr(copy + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+    for (char *slash = strchr(copy + (known ? known : 1), '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         e = fs_mkdir(fs, copy, mode);
         *slash = '/';
@@ -271,7 +297,7 @@ static err_t write_new(struct fs *fs, const char *path, struct slice content, mo
     return e ? e : close_error;
 }
 
-err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t mode)
+static err_t replace_file(struct fs *fs, const char *path, struct slice content, mode_t mode, bool is_exact)
 {
     OWNED_MEM char *tmp = mem_printf("%s.tmp", path);
     OWNED_MEM char *dir = mem_strdup(path);
@@ -279,6 +305,8 @@ err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t m
     err_t e;
 
     e = write_new(fs, tmp, content, mode);
+    if (!e && is_exact && chmod(fs_local(tmp), mode) < 0)
+        e = err_from_errno(errno);
     if (!e)
         e = fs_rename(fs, tmp, path);
     if (e) { /* a full disk gets its room back */
@@ -290,17 +318,29 @@ err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t m
     return fs_sync_dir(fs, slash ? dir : ".");
 }
 
-err_t fs_read_all(struct fs *fs, const char *path, size_t limit, struct buf *ret)
+err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t mode)
+{
+    return replace_file(fs, path, content, mode, false);
+}
+
+err_t fs_replace_shared(struct fs *fs, const char *path, struct slice content)
+{
+    return replace_file(fs, path, content, 0640, true);
+}
+
+static err_t read_file(struct fs *fs, const char *path, bool is_trusted, size_t limit, struct buf *ret)
 {
     struct stat st;
     err_t e;
     int fd = -1;
 
-    e = fs_open(fs, path, O_RDONLY, 0, &fd);
+    e = fs_open(fs, path, is_trusted ? O_RDONLY : O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0, &fd);
     if (e)
         return e;
     if (fstat(fd, &st) < 0)
         e = err_from_errno(errno);
+    else if (!is_trusted && (!S_ISREG(st.st_mode) || st.st_nlink > 1))
+        e = ERR_INVALID;
     else if ((size_t)st.st_size > limit)
         e = ERR_TOO_LARGE;
     else
@@ -311,9 +351,19 @@ err_t fs_read_all(struct fs *fs, const char *path, size_t limit, struct buf *ret
     return e;
 }
 
+err_t fs_read_all(struct fs *fs, const char *path, size_t limit, struct buf *ret)
+{
+    return read_file(fs, path, true, limit, ret);
+}
+
+err_t fs_read_untrusted(const char *path, size_t limit, struct buf *ret)
+{
+    return read_file(fs_posix(), path, false, limit, ret);
+}
+
 err_t fs_read_proc(const char *path, size_t limit, struct buf *ret)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(fs_local(path), O_RDONLY | O_CLOEXEC);
     err_t e = fd < 0 ? err_from_errno(errno) : ERR_OK;
     size_t all = 0;
     ssize_t n = 1;
@@ -338,7 +388,7 @@ err_t fs_remove_tree(struct fs *fs, const char *path)
     struct stat st;
     err_t e;
 
-    if (lstat(path, &st) < 0)
+    if (lstat(fs_local(path), &st) < 0)
         return errno == ENOENT ? ERR_OK : err_from_errno(errno);
     if (!S_ISDIR(st.st_mode))
         return fs_unlink(fs, path);
@@ -358,7 +408,7 @@ static int by_name(const void *a, const void *b)
 
 err_t fs_list(const char *path, char **ret_names)
 {
-    DIR *dir = fs_memory_lists(path) ? opendir(path) : NULL;
+    DIR *dir = fs_memory_lists(path) ? opendir(fs_local(path)) : NULL;
     struct buf out = { 0 };
     char **names = NULL;
     size_t n = 0;
@@ -389,14 +439,14 @@ bool fs_exists(const char *path)
 {
     struct stat st;
 
-    return lstat(path, &st) == 0;
+    return lstat(fs_local(path), &st) == 0;
 }
 
 int64_t fs_size(const char *path)
 {
     struct stat st;
 
-    return stat(path, &st) == 0 ? st.st_size : -1;
+    return stat(fs_local(path), &st) == 0 ? st.st_size : -1;
 }
 
 int64_t fs_size_of(int fd)

@@ -40,6 +40,16 @@ struct fs {
 /* The real one; process-wide. */
 struct fs *fs_posix(void);
 
+/* A process that klamm-agent isolates may not search the parents of its own directory. It starts in that
+ * directory, which this environment variable names, and reaches its files by relative paths. */
+#define FS_LOCAL_VARIABLE "KLAMM_WORKING_DIRECTORY"
+/* Declares the absolute path of the working directory, or none with NULL. `path` is kept. Call it before any
+ * thread starts. */
+void fs_set_local(const char *path);
+/* Returns `path` relative to that directory if it is inside, and otherwise unchanged. The functions here
+ * apply it themselves; direct system calls need it. */
+const char *fs_local(const char *path);
+
 static inline err_t fs_open(struct fs *fs, const char *path, int flags, mode_t mode, int *ret_fd)
 {
     return fs->ops->open(fs, path, flags, mode, ret_fd);
@@ -94,11 +104,16 @@ err_t fs_mkdirs(struct fs *fs, const char *path, mode_t mode);
 err_t fs_sync_dir(struct fs *fs, const char *path);
 /* `path`.tmp, sync, rename over `path`, sync the directory: old or new, never a mix. */
 err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t mode);
+/* fs_replace for a file that its group must be able to read: the mode is 0640, whatever the umask. */
+err_t fs_replace_shared(struct fs *fs, const char *path, struct slice content);
 /* The same of the real file system without a sync, for what is written again after a power cut: old or
  * new for whoever reads it meanwhile. The umask takes nothing from `mode`. */
 err_t fs_put(const char *path, struct slice content, mode_t mode);
 /* Appends the whole file to `ret`; ERR_TOO_LARGE beyond `limit` bytes. */
 err_t fs_read_all(struct fs *fs, const char *path, size_t limit, struct buf *ret);
+/* The same for a file that a less privileged process can replace: the last component must be a regular file
+ * with a single name. A link, a FIFO or a device is refused without blocking. */
+err_t fs_read_untrusted(const char *path, size_t limit, struct buf *ret);
 /* The same of a file of the kernel's, in /proc or /sys: those do not tell their size. */
 err_t fs_read_proc(const char *path, size_t limit, struct buf *ret);
 /* The directory and all below it; a missing path is fine. Follows no symbolic link. */

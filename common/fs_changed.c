@@ -1,5 +1,7 @@
 #include "common/fs_changed.h"
 
+#include "common/fs.h"
+
 static bool is_same(const struct stat *a, const struct stat *b)
 {
     return a->st_ino == b->st_ino && a->st_dev == b->st_dev && a->st_size == b->st_size &&
@@ -11,7 +13,7 @@ bool fs_changed(const char *path, struct stat *seen)
 {
     struct stat now;
 
-    if (stat(path, &now) < 0 || is_same(&now, seen))
+    if (stat(fs_local(path), &now) < 0 || is_same(&now, seen))
         return false;
     *seen = now;
     return true;

@@ -9,6 +9,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "common/fs.h"
 #include "common/mem.h"
 
 enum { STEP = 64 * 1024, CACHESTAT = 451 /* in every architecture; C libraries do not know it yet */ };
@@ -92,9 +93,9 @@ err_t fs_memory_lacks(int fd, int64_t offset, size_t n)
 static int open_known(const char *path, int flags)
 {
     struct open_how how = { .flags = (unsigned)flags | O_CLOEXEC, .resolve = RESOLVE_CACHED };
-    int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
+    int fd = (int)syscall(SYS_openat2, AT_FDCWD, fs_local(path), &how, sizeof(how));
 
-    return fd < 0 && (errno == ENOSYS || errno == EINVAL) ? open(path, flags | O_CLOEXEC) : fd;
+    return fd < 0 && (errno == ENOSYS || errno == EINVAL) ? open(fs_local(path), flags | O_CLOEXEC) : fd;
 }
 
 /* Says which device the path is on. */
@@ -138,7 +139,7 @@ int fs_memory_open(const char *path, int flags)
     if (fd >= 0 || errno != EAGAIN)
         return fd;
     if (is_opened(path))
-        return open(path, flags | O_CLOEXEC);
+        return open(fs_local(path), flags | O_CLOEXEC);
     lacks_path(path);
     errno = EAGAIN;
     return -1;

@@ -1,7 +1,6 @@
 #include "agent/supervise/access.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -11,7 +10,7 @@
 #include "common/fs.h"
 
 /* API calls wait for a confirmation, so it is checked often at first. */
-enum { CHECK_MS = 10, URGENT_MS = 10000, LATE_CHECK_MS = 500, NUMBER_BYTES = 24 };
+enum { CHECK_MS = 10, URGENT_MS = 10000, LATE_CHECK_MS = 500, JOURNAL_CHECK_MS = 1000, NUMBER_BYTES = 24 };
 
 /* Returns 0 if the file has no revision. */
 static int64_t read_revision(const struct access *a, const char *name)
@@ -68,22 +67,64 @@ void access_begin(struct access *a, struct loop *loop, const char *dir, const ch
 void access_end(struct access *a)
 {
     loop_timer_clear(a->loop, &a->timer);
+    loop_timer_clear(a->loop, &a->journal_timer);
 }
 
+static bool is_same_file(const char *one, const char *other)
+{
+    struct stat a, b;
+
+    return lstat(one, &a) == 0 && lstat(other, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+/* A hard link, because the process cannot enter the journal's directory. The directories restrict who can
+ * read it, so the file's own mode does not. Without a journal, no outdated link may remain. */
 static err_t link_journal(const struct access *a, struct why *reterr)
 {
     OWNED_MEM char *files = mem_printf("%s/files", a->dir);
     OWNED_MEM char *path = mem_printf("%s/" WANTED_IAM_JOURNAL, files);
+    OWNED_MEM char *tmp = mem_printf("%s.tmp", path);
     OWNED_MEM char *target = mem_printf("%s/" AGENT_IAM_JOURNAL, a->data_dir);
-    char before[PATH_MAX];
-    ssize_t n = readlink(path, before, sizeof(before));
+    int cause;
 
-    if (n > 0 && str_is(str_make(before, (size_t)n), target))
+    if (is_same_file(path, target))
         return ERR_OK;
     (void)mkdir(files, 0700);
+    (void)unlink(tmp);
+    if (link(target, tmp) == 0 && chmod(tmp, 0644) == 0 && rename(tmp, path) == 0)
+        return ERR_OK;
+    cause = errno;
+    (void)unlink(tmp);
+    if ((unlink(path) == 0 || errno == ENOENT) && cause == ENOENT)
+        return ERR_OK;
+    return why(reterr, err_from_errno(cause), "%s: %s", path, strerror(cause));
+}
+
+static void unlink_journal(const struct access *a)
+{
+    OWNED_MEM char *path = mem_printf("%s/files/" WANTED_IAM_JOURNAL, a->dir);
+
     (void)unlink(path);
-    return symlink(target, path) ? why(reterr, err_from_errno(errno), "%s: %s", path, strerror(errno))
-                                 : ERR_OK;
+}
+
+/* The journal is also replaced when no revision changes, for example when it is compacted. */
+static void on_journal_timer(struct loop_timer *t)
+{
+    struct access *a = container_of(t, struct access, journal_timer);
+
+    (void)link_journal(a, NULL); /* the broker logs a missing journal, and access_write reports why */
+    loop_timer_in(a->loop, t, JOURNAL_CHECK_MS);
+}
+
+static err_t follow_journal(struct access *a, const struct wanted_process *w, struct why *reterr)
+{
+    if (!w->shares_identities) {
+        loop_timer_clear(a->loop, &a->journal_timer);
+        return ERR_OK;
+    }
+    a->journal_timer.fire = on_journal_timer;
+    loop_timer_in(a->loop, &a->journal_timer, JOURNAL_CHECK_MS);
+    return link_journal(a, reterr);
 }
 
 /* The agent before this one may have written newer files than it could save in wanted.json. */
@@ -105,13 +146,16 @@ err_t access_write(struct access *a, const struct wanted_process *w, struct why 
     json_t *revision;
     err_t e;
 
-    if (!json_object_size(w->files) || would_go_back(a, w))
+    if (!json_object_size(w->files))
         return ERR_OK;
-    e = w->shares_identities ? link_journal(a, reterr) : ERR_OK;
-    if (!e)
-        e = handed_write(a->dir, w->files, reterr);
+    e = follow_journal(a, w, reterr);
+    if (e || would_go_back(a, w))
+        return e;
+    e = handed_write(a->dir, w->files, reterr);
     if (e)
         return e;
+    if (!w->shares_identities)
+        unlink_journal(a);
     revision = json_pack("{s:o}", "revision", json_sprintf("%lld\n", (long long)w->files_revision));
     e = handed_write(a->dir, revision, reterr);
     json_decref(revision);
@@ -154,7 +198,8 @@ void access_stopped(struct access *a)
 {
     OWNED_MEM char *path = mem_printf("%s/applied", a->dir);
 
-    (void)unlink(path);
+    if (truncate(path, 0) < 0) /* an isolated process that is just starting cannot create the file */
+        (void)unlink(path);
     a->is_running = a->is_legacy = false;
     watch_if_pending(a);
 }

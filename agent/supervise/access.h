@@ -1,7 +1,7 @@
 /* access - hands a process its access files (handed.h), and finds out which revision of them is in effect.
  *
  *   <dir>/files/revision      written after the other files: the revision that they have
- *   <dir>/files/iam.journal   a link to the node's journal of identities, if iam.json names it
+ *   <dir>/files/iam.journal   a hard link to the node's journal of identities, if iam.json names it
  *   <dir>/applied             written by the process: the revision that it enforces, also on open connections
  *
  * A process that an older agent launched writes no `applied` and cannot read the journal. */
@@ -21,7 +21,7 @@ struct access {
     bool is_running;
     int64_t written, applied, written_ms;
     int64_t outdated; /* the revision in wanted.json at startup, if the files on disk were newer; else 0 */
-    struct loop_timer timer;
+    struct loop_timer timer, journal_timer;
 };
 
 /* `changed` is called when the process has confirmed a revision. All arguments are kept. */

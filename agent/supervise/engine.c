@@ -127,7 +127,7 @@ err_t engine_write_properties(const struct wanted_process *w, const char *dir, s
     if (!fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &old) &&
         slice_eq(buf_slice(&old), buf_slice(&text)))
         return ERR_OK;
-    e = fs_replace(fs_posix(), path, buf_slice(&text), 0600);
+    e = fs_replace_shared(fs_posix(), path, buf_slice(&text));
     return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }
 

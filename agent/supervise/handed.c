@@ -17,7 +17,7 @@ static bool says(const char *path, struct slice text)
 static err_t write_one(const char *dir, const char *name, struct slice text, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/%s", dir, name);
-    err_t e = says(path, text) ? ERR_OK : fs_put(path, text, 0600);
+    err_t e = says(path, text) ? ERR_OK : fs_put(path, text, 0640);
 
     return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }

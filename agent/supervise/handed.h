@@ -1,6 +1,6 @@
 /* handed - the files that klammd hands to a process: its certificate, whom it trusts, who may log in.
  *
- *   <process' directory>/files/<name>     0600; properties name them by WANTED_FILES_HERE
+ *   <process' directory>/files/<name>     0640; properties name them by WANTED_FILES_HERE
  *
  * A running process looks at them again and again, so what is in them changes without a restart. They are
  * not synced: what a power cut takes is written again when the agent starts. */

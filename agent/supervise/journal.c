@@ -8,7 +8,7 @@
 #include "common/fs.h"
 #include "common/mem.h"
 
-enum { COPY_BYTES = 64 * 1024 };
+enum { COPY_BYTES = 64 * 1024, COPIED_BYTES_MAX = 8 * JOURNAL_BYTES_MAX };
 
 static char *name_of(const char *dir, int age)
 {
@@ -28,13 +28,16 @@ static bool write_all(int fd, const char *p, size_t n)
     return true;
 }
 
+/* The process decides how large the file is, so only its end is copied, and not indefinitely. */
 static bool copy(int from, int to)
 {
     char *block = mem_zero(COPY_BYTES);
-    bool good = true;
+    int64_t skipped = fs_size_of(from) - COPIED_BYTES_MAX;
+    bool good = skipped <= 0 || lseek(from, skipped, SEEK_SET) >= 0;
     ssize_t n;
 
-    while (good && (n = read(from, block, COPY_BYTES)) != 0)
+    for (ssize_t all = 0; good && all < 2 * (ssize_t)COPIED_BYTES_MAX && (n = read(from, block, COPY_BYTES));
+         all += n)
         good = n > 0 && write_all(to, block, (size_t)n);
     mem_free(block);
     return good;

@@ -2,7 +2,8 @@
  *
  * The process appends to log.txt itself, so that it writes on while no agent lives. Rotation copies the
  * file to log.1.txt (the older ones move to log.2.txt ..) and cuts it to nothing; lines written in the
- * instant between the copy's last look and the cut are lost, and no others. */
+ * instant between the copy's last look and the cut are lost. Of a file over 64 MiB, only the last 64 MiB
+ * are kept. */
 #ifndef KLAMM_AGENT_SUPERVISE_JOURNAL_H
 #define KLAMM_AGENT_SUPERVISE_JOURNAL_H
 

@@ -18,7 +18,7 @@ int64_t notice_epoch(const char *dir)
     OWNED_BUF text = { 0 };
     long long epoch;
 
-    if (fs_read_all(fs_posix(), path, EPOCH_FILE_MAX, &text))
+    if (fs_read_untrusted(path, EPOCH_FILE_MAX, &text))
         return -1;
     buf_put_u8(&text, 0);
     return sscanf((char *)text.p, "%lld", &epoch) == 1 && epoch >= 0 ? epoch : -1;

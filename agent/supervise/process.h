@@ -12,11 +12,14 @@
  *     data/               log.dirs: formatted when it holds meta.properties
  *   <agent's data>/trash/ what a tombstone has removed, until it is deleted
  *
+ * isolation.h says which of these files the process can read and write.
+ *
  * Owned by the agent's loop. */
 #ifndef KLAMM_AGENT_SUPERVISE_PROCESS_H
 #define KLAMM_AGENT_SUPERVISE_PROCESS_H
 
 #include "agent/supervise/cgroup.h"
+#include "agent/supervise/isolation.h"
 #include "agent/volume/space_guard.h"
 #include "agent/volume/volume.h"
 #include "api/agent/messages.h"
@@ -32,6 +35,7 @@ struct process_options {
     struct space_guard *space_guard; /* may be NULL */
     const struct cgroups *cgroups;
     const char *broker_program;
+    struct isolation isolation; /* zero: off */
     const char *interface; /* for addresses of their own (agent/network/addresses.h); NULL: found */
     void (*changed)(void *ctx); /* what is seen of some process changed */
     void *ctx;
@@ -67,7 +71,8 @@ struct kf_security *process_cluster_security(const struct process *p, const char
 bool process_is_controller(const struct process *p);
 /* The caller owns `ret` (seen_done). */
 void process_seen(const struct process *p, struct seen_process *ret);
-/* Adds to that, as it is reported, what a klammd needs that does not know the process. */
+/* Adds to that, as it is reported, what a klammd needs that does not know the process, and the process's
+ * isolation (api/agent/isolation.h). */
 void process_tell_place(const struct process *p, json_t *seen);
 /* Adds the members of api/agent/replicas.h. Each event added is subtracted from `event_budget`. */
 void process_report_replicas(const struct process *p, json_t *seen, size_t *event_budget);

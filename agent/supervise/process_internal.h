@@ -32,6 +32,7 @@ struct process {
     bool handed;      /* it has the files that are wanted */
     bool held;        /* process_hold */
     struct process_volume volume;
+    struct isolation_report isolation; /* of the running process */
     struct access access;
     struct kf_security *security; /* of what this agent dials */
     char *routes;     /* where that is, if nodes share addresses */

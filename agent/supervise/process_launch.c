@@ -43,7 +43,29 @@ void process_adopt(struct process *p)
     struct why reason;
 
     access_adopted(&p->access);
+    p->isolation = spawn_read_isolation(p->dir);
+    if (isolation_adopt(p->dir, &p->isolation, &reason))
+        log_event(LOG_ERROR, "files_not_shared", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
     note_limits(p, cgroup_adopt(p->o->cgroups, p->dir, p->wanted.id, &limits, p->pid, &reason), &reason);
+}
+
+static err_t start_program(struct process *p, char *const *args, char *const *join, int *ret_fd,
+                           struct why *reterr)
+{
+    struct spawn_request r = { p->dir, args, join, p->wanted.restart, NULL };
+    struct confinement c = { 0 };
+    err_t e = ERR_OK;
+
+    if (p->o->isolation.node.drops_privileges) {
+        e = isolation_prepare(&p->o->isolation, p->dir, args[0], join, &c, reterr);
+        r.confinement = &c;
+    }
+    if (!e)
+        e = spawn_start(&r, &p->pid, ret_fd, reterr);
+    if (!e)
+        p->isolation = confinement_describe(r.confinement);
+    confinement_done(&c);
+    return e;
 }
 
 err_t process_launch(struct process *p, bool format, int *ret_fd, struct why *reterr)
@@ -58,7 +80,7 @@ err_t process_launch(struct process *p, bool format, int *ret_fd, struct why *re
     else
         engine_run_args(p->o->broker_program, p->dir, args);
     make_group(p, join);
-    e = spawn_process(p->dir, args, join, p->wanted.restart, &p->pid, ret_fd, reterr);
+    e = start_program(p, args, join, ret_fd, reterr);
     cgroup_join_done(join);
     engine_args_done(args);
     if (!e)

@@ -40,6 +40,8 @@ void process_tell_place(const struct process *p, json_t *seen)
 {
     json_object_set_new(seen, "cluster", json_string(p->wanted.cluster_name));
     json_object_set_new(seen, "address", json_string(p->wanted.address));
+    if (p->pidfd.fd >= 0)
+        json_object_set_new(seen, "isolation", isolation_report_encode(&p->isolation));
 }
 
 void process_report_replicas(const struct process *p, json_t *seen, size_t *event_budget)

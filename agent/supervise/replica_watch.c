@@ -20,6 +20,7 @@ enum {
     VERIFYING_READ_MS = 200,
     IDLE_WAIT_MS = 1000,
     EVENTS_MAX = 100,
+    STATUS_BYTES_MAX = 1 << 20,
     PROC_STATUS_BYTES_MAX = 65536,
 };
 
@@ -162,12 +163,21 @@ static void on_read_done(struct loop_task *t)
     evaluate_status(w);
 }
 
+json_t *replica_watch_load_status(const char *path)
+{
+    OWNED_BUF text = { 0 };
+
+    if (fs_read_untrusted(path, STATUS_BYTES_MAX, &text))
+        return NULL;
+    return json_loadb(buf_text(&text), text.n, 0, NULL);
+}
+
 static void *read_file(void *arg)
 {
     struct replica_watch *w = arg;
     struct stat ignored;
 
-    w->result = json_load_file(w->path, 0, NULL);
+    w->result = replica_watch_load_status(w->path);
     w->has_io_error = stat(w->data_dir, &ignored) < 0 && errno == EIO;
     atomic_store(&w->is_file_open, false);
     loop_post(w->o.loop, &w->read_done);

@@ -32,6 +32,8 @@ struct replica_watch *replica_watch_free(struct replica_watch *w);
 void replica_watch_want(struct replica_watch *w, const json_t *wanted);
 /* Adds its members to the process's report. Each event added is subtracted from `event_budget`. */
 void replica_watch_report(const struct replica_watch *w, json_t *seen, size_t *event_budget);
+/* Reads a status file, which the broker controls. Returns a new reference, or NULL. */
+json_t *replica_watch_load_status(const char *path);
 /* Waits briefly until the file is not open, so that the volume can be unmounted. */
 void replica_watch_wait_idle(const struct replica_watch *w);
 

@@ -14,7 +14,7 @@
 #include "common/fs.h"
 #include "common/mem.h"
 
-enum { STAT_BYTES = 1024, STARTTIME_FIELD = 22, LOCK_FD = 3 };
+enum { STAT_BYTES = 1024, STARTTIME_FIELD = 22, LOCK_FD = 3, RULESET_FD = CONFINEMENT_RULESET_FD, PID_BYTES_MAX = 256 };
 
 static int pidfd_of(pid_t pid)
 {
@@ -72,12 +72,19 @@ static bool put_line(const char *path, int flags, const char *line, size_t n)
     return whole;
 }
 
+static size_t put_field(char *to, unsigned long v)
+{
+    *to = ' ';
+    return 1 + put_number(to + 1, v);
+}
+
 /* "<pid> <start time> <launch>\n", old or new, never a mix. On a full disk the old one is written
  * over, for which there is room: a broker can serve readers there. What may be left of a longer one
- * stands behind the line's end, and nobody reads it. */
-static bool put_pid(const char *pid_tmp, const char *pid_path, int64_t launch)
+ * stands behind the line's end, and nobody reads it.
+ * A confined process adds "<uid> <1 if the user is the cluster's own> <Landlock ABI>" to the line. */
+static bool put_pid(const char *pid_tmp, const char *pid_path, const struct spawn_request *r)
 {
-    char line[96], start[32];
+    char line[PID_BYTES_MAX], start[32];
     size_t n;
 
     start_time("/proc/self/stat", start);
@@ -85,8 +92,12 @@ static bool put_pid(const char *pid_tmp, const char *pid_path, int64_t launch)
     line[n++] = ' ';
     memcpy(line + n, start, strlen(start));
     n += strlen(start);
-    line[n++] = ' ';
-    n += put_number(line + n, (unsigned long)launch);
+    n += put_field(line + n, (unsigned long)r->launch);
+    if (r->confinement) {
+        n += put_field(line + n, r->confinement->uid);
+        n += put_field(line + n, r->confinement->has_own_user);
+        n += put_field(line + n, (unsigned long)r->confinement->landlock_abi);
+    }
     line[n++] = '\n';
     if (put_line(pid_tmp, O_CREAT | O_TRUNC, line, n))
         return rename(pid_tmp, pid_path) == 0;
@@ -95,15 +106,18 @@ static bool put_pid(const char *pid_tmp, const char *pid_path, int64_t launch)
 
 /* Standard streams and the lock, and nothing else of the agent's: a connection of the agent that lived
  * on here would not end with the agent. */
-static bool put_descriptors(int log_fd, int lock_fd)
+static bool put_descriptors(int log_fd, int lock_fd, const struct confinement *c)
 {
+    bool has_ruleset = c && c->landlock_abi;
     int fd = open("/dev/null", O_RDONLY);
 
     if (dup2(fd, 0) < 0 || dup2(log_fd, 1) < 0 || dup2(log_fd, 2) < 0)
         return false;
     if (lock_fd == LOCK_FD ? fcntl(lock_fd, F_SETFD, 0) < 0 : dup2(lock_fd, LOCK_FD) < 0)
         return false;
-    return syscall(SYS_close_range, LOCK_FD + 1, ~0u, 0) == 0;
+    if (has_ruleset && dup3(c->ruleset_fd, RULESET_FD, O_CLOEXEC) < 0)
+        return false;
+    return syscall(SYS_close_range, (has_ruleset ? RULESET_FD : LOCK_FD) + 1, ~0u, 0) == 0;
 }
 
 static bool put_groups(char *const *join)
@@ -119,9 +133,9 @@ static bool put_groups(char *const *join)
 }
 
 /* The last line of a process's log says why it ended. */
-static void say_unstarted(const char *program)
+static void say_unstarted(const char *problem, const char *subject)
 {
-    const char *texts[] = { "cannot start ", program, ": ", strerrordesc_np(errno), "\n" };
+    const char *texts[] = { problem, subject, ": ", strerrordesc_np(errno), "\n" };
 
     for (unsigned i = 0; i < ARRAY_LEN(texts); i++)
         if (texts[i] && write(STDERR_FILENO, texts[i], strlen(texts[i])) < 0)
@@ -129,26 +143,33 @@ static void say_unstarted(const char *program)
 }
 
 /* In the child: only calls that are safe after a fork of a process with threads. */
-static _Noreturn void become(const char *pid_tmp, const char *pid_path, int64_t launch, int log_fd,
-                             int lock_fd, char *const *argv, char *const *join)
+static _Noreturn void become(const struct spawn_request *r, const char *pid_tmp, const char *pid_path,
+                             int log_fd, int lock_fd)
 {
+    const struct confinement *c = r->confinement;
+    const char *failed_step;
     sigset_t none;
 
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
     setsid();
-    if (!put_groups(join) || !put_pid(pid_tmp, pid_path, launch) || !put_descriptors(log_fd, lock_fd))
+    if (!put_groups(r->join) || !put_pid(pid_tmp, pid_path, r) || !put_descriptors(log_fd, lock_fd, c))
         _exit(126);
-    execv(argv[0], argv);
-    say_unstarted(argv[0]);
+    failed_step = c ? confinement_enter(c) : NULL;
+    if (failed_step) {
+        say_unstarted("cannot isolate the process: ", failed_step);
+        _exit(126);
+    }
+    execve(r->argv[0], r->argv, c ? c->environment : environ);
+    say_unstarted("cannot start ", r->argv[0]);
     _exit(127);
 }
 
 int spawn_lock(const char *dir)
 {
     OWNED_MEM char *path = mem_printf("%s/lock", dir);
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600); /* the child must not write through it */
 
     if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0) {
         close(fd);
@@ -169,9 +190,9 @@ static err_t give_up(pid_t pid, struct why *reterr)
     return e;
 }
 
-static err_t start_child(const char *dir, int lock_fd, char *const *argv, char *const *join, int64_t launch,
-                         pid_t *ret_pid, struct why *reterr)
+static err_t start_child(const struct spawn_request *r, int lock_fd, pid_t *ret_pid, struct why *reterr)
 {
+    const char *dir = r->dir;
     OWNED_MEM char *tmp = mem_printf("%s/pid.tmp", dir);
     OWNED_MEM char *path = mem_printf("%s/pid", dir);
     OWNED_MEM char *log = mem_printf("%s/log.txt", dir);
@@ -181,7 +202,7 @@ static err_t start_child(const char *dir, int lock_fd, char *const *argv, char *
         return why(reterr, ERR_IO, "%s: %s", log, strerror(errno));
     *ret_pid = fork();
     if (!*ret_pid)
-        become(tmp, path, launch, log_fd, lock_fd, argv, join);
+        become(r, tmp, path, log_fd, lock_fd);
     close(log_fd);
     return *ret_pid < 0 ? why(reterr, ERR_IO, "fork: %s", strerror(errno)) : ERR_OK;
 }
@@ -189,6 +210,12 @@ static err_t start_child(const char *dir, int lock_fd, char *const *argv, char *
 err_t spawn_process(const char *dir, char *const *argv, char *const *join, int64_t launch, pid_t *ret_pid,
                     int *ret_pidfd, struct why *reterr)
 {
+    return spawn_start(&(struct spawn_request){ dir, argv, join, launch, NULL }, ret_pid, ret_pidfd, reterr);
+}
+
+err_t spawn_start(const struct spawn_request *r, pid_t *ret_pid, int *ret_pidfd, struct why *reterr)
+{
+    const char *dir = r->dir;
     int lock_fd = spawn_lock(dir);
     err_t e;
 
@@ -196,7 +223,7 @@ err_t spawn_process(const char *dir, char *const *argv, char *const *join, int64
         return errno == EWOULDBLOCK ? why(reterr, ERR_BUSY,
                                           "%s: a process is still running in this directory", dir)
                                     : why(reterr, ERR_IO, "%s/lock: %s", dir, strerror(errno));
-    e = start_child(dir, lock_fd, argv, join, launch, ret_pid, reterr);
+    e = start_child(r, lock_fd, ret_pid, reterr);
     close(lock_fd); /* the child's copy holds it on */
     if (e)
         return e;
@@ -224,7 +251,7 @@ bool spawn_find(const char *dir, pid_t *ret_pid, int *ret_pidfd, int64_t *ret_la
     long long launch = 0; /* an agent before this one wrote none */
     int pid;
 
-    if (is_free(dir) || fs_read_all(fs_posix(), path, 256, &text) ||
+    if (is_free(dir) || fs_read_all(fs_posix(), path, PID_BYTES_MAX, &text) ||
         sscanf(buf_text(&text), "%d %31[0-9] %lld", &pid, said, &launch) < 2 || pid < 1)
         return false;
     *ret_pidfd = pidfd_of(pid);
@@ -240,6 +267,27 @@ bool spawn_find(const char *dir, pid_t *ret_pid, int *ret_pidfd, int64_t *ret_la
     *ret_pid = pid;
     *ret_launch = launch;
     return true;
+}
+
+struct isolation_report spawn_read_isolation(const char *dir)
+{
+    OWNED_MEM char *path = mem_printf("%s/pid", dir);
+    OWNED_BUF text = { 0 };
+    struct isolation_report r = { .is_known = true };
+    const uint8_t *end;
+    struct stat st;
+    unsigned uid;
+    int own, abi;
+
+    if (stat(path, &st) < 0 || fs_read_all(fs_posix(), path, PID_BYTES_MAX, &text) || !text.n ||
+        !(end = memchr(text.p, '\n', text.n)))
+        return (struct isolation_report){ 0 };
+    text.n = (size_t)(end - text.p);
+    r.drops_privileges = sscanf(buf_text(&text), "%*d %*[0-9] %*[0-9] %u %d %d", &uid, &own, &abi) == 3;
+    r.uid = r.drops_privileges ? uid : st.st_uid; /* the process wrote the file itself */
+    r.has_own_user = r.drops_privileges && own;
+    r.landlock_abi = r.drops_privileges ? abi : 0;
+    return r;
 }
 
 int spawn_exit_code(pid_t pid)

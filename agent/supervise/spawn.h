@@ -1,9 +1,9 @@
 /* spawn - processes that outlive the agent, found again by what they wrote before their first step.
  *
- * A child leads a session of its own, logs into <dir>/log.txt, and writes <dir>/pid (its pid, start time
- * and launch number, by rename) before it becomes the program. So an agent that dies at any instruction
- * leaves either no child or one that the next agent finds. A pid that another process has taken since has
- * another start time.
+ * A child leads a session of its own, logs into <dir>/log.txt, and writes <dir>/pid (its pid, start time,
+ * launch number and confinement, by rename) before it becomes the program. So an agent that dies at any
+ * instruction leaves either no child or one that the next agent finds. A pid that another process has taken
+ * since has another start time.
  *
  *   S1  at most one process per directory: <dir>/lock is locked before the fork, and the lock lives as
  *       long as the child, whoever started it; it ends with the machine, unlike the pid file
@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "agent/supervise/confine.h"
 #include "common/err.h"
 
 /* `argv[0]` is the program's path, up to NULL. The child joins the cgroups of `join` (cgroup.h), up to NULL,
@@ -22,6 +23,20 @@
  * spawn_find finds it, now or in a moment. `launch`, not negative, is kept beside the pid. */
 err_t spawn_process(const char *dir, char *const *argv, char *const *join, int64_t launch, pid_t *ret_pid,
                     int *ret_pidfd, struct why *reterr);
+
+struct spawn_request {
+    const char *dir;
+    char *const *argv, *const *join;
+    int64_t launch;
+    const struct confinement *confinement; /* NULL: the child keeps the agent's user and privileges */
+};
+
+/* Like spawn_process. A child that cannot be confined logs the reason and exits with code 126. */
+err_t spawn_start(const struct spawn_request *r, pid_t *ret_pid, int *ret_pidfd, struct why *reterr);
+
+/* Returns how the last process of `dir` was confined, whether or not it still runs. Unknown if there was
+ * none. */
+struct isolation_report spawn_read_isolation(const char *dir);
 
 /* The process that <dir>/pid names, when it still lives, and its `launch`; false otherwise. */
 bool spawn_find(const char *dir, pid_t *ret_pid, int *ret_pidfd, int64_t *ret_launch);
