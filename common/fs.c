@@ -282,6 +282,20 @@ err_t fs_put(const char *path, struct slice content, mode_t mode)
     return e;
 }
 
+err_t fs_overwrite(const char *path, struct slice content)
+{
+    struct fs *fs = fs_posix();
+    int fd = -1;
+    err_t e = fs_open(fs, path, O_WRONLY, 0, &fd), close_error;
+
+    if (!e)
+        e = fs_pwrite(fs, fd, content.p, content.n, 0);
+    if (!e)
+        e = fs_truncate(fs, fd, (int64_t)content.n);
+    close_error = fs_close(fs, fd);
+    return e ? e : close_error;
+}
+
 static err_t write_new(struct fs *fs, const char *path, struct slice content, mode_t mode)
 {
     err_t e, close_error;

@@ -109,6 +109,8 @@ err_t fs_replace_shared(struct fs *fs, const char *path, struct slice content);
 /* The same of the real file system without a sync, for what is written again after a power cut: old or
  * new for whoever reads it meanwhile. The umask takes nothing from `mode`. */
 err_t fs_put(const char *path, struct slice content, mode_t mode);
+/* Replaces the content of an existing file in place. A concurrent reader can see a mix of old and new. */
+err_t fs_overwrite(const char *path, struct slice content);
 /* Appends the whole file to `ret`; ERR_TOO_LARGE beyond `limit` bytes. */
 err_t fs_read_all(struct fs *fs, const char *path, size_t limit, struct buf *ret);
 /* The same for a file that a less privileged process can replace: the last component must be a regular file

@@ -129,8 +129,7 @@ def a_node_without_iam_clusters_gets_no_keys():
 def a_broker_that_does_not_respond_delays_a_call_for_a_bounded_time():
     with Secured() as parts:
         key = parts.new_key()
-        (parts.folder(2) / "applied").unlink()
-        (parts.folder(2) / "applied").mkdir()  # the broker cannot write its confirmation
+        (parts.folder(2) / "applied").chmod(0o400)  # the broker cannot write its confirmation
         began = time.monotonic()
         assert delete_key(parts.iam, key) == {"orders/broker-2": "NO_RESPONSE"}
         check_speed(time.monotonic() - began < 10, "the call returns within 10 s")
@@ -165,8 +164,7 @@ def a_missing_confirmation_is_reported_although_klammd_was_killed_during_the_cal
         revision = parts.folder(2) / "files/revision"
         until(lambda: applied.read_text() == revision.read_text(), 10, "the new key is confirmed")
         before = revision.read_text()
-        applied.unlink()
-        applied.mkdir()  # the broker cannot write its confirmation
+        applied.chmod(0o400)  # the broker cannot write its confirmation
         call = pool.submit(delete_key, parts.iam, key)
         until(lambda: revision.read_text() != before, 10, "the revocation reaches the node")
         parts.kill("klammd")
@@ -174,7 +172,7 @@ def a_missing_confirmation_is_reported_although_klammd_was_killed_during_the_cal
         parts.start_klammd()
         findings = until(lambda: parts.findings("revocation"), 30, "the broker is reported", 0.5)
         assert len(findings) == 1 and "broker 2 of orders" in findings[0], findings
-        applied.rmdir()
+        applied.chmod(0o660)
         until(lambda: not parts.findings("revocation"), 10, "the finding is gone", 0.2)
 
 

@@ -289,7 +289,9 @@ class Clocked(Parts):
         library, self.clock = self.dir / "wall_clock.so", self.dir / "off_by"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).parent / "wall_clock.c"], check=True)
         self.set_clock(0)
-        self.environment = dict(os.environ, LD_PRELOAD=str(library), KLAMM_WALL_CLOCK=str(self.clock))
+        # An isolated broker can read neither the library nor the clock.
+        self.environment = dict(os.environ, LD_PRELOAD=str(library), KLAMM_WALL_CLOCK=str(self.clock),
+                                KLAMM_ISOLATION="off")
 
     def set_clock(self, seconds):
         draft = self.dir / "off_by.new"
