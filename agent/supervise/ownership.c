@@ -108,7 +108,7 @@ static err_t visit_entry(struct walk *w, int fd, const char *name)
         return ERR_OK;
     if (st.st_nlink > 1 && parent->st_uid && st.st_uid != parent->st_uid)
         return why(w->reterr, ERR_FORBIDDEN,
-                   "'%.100s' in %s is a hard link to another user's file; remove it or replace it with a copy",
+                   "'%.100s' in %s is a hard link to another user's file; delete it or make it a copy",
                    name, w->root);
     return fchownat(fd, "", w->id, w->id, AT_EMPTY_PATH) < 0 ? fail_at(w, name) : ERR_OK;
 }

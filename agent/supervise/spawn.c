@@ -14,7 +14,8 @@
 #include "common/fs.h"
 #include "common/mem.h"
 
-enum { STAT_BYTES = 1024, STARTTIME_FIELD = 22, LOCK_FD = 3, RULESET_FD = CONFINEMENT_RULESET_FD, PID_BYTES_MAX = 256 };
+enum { STAT_BYTES = 1024, STARTTIME_FIELD = 22, LOCK_FD = 3, PID_BYTES_MAX = 256 };
+enum { RULESET_FD = CONFINEMENT_RULESET_FD };
 
 static int pidfd_of(pid_t pid)
 {
