@@ -297,6 +297,7 @@ static json_t *facts(struct agent *a)
     if (!*a->join.facts.address)
         (void)own_address(a->join.server, a->join.facts.address, sizeof(a->join.facts.address));
     facts_encode(&a->join.facts, o);
+    json_object_set_new(o, "isolation", isolation_report_encode(&a->process_options.isolation.node));
     return o;
 }
 
@@ -543,6 +544,9 @@ static err_t start(struct agent *a, struct why *reterr)
         e = choose_driver(a, reterr);
     if (!e)
         find_limits(a);
+    if (!e)
+        e = isolation_open(&a->process_options.isolation, a->data_dir, a->process_options.broker_program,
+                           reterr);
     if (!e) /* with or without klammd: what was wanted is wanted */
         e = wanted_file_load_all(a->data_dir, add, a, reterr);
     if (!e)

@@ -6,6 +6,7 @@
  *   klamm-broker random-uuid
  *   klamm-broker --version */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 
@@ -13,6 +14,7 @@
 #include "broker/format_cmd.h"
 #include "broker/net/host_name.h"
 #include "broker/node.h"
+#include "common/fs.h"
 #include "common/log.h"
 #include "common/uuid.h"
 #include "common/version.h"
@@ -90,6 +92,7 @@ static int run(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
+    fs_set_local(getenv(FS_LOCAL_VARIABLE));
     if (argc < 2)
         return usage(stderr);
     if (strcmp(argv[1], "--help") == 0)

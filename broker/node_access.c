@@ -1,5 +1,6 @@
 #include "broker/node_access.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -87,8 +88,9 @@ static err_t write_applied(const struct node_access *a)
 {
     char text[REVISION_BYTES_MAX];
     int n = snprintf(text, sizeof(text), "%" PRId64 "\n", a->revision);
+    err_t e = fs_put(a->applied_path, slice_make(text, (size_t)n), 0600);
 
-    return fs_put(a->applied_path, slice_make(text, (size_t)n), 0600);
+    return e && errno == EACCES ? fs_overwrite(a->applied_path, slice_make(text, (size_t)n)) : e;
 }
 
 /* Returns the time until the next step. A failure starts over, with the newest revision. */

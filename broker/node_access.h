@@ -3,7 +3,8 @@
  * The agent writes DIR/files/revision after all other files, where DIR is klamm.managed.directory. When that
  * number changes, the process reloads every access file, closes the connections that are no longer valid,
  * and then writes the number to DIR/applied. It writes nothing while a file cannot be loaded, and keeps
- * trying. Runs on the reactor's thread. */
+ * trying. An isolated process cannot create files in DIR, and overwrites the one that the agent has prepared.
+ * Runs on the reactor's thread. */
 #ifndef KLAMM_BROKER_NODE_ACCESS_H
 #define KLAMM_BROKER_NODE_ACCESS_H
 

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "agent/doctor/parts.h"
+#include "agent/supervise/replica_watch.h"
 #include "api/doctor/finding.h"
 #include "common/mem.h"
 
@@ -49,7 +50,7 @@ static void report_kind(struct look *l, const json_t *status, const struct probl
 void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject)
 {
     OWNED_MEM char *path = mem_printf("%s/data/replica-status.json", dir);
-    json_t *status = json_load_file(path, 0, NULL);
+    json_t *status = replica_watch_load_status(path);
 
     /* Controllers and brokers of earlier releases write no such file. */
     if (json_integer_value(json_object_get(status, "pid")) == pid)

@@ -83,7 +83,7 @@ err_t volume_limit(struct fs *fs, const char *dir, int64_t bytes, struct why *re
 
     if (!fs_read_all(fs, path, 64, &old) && slice_eq(buf_slice(&old), content))
         return ERR_OK;
-    e = fs_replace(fs, path, content, 0600);
+    e = fs_replace_shared(fs, path, content);
     return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }
 

@@ -66,7 +66,7 @@ static err_t read_store(const struct store_file *f, struct tls_store **ret, stru
     struct str text;
     err_t e = ERR_INVALID;
 
-    if (access(f->path, R_OK)) {
+    if (access(fs_local(f->path), R_OK)) {
         (void)why(&reason, e, "%s", strerrordesc_np(errno));
     } else if ((e = fs_read_all(fs_posix(), f->path, TLS_STORE_BYTES_MAX, &b))) {
         (void)why(&reason, e, "%s", fs_error_text(e));
@@ -295,7 +295,7 @@ static void mix_file(uint64_t *h, const char *path)
 {
     struct stat st;
 
-    if (!path || stat(path, &st))
+    if (!path || stat(fs_local(path), &st))
         return;
     mix(h, &st.st_ino, sizeof(st.st_ino));
     mix(h, &st.st_size, sizeof(st.st_size));

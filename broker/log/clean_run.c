@@ -7,6 +7,7 @@
 #include "broker/log/clean_txn.h"
 #include "broker/log/clean_write.h"
 #include "broker/log/names.h"
+#include "common/fs.h"
 
 enum {
     READ_BYTES = 1024 * 1024,
@@ -357,7 +358,7 @@ static int64_t mtime_ms(const struct clean *c, const struct clean_source *s)
     struct path p = path_of(c->dir, s->base, FILE_LOG, FILE_LIVE);
     struct stat st;
 
-    return stat(p.text, &st) ? c->o.now_ms : (int64_t)st.st_mtim.tv_sec * 1000;
+    return stat(fs_local(p.text), &st) ? c->o.now_ms : (int64_t)st.st_mtim.tv_sec * 1000;
 }
 
 static err_t write_group(struct pass *p, struct clean_group *g)

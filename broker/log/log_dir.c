@@ -12,6 +12,7 @@
 #include "broker/log/names.h"
 #include "broker/log/trash.h"
 #include "common/clock.h"
+#include "common/fs.h"
 #include "common/invariant.h"
 #include "common/map.h"
 
@@ -123,7 +124,7 @@ static err_t take_name(struct log_dir *d, const char *name, struct why *reterr)
     struct stat st;
     bool ok;
 
-    if (lstat(p.text, &st) || !S_ISDIR(st.st_mode))
+    if (lstat(fs_local(p.text), &st) || !S_ISDIR(st.st_mode))
         return ERR_OK;
     ok = dir_name_parse(str_of(name), &parsed);
     if (passed_over(name, &parsed, ok))
@@ -613,7 +614,7 @@ err_t log_dir_space_check(struct log_dir *d, int64_t *ret_free, int64_t *ret_tot
     struct statvfs st;
     int64_t free_bytes, total_bytes, left = d->limit_file ? within_limit(d) : INT64_MAX;
 
-    if (statvfs(d->path, &st) < 0)
+    if (statvfs(fs_local(d->path), &st) < 0)
         return ERR_IO;
     free_bytes = (int64_t)st.f_bavail * (int64_t)st.f_frsize;
     total_bytes = (int64_t)st.f_blocks * (int64_t)st.f_frsize;

@@ -62,7 +62,7 @@ static err_t read_in(int fd, const struct preload_part *part)
  * One that is not there is known not to be. */
 static err_t open_and_read_in(const struct preload_job *j)
 {
-    int fd = open(j->path, O_RDONLY | O_CLOEXEC);
+    int fd = open(fs_local(j->path), O_RDONLY | O_CLOEXEC);
     OWNED_MEM char *names = NULL;
     struct stat st;
     err_t e;

@@ -5,6 +5,7 @@
 #include "broker/log/names.h"
 #include "broker/log/prepared.h"
 #include "broker/log/trust.h"
+#include "common/fs.h"
 #include "common/invariant.h"
 
 /* The largest record timestamp, or when there is none the file's own time. */
@@ -19,7 +20,7 @@ static int64_t segment_time(struct segment *s)
     if (!e && s->max_timestamp >= 0)
         return s->max_timestamp;
     p = path_of(s->dir, s->base, FILE_LOG, FILE_LIVE);
-    return stat(p.text, &st) ? INT64_MAX : (int64_t)st.st_mtime * 1000;
+    return stat(fs_local(p.text), &st) ? INT64_MAX : (int64_t)st.st_mtime * 1000;
 }
 
 static bool due_by_time(const struct log *l, struct segment *s, int64_t now_ms)

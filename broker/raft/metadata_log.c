@@ -8,6 +8,7 @@
 #include "broker/log/batch_file.h"
 #include "broker/log/boot.h"
 #include "broker/log/names.h"
+#include "common/fs.h"
 #include "common/invariant.h"
 
 enum { SNAPSHOT_NAME = 20 + 1 + 10, SNAPSHOTS_MAX = 4096 };
@@ -330,7 +331,7 @@ static void snapshot_stat(const struct metadata_log *m, unsigned at, int64_t now
     struct stat st;
 
     *ret_bytes = *ret_age_ms = 0;
-    if (stat(path, &st) != 0)
+    if (stat(fs_local(path), &st) != 0)
         return;
     *ret_bytes = st.st_size;
     *ret_age_ms = now_ms - (int64_t)st.st_mtime * 1000;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "broker/log/names.h"
+#include "common/fs.h"
 #include "common/invariant.h"
 
 /* XFS blocks appends during a direct read of the same file, so each read is short. */
@@ -19,9 +20,9 @@ err_t scrub_reader_open(struct scrub_reader *r, struct scrub_job *job)
     struct statx status;
 
     *r = (struct scrub_reader){ .job = job, .next_offset = job->segment.base };
-    r->fd = open(path.text, O_RDONLY | O_CLOEXEC | O_DIRECT);
+    r->fd = open(fs_local(path.text), O_RDONLY | O_CLOEXEC | O_DIRECT);
     if (r->fd < 0 && errno == EINVAL)
-        r->fd = open(path.text, O_RDONLY | O_CLOEXEC);
+        r->fd = open(fs_local(path.text), O_RDONLY | O_CLOEXEC);
     if (r->fd < 0)
         return err_from_errno(errno);
     r->is_encrypted =

@@ -79,7 +79,7 @@ err_t iam_file_new(const char *path, struct iam_file **ret, struct why *reterr)
     err_t e;
 
     f->path = mem_strdup(path);
-    if (stat(path, &f->seen) < 0)
+    if (stat(fs_local(path), &f->seen) < 0)
         f->seen = (struct stat){ 0 };
     e = read_book(f, reterr);
     if (e)
@@ -106,7 +106,7 @@ static err_t follow_book(struct iam_file *f)
     struct why reason = { "" };
     struct stat now;
 
-    if (stat(f->path, &now) < 0)
+    if (stat(fs_local(f->path), &now) < 0)
         return ERR_NOT_FOUND;
     /* A failure that is not caused by the content, such as a lack of descriptors, is retried. */
     if (is_same(&now, &f->seen) && f->book_error != ERR_IO && f->book_error != ERR_NOMEM)

@@ -83,7 +83,7 @@ err_t iam_journal_read(struct iam_journal *j, const char *path, bool *ret_change
 {
     struct stat named, held;
     int64_t sequence = j->entries->sequence;
-    bool is_same = j->fd >= 0 && stat(path, &named) == 0 && fstat(j->fd, &held) == 0 &&
+    bool is_same = j->fd >= 0 && stat(fs_local(path), &named) == 0 && fstat(j->fd, &held) == 0 &&
                    named.st_ino == held.st_ino && named.st_dev == held.st_dev;
     err_t e = is_same ? read_tail(j) : read_replacement(j, path);
 

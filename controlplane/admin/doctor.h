@@ -27,6 +27,8 @@ void doctor_secrets(struct doctor *d);
 /* Returns a new list of the clusters that accept unauthenticated or unencrypted clients. These are notices:
  * they have the form of findings, but an open cluster may be intended, so they do not fail `klamm doctor`. */
 json_t *doctor_exposure(struct doctor *d);
+/* Appends notices about processes that run as root or are not fully confined. */
+void doctor_isolation(struct doctor *d, json_t *notices);
 /* Processes that have not confirmed a change of access, or that lack some IAM identities. */
 void doctor_delivery(struct doctor *d);
 

@@ -2,6 +2,7 @@
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/strays.h"
+#include "controlplane/store/node_isolation.h"
 
 static json_t *shape_amount(const struct placement_amount *a)
 {
@@ -11,13 +12,15 @@ static json_t *shape_amount(const struct placement_amount *a)
                      (double)a->memory_bytes / gib, "storageGiB", (double)a->storage_bytes / gib);
 }
 
-static json_t *shape_process(const struct process *p)
+static json_t *shape_process(const struct node *n, const struct process *p)
 {
     const struct instance_type *t = instance_type_find(capacity_instance_type(p->cluster));
     json_t *o = json_pack("{s:s, s:s, s:i, s:s}", "clusterName", p->cluster->name, "kind",
                           store_process_kind_name(p->kind), "id", p->node_id, "state",
                           store_seen_name(p->seen));
 
+    if (p->seen == SEEN_RUNNING || p->seen == SEEN_STARTING)
+        json_object_set_new(o, "isolation", node_isolation_describe(&p->isolation, fleet_node_connected(n)));
     if (p->kind == PROCESS_BROKER && p->total_bytes && t) {
         json_object_set_new(o, "partitions", json_integer(p->replicas));
         json_object_set_new(o, "partitionsRecommended", json_integer(t->partitions_recommended));
@@ -37,7 +40,7 @@ static json_t *shape_processes(struct store *s, const struct node *n)
             struct process *p = list_item(at, struct process, node);
 
             if (strcmp(p->host, n->name) == 0)
-                json_array_append_new(all, shape_process(p));
+                json_array_append_new(all, shape_process(n, p));
         }
     }
     return all;
@@ -64,6 +67,8 @@ static json_t *shape(struct call *c, const struct node *n, const struct placemen
     add_unknown(c->store, n, o);
     if (n->removed_ms)
         json_object_set_new(o, "removedTime", json_time(n->removed_ms));
+    if (!n->removed_ms)
+        json_object_set_new(o, "isolation", node_isolation_describe(&n->isolation, fleet_node_connected(n)));
     if (n->limits[0])
         json_object_set_new(o, "limits", json_string(n->limits));
     if (n->volumes[0])

@@ -16,6 +16,7 @@
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/node_isolation.h"
 
 enum { ASK_PAUSE_MS = 3000, ZONE_BYTES_MAX = 64 };
 
@@ -345,6 +346,7 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
     else if (!node || !facts_decode(node, &facts, reterr)) {
         n->reported_ms = clock_mono_ms();
         n->has_hung_up = false;
+        node_isolation_take_report(f->store, n, o);
         if (act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
             replicas_take_report(f->store, n, processes, &verified, &reason) ||

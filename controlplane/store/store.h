@@ -17,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/agent/isolation.h"
 #include "common/err.h"
 #include "common/list.h"
 #include "common/mem.h"
@@ -120,6 +121,7 @@ struct process {
     struct cluster_view *view;       /* api/agent/cluster_view.h; NULL: none. Not stored */
     bool is_down;                    /* it has exited and is not serving again yet; not stored */
     bool writes_stopped, writes_known; /* for lack of space on its node; not stored */
+    struct isolation_report isolation; /* node_isolation.h; not stored */
     struct {                         /* the newest event that its agent has reported; not stored */
         char incarnation[PROCESS_INCARNATION_BYTES];
         int64_t number;
@@ -191,6 +193,7 @@ struct node {
     bool transfers;               /* it supports api/agent/transfer.h; not stored */
     int administers;              /* so many operations of api/agent/admin.h it knows; not stored */
     char limits[200], volumes[200]; /* as its agent says them (api/agent/messages.h); not stored */
+    struct isolation_report isolation; /* node_isolation.h; not stored */
     void *session;                /* of fleet: not stored */
     int64_t told_removed_ms;      /* as above */
 };
