@@ -306,6 +306,42 @@ static void a_cluster_that_was_deleted_since_is_forgotten_when_all_say_so(void *
     done(&w);
 }
 
+/* The old node is still connected, and reports before or after the new one. */
+static void a_broker_that_was_drained_since_the_backup_does_not_start_empty(void **state)
+{
+    (void)state;
+    for (int new_node_first = 0; new_node_first < 2; new_node_first++) {
+        struct world w;
+        struct process *p;
+        json_t *running;
+        int64_t revision;
+        bool changed;
+
+        init(&w, 4);
+        assert_int_equal(place(&w, w.cluster), 0);
+        store_begin(w.store);
+        put_node(&w, "nb2", "b", 2);
+        stores_commit(w.store);
+        assert_ok(store_succeed(w.store, w.act.now_ms, NULL));
+        p = broker(&w, 2);
+        revision = p->revision;
+        running = json_pack("[{s:s, s:s, s:I}]", "id", "one/broker-2", "state", "running", "revision",
+                            (json_int_t)revision + 6);
+        store_node(w.store, str_of("nb"))->heard = true;
+        (void)report(&w, 1, "running", broker(&w, 1)->revision);
+        (void)report(&w, 3, "running", broker(&w, 3)->revision);
+        if (new_node_first)
+            assert_ok(act_report(&w.act, store_node(w.store, str_of("nb2")), running, &changed, NULL));
+        (void)report(&w, 2, "gone", revision + 5);
+        (void)report(&w, 2, "gone", revision + 5);
+        assert_int_equal(p->revision, revision);
+        assert_ok(act_report(&w.act, store_node(w.store, str_of("nb2")), running, &changed, NULL));
+        assert_string_equal(p->host, "nb2");
+        json_decref(running);
+        done(&w);
+    }
+}
+
 /* Its node was given up after the backup; the one before comes back, and has to stop what it had. */
 static void a_broker_that_has_moved_since_is_where_it_runs(void **state)
 {
@@ -454,6 +490,7 @@ TEST_MAIN(TEST(volumes_grow_by_themselves_as_their_policy_says),
           TEST(what_an_old_backup_knows_nothing_of_is_asked_for_anew),
           TEST(a_lost_klammd_whose_clock_was_ahead_is_overtaken),
           TEST(a_cluster_that_was_deleted_since_is_forgotten_when_all_say_so),
+          TEST(a_broker_that_was_drained_since_the_backup_does_not_start_empty),
           TEST(a_broker_that_has_moved_since_is_where_it_runs),
           TEST(what_runs_with_newer_than_a_backup_is_restarted),
           TEST(a_broker_is_placed_anew_with_its_id_and_address_under_a_new_revision),

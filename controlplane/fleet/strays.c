@@ -143,7 +143,7 @@ bool strays_has_moved(const struct act *a, const struct process *p, const struct
     const struct node *before = store_node(a->store, str_of(p->host));
 
     return store_generation(a->store) && strcmp(p->host, n->name) != 0 && runs(s->state) &&
-           !n->removed_ms && !(before && before->heard) && act_is_newer(a, p, s);
+           !n->removed_ms && (p->buried || !(before && before->heard)) && act_is_newer(a, p, s);
 }
 
 void strays_move(const struct act *a, struct process *p, const struct node *n)
@@ -192,13 +192,28 @@ static void forget(const struct act *a, struct cluster *c)
     act_set_state(a->store, c, "ClusterDeleted", message);
 }
 
+/* T5 */
+static bool may_have_moved(struct store *s, const struct process *p)
+{
+    OWNED_MEM char *id = store_process_id(p);
+    const char *node;
+    json_t *list;
+
+    json_object_foreach (store_strays(s), node, list)
+        if (store_is_fresh(s) && has(list, id))
+            return true;
+    return strays_are_unknown(s, NULL);
+}
+
 bool strays_bury(const struct act *a, struct process *p, bool *stored)
 {
     if (!store_generation(a->store))
         return false;
     p->buried = true;
-    if (p->cluster->lives || p->wanted == WANTED_GONE)
+    if (p->wanted == WANTED_GONE)
         return false;
+    if (p->cluster->lives)
+        return may_have_moved(a->store, p);
     if (!are_all_buried(a, p->cluster))
         return true;
     if (!*stored)

@@ -9,6 +9,8 @@
  *       volume
  *   T4  a cluster of which all processes have met a tombstone since was deleted: it is forgotten, not made
  *       again. One that has a single process left lives, and the others begin anew
+ *   T5  a process that has met a tombstone on its node may have been moved by a node drain. It does not start
+ *       again with an empty volume during the wait of T2, and is moved as in T3 if it runs on another node
  *
  * Kept in memory: agents tell all with each report. A klammd that was never restored has none. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_STRAYS_H
