@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "api/cli/configurations.h"
+#include "api/cli/encrypt.h"
 #include "api/cli/follow.h"
 #include "api/cli/health.h"
 #include "api/cli/print.h"
@@ -21,6 +22,9 @@ static const struct cli_option create_options[] = {
     { "client-broker", "MODE",
       "encryption between clients and brokers: TLS, TLS_PLAINTEXT or PLAINTEXT "
       "(default: TLS, unless klammd.yaml sets default_client_broker)" },
+    { "kms-key", "KEY",
+      "ID, ARN or alias of the KMS key for encryption at rest (default: alias/aws/kafka, if klammd.yaml "
+      "enables encryption_at_rest)" },
     { "tag", "KEY=VALUE", "add a tag; can be repeated" },
     { "request", "FILE",
       "read the CreateClusterV2 request from a JSON file instead of using the options above" },
@@ -127,15 +131,18 @@ static int subnets_of(struct cli *c, json_t **ret)
 static int add_options(struct cli *c, json_t *provisioned)
 {
     const char *configuration = args_get(c->args, "configuration");
-    const char *client_broker = args_get(c->args, "client-broker");
+    const char *client_broker = args_get(c->args, "client-broker"), *key = args_get(c->args, "kms-key");
     OWNED_MEM char *arn = NULL;
     int64_t revision = 0;
     struct why reason;
     int code;
 
-    if (client_broker)
-        json_object_set_new(provisioned, "encryptionInfo",
-                            json_pack("{s:{s:s}}", "encryptionInTransit", "clientBroker", client_broker));
+    if (client_broker || key)
+        json_object_set_new(
+            provisioned, "encryptionInfo",
+            json_pack("{s:o*, s:o*}", "encryptionInTransit",
+                      client_broker ? json_pack("{s:s}", "clientBroker", client_broker) : NULL,
+                      "encryptionAtRest", key ? json_pack("{s:s}", "dataVolumeKMSKeyId", key) : NULL));
     if (args_number(c->args, "revision", 1, 1000000, &revision, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
     if (!configuration)
@@ -305,6 +312,8 @@ static int describe(struct cli *c)
         { "volume GiB", "provisioned.brokerNodeGroupInfo.storageInfo.ebsStorageInfo.volumeSize" },
         { "client to broker", "provisioned.encryptionInfo.encryptionInTransit.clientBroker" },
         { "client access", "access" },
+        { "encryption at rest", "atRest" },
+        { "KMS key", "provisioned.encryptionInfo.encryptionAtRest.dataVolumeKMSKeyId" },
         { "active operation", "activeOperationArn" },
         { NULL, NULL },
     };
@@ -321,6 +330,7 @@ static int describe(struct cli *c)
     } else {
         json_object_set_new(info, "access", access_text(info));
         json_object_set_new(info, "health", cli_health_text(c, arn));
+        json_object_set_new(info, "atRest", encrypt_summarize(c, arn));
         print_fields(fields, info);
     }
     json_decref(info);
@@ -374,6 +384,11 @@ const struct cli_command cli_cluster_commands[] = {
     { "cluster list", "", "list clusters", NULL, 0, 0, list_options, false, list },
     { "cluster describe", "CLUSTER", "show a cluster's state and settings",
       NULL, 1, 1, NULL, false, describe },
+    { "cluster encrypt", "CLUSTER", "encrypt a cluster's volumes",
+      "Copies each unencrypted volume to an encrypted one and restarts its broker or controller, one at a "
+      "time. Each node needs free space for a second copy of one volume's data. Encryption cannot be turned "
+      "off again.",
+      1, 1, encrypt_options, false, encrypt_run },
     { "cluster delete", "CLUSTER", "delete a cluster and its data", NULL, 1, 1, delete_options,
       false, delete },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },

@@ -6,10 +6,10 @@
 #include "common/rng.h"
 #include "common/uuid.h"
 #include "controlplane/aws/ec2/ec2.h"
-#include "controlplane/aws/secrets/kms.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/configurations.h"
+#include "controlplane/msk/encryption.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scaling.h"
 #include "controlplane/msk/serverless.h"
@@ -83,19 +83,6 @@ static void check_configuration(struct call *c, const json_t *provisioned)
         (void)configuration_exists(c, info);
 }
 
-/* Which key is said to encrypt the volumes; klamm keeps and tells its name. */
-static void check_key(struct call *c, json_t *spec)
-{
-    json_t *at_rest = json_object_get(json_object_get(spec, "encryptionInfo"), "encryptionAtRest");
-    const char *id = json_string_value(json_object_get(at_rest, "dataVolumeKMSKeyId"));
-    const char *arn = id ? kms_find(c, id, "BadRequestException") : NULL;
-
-    if (arn && kms_allow_grant_to_msk(c, arn))
-        json_object_set_new(at_rest, "dataVolumeKMSKeyId", json_string(arn));
-    else if (id && !arn)
-        call_bad(c, "dataVolumeKMSKeyId", "dataVolumeKMSKeyId: '%.64s' is not a known KMS key.", id);
-}
-
 /* Name, tags and `provisioned` (NULL: refused already), each refused by itself. NULL: refused. */
 static const char *check(struct call *c, const json_t *provisioned, json_t **ret_spec, json_t **ret_tags)
 {
@@ -114,11 +101,11 @@ static const char *check(struct call *c, const json_t *provisioned, json_t **ret
     check_configuration(c, provisioned);
     if (*ret_spec)
         configuration_check_authorizer(c, *ret_spec, c->config->network != CONFIG_LOOPBACK);
-    check_key(c, *ret_spec);
     rest_check_authorities(c, *ret_spec, NULL);
     if (name && store_cluster_named(c->store, str_of(name)))
         call_refuse(c, 409, "ConflictException", "clusterName",
                     "A resource with this name already exists.");
+    encryption_prepare_cluster(c, *ret_spec);
     return call_refused(c) ? NULL : name;
 }
 

@@ -2,7 +2,9 @@
 
 #include "api/rest/validate.h"
 #include "controlplane/fleet/act.h"
+#include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/listeners.h"
+#include "controlplane/msk/encryption.h"
 #include "controlplane/msk/serverless.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/store/event.h"
@@ -66,6 +68,18 @@ static json_t *state_info(const struct cluster *cluster)
                                                       : json_string(cluster->state_message));
 }
 
+/* A key problem comes first, since it is the likely cause of any wait or failure. */
+static void set_key_problem(struct call *c, const struct cluster *cluster, json_t *o)
+{
+    const char *other = json_string_value(json_object_get(json_object_get(o, "stateInfo"), "message"));
+    struct encryption_problem problem;
+
+    if (encryption_find_problem(c->store, cluster, c->now_ms, &problem))
+        json_object_set_new(o, "stateInfo",
+                            json_pack("{s:s, s:s++}", "code", problem.code, "message", problem.message,
+                                      other ? " " : "", other ? other : ""));
+}
+
 static void set_common(struct call *c, const struct cluster *cluster, json_t *o)
 {
     const struct operation *active = store_active_operation(c->store, cluster);
@@ -80,6 +94,7 @@ static void set_common(struct call *c, const struct cluster *cluster, json_t *o)
         json_object_set_new(o, "activeOperationArn", json_string(active->arn));
     if (cluster->state_message)
         json_object_set_new(o, "stateInfo", state_info(cluster));
+    set_key_problem(c, cluster, o);
 }
 
 /* `configuration`: {arn, revision}, or none. */
@@ -104,6 +119,7 @@ static void set_provisioned(struct call *c, const struct cluster *cluster, json_
         if (json_object_get(cluster->spec, as_given[i]))
             json_object_set_new(o, as_given[i],
                                 json_deep_copy(json_object_get(cluster->spec, as_given[i])));
+    encryption_describe_key(c, cluster, o);
     json_object_set_new(o, "brokerNodeGroupInfo", broker_group(c, cluster));
     json_object_set_new(o, "currentBrokerSoftwareInfo",
                         software(cluster, json_object_get(cluster->spec, "configurationInfo")));

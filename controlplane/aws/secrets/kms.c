@@ -254,6 +254,7 @@ static const char *named_customer_key(struct call *c)
 static void change(struct call *c, const char *arn, json_t *members)
 {
     document_put(c, arn, document_with(document_find(c, arn), members));
+    fleet_wake(c->fleet); /* the key's state decides whether volumes can be unlocked */
 }
 
 static void describe_key(struct call *c)

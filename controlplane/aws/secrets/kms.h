@@ -2,8 +2,9 @@
  * aliases, policy and tags.
  *
  * The material of a key is 32 bytes, sealed with klammd's key (controlplane/store/seal.h). No call returns
- * it. Secrets are sealed with it and are lost with it, so a deletion waits for 7 to 30 days. The key policy
- * controls access (allow.h). AWS managed keys (alias/aws/...) cannot be changed.
+ * it. Secrets and the data keys of volumes (controlplane/fleet/encryption/key_wrap.h) are sealed with it and
+ * are lost with it, so a deletion waits for 7 to 30 days. The key policy controls access (allow.h).
+ * AWS managed keys (alias/aws/...) cannot be changed.
  *
  * Automatic rotation adds a generation of material when the key first encrypts something in a new rotation
  * period. Older generations are kept for decryption.

@@ -1,0 +1,14 @@
+/* encrypt - `klamm cluster encrypt`, and the encryption line of `klamm cluster describe`. */
+#ifndef KLAMM_API_CLI_ENCRYPT_H
+#define KLAMM_API_CLI_ENCRYPT_H
+
+#include "api/cli/cli.h"
+
+extern const struct cli_option encrypt_options[];
+int encrypt_run(struct cli *c);
+
+/* Returns a new string with the state of the cluster's volumes. If klammd does not return the state, the
+ * string says that it is unknown, and why. */
+json_t *encrypt_summarize(struct cli *c, const char *cluster_arn);
+
+#endif
