@@ -19,6 +19,8 @@ void rest_klamm_describe_rebalance(struct call *c);
 void rest_klamm_cancel_rebalance(struct call *c);
 void rest_klamm_verify_cluster(struct call *c);
 void rest_klamm_describe_verification(struct call *c);
+void rest_klamm_describe_encryption(struct call *c);
+void rest_klamm_encrypt_cluster(struct call *c);
 void rest_klamm_cancel_operation(struct call *c);
 void rest_klamm_list_acls(struct call *c);
 void rest_klamm_create_acls(struct call *c);

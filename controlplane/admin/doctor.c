@@ -44,6 +44,7 @@ static void look_at_klammd(struct doctor *d)
 static void finish(struct call *c, const json_t *told)
 {
     struct doctor d = { c->store, c->config, clock_mono_ms(), told, json_array() };
+    json_t *notices = doctor_exposure(&d);
 
     look_at_klammd(&d);
     doctor_certificates(&d, c->fleet);
@@ -52,11 +53,12 @@ static void finish(struct call *c, const json_t *told)
     doctor_policies(&d);
     doctor_permissions(&d);
     doctor_secrets(&d);
+    doctor_encryption(&d, notices);
     doctor_delivery(&d);
     c->answer =
         json_pack("{s:o, s:{s:i, s:i}}", "findings", findings_sorted(d.findings), "lookedAt",
                   "nodes", count_nodes(c->store), "clusters", count(store_clusters(c->store)));
-    json_object_set_new(c->answer, "notices", doctor_exposure(&d));
+    json_object_set_new(c->answer, "notices", notices);
     doctor_isolation(&d, json_object_get(c->answer, "notices"));
     json_decref(d.findings);
 }

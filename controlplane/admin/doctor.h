@@ -24,6 +24,8 @@ void doctor_policies(struct doctor *d);
 void doctor_permissions(struct doctor *d);
 /* Associated secrets that cannot be used, and values that are not under their secret's KMS key. */
 void doctor_secrets(struct doctor *d);
+/* Unencrypted volumes and unavailable keys. Adds findings, and appends to `notices`. */
+void doctor_encryption(struct doctor *d, json_t *notices);
 /* Returns a new list of the clusters that accept unauthenticated or unencrypted clients. These are notices:
  * they have the form of findings, but an open cluster may be intended, so they do not fail `klamm doctor`. */
 json_t *doctor_exposure(struct doctor *d);

@@ -496,10 +496,25 @@ static err_t read_default_client_broker(struct config *c, const json_t *root, st
     return ERR_OK;
 }
 
+static err_t read_encryption_at_rest(struct config *c, const json_t *root, struct why *reterr)
+{
+    static const char *const modes[] = { "off", "on", "required" };
+    const json_t *value = json_object_get(root, "encryption_at_rest");
+
+    for (size_t i = 0; json_is_string(value) && i < ARRAY_LEN(modes); i++) {
+        if (strcmp(json_string_value(value), modes[i]) == 0) {
+            c->encryption_at_rest = (enum config_encryption)i;
+            return ERR_OK;
+        }
+    }
+    return value ? why(reterr, ERR_INVALID, "encryption_at_rest: must be off, on or required") : ERR_OK;
+}
+
 static err_t read_all(struct config *c, const char *path, const json_t *root, struct why *reterr)
 {
     static const char *const keys[] = { "data_dir", "region",    "account_id",  "rest",
                                         "agents",   "vpc",       "credentials", "placement",
+                                        "encryption_at_rest",
                                         "names",    "audit_log", "networks",    "client_domain",
                                         "brokers",  "read_records", "default_client_broker",
                                         "strict_permissions", NULL };
@@ -528,6 +543,8 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
         e = read_flag(root, "strict_permissions", &c->strict_permissions, reterr);
     if (!e)
         e = read_default_client_broker(c, root, reterr);
+    if (!e)
+        e = read_encryption_at_rest(c, root, reterr);
     if (!e)
         e = read_rest(c, root, reterr);
     if (!e)

@@ -59,6 +59,8 @@ struct listener_domains {
     const char *outer; /* client_domain: for clients from outside */
 };
 
+enum config_encryption { CONFIG_ENCRYPTION_OFF, CONFIG_ENCRYPTION_ON, CONFIG_ENCRYPTION_REQUIRED };
+
 struct access_key {
     char *id, *secret;
 };
@@ -69,6 +71,7 @@ struct config {
     bool read_records; /* the keys below may look at records (controlplane/admin/records.c) */
     bool strict_permissions; /* require the STRICT rows of controlplane/permissions/table.c */
     const char *default_client_broker; /* static text; NULL: MSK's default, TLS */
+    enum config_encryption encryption_at_rest;
     struct address rest, rest_http, agents;
     char *vpc_id, *vpc_cidr, *security_group;
     struct subnet subnets[CONFIG_SUBNETS_MAX];

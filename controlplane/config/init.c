@@ -167,6 +167,7 @@ static err_t put_yaml(const struct first *o, struct buf *ret, struct why *reterr
         "data_dir: %s\n"
         "region: %s\n"
         "account_id: \"%s\"\n"
+        "encryption_at_rest: on # encrypt new clusters where the nodes can; or off, required\n"
         "strict_permissions: true # require every IAM permission that AWS requires\n"
         "rest:\n"
         "  listen: %s:%d\n"

@@ -76,6 +76,7 @@ static json_t *newer_revocations(struct poll *p)
 static void poll_answer(struct poll *p)
 {
     struct http_request *r = p->request;
+    struct why reason;
     json_t *wanted;
 
     p->node->has_hung_up |= http_peer_gone(r);
@@ -83,6 +84,8 @@ static void poll_answer(struct poll *p)
         refuse_removed(r, p->node);
     } else {
         wanted = wanted_of_node(p->fleet->store, &p->fleet->identities, p->node);
+        if (key_delivery_answer_poll(&p->fleet->keys, p->node, wanted, &reason))
+            fleet_stop_broken(&reason);
         if (book_hand_out(&p->fleet->handout, p->fleet->catalog, p->body, wanted))
             json_object_set_new(wanted, "asks", asks_of_node(&p->fleet->asks, p->node));
         if (is_starting(p->fleet))
@@ -147,6 +150,7 @@ bool fleet_was_removed(void *ctx, const char *host)
 static bool has_news(struct poll *p)
 {
     return (p->revision != p->node->revision && !is_starting(p->fleet)) ||
+           key_delivery_has_news(&p->fleet->keys, p->node) ||
            asks_any_untold(&p->fleet->asks, p->node) || newer_revocations(p);
 }
 
@@ -351,6 +355,7 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
             replicas_take_report(f->store, n, processes, &verified, &reason) ||
             leftovers_take_report(f->store, n, processes, &moved, &reason) ||
+            key_delivery_take_report(&f->keys, n, o, &changed, &reason) ||
             (node && act_facts(&a, n, &facts, &grown, &reason)))
             fleet_stop_broken(&reason);
     }
@@ -397,6 +402,9 @@ static void on_report(struct fleet *f, struct node *n, struct http_request *r)
     bool news;
 
     if (is_held(f, r)) { /* but answers are for those who read */
+        if (reconcile_is_agent_of(n, fleet_text(o, "installation")) && /* volumes can still be unlocked */
+            key_delivery_take_report(&f->keys, n, o, &(bool){ false }, &reason))
+            fleet_stop_broken(&reason);
         asks_take(&f->asks, n, json_object_get(o, "answers"));
         json_decref(o);
         return;

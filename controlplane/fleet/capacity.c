@@ -1,6 +1,7 @@
 #include "controlplane/fleet/capacity.h"
 
 #include "common/map.h"
+#include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/nodes/node_state.h"
 
@@ -77,6 +78,8 @@ struct placement_node *capacity_nodes(struct store *s, const struct config *conf
         nodes[n] = (struct placement_node){ .name = it->name, .zone = it->zone,
                                             .has = capacity_of_node(config, it),
                                             .closed = node_state_closed_reason(s, it->name) };
+        if (!nodes[n].closed)
+            nodes[n].closed = encryption_closed_reason(s, config, it->name);
         (void)map_set(&by_name, it->name, strlen(it->name), &nodes[n++]);
     }
     list_each(node, store_clusters(s)) {

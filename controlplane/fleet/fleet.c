@@ -148,6 +148,17 @@ static void scale(struct fleet *f, struct cluster *c)
         fleet_wake(f);
 }
 
+/* Returns when to look again; 0: no need. */
+static int64_t look_at_keys(struct fleet *f)
+{
+    struct why reason;
+    int64_t again;
+
+    if (key_delivery_look(&f->keys, &again, &reason))
+        fleet_stop_broken(&reason);
+    return again;
+}
+
 /* The sooner of two times to look again; 0: never. */
 static int64_t sooner(int64_t a, int64_t b)
 {
@@ -190,6 +201,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     soonest = sooner(fleet_rotate_ca(f), soonest);
     list_each(node, store_clusters(f->store))
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
+    soonest = sooner(look_at_keys(f), soonest);
     if (revocations_update(&f->revocations, clock_wall_ms(), &reason))
         fleet_stop_broken(&reason);
     soonest = sooner(revocations_due_in_ms(&f->revocations, clock_wall_ms()), soonest);
@@ -220,6 +232,7 @@ void fleet_repeat_revocations(struct fleet *f, const json_t *copy)
 struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca, const struct config *config)
 {
     struct fleet *f = mem_new(struct fleet);
+    bool can_seal = ca != NULL;
     struct why reason;
 
     *f = (struct fleet){ .base = base, .store = s, .ca = ca, .config = config, .since_ms = clock_mono_ms() };
@@ -227,8 +240,11 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     f->identities =
         (struct identities){ ca, f->seal, config->certificate_lifetime_s,
                              { config->domain, config->client_domain } };
-    if (ca && seal_key(config->data_dir, f->seal, &reason)) /* simulations have none */
+    if (ca && seal_key(config->data_dir, f->seal, &reason)) { /* simulations have none */
         log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
+        can_seal = false;
+    }
+    key_delivery_init(&f->keys, s, config, can_seal ? f->seal : NULL);
     rotation_init(&f->rotation, ca, s);
     f->catalog = book_catalog_new(s, config, f->seal);
     list_init(&f->asks.all);
@@ -257,6 +273,7 @@ struct fleet *fleet_free(struct fleet *f)
     handings_done(f);
     transfers_done(f);
     rotation_done(&f->rotation);
+    key_delivery_done(&f->keys);
     book_handout_done(&f->handout);
     book_catalog_free(f->catalog);
     lost_done(&f->lost);

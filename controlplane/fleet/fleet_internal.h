@@ -4,6 +4,7 @@
 #define KLAMM_CONTROLPLANE_FLEET_FLEET_INTERNAL_H
 
 #include "controlplane/fleet/agents.h"
+#include "controlplane/fleet/encryption/delivery.h"
 #include "controlplane/fleet/lost.h"
 #include "controlplane/fleet/network/records.h"
 #include "controlplane/fleet/revocations/revocations.h"
@@ -30,6 +31,7 @@ struct fleet {
     struct book_handout handout;
     struct records records;
     struct revocations revocations;
+    struct key_delivery keys;
     uint8_t seal[SEAL_KEY_BYTES];
 };
 

@@ -102,6 +102,13 @@ static void touched(struct foreseen *x, const struct process *next)
     note(x, p, restarts ? "restart" : "apply");
     x->ret->seconds += restarts ? FORESEE_RESTART_S : FORESEE_APPLY_S;
     p->seen = SEEN_RUNNING;
+    if (o && plan_encrypts(o)) {
+        p->encryption.seen.state = ENCRYPTED_YES;
+        x->ret->unknown = true; /* the speed of the disk */
+        foresee_risk(x->ret, FORESEE_MEDIUM,
+                     "Each volume is copied on its node, which needs free space for the copy. Encryption "
+                     "cannot be turned off again.");
+    }
     if (restarts)
         foresee_risk(x->ret, FORESEE_LOW,
                      "Brokers and controllers restart one at a time, and only while all the others are in "

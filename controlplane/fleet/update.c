@@ -153,6 +153,17 @@ static void want_forced(const struct act *a, struct cluster *c)
     }
 }
 
+/* A newer revision makes the agent abandon the conversion of a volume, and a restart ends a failure. */
+static void abandon_conversion(const struct act *a, struct cluster *c, const struct operation *o)
+{
+    list_each(node, &c->processes) {
+        struct process *p = list_item(node, struct process, node);
+
+        if (plan_encrypts(o) && plan_covers(o, p) && plan_has_touched(o, p) && p->seen != SEEN_RUNNING)
+            ask_anew(a, p, p->seen == SEEN_FAILED);
+    }
+}
+
 /* Why it was to be undone counts, when that does not get to its end. */
 err_t act_abort(const struct act *a, struct cluster *c, const struct reconcile_next *next, struct why *reterr)
 {
@@ -170,6 +181,7 @@ err_t act_abort(const struct act *a, struct cluster *c, const struct reconcile_n
 
     store_begin(a->store);
     want_forced(a, c);
+    abandon_conversion(a, c, o);
     return act_end_update(a, c, OPERATION_FAILED, kept, message, reterr);
 }
 

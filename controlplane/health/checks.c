@@ -25,10 +25,10 @@ static void list_members(struct store *s, struct health *h)
 void health_of_cluster(struct store *s, const struct config *config, const struct cluster *c,
                        struct health *ret)
 {
-    (void)config;
     *ret = (struct health){ .cluster = c, .mono_ms = clock_mono_ms(), .wall_ms = clock_wall_ms() };
     list_members(s, ret);
     health_assess(ret);
+    health_check_encryption(ret, s, config);
     if (ret->severity == HEALTH_OK && c->state == CLUSTER_ACTIVE)
         health_add(ret, HEALTH_OK, "Healthy", NULL,
                    "All %d brokers are in sync, and no volume is filling up.", ret->all[PROCESS_BROKER]);

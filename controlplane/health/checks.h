@@ -14,4 +14,6 @@
 void health_of_cluster(struct store *s, const struct config *config, const struct cluster *c,
                        struct health *ret);
 
+void health_check_encryption(struct health *h, struct store *s, const struct config *config);
+
 #endif

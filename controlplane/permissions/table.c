@@ -163,6 +163,8 @@ static const struct permission kafka[] = {
     /* Each part of the update is also checked as the MSK operation that it corresponds to. */
     ROW("KlammUpdateCluster", ON(CLUSTER, PATH(0))),
     ROW("KlammRestartCluster", ON(CLUSTER, PATH(0))),
+    ROW("KlammEncryptCluster", ON(CLUSTER, PATH(0))), /* the handler checks kms:CreateGrant */
+    ROW("KlammDescribeEncryption", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeStorage", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeFigures", ON(CLUSTER, PATH(0))),
     ROW("KlammListEvents", ON(CLUSTER, PATH(0))),

@@ -20,6 +20,11 @@ bool plan_restarts(const struct operation *o)
     return how && strcmp(how, "restart") == 0;
 }
 
+bool plan_encrypts(const struct operation *o)
+{
+    return json_is_true(json_object_get(o->plan, "encrypt"));
+}
+
 bool plan_names(const json_t *ids, int32_t node_id)
 {
     for (size_t i = 0; i < json_array_size(ids); i++)
@@ -125,6 +130,8 @@ static struct plan_next next_under_way(const struct cluster *c, const struct ope
             return next(PLAN_FAILED, p);
         if (p->seen != SEEN_RUNNING)
             ret = next(PLAN_WAIT, p);
+        else if (plan_encrypts(o) && plan_has_touched(o, p) && p->encryption.seen.state != ENCRYPTED_YES)
+            return next(*p->encryption.host ? PLAN_FAILED : PLAN_WAIT, p); /* wait: no report yet */
     }
     return ret;
 }

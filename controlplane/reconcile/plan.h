@@ -40,6 +40,8 @@
  *               After PLAN_RETURNS_MAX times they stay
  *   release     of Apache Kafka: when all processes are touched, the cluster's features become its
  *   raise       the wish for that; absent: not yet
+ *   encrypt     true: the volume of each process is converted when it is touched, and must then be reported
+ *               as encrypted (api/agent/encryption.h)
  *   undo        members of the cluster's spec as they were: put back when a process does not come up
  *   undoing     {code, message}: that has happened, and is why the operation fails in the end
  *   hurt        [ids] of what had not come up with the update by then; absent (an older klammd's):
@@ -80,6 +82,7 @@ struct plan_next plan_next(const struct cluster *c, const struct operation *o);
 /* The operation touches processes, by `how`, with revisions from `since` on. */
 void plan_touch(struct operation *o, const char *how, int64_t since);
 bool plan_restarts(const struct operation *o);
+bool plan_encrypts(const struct operation *o);
 /* Whether the id is in a list of ids; one that is NULL has none. */
 bool plan_names(const json_t *ids, int32_t node_id);
 /* How a process that shall not run is seen in the end. */

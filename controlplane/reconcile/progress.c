@@ -44,6 +44,8 @@ static void look_at(struct process *p, const struct operation *o, int64_t now_ms
 
     begins(&p->progress, o, p->revision);
     note(&p->progress, &now, p->total_bytes / PROGRESS_PART + 1, now_ms);
+    if (p->encryption.copied_ms > p->progress.at_ms)
+        p->progress.at_ms = p->encryption.copied_ms;
 }
 
 void progress_look(struct cluster *c, const struct operation *o, int64_t now_ms)

@@ -104,6 +104,7 @@ static const struct example examples[] = {
       " \"configurationInfo\": {\"arn\": \"" CONFIGURATION "\", \"revision\": 1}}",
       NULL },
     { "KlammRestartCluster", NULL, NULL, "", "{}", NULL },
+    { "KlammEncryptCluster", NULL, NULL, "", "{}", "too old to encrypt volumes" },
     { "KlammRebalance", NULL, NULL, "", "{\"drainBrokerIds\": [2]}", NULL },
     { "KlammVerifyCluster", NULL, NULL, "", "", NULL },
     { "KlammCancelRebalance", NULL, NULL, "", "", NULL },

@@ -111,6 +111,8 @@ static const struct route routes[] = {
     { "KlammCancelOperation", "DELETE", "/klamm/v1/operations/{}", rest_klamm_cancel_operation },
     { "KlammUpdateCluster", "PATCH", "/klamm/v1/clusters/{}", rest_klamm_update_cluster },
     { "KlammRestartCluster", "PUT", "/klamm/v1/clusters/{}/restart", rest_klamm_restart_cluster },
+    { "KlammEncryptCluster", "PUT", "/klamm/v1/clusters/{}/encryption", rest_klamm_encrypt_cluster },
+    { "KlammDescribeEncryption", "GET", "/klamm/v1/clusters/{}/encryption", rest_klamm_describe_encryption },
     /* How a cluster's partitions move. docs/guides/rebalance.md. */
     { "KlammRebalance", "POST", "/klamm/v1/clusters/{}/rebalance", rest_klamm_rebalance },
     { "KlammDescribeRebalance", "GET", "/klamm/v1/clusters/{}/rebalance",

@@ -17,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/agent/encryption.h"
 #include "api/agent/isolation.h"
 #include "common/err.h"
 #include "common/list.h"
@@ -127,6 +128,11 @@ struct process {
         int64_t number;
     } last_event;
     struct forecast forecast;        /* not stored */
+    struct {                         /* of its volume (fleet/encryption/status.h); not stored */
+        struct seen_encryption seen;
+        char host[65];               /* the node that reported it; "": none has */
+        int64_t copied_ms;           /* when a conversion last made progress, by the monotonic clock */
+    } encryption;
     struct hour *hour;               /* NULL: it has told no figures; not stored */
     struct progress progress;
     int64_t proven;                  /* the restart after which it was seen to take requests; not stored */

@@ -19,6 +19,7 @@ static const struct cli_option dev_options[] = {
     { "network", "127.N", "loopback network for broker addresses (default: 127.16)" },
     { "volume-driver", "NAME", "volume driver of the agents: directory (default), loop, lvm or auto" },
     { "secure", NULL, "create the cluster with SCRAM and IAM authentication, and with TLS between brokers" },
+    { "encrypt", NULL, "require encryption at rest; needs root and --volume-driver loop on most machines" },
     { "once", NULL, "exit after a test record has been produced and consumed" },
     { "help", NULL, "show this help; short form -h" },
     { NULL, NULL, NULL },

@@ -250,6 +250,8 @@ static int write_yaml(const struct dev *d, const char *key_id)
                OVERCOMMIT, OVERCOMMIT, OVERCOMMIT);
     if (has_strict_permissions(d))
         buf_put_text(&y, "strict_permissions: true\n");
+    if (args_get(d->cli->args, "encrypt"))
+        buf_put_text(&y, "encryption_at_rest: required\n");
     buf_printf(&y, "credentials:\n  - access_key_id: %s\n    secret_file: secret\n", key_id);
     return write_file(d, "klammd.yaml", &y, 0600);
 }

@@ -258,6 +258,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammRestartCluster": "cluster restart", "KlammCreateConsoleLink": "console", "KlammListPermissions": "permissions",
     "KlammUpdateCluster": "cluster update", "KlammVerifyCluster": "cluster verify", "KlammDescribeVerification": "cluster verify",
     "KlammListHealth": "health", "KlammDescribeFigures": "figures",
+    "KlammEncryptCluster": "cluster encrypt", "KlammDescribeEncryption": "cluster encrypt",
     "KlammDescribeRebalance": "rebalance", "KlammCancelRebalance": "rebalance", "KlammCancelOperation": "operation cancel",
     "UpdateSecurity": "cluster secure", "BatchAssociateScramSecret": "scram add", "BatchDisassociateScramSecret": "scram remove",
     "UpdateConnectivity": "vpc open", "CreateVpcConnection": "vpc allow", "DescribeVpcConnection": "vpc show",
