@@ -1,6 +1,7 @@
 /* Another number of replicas for a topic, by a reassignment: it serves while new ones are copied. */
 #include "agent/admin/parts.h"
 #include "agent/admin/spread.h"
+#include "agent/admin/throttle.h"
 
 #include "api/kafka/msg/alter_partition_reassignments.h"
 #include "api/kafka/msg/list_partition_reassignments.h"
@@ -117,6 +118,41 @@ static bool reassign(struct work *w,
     return true;
 }
 
+/* `t` has the changed partitions of `m`, in the same order. */
+static void list_copies(const struct kf_metadata_response *m,
+                        const struct kf_alter_partition_reassignments_request_reassignable_topic *t,
+                        struct throttled_replicas *ret)
+{
+    const told *p = m->topics[0].partitions;
+
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        const move *to = &t->partitions[i];
+
+        while (p->partition_index != to->partition_index)
+            p++;
+        for (int32_t r = 0; to->replicas_n > p->replica_nodes_n && r < to->replicas_n; r++) {
+            bool exists = contains(p->replica_nodes, p->replica_nodes_n, to->replicas[r]);
+
+            throttled_replicas_add(exists ? &ret->leaders : &ret->followers, p->partition_index,
+                                   to->replicas[r]);
+        }
+    }
+}
+
+/* Only a klammd that sends `rate` removes the throttle afterwards. A periodic check that runs just before the
+ * reassignment takes the throttle for a leftover; the next check restores it. */
+static bool throttle_copies(struct work *w, const struct kf_metadata_response *m,
+                            const struct kf_alter_partition_reassignments_request_reassignable_topic *t)
+{
+    struct throttled_replicas copies = { 0 };
+    bool ok;
+
+    list_copies(m, t, &copies);
+    ok = !json_object_get(w->with, "rate") || throttle_topic(w, work_text(w->with, "topicName"), &copies);
+    throttled_replicas_done(&copies);
+    return ok;
+}
+
 /* Whether a broker's image has the new number. */
 static bool is_seen(struct work *w, int32_t node, const void *ctx)
 {
@@ -147,7 +183,7 @@ void work_set_replicas(struct work *w)
     }
     plan_all(w, m, &t);
     if (t.partitions_n && !json_is_true(json_object_get(w->with, "dry"))) {
-        if (!reassign(w, &t))
+        if (!throttle_copies(w, m, &t) || !reassign(w, &t))
             return;
         work_wait_for_all(w, is_seen, NULL);
     }

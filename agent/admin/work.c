@@ -58,6 +58,7 @@ void work_run(struct work *w)
         [ADMIN_SET_REPLICAS] = work_set_replicas,
         [ADMIN_LIST_USERS] = work_list_users,
         [ADMIN_REMOVE_USER] = work_remove_user,
+        [ADMIN_THROTTLE_REPLICAS] = work_throttle_replicas,
     };
     enum admin_operation o = admin_operation_in(w->with);
 

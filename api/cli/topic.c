@@ -20,6 +20,7 @@ static const struct cli_option create_options[] = {
 static const struct cli_option update_options[] = {
     { "partitions", "N", "new total number of partitions; can only be increased" },
     { "replicas", "N", "new replication factor; cannot be combined with --partitions or --config" },
+    { "rate-mib", "N", "with --replicas: copy at most N MiB/s per broker (default: as for a rebalance)" },
     { "config", "NAME=VALUE", "set a topic configuration property; can be repeated" },
     { NULL, NULL, NULL },
 };
@@ -119,7 +120,7 @@ static int create(struct cli *c)
 }
 
 /* klamm's own call, for MSK has none. */
-static int set_replicas(struct cli *c, int64_t replicas)
+static int set_replicas(struct cli *c, int64_t replicas, int64_t rate)
 {
     OWNED_MEM char *arn = NULL, *cluster = NULL, *topic = NULL, *target = NULL;
     int code;
@@ -134,23 +135,28 @@ static int set_replicas(struct cli *c, int64_t replicas)
     cluster = rest_path("/klamm/v1/clusters/%s", arn);
     topic = rest_path("/topics/%s/replicas", c->args->positional[1]);
     target = mem_printf("%s%s", cluster, topic);
-    return change(c, "PUT", target, json_pack("{s:I}", "replicationFactor", (json_int_t)replicas),
+    return change(c, "PUT", target,
+                  json_pack("{s:I, s:o*}", "replicationFactor", (json_int_t)replicas, "rateMiB",
+                            rate ? json_integer(rate) : NULL),
                   "updated");
 }
 
 static int update(struct cli *c)
 {
     OWNED_MEM char *target = NULL;
-    int64_t partitions = 0, replicas = 0;
+    int64_t partitions = 0, replicas = 0, rate = 0;
     struct why reason;
     json_t *body;
     int code;
 
     if (args_number(c->args, "partitions", 1, 1000000, &partitions, &reason) ||
-        args_number(c->args, "replicas", 1, 1000, &replicas, &reason))
+        args_number(c->args, "replicas", 1, 1000, &replicas, &reason) ||
+        args_number(c->args, "rate-mib", 1, 1 << 20, &rate, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
     if (replicas)
-        return set_replicas(c, replicas);
+        return set_replicas(c, replicas, rate);
+    if (rate)
+        return cli_fail(CLI_USAGE, "--rate-mib requires --replicas");
     code = path_of(c, "", &target);
     if (code)
         return code;
