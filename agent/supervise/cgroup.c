@@ -12,13 +12,13 @@
 #include "common/fs.h"
 #include "common/mem.h"
 
-enum { PERIOD_US = 100000, RECORD_BYTES_MAX = 4 * CGROUP_PATH_MAX };
+enum { PERIOD_US = 100000, RECORD_BYTES_MAX = 8 * CGROUP_PATH_MAX };
 
 #define TRIAL "klamm-trial"
 
 /* --- files --- */
 
-static err_t put(const char *dir, const char *name, const char *text, struct why *reterr)
+err_t cgroup_put(const char *dir, const char *name, const char *text, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/%s", dir, name);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -43,7 +43,7 @@ static err_t put_number(const char *dir, const char *name, int64_t n, struct why
 {
     OWNED_MEM char *text = mem_printf("%lld", (long long)n);
 
-    return put(dir, name, text, reterr);
+    return cgroup_put(dir, name, text, reterr);
 }
 
 static err_t put_limits(int version, const char *cpu, const char *memory,
@@ -57,8 +57,8 @@ static err_t put_limits(int version, const char *cpu, const char *memory,
     err_t e;
 
     if (version == 2) {
-        e = put(cpu, "cpu.max", quota, reterr);
-        return e ? e : put(memory, "memory.max", memory_max, reterr);
+        e = cgroup_put(cpu, "cpu.max", quota, reterr);
+        return e ? e : cgroup_put(memory, "memory.max", memory_max, reterr);
     }
     e = put_number(cpu, "cpu.cfs_period_us", PERIOD_US, reterr);
     if (!e)
@@ -72,15 +72,15 @@ static err_t put_limits(int version, const char *cpu, const char *memory,
 static err_t enable(struct cgroups *c, struct why *reterr)
 {
     OWNED_MEM char *own = mem_printf("%s" CGROUP_OWN, c->cpu);
-    err_t e = put(c->cpu, "cgroup.subtree_control", "+cpu +memory", reterr);
+    err_t e = cgroup_put(c->cpu, "cgroup.subtree_control", "+cpu +memory", reterr);
 
     if (e != ERR_BUSY)
         return e;
     e = make_dir(own, reterr);
     if (!e)
-        e = put(own, "cgroup.procs", "0", reterr);
+        e = cgroup_put(own, "cgroup.procs", "0", reterr);
     if (!e)
-        e = put(c->cpu, "cgroup.subtree_control", "+cpu +memory", reterr);
+        e = cgroup_put(c->cpu, "cgroup.subtree_control", "+cpu +memory", reterr);
     return e;
 }
 
@@ -116,7 +116,9 @@ err_t cgroups_release(struct why *reterr)
     cgroups_read(&c);
     if (c.version != 2 || !c.in_leaf)
         return ERR_OK;
-    return put(c.cpu, "cgroup.subtree_control", "-cpu -memory", reterr);
+    if (c.io[0])
+        (void)cgroup_put(c.cpu, "cgroup.subtree_control", "-io", NULL);
+    return cgroup_put(c.cpu, "cgroup.subtree_control", "-cpu -memory", reterr);
 }
 
 /* --- a process' group --- */
@@ -165,7 +167,7 @@ static err_t put_record(const char *dir, const char *text, struct why *reterr)
     err_t e;
 
     (void)unlink(tmp);
-    e = put(dir, "cgroup.tmp", text, reterr);
+    e = cgroup_put(dir, "cgroup.tmp", text, reterr);
     if (!e && rename(tmp, path) < 0)
         e = why(reterr, err_from_errno(errno), "%s: %s", path, strerror(errno));
     return e;
@@ -187,6 +189,20 @@ static err_t note(const char *dir, const char *wanted, struct why *reterr)
         return put_record(dir, wanted, reterr);
     both = mem_printf("%s%s", wanted, old);
     return strstr(old, wanted) ? ERR_OK : put_record(dir, both, reterr);
+}
+
+err_t cgroup_add_directory(const char *dir, const char *group, struct why *reterr)
+{
+    OWNED_BUF record = { 0 };
+    err_t e = read_record(dir, &record);
+
+    if (e)
+        return why(reterr, e, "%s/cgroup: %s", dir, err_text(e));
+    if (!cgroup_has_word(buf_text(&record), group, '\n')) {
+        buf_printf(&record, "%s\n", group);
+        e = put_record(dir, buf_text(&record), reterr);
+    }
+    return e ? e : make_dir(group, reterr);
 }
 
 static err_t make(const struct cgroups *c, const char *dir, const char *wanted,
@@ -236,7 +252,7 @@ static err_t move(char *const join[], pid_t pid, struct why *reterr)
     for (int i = 0; join[i] && !e; i++) {
         OWNED_MEM char *dir = mem_strndup(join[i], (size_t)(strrchr(join[i], '/') - join[i]));
 
-        e = put(dir, "cgroup.procs", text, reterr);
+        e = cgroup_put(dir, "cgroup.procs", text, reterr);
     }
     return e;
 }

@@ -28,6 +28,7 @@ struct cgroups {
     int version;               /* 2, 1, or 0: none */
     char cpu[CGROUP_PATH_MAX]; /* of the agent; with version 2 both are the same */
     char memory[CGROUP_PATH_MAX];
+    char io[CGROUP_PATH_MAX]; /* the same for cgroup_io.h; "": that controller is not available */
     bool in_leaf;      /* version 2: this process is in a leaf below `cpu` */
     struct why reason; /* why none */
 };

@@ -93,6 +93,8 @@ static void take_mount(const struct mounted *m, const char *self, struct cgroups
         place(m, path, ret->cpu);
     if (cgroup_has_word(m->options, "memory", ',') && own_path(self, "memory", path))
         place(m, path, ret->memory);
+    if (cgroup_has_word(m->options, "blkio", ',') && own_path(self, "blkio", path))
+        place(m, path, ret->io);
 }
 
 static void parse_version(const char *mountinfo, const char *self, bool want_two,
@@ -115,20 +117,22 @@ static void parse_version(const char *mountinfo, const char *self, bool want_two
 }
 
 /* Version 2 may be mounted beside version 1 and have no controllers. */
-static bool has_controllers(const char *at)
+static bool has_controller(const char *at, const char *name)
 {
     OWNED_MEM char *path = mem_printf("%s/cgroup.controllers", at);
     OWNED_BUF text = { 0 };
 
-    return !fs_read_proc(path, 4096, &text) && cgroup_has_word(buf_text(&text), "cpu", ' ') &&
-           cgroup_has_word(buf_text(&text), "memory", ' ');
+    return !fs_read_proc(path, 4096, &text) && cgroup_has_word(buf_text(&text), name, ' ');
 }
 
 void cgroups_parse(const char *mountinfo, const char *self, struct cgroups *ret)
 {
     parse_version(mountinfo, self, true, ret);
-    if (ret->version == 2 && has_controllers(ret->cpu))
+    if (ret->version == 2 && has_controller(ret->cpu, "cpu") && has_controller(ret->cpu, "memory")) {
+        if (has_controller(ret->cpu, "io"))
+            memcpy(ret->io, ret->cpu, CGROUP_PATH_MAX);
         return;
+    }
     parse_version(mountinfo, self, false, ret);
     if (!ret->version)
         (void)why(&ret->reason, ERR_NOT_FOUND,

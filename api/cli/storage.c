@@ -173,6 +173,22 @@ static void print_scaling(const json_t *scaling)
         printf("the volumes cannot grow at the moment: %s\n", refused);
 }
 
+static void print_throughput(const json_t *answer)
+{
+    json_t *broker;
+    size_t i;
+
+    if (json_object_get(answer, "volumeThroughput"))
+        printf("provisioned throughput: %s MiB/s per broker\n", cli_text(answer, "volumeThroughput"));
+    json_array_foreach (json_object_get(answer, "brokers"), i, broker) {
+        const json_t *limit = json_object_get(broker, "throughputLimit");
+
+        if (limit)
+            printf("  limit of broker %s: %s%s%s\n", cli_text(broker, "brokerId"), cli_text(limit, "state"),
+                   *cli_text(limit, "reason") ? ", because " : "", cli_text(limit, "reason"));
+    }
+}
+
 static void print_storage(const json_t *answer)
 {
     static const struct table_column columns[] = {
@@ -186,6 +202,7 @@ static void print_storage(const json_t *answer)
     json_array_foreach(brokers, i, broker) add_texts(broker);
     print_table(columns, brokers);
     print_scaling(json_object_get(answer, "autoScaling"));
+    print_throughput(answer);
 }
 
 static int storage(struct cli *c)

@@ -19,6 +19,13 @@ static const struct cli_option grow_options[] = {
     { NULL, NULL, NULL },
 };
 
+static const struct cli_option throughput_options[] = {
+    { "mib", "N", "storage throughput of each broker in MiB/s, at least 250" },
+    { "off", NULL, "disable provisioned throughput" },
+    FOLLOW_OPTIONS,
+    { NULL, NULL, NULL },
+};
+
 static const struct cli_option scale_options[] = {
     { "brokers", "N", "new number of brokers, a multiple of the number of zones (required)" },
     { "no-rebalance", NULL, "do not move existing partitions to the new brokers" },
@@ -117,6 +124,21 @@ static int update_number(struct cli *c, const char *option, const char *format, 
 static int grow(struct cli *c)
 {
     return update_number(c, "volume-gib", "/v1/clusters/%s/storage", "volumeSizeGB", NULL);
+}
+
+static int set_throughput(struct cli *c)
+{
+    bool off = args_get(c->args, "off") != NULL;
+    int64_t mib = 0;
+    struct why reason;
+
+    if (args_number(c->args, "mib", 1, 1000000, &mib, &reason))
+        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (off == (mib != 0))
+        return cli_fail(CLI_USAGE, "specify either --mib or --off");
+    return follow_update(c, "PUT", "/v1/clusters/%s/storage",
+                         json_pack("{s:{s:b, s:o*}}", "provisionedThroughput", "enabled", !off,
+                                   "volumeThroughput", off ? NULL : json_integer(mib)));
 }
 
 static int scale(struct cli *c)
@@ -225,6 +247,10 @@ const struct cli_command cli_update_commands[] = {
       2, 2, configure_options, false, configure },
     { "cluster grow", "CLUSTER", "enlarge every broker's volume without a restart", NULL, 1, 1, grow_options,
       false, grow },
+    { "cluster throughput", "CLUSTER", "set or disable provisioned storage throughput without a restart",
+      "The instance type must be kafka.m5.4xlarge, kafka.m7g.2xlarge or larger, and the brokers' nodes must "
+      "have enough free storage throughput (see `klamm node list`).",
+      1, 1, throughput_options, false, set_throughput },
     { "cluster scale", "CLUSTER", "add or remove brokers",
       "You can add one or more brokers per zone, or remove one broker per zone. Existing partitions are "
       "rebalanced onto new brokers. Brokers are drained before they are removed; if draining is impossible, "

@@ -11,6 +11,7 @@ struct instance_type {
     int vcpus, memory_gib;
     int network_mbps; /* 10^6 bits a second, in and out each */
     int partitions_recommended, partitions_max; /* of one broker, replicas included */
+    int throughput_mib_max; /* that can be provisioned for a volume; 0: the type does not support that */
 };
 
 /* NULL when klamm has no such type. */

@@ -5,6 +5,7 @@
 
 #include "api/rest/instances.h"
 #include "api/rest/security.h"
+#include "api/rest/validate_throughput.h"
 #include "common/buf.h"
 
 const char *const validate_kafka_versions[] = { "4.0.0", "4.1.0", "4.2.0", "4.3.0", NULL };
@@ -252,14 +253,6 @@ static bool check_brokers(const json_t *in, const json_t *group, struct refusal 
                   "The number of broker nodes must be a multiple of Availability Zones in the "
                   "ClientSubnets parameter: numberOfBrokerNodes is %lld, but clientSubnets lists %zu.",
                   (long long)n, json_array_size(subnets));
-}
-
-bool validate_throughput(const json_t *in, struct refusal *r)
-{
-    return !json_is_true(AT(in, "provisionedThroughput", "enabled")) ||
-           refuse(r, "provisionedThroughput",
-                  "provisionedThroughput: this setting is not supported by klamm. Volume throughput "
-                  "depends on the node's disk.");
 }
 
 static bool check_mode(const json_t *in, struct refusal *r)
@@ -590,9 +583,9 @@ static void complete(json_t *spec)
 json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc, struct refusal *r)
 {
     static const rule_fn of_group[] = { check_instance_type, check_public_access, check_vpc_connectivity,
-                                        check_network_type, NULL };
+                                        check_network_type, validate_group_throughput, NULL };
     static const rule_fn rules[] = { check_mode, security_check, check_rebalancing, check_logging, NULL };
-    static const rule_fn of_version[] = { check_version, NULL }, of_ebs[] = { validate_throughput, NULL };
+    static const rule_fn of_version[] = { check_version, NULL };
     struct refusal all = { 0 };
     json_t *spec = members_take(members_provisioned, in, &all);
 
@@ -600,7 +593,6 @@ json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc, s
     check_all(of_version, spec, &all);
     check_vpc(spec, vpc, &all);
     check_all(of_group, AT(spec, "brokerNodeGroupInfo"), &all);
-    check_all(of_ebs, AT(spec, "brokerNodeGroupInfo", "storageInfo", "ebsStorageInfo"), &all);
     check_all(rules, spec, &all);
     if (!all.parameter[0]) {
         complete(spec);

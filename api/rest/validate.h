@@ -32,8 +32,6 @@ json_t *validate_tags(const json_t *tags, struct refusal *reterr);
 /* UpdateConnectivity: a new object with what is given of connectivityInfo and zookeeperAccess; NULL when
  * refused, as for a request that gives nothing. */
 json_t *validate_connectivity(const json_t *in, struct refusal *reterr);
-/* Whether provisionedThroughput of `in`, an object or NULL, is one that klamm has: none. */
-bool validate_throughput(const json_t *in, struct refusal *reterr);
 /* UpdateSecurity: `spec` is the cluster's. A new object with encryptionInfo and clientAuthentication as the
  * cluster shall have them (security.h); NULL when refused. */
 json_t *validate_security(const json_t *in, const json_t *spec, struct refusal *reterr);

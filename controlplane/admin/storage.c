@@ -2,13 +2,30 @@
  * CloudWatch. */
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/grow.h"
 
-static json_t *broker_item(const struct process *p)
+static void add_throughput(struct store *s, const struct process *p, json_t *item)
+{
+    static const char *const names[] = { [THROUGHPUT_UNKNOWN] = "UNKNOWN", [THROUGHPUT_ENFORCED] = "ENFORCED",
+                                         [THROUGHPUT_PARTIAL] = "PARTIAL",
+                                         [THROUGHPUT_NOT_ENFORCED] = "NOT_ENFORCED" };
+    const struct node *n = store_node(s, str_of(p->host));
+    const char *reason;
+    enum throughput_state state = capacity_throughput_state(p, n && fleet_node_connected(n), &reason);
+
+    if (state != THROUGHPUT_OFF)
+        json_object_set_new(item, "throughputLimit",
+                            json_pack("{s:s, s:s*}", "state", names[state], "reason", reason));
+}
+
+static json_t *broker_item(struct store *s, const struct process *p)
 {
     double days = forecast_days(&p->forecast, clock_mono_ms(), p->used_bytes, p->total_bytes);
     json_t *item = json_pack("{s:i, s:s}", "brokerId", p->node_id, "node", p->host);
 
+    add_throughput(s, p, item);
     if (!p->total_bytes) /* its agent has not told yet */
         return item;
     json_object_set_new(item, "usedBytes", json_integer(p->used_bytes));
@@ -37,6 +54,7 @@ static json_t *scaling_item(const struct cluster *cluster)
 void rest_klamm_storage(struct call *c)
 {
     struct cluster *cluster = call_cluster(c);
+    int64_t throughput = cluster ? capacity_of_broker(cluster).throughput_mib : 0;
     json_t *brokers;
 
     if (!cluster)
@@ -46,10 +64,12 @@ void rest_klamm_storage(struct call *c)
         const struct process *p = list_item(node, struct process, node);
 
         if (p->kind == PROCESS_BROKER)
-            json_array_append_new(brokers, broker_item(p));
+            json_array_append_new(brokers, broker_item(c->store, p));
     }
     c->answer = json_pack("{s:s, s:I, s:o}", "clusterArn", cluster->arn, "volumeSizeGB",
                           (json_int_t)grow_gib(cluster), "brokers", brokers);
+    if (throughput)
+        json_object_set_new(c->answer, "volumeThroughput", json_integer(throughput));
     if (json_object_get(cluster->scaling, "policy"))
         json_object_set_new(c->answer, "autoScaling", scaling_item(cluster));
 }

@@ -1,7 +1,9 @@
 #include "controlplane/fleet/capacity.h"
 
+#include "api/rest/validate_throughput.h"
 #include "common/map.h"
 #include "controlplane/fleet/encryption/status.h"
+#include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/nodes/node_state.h"
 
@@ -26,7 +28,7 @@ struct placement_amount capacity_of_broker(const struct cluster *c)
     const json_t *size = json_object_get(json_object_get(storage, "ebsStorageInfo"), "volumeSize");
 
     return (struct placement_amount){ t ? t->vcpus : 0, t ? t->memory_gib * gib : 0,
-                                      json_integer_value(size) * gib };
+                                      json_integer_value(size) * gib, provisioned_mib(group_of(c)) };
 }
 
 struct placement_amount capacity_of_controller(void)
@@ -38,7 +40,7 @@ struct placement_amount capacity_of_node(const struct config *config, const stru
 {
     return (struct placement_amount){ n->cpus * config->cpu_overcommit,
                                       n->memory_bytes * config->memory_overcommit,
-                                      n->disk_bytes * config->storage_overcommit };
+                                      n->disk_bytes * config->storage_overcommit, 0 };
 }
 
 static void take(struct placement_node *n, const struct process *p, bool own)
@@ -49,6 +51,7 @@ static void take(struct placement_node *n, const struct process *p, bool own)
     n->taken.vcpus += a.vcpus;
     n->taken.memory_bytes += a.memory_bytes;
     n->taken.storage_bytes += a.storage_bytes;
+    n->taken.throughput_mib += a.throughput_mib;
     n->processes++;
     if (own)
         *(controller ? &n->controllers : &n->brokers) += 1;
@@ -80,6 +83,7 @@ struct placement_node *capacity_nodes(struct store *s, const struct config *conf
                                             .closed = node_state_closed_reason(s, it->name) };
         if (!nodes[n].closed)
             nodes[n].closed = encryption_closed_reason(s, config, it->name);
+        nodes[n].has.throughput_mib = capacity_offered_throughput(s, it, &nodes[n].no_throughput);
         (void)map_set(&by_name, it->name, strlen(it->name), &nodes[n++]);
     }
     list_each(node, store_clusters(s)) {
@@ -113,7 +117,7 @@ static err_t node_has_room(const struct placement_node *n, const struct placemen
 {
     const struct placement_amount *has = &n->has, *taken = &n->taken;
     int64_t storage = n->brokers * more->storage_bytes, memory = n->brokers * more->memory_bytes;
-    int64_t vcpus = n->brokers * more->vcpus;
+    int64_t vcpus = n->brokers * more->vcpus, throughput = n->brokers * more->throughput_mib;
 
     if (storage > has->storage_bytes - taken->storage_bytes)
         return no_room(n, "GiB storage", gib, has->storage_bytes, taken->storage_bytes, storage, reterr);
@@ -121,6 +125,12 @@ static err_t node_has_room(const struct placement_node *n, const struct placemen
         return no_room(n, "vCPUs", 1, has->vcpus, taken->vcpus, vcpus, reterr);
     if (memory > has->memory_bytes - taken->memory_bytes)
         return no_room(n, "GiB memory", gib, has->memory_bytes, taken->memory_bytes, memory, reterr);
+    if (throughput > 0 && n->no_throughput)
+        return why(reterr, ERR_NO_SPACE, "node %s offers no storage throughput: %s.", n->name,
+                   n->no_throughput);
+    if (throughput > 0 && throughput > has->throughput_mib - taken->throughput_mib)
+        return no_room(n, "MiB/s storage throughput", 1, has->throughput_mib, taken->throughput_mib,
+                       throughput, reterr);
     return ERR_OK;
 }
 

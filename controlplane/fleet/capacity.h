@@ -13,7 +13,7 @@ const char *capacity_instance_type(const struct cluster *c);
  * metadata log; of vCPUs and memory it takes what brokers leave, as at MSK, where controllers are free. */
 struct placement_amount capacity_of_broker(const struct cluster *c);
 struct placement_amount capacity_of_controller(void);
-/* What the agent says that the node has, times klammd's overcommit. */
+/* What the agent says that the node has, times klammd's overcommit; without storage throughput. */
 struct placement_amount capacity_of_node(const struct config *config, const struct node *n);
 
 /* Every node that was not removed, with what is taken of it by all processes that are not gone, for

@@ -2,7 +2,9 @@
 #include <strings.h>
 
 #include "api/rest/validate.h"
+#include "api/rest/validate_throughput.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/msk/msk_handlers.h"
@@ -65,7 +67,7 @@ static json_t *volumes_of(json_t *shown)
     return json_array_get(all, 0);
 }
 
-/* It says that none is provisioned, in this or that way, and is told as it was given. */
+/* The setting is stored and reported exactly as it was given. */
 static void set_throughput(struct cluster *cluster, struct operation *o, json_t *throughput)
 {
     json_t *before = json_object_get(ebs_of(cluster), "provisionedThroughput");
@@ -75,6 +77,31 @@ static void set_throughput(struct cluster *cluster, struct operation *o, json_t 
         json_object_set(source, "provisionedThroughput", before);
     json_object_set(volumes_of(o->target), "provisionedThroughput", throughput);
     json_object_set(ebs_of(cluster), "provisionedThroughput", throughput);
+}
+
+/* `gib` is the size that the volumes will have. */
+static void check_throughput(struct call *c, const struct cluster *cluster, const json_t *throughput,
+                             json_int_t gib)
+{
+    const json_t *enabled = json_object_get(throughput, "enabled");
+    int64_t before = provisioned_mib(group_of(cluster));
+    struct placement_amount more = {
+        .throughput_mib = json_integer_value(json_object_get(throughput, "volumeThroughput")),
+    };
+    struct refusal refusal = { 0 };
+    struct why reason;
+
+    if (before && !enabled)
+        call_bad(c, "provisionedThroughput", "provisionedThroughput: enabled must be true or false.");
+    if (!json_is_true(enabled))
+        return;
+    if (!validate_throughput(throughput, capacity_instance_type(cluster), gib, &refusal)) {
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+        return;
+    }
+    more.throughput_mib -= before;
+    if (has_room(c, cluster, "provisionedThroughput", &more) && capacity_can_limit_brokers(cluster, &reason))
+        call_bad(c, "provisionedThroughput", "provisionedThroughput: %s", reason.text);
 }
 
 static void grow(struct call *c, struct cluster *cluster, json_int_t wanted, json_t *throughput)
@@ -101,18 +128,20 @@ static void set_storage(struct call *c, struct cluster *cluster, const json_t *i
 {
     const json_t *size = json_object_get(in, "volumeSizeGB");
     json_t *throughput = json_object_get(in, "provisionedThroughput");
-    struct refusal refusal = { 0 };
+    int64_t before = provisioned_mib(group_of(cluster));
     struct operation *o;
 
-    if (!validate_throughput(in, &refusal))
-        call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (json_equal(throughput, json_object_get(ebs_of(cluster), "provisionedThroughput")))
         throughput = NULL;
+    if (throughput)
+        check_throughput(c, cluster, throughput, size ? json_integer_value(size) : grow_gib(cluster));
     if (!throughput || (size && json_integer_value(size) != grow_gib(cluster))) {
         grow(c, cluster, size ? json_integer_value(size) : grow_gib(cluster), throughput);
     } else if (!call_refused(c)) {
         o = update_begin(c, cluster, "UPDATE_BROKER_STORAGE");
         set_throughput(cluster, o, throughput);
+        if (provisioned_mib(group_of(cluster)) != before)
+            update_touch(c, o, "apply", NULL, false);
         update_answer(c, cluster, o);
     }
 }
@@ -280,9 +309,14 @@ static void set_type(struct call *c, struct cluster *cluster, const char *type)
     const char *before = capacity_instance_type(cluster);
     const struct instance_type *from = instance_type_find(before), *to = instance_type_find(type);
     struct placement_amount more = { to->vcpus - from->vcpus,
-                                     (int64_t)(to->memory_gib - from->memory_gib) * (1 << 30), 0 };
+                                     (int64_t)(to->memory_gib - from->memory_gib) * (1 << 30), 0, 0 };
+    struct refusal refusal = { 0 };
     struct operation *o;
 
+    if (!validate_throughput(json_object_get(ebs_of(cluster), "provisionedThroughput"), type,
+                             grow_gib(cluster), &refusal))
+        call_bad(c, "targetInstanceType", "%s Lower or disable the provisioned throughput first.",
+                 refusal.why.text);
     if (!update_partitions_fit(c, cluster, type, "targetInstanceType") ||
         !has_room(c, cluster, "targetInstanceType", &more))
         return;

@@ -31,10 +31,11 @@ static int64_t fullest(const struct placement_node *n, const struct placement_am
 {
     int64_t of[] = { fullness(n->has.vcpus, n->taken.vcpus, need->vcpus),
                      fullness(n->has.memory_bytes, n->taken.memory_bytes, need->memory_bytes),
-                     fullness(n->has.storage_bytes, n->taken.storage_bytes, need->storage_bytes) };
+                     fullness(n->has.storage_bytes, n->taken.storage_bytes, need->storage_bytes),
+                     fullness(n->has.throughput_mib, n->taken.throughput_mib, need->throughput_mib) };
     int64_t most = n->processes >= AGENT_PROCESSES_MAX ? PERMILLE + 1 : 0;
 
-    for (unsigned i = 0; i < 3; i++)
+    for (unsigned i = 0; i < sizeof(of) / sizeof(of[0]); i++)
         most = of[i] > most ? of[i] : most;
     return most;
 }
@@ -63,6 +64,8 @@ static void say_amount(struct buf *b, const struct placement_amount *a)
     if (a->memory_bytes)
         buf_printf(b, "%.4g GiB memory, ", (double)a->memory_bytes / GIB);
     buf_printf(b, "%.4g GiB storage", (double)a->storage_bytes / GIB);
+    if (a->throughput_mib)
+        buf_printf(b, " at %lld MiB/s", (long long)a->throughput_mib);
 }
 
 /* The first resource that a node lacks: what is free of what it has. */
@@ -81,6 +84,12 @@ static void say_lack(struct buf *b, const struct placement_node *n, const struct
         buf_printf(b, "%s has %.4g of %.4g GiB storage free", n->name,
                    (double)(n->has.storage_bytes - n->taken.storage_bytes) / GIB,
                    (double)n->has.storage_bytes / GIB);
+    else if (need->throughput_mib && n->no_throughput)
+        buf_printf(b, "%s offers no storage throughput (%s)", n->name, n->no_throughput);
+    else if (fullness(n->has.throughput_mib, n->taken.throughput_mib, need->throughput_mib) > PERMILLE)
+        buf_printf(b, "%s has %lld of %lld MiB/s storage throughput free", n->name,
+                   (long long)(n->has.throughput_mib - n->taken.throughput_mib),
+                   (long long)n->has.throughput_mib);
     else
         buf_printf(b, "%s runs %u processes, and the limit is %d", n->name, n->processes,
                    AGENT_PROCESSES_MAX);
@@ -119,6 +128,7 @@ static void count(struct placement_node *n, const struct placement_amount *need,
     n->taken.vcpus += need->vcpus;
     n->taken.memory_bytes += need->memory_bytes;
     n->taken.storage_bytes += need->storage_bytes;
+    n->taken.throughput_mib += need->throughput_mib;
     n->processes++;
     *(controller ? &n->controllers : &n->brokers) += 1;
 }

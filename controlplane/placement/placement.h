@@ -3,7 +3,7 @@
  * Brokers are spread over the subnets given (one zone each) in turn, controllers too, from the first
  * zone on. Within a zone a process goes to a node that has room for it:
  *
- *   P1  on no node do the processes take more vCPUs, memory or storage than it has
+ *   P1  on no node do the processes take more vCPUs, memory, storage or storage throughput than it has
  *   P2  no node has more than AGENT_PROCESSES_MAX processes
  *   P3  no two processes have one address, so each has all ports for itself
  *   P4  nothing is placed on a closed node (cordoned, in maintenance or being drained)
@@ -22,11 +22,13 @@ enum { PLACEMENT_CONTROLLER_ID = 10001 };
 
 struct placement_amount {
     int64_t vcpus, memory_bytes, storage_bytes;
+    int64_t throughput_mib; /* provisioned storage throughput, in MiB/s */
 };
 
 struct placement_node {
     const char *name, *zone;
     struct placement_amount has, taken; /* placing counts `taken` and the next two up */
+    const char *no_throughput;          /* why it has no storage throughput; NULL: it has some */
     unsigned processes;
     unsigned brokers, controllers;      /* of the cluster that is placed */
     const char *closed;                 /* why it accepts nothing new, such as "cordoned"; NULL: it does */

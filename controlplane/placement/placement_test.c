@@ -1,5 +1,7 @@
 #include "tests/lib/test.h"
 
+#include <string.h>
+
 #include "api/agent/messages.h"
 #include "common/rng.h"
 #include "controlplane/placement/placement.h"
@@ -106,12 +108,32 @@ static void the_node_that_is_the_least_full_is_taken(void **state)
 
     (void)state;
     init(&w, "a");
-    w.nodes[0].taken = (struct placement_amount){ 2, 8 * gib, 900 * gib }; /* nearly no storage left */
-    w.nodes[1].taken = (struct placement_amount){ 32, 128 * gib, 20 * gib };
+    w.nodes[0].taken = (struct placement_amount){ 2, 8 * gib, 900 * gib, 0 }; /* nearly no storage left */
+    w.nodes[1].taken = (struct placement_amount){ 32, 128 * gib, 20 * gib, 0 };
     assert_ok(placement_choose(&w.p, "a", false, 1, &n, &w.reason));
     assert_string_equal(n->name, "x2");
     assert_int_equal(n->taken.vcpus, 34);
     assert_int_equal(n->taken.storage_bytes, 30 * gib);
+}
+
+static void throughput_is_placed_only_where_it_is_offered(void **state)
+{
+    struct world w;
+    struct placement_node *n;
+
+    (void)state;
+    init(&w, "a");
+    w.nodes[0].no_throughput = "no controller";
+    w.nodes[1].has.throughput_mib = 500;
+    w.p.broker.throughput_mib = 300;
+    assert_ok(placement_choose(&w.p, "a", false, 1, &n, &w.reason));
+    assert_string_equal(n->name, "x2");
+    assert_int_equal(placement_choose(&w.p, "a", false, 2, &n, &w.reason), ERR_BUSY);
+    assert_non_null(strstr(w.reason.text, "at 300 MiB/s): a1 offers no storage throughput (no controller); "
+                                          "x2 has 200 of 500 MiB/s storage throughput free"));
+    w.p.broker.throughput_mib = 0;
+    assert_ok(placement_choose(&w.p, "a", false, 2, &n, &w.reason));
+    assert_string_equal(n->name, "a1");
 }
 
 static void a_zone_without_a_node_is_waited_for_and_a_full_subnet_refused(void **state)
@@ -189,7 +211,7 @@ static void no_node_ever_gives_more_than_it_has(void **state)
 
             w.p.broker = (struct placement_amount){ 1 + (int64_t)rng_below(&r, 4),
                                                     (int64_t)rng_below(&r, 16) * gib,
-                                                    (1 + (int64_t)rng_below(&r, 30)) * gib };
+                                                    (1 + (int64_t)rng_below(&r, 30)) * gib, 0 };
             placed = !placement_choose(&w.p, "a", rng_below(&r, 4) == 0, 1, &n, &w.reason);
         }
         for (int i = 0; i < NODES; i++) {
@@ -203,6 +225,7 @@ static void no_node_ever_gives_more_than_it_has(void **state)
 TEST_MAIN(TEST(brokers_are_spread_over_zones_nodes_and_free_addresses),
           TEST(each_zone_gets_a_controller_before_any_gets_a_second),
           TEST(the_node_that_is_the_least_full_is_taken),
+          TEST(throughput_is_placed_only_where_it_is_offered),
           TEST(a_zone_without_a_node_is_waited_for_and_a_full_subnet_refused),
           TEST(what_does_not_fit_is_refused_with_node_value_and_rule),
           TEST(many_nodes_without_room_are_counted_not_listed), TEST(no_node_ever_gives_more_than_it_has))

@@ -57,6 +57,7 @@ CHANGES = [  # every command that changes something
     ("cluster reboot c 1 2", "RebootBroker"),
     ("cluster configure c k", "UpdateClusterConfiguration"),
     ("cluster grow c --volume-gib 100", "UpdateStorage"),
+    ("cluster throughput c --off", "UpdateStorage"),
     ("cluster scale c --brokers 6", "UpdateBrokerCount"),
     ("cluster retype c kafka.m5.large", "UpdateBrokerType"),
     ("cluster autoscale c --max-gib 100", "RegisterScalableTarget"),

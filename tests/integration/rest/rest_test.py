@@ -306,7 +306,7 @@ REFUSED = [
     ("securityGroups", dict(group=dict(securityGroups=["sg-other"])), "sg-other"),
     ("zoneIds", dict(group=dict(zoneIds=["us-east-1d"])), "us-east-1d"),
     ("provisionedThroughput", dict(group=dict(storageInfo={"ebsStorageInfo": {"provisionedThroughput": {
-        "enabled": True}}})), "not supported by klamm"),
+        "enabled": True}}})), "does not support provisioned throughput"),
     ("dataVolumeKMSKeyId", dict(EncryptionInfo={"EncryptionAtRest": {"DataVolumeKMSKeyId": "k"}}), "KMS"),
     ("loggingInfo", dict(LoggingInfo={"BrokerLogs": {"S3": {"Enabled": True}}}), "log delivery"),
     ("rebalancing", dict(Rebalancing={"Status": "ACTIVE"}), "Express"),
@@ -373,7 +373,7 @@ def test_all_refusals_of_a_call_come_at_once():
     for call, words, more in (
             (c.update_broker_type, ("Unsupported InstanceType",), {"TargetInstanceType": "kafka.m1.tiny"}),
             (c.update_broker_count, ("multiple",), {"TargetNumberOfBrokerNodes": 4}),
-            (c.update_storage, ("TIERED", "node's disk"), {"StorageMode": "TIERED", "ProvisionedThroughput": {"Enabled": True}}),
+            (c.update_storage, ("TIERED", "does not support provisioned"), {"StorageMode": "TIERED", "ProvisionedThroughput": {"Enabled": True}}),
             (c.update_broker_storage, ("must be All", "at least 10 GiB"), {"TargetBrokerEBSVolumeInfo": [
                 {"KafkaBrokerNodeId": "1", "VolumeSizeGB": 1}]}),
             (c.update_monitoring, ("'ALL'", "log delivery"), {"EnhancedMonitoring": "ALL", "LoggingInfo": {

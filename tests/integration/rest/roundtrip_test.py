@@ -43,7 +43,7 @@ REFUSED = [
     ("clientAuthentication.unauthenticated.enabled", False, "without enabling any"),
     ("cloudWatchLogs.enabled", True, "log delivery"), ("firehose.enabled", True, "log delivery"), ("s3.enabled", True, "log delivery"),
     ("publicAccess.type", "SERVICE_PROVIDED_EIPS", "DISABLED"), ("networkType", "DUAL", "Use IPV4"),
-    ("provisionedThroughput.enabled", True, "depends on the node's disk"),
+    ("provisionedThroughput.enabled", True, "does not support provisioned throughput"),
     ("rebalancing.status", None, "Express"), ("storageMode", "TIERED", "Use LOCAL"),
     ("zookeeperAccess.enabled", True, "no ZooKeeper"),
 ]
