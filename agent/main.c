@@ -2,7 +2,7 @@
  *
  *   klamm-agent --data-dir DIR --name NAME --zone ZONE --server https://HOST:PORT[,...] --ca-file FILE
  *               --broker-program PATH [--token-file FILE] [--stop-brokers-on-exit]
- *               [--cpus N] [--memory-gib N] [--storage-gib N]
+ *               [--cpus N] [--memory-gib N] [--storage-gib N] [--storage-throughput-mib N]
  *               [--volume-driver auto|directory|loop|lvm] [--volume-group NAME] [--volume-reserve]
  *               [--interface NAME] [--address ADDRESS] [--advertise NAME] [--metrics 127.0.0.1:PORT]
  *
@@ -40,6 +40,7 @@
 #include "agent/report/identity.h"
 #include "agent/report/link.h"
 #include "agent/report/self.h"
+#include "agent/supervise/cgroup_io.h"
 #include "agent/supervise/graves.h"
 #include "agent/supervise/process.h"
 #include "agent/supervise/wanted_file.h"
@@ -101,6 +102,8 @@ static int usage(FILE *to)
           "  --cpus N                  vCPUs available to klamm (default: detected)\n"
           "  --memory-gib N            memory available to klamm (default: detected)\n"
           "  --storage-gib N           storage available to klamm (default: detected)\n"
+          "  --storage-throughput-mib N\n"
+          "                            MiB/s that clusters may provision (default: none)\n"
           "  --volume-driver DRIVER    auto (default), directory, loop or lvm\n"
           "  --volume-group NAME       volume group for the lvm driver\n"
           "  --volume-reserve          preallocate the disk space of each volume\n"
@@ -497,6 +500,8 @@ static void find_limits(struct agent *a)
     struct node_facts *facts = &a->join.facts;
 
     cgroups_find(&a->cgroups);
+    cgroup_io_probe(&a->cgroups, a->volumes.driver == VOLUME_DIRECTORY ? a->data_dir : NULL,
+                    &facts->throughput);
     if (a->cgroups.version)
         (void)snprintf(facts->limits, sizeof(facts->limits), "cgroup version %d", a->cgroups.version);
     else
@@ -597,6 +602,8 @@ static bool parse_volume_option(struct agent *a, int c)
     case 'u':
         a->volumes.group = optarg;
         return *optarg && !strpbrk(optarg, "/ ");
+    case 'T':
+        return parse_number(optarg, THROUGHPUT_MIB_MAX, 1, &a->join.facts.throughput.mib);
     case 'r':
         a->volumes.reserve = true;
         return true;
@@ -673,6 +680,7 @@ static bool parse(int argc, char **argv, struct agent *a)
         { "cpus", required_argument, NULL, 'p' },
         { "memory-gib", required_argument, NULL, 'm' },
         { "storage-gib", required_argument, NULL, 'g' },
+        { "storage-throughput-mib", required_argument, NULL, 'T' },
         { "volume-driver", required_argument, NULL, 'v' },
         { "volume-group", required_argument, NULL, 'u' },
         { "metrics", required_argument, NULL, 'e' },

@@ -121,6 +121,7 @@ static void tell_by_files(struct process *p)
     process_volume_limit(p);
     monitor(p);
     hand_files(p);
+    process_update_throughput(p);
 }
 
 /* One that the agent before started as it died: it was not to be found yet, but it holds the lock. */
@@ -269,6 +270,7 @@ static void on_journal(struct loop_timer *t)
     loop_timer_in(p->o->loop, t, JOURNAL_MS);
     if (p->pidfd.fd >= 0)
         hold_address(p);
+    process_update_throughput(p);
     if (process_was_told(p))
         return;
     tell_by_files(p);
@@ -517,6 +519,7 @@ void process_want(struct process *p, struct wanted_process *w)
     process_hold(p, false);
     if (w->revision == p->wanted.revision && access_is_update(&p->wanted, w) && !p->wanted.gone)
         take_files(p, w);
+    process_want_throughput(p, w);
     /* Older or the same: a stale instruction does nothing. And nothing comes back from gone. */
     if (w->revision <= p->wanted.revision || (p->wanted.gone && !w->gone))
         return;

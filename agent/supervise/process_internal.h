@@ -3,6 +3,7 @@
 #define KLAMM_AGENT_SUPERVISE_PROCESS_INTERNAL_H
 
 #include "agent/supervise/access.h"
+#include "agent/supervise/cgroup_process.h"
 #include "agent/supervise/exporters.h"
 #include "agent/supervise/notice.h"
 #include "agent/supervise/probe.h"
@@ -33,6 +34,7 @@ struct process {
     bool held;        /* process_hold */
     struct process_volume volume;
     struct isolation_report isolation; /* of the running process */
+    struct throughput throughput; /* of the running process (cgroup_process.h) */
     struct access access;
     struct kf_security *security; /* of what this agent dials */
     char *routes;     /* where that is, if nodes share addresses */

@@ -47,6 +47,7 @@ void process_adopt(struct process *p)
     if (isolation_adopt(p->dir, &p->isolation, &reason))
         log_event(LOG_ERROR, "files_not_shared", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
     note_limits(p, cgroup_adopt(p->o->cgroups, p->dir, p->wanted.id, &limits, p->pid, &reason), &reason);
+    process_limit_throughput(p);
 }
 
 static err_t start_program(struct process *p, char *const *args, char *const *join, int *ret_fd,
@@ -85,8 +86,10 @@ err_t process_launch(struct process *p, bool format, int *ret_fd, struct why *re
     engine_args_done(args);
     if (!e)
         p->launched = p->wanted.restart;
-    if (!e && !format)
+    if (!e && !format) {
         access_launched(&p->access);
+        process_limit_throughput(p);
+    }
     p->adopted = false;
     return e;
 }

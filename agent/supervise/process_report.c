@@ -32,6 +32,7 @@ void process_seen(const struct process *p, struct seen_process *ret)
         .used_bytes = p->usage.used_bytes, .total_bytes = p->usage.total_bytes,
         .replicas = p->usage.replicas, .ahead = is_ahead(p), .figures = p->usage.figures,
         .going = p->wanted.gone && !process_is_gone(p),
+        .throughput = p->pidfd.fd >= 0 ? p->throughput : (struct throughput){ 0 },
     };
     process_volume_report(p, ret);
 }

@@ -11,6 +11,7 @@ static const char *const names[ADMIN_OPERATIONS] = {
     [ADMIN_READ_RECORDS] = "read-records", [ADMIN_LIST_LAGS] = "list-lags",
     [ADMIN_SET_REPLICAS] = "set-replicas", [ADMIN_LIST_USERS] = "list-users",
     [ADMIN_REMOVE_USER] = "remove-user",
+    [ADMIN_THROTTLE_REPLICAS] = "throttle-replicas",
 };
 
 const char *admin_operation_name(enum admin_operation o)

@@ -16,7 +16,8 @@
  *   reset-group    groupId, topicName, partitions, time or offset    partitions, count: of all
  *   delete-group   groupId                 -
  *   read-records   topicName, partition, time or offset, max, format, maxBytes   records, nextOffset
- *   set-replicas   topicName, replicas     count: of partitions that had another number
+ *   set-replicas   topicName, replicas, rate    count: of partitions that had another number
+ *   throttle-replicas  topics, rate, brokers    finished: the topics whose throttle is removed
  *   list-users     username, after, max    users: the SCRAM users in Kafka's metadata, last, more
  *   remove-user    username                count: of deleted credentials, confirmed: IDs of brokers
  *
@@ -53,6 +54,7 @@ enum admin_operation {
     ADMIN_SET_REPLICAS,
     ADMIN_LIST_USERS,
     ADMIN_REMOVE_USER,
+    ADMIN_THROTTLE_REPLICAS,
     ADMIN_OPERATIONS,
 };
 

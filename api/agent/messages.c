@@ -56,6 +56,8 @@ json_t *wanted_encode(const struct wanted_process *w)
                      w->release);
 
     wanted_encryption_encode(&w->encryption, o);
+    if (w->throughput_mib)
+        json_object_set_new(o, "throughputMiB", json_integer(w->throughput_mib));
     if (w->host)
         json_object_set_new(o, "host", json_string(w->host));
     if (w->files_revision) {
@@ -81,6 +83,7 @@ json_t *seen_encode(const struct seen_process *s)
     o = json_pack("{s:s, s:s, s:o*, s:I}", "id", s->id, "state", s->state, "reason", text, "revision",
                   (json_int_t)s->revision);
     seen_encryption_encode(&s->encryption, o);
+    throughput_encode(&s->throughput, o);
     if (s->total_bytes) {
         json_object_set_new(o, "usedBytes", json_integer(s->used_bytes));
         json_object_set_new(o, "totalBytes", json_integer(s->total_bytes));
@@ -129,6 +132,7 @@ void facts_encode(const struct node_facts *f, json_t *o)
     json_object_set_new(o, "memory_bytes", json_integer(f->memory_bytes));
     json_object_set_new(o, "disk_bytes", json_integer(f->disk_bytes));
     node_encryption_encode(&f->encryption, o);
+    throughput_encode(&f->throughput, o);
     if (f->limits[0])
         json_object_set_new(o, "limits", json_string(f->limits));
     if (f->volumes[0])
@@ -161,6 +165,7 @@ err_t facts_decode(const json_t *o, struct node_facts *ret, struct why *reterr)
     err_t e;
 
     memset(ret, 0, sizeof(*ret));
+    ret->throughput = throughput_decode(o);
     e = field_number(o, "cpus", 0, AGENT_CPUS_MAX, &ret->cpus, reterr);
     if (!e)
         e = field_number(o, "memory_bytes", 0, AGENT_BYTES_MAX, &ret->memory_bytes, reterr);
@@ -275,6 +280,8 @@ err_t wanted_decode(const json_t *o, struct wanted_process *ret, struct why *ret
         e = wanted_encryption_decode(o, &ret->encryption, reterr);
     if (!e && json_object_get(o, "cpus"))
         e = field_number(o, "cpus", 0, AGENT_CPUS_MAX, &ret->cpus, reterr);
+    if (!e && json_object_get(o, "throughputMiB"))
+        e = field_number(o, "throughputMiB", 0, THROUGHPUT_MIB_MAX, &ret->throughput_mib, reterr);
     if (!e && json_object_get(o, "memoryBytes"))
         e = field_number(o, "memoryBytes", 0, AGENT_BYTES_MAX, &ret->memory_bytes, reterr);
     if (!e && json_object_get(o, "filesRevision"))
@@ -350,6 +357,7 @@ err_t seen_decode(const json_t *o, struct seen_process *ret, struct why *reterr)
     ret->confirms = json_is_true(json_object_get(o, "confirms"));
     if (!e && json_object_get(o, "figures"))
         e = figures_decode(json_object_get(o, "figures"), &ret->figures, reterr);
+    ret->throughput = throughput_decode(o);
     ret->ahead = json_is_true(json_object_get(o, "ahead"));
     ret->going = json_is_true(json_object_get(o, "going"));
     if (!e && reason)

@@ -76,6 +76,7 @@
 
 #include "api/agent/encryption.h"
 #include "api/agent/figures.h"
+#include "api/agent/throughput.h"
 #include "common/err.h"
 
 enum {
@@ -135,6 +136,7 @@ struct wanted_process {
     int64_t restart;    /* what was launched for an older one is launched anew; 0: as it is */
     int64_t volume_bytes; /* how much its logs may take; 0: what the disk has. It never shrinks */
     int64_t cpus, memory_bytes; /* limits of the process; 0: none */
+    int64_t throughput_mib; /* limit of its volume's I/O (throughput.h); 0: none */
     bool gone;          /* a tombstone */
     bool stopped;       /* it shall not run now */
     struct wanted_monitoring monitoring;
@@ -158,6 +160,7 @@ struct seen_process {
     bool ahead;         /* it runs with other properties than wanted, of a newer restart */
     bool going;         /* a tombstone is being obeyed */
     struct figures figures; /* at_ms 0: none */
+    struct throughput throughput;
     struct seen_encryption encryption;
 };
 
@@ -171,6 +174,7 @@ struct node_facts {
     char address[AGENT_FACT_MAX]; /* by which other nodes reach it; "": an older agent */
     char advertised[AGENT_FACT_MAX]; /* what clients call it; "": by that address */
     struct node_encryption encryption;
+    struct throughput throughput;
 };
 
 /* Its members in `o`. */

@@ -187,8 +187,9 @@ static void a_reason_of_any_bytes_and_length_is_told(void **state)
 
 static void facts_survive_the_way_and_are_bounded(void **state)
 {
-    struct node_facts f = { 8, (int64_t)32 << 30, AGENT_BYTES_MAX, "cgroup version 2", "loop",
-                            "10.0.0.5", "gate.example.org" }, got;
+    struct node_facts f = { .cpus = 8, .memory_bytes = (int64_t)32 << 30, .disk_bytes = AGENT_BYTES_MAX,
+                            .limits = "cgroup version 2", .volumes = "loop", .address = "10.0.0.5",
+                            .advertised = "gate.example.org" }, got;
     json_t *o = json_object();
     struct why reason;
 

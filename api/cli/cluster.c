@@ -16,6 +16,7 @@ static const struct cli_option create_options[] = {
     { "brokers", "N", "number of brokers, a multiple of the number of subnets (default: one per subnet)" },
     { "instance-type", "TYPE", "broker instance type (default: kafka.m7g.large)" },
     { "volume-gib", "N", "size of each broker's volume in GiB (default: 10)" },
+    { "throughput-mib", "N", "provisioned storage throughput of each broker in MiB/s (default: none)" },
     { "kafka-version", "VERSION", "Kafka version (default: the latest in `klamm versions`)" },
     { "configuration", "NAME", "name or ARN of the configuration to apply (see `klamm config list`)" },
     { "revision", "N", "revision of the configuration (default: the latest)" },
@@ -132,8 +133,9 @@ static int add_options(struct cli *c, json_t *provisioned)
 {
     const char *configuration = args_get(c->args, "configuration");
     const char *client_broker = args_get(c->args, "client-broker"), *key = args_get(c->args, "kms-key");
+    const json_t *group = json_object_get(provisioned, "brokerNodeGroupInfo");
     OWNED_MEM char *arn = NULL;
-    int64_t revision = 0;
+    int64_t revision = 0, throughput = 0;
     struct why reason;
     int code;
 
@@ -143,8 +145,13 @@ static int add_options(struct cli *c, json_t *provisioned)
             json_pack("{s:o*, s:o*}", "encryptionInTransit",
                       client_broker ? json_pack("{s:s}", "clientBroker", client_broker) : NULL,
                       "encryptionAtRest", key ? json_pack("{s:s}", "dataVolumeKMSKeyId", key) : NULL));
-    if (args_number(c->args, "revision", 1, 1000000, &revision, &reason))
+    if (args_number(c->args, "revision", 1, 1000000, &revision, &reason) ||
+        args_number(c->args, "throughput-mib", 1, 1000000, &throughput, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (throughput)
+        json_object_set_new(
+            json_object_get(json_object_get(group, "storageInfo"), "ebsStorageInfo"), "provisionedThroughput",
+            json_pack("{s:b, s:I}", "enabled", true, "volumeThroughput", (json_int_t)throughput));
     if (!configuration)
         return revision ? cli_fail(CLI_USAGE, "--revision requires --configuration") : CLI_OK;
     code = configurations_find(c, configuration, &arn, revision ? NULL : &revision);

@@ -48,6 +48,7 @@ static int list(struct cli *c)
         { "NODE", "name" },           { "ZONE", "zone" },
         { "STATE", "state" },         { "VCPUS", "vcpus" },
         { "MEMORY GIB", "memoryGiB" }, { "STORAGE GIB", "storageGiB" },
+        { "STORAGE MIB/S", "storageThroughputMiB" },
         { "PROCESSES", "text" },   { NULL, NULL },
     };
     json_t *nodes, *node;
@@ -64,6 +65,7 @@ static int list(struct cli *c)
             add_use(node, "vcpus");
             add_use(node, "memoryGiB");
             add_use(node, "storageGiB");
+            add_use(node, "storageThroughputMiB");
         }
         print_table(columns, nodes);
     }

@@ -31,6 +31,8 @@ void doctor_encryption(struct doctor *d, json_t *notices);
 json_t *doctor_exposure(struct doctor *d);
 /* Appends notices about processes that run as root or are not fully confined. */
 void doctor_isolation(struct doctor *d, json_t *notices);
+/* Provisioned throughput that is not enforced; where it is partly enforced, adds to `notices`. */
+void doctor_throughput(struct doctor *d, json_t *notices);
 /* Processes that have not confirmed a change of access, or that lack some IAM identities. */
 void doctor_delivery(struct doctor *d);
 

@@ -8,8 +8,9 @@ static json_t *shape_amount(const struct placement_amount *a)
 {
     static const double gib = 1 << 30;
 
-    return json_pack("{s:I, s:f, s:f}", "vcpus", (json_int_t)a->vcpus, "memoryGiB",
-                     (double)a->memory_bytes / gib, "storageGiB", (double)a->storage_bytes / gib);
+    return json_pack("{s:I, s:f, s:f, s:I}", "vcpus", (json_int_t)a->vcpus, "memoryGiB",
+                     (double)a->memory_bytes / gib, "storageGiB", (double)a->storage_bytes / gib,
+                     "storageThroughputMiB", (json_int_t)a->throughput_mib);
 }
 
 static json_t *shape_process(const struct node *n, const struct process *p)
@@ -76,6 +77,8 @@ static json_t *shape(struct call *c, const struct node *n, const struct placemen
     if (room) {
         json_object_set_new(o, "capacity", shape_amount(&room->has));
         json_object_set_new(o, "taken", shape_amount(&room->taken));
+        if (room->no_throughput)
+            json_object_set_new(o, "noThroughputBecause", json_string(room->no_throughput));
     }
     return o;
 }

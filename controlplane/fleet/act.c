@@ -519,6 +519,7 @@ err_t act_report(const struct act *a, const struct node *n, const json_t *proces
         p = reported(a, n, &s, &stored);
         if (p) {
             store_set_text(&p->said, s.reason);
+            p->throughput = s.throughput;
             *ret_changed |= note_usage(p, &s) | note_ahead(p, &s) | note_files(p, &s);
         } else {
             strays_note(a->store, &strays, json_array_get(processes, i));

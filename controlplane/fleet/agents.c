@@ -8,6 +8,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
+#include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/generation.h"
 #include "controlplane/fleet/rebalance.h"
@@ -356,7 +357,8 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
             replicas_take_report(f->store, n, processes, &verified, &reason) ||
             leftovers_take_report(f->store, n, processes, &moved, &reason) ||
             key_delivery_take_report(&f->keys, n, o, &changed, &reason) ||
-            (node && act_facts(&a, n, &facts, &grown, &reason)))
+            (node && act_facts(&a, n, &facts, &grown, &reason)) ||
+            (node && capacity_store_throughput(f->store, n, &facts.throughput, &grown, &reason)))
             fleet_stop_broken(&reason);
     }
     return changed || grown || moved || verified;

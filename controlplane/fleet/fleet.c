@@ -135,6 +135,16 @@ static int64_t follow_drains(struct fleet *f)
     return again;
 }
 
+static int64_t check_throttles(struct fleet *f)
+{
+    struct why reason;
+    int64_t again;
+
+    if (throttles_check(&f->throttles, clock_mono_ms(), &again, &reason))
+        fleet_stop_broken(&reason);
+    return again;
+}
+
 /* Volumes that are to grow by themselves; the reconciler carries on with the operation that is begun. */
 static void scale(struct fleet *f, struct cluster *c)
 {
@@ -213,6 +223,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
         soonest = sooner(follow_verification(f, list_item(node, struct cluster, node)), soonest);
     list_each(node, store_clusters(f->store))
         scale(f, list_item(node, struct cluster, node));
+    soonest = sooner(check_throttles(f), soonest);
     fleet_answer_polls(f);
     soonest = sooner(handings_look(f), soonest);
     if (soonest)
@@ -254,6 +265,8 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     list_init(&f->copies);
     f->lost = (struct lost){ .fleet = f, .store = s, .config = config };
     list_init(&f->lost.checks);
+    f->throttles = (struct throttles){ .store = s, .fleet = f, .ask = fleet_ask };
+    list_init(&f->throttles.checks);
     list_each(node, store_nodes(s))
         list_item(node, struct node, node)->silent_since_ms = f->since_ms;
     list_each(node, store_clusters(s))
@@ -277,6 +290,7 @@ struct fleet *fleet_free(struct fleet *f)
     book_handout_done(&f->handout);
     book_catalog_free(f->catalog);
     lost_done(&f->lost);
+    throttles_done(&f->throttles);
     records_done(&f->records);
     revocations_done(&f->revocations);
     event_free(f->wake);

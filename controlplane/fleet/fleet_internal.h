@@ -7,6 +7,7 @@
 #include "controlplane/fleet/encryption/delivery.h"
 #include "controlplane/fleet/lost.h"
 #include "controlplane/fleet/network/records.h"
+#include "controlplane/fleet/replicas/throttles.h"
 #include "controlplane/fleet/revocations/revocations.h"
 #include "controlplane/fleet/security/book_handout.h"
 #include "controlplane/fleet/security/identities.h"
@@ -25,6 +26,7 @@ struct fleet {
     struct list copies;   /* of transfers.c */
     bool held;          /* store_trouble: nothing is begun or taken from a report */
     struct lost lost;
+    struct throttles throttles;
     struct identities identities;
     struct rotation rotation;
     struct book_catalog *catalog;

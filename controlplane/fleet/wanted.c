@@ -229,6 +229,7 @@ static json_t *encode(struct store *s, const struct identities *i, const struct 
         .volume_bytes = broker ? type.storage_bytes : 0,
         .cpus = broker ? type.vcpus : 0,
         .memory_bytes = broker ? type.memory_bytes : 0,
+        .throughput_mib = broker ? type.throughput_mib : 0,
         .gone = p->wanted == WANTED_GONE,
         .stopped = p->wanted == WANTED_STOPPED,
         .monitoring = { .jmx = exports(&c, "jmxExporter"), .node = exports(&c, "nodeExporter"),

@@ -19,6 +19,7 @@
 
 #include "api/agent/encryption.h"
 #include "api/agent/isolation.h"
+#include "api/agent/throughput.h"
 #include "common/err.h"
 #include "common/list.h"
 #include "common/mem.h"
@@ -127,6 +128,7 @@ struct process {
         char incarnation[PROCESS_INCARNATION_BYTES];
         int64_t number;
     } last_event;
+    struct throughput throughput;    /* its I/O limit, as last reported; not stored */
     struct forecast forecast;        /* not stored */
     struct {                         /* of its volume (fleet/encryption/status.h); not stored */
         struct seen_encryption seen;

@@ -152,6 +152,7 @@ static int start_agent(struct dev *d, unsigned i)
     *argv++ = mem_strdup("--broker-program");
     *argv++ = mem_printf("%s/klamm-broker", d->programs);
     *argv++ = mem_strdup("--stop-brokers-on-exit");
+    *argv++ = mem_strdup("--storage-throughput-mib=100000"); /* overcommitted, like the other resources */
     /* Nobody unmounts what a killed dev leaves: device and mount stay until the next run. */
     *argv++ = mem_strdup("--volume-driver");
     *argv++ = mem_strdup(driver ? driver : "directory");
