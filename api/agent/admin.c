@@ -12,6 +12,8 @@ static const char *const names[ADMIN_OPERATIONS] = {
     [ADMIN_SET_REPLICAS] = "set-replicas", [ADMIN_LIST_USERS] = "list-users",
     [ADMIN_REMOVE_USER] = "remove-user",
     [ADMIN_THROTTLE_REPLICAS] = "throttle-replicas",
+    [ADMIN_CHECK_STOP] = "check-stop",
+    [ADMIN_RESTORE_LEADERS] = "restore-leaders",
 };
 
 const char *admin_operation_name(enum admin_operation o)

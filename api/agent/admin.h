@@ -20,6 +20,19 @@
  *   throttle-replicas  topics, rate, brokers    finished: the topics whose throttle is removed
  *   list-users     username, after, max    users: the SCRAM users in Kafka's metadata, last, more
  *   remove-user    username                count: of deleted credentials, confirmed: IDs of brokers
+ *   check-stop     broker, brokers, excluded, acceptedTopics     see below
+ *   restore-leaders   the same; first elects `brokers` wherever they are the preferred leader and in sync
+ *
+ * check-stop reports what stopping `brokers` would do. `broker` is the one that is asked, and `excluded` are
+ * others that must not be counted on. Lists of partitions are {count, topics: [{topicName, partitions}]}, and
+ * may name fewer than `count`:
+ *
+ *   unsafe, accepted   would be offline or below their minimum ISR; `accepted` if in `acceptedTopics`
+ *   lost               have no replica on another broker
+ *   stale              have one, but no other broker is known to hold all their records
+ *   leaders, behind, displaced   how many partitions `brokers` lead, are not in sync with, and could lead as
+ *                      the preferred replica but do not
+ *   voters, currentVoters        the size of the metadata quorum, and the IDs of its up-to-date members
  *
  * `time` is in ms, or what ListOffsets takes: -2 the earliest, -1 the latest. `topicName` and
  * `partitions` may be missing: all.
@@ -55,6 +68,8 @@ enum admin_operation {
     ADMIN_LIST_USERS,
     ADMIN_REMOVE_USER,
     ADMIN_THROTTLE_REPLICAS,
+    ADMIN_CHECK_STOP,
+    ADMIN_RESTORE_LEADERS,
     ADMIN_OPERATIONS,
 };
 
