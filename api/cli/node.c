@@ -42,6 +42,15 @@ static void add_use(json_t *node, const char *resource)
     json_object_set_new(node, resource, json_string(text));
 }
 
+/* "CONNECTED,CORDONED": the administrative state is shown only if it says something more. */
+static void add_admin_state(json_t *node)
+{
+    const char *state = cli_text(node, "state"), *admin = cli_text(node, "adminState");
+
+    if (*admin && strcmp(admin, "IN_SERVICE") != 0 && strcmp(admin, state) != 0)
+        json_object_set_new(node, "state", json_sprintf("%s,%s", state, admin));
+}
+
 static int list(struct cli *c)
 {
     static const struct table_column columns[] = {
@@ -62,6 +71,7 @@ static int list(struct cli *c)
     } else {
         json_array_foreach (nodes, i, node) {
             add_text(node);
+            add_admin_state(node);
             add_use(node, "vcpus");
             add_use(node, "memoryGiB");
             add_use(node, "storageGiB");
@@ -98,8 +108,8 @@ static int remove_node(struct cli *c)
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        printf("node %s was removed; its brokers and controllers will be recreated on other nodes (check "
-               "with `klamm cluster list`)\n",
+        printf("node %s was removed; any brokers and controllers that it hosted will be recreated on other "
+               "nodes (check with `klamm cluster list`)\n",
                c->args->positional[0]);
     json_decref(answer);
     return code;
@@ -115,9 +125,11 @@ const struct cli_command cli_node_commands[] = {
       "The token contains klammd's address and the fingerprint of its certificate authority. Keep it secret, "
       "like a password.",
       0, 0, NULL, false, token },
-    { "node remove", "NODE", "remove a node that is permanently lost",
-      "The node's brokers are recreated on other nodes in the same zone, keep their IDs, and copy their data "
-      "from other replicas. If the node returns, klammd rejects its agent, and the agent stops its "
+    { "node remove", "NODE", "remove a node that is empty or permanently lost",
+      "To retire a working node without losing data, first run `klamm node drain`. For a lost node, use "
+      "--data-is-lost; with --dry-run, the plan names the partitions that would be lost.\n"
+      "A lost node's brokers are recreated on other nodes in the same zone, keep their IDs, and copy their "
+      "data from other replicas. If the node returns, klammd rejects its agent, and the agent stops its "
       "processes. The data on its disks is not deleted.\n"
       "The command fails if the agent is connected and the node still hosts processes, or if the node hosts "
       "a cluster's only controller.",

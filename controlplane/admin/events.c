@@ -2,6 +2,8 @@
 #include <stdlib.h>
 
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/admin/nodes.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/store/event.h"
 
 struct listing {
@@ -48,8 +50,8 @@ static int64_t begin_at(struct call *c, const struct page *p)
     return after.p ? number(c, "after", after) : 0;
 }
 
-/* In the order in which they happened. A cluster that is gone has a history for a while. */
-void rest_klamm_list_events(struct call *c)
+/* In the order in which they happened. */
+static void list_events(struct call *c, const char *key)
 {
     struct listing l = { .items = json_array() };
     struct page page;
@@ -61,10 +63,27 @@ void rest_klamm_list_events(struct call *c)
     after = begin_at(c, &page);
     l.max = page.max;
     if (!call_refused(c))
-        store_events(c->store, arena_text(c->arena, c->parameters[0]), after, page.max + 1, take, &l);
-    if (!call_refused(c) && !json_array_size(l.items) && !call_cluster(c))
-        return;
+        store_events(c->store, key, after, page.max + 1, take, &l);
     if (l.more)
         json_object_set_new(c->answer, "nextToken",
                             page_token_print(arena_printf(c->arena, "%lld", (long long)l.last)));
+}
+
+/* A cluster that is gone has a history for a while. Keys other than ARNs belong to nodes. */
+void rest_klamm_list_events(struct call *c)
+{
+    const char *arn = arena_text(c->arena, c->parameters[0]);
+
+    list_events(c, strncmp(arn, "arn:", 4) == 0 ? arn : "");
+    if (!call_refused(c) && !json_array_size(json_object_get(c->answer, "events")))
+        (void)call_cluster(c);
+}
+
+void rest_klamm_list_node_events(struct call *c)
+{
+    const struct node *n = rest_find_node(c, true);
+    OWNED_MEM char *key = n ? node_state_events_key(n->name) : NULL;
+
+    if (key)
+        list_events(c, key);
 }

@@ -1,8 +1,16 @@
 /* klamm's own calls: the nodes that agents run on (docs/guides/nodes.md). MSK's ListNodes means brokers. */
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/admin/nodes.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/drain/drain.h"
+#include "controlplane/fleet/nodes/maintenance.h"
+#include "controlplane/fleet/nodes/node_guard.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/strays.h"
+#include "controlplane/reconcile/node.h"
 #include "controlplane/store/node_isolation.h"
+
+enum { LOST_NAMED_MAX = 50 };
 
 static json_t *shape_amount(const struct placement_amount *a)
 {
@@ -56,6 +64,50 @@ static void add_unknown(struct store *s, const struct node *n, json_t *to)
         json_object_set_new(to, "unknownProcesses", json_deep_copy(strays));
 }
 
+static void format_time(json_t *o, const char *from, const char *to)
+{
+    if (json_object_get(o, from))
+        json_object_set_new(o, to, json_time(json_integer_value(json_object_get(o, from))));
+    json_object_del(o, from);
+}
+
+/* Takes ownership of `operation`, which may be NULL. */
+static void add_operation(json_t *to, const char *member, json_t *operation)
+{
+    if (!operation)
+        return;
+    format_time(operation, "startedMs", "startTime");
+    format_time(operation, "endedMs", "endTime");
+    json_object_set_new(to, member, operation);
+}
+
+static json_t *shape_maintenance(struct store *s, const struct node *n)
+{
+    json_t *o = json_deep_copy(maintenance_record(s, n->name));
+    unsigned done, total;
+
+    if (!o || json_object_get(o, "endedMs")) {
+        json_object_del(o, "cancelled");
+        return o;
+    }
+    if (!json_object_del(o, "cancelled"))
+        json_object_set_new(o, "state", json_string("cancelling"));
+    maintenance_count(s, n->name, &done, &total);
+    json_object_set_new(o, "processesDone", json_integer(done));
+    json_object_set_new(o, "processesTotal", json_integer(total));
+    return o;
+}
+
+static void add_admin_state(struct store *s, const struct node *n, json_t *to)
+{
+    struct node_state state = node_state_get(s, n->name);
+
+    json_object_set_new(to, "adminState", json_string(n->removed_ms ? "REMOVED" : node_state_name(state)));
+    json_object_set_new(to, "cordoned", json_boolean(state.cordoned));
+    add_operation(to, "maintenance", shape_maintenance(s, n));
+    add_operation(to, "drain", drain_describe(s, n));
+}
+
 /* `room` is NULL for a node that was removed. */
 static json_t *shape(struct call *c, const struct node *n, const struct placement_node *room)
 {
@@ -66,6 +118,7 @@ static json_t *shape(struct call *c, const struct node *n, const struct placemen
                           "joinedTime", json_time(n->joined_ms), "processes", shape_processes(c->store, n));
 
     add_unknown(c->store, n, o);
+    add_admin_state(c->store, n, o);
     if (n->removed_ms)
         json_object_set_new(o, "removedTime", json_time(n->removed_ms));
     if (!n->removed_ms)
@@ -104,6 +157,51 @@ void rest_klamm_list_nodes(struct call *c)
             json_array_append_new(items, shape(c, n, room));
     }
     page_end(c, &page);
+}
+
+struct node *rest_find_node(struct call *c, bool may_be_removed)
+{
+    struct node *n = store_node(c->store, c->parameters[0]);
+
+    if (!n)
+        call_refuse(c, 404, "NotFoundException", "nodeName", "no node is named '%.*s'",
+                    STR_ARG(c->parameters[0]));
+    else if (n->removed_ms && !may_be_removed)
+        call_refuse(c, 409, "ConflictException", "nodeName", "Node %s was removed.", n->name);
+    return call_refused(c) ? NULL : n;
+}
+
+void rest_refuse_other_members(struct call *c, const char *allowed)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach (c->body, name, value)
+        if (strcmp(name, allowed) != 0)
+            call_bad(c, name, "%.64s: is not a parameter of this operation.", name);
+}
+
+void rest_klamm_describe_node(struct call *c)
+{
+    const struct node *n = rest_find_node(c, true);
+    const struct placement_node *room = NULL;
+    OWNED_MEM struct placement_node *rooms = NULL;
+    unsigned rooms_n;
+
+    if (!n)
+        return;
+    rooms = capacity_nodes(c->store, c->config, NULL, &rooms_n);
+    for (unsigned i = 0; i < rooms_n; i++)
+        if (rooms[i].name == n->name)
+            room = &rooms[i];
+    c->answer = shape(c, n, room);
+}
+
+void rest_commit_node(struct call *c)
+{
+    call_commit(c);
+    fleet_wake(c->fleet);
+    rest_klamm_describe_node(c);
 }
 
 /* Those of klammd.yaml: what `klamm cluster create` chooses of, without EC2's XML. */
@@ -147,6 +245,70 @@ void rest_klamm_list_instance_types(struct call *c)
     page_end(c, &page);
 }
 
+static void add_loss(json_t *risks, const char *cluster, const json_t *partitions, const char *consequence)
+{
+    OWNED_BUF text = { 0 };
+
+    if (!json_integer_value(json_object_get(partitions, "count")))
+        return;
+    buf_printf(&text, "In cluster %s, ", cluster);
+    node_guard_name_partitions(partitions, LOST_NAMED_MAX, &text);
+    buf_printf(&text, " %s", consequence);
+    json_array_append_new(risks, json_string(buf_text(&text)));
+}
+
+/* Adds sentences to `risks`, and returns the cluster's item of the plan's `dataLoss`. */
+static json_t *describe_losses(const json_t *result, json_t *risks)
+{
+    const char *cluster = json_string_value(json_object_get(result, "clusterName"));
+    const json_t *answer = json_object_get(result, "answer");
+    const char *message = json_string_value(json_object_get(answer, "message"));
+    json_t *lost = json_object_get(answer, "lost"), *stale = json_object_get(answer, "stale");
+
+    if (!lost || !stale) {
+        json_array_append_new(risks,
+                              json_sprintf("It is unknown which partitions of cluster %s would be lost: %s.",
+                                           cluster, message ? message : "its agent's answer is incomplete"));
+        return json_pack("{s:s, s:b}", "clusterName", cluster, "known", false);
+    }
+    add_loss(risks, cluster, lost, "would lose all records: no other node has a replica.");
+    add_loss(risks, cluster, stale, "may lose records: no other node has an in-sync replica.");
+    if (!json_integer_value(json_object_get(lost, "count")) &&
+        !json_integer_value(json_object_get(stale, "count")))
+        json_array_append_new(risks, json_sprintf("Cluster %s would lose no partition: each has an in-sync "
+                                                  "replica on another node.", cluster));
+    return json_pack("{s:s, s:b, s:O, s:O}", "clusterName", cluster, "known", true, "lost", lost, "atRisk",
+                     stale);
+}
+
+static void finish_planned_removal(struct call *c, const json_t *results)
+{
+    json_t *losses = json_array();
+
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        const json_t *result = json_array_get(results, i);
+
+        if (json_array_size(json_object_get(json_object_get(result, "request"), "brokers")))
+            json_array_append_new(losses, describe_losses(result, json_object_get(c->answer, "risks")));
+    }
+    json_object_set_new(c->answer, "dataLoss", losses);
+}
+
+static void conclude_removal(struct call *c)
+{
+    const char *name = arena_text(c->arena, c->parameters[0]);
+    const struct process *one;
+
+    store_begin(c->store);
+    maintenance_release(c->store, name, c->now_ms);
+    call_commit(c);
+    c->answer = json_pack("{s:s, s:s}", "name", name, "state", "REMOVED");
+    if (c->dry && reconcile_placed_on(store_clusters(c->store), store_node(c->store, str_of(name)), &one)) {
+        c->checked_node = name;
+        c->finish = finish_planned_removal;
+    }
+}
+
 void rest_klamm_remove_node(struct call *c)
 {
     struct str lost = call_query(c, "dataIsLost", 0);
@@ -165,6 +327,5 @@ void rest_klamm_remove_node(struct call *c)
     else if (e)
         call_refuse(c, 409, "ConflictException", "nodeName", "%s", reason.text);
     else
-        c->answer = json_pack("{s:s, s:s}", "name",
-                              arena_text(c->arena, c->parameters[0]), "state", "REMOVED");
+        conclude_removal(c);
 }

@@ -59,6 +59,11 @@ struct call {
     void (*finish)(struct call *c, const json_t *answer);
     void (*dry_finish)(struct call *c, const json_t *answer); /* that of the operation itself */
 
+    /* If set, `finish` gets the results of a check of this node instead (fleet/nodes/node_check.h). In a dry
+     * run, `answer` already holds the plan by then. */
+    const char *checked_node;
+    const json_t *checked_accepted; /* part of `body`, or NULL */
+
     /* Even if the call only grants access, the answer waits until this cluster's agents have written its
      * files. May be NULL. Calls that take access away wait without it (controlplane/fleet/handing.h). */
     const struct cluster *handed;

@@ -6,6 +6,7 @@
 #include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/fleet/grow.h"
+#include "controlplane/fleet/nodes/node_foresee.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
 #include "controlplane/reconcile/plan.h"
@@ -369,6 +370,7 @@ void foresee(struct store *before, struct store *fork, const struct config *conf
         x.cluster = list_item(node, struct cluster, node);
         see_cluster(&x);
     }
+    node_foresee(before, fork, ret);
 }
 
 void foresight_done(struct foresight *f)

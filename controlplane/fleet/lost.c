@@ -5,6 +5,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/reconcile/node.h"
 
 enum { AGAIN_MS = 10000 };
@@ -18,6 +19,8 @@ struct check {
     bool keep;      /* something speaks against giving it up */
     char *said;     /* what did last */
     int64_t again_ms;
+    bool suspended;     /* by maintenance, as of the last look */
+    int64_t resumed_ms; /* when that ended; 0: it was not suspended */
 };
 
 static struct check *find(struct lost *l, const char *name)
@@ -60,11 +63,18 @@ static void keep(struct check *c, const char *reason)
     store_set_text(&c->said, reason);
 }
 
+static bool is_suspended(struct lost *l, const char *name)
+{
+    enum node_maintenance state = node_state_get(l->store, name).maintenance;
+
+    return state == NODE_MAINTENANCE_ENTERING || state == NODE_MAINTENANCE_ACTIVE;
+}
+
 static void end_of_look(struct check *c)
 {
     struct why reason;
 
-    if (c->waits || c->keep)
+    if (c->waits || c->keep || is_suspended(c->all, c->name))
         return;
     log_event(LOG_WARN, "node_lost", "name=%s away_s=%lld", c->name,
               (long long)c->all->config->lost_after_s);
@@ -191,7 +201,8 @@ static void look_at(struct lost *l, const struct node *n, int64_t now_ms)
 /* When it is to be looked at, 0: never as things are. */
 static int64_t due_ms(struct lost *l, const struct node *n, const struct check *c, int64_t now_ms)
 {
-    int64_t lost_at = n->silent_since_ms + l->config->lost_after_s * 1000;
+    int64_t since_ms = c && c->resumed_ms > n->silent_since_ms ? c->resumed_ms : n->silent_since_ms;
+    int64_t lost_at = since_ms + l->config->lost_after_s * 1000;
     const struct process *one;
 
     if (n->removed_ms || n->session)
@@ -203,6 +214,23 @@ static int64_t due_ms(struct lost *l, const struct node *n, const struct check *
     return c && c->again_ms > lost_at ? c->again_ms : lost_at;
 }
 
+/* Returns whether maintenance suspends the node's timer, and restarts the timer when that ends. */
+static bool follow_maintenance(struct lost *l, const struct node *n, int64_t now_ms)
+{
+    struct check *c = find(l, n->name);
+    bool suspended = is_suspended(l, n->name);
+
+    if (suspended && !c)
+        c = begin_check(l, n->name);
+    if (!c)
+        return false;
+    if (c->suspended && !suspended)
+        c->resumed_ms = now_ms;
+    c->keep |= suspended; /* answers that are still on their way must not remove the node */
+    c->suspended = suspended;
+    return suspended;
+}
+
 int64_t lost_look(struct lost *l, int64_t now_ms)
 {
     int64_t soonest = 0;
@@ -211,9 +239,12 @@ int64_t lost_look(struct lost *l, int64_t now_ms)
         return 0;
     list_each (node, store_nodes(l->store)) {
         const struct node *n = list_item(node, struct node, node);
+        bool suspended = follow_maintenance(l, n, now_ms);
         struct check *c = find(l, n->name);
         int64_t due = due_ms(l, n, c, now_ms), in = due > now_ms ? due - now_ms : AGAIN_MS;
 
+        if (suspended)
+            continue;
         if (!due) {
             if (c && !c->waits)
                 check_free(c);

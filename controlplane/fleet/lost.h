@@ -9,7 +9,10 @@
  *   L3  what reconcile/node.h asks of a removal: no metadata is lost
  *
  * Then it is removed as by `klamm node remove --data-is-lost`: its brokers begin anew on other nodes with
- * their ids, addresses and empty disks. Else it is kept, and said why, once. */
+ * their ids, addresses and empty disks. Else it is kept, and said why, once.
+ *
+ * A node that is entering or in maintenance is never removed. Its time starts again when the end of the
+ * maintenance is requested. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_LOST_H
 #define KLAMM_CONTROLPLANE_FLEET_LOST_H
 

@@ -3,6 +3,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/reconcile/plan.h"
 
@@ -22,6 +23,7 @@ static void check_version(struct call *c, const struct cluster *cluster)
 struct cluster *update_cluster(struct call *c, bool needs_version)
 {
     struct cluster *cluster = call_cluster(c);
+    const struct process *stopped;
     const struct operation *o;
 
     if (!cluster)
@@ -33,7 +35,14 @@ struct cluster *update_cluster(struct call *c, bool needs_version)
         call_bad(c, "clusterArn",
                  "You can't update a cluster in %s state%s%s. Wait until it is ACTIVE, then try again.",
                  store_cluster_state_name(cluster->state), o ? ": " : "", o ? o->type : "");
+        return cluster;
     }
+    stopped = node_state_process_in_maintenance(c->store, cluster);
+    if (stopped)
+        call_bad(c, "clusterArn",
+                 "You can't update a cluster in MAINTENANCE state: node %s is in maintenance. Wait until the "
+                 "cluster is ACTIVE, then try again.",
+                 stopped->host);
     return cluster;
 }
 

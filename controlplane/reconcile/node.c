@@ -75,7 +75,7 @@ err_t reconcile_may_remove(const struct node_removal *r, struct why *reterr)
     if (!r->silent_since_ms)
         return why(reterr, ERR_BUSY,
                    "node %s is still in use: its agent is connected, and the node hosts %u processes, "
-                   "including %s %d of cluster %s",
+                   "including %s %d of cluster %s; move them first with `klamm node drain`",
                    r->node->name, count, store_process_kind_name(one->kind), one->node_id,
                    one->cluster->name);
     if (r->now_ms - r->silent_since_ms < RECONCILE_SILENT_MS)

@@ -11,6 +11,7 @@
 #include "controlplane/call/target.h"
 #include "controlplane/fleet/exam.h"
 #include "controlplane/fleet/handing.h"
+#include "controlplane/fleet/nodes/node_check.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/rest/audit.h"
 #include "controlplane/rest/dispatch.h"
@@ -248,7 +249,8 @@ struct waiting {
     struct http_request *request;
     struct pending *pending;
     struct handing *handing;
-    struct exam *exam; /* one of the three */
+    struct exam *exam;
+    struct node_check *check; /* one of the four */
     struct handing_mark mark;
     bool has_changed; /* the call has changed the store, so it may have changed who has access */
 };
@@ -274,6 +276,7 @@ static void conclude(struct waiting *w)
 {
     w->pending = NULL;
     w->exam = NULL;
+    w->check = NULL;
     if (!w->has_changed) {
         answer(w->request, &w->call);
         waiting_free(w);
@@ -304,6 +307,8 @@ static void on_cancelled(struct http_request *r)
         asks_cancel(w->pending);
     else if (w->exam)
         exam_cancel(w->exam);
+    else if (w->check)
+        node_check_cancel(w->check);
     else
         handing_cancel(w->handing);
     waiting_free(w);
@@ -352,7 +357,10 @@ static void wait_for_nodes(struct http_request *r, struct call *c, struct arena 
         return;
     }
     ask_done(&c->ask);
-    if (!call_refused(c) && c->finish)
+    if (!call_refused(c) && c->checked_node)
+        w->check =
+            node_check_new(c->fleet, c->checked_node, ADMIN_CHECK_STOP, c->checked_accepted, on_answer, w);
+    else if (!call_refused(c) && c->finish)
         w->exam = exam_new(c->fleet, on_answer, w);
     else
         conclude(w);

@@ -82,6 +82,13 @@ const struct process *node_state_process_in_maintenance(struct store *s, const s
     return NULL;
 }
 
+const char *node_state_cluster_state(struct store *s, const struct cluster *c)
+{
+    if (c->state == CLUSTER_ACTIVE && node_state_process_in_maintenance(s, c))
+        return "MAINTENANCE";
+    return store_cluster_state_name(c->state);
+}
+
 const char *node_state_name(struct node_state state)
 {
     static const char *const names[] = { NULL, "ENTERING_MAINTENANCE", "IN_MAINTENANCE",

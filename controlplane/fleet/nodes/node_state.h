@@ -14,7 +14,7 @@ enum node_maintenance {
     NODE_MAINTENANCE_LEAVING,  /* they are starting and catching up */
 };
 
-/* Set by the drain engine. A drain that fails or is cancelled returns to NODE_DRAIN_NONE. */
+/* Follows the drain engine (node_drain.h). A drain that does not succeed returns to NODE_DRAIN_NONE. */
 enum node_drain { NODE_DRAIN_NONE, NODE_DRAIN_RUNNING, NODE_DRAIN_DONE };
 
 struct node_state {
@@ -34,6 +34,8 @@ const char *node_state_closed_reason(struct store *s, const char *name);
 bool node_state_in_maintenance(struct store *s, const char *name);
 /* A process of `c` on such a node, or NULL. Processes that are gone do not count. */
 const struct process *node_state_process_in_maintenance(struct store *s, const struct cluster *c);
+/* The state of the cluster as the API shows it: MAINTENANCE in place of ACTIVE if it has such a process. */
+const char *node_state_cluster_state(struct store *s, const struct cluster *c);
 
 /* The API's name of the state: IN_SERVICE, CORDONED, ENTERING_MAINTENANCE, IN_MAINTENANCE,
  * LEAVING_MAINTENANCE, DRAINING or DRAINED. */

@@ -1,0 +1,209 @@
+#include "controlplane/fleet/nodes/maintenance_loop.h"
+
+#include "common/clock.h"
+#include "controlplane/fleet/fleet_internal.h"
+#include "controlplane/fleet/nodes/maintenance.h"
+#include "controlplane/fleet/nodes/node_check.h"
+#include "controlplane/fleet/nodes/node_guard.h"
+
+enum { AGAIN_MS = 250, RETRY_MS_MAX = 2000, RESULT_AGE_MS_MAX = 1000 };
+
+/* The checks for one step of one node. */
+struct attempt {
+    struct list node; /* fleet->maintenance_attempts */
+    struct fleet *fleet;
+    char *name;
+    enum maintenance_step step;
+    struct node_check *check; /* NULL: none is in progress */
+    json_t *results;          /* of the last check, until they are used */
+    int64_t answered_ms, pause_ms;
+};
+
+static void free_attempt(struct attempt *a)
+{
+    if (a->check)
+        node_check_cancel(a->check);
+    list_remove(&a->node);
+    json_decref(a->results);
+    mem_free(a->name);
+    mem_free(a);
+}
+
+void maintenance_loop_done(struct fleet *f)
+{
+    while (!list_empty(&f->maintenance_attempts))
+        free_attempt(list_item(f->maintenance_attempts.next, struct attempt, node));
+}
+
+/* Returns the node's attempt at `step`, and discards one at any other step. */
+static struct attempt *find_attempt(struct fleet *f, const char *name, enum maintenance_step step)
+{
+    list_each (at, &f->maintenance_attempts) {
+        struct attempt *a = list_item(at, struct attempt, node);
+
+        if (strcmp(a->name, name) != 0)
+            continue;
+        if (a->step == step)
+            return a;
+        free_attempt(a);
+        break;
+    }
+    return NULL;
+}
+
+static void on_checked(void *ctx, const json_t *results)
+{
+    struct attempt *a = ctx;
+
+    a->check = NULL;
+    a->results = json_deep_copy(results);
+    a->answered_ms = clock_mono_ms();
+    event_active(a->fleet->wake, 0, 0);
+}
+
+/* Returns fresh results, which the caller owns, or NULL after making sure that some will arrive. */
+static json_t *take_results(struct fleet *f, const char *name, enum maintenance_step step,
+                            const json_t *accepted)
+{
+    enum admin_operation operation = step == MAINTENANCE_RESTORE ? ADMIN_RESTORE_LEADERS : ADMIN_CHECK_STOP;
+    struct attempt *a = find_attempt(f, name, step);
+    json_t *results;
+    int64_t age_ms;
+
+    if (!a) {
+        a = mem_new(struct attempt);
+        *a = (struct attempt){ .fleet = f, .name = mem_strdup(name), .step = step };
+        list_push(&f->maintenance_attempts, &a->node);
+    }
+    results = a->results;
+    a->results = NULL;
+    age_ms = clock_mono_ms() - a->answered_ms;
+    if (results && age_ms <= RESULT_AGE_MS_MAX && node_check_is_current(f->store, name, accepted, results)) {
+        a->pause_ms += a->pause_ms < RETRY_MS_MAX ? AGAIN_MS / 2 : 0;
+        return results;
+    }
+    json_decref(results);
+    if (!a->check && age_ms >= a->pause_ms)
+        a->check = node_check_new(f, name, operation, accepted, on_checked, a);
+    return NULL;
+}
+
+static void stop_if_safe(struct fleet *f, const char *name, enum maintenance_step step)
+{
+    const json_t *accepted = json_object_get(maintenance_record(f->store, name), "accepted");
+    bool brokers = step == MAINTENANCE_STOP_BROKERS;
+    OWNED_BUF reason = { 0 };
+    struct why busy;
+    json_t *results;
+
+    buf_put_text(&reason, "Waiting until the node can be stopped safely.");
+    if (node_guard_check_idle(f->store, name, &busy)) {
+        buf_printf(&reason, " %s", busy.text);
+        maintenance_set_reason(f->store, name, buf_text(&reason));
+        return;
+    }
+    results = take_results(f, name, step, accepted);
+    if (!results)
+        return;
+    if (node_guard_judge(results, accepted, brokers, &reason))
+        maintenance_stop_processes(f->store, name, brokers ? PROCESS_BROKER : PROCESS_CONTROLLER);
+    else
+        maintenance_set_reason(f->store, name, buf_text(&reason));
+    json_decref(results);
+}
+
+/* Old agents cannot elect leaders. Their brokers are in sync once they are reported as running, and the
+ * controller's own leader rebalancing does the rest. */
+static void drop_unsupported(json_t *results)
+{
+    for (size_t i = json_array_size(results); i-- > 0;) {
+        const json_t *answer = json_object_get(json_array_get(results, i), "answer");
+        const char *error = json_string_value(json_object_get(answer, "error"));
+
+        if (error && strcmp(error, "UNSUPPORTED_VERSION") == 0)
+            json_array_remove(results, i);
+    }
+}
+
+static void finish_if_restored(struct fleet *f, const char *name)
+{
+    json_t *results = take_results(f, name, MAINTENANCE_RESTORE, NULL);
+    OWNED_BUF reason = { 0 };
+
+    if (!results)
+        return;
+    drop_unsupported(results);
+    if (node_guard_is_restored(results, &reason))
+        maintenance_finish(f->store, name, NULL, clock_wall_ms());
+    else
+        maintenance_set_reason(f->store, name, buf_text(&reason));
+    json_decref(results);
+}
+
+static char *describe_process(const struct process *p, const char *condition)
+{
+    return mem_printf("%s %d of cluster %s %s%s%s.", p->kind == PROCESS_BROKER ? "Broker" : "Controller",
+                      p->node_id, p->cluster->name, condition, p->reason ? ": " : "",
+                      p->reason ? p->reason : "");
+}
+
+static void take_step(struct fleet *f, const struct node *n, struct maintenance_next next)
+{
+    bool needs_agent = next.step == MAINTENANCE_STOP_BROKERS || next.step == MAINTENANCE_STOP_CONTROLLERS ||
+                       next.step == MAINTENANCE_AWAIT_STOP || next.step == MAINTENANCE_AWAIT_START;
+    OWNED_MEM char *text = NULL;
+
+    /* A stop that was sent now would take effect at an unknown time, without a check. */
+    if (needs_agent && !node_guard_is_present(n, clock_mono_ms())) {
+        maintenance_set_reason(f->store, n->name, "Waiting for the node's agent to connect.");
+        return;
+    }
+    switch (next.step) {
+    case MAINTENANCE_IDLE:
+        break;
+    case MAINTENANCE_STOP_BROKERS:
+    case MAINTENANCE_STOP_CONTROLLERS:
+        stop_if_safe(f, n->name, next.step);
+        break;
+    case MAINTENANCE_AWAIT_STOP:
+    case MAINTENANCE_AWAIT_START:
+        text = describe_process(next.process,
+                                next.step == MAINTENANCE_AWAIT_STOP ? "is stopping" : "is starting");
+        maintenance_set_reason(f->store, n->name, text);
+        break;
+    case MAINTENANCE_ENTER:
+        maintenance_enter(f->store, n->name, clock_wall_ms());
+        break;
+    case MAINTENANCE_FAIL:
+        text = describe_process(next.process, "has failed");
+        maintenance_finish(f->store, n->name, text, clock_wall_ms());
+        break;
+    case MAINTENANCE_RESTORE:
+        finish_if_restored(f, n->name);
+        break;
+    case MAINTENANCE_RELEASE:
+        maintenance_release(f->store, n->name, clock_wall_ms());
+        break;
+    }
+}
+
+err_t maintenance_advance(struct fleet *f, int64_t *ret_again_ms, struct why *reterr)
+{
+    *ret_again_ms = 0;
+    list_each (at, store_nodes(f->store)) {
+        const struct node *n = list_item(at, struct node, node);
+        struct maintenance_next next = maintenance_decide(f->store, n);
+        err_t e;
+
+        (void)find_attempt(f, n->name, next.step);
+        if (next.step == MAINTENANCE_IDLE)
+            continue;
+        *ret_again_ms = AGAIN_MS;
+        store_begin(f->store);
+        take_step(f, n, next);
+        e = store_commit(f->store, reterr);
+        if (e)
+            return e;
+    }
+    return ERR_OK;
+}
