@@ -79,12 +79,12 @@ function submit(e) {
 /** @param {any} step */
 const stepText = (step) => [step.action === "move" ? "Move partitions" : words(step.action), step.process, step.id, step.node && `on ${step.node}`, step.zone && `(${step.zone})`].filter((w) => w || w === 0).join(" ");
 
-/** What klammd would do. @param {any} plan */
-export function planView(plan) {
+/** What klammd would do. @param {any} plan @param {boolean} [sequential] */
+export function planView(plan, sequential = true) {
   const touched = plan.brokersTouched || [], steps = plan.steps || [], tone = { none: "good", low: "good", medium: "warn", high: "bad" }[/** @type {string} */ (plan.risk)] || "";
   return h("div.stack", null,
     h("div.row", null, badge(tone, plan.risk === "none" ? "no risk" : `${plan.risk} risk`),
-      h("span", null, touched.length ? `affects ${many(touched.length, "broker")}, one at a time` : "affects no brokers"),
+      h("span", null, touched.length ? `affects ${many(touched.length, "broker")}${sequential ? ", one at a time" : ""}` : "affects no brokers"),
       plan.bytesMoved > 0 && h("span", null, `moves ${bytes(plan.bytesMoved)}`),
       plan.minutes > 0 && h("span", null, plan.minutes < 1 ? "takes less than a minute" : `takes up to ${many(Math.ceil(plan.minutes), "minute")}`)),
     (plan.risks || []).map((/** @type {string} */ r) => note(tone === "good" ? "" : tone, r)),

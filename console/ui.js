@@ -21,7 +21,7 @@ export const note = (tone, ...children) => h("div.note", { class: tone, role: to
 export function stateTone(state) {
   if (/^(ACTIVE|COMPLETE|UPDATE_COMPLETE|running|CONNECTED|done)$/.test(state)) return "good";
   if (/FAILED|failed|REMOVED/.test(state)) return "bad";
-  if (/AWAY|stopped|HEALING|gone/.test(state)) return "warn";
+  if (/AWAY|stopped|HEALING|gone|CORDONED|DRAINED|^(IN_)?MAINTENANCE/.test(state)) return "warn";
   return "busy";
 }
 

@@ -402,6 +402,35 @@ def ten_thousand_topics_and_groups_cost_klammd_little() -> str:
     return told
 
 
+def a_node_is_cordoned_and_goes_through_maintenance() -> None:
+    name = json.loads(DEV.klamm("node", "list", "-o", "json").stdout)[0]["name"]
+
+    def confirm(label: str, accept: str = "") -> None:
+        page.click(f"button[aria-label='{label} {name}']")
+        if accept:
+            page.type("input[name=accept]", accept)
+        page.click("dialog button", "Preview changes")
+        page.says("Planned changes")
+        page.click("dialog button.main", label)
+
+    def wait_for(label: str) -> None:
+        page.until(f"!!document.querySelector(\"button[aria-label='{label} {name}']\")", 60)
+
+    with signed_in() as page:
+        page.go("#/nodes")
+        confirm("Cordon")
+        page.says("cordoned")
+        confirm("Uncordon")
+        wait_for("Cordon")
+        confirm("Start maintenance", "dev")  # other tests leave topics with one replica
+        wait_for("End maintenance")
+        assert "MAINTENANCE" in DEV.klamm("cluster", "list").stdout
+        assert not (found := accessible.faults(page)), found
+        confirm("End maintenance")
+        wait_for("Start maintenance")
+        assert "ACTIVE" in DEV.klamm("cluster", "list").stdout
+
+
 def prepare() -> None:
     """What several tests look at."""
     DEV.client().create_configuration(Name="kept", Description="", ServerProperties=b"log.retention.hours=72\n")
@@ -415,6 +444,7 @@ TESTS = [whoever_has_a_key_signs_in, a_link_signs_in_once, a_cluster_is_created_
          brokers_are_added_and_the_operation_is_watched, names_that_hold_markup_are_text, offsets_are_set_anew_after_a_look_at_them,
          records_are_shown_to_who_may_read_them, who_may_only_read_sees_no_button_that_changes_anything,
          dialogs_give_the_focus_back, brokers_get_another_version_type_and_configuration,
+         a_node_is_cordoned_and_goes_through_maintenance,
          every_screen_fits_and_can_be_read_by_all, the_first_view_comes_at_once,
          a_page_at_rest_asks_seldom_and_says_when_klammd_is_lost,
          ten_thousand_topics_and_groups_cost_klammd_little]
