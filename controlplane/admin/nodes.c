@@ -1,4 +1,5 @@
 /* klamm's own calls: the nodes that agents run on (docs/guides/nodes.md). MSK's ListNodes means brokers. */
+#include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/admin/nodes.h"
 #include "controlplane/fleet/capacity.h"
@@ -7,6 +8,7 @@
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/strays.h"
+#include "controlplane/health/liveness.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/node_isolation.h"
 
@@ -26,7 +28,7 @@ static json_t *shape_process(const struct node *n, const struct process *p)
     const struct instance_type *t = instance_type_find(capacity_instance_type(p->cluster));
     json_t *o = json_pack("{s:s, s:s, s:i, s:s}", "clusterName", p->cluster->name, "kind",
                           store_process_kind_name(p->kind), "id", p->node_id, "state",
-                          store_seen_name(p->seen));
+                          liveness_process_state(n, p, clock_mono_ms()));
 
     if (p->seen == SEEN_RUNNING || p->seen == SEEN_STARTING)
         json_object_set_new(o, "isolation", node_isolation_describe(&p->isolation, fleet_node_connected(n)));

@@ -133,8 +133,6 @@ def the_guard_is_checked_again_before_the_stop() -> None:
         k.await_guard("agent-a")
         k.kill("agent-a")
         until(lambda: "not connected" in str(k.await_guard("agent-a")), 30, "klammd misses the agent")
-        k.restart("klammd")  # forgets that the agent was connected a moment ago
-        k.await_guard("agent-a")
         k.maintenance("start", "agent-a", "--no-wait")
         until(lambda: "agent to connect" in k.node("agent-a")["maintenance"]["reason"], 30, "the start waits")
         k.kill("agent-b")

@@ -41,7 +41,7 @@ static struct store *open_world(const char *dir)
         struct node *n = store_node_new(s, node_names[i], node_names[i]);
 
         n->heard = true;
-        n->silent_since_ms = NOW_MS;
+        n->silent_since_ms = n->reported_ms = NOW_MS;
         store_put_node(s, n);
         add_process(s, c, PROCESS_CONTROLLER, 10001 + i, n->name);
         add_process(s, c, PROCESS_BROKER, 1 + i, n->name);

@@ -5,11 +5,14 @@
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/wish.h"
 
-enum { BETWEEN_POLLS_MS = 2000, NAMED_MAX = 8 };
+enum { BETWEEN_POLLS_MS = 2000, REPORT_AGE_MS_MAX = 10000, NAMED_MAX = 8 };
 
 bool node_guard_is_present(const struct node *n, int64_t now_ms)
 {
-    return n && !n->removed_ms && n->heard && (n->session || now_ms - n->silent_since_ms < BETWEEN_POLLS_MS);
+    if (!n || n->removed_ms || !n->heard || n->has_hung_up)
+        return false;
+    return n->reported_ms && now_ms - n->reported_ms < REPORT_AGE_MS_MAX &&
+           (n->session || now_ms - n->silent_since_ms < BETWEEN_POLLS_MS);
 }
 
 bool node_guard_hosts(const char *node, const struct process *p)

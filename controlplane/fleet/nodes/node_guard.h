@@ -15,7 +15,7 @@
 #include "common/buf.h"
 #include "controlplane/store/store.h"
 
-/* Whether the node's agent has a poll open, or is between two polls. `now_ms` is monotonic. */
+/* Whether the node's agent is polling and has reported recently. `now_ms` is monotonic. */
 bool node_guard_is_present(const struct node *n, int64_t now_ms);
 /* Whether `p` is on the node and is not being deleted. */
 bool node_guard_hosts(const char *node, const struct process *p);
