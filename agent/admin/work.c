@@ -59,6 +59,8 @@ void work_run(struct work *w)
         [ADMIN_LIST_USERS] = work_list_users,
         [ADMIN_REMOVE_USER] = work_remove_user,
         [ADMIN_THROTTLE_REPLICAS] = work_throttle_replicas,
+        [ADMIN_CHECK_STOP] = work_check_stop,
+        [ADMIN_RESTORE_LEADERS] = work_restore_leaders,
     };
     enum admin_operation o = admin_operation_in(w->with);
 

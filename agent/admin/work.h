@@ -96,5 +96,7 @@ void work_set_replicas(struct work *w);
 void work_throttle_replicas(struct work *w);
 void work_list_users(struct work *w);
 void work_remove_user(struct work *w);
+void work_check_stop(struct work *w);
+void work_restore_leaders(struct work *w);
 
 #endif

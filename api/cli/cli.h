@@ -54,6 +54,7 @@ extern const struct cli_command cli_info_commands[];
 extern const struct cli_command cli_wait_commands[];
 extern const struct cli_command cli_tag_commands[];
 extern const struct cli_command cli_node_commands[];
+extern const struct cli_command cli_node_operation_commands[];
 extern const struct cli_command cli_authority_commands[];
 extern const struct cli_command cli_ca_rotation_commands[];
 extern const struct cli_command cli_update_commands[];

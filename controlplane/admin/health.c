@@ -1,6 +1,7 @@
 /* KlammListHealth: the health of clusters (controlplane/health/health.h). No agent is asked. */
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/act.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/health/checks.h"
 
 enum { MINUTES = 60 };
@@ -95,7 +96,7 @@ static json_t *item(struct call *c, const struct cluster *cluster)
         health_add(&h, HEALTH_WARNING, CAUSE_STATE_UNKNOWN, NULL, "klammd is not accepting reports. %s",
                    trouble);
     ret = json_pack("{s:s, s:s, s:s, s:s, s:o, s:i, s:i, s:i, s:i}", "clusterArn", cluster->arn,
-                    "clusterName", cluster->name, "state", store_cluster_state_name(cluster->state),
+                    "clusterName", cluster->name, "state", node_state_cluster_state(c->store, cluster),
                     "severity", health_severity_name(h.severity), "sentences", list_sentences(&h), "brokers",
                     h.all[PROCESS_BROKER],
                     "brokersRunning", h.running[PROCESS_BROKER], "controllers", h.all[PROCESS_CONTROLLER],

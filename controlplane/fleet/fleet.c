@@ -7,6 +7,8 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/handing.h"
+#include "controlplane/fleet/nodes/maintenance_loop.h"
+#include "controlplane/fleet/nodes/node_drain.h"
 #include "controlplane/fleet/prove.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
@@ -169,6 +171,17 @@ static int64_t look_at_keys(struct fleet *f)
     return again;
 }
 
+/* Returns when to look again; 0: no node is entering or leaving maintenance. */
+static int64_t follow_node_operations(struct fleet *f)
+{
+    struct why reason;
+    int64_t again = 0;
+
+    if (node_drain_follow(f->store, &reason) || maintenance_advance(f, &again, &reason))
+        fleet_stop_broken(&reason);
+    return again;
+}
+
 /* The sooner of two times to look again; 0: never. */
 static int64_t sooner(int64_t a, int64_t b)
 {
@@ -224,6 +237,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     list_each(node, store_clusters(f->store))
         scale(f, list_item(node, struct cluster, node));
     soonest = sooner(check_throttles(f), soonest);
+    soonest = sooner(follow_node_operations(f), soonest);
     fleet_answer_polls(f);
     soonest = sooner(handings_look(f), soonest);
     if (soonest)
@@ -262,6 +276,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     f->revocations = (struct revocations){ .store = s, .seal = f->seal };
     list_init(&f->proofs);
     list_init(&f->handings);
+    list_init(&f->maintenance_attempts);
     list_init(&f->copies);
     f->lost = (struct lost){ .fleet = f, .store = s, .config = config };
     list_init(&f->lost.checks);
@@ -281,6 +296,7 @@ struct fleet *fleet_free(struct fleet *f)
 {
     if (!f)
         return NULL;
+    maintenance_loop_done(f);
     asks_done(&f->asks);
     proofs_done(f);
     handings_done(f);

@@ -24,6 +24,7 @@ struct fleet {
     struct list proofs; /* of prove.c */
     struct list handings; /* of handing.c */
     struct list copies;   /* of transfers.c */
+    struct list maintenance_attempts; /* of nodes/maintenance_loop.c */
     bool held;          /* store_trouble: nothing is begun or taken from a report */
     struct lost lost;
     struct throttles throttles;

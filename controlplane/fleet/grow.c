@@ -2,6 +2,7 @@
 
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/reconcile/plan.h"
 
 static json_t *ebs_of(const struct cluster *c)
@@ -111,6 +112,10 @@ static err_t grow(const struct act *a, struct cluster *c, const struct storage_p
     struct placement_amount more = { .storage_bytes = (to - grow_gib(c)) << 30 };
     struct why reason;
 
+    if (node_state_process_in_maintenance(a->store, c)) {
+        refuse(a, c, "a node of the cluster is in maintenance; the volumes grow when the maintenance ends");
+        return ERR_OK;
+    }
     if (capacity_has_room(a->store, a->config, c, &more, &reason)) {
         refuse(a, c, reason.text);
         return ERR_OK;

@@ -4,6 +4,7 @@
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/msk/encryption.h"
 #include "controlplane/msk/serverless.h"
 #include "controlplane/reconcile/plan.h"
@@ -88,7 +89,7 @@ static void set_common(struct call *c, const struct cluster *cluster, json_t *o)
     json_object_set_new(o, "clusterName", json_string(cluster->name));
     json_object_set_new(o, "creationTime", json_time(cluster->created_ms));
     json_object_set_new(o, "currentVersion", json_string(cluster->current_version));
-    json_object_set_new(o, "state", json_string(store_cluster_state_name(cluster->state)));
+    json_object_set_new(o, "state", json_string(node_state_cluster_state(c->store, cluster)));
     json_object_set_new(o, "tags", json_deep_copy(cluster->tags));
     if (active)
         json_object_set_new(o, "activeOperationArn", json_string(active->arn));

@@ -106,7 +106,7 @@ void dry_run(struct call *c, const char *operation, rest_fn handle)
     c->store = c->fork = store_fork(real);
     log_level_set(LOG_ERROR); /* what a handler logs has not happened */
     handle(c);
-    if (!call_refused(c) && c->finish)
+    if (!call_refused(c) && c->finish && !c->checked_node)
         ask_for_a_try(c, real);
     else if (!call_refused(c))
         answer(c, real);

@@ -1,6 +1,7 @@
 #include "controlplane/rest/routes.h"
 
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/admin/nodes.h"
 #include "controlplane/admin/ca.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/msk/msk_handlers.h"
@@ -96,6 +97,18 @@ static const struct route routes[] = {
     /* Before the path that has a node's name there. */
     { "KlammCreateNodeToken", "POST", "/klamm/v1/nodes/token", rest_klamm_create_node_token },
     { "KlammRemoveNode", "DELETE", "/klamm/v1/nodes/{}", rest_klamm_remove_node },
+    { "KlammDescribeNode", "GET", "/klamm/v1/nodes/{}", rest_klamm_describe_node },
+    { "KlammListNodeEvents", "GET", "/klamm/v1/nodes/{}/events", rest_klamm_list_node_events },
+    { "KlammCordonNode", "PUT", "/klamm/v1/nodes/{}/cordon", rest_klamm_cordon_node },
+    { "KlammUncordonNode", "DELETE", "/klamm/v1/nodes/{}/cordon", rest_klamm_uncordon_node },
+    { "KlammStartNodeMaintenance", "POST", "/klamm/v1/nodes/{}/maintenance",
+      rest_klamm_start_node_maintenance },
+    { "KlammEndNodeMaintenance", "DELETE", "/klamm/v1/nodes/{}/maintenance",
+      rest_klamm_end_node_maintenance },
+    { "KlammCancelNodeMaintenance", "POST", "/klamm/v1/nodes/{}/maintenance/cancel",
+      rest_klamm_cancel_node_maintenance },
+    { "KlammDrainNode", "POST", "/klamm/v1/nodes/{}/drain", rest_klamm_drain_node },
+    { "KlammCancelNodeDrain", "DELETE", "/klamm/v1/nodes/{}/drain", rest_klamm_cancel_node_drain },
     /* Certificate authorities that a user brings. docs/guides/terraform.md. */
     { "KlammImportAuthority", "POST", "/klamm/v1/authorities", rest_klamm_import_authority },
     { "KlammListAuthorities", "GET", "/klamm/v1/authorities", rest_klamm_list_authorities },
