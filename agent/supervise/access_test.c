@@ -123,6 +123,34 @@ static void a_process_of_an_older_agent_never_confirms(void **state)
     end(&b);
 }
 
-TEST_MAIN(TEST(a_revision_is_in_effect_once_the_running_process_confirms_it),
+static void the_link_to_the_journal_is_never_outdated_when_a_revision_is_written(void **state)
+{
+    struct wanted_process w = { .files = json_pack("{s:s}", "iam.json", "{}"), .shares_identities = true };
+    OWNED_MEM char *iam = NULL, *link = NULL;
+    struct bench b;
+
+    (void)state;
+    begin(&b);
+    iam = mem_printf("%s/iam", b.dir);
+    link = mem_printf("%s/files/" WANTED_IAM_JOURNAL, b.dir);
+    assert_ok(fs_mkdirs(fs_posix(), iam, 0700));
+    put_file(&b, AGENT_IAM_JOURNAL, "first");
+    assert_ok(access_write(&b.access, &w, NULL));
+    put_file(&b, AGENT_IAM_JOURNAL, "second");
+    assert_ok(access_write(&b.access, &w, NULL));
+    expect_file(&b, "files/" WANTED_IAM_JOURNAL, "second");
+    assert_ok(hand(&b, 6, "iam.json", "{}")); /* IAM authentication was turned off */
+    assert_false(fs_exists(link));
+    w.files_revision = 7;
+    assert_ok(access_write(&b.access, &w, NULL));
+    assert_ok(fs_remove_tree(fs_posix(), iam));
+    assert_ok(access_write(&b.access, &w, NULL));
+    assert_false(fs_exists(link));
+    wanted_done(&w);
+    end(&b);
+}
+
+TEST_MAIN(TEST(the_link_to_the_journal_is_never_outdated_when_a_revision_is_written),
+          TEST(a_revision_is_in_effect_once_the_running_process_confirms_it),
           TEST(a_restarted_agent_does_not_write_older_files),
           TEST(a_process_of_an_older_agent_never_confirms))

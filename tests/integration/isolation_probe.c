@@ -1,0 +1,50 @@
+/* LD_PRELOAD: makes a broker try the operations in files/probe.txt before it starts, with its real user and
+ * confinement. Each line is "OPERATION ARGUMENT"; the log gets "probe OPERATION ARGUMENT RESULT". */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE
+#endif
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static int try_open(const char *path, int flags)
+{
+    int fd = open(path, flags | O_CLOEXEC, 0600);
+
+    return fd < 0 ? fd : close(fd);
+}
+
+static int try_operation(const char *operation, const char *argument)
+{
+    if (strcmp(operation, "read") == 0)
+        return try_open(argument, O_RDONLY);
+    if (strcmp(operation, "write") == 0)
+        return try_open(argument, O_WRONLY | O_CREAT);
+    if (strcmp(operation, "remove") == 0)
+        return unlink(argument);
+    if (strcmp(operation, "symlink") == 0)
+        return symlink("meta.properties", argument);
+    if (strcmp(operation, "signal") == 0)
+        return kill((pid_t)strtol(argument, NULL, 10), 0);
+    abort();
+}
+
+__attribute__((constructor)) static void run_probe(void)
+{
+    FILE *list = fopen("files/probe.txt", "re");
+    char operation[16], argument[4096];
+
+    if (!list)
+        return;
+    while (fscanf(list, "%15s %4095s", operation, argument) == 2) {
+        const char *result = try_operation(operation, argument) ? strerrorname_np(errno) : "OK";
+
+        (void)fprintf(stderr, "probe %s %s %s\n", operation, argument, result);
+    }
+    (void)fclose(list);
+    (void)fputs("probes finished\n", stderr);
+}
