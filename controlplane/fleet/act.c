@@ -495,6 +495,8 @@ static bool take_seen(const struct act *a, struct process *p, const struct seen_
     p->seen = seen;
     p->proofs = 0; /* it was not there perhaps when it was asked */
     store_set_text(&p->reason, again ? NULL : s->reason);
+    if (again && !gone)
+        strays_keep_drained(p);
     if (again)
         act_touch(a->store, p);
     else

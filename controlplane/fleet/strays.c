@@ -146,6 +146,13 @@ bool strays_has_moved(const struct act *a, const struct process *p, const struct
            !n->removed_ms && (p->buried || !(before && before->heard)) && act_is_newer(a, p, s);
 }
 
+void strays_keep_drained(struct process *p)
+{
+    if (p->kind == PROCESS_BROKER && !process_is_temporary(p) && cluster_has_temporary(p->cluster) &&
+        p->cluster->state == CLUSTER_UPDATING)
+        p->wanted = WANTED_RUN;
+}
+
 void strays_move(const struct act *a, struct process *p, const struct node *n)
 {
     log_event(LOG_WARN, "process_moved",
@@ -153,6 +160,7 @@ void strays_move(const struct act *a, struct process *p, const struct node *n)
               store_process_kind_name(p->kind), p->node_id, p->host, n->name);
     store_set_text(&p->host, n->name);
     store_set_text(&p->zone, n->zone);
+    strays_keep_drained(p);
     p->seen = SEEN_STARTING;
     act_touch(a->store, p);
 }

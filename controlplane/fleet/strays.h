@@ -37,6 +37,10 @@ bool strays_has_moved(const struct act *a, const struct process *p, const struct
                       const struct seen_process *s);
 void strays_move(const struct act *a, struct process *p, const struct node *n);
 
+/* Call this for a process that exists with a newer revision than the store has. If the backup was taken while
+ * a node drain was deleting the broker's empty volume, that order must not be repeated for its new volume. */
+void strays_keep_drained(struct process *p);
+
 /* T4, of a process that was seen gone by a newer wish than is stored. False: it begins anew. True: nothing
  * is to be done for it now; or its cluster was deleted, and `stored` (of the open transaction) became true.
  */

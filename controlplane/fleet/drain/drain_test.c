@@ -9,6 +9,7 @@
 #include "controlplane/fleet/drain/move.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/reconcile/wish.h"
+#include "controlplane/store/copy.h"
 #include "controlplane/store/temporary.h"
 
 enum { SEEDS = 1000, SEEDS_ON_DISK = 4, FAULTY_STEPS = 60, SETTLE_STEPS = 400, REPLICAS = 6 };
@@ -436,6 +437,35 @@ static void a_cancellation_is_rolled_back_until_the_volume_is_deleted(void **sta
     }
 }
 
+static void a_restored_backup_does_not_delete_the_broker_a_second_time(void **state)
+{
+    static const char *const nodes[] = { "a1", "a2" };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(nodes); i++) {
+        struct world w;
+        json_t *report;
+        bool changed;
+
+        init(&w, 1);
+        add_node(&w, "a2");
+        start_drain(&w);
+        run_until_phase(&w, MOVE_DELETE);
+        assert_ok(store_succeed(w.store, w.act.now_ms, NULL));
+        w.holders[0] = (struct replica_holder){ REPLICAS, true };
+        w.holders[1].replicas = 0;
+        node_of(&w, "a1")->heard = false;
+        report = json_pack("[{s:s, s:s, s:I}]", "id", "one/broker-1", "state", "running", "revision",
+                           (json_int_t)store_next_revision(w.store) + 100);
+        assert_ok(act_report(&w.act, node_of(&w, nodes[i]), report, &changed, NULL));
+        json_decref(report);
+        assert_int_equal(find_broker(&w, 1)->wanted, WANTED_RUN);
+        run_until_phase(&w, MOVE_DELETE_TEMPORARY);
+        assert_string_equal(find_broker(&w, 1)->host, nodes[i]);
+        done(&w);
+    }
+}
+
 static void remove_node(struct world *w, const char *name)
 {
     list_each(at, &cluster_of(w)->processes) {
@@ -501,4 +531,5 @@ TEST_MAIN(TEST(a_refusal_names_its_cause), TEST(a_busy_cluster_is_waited_for),
           TEST(a_broker_that_fails_on_the_target_returns_to_its_node),
           TEST(a_copy_that_makes_no_progress_is_rolled_back),
           TEST(a_cancellation_is_rolled_back_until_the_volume_is_deleted),
+          TEST(a_restored_backup_does_not_delete_the_broker_a_second_time),
           TEST(every_sequence_of_faults_ends_in_a_sound_cluster))

@@ -330,6 +330,9 @@ struct move_next move_decide(const struct cluster *c, const struct move *m, cons
     lost = find_lost(&x);
     if (lost)
         return decide_lost(&x, lost);
+    /* After a restore, the broker may turn out to be running again (controlplane/fleet/strays.h). */
+    if (m->phase >= MOVE_STOP && m->phase <= MOVE_DELETE && m->process->wanted == WANTED_RUN)
+        return enter_phase(MOVE_START);
     if (m->cancelled && !m->code && m->phase < MOVE_DELETE)
         return fail_cancelled(enter_phase(m->phase == MOVE_LAUNCH ? MOVE_RESTORE : MOVE_TAKE_BACK));
     next = decide_phase(&x);
