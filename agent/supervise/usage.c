@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/volume/limit.h"
+#include "api/agent/cluster_view.h"
 #include "api/agent/messages.h"
 #include "api/kafka/channel.h"
 #include "api/kafka/resource.h"
@@ -39,8 +40,10 @@ int64_t usage_replicas(const struct kf_describe_log_dirs_response *m)
 bool usage_differs(const struct usage *u, int64_t used, int64_t total)
 {
     int64_t step = total / USAGE_STEPS, by = used - u->used_bytes;
+    bool is_full = total - used < VOLUME_FREE_BYTES_MIN;
+    bool was_full = u->total_bytes - u->used_bytes < VOLUME_FREE_BYTES_MIN;
 
-    return total != u->total_bytes || (by < 0 ? -by : by) > step;
+    return total != u->total_bytes || is_full != was_full || (by < 0 ? -by : by) > step;
 }
 
 bool usage_figures(const struct kf_describe_configs_response *m, struct figures *ret)

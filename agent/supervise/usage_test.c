@@ -1,5 +1,6 @@
 #include "agent/supervise/usage.h"
 
+#include "api/agent/cluster_view.h"
 #include "tests/lib/test.h"
 
 typedef struct kf_describe_log_dirs_response_describe_log_dirs_result result;
@@ -48,6 +49,18 @@ static void replicas_are_counted_once_while_they_move_between_directories(void *
     assert_int_equal(usage_replicas(&m), 5);
 }
 
+static void a_volume_that_becomes_full_is_reported_at_once(void **state)
+{
+    const int64_t total = (int64_t)100 << 30, last = total - VOLUME_FREE_BYTES_MIN;
+    struct usage u = { .used_bytes = last - 1, .total_bytes = total };
+
+    (void)state;
+    assert_false(usage_differs(&u, last, total));
+    assert_true(usage_differs(&u, last + 1, total));
+    u.used_bytes = last + 1;
+    assert_true(usage_differs(&u, last, total));
+}
+
 static void a_step_of_half_a_percent_is_told(void **state)
 {
     struct usage u = { .used_bytes = 500, .total_bytes = 1000 };
@@ -82,4 +95,5 @@ static void figures_are_read_as_the_broker_says_them(void **state)
 TEST_MAIN(TEST(figures_are_read_as_the_broker_says_them),
           TEST(the_directories_of_a_broker_are_added_up), TEST(sizes_that_no_disk_has_are_left_out),
           TEST(replicas_are_counted_once_while_they_move_between_directories),
-          TEST(a_step_of_half_a_percent_is_told))
+          TEST(a_step_of_half_a_percent_is_told),
+          TEST(a_volume_that_becomes_full_is_reported_at_once))

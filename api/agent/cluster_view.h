@@ -30,6 +30,9 @@ enum {
     VIEW_NAME_BYTES = 264, /* a topic name, a hyphen and a partition number */
 };
 
+/* A broker rejects writes while its volume has less free space than this. */
+enum { VOLUME_FREE_BYTES_MIN = 64 * 1024 * 1024 };
+
 enum view_quorum { VIEW_QUORUM_UNKNOWN, VIEW_QUORUM_REACHED, VIEW_QUORUM_UNREACHABLE };
 
 /* Kafka node IDs in ascending order. */

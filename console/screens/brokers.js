@@ -32,7 +32,7 @@ async function load({ arn, name }) {
 const common = [{ name: "State", of: (p) => stateBadge(p.state) }, { name: "Node", of: (p) => [h("div", null, p.node), h("div.quiet.small", null, p.zone)] }, { name: "Address", of: (p) => h("span.mono", null, p.address) }];
 
 /** The newest value that a broker has told. @param {any} figures @param {any} p @param {import("../figures.js").Member} member */
-const newest = (figures, p, member) => (p.doing ? pointsOf(figures, p.doing, member).pop()?.[1] : undefined);
+const newest = (figures, p, member) => (p.doing && !p.doing.stale ? pointsOf(figures, p.doing, member).pop()?.[1] : undefined);
 
 /** @param {any} figures */
 function charts(figures) {

@@ -75,7 +75,7 @@ static void count_members(struct health *h)
 static enum health_quorum find_quorum(const struct health *h)
 {
     int all = h->all[PROCESS_CONTROLLER], stopped = 0;
-    bool is_unreachable = false;
+    bool is_unreachable = false, has_other_witness = false;
 
     if (h->view)
         return QUORUM_AVAILABLE;
@@ -84,9 +84,13 @@ static enum health_quorum find_quorum(const struct health *h)
         const struct cluster_view *v = health_member_view(h, m);
 
         is_unreachable |= v && v->quorum == VIEW_QUORUM_UNREACHABLE;
+        has_other_witness |= !v && m->process->kind == PROCESS_BROKER && m->state == MEMBER_RUNNING;
         stopped += m->process->kind == PROCESS_CONTROLLER && m->state == MEMBER_DOWN &&
                    (m->process->seen == SEEN_STOPPED || m->process->seen == SEEN_FAILED);
     }
+    /* A broker whose agent is too old to send a view may be on the side of the majority. */
+    if (has_other_witness && 2 * h->running[PROCESS_CONTROLLER] > all)
+        return QUORUM_UNKNOWN;
     return is_unreachable || (all && 2 * (all - stopped) <= all) ? QUORUM_LOST : QUORUM_UNKNOWN;
 }
 
@@ -167,7 +171,7 @@ static void report_quorum(struct health *h)
                        p->node_id, p->host);
     }
     health_add(h, HEALTH_CRITICAL, CAUSE_QUORUM_LOST, NULL,
-               "The controller quorum is lost, so no partition leader can be elected.%s%s",
+               "The controller quorum is lost or unreachable, so no partition leader can be elected.%s%s",
                buf_text(&missing), missing.n ? "." : "");
 }
 

@@ -5,7 +5,6 @@
 enum {
     FULL_WARNING = 80, /* percent of a volume */
     FULL_CRITICAL = 90,
-    FULL_REJECTING = 99,
     DAYS_WARNING = 14,
     DAYS_CRITICAL = 2,
     SAMPLE_AGE_MS_MAX = 120000,
@@ -86,7 +85,7 @@ static void report_outage(struct health *h, const struct process *p)
 
 static bool is_full(const struct process *p)
 {
-    return health_volume_percent(p) >= FULL_REJECTING;
+    return p->total_bytes && p->total_bytes - p->used_bytes < VOLUME_FREE_BYTES_MIN;
 }
 
 static void report_rejected_writes(struct health *h, const struct health_member *m)
@@ -109,7 +108,7 @@ static void report_rejected_writes(struct health *h, const struct health_member 
                    p->host, buf_text(&led));
     if (is_full(p))
         health_add(h, HEALTH_CRITICAL, "VolumeFull", p->host,
-                   "The volume of broker %d on node %s is full, so the broker cannot accept more writes.%s",
+                   "The volume of broker %d on node %s is full, so the broker is rejecting writes.%s",
                    p->node_id, p->host, buf_text(&led));
 }
 

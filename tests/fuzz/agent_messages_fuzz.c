@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "api/agent/ask.h"
+#include "api/agent/cluster_view.h"
 #include "api/agent/messages.h"
 #include "common/invariant.h"
 
@@ -11,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
     json_t *o = json_loadb((const char *)p, n, 0, NULL), *way;
     struct wanted_process w, again;
+    struct cluster_view view;
     struct seen_process s;
     struct why reason;
     struct ask a;
@@ -33,6 +35,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
         INVARIANT(way);
         json_decref(way);
         ask_done(&a);
+    }
+    if (cluster_view_decode(o, 0, &view)) {
+        way = cluster_view_encode(&view, 0);
+        MUST(cluster_view_decode(way, 0, &view));
+        json_decref(way);
     }
     json_decref(o);
     return 0;
