@@ -10,18 +10,18 @@
  * answer's member ("isDefault"), which Terraform sends. What is not of klammd.yaml is in the store
  * as one document each (store_resources):
  *
- *   a security group    name, description, tags {key: value}, rules {id: rule}
+ *   a security group    name, description, tags {key: value}, rules {id: rule}, optional members [range]
  *   a rule in it        is {egress, protocol, from, to, kind, source}, description, tags
  *   any other id        tags
  *
- * Security groups have no effect on traffic.
+ * controlplane/fleet/firewall/policy.h describes how security groups filter traffic.
  */
 #ifndef KLAMM_CONTROLPLANE_AWS_EC2_EC2_H
 #define KLAMM_CONTROLPLANE_AWS_EC2_EC2_H
 
 #include "controlplane/call/call.h"
 
-enum { QUERY_VALUES_MAX = 200, QUERY_FILTERS_MAX = 20, EC2_ITEMS_MAX = 100 };
+enum { QUERY_VALUES_MAX = 200, QUERY_FILTERS_MAX = 20, EC2_ITEMS_MAX = 100, EC2_RULES_MAX = 200 };
 
 /* One thing in an answer: its elements, each with the filter that looks at it (NULL: none does). An
  * element "" is not told, only looked at. */

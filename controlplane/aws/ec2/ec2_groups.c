@@ -1,4 +1,4 @@
-/* Security groups: made, told of and deleted, without effect on traffic. */
+/* Security groups: created, described and deleted. */
 #include "controlplane/aws/ec2/ec2.h"
 
 #include "common/log.h"
@@ -14,7 +14,7 @@ static json_t *default_group(struct call *c)
         return made;
     if (!c->default_group)
         c->default_group = json_pack("{s:s, s:s, s:{}, s:{}}", "name", "default", "description",
-                                     "klamm filters no traffic by groups", "tags", "rules");
+                                     "default VPC security group", "tags", "rules");
     return c->default_group;
 }
 

@@ -4,7 +4,7 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 
-enum { RULES_MAX = 200, DESCRIPTION_MAX = 255, PORT_MAX = 65535 };
+enum { RULES_MAX = EC2_RULES_MAX, DESCRIPTION_MAX = 255, PORT_MAX = 65535 };
 
 /* What a rule may let in, as requests and as answers name it. */
 static const struct source {

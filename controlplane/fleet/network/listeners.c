@@ -154,7 +154,7 @@ bool listeners_outer_has(const json_t *spec, enum listeners_outer way)
 }
 
 /* A port of its own for each: one gateway can stand before all brokers. */
-static int outer_port(const struct process *p, enum listeners_outer way)
+int listeners_outer_port(const struct process *p, enum listeners_outer way)
 {
     return way < LISTENERS_VPC_WAYS
                ? LISTENERS_VPC_PORT + (p->node_id - 1) * LISTENERS_VPC_WAYS + (int)way
@@ -208,7 +208,7 @@ void listeners_outer_bootstrap(struct store *s, const struct cluster *c, enum li
         if (!is_told(s, p, &t))
             continue;
         listeners_outer_host(p, &t, way, domain, &name);
-        put_endpoint(&name, seats_port(&t, outer_port(p, way)), ret);
+        put_endpoint(&name, seats_port(&t, listeners_outer_port(p, way)), ret);
     }
 }
 
@@ -218,7 +218,7 @@ static void put_outer_way(struct lists *l, enum listeners_outer way, const char 
     OWNED_BUF host = { 0 };
 
     listeners_outer_host(l->p, l->seat, way, domain, &host);
-    listen_as(l, name, outer_ways[way].protocol, buf_text(&host), outer_port(l->p, way));
+    listen_as(l, name, outer_ways[way].protocol, buf_text(&host), listeners_outer_port(l->p, way));
     set_pem(o, name, "keystore", WANTED_SERVER_PEM);
     if (outer_ways[way].mechanisms) {
         set_of(o, name, "sasl.enabled.mechanisms", outer_ways[way].mechanisms);

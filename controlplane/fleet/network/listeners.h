@@ -69,6 +69,8 @@ enum listeners_outer {
 
 const char *listeners_outer_name(enum listeners_outer way);
 bool listeners_outer_has(const json_t *spec, enum listeners_outer way);
+/* Returns the MSK port of that listener of a broker. */
+int listeners_outer_port(const struct process *p, enum listeners_outer way);
 /* What clients from outside call a broker: its address, or its name below `domain`. */
 void listeners_outer_host(const struct process *p, const struct seat *seat, enum listeners_outer way,
                           const char *domain, struct buf *ret);

@@ -1,0 +1,359 @@
+#include "controlplane/fleet/firewall/policy.h"
+
+#include <netinet/in.h>
+#include <stdlib.h>
+
+#include "api/agent/firewall.h"
+#include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/security/admission.h"
+#include "controlplane/fleet/transfer/transfer.h"
+
+static const int client_ports[] = {
+    LISTENERS_PLAINTEXT_PORT, LISTENERS_TLS_PORT,        LISTENERS_SCRAM_PORT,      LISTENERS_IAM_PORT,
+    LISTENERS_PUBLIC_PORT,    LISTENERS_PUBLIC_PORT + 2, LISTENERS_PUBLIC_PORT + 4,
+};
+
+/* A set is an object whose keys are its elements. */
+struct resolver {
+    struct store *store;
+    const struct config *config;
+    json_t *cluster_members; /* by group: the set of addresses of the nodes of its clusters */
+    json_t *connections;     /* by cluster ARN: the list of its VPC connections */
+    json_t *lists;           /* by digest: the list of ranges */
+    json_t *policies;        /* by node */
+    /* Of the current cluster. */
+    const struct cluster *cluster;
+    json_t *nodes;           /* the set of addresses of its nodes */
+    json_t *names;           /* by MSK port: the digest of its list */
+};
+
+static const char *get_text(const json_t *o, const char *key)
+{
+    const char *text = json_string_value(json_object_get(o, key));
+
+    return text ? text : "";
+}
+
+static json_t *get_or_add(json_t *o, const char *key, json_t *(*make)(void))
+{
+    if (!json_object_get(o, key))
+        json_object_set_new(o, key, make());
+    return json_object_get(o, key);
+}
+
+static void add_all(json_t *set, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        json_object_set_new(set, json_string_value(json_array_get(list, i)), json_true());
+}
+
+static bool has_text(const json_t *list, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *item = json_string_value(json_array_get(list, i));
+
+        if (item && strcmp(item, text) == 0)
+            return true;
+    }
+    return false;
+}
+
+json_t *policy_find_node(struct store *s, const char *node)
+{
+    OWNED_MEM char *id = mem_printf(POLICY_NODE_RESOURCE "%s", node);
+
+    return json_object_get(store_resources(s), id);
+}
+
+const char *policy_get_group(const struct config *config, const struct cluster *c, size_t i)
+{
+    const json_t *groups = json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"), "securityGroups");
+
+    return i == 0 && !json_array_size(groups) ? config->security_group
+                                              : json_string_value(json_array_get(groups, i));
+}
+
+/* Returns a new set. */
+static json_t *collect_node_addresses(struct store *s, const struct cluster *c)
+{
+    json_t *set = json_object();
+
+    for (struct list *at = c->processes.next; at != &c->processes; at = at->next) {
+        const struct process *p = list_item(at, struct process, node);
+        const char *other = transfer_other_node(s, p);
+        struct seat seat;
+
+        if (other)
+            add_all(set, json_object_get(policy_find_node(s, other), "addresses"));
+        if (!p->host)
+            continue;
+        add_all(set, json_object_get(policy_find_node(s, p->host), "addresses"));
+        if (seats_find(s, p, &seat))
+            json_object_set_new(set, seat.host, json_true());
+    }
+    return set;
+}
+
+/* `is` is the member of a rule's document. */
+static bool covers_port(const json_t *is, int port)
+{
+    const char *protocol = get_text(is, "protocol");
+    long number = strcmp(protocol, "tcp") == 0 ? IPPROTO_TCP : strtol(protocol, NULL, 10);
+
+    if (json_is_true(json_object_get(is, "egress")))
+        return false;
+    return number == -1 ||
+           (number == IPPROTO_TCP && json_integer_value(json_object_get(is, "from")) <= port &&
+            port <= json_integer_value(json_object_get(is, "to")));
+}
+
+static void add_networks(const struct config *config, const char *vpc, json_t *set)
+{
+    if (strcmp(vpc, config->vpc_id) == 0)
+        json_object_set_new(set, config->vpc_cidr, json_true());
+    for (unsigned i = 0; i < config->networks_n; i++)
+        if (strcmp(vpc, config->networks[i].id) == 0)
+            json_object_set_new(set, config->networks[i].cidr, json_true());
+}
+
+static void add_members(const struct resolver *r, const char *group, const json_t *connections, json_t *set)
+{
+    add_all(set, json_object_get(json_object_get(store_resources(r->store), group), "members"));
+    json_object_update(set, json_object_get(r->cluster_members, group));
+    for (size_t i = 0; i < json_array_size(connections); i++) {
+        const json_t *connection = json_array_get(connections, i);
+
+        if (has_text(json_object_get(connection, "securityGroups"), group))
+            add_networks(r->config, get_text(connection, "vpcId"), set);
+    }
+}
+
+static void add_sources(const struct resolver *r, const char *group, int port, const json_t *connections,
+                        json_t *set)
+{
+    const json_t *document = json_object_get(store_resources(r->store), group);
+    const char *id;
+    json_t *rule;
+
+    json_object_foreach (json_object_get(document, "rules"), id, rule) {
+        const json_t *is = json_object_get(rule, "is");
+        const char *kind = get_text(is, "kind"), *source = get_text(is, "source");
+
+        if (!covers_port(is, port))
+            continue;
+        if (strcmp(kind, "group") == 0)
+            add_members(r, source, connections, set);
+        else if (strcmp(kind, "cidrIpv4") == 0 || strcmp(kind, "cidrIpv6") == 0)
+            json_object_set_new(set, source, json_true());
+    }
+}
+
+/* Returns a new list of the VPC connections that use the port. */
+static json_t *list_connections(const struct resolver *r, int port)
+{
+    const json_t *all = json_object_get(r->connections, r->cluster->arn);
+    json_t *found = json_array();
+
+    for (size_t i = 0; port >= LISTENERS_VPC_PORT && i < json_array_size(all); i++) {
+        enum listeners_outer way;
+
+        if (admission_lets_in(r->cluster, json_array_get(all, i), &way) &&
+            (int)way == (port - LISTENERS_VPC_PORT) % LISTENERS_VPC_WAYS)
+            json_array_append(found, json_array_get(all, i));
+    }
+    return found;
+}
+
+/* Returns a new list in canonical form, so that equal sets have the same digest. */
+static json_t *list_ranges(json_t *set)
+{
+    OWNED_MEM struct ip_range *ranges = mem_resize_array(NULL, json_object_size(set) + 1, sizeof(*ranges));
+    json_t *list = json_array(), *unused;
+    const char *key;
+    size_t n = 0;
+
+    json_object_foreach (set, key, unused)
+        n += ip_range_parse(key, &ranges[n]);
+    n = ip_ranges_reduce(ranges, n);
+    for (size_t i = 0; i < n; i++) {
+        char text[IP_RANGE_TEXT_BYTES];
+
+        ip_range_print(&ranges[i], text);
+        json_array_append_new(list, json_string(text));
+    }
+    return list;
+}
+
+/* Returns the digest of the list of ranges that may connect to an MSK port of the current cluster. */
+static const char *resolve_port(struct resolver *r, int port)
+{
+    OWNED_MEM char *key = mem_printf("%d", port);
+    json_t *connections, *groups, *set, *list, *unused;
+    char digest[FIREWALL_DIGEST_BYTES];
+    const char *group;
+
+    if (json_object_get(r->names, key))
+        return get_text(r->names, key);
+    connections = list_connections(r, port);
+    groups = json_object();
+    for (size_t i = 0; (group = policy_get_group(r->config, r->cluster, i)); i++)
+        json_object_set_new(groups, group, json_true());
+    for (size_t i = 0; i < json_array_size(connections); i++)
+        add_all(groups, json_object_get(json_array_get(connections, i), "securityGroups"));
+    set = json_copy(r->nodes);
+    json_object_foreach (groups, group, unused)
+        add_sources(r, group, port, connections, set);
+    list = list_ranges(set);
+    firewall_digest(list, digest);
+    json_object_set_new(r->lists, digest, list);
+    json_object_set_new(r->names, key, json_string(digest));
+    json_decref(connections);
+    json_decref(groups);
+    json_decref(set);
+    return get_text(r->names, key);
+}
+
+static void add_port(struct resolver *r, const struct seat *seat, int port, json_t *policy, json_t *ports)
+{
+    const char *name = resolve_port(r, port);
+
+    json_object_set(json_object_get(policy, "sources"), name, json_object_get(r->lists, name));
+    json_array_append_new(ports, json_pack("{s:i, s:i, s:s}", "port", seats_port(seat, port), "mskPort", port,
+                                           "sources", name));
+}
+
+/* Covers the listeners that are off too, so that none is open while it is being turned on or off. */
+static void add_process(struct resolver *r, const struct process *p)
+{
+    json_t *policy = p->host ? json_object_get(r->policies, p->host) : NULL, *ports;
+    OWNED_MEM char *id = store_process_id(p);
+    struct ip_range address;
+    struct seat seat;
+
+    if (!policy || !seats_find(r->store, p, &seat) || !ip_range_parse(seat.host, &address) ||
+        ip_range_is_loopback(&address))
+        return;
+    ports = json_array();
+    add_port(r, &seat, LISTENERS_CONTROLLER_PORT, policy, ports); /* also a broker's REPLICATION */
+    add_port(r, &seat, JMX_EXPORTER_PORT, policy, ports);
+    add_port(r, &seat, NODE_EXPORTER_PORT, policy, ports);
+    if (p->kind == PROCESS_BROKER) {
+        add_port(r, &seat, LISTENERS_NODES_PORT, policy, ports);
+        for (size_t i = 0; i < ARRAY_LEN(client_ports); i++)
+            add_port(r, &seat, client_ports[i], policy, ports);
+        for (int way = 0; way < LISTENERS_VPC_WAYS; way++)
+            if (listeners_outer_port(p, way) <= UINT16_MAX)
+                add_port(r, &seat, listeners_outer_port(p, way), policy, ports);
+    }
+    json_object_set_new(
+        json_object_get(policy, "processes"), id,
+        json_pack("{s:s, s:s, s:o}", "cluster", p->cluster->name, "address", seat.host, "ports", ports));
+}
+
+static void index_store(struct resolver *r)
+{
+    const char *id;
+    json_t *document;
+
+    json_object_foreach (store_resources(r->store), id, document)
+        if (strstr(id, ADMISSION_VPC_CONNECTION))
+            json_array_append(get_or_add(r->connections, get_text(document, "clusterArn"), json_array),
+                              document);
+    list_each (node, store_clusters(r->store)) {
+        const struct cluster *c = list_item(node, struct cluster, node);
+        json_t *nodes = collect_node_addresses(r->store, c);
+
+        for (size_t i = 0; (id = policy_get_group(r->config, c, i)); i++)
+            json_object_update(get_or_add(r->cluster_members, id, json_object), nodes);
+        json_decref(nodes);
+    }
+    list_each (node, store_nodes(r->store))
+        json_object_set_new(r->policies, list_item(node, struct node, node)->name,
+                            json_pack("{s:{}, s:{}}", "sources", "processes"));
+}
+
+json_t *policy_resolve_all(struct store *s, const struct config *config)
+{
+    struct resolver r = { .store = s, .config = config, .cluster_members = json_object(),
+                          .connections = json_object(), .lists = json_object(), .policies = json_object() };
+    const char *name;
+    json_t *policy;
+
+    index_store(&r);
+    list_each (node, store_clusters(s)) {
+        struct cluster *c = list_item(node, struct cluster, node);
+
+        r.cluster = c;
+        r.nodes = collect_node_addresses(s, c);
+        r.names = json_object();
+        list_each (at, &c->processes)
+            add_process(&r, list_item(at, struct process, node));
+        json_decref(r.nodes);
+        json_decref(r.names);
+    }
+    json_object_foreach (r.policies, name, policy) {
+        char digest[FIREWALL_DIGEST_BYTES];
+
+        firewall_digest(json_object_get(policy, "processes"), digest); /* it names the lists by digest */
+        json_object_set_new(policy, "digest", json_string(digest));
+    }
+    json_decref(r.cluster_members);
+    json_decref(r.connections);
+    json_decref(r.lists);
+    return r.policies;
+}
+
+static bool has_other_members(struct store *s, const struct config *config, const struct cluster *c,
+                              const char *group)
+{
+    list_each (node, store_clusters(s)) {
+        const struct cluster *other = list_item(node, struct cluster, node);
+        const char *id;
+
+        for (size_t i = 0; other != c && (id = policy_get_group(config, other, i)); i++)
+            if (strcmp(id, group) == 0)
+                return true;
+    }
+    return json_array_size(json_object_get(json_object_get(store_resources(s), group), "members")) > 0;
+}
+
+static bool admits_clients(struct store *s, const struct config *config, const struct cluster *c,
+                           const json_t *is)
+{
+    const char *kind = get_text(is, "kind");
+    bool covers = covers_port(is, LISTENERS_VPC_PORT);
+
+    for (size_t i = 0; i < ARRAY_LEN(client_ports); i++)
+        covers |= covers_port(is, client_ports[i]);
+    if (!covers || strcmp(kind, "prefixListId") == 0)
+        return false;
+    return strcmp(kind, "group") != 0 || has_other_members(s, config, c, get_text(is, "source"));
+}
+
+/* Such a connection brings rules and members of its own. */
+static bool has_connection_with_groups(struct store *s, const struct cluster *c)
+{
+    enum listeners_outer way;
+    json_t *document;
+    const char *id;
+
+    json_object_foreach (store_resources(s), id, document)
+        if (strstr(id, ADMISSION_VPC_CONNECTION) && admission_lets_in(c, document, &way) &&
+            json_array_size(json_object_get(document, "securityGroups")))
+            return true;
+    return false;
+}
+
+bool policy_admits_clients(struct store *s, const struct config *config, const struct cluster *c)
+{
+    const char *group, *id;
+
+    for (size_t i = 0; (group = policy_get_group(config, c, i)); i++) {
+        json_t *rules = json_object_get(json_object_get(store_resources(s), group), "rules"), *rule;
+
+        json_object_foreach (rules, id, rule)
+            if (admits_clients(s, config, c, json_object_get(rule, "is")))
+                return true;
+    }
+    return has_connection_with_groups(s, c);
+}
