@@ -33,6 +33,7 @@
 #include "agent/admin/admins.h"
 #include "agent/join/command.h"
 #include "agent/join/settings.h"
+#include "agent/network/firewall.h"
 #include "agent/network/own.h"
 #include "agent/rebalance/command.h"
 #include "agent/rebalance/job.h"
@@ -76,6 +77,7 @@ struct agent {
     struct admins admins;
     struct transfers transfers;
     struct link *link;
+    struct firewall *firewall;
     struct self self;
     struct loop_watch signals;
     struct loop_task report;
@@ -121,6 +123,20 @@ static struct process *find(struct agent *a, const char *id)
         if (strcmp(process_id(a->processes[i]), id) == 0)
             return a->processes[i];
     return NULL;
+}
+
+static bool is_active(void *ctx, const char *id)
+{
+    const struct process *p = find(ctx, id);
+    struct seen_process s;
+    bool active;
+
+    if (!p)
+        return false;
+    process_seen(p, &s);
+    active = strcmp(s.state, "stopped") != 0 && strcmp(s.state, "gone") != 0;
+    seen_done(&s);
+    return active;
 }
 
 static void add(void *ctx, struct wanted_process *w)
@@ -175,6 +191,7 @@ static void on_wanted(void *ctx, const json_t *wanted)
     struct why reason;
 
     a->self.answered_ms = clock_wall_ms();
+    firewall_want(a->firewall, json_object_get(wanted, "firewall"));
     for (size_t i = 0; i < json_array_size(processes) && !a->stopping; i++) {
         struct process *p;
 
@@ -375,9 +392,9 @@ static void send_report(struct loop_task *t)
     if (a->link)
         link_describe(a->link, list_legacy(a), needs_identities(a));
     if (a->link && !a->stopping) /* a stop for now is no news: the next agent starts them again */
-        link_report(a->link, json_pack("{s:o, s:o, s:o, s:o}", "processes", all, "node", facts(a),
+        link_report(a->link, json_pack("{s:o, s:o, s:o, s:o, s:o}", "processes", all, "node", facts(a),
                                        "rebalances", jobs_seen(&a->rebalances), "answers",
-                                       json_incref(answers)));
+                                       json_incref(answers), "firewall", firewall_report(a->firewall)));
     else
         json_decref(all);
     json_decref(answers);
@@ -552,6 +569,9 @@ static err_t start(struct agent *a, struct why *reterr)
     if (!e)
         e = isolation_open(&a->process_options.isolation, a->data_dir, a->process_options.broker_program,
                            reterr);
+    if (!e)
+        a->process_options.firewall = a->firewall =
+            firewall_new(&(struct firewall_options){ a->loop, a->data_dir, is_active, on_changed, a });
     if (!e) /* with or without klammd: what was wanted is wanted */
         e = wanted_file_load_all(a->data_dir, add, a, reterr);
     if (!e)
@@ -774,6 +794,7 @@ int main(int argc, char **argv)
     log_event(LOG_INFO, "agent_ready", "name=%s zone=%s server=%s", a.join.name, a.join.zone, a.join.server);
     e = loop_run(a.loop);
     link_stop(a.link);
+    firewall_free(a.firewall, a.stopping && all_down(&a, false) && all_down(&a, true));
     self_close(&a.self);
     log_event(LOG_INFO, "agent_stopped", "processes=%u", a.processes_n);
     return e || a.removed ? 1 : 0;

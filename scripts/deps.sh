@@ -13,7 +13,7 @@ set -eu
 
 build="gcc make pkg-config ca-certificates libc6-dev libevent-dev libcurl4-openssl-dev libjansson-dev
  libyaml-dev libsqlite3-dev libssl-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev libxxhash-dev"
-test="$build libcmocka-dev librdkafka-dev python3 python3-venv kcat procps iproute2 git xfsprogs e2fsprogs"
+test="$build libcmocka-dev librdkafka-dev python3 python3-venv kcat procps iproute2 nftables git xfsprogs e2fsprogs"
 package="debhelper dpkg-dev"
 check="$test $package clang-tidy shellcheck nftables"
 interop="$check lintian clang libclang-rt-14-dev debootstrap chromium fonts-dejavu-core"

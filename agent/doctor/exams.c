@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "agent/network/connections.h"
 #include "api/agent/ask.h"
 #include "common/mem.h"
 #include "common/version.h"
@@ -12,6 +13,7 @@ struct exam {
     struct ask ask;
     int64_t begun_ms;
     json_t *findings; /* of the thread until `found` has run */
+    json_t *blocked;  /* likewise; may be NULL */
     struct loop_task found;
     json_t *answer; /* NULL: a thread looks */
     bool listed;
@@ -32,6 +34,8 @@ static void on_found(struct loop_task *t)
     e->answer = json_pack("{s:I, s:o, s:s, s:I, s:I}", "id", (json_int_t)e->ask.id, "findings",
                           e->findings, "version", version_text(), "begunMs",
                           (json_int_t)e->begun_ms, "endedMs", (json_int_t)clock_wall_ms());
+    if (e->blocked)
+        json_object_set_new(e->answer, "blockedClients", e->blocked);
     if (e->listed)
         e->exams->changed(e->exams->ctx);
     else
@@ -45,6 +49,7 @@ static void *look(void *ctx)
 
     of.exam = e->ask.exam;
     e->findings = examine_node(&of);
+    e->blocked = connections_find_blocked(json_object_get(of.exam, "firewall"));
     loop_post(e->exams->loop, &e->found);
     return NULL;
 }

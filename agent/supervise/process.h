@@ -18,6 +18,7 @@
 #ifndef KLAMM_AGENT_SUPERVISE_PROCESS_H
 #define KLAMM_AGENT_SUPERVISE_PROCESS_H
 
+#include "agent/network/firewall.h"
 #include "agent/supervise/cgroup.h"
 #include "agent/supervise/isolation.h"
 #include "agent/volume/space_guard.h"
@@ -34,6 +35,7 @@ struct process_options {
     const struct volumes *volumes;
     struct space_guard *space_guard; /* may be NULL */
     const struct cgroups *cgroups;
+    struct firewall *firewall; /* may be NULL */
     const char *broker_program;
     struct isolation isolation; /* zero: off */
     const char *interface; /* for addresses of their own (agent/network/addresses.h); NULL: found */

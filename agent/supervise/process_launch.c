@@ -10,8 +10,10 @@
 /* The volume is this process' own, its properties are those of the newest wish. */
 static err_t prepare(struct process *p, struct why *reterr)
 {
-    err_t e = address_hold(p->dir, process_listens_at(p), p->o->interface, reterr);
+    err_t e = p->o->firewall ? firewall_check_launch(p->o->firewall, p->wanted.id, reterr) : ERR_OK;
 
+    if (!e)
+        e = address_hold(p->dir, process_listens_at(p), p->o->interface, reterr);
     if (!e)
         e = process_volume_up(p, reterr);
     if (!e)

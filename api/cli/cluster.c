@@ -6,6 +6,7 @@
 #include "api/cli/follow.h"
 #include "api/cli/health.h"
 #include "api/cli/print.h"
+#include "api/cli/security_group.h"
 #include "api/rest/exposure.h"
 
 enum { SUBNETS_MAX = 3 }; /* of a cluster, as MSK has it */
@@ -265,6 +266,7 @@ static int create(struct cli *c)
     if (code)
         return code;
     warn_if_open(c, cli_text(answer, "clusterArn"));
+    security_group_warn_if_closed(c, cli_text(answer, "clusterArn"));
     if (!args_get(c->args, "no-wait"))
         code = created(c, cli_text(answer, "clusterArn"));
     else if (c->json)
@@ -321,6 +323,7 @@ static int describe(struct cli *c)
         { "client access", "access" },
         { "encryption at rest", "atRest" },
         { "KMS key", "provisioned.encryptionInfo.encryptionAtRest.dataVolumeKMSKeyId" },
+        { "security groups", "firewall" },
         { "active operation", "activeOperationArn" },
         { NULL, NULL },
     };
@@ -338,6 +341,7 @@ static int describe(struct cli *c)
         json_object_set_new(info, "access", access_text(info));
         json_object_set_new(info, "health", cli_health_text(c, arn));
         json_object_set_new(info, "atRest", encrypt_summarize(c, arn));
+        json_object_set_new(info, "firewall", security_group_summarize(c, arn));
         print_fields(fields, info);
     }
     json_decref(info);

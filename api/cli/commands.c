@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/cli/security_group.h"
+
 static const struct cli_command *const groups[] = {
     cli_cluster_commands,       cli_update_commands,    cli_storage_commands,
     cli_verify_commands,
@@ -11,6 +13,7 @@ static const struct cli_command *const groups[] = {
     cli_dev_commands,
     cli_failover_commands,      cli_rebalance_commands, cli_topic_commands,
     cli_settings_commands,      cli_access_commands,    cli_vpc_commands,
+    cli_security_group_commands,
     cli_group_commands,         cli_read_commands,
     cli_acl_commands,           cli_user_commands,      cli_quota_commands,
     cli_event_commands,         cli_authority_commands, cli_console_commands,
@@ -45,6 +48,9 @@ const struct cli_section cli_sections[] = {
         "permissions" } },
     { "Quotas", { "quota list", "quota set", "quota remove" } },
     { "Network access", { "vpc open", "vpc allow", "vpc list", "vpc show", "vpc reject", "vpc remove" } },
+    { "Security groups",
+      { "firewall list", "firewall allow", "firewall revoke", "firewall join", "firewall leave",
+        "firewall status" } },
     { "Tags", { "tags list", "tags set", "tags remove" } },
     { "Nodes (the machines that run brokers)",
       { "node list", "node token", "node cordon", "node uncordon", "node maintenance", "node drain",

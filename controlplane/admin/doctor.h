@@ -35,5 +35,7 @@ void doctor_isolation(struct doctor *d, json_t *notices);
 void doctor_throughput(struct doctor *d, json_t *notices);
 /* Processes that have not confirmed a change of access, or that lack some IAM identities. */
 void doctor_delivery(struct doctor *d);
+/* Nodes that do not enforce security groups. What an operator may intend is added to `notices`. */
+void doctor_firewall(struct doctor *d, json_t *notices);
 
 #endif

@@ -517,7 +517,7 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
                                         "encryption_at_rest",
                                         "names",    "audit_log", "networks",    "client_domain",
                                         "brokers",  "read_records", "default_client_broker",
-                                        "strict_permissions", NULL };
+                                        "strict_permissions", "enforce_security_groups", NULL };
     const json_t *credentials = json_object_get(root, "credentials");
     OWNED_MEM char *data_dir = NULL;
     OWNED_MEM char *audit_log = NULL;
@@ -541,6 +541,8 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
         e = read_flag(root, "read_records", &c->read_records, reterr);
     if (!e)
         e = read_flag(root, "strict_permissions", &c->strict_permissions, reterr);
+    if (!e)
+        e = read_flag(root, "enforce_security_groups", &c->enforce_security_groups, reterr);
     if (!e)
         e = read_default_client_broker(c, root, reterr);
     if (!e)

@@ -169,6 +169,7 @@ static err_t put_yaml(const struct first *o, struct buf *ret, struct why *reterr
         "account_id: \"%s\"\n"
         "encryption_at_rest: on # encrypt new clusters where the nodes can; or off, required\n"
         "strict_permissions: true # require every IAM permission that AWS requires\n"
+        "enforce_security_groups: true # clients on other machines need `klamm firewall allow`\n"
         "rest:\n"
         "  listen: %s:%d\n"
         "  # loopback_http: 127.0.0.1:8080 # without TLS, for tools on this machine and Prometheus\n"

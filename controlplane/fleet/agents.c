@@ -93,6 +93,9 @@ static void poll_answer(struct poll *p)
             json_object_set_new(wanted, "revision", json_integer(-1));
         json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
         json_object_set(wanted, "revocations", newer_revocations(p));
+        if (p->fleet->config->enforce_security_groups)
+            json_object_set(wanted, "firewall", firewalls_find_policy(&p->fleet->firewalls, p->fleet->store,
+                                                                      p->fleet->config, p->node));
         say_servers(p->fleet, wanted);
         rotation_answer_poll(&p->fleet->rotation, p->node->name, wanted);
         http_reply_json(r, 200, NULL, wanted);
@@ -416,6 +419,8 @@ static void on_report(struct fleet *f, struct node *n, struct http_request *r)
         return;
     }
     news = take_report(f, n, o, &reason);
+    if (!reason.text[0] && firewalls_take_report(f->store, n, o, http_address(r), &news, &reason))
+        fleet_stop_broken(&reason);
     if (!reason.text[0])
         asks_take(&f->asks, n, json_object_get(o, "answers"));
     json_decref(o);

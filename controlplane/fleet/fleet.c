@@ -238,6 +238,8 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
         scale(f, list_item(node, struct cluster, node));
     soonest = sooner(check_throttles(f), soonest);
     soonest = sooner(follow_node_operations(f), soonest);
+    if (firewalls_publish(&f->firewalls, f->store, f->config, &reason))
+        fleet_stop_broken(&reason);
     fleet_answer_polls(f);
     soonest = sooner(handings_look(f), soonest);
     if (soonest)
@@ -308,6 +310,7 @@ struct fleet *fleet_free(struct fleet *f)
     lost_done(&f->lost);
     throttles_done(&f->throttles);
     records_done(&f->records);
+    firewalls_done(&f->firewalls);
     revocations_done(&f->revocations);
     event_free(f->wake);
     event_free(f->later);

@@ -5,6 +5,7 @@
 
 #include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/encryption/delivery.h"
+#include "controlplane/fleet/firewall/firewalls.h"
 #include "controlplane/fleet/lost.h"
 #include "controlplane/fleet/network/records.h"
 #include "controlplane/fleet/replicas/throttles.h"
@@ -33,6 +34,7 @@ struct fleet {
     struct book_catalog *catalog;
     struct book_handout handout;
     struct records records;
+    struct firewalls firewalls;
     struct revocations revocations;
     struct key_delivery keys;
     uint8_t seal[SEAL_KEY_BYTES];

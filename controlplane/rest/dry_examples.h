@@ -113,6 +113,10 @@ static const struct example examples[] = {
     { "KlammRestartCluster", NULL, NULL, "", "{}", NULL },
     { "KlammEncryptCluster", NULL, NULL, "", "{}", "too old to encrypt volumes" },
     { "KlammRebalance", NULL, NULL, "", "{\"drainBrokerIds\": [2]}", NULL },
+    { "KlammAllowIngress", "sg-1", NULL, "", "{\"source\": \"10.0.0.0/8\", \"ports\": \"9094\"}", NULL },
+    { "KlammRevokeIngress", "sg-1", NULL, "source=10.0.0.1&ports=all", "", "has no rule" },
+    { "KlammAddSecurityGroupMember", "sg-1", NULL, "", "{\"address\": \"10.0.0.1\"}", NULL },
+    { "KlammRemoveSecurityGroupMember", "sg-1", NULL, "address=10.0.0.1", "", "is not a member" },
     { "KlammVerifyCluster", NULL, NULL, "", "", NULL },
     { "KlammCancelRebalance", NULL, NULL, "", "", NULL },
 };

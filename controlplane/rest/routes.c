@@ -4,6 +4,8 @@
 #include "controlplane/admin/nodes.h"
 #include "controlplane/admin/ca.h"
 #include "controlplane/aws/pca/pca.h"
+#include "controlplane/admin/firewall.h"
+#include "controlplane/aws/ec2/klamm_groups.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/msk/vpc_connections.h"
@@ -136,6 +138,15 @@ static const struct route routes[] = {
     { "KlammVerifyCluster", "POST", "/klamm/v1/clusters/{}/verification", rest_klamm_verify_cluster },
     { "KlammDescribeVerification", "GET", "/klamm/v1/clusters/{}/verification",
       rest_klamm_describe_verification },
+    /* docs/guides/security-groups.md. */
+    { "KlammDescribeFirewall", "GET", "/klamm/v1/clusters/{}/firewall", rest_klamm_describe_firewall },
+    { "KlammListSecurityGroups", "GET", "/klamm/v1/security-groups", rest_klamm_list_security_groups },
+    { "KlammAllowIngress", "POST", "/klamm/v1/security-groups/{}/rules", rest_klamm_allow_ingress },
+    { "KlammRevokeIngress", "DELETE", "/klamm/v1/security-groups/{}/rules", rest_klamm_revoke_ingress },
+    { "KlammAddSecurityGroupMember", "POST", "/klamm/v1/security-groups/{}/members",
+      rest_klamm_add_security_group_member },
+    { "KlammRemoveSecurityGroupMember", "DELETE", "/klamm/v1/security-groups/{}/members",
+      rest_klamm_remove_security_group_member },
     /* What MSK leaves to Kafka's tools. docs/reference/klamm-api.md. */
     { "KlammListAcls", "GET", "/klamm/v1/clusters/{}/acls", rest_klamm_list_acls },
     { "KlammCreateAcls", "POST", "/klamm/v1/clusters/{}/acls", rest_klamm_create_acls },

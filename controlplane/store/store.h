@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "api/agent/encryption.h"
+#include "api/agent/firewall.h"
 #include "api/agent/isolation.h"
 #include "api/agent/throughput.h"
 #include "common/err.h"
@@ -202,6 +203,7 @@ struct node {
     int administers;              /* so many operations of api/agent/admin.h it knows; not stored */
     char limits[200], volumes[200]; /* as its agent says them (api/agent/messages.h); not stored */
     struct isolation_report isolation; /* node_isolation.h; not stored */
+    struct firewall_status firewall; /* not stored */
     void *session;                /* of fleet: not stored */
     int64_t told_removed_ms;      /* as above */
 };

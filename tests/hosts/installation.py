@@ -63,6 +63,8 @@ class Installation:
         exported = re.findall(r"(\w+)=(\S+)", self.control.path("/etc/klamm/admin.env").read_text())
         self.environment = {**dict(exported), "AWS_CA_BUNDLE": CA, "PYTHONDONTWRITEBYTECODE": "1"}
         until(lambda: self.client.run("klamm", "versions", env=self.environment, ok=False).returncode == 0, 30, "klammd answers")
+        if "\nenforce_security_groups: true" in self.control.path(YAML).read_text():
+            self.klamm("firewall", "allow", "sg-1", "--from", f"{NETWORK}.0.0/16", "--ports", "all")
 
     def join(self, host: Host) -> None:
         host.write("/etc/default/klamm-agent", f'KLAMM_AGENT="{NODE}"\n')

@@ -18,7 +18,7 @@ if [ $# != 0 ]; then
     exec "$python" "$@"
 fi
 bad=0
-for tests in lab_test.py hosts_test.py; do
+for tests in lab_test.py hosts_test.py security_groups_test.py; do
     "$python" "$tests" || bad=1
 done
 exit $bad
