@@ -1,8 +1,12 @@
 #include "agent/doctor/examine.h"
 
+#include <linux/capability.h>
 #include <netinet/in.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/supervise/wanted_file.h"
@@ -10,14 +14,15 @@
 #include "common/net.h"
 #include "tests/lib/test.h"
 
-static void keep_broker(const char *data_dir, int32_t id)
+static void keep_broker_at(const char *data_dir, int32_t id, const char *address, const char *host)
 {
     struct wanted_process w = { .id = mem_printf("u/broker-%d", id),
                                 .cluster_id = mem_strdup("AAAAAAAAAAAAAAAAAAAAAA"),
                                 .cluster_name = mem_strdup("c"),
                                 .kind = mem_strdup("broker"),
                                 .zone = mem_strdup("a"),
-                                .address = mem_strdup("127.99.0.1"),
+                                .address = mem_strdup(address),
+                                .host = host ? mem_strdup(host) : NULL,
                                 .voters = mem_strdup("1001@127.99.0.1:1"),
                                 .node_id = id,
                                 .port = 1,
@@ -26,6 +31,11 @@ static void keep_broker(const char *data_dir, int32_t id)
 
     assert_ok(wanted_file_keep(dir, &w, NULL));
     wanted_done(&w);
+}
+
+static void keep_broker(const char *data_dir, int32_t id)
+{
+    keep_broker_at(data_dir, id, "127.99.0.1", NULL);
 }
 
 static unsigned count(const json_t *found, const char *words)
@@ -60,6 +70,40 @@ static void brokers_without_limits_are_told_of_when_there_are_several(void **sta
     assert_int_equal(count(found, "without CPU and memory limits"), 0);
     assert_int_equal(count(found, "the process is not running"), 2);
     json_decref(found);
+}
+
+/* The child stops itself once it has dropped its capabilities. */
+static pid_t fork_without_capabilities(void)
+{
+    struct __user_cap_header_struct header = { _LINUX_CAPABILITY_VERSION_3, 0 };
+    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = { 0 };
+    pid_t pid = fork();
+    int status;
+
+    if (!pid)
+        _exit(syscall(SYS_capset, &header, none) || raise(SIGSTOP));
+    assert_int_equal(waitpid(pid, &status, WUNTRACED), pid);
+    assert_true(WIFSTOPPED(status));
+    return pid;
+}
+
+static void only_addresses_that_the_agent_adds_need_capabilities(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+    struct examined of = { "n", dir, "", fork_without_capabilities(), "", NULL };
+    json_t *on_host, *with_address;
+
+    (void)state;
+    keep_broker_at(dir, 1, "0.0.0.0", "127.99.0.1");
+    on_host = examine_node(&of);
+    keep_broker_at(dir, 2, "0.0.0.0", NULL);
+    with_address = examine_node(&of);
+    kill(of.agent, SIGKILL);
+    waitpid(of.agent, NULL, 0);
+    assert_int_equal(count(on_host, "CAP_NET_ADMIN"), 0);
+    assert_int_equal(count(with_address, "CAP_NET_ADMIN"), 1);
+    json_decref(on_host);
+    json_decref(with_address);
 }
 
 /* What another klammd says may be anything. */
@@ -128,4 +172,5 @@ static void who_is_silent_is_told_from_who_refuses(void **state)
 }
 
 TEST_MAIN(TEST(brokers_without_limits_are_told_of_when_there_are_several),
+          TEST(only_addresses_that_the_agent_adds_need_capabilities),
           TEST(what_klammd_says_may_be_odd), TEST(who_is_silent_is_told_from_who_refuses))
