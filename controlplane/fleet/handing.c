@@ -1,5 +1,7 @@
 #include "controlplane/fleet/handing.h"
 
+#include "api/agent/messages.h"
+#include "api/rest/security.h"
 #include "common/clock.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/security/admission.h"
@@ -76,13 +78,25 @@ static bool is_present(const struct node *n)
     return fleet_node_connected(n) || clock_mono_ms() - n->silent_since_ms < AWAY_MS;
 }
 
+/* A controller gets files only for TLS between nodes, IAM or routes. Without any, it confirms nothing. */
+static bool has_no_files(const struct process *p)
+{
+    const json_t *handed = p->cluster->handed;
+    struct security security;
+
+    if (p->kind != PROCESS_CONTROLLER || p->applied_revision || !handed)
+        return false;
+    security_of(p->cluster->spec, &security);
+    return !security.nodes && !json_object_get(handed, WANTED_IAM) && !json_object_get(handed, WANTED_ROUTES);
+}
+
 /* Returns why `p` is not known to enforce `revision`, or CONFIRMED. */
 static enum unconfirmed_reason judge(struct fleet *f, const struct process *p, int64_t revision)
 {
     const struct node *n = store_node(f->store, str_of(p->host));
     bool is_down = p->seen == SEEN_GONE || (p->wanted == WANTED_STOPPED && p->seen == SEEN_STOPPED);
 
-    if (!n || n->removed_ms || is_down || p->applied_revision >= revision)
+    if (!n || n->removed_ms || is_down || p->applied_revision >= revision || has_no_files(p))
         return CONFIRMED;
     if (!is_present(n))
         return UNCONFIRMED_DISCONNECTED;
