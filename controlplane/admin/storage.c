@@ -5,6 +5,7 @@
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/grow.h"
+#include "controlplane/health/liveness.h"
 
 static void add_throughput(struct store *s, const struct process *p, json_t *item)
 {
@@ -26,7 +27,7 @@ static json_t *broker_item(struct store *s, const struct process *p)
     json_t *item = json_pack("{s:i, s:s}", "brokerId", p->node_id, "node", p->host);
 
     add_throughput(s, p, item);
-    if (!p->total_bytes) /* its agent has not told yet */
+    if (!p->total_bytes || !liveness_is_current(store_node(s, str_of(p->host)), clock_mono_ms()))
         return item;
     json_object_set_new(item, "usedBytes", json_integer(p->used_bytes));
     json_object_set_new(item, "totalBytes", json_integer(p->total_bytes));
