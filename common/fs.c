@@ -396,6 +396,18 @@ err_t fs_read_proc(const char *path, size_t limit, struct buf *ret)
     return e;
 }
 
+/* Otherwise the directory's owner could replace an entry with a link between the check and the descent. */
+static void take_directory(const char *path)
+{
+    int fd = open(fs_local(path), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+    if (fd < 0)
+        return;
+    if (fchown(fd, 0, 0) == 0)
+        (void)fchmod(fd, 0700);
+    close(fd);
+}
+
 err_t fs_remove_tree(struct fs *fs, const char *path)
 {
     OWNED_MEM char *names = NULL;
@@ -406,6 +418,8 @@ err_t fs_remove_tree(struct fs *fs, const char *path)
         return errno == ENOENT ? ERR_OK : err_from_errno(errno);
     if (!S_ISDIR(st.st_mode))
         return fs_unlink(fs, path);
+    if (st.st_uid && !geteuid())
+        take_directory(path);
     e = fs_list(path, &names);
     for (const char *s = names; !e && *s; s += strlen(s) + 1) {
         OWNED_MEM char *below = mem_printf("%s/%s", path, s);

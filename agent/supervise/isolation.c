@@ -254,13 +254,3 @@ err_t isolation_adopt(const char *dir, const struct isolation_report *running, s
 {
     return running->has_own_user ? share_files(dir, (gid_t)running->uid, reterr) : ERR_OK;
 }
-
-void isolation_revoke(const char *dir)
-{
-    OWNED_MEM char *data = mem_printf("%s/data", dir);
-    struct why reason;
-    struct stat st;
-
-    if (!geteuid() && stat(data, &st) == 0 && st.st_uid && ownership_revoke(data, &reason))
-        log_event(LOG_WARN, "volume_not_revoked", "reason=\"%s\"", reason.text);
-}

@@ -37,7 +37,4 @@ err_t isolation_prepare(const struct isolation *i, const char *dir, const char *
  * unless the process has its own user. */
 err_t isolation_adopt(const char *dir, const struct isolation_report *running, struct why *reterr);
 
-/* Takes the volume away from its user before it is deleted. */
-void isolation_revoke(const char *dir);
-
 #endif

@@ -12,7 +12,6 @@ enum { DEPTH_MAX = 16 };
 struct walk {
     const char *root;
     uid_t id;
-    bool is_revoking;
     struct {
         DIR *stream;
         struct stat st;
@@ -70,8 +69,7 @@ static err_t enter_directory(struct walk *w, int fd, const char *name)
         return e;
     }
     w->open[w->depth].stream = stream;
-    if (fstat(fd, &w->open[w->depth++].st) < 0 ||
-        (w->is_revoking && (fchown(fd, 0, 0) < 0 || fchmod(fd, 0700) < 0)))
+    if (fstat(fd, &w->open[w->depth++].st) < 0)
         return fail_at(w, name);
     return ERR_OK;
 }
@@ -82,7 +80,7 @@ static err_t leave_directory(struct walk *w)
 {
     DIR *stream = w->open[--w->depth].stream;
     int fd = dirfd(stream);
-    bool is_done = w->is_revoking || (fchown(fd, w->id, w->id) == 0 && (w->depth || fsync(fd) == 0));
+    bool is_done = fchown(fd, w->id, w->id) == 0 && (w->depth || fsync(fd) == 0);
     err_t e = is_done ? ERR_OK : fail_at(w, ".");
 
     closedir(stream);
@@ -104,7 +102,7 @@ static err_t visit_entry(struct walk *w, int fd, const char *name)
                    DEPTH_MAX);
     if (S_ISDIR(st.st_mode))
         return enter_directory(w, openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), name);
-    if (w->is_revoking || is_owned(&st, w->id))
+    if (is_owned(&st, w->id))
         return ERR_OK;
     if (st.st_nlink > 1 && parent->st_uid && st.st_uid != parent->st_uid)
         return why(w->reterr, ERR_FORBIDDEN,
@@ -153,9 +151,4 @@ err_t ownership_give(const char *root, uid_t id, struct why *reterr)
     if (id && chown(root, (uid_t)-1, 0) < 0)
         return fail_at(&w, ".");
     return walk_tree(&w);
-}
-
-err_t ownership_revoke(const char *root, struct why *reterr)
-{
-    return walk_tree(&(struct walk){ .root = root, .is_revoking = true, .reterr = reterr });
 }

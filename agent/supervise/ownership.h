@@ -17,7 +17,4 @@ bool ownership_looks_complete(const char *root, uid_t id);
  * to another user's file. */
 err_t ownership_give(const char *root, uid_t id, struct why *reterr);
 
-/* Gives the directories to root, so that no leftover process can change the tree while it is deleted. */
-err_t ownership_revoke(const char *root, struct why *reterr);
-
 #endif

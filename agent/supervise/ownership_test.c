@@ -54,10 +54,27 @@ static void links_are_not_followed(void **state)
 
     put_file("data/added-by-root");
     assert_false(ownership_looks_complete("data", USER));
+}
 
-    assert_ok(ownership_revoke("data", NULL));
+static err_t check_and_unlink(struct fs *fs, const char *path)
+{
+    (void)fs;
     assert_int_equal(get_owner("data"), 0);
-    assert_int_equal(get_owner("data/topic-0"), 0);
+    if (strstr(path, "topic-0/"))
+        assert_int_equal(get_owner("data/topic-0"), 0);
+    return fs_unlink(fs_posix(), path);
+}
+
+static void the_user_loses_a_directory_before_its_content_is_deleted(void **state)
+{
+    struct fs_ops ops = *fs_posix()->ops;
+
+    (void)state;
+    make_volume();
+    assert_ok(ownership_give("data", USER, NULL));
+    ops.unlink = check_and_unlink;
+    assert_ok(fs_remove_tree(&(struct fs){ &ops }, "data"));
+    assert_false(fs_exists("data"));
 }
 
 static void a_planted_hard_link_stops_the_change_until_it_is_removed(void **state)
@@ -108,4 +125,5 @@ static void only_a_plain_file_of_the_process_is_read(void **state)
 }
 
 TEST_MAIN(TEST(links_are_not_followed), TEST(a_planted_hard_link_stops_the_change_until_it_is_removed),
+          TEST(the_user_loses_a_directory_before_its_content_is_deleted),
           TEST(deep_nesting_is_refused), TEST(only_a_plain_file_of_the_process_is_read))

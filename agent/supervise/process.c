@@ -203,8 +203,6 @@ static void remove_volume(struct process *p)
     if (!e && fs_exists(p->dir))
         graves_add(p->o->volumes->data_dir, p->wanted.id, p->wanted.revision);
     if (!e)
-        isolation_revoke(p->dir);
-    if (!e)
         e = process_volume_remove(p, &reason);
     if (e) {
         (void)snprintf(p->reason, sizeof(p->reason), "%s", reason.text);
