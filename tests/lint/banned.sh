@@ -23,6 +23,9 @@ heap=$(git ls-files 'broker/*.c' 'controlplane/*.c' 'agent/*.c' 'api/*.c')
 ban '(^|[^_[:alnum:]])(malloc|calloc|realloc)[[:space:]]*\(' 'use common/mem.h' "$heap"
 rows=$(git ls-files 'controlplane/*.c' | grep -v '^controlplane/store/row\.c$')
 ban 'sqlite3_column_' 'columns are read by name: controlplane/store/row.h' "$rows"
+confined=$(git ls-files 'broker/*.c' | grep -vE '_test\.c$|/config_providers\.c$')
+ban '(^|[^_>.[:alnum:]])(f?open|opendir|l?stat|statvfs|access)\(([^f"]|f[^s])' \
+    'an isolated broker needs fs_local for a direct system call (common/fs.h)' "$confined"
 # shellcheck disable=SC2086
 if awk 'length($0) > 110 { print FILENAME ":" FNR ": " length($0) " columns"; bad = 1 } END { exit bad }' $files; then :; else
     echo "banned: lines over 110 columns (aim at 100)"
