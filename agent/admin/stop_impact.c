@@ -10,7 +10,7 @@ struct tally {
 struct impact {
     const json_t *brokers, *excluded, *current;
     struct tally unsafe, accepted, lost, stale;
-    json_int_t leaders, behind, displaced;
+    json_int_t behind, displaced;
 };
 
 bool stop_impact_lists(const json_t *ids, int32_t id)
@@ -87,7 +87,6 @@ static void assess_partition(struct impact *x, const stop_topic *t, const stop_p
     if (!here)
         return;
     x->behind += behind > 0;
-    x->leaders += stop_impact_lists(x->brokers, p->leader_id);
     x->displaced += stop_impact_is_displaced(p, x->brokers);
     /* As in the broker, the minimum never exceeds the replication factor. */
     if (remaining < 1 || remaining < (min_isr < p->replica_nodes_n ? min_isr : p->replica_nodes_n))
@@ -118,8 +117,7 @@ json_t *stop_impact_compute(const json_t *request, const struct kf_metadata_resp
         for (int32_t k = 0; k < t->partitions_n; k++)
             assess_partition(&x, t, &t->partitions[k], min_isr[i], below_minimum);
     }
-    return json_pack("{s:o, s:o, s:o, s:o, s:I, s:I, s:I}", "unsafe", finish_tally(&x.unsafe), "accepted",
+    return json_pack("{s:o, s:o, s:o, s:o, s:I, s:I}", "unsafe", finish_tally(&x.unsafe), "accepted",
                      finish_tally(&x.accepted), "lost", finish_tally(&x.lost), "stale",
-                     finish_tally(&x.stale), "leaders", x.leaders, "behind", x.behind, "displaced",
-                     x.displaced);
+                     finish_tally(&x.stale), "behind", x.behind, "displaced", x.displaced);
 }

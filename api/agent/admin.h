@@ -30,9 +30,9 @@
  *   unsafe, accepted   would be offline or below their minimum ISR; `accepted` if in `acceptedTopics`
  *   lost               have no replica on another broker
  *   stale              have one, but no other broker is known to hold all their records
- *   leaders, behind, displaced   how many partitions `brokers` lead, are not in sync with, and could lead as
- *                      the preferred replica but do not
- *   voters, currentVoters        the size of the metadata quorum, and the IDs of its up-to-date members
+ *   behind             the number of partitions with which one of `brokers` is not in sync
+ *   displaced          the number that one of them could lead as the preferred replica, but does not
+ *   voters, currentVoters   the size of the metadata quorum, and the IDs of its up-to-date members
  *
  * `time` is in ms, or what ListOffsets takes: -2 the earliest, -1 the latest. `topicName` and
  * `partitions` may be missing: all.

@@ -131,6 +131,8 @@ static int call_and_follow(struct cli *c, struct watch *w, const char *method, c
         return code;
     follows = !args_get(c->args, "no-wait") && is_in_progress(json_object_get(node, w->member));
     action = mem_strdup(cli_text(json_object_get(node, w->member), "action"));
+    if (strcmp(method, "DELETE") == 0 && strcmp(action, "end") == 0) /* rather than undoing a start */
+        w->expects_cancel = false;
     bar_init(&bar);
     code = follows ? await_end(c, w, &node, &bar) : CLI_OK;
     bar_done(&bar);
