@@ -43,9 +43,10 @@ static int look(struct cli *c, const char *arn, const char *state, struct bar *b
     }
     cluster = json_object_get(answer, "clusterInfo");
     seen = cli_text(cluster, "state");
-    if (strcmp(seen, state) == 0)
+    if (strcmp(seen, state) == 0 ||
+        (strcmp(state, "SERVING") == 0 && (strcmp(seen, "ACTIVE") == 0 || strcmp(seen, "MAINTENANCE") == 0)))
         code = CLI_OK;
-    else if (strcmp(seen, "FAILED") == 0 || (strcmp(seen, "DELETING") == 0 && strcmp(state, "ACTIVE") == 0))
+    else if (strcmp(seen, "FAILED") == 0 || (strcmp(seen, "DELETING") == 0 && strcmp(state, "DELETED") != 0))
         code = refuse(cluster, bar, seen);
     else
         follow_say_cluster(c, cluster, bar);

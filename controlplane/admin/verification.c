@@ -2,6 +2,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/replicas/verification.h"
 
 static void add_time(json_t *to, const char *name, const struct cluster *c, const char *key)
@@ -29,9 +30,9 @@ void rest_klamm_verify_cluster(struct call *c)
     if (!cluster)
         return;
     if (cluster->state == CLUSTER_CREATING || cluster->state == CLUSTER_DELETING ||
-        cluster->state == CLUSTER_FAILED) {
+        cluster->state == CLUSTER_FAILED || node_state_process_in_maintenance(c->store, cluster)) {
         call_bad(c, "clusterArn", "You can't verify a cluster in %s state.",
-                 store_cluster_state_name(cluster->state));
+                 node_state_cluster_state(c->store, cluster));
         return;
     }
     if (verification_is_running(cluster)) {

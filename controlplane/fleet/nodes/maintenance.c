@@ -153,6 +153,9 @@ static void start_processes(struct store *s, const char *node)
 void maintenance_stop_processes(struct store *s, const char *node, enum process_kind kind)
 {
     change_processes(s, node, kind, WANTED_STOPPED);
+    maintenance_set_reason(s, node,
+                           kind == PROCESS_BROKER ? "Moving leaders away and stopping the brokers."
+                                                  : "Stopping the controllers.");
 }
 
 void maintenance_set_reason(struct store *s, const char *node, const char *reason)
