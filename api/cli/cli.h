@@ -131,7 +131,8 @@ bool cli_set_output(struct cli *c, const char *form);
 /* As cli_cluster_arn, but "no such cluster" is CLI_NOT_FOUND without a word. */
 int cli_find_cluster(struct cli *c, const char *name_or_arn, char **ret);
 
-/* Until `arn` is in `state` ("ACTIVE", or "DELETED": it is gone). CLI_REFUSED when it has FAILED. */
+/* Until `arn` is in `state` ("ACTIVE"; "SERVING": that or MAINTENANCE; or "DELETED": it is gone).
+ * CLI_REFUSED when it has FAILED. */
 int cli_wait(struct cli *c, const char *arn, const char *state, int64_t timeout_ms);
 
 #endif

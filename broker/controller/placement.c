@@ -45,7 +45,8 @@ static void take_brokers(struct call *k, struct placement *p, bool fenced, int32
     while ((b = image_broker_next(k->c->image, &at))) {
         struct placement_rack *r;
 
-        if (b->fenced != fenced || b->in_controlled_shutdown || !has_open_directory(b))
+        /* As in Kafka, a broker that has finished its controlled shutdown counts like any fenced broker. */
+        if (b->fenced != fenced || (b->in_controlled_shutdown && !b->fenced) || !has_open_directory(b))
             continue;
         r = take_rack(k, p, rack_of(b), brokers);
         INVARIANT(r->n < brokers);

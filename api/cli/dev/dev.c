@@ -248,7 +248,7 @@ static int wait_until_active(struct dev *d)
         if (dev_stopping || !all_alive(d))
             code = CLI_REFUSED;
         else
-            code = cli_wait(d->cli, d->arn, "ACTIVE", deadline - clock_mono_ms());
+            code = cli_wait(d->cli, d->arn, "SERVING", deadline - clock_mono_ms());
     } while (code == CLI_TIMEOUT && something_ended);
     d->cli->stop = &dev_stopping;
     return code;
