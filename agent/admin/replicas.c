@@ -139,8 +139,7 @@ static void list_copies(const struct kf_metadata_response *m,
     }
 }
 
-/* Only a klammd that sends `rate` removes the throttle afterwards. A periodic check that runs just before the
- * reassignment takes the throttle for a leftover; the next check restores it. */
+/* Only a klammd that sends `rate` removes the throttle afterwards. */
 static bool throttle_copies(struct work *w, const struct kf_metadata_response *m,
                             const struct kf_alter_partition_reassignments_request_reassignable_topic *t)
 {

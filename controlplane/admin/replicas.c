@@ -38,15 +38,15 @@ static int64_t choose_rate(const struct call *c, const struct cluster *cluster)
     return rebalance_under_way(cluster) ? json_integer_value(json_object_get(cluster->rebalance, "rate")) : 0;
 }
 
-/* Only now, because a refused request must not change the rate of copies that are in progress. */
-static void store_rate(struct call *c)
+/* A refused request must not change the rate of copies that are in progress. */
+static void end_request(struct call *c, const char *topic, bool accepted)
 {
     const struct cluster *cluster = store_cluster(c->store, c->parameters[0]);
 
     if (c->dry || !cluster || !store_has_room(c->store))
         return;
     store_begin(c->store);
-    throttles_set_rate(c->store, cluster, choose_rate(c, cluster));
+    throttles_end_request(c->store, cluster, topic, accepted ? choose_rate(c, cluster) : -1);
     call_commit(c);
 }
 
@@ -55,9 +55,9 @@ static void finish(struct call *c, const json_t *answer)
     const char *topic = arena_text(c->arena, c->parameters[1]);
     json_t *replicas = json_object_get(c->body, "replicationFactor");
 
+    end_request(c, topic, !json_object_get(answer, "error"));
     if (!admin_is_good(c, answer))
         return;
-    store_rate(c);
     admin_event(c, "TOPIC_UPDATED",
                 json_pack("{s:s, s:O}", "topicName", topic, "replicationFactor", replicas),
                 "The replication factor of topic %s was set to %lld.", topic,

@@ -25,18 +25,21 @@ void throttles_add(struct store *s, const struct cluster *c, const char *topic)
     json_t *document = copy_document(s), *entry = json_object_get(document, c->arn);
 
     if (!entry) {
-        entry = json_pack("{s:{}}", "topics");
+        entry = json_pack("{s:{}, s:{}}", "topics", "open");
         json_object_set_new(document, c->arn, entry);
     }
     json_object_set_new(json_object_get(entry, "topics"), topic, json_integer(store_next_revision(s)));
+    json_object_set_new(json_object_get(entry, "open"), topic, json_integer(store_revision(s)));
     store_put_resource(s, RESOURCE, document);
 }
 
-void throttles_set_rate(struct store *s, const struct cluster *c, int64_t rate)
+void throttles_end_request(struct store *s, const struct cluster *c, const char *topic, int64_t rate)
 {
-    json_t *document = copy_document(s);
+    json_t *document = copy_document(s), *entry = json_object_get(document, c->arn);
 
-    json_object_set_new(json_object_get(document, c->arn), "rate", json_integer(rate));
+    json_object_del(json_object_get(entry, "open"), topic);
+    if (rate >= 0)
+        json_object_set_new(entry, "rate", json_integer(rate));
     store_put_resource(s, RESOURCE, document);
 }
 
@@ -82,6 +85,18 @@ static bool is_being_checked(struct throttles *t, const struct cluster *c)
 {
     list_each(node, &t->checks)
         if (strcmp(list_item(node, struct check, node)->arn, c->arn) == 0)
+            return true;
+    return false;
+}
+
+/* A request that never ended, because klammd or its client went away, counts until it has settled. */
+static bool has_open_request(const struct throttles *t, const json_t *entry)
+{
+    const char *name;
+    json_t *revision;
+
+    json_object_foreach (json_object_get(entry, "open"), name, revision)
+        if (json_integer_value(revision) > t->settled)
             return true;
     return false;
 }
@@ -148,7 +163,7 @@ err_t throttles_check(struct throttles *t, int64_t now_ms, int64_t *ret_again_ms
 
         if (!c || !json_object_size(json_object_get(entry, "topics")))
             json_object_del(document, arn);
-        else if (!rebalance_under_way(c) && !is_being_checked(t, c))
+        else if (!rebalance_under_way(c) && !has_open_request(t, entry) && !is_being_checked(t, c))
             start_check(t, c, entry);
     }
     return store_document(t->store, document, reterr);
