@@ -76,6 +76,19 @@ func TestEachChangeIsMadeInPlaceUnderAProducerAndAConsumer(t *testing.T) {
 	}
 }
 
+func TestThroughputChangesTogetherWithTheInstanceType(t *testing.T) {
+	fast := func(kind string, mib int) string {
+		return clusterOf("fast", fmt.Sprintf("instance_type = %q\nstorage_throughput_mib = %d", "kafka.m7g."+kind, mib))
+	}
+	w := with(t, fast("2xlarge", 250))
+	if said := klamm(t, "storage", "fast"); !strings.Contains(said, "provisioned throughput: 250 MiB/s") {
+		t.Errorf("the cluster has no provisioned throughput: %s", said)
+	}
+	w.refuses(fast("2xlarge", 400), "312")
+	w.change(fast("4xlarge", 400), cluster, "update")
+	w.change(fast("large", 0), cluster, "update")
+}
+
 // forget makes the state one of a provider that did not have these attributes of the cluster yet.
 func (w *workspace) forget(names ...string) {
 	w.t.Helper()

@@ -101,8 +101,23 @@ const (
 // Storage of each broker.
 type Storage struct {
 	EBS struct {
-		VolumeSize int64 `json:"volumeSize"`
+		VolumeSize int64       `json:"volumeSize"`
+		Throughput *Throughput `json:"provisionedThroughput,omitempty"`
 	} `json:"ebsStorageInfo"`
+}
+
+// Throughput is the provisioned throughput of each broker's volume.
+type Throughput struct {
+	Enabled bool  `json:"enabled"`
+	MiB     int64 `json:"volumeThroughput,omitempty"`
+}
+
+// ThroughputMiB returns the provisioned MiB/s, or 0 if provisioned throughput is disabled.
+func (s *Storage) ThroughputMiB() int64 {
+	if t := s.EBS.Throughput; t != nil && t.Enabled {
+		return t.MiB
+	}
+	return 0
 }
 
 // Provisioned is the part of a cluster that has brokers.

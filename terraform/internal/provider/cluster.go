@@ -39,6 +39,9 @@ func (r *clusterResource) request(ctx context.Context, m *clusterModel, diags *d
 	p.KafkaVersion, p.Group.InstanceType = m.KafkaVersion.ValueString(), m.InstanceType.ValueString()
 	p.Brokers, p.Group.Storage = m.BrokerCount.ValueInt64(), new(client.Storage)
 	p.Group.Storage.EBS.VolumeSize = m.VolumeSize.ValueInt64()
+	if mib := m.Throughput.ValueInt64(); mib > 0 {
+		p.Group.Storage.EBS.Throughput = &client.Throughput{Enabled: true, MiB: mib}
+	}
 	p.Authentication = authenticationWanted(ctx, m.Authentication, diags)
 	p.Encryption = encryptionWanted(ctx, m.Encryption, diags)
 	p.Configuration = configurationWanted(ctx, m.Configuration, diags)

@@ -34,6 +34,11 @@ func changesOf(ctx context.Context, now *client.Cluster, m *clusterModel, diags 
 	if known(m.VolumeSize) && m.VolumeSize.ValueInt64() > p.Group.Storage.EBS.VolumeSize {
 		ret = append(ret, change{"PUT", "/v1/clusters/{}/storage", map[string]any{"volumeSizeGB": m.VolumeSize.ValueInt64()}})
 	}
+	// The throughput must be valid for the instance type at all times: lower it before the type changes, raise it after.
+	throughput := m.Throughput.ValueInt64()
+	if known(m.Throughput) && throughput < p.Group.Storage.ThroughputMiB() {
+		ret = append(ret, changeThroughput(throughput))
+	}
 	if known(m.Monitoring) && !m.Monitoring.Equal(monitoringOf(p)) {
 		level, open := monitoringWanted(ctx, m.Monitoring, diags)
 		ret = append(ret, change{"PUT", "/v1/clusters/{}/monitoring",
@@ -47,8 +52,36 @@ func changesOf(ctx context.Context, now *client.Cluster, m *clusterModel, diags 
 	if roll := rollOf(ctx, p, m, diags); len(roll) > 0 {
 		ret = append(ret, change{"PATCH", "/klamm/v1/clusters/{}", roll})
 	}
+	if known(m.Throughput) && throughput > p.Group.Storage.ThroughputMiB() {
+		ret = append(ret, changeThroughput(throughput))
+	}
 	if known(m.BrokerCount) && count > p.Brokers {
 		ret = append(ret, countOf(count))
+	}
+	return ret
+}
+
+func changeThroughput(mib int64) change {
+	return change{"PUT", "/v1/clusters/{}/storage",
+		map[string]any{"provisionedThroughput": client.Throughput{Enabled: mib > 0, MiB: mib}}}
+}
+
+// keepIndependent returns the changes that a dry run can judge against the cluster as it is now. A change that
+// is valid only after an earlier one is left out, or replaced by the restart that it causes.
+func keepIndependent(all []change) []change {
+	var ret []change
+	earlier := map[string]bool{}
+	for _, c := range all {
+		switch {
+		case c.in["provisionedThroughput"] != nil && (earlier["volumeSizeGB"] || earlier["targetInstanceType"]):
+		case c.in["targetInstanceType"] != nil && earlier["provisionedThroughput"]:
+			ret = append(ret, change{"PUT", "/klamm/v1/clusters/{}/restart", map[string]any{}})
+		default:
+			ret = append(ret, c)
+		}
+		for name := range c.in {
+			earlier[name] = true
+		}
 	}
 	return ret
 }

@@ -200,7 +200,7 @@ func (r *clusterResource) foresee(ctx context.Context, m, was *clusterModel, dia
 	if failed(diags, err, "Cannot read the cluster") || now.State != "ACTIVE" {
 		return
 	}
-	all := changesOf(ctx, now, m, diags)
+	all := keepIndependent(changesOf(ctx, now, m, diags))
 	if hasUnknown(m) && len(rollOf(ctx, &now.Provisioned, m, diags)) == 0 {
 		all = append(all, change{"PUT", "/klamm/v1/clusters/{}/restart", map[string]any{}}) // as good as what comes
 	}

@@ -98,6 +98,7 @@ func (m *clusterModel) show(s *session, c *client.Cluster, bootstrap map[string]
 	if m.DeletionProtection.IsNull() || m.DeletionProtection.IsUnknown() {
 		m.DeletionProtection = types.BoolValue(true)
 	}
+	m.Throughput = types.Int64Value(p.Group.Storage.ThroughputMiB())
 	m.ActualVolumeSize = types.Int64Value(p.Group.Storage.EBS.VolumeSize)
 	if m.VolumeSize.IsNull() || m.VolumeSize.IsUnknown() || m.VolumeSize.ValueInt64() > m.ActualVolumeSize.ValueInt64() {
 		m.VolumeSize = m.ActualVolumeSize

@@ -33,6 +33,7 @@ type clusterModel struct {
 	BrokerCount        types.Int64    `tfsdk:"broker_count"`
 	SubnetIDs          types.Set      `tfsdk:"subnet_ids"`
 	VolumeSize         types.Int64    `tfsdk:"volume_size_gib"`
+	Throughput         types.Int64    `tfsdk:"storage_throughput_mib"`
 	Authentication     types.Object   `tfsdk:"authentication"`
 	Encryption         types.Object   `tfsdk:"encryption"`
 	Configuration      types.Object   `tfsdk:"configuration"`
@@ -172,6 +173,11 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 			MarkdownDescription: "Minimum size of each broker's volume, in GiB. Default: 10. Growth beyond this size, " +
 				"whether automatic or manual, is not reported as drift. `actual_volume_size_gib` has the current size.",
 			Validators:    []validator.Int64{int64validator.Between(1, 16384)},
+			PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
+		"storage_throughput_mib": schema.Int64Attribute{Optional: true, Computed: true,
+			MarkdownDescription: "Provisioned throughput of each broker's volume, in MiB/s: at least 250, or 0 to disable it. " +
+				"Requires `kafka.m5.4xlarge`, `kafka.m7g.2xlarge` or a larger instance type. If omitted, the current setting is kept.",
+			Validators:    []validator.Int64{int64validator.Any(int64validator.OneOf(0), int64validator.AtLeast(250))},
 			PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
 		"authentication": authenticationAttribute(),
 		"encryption":     encryptionAttribute(),
