@@ -46,6 +46,7 @@
 #include "broker/server/replica_status.h"
 #include "broker/server/scrubbing.h"
 #include "broker/server/shut_listeners.h"
+#include "broker/server/silent_brokers.h"
 #include "broker/server/throttling.h"
 #include "broker/server/writeback.h"
 #include "common/clock.h"
@@ -434,6 +435,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->directories = directories_new(b, offline_take);
     throttling_init(b);
     b->fetchers = fetchers_new(b);
+    b->silent_brokers = silent_brokers_new(b);
     b->roles = coordinator_roles;
     b->roles_n = coordinator_roles_n;
     b->preload = preload_new(b->loop);
@@ -521,6 +523,7 @@ static void stop_broker(struct broker *b)
     b->cleaned = cleaned_free(b->cleaned);
     b->producers_reader = producers_reader_free(b->producers_reader);
     b->fetchers = fetchers_free(b->fetchers);
+    b->silent_brokers = silent_brokers_free(b->silent_brokers);
     b->coordinator = coordinator_free(b->coordinator);
     b->transactions = transactions_free(b->transactions);
     b->share_coordinator = share_coordinator_free(b->share_coordinator);

@@ -188,6 +188,9 @@ const struct config_key config_broker_keys[] = {
     /* Not of Kafka: listeners that let in some networks alone, and a file that says which (networks.h). */
     K("klamm.networks.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.networks.listeners", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    /* klamm only: see broker/server/silent_brokers.h. */
+    K("klamm.reconnect.clients.on.broker.loss", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED,
+      "true", NULL, NULL)
     /* Not of Kafka: a file that says where nodes are really dialled (api/kafka/routes.h). */
     K("klamm.routes.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     /* Not of Kafka: a file with users of SCRAM (scram_file.h). */

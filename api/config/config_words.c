@@ -226,6 +226,8 @@ static const struct words all[] = {
       "the listeners in klamm.networks.listeners." },
     { "klamm.networks.listeners",
       "Listeners that accept connections only from the networks in klamm.networks.file." },
+    { "klamm.reconnect.clients.on.broker.loss",
+      "Whether producers and consumers are disconnected once when another broker stops responding." },
     { "klamm.routes.file",
       "File, written by klamm-agent, that lists the actual address of each broker and controller. Used "
       "when they share the IP address of the machine they run on." },

@@ -684,6 +684,7 @@ void api_fetch(struct broker *b, struct request *r)
 
     if (!q || !partition_limit_admits(r, fetch_request_partitions(q)))
         return;
+    request_allow_reconnect(r);
     f = arena_new(r->arena, struct fetch);
     f->b = b;
     f->r = r;

@@ -726,6 +726,7 @@ void api_produce(struct broker *b, struct request *r)
     if (!p->q || !partition_limit_admits(r, count_partitions(p->q)))
         return;
     r->one_way = p->q->acks == 0;
+    request_allow_reconnect(r);
     p->who = allow_asker(b, r);
     p->m = MESSAGE_NEW(r->arena, kf_produce_response);
     p->m->throttle_time_ms = throttle(b, r);

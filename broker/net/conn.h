@@ -106,6 +106,8 @@ struct conn {
     void *session;         /* request.session */
     bool raw;              /* frames are tokens without a header (request_expect_raw) */
     struct loop_timer mute; /* while it is armed no frame is cut (request_mute) */
+    int64_t reconnect_until_ms; /* listener_ask_to_reconnect; 0: not asked */
+    bool has_one_way;      /* it has produced with acks=0 */
     double clear_ms;       /* request_clear_ms */
     struct list ends;      /* conn_end.node: who hears of its end */
     SSL *tls;              /* NULL: plain text */

@@ -131,6 +131,10 @@ void listener_let_in(struct listener *l, const struct cidr *from, unsigned n);
 /* Whether every revocation that preceded the first call with this `round` (not 0) has taken effect.
  * ERR_AGAIN: connections are still being checked; call again. Other errors are those of `logins.refresh`. */
 err_t listener_confirm(struct listener *l, uint64_t round);
+/* Closes each current client connection after the response to its next request that calls
+ * request_allow_reconnect. Later requests on it are not processed, so the client can safely repeat them.
+ * Does nothing on a privileged listener. */
+void listener_ask_to_reconnect(struct listener *l);
 uint16_t listener_port(const struct listener *l);
 uint32_t listener_connections(const struct listener *l);
 
@@ -145,6 +149,9 @@ void request_refuse_too_large(struct request *r);
 /* Encodes header and body by the request's version and frees the request. An encoding
  * failure is ours: the connection is closed and the failure logged. */
 void request_reply(struct request *r, const struct kf_schema *s, const void *msg);
+/* For Produce and Fetch, after `one_way` is set. A connection that has produced with acks=0 is never closed,
+ * because its client would not resend anything. */
+void request_allow_reconnect(struct request *r);
 /* No answer: acks=0 produce. The next frame is read. */
 void request_done(struct request *r);
 /* The effects of `r` are done, its answer comes later (`cancelled` is set): the next frame of the

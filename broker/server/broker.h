@@ -49,6 +49,7 @@ struct authorizer;
 struct sasl_listener;
 struct scram_users;
 struct scrubbing;
+struct silent_brokers;
 struct replica_status;
 
 struct broker_dir {
@@ -109,6 +110,7 @@ struct broker {
     unsigned roles_n;
     struct directories *directories;
     struct fetchers *fetchers;
+    struct silent_brokers *silent_brokers;
     struct opening *opening;    /* while the logs are being opened, at the start */
     struct coordinator *coordinator; /* of groups */
     struct transactions *transactions; /* their coordinator */

@@ -15,6 +15,7 @@
 #include "broker/server/producers.h"
 #include "broker/server/roles.h"
 #include "broker/server/scrubbing.h"
+#include "broker/server/silent_brokers.h"
 #include "broker/server/throttling.h"
 #include "broker/config/topic_config.h"
 #include "common/invariant.h"
@@ -307,6 +308,7 @@ void broker_publish(struct broker *b)
         b->brokers_changed = false;
         fetcher_brokers_changed(b);
         leading_brokers_changed(b);
+        silent_brokers_update(b->silent_brokers);
     }
     if (b->published)
         return;

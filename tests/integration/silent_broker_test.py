@@ -1,0 +1,72 @@
+"""Brokers disconnect producers and consumers once when another broker falls silent, but not when it exits."""
+import os
+import signal
+import socket
+import struct
+
+from confluent_kafka.admin import AdminClient
+
+from harness import run, until
+from managed import Managed
+
+PRODUCE, FETCH, API_VERSIONS = 0, 1, 18
+
+
+class Connection:
+    def __init__(self, broker):
+        self.socket = socket.create_connection((broker.host, broker.port), 60)
+        self.file = self.socket.makefile("rb")
+        assert self.is_open()
+
+    def send(self, api, version, body):
+        message = struct.pack(">hhih", api, version, 7, 4) + b"test" + body
+        self.socket.sendall(struct.pack(">i", len(message)) + message)
+
+    def call(self, api, version, body):
+        """Whether the request was answered."""
+        try:
+            self.send(api, version, body)
+            size = self.file.read(4)
+            return bool(size and self.file.read(struct.unpack(">i", size)[0]))
+        except ConnectionError:
+            return False
+
+    def is_open(self):
+        return self.call(API_VERSIONS, 0, b"")
+
+    def produce(self, acks):
+        return (self.call if acks else self.send)(PRODUCE, 3, struct.pack(">hhii", -1, acks, 1000, 0))
+
+    def fetch(self):
+        return self.call(FETCH, 4, struct.pack(">iiiibi", -1, 0, 0, 1000, 0, 0))
+
+
+def list_brokers(bootstrap):
+    return AdminClient({"bootstrap.servers": bootstrap, "log_level": 0}).list_topics(timeout=30).brokers
+
+
+def clients_are_disconnected_once_and_only_for_a_silent_broker():
+    with Managed() as m:
+        broker = list_brokers(m.bootstrap)[1]
+        producer, consumer, unacknowledged, admin = (Connection(broker) for _ in range(4))
+        unacknowledged.produce(0)
+        for other in (2, 3):
+            m.kill(m.agent_of(other))  # an agent would kill a frozen broker, and restart a dead one
+        os.kill(m.pid(3), signal.SIGKILL)
+        until(lambda: 3 not in list_brokers(f"{broker.host}:{broker.port}"), 20, "broker 3 is fenced", 0.2)
+        assert producer.produce(1) and producer.is_open()
+
+        os.kill(m.pid(2), signal.SIGSTOP)
+        log = m.folder(1) / "log.txt"
+        until(lambda: "broker_silent broker=2" in log.read_text(), 20, "broker 1 notices the silence")
+        assert "broker_silent broker=3" not in log.read_text()
+        assert producer.produce(1) and not producer.is_open()
+        assert consumer.fetch() and not consumer.is_open()
+        assert unacknowledged.produce(1) and unacknowledged.is_open()
+        assert admin.is_open() and admin.is_open()
+        again = Connection(broker)
+        assert again.fetch() and again.is_open()
+
+
+if __name__ == "__main__":
+    run([clients_are_disconnected_once_and_only_for_a_silent_broker])
