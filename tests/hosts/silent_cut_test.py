@@ -22,7 +22,8 @@ RDKAFKA_TUNED = "socket.timeout.ms=5000"
 JAVA = ["java-producer produce other", f"java-producer-tuned produce other {JAVA_TUNED}",
         f"java-consumer-tuned consume read {JAVA_TUNED}", *(f"java-consumer-{n} consume read" for n in range(3))]
 RDKAFKA = ["rdkafka-producer produce other", "rdkafka-idempotent produce other enable.idempotence=true",
-           f"rdkafka-producer-tuned produce other {RDKAFKA_TUNED}", f"rdkafka-consumer-tuned consume read {RDKAFKA_TUNED}",
+           f"rdkafka-producer-tuned produce other {RDKAFKA_TUNED}",
+           f"rdkafka-consumer-tuned consume read {RDKAFKA_TUNED}",
            "feeder produce read socket.timeout.ms=1000", *(f"rdkafka-consumer-{n} consume read" for n in range(3))]
 NAMES = [client.split()[0] for client in JAVA + RDKAFKA]
 # The default timeouts are 30 s (Java) and 60 s (librdkafka). A shorter wait shows that they did not end it.
@@ -67,7 +68,8 @@ def clients_leave_a_silent_broker_before_their_timeouts() -> str:
             cluster.client("tls", "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{os.path.realpath(jars)}/*",
                            f"-Dlog4j2.configurationFile={ROOT}/tests/interop/apache/log4j2.properties",
                            ROOT / "tests/hosts/CutClients.java", *arguments, *JAVA, log="java"),
-            cluster.client("tls", sys.executable, ROOT / "tests/hosts/cut_clients.py", *arguments, *RDKAFKA, log="rdkafka"))
+            cluster.client("tls", sys.executable, ROOT / "tests/hosts/cut_clients.py", *arguments, *RDKAFKA,
+                           log="rdkafka"))
         until(lambda: progress.all_active_since(time.monotonic() - 1), 60, "all clients use all partitions")
         progress.worst.clear()
         lab.cut("b-1")

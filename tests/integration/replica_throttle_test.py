@@ -2,9 +2,8 @@
 import json
 import time
 
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
-
 import records
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from harness import long, run, until
 from managed import Managed
 
@@ -30,7 +29,8 @@ def rates_mib(m):
 def alter(m, kind, name, key, value):
     admin = AdminClient({"bootstrap.servers": m.bootstrap})
     operation = AlterConfigOpType.SET if value else AlterConfigOpType.DELETE
-    resource = ConfigResource(kind, name, incremental_configs=[ConfigEntry(key, value, incremental_operation=operation)])
+    entry = ConfigEntry(key, value, incremental_operation=operation)
+    resource = ConfigResource(kind, name, incremental_configs=[entry])
     admin.incremental_alter_configs([resource])[resource].result(30)
 
 
@@ -107,5 +107,6 @@ def the_default_rate_is_that_of_a_rebalance():
 
 
 if __name__ == "__main__":
-    run([new_replicas_are_copied_at_the_given_rate, the_throttle_is_removed_after_crashes_and_leaves_other_throttles_alone,
+    run([new_replicas_are_copied_at_the_given_rate,
+         the_throttle_is_removed_after_crashes_and_leaves_other_throttles_alone,
          a_rebalance_keeps_its_rate, the_default_rate_is_that_of_a_rebalance])

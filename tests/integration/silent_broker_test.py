@@ -5,7 +5,6 @@ import socket
 import struct
 
 from confluent_kafka.admin import AdminClient
-
 from harness import run, until
 from managed import Managed
 
