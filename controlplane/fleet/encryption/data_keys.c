@@ -2,10 +2,12 @@
 
 #include <string.h>
 
+#include "common/clock.h"
 #include "common/log.h"
 #include "common/map.h"
 #include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/sober.h"
 
 #define PREFIX "volume-keys/"
 
@@ -144,7 +146,8 @@ static bool can_wrap(struct key_store *k, const struct cluster *c)
 {
     static const uint8_t nothing[VOLUME_KEY_BYTES];
     json_t *trial = json_object();
-    bool wrapped = key_wrap(k->store, k->sealing, data_keys_kms_key(c), nothing, trial);
+    bool wrapped = key_wrap_state(k->store, data_keys_kms_key(c), clock_wall_ms()) != WRAPPING_DELETED &&
+                   key_wrap(k->store, k->sealing, data_keys_kms_key(c), nothing, trial);
 
     json_decref(trial);
     return wrapped;
@@ -270,6 +273,14 @@ static void note_destroyed(struct sweep *w, const struct volume_name *volume, co
                         strchr(volume->process_id, '/') + 1, volume->node, reason);
 }
 
+/* KMS removes an expired key only when a call refers to it, so the end of the waiting period counts too,
+ * unless the clock has jumped. */
+static bool is_deleted_for_good(struct store *s, const char *kms_key)
+{
+    return key_wrap_state(s, kms_key, clock_wall_ms()) == WRAPPING_DELETED &&
+           (!json_object_get(store_resources(s), kms_key) || sober_is_steady(s));
+}
+
 static void follow_kms_key(struct sweep *w, const struct volume_name *volume, json_t *entry)
 {
     struct key_store *k = w->keys;
@@ -278,7 +289,7 @@ static void follow_kms_key(struct sweep *w, const struct volume_name *volume, js
 
     if (!json_object_get(entry, "wrapped"))
         return;
-    if (*old && !json_object_get(store_resources(k->store), old)) {
+    if (is_deleted_for_good(k->store, old)) {
         note_destroyed(w, volume, entry, "its KMS key was deleted");
         json_object_del(entry, "wrapped");
     } else if (strcmp(old, wanted) != 0 && key_unwrap(k->store, k->sealing, entry, key)) {

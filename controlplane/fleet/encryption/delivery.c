@@ -14,7 +14,7 @@
 #include "controlplane/store/sober.h"
 
 /* A scrub rewrites the whole database, so it may take at most 1/SCRUB_SHARE of klammd's time. */
-enum { SCRUB_SHARE = 20, SCRUB_RETRY_MS = 10000 };
+enum { SCRUB_SHARE = 20, SCRUB_RETRY_MS = 10000, DELETION_CHECK_MS = 60000 };
 
 static const char *get_text(const json_t *o, const char *member)
 {
@@ -334,8 +334,13 @@ err_t key_delivery_look(struct key_delivery *d, int64_t *ret_again_ms, struct wh
     if (!prepare_chain(d))
         return ERR_OK;
     data_keys_sweep(&d->keys, is_absent, d);
-    list_each (node, store_clusters(s))
-        report_problem(d, list_item(node, struct cluster, node));
+    list_each (node, store_clusters(s)) {
+        const struct cluster *c = list_item(node, struct cluster, node);
+
+        report_problem(d, c);
+        if (key_wrap_state(s, data_keys_kms_key(c), clock_wall_ms()) >= WRAPPING_PENDING_DELETION)
+            *ret_again_ms = DELETION_CHECK_MS;
+    }
     if (is_recovery_over(d)) {
         key_store_begin(&d->keys);
         key_chain_end_recovery(s);

@@ -173,9 +173,10 @@ static bool find_missing_key(struct store *s, const struct cluster *c, struct en
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
         const struct seen_encryption *seen = encryption_of_process(p);
+        const struct node *n = store_node(s, str_of(p->host));
         OWNED_MEM char *id = NULL;
 
-        if (p->wanted == WANTED_GONE || !*seen->key_id)
+        if (p->wanted == WANTED_GONE || !*seen->key_id || (n && n->removed_ms))
             continue;
         id = store_process_id(p);
         if (json_object_get(data_keys_find(s, &(struct volume_name){ id, p->host }, seen->key_id), "wrapped"))
