@@ -3,6 +3,7 @@
 import { begin } from "../act.js";
 import { all, get, target } from "../api.js";
 import { h } from "../dom.js";
+import { encryptionCard, encryptionOf } from "../encryption.js";
 import { accessOf, exposureNote } from "../exposure.js";
 import { count, many, moment, percent, rate, words } from "../format.js";
 import { quoted, value } from "../text.js";
@@ -20,8 +21,8 @@ const shown = (found, show) => (found.refusal ? h("div.body", null, refused(foun
 /** @param {import("../main.js").Context} ctx */
 async function load({ arn }) {
   const below = (/** @type {string} */ what) => all(target(`/klamm/v1/clusters/{}/${what}`, [arn]), what, SHOWN).catch(orRefusal);
-  const [cluster, users, acls, quotas, authorities] = await Promise.all([get(target("/api/v2/clusters/{}", [arn])), below("users"), below("acls"), below("quotas"), all("/klamm/v1/authorities", "authorities").catch(orRefusal)]);
-  return { cluster: cluster.clusterInfo, users, acls, quotas, authorities };
+  const [cluster, users, acls, quotas, authorities, atRest] = await Promise.all([get(target("/api/v2/clusters/{}", [arn])), below("users"), below("acls"), below("quotas"), all("/klamm/v1/authorities", "authorities").catch(orRefusal), encryptionOf(arn)]);
+  return { cluster: cluster.clusterInfo, users, acls, quotas, authorities, atRest };
 }
 
 /** @param {string} name @param {string} label @param {string[]} options */
@@ -68,9 +69,9 @@ const quotaText = (/** @type {any} */ q) => Object.entries(q.quotas).map(([k, v]
 
 /** @type {import("../main.js").Screen} */
 export const security = {
-  title: (ctx) => `Security of ${ctx.name}`, label: "Security", calls: 5, load,
+  title: (ctx) => `Security of ${ctx.name}`, label: "Security", calls: 6, load,
   view: (ctx) => {
-    const { cluster, users, acls, quotas, authorities } = ctx.data, auth = cluster.provisioned.clientAuthentication || {}, access = accessOf(cluster.provisioned), wire = cluster.provisioned.encryptionInfo?.encryptionInTransit || {};
+    const { cluster, users, acls, quotas, authorities, atRest } = ctx.data, auth = cluster.provisioned.clientAuthentication || {}, access = accessOf(cluster.provisioned), wire = cluster.provisioned.encryptionInfo?.encryptionInTransit || {};
     const on = (/** @type {boolean} */ enabled, tone = "good") => (enabled ? badge(tone, "enabled") : badge("", "disabled"));
     const trusted = auth.tls?.certificateAuthorityArnList || [];
     const button = (/** @type {string} */ operation, /** @type {string} */ label, /** @type {(ctx: any) => void} */ act) => ctx.may(operation) && h("button.tiny", { type: "button", onclick: () => act(ctx) }, label);
@@ -79,6 +80,7 @@ export const security = {
       exposureNote(cluster.provisioned),
       card("Authentication", facts([["SASL/SCRAM", on(access.scram)], ["IAM", on(access.iam)], ["TLS client certificates", on(access.certificates)], ["Unauthenticated access", on(access.unauthenticated, "warn")]]), { key: "ways" }),
       card("Encryption in transit", facts([["Plaintext client connections", on(access.plaintext, "warn")], ["Between brokers", badge(wire.inCluster ? "good" : "warn", wire.inCluster ? "TLS" : "plaintext")]]), { key: "encryption" }),
+      encryptionCard(atRest, ctx),
       card("SASL/SCRAM users", shown(users, (rows) => table([{ name: "User", wide: true, of: (u) => u.username }, { name: "Mechanism", of: (u) => u.mechanism || "–" }, { name: "Source", of: (u) => (u.secretArn ? "Secrets Manager" : u.source === "kafka" ? "Kafka protocol" : "klamm") },
         ...(ctx.may("KlammDeleteUser") ? [{ name: "", of: (/** @type {any} */ u) => !u.secretArn && h("button.tiny", { type: "button", "aria-label": `Delete user ${u.username}`, onclick: () => removeUser(ctx, u) }, "Delete") }] : [])],
       rows, { key: (u) => u.username, empty: "No users.", label: "Users" })), { flush: true, key: "users", actions: button("KlammPutUser", "Add user", addUser) }),

@@ -5,6 +5,7 @@ import { get, regionName, target } from "../api.js";
 import { chart } from "../chart.js";
 import { connectionBox } from "../connect.js";
 import { h } from "../dom.js";
+import { encryptionBadge, encryptionOf } from "../encryption.js";
 import { exposureNote } from "../exposure.js";
 import { figuresOf, FIGURES_STEP_MS, totalOf } from "../figures.js";
 import { firewallFact, firewallNote, firewallOf } from "../firewall.js";
@@ -19,13 +20,13 @@ const orNothing = (e) => ({ refusal: e });
 
 /** @param {import("../main.js").Context} ctx */
 async function load({ arn }) {
-  const [description, bootstrap, operations, health, figures, firewall] = await Promise.all([
+  const [description, bootstrap, operations, health, figures, firewall, atRest] = await Promise.all([
     get(target("/api/v2/clusters/{}", [arn])), get(target("/v1/clusters/{}/bootstrap-brokers", [arn])).catch(orNothing),
     get(target("/v1/clusters/{}/operations", [arn], { maxResults: 5 })).catch(orNothing),
-    get(target("/klamm/v1/health", [], { clusterArn: arn })).catch(orNothing), figuresOf(arn).catch(() => null), firewallOf(arn)]);
+    get(target("/klamm/v1/health", [], { clusterArn: arn })).catch(orNothing), figuresOf(arn).catch(() => null), firewallOf(arn), encryptionOf(arn)]);
   const cluster = description.clusterInfo, operation = operations.clusterOperationInfoList?.[0];
   const running = operation && !operation.endTime ? operation : null;
-  return { cluster, bootstrap, running, health: health.clusters?.[0], figures, firewall, busy: Boolean(running) || cluster.state !== "ACTIVE" };
+  return { cluster, bootstrap, running, health: health.clusters?.[0], figures, firewall, atRest, busy: Boolean(running) || cluster.state !== "ACTIVE" };
 }
 
 /** @param {import("../main.js").Context} ctx */
@@ -73,7 +74,7 @@ const charts = (figures) => {
 
 /** @type {import("../main.js").Screen} */
 export const summary = {
-  title: (ctx) => ctx.name, label: "Summary", calls: 6, load,
+  title: (ctx) => ctx.name, label: "Summary", calls: 7, load,
   view: (ctx) => {
     const { cluster: c, bootstrap, running, health, figures } = ctx.data, p = c.provisioned, tags = Object.entries(c.tags || {});
     return [
@@ -84,7 +85,7 @@ export const summary = {
       firewallNote(ctx.data.firewall),
       h("section.card", { key: "health", "aria-label": "Health" }, h("div.body.stack", null, health && healthLine(health),
         facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")}`], ["Kafka version", p.currentBrokerSoftwareInfo.kafkaVersion], ["Storage per broker", `${p.brokerNodeGroupInfo.storageInfo?.ebsStorageInfo?.volumeSize} GiB`],
-          ["Zones", p.brokerNodeGroupInfo.zoneIds?.length || p.brokerNodeGroupInfo.clientSubnets.length], ["Encryption", encryption[p.encryptionInfo?.encryptionInTransit?.clientBroker] || "–"], firewallFact(ctx.data.firewall), ["Created", when(c.creationTime)]]))),
+          ["Zones", p.brokerNodeGroupInfo.zoneIds?.length || p.brokerNodeGroupInfo.clientSubnets.length], ["Encryption", encryption[p.encryptionInfo?.encryptionInTransit?.clientBroker] || "–"], ["Data at rest", encryptionBadge(ctx.data.atRest.state)], firewallFact(ctx.data.firewall), ["Created", when(c.creationTime)]]))),
       running && card("Operation in progress", runningOperation(running, ctx), { key: "running" }),
       figures && charts(figures),
       card("Connect", bootstrap.refusal ? h("p.quiet", null, bootstrap.refusal.message) : connectionBox(bootstrap, c.clusterName, regionName(), ctx), { key: "connect" }),
