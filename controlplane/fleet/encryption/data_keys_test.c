@@ -2,7 +2,7 @@
 
 #include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/fleet/encryption/status.h"
-#include "tests/lib/test.h"
+#include "tests/lib/stores.h"
 
 static const uint8_t sealing[SEAL_KEY_BYTES] = { 1 };
 static const struct volume_name on_a = { "u/broker-1", "a" }, on_b = { "u/broker-1", "b" };
@@ -18,8 +18,9 @@ struct world {
 static int set_up(void **state)
 {
     struct world *w = mem_new(struct world);
+    OWNED_MEM char *dir = test_dir();
 
-    assert_int_equal(store_open(":memory:", &w->keys.store, NULL), ERR_OK);
+    w->keys.store = stores_open(dir);
     w->keys.sealing = sealing;
     w->cluster = store_cluster_new(w->keys.store, "arn:one", "one", json_object(), json_object());
     store_set_text(&w->cluster->uuid, "u");

@@ -1,7 +1,7 @@
 #include "controlplane/fleet/encryption/key_chain.h"
 
 #include "controlplane/store/copy.h"
-#include "tests/lib/test.h"
+#include "tests/lib/stores.h"
 
 static const uint8_t sealing[SEAL_KEY_BYTES] = { 1 };
 static const struct volume_name volume = { "c/broker-1", "a" };
@@ -11,19 +11,14 @@ struct generated {
     uint8_t key[VOLUME_KEY_BYTES];
 };
 
-static void commit(struct store *s)
-{
-    assert_int_equal(store_commit(s, NULL), ERR_OK);
-}
-
 static int open_store(void **state)
 {
-    struct store *s;
+    OWNED_MEM char *dir = test_dir();
+    struct store *s = stores_open(dir);
 
-    assert_int_equal(store_open(":memory:", &s, NULL), ERR_OK);
     store_begin(s);
     key_chain_prepare(s, sealing, 1);
-    commit(s);
+    stores_commit(s);
     *state = s;
     return 0;
 }
@@ -40,7 +35,7 @@ static struct generated generate(struct store *s)
 
     store_begin(s);
     assert_true(key_chain_next(s, sealing, &volume, g.id, g.key));
-    commit(s);
+    stores_commit(s);
     return g;
 }
 
@@ -56,7 +51,7 @@ static void restore(struct store *s, json_t *backup)
     store_put_resource(s, "volume-key-chain", backup);
     assert_false(key_chain_is_prepared(s));
     key_chain_prepare(s, sealing, 1000);
-    commit(s);
+    stores_commit(s);
 }
 
 static bool recovers(struct store *s, const struct volume_name *name, const struct generated *g)
@@ -100,7 +95,7 @@ static void destroyed_keys_are_not_recovered(void **state)
     assert_false(recovers(s, &volume, &first));
     assert_true(recovers(s, &volume, &second));
     key_chain_end_recovery(s);
-    commit(s);
+    stores_commit(s);
     assert_false(recovers(s, &volume, &second));
 }
 
