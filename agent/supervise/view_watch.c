@@ -44,7 +44,8 @@ static void send_request(struct view_watch *w, int16_t api_key, const void *requ
 static bool is_urgent(const struct cluster_view *old, const struct cluster_view *new)
 {
     return old->quorum != new->quorum || !view_ids_equal(&old->brokers, &new->brokers) ||
-           old->offline.count != new->offline.count || old->under_min_isr.count != new->under_min_isr.count ||
+           !view_ids_equal(&old->voters, &new->voters) || old->offline.count != new->offline.count ||
+           old->under_min_isr.count != new->under_min_isr.count ||
            !old->under_replicated != !new->under_replicated;
 }
 

@@ -24,7 +24,6 @@
 #include "common/slice.h"
 
 enum {
-    AGENT_REPORT_INTERVAL_MS = 2000, /* an agent that has processes reports at least this often */
     VIEW_IDS_MAX = 256,
     VIEW_NAMES_MAX = 5,
     VIEW_NAME_BYTES = 264, /* a topic name, a hyphen and a partition number */

@@ -55,8 +55,9 @@ const struct cluster_view *health_member_view(const struct health *h, const stru
 {
     const struct cluster_view *v = m->process->view;
 
-    return m->liveness == LIVENESS_CURRENT && v && h->mono_ms - v->observed_ms < LIVENESS_TIMEOUT_MS ? v
-                                                                                                     : NULL;
+    if (m->liveness != LIVENESS_CURRENT || !v || h->mono_ms - v->observed_ms >= HEALTH_VIEW_AGE_MS_MAX)
+        return NULL;
+    return v;
 }
 
 void health_print_partitions(const struct view_partitions *set, struct buf *to)

@@ -23,6 +23,9 @@ enum health_severity { HEALTH_OK, HEALTH_BUSY, HEALTH_WARNING, HEALTH_CRITICAL, 
 #define CAUSE_BROKER_FENCED "BrokerFenced"
 #define CAUSE_WRITES_PAUSED "WritesPaused"
 
+/* A view is already several seconds old when it is reported. */
+enum { HEALTH_VIEW_AGE_MS_MAX = 15000 };
+
 enum member_state {
     MEMBER_UNKNOWN,
     MEMBER_RUNNING, /* according to its agent; a broker is also in sync */

@@ -222,7 +222,7 @@ static void the_view_of_an_isolated_broker_is_not_trusted(void **state)
     assert_int_equal(w->health.view->offline.count, 1);
     assert_int_equal(w->health.running[PROCESS_BROKER], 2);
     assert_non_null(strstr(message_of(&w->health, CAUSE_BROKER_FENCED), "Broker 3 on node c"));
-    w->now_ms += LIVENESS_TIMEOUT_MS;
+    w->now_ms += HEALTH_VIEW_AGE_MS_MAX;
     assert_null(assess_reported(w)->view);
     world_free(w);
 }

@@ -1,15 +1,15 @@
 /* liveness - whether the last report of a node's agent still describes the node.
  *
  * An open poll request proves nothing, because it stays open when the node freezes or is cut off. Only
- * reports count. A current agent reports every AGENT_REPORT_INTERVAL_MS. An older agent reports after each
- * poll response, so the monitor answers its poll early (monitor.h). */
+ * reports count. Agents of every release report after each poll response, so the monitor answers polls
+ * early (monitor.h). */
 #ifndef KLAMM_CONTROLPLANE_HEALTH_LIVENESS_H
 #define KLAMM_CONTROLPLANE_HEALTH_LIVENESS_H
 
 #include "controlplane/store/store.h"
 
 enum {
-    LIVENESS_PROBE_MS = 5000,    /* without a report, until klammd asks for one */
+    LIVENESS_PROBE_MS = 4000,    /* without a report, until klammd asks for one */
     LIVENESS_TIMEOUT_MS = 10000, /* without a report, until the node is unreachable */
 };
 

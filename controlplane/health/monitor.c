@@ -137,7 +137,8 @@ static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
         if (!must_report || !n->expected_ms ||
             (has_stalled && liveness_of(n, m->ticked_ms) != LIVENESS_UNREACHABLE))
             n->expected_ms = now_ms;
-        if (must_report && (!n->reported_ms || now_ms - n->reported_ms >= LIVENESS_PROBE_MS))
+        if (must_report &&
+            (!n->reported_ms || n->has_hung_up || now_ms - n->reported_ms >= LIVENESS_PROBE_MS))
             fleet_answer_poll(n);
     }
     map_done(&hosts);

@@ -2,6 +2,7 @@
 import json
 import os
 import signal
+import time
 import urllib.request
 
 from harness import kill_and_wait, long, run, until
@@ -147,10 +148,9 @@ def a_rolling_restart_and_a_stalled_klammd_leave_no_health_events() -> None:
         create_topics(c)
         for broker in "123":
             c.klamm("cluster", "reboot", "orders", broker)
-        log = c.log("agent-a")
         c.children["klammd"].send_signal(signal.SIGSTOP)
         try:
-            until(lambda: "report_failing" in c.log("agent-a")[len(log):], 30, "a report has timed out", 0.2)
+            time.sleep(12)  # the length of the fault: longer than a report is valid
         finally:
             c.children["klammd"].send_signal(signal.SIGCONT)
         wait_for(c, severity="OK")
