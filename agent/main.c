@@ -48,7 +48,6 @@
 #include "agent/topics/topics.h"
 #include "agent/transfer/transfers.h"
 #include "agent/volume/encryption_probe.h"
-#include "api/agent/cluster_view.h"
 #include "api/agent/replicas.h"
 #include "common/clock.h"
 #include "common/fs.h"
@@ -81,7 +80,7 @@ struct agent {
     struct self self;
     struct loop_watch signals;
     struct loop_task report;
-    struct loop_timer controllers_stay, hold, heartbeat;
+    struct loop_timer controllers_stay, hold;
     int64_t hold_until_ms; /* 0: not set yet */
 };
 
@@ -398,14 +397,7 @@ static void send_report(struct loop_task *t)
     else
         json_decref(all);
     json_decref(answers);
-    if (a->processes_n)
-        loop_timer_in(a->loop, &a->heartbeat, AGENT_REPORT_INTERVAL_MS);
     check_stopped(a);
-}
-
-static void on_heartbeat(struct loop_timer *t)
-{
-    on_changed(container_of(t, struct agent, heartbeat));
 }
 
 static void on_signal(struct loop_watch *w, uint32_t events)
@@ -784,7 +776,6 @@ int main(int argc, char **argv)
     a.process_options.changed = on_changed;
     a.process_options.ctx = &a;
     a.report.run = send_report;
-    a.heartbeat.fire = on_heartbeat;
     a.controllers_stay.fire = stop_controllers;
     e = start(&a, &reason);
     if (e) {

@@ -26,7 +26,8 @@
  *
  * Polls and their responses also carry `revocations`: see controlplane/fleet/revocations/revocations.h.
  * Reports and the answers to polls also carry the state of replicas: see replicas.h.
- * Reports also carry each broker's view of its cluster, and serve as heartbeats: see cluster_view.h.
+ * Reports also carry each broker's view of its cluster: see cluster_view.h. klammd answers a poll early when
+ * it needs a new report: see controlplane/health/monitor.h.
  * Encryption at rest, including the delivery of keys, is described in encryption.h.
  *
  * A poll carries `trusts`, the SHA-256 of the agent's ca.crt; older agents leave it out. From the first

@@ -19,7 +19,7 @@
 #include "controlplane/store/copy.h"
 #include "controlplane/store/node_isolation.h"
 
-enum { ASK_PAUSE_MS = 3000, ZONE_BYTES_MAX = 64 };
+enum { ASK_PAUSE_MS = 3000, PROBE_PAUSE_MS = 2000, ZONE_BYTES_MAX = 64 };
 
 static void poll_free(struct poll *p)
 {
@@ -105,8 +105,10 @@ static void poll_answer(struct poll *p)
 
 void fleet_answer_poll(struct node *n)
 {
-    if (n->session)
-        poll_answer(n->session);
+    if (!n->session)
+        return;
+    n->probed_ms = clock_mono_ms();
+    poll_answer(n->session);
 }
 
 static void on_poll_timer(evutil_socket_t fd, short what, void *ctx)
@@ -178,8 +180,10 @@ bool fleet_node_connected(const struct node *n)
 {
     const struct poll *p = n->session;
 
+    if (!p) /* the frequent pauses after fleet_answer_poll are not disconnections */
+        return n->probed_ms && !n->has_hung_up && clock_mono_ms() - n->probed_ms < PROBE_PAUSE_MS;
     /* Of an agent that was killed while it waited for an answer nobody has told us. */
-    return p && !http_peer_gone(p->request);
+    return !http_peer_gone(p->request);
 }
 
 /* Its agent waits for an answer, or (`soon`) has just had one and asks again at once. */

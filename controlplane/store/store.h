@@ -191,6 +191,7 @@ struct node {
      * been expecting reports, and whether the agent has closed its poll since the last report. */
     int64_t reported_ms, expected_ms;
     bool has_hung_up;
+    int64_t probed_ms;            /* the last fleet_answer_poll; not stored */
     int64_t revision;             /* the newest of what is wanted on it */
     /* Whose word counts (reconcile/node.h): the data directory that its agent has, "": not known yet; and,
      * not stored, the run of it that has asked last, and the number of its newest report. */
