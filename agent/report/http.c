@@ -1,10 +1,12 @@
 #include "agent/report/http.h"
 
 #include <curl/curl.h>
+#include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/buf.h"
 #include "common/invariant.h"
@@ -20,13 +22,42 @@ struct http_client {
     char reason[CURL_ERROR_SIZE];
 };
 
+/* A response can contain volume keys (api/agent/encryption.h), so every copy of it is overwritten. */
+static void wipe_and_free(void *p)
+{
+    if (p)
+        explicit_bzero(p, malloc_usable_size(p));
+    free(p);
+}
+
+static void wipe_buffer(struct buf *b)
+{
+    if (b->p)
+        explicit_bzero(b->p, b->n);
+    buf_done(b);
+}
+
+void http_wipe_freed_json(void)
+{
+    json_set_alloc_funcs(malloc, wipe_and_free);
+}
+
 static size_t receive(char *p, size_t size, size_t n, void *ctx)
 {
     struct buf *b = ctx;
 
     if (b->n + size * n > HTTP_ANSWER_BYTES_MAX)
         return 0;
+    if (b->n + size * n > b->capacity) { /* realloc would leave a copy behind */
+        struct buf larger = { 0 };
+
+        (void)buf_reserve(&larger, 2 * b->n + size * n);
+        buf_put(&larger, b->p, b->n);
+        wipe_buffer(b);
+        *b = larger;
+    }
     buf_put(b, p, size * n);
+    explicit_bzero(p, size * n);
     return size * n;
 }
 
@@ -49,6 +80,7 @@ static CURLcode on_tls(CURL *h, void *tls, void *ctx)
 {
     (void)h;
     (void)ctx;
+    SSL_CTX_set_options(tls, SSL_OP_CLEANSE_PLAINTEXT);
     SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, verify);
     return CURLE_OK;
 }
@@ -184,7 +216,7 @@ static err_t failed(const struct http_client *c, CURLcode code, const char *url,
 err_t http_post(struct http_client *c, const struct http_call *call, const json_t *body, long *ret_status,
                 json_t **ret, struct why *reterr)
 {
-    OWNED_BUF answer = { 0 };
+    __attribute__((cleanup(wipe_buffer))) struct buf answer = { 0 };
     struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
     char *text = json_dumps(body, JSON_COMPACT);
     CURLcode code;

@@ -23,6 +23,9 @@ struct http_call {
     unsigned identity;       /* another one than the last call's: the files have changed, connect anew */
 };
 
+/* Makes jansson overwrite the memory that it frees. Call it once, before any thread is started. */
+void http_wipe_freed_json(void);
+
 struct http_client *http_new(void);
 /* NULL is fine. */
 struct http_client *http_free(struct http_client *c);

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/statvfs.h>
@@ -305,8 +306,39 @@ static void an_abandoned_conversion_leaves_the_volume_as_it_was(void **state)
     end_bench(&b);
 }
 
+/* Needs a volume group with 4 GiB free, which only whoever runs the test can provide. */
+static void a_logical_volume_is_converted_grown_and_deleted(void **state)
+{
+    const char *group = getenv("KLAMM_TEST_VOLUME_GROUP"); /* NOLINT(concurrency-mt-unsafe) */
+    OWNED_MEM char *device = NULL;
+    struct bench b;
+
+    (void)state;
+    if (!group) {
+        (void)fprintf(stderr, "skipped: KLAMM_TEST_VOLUME_GROUP is not set\n");
+        skip();
+    }
+    start_bench(&b, VOLUME_LVM);
+    b.v.group = group;
+    device = mem_printf("/dev/%s/klamm-u-1-broker-1", group);
+    assert_ok(volume_up(&b.v, &owner, GIB, NULL));
+    assert_true(fs_exists(device));
+    write_record(&b);
+    assert_ok(convert_volume(&b, VOLUME_LVM));
+    assert_false(fs_exists(device));
+    assert_ok(volume_grow(&b.v, &owner, 3 * GIB, NULL));
+    assert_true(measure_volume(&b) > 3 * GIB - GIB / 8);
+    assert_ok(volume_down(&b.v, &owner, NULL));
+    assert_int_equal(volume_up(&b.v, &owner, 3 * GIB, NULL), ERR_FORBIDDEN);
+    assert_ok(encrypted_open(&b.v, &owner, 3 * GIB, key, NULL));
+    check_record(&b);
+    delete_volume(&b);
+    end_bench(&b);
+}
+
 TEST_MAIN(TEST(a_locked_volume_opens_only_with_its_key_and_can_be_deleted),
           TEST(lost_storage_is_not_replaced),
           TEST(a_file_system_that_shut_down_is_mounted_again_without_klammd),
           TEST(a_volume_grows_while_it_is_in_use), TEST(a_conversion_resumes_after_a_crash_at_any_step),
-          TEST(an_abandoned_conversion_leaves_the_volume_as_it_was))
+          TEST(an_abandoned_conversion_leaves_the_volume_as_it_was),
+          TEST(a_logical_volume_is_converted_grown_and_deleted))
