@@ -41,10 +41,14 @@ static err_t claim_new_volume(struct process *p, struct why *reterr)
     struct volume_owner owner = process_volume_get_owner(p);
     enum volume_driver driver = VOLUME_DIRECTORY;
     struct why reason;
+    err_t e;
 
     if (wanted->mode == ENCRYPTION_NONE)
         return ERR_OK;
-    if (process_volume_choose_driver(p, &driver, &reason)) {
+    e = process_volume_choose_driver(p, &driver, &reason);
+    if (e && e != ERR_UNSUPPORTED)
+        return why(reterr, e, "%s", reason.text);
+    if (e) {
         if (wanted->mode == ENCRYPTION_REQUIRED)
             return why(reterr, ERR_UNSUPPORTED, "encryption at rest is required, but %s", reason.text);
         log_event(LOG_WARN, "volume_not_encrypted", "id=%s reason=\"%s\"", p->wanted.id, reason.text);

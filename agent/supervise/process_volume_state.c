@@ -27,6 +27,8 @@ err_t process_volume_choose_driver(const struct process *p, enum volume_driver *
 
     if (support.node.supported != ENCRYPTED_YES)
         encryption_probe(p->o->volumes, &support);
+    if (support.is_disk_full)
+        return why(reterr, ERR_NO_SPACE, "the node's disk is too full to create an encrypted volume");
     if (support.node.supported != ENCRYPTED_YES)
         return why(reterr, ERR_UNSUPPORTED, "this node cannot encrypt volumes: %s", support.node.reason);
     if (p->wanted.volume_bytes)

@@ -129,6 +129,22 @@ static void a_locked_volume_opens_only_with_its_key_and_can_be_deleted(void **st
     }
 }
 
+/* Agents without encryption read only this member, and refuse a driver that they do not know. */
+static void the_marker_names_a_driver_that_older_agents_refuse(void **state)
+{
+    OWNED_MEM char *top = test_dir();
+    OWNED_MEM char *path = mem_printf("%s/processes/" ID "/volume.json", top);
+    const struct volumes v = { .fs = fs_posix(), .data_dir = top };
+    enum volume_driver driver;
+    json_t *marker;
+
+    (void)state;
+    assert_ok(encrypted_begin(&v, &owner, VOLUME_DIRECTORY, "key-1", NULL));
+    marker = json_load_file(path, 0, NULL);
+    assert_false(volume_driver_find(json_string_value(json_object_get(marker, "driver")), &driver));
+    json_decref(marker);
+}
+
 static void lost_storage_is_not_replaced(void **state)
 {
     (void)state;
@@ -195,15 +211,15 @@ static void a_volume_grows_while_it_is_in_use(void **state)
     assert_ok(volume_grow(&b.v, &owner, 3 * GIB, NULL));
     assert_true(measure_volume(&b) > 3 * GIB - GIB / 8);
     if (ext4_may_grow()) {
-        assert_ok(volume_grow(&b.v, &owner, 1000 * GIB, NULL));
-        assert_true(measure_volume(&b) > 980 * GIB);
+        assert_ok(volume_grow(&b.v, &owner, 100 * GIB, NULL));
+        assert_true(measure_volume(&b) > 98 * GIB);
     } else {
-        assert_int_equal(volume_grow(&b.v, &owner, 1000 * GIB, &reason), ERR_UNSUPPORTED);
+        assert_int_equal(volume_grow(&b.v, &owner, 100 * GIB, &reason), ERR_UNSUPPORTED);
         assert_non_null(strstr(reason.text, "CAP_SYS_RESOURCE"));
     }
     close(fd);
     assert_ok(volume_down(&b.v, &owner, NULL));
-    assert_ok(encrypted_open(&b.v, &owner, 1000 * GIB, key, NULL));
+    assert_ok(encrypted_open(&b.v, &owner, 100 * GIB, key, NULL));
     check_record(&b);
     delete_volume(&b);
     create_volume(&b, 0); /* a controller's volume is as large as the disk */
@@ -337,7 +353,7 @@ static void a_logical_volume_is_converted_grown_and_deleted(void **state)
 }
 
 TEST_MAIN(TEST(a_locked_volume_opens_only_with_its_key_and_can_be_deleted),
-          TEST(lost_storage_is_not_replaced),
+          TEST(the_marker_names_a_driver_that_older_agents_refuse), TEST(lost_storage_is_not_replaced),
           TEST(a_file_system_that_shut_down_is_mounted_again_without_klammd),
           TEST(a_volume_grows_while_it_is_in_use), TEST(a_conversion_resumes_after_a_crash_at_any_step),
           TEST(an_abandoned_conversion_leaves_the_volume_as_it_was),

@@ -1,6 +1,7 @@
 #include "agent/volume/encryption_probe.h"
 
 #include <stdio.h>
+#include <sys/statvfs.h>
 
 #include "agent/volume/ext4.h"
 #include "common/mem.h"
@@ -60,6 +61,13 @@ static err_t try_drivers(const struct volumes *v, struct block *b, bool *ret_in_
     return e ? e : try_directory(v->fs, root, reterr);
 }
 
+static bool is_disk_full(const char *dir)
+{
+    struct statvfs disk;
+
+    return statvfs(dir, &disk) == 0 && disk.f_bavail * disk.f_frsize < BLOCK_BYTES_MIN;
+}
+
 void encryption_probe(const struct volumes *v, struct encryption_support *ret)
 {
     OWNED_MEM char *dir = mem_printf("%s/" PROBE, v->data_dir);
@@ -73,7 +81,7 @@ void encryption_probe(const struct volumes *v, struct encryption_support *ret)
     *ret = (struct encryption_support){ 0 };
     if (!e)
         e = try_drivers(v, &b, &ret->in_directory, &reason);
-    b.marker.made = false;
+    ret->is_disk_full = e && e != ERR_UNSUPPORTED && is_disk_full(v->data_dir);
     (void)clean_up(&b, NULL); /* the next probe tries again */
     ret->node.supported = e ? ENCRYPTED_NO : ENCRYPTED_YES;
     if (e)

@@ -46,11 +46,12 @@ err_t ext4_format(struct host *h, const char *path, int64_t bytes, bool is_image
     return h->ops->run(h, argv, &out, reterr);
 }
 
-/* The inode tables of an image read as zeros already; initializing them would allocate their blocks. */
+/* The inode tables of an image read as zeros already. But with noinit_itable, growth would zero the new ones
+ * at once instead of in the background. */
 err_t ext4_mount(const char *device, const char *root, bool is_image, bool discard, struct why *reterr)
 {
-    OWNED_MEM char *options =
-        mem_printf("errors=remount-ro%s%s", is_image ? ",noinit_itable" : "", discard ? ",discard" : "");
+    const char *tables = is_image && !ext4_may_grow() ? ",noinit_itable" : "";
+    OWNED_MEM char *options = mem_printf("errors=remount-ro%s%s", tables, discard ? ",discard" : "");
 
     if (mount(device, root, "ext4", MS_NOATIME | MS_NODEV | MS_NOSUID | MS_NOEXEC, options) < 0)
         return explain_errno(root, "mount as ext4", reterr);

@@ -14,6 +14,7 @@
 struct encryption_support {
     struct node_encryption node; /* of new volumes */
     bool in_directory;           /* the data directory's own file system can encrypt */
+    bool is_disk_full;           /* the probe failed, but perhaps only for lack of space */
 };
 
 struct volumes {
