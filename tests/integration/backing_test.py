@@ -83,8 +83,8 @@ def writes_of(c: Managed) -> list[str]:
 
 
 @on_loop_devices
-def writes_stop_before_a_shared_disk_is_full_and_resume() -> str:
-    with SmallDisk() as c:
+def writes_stop_before_a_shared_disk_is_full_and_resume(disk: type[SmallDisk] = SmallDisk) -> str:
+    with disk() as c:
         other = c.create("other")
         pid = c.pid(3)
         create_topic(c.bootstrap, "big", [1, 2, 3])
@@ -123,8 +123,8 @@ def wait_until_caught_up(c: Managed, topic: str) -> None:
 
 @long
 @on_loop_devices
-def deleting_a_topic_returns_its_blocks_and_writes_resume() -> None:
-    with SmallDisk() as c:
+def deleting_a_topic_returns_its_blocks_and_writes_resume(disk: type[SmallDisk] = SmallDisk) -> None:
+    with disk() as c:
         create_topic(c.bootstrap, "old", [3], **{"segment.bytes": str(8 * MIB)})
         create_topic(c.bootstrap, "new", [3])
         fill(c.bootstrap, "old", 200)
@@ -143,8 +143,8 @@ def has_lost_writes(volume: Path) -> bool:
 
 
 @on_loop_devices
-def a_disk_that_fills_before_the_agent_reacts_leaves_identical_replicas() -> str:
-    with SmallDisk() as c:
+def a_disk_that_fills_before_the_agent_reacts_leaves_identical_replicas(disk: type[SmallDisk] = SmallDisk) -> str:
+    with disk() as c:
         create_topic(c.bootstrap, "big", [1, 2, 3])
         fill(c.bootstrap, "big", 5)
         wait_until_caught_up(c, "big")

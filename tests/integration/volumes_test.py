@@ -47,10 +47,10 @@ REFUSED = why_not()
 
 
 def on_loop_devices(test):
-    def tried():
+    def tried(*args):
         if REFUSED:
             return f"NOT SHOWN ON THIS MACHINE, WHICH HAS NO VOLUMES ON LOOP DEVICES: {REFUSED}"
-        return test()
+        return test(*args)
     tried.__name__ = test.__name__
     tried.__dict__.update(test.__dict__)
     return tried
@@ -212,7 +212,7 @@ def made_grown_and_deleted(rounds):
             disturb(parts, rng)
             until(lambda: state_of(client, arn) == "ACTIVE", 60, "ACTIVE again")
             # Not that of an agent that was killed and tries out again what it can do.
-            sizes = [os.statvfs(path) for path in mounts_of(parts.dir) if "/volume-probe/" not in path]
+            sizes = [os.statvfs(path) for path in mounts_of(parts.dir) if "-probe/" not in path]
             assert len(sizes) == 3 and all(v.f_blocks * v.f_frsize > 10.5 * GIB for v in sizes), sizes
             client.delete_cluster(ClusterArn=arn)
             disturb(parts, rng)
