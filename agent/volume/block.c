@@ -79,6 +79,8 @@ static err_t look(struct block *b, struct block_seen *ret, struct why *reterr)
         return e;
     ret->mounted = mounted && ret->attached && mounted == b->device.number;
     ret->foreign = mounted && !ret->mounted;
+    if (ret->mounted && b->is_encrypted && block_is_unclean(b->dir))
+        ext4_test_journal(data);
     if (ret->mounted)
         e = b->is_encrypted ? ext4_read_size(b->device.path, data, &ret->xfs_bytes, reterr)
                             : b->host->ops->xfs_bytes(b->host, data, &ret->xfs_bytes, reterr);
@@ -131,7 +133,7 @@ static err_t mount_device(struct block *b, const char *at, struct why *reterr)
     bool is_image = b->driver->in_directory;
 
     if (b->is_encrypted)
-        return ext4_mount(b->device.path, at, is_image, is_image && !b->reserve, reterr);
+        return ext4_mount(b->host, b->device.path, at, is_image, is_image && !b->reserve, reterr);
     return b->host->ops->mount(b->host, b->device.path, at, b->reserve ? NULL : b->driver->options, reterr);
 }
 

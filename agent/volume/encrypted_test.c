@@ -13,6 +13,7 @@
 #include "agent/volume/encryption_probe.h"
 #include "agent/volume/ext4.h"
 #include "agent/volume/mirror.h"
+#include "common/command.h"
 #include "common/mem.h"
 #include "tests/lib/fault_fs.h"
 
@@ -20,7 +21,7 @@
 #define TEXT "a record that must not be lost"
 #define GIB ((int64_t)1 << 30)
 #define SHUT_DOWN _IOR('X', 125, uint32_t)
-enum { SHUT_DOWN_WITHOUT_FLUSH = 2 };
+enum { SHUT_DOWN_WITHOUT_FLUSH = 2, STATE_AT = 1024 + 58 /* s_state of the superblock */ };
 
 static const struct volume_owner owner = { ID, "abcdefghijklmnopqrstuv", 1, 5 };
 static const struct volume_owner tombstone = { ID, "abcdefghijklmnopqrstuv", 1, 6 };
@@ -185,6 +186,33 @@ static void a_file_system_that_shut_down_is_mounted_again_without_klammd(void **
     write_record(&b);
     assert_false(fs_exists(boot_id));
     assert_false(block_is_unclean(b.dir));
+    delete_volume(&b);
+    end_bench(&b);
+}
+
+static void a_file_system_with_a_recorded_error_is_checked(void **state)
+{
+    OWNED_MEM char *image = NULL;
+    const uint8_t clean = 1;
+    uint8_t found = 0;
+    OWNED_BUF out = { 0 };
+    struct bench b;
+    int fd;
+
+    (void)state;
+    start_bench(&b, VOLUME_LOOP);
+    create_volume(&b, GIB);
+    assert_ok(volume_down(&b.v, &owner, NULL));
+    image = mem_printf("%s/" VOLUME_ENCRYPTED_IMAGE, b.dir);
+    assert_ok(command_run((const char *const[]){ "tune2fs", "-E", "force_fsck", image, NULL },
+                          HOST_COMMAND_MS, HOST_OUTPUT_MAX, &out, NULL));
+    assert_ok(encrypted_open(&b.v, &owner, GIB, key, NULL));
+    check_record(&b);
+    assert_ok(volume_down(&b.v, &owner, NULL));
+    fd = open(image, O_RDONLY | O_CLOEXEC);
+    assert_ok(fs_pread(fs_posix(), fd, &found, 1, STATE_AT));
+    close(fd);
+    assert_int_equal(found, clean);
     delete_volume(&b);
     end_bench(&b);
 }
@@ -355,6 +383,7 @@ static void a_logical_volume_is_converted_grown_and_deleted(void **state)
 TEST_MAIN(TEST(a_locked_volume_opens_only_with_its_key_and_can_be_deleted),
           TEST(the_marker_names_a_driver_that_older_agents_refuse), TEST(lost_storage_is_not_replaced),
           TEST(a_file_system_that_shut_down_is_mounted_again_without_klammd),
+          TEST(a_file_system_with_a_recorded_error_is_checked),
           TEST(a_volume_grows_while_it_is_in_use), TEST(a_conversion_resumes_after_a_crash_at_any_step),
           TEST(an_abandoned_conversion_leaves_the_volume_as_it_was),
           TEST(a_logical_volume_is_converted_grown_and_deleted))

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "common/log.h"
 #include "common/mem.h"
 
 #define HEALTH_FILE "health"
@@ -22,6 +23,8 @@ enum {
     SUPERBLOCK_AT = 1024,
     BLOCKS_LOW_WORD = 1, /* the halves of the block count, as indexes of 32-bit words in the superblock */
     BLOCKS_HIGH_WORD = 84,
+    STATE_WORD = 14,
+    STATE_HAS_ERRORS = 2 << 16,
 };
 
 static err_t explain_errno(const char *path, const char *action, struct why *reterr)
@@ -46,9 +49,17 @@ err_t ext4_format(struct host *h, const char *path, int64_t bytes, bool is_image
     return h->ops->run(h, argv, &out, reterr);
 }
 
+/* For a mounted file system, the device's page cache holds the current superblock. */
+static bool read_superblock(int device, uint32_t words[BLOCKS_HIGH_WORD + 1])
+{
+    const size_t size = (BLOCKS_HIGH_WORD + 1) * sizeof(words[0]);
+
+    return pread(device, words, size, SUPERBLOCK_AT) == (ssize_t)size;
+}
+
 /* The inode tables of an image read as zeros already. But with noinit_itable, growth would zero the new ones
  * at once instead of in the background. */
-err_t ext4_mount(const char *device, const char *root, bool is_image, bool discard, struct why *reterr)
+static err_t mount_once(const char *device, const char *root, bool is_image, bool discard, struct why *reterr)
 {
     const char *tables = is_image && !ext4_may_grow() ? ",noinit_itable" : "";
     OWNED_MEM char *options = mem_printf("errors=remount-ro%s%s", tables, discard ? ",discard" : "");
@@ -56,6 +67,38 @@ err_t ext4_mount(const char *device, const char *root, bool is_image, bool disca
     if (mount(device, root, "ext4", MS_NOATIME | MS_NODEV | MS_NOSUID | MS_NOEXEC, options) < 0)
         return explain_errno(root, "mount as ext4", reterr);
     return ERR_OK;
+}
+
+/* The first mount replays the journal, which the kernel does safely even on a full disk. The open descriptor
+ * keeps a loop device attached between the mounts. */
+err_t ext4_mount(struct host *h, const char *device, const char *root, bool is_image, bool discard,
+                 struct why *reterr)
+{
+    const char *const argv[] = { "e2fsck", "-p", device, NULL };
+    uint32_t words[BLOCKS_HIGH_WORD + 1] = { 0 };
+    struct why result = { "" };
+    OWNED_BUF out = { 0 };
+    int fd = open(device, O_RDONLY | O_CLOEXEC);
+    err_t e;
+
+    if (fd < 0)
+        return explain_errno(device, "open the device", reterr);
+    e = mount_once(device, root, is_image, discard, reterr);
+    if (!e && read_superblock(fd, words) && (le32toh(words[STATE_WORD]) & STATE_HAS_ERRORS) &&
+        !h->ops->unmount(h, root, NULL)) {
+        (void)h->ops->run(h, argv, &out, &result); /* it also exits with an error after a repair */
+        log_event(LOG_WARN, "volume_checked", "dir=%s result=\"%s\"", root, result.text);
+        e = mount_once(device, root, is_image, discard, reterr);
+    }
+    close(fd);
+    return e;
+}
+
+void ext4_test_journal(const char *root)
+{
+    OWNED_MEM char *path = mem_printf("%s/" HEALTH_FILE, root);
+
+    (void)utimensat(AT_FDCWD, path, NULL, 0);
 }
 
 err_t ext4_prepare_root(const char *root, struct why *reterr)
@@ -82,7 +125,7 @@ bool ext4_has_shut_down(const char *root)
     return false;
 }
 
-/* statfs leaves out the file system's overhead. The device's page cache holds the current superblock. */
+/* statfs leaves out the file system's overhead. */
 err_t ext4_read_size(const char *device, const char *root, int64_t *ret_bytes, struct why *reterr)
 {
     uint32_t words[BLOCKS_HIGH_WORD + 1] = { 0 };
@@ -95,7 +138,7 @@ err_t ext4_read_size(const char *device, const char *root, int64_t *ret_bytes, s
     fd = open(device, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return explain_errno(device, "open the device", reterr);
-    if (pread(fd, words, sizeof(words), SUPERBLOCK_AT) != (ssize_t)sizeof(words))
+    if (!read_superblock(fd, words))
         e = why(reterr, ERR_IO, "%s: cannot read the superblock", device);
     close(fd);
     blocks = (uint64_t)le32toh(words[BLOCKS_HIGH_WORD]) << 32U | le32toh(words[BLOCKS_LOW_WORD]);

@@ -9,12 +9,16 @@
 
 /* `is_image`: `path` is a new file, which reads as zeros. */
 err_t ext4_format(struct host *h, const char *path, int64_t bytes, bool is_image, struct why *reterr);
-/* `discard`: return the blocks of deleted files to the disk below. */
-err_t ext4_mount(const char *device, const char *root, bool is_image, bool discard, struct why *reterr);
+/* `discard`: return the blocks of deleted files to the disk below. A file system that has recorded an error is
+ * checked with e2fsck, because the kernel refuses to grow it otherwise. */
+err_t ext4_mount(struct host *h, const char *device, const char *root, bool is_image, bool discard,
+                 struct why *reterr);
 /* Creates the file that ext4_has_shut_down opens, and closes `root` to other users. */
 err_t ext4_prepare_root(const char *root, struct why *reterr);
 /* Whether an I/O error has made the file system unusable until it is mounted again. Does no disk I/O. */
 bool ext4_has_shut_down(const char *root);
+/* The kernel notices that the journal has failed only when something is changed. Changes a timestamp. */
+void ext4_test_journal(const char *root);
 /* ERR_CLOSED: it has shut down. */
 err_t ext4_read_size(const char *device, const char *root, int64_t *ret_bytes, struct why *reterr);
 /* Online growth needs CAP_SYS_RESOURCE, which containers usually lack. */
