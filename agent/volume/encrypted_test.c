@@ -304,15 +304,15 @@ static bool crash_conversion(struct bench *b, enum volume_driver to, int call)
     return has_crashed;
 }
 
-/* Formatting takes time, so the loop driver gets a sample of the crash points. */
+/* Formatting takes time, so only a sample of the crash points is tried unless KLAMM_FULL is set. */
 static void a_conversion_resumes_after_a_crash_at_any_step(void **state)
 {
     static const struct {
         enum volume_driver from, to;
         int stride;
-    } cases[] = { { VOLUME_DIRECTORY, VOLUME_DIRECTORY, 1 },
-                  { VOLUME_DIRECTORY, VOLUME_LOOP, 17 },
-                  { VOLUME_LOOP, VOLUME_LOOP, 7 } };
+    } cases[] = { { VOLUME_DIRECTORY, VOLUME_DIRECTORY, 3 },
+                  { VOLUME_DIRECTORY, VOLUME_LOOP, 29 },
+                  { VOLUME_LOOP, VOLUME_LOOP, 13 } };
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -321,7 +321,7 @@ static void a_conversion_resumes_after_a_crash_at_any_step(void **state)
 
         start_bench(&b, cases[i].from);
         while (crash_conversion(&b, cases[i].to, call))
-            call += cases[i].stride;
+            call += getenv("KLAMM_FULL") ? 1 : cases[i].stride; /* NOLINT(concurrency-mt-unsafe) */
         assert_true(call > 20);
         end_bench(&b);
     }
