@@ -38,6 +38,7 @@
 #include "agent/rebalance/command.h"
 #include "agent/rebalance/job.h"
 #include "agent/report/facts.h"
+#include "agent/report/http.h"
 #include "agent/report/identity.h"
 #include "agent/report/link.h"
 #include "agent/report/self.h"
@@ -765,6 +766,7 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     umask(077);
     curl_global_init(CURL_GLOBAL_DEFAULT);
+    http_wipe_freed_json();
     a.identity_dir = mem_printf("%s/identity", a.data_dir);
     a.join.identity_dir = a.identity_dir;
     a.join.facts = measure(&a);
