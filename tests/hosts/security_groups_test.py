@@ -1,4 +1,4 @@
-"""Security groups on several hosts, in the network modes `host` and `addresses`.
+"""Security groups on several hosts, in the network modes `host` and `addresses`, and with IPv6.
 
 The tests of a mode share one installation and run in order. `client` is allowed to connect, and `stranger` is not.
 """
@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import service
-from installation import YAML, Installation
+from installation import NODE, YAML, Installation
 from lab import ROOT, Host, Lab, until
 
 sys.path.insert(0, str(ROOT / "tests/integration"))
@@ -60,15 +60,29 @@ print(context.wrap_socket(held).version())
 """
 
 
+def ipv6_address(host: Host, network: int = 1) -> str:
+    return f"fd00:{network}::" + ":".join(host.address.split(".")[2:])
+
+
+def add_ipv6_addresses(host: Host) -> None:
+    """The second address is deprecated, so connections come from the first."""
+    host.run("sh", "-c", "echo 0 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6")
+    host.run("ip", "address", "add", f"{ipv6_address(host)}/16", "dev", "eth0", "nodad")
+    host.run("ip", "address", "add", f"{ipv6_address(host, 2)}/16", "dev", "eth0", "nodad", "preferred_lft", "0")
+
+
 class Site(Installation):
     """An installation whose default group has no rules, with the cluster `orders`."""
 
     def __init__(self, lab: Lab, mode: str) -> None:
-        super().__init__(lab)
+        super().__init__(lab, later=("a-2",))
         self.mode, self.stranger = mode, lab["stranger"]
         self.brokers: list[str] = []
 
     def configure(self) -> None:
+        if self.mode == "ipv6":
+            for host in self.lab.hosts.values():
+                add_ipv6_addresses(host)
         if self.mode == "addresses":
             super().configure()
             yaml = self.control.path(YAML)
@@ -79,6 +93,12 @@ class Site(Installation):
         # A node with encrypted volumes cannot start its brokers after a reboot without klammd.
         yaml = self.control.path(YAML)
         yaml.write_text(yaml.read_text().replace("encryption_at_rest: on", "encryption_at_rest: off"))
+
+    def join(self, host: Host) -> None:
+        options = f"{NODE} --address {ipv6_address(host, 2)}" if self.mode == "ipv6" else NODE
+        host.write("/etc/default/klamm-agent", f'KLAMM_AGENT="{options}"\n')
+        host.run("klamm-agent", "join", self.klamm("node", "token").strip(), "--zone", str(host.zone), "--no-start")
+        service.start(host, "klamm-agent")
 
     def group(self, *words: str) -> str:
         return self.klamm("firewall", *words)
@@ -246,9 +266,34 @@ def doctor_lists_the_clients_that_enforcement_would_block(site: Site) -> None:
     assert probe(site.stranger, *site.brokers) == {"dropped"}
 
 
+def processes_that_move_keep_their_peers_and_rules(site: Site) -> None:
+    old, new = site.lab["a-1"], site.lab["a-2"]
+    site.join(new)
+    until(lambda: site.klamm("node", "list").count("CONNECTED") == len(NODES) + 1, 60, "the new node has joined")
+    assert probe(new, site.brokers[1]) == {"dropped"}
+    site.klamm("node", "drain", old.name)
+    until(lambda: not has_table(old), 30, "the drained node has no rules")
+    site.wait_for("ENFORCED")
+    brokers = site.klamm("bootstrap", "orders", "--kind", "tls").strip().split(",")
+    assert probe(site.client, *brokers) == probe(new, *brokers) == {"open"}
+    assert probe(site.stranger, *brokers) == probe(old, *brokers) == {"dropped"}
+    assert site.client.run("kcat", "-b", brokers[0], *TLS, "-t", "events", "-C", "-e", "-q").stdout == "hello\n"
+
+
 def the_rules_are_removed_with_the_cluster(site: Site) -> None:
     site.klamm("cluster", "delete", "orders")
-    until(lambda: not any(has_table(site.lab[node]) for node in NODES), 30, "the tables are removed")
+    until(lambda: not any(map(has_table, site.lab.hosts.values())), 30, "the tables are removed")
+
+
+def ipv6_rules_apply_and_nodes_with_two_addresses_reach_each_other(site: Site) -> None:
+    site.klamm("cluster", "create", "orders", "--instance-type", "kafka.t3.small", "--volume-gib", "1")
+    site.group("allow", "sg-1", "--from", "0.0.0.0/0")
+    site.group("allow", "sg-1", "--from", ipv6_address(site.client))
+    site.wait_for("ENFORCED")
+    brokers = site.klamm("bootstrap", "orders", "--kind", "tls").strip().replace("[", "").replace("]", "").split(",")
+    assert all(broker.startswith("fd00:2::") for broker in brokers), brokers
+    assert probe(site.client, *brokers) == probe(site.lab["b-1"], *brokers) == {"open"}
+    assert probe(site.stranger, *brokers) == {"dropped"}
 
 
 TESTS: list[Callable[[Site], str | None]] = [
@@ -260,15 +305,17 @@ TESTS: list[Callable[[Site], str | None]] = [
     rules_apply_after_a_reboot_without_klammd,
     a_node_without_nft_starts_no_broker_and_is_reported,
     doctor_lists_the_clients_that_enforcement_would_block,
+    processes_that_move_keep_their_peers_and_rules,
     the_rules_are_removed_with_the_cluster,
 ]
+IPV6_TESTS: list[Callable[[Site], str | None]] = [ipv6_rules_apply_and_nodes_with_two_addresses_reach_each_other]
 
 
 def main() -> None:
-    for mode in sys.argv[1:] or ("host", "addresses"):
+    for mode in sys.argv[1:] or ("host", "addresses", "ipv6"):
         print(f"network mode {mode}", flush=True)
-        with Lab("klammd", *NODES, "client", "stranger") as lab, Site(lab, mode) as site:
-            for test in TESTS:
+        with Lab("klammd", *NODES, "a-2", "client", "stranger") as lab, Site(lab, mode) as site:
+            for test in IPV6_TESTS if mode == "ipv6" else TESTS:
                 if not run_one(functools.wraps(test)(functools.partial(test, site))):
                     sys.exit(1)
 
