@@ -312,12 +312,16 @@ IPV6_TESTS: list[Callable[[Site], str | None]] = [ipv6_rules_apply_and_nodes_wit
 
 
 def main() -> None:
+    passed = 0
     for mode in sys.argv[1:] or ("host", "addresses", "ipv6"):
         print(f"network mode {mode}", flush=True)
         with Lab("klammd", *NODES, "a-2", "client", "stranger") as lab, Site(lab, mode) as site:
             for test in IPV6_TESTS if mode == "ipv6" else TESTS:
                 if not run_one(functools.wraps(test)(functools.partial(test, site))):
+                    print(f"{passed} passed, 1 failed")
                     sys.exit(1)
+                passed += 1
+    print(f"{passed} passed, 0 failed")
 
 
 if __name__ == "__main__":
