@@ -9,8 +9,8 @@
 
 /* `is_image`: `path` is a new file, which reads as zeros. */
 err_t ext4_format(struct host *h, const char *path, int64_t bytes, bool is_image, struct why *reterr);
-/* `discard`: return the blocks of deleted files to the disk below. A file system that has recorded an error is
- * checked with e2fsck, because the kernel refuses to grow it otherwise. */
+/* `discard`: return the blocks of deleted files to the disk below. A file system that has recorded an error
+ * is checked with e2fsck, because the kernel refuses to grow it otherwise. */
 err_t ext4_mount(struct host *h, const char *device, const char *root, bool is_image, bool discard,
                  struct why *reterr);
 /* Creates the file that ext4_has_shut_down opens, and closes `root` to other users. */
