@@ -247,7 +247,7 @@ const struct cli_command cli_update_commands[] = {
       2, 2, configure_options, false, configure },
     { "cluster grow", "CLUSTER", "enlarge every broker's volume without a restart", NULL, 1, 1, grow_options,
       false, grow },
-    { "cluster throughput", "CLUSTER", "set or disable provisioned storage throughput without a restart",
+    { "cluster throughput", "CLUSTER", "set or disable provisioned storage throughput",
       "The instance type must be kafka.m5.4xlarge, kafka.m7g.2xlarge or larger, and the brokers' nodes must "
       "have enough free storage throughput (see `klamm node list`).",
       1, 1, throughput_options, false, set_throughput },
