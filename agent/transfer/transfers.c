@@ -27,8 +27,10 @@ static json_t *carry_out(const struct transfers *t, const struct ask *a)
         close(dir);
     }
     if (e) {
+        const char *error = e == ERR_AGAIN ? TRANSFER_NOT_READY : TRANSFER_FAILED;
+
         json_object_clear(answer);
-        json_object_set_new(answer, "error", json_string(e == ERR_AGAIN ? TRANSFER_NOT_READY : TRANSFER_FAILED));
+        json_object_set_new(answer, "error", json_string(error));
         json_object_set_new(answer, "message", json_string(reason.text));
     }
     json_object_set_new(answer, "id", json_integer(a->id));

@@ -204,8 +204,8 @@ static void go_back(struct store *s, struct process *p, enum transfer_phase from
         want(s, p, WANTED_RUN);
 }
 
-err_t transfer_act(struct store *s, const char *id, const struct transfer_view *v, enum transfer_action action,
-                   const char *reason, struct why *reterr)
+err_t transfer_act(struct store *s, const char *id, const struct transfer_view *v,
+                   enum transfer_action action, const char *reason, struct why *reterr)
 {
     json_t *record = json_deep_copy(json_object_get(transfer_all(s), id));
     struct process *p = store_process(s, str_of(id));

@@ -15,7 +15,7 @@
  *       because the controller may have voted
  *   M4  the source's volume is deleted only after the controller has run elsewhere, or with its cluster
  *
- * Each phase is stored in the resource `transfers`, by process ID. A copy that is interrupted starts again. */
+ * Each phase is stored in the resource `transfers`, by process ID. An interrupted copy starts again. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_TRANSFER_TRANSFER_H
 #define KLAMM_CONTROLPLANE_FLEET_TRANSFER_TRANSFER_H
 
@@ -46,8 +46,8 @@ json_t *transfer_all(struct store *s);
 /* Fills in what the store knows, which is everything but `absent_ms`, `copied` and `copy_error`. */
 void transfer_look(struct store *s, const char *id, struct transfer_view *ret);
 /* Carries out an action in a transaction of its own. An error means that the store is broken. */
-err_t transfer_act(struct store *s, const char *id, const struct transfer_view *v, enum transfer_action action,
-                   const char *reason, struct why *reterr);
+err_t transfer_act(struct store *s, const char *id, const struct transfer_view *v,
+                   enum transfer_action action, const char *reason, struct why *reterr);
 /* The node at one end of a transfer, and the revision of the controller's desired state there. */
 struct node *transfer_end(struct store *s, const char *id, bool target, int64_t *ret_revision);
 /* The desired state that gives node `n` an empty volume for a copy of `p`, which the caller owns; NULL if the
