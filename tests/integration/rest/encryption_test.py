@@ -228,6 +228,14 @@ def test_each_volume_has_its_own_key_which_is_destroyed_with_the_cluster() -> No
     wait_until("no file has a wrapped key", lambda: not any(files_contain(key) for key in wrapped))
 
 
+def test_a_serverless_cluster_is_encrypted() -> None:
+    restart("on")
+    arn = client().create_cluster_v2(ClusterName="serverless",
+                                     Serverless={"VpcConfigs": [{"SubnetIds": ["subnet-a", "subnet-b"]}]})["ClusterArn"]
+    wait_for_state(arn, "ENCRYPTED")
+    delete(arn)
+
+
 def test_added_brokers_get_keys_and_removed_brokers_lose_them() -> None:
     restart("off")
     arn = create("scaled", new_key())
