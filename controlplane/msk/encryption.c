@@ -27,7 +27,7 @@ const char *encryption_check_key(struct call *c, const char *parameter, const ch
     return !call_refused(c) && kms_rotate_if_due(c, arn, "InternalServerErrorException") ? arn : NULL;
 }
 
-/* A zone without nodes is left to placement, which waits for one to join. */
+/* Placement waits for nodes to join and to report, so only a zone that is known to be unfit is refused. */
 static void check_zone(struct call *c, const char *zone)
 {
     struct why reason = { "" };
@@ -35,8 +35,9 @@ static void check_zone(struct call *c, const char *zone)
     list_each (node, store_nodes(c->store)) {
         const struct node *n = list_item(node, struct node, node);
 
-        if (!n->removed_ms && strcmp(n->zone, zone) == 0 &&
-            !encryption_check_node(c->store, n->name, &reason))
+        if (n->removed_ms || strcmp(n->zone, zone) != 0)
+            continue;
+        if (!encryption_node_has_reported(c->store, n) || !encryption_check_node(c->store, n->name, &reason))
             return;
     }
     if (reason.text[0])

@@ -51,6 +51,13 @@ void encryption_of_node(struct store *s, const char *name, struct node_encryptio
     (void)node_encryption_decode(json_object_get(store_resources(s), id), ret, NULL);
 }
 
+bool encryption_node_has_reported(struct store *s, const struct node *n)
+{
+    OWNED_MEM char *id = mem_printf(NODE_PREFIX "%s", n->name);
+
+    return n->report || json_object_get(store_resources(s), id);
+}
+
 void encryption_put_node(struct key_store *k, const char *name, const struct node_encryption *facts)
 {
     OWNED_MEM char *id = mem_printf(NODE_PREFIX "%s", name);

@@ -19,6 +19,8 @@ const struct seen_encryption *encryption_of_process(const struct process *p);
 const char *encryption_explain_process(const struct process *p);
 
 void encryption_of_node(struct store *s, const char *name, struct node_encryption *ret);
+/* False for a node that has just joined, whose agent may yet turn out to support encryption. */
+bool encryption_node_has_reported(struct store *s, const struct node *n);
 void encryption_put_node(struct key_store *k, const char *name, const struct node_encryption *facts);
 /* ERR_UNSUPPORTED, with a clause that names the node, unless it has reported that it can encrypt. */
 err_t encryption_check_node(struct store *s, const char *name, struct why *reterr);

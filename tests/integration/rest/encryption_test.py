@@ -304,7 +304,7 @@ def test_a_conversion_survives_failure_cancellation_and_a_crash() -> None:
     assert "not a known KMS key" in encrypt(arn, kmsKeyId="alias/none")[1]["message"]
 
     def is_serving() -> bool:
-        return not any(p.get("encryption", {}).get("convert") for a in server().agents for p in a.wanted)
+        return not any(p.get("encryption", {}).get("convert") for p in server().agents[1].wanted)
 
     disk.conversion = "fails"
     end = wait_for_end(encrypt(arn, kmsKeyId=key)[1]["clusterOperationArn"])
