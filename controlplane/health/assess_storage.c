@@ -142,7 +142,7 @@ static void report_volumes(struct health *h)
 {
     double percent = h->fullest ? health_volume_percent(h->fullest) : 0;
 
-    if (percent >= FULL_WARNING)
+    if (h->fullest && percent >= FULL_WARNING)
         health_add(h, percent >= FULL_CRITICAL ? HEALTH_CRITICAL : HEALTH_WARNING, "VolumeNearlyFull", NULL,
                    "The volume of broker %d is %.0f %% full.", h->fullest->node_id, percent);
     if (h->soonest && h->days < 0.1)
