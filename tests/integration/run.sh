@@ -38,7 +38,8 @@ trap 'rm -rf "$out"' EXIT
 if [ $# = 0 ]; then
     wanted managed_security_test.py revocation_test.py broker_revocation_test.py restored_access_test.py \
         ca_rotation_test.py node_keys_test.py delivery_test.py iam_conditions_test.py iam_sessions_test.py \
-        jwks_test.py providers_test.py \
+        jwks_test.py providers_test.py health_test.py maintenance_test.py drain_test.py isolation_test.py \
+        throughput_test.py replica_throttle_test.py silent_broker_test.py \
         dev_test.py operations_test.py secured_test.py nodes_test.py backup_test.py certificates_test.py failover_test.py \
         groups_test.py crash_test.py config_test.py replication_test.py damage_test.py power_test.py \
         largest_request_test.py damage_matrix_test.py repair_test.py open_files_test.py verify_test.py \
@@ -49,7 +50,7 @@ if [ $# = 0 ]; then
         rebalance_test.py deposed_test.py overload_test.py scaling_test.py service_test.py tls_test.py |
         xargs -P 3 -n 1 ./run.sh --one "$out" || bad=1
     # shellcheck disable=SC2046 # names without blanks; these are of the machine as a whole, or of time
-    set -- $(wanted quotas_test.py volumes_test.py backing_test.py limits_test.py hang_test.py)
+    set -- $(wanted quotas_test.py volumes_test.py encrypted_volumes_test.py backing_test.py limits_test.py hang_test.py)
 fi
 for tests in "$@"; do
     ./run.sh --one "$out" "$tests" || bad=1

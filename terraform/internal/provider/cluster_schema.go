@@ -236,8 +236,8 @@ func encryptionAttribute() schema.Attribute {
 				Validators: []validator.String{stringvalidator.OneOf("TLS", "TLS_PLAINTEXT", "PLAINTEXT")}},
 			"in_cluster": yes("Use TLS between brokers. Default: true. Cannot be changed after creation.", true),
 			"key_arn": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "ARN of a KMS key for encryption at rest. klamm stores this value but does not " +
-					"encrypt volumes, so encrypt the nodes' disks yourself. Cannot be changed after creation."},
+				MarkdownDescription: "ARN of a KMS key for encryption at rest. If omitted, the `encryption_at_rest` " +
+					"setting of klammd applies. Cannot be changed after creation."},
 		}}
 }
 
