@@ -40,7 +40,8 @@ class Drained(Managed):
         return next((n for n in json.loads(self.klamm("node", "list", "-o", "json").stdout) if n["name"] == name), {})
 
     def drain(self, node="agent-a"):
-        return json.loads(self.klamm("node", "drain", node, "--status", "--no-wait", "-o", "json", ok=False).stdout)["drain"]
+        status = self.klamm("node", "drain", node, "--status", "--no-wait", "-o", "json", ok=False)
+        return json.loads(status.stdout)["drain"]
 
     def wait_for_end(self, node="agent-a"):
         def ended():
@@ -79,8 +80,11 @@ def a_drain_resumes_after_klammd_is_killed_in_each_phase():
     with Drained() as k:
         k.fill()
         refused = k.klamm("node", "drain", "agent-a", "--dry-run", ok=False)
-        assert refused.returncode and "no node in zone us-east-1a has room for broker 1" in refused.stdout + refused.stderr
+        assert refused.returncode, refused
+        assert "no node in zone us-east-1a has room for broker 1" in refused.stdout + refused.stderr
         k.add_spare()
+        plan = k.klamm("node", "drain", "agent-a", "--dry-run").stdout
+        assert "spare" in plan and "10001" in plan and not k.phases(), plan
         with IsrWatch(k.bootstrap) as watch:
             before = watch.assignment
             k.klamm("node", "drain", "agent-a", "--no-wait")
@@ -143,7 +147,8 @@ def a_cancelled_drain_leaves_the_broker_where_it_was():
 def lose_node(k, name):
     k.kill(name)
     kill9(pids_of(k.dir / "agents" / name, "/klamm-broker"))
-    until(lambda: not k.klamm("node", "remove", name, "--data-is-lost", ok=False).returncode, 60, f"{name} is removed", 0.5)
+    until(lambda: not k.klamm("node", "remove", name, "--data-is-lost", ok=False).returncode, 60,
+          f"{name} is removed", 0.5)
     drain = k.wait_for_end()
     assert drain["state"] == "failed" and f"node {name} was removed" in drain["reason"], drain
     k.check_sound(["triple"])
