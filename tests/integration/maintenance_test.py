@@ -64,7 +64,8 @@ def a_cycle_under_load_loses_nothing_and_outlasts_restarts() -> str:
         k.maintenance("start", "agent-a")
 
         said = k.refusal("node", "maintenance", "start", "agent-b")
-        assert "load-0" in said and "would have 1 of 3 controllers" in said and "agent-a is in maintenance" in said, said
+        assert "load-0" in said and "would have 1 of 3 controllers" in said, said
+        assert "agent-a is in maintenance" in said, said
         assert "agent-a is in maintenance" in k.refusal("cluster", "restart", "orders")
         assert "MAINTENANCE" in k.refusal("cluster", "verify", "orders")
         records.create_topic(k.bootstrap, "late", 1, replicas=3)  # needs the stopped broker
@@ -83,7 +84,8 @@ def a_cycle_under_load_loses_nothing_and_outlasts_restarts() -> str:
         until(lambda: k.leaders("load") == preferred, 10, "every broker has seen the preferred leaders")
         k.wait_in_sync("late")
         k.maintenance("end", "agent-a")
-        assert k.node_events("agent-a") == [f"NODE_MAINTENANCE_{e}" for e in ("ENTERING", "ENTERED", "LEAVING", "ENDED")]
+        stages = ("ENTERING", "ENTERED", "LEAVING", "ENDED")
+        assert k.node_events("agent-a") == [f"NODE_MAINTENANCE_{stage}" for stage in stages]
     return f"{load.count} records"
 
 
