@@ -276,6 +276,11 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammSetReplicas": "topic update",
     "KlammListQuotas": "quota list", "KlammSetQuotas": "quota set", "KlammRemoveQuotas": "quota remove",
     "ListScramSecrets": "scram list", "KlammImportAuthority": "ca import", "KlammListAuthorities": "ca list", "KlammDescribeAuthority": "ca show",
+    "KlammDescribeNode": "node maintenance", "KlammListNodeEvents": "node events",
+    "KlammCordonNode": "node cordon", "KlammUncordonNode": "node uncordon",
+    "KlammStartNodeMaintenance": "node maintenance", "KlammEndNodeMaintenance": "node maintenance",
+    "KlammCancelNodeMaintenance": "node maintenance", "KlammDrainNode": "node drain",
+    "KlammCancelNodeDrain": "node drain",
     "KlammDescribeCa": "ca status", "KlammRotateCa": "ca rotate", "KlammRetireCa": "ca retire",
 }
 WITHOUT = {"UpdateRebalancing"}  # there is one way to be yet
