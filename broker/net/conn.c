@@ -420,6 +420,10 @@ static void on_ready(struct loop_watch *w, uint32_t events)
         conn_close(c, "the connection to the client was lost");
         return;
     }
+    if (c->linger_until_ms) {
+        conn_wake(c);
+        return;
+    }
     if (events & EPOLLOUT) {
         c->blocked = false;
         conn_wake(c);
@@ -451,15 +455,17 @@ static void end_of_turn(struct loop_task *t)
         conn_destroy(c);
         return;
     }
-    if (!c->blocked && !c->request && c->in)
+    if (!c->blocked && !c->request && c->in && !c->is_reconnecting)
         cut_frames(c);
     conn_meter_sample(c, true);
     if (c->blocked)
         want_events(c, EPOLLOUT);
-    else if (c->eof && !c->oldest && !conn_out_left(c))
-        conn_close(c, "the client closed the connection");
-    else
+    else if (!c->eof || c->oldest || conn_out_left(c))
         want_events(c, c->eof ? 0 : EPOLLIN | EPOLLRDHUP | (c->tls_more && !is_full(c) ? EPOLLOUT : 0));
+    else if (conn_linger(c))
+        want_events(c, EPOLLIN);
+    else
+        conn_close(c, "the client closed the connection");
 }
 
 static void mute_over(struct loop_timer *t)

@@ -107,6 +107,8 @@ struct conn {
     bool raw;              /* frames are tokens without a header (request_expect_raw) */
     struct loop_timer mute; /* while it is armed no frame is cut (request_mute) */
     int64_t reconnect_until_ms; /* listener_ask_to_reconnect; 0: not asked */
+    bool is_reconnecting;  /* request_allow_reconnect has made a request the last one */
+    int64_t linger_until_ms; /* conn_linger; 0: not begun */
     bool has_one_way;      /* it has produced with acks=0 */
     double clear_ms;       /* request_clear_ms */
     struct list ends;      /* conn_end.node: who hears of its end */
@@ -203,6 +205,11 @@ ssize_t conn_tls_recv(struct conn *c, void *p, size_t n);
 ssize_t conn_tls_sendfile(struct conn *c, int fd, int64_t at, size_t n);
 /* The first frame makes no sense: says so when it is a greeting of TLS. */
 void conn_tls_suspect(struct conn *c, const uint8_t *first);
+
+/* conn_reconnect.c */
+/* Call when the last response has been written. Ends the output and discards the input. Returns false when
+ * the connection can be closed; otherwise, call it again when the socket is readable or `mute` fires. */
+bool conn_linger(struct conn *c);
 
 /* conn_review.c */
 void conn_review_init(struct listener *l);

@@ -132,7 +132,8 @@ void listener_let_in(struct listener *l, const struct cidr *from, unsigned n);
  * ERR_AGAIN: connections are still being checked; call again. Other errors are those of `logins.refresh`. */
 err_t listener_confirm(struct listener *l, uint64_t round);
 /* Closes each current client connection after the response to its next request that calls
- * request_allow_reconnect. Later requests on it are not processed, so the client can safely repeat them.
+ * request_allow_reconnect. All responses up to that one are delivered, and later requests are not processed,
+ * so the client can safely repeat them.
  * Does nothing on a privileged listener. */
 void listener_ask_to_reconnect(struct listener *l);
 uint16_t listener_port(const struct listener *l);

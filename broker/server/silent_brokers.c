@@ -8,7 +8,7 @@
 #include "broker/server/broker.h"
 #include "common/log.h"
 
-enum { PROBE_MS = 1000 };
+enum { PROBE_MS = 1000, REPEAT_MS = 60000 };
 
 struct probe {
     struct list node;
@@ -18,11 +18,18 @@ struct probe {
     struct kf_channel *channel;
 };
 
+/* Clients were recently disconnected because of this broker. */
+struct disconnection {
+    struct list node;
+    int32_t id;
+    int64_t at_ms;
+};
+
 struct silent_brokers {
     struct broker *b;
     int32_t *active; /* the other brokers that were serving at the last update */
     size_t active_n;
-    struct list probes;
+    struct list probes, disconnections;
 };
 
 static void free_probe(struct probe *p)
@@ -35,6 +42,31 @@ static void free_probe(struct probe *p)
 static bool is_silence(err_t e, const char *reason)
 {
     return e == ERR_TIMEOUT || (e == ERR_UNREACHABLE && !strstr(reason, strerror(ECONNREFUSED)));
+}
+
+static void free_disconnection(struct disconnection *d)
+{
+    list_remove(&d->node);
+    mem_free(d);
+}
+
+/* Returns false, and records nothing, if the broker has caused a disconnection within REPEAT_MS. */
+static bool record_disconnection(struct silent_brokers *s, int32_t id)
+{
+    int64_t now_ms = loop_now_ms(s->b->loop);
+    struct disconnection *d;
+
+    list_each(node, &s->disconnections) {
+        d = list_item(node, struct disconnection, node);
+        if (now_ms - d->at_ms >= REPEAT_MS)
+            free_disconnection(d);
+        else if (d->id == id)
+            return false;
+    }
+    d = mem_new(struct disconnection);
+    *d = (struct disconnection){ .id = id, .at_ms = now_ms };
+    list_push(&s->disconnections, &d->node);
+    return true;
 }
 
 static void on_up(void *ctx)
@@ -50,9 +82,11 @@ static void on_down(void *ctx, err_t e, const char *reason)
     const struct broker_registration *reg = image_broker(b->image, p->id);
 
     if (is_silence(e, reason) && reg && reg->fenced && reg->epoch == p->epoch) {
-        log_event(LOG_WARN, "broker_silent", "broker=%d reason=\"%s\" action=\"disconnecting clients once\"",
-                  p->id, reason);
-        for (unsigned i = 0; i < b->listeners_n; i++)
+        bool is_due = record_disconnection(b->silent_brokers, p->id);
+
+        log_event(LOG_WARN, "broker_silent", "broker=%d reason=\"%s\" action=\"%s\"", p->id, reason,
+                  is_due ? "disconnecting clients once" : "none; clients were disconnected recently");
+        for (unsigned i = 0; is_due && i < b->listeners_n; i++)
             if (b->listeners[i])
                 listener_ask_to_reconnect(b->listeners[i]);
     }
@@ -127,6 +161,7 @@ struct silent_brokers *silent_brokers_new(struct broker *b)
 
     s->b = b;
     list_init(&s->probes);
+    list_init(&s->disconnections);
     return s;
 }
 
@@ -136,6 +171,8 @@ struct silent_brokers *silent_brokers_free(struct silent_brokers *s)
         return NULL;
     while (!list_empty(&s->probes))
         free_probe(list_item(s->probes.next, struct probe, node));
+    while (!list_empty(&s->disconnections))
+        free_disconnection(list_item(s->disconnections.next, struct disconnection, node));
     mem_free(s->active);
     mem_free(s);
     return NULL;

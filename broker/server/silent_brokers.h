@@ -6,7 +6,8 @@
  *
  * When another broker is fenced without a controlled shutdown, this broker connects to it. If the connection
  * is accepted or refused, the clients get an answer there too, and nothing happens. Otherwise the producers
- * and consumers of this broker are disconnected once (listener_ask_to_reconnect).
+ * and consumers of this broker are disconnected once (listener_ask_to_reconnect). A broker that fails
+ * repeatedly causes at most one disconnection per minute.
  *
  * Controlled by klamm.reconnect.clients.on.broker.loss. Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_SILENT_BROKERS_H

@@ -5,7 +5,7 @@ import socket
 import struct
 
 from confluent_kafka.admin import AdminClient
-from harness import run, until
+from harness import long, run, until
 from managed import Managed
 
 PRODUCE, FETCH, API_VERSIONS = 0, 1, 18
@@ -39,6 +39,15 @@ class Connection:
     def fetch(self):
         return self.call(FETCH, 4, struct.pack(">iiiibi", -1, 0, 0, 1000, 0, 0))
 
+    def check_orderly_close(self):
+        """A producer that is still sending gets its first response and then the end of the stream, not a reset."""
+        request = struct.pack(">hhii", -1, 1, 1000, 0)
+        self.send(PRODUCE, 3, request)
+        for _ in range(32):  # more than the socket buffers hold
+            self.send(PRODUCE, 3, request + bytes(1 << 20))
+        received = self.file.read()
+        assert len(received) == 4 + struct.unpack(">i", received[:4])[0], received
+
 
 def list_brokers(bootstrap):
     return AdminClient({"bootstrap.servers": bootstrap, "log_level": 0}).list_topics(timeout=30).brokers
@@ -47,7 +56,7 @@ def list_brokers(bootstrap):
 def clients_are_disconnected_once_and_only_for_a_silent_broker():
     with Managed() as m:
         broker = list_brokers(m.bootstrap)[1]
-        producer, consumer, unacknowledged, admin = (Connection(broker) for _ in range(4))
+        producer, pipelining, consumer, unacknowledged, admin = (Connection(broker) for _ in range(5))
         unacknowledged.produce(0)
         for other in (2, 3):
             m.kill(m.agent_of(other))  # an agent would kill a frozen broker, and restart a dead one
@@ -60,6 +69,7 @@ def clients_are_disconnected_once_and_only_for_a_silent_broker():
         until(lambda: "broker_silent broker=2" in log.read_text(), 20, "broker 1 notices the silence")
         assert "broker_silent broker=3" not in log.read_text()
         assert producer.produce(1) and not producer.is_open()
+        pipelining.check_orderly_close()
         assert consumer.fetch() and not consumer.is_open()
         assert unacknowledged.produce(1) and unacknowledged.is_open()
         assert admin.is_open() and admin.is_open()
@@ -67,5 +77,25 @@ def clients_are_disconnected_once_and_only_for_a_silent_broker():
         assert again.fetch() and again.is_open()
 
 
+@long
+def restarts_and_repeated_failures_disconnect_no_clients():
+    with Managed() as m:
+        broker = list_brokers(m.bootstrap)[1]
+        log = m.folder(1) / "log.txt"
+        consumer = Connection(broker)
+        m.klamm("cluster", "reboot", "orders", "2", "3")
+        assert consumer.fetch() and consumer.is_open() and "broker_silent" not in log.read_text()
+
+        m.kill(m.agent_of(2))
+        for failure in (1, 2):
+            consumer = Connection(broker)
+            os.kill(m.pid(2), signal.SIGSTOP)
+            until(lambda n=failure: log.read_text().count("broker_silent broker=2") == n, 20, "the silence is noticed")
+            assert consumer.fetch() and consumer.is_open() == (failure == 2)
+            os.kill(m.pid(2), signal.SIGCONT)
+            until(lambda: 2 in list_brokers(f"{broker.host}:{broker.port}"), 20, "broker 2 is back", 0.2)
+
+
 if __name__ == "__main__":
-    run([clients_are_disconnected_once_and_only_for_a_silent_broker])
+    run([clients_are_disconnected_once_and_only_for_a_silent_broker,
+         restarts_and_repeated_failures_disconnect_no_clients])
