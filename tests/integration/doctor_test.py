@@ -74,8 +74,9 @@ def a_klamm_that_is_well_takes_one_line_and_a_dead_part_is_named() -> None:
     with Patient() as p:
         p.cluster()
         done = p.klamm("doctor")
-        notice, summary = done.stdout.splitlines()
+        notice, unencrypted, summary = done.stdout.splitlines()
         assert notice.startswith("notice   cluster orders: the cluster accepts unauthenticated"), done
+        assert unencrypted.startswith("notice   cluster orders: 6 of 6 volumes are not encrypted"), done
         assert summary == "no problems found: checked klammd, 3 nodes, 1 cluster", done
         p.kill("agent-a")
         os.kill(broker_pids(p.dir / "agents/agent-a")[0], signal.SIGKILL)
