@@ -1,8 +1,8 @@
 /* Brokers whose provisioned storage throughput is not enforced, or only partly. */
 #include "api/doctor/finding.h"
 #include "controlplane/admin/doctor.h"
-#include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/capacity/throughput.h"
+#include "controlplane/health/liveness.h"
 
 /* Reports the first affected broker of each kind. */
 static void check_cluster(struct doctor *d, const struct cluster *c, json_t *notices)
@@ -12,9 +12,9 @@ static void check_cluster(struct doctor *d, const struct cluster *c, json_t *not
 
     list_each(node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
-        const struct node *n = store_node(d->store, str_of(p->host));
+        bool is_current = liveness_is_current(store_node(d->store, str_of(p->host)), d->mono_ms);
         const char *reason;
-        enum throughput_state state = capacity_throughput_state(p, n && fleet_node_connected(n), &reason);
+        enum throughput_state state = capacity_throughput_state(p, is_current, &reason);
 
         if (state == THROUGHPUT_NOT_ENFORCED && !warned)
             finding_add(d->findings, FINDING_WARNING, "throughput", subject,

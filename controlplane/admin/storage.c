@@ -12,9 +12,9 @@ static void add_throughput(struct store *s, const struct process *p, json_t *ite
     static const char *const names[] = { [THROUGHPUT_UNKNOWN] = "UNKNOWN", [THROUGHPUT_ENFORCED] = "ENFORCED",
                                          [THROUGHPUT_PARTIAL] = "PARTIAL",
                                          [THROUGHPUT_NOT_ENFORCED] = "NOT_ENFORCED" };
-    const struct node *n = store_node(s, str_of(p->host));
+    bool is_current = liveness_is_current(store_node(s, str_of(p->host)), clock_mono_ms());
     const char *reason;
-    enum throughput_state state = capacity_throughput_state(p, n && fleet_node_connected(n), &reason);
+    enum throughput_state state = capacity_throughput_state(p, is_current, &reason);
 
     if (state != THROUGHPUT_OFF)
         json_object_set_new(item, "throughputLimit",

@@ -157,5 +157,18 @@ def the_limit_survives_crashes_and_slows_the_volume():
     return f"600 MiB read in {took:.2f} s"
 
 
+@long
+def the_limit_moves_to_the_encrypted_volume():
+    if not can_limit():
+        return "skipped: needs root, cgroups and loop devices"
+    with Provisioned() as c:
+        plain = c.data(1).stat().st_dev
+        c.parts.klamm("cluster", "encrypt", "ops")
+        assert c.data(1).stat().st_dev != plain
+        assert c.has_limits(300) and c.states() == [enforced_state()] * 3
+    return None
+
+
 if __name__ == "__main__":
-    run([the_limit_follows_the_setting_without_a_restart, the_limit_survives_crashes_and_slows_the_volume])
+    run([the_limit_follows_the_setting_without_a_restart, the_limit_survives_crashes_and_slows_the_volume,
+         the_limit_moves_to_the_encrypted_volume])
