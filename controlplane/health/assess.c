@@ -13,6 +13,7 @@ static void choose_view(struct health *h)
     for (size_t i = 0; i < h->members_n; i++) {
         const struct cluster_view *v = health_member_view(h, &h->members[i]);
 
+        h->has_stale_view |= !v && h->members[i].liveness == LIVENESS_CURRENT && h->members[i].process->view;
         if (v && v->quorum == VIEW_QUORUM_REACHED && (!h->view || v->observed_ms > h->view->observed_ms))
             h->view = v;
     }
@@ -151,7 +152,7 @@ static void report_partitions(struct health *h)
         report_partition_set(h, &h->view->under_min_isr, CAUSE_UNDER_MIN_ISR,
                              "below the minimum ISR and cannot accept writes with acks=all",
                              "Out-of-sync replicas");
-    } else if (h->running[PROCESS_BROKER] < h->all[PROCESS_BROKER]) {
+    } else if (h->has_stale_view || h->running[PROCESS_BROKER] < h->all[PROCESS_BROKER]) {
         health_add(h, h->is_planned ? HEALTH_BUSY : HEALTH_WARNING, CAUSE_STATE_UNKNOWN, NULL,
                    "It is unknown whether all partitions are available.");
     }

@@ -57,6 +57,7 @@ struct health {
     bool is_planned;                    /* an operation or maintenance is stopping processes */
     enum health_quorum quorum;
     const struct cluster_view *view; /* the newest that the quorum has confirmed; NULL: none */
+    bool has_stale_view;             /* a reporting agent can no longer obtain its broker's view */
     const struct process *fullest, *soonest;
     double days; /* until the volume of `soonest` is full */
     int64_t under_replicated, problems[PROBLEM_KINDS];

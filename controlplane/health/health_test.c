@@ -385,12 +385,29 @@ static void a_flapping_node_causes_few_events(void **state)
     world_free(w);
 }
 
+static void stale_views_from_reporting_agents_are_unknown(void **state)
+{
+    struct world *w = world_new();
+
+    (void)state;
+    view_partitions_add(&w->truth.under_min_isr, str_of("strict"), 0);
+    assert_string_equal(run_for(w, 10), "PARTITIONS_UNDER_MIN_ISR HEALTH_CHANGED ");
+    for (int i = 0; i < NODES; i++)
+        w->is_old[i] = true; /* the last views stay */
+    assert_string_equal(run_for(w, 60), "");
+    assert_int_equal(w->health.severity, HEALTH_WARNING);
+    assert_string_equal(message_of(&w->health, CAUSE_STATE_UNKNOWN),
+                        "It is unknown whether all partitions are available.");
+    world_free(w);
+}
+
 TEST_MAIN(TEST(only_a_recent_report_makes_a_node_current),
           TEST(a_lost_host_is_critical_and_its_figures_are_not_used),
           TEST(a_broker_that_serves_without_its_agent_is_a_warning), TEST(without_reports_health_is_never_ok),
           TEST(the_view_of_an_isolated_broker_is_not_trusted),
           TEST(a_lost_quorum_is_critical_and_names_the_nodes),
           TEST(partitions_that_reject_writes_are_critical_and_named),
+          TEST(stale_views_from_reporting_agents_are_unknown),
           TEST(old_agents_are_healthy_but_report_no_partitions),
           TEST(maintenance_is_not_a_lost_node_but_offline_partitions_count),
           TEST(each_transition_is_one_event_across_restarts),

@@ -173,7 +173,7 @@ static bool is_resolved(const struct health *h, const json_t *cause)
         if (h->members[i].liveness == LIVENESS_AWAITED)
             return false;
     if (find_transition(cause)) /* older agents send no views */
-        return h->view || (is_all_running && h->quorum != QUORUM_LOST);
+        return h->view || (is_all_running && !h->has_stale_view && h->quorum != QUORUM_LOST);
     return !m || m->liveness == LIVENESS_CURRENT || m->in_maintenance;
 }
 
