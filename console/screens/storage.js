@@ -4,9 +4,17 @@ import { begin } from "../act.js";
 import { get, target } from "../api.js";
 import { h } from "../dom.js";
 import { bytes, daysToFull, percent } from "../format.js";
-import { asCommands, bar, card, facts, field, note, table } from "../ui.js";
+import { asCommands, badge, bar, card, facts, field, note, table } from "../ui.js";
 
 const LEAST_GIB = 10;
+
+/** The tone and text of each `throughputLimit.state`. @type {Record<string, [string, string]>} */
+const LIMIT_STATES = { ENFORCED: ["good", "enforced"], PARTIAL: ["warn", "partly enforced"], NOT_ENFORCED: ["bad", "not enforced"], UNKNOWN: ["warn", "unknown"] };
+
+/** @param {any} broker */
+function showLimit({ throughputLimit: limit }) {
+  return limit ? [badge(...(LIMIT_STATES[limit.state] || LIMIT_STATES.UNKNOWN)), limit.reason && h("div", null, h("small", null, limit.reason))] : "–";
+}
 
 /** @param {import("../main.js").Context} ctx */
 function grow(ctx) {
@@ -31,11 +39,13 @@ export const storage = {
     return [
       h("div.row.apart", null, h("h1", null, "Storage"), ctx.may("UpdateBrokerStorage") && cluster.state === "ACTIVE" && h("button", { type: "button", onclick: () => grow(ctx) }, "Increase storage")),
       h("section.card", { key: "facts" }, h("div.body", null, facts([["Storage per broker", `${s.volumeSizeGB} GiB`], ["Total used", bytes(used), total ? `${percent((100 * used) / total)} of ${bytes(total)}` : ""],
-        ["Auto scaling", a ? `at ${a.targetUtilization} % used` : "off", a ? `${a.minCapacity} to ${a.maxCapacity} GiB` : "enable with klamm cluster autoscale"]]))),
+        ["Auto scaling", a ? `at ${a.targetUtilization} % used` : "off", a ? `${a.minCapacity} to ${a.maxCapacity} GiB` : "enable with klamm cluster autoscale"],
+        ["Provisioned throughput", s.volumeThroughput ? `${s.volumeThroughput} MiB/s` : "off", s.volumeThroughput ? "per broker" : "enable with klamm cluster throughput"]]))),
       a?.notGrownBecause && note("warn", `Auto scaling cannot increase the storage: ${a.notGrownBecause}`),
       card("Volumes", table([{ name: "Broker", of: (b) => `Broker ${b.brokerId}` }, { name: "Node", of: (b) => b.node },
         { name: "Usage", wide: true, of: (b) => (b.totalBytes ? bar(b.utilization, `Volume of broker ${b.brokerId}`) : "no data yet") },
-        { name: "Used", number: true, of: (b) => (b.totalBytes ? `${bytes(b.usedBytes)} of ${bytes(b.totalBytes)}` : "–") }, { name: "Utilization", number: true, of: (b) => percent(b.utilization) }, { name: "Forecast", of: (b) => (b.totalBytes ? daysToFull(b.daysToFull) : "–") }],
+        { name: "Used", number: true, of: (b) => (b.totalBytes ? `${bytes(b.usedBytes)} of ${bytes(b.totalBytes)}` : "–") }, { name: "Utilization", number: true, of: (b) => percent(b.utilization) }, { name: "Forecast", of: (b) => (b.totalBytes ? daysToFull(b.daysToFull) : "–") },
+        ...(s.brokers.some((/** @type {any} */ b) => b.throughputLimit) ? [{ name: "Throughput limit", of: showLimit }] : [])],
       s.brokers, { key: (b) => b.brokerId, empty: "No brokers have started yet.", label: "Volumes" }), { flush: true }),
       asCommands({ klamm: `klamm storage ${ctx.name}\nklamm cluster autoscale ${ctx.name} --target 60 --max-gib 1000`,
         aws: `aws application-autoscaling describe-scaling-policies --service-namespace kafka --resource-id ${ctx.arn}`,
