@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/supervise/syscall_filter.h"
 #include "common/fs.h"
 #include "common/mem.h"
 
@@ -215,7 +216,7 @@ const char *confinement_enter(const struct confinement *c)
         return "dropping capabilities";
     if (c->landlock_abi && syscall(SYS_landlock_restrict_self, CONFINEMENT_RULESET_FD, 0) < 0)
         return "enforcing the Landlock ruleset";
-    return NULL;
+    return syscall_filter_install() ? NULL : "installing the seccomp filter";
 }
 
 struct isolation_report confinement_describe(const struct confinement *c)

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@
 #include "common/mem.h"
 
 enum { STAT_BYTES = 1024, STARTTIME_FIELD = 22, LOCK_FD = 3, PID_BYTES_MAX = 256 };
-enum { RULESET_FD = CONFINEMENT_RULESET_FD };
+enum { RULESET_FD = CONFINEMENT_RULESET_FD, BOOT_ID_BYTES = 36 };
 
 static int pidfd_of(pid_t pid)
 {
@@ -50,6 +51,17 @@ static void start_time(const char *stat_path, char ret[32])
     }
 }
 
+/* Writes no terminator. Returns the length, or 0 on failure. Safe between fork and exec. */
+static size_t put_boot_id(char *to)
+{
+    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -1 : read(fd, to, BOOT_ID_BYTES);
+
+    if (fd >= 0)
+        close(fd);
+    return n == BOOT_ID_BYTES ? BOOT_ID_BYTES : 0;
+}
+
 static size_t put_number(char *to, unsigned long v)
 {
     char digits[24];
@@ -82,7 +94,7 @@ static size_t put_field(char *to, unsigned long v)
 /* "<pid> <start time> <launch>\n", old or new, never a mix. On a full disk the old one is written
  * over, for which there is room: a broker can serve readers there. What may be left of a longer one
  * stands behind the line's end, and nobody reads it.
- * A confined process adds "<uid> <1 if the user is the cluster's own> <Landlock ABI>" to the line. */
+ * A confined process adds "<uid> <1 if the user is the cluster's own> <Landlock ABI> <boot ID>". */
 static bool put_pid(const char *pid_tmp, const char *pid_path, const struct spawn_request *r)
 {
     char line[PID_BYTES_MAX], start[32];
@@ -98,6 +110,8 @@ static bool put_pid(const char *pid_tmp, const char *pid_path, const struct spaw
         n += put_field(line + n, r->confinement->uid);
         n += put_field(line + n, r->confinement->has_own_user);
         n += put_field(line + n, (unsigned long)r->confinement->landlock_abi);
+        line[n++] = ' ';
+        n += put_boot_id(line + n);
     }
     line[n++] = '\n';
     if (put_line(pid_tmp, O_CREAT | O_TRUNC, line, n))
@@ -232,7 +246,7 @@ err_t spawn_start(const struct spawn_request *r, pid_t *ret_pid, int *ret_pidfd,
     return *ret_pidfd < 0 ? give_up(*ret_pid, reterr) : ERR_OK;
 }
 
-/* Whether nothing of `dir` runs: then what its pid file says is of the past. */
+/* Whether no process holds the lock of `dir`. */
 static bool is_free(const char *dir)
 {
     OWNED_MEM char *path = mem_printf("%s/lock", dir);
@@ -244,15 +258,31 @@ static bool is_free(const char *dir)
     return free_now;
 }
 
+static bool is_of_this_boot(const char *pid_text)
+{
+    char boot_id[BOOT_ID_BYTES];
+
+    return put_boot_id(boot_id) && memmem(pid_text, strcspn(pid_text, "\n"), boot_id, sizeof(boot_id));
+}
+
+/* True also for a process that its parent has not reaped. */
+static bool has_exited(int pidfd)
+{
+    return poll(&(struct pollfd){ .fd = pidfd, .events = POLLIN }, 1, 0) > 0;
+}
+
+/* A confined process is not trusted to keep the lock, so the boot ID shows whether its pid is current. */
 bool spawn_find(const char *dir, pid_t *ret_pid, int *ret_pidfd, int64_t *ret_launch)
 {
     OWNED_MEM char *path = mem_printf("%s/pid", dir);
     OWNED_BUF text = { 0 };
     char stat_path[64], said[32], now[32];
     long long launch = 0; /* an agent before this one wrote none */
+    bool is_locked = !is_free(dir);
     int pid;
 
-    if (is_free(dir) || fs_read_all(fs_posix(), path, PID_BYTES_MAX, &text) ||
+    if (fs_read_all(fs_posix(), path, PID_BYTES_MAX, &text) ||
+        (!is_locked && !is_of_this_boot(buf_text(&text))) ||
         sscanf(buf_text(&text), "%d %31[0-9] %lld", &pid, said, &launch) < 2 || pid < 1)
         return false;
     *ret_pidfd = pidfd_of(pid);
@@ -261,7 +291,7 @@ bool spawn_find(const char *dir, pid_t *ret_pid, int *ret_pidfd, int64_t *ret_la
     /* Only now is it sure that the pid is not given away while we look. */
     snprintf(stat_path, sizeof(stat_path), "/proc/%d/stat", pid);
     start_time(stat_path, now);
-    if (strcmp(now, said) != 0) {
+    if (strcmp(now, said) != 0 || (!is_locked && has_exited(*ret_pidfd))) {
         close(*ret_pidfd);
         return false;
     }

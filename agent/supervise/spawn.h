@@ -6,7 +6,8 @@
  * since has another start time.
  *
  *   S1  at most one process per directory: <dir>/lock is locked before the fork, and the lock lives as
- *       long as the child, whoever started it; it ends with the machine, unlike the pid file
+ *       long as the child, whoever started it; it ends with the machine, unlike the pid file. A confined
+ *       process that releases the lock is still found.
  *   S2  a child holds nothing of the agent's but that lock and its log */
 #ifndef KLAMM_AGENT_SUPERVISE_SPAWN_H
 #define KLAMM_AGENT_SUPERVISE_SPAWN_H

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static int try_open(const char *path, int flags)
@@ -16,6 +17,15 @@ static int try_open(const char *path, int flags)
     int fd = open(path, flags | O_CLOEXEC, 0600);
 
     return fd < 0 ? fd : close(fd);
+}
+
+static int try_fork(void)
+{
+    pid_t pid = fork();
+
+    if (!pid)
+        _exit(0);
+    return pid < 0 ? -1 : 0;
 }
 
 static int try_operation(const char *operation, const char *argument)
@@ -30,6 +40,12 @@ static int try_operation(const char *operation, const char *argument)
         return symlink("meta.properties", argument);
     if (strcmp(operation, "signal") == 0)
         return kill((pid_t)strtol(argument, NULL, 10), 0);
+    if (strcmp(operation, "fork") == 0)
+        return try_fork();
+    if (strcmp(operation, "keyring") == 0) /* KEYCTL_GET_KEYRING_ID */
+        return syscall(SYS_keyctl, 0, strtol(argument, NULL, 10), 0) < 0 ? -1 : 0;
+    if (strcmp(operation, "close") == 0)
+        return close((int)strtol(argument, NULL, 10));
     abort();
 }
 
