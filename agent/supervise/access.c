@@ -1,12 +1,14 @@
 #include "agent/supervise/access.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "agent/supervise/engine.h"
 #include "agent/supervise/handed.h"
+#include "api/iam/entries.h"
 #include "common/fs.h"
 
 /* API calls wait for a confirmation, so it is checked often at first. */
@@ -77,6 +79,27 @@ static bool is_same_file(const char *one, const char *other)
     return lstat(one, &a) == 0 && lstat(other, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
+/* For a process whose directory is on another mount than the journal. A current copy has the journal's size
+ * and modification time. Returns 0 or an errno value. */
+static int copy_journal(const char *journal, const char *path)
+{
+    OWNED_BUF text = { 0 };
+    struct stat from, to;
+    err_t e;
+
+    if (stat(journal, &from) < 0)
+        return errno;
+    if (lstat(path, &to) == 0 && S_ISREG(to.st_mode) && to.st_size == from.st_size &&
+        to.st_mtim.tv_sec == from.st_mtim.tv_sec && to.st_mtim.tv_nsec == from.st_mtim.tv_nsec)
+        return 0;
+    e = fs_read_all(fs_posix(), journal, IAM_JOURNAL_BYTES_MAX, &text);
+    if (!e)
+        e = fs_put(path, buf_slice(&text), 0644);
+    if (e)
+        return e == ERR_NO_SPACE ? ENOSPC : EIO;
+    return utimensat(AT_FDCWD, path, (const struct timespec[]){ from.st_atim, from.st_mtim }, 0) ? errno : 0;
+}
+
 /* A hard link, because the process cannot enter the journal's directory. The directories restrict who can
  * read it, so the file's own mode does not. Without a journal, no outdated link may remain. */
 static err_t link_journal(const struct access *a, struct why *reterr)
@@ -93,7 +116,9 @@ static err_t link_journal(const struct access *a, struct why *reterr)
     (void)unlink(tmp);
     if (link(target, tmp) == 0 && chmod(tmp, 0644) == 0 && rename(tmp, path) == 0)
         return ERR_OK;
-    cause = errno;
+    cause = errno == EXDEV ? copy_journal(target, path) : errno;
+    if (!cause)
+        return ERR_OK;
     (void)unlink(tmp);
     if ((unlink(path) == 0 || errno == ENOENT) && cause == ENOENT)
         return ERR_OK;

@@ -1,5 +1,8 @@
 #include "agent/supervise/access.h"
 
+#include <stdlib.h>
+#include <unistd.h>
+
 #include "common/fs.h"
 #include "tests/lib/test.h"
 
@@ -150,7 +153,31 @@ static void the_link_to_the_journal_is_never_outdated_when_a_revision_is_written
     end(&b);
 }
 
+static void a_journal_on_another_file_system_is_copied(void **state)
+{
+    struct wanted_process w = { .files = json_pack("{s:s}", "iam.json", "{}"), .shares_identities = true };
+    char elsewhere[] = "/dev/shm/klamm-test-XXXXXX";
+    OWNED_MEM char *iam = NULL;
+    struct bench b;
+
+    (void)state;
+    begin(&b);
+    iam = mem_printf("%s/iam", b.dir);
+    assert_non_null(mkdtemp(elsewhere));
+    assert_int_equal(symlink(elsewhere, iam), 0);
+    put_file(&b, AGENT_IAM_JOURNAL, "first");
+    assert_ok(access_write(&b.access, &w, NULL));
+    expect_file(&b, "files/" WANTED_IAM_JOURNAL, "first");
+    put_file(&b, AGENT_IAM_JOURNAL, "second");
+    assert_ok(access_write(&b.access, &w, NULL));
+    expect_file(&b, "files/" WANTED_IAM_JOURNAL, "second");
+    assert_ok(fs_remove_tree(fs_posix(), elsewhere));
+    wanted_done(&w);
+    end(&b);
+}
+
 TEST_MAIN(TEST(the_link_to_the_journal_is_never_outdated_when_a_revision_is_written),
+          TEST(a_journal_on_another_file_system_is_copied),
           TEST(a_revision_is_in_effect_once_the_running_process_confirms_it),
           TEST(a_restarted_agent_does_not_write_older_files),
           TEST(a_process_of_an_older_agent_never_confirms))
