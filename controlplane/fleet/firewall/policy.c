@@ -20,6 +20,7 @@ struct resolver {
     json_t *cluster_members; /* by group: the set of addresses of the nodes of its clusters */
     json_t *connections;     /* by cluster ARN: the list of its VPC connections */
     json_t *lists;           /* by digest: the list of ranges */
+    json_t *resolved;        /* by result of describe_sources: the digest of the list */
     json_t *policies;        /* by node */
     /* Of the current cluster. */
     const struct cluster *cluster;
@@ -184,12 +185,56 @@ static json_t *list_ranges(json_t *set)
     return list;
 }
 
+/* Whether an ingress rule for the port refers to one of `groups`. */
+static bool refers_to_any(const json_t *is, int port, const json_t *groups)
+{
+    return covers_port(is, port) && strcmp(get_text(is, "kind"), "group") == 0 &&
+           json_object_get(groups, get_text(is, "source"));
+}
+
+/* Returns a text that is the same for ports without VPC connections whose lists must be the same. The nodes
+ * of a cluster are members of its own groups, so with a rule for one of those, the cluster does not matter.
+ * Many clusters in a group that refers to itself therefore share one list. */
+static char *describe_sources(const struct resolver *r, json_t *groups, int port)
+{
+    OWNED_BUF text = { 0 };
+    bool includes_nodes = false;
+    const char *group, *id;
+    json_t *unused, *rule;
+
+    json_object_foreach (groups, group, unused) {
+        json_t *rules = json_object_get(json_object_get(store_resources(r->store), group), "rules");
+
+        json_object_foreach (rules, id, rule) {
+            if (covers_port(json_object_get(rule, "is"), port))
+                buf_printf(&text, "%s/%s ", group, id);
+            includes_nodes |= refers_to_any(json_object_get(rule, "is"), port, groups);
+        }
+    }
+    return mem_printf("%s%s", buf_text(&text), includes_nodes ? "" : r->cluster->arn);
+}
+
+/* Returns the digest of the list, as a new string. */
+static json_t *make_list(struct resolver *r, json_t *groups, int port, const json_t *connections)
+{
+    json_t *set = json_copy(r->nodes), *list, *unused;
+    char digest[FIREWALL_DIGEST_BYTES];
+    const char *group;
+
+    json_object_foreach (groups, group, unused)
+        add_sources(r, group, port, connections, set);
+    list = list_ranges(set);
+    firewall_digest(list, digest);
+    json_object_set_new(r->lists, digest, list);
+    json_decref(set);
+    return json_string(digest);
+}
+
 /* Returns the digest of the list of ranges that may connect to an MSK port of the current cluster. */
 static const char *resolve_port(struct resolver *r, int port)
 {
     OWNED_MEM char *key = mem_printf("%d", port);
-    json_t *connections, *groups, *set, *list, *unused;
-    char digest[FIREWALL_DIGEST_BYTES];
+    json_t *connections, *groups;
     const char *group;
 
     if (json_object_get(r->names, key))
@@ -200,16 +245,17 @@ static const char *resolve_port(struct resolver *r, int port)
         json_object_set_new(groups, group, json_true());
     for (size_t i = 0; i < json_array_size(connections); i++)
         add_all(groups, json_object_get(json_array_get(connections, i), "securityGroups"));
-    set = json_copy(r->nodes);
-    json_object_foreach (groups, group, unused)
-        add_sources(r, group, port, connections, set);
-    list = list_ranges(set);
-    firewall_digest(list, digest);
-    json_object_set_new(r->lists, digest, list);
-    json_object_set_new(r->names, key, json_string(digest));
+    if (json_array_size(connections)) {
+        json_object_set_new(r->names, key, make_list(r, groups, port, connections));
+    } else {
+        OWNED_MEM char *sources = describe_sources(r, groups, port);
+
+        if (!json_object_get(r->resolved, sources))
+            json_object_set_new(r->resolved, sources, make_list(r, groups, port, connections));
+        json_object_set(r->names, key, json_object_get(r->resolved, sources));
+    }
     json_decref(connections);
     json_decref(groups);
-    json_decref(set);
     return get_text(r->names, key);
 }
 
@@ -275,7 +321,8 @@ static void index_store(struct resolver *r)
 json_t *policy_resolve_all(struct store *s, const struct config *config)
 {
     struct resolver r = { .store = s, .config = config, .cluster_members = json_object(),
-                          .connections = json_object(), .lists = json_object(), .policies = json_object() };
+                          .connections = json_object(), .lists = json_object(), .resolved = json_object(),
+                          .policies = json_object() };
     const char *name;
     json_t *policy;
 
@@ -300,6 +347,7 @@ json_t *policy_resolve_all(struct store *s, const struct config *config)
     json_decref(r.cluster_members);
     json_decref(r.connections);
     json_decref(r.lists);
+    json_decref(r.resolved);
     return r.policies;
 }
 

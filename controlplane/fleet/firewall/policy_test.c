@@ -164,6 +164,31 @@ static void own_nodes_and_members_of_referenced_groups_pass(void **state)
     close_world(&w);
 }
 
+static void clusters_share_a_list_only_if_it_includes_their_nodes(void **state)
+{
+    struct world w;
+    json_t *all, *a, *b, *list;
+    const char *name;
+    int shared = 0;
+
+    (void)state;
+    open_world(&w);
+    (void)add_cluster(&w, "b", "{}", "10.1.0.2");
+    put_resource(&w, "sg-1", "{'rules': {" RULE("1", "tcp", 9094, 9094, "group", "sg-1") ","
+                             RULE("2", "tcp", 9096, 9096, "cidrIpv4", "4.0.0.0/8") "}}");
+    assert_sources(&w, 9094, "10.1.0.1/32 10.1.0.2/32");
+    assert_sources(&w, 9096, "4.0.0.0/8 10.1.0.1/32");
+    all = policy_resolve_all(w.store, &w.config);
+    a = json_object_get(json_object_get(all, "a"), "sources");
+    b = json_object_get(json_object_get(all, "b"), "sources");
+    json_object_foreach (a, name, list)
+        shared += json_object_get(b, name) == list;
+    assert_int_equal(json_object_size(b), 3);
+    assert_int_equal(shared, 1);
+    json_decref(all);
+    close_world(&w);
+}
+
 static void a_vpc_connection_opens_only_its_listener(void **state)
 {
     struct world w;
@@ -250,6 +275,7 @@ static void a_node_is_enforced_only_after_it_confirms_the_current_policy(void **
 
 TEST_MAIN(TEST(only_ingress_rules_for_tcp_and_the_port_count), TEST(host_mode_translates_ports),
           TEST(own_nodes_and_members_of_referenced_groups_pass),
+          TEST(clusters_share_a_list_only_if_it_includes_their_nodes),
           TEST(a_vpc_connection_opens_only_its_listener),
           TEST(loopback_processes_need_no_rules),
           TEST(a_node_is_enforced_only_after_it_confirms_the_current_policy))
