@@ -23,6 +23,7 @@ struct firewall {
     bool is_stored;      /* the file matches `policy` */
     bool is_applied;     /* the kernel matched `policy` when it was last checked */
     bool may_have_table;
+    bool is_check_due;   /* after a notification; nothing may postpone that check */
     struct buf listing;  /* of the table, right after it was applied */
     struct loop_watch monitor;
     struct loop_timer check;
@@ -33,8 +34,10 @@ static void on_monitor(struct loop_watch *w, uint32_t events)
     struct firewall *f = container_of(w, struct firewall, monitor);
 
     (void)events;
-    if (nft_read_monitor(w->fd, f->table))
-        loop_timer_in(f->o.loop, &f->check, AFTER_CHANGE_MS);
+    if (!nft_read_monitor(w->fd, f->table) || f->is_check_due)
+        return;
+    f->is_check_due = true;
+    loop_timer_in(f->o.loop, &f->check, AFTER_CHANGE_MS);
 }
 
 static void open_monitor(struct firewall *f)
@@ -105,7 +108,7 @@ static void enforce_policy(struct firewall *f)
         f->problem = problem;
         f->o.changed(f->o.ctx);
     }
-    if (problem.text[0] || is_needed)
+    if (!f->is_check_due && (problem.text[0] || is_needed))
         loop_timer_in(f->o.loop, &f->check, problem.text[0] || f->monitor.fd < 0 ? RETRY_MS : CHECK_MS);
 }
 
@@ -125,7 +128,10 @@ static void repair_table(struct firewall *f)
 
 static void on_check(struct loop_timer *t)
 {
-    repair_table(container_of(t, struct firewall, check));
+    struct firewall *f = container_of(t, struct firewall, check);
+
+    f->is_check_due = false;
+    repair_table(f);
 }
 
 static void load_policy(struct firewall *f)
@@ -152,13 +158,14 @@ static void load_policy(struct firewall *f)
 struct firewall *firewall_new(const struct firewall_options *o)
 {
     struct firewall *f = mem_new(struct firewall);
-    json_t *directory = json_array();
+    OWNED_MEM char *identity = mem_printf("%s:%s", o->node_name, o->data_dir);
+    json_t *bytes = json_array();
     char digest[FIREWALL_DIGEST_BYTES];
 
-    for (const char *p = o->data_dir; *p; p++) /* a path need not be valid UTF-8 */
-        json_array_append_new(directory, json_integer((uint8_t)*p));
-    firewall_digest(directory, digest);
-    json_decref(directory);
+    for (const char *p = identity; *p; p++) /* a path need not be valid UTF-8 */
+        json_array_append_new(bytes, json_integer((uint8_t)*p));
+    firewall_digest(bytes, digest);
+    json_decref(bytes);
     *f = (struct firewall){ .o = *o, .path = mem_printf("%s/firewall.json", o->data_dir),
                             .table = mem_printf("klamm_%.12s", digest), .is_stored = true, .is_applied = true,
                             .monitor = { -1, EPOLLIN, on_monitor }, .check.fire = on_check };

@@ -1,9 +1,9 @@
 /* firewall - enforces the node's policy (api/agent/firewall.h) in an nftables table of this agent.
  *
  * The policy is stored in <data directory>/firewall.json, so it applies again after a reboot, without klammd.
- * The table's name is derived from the path of the data directory. The table stays when the agent exits, and
- * is restored when something else changes it. An agent that has never had a policy with a process in it does
- * not run nft.
+ * The table's name is derived from the node's name and the path of the data directory, because containers can
+ * share both a network namespace and that path. The table stays when the agent exits, and is restored when
+ * something else changes it. An agent that has never had a policy with a process in it does not run nft.
  *
  * Owned by the agent's loop, which waits while nft runs. */
 #ifndef KLAMM_AGENT_NETWORK_FIREWALL_H
@@ -17,7 +17,7 @@ struct firewall;
 
 struct firewall_options {
     struct loop *loop;
-    const char *data_dir;
+    const char *data_dir, *node_name;
     bool (*is_active)(void *ctx, const char *id); /* whether the agent runs, or will restart, the process */
     void (*changed)(void *ctx);                   /* the result of firewall_report has changed */
     void *ctx;
