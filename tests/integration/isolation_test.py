@@ -10,6 +10,7 @@ import records
 from harness import BUILD, PROCESSES, ZONES, Dev, Parts, broker_pids, kill_and_wait, long, process_dirs, run, until
 from managed import Managed
 from secured_test import active, request
+from volumes_test import on_loop_devices
 
 NOBODY = 65534
 PROBE = "files/probe.so"  # relative to a process's working directory; the loader skips it while it is missing
@@ -67,7 +68,9 @@ def assert_confined(klamm, folder, neighbor):
                ("pid", "lock", "log.txt", "wanted.json", "volume.json", "volume.limit", "server.properties", PROBE)]
     denied += [("write", "wanted.json.tmp"), ("write", "files/new"), ("remove", "applied"), ("symlink", "data/link"),
                ("read", "/etc/passwd"), ("read", "/bin/sh")]
-    results = probe(folder, own + denied)
+    filtered = [("fork", "-"), ("keyring", "-3")]
+    results = probe(folder, own + denied + filtered)
+    assert [results[attempt] for attempt in filtered] == ["EPERM"] * len(filtered)
     assert all(results[attempt] == "OK" for attempt in own), {attempt: results[attempt] for attempt in own}
     # A temporary file can vanish between the listing and the attempt.
     allowed = {attempt: results[attempt] for attempt in denied if results[attempt] != "EACCES"
@@ -209,6 +212,59 @@ def existing_volumes_change_owner_at_the_next_restart():
         records.check_equal(parts.bootstrap, "kept", 1, 100)
 
 
+class Encrypted(Configurable, Managed):
+    environment = {"LD_PRELOAD": PROBE}
+
+    def prepare(self):
+        self.volume_driver = "loop"
+        with open(self.dir / "klammd.yaml", "a") as config:
+            config.write("encryption_at_rest: required\n")
+
+
+@long
+@on_loop_devices
+def a_broker_on_an_encrypted_volume_is_confined():
+    with Encrypted() as parts:
+        parts.create("other")
+        until(lambda: process_states(parts) == ["full"] * 2 * PROCESSES, 30, "every process is isolated", 0.1)
+        parts.klamm("topic", "create", "orders", "kept", "--partitions", "1")
+        records.produce(parts.bootstrap, "kept", 1, range(100))
+        folder = parts.folder(1)
+        neighbor, = (path for path in folder.parents[1].glob("*/broker-*") if path != folder)
+        assert (folder / "encrypted.img").is_file() and (folder / "encrypted/data/meta.properties").is_file()
+        names = ["data/meta.properties", "encrypted.img", "encrypted", "encrypted/data/meta.properties"]
+        assert permitted(folder, assert_unprivileged(folder), "-r", names) == ["data/meta.properties"]
+        assert_confined(parts, folder, neighbor)
+        parts.wait_in_sync("kept")
+        records.check_equal(parts.bootstrap, "kept", 1, 100)
+
+
+class Probed(Configurable, Managed):
+    environment = {"LD_PRELOAD": PROBE}
+
+
+@long
+def a_broker_cannot_hide_from_the_agent_or_prevent_its_start():
+    with Probed() as parts:
+        folder, agent = parts.folder(1), parts.agent_of(1)
+        (folder / "files").mkdir(exist_ok=True)
+        assert probe(folder, [("close", "3")]) == {("close", "3"): "OK"}  # the lock
+        pid = pid_of(folder)
+        # What a deleted cluster leaves if its directories are nested beyond PATH_MAX.
+        trash = parts.dir / f"agents/{agent}/trash"
+        trash.mkdir(exist_ok=True)
+        subprocess.run(["mkdir", "-p", "/".join(["d" * 200] * 30)], cwd=trash, check=True)
+        try:
+            parts.restart(agent)
+            until(lambda: re.search(rf"process_adopted .* pid={pid}\b", parts.log(agent)), 20, "it is adopted")
+        finally:
+            subprocess.run(["rm", "-rf", trash], check=True)
+        assert "trash_not_emptied" in parts.log(agent)
+        parts.klamm("cluster", "delete", "orders")
+        assert pid not in broker_pids(parts.dir)
+
+
 if __name__ == "__main__":
     run([a_broker_can_read_no_file_of_another_cluster, without_root_landlock_alone_confines_a_broker,
-         existing_volumes_change_owner_at_the_next_restart], together=2)
+         existing_volumes_change_owner_at_the_next_restart, a_broker_on_an_encrypted_volume_is_confined,
+         a_broker_cannot_hide_from_the_agent_or_prevent_its_start], together=2)
