@@ -553,8 +553,8 @@ static err_t start(struct agent *a, struct why *reterr)
     a->self.ctx = a;
     if (!e)
         e = self_open(&a->self, a->loop, reterr);
-    if (!e)
-        e = volume_empty_trash(fs_posix(), a->data_dir, reterr);
+    if (!e && volume_empty_trash(fs_posix(), a->data_dir, reterr)) /* a broker decided its content */
+        log_event(LOG_ERROR, "trash_not_emptied", "reason=\"%s\"", reterr->text);
     if (!e)
         e = choose_driver(a, reterr);
     if (!e)
@@ -563,8 +563,8 @@ static err_t start(struct agent *a, struct why *reterr)
         e = isolation_open(&a->process_options.isolation, a->data_dir, a->process_options.broker_program,
                            reterr);
     if (!e)
-        a->process_options.firewall = a->firewall =
-            firewall_new(&(struct firewall_options){ a->loop, a->data_dir, is_active, on_changed, a });
+        a->process_options.firewall = a->firewall = firewall_new(
+            &(struct firewall_options){ a->loop, a->data_dir, a->join.name, is_active, on_changed, a });
     if (!e) /* with or without klammd: what was wanted is wanted */
         e = wanted_file_load_all(a->data_dir, add, a, reterr);
     if (!e)
