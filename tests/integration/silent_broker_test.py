@@ -4,6 +4,8 @@ import signal
 import socket
 import struct
 
+import records
+from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from harness import long, run, until
 from managed import Managed
@@ -96,6 +98,54 @@ def restarts_and_repeated_failures_disconnect_no_clients():
             until(lambda: 2 in list_brokers(f"{broker.host}:{broker.port}"), 20, "broker 2 is back", 0.2)
 
 
+def read_numbers(bootstrap, topic, partition):
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "g", "enable.auto.commit": False,
+                         "enable.partition.eof": True, "log_level": 0})
+    consumer.assign([TopicPartition(topic, partition, 0)])
+    numbers = []
+    while not (message := consumer.poll(60)).error():
+        numbers.append(int(message.value()))
+    consumer.close()
+    return numbers
+
+
+@long
+def the_disconnection_loses_and_duplicates_no_records():
+    with Managed() as m:
+        common = {"bootstrap.servers": m.bootstrap, "linger.ms": 0, "log_level": 0}
+        producers = {"plain": Producer(common), "transactional": Producer({**common, "transactional.id": "t"})}
+        partitions = {}
+        for topic in producers:
+            records.create_topic(m.bootstrap, topic, 3)
+            m.wait_in_sync(topic, 3)
+            partitions[topic] = next(i for i, p in records.partitions_of(m.bootstrap, topic).items() if p.leader == 1)
+        producers["transactional"].init_transactions(60)
+        producers["transactional"].begin_transaction()
+        sent = []
+
+        def send_more():
+            for _ in range(20):
+                for topic, producer in producers.items():
+                    producer.produce(topic, b"%d" % len(sent), partition=partitions[topic])
+                    producer.poll(0)
+                sent.append(len(sent))
+            return "broker_silent broker=2" in (m.folder(1) / "log.txt").read_text()
+
+        send_more()
+        assert not any(producer.flush(60) for producer in producers.values())
+        m.kill(m.agent_of(2))
+        os.kill(m.pid(2), signal.SIGSTOP)
+        until(send_more, 20, "broker 1 notices the silence", 0.005)
+        os.kill(m.pid(2), signal.SIGCONT)
+        for _ in range(50):
+            send_more()
+        producers["transactional"].commit_transaction(60)
+        assert not producers["plain"].flush(60)
+        assert sorted(read_numbers(m.bootstrap, "plain", partitions["plain"])) == sent
+        until(lambda: read_numbers(m.bootstrap, "transactional", partitions["transactional"]) == sent, 10,
+              "the transaction's records are readable once and in order")
+
+
 if __name__ == "__main__":
     run([clients_are_disconnected_once_and_only_for_a_silent_broker,
-         restarts_and_repeated_failures_disconnect_no_clients])
+         restarts_and_repeated_failures_disconnect_no_clients, the_disconnection_loses_and_duplicates_no_records])
