@@ -12,6 +12,7 @@ enum { VOTER_CONTACT_MS = 5000, NUMBER_BYTES = 12 };
 typedef struct kf_metadata_response_metadata_response_topic topic_in;
 typedef struct kf_metadata_response_metadata_response_partition partition_in;
 typedef struct kf_describe_configs_response_describe_configs_result config_in;
+typedef struct kf_list_partition_reassignments_response_ongoing_partition_reassignment reassignment_in;
 
 struct scan_partition {
     int32_t index, isr_n, missing_n;
@@ -108,6 +109,41 @@ void view_scan_partitions(struct view_scan *s, const struct kf_metadata_response
         scan_topic(s, &m->topics[i], node_id, v);
 }
 
+static struct str key_of(struct view_scan *s, struct str topic, int32_t index)
+{
+    return str_of(arena_printf(&s->arena, "%.*s/%d", STR_ARG(topic), index));
+}
+
+static void discount_added(struct scan_partition *p, const reassignment_in *r)
+{
+    for (int32_t i = 0; r && i < r->adding_replicas_n; i++)
+        for (int32_t k = 0; k < p->missing_n; k++)
+            if (p->missing[k] == r->adding_replicas[i])
+                p->missing[k] = p->missing[--p->missing_n];
+}
+
+void view_scan_reassignments(struct view_scan *s, const struct kf_list_partition_reassignments_response *m)
+{
+    struct map moving = { 0 };
+
+    for (int32_t i = 0; i < m->topics_n; i++) {
+        for (int32_t k = 0; k < m->topics[i].partitions_n; k++) {
+            struct str key = key_of(s, m->topics[i].name, m->topics[i].partitions[k].partition_index);
+
+            (void)map_set(&moving, key.p, key.n, &m->topics[i].partitions[k]);
+        }
+    }
+    for (int32_t i = 0; m->topics_n > 0 && i < s->request.resources_n; i++) {
+        for (int32_t k = 0; k < s->topics[i].partitions_n; k++) {
+            struct scan_partition *p = &s->topics[i].partitions[k];
+            struct str key = key_of(s, s->request.resources[i].resource_name, p->index);
+
+            discount_added(p, map_get_str(&moving, key));
+        }
+    }
+    map_done(&moving);
+}
+
 /* Returns 0 if the result has no value. */
 static long read_min_isr(const config_in *result)
 {
@@ -120,14 +156,14 @@ static long read_min_isr(const config_in *result)
     return strtol(text, NULL, 10);
 }
 
-/* The effective minimum is at most the number of replicas, which these partitions are all below. */
+/* The effective minimum is at most the number of replicas, so a partition with none missing reaches it. */
 static void add_under_min_isr(const struct scan_topic *t, struct str name, long min_isr,
                               struct view_partitions *to)
 {
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const struct scan_partition *p = &t->partitions[i];
 
-        if (p->isr_n >= min_isr)
+        if (p->isr_n >= min_isr || !p->missing_n)
             continue;
         view_partitions_add(to, name, p->index);
         for (int32_t k = 0; k < p->missing_n; k++)

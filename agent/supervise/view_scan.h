@@ -8,6 +8,7 @@
 #include "api/agent/cluster_view.h"
 #include "api/kafka/msg/describe_configs.h"
 #include "api/kafka/msg/describe_quorum.h"
+#include "api/kafka/msg/list_partition_reassignments.h"
 #include "api/kafka/msg/metadata.h"
 #include "common/arena.h"
 
@@ -26,6 +27,8 @@ void view_scan_brokers(const struct kf_metadata_response *m, struct view_ids *re
 /* Step 1: sets the partition members of `v` as broker `node_id` sees them, and empties `under_min_isr`. */
 void view_scan_partitions(struct view_scan *s, const struct kf_metadata_response *m, int32_t node_id,
                           struct cluster_view *v);
+/* Optional, between the steps: replicas that are being added do not count towards the minimum ISR. */
+void view_scan_reassignments(struct view_scan *s, const struct kf_list_partition_reassignments_response *m);
 /* Step 2: fills `under_min_isr` from the response to `s->request`. Returns false if a value is missing for a
  * topic that still exists. */
 bool view_scan_min_isr(const struct view_scan *s, const struct kf_describe_configs_response *m,

@@ -49,6 +49,34 @@ static void offline_partitions_and_those_below_the_minimum_isr_are_found(void **
     view_scan_done(&scan);
 }
 
+static void replicas_that_are_being_added_are_not_missed(void **state)
+{
+    partition orders[] = { make_partition(0, 1, 1), make_partition(1, 1, 1), make_partition(2, 1, 1) };
+    topic topics[] = { { .name = str_of("orders"), .partitions = orders, .partitions_n = 3 } };
+    struct kf_metadata_response metadata = { .topics = topics, .topics_n = 1 };
+    struct kf_list_partition_reassignments_response_ongoing_partition_reassignment moves[] = {
+        { .partition_index = 0, .adding_replicas = &replicas[1], .adding_replicas_n = 2 },
+        { .partition_index = 1, .adding_replicas = &replicas[2], .adding_replicas_n = 1 },
+    };
+    struct kf_list_partition_reassignments_response_ongoing_topic_reassignment moving = {
+        .name = str_of("orders"), .partitions = moves, .partitions_n = 2,
+    };
+    struct kf_list_partition_reassignments_response reassignments = { .topics = &moving, .topics_n = 1 };
+    struct kf_describe_configs_response_describe_configs_resource_result value = { .value = str_of("2") };
+    config_result result = { .resource_name = str_of("orders"), .configs = &value, .configs_n = 1 };
+    struct kf_describe_configs_response configs = { .results = &result, .results_n = 1 };
+    struct cluster_view v = { 0 };
+    struct view_scan scan = { 0 };
+
+    (void)state;
+    view_scan_partitions(&scan, &metadata, 1, &v);
+    view_scan_reassignments(&scan, &reassignments);
+    assert_true(view_scan_min_isr(&scan, &configs, &v));
+    assert_int_equal(v.under_min_isr.count, 2);
+    assert_string_equal(v.under_min_isr.names[0], "orders-1");
+    view_scan_done(&scan);
+}
+
 static void many_partitions_are_counted_and_few_are_named(void **state)
 {
     enum { TOPICS = 100000 };
@@ -101,5 +129,6 @@ static void only_voters_that_fetch_from_the_leader_are_in_contact(void **state)
 }
 
 TEST_MAIN(TEST(offline_partitions_and_those_below_the_minimum_isr_are_found),
+          TEST(replicas_that_are_being_added_are_not_missed),
           TEST(many_partitions_are_counted_and_few_are_named),
           TEST(only_voters_that_fetch_from_the_leader_are_in_contact))

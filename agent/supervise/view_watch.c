@@ -7,6 +7,7 @@
 enum {
     ROUND_INTERVAL_MS = 2000,
     REDIAL_MS = 500,
+    CONFIRM_MS = 200,
     CONNECT_MS = 2000,
     RESPONSE_MS = 10000,
     QUORUM_RESPONSE_MS = 3000,
@@ -23,6 +24,7 @@ struct view_watch {
     struct view_scan scan;
     struct cluster_view view, draft; /* of the last complete round, and of the current round */
     bool has_view;
+    bool is_confirming;  /* the scan is a repetition; see on_configs */
     int64_t scan_due_ms; /* 0: the draft has no complete scan */
     unsigned quorum_failures;
 };
@@ -93,6 +95,7 @@ static void finish_scan(struct view_watch *w)
     int64_t pause_ms = w->draft.partitions / PARTITIONS_PER_MS;
 
     view_scan_done(&w->scan);
+    w->is_confirming = false;
     w->scan_due_ms =
         loop_now_ms(w->o.loop) + (pause_ms < SCAN_INTERVAL_MS_MAX ? pause_ms : SCAN_INTERVAL_MS_MAX);
     request_quorum(w);
@@ -106,10 +109,37 @@ static void on_configs(void *ctx, err_t e, const void *msg, int16_t version)
     (void)version;
     if (e)
         return;
-    if (view_scan_min_isr(&w->scan, msg, &w->draft))
-        finish_scan(w);
-    else
+    if (!view_scan_min_isr(&w->scan, msg, &w->draft)) {
         loop_timer_in(w->o.loop, &w->timer, ROUND_INTERVAL_MS);
+    } else if (w->draft.under_min_isr.count && !w->view.under_min_isr.count && !w->is_confirming) {
+        w->is_confirming = true; /* a reassignment may have ended between two requests of this scan */
+        loop_timer_in(w->o.loop, &w->timer, CONFIRM_MS);
+    } else {
+        finish_scan(w);
+    }
+}
+
+static void on_reassignments(void *ctx, err_t e, const void *msg, int16_t version)
+{
+    struct view_watch *w = ctx;
+
+    (void)version;
+    if (e) {
+        w->quorum_failures++;
+        return;
+    }
+    view_scan_reassignments(&w->scan, msg);
+    send_request(w, KF_API_DESCRIBE_CONFIGS, &w->scan.request, on_configs);
+}
+
+static void request_reassignments(struct view_watch *w)
+{
+    struct kf_list_partition_reassignments_request r = { .timeout_ms = QUORUM_RESPONSE_MS, .topics_n = -1 };
+    struct kf_call call = { KF_API_LIST_PARTITION_REASSIGNMENTS, -1, &r, QUORUM_RESPONSE_MS, on_reassignments,
+                            w };
+
+    if (kf_channel_call(w->channel, &call, NULL))
+        redial_later(w);
 }
 
 static void on_partitions(void *ctx, err_t e, const void *msg, int16_t version)
@@ -121,10 +151,12 @@ static void on_partitions(void *ctx, err_t e, const void *msg, int16_t version)
         return;
     view_scan_brokers(msg, &w->draft.brokers);
     view_scan_partitions(&w->scan, msg, w->o.node_id, &w->draft);
-    if (w->scan.request.resources_n)
+    if (!w->scan.request.resources_n)
+        finish_scan(w);
+    else if (w->quorum_failures) /* only the active controller lists reassignments */
         send_request(w, KF_API_DESCRIBE_CONFIGS, &w->scan.request, on_configs);
     else
-        finish_scan(w);
+        request_reassignments(w);
 }
 
 static void request_metadata(struct view_watch *w, bool with_topics, kf_done_fn done)

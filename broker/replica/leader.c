@@ -44,7 +44,11 @@ bool leader_has_replica(const struct leader *l, int32_t id)
 
 int32_t leader_min_isr(const struct leader *l)
 {
-    return l->min_isr < l->replicas_n ? l->min_isr : l->replicas_n;
+    int32_t n = 0;
+
+    for (int32_t i = 0; i < l->replicas_n && n < l->min_isr; i++)
+        n += !l->replicas[i].pending;
+    return n;
 }
 
 int64_t leader_low_watermark(const struct leader *l, int64_t own, const struct image *i)
@@ -195,6 +199,7 @@ static void commit(struct leader *l, const int32_t *isr, int32_t n, int8_t recov
 
         r->committed = r->maximal = ids_has(isr, n, r->id);
         r->dropped = was && !r->committed;
+        r->pending &= !r->committed;
         l->committed_n += r->committed;
     }
     l->maximal_n = l->committed_n;
@@ -240,6 +245,16 @@ static void assign(struct leader *l, const int32_t *ids, int32_t n)
     }
 }
 
+static void mark_pending(struct leader *l, const struct partition_state *s)
+{
+    for (int32_t i = 0; i < l->replicas_n; i++) {
+        struct leader_replica *r = &l->replicas[i];
+
+        r->pending =
+            !r->committed && ids_has(s->adding, s->adding_n, r->id) && !ids_has(s->elr, s->elr_n, r->id);
+    }
+}
+
 static void forget_all(struct leader *l)
 {
     mem_free(l->replicas);
@@ -260,6 +275,7 @@ unsigned leader_begin(struct leader *l, const struct partition_state *s, int64_t
     l->own = own;
     l->high_watermark = high_watermark;
     commit(l, s->isr, s->isr_n, s->leader_recovery, s->partition_epoch);
+    mark_pending(l, s);
     for (int32_t i = 0; i < l->replicas_n; i++)
         if (l->replicas[i].committed)
             l->replicas[i].caught_up_ms = c->now_ms;
@@ -289,6 +305,7 @@ unsigned leader_image(struct leader *l, const struct partition_state *s, const s
     assign(l, s->replicas, s->replicas_n);
     if (newer)
         commit(l, s->isr, s->isr_n, s->leader_recovery, s->partition_epoch);
+    mark_pending(l, s);
     return (newer ? LEADER_ISR : 0) | look_at_replicas(l, c);
 }
 

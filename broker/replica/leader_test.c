@@ -645,6 +645,34 @@ static void a_proposal_with_whom_the_assignment_has_dropped_stands_in_nobodys_wa
     done(w);
 }
 
+static void a_replica_that_is_being_added_does_not_raise_the_minimum_isr(void **state)
+{
+    struct world w = world(ISR(1));
+    int32_t adding[] = { 2, 3 };
+
+    (void)state;
+    w.l->min_isr = 2;
+    w.s.adding = adding, w.s.adding_n = 2;
+    begin(settle(&w));
+    assert_int_equal(leader_min_isr(w.l), 1);
+    assert_int_equal(w.l->high_watermark, 100);
+
+    set_isr(&w, ISR(1, 2), 8);
+    leader_image(w.l, &w.s, &w.c);
+    assert_int_equal(leader_min_isr(w.l), 2);
+
+    /* Broker 2 can be elected from the ELR, so nothing may be committed without it. */
+    set_isr(&w, ISR(1), 9);
+    w.s.elr = adding, w.s.elr_n = 1;
+    leader_image(w.l, &w.s, &w.c);
+    leader_moved(w.l, 150, 150, &w.c);
+    assert_int_equal(w.l->high_watermark, 100);
+    w.s.leader_epoch++;
+    begin(&w);
+    assert_int_equal(leader_min_isr(w.l), 2);
+    done(&w);
+}
+
 TEST_MAIN(TEST(the_high_watermark_is_what_every_in_sync_replica_has), TEST(the_high_watermark_never_falls),
           TEST(a_leader_alone_in_the_isr_waits_for_nobody),
           TEST(only_what_counts_of_the_leaders_own_log_is_exposed),
@@ -668,4 +696,5 @@ TEST_MAIN(TEST(the_high_watermark_is_what_every_in_sync_replica_has), TEST(the_h
           TEST(the_low_watermark_is_what_the_live_replicas_have_let_go_of),
           TEST(an_unclean_leader_says_that_it_has_recovered),
           TEST(a_new_epoch_forgets_what_the_followers_had), TEST(an_added_replica_joins_like_any_other),
+          TEST(a_replica_that_is_being_added_does_not_raise_the_minimum_isr),
           TEST(a_proposal_with_whom_the_assignment_has_dropped_stands_in_nobodys_way))

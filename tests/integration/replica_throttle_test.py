@@ -3,7 +3,7 @@ import json
 import time
 
 import records
-from confluent_kafka import KafkaError, Producer
+from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from harness import long, run, until
 from managed import Managed
@@ -117,14 +117,13 @@ def produce_once(m, topic):
 
 
 @long
-def a_single_replica_accepts_writes_during_the_copy_only_with_a_minimum_isr_of_1():
+def a_single_replica_accepts_writes_while_it_is_copied():
     with Managed() as m:
         create_filled_topic(m, "t", 64)
         assert produce_once(m, "t") is None
         raise_to_3(m, "t", "--rate-mib", "1")
-        assert produce_once(m, "t") == KafkaError.NOT_ENOUGH_REPLICAS
-        m.wait_for_health("below the minimum ISR")
-        m.klamm("topic", "update", "orders", "t", "--config", "min.insync.replicas=1")
+        health = m.wait_for_health("out of sync")
+        assert health["severity"] != "CRITICAL", health
         assert produce_once(m, "t") is None
         assert len(records.partitions_of(m.bootstrap, "t")[0].isrs) == 1
 
@@ -133,4 +132,4 @@ if __name__ == "__main__":
     run([new_replicas_are_copied_at_the_given_rate,
          the_throttle_is_removed_after_crashes_and_leaves_other_throttles_alone,
          a_rebalance_keeps_its_rate, the_default_rate_is_that_of_a_rebalance,
-         a_single_replica_accepts_writes_during_the_copy_only_with_a_minimum_isr_of_1])
+         a_single_replica_accepts_writes_while_it_is_copied])
