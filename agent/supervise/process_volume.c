@@ -9,6 +9,7 @@
 #include "agent/supervise/process_volume_state.h"
 #include "agent/volume/encrypted.h"
 #include "agent/volume/ext4.h"
+#include "agent/volume/ext4_check.h"
 #include "common/fs.h"
 #include "common/log.h"
 
@@ -59,6 +60,13 @@ static err_t claim_new_volume(struct process *p, struct why *reterr)
     return encrypted_begin(p->o->volumes, &owner, driver, wanted->key_id, reterr);
 }
 
+static bool is_being_checked(const struct process *p)
+{
+    OWNED_MEM char *root = mem_printf("%s/" VOLUME_ENCRYPTED_ROOT, p->dir);
+
+    return p->volume.marker.is_encrypted && ext4_check_is_running(root);
+}
+
 /* Sets `lacks_key`. An earlier reason, such as a wrong key, says more than the new one. */
 static err_t mount_volume(struct process *p, struct why *reterr)
 {
@@ -79,6 +87,10 @@ static err_t mount_volume(struct process *p, struct why *reterr)
         guard_space(p);
     if (e == ERR_FORBIDDEN)
         return ERR_AGAIN;
+    if (e == ERR_BUSY && is_being_checked(p)) {
+        p->o->changed(p->o->ctx);
+        return why(&v->reason, ERR_AGAIN, "%s", reason.text);
+    }
     return e ? why(reterr, e == ERR_AGAIN ? ERR_IO : e, "%s", reason.text) : ERR_OK;
 }
 
@@ -141,6 +153,8 @@ static bool must_wait(const struct process *p)
 {
     const struct process_volume *v = &p->volume;
 
+    if (is_being_checked(p))
+        return true;
     return v->exists ? (v->lacks_key && v->marker.is_encrypted) || v->phase == CONVERT_FINISHING
                      : lacks_key_id(p);
 }

@@ -1,7 +1,7 @@
 /* process_volume - the steps of a process's life cycle that concern its volume. Private to process*.c.
  *
- * An encrypted volume can make a launch wait: for a key from klammd, or for the end of a conversion
- * (process_volume_convert.h). Waiting is not a failure, and has no time limit. */
+ * An encrypted volume can make a launch wait: for a key from klammd, for e2fsck, or for the end of a
+ * conversion (process_volume_convert.h). Waiting is not a failure, and has no time limit. */
 #ifndef KLAMM_AGENT_SUPERVISE_PROCESS_VOLUME_H
 #define KLAMM_AGENT_SUPERVISE_PROCESS_VOLUME_H
 

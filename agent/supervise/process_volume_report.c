@@ -55,7 +55,7 @@ void process_volume_report(const struct process *p, struct seen_process *seen)
         return;
     if (v->exists)
         describe_encryption(p, &seen->encryption);
-    if (has_failed || v->lacks_key || (v->is_waiting && !v->exists) ||
+    if (has_failed || v->lacks_key || (v->is_waiting && (!v->exists || v->marker.is_encrypted)) ||
         (!v->limited && v->marker.is_encrypted))
         replace_text(&seen->reason, v->reason.text);
     else if (is_unfinished && !seen->reason)

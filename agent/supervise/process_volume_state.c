@@ -20,12 +20,13 @@ err_t process_volume_read_marker(struct process *p, struct why *reterr)
     return e;
 }
 
-/* The probe at the agent's start may have failed for a passing reason, such as a full disk. */
+/* The probe at the agent's start may have failed for a temporary reason. After a full disk, the driver may
+ * change too, so this fails until encryption_probe_again has run for the next report. */
 err_t process_volume_choose_driver(const struct process *p, enum volume_driver *ret, struct why *reterr)
 {
     struct encryption_support support = p->o->volumes->encryption;
 
-    if (support.node.supported != ENCRYPTED_YES)
+    if (support.node.supported != ENCRYPTED_YES && !support.is_disk_full)
         encryption_probe(p->o->volumes, &support);
     if (support.is_disk_full)
         return why(reterr, ERR_NO_SPACE, "the node's disk is too full to create an encrypted volume");

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/volume/ext4.h"
+#include "agent/volume/ext4_check.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -260,10 +261,13 @@ static err_t steps(struct block *b, enum block_wish wish, int64_t bytes, bool ke
 
 err_t block_run(struct block *b, enum block_wish wish, int64_t bytes, struct why *reterr)
 {
+    OWNED_MEM char *root = get_mount_point(b);
     bool keeps_data = wish != BLOCK_GONE;
     err_t e;
 
     b->fd = -1;
+    if (wish != BLOCK_UP && ext4_check_end(root, reterr) == ERR_BUSY)
+        return ERR_BUSY;
     if (wish == BLOCK_GONE && b->driver->in_directory)
         wish = BLOCK_DOWN;
     if (wish == BLOCK_UP && bytes < BLOCK_BYTES_MIN)

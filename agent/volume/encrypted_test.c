@@ -1,7 +1,9 @@
 /* Encrypted volumes on this machine's kernel. The tests are skipped if it cannot encrypt. */
 #include "tests/lib/test.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +14,7 @@
 #include "agent/volume/encrypted.h"
 #include "agent/volume/encryption_probe.h"
 #include "agent/volume/ext4.h"
+#include "agent/volume/ext4_check.h"
 #include "agent/volume/mirror.h"
 #include "common/command.h"
 #include "common/mem.h"
@@ -190,6 +193,36 @@ static void a_file_system_that_shut_down_is_mounted_again_without_klammd(void **
     end_bench(&b);
 }
 
+/* Puts an e2fsck into the path that starts only when the file `go` exists. The caller frees the old path. */
+static char *delay_checks(const struct bench *b, const char *go)
+{
+    char *before = mem_strdup(getenv("PATH")); /* NOLINT(concurrency-mt-unsafe) */
+    OWNED_MEM char *path = mem_printf("%s:%s", b->top, before);
+    OWNED_MEM char *program = mem_printf("%s/e2fsck", b->top);
+    OWNED_MEM char *script =
+        mem_printf("#!/bin/sh\nuntil [ -e '%s' ]; do sleep 0.01; done\nexec e2fsck \"$@\"\n", go);
+
+    assert_ok(fs_put(program, slice_make(script, strlen(script)), 0700));
+    assert_int_equal(setenv("PATH", path, 1), 0); /* NOLINT(concurrency-mt-unsafe) */
+    return before;
+}
+
+static void open_during_a_slow_check(const struct bench *b)
+{
+    OWNED_MEM char *root = mem_printf("%s/" VOLUME_ENCRYPTED_ROOT, b->dir);
+    OWNED_MEM char *go = mem_printf("%s/go", b->top);
+    OWNED_MEM char *path = delay_checks(b, go);
+
+    assert_int_equal(encrypted_open(&b->v, &owner, GIB, key, NULL), ERR_BUSY);
+    assert_int_equal(volume_up(&b->v, &owner, GIB, NULL), ERR_BUSY);
+    assert_int_equal(volume_gone(&b->v, &tombstone, NULL), ERR_BUSY);
+    assert_ok(fs_put(go, slice_make("", 0), 0600));
+    while (ext4_check_is_running(root))
+        (void)poll(NULL, 0, 10);
+    assert_int_equal(setenv("PATH", path, 1), 0); /* NOLINT(concurrency-mt-unsafe) */
+    assert_ok(encrypted_open(&b->v, &owner, GIB, key, NULL));
+}
+
 static void a_file_system_with_a_recorded_error_is_checked(void **state)
 {
     OWNED_MEM char *image = NULL;
@@ -206,7 +239,7 @@ static void a_file_system_with_a_recorded_error_is_checked(void **state)
     image = mem_printf("%s/" VOLUME_ENCRYPTED_IMAGE, b.dir);
     assert_ok(command_run((const char *const[]){ "tune2fs", "-E", "force_fsck", image, NULL },
                           HOST_COMMAND_MS, HOST_OUTPUT_MAX, &out, NULL));
-    assert_ok(encrypted_open(&b.v, &owner, GIB, key, NULL));
+    open_during_a_slow_check(&b);
     check_record(&b);
     assert_ok(volume_down(&b.v, &owner, NULL));
     fd = open(image, O_RDONLY | O_CLOEXEC);
@@ -214,6 +247,34 @@ static void a_file_system_with_a_recorded_error_is_checked(void **state)
     close(fd);
     assert_int_equal(found, clean);
     delete_volume(&b);
+    end_bench(&b);
+}
+
+static void a_probe_on_a_full_disk_is_repeated_when_there_is_space(void **state)
+{
+    OWNED_MEM char *ballast = NULL;
+    struct statvfs disk;
+    struct bench b;
+    int fd;
+
+    (void)state;
+    start_bench(&b, VOLUME_LOOP);
+    b.v.is_driver_auto = true;
+    ballast = mem_printf("%s/ballast", b.data_dir);
+    fd = open(ballast, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    assert_int_equal(statvfs(b.data_dir, &disk), 0);
+    assert_int_equal(posix_fallocate(fd, 0, (off_t)(disk.f_bfree * disk.f_frsize)), ENOSPC);
+    close(fd);
+    encryption_probe(&b.v, &b.v.encryption);
+    assert_string_equal(b.v.encryption.node.reason, "its disk is too full");
+
+    b.v.driver = VOLUME_DIRECTORY; /* the automatic choice on a full disk */
+    encryption_probe_again(&b.v);
+    assert_true(b.v.encryption.is_disk_full);
+    assert_ok(fs_unlink(fs_posix(), ballast));
+    encryption_probe_again(&b.v);
+    assert_int_equal(b.v.encryption.node.supported, ENCRYPTED_YES);
+    assert_int_equal(b.v.driver, VOLUME_LOOP);
     end_bench(&b);
 }
 
@@ -384,6 +445,7 @@ TEST_MAIN(TEST(a_locked_volume_opens_only_with_its_key_and_can_be_deleted),
           TEST(the_marker_names_a_driver_that_older_agents_refuse), TEST(lost_storage_is_not_replaced),
           TEST(a_file_system_that_shut_down_is_mounted_again_without_klammd),
           TEST(a_file_system_with_a_recorded_error_is_checked),
+          TEST(a_probe_on_a_full_disk_is_repeated_when_there_is_space),
           TEST(a_volume_grows_while_it_is_in_use), TEST(a_conversion_resumes_after_a_crash_at_any_step),
           TEST(an_abandoned_conversion_leaves_the_volume_as_it_was),
           TEST(a_logical_volume_is_converted_grown_and_deleted))

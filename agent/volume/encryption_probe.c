@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 
 #include "agent/volume/ext4.h"
+#include "common/log.h"
 #include "common/mem.h"
 #include "common/rng.h"
 
@@ -81,9 +82,24 @@ void encryption_probe(const struct volumes *v, struct encryption_support *ret)
     *ret = (struct encryption_support){ 0 };
     if (!e)
         e = try_drivers(v, &b, &ret->in_directory, &reason);
-    ret->is_disk_full = e && e != ERR_UNSUPPORTED && is_disk_full(v->data_dir);
+    /* A full disk also makes the automatic choice of the driver fall back to one that may not encrypt. */
+    ret->is_disk_full = e && (e != ERR_UNSUPPORTED || v->is_driver_auto) && is_disk_full(v->data_dir);
     (void)clean_up(&b, NULL); /* the next probe tries again */
+    if (ret->is_disk_full)
+        (void)why(&reason, e, "its disk is too full");
     ret->node.supported = e ? ENCRYPTED_NO : ENCRYPTED_YES;
     if (e)
         (void)snprintf(ret->node.reason, sizeof(ret->node.reason), "%.255s", reason.text);
+}
+
+void encryption_probe_again(struct volumes *v)
+{
+    if (!v->encryption.is_disk_full || is_disk_full(v->data_dir))
+        return;
+    if (v->is_driver_auto && v->driver == VOLUME_DIRECTORY && !volume_probe(v, VOLUME_LOOP, NULL))
+        v->driver = VOLUME_LOOP;
+    encryption_probe(v, &v->encryption);
+    log_event(LOG_INFO, "volume_encryption", "supported=%s driver=%s reason=\"%s\"",
+              v->encryption.node.supported == ENCRYPTED_YES ? "yes" : "no", volume_driver_name(v->driver),
+              v->encryption.node.reason);
 }

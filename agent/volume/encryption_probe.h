@@ -6,5 +6,8 @@
 
 /* For the driver `v->driver`. It works in <data>/encryption-probe and leaves nothing behind. */
 void encryption_probe(const struct volumes *v, struct encryption_support *ret);
+/* If the disk was too full for the probe and has space now, updates `v->encryption` and an automatically
+ * chosen driver. Otherwise it is cheap, and does nothing. */
+void encryption_probe_again(struct volumes *v);
 
 #endif

@@ -11,7 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "common/log.h"
+#include "agent/volume/ext4_check.h"
 #include "common/mem.h"
 
 #define HEALTH_FILE "health"
@@ -74,22 +74,25 @@ static err_t mount_once(const char *device, const char *root, bool is_image, boo
 err_t ext4_mount(struct host *h, const char *device, const char *root, bool is_image, bool discard,
                  struct why *reterr)
 {
-    const char *const argv[] = { "e2fsck", "-p", device, NULL };
     uint32_t words[BLOCKS_HIGH_WORD + 1] = { 0 };
-    struct why result = { "" };
-    OWNED_BUF out = { 0 };
     int fd = open(device, O_RDONLY | O_CLOEXEC);
     err_t e;
 
     if (fd < 0)
         return explain_errno(device, "open the device", reterr);
-    e = mount_once(device, root, is_image, discard, reterr);
-    if (!e && read_superblock(fd, words) && (le32toh(words[STATE_WORD]) & STATE_HAS_ERRORS) &&
-        !h->ops->unmount(h, root, NULL)) {
-        (void)h->ops->run(h, argv, &out, &result); /* it also exits with an error after a repair */
-        log_event(LOG_WARN, "volume_checked", "dir=%s result=\"%s\"", root, result.text);
+    e = ext4_check_end(root, reterr);
+    if (e == ERR_NOT_FOUND) {
         e = mount_once(device, root, is_image, discard, reterr);
+        if (e || !read_superblock(fd, words) || !(le32toh(words[STATE_WORD]) & STATE_HAS_ERRORS) ||
+            h->ops->unmount(h, root, NULL)) {
+            close(fd);
+            return e;
+        }
+        ext4_check_start(root, device, fcntl(fd, F_DUPFD_CLOEXEC, 0));
+        e = ext4_check_end(root, reterr);
     }
+    if (!e)
+        e = mount_once(device, root, is_image, discard, reterr);
     close(fd);
     return e;
 }

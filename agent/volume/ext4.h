@@ -10,7 +10,8 @@
 /* `is_image`: `path` is a new file, which reads as zeros. */
 err_t ext4_format(struct host *h, const char *path, int64_t bytes, bool is_image, struct why *reterr);
 /* `discard`: return the blocks of deleted files to the disk below. A file system that has recorded an error
- * is checked with e2fsck, because the kernel refuses to grow it otherwise. */
+ * is checked with e2fsck, because the kernel refuses to grow it otherwise. ERR_BUSY: the check is still
+ * running (ext4_check.h); call this again later. */
 err_t ext4_mount(struct host *h, const char *device, const char *root, bool is_image, bool discard,
                  struct why *reterr);
 /* Creates the file that ext4_has_shut_down opens, and closes `root` to other users. */

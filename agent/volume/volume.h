@@ -22,6 +22,7 @@ struct volumes {
     struct host *host;
     const char *data_dir;
     enum volume_driver driver; /* of new ones */
+    bool is_driver_auto;       /* it is `loop` if that works, and otherwise `directory` */
     const char *group;         /* of lvm */
     bool reserve;              /* loop: see block.h */
     struct encryption_support encryption; /* encryption_probe.h */
