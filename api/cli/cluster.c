@@ -336,6 +336,7 @@ static int describe(struct cli *c)
     if (code)
         return code;
     if (c->json) {
+        json_object_set_new(info, "klammEncryptionAtRest", encrypt_get_state(c, arn));
         cli_print_json(info);
     } else {
         json_object_set_new(info, "access", access_text(info));

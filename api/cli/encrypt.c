@@ -16,16 +16,26 @@ const struct cli_option encrypt_options[] = {
     { NULL, NULL, NULL },
 };
 
-json_t *encrypt_summarize(struct cli *c, const char *cluster_arn)
+json_t *encrypt_get_state(struct cli *c, const char *cluster_arn)
 {
     OWNED_MEM char *target = rest_path(PATH, cluster_arn);
     struct rest_refusal refusal;
-    json_t *answer = NULL, *text;
-    const char *state;
+    json_t *answer = NULL, *state;
 
     if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
-        return json_string("UNKNOWN: the call KlammDescribeEncryption failed or was denied");
-    state = cli_text(answer, "state");
+        return json_pack("{s:s, s:s}", "state", "UNKNOWN", "summary",
+                         "the call KlammDescribeEncryption failed or was denied");
+    state = json_pack("{s:s, s:s}", "state", cli_text(answer, "state"), "summary",
+                      cli_text(answer, "summary"));
+    json_decref(answer);
+    return state;
+}
+
+json_t *encrypt_summarize(struct cli *c, const char *cluster_arn)
+{
+    json_t *answer = encrypt_get_state(c, cluster_arn), *text;
+    const char *state = cli_text(answer, "state");
+
     if (strcmp(state, "ENCRYPTED") == 0)
         text = json_string(cli_text(answer, "summary"));
     else
