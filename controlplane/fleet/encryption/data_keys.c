@@ -248,9 +248,9 @@ static const char *find_reason_to_destroy(struct sweep *w, const struct volume_n
         return "the cluster was deleted";
     if (n && n->removed_ms)
         return "the node was removed";
-    if (!p && !stray)
-        return "the broker was removed";
-    if (p && strcmp(p->host, volume->node) == 0)
+    if (!p) /* klammd never deletes a stray, so an agent that omits one has only failed to load it */
+        return stray ? NULL : "the broker was removed";
+    if (strcmp(p->host, volume->node) == 0)
         return NULL;
     return w->is_absent(w->ctx, volume) ? "the volume was deleted" : NULL;
 }

@@ -61,7 +61,7 @@ typedef bool (*volume_is_absent_fn)(void *ctx, const struct volume_name *volume)
  *
  *   D1  all keys of a cluster that is being deleted or no longer exists
  *   D2  those of a process that was removed from its cluster, and those of a node that was removed
- *   D3  those of a volume that is absent from its node, unless the process is placed there
+ *   D3  those of a volume that is absent from its node, unless the process is placed there or is a stray
  *   D4  those whose KMS key was deleted
  *
  * Also wraps keys again if the cluster's KMS key has changed. */

@@ -98,6 +98,22 @@ static void deleting_a_cluster_does_not_wait_for_its_nodes(void **state)
     assert_null(json_object_get(store_resources(w->keys.store), "volume-keys/u"));
 }
 
+static void a_recovered_key_of_an_unknown_process_survives_a_report_without_it(void **state)
+{
+    static const struct volume_name stray = { "u/broker-4", "a" };
+    struct world *w = *state;
+
+    key_store_begin(&w->keys);
+    key_chain_prepare(w->keys.store, sealing, 2); /* as after a restore */
+    assert_true(data_keys_recover(&w->keys, &stray, "9-a"));
+    w->absent = true;
+    expect_keys_after_sweep(w, true, false);
+    assert_non_null(data_keys_find(w->keys.store, &stray, "9-a"));
+    store_node(w->keys.store, str_of("a"))->removed_ms = 1;
+    expect_keys_after_sweep(w, false, false);
+    assert_null(data_keys_find(w->keys.store, &stray, "9-a"));
+}
+
 static void a_new_kms_key_wraps_the_same_data_keys(void **state)
 {
     static const uint8_t material[SEAL_KEY_BYTES] = { 2 };
@@ -130,6 +146,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(removing_a_node_destroys_its_keys_without_an_alarm, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(deleting_a_cluster_does_not_wait_for_its_nodes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_recovered_key_of_an_unknown_process_survives_a_report_without_it,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_new_kms_key_wraps_the_same_data_keys, set_up, tear_down),
     };
 

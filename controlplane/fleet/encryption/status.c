@@ -93,6 +93,20 @@ const char *encryption_closed_reason(struct store *s, const struct config *confi
     return "unable to encrypt volumes, which klammd.yaml requires";
 }
 
+err_t encryption_check_new_volumes(struct store *s, const struct config *config, const struct cluster *c,
+                                   int64_t now_ms, struct why *reterr)
+{
+    static const char *const states[] = { [WRAPPING_DISABLED] = "is disabled",
+                                          [WRAPPING_PENDING_DELETION] = "is pending deletion",
+                                          [WRAPPING_DELETED] = "was deleted" };
+    enum wrapping_state state = key_wrap_state(s, data_keys_kms_key(c), now_ms);
+
+    if (state == WRAPPING_ENABLED || encryption_mode_of(s, config, c) == ENCRYPTION_NONE)
+        return ERR_OK;
+    return why(reterr, ERR_CONFLICT, "cluster %s cannot get new volumes, because its KMS key %s %s", c->name,
+               data_keys_kms_key(c), states[state]);
+}
+
 struct encryption_counts encryption_count(const struct cluster *c)
 {
     struct encryption_counts n = { 0 };

@@ -27,6 +27,10 @@ err_t encryption_check_node(struct store *s, const char *name, struct why *reter
 /* For placement: why the node may not get new volumes, to follow "NODE is"; NULL if it may. */
 const char *encryption_closed_reason(struct store *s, const struct config *config, const char *name);
 
+/* ERR_CONFLICT: new volumes of the cluster would wait for a KMS key that is not enabled. */
+err_t encryption_check_new_volumes(struct store *s, const struct config *config, const struct cluster *c,
+                                   int64_t now_ms, struct why *reterr);
+
 struct encryption_counts {
     unsigned all, encrypted, unencrypted, unknown;
 };
