@@ -408,6 +408,27 @@ def a_conversion_is_refused_on_a_node_without_room() -> None:
         assert not list(c.disk.glob("processes/*/*/encrypted*"))
 
 
+@long
+@on_loop_devices
+def an_agent_that_starts_on_a_full_disk_encrypts_once_there_is_space() -> None:
+    with SmallEncryptedDisk() as c:
+        c.klamm("cluster", "delete", "orders")
+        c.kill("agent-c")
+        assert subprocess.run(["fallocate", "-l", "2G", c.ballast], capture_output=True, check=False).returncode
+        c.volume_driver = "auto"
+        c.start_agent("c")
+
+        def try_creation() -> str:
+            return str(c.klamm("cluster", "create", "orders", "--dry-run", ok=False).stderr)
+
+        until(lambda: "its disk is too full" in try_creation(), 30, "the node cannot encrypt", 0.2)
+        assert "driver=directory chosen=auto" in c.log("agent-c")
+        c.ballast.unlink()
+        until(lambda: "its disk is too full" not in try_creation(), 60, "the node can encrypt", 0.2)
+        c.create("orders")
+        assert len(list(c.disk.glob("processes/*/*/encrypted.img"))) == 2
+
+
 if __name__ == "__main__":
     run([
         markers_reach_the_disk_only_in_encrypted_form_and_only_a_reboot_needs_klammd,
@@ -422,4 +443,5 @@ if __name__ == "__main__":
         writes_resume_when_a_topic_is_deleted,
         a_disk_that_fills_completely_leaves_identical_replicas,
         a_conversion_is_refused_on_a_node_without_room,
+        an_agent_that_starts_on_a_full_disk_encrypts_once_there_is_space,
     ])

@@ -1,8 +1,11 @@
 """klammd's handling of data keys, with agents that only pretend to have volumes.
 
-    encryption_test.py KLAMMD [TEST...]"""
+    encryption_test.py KLAMMD [TEST...]
+
+The tests marked @long run only with KLAMM_FULL=1, or when they are named."""
 import functools
 import json
+import os
 import shutil
 import sqlite3
 import subprocess
@@ -18,6 +21,8 @@ import klammd
 import rest_test
 from klammd import Agent, Klammd, run_tests, wait_until
 from rest_test import raw, refused, v1
+
+from harness import long  # isort: skip (klammd makes it importable)
 
 Json = dict[str, Any]
 client = functools.cache(rest_test.client)
@@ -228,6 +233,7 @@ def test_each_volume_has_its_own_key_which_is_destroyed_with_the_cluster() -> No
     wait_until("no file has a wrapped key", lambda: not any(files_contain(key) for key in wrapped))
 
 
+@long
 def test_a_serverless_cluster_is_encrypted() -> None:
     restart("on")
     arn = client().create_cluster_v2(ClusterName="serverless",
@@ -236,6 +242,7 @@ def test_a_serverless_cluster_is_encrypted() -> None:
     delete(arn)
 
 
+@long
 def test_added_brokers_get_keys_and_removed_brokers_lose_them() -> None:
     restart("off")
     arn = create("scaled", new_key())
@@ -256,6 +263,7 @@ def test_added_brokers_get_keys_and_removed_brokers_lose_them() -> None:
     delete(arn)
 
 
+@long
 def test_a_disabled_key_stops_unlocks_and_a_deleted_key_is_final() -> None:
     kms, key = client("kms"), new_key()
     arn, agent = create("locked", key), server().agents[0]
@@ -264,6 +272,8 @@ def test_a_disabled_key_stops_unlocks_and_a_deleted_key_is_final() -> None:
     refused(client().create_cluster, "BadRequestException", "is disabled", **v1("no", EncryptionInfo=named))
     assert describe(arn)["StateInfo"]["Code"] == "KmsKeyDisabled"
     wait_until("the event", lambda: events(arn, "DATA_KEYS_UNAVAILABLE"))
+    refused(client().update_broker_count, "BadRequestException", f"{key} is disabled", ClusterArn=arn,
+            CurrentVersion=describe(arn)["CurrentVersion"], TargetNumberOfBrokerNodes=6)
 
     agent.reboot()
     assert "2 volumes are waiting for a key" in describe(arn)["StateInfo"]["Message"]
@@ -359,6 +369,7 @@ def test_nodes_that_cannot_encrypt_are_named() -> None:
     delete(arn)
 
 
+@long
 def test_a_restored_klammd_unlocks_volumes_that_are_newer_than_its_backup() -> None:
     restart("off")
     old, converted = create("old", new_key()), create("converted")
@@ -391,8 +402,13 @@ def test_a_restored_klammd_unlocks_volumes_that_are_newer_than_its_backup() -> N
 
 def main() -> int:
     klammd.Agent = EncryptingAgent  # type: ignore[misc]
+    left = [] if sys.argv[2:] or "KLAMM_FULL" in os.environ else [
+        name for name, test in globals().items() if name.startswith("test_") and hasattr(test, "is_long")]
+    for name in left:
+        print(f"left to KLAMM_FULL=1: {name}")
     rest_test.K = Klammd(sys.argv[1])
-    return int(run_tests(rest_test.K, globals(), sys.argv[2:], rest_test.violations))
+    tests = {name: test for name, test in globals().items() if name not in left}
+    return int(run_tests(rest_test.K, tests, sys.argv[2:], rest_test.violations))
 
 
 if __name__ == "__main__":
