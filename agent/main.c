@@ -316,6 +316,10 @@ static json_t *facts(struct agent *a)
 
     if (!*a->join.facts.address)
         (void)own_address(a->join.server, a->join.facts.address, sizeof(a->join.facts.address));
+    encryption_probe_again(&a->volumes);
+    a->join.facts.encryption = a->volumes.encryption.node;
+    (void)snprintf(a->join.facts.volumes, sizeof(a->join.facts.volumes), "%s",
+                   volume_driver_name(a->volumes.driver));
     facts_encode(&a->join.facts, o);
     json_object_set_new(o, "isolation", isolation_report_encode(&a->process_options.isolation.node));
     return o;
@@ -498,6 +502,7 @@ static err_t choose_driver(struct agent *a, struct why *reterr)
     (void)snprintf(a->join.facts.volumes, sizeof(a->join.facts.volumes), "%s", volume_driver_name(v->driver));
     log_event(LOG_INFO, "volume_driver", "driver=%s chosen=%s reason=\"%s\"", volume_driver_name(v->driver),
               a->driver_given ? "asked" : "auto", reason.text);
+    v->is_driver_auto = !a->driver_given;
     encryption_probe(v, &v->encryption);
     a->join.facts.encryption = v->encryption.node;
     log_event(LOG_INFO, "volume_encryption", "supported=%s reason=\"%s\"",

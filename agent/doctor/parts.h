@@ -23,6 +23,8 @@ void look_at_machine(struct look *l);
 void look_at_processes(struct look *l);
 /* replicas.c: damaged and offline replicas of the running process in `dir`. */
 void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject);
+/* volumes.c: whether the volume of a process that is not running is locked. */
+void look_at_volume(struct look *l, const char *dir, const struct wanted_process *w, const char *subject);
 /* partitions.c: those of the clusters that this node is asked for. */
 void look_at_partitions(struct look *l);
 /* overrides.c: security settings that clients have changed on the node's brokers. */

@@ -135,6 +135,7 @@ static void look_at_one(void *ctx, struct wanted_process *w)
             look_at_replicas(l, dir, pid, subject);
         } else {
             look_at_ports(l, dir, subject);
+            look_at_volume(l, dir, w, subject);
         }
         look_at_certificates(l, dir, subject);
         if (limit_is_stopped(dir))

@@ -306,6 +306,43 @@ static void a_cluster_that_was_deleted_since_is_forgotten_when_all_say_so(void *
     done(&w);
 }
 
+/* Forgetting it would also destroy the data keys of its new volumes. */
+static void a_cluster_whose_nodes_were_all_drained_since_the_backup_is_not_forgotten(void **state)
+{
+    struct world w;
+    json_t *all;
+    int64_t then;
+    bool changed;
+
+    (void)state;
+    init(&w, 4);
+    assert_int_equal(place(&w, w.cluster), 0);
+    w.cluster->state = CLUSTER_ACTIVE;
+    store_begin(w.store);
+    put_node(&w, "nb2", "b", 2);
+    stores_commit(w.store);
+    assert_ok(store_succeed(w.store, w.act.now_ms, NULL));
+    then = store_next_revision(w.store) + 10;
+    store_node(w.store, str_of("nb"))->heard = true;
+    all = json_pack("[{s:s, s:s, s:I}]", "id", "one/broker-2", "state", "running", "revision",
+                    (json_int_t)then + 1);
+    assert_ok(act_report(&w.act, store_node(w.store, str_of("nb2")), all, &changed, NULL));
+    list_each (node, &w.cluster->processes) {
+        const struct process *p = list_item(node, struct process, node);
+        OWNED_MEM char *id = store_process_id(p);
+        json_t *gone =
+            json_pack("[{s:s, s:s, s:I}]", "id", id, "state", "gone", "revision", (json_int_t)then);
+
+        assert_ok(act_report(&w.act, store_node(w.store, str_of(p->host)), gone, &changed, NULL));
+        json_decref(gone);
+    }
+    assert_int_equal(w.cluster->state, CLUSTER_ACTIVE);
+    assert_ok(act_report(&w.act, store_node(w.store, str_of("nb2")), all, &changed, NULL));
+    assert_string_equal(broker(&w, 2)->host, "nb2");
+    json_decref(all);
+    done(&w);
+}
+
 /* The old node is still connected, and reports before or after the new one. */
 static void a_broker_that_was_drained_since_the_backup_does_not_start_empty(void **state)
 {
@@ -489,6 +526,7 @@ TEST_MAIN(TEST(volumes_grow_by_themselves_as_their_policy_says),
           TEST(what_keeps_volumes_from_growing_is_kept_for_who_asks),
           TEST(what_an_old_backup_knows_nothing_of_is_asked_for_anew),
           TEST(a_lost_klammd_whose_clock_was_ahead_is_overtaken),
+          TEST(a_cluster_whose_nodes_were_all_drained_since_the_backup_is_not_forgotten),
           TEST(a_cluster_that_was_deleted_since_is_forgotten_when_all_say_so),
           TEST(a_broker_that_was_drained_since_the_backup_does_not_start_empty),
           TEST(a_broker_that_has_moved_since_is_where_it_runs),

@@ -165,6 +165,18 @@ void strays_move(const struct act *a, struct process *p, const struct node *n)
     act_touch(a->store, p);
 }
 
+static bool runs_elsewhere(struct store *s, const struct process *p)
+{
+    OWNED_MEM char *id = store_process_id(p);
+    const char *node;
+    json_t *list;
+
+    json_object_foreach (store_strays(s), node, list)
+        if (has(list, id))
+            return true;
+    return false;
+}
+
 static bool are_all_buried(const struct act *a, struct cluster *c)
 {
     list_each (node, &c->processes) {
@@ -172,6 +184,8 @@ static bool are_all_buried(const struct act *a, struct cluster *c)
         const struct node *n = store_node(a->store, str_of(p->host));
 
         if (!p->buried && p->wanted != WANTED_GONE && !(n && n->removed_ms))
+            return false;
+        if (p->buried && runs_elsewhere(a->store, p)) /* it was moved by a drain, not deleted */
             return false;
     }
     return true;
@@ -203,14 +217,7 @@ static void forget(const struct act *a, struct cluster *c)
 /* T5 */
 static bool may_have_moved(struct store *s, const struct process *p)
 {
-    OWNED_MEM char *id = store_process_id(p);
-    const char *node;
-    json_t *list;
-
-    json_object_foreach (store_strays(s), node, list)
-        if (store_is_fresh(s) && has(list, id))
-            return true;
-    return strays_are_unknown(s, NULL);
+    return (store_is_fresh(s) && runs_elsewhere(s, p)) || strays_are_unknown(s, NULL);
 }
 
 bool strays_bury(const struct act *a, struct process *p, bool *stored)

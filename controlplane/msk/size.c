@@ -5,6 +5,7 @@
 #include "api/rest/validate_throughput.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/capacity/throughput.h"
+#include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/msk/msk_handlers.h"
@@ -239,6 +240,9 @@ static bool check_rest(struct call *c, const struct cluster *cluster, json_int_t
 
     if (n < cluster->brokers_n && capacity_partitions_fit_on(cluster, n, &reason))
         call_bad(c, "targetNumberOfBrokerNodes", "targetNumberOfBrokerNodes: %s", reason.text);
+    if (n > cluster->brokers_n &&
+        encryption_check_new_volumes(c->store, c->config, cluster, c->now_ms, &reason))
+        call_bad(c, "targetNumberOfBrokerNodes", "targetNumberOfBrokerNodes: %s.", reason.text);
     return !call_refused(c);
 }
 

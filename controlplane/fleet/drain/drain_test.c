@@ -7,6 +7,7 @@
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/drain/drain.h"
 #include "controlplane/fleet/drain/move.h"
+#include "controlplane/fleet/encryption/status.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/copy.h"
@@ -357,6 +358,13 @@ static void a_refusal_names_its_cause(void **state)
     strcpy(node_of(&w, "a2")->volumes, "lvm");
     expect_refusal(&w, "a2 is short of the storage for two logical volumes");
     strcpy(node_of(&w, "a2")->volumes, "loop");
+    memcpy(find_broker(&w, 1)->encryption.host, "a1", sizeof("a1"));
+    find_broker(&w, 1)->encryption.seen.state = ENCRYPTED_YES;
+    expect_refusal(&w, "a2 is unable to encrypt the moved volume");
+    find_broker(&w, 1)->encryption.seen.state = ENCRYPTED_NO;
+    json_object_set_new(cluster_of(&w)->spec, SPEC_VOLUME_KMS_KEY, json_string("arn:key"));
+    expect_refusal(&w, "cannot get new volumes, because its KMS key arn:key was deleted");
+    json_object_del(cluster_of(&w)->spec, SPEC_VOLUME_KMS_KEY);
     start_drain(&w);
     expect_refusal(&w, "node a1 is already being drained");
     assert_int_equal(settle(&w), DRAIN_DONE);

@@ -2,6 +2,7 @@
 
 #include "common/clock.h"
 #include "controlplane/fleet/act_internal.h"
+#include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/transfer/transfer.h"
 
@@ -96,10 +97,15 @@ err_t target_choose(const struct act *a, struct placement *placement, const stru
 {
     struct placement_node *to = NULL;
     struct why reason;
-    err_t e = p->kind == PROCESS_BROKER
-                  ? place_temporary(a, placement, p, ret, &reason)
-                  : placement_choose(placement, p->zone, true, p->node_id, &to, &reason);
+    err_t e = encryption_check_new_volumes(a->store, a->config, p->cluster, a->now_ms, reterr);
 
+    if (e)
+        return e;
+    for (unsigned i = 0; i < placement->nodes_n && encryption_of_process(p)->state == ENCRYPTED_YES; i++)
+        if (!placement->nodes[i].closed && encryption_check_node(a->store, placement->nodes[i].name, NULL))
+            placement->nodes[i].closed = "unable to encrypt the moved volume";
+    e = p->kind == PROCESS_BROKER ? place_temporary(a, placement, p, ret, &reason)
+                                  : placement_choose(placement, p->zone, true, p->node_id, &to, &reason);
     if (e)
         return why(reterr, ERR_CONFLICT, "cluster %s: %s", p->cluster->name, reason.text);
     if (to)

@@ -19,7 +19,8 @@ err_t target_check_agents(struct store *s, const struct cluster *c, struct why *
 struct placement target_placement(const struct act *a, const struct cluster *c, const char *source);
 
 /* Chooses a node for `p` and counts `p` there. For a broker, `ret` also has a free address for the temporary
- * broker. ERR_CONFLICT: there is no such node, and `reterr` says what each node of the zone lacks. */
+ * broker. ERR_CONFLICT: there is no such node, and `reterr` says what each node of the zone lacks; or the
+ * cluster's KMS key is not enabled. An encrypted volume moves only to a node that can encrypt. */
 err_t target_choose(const struct act *a, struct placement *placement, const struct process *p,
                     struct placed *ret, struct why *reterr);
 
