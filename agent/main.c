@@ -19,7 +19,6 @@
  * --stop-brokers-on-exit asks to stop them first. SIGPWR stops them too: the machine goes down. */
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,26 +27,18 @@
 
 #include <curl/curl.h>
 
+#include "agent/agent.h"
 #include "agent/doctor/command.h"
-#include "agent/doctor/exams.h"
-#include "agent/admin/admins.h"
 #include "agent/join/command.h"
-#include "agent/join/settings.h"
 #include "agent/network/firewall.h"
 #include "agent/network/own.h"
 #include "agent/rebalance/command.h"
-#include "agent/rebalance/job.h"
 #include "agent/report/facts.h"
 #include "agent/report/http.h"
 #include "agent/report/identity.h"
-#include "agent/report/link.h"
-#include "agent/report/self.h"
 #include "agent/supervise/cgroup_io.h"
 #include "agent/supervise/graves.h"
-#include "agent/supervise/process.h"
 #include "agent/supervise/wanted_file.h"
-#include "agent/topics/topics.h"
-#include "agent/transfer/transfers.h"
 #include "agent/volume/encryption_probe.h"
 #include "api/agent/replicas.h"
 #include "common/clock.h"
@@ -56,66 +47,9 @@
 #include "common/version.h"
 
 /* The brokers of other nodes may be stopping as well, and hand over to controllers of this one. */
-enum { PROCESSES_MAX = AGENT_PROCESSES_MAX, GIB = 1 << 30, CONTROLLERS_STAY_MS = 200 };
+enum { PROCESSES_MAX = AGENT_PROCESSES_MAX, CONTROLLERS_STAY_MS = 200 };
 /* How long a starting agent waits for klammd's access files before it launches processes with its own. */
 enum { HOLD_MS = 5000, HOLD_CHECK_MS = 20 };
-
-struct agent {
-    struct loop *loop;
-    struct join_options join;
-    char *data_dir, *identity_dir, installation[33];
-    bool stop_brokers, stopping, controllers_stopping, removed;
-    struct process_options process_options;
-    struct volumes volumes;
-    struct cgroups cgroups;
-    bool driver_given; /* or auto */
-    struct process *processes[PROCESSES_MAX];
-    unsigned processes_n;
-    struct jobs rebalances;
-    struct topics topics;
-    struct exams exams;
-    struct admins admins;
-    struct transfers transfers;
-    struct link *link;
-    struct firewall *firewall;
-    struct self self;
-    struct loop_watch signals;
-    struct loop_task report;
-    struct loop_timer controllers_stay, hold;
-    int64_t hold_until_ms; /* 0: not set yet */
-};
-
-static int usage(FILE *to)
-{
-    fputs("usage: klamm-agent --data-dir DIR [OPTION...]\n"
-          "       klamm-agent join --help\n"
-          "       klamm-agent rebalance --help\n"
-          "       klamm-agent doctor [--data-dir DIR]\n\n"
-          "Run and supervise the brokers and controllers that klammd places on this node.\n\n"
-          "Required, unless this node was set up with `klamm-agent join`:\n"
-          "  --name NAME               node name\n"
-          "  --zone ZONE               availability zone of the node\n"
-          "  --server URL[,URL...]     klammd's agent endpoint, https://HOST:PORT\n"
-          "  --ca-file FILE            CA certificate that verifies klammd\n"
-          "  --broker-program PATH     path of the klamm-broker executable\n\n"
-          "Options:\n"
-          "  --token-file FILE         join token, needed for the first start\n"
-          "  --stop-brokers-on-exit    stop brokers and controllers when the agent exits\n"
-          "  --cpus N                  vCPUs available to klamm (default: detected)\n"
-          "  --memory-gib N            memory available to klamm (default: detected)\n"
-          "  --storage-gib N           storage available to klamm (default: detected)\n"
-          "  --storage-throughput-mib N\n"
-          "                            MiB/s that clusters may provision (default: none)\n"
-          "  --volume-driver DRIVER    auto (default), directory, loop or lvm\n"
-          "  --volume-group NAME       volume group for the lvm driver\n"
-          "  --volume-reserve          preallocate the disk space of each volume\n"
-          "  --interface NAME          network interface for broker addresses\n"
-          "  --address ADDRESS         IP address at which other nodes reach this node\n"
-          "  --advertise NAME          host name or address at which clients reach it\n"
-          "  --metrics 127.0.0.1:PORT  serve the agent's Prometheus metrics\n",
-          to);
-    return to == stdout ? 0 : 2;
-}
 
 static struct process *find(struct agent *a, const char *id)
 {
@@ -581,16 +515,6 @@ static err_t start(struct agent *a, struct why *reterr)
     return e;
 }
 
-/* The directory's absolute path, made when it is not there. */
-static char *make_dir(const char *given)
-{
-    char *path = realpath(given, NULL);
-
-    if (!path && !fs_mkdirs(fs_posix(), given, 0700))
-        path = realpath(given, NULL);
-    return path;
-}
-
 /* Brokers get directories below it by log.dirs, which is a list with commas and has no way to write
  * one; a backslash or a control character reads as something else there. */
 static bool is_plain(const char *path)
@@ -599,125 +523,6 @@ static bool is_plain(const char *path)
         if (*path == ',' || *path == '\\' || (uint8_t)*path < ' ')
             return false;
     return true;
-}
-
-/* A whole number from 1 to `max` times `unit`. */
-static bool parse_number(const char *text, int64_t max, int64_t unit, int64_t *ret)
-{
-    char *end;
-    long long n = strtoll(text, &end, 10);
-
-    *ret = n * unit;
-    return *text && !*end && n >= 1 && n <= max;
-}
-
-static bool parse_volume_option(struct agent *a, int c)
-{
-    switch (c) {
-    case 'v':
-        a->driver_given = strcmp(optarg, "auto") != 0;
-        return !a->driver_given || volume_driver_find(optarg, &a->volumes.driver);
-    case 'u':
-        a->volumes.group = optarg;
-        return *optarg && !strpbrk(optarg, "/ ");
-    case 'T':
-        return parse_number(optarg, THROUGHPUT_MIB_MAX, 1, &a->join.facts.throughput.mib);
-    case 'r':
-        a->volumes.reserve = true;
-        return true;
-    default:
-        return false;
-    }
-}
-
-static bool take_fact(char to[AGENT_FACT_MAX])
-{
-    return *optarg && snprintf(to, AGENT_FACT_MAX, "%s", optarg) < AGENT_FACT_MAX;
-}
-
-static bool parse_option(struct agent *a, int c)
-{
-    struct node_facts *facts = &a->join.facts;
-
-    switch (c) {
-    case 'd':
-        a->data_dir = make_dir(optarg);
-        return true;
-    case 'n':
-        a->join.name = optarg;
-        return true;
-    case 'z':
-        a->join.zone = optarg;
-        return true;
-    case 's':
-        a->join.server = optarg;
-        return true;
-    case 'c':
-        a->join.ca_file = optarg;
-        return true;
-    case 't':
-        a->join.token_file = optarg;
-        return true;
-    case 'b':
-        a->process_options.broker_program = realpath(optarg, NULL);
-        return true;
-    case 'x':
-        a->stop_brokers = true;
-        return true;
-    case 'p':
-        return parse_number(optarg, AGENT_CPUS_MAX, 1, &facts->cpus);
-    case 'm':
-        return parse_number(optarg, AGENT_BYTES_MAX / GIB, GIB, &facts->memory_bytes);
-    case 'g':
-        return parse_number(optarg, AGENT_BYTES_MAX / GIB, GIB, &facts->disk_bytes);
-    case 'e':
-        return self_parse(&a->self, optarg);
-    case 'i':
-        a->process_options.interface = optarg;
-        return *optarg;
-    case 'a':
-        return take_fact(facts->address);
-    case 'w':
-        return take_fact(facts->advertised);
-    default:
-        return parse_volume_option(a, c);
-    }
-}
-
-static bool parse(int argc, char **argv, struct agent *a)
-{
-    static const struct option options[] = {
-        { "data-dir", required_argument, NULL, 'd' },
-        { "name", required_argument, NULL, 'n' },
-        { "zone", required_argument, NULL, 'z' },
-        { "server", required_argument, NULL, 's' },
-        { "ca-file", required_argument, NULL, 'c' },
-        { "token-file", required_argument, NULL, 't' },
-        { "broker-program", required_argument, NULL, 'b' },
-        { "stop-brokers-on-exit", no_argument, NULL, 'x' },
-        { "cpus", required_argument, NULL, 'p' },
-        { "memory-gib", required_argument, NULL, 'm' },
-        { "storage-gib", required_argument, NULL, 'g' },
-        { "storage-throughput-mib", required_argument, NULL, 'T' },
-        { "volume-driver", required_argument, NULL, 'v' },
-        { "volume-group", required_argument, NULL, 'u' },
-        { "metrics", required_argument, NULL, 'e' },
-        { "interface", required_argument, NULL, 'i' },
-        { "address", required_argument, NULL, 'a' },
-        { "advertise", required_argument, NULL, 'w' },
-        { "volume-reserve", no_argument, NULL, 'r' },
-        { 0 },
-    };
-    struct why reason;
-    int c;
-
-    while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
-        if (!parse_option(a, c))
-            return false;
-    if (a->data_dir && settings_recall(a->data_dir, &a->join, &a->process_options.broker_program, &reason))
-        fprintf(stderr, "klamm-agent: %s\n", reason.text);
-    return optind == argc && a->data_dir && a->join.name && a->join.zone && a->join.server &&
-           a->join.ca_file && a->process_options.broker_program;
 }
 
 static struct node_facts measure(const struct agent *a)
@@ -755,11 +560,11 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "release-cgroups") == 0)
         return release_cgroups();
     if (argc == 2 && strcmp(argv[1], "--help") == 0)
-        return usage(stdout);
+        return agent_print_usage(stdout);
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return version_print("klamm-agent");
-    if (!parse(argc, argv, &a))
-        return usage(stderr);
+    if (!agent_parse_options(argc, argv, &a))
+        return agent_print_usage(stderr);
     if (!is_plain(a.data_dir)) {
         fprintf(stderr,
                 "klamm-agent: --data-dir: '%s' must have no comma, backslash or control character in its "
