@@ -143,8 +143,8 @@ unsigned leader_altered(struct leader *l, const struct leader_answer *a, const s
 /* The lowest log start of this replica (`own`) and of those whose brokers are alive; -1: one
  * has not said. */
 int64_t leader_low_watermark(const struct leader *l, int64_t own, const struct image *i);
-/* min(min.insync.replicas, replicas that are not pending). Apache Kafka counts pending replicas too, so that a
- * partition with one replica rejects writes for as long as it is being copied. D4 still protects the ELR,
+/* min(min.insync.replicas, replicas that are not pending). Apache Kafka counts pending replicas too, so that
+ * a partition with one replica rejects writes for as long as it is being copied. D4 still protects the ELR,
  * because a member of the ELR is not pending. */
 int32_t leader_min_isr(const struct leader *l);
 void leader_check(const struct leader *l);
