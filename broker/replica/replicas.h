@@ -15,6 +15,7 @@
 #define KLAMM_BROKER_REPLICA_REPLICAS_H
 
 #include "broker/log/log_dir.h"
+#include "broker/replica/joining.h"
 #include "broker/replica/producer_state.h"
 #include "broker/replica/traffic.h"
 #include "common/list.h"
@@ -52,6 +53,7 @@ struct partition {
     bool leads;
     struct leader *leader;   /* while it leads (broker/server/leading.h) */
     struct fetcher_partition *fetched; /* while it follows: broker/server/fetcher.h's own */
+    enum joining joining;
     struct move *move;       /* while it is on its way to another directory (broker/server/moving.h) */
     struct list unsettled;   /* leading.c's list of leaders with a replica that is behind or out */
     struct list altering;    /* leading.c's list of proposals to send, or sent */
