@@ -8,6 +8,7 @@
 #include "controlplane/fleet/drain/drain.h"
 #include "controlplane/fleet/drain/move.h"
 #include "controlplane/fleet/encryption/status.h"
+#include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/copy.h"
@@ -355,9 +356,9 @@ static void a_refusal_names_its_cause(void **state)
     find_broker(&w, 1)->used_bytes = 11 * gib;
     expect_refusal(&w, "51 GiB storage): a1 is the node to be drained; a2 has 50 of 50 GiB storage free");
     find_broker(&w, 1)->used_bytes = 10 * gib;
-    strcpy(node_of(&w, "a2")->volumes, "lvm");
+    memcpy(node_of(&w, "a2")->volumes, "lvm", sizeof("lvm"));
     expect_refusal(&w, "a2 is short of the storage for two logical volumes");
-    strcpy(node_of(&w, "a2")->volumes, "loop");
+    memcpy(node_of(&w, "a2")->volumes, "loop", sizeof("loop"));
     memcpy(find_broker(&w, 1)->encryption.host, "a1", sizeof("a1"));
     find_broker(&w, 1)->encryption.seen.state = ENCRYPTED_YES;
     expect_refusal(&w, "a2 is unable to encrypt the moved volume");
@@ -487,6 +488,44 @@ static void remove_node(struct world *w, const char *name)
     assert_ok(act_remove_node(&w->act, node_of(w, name), NULL));
 }
 
+static void advance_transfer(struct world *w, const char *id)
+{
+    struct transfer_view view;
+
+    transfer_look(w->store, id, &view);
+    assert_ok(transfer_act(w->store, id, &view, TRANSFER_ADVANCE, "", NULL));
+}
+
+static void a_controller_that_fails_on_the_target_is_started_again(void **state)
+{
+    static const char id[] = "one/controller-10001";
+    struct process *p;
+    struct world w;
+
+    (void)state;
+    init(&w, 0);
+    add_node(&w, "a2");
+    p = store_process(w.store, str_of(id));
+    store_set_text(&p->host, "a1");
+    store_set_text(&find_broker(&w, 1)->host, "b1");
+    start_drain(&w);
+    reconcile(&w);
+    for (int phase = PHASE_WAIT; phase < PHASE_START; phase++)
+        advance_transfer(&w, id);
+    p->seen = SEEN_FAILED;
+    reconcile(&w);
+    expect_reason(&w, "controller 10001 on node a2 has failed and will be restarted");
+    let_time_pass(&w, MOVE_RETRY_MS);
+    reconcile(&w);
+    assert_true(p->seen == SEEN_STARTING && p->restart == p->revision);
+    p->seen = SEEN_RUNNING;
+    reconcile(&w);
+    advance_transfer(&w, id);
+    advance_transfer(&w, id);
+    expect_reason(&w, "controller 10001 has moved to node a2");
+    done(&w);
+}
+
 static void inject_fault(struct world *w)
 {
     uint64_t die = rng_below(&w->rng, 150);
@@ -540,4 +579,5 @@ TEST_MAIN(TEST(a_refusal_names_its_cause), TEST(a_busy_cluster_is_waited_for),
           TEST(a_copy_that_makes_no_progress_is_rolled_back),
           TEST(a_cancellation_is_rolled_back_until_the_volume_is_deleted),
           TEST(a_restored_backup_does_not_delete_the_broker_a_second_time),
+          TEST(a_controller_that_fails_on_the_target_is_started_again),
           TEST(every_sequence_of_faults_ends_in_a_sound_cluster))

@@ -314,6 +314,18 @@ static err_t replace_lost(struct context *x, const struct move_next *next, bool 
     return store_commit(x->store, reterr);
 }
 
+/* A transfer waits until its controller runs, and no other operation can restart the controller meanwhile. */
+static err_t relaunch_controller(struct context *x, const struct process *p, struct why *reterr)
+{
+    struct why reason;
+
+    if (clock_mono_ms() - p->progress.at_ms >= MOVE_RETRY_MS)
+        return act_restart(x->act, p, reterr);
+    (void)why(&reason, ERR_AGAIN, "controller %d on node %s has failed and will be restarted: %s", p->node_id,
+              p->host, p->reason ? p->reason : "the reason is unknown");
+    return show_wait(x, reason.text, reterr);
+}
+
 static err_t follow_transfer(struct context *x, bool *ret_acted, struct why *reterr)
 {
     struct process *p = x->move.process;
@@ -322,7 +334,8 @@ static err_t follow_transfer(struct context *x, bool *ret_acted, struct why *ret
     if (transfer_is_active(x->store, p, &reason)) {
         *ret_acted = false;
         if (!x->move.cancelled || json_object_get(x->state, "transferCancelled"))
-            return show_wait(x, NULL, reterr);
+            return p->wanted == WANTED_RUN && p->seen == SEEN_FAILED ? relaunch_controller(x, p, reterr)
+                                                                     : show_wait(x, NULL, reterr);
         store_begin(x->store);
         transfer_cancel(x->store, p);
         json_object_set_new(x->state, "transferCancelled", json_true());
@@ -403,12 +416,13 @@ const struct process *drain_operation_describe(struct store *s, const struct clu
     struct why activity = { "" };
 
     *ret_to = json_string_value(json_object_get(json_object_get(o->plan, PLAN_DRAIN), "to"));
-    if (m.phase == MOVE_TRANSFER && m.process)
-        (void)transfer_is_active(s, m.process, &activity);
-    else if (c->state_message)
+    if (c->state_message)
         (void)why(&activity, ERR_AGAIN, "%s", c->state_message);
-    else
+    else if (m.phase != MOVE_TRANSFER || !m.process)
         activity = decide(s, c, &m).reason;
+    else if (!transfer_is_active(s, m.process, &activity) && strcmp(m.process->host, m.node) != 0)
+        (void)why(&activity, ERR_AGAIN, "controller %d has moved to node %s", m.process->node_id,
+                  m.process->host);
     (void)why(ret, ERR_AGAIN, "cluster %s: %s%s", c->name, m.code ? "rolling back: " : "",
               *activity.text ? activity.text : "starting the next step");
     return m.process;
