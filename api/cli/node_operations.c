@@ -141,7 +141,8 @@ static int call_and_follow(struct cli *c, struct watch *w, const char *method, c
                         (long long)w->timeout_s, cli_text(json_object_get(node, w->member), "reason"));
     if (!code)
         print_node(c, node, w->member);
-    if (!code && follows)
+    /* A status that was too late to follow the operation reports the same outcome. */
+    if (!code && (follows || (strcmp(method, "GET") == 0 && !args_get(c->args, "no-wait"))))
         code = check_outcome(w, node, action);
     json_decref(node);
     return code;

@@ -6,6 +6,7 @@
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/network/seats.h"
+#include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/reconcile/plan.h"
@@ -497,6 +498,8 @@ static bool take_seen(const struct act *a, struct process *p, const struct seen_
     store_set_text(&p->reason, again ? NULL : s->reason);
     if (again && !gone)
         strays_keep_drained(p);
+    if (again && (strcmp(s->state, "running") == 0 || strcmp(s->state, "starting") == 0))
+        maintenance_end_outdated(a->store, p->host, a->now_ms);
     if (again)
         act_touch(a->store, p);
     else

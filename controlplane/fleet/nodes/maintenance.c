@@ -1,5 +1,6 @@
 #include "controlplane/fleet/nodes/maintenance.h"
 
+#include "common/log.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/nodes/node_state.h"
@@ -192,6 +193,12 @@ void maintenance_enter(struct store *s, const char *node, int64_t now_ms)
                          "Node %s is in maintenance. Its brokers and controllers are stopped.", node);
 }
 
+static bool is_being_undone(struct store *s, const char *node)
+{
+    return node_state_get(s, node).maintenance == NODE_MAINTENANCE_LEAVING &&
+           json_is_true(json_object_get(maintenance_record(s, node), "cancelled"));
+}
+
 void maintenance_end(struct store *s, const char *node, int64_t now_ms)
 {
     enum node_maintenance state = node_state_get(s, node).maintenance;
@@ -208,7 +215,7 @@ void maintenance_end(struct store *s, const char *node, int64_t now_ms)
             return;
         }
         put_record(s, node, json_pack("{s:b, s:s}", "cancelled", true, "reason", reason), true);
-    } else if (state == NODE_MAINTENANCE_ACTIVE) {
+    } else if (state == NODE_MAINTENANCE_ACTIVE || is_being_undone(s, node)) {
         put_record(s, node,
                    json_pack("{s:s, s:s, s:s, s:I}", "action", "end", "state", "running", "reason", reason,
                              "startedMs", (json_int_t)now_ms),
@@ -227,12 +234,23 @@ void maintenance_cancel(struct store *s, const char *node, int64_t now_ms)
 
     if (state == NODE_MAINTENANCE_ENTERING)
         maintenance_end(s, node, now_ms);
-    if (state != NODE_MAINTENANCE_LEAVING)
+    if (state != NODE_MAINTENANCE_LEAVING || is_being_undone(s, node))
         return;
     set_state(s, node, NODE_MAINTENANCE_NONE);
     close_record(s, node, "cancelled", "The node is in service, but may not be in sync yet.", now_ms);
     node_state_put_event(s, node, "NODE_MAINTENANCE_CANCELLED",
                          "Node %s was returned to service without waiting until it is in sync.", node);
+}
+
+void maintenance_end_outdated(struct store *s, const char *node, int64_t now_ms)
+{
+    enum node_maintenance state = node_state_get(s, node).maintenance;
+
+    if (state != NODE_MAINTENANCE_ENTERING && state != NODE_MAINTENANCE_ACTIVE)
+        return;
+    log_event(LOG_WARN, "maintenance_outdated",
+              "node=%s reason=\"the maintenance ended after the backup was taken\"", node);
+    maintenance_end(s, node, now_ms);
 }
 
 void maintenance_finish(struct store *s, const char *node, const char *failure, int64_t now_ms)

@@ -45,10 +45,14 @@ void maintenance_count(struct store *s, const char *node, unsigned *ret_done, un
 
 /* The caller has checked the guard. `accepted` is copied. */
 void maintenance_start(struct store *s, const char *node, const json_t *accepted, int64_t now_ms);
-/* Has no effect unless the node is entering or in maintenance. Cancels a start that is in progress. */
+/* Ends the maintenance, or cancels a start that is in progress. If a start is already being undone, that
+ * becomes an ordinary end. Otherwise it has no effect. */
 void maintenance_end(struct store *s, const char *node, int64_t now_ms);
 /* Undoes a start that is in progress, or stops waiting for an end. Otherwise it has no effect. */
 void maintenance_cancel(struct store *s, const char *node, int64_t now_ms);
+/* Call this when the node runs a process with a newer revision than the store has. The store was then
+ * restored from a backup, and a maintenance that it records must not stop the processes again. */
+void maintenance_end_outdated(struct store *s, const char *node, int64_t now_ms);
 
 void maintenance_stop_processes(struct store *s, const char *node, enum process_kind kind);
 void maintenance_set_reason(struct store *s, const char *node, const char *reason);

@@ -104,6 +104,25 @@ static void every_step_follows_from_the_stored_state(void **state)
     close_world(s);
 }
 
+static void a_repeated_cancel_does_not_skip_the_wait(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+    struct store *s = open_world(dir);
+
+    (void)state;
+    maintenance_start(s, "a", NULL, NOW_MS);
+    maintenance_stop_processes(s, "a", PROCESS_BROKER);
+    for (int i = 0; i < 2; i++) {
+        maintenance_cancel(s, "a", NOW_MS);
+        expect_step(&s, dir, MAINTENANCE_AWAIT_START);
+    }
+    maintenance_end(s, "a", NOW_MS);
+    expect_step(&s, dir, MAINTENANCE_AWAIT_START);
+    maintenance_cancel(s, "a", NOW_MS);
+    expect_step(&s, dir, MAINTENANCE_IDLE);
+    close_world(s);
+}
+
 /* Returns whether node b may stop, given the agent's answer; `expected` must be part of the reasons. */
 static bool judge(struct store *s, const char *answer, const char *accepted, const char *expected)
 {
@@ -173,4 +192,5 @@ static void a_large_topic_hides_no_other_in_a_refusal(void **state)
 }
 
 TEST_MAIN(TEST(every_step_follows_from_the_stored_state), TEST(the_guard_counts_only_dependable_controllers),
-          TEST(the_guard_refuses_what_is_unknown_or_busy), TEST(a_large_topic_hides_no_other_in_a_refusal))
+          TEST(the_guard_refuses_what_is_unknown_or_busy), TEST(a_large_topic_hides_no_other_in_a_refusal),
+          TEST(a_repeated_cancel_does_not_skip_the_wait))

@@ -1,7 +1,9 @@
 #include "controlplane/fleet/nodes/node_foresee.h"
 
+#include "common/clock.h"
 #include "controlplane/fleet/drain/drain.h"
 #include "controlplane/fleet/foresee_internal.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/reconcile/plan.h"
@@ -52,9 +54,26 @@ static void foresee_maintenance(struct store *before, const struct node *n, bool
                      "updated.");
     else
         f->unknown = true; /* how much the brokers have missed */
-    if (!n->session)
+    if (!node_guard_is_present(store_node(before, str_of(n->name)), clock_mono_ms()))
         foresee_risk(f, FORESEE_MEDIUM,
                      "The agent of node %s is not connected; the operation will wait for it.", n->name);
+}
+
+static bool has_broker_at_node_address(struct store *s, const struct node *n)
+{
+    list_each (in, store_clusters(s)) {
+        struct cluster *c = list_item(in, struct cluster, node);
+
+        list_each (at, &c->processes) {
+            const struct process *p = list_item(at, struct process, node);
+            struct seat seat;
+
+            if (p->kind == PROCESS_BROKER && node_guard_hosts(n->name, p) && seats_find(s, p, &seat) &&
+                seat.ports)
+                return true;
+        }
+    }
+    return false;
 }
 
 static void foresee_drain(struct store *fork, const struct node *n, struct foresight *f)
@@ -80,6 +99,11 @@ static void foresee_drain(struct store *fork, const struct node *n, struct fores
                      "Node %s is cordoned. Its volumes are deleted after their data has been copied to the "
                      "nodes shown. A cluster cannot be updated while it is being drained.",
                      n->name);
+    if (has_broker_at_node_address(fork, n))
+        foresee_risk(f, FORESEE_MEDIUM,
+                     "The moved brokers get the addresses of their new nodes. Running clients follow them. "
+                     "Unless your bootstrap strings consist of the brokers' DNS names, update them "
+                     "afterwards from `klamm bootstrap`.");
     json_decref(drain);
 }
 
