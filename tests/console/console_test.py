@@ -16,6 +16,7 @@ import large
 import records
 from browser import Browser, Page
 from confluent_kafka import Consumer, Producer
+from drain_test import Drained
 from harness import PATIENCE, Dev, is_wanted, long, pids_of, run, state_of, until
 
 MARKUP = "<img src=x onerror=document.title='hacked'><script>document.title='hacked'</script>"
@@ -431,6 +432,32 @@ def a_node_is_cordoned_and_goes_through_maintenance() -> None:
         assert "ACTIVE" in DEV.klamm("cluster", "list").stdout
 
 
+@long
+def a_node_is_drained_and_removed() -> None:
+    with Drained() as k, signed_in(k.klamm("console").stdout.strip()) as page:
+        def confirm(label: str) -> None:
+            button = f"button[aria-label='{label} agent-a']"
+            page.until(f'!!document.querySelector("{button}")', 60)
+            page.click(button)
+            page.click("dialog button", "Preview changes")
+            page.says("Planned changes")
+            page.click("dialog button.main", label)
+
+        k.start_slow_drain()
+        page.go("#/nodes")
+        page.says("Drain (0 of 2)")
+        confirm("Cancel drain")
+        assert k.wait_for_end()["state"] == "cancelled"
+        confirm("Drain")
+        until(lambda: k.node("agent-a")["adminState"] == "DRAINED", 120, "the node is drained", 0.2)
+        page.until("!!document.querySelector('button.tiny.danger')", 60)
+        page.click("button.tiny.danger", "Remove")
+        page.click("dialog button", "Preview changes")
+        page.says("Planned changes")
+        page.click("dialog button", "Remove node permanently")
+        until(lambda: k.node("agent-a")["state"] == "REMOVED", 30, "the node is removed")
+
+
 def prepare() -> None:
     """What several tests look at."""
     DEV.client().create_configuration(Name="kept", Description="", ServerProperties=b"log.retention.hours=72\n")
@@ -444,7 +471,7 @@ TESTS = [whoever_has_a_key_signs_in, a_link_signs_in_once, a_cluster_is_created_
          brokers_are_added_and_the_operation_is_watched, names_that_hold_markup_are_text, offsets_are_set_anew_after_a_look_at_them,
          records_are_shown_to_who_may_read_them, who_may_only_read_sees_no_button_that_changes_anything,
          dialogs_give_the_focus_back, brokers_get_another_version_type_and_configuration,
-         a_node_is_cordoned_and_goes_through_maintenance,
+         a_node_is_cordoned_and_goes_through_maintenance, a_node_is_drained_and_removed,
          every_screen_fits_and_can_be_read_by_all, the_first_view_comes_at_once,
          a_page_at_rest_asks_seldom_and_says_when_klammd_is_lost,
          ten_thousand_topics_and_groups_cost_klammd_little]
