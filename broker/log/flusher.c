@@ -476,6 +476,14 @@ void log_set_eager(struct log *l, bool eager)
         log_flusher_note(l);
 }
 
+void log_flush_soon(struct log *l)
+{
+    if (l->end == l->recovery_point)
+        return;
+    l->flush_continues = true;
+    log_flusher_note(l);
+}
+
 bool flusher_lags(struct flusher *f)
 {
     int64_t since_ms = clock_mono_ms() - FLUSHER_LAG_MS;

@@ -68,5 +68,7 @@ void log_set_flusher(struct log *l, struct flusher *f);
 void log_abandon(struct log *l);
 /* Flushed at the end of every turn in which it was appended to. */
 void log_set_eager(struct log *l, bool eager);
+/* Requests one urgent flush of everything that has been appended. */
+void log_flush_soon(struct log *l);
 
 #endif

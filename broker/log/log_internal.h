@@ -50,7 +50,7 @@ struct log {
     int64_t flushed_bytes, dirty_since_ms;
     bool eager;                 /* flushed at the end of every turn that appends */
     struct log_flush *flushing;
-    bool flush_continues;       /* the last flush left segments to the next one */
+    bool flush_continues;       /* the last flush left segments to the next one, or log_flush_soon */
     bool flush_refused;         /* for want of descriptors: tried again at the flusher's next tick */
     bool flush_deferred;        /* waits until other flushes have returned their descriptors */
     struct list chores;         /* chore.node: to be done by the flusher's threads */

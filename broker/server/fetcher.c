@@ -47,7 +47,7 @@ static void off_changed(struct fetcher_partition *f)
 
 void partition_fetch(struct fetcher_partition *f)
 {
-    if (flushing_holds_fetch(f->partition, f->told_offset < 0)) {
+    if (flushing_holds_joining(f->partition) || flushing_holds_fetch(f->partition, f->told_offset < 0)) {
         partition_leave(f);
         f->state = FETCHER_FLUSHING;
         return;

@@ -144,6 +144,7 @@ static void take(struct fetcher_partition *f, const partition_in *in)
     f->pause_ms = 0;
     list_remove(&f->missed);
     raise(b, p, in);
+    p->joining = joining_after_response(p->joining, log_end_offset(p->log), in->high_watermark);
     rest_ms = throttling_received(b, p, (int64_t)in->records.n, log_end_offset(p->log) < in->high_watermark);
     slow_ms = writeback_of_follower(b, &f->clear_ms, (int64_t)in->records.n);
     if (rest_ms || slow_ms)

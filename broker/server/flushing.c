@@ -2,6 +2,7 @@
 
 #include "broker/log/flusher.h"
 #include "broker/server/broker.h"
+#include "common/log.h"
 
 err_t flushing_start(struct broker *b, void (*ended)(void *broker, struct log *l, err_t e))
 {
@@ -57,4 +58,18 @@ int64_t flushing_counts(const struct partition *p)
 bool flushing_holds_fetch(const struct partition *p, bool first)
 {
     return flushing_counts(p) < log_end_offset(p->log) || (!first && log_may_append(p->log) == ERR_BUSY);
+}
+
+bool flushing_holds_joining(struct partition *p)
+{
+    if (p->joining != JOINING_FLUSHING)
+        return false;
+    p->joining = joining_before_fetch(p->joining, log_end_offset(p->log), log_recovery_point(p->log));
+    if (p->joining == JOINING_FLUSHING) {
+        log_flush_soon(p->log);
+        return true;
+    }
+    log_event(LOG_INFO, "added_replica_flushed", "topic=%s partition=%d offset=%lld", p->topic->name,
+              p->index, (long long)log_recovery_point(p->log));
+    return false;
 }

@@ -28,5 +28,7 @@ int64_t flushing_counts(const struct partition *p);
 /* A follower's next fetch waits: it would say that it has what does not count yet, or its log is
  * being cut. That of a new log, which is its first one, waits for no files: they are there by its answer. */
 bool flushing_holds_fetch(const struct partition *p, bool first);
+/* Whether the next fetch must wait because of broker/replica/joining.h. If so, requests the flush. */
+bool flushing_holds_joining(struct partition *p);
 
 #endif

@@ -72,6 +72,7 @@ void broker_note_change(void *broker, const struct image_change *c)
 static void delete_partition(struct broker *b, struct partition *p)
 {
     p->leads = false;
+    p->joining = JOINING_NONE;
     p->leader_id = p->leader_epoch = p->partition_epoch = -1;
     fetcher_stop(b, p);
     leading_stop(b, p, KF_ERR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -133,6 +134,8 @@ static void set_role(struct broker *b, struct partition *p, const struct partiti
     bool changed = s->leader_epoch != p->leader_epoch || leads != p->leads ||
                    s->leader != p->leader_id || repaired;
 
+    p->joining = joining_after_metadata(p->joining, ids_has(s->adding, s->adding_n, b->config->node_id) &&
+                                                        !ids_has(s->isr, s->isr_n, b->config->node_id));
     p->partition_epoch = s->partition_epoch;
     p->leader_id = s->leader;
     p->leader_epoch = s->leader_epoch;

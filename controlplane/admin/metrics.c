@@ -5,6 +5,7 @@
 #include "common/clock.h"
 #include "common/metrics/metrics_process.h"
 #include "controlplane/fleet/agents.h"
+#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/security/expiry.h"
 #include "controlplane/health/health_metrics.h"
 #include "controlplane/health/liveness.h"
@@ -13,22 +14,23 @@ enum { KINDS = 2, SEEN_UNKNOWN = SEEN_GONE + 1, SEEN_STATES, NUMBER_TEXT = 12, T
 
 static void put_clusters(struct store *s, struct metrics *m)
 {
-    unsigned by_state[CLUSTER_STATES] = { 0 };
+    unsigned by_state[CLUSTER_STATES + 1] = { 0 }; /* the last is MAINTENANCE, which is not stored */
 
     metrics_family(m, "klamm_cluster_state", "gauge",
                    "Current state of each cluster, given by the state label. The value is always 1.");
     list_each (node, store_clusters(s)) {
         const struct cluster *c = list_item(node, struct cluster, node);
-        struct metric_label l[] = { { "cluster", str_of(c->name) },
-                                    { "state", str_of(store_cluster_state_name(c->state)) } };
+        const char *state = node_state_cluster_state(s, c);
+        struct metric_label l[] = { { "cluster", str_of(c->name) }, { "state", str_of(state) } };
 
-        by_state[c->state]++;
+        by_state[strcmp(state, "MAINTENANCE") == 0 ? CLUSTER_STATES : c->state]++;
         metrics_sample(m, l, 2, 1);
     }
     metrics_family(m, "klamm_clusters", "gauge", "Number of clusters, by state.");
-    for (int i = 0; i < CLUSTER_STATES; i++) {
-        struct metric_label l = { "state",
-                                  str_of(store_cluster_state_name((enum cluster_state)i)) };
+    for (int i = 0; i <= CLUSTER_STATES; i++) {
+        const char *name =
+            i < CLUSTER_STATES ? store_cluster_state_name((enum cluster_state)i) : "MAINTENANCE";
+        struct metric_label l = { "state", str_of(name) };
 
         metrics_sample(m, &l, 1, by_state[i]);
     }

@@ -6,6 +6,7 @@
 Reads commands from standard input, one a line, answers each with one line of JSON:
     health   whether every partition has a leader and a full ISR
     totals   acknowledged so far, the longest time without an acknowledgement since the last `totals`, read by the group
+    bootstrap SERVERS   for the clients that `health` and `finish` start; the running clients are not affected
     finish   stops writing, waits for all acknowledgements, reads everything back, tells what is wrong
 
 Two producers write to every partition: one idempotent (every record once, in order, with so many requests in
@@ -325,6 +326,10 @@ def main():
         command = sys.stdin.readline().strip()
         if not command:
             return
+        if command.startswith("bootstrap "):
+            checker.bootstrap = command.split()[1]
+            print("{}", flush=True)
+            continue
         print(json.dumps({"health": checker.health, "totals": checker.totals, "finish": checker.finish}[command]()),
               flush=True)
         if command == "finish":

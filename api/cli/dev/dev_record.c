@@ -165,6 +165,17 @@ static err_t attempt(struct dev *d, struct attempt *t, struct why *reterr)
     return e;
 }
 
+static bool is_in_maintenance(struct dev *d)
+{
+    OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", d->arn);
+    json_t *answer = NULL;
+    bool ret = !cli_call(d->cli, "GET", target, NULL, &answer) &&
+               strcmp(cli_text(answer, "clusterInfo.state"), "MAINTENANCE") == 0;
+
+    json_decref(answer);
+    return ret;
+}
+
 int dev_record(struct dev *d, char **ret_report)
 {
     int64_t deadline = clock_mono_ms() + RECORD_MS;
@@ -174,6 +185,11 @@ int dev_record(struct dev *d, char **ret_report)
     struct why reason;
     err_t e;
 
+    /* The test needs every broker, and the maintenance can be ended only while klamm dev is running. */
+    if (is_in_maintenance(d)) {
+        *ret_report = mem_strdup("not tested, because a node is in maintenance (see `klamm node list`)");
+        return CLI_OK;
+    }
     strftime(value, sizeof(value), "hello from klamm dev at %Y-%m-%dT%H:%M:%SZ", gmtime(&now));
     /* ACTIVE may be said before the last leader stands, and brokers restart: try for a while. */
     while ((e = attempt(d, &t, &reason)) && e != ERR_CORRUPT && !dev_stopping &&
