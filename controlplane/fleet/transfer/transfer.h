@@ -39,7 +39,7 @@ bool transfer_is_active(struct store *s, const struct process *p, struct why *re
 /* The node that has a second volume of the controller, or is about to; NULL if there is none. */
 const char *transfer_other_node(struct store *s, const struct process *p);
 
-/* The rest is for the reconcile loop (fleet/transfers.h). */
+/* The rest is for the reconcile loop (fleet/drain/transfers.h). */
 
 /* The stored transfers: a borrowed object by process ID, or NULL. */
 json_t *transfer_all(struct store *s);

@@ -1,4 +1,4 @@
-#include "controlplane/fleet/transfers.h"
+#include "controlplane/fleet/drain/transfers.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* transfers - drives the stored transfers of controllers (transfer/transfer.h) from the reconcile loop. */
-#ifndef KLAMM_CONTROLPLANE_FLEET_TRANSFERS_H
-#define KLAMM_CONTROLPLANE_FLEET_TRANSFERS_H
+#ifndef KLAMM_CONTROLPLANE_FLEET_DRAIN_TRANSFERS_H
+#define KLAMM_CONTROLPLANE_FLEET_DRAIN_TRANSFERS_H
 
 #include "controlplane/fleet/agents.h"
 
