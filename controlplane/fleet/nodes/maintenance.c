@@ -1,7 +1,6 @@
 #include "controlplane/fleet/nodes/maintenance.h"
 
 #include "common/log.h"
-#include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/nodes/node_state.h"
 
@@ -127,7 +126,7 @@ static void set_state(struct store *s, const char *node, enum node_maintenance m
 static void change_processes(struct store *s, const char *node, enum process_kind kind,
                              enum process_wanted wanted)
 {
-    bool removed = store_node(s, str_of(node))->removed_ms != 0;
+    struct node *n = store_node(s, str_of(node));
 
     list_each (in, store_clusters(s)) {
         struct cluster *c = list_item(in, struct cluster, node);
@@ -138,9 +137,12 @@ static void change_processes(struct store *s, const char *node, enum process_kin
             if (!node_guard_hosts(node, p) || p->kind != kind || p->wanted == wanted)
                 continue;
             p->wanted = wanted;
-            p->seen = removed ? SEEN_STOPPED : SEEN_STARTING;
+            p->seen = n->removed_ms ? SEEN_STOPPED : SEEN_STARTING;
             store_set_text(&p->reason, NULL);
-            act_touch(s, p);
+            p->ahead = false;
+            p->revision = n->revision = store_next_revision(s);
+            store_put_process(s, p);
+            store_put_node(s, n);
         }
     }
 }
