@@ -44,14 +44,15 @@ static void copy_free(struct copy *c)
 
 static void on_answer(void *ctx, const json_t *answer)
 {
+    const char *error = json_string_value(json_object_get(answer, "error"));
     struct copy *c = ctx;
 
     c->pending = NULL;
-    if (strcmp(fleet_text(answer, "error"), TRANSFER_NOT_READY) == 0 && ++c->not_ready < NOT_READY_MAX)
+    if (error && strcmp(error, TRANSFER_NOT_READY) == 0 && ++c->not_ready < NOT_READY_MAX)
         c->again_ms = clock_mono_ms() + AGAIN_MS;
     else
         (void)relay_take(&c->relay, answer, &c->error);
-    fleet_wake(c->fleet);
+    event_active(c->fleet->wake, 0, 0);
 }
 
 static void continue_copy(struct fleet *f, struct copy *c, const char *id)
@@ -93,15 +94,16 @@ static bool are_controllers_connected(struct store *s, const struct process *p)
     return true;
 }
 
-/* Returns true while the transfer is active. */
-static bool look(struct fleet *f, const char *id)
+/* Sets `*active` if the transfer is still active. */
+static err_t look(struct fleet *f, const char *id, bool *active, struct why *reterr)
 {
     while (json_object_get(transfer_all(f->store), id)) {
         struct copy *c = find(f, id);
-        struct why reason, broken;
+        struct why reason;
         enum transfer_action action;
         struct transfer_view v;
         int64_t revision;
+        err_t e;
 
         transfer_look(f->store, id, &v);
         v.source.absent_ms = absent_ms(transfer_end(f->store, id, false, &revision));
@@ -114,26 +116,31 @@ static bool look(struct fleet *f, const char *id)
         if (action == TRANSFER_NOTHING) {
             if (v.phase == PHASE_COPY)
                 continue_copy(f, c, id);
-            return v.phase != PHASE_FAILED;
+            *active |= v.phase != PHASE_FAILED;
+            return ERR_OK;
         }
-        if (transfer_act(f->store, id, &v, action, reason.text, &broken))
-            fleet_stop_broken(&broken);
+        e = transfer_act(f->store, id, &v, action, reason.text, reterr);
+        if (e)
+            return e;
         if (c)
             copy_free(c);
     }
-    return false;
+    return ERR_OK;
 }
 
-int64_t transfers_look(struct fleet *f)
+err_t transfers_look(struct fleet *f, int64_t *ret_again_ms, struct why *reterr)
 {
     json_t *all = json_incref(transfer_all(f->store)), *record;
     bool active = false;
     const char *id;
+    err_t e = ERR_OK;
 
     json_object_foreach (all, id, record)
-        active |= look(f, id);
+        if (!e)
+            e = look(f, id, &active, reterr);
     json_decref(all);
-    return !active ? 0 : list_empty(&f->copies) ? LOOK_MS : AGAIN_MS;
+    *ret_again_ms = !active ? 0 : list_empty(&f->copies) ? LOOK_MS : AGAIN_MS;
+    return e;
 }
 
 void transfers_done(struct fleet *f)

@@ -4,8 +4,9 @@
 
 #include "controlplane/fleet/agents.h"
 
-/* Does what can be done now. Returns the milliseconds until the next look, or 0 if no transfer is active. */
-int64_t transfers_look(struct fleet *f);
+/* `ret_again_ms`: call again after this time; 0 if no transfer is active. An error means that the store is
+ * broken. */
+err_t transfers_look(struct fleet *f, int64_t *ret_again_ms, struct why *reterr);
 /* Call after asks_done. */
 void transfers_done(struct fleet *f);
 
