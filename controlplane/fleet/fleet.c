@@ -4,6 +4,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/drain/drain.h"
+#include "controlplane/fleet/drain/transfers.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/handing.h"
@@ -13,7 +14,6 @@
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
 #include "controlplane/fleet/security/admission.h"
-#include "controlplane/fleet/transfers.h"
 #include "controlplane/fleet/trust.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/store/sober.h"
@@ -137,6 +137,16 @@ static int64_t follow_drains(struct fleet *f)
     return again;
 }
 
+static int64_t follow_transfers(struct fleet *f)
+{
+    struct why reason;
+    int64_t again;
+
+    if (transfers_look(f, &again, &reason))
+        fleet_stop_broken(&reason);
+    return again;
+}
+
 static int64_t check_throttles(struct fleet *f)
 {
     struct why reason;
@@ -220,7 +230,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     }
     soonest = sooner(lost_look(&f->lost, clock_mono_ms()), soonest);
     soonest = sooner(follow_drains(f), soonest);
-    soonest = sooner(transfers_look(f), soonest); /* before a controller of a removed node is replaced */
+    soonest = sooner(follow_transfers(f), soonest); /* before a removed node's controller is replaced */
     soonest = sooner(fleet_rotate_ca(f), soonest);
     list_each(node, store_clusters(f->store))
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
