@@ -90,17 +90,19 @@ static err_t describe(int fd, const char *path, json_t *files, struct why *reter
 /* A walk lists the files in `files`, or removes everything if that is NULL. */
 struct walk {
     json_t *files;
+    int64_t bytes; /* of the files so far */
     struct why *reterr;
 };
 
-static err_t walk(const struct walk *w, int dir, const char *prefix, int depth);
+static err_t walk(struct walk *w, int dir, const char *prefix, int depth);
 
 /* NOLINTNEXTLINE(misc-no-recursion): TRANSFER_DEPTH_MAX bounds the depth. */
-static err_t visit(const struct walk *w, int dir, const char *prefix, const char *name, int depth)
+static err_t visit(struct walk *w, int dir, const char *prefix, const char *name, int depth)
 {
     OWNED_MEM char *path = mem_printf("%s%s", prefix, name), *below = mem_printf("%s/", path);
     int fd = openat(dir, name, OPEN_DIR);
     bool is_dir = fd >= 0;
+    off_t bytes;
     err_t e = ERR_OK;
 
     if (is_dir) {
@@ -116,7 +118,14 @@ static err_t visit(const struct walk *w, int dir, const char *prefix, const char
     e = open_file(dir, name, O_RDONLY, &fd, w->reterr);
     if (e)
         return e;
-    e = describe(fd, path, w->files, w->reterr);
+    bytes = lseek(fd, 0, SEEK_END);
+    if (bytes < 0 || lseek(fd, 0, SEEK_SET) < 0)
+        e = failed(path, w->reterr);
+    else if (bytes > ((int64_t)TRANSFER_GIB_MAX << 30) - w->bytes)
+        e = why(w->reterr, ERR_INVALID, "the data directory holds more than %d GiB", TRANSFER_GIB_MAX);
+    else
+        e = describe(fd, path, w->files, w->reterr);
+    w->bytes += e ? 0 : bytes;
     close(fd);
     return e;
 }
@@ -128,7 +137,7 @@ static int is_entry(const struct dirent *d)
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static err_t walk(const struct walk *w, int dir, const char *prefix, int depth)
+static err_t walk(struct walk *w, int dir, const char *prefix, int depth)
 {
     struct dirent **entries = NULL;
     err_t e = ERR_OK;

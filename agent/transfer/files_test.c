@@ -71,6 +71,17 @@ static void nothing_outside_the_directory_is_reached(void **state)
     close(outer);
 }
 
+static void an_oversized_directory_is_refused_before_it_is_read(void **state)
+{
+    int dir = new_dir();
+
+    (void)state;
+    assert_ok(step(dir, "{\"step\":\"write\",\"path\":\"f\",\"offset\":5000000000,\"data\":\"Yw==\"}", "{}"));
+    assert_int_equal(step(dir, "{\"step\":\"list\"}", NULL), ERR_INVALID);
+    assert_ok(step(dir, "{\"step\":\"clear\"}", "{}"));
+    close(dir);
+}
+
 static void malformed_requests_are_refused(void **state)
 {
     static const char *const requests[] = { "{}", "{\"step\":\"copy\"}", "{\"step\":\"read\"}",
@@ -87,4 +98,4 @@ static void malformed_requests_are_refused(void **state)
 }
 
 TEST_MAIN(TEST(written_files_are_listed_read_and_cleared), TEST(nothing_outside_the_directory_is_reached),
-          TEST(malformed_requests_are_refused))
+          TEST(an_oversized_directory_is_refused_before_it_is_read), TEST(malformed_requests_are_refused))

@@ -19,6 +19,7 @@
 enum {
     TRANSFER_CHUNK_BYTES = 256 * 1024,
     TRANSFER_FILES_MAX = 1000,
+    TRANSFER_GIB_MAX = 4, /* the agent computes the checksums on its loop */
     TRANSFER_DEPTH_MAX = 8,
 };
 
