@@ -36,7 +36,7 @@ static void check_start(const char *dir, const char *name, const char *text)
 
 static void a_partition_is_replaced_by_its_disk(void **state)
 {
-    const char *dir = test_dir();
+    OWNED_MEM char *dir = test_dir();
     OWNED_MEM char *partition = mem_printf("%s/259:3", dir);
     struct why reason;
     dev_t disk;
@@ -57,7 +57,7 @@ static void a_partition_is_replaced_by_its_disk(void **state)
 
 static void version_2_sets_and_removes_io_max(void **state)
 {
-    const char *dir = test_dir();
+    OWNED_MEM char *dir = test_dir();
     struct cgroups c = { .version = 2 };
     struct why reason;
 

@@ -272,6 +272,7 @@ static void called_done(struct called *x)
 {
     json_decref(x->c.answer);
     json_decref(x->c.body);
+    json_decref(x->c.default_group);
     json_decref(x->c.given);
     ask_done(&x->c.ask);
     store_free(x->c.fork);
