@@ -11,7 +11,8 @@ from harness import BUILD, PROCESSES, ZONES, Parts, broker_pids, cluster_request
 from service_test import Traffic
 
 RELEASED = Path(os.environ["KLAMM_RELEASED"])
-RELEASED_ROLLS_AFTER_RESTORE = int(os.environ.get("KLAMM_RELEASED_FORMAT", "4")) >= 3
+# From format 3 on, a restored klammd restarts processes that have other properties than it wants. Format 5 wants today's.
+RELEASED_ROLLS_AFTER_RESTORE = int(os.environ.get("KLAMM_RELEASED_FORMAT", "4")) in (3, 4)
 RELEASED_VERIFIES = "cluster verify" in subprocess.run([RELEASED / "klamm", "--help"], capture_output=True, text=True).stdout
 
 
