@@ -41,7 +41,8 @@ err_t run_look(struct run *r, struct why *reterr);
  * come to be on one of them since. */
 err_t run_cordon(struct run *r, struct why *reterr);
 err_t run_uncordon(struct run *r, struct why *reterr);
-/* Of a handover. ERR_AGAIN: the successor is unavailable, or is still cordoned from an earlier handover. */
+/* Finds the broker that receives a handover. Returns ERR_AGAIN if it is unavailable, or is still cordoned
+ * from an earlier handover. */
 err_t run_find_successor(struct run *r, struct why *reterr);
 err_t run_uncordon_successor(struct run *r, struct why *reterr);
 err_t run_confirm_empty(struct run *r, int32_t broker, struct why *reterr);

@@ -4,7 +4,7 @@
  *
  * `driver` is for the volume's whole life, whatever the agent is told later; one without it is a
  * directory. `made`: its device was made and formatted once, so one that is not there is lost, and
- * not made anew.
+ * not created again.
  *
  * An encrypted volume (encrypted.h) has the driver "encrypted", which older agents refuse, and the member
  *

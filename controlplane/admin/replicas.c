@@ -28,7 +28,7 @@ static void check_rate(struct call *c, const struct cluster *cluster)
         check_agents(c, cluster);
 }
 
-/* Of a valid request, in bytes per second; 0: the default. */
+/* Returns the throttle rate for a valid request in bytes per second, or 0 for the default. */
 static int64_t choose_rate(const struct call *c, const struct cluster *cluster)
 {
     const json_t *rate = json_object_get(c->body, "rateMiB");

@@ -12,21 +12,14 @@
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/touch.h"
 
 enum { AGAIN_MS = 1000 };
 
 /* The node's newest revision follows its processes', so that its agent is told. */
 void act_touch(struct store *s, struct process *p)
 {
-    struct node *n = store_node(s, str_of(p->host));
-
-    p->revision = store_next_revision(s);
-    p->ahead = false; /* until its agent answers this revision */
-    store_put_process(s, p);
-    if (n) {
-        n->revision = p->revision;
-        store_put_node(s, n);
-    }
+    store_touch_process(s, p);
 }
 
 void act_end_operation(const struct act *a, const struct cluster *c, enum operation_state state,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "api/agent/fields.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/map.h"
@@ -10,13 +11,6 @@
 #include "controlplane/store/sober.h"
 
 #define PREFIX "volume-keys/"
-
-static const char *get_text(const json_t *o, const char *member)
-{
-    const char *text = json_string_value(json_object_get(o, member));
-
-    return text ? text : "";
-}
 
 static bool get_flag(const json_t *o, const char *member)
 {
@@ -70,7 +64,7 @@ static json_t *find_entry(const json_t *document, const struct volume_name *volu
     const json_t *entries = json_object_get(json_object_get(document, "volumes"), name);
 
     for (size_t i = json_array_size(entries); i--;)
-        if (!key_id || strcmp(get_text(json_array_get(entries, i), "id"), key_id) == 0)
+        if (!key_id || strcmp(field_text(json_array_get(entries, i), "id"), key_id) == 0)
             return json_array_get(entries, i);
     return NULL;
 }
@@ -79,14 +73,14 @@ const char *data_keys_named_kms_key(const struct cluster *c)
 {
     const json_t *info = json_object_get(c->spec, "encryptionInfo");
 
-    return get_text(json_object_get(info, "encryptionAtRest"), "dataVolumeKMSKeyId");
+    return field_text(json_object_get(info, "encryptionAtRest"), "dataVolumeKMSKeyId");
 }
 
 const char *data_keys_kms_key(const struct cluster *c)
 {
     if (!c)
         return "";
-    return *get_text(c->spec, SPEC_VOLUME_KMS_KEY) ? get_text(c->spec, SPEC_VOLUME_KMS_KEY)
+    return *field_text(c->spec, SPEC_VOLUME_KMS_KEY) ? field_text(c->spec, SPEC_VOLUME_KMS_KEY)
                                                    : data_keys_named_kms_key(c);
 }
 
@@ -212,7 +206,7 @@ bool data_keys_mark_in_use(struct key_store *k, const struct volume_name *volume
 
 const char *data_keys_reported_problem(struct store *s, const struct cluster *c)
 {
-    return get_text(find_document(s, c->uuid), "problem");
+    return field_text(find_document(s, c->uuid), "problem");
 }
 
 bool data_keys_set_reported_problem(struct key_store *k, const struct cluster *c, const char *code)
@@ -261,7 +255,7 @@ static void note_destroyed(struct sweep *w, const struct volume_name *volume, co
     struct store *s = w->keys->store;
 
     key_store_begin(w->keys);
-    key_chain_note_destroyed(s, get_text(entry, "id"));
+    key_chain_note_destroyed(s, field_text(entry, "id"));
     w->changed = true;
     if (!get_flag(entry, "inUse") || !json_object_get(entry, "wrapped"))
         return;
@@ -284,7 +278,7 @@ static bool is_deleted_for_good(struct store *s, const char *kms_key)
 static void follow_kms_key(struct sweep *w, const struct volume_name *volume, json_t *entry)
 {
     struct key_store *k = w->keys;
-    const char *old = get_text(entry, "kmsKey"), *wanted = data_keys_kms_key(w->cluster);
+    const char *old = field_text(entry, "kmsKey"), *wanted = data_keys_kms_key(w->cluster);
     uint8_t key[VOLUME_KEY_BYTES];
 
     if (!json_object_get(entry, "wrapped"))

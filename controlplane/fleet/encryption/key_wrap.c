@@ -1,18 +1,13 @@
 #include "controlplane/fleet/encryption/key_wrap.h"
 
+#include "api/agent/fields.h"
+
 #include <string.h>
-
-static const char *get_text(const json_t *o, const char *member)
-{
-    const char *text = json_string_value(json_object_get(o, member));
-
-    return text ? text : "";
-}
 
 enum wrapping_state key_wrap_state(struct store *s, const char *kms_key, int64_t now_ms)
 {
     const json_t *key = json_object_get(store_resources(s), kms_key);
-    const char *state = get_text(key, "state");
+    const char *state = field_text(key, "state");
 
     if (!*kms_key || strcmp(state, "Enabled") == 0)
         return WRAPPING_ENABLED;
@@ -57,7 +52,7 @@ bool key_wrap(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const char
 
     if (!load_material(s, sealing, kms_key, generation, material))
         return false;
-    wrapped = seal(material, get_text(entry, "id"), slice_make(key, VOLUME_KEY_BYTES));
+    wrapped = seal(material, field_text(entry, "id"), slice_make(key, VOLUME_KEY_BYTES));
     explicit_bzero(material, sizeof(material));
     json_object_update_new(entry, json_pack("{s:s, s:I, s:s}", "kmsKey", kms_key, "generation",
                                             (json_int_t)generation, "wrapped", wrapped));
@@ -69,8 +64,8 @@ bool key_unwrap(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const js
 {
     size_t generation = (size_t)json_integer_value(json_object_get(entry, "generation"));
     uint8_t material[SEAL_KEY_BYTES];
-    bool done = load_material(s, sealing, get_text(entry, "kmsKey"), generation, material) &&
-                unseal_bytes(material, get_text(entry, "id"), get_text(entry, "wrapped"), ret,
+    bool done = load_material(s, sealing, field_text(entry, "kmsKey"), generation, material) &&
+                unseal_bytes(material, field_text(entry, "id"), field_text(entry, "wrapped"), ret,
                              VOLUME_KEY_BYTES);
 
     explicit_bzero(material, sizeof(material));

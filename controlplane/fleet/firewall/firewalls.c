@@ -4,6 +4,7 @@
 
 #include "api/agent/firewall.h"
 #include "controlplane/fleet/firewall/policy.h"
+#include "controlplane/store/touch.h"
 
 void firewalls_done(struct firewalls *f)
 {
@@ -87,8 +88,7 @@ err_t firewalls_publish(struct firewalls *f, struct store *s, const struct confi
             store_begin(s);
         has_begun = true;
         put_member(s, n, "digest", json_object_get(policy, "digest"));
-        n->revision = store_next_revision(s);
-        store_put_node(s, n);
+        (void)store_touch_node(s, n);
     }
     if (config->enforce_security_groups) /* the changes above do not affect the policies */
         read_inputs(s, f->inputs);

@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <stdlib.h>
 
+#include "api/agent/fields.h"
 #include "api/agent/firewall.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/security/admission.h"
@@ -22,18 +23,11 @@ struct resolver {
     json_t *lists;           /* by digest: the list of ranges */
     json_t *resolved;        /* by result of describe_sources: the digest of the list */
     json_t *policies;        /* by node */
-    /* Of the current cluster. */
+    /* The remaining members describe the cluster that is being resolved. */
     const struct cluster *cluster;
     json_t *nodes;           /* the set of addresses of its nodes */
     json_t *names;           /* by MSK port: the digest of its list */
 };
-
-static const char *get_text(const json_t *o, const char *key)
-{
-    const char *text = json_string_value(json_object_get(o, key));
-
-    return text ? text : "";
-}
 
 static json_t *get_or_add(json_t *o, const char *key, json_t *(*make)(void))
 {
@@ -98,7 +92,7 @@ static json_t *collect_node_addresses(struct store *s, const struct cluster *c)
 /* `is` is the member of a rule's document. */
 static bool covers_port(const json_t *is, int port)
 {
-    const char *protocol = get_text(is, "protocol");
+    const char *protocol = field_text(is, "protocol");
     long number = strcmp(protocol, "tcp") == 0 ? IPPROTO_TCP : strtol(protocol, NULL, 10);
 
     if (json_is_true(json_object_get(is, "egress")))
@@ -125,7 +119,7 @@ static void add_members(const struct resolver *r, const char *group, const json_
         const json_t *connection = json_array_get(connections, i);
 
         if (has_text(json_object_get(connection, "securityGroups"), group))
-            add_networks(r->config, get_text(connection, "vpcId"), set);
+            add_networks(r->config, field_text(connection, "vpcId"), set);
     }
 }
 
@@ -138,7 +132,7 @@ static void add_sources(const struct resolver *r, const char *group, int port, c
 
     json_object_foreach (json_object_get(document, "rules"), id, rule) {
         const json_t *is = json_object_get(rule, "is");
-        const char *kind = get_text(is, "kind"), *source = get_text(is, "source");
+        const char *kind = field_text(is, "kind"), *source = field_text(is, "source");
 
         if (!covers_port(is, port))
             continue;
@@ -188,8 +182,8 @@ static json_t *list_ranges(json_t *set)
 /* Whether an ingress rule for the port refers to one of `groups`. */
 static bool refers_to_any(const json_t *is, int port, const json_t *groups)
 {
-    return covers_port(is, port) && strcmp(get_text(is, "kind"), "group") == 0 &&
-           json_object_get(groups, get_text(is, "source"));
+    return covers_port(is, port) && strcmp(field_text(is, "kind"), "group") == 0 &&
+           json_object_get(groups, field_text(is, "source"));
 }
 
 /* Returns a text that is the same for ports without VPC connections whose lists must be the same. The nodes
@@ -238,7 +232,7 @@ static const char *resolve_port(struct resolver *r, int port)
     const char *group;
 
     if (json_object_get(r->names, key))
-        return get_text(r->names, key);
+        return field_text(r->names, key);
     connections = list_connections(r, port);
     groups = json_object();
     for (size_t i = 0; (group = policy_get_group(r->config, r->cluster, i)); i++)
@@ -256,7 +250,7 @@ static const char *resolve_port(struct resolver *r, int port)
     }
     json_decref(connections);
     json_decref(groups);
-    return get_text(r->names, key);
+    return field_text(r->names, key);
 }
 
 static void add_port(struct resolver *r, const struct seat *seat, int port, json_t *policy, json_t *ports)
@@ -303,7 +297,7 @@ static void index_store(struct resolver *r)
 
     json_object_foreach (store_resources(r->store), id, document)
         if (strstr(id, ADMISSION_VPC_CONNECTION))
-            json_array_append(get_or_add(r->connections, get_text(document, "clusterArn"), json_array),
+            json_array_append(get_or_add(r->connections, field_text(document, "clusterArn"), json_array),
                               document);
     list_each (node, store_clusters(r->store)) {
         const struct cluster *c = list_item(node, struct cluster, node);
@@ -368,14 +362,14 @@ static bool has_other_members(struct store *s, const struct config *config, cons
 static bool admits_clients(struct store *s, const struct config *config, const struct cluster *c,
                            const json_t *is)
 {
-    const char *kind = get_text(is, "kind");
+    const char *kind = field_text(is, "kind");
     bool covers = covers_port(is, LISTENERS_VPC_PORT);
 
     for (size_t i = 0; i < ARRAY_LEN(client_ports); i++)
         covers |= covers_port(is, client_ports[i]);
     if (!covers || strcmp(kind, "prefixListId") == 0)
         return false;
-    return strcmp(kind, "group") != 0 || has_other_members(s, config, c, get_text(is, "source"));
+    return strcmp(kind, "group") != 0 || has_other_members(s, config, c, field_text(is, "source"));
 }
 
 /* Such a connection brings rules and members of its own. */

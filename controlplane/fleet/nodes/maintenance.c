@@ -3,6 +3,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/store/touch.h"
 
 /* The first process of the node in each condition, or NULL. */
 struct census {
@@ -139,10 +140,7 @@ static void change_processes(struct store *s, const char *node, enum process_kin
             p->wanted = wanted;
             p->seen = n->removed_ms ? SEEN_STOPPED : SEEN_STARTING;
             store_set_text(&p->reason, NULL);
-            p->ahead = false;
-            p->revision = n->revision = store_next_revision(s);
-            store_put_process(s, p);
-            store_put_node(s, n);
+            store_touch_process(s, p);
         }
     }
 }

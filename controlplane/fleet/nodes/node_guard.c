@@ -1,5 +1,6 @@
 #include "controlplane/fleet/nodes/node_guard.h"
 
+#include "api/agent/fields.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/plan.h"
@@ -134,13 +135,6 @@ json_t *node_guard_request(struct store *s, const struct cluster *c, const char 
                      list_accepted_topics(accepted, c->name));
 }
 
-static const char *get_text(const json_t *o, const char *member)
-{
-    const char *text = json_string_value(json_object_get(o, member));
-
-    return text ? text : "";
-}
-
 static long long get_number(const json_t *o, const char *member)
 {
     return json_integer_value(json_object_get(o, member));
@@ -160,7 +154,7 @@ void node_guard_name_partitions(const json_t *list, size_t max, struct buf *ret)
         for (size_t k = 0; k < json_array_size(indexes) && named < max; k++) {
             if (k && named + json_array_size(topics) - i > max)
                 break;
-            buf_printf(ret, "%s%s-%lld", named++ ? ", " : "", get_text(topic, "topicName"),
+            buf_printf(ret, "%s%s-%lld", named++ ? ", " : "", field_text(topic, "topicName"),
                        (long long)json_integer_value(json_array_get(indexes, k)));
         }
     }
@@ -172,7 +166,7 @@ void node_guard_name_partitions(const json_t *list, size_t max, struct buf *ret)
 /* G4 */
 static bool check_known(const char *cluster, const json_t *answer, struct buf *ret)
 {
-    const char *message = get_text(answer, "message");
+    const char *message = field_text(answer, "message");
 
     if (!json_object_get(answer, "error") && json_is_array(json_object_get(answer, "currentVoters")) &&
         json_is_integer(json_object_get(json_object_get(answer, "unsafe"), "count")))
@@ -220,7 +214,7 @@ bool node_guard_judge(const json_t *results, const json_t *accepted, bool partit
         const json_t *result = json_array_get(results, i), *request = json_object_get(result, "request");
         const json_t *answer = json_object_get(result, "answer");
         const json_t *nodes = json_object_get(request, "excludedNodes");
-        const char *cluster = get_text(result, "clusterName");
+        const char *cluster = field_text(result, "clusterName");
         size_t before = ret->n;
 
         if (node_guard_accepts_cluster(accepted, cluster) ||
@@ -254,7 +248,7 @@ bool node_guard_is_restored(const json_t *results, struct buf *ret)
 
     for (size_t i = 0; i < json_array_size(results) && ret->n == start; i++) {
         const json_t *result = json_array_get(results, i), *answer = json_object_get(result, "answer");
-        const char *cluster = get_text(result, "clusterName");
+        const char *cluster = field_text(result, "clusterName");
 
         if (!check_known(cluster, answer, ret))
             break;

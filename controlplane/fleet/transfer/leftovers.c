@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "controlplane/store/touch.h"
 
 static char *key_of(const char *node)
 {
@@ -24,12 +25,10 @@ void leftovers_add(struct store *s, const char *node, const json_t *wanted)
 
     if (!n || n->removed_ms)
         return;
-    n->revision = store_next_revision(s);
-    store_put_node(s, n);
     tombstone = json_deep_copy(wanted);
     json_object_set_new(tombstone, "gone", json_true());
     json_object_set_new(tombstone, "stopped", json_false());
-    json_object_set_new(tombstone, "revision", json_integer(n->revision));
+    json_object_set_new(tombstone, "revision", json_integer(store_touch_node(s, n)));
     all = tombstones(s, node) ? json_copy(tombstones(s, node)) : json_object();
     json_object_set_new(all, json_string_value(json_object_get(wanted, "id")), tombstone);
     store_put_resource(s, key, all);
@@ -66,7 +65,6 @@ err_t leftovers_take_report(struct store *s, const struct node *n, const json_t 
 {
     OWNED_MEM char *key = key_of(n->name);
     json_t *before = tombstones(s, n->name), *left = json_copy(before);
-    struct node *changed;
 
     for (size_t i = 0; left && i < json_array_size(processes); i++) {
         const json_t *seen = json_array_get(processes, i);
@@ -85,9 +83,7 @@ err_t leftovers_take_report(struct store *s, const struct node *n, const json_t 
     else
         store_remove_resource(s, key);
     json_decref(left);
-    changed = store_node(s, str_of(n->name));
-    changed->revision = store_next_revision(s); /* so that the agent forgets the process */
-    store_put_node(s, changed);
+    (void)store_touch_node(s, store_node(s, str_of(n->name))); /* so that the agent forgets the process */
     *ret_changed = true;
     return store_commit(s, reterr);
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "api/agent/fields.h"
 #include "api/agent/messages.h"
 #include "common/invariant.h"
 #include "common/log.h"
@@ -9,17 +10,11 @@
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/touch.h"
 
 /* A record: {phase, from, to, generation, wanted, cancel, failures, reason}. `wanted` is the desired state of
  * the second volume; it is stored because the volume may have to be deleted after the cluster. */
 #define RESOURCE "transfers"
-
-static const char *text(const json_t *record, const char *key)
-{
-    const char *value = json_string_value(json_object_get(record, key));
-
-    return value ? value : "";
-}
 
 static int64_t number(const json_t *record, const char *key)
 {
@@ -95,15 +90,16 @@ bool transfer_is_active(struct store *s, const struct process *p, struct why *re
     struct why doing;
 
     if (!record || number(record, "phase") == PHASE_FAILED) {
-        (void)why(ret, ERR_AGAIN, "%s", record ? text(record, "reason") : "the move was interrupted");
+        (void)why(ret, ERR_AGAIN, "%s", record ? field_text(record, "reason") : "the move was interrupted");
         return false;
     }
     transfer_look(s, id, &v);
     (void)transfer_decide(&v, &doing);
     (void)why(ret, ERR_AGAIN, "Moving controller %d from node %s to node %s: %.100s%s%.150s.", p->node_id,
-              text(record, "from"), text(record, "to"),
+              field_text(record, "from"), field_text(record, "to"),
               *doing.text ? doing.text : "waiting for the agents of both nodes",
-              *text(record, "reason") ? ". The previous attempt ended because " : "", text(record, "reason"));
+              *field_text(record, "reason") ? ". The previous attempt ended because " : "",
+              field_text(record, "reason"));
     return true;
 }
 
@@ -113,7 +109,7 @@ const char *transfer_other_node(struct store *s, const struct process *p)
 
     if (!record || number(record, "phase") == PHASE_FAILED)
         return NULL;
-    return text(record, number(record, "phase") < PHASE_START ? "to" : "from");
+    return field_text(record, number(record, "phase") < PHASE_START ? "to" : "from");
 }
 
 static struct transfer_side look_at_node(struct store *s, const char *name, const char *id)
@@ -143,8 +139,8 @@ void transfer_look(struct store *s, const char *id, struct transfer_view *ret)
 
     *ret = (struct transfer_view){
         .phase = (enum transfer_phase)number(record, "phase"),
-        .source = look_at_node(s, text(record, "from"), id),
-        .target = look_at_node(s, text(record, "to"), id),
+        .source = look_at_node(s, field_text(record, "from"), id),
+        .target = look_at_node(s, field_text(record, "to"), id),
         .deleted = !p || p->wanted == WANTED_GONE,
         .restored = number(record, "generation") != store_generation(s),
         .cancelled = json_is_true(json_object_get(record, "cancel")),
@@ -155,43 +151,30 @@ void transfer_look(struct store *s, const char *id, struct transfer_view *ret)
     };
 }
 
-static int64_t touch_node(struct store *s, const char *name)
-{
-    struct node *n = store_node(s, str_of(name));
-    int64_t revision = store_next_revision(s);
-
-    if (n) {
-        n->revision = revision;
-        store_put_node(s, n);
-    }
-    return revision;
-}
-
 static void want(struct store *s, struct process *p, enum process_wanted wanted)
 {
     p->wanted = wanted;
     if (wanted == WANTED_RUN)
         p->seen = SEEN_STARTING;
-    p->revision = touch_node(s, p->host);
-    p->ahead = false;
-    store_put_process(s, p);
+    store_touch_process(s, p);
 }
 
 static void advance(struct store *s, struct process *p, enum transfer_phase from, json_t *record)
 {
     json_t *wanted = json_object_get(record, "wanted");
+    const char *to = field_text(record, "to");
 
     if (from == PHASE_WAIT)
         want(s, p, WANTED_STOPPED);
     if (from == PHASE_STOP)
-        json_object_set_new(wanted, "revision", json_integer(touch_node(s, text(record, "to"))));
+        json_object_set_new(wanted, "revision", json_integer(store_touch_node(s, store_node(s, str_of(to)))));
     if (from == PHASE_COPY) {
-        store_set_text(&p->host, text(record, "to"));
+        store_set_text(&p->host, to);
         json_object_del(record, "reason");
         want(s, p, WANTED_RUN);
     }
     if (from == PHASE_START)
-        leftovers_add(s, text(record, "from"), wanted);
+        leftovers_add(s, field_text(record, "from"), wanted);
     json_object_set_new(record, "phase", json_integer((json_int_t)from + 1));
 }
 
@@ -199,7 +182,8 @@ static void go_back(struct store *s, struct process *p, enum transfer_phase from
                     bool deletes)
 {
     if (deletes && (from == PHASE_COPY || from == PHASE_START))
-        leftovers_add(s, text(record, from == PHASE_COPY ? "to" : "from"), json_object_get(record, "wanted"));
+        leftovers_add(s, field_text(record, from == PHASE_COPY ? "to" : "from"),
+                      json_object_get(record, "wanted"));
     if (p && p->wanted == WANTED_STOPPED && (from == PHASE_STOP || from == PHASE_COPY))
         want(s, p, WANTED_RUN);
 }
@@ -223,8 +207,8 @@ err_t transfer_act(struct store *s, const char *id, const struct transfer_view *
         json_object_set_new(record, "reason", json_string(reason));
     }
     log_event(action == TRANSFER_ADVANCE ? LOG_INFO : LOG_WARN, "controller_transfer",
-              "id=%s from=%s to=%s phase=%d reason=\"%s\"", id, text(record, "from"), text(record, "to"),
-              (int)number(record, "phase"), reason);
+              "id=%s from=%s to=%s phase=%d reason=\"%s\"", id, field_text(record, "from"),
+              field_text(record, "to"), (int)number(record, "phase"), reason);
     put(s, id, ends ? NULL : json_incref(record));
     json_decref(record);
     return store_commit(s, reterr);
@@ -236,14 +220,14 @@ struct node *transfer_end(struct store *s, const char *id, bool target, int64_t 
     const struct process *p = store_process(s, str_of(id));
 
     *ret_revision = target || !p ? number(json_object_get(record, "wanted"), "revision") : p->revision;
-    return store_node(s, str_of(text(record, target ? "to" : "from")));
+    return store_node(s, str_of(field_text(record, target ? "to" : "from")));
 }
 
 json_t *transfer_wanted(struct store *s, const struct process *p, const struct node *n)
 {
     const json_t *record = json_object_size(transfer_all(s)) ? record_of(s, p) : NULL;
 
-    if (!record || number(record, "phase") != PHASE_COPY || strcmp(text(record, "to"), n->name) != 0 ||
+    if (!record || number(record, "phase") != PHASE_COPY || strcmp(field_text(record, "to"), n->name) != 0 ||
         number(record, "generation") != store_generation(s))
         return NULL;
     return json_deep_copy(json_object_get(record, "wanted"));
