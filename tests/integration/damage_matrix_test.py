@@ -7,8 +7,10 @@ import shutil
 import signal
 import time
 
+import raw
 from confluent_kafka import Consumer, ElectionType, Producer, TopicPartition
 from harness import PATIENCE, SEED, run, until
+from nodes import BROKER_PORT
 from replication_test import LONG, WHOLE_SECONDS, Cluster, log_bytes
 
 SEGMENT_MS = 600_000
@@ -123,8 +125,21 @@ def wait_in_sync(cluster, topics):
 
 
 def make_victim_lead(cluster, topics):
+    """Elects the victim, and waits until every broker has applied the result, which is after the response."""
+    def is_known_by(node):
+        leaders = raw.leaders(cluster.net.address[node.host], BROKER_PORT)
+        return all(leaders.get((topic, 0)) == VICTIM for topic in topics)
+
+    def is_elected():
+        """Only the controller knows whether the victim is in sync now: a broker may report an earlier ISR."""
+        errors = admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(t, 0) for t in topics]).result()
+        names = {e.name() for e in errors.values() if e} - {"ELECTION_NOT_NEEDED"}
+        assert names <= {"PREFERRED_LEADER_NOT_AVAILABLE"}, errors
+        return not names
+
     admin = cluster.admin()
-    admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(t, 0) for t in topics]).result()
+    until(is_elected, WHOLE_SECONDS, "the victim is eligible to lead", 0.1)
+    until(lambda: all(map(is_known_by, cluster.brokers)), WHOLE_SECONDS, "every broker names the victim as the leader")
 
 
 def fill(cluster, config=None):

@@ -65,6 +65,23 @@ def knows(address, port, topic):
     return answer.take("h") == 0
 
 
+def leaders(address, port):
+    """{(topic, partition): leader} according to that broker's own metadata: Metadata, version 1."""
+    answer = ask(address, port, 3, 1, struct.pack(">i", -1))
+    for _ in range(answer.take("i")):
+        answer.take("i"), answer.text(), answer.take("i"), answer.text()
+    answer.take("i")
+    found = {}
+    for _ in range(answer.take("i")):
+        _, topic, _ = answer.take("h"), answer.text(), answer.take("b")
+        for _ in range(answer.take("i")):
+            _, index = answer.take("h"), answer.take("i")
+            found[topic, index] = answer.take("i")
+            answer.bytes(4 * answer.take("i"))  # the replicas
+            answer.bytes(4 * answer.take("i"))  # the in-sync replicas
+    return found
+
+
 def reassign(address, port, topic, number, replicas):
     """AlterPartitionReassignments, version 0, of one partition; Kafka's error of it."""
     name = bytes([len(topic) + 1]) + topic.encode()
