@@ -60,7 +60,27 @@ limited() {
     grep -qE '^[0-9]+ ' "/sys/fs/cgroup$(sed -n 's/^0:://p' "/proc/$pid/cgroup")/cpu.max"
 }
 
-has_a_volume() { grep -q ' /var/lib/klamm-agent/.* xfs ' /proc/mounts; }
+has_a_volume() { grep -q ' /var/lib/klamm-agent/.* ext4 ' /proc/mounts; } # encrypted volumes are ext4
+
+encrypted() { klamm cluster describe inside -o json | grep -q 'all [0-9]* volumes are encrypted'; }
+
+isolated() { # according to the kernel, for every broker and controller
+    local pid
+    [ -n "$(brokers)" ] || return 1
+    for pid in $(brokers); do
+        [ "$(grep -cP '^(Uid:\t2100\d{6}\t.*|CapEff:\t0+|NoNewPrivs:\t1|Seccomp:\t2)$' "/proc/$pid/status")" = 4 ] || return 1
+    done
+    klamm node list -o json | grep -q '"landlockAbi": *[1-9]'
+}
+
+largest_volume_mib() { df -BM --output=size,target | grep ' /var/lib/klamm-agent/.*/broker-' | sort -n | tail -n 1 | sed 's/M.*//'; }
+
+grown_without_a_restart() {
+    local before
+    before=$(brokers)
+    [ "$(largest_volume_mib)" -le 1024 ] && klamm cluster grow inside --volume-gib 11 &&
+        [ "$(largest_volume_mib)" -gt 10240 ] && [ "$(brokers)" = "$before" ]
+}
 
 restarted() { # SERVICE, how it ends: COMMAND...
     local before pid service=$1
@@ -90,7 +110,10 @@ first_boot() {
     claim nodes_join_by_a_command join_both
     claim a_cluster_becomes_active klamm cluster create inside --subnets subnet-za,subnet-zb --instance-type kafka.t3.small --volume-gib 1
     claim its_volume_is_mounted has_a_volume
+    claim its_volumes_are_encrypted until_true 60 encrypted
+    claim its_processes_are_isolated isolated
     claim records_are_written writes 1 1000
+    claim its_volumes_grow grown_without_a_restart
     claim a_restart_of_the_agent_leaves_its_brokers restarted klamm-agent systemctl restart klamm-agent
     claim a_second_restart_too restarted klamm-agent systemctl restart klamm-agent
     claim a_killed_agent_adopts_its_brokers restarted klamm-agent killed klamm-agent
@@ -130,6 +153,7 @@ second_boot() {
     claim brokers_ended_in_order_before_the_reboot ended_in_order "$expected"
     claim brokers_are_launched_again until_true 180 run_again "$expected"
     claim all_records_are_there until_true 180 reads_all
+    claim processes_are_isolated_again isolated
     claim records_are_written_again writes 2001 3000
     claim and_are_read until_true 60 reads_all
     claim who_removes_the_agent_stops_its_brokers eval 'dpkg -r klamm-agent && nothing_runs_on_node_a'
