@@ -127,8 +127,8 @@ def wait_in_sync(cluster, topics):
 def make_victim_lead(cluster, topics):
     """Elects the victim, and waits until every broker has applied the result, which is after the response."""
     def is_known_by(node):
-        leaders = raw.leaders(cluster.net.address[node.host], BROKER_PORT)
-        return all(leaders.get((topic, 0)) == VICTIM for topic in topics)
+        known = raw.partitions(cluster.net.address[node.host], BROKER_PORT)
+        return all((topic, 0) in known and known[topic, 0].leader == VICTIM for topic in topics)
 
     def is_elected():
         """Only the controller knows whether the victim is in sync now: a broker may report an earlier ISR."""

@@ -1,8 +1,10 @@
 """Requests to one broker, byte by byte: what librdkafka cannot send, or sends to whom it likes."""
 import socket
 import struct
+from collections import namedtuple
 
 FLEXIBLE = b"\0"  # what a header has more, from some version of its request on
+Partition = namedtuple("Partition", "leader replicas isr")
 
 
 def text(value):
@@ -23,6 +25,9 @@ class Reader:
     def bytes(self, size):
         self.at += max(size, 0)
         return self.data[self.at - max(size, 0):self.at]
+
+    def numbers(self):
+        return tuple(self.take("i") for _ in range(self.take("i")))
 
     def text(self):
         return self.bytes(self.take("h")).decode()
@@ -65,8 +70,8 @@ def knows(address, port, topic):
     return answer.take("h") == 0
 
 
-def leaders(address, port):
-    """{(topic, partition): leader} according to that broker's own metadata: Metadata, version 1."""
+def partitions(address, port):
+    """{(topic, index): Partition} according to that broker's own metadata: Metadata, version 1."""
     answer = ask(address, port, 3, 1, struct.pack(">i", -1))
     for _ in range(answer.take("i")):
         answer.take("i"), answer.text(), answer.take("i"), answer.text()
@@ -76,9 +81,7 @@ def leaders(address, port):
         _, topic, _ = answer.take("h"), answer.text(), answer.take("b")
         for _ in range(answer.take("i")):
             _, index = answer.take("h"), answer.take("i")
-            found[topic, index] = answer.take("i")
-            answer.bytes(4 * answer.take("i"))  # the replicas
-            answer.bytes(4 * answer.take("i"))  # the in-sync replicas
+            found[topic, index] = Partition(answer.take("i"), answer.numbers(), answer.numbers())
     return found
 
 

@@ -99,7 +99,7 @@ def check(cluster, allowed):
         assert set(p.replicas) <= set(allowed), f"{topic}-{number}: {p.replicas}"
         assert len({zone(b) for b in p.replicas}) == len(p.replicas) == 3, f"{topic}-{number}: {p.replicas}"
         assert p.leader == p.replicas[0], f"{topic}-{number}: {p.leader} leads {p.replicas}"
-    assert throttles(cluster) == []
+    until(lambda: throttles(cluster) == [], 2, "every broker has applied the removal of the throttles", 0.1)
 
 
 @long

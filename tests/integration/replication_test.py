@@ -330,11 +330,17 @@ def deleted_records_go_on_every_replica():
 
 
 def set_on_brokers(cluster, name, value):
+    """Returns when every broker has applied the setting, which is after the controller's response."""
+    def is_applied(resource):
+        entries = admin.describe_configs([resource])[resource].result(10 * PATIENCE)
+        return name in entries and entries[name].value == value
+
     admin = cluster.admin()
     for b in cluster.brokers:
         entry = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
         wanted = ConfigResource(ConfigResource.Type.BROKER, str(b.id), incremental_configs=[entry])
         admin.incremental_alter_configs([wanted])[wanted].result(10 * PATIENCE)
+        until(lambda: is_applied(wanted), WHOLE_SECONDS, f"broker {b.id} has {name}={value}")
 
 
 def refill(side, unlimited):

@@ -94,7 +94,7 @@ def spread(c, brokers):
         mean = sum(s[column] for s in share.values()) / len(share)
         # By leaders only their number counts; replicas are spread by size, of which these topics differ little.
         assert all(abs(s[column] - mean) <= max(2, mean / 3) for s in share.values()), f"{what}: {share}"
-    assert throttles(c) == []
+    until(lambda: throttles(c) == [], 2, "every broker has applied the removal of the throttles", 0.1)
     return share
 
 
