@@ -110,7 +110,8 @@ static bool take(struct execute *x, const struct rebalance_move *m, const struct
 {
     const struct rebalance_partition *in = &x->in.partitions[m->partition];
     const struct survey_partition *now = survey_find(s, in->topic, in->partition);
-    struct execute_target t = { in->topic, in->partition, m->replicas, m->replicas_n, m->added_n > 0 };
+    struct execute_target t = { in->topic, in->partition, m->replicas, m->replicas_n, m->added_n > 0,
+                                m->replicas_n != in->replicas_n };
 
     if (m->why == REBALANCE_ELECT || !now ||
         same(now->replicas, now->replicas_n, m->replicas, m->replicas_n))
@@ -151,7 +152,7 @@ static void fill_elections(struct execute *x, const struct survey *s)
 
         if (p->leader != p->replicas[0] && survey_holds(p->isr, p->isr_n, p->replicas[0]))
             x->batch[n++] = (struct execute_target){ p->topic, p->partition, p->replicas, p->replicas_n,
-                                                     false };
+                                                     false, false };
     }
     x->batch_n = n;
 }

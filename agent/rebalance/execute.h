@@ -12,7 +12,11 @@
  *
  * A plan is carried out as it was shown: a partition that has changed since is left alone. Then the cluster
  * is looked at again, and planned for again at most EXECUTE_PASSES_MAX times while draining brokers hold
- * replicas (topics may have been made meanwhile) or moves were refused. */
+ * replicas (topics may have been made meanwhile) or moves were refused.
+ *
+ * A broker's metadata can still list the old and new replicas of a reassignment that the controller has
+ * completed. A move that is planned from that list would raise the replication factor, so the controller must
+ * be asked to refuse such a change for every target without `changes_factor`. */
 #ifndef KLAMM_AGENT_REBALANCE_EXECUTE_H
 #define KLAMM_AGENT_REBALANCE_EXECUTE_H
 
@@ -55,6 +59,7 @@ struct execute_target {
     const int32_t *replicas;
     int32_t replicas_n;
     bool copies;
+    bool changes_factor; /* the plan changes the replication factor on purpose */
 };
 
 struct execute {

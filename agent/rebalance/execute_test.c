@@ -154,6 +154,7 @@ static void submit(struct model *m, bool refuse)
 
         assert_int_equal(p->left, 0); /* nothing is moved that moves */
         assert_int_equal(t->replicas_n, 3);
+        assert_false(t->changes_factor);
         if (refuse && !rng_below(&m->r, 5)) {
             execute_refused(&m->x, t, "INVALID_REPLICA_ASSIGNMENT");
             continue;

@@ -31,6 +31,9 @@ void run_learn(struct run *r);
 err_t run_call(struct run *r, int32_t broker, int16_t api_key, const void *msg, struct arena *a,
                const void **ret, struct why *reterr);
 
+/* The version that run_call would use with the first broker that it tries; -1 if none is connected. */
+int16_t run_version(const struct run *r, int16_t api_key);
+
 /* What `broker` knows of the cluster; -1: any. */
 err_t run_metadata(struct run *r, int32_t broker, struct survey *ret, struct why *reterr);
 /* Who is there and what it holds, into the survey; its brokers are nodes from then on. */
@@ -54,7 +57,8 @@ err_t run_feature(struct run *r, const char *name, int16_t *ret, struct why *ret
  * cluster refuses. */
 err_t run_release(struct run *r, struct why *reterr);
 
-/* The requests. Errors are of the whole request; refusals of single targets go to execute_refused. */
+/* The requests. Errors are of the whole request; refusals of single targets go to execute_refused.
+ * run_submit returns ERR_AGAIN if the controller finds that a move was planned from outdated metadata. */
 err_t run_throttle(struct run *r, struct why *reterr);
 err_t run_submit(struct run *r, struct why *reterr);
 err_t run_elect(struct run *r, struct why *reterr);

@@ -91,6 +91,14 @@ static err_t call(struct run_node *n, const struct kf_security *security, int16_
     return why(reterr, e, "%s:%u: %s", n->host, n->port, reason.text[0] ? reason.text : err_text(e));
 }
 
+int16_t run_version(const struct run *r, int16_t api_key)
+{
+    for (unsigned i = 0; i < r->nodes_n; i++)
+        if (r->nodes[i].client)
+            return kf_client_version(r->nodes[i].client, api_key);
+    return -1;
+}
+
 err_t run_call(struct run *r, int32_t broker, int16_t api_key, const void *msg, struct arena *a,
                const void **ret, struct why *reterr)
 {

@@ -29,7 +29,7 @@ static void put_move(struct kf_alter_partition_reassignments_request *q, struct 
     t->partitions[t->partitions_n++].replicas_n = n;
 }
 
-/* Tells execute_refused of every partition that was refused. */
+/* Calls execute_refused for each partition that was refused, unless its move was merely outdated. */
 static err_t reassign(struct run *r, struct kf_alter_partition_reassignments_request *q, struct arena *a,
                       struct why *reterr)
 {
@@ -49,11 +49,14 @@ static err_t reassign(struct run *r, struct kf_alter_partition_reassignments_req
             };
             struct str text = got->responses[t].partitions[p].error_message;
 
-            if (code && code != KF_ERR_NO_REASSIGNMENT_IN_PROGRESS)
+            if (code == KF_ERR_INVALID_REPLICATION_FACTOR && !q->allow_replication_factor_change)
+                e = why(reterr, ERR_AGAIN, "waiting for a broker to apply the latest assignment of %.*s-%d",
+                        STR_ARG(target.topic), target.partition);
+            else if (code && code != KF_ERR_NO_REASSIGNMENT_IN_PROGRESS)
                 execute_refused(r->x, &target,
                                 arena_printf(a, "%s: %.*s", kf_error_name(code), STR_ARG(text)));
         }
-    return ERR_OK;
+    return e;
 }
 
 static struct kf_alter_partition_reassignments_request request(struct arena *a, size_t topics)
@@ -82,18 +85,31 @@ static void sort(struct execute_target *v, unsigned n)
     }
 }
 
-err_t run_submit(struct run *r, struct why *reterr)
+/* Submits the targets whose `changes_factor` has this value, because the flag applies to a whole request. */
+static err_t submit(struct run *r, bool changes_factor, struct why *reterr)
 {
     OWNED_ARENA a = { 0 };
     struct kf_alter_partition_reassignments_request q = request(&a, r->x->batch_n);
 
-    sort(r->x->batch, r->x->batch_n);
+    /* Version 0, the only one before Apache Kafka 4.1, cannot express the check. */
+    q.allow_replication_factor_change =
+        changes_factor || run_version(r, KF_API_ALTER_PARTITION_REASSIGNMENTS) == 0;
     for (unsigned i = 0; i < r->x->batch_n; i++) {
         const struct execute_target *t = &r->x->batch[i];
 
-        put_move(&q, &a, t->topic, t->partition, t->replicas, t->replicas_n, r->x->batch_n);
+        if (t->changes_factor == changes_factor)
+            put_move(&q, &a, t->topic, t->partition, t->replicas, t->replicas_n, r->x->batch_n);
     }
-    return reassign(r, &q, &a, reterr);
+    return q.topics_n ? reassign(r, &q, &a, reterr) : ERR_OK;
+}
+
+err_t run_submit(struct run *r, struct why *reterr)
+{
+    err_t e;
+
+    sort(r->x->batch, r->x->batch_n);
+    e = submit(r, false, reterr);
+    return e ? e : submit(r, true, reterr);
 }
 
 err_t run_take_back(struct run *r, struct why *reterr)

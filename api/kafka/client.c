@@ -97,6 +97,11 @@ struct kf_client *kf_client_free(struct kf_client *c)
     return NULL;
 }
 
+int16_t kf_client_version(const struct kf_client *c, int16_t api_key)
+{
+    return kf_channel_version(c->channel, api_key, -1);
+}
+
 err_t kf_client_call(struct kf_client *c, int16_t api_key, int16_t version_max, const void *msg,
                      struct arena *a, const void **ret, struct why *reterr)
 {

@@ -22,6 +22,9 @@ err_t kf_client_new_secure(const char *host, uint16_t port, const struct kf_secu
 struct kf_client *kf_client_free(struct kf_client *c);
 DEFINE_OWNED(kf_client)
 
+/* The newest version of the API that both sides support; -1 if there is none. */
+int16_t kf_client_version(const struct kf_client *c, int16_t api_key);
+
 /* Sends `msg` in the newest common version (at most `version_max`; -1: no bound); the response lives
  * in `a`. Errors as kf_channel_call, and of the connection. Error codes inside the response are the
  * caller's to read. */

@@ -58,10 +58,10 @@ class Drained(Managed):
     def placed(self, node):
         return sorted(p["id"] for p in self.node(node)["processes"])
 
-    def start_slow_drain(self):
+    def start_slow_drain(self, mib=40):
         """Returns while the replicas of broker 1 are being copied to the temporary broker."""
         records.create_topic(self.bootstrap, "large", 1, replicas=3)
-        records.fill(self.bootstrap, "large", 1, 40, seed=1)
+        records.fill(self.bootstrap, "large", 1, mib, seed=1)
         self.add_spare()
         self.klamm("node", "drain", "agent-a", "--rate-mib", "1", "--no-wait")
         until(lambda: "such as" in self.drain()["reason"], 60, "replicas are being copied", 0.1)
@@ -225,6 +225,17 @@ def topics_that_are_created_during_a_drain_survive_without_cordons():
     return f"{len(created)} topics; the brokers were emptied {phases.count('evacuate') + phases.count('restore')} times"
 
 
+@long
+def a_topic_that_needs_the_temporary_broker_loses_one_replica():
+    with WithoutCordons() as k:
+        k.fill()
+        k.start_slow_drain(mib=8)
+        records.create_topic(k.bootstrap, "wide", 1, replicas=4)
+        assert k.wait_for_end()["state"] == "done"
+        k.check_sound()
+        assert sorted(records.partitions_of(k.bootstrap, "wide")[0].replicas) == [1, 2, 3]
+
+
 if __name__ == "__main__":
     run([a_drain_resumes_after_klammd_is_killed_in_each_phase,
          a_drain_resumes_after_all_agents_are_killed_in_each_phase,
@@ -232,4 +243,5 @@ if __name__ == "__main__":
          the_loss_of_the_target_ends_in_a_sound_cluster,
          the_loss_of_the_source_ends_in_a_sound_cluster,
          clusters_are_drained_in_turn_and_the_keys_of_the_node_are_revoked,
-         topics_that_are_created_during_a_drain_survive_without_cordons])
+         topics_that_are_created_during_a_drain_survive_without_cordons,
+         a_topic_that_needs_the_temporary_broker_loses_one_replica])
