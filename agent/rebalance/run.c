@@ -264,6 +264,8 @@ static void end_to_retire(struct run *r)
                        "; %s; a broker that is still cordoned gets no new partitions until you delete its "
                        "cordoned.log.dirs setting",
                        reason.text);
+    else
+        pause_ms(r, 2 * HEARTBEAT_MS); /* until then, the controller leaves them out of new topics */
 }
 
 /* True when it is over. */
