@@ -66,9 +66,13 @@ def dial(c: SaslCluster) -> Connection:
     return Connection((c.net.address[c.brokers[0].host], SASL_PORT))
 
 
+def log_in_with_password(c: SaslCluster, name: str, password: str) -> Connection:
+    return until(lambda: accepted(lambda: dial(c).login_scram(name, password.encode())), 10, f"{name} logs in")
+
+
 def set_password(c: SaslCluster, name: str, password: str) -> Connection:
     c.user(SCRAM, name, password)
-    return until(lambda: accepted(lambda: dial(c).login_scram(name, password.encode())), 10, f"{name} logs in")
+    return log_in_with_password(c, name, password)
 
 
 def by_default_connections_outlive_their_password_as_in_kafka() -> None:
@@ -94,8 +98,9 @@ def scram_users_of_the_metadata_log_and_tokens_lose_their_connections() -> None:
         polling.wait_closed()
         assert idle.is_served()
         c.user(SCRAM, "alice", None)
-        again = set_password(c, "alice", "two")
-        idle.wait_closed()
+        c.user(SCRAM, "alice", "two")
+        idle.wait_closed()  # before the next login, which the old credential would also allow
+        again = log_in_with_password(c, "alice", "two")
         c.user(SCRAM, "alice", None)
         again.wait_closed()
 

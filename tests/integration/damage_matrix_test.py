@@ -306,6 +306,8 @@ def a_topic_that_was_recreated_while_a_broker_was_down_is_fetched():
         admin = cluster.admin()
         admin.delete_topics(["again"])["again"].result()
         cluster.brokers.remove(victim)
+        until(lambda: not any(raw.knows(cluster.net.address[b.host], BROKER_PORT, "again") for b in cluster.brokers),
+              WHOLE_SECONDS, "no broker accepts records for the deleted topic")
         cluster.topic("again", replicas=[[1, 2, 3]])
         cluster.brokers.append(victim)
         write_round(cluster, ["again"], 1, committed)

@@ -19,6 +19,15 @@ def create_topic(bootstrap, name, partitions, seconds=120, config=None, replicas
     return name
 
 
+def wait_until_known(bootstrap, topic, client=None):
+    """Brokers apply a new topic after the controller's response. A new client asks its bootstrap broker first."""
+    def is_known_by(address):
+        admin = AdminClient({**(client or {}), "bootstrap.servers": address})
+        return topic in admin.list_topics(timeout=10 * PATIENCE).topics
+    for address in bootstrap.split(","):
+        until(lambda: is_known_by(address), 30, f"{address} knows {topic}", 0.05)
+
+
 def create_topic_amid_deaths(bootstrap, name, partitions):
     """As create_topic, by who goes on when a broker or controller that has just been killed does not answer yet."""
     def made():

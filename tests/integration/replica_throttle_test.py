@@ -37,6 +37,7 @@ def alter(m, kind, name, key, value):
 
 def create_filled_topic(m, name, mib):
     records.create_topic(m.bootstrap, name, 1)
+    records.wait_until_known(m.bootstrap, name)
     records.fill(m.bootstrap, name, 1, mib, 1)
 
 
