@@ -57,6 +57,20 @@ static int16_t append_error(err_t e)
     return KF_ERR_UNKNOWN_SERVER_ERROR;
 }
 
+/* A producer's first batch is refused if it arrives before this broker has applied the new partition. If its
+ * second batch were then appended, the first could never be, and librdkafka reports it as delivered
+ * (KAFKA-15591). The wait is limited because a producer keeps its sequence when its topic is recreated. */
+static bool awaits_first_batch(struct broker *b, struct partition *p, const struct producer_batch *batch)
+{
+    enum { FIRST_BATCH_WAIT_MS = 3000 };
+
+    if (batch->first_sequence <= 0 || log_end_offset(p->log) > 0)
+        return false;
+    if (!p->first_batch_due_ms)
+        p->first_batch_due_ms = loop_now_ms(b->loop) + FIRST_BATCH_WAIT_MS;
+    return loop_now_ms(b->loop) < p->first_batch_due_ms;
+}
+
 /* True when the batch is to be appended; else `ret` says what became of it. */
 static bool check_producer(struct broker *b, struct partition *p,
                            const struct producer_batch *batch, uint64_t ticket,
@@ -73,7 +87,11 @@ static bool check_producer(struct broker *b, struct partition *p,
     }
     switch (producer_decide(&p->producers, batch, b->verifies_txns, ticket, &old)) {
     case PRODUCER_APPEND:
-        return true;
+        if (!awaits_first_batch(b, p, batch))
+            return true;
+        /* Clients retry after this error. OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal in librdkafka. */
+        *ret = refuse(KF_ERR_NOT_LEADER_OR_FOLLOWER, "The new partition awaits the producer's first batch");
+        return false;
     case PRODUCER_DUPLICATE:
         *ret = (struct append_result){
             .base_offset = old.base_offset, .last_offset = old.last_offset, .duplicate = true,
