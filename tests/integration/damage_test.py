@@ -361,6 +361,7 @@ def a_broker_starts_with_the_directories_that_work():
             assert victim.terminate(), name
             it_is_whole_again(victim, more)
             victim.start()
+            until(lambda: victim.log_text().count("broker_running") == n * 2 + 1, WHOLE_SECONDS, f"{name}: it runs again")
             c.wait_whole("start")
         victim.terminate()
         victim.breaks("w", "data")  # the metadata log is there

@@ -86,12 +86,6 @@ def drain_broker_1(proxy, meanwhile=lambda: None):
     assert process.returncode == 0, output
 
 
-def check_one_replica_left(cluster):
-    """A drain ends only when every broker has applied the last move."""
-    replicas = cluster.partition("t").replicas
-    assert replicas in ([2], [3]), replicas
-
-
 def outdated_metadata_does_not_raise_the_replication_factor():
     with Cluster({**LONG, "broker.session.timeout.ms": 60000, "min.insync.replicas": 1}) as c:
         c.topic("t", replicas=[[1]])
@@ -107,7 +101,8 @@ def outdated_metadata_does_not_raise_the_replication_factor():
             c.broker(2).signal(signal.SIGCONT)
         drain_broker_1(proxy, complete_reassignment)
         assert proxy.submitted, "no plan was made from the outdated metadata"
-        check_one_replica_left(c)
+        replicas = c.partition("t").replicas
+        assert replicas in ([2], [3]), replicas
 
 
 def a_cluster_without_the_replication_factor_check_is_rebalanced():
@@ -116,7 +111,7 @@ def a_cluster_without_the_replication_factor_check_is_rebalanced():
         proxy = OldBroker(c.net.address[c.broker(3).host])
         drain_broker_1(proxy)
         assert proxy.version == 0
-        check_one_replica_left(c)
+        assert 1 not in c.partition("t").replicas  # version 0 cannot protect their number
 
 
 if __name__ == "__main__":
