@@ -33,9 +33,9 @@ import transactions
 from confluent_kafka.admin import AdminClient, NewTopic
 from creation import measure_creations
 from drivers import LibrdkafkaDriver
+from engines import order_engines
 from method import Mark
 from payload import write_payload
-from published import order_engines
 from sampling import sample_load
 from workloads import Kind, Workload, choose_timing
 

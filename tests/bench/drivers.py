@@ -9,9 +9,9 @@ from pathlib import Path
 from clusters import LOAD
 from one_node import APACHE, BUILD
 from processes import ProcessGroup
-from request_shape import RequestShape
+from request_shape import RequestShape, count_batch_records
 from servers import Servers
-from workloads import Kind, Workload
+from workloads import PREBUILT_BATCHES_PER_REQUEST, PREBUILT_CONNECTIONS, PREBUILT_IN_FLIGHT, Kind, Workload
 
 CLIENT_JAVA_OPTIONS = "-Xmx512m -XX:+UseG1GC -XX:MaxGCPauseMillis=20"
 JAVA_RUN_SECONDS = 3600  # longer than any run; the harness stops the clients
@@ -51,7 +51,7 @@ class Driver:
             produced += acknowledged
             consumed += received
             latencies_ms += [ns / 1e6 for ns in latencies_ns]
-        return Progress(produced, None if self.workload.kind is Kind.FULL_SPEED else consumed, latencies_ms)
+        return Progress(produced, None if self.workload.rate is None else consumed, latencies_ms)
 
     def read_numbers(self, process: subprocess.Popen[str]) -> list[int]:
         assert process.stdout
@@ -115,19 +115,47 @@ class JavaDriver(Driver):
         return Progress(produced, int(counts[-1]) if counts else 0, [])
 
 
+class PrebuiltDriver(Driver):
+    """feed.c."""
+
+    def __init__(self, workload: Workload, directory: Path, servers: Servers) -> None:
+        super().__init__(workload, directory, servers.processes.list_pids())
+        self.servers = servers
+
+    def start_load(self) -> None:
+        workload = self.workload
+        flags = {"-a": workload.nodes > 1, "-t": workload.tls, "-z": workload.client_compression == "zstd"}
+        leaders = [f"{address}={','.join(map(str, partitions))}"
+                   for address, partitions in self.servers.find_leaders(workload).items()]
+        command = [BUILD / "feed", "-r", workload.record_bytes, "-n", count_batch_records(workload),
+                   "-p", PREBUILT_BATCHES_PER_REQUEST, "-c", PREBUILT_CONNECTIONS, "-f", PREBUILT_IN_FLIGHT,
+                   *(flag for flag, is_set in flags.items() if is_set),
+                   workload.name, self.directory / "payload", *leaders]
+        self.processes.start_process("feed", command, piped=True)
+
+
+def create_driver(workload: Workload, directory: Path, servers: Servers) -> Driver:
+    if workload.kind is Kind.JAVA:
+        return JavaDriver(workload, directory, servers)
+    if workload.kind is Kind.PREBUILT:
+        return PrebuiltDriver(workload, directory, servers)
+    return LibrdkafkaDriver(workload, directory, servers.processes.list_pids(), servers.format_bootstrap())
+
+
 class LimitDriver(Driver):
     """limit.c, which contains both the servers and the clients."""
 
-    def __init__(self, workload: Workload, directory: Path, shape: RequestShape) -> None:
+    def __init__(self, workload: Workload, directory: Path, shape: RequestShape,
+                 environment: dict[str, str] | None = None) -> None:
         super().__init__(workload, directory, [])
-        self.shape = shape
+        self.shape, self.environment = shape, environment
 
     def start_load(self) -> None:
         workload = self.workload
         request_rate = max(1, round(workload.rate / self.shape.records)) if workload.rate else 0
         command = [BUILD / "limit", self.directory, self.shape.size, request_rate, workload.nodes - 1,
-                   int(workload.kind is not Kind.FULL_SPEED), *([self.directory / "broker.pem"] * workload.tls)]
-        self.server_pids = self.read_numbers(self.processes.start_process("limit", command, piped=True))
+                   int(workload.rate is not None), *([self.directory / "broker.pem"] * workload.tls)]
+        self.server_pids = self.read_numbers(self.processes.start_process("limit", command, self.environment, piped=True))
 
     def read_progress(self) -> Progress:
         requests = super().read_progress()

@@ -7,7 +7,7 @@
  * and checks nothing, and the consumer sends no fetch requests.
  *
  * RATE is in requests per second; 0 means full speed. FOLLOWERS is 0 to 2 and CONSUMERS is 0 or 1.
- * With KEYSTORE, a PEM key and certificate, the producer and the consumer use TLS.
+ * With KEYSTORE, a PEM key and certificate, all connections use TLS.
  *
  * The servers are child processes and the clients are threads of this process. The first line of
  * output lists the servers' process IDs; load_progress.h describes the other lines. */
@@ -75,6 +75,8 @@ __attribute__((noreturn)) static void serve_requests(struct server *s)
         link_start_tls(&s->source, s->keystore);
     if (s->keystore && s->consumer_count)
         link_start_tls(&s->consumer, s->keystore);
+    for (long i = 0; s->keystore && i < s->follower_count; i++)
+        link_start_tls(&s->followers[i], NULL);
     for (;;) {
         link_receive(&s->source, request, options.request_bytes);
         for (long i = 0; i < s->follower_count; i++)
@@ -116,7 +118,7 @@ static void start_servers(struct link *producer, struct link *consumer)
     pid_t pids[FOLLOWERS_MAX + 1] = { 0 };
 
     for (long i = 0; i < options.followers; i++) {
-        struct server follower = { 0 };
+        struct server follower = { .keystore = options.keystore };
 
         link_connect_pair(&leader.followers[i], &follower.source);
         pids[i + 1] = start_server(&follower);

@@ -1,12 +1,13 @@
 #include "tests/bench/limit_link.h"
 
+#include <arpa/inet.h>
 #include <err.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { TLS_READ_BUFFER_BYTES = 256 * 1024 };
+enum { TLS_READ_BUFFER_BYTES = 256 * 1024, TLS_WRITE_BUFFER_BYTES = 256 * 1024 };
 
 static struct link make_link(int fd)
 {
@@ -33,6 +34,17 @@ void link_connect_pair(struct link *client, struct link *server)
     close(listener);
 }
 
+void link_connect(struct link *link, const char *address, uint16_t port)
+{
+    struct sockaddr_in peer = { .sin_family = AF_INET, .sin_port = htons(port) };
+
+    if (inet_pton(AF_INET, address, &peer.sin_addr) != 1)
+        errx(2, "%s is not an IPv4 address", address);
+    *link = make_link(socket(AF_INET, SOCK_STREAM, 0));
+    if (connect(link->fd, (struct sockaddr *)&peer, sizeof(peer)))
+        err(1, "cannot connect to %s:%d", address, port);
+}
+
 void link_start_tls(struct link *link, const char *keystore)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_method());
@@ -52,6 +64,15 @@ void link_start_tls(struct link *link, const char *keystore)
         errx(1, "the TLS handshake failed");
 }
 
+void link_combine_writes(struct link *link)
+{
+    BIO *buffer = BIO_new(BIO_f_buffer()), *sink = BIO_new_socket(link->fd, BIO_NOCLOSE);
+
+    if (!buffer || !sink || BIO_set_write_buffer_size(buffer, TLS_WRITE_BUFFER_BYTES) != 1)
+        errx(1, "cannot create a write buffer");
+    SSL_set0_wbio(link->tls, BIO_push(buffer, sink));
+}
+
 void link_send(struct link *link, const void *bytes, size_t size)
 {
     for (size_t done = 0; done < size;) {
@@ -63,6 +84,8 @@ void link_send(struct link *link, const void *bytes, size_t size)
             errx(1, "the connection closed while sending");
         done += (size_t)n;
     }
+    if (link->tls && BIO_flush(SSL_get_wbio(link->tls)) != 1)
+        errx(1, "the connection closed while sending");
 }
 
 void link_receive(struct link *link, void *bytes, size_t size)

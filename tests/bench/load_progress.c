@@ -43,6 +43,11 @@ void progress_count_delivery(bool succeeded)
     increment_counter(succeeded ? &acknowledged : &failed);
 }
 
+void progress_add_deliveries(int64_t count)
+{
+    atomic_fetch_add_explicit(&acknowledged, count, memory_order_relaxed);
+}
+
 void progress_count_receipt(int64_t sent_ns)
 {
     latencies_ns[received % LATENCIES_MAX] = progress_read_clock_ns() - sent_ns;

@@ -16,6 +16,8 @@
 void progress_start_reporting(void);
 /* Counts a delivery result. Only one thread may call it. */
 void progress_count_delivery(bool succeeded);
+/* Counts successful deliveries. Any thread may call it, if none calls progress_count_delivery(). */
+void progress_add_deliveries(int64_t count);
 /* Counts a received message that was sent at `sent_ns`, and records its latency. */
 void progress_count_receipt(int64_t sent_ns);
 

@@ -19,12 +19,13 @@ def read_cpu_seconds(pids: Iterable[int]) -> float:
     return sum(time.clock_gettime((~pid << 3) | 2) for pid in pids)
 
 
-def read_thread_seconds(pids: Iterable[int]) -> dict[int, float]:
+def read_thread_seconds(pids: Iterable[int]) -> dict[method.Thread, float]:
     seconds = {}
     for pid in pids:
         for task in Path(f"/proc/{pid}/task").iterdir():
             try:
-                seconds[int(task.name)] = int((task / "schedstat").read_text().split()[0]) / 1e9
+                thread = method.Thread(pid, int(task.name), (task / "comm").read_text().strip())
+                seconds[thread] = int((task / "schedstat").read_text().split()[0]) / 1e9
             except OSError:  # the thread has exited
                 continue
     return seconds

@@ -29,6 +29,21 @@ class Mark(StrEnum):
     DISTURBED = "disturbed"
 
 
+class Role(StrEnum):
+    """The groups of a klamm broker's threads."""
+    REACTOR = "reactor"
+    NETWORK = "network"
+    IO = "I/O"
+    OTHER = "other"
+
+
+@dataclass(frozen=True)
+class Thread:
+    pid: int
+    tid: int
+    name: str
+
+
 @dataclass(frozen=True)
 class Timing:
     """Durations in seconds. Samples are one second apart, so these also count samples."""
@@ -49,8 +64,8 @@ class Sample:
     other_cpu: float = 0.0
     idle: float = 0.0  # the mean over the cores
     steal: float = 0.0  # the mean over the cores
-    server_threads: dict[int, float] = field(default_factory=dict)
-    client_threads: dict[int, float] = field(default_factory=dict)
+    server_threads: dict[Thread, float] = field(default_factory=dict)
+    client_threads: dict[Thread, float] = field(default_factory=dict)
     latencies_ms: Sequence[float] = ()  # since the previous sample
 
 
@@ -70,6 +85,7 @@ class Measurement:
     p99_ms: float | None
     bottleneck: str | None  # at full speed only
     marks: list[Mark]
+    role_cores: dict[Role, float] = field(default_factory=dict)  # at full speed only
 
 
 def compute_cost(first: Sample, last: Sample) -> float:
@@ -123,6 +139,33 @@ def find_bottleneck(first: Sample, last: Sample) -> str:
     return side if cores >= BUSY_THREAD_CORES else f"no single thread (busiest: {side})"
 
 
+def classify_thread(thread: Thread) -> Role:
+    if thread.tid == thread.pid:
+        return Role.REACTOR
+    if thread.name.startswith("klamm-net-"):
+        return Role.NETWORK
+    return Role.IO if thread.name.startswith("klamm-io-") else Role.OTHER
+
+
+def compute_thread_cores(samples: Sequence[Sample]) -> dict[Thread, float]:
+    """The cores that each server thread used, including threads that started or exited between the samples."""
+    # A new thread can be sampled before it has set its name, so only the ID identifies it.
+    before = {thread.tid: cpu for thread, cpu in samples[0].server_threads.items()}
+    latest = {thread.tid: (thread, cpu) for sample in samples[1:] for thread, cpu in sample.server_threads.items()}
+    seconds = samples[-1].time - samples[0].time
+    return {thread: (cpu - before.get(tid, 0)) / seconds for tid, (thread, cpu) in latest.items()}
+
+
+def sum_role_cores(thread_cores: dict[Thread, float]) -> dict[Role, float]:
+    return {role: sum(cores for thread, cores in thread_cores.items() if classify_thread(thread) is role)
+            for role in Role} if thread_cores else {}
+
+
+def project_ceiling(reactor_cost: float, total_cost: float, cores: int) -> float:
+    """GB/s from costs in CPU seconds per GB. The reactor can use one core, and all threads together `cores`."""
+    return min(1 / reactor_cost, cores / total_cost)
+
+
 def find_percentile(ordered: Sequence[float], percent: int) -> float | None:
     return ordered[len(ordered) * percent // 100] if ordered else None
 
@@ -154,7 +197,8 @@ def evaluate_samples(samples: Sequence[Sample], timing: Timing, offered: float |
         other_cores=other_cores, utilisation=utilisation, steal=steal, consumer_lag=lag,
         p50_ms=find_percentile(latencies, 50), p99_ms=p99_ms,
         bottleneck=find_bottleneck(first, last) if offered is None else None,
-        marks=[mark for mark, found in findings.items() if found])
+        marks=[mark for mark, found in findings.items() if found],
+        role_cores=sum_role_cores(compute_thread_cores(measured)))
 
 
 def conclude_run(samples: Sequence[Sample], timing: Timing, offered: float | None) -> Measurement | None:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import method
 import report
-from method import Mark, Measurement, Sample, Timing
+from method import Mark, Measurement, Sample, Thread, Timing
 from results import Results, Run
 from workloads import WORKLOADS, choose_timing
 
@@ -108,8 +108,8 @@ class MarkTest(unittest.TestCase):
         for server, client, idle, expected in ((9, 2, 4, "server"), (2, 9, 4, "client"),
                                                (8, 11, 0, "machine, mostly client"),
                                                (3, 2, 7, "no single thread (busiest: server)")):
-            last = Sample(10, 1, server, client_cpu=client, idle=idle, server_threads={1: server},
-                          client_threads={2: client})
+            last = Sample(10, 1, server, client_cpu=client, idle=idle, server_threads={Thread(1, 1, "s"): server},
+                          client_threads={Thread(2, 2, "c"): client})
             self.assertEqual(method.find_bottleneck(Sample(0, 0, 0), last), expected)
 
 

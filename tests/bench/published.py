@@ -1,16 +1,19 @@
 """Runs the published workloads in alternating pairs and saves the results after every run."""
 import dataclasses
 import json
+import os
 import sys
 import time
 import traceback
 from collections.abc import Sequence
 from pathlib import Path
 
+import idle
 import machine
 import report
 import request_shape
-from drivers import Driver, JavaDriver, LibrdkafkaDriver, LimitDriver
+from drivers import Driver, LimitDriver, create_driver
+from engines import Launch, order_engines, plan_launches
 from payload import write_payload
 from results import Results, Run
 from sampling import sample_load
@@ -19,11 +22,6 @@ from servers import Servers
 from workloads import Kind, Workload, choose_timing
 
 OBSERVATION_SECONDS = 1
-
-
-def order_engines(pair: int) -> tuple[str, str]:
-    """Pairs are numbered from 1 and alternate: A B, B A."""
-    return ("klamm", "apache") if pair % 2 else ("apache", "klamm")
 
 
 def observe_requests(servers: Servers, workload: Workload) -> request_shape.RequestShape | None:
@@ -38,8 +36,8 @@ def observe_requests(servers: Servers, workload: Workload) -> request_shape.Requ
 class Benchmark:
     """`directory` receives the data. The results go to `output` with the suffixes .json and .md."""
 
-    def __init__(self, results: Results, directory: Path, output: Path) -> None:
-        self.results, self.directory, self.output = results, directory, output
+    def __init__(self, results: Results, directory: Path, output: Path, baseline: Path | None) -> None:
+        self.results, self.directory, self.output, self.baseline = results, directory, output, baseline
         self.start_time = time.monotonic()
         write_payload(directory / "payload")
         certificate(directory, ["127.0.0.1"])
@@ -74,8 +72,7 @@ class Benchmark:
 
     def run_workload(self, servers: Servers, workload: Workload, pair: int) -> None:
         servers.create_topic(workload)
-        driver = (JavaDriver(workload, self.directory, servers) if workload.kind is Kind.JAVA else
-                  LibrdkafkaDriver(workload, self.directory, servers.processes.list_pids(), servers.format_bootstrap()))
+        driver = create_driver(workload, self.directory, servers)
         try:
             run = self.measure_load(driver, servers.engine, pair, servers.loaded_seconds)
             servers.processes.check_running()
@@ -88,40 +85,53 @@ class Benchmark:
         servers.loaded_seconds += run.measurement.warm_up_seconds + run.measurement.seconds
         servers.delete_topic(workload)
 
-    def run_engine(self, engine: str, workloads: Sequence[Workload], pair: int) -> None:
+    def run_launch(self, launch: Launch, workloads: Sequence[Workload], pair: int) -> None:
         """One start serves all the workloads of a topology. After a failure, the rest get new servers."""
         pending = list(workloads)
         while pending:
-            servers = Servers(engine, pending[0].nodes, self.directory)
+            servers = Servers(launch, self.directory, self.baseline)
             try:
                 servers.start_nodes()
                 while pending:
                     self.run_workload(servers, pending[0], pair)
                     pending.pop(0)
             except Exception as error:
-                self.record_failure(f"{pending.pop(0).name}, {engine}, pair {pair}", error)
+                self.record_failure(f"{pending.pop(0).name}, {launch.engine}, pair {pair}", error)
             finally:
                 servers.stop_nodes()
 
-    def run_limit(self, workload: Workload) -> None:
+    def run_limit(self, workload: Workload, pair: int) -> None:
         """Uses the largest requests that klamm received, since those are the cheapest per record."""
         observed = [run.request_shape for run in self.results.select_runs(workload.name, "klamm") if run.request_shape]
         shape = max(observed, key=lambda s: s.records, default=request_shape.derive_request_shape(workload))
         driver = LimitDriver(workload, self.directory, shape)
         try:
-            self.record_run(dataclasses.replace(self.measure_load(driver, "limit", 1), request_shape=shape))
+            self.record_run(dataclasses.replace(self.measure_load(driver, "limit", pair), request_shape=shape))
         except Exception as error:
-            self.record_failure(f"{workload.name}, limit", error)
+            self.record_failure(f"{workload.name}, limit, pair {pair}", error)
         finally:
             driver.processes.kill_all()
 
-    def run_workloads(self, workloads: Sequence[Workload], pairs: int, only: str | None) -> None:
-        for nodes in sorted({workload.nodes for workload in workloads}):
-            group = [workload for workload in workloads if workload.nodes == nodes]
+    def run_workloads(self, workloads: Sequence[Workload], pairs: int, only: Sequence[str]) -> None:
+        cpus = sorted(os.sched_getaffinity(0))
+        for key in sorted({(workload.kind is Kind.PREBUILT, workload.nodes) for workload in workloads}):
+            group = [workload for workload in workloads if (workload.kind is Kind.PREBUILT, workload.nodes) == key]
             for pair in range(1, pairs + 1):
-                for engine in order_engines(pair):
-                    if only in (None, engine):
-                        self.run_engine(engine, group, pair)
-            for workload in group:
-                if only in (None, "limit") and not workload.no_limit_reason:
-                    self.run_limit(workload)
+                for launch, served in plan_launches(group, pair, only, self.baseline is not None, cpus):
+                    if launch.engine == "limit":
+                        for workload in served:
+                            self.run_limit(workload, pair)
+                    else:
+                        self.run_launch(launch, served, pair)
+
+    def run_idle(self, pairs: int, only: Sequence[str]) -> None:
+        engines = [engine for engine in ("klamm", "baseline")
+                   if (not only or engine in only) and (engine == "klamm" or self.baseline)]
+        for pair in range(1, pairs + 1 if engines else 1):
+            servers = [Servers(Launch(engine), self.directory, self.baseline)
+                       for engine in order_engines(pair, engines)]
+            try:
+                self.results.idle_runs += idle.measure_idle(servers, pair, self.results.quick)
+            except Exception as error:
+                self.record_failure(f"idle, pair {pair}", error)
+            self.save_results()

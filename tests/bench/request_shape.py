@@ -4,12 +4,13 @@ import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from workloads import Kind, Workload
+from workloads import PREBUILT_BATCHES_PER_REQUEST, Kind, Workload
 
 RECORD_OVERHEAD_BYTES = 10
 REQUEST_OVERHEAD_BYTES = 130  # the headers of a produce request with one batch
 LIBRDKAFKA_BATCH_BYTES = 262_144  # as in load.c
 JAVA_BATCH_BYTES = 16_384  # the default of batch.size
+BATCH_OVERHEAD_BYTES = 61
 PRODUCER_MIN_BYTES = 100_000  # excludes connections that only carry metadata or heartbeats
 
 
@@ -26,9 +27,19 @@ class ProducerTotals:
     responses: int
 
 
+def count_batch_records(workload: Workload) -> int:
+    """The records in a prebuilt batch."""
+    assert workload.batch_bytes
+    return (workload.batch_bytes - BATCH_OVERHEAD_BYTES) // (workload.record_bytes + RECORD_OVERHEAD_BYTES)
+
+
 def derive_request_shape(workload: Workload) -> RequestShape:
-    """One full batch per request, or a single record in a latency workload."""
+    """One full batch per request, several prebuilt batches, or a single record in a latency workload."""
     record_bytes = workload.record_bytes + RECORD_OVERHEAD_BYTES
+    if workload.kind is Kind.PREBUILT:
+        records = PREBUILT_BATCHES_PER_REQUEST * count_batch_records(workload)
+        headers = REQUEST_OVERHEAD_BYTES + (PREBUILT_BATCHES_PER_REQUEST - 1) * BATCH_OVERHEAD_BYTES
+        return RequestShape(records * record_bytes + headers, records, "configured")
     batch_bytes = {Kind.JAVA: JAVA_BATCH_BYTES, Kind.FULL_SPEED: LIBRDKAFKA_BATCH_BYTES, Kind.LATENCY: record_bytes}
     records = batch_bytes[workload.kind] // record_bytes
     return RequestShape(records * record_bytes + REQUEST_OVERHEAD_BYTES, records, "configured")

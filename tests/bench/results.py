@@ -18,11 +18,21 @@ class Run:
 
 
 @dataclass
+class IdleRun:
+    engine: str
+    pair: int
+    resident_mib: float
+    cores: float
+    threads: int
+
+
+@dataclass
 class Results:
     quick: bool
     setup: dict[str, str]
     complete: bool = False
     runs: list[Run] = field(default_factory=list)
+    idle_runs: list[IdleRun] = field(default_factory=list)
     creation_seconds: list[float] = field(default_factory=list)
     failures: list[str] = field(default_factory=list)
 

@@ -6,23 +6,22 @@ import machine
 import method
 from drivers import Driver
 from method import Measurement, Sample, Timing
-from workloads import Kind
 
 FIRST_RECORD_SECONDS = 120
 
 
-def take_sample(driver: Driver) -> Sample:
+def take_sample(driver: Driver, with_threads: bool = False) -> Sample:
     driver.processes.check_running()
     servers, clients = driver.server_pids, driver.processes.list_pids()
     progress = driver.read_progress()
-    full_speed = driver.workload.kind is Kind.FULL_SPEED
+    with_threads |= driver.workload.rate is None  # reading them would disturb a latency run
     return Sample(
         time=time.monotonic(), produced=progress.produced, consumed=progress.consumed,
         server_cpu=machine.read_cpu_seconds(servers), client_cpu=machine.read_cpu_seconds(clients),
         idle=machine.read_idle_seconds(), steal=machine.read_steal_seconds(),
         other_cpu=machine.read_other_cpu_seconds({os.getpid(), *servers, *clients}),
-        server_threads=machine.read_thread_seconds(servers) if full_speed else {},
-        client_threads=machine.read_thread_seconds(clients) if full_speed else {},
+        server_threads=machine.read_thread_seconds(servers) if with_threads else {},
+        client_threads=machine.read_thread_seconds(clients) if with_threads else {},
         latencies_ms=progress.latencies_ms)
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from clusters import until
 from confluent_kafka import KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+from engines import THREAD_SETTINGS, Launch
 from one_node import APACHE, BUILD, CLUSTER_ID, random_network
 from processes import ProcessGroup
 from secure import certificate
@@ -28,9 +29,15 @@ RETENTION = {
 class Servers:
     """Call start_nodes() first, and stop_nodes() at the end even if the start failed."""
 
-    def __init__(self, engine: str, nodes: int, parent: Path) -> None:
-        network = random_network()
-        self.engine = engine
+    def __init__(self, launch: Launch, parent: Path, baseline: Path | None = None) -> None:
+        network, engine, nodes = random_network(), launch.engine, launch.nodes
+        self.launch, self.engine = launch, engine
+        self.program = baseline if engine == "baseline" else BUILD / "klamm-broker"
+        self.retention = RETENTION
+        self.exporter_port: int | None = None  # of klamm's metrics
+        self.environment = {"KLAMM_JAVA_OPTS": APACHE_JAVA_OPTIONS}
+        if engine in THREAD_SETTINGS:
+            self.environment["KLAMM_TEST_THREADS"] = THREAD_SETTINGS[engine]
         self.hosts = [f"{network}.{n}.10" for n in range(1, nodes + 1)]
         self.directory = Path(tempfile.mkdtemp(prefix=f"{engine}-", dir=parent))
         self.processes = ProcessGroup(self.directory)
@@ -56,8 +63,15 @@ class Servers:
             "offsets.topic.replication.factor": len(self.hosts),
             "offsets.topic.num.partitions": 3,
             "group.initial.rebalance.delay.ms": 0,
-            **RETENTION,
+            **self.retention,
         }
+        if self.launch.internal_tls:
+            properties |= {"inter.broker.listener.name": "SSL", "ssl.truststore.type": "PEM",
+                           "ssl.truststore.location": self.directory / "crt"}
+        if self.exporter_port:
+            monitoring = self.directory / f"node-{node}.monitoring"
+            monitoring.write_text(f"jmx.exporter={host}:{self.exporter_port}\nlevel=DEFAULT\n")
+            properties["klamm.monitoring.file"] = monitoring
         path = self.directory / f"node-{node}.properties"
         path.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
         return path
@@ -65,15 +79,16 @@ class Servers:
     def start_nodes(self) -> None:
         certificate(self.directory, self.hosts)
         is_apache = self.engine == "apache"
-        storage_tool = [APACHE, "kafka.tools.StorageTool"] if is_apache else [BUILD / "klamm-broker"]
-        server = [APACHE, "kafka.Kafka"] if is_apache else [BUILD / "klamm-broker"]
-        environment = {"KLAMM_JAVA_OPTS": APACHE_JAVA_OPTIONS}
+        storage_tool = [APACHE, "kafka.tools.StorageTool"] if is_apache else [self.program]
+        server = [APACHE, "kafka.Kafka"] if is_apache else [self.program]
+        if self.launch.cpus:
+            server = ["taskset", "--cpu-list", ",".join(map(str, self.launch.cpus)), *server]
         configs = [self.write_properties(node, host) for node, host in enumerate(self.hosts, 1)]
         for config in configs:
             subprocess.run([*storage_tool, "format", "--cluster-id", CLUSTER_ID, "--config", config], check=True,
-                           stdout=subprocess.DEVNULL, env={**os.environ, **environment}, timeout=300)
+                           stdout=subprocess.DEVNULL, env={**os.environ, **self.environment}, timeout=300)
         for config in configs:
-            self.processes.start_process(config.stem, [*server, config], environment)
+            self.processes.start_process(config.stem, [*server, config], self.environment)
         until(self.connect_admin, 60, f"all nodes of {self.engine} are registered", 0.2)
 
     def connect_admin(self) -> bool:
@@ -103,6 +118,16 @@ class Servers:
         topic = NewTopic(workload.name, workload.partitions, len(self.hosts), config=config)
         self.admin.create_topics([topic])[workload.name].result(REQUEST_SECONDS)
         until(has_leaders, 30, f"the leaders of {workload.name}", 0.1)
+
+    def find_leaders(self, workload: Workload) -> dict[str, list[int]]:
+        """The partitions of the workload's topic, by the address of their leader."""
+        assert self.admin is not None
+        addresses = self.format_bootstrap(workload.tls).split(",")
+        leaders: dict[str, list[int]] = {}
+        topic = self.admin.list_topics(workload.name, REQUEST_SECONDS).topics[workload.name]
+        for index, partition in sorted(topic.partitions.items()):
+            leaders.setdefault(addresses[partition.leader - 1], []).append(index)
+        return leaders
 
     def delete_topic(self, workload: Workload) -> None:
         assert self.admin is not None

@@ -11,14 +11,20 @@ APACHE_LATENCY_WARM_UP_SECONDS = 20  # single-record requests take paths that th
 EXTRA_WARM_UP_SECONDS = 25  # beyond the minimum, before a run is marked
 WINDOW_SECONDS = 2
 MEASURE_SECONDS = 15
+IDLE_SETTLE_SECONDS, IDLE_SECONDS = 5, 30
 QUICK_TIMING = Timing(min_warm_up=3, max_warm_up=3, window=1, measure=2)
 LIMIT_TIMING = Timing(min_warm_up=3, max_warm_up=9, window=1, measure=MEASURE_SECONDS)
+# Prebuilt requests load a server evenly from the first second, so these runs can be shorter.
+PREBUILT_TIMING = Timing(min_warm_up=3, max_warm_up=7, window=1, measure=6)
+PREBUILT_APACHE_WARM_UP_SECONDS = 10
+PREBUILT_CONNECTIONS, PREBUILT_BATCHES_PER_REQUEST, PREBUILT_IN_FLIGHT = 4, 4, 5
 
 
 class Kind(Enum):
     JAVA = auto()  # ProducerPerformance and ConsumerPerformance at a fixed rate
     FULL_SPEED = auto()  # librdkafka producers
     LATENCY = auto()  # a librdkafka producer and consumer at a fixed rate, one record per request
+    PREBUILT = auto()  # feed.c at full speed
 
 
 @dataclass(frozen=True)
@@ -35,6 +41,9 @@ class Workload:
     client_compression: str | None = None
     topic_compression: str | None = None
     no_limit_reason: str | None = None
+    batch_bytes: int | None = None  # of prebuilt batches, before compression
+    internal_tls: bool = False  # between the nodes
+    server_cores: int | None = None  # confines each server; such a workload also runs on one core
 
 
 WORKLOADS = (
@@ -54,17 +63,32 @@ WORKLOADS = (
     Workload("replicated-latency", "Three nodes, end to end, 1,000 records/s of 200 B", Kind.LATENCY, nodes=3,
              rate=1000, record_bytes=200, partitions=1),
 )
+CORES_WORKLOADS = (
+    Workload("cores-plaintext", "Prebuilt 128 KiB batches", Kind.PREBUILT, batch_bytes=128 << 10),
+    Workload("cores-tls", "Prebuilt 128 KiB batches, TLS", Kind.PREBUILT, batch_bytes=128 << 10, tls=True),
+    Workload("cores-zstd", "Prebuilt 128 KiB batches, zstd, two cores", Kind.PREBUILT, batch_bytes=128 << 10,
+             client_compression="zstd", server_cores=2,
+             no_limit_reason="decompression dominates the cost, and the limit program only makes system calls"),
+    Workload("cores-replicated", "Three nodes, prebuilt 16 KiB batches, TLS on all data connections", Kind.PREBUILT,
+             nodes=3, batch_bytes=16 << 10, tls=True, internal_tls=True),
+)
+ALL_WORKLOADS = (*WORKLOADS, *CORES_WORKLOADS)
 
 
 def choose_timing(workload: Workload, engine: str, loaded_seconds: float, quick: bool) -> Timing:
     """`loaded_seconds` is how long the running servers have been under load already."""
     if quick:
         return QUICK_TIMING
+    if workload.kind is Kind.PREBUILT and engine == "apache":
+        minimum = max(PREBUILT_APACHE_WARM_UP_SECONDS, APACHE_FIRST_WARM_UP_SECONDS - int(loaded_seconds))
+        return Timing(minimum, minimum + PREBUILT_APACHE_WARM_UP_SECONDS, WINDOW_SECONDS, PREBUILT_TIMING.measure)
+    if workload.kind is Kind.PREBUILT:
+        return PREBUILT_TIMING
     if engine == "limit":
         return LIMIT_TIMING
     minimum = WARM_UP_WINDOWS * WINDOW_SECONDS
     if workload.kind is Kind.JAVA:
-        minimum = JAVA_WARM_UP_SECONDS[engine]
+        minimum = JAVA_WARM_UP_SECONDS["apache" if engine == "apache" else "klamm"]
     if workload.kind is Kind.LATENCY and engine == "apache":
         minimum = APACHE_LATENCY_WARM_UP_SECONDS
     if engine == "apache":
