@@ -44,7 +44,7 @@ PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agen
 LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/log_dir_future_test controlplane/store/store_fault_test)
 TESTS    := $(LONGEST) $(filter-out $(LONGEST),$(TEST_SRC:%.c=$B/%))
 
-.PHONY: FORCE all help run programs terraform install package test check slow soak list-suites suites sanitized unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
+.PHONY: FORCE all help run programs terraform install package test check slow soak list-suites suites sanitized thread-sanitized unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
 # Objects stay: make would count those of tests and tools as intermediate.
 .PRECIOUS: $B/%.o
 all: $(PROGRAMS) $(TESTS)
@@ -118,6 +118,9 @@ $(addprefix $B/,$(STALL_FREE_TESTS)): LDLIBS += -Wl,--wrap=clock_mono_ms -Wl,--w
 
 # Tools of the interop suites: one C file each.
 $B/tests/interop/%: $B/tests/interop/%.o $B/libtest.a $B/libbroker.a $(BASE)
+	$(link)
+
+$B/tests/threads/race_probe: $B/tests/threads/race_probe.o
 	$(link)
 
 # The wires of tests/hosts.
@@ -250,6 +253,12 @@ suites:
 
 sanitized:
 	@$(MAKE) --no-print-directory MODE=asan B=build/asan $(TESTS:$B/%=build/asan/%) fuzz-targets
+
+# ThreadSanitizer checks only the broker and the unit tests that start threads.
+THREAD_TESTS := $(patsubst %.c,build/tsan/%,$(filter common/threads/% %_threads_test.c,$(TEST_SRC)))
+thread-sanitized:
+	@$(MAKE) --no-print-directory MODE=tsan B=build/tsan build/tsan/klamm-broker build/tsan/tests/threads/race_probe \
+	    $(THREAD_TESTS)
 
 clean:
 	rm -rf build

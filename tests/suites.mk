@@ -8,12 +8,13 @@
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
 TEST_SUITES  := integration rest unit sim lint bench-method
-CHECK_SUITES := upgrade lint-go lint-new faults docs power-cuts power-model unit-asan lint-console fuzz \
-                  mixed-cluster recorded-tools
+CHECK_SUITES := upgrade lint-go lint-new faults docs power-cuts threads power-model unit-asan lint-console \
+                  fuzz mixed-cluster recorded-tools
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum properties)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
-                prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep
+                prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
+                threads-all faults-threads power-cuts-threads
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
@@ -48,6 +49,8 @@ needs.fuzz           = sanitized
 suite.faults         = tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7
 suite.power-cuts     = tests/faults/run.sh power --cuts 15 --seed 7
 suite.power-model    = tests/faults/run.sh disk
+suite.threads        = tests/threads/run.py build/tsan $(THREAD_TESTS)
+needs.threads        = thread-sanitized
 suite.docs           = tests/docs/run.sh
 needs.docs           = $B/tests/hosts/switch
 suite.mixed-cluster  = tests/interop/replication/run.sh \
@@ -83,6 +86,12 @@ suite.hosts           = tests/hosts/run.sh
 needs.hosts           = $(HOSTS_TOOLS)
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
 suite.migrate         = tests/faults/run.sh migrate --seed 7
+
+# With threads forced on. Each suite fails unless the brokers' logs show that the threads were used.
+suite.threads-all        = tests/threads/run.py --all build/tsan $(THREAD_TESTS)
+needs.threads-all        = thread-sanitized
+suite.faults-threads     = KLAMM_TEST_THREADS=random tests/faults/run.sh --faults 40 --kinds process,network,disk --seed 7
+suite.power-cuts-threads = KLAMM_TEST_THREADS=random tests/faults/run.sh power --cuts 30 --seed 7
 
 # make soak: hours, before a release, with different seeds each day.
 DAY       = $(shell expr $$(date +%j) \* 1000000)

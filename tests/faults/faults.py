@@ -20,6 +20,7 @@ import time
 import traceback
 from pathlib import Path
 
+import forced_threads
 import segments
 from kinds import Kinds
 from network import Network
@@ -174,7 +175,7 @@ def main():
         cluster = (VolumeCluster if "disk" in args.kinds else Cluster)(net, directory, controllers, brokers)
         try:
             cluster.start()
-            held = claims(args, cluster, random.Random(args.seed))
+            held = claims(args, cluster, random.Random(args.seed)) + forced_threads.check_cluster(cluster)
             cluster.stop()
             held.append(sequences_hold(cluster))
         except Exception:

@@ -18,6 +18,7 @@ import time
 import traceback
 from pathlib import Path
 
+import forced_threads
 from faults import Client, WHOLE_SECONDS
 from network import Network
 from nodes import Cluster, Node, wait_until
@@ -161,7 +162,7 @@ def main():
             finally:
                 client.stop()
             tell(cluster, result)
-            held = judge(args, result)
+            held = judge(args, result) + forced_threads.check_cluster(cluster)
         except Exception:
             traceback.print_exc(file=sys.stdout)
             print(cluster.log_ends())

@@ -30,10 +30,10 @@ def flush_names(name=""):
 """
 
 
-def outcomes(program, prepare=None, lies="", then=None):
+def outcomes(program, prepare=None, lies="", then=None, cuts=CUTS):
     """What lies below the root after each of many cuts, as {path: bytes}."""
     seen = []
-    for seed in range(CUTS):
+    for seed in range(cuts):
         with tempfile.TemporaryDirectory(prefix="klamm-disk-") as place:
             tree = Path(place) / "tree"
             tree.mkdir()
@@ -43,7 +43,7 @@ def outcomes(program, prepare=None, lies="", then=None):
             for text in [program] + ([then] if then else []):
                 subprocess.run([sys.executable, "-S", "-c", HELPERS + text, str(tree)], check=True,
                                env={**os.environ, **disk.environment()})
-                disk.settle()
+                assert not disk.settle()
             disk.cut(random.Random(seed), MOODS[seed % len(MOODS)])
             seen.append({str(p.relative_to(tree)): p.read_bytes() for p in tree.rglob("*") if p.is_file()})
             assert subprocess.run(["diff", "-r", tree, disk.shadow]).returncode == 0
@@ -121,6 +121,26 @@ def directories_and_what_is_in_them():
     assert {tuple(s) for s in seen} == {("d/a",), ("e/a",)}
 
 
+def vectored_writes_of_many_threads_are_recorded_in_order():
+    """The writes overlap, so `settle` would find a difference from the file if the journal had another order."""
+    seen = outcomes("""
+import ctypes, threading
+libc, fd = ctypes.CDLL(None), opened('a')
+def write(letter):
+    data = ctypes.create_string_buffer(bytes([letter]) * 100)
+    parts = (ctypes.c_size_t * 4)(*[ctypes.addressof(data), 100] * 2)
+    for n in range(50):
+        assert libc.pwritev(fd, parts, 2, ctypes.c_long(200 * n)) == 200
+    os.fsync(fd)
+threads = [threading.Thread(target=write, args=(letter,)) for letter in b'abcd']
+for action in threading.Thread.start, threading.Thread.join:
+    for thread in threads:
+        action(thread)
+flush_names()
+""", cuts=len(MOODS))
+    assert all(len(s["a"]) == 10000 and set(s["a"]) <= set(b"abcd") for s in seen)
+
+
 def what_the_recorder_misses_is_noticed():
     with tempfile.TemporaryDirectory(prefix="klamm-disk-") as place:
         tree = Path(place) / "tree"
@@ -139,7 +159,8 @@ def main():
     claims = [what_was_flushed_with_its_name_stays, a_name_that_was_not_flushed_may_go, a_rename_is_one_act,
               what_is_removed_may_come_back, pages_go_each_by_itself, a_cut_file_may_be_as_long_as_before,
               a_new_process_writes_on_where_the_last_one_died, a_flush_that_is_a_lie_keeps_nothing,
-              directories_and_what_is_in_them, what_the_recorder_misses_is_noticed]
+              directories_and_what_is_in_them, vectored_writes_of_many_threads_are_recorded_in_order,
+              what_the_recorder_misses_is_noticed]
     failed = 0
     for claim in claims:
         try:

@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""Runs tests under ThreadSanitizer, with brokers that move connections between threads at random.
+
+Any report fails the test that caused it, even if the process was killed later. Closes with `N passed, N failed`."""
+import argparse
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/faults"))
+from forced_threads import VARIABLE, count_events, report_thread_use  # noqa: E402
+
+MODE = "random"
+# Each file of tests/integration with the tests that the gate runs. --all runs the files in full.
+SELECTION = {
+    "replication_test.py": [
+        "leaders_killed_at_any_moment_lose_nothing",
+        "records_that_no_follower_had_are_cut_when_their_leader_returns",
+        "all_replicas_hold_the_same_bytes",
+        "deleted_records_go_on_every_replica",
+    ],
+    "tls_test.py": [
+        "a_whole_cluster_speaks_tls",
+        "records_of_any_size_pass",
+        "certificates_are_exchanged_while_the_broker_runs",
+    ],
+    "txn_test.py": ["committed_records_are_read_and_aborted_ones_are_not", "a_second_instance_fences_the_first"],
+    "produce_fetch_limits_test.py": [
+        "one_request_that_repeats_a_partition_obeys_segment_bytes",
+        "a_response_names_a_limited_number_of_invalid_records",
+    ],
+    "exactly_once_test.py": [],
+    "aborted_test.py": [],
+    "compaction_test.py": [],
+    "first_batch_test.py": [],
+}
+AT_ONCE = 3  # the tests wait more than they compute
+TIMEOUT_SECONDS = 3600
+PASSED = re.compile(r"^(?:\[  PASSED  \] (\d+) test|(\d+) passed, 0 failed)", re.MULTILINE)
+SUMMARY = re.compile(r"^(?:\[  (?:PASSED|FAILED)  \] \d+ test|\d+ passed, \d+ failed).*\n", re.MULTILINE)
+
+
+@dataclass
+class Result:
+    status: int
+    output: str
+    reports: list[str] = field(default_factory=list)
+    events: Counter[str] = field(default_factory=Counter)
+
+
+def disable_address_randomization() -> list[str]:
+    """Returns a command prefix, if permitted. Older ThreadSanitizers cannot start if vm.mmap_rnd_bits exceeds 28."""
+    prefix = ["setarch", "--addr-no-randomize"]
+    return prefix if subprocess.run([*prefix, "true"], check=False, capture_output=True).returncode == 0 else []
+
+
+def run_sanitized(build: Path, command: list[str]) -> Result:
+    """Each process writes its reports to a file as they occur. KLAMM_KEEP preserves the brokers' logs until the end."""
+    work = Path(tempfile.mkdtemp(prefix="klamm-threads-"))
+    options = f"log_path={work}/tsan second_deadlock_stack=1 history_size=4"
+    env = {**os.environ, VARIABLE: MODE, "KLAMM_BUILD": str(build), "TSAN_OPTIONS": options, "TMPDIR": str(work),
+           "KLAMM_KEEP": "1", "PYTHONDONTWRITEBYTECODE": "1",
+           "CC": "gcc -fsanitize=thread"}  # tests/bench/client.sh links a client with this build's libraries
+    try:
+        done = subprocess.run(["timeout", str(TIMEOUT_SECONDS), *disable_address_randomization(), *command], cwd=ROOT,
+                              env=env, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              errors="replace")
+        reports = [path.read_text(errors="replace") for path in sorted(work.glob("tsan.*"))]
+        return Result(done.returncode, done.stdout, reports, count_events(work.glob("*/*/log.txt")))
+    finally:
+        shutil.rmtree(work)
+
+
+def check_probe(build: Path) -> bool:
+    result = run_sanitized(build, [str(build / "tests/threads/race_probe")])
+    found = result.status != 0 and any("ThreadSanitizer: data race" in report for report in result.reports)
+    print(f"{'ok  ' if found else 'FAIL'}  a_race_in_a_killed_process_is_reported", flush=True)
+    if not found:
+        print(result.output, *result.reports, sep="\n")
+    return found
+
+
+def run_test(build: Path, name: str, command: list[str], starts_brokers: bool) -> tuple[int, Counter[str]]:
+    """Returns the number of tests that passed, which is 0 after any failure, and the brokers' thread events."""
+    began = time.monotonic()
+    result = run_sanitized(build, command)
+    passed = sum(int(unit or integration) for unit, integration in PASSED.findall(result.output))
+    output = SUMMARY.sub("", result.output)  # this suite prints the only totals
+    problems = []
+    if result.status != 0 or not passed:
+        problems.append(f"exit status {result.status} after {passed} passed tests")
+    if result.reports:
+        problems.append(f"ThreadSanitizer reports from {len(result.reports)} processes")
+    if starts_brokers and not result.events[MODE]:
+        problems.append(f"no broker logged test_threads mode={MODE}")
+    if problems:
+        print(f"FAIL  {name}: {'; '.join(problems)}\n{''.join(result.reports)}{output}", flush=True)
+        return 0, result.events
+    notices = "".join(f"\n{line}" for line in output.splitlines() if "SKIPPED" in line or "NOT SHOWN" in line)
+    print(f"ok    {name} ({time.monotonic() - began:.1f} s){notices}", flush=True)
+    return passed, result.events
+
+
+def list_integration_tests(run_all: bool) -> list[tuple[str, list[str], bool]]:
+    python = subprocess.run([ROOT / "tests/integration/venv.sh"], check=True, stdout=subprocess.PIPE,
+                            text=True).stdout.strip()
+    if run_all:
+        return [(file, ["env", "KLAMM_FULL=1", python, f"tests/integration/{file}"], True) for file in SELECTION]
+    return [(test, ["env", "KLAMM_KILLS=3", python, f"tests/integration/{file}", test], True)
+            for file, tests in SELECTION.items() for test in tests]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--all", action="store_true", help="run every test of the selected files, including long ones")
+    parser.add_argument("--only", default="", metavar="TEXT", help="run only the tests whose name contains TEXT")
+    parser.add_argument("build", type=Path, help="a build directory of MODE=tsan")
+    parser.add_argument("unit_tests", nargs="*", help="unit test programs of that build")
+    options = parser.parse_args()
+    build = options.build.resolve()
+
+    tests = list_integration_tests(options.all) + [(program, [program], False) for program in options.unit_tests]
+    counts = [int(check_probe(build))]
+    with ThreadPoolExecutor(AT_ONCE) as pool:
+        results = list(pool.map(lambda test: run_test(build, *test), [t for t in tests if options.only in t[0]]))
+    counts += [passed for passed, _ in results] or [0]
+    if not options.only:  # most tests kill their brokers, which then log no counts
+        counts.append(int(report_thread_use(sum((events for _, events in results), Counter()), MODE)))
+    print(f"{sum(counts)} passed, {counts.count(0)} failed")
+    return 1 if 0 in counts else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
