@@ -155,7 +155,8 @@ class LimitDriver(Driver):
         request_rate = max(1, round(workload.rate / self.shape.records)) if workload.rate else 0
         command = [BUILD / "limit", self.directory, self.shape.size, request_rate, workload.nodes - 1,
                    int(workload.rate is not None), *([self.directory / "broker.pem"] * workload.tls)]
-        self.server_pids = self.read_numbers(self.processes.start_process("limit", command, self.environment, piped=True))
+        process = self.processes.start_process("limit", command, self.environment, piped=True)
+        self.server_pids = self.read_numbers(process)
 
     def read_progress(self) -> Progress:
         requests = super().read_progress()

@@ -31,6 +31,12 @@ def read_thread_seconds(pids: Iterable[int]) -> dict[method.Thread, float]:
     return seconds
 
 
+def read_page_faults(pids: Iterable[int]) -> int:
+    """Minor and major faults of whole processes."""
+    rows = [Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split() for pid in pids]
+    return sum(int(fields[7]) + int(fields[9]) for fields in rows)
+
+
 def read_other_cpu_seconds(own_pids: Collection[int]) -> float:
     """CPU time of all other user processes, including their children that have exited."""
     ticks = 0

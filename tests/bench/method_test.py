@@ -5,11 +5,13 @@ import sys
 import unittest
 from collections.abc import Callable
 
+import engines
 import method
 import report
-from method import Mark, Measurement, Sample, Thread, Timing
-from results import Results, Run
-from workloads import WORKLOADS, choose_timing
+from method import Mark, Measurement, Role, Sample, Thread, Timing
+from request_shape import count_batch_records, derive_request_shape
+from results import IdleRun, Results, Run
+from workloads import CORES_WORKLOADS, WORKLOADS, choose_timing
 
 TIMING = Timing(min_warm_up=6, max_warm_up=40, window=2, measure=15)
 
@@ -39,6 +41,20 @@ def format_results(workload: str, apache_marks: list[list[Mark]], quick: bool = 
 
 def find_ratio(text: str, figure: str) -> str:
     return next(line for line in text.splitlines() if f"| {figure} |" in line).split("|")[-2].strip()
+
+
+def find_cells(text: str, start: str) -> list[str]:
+    """The remaining cells of the first table row that begins with `start`."""
+    line = next(line for line in text.splitlines() if line.startswith(f"| {start} |"))
+    return [cell.strip() for cell in line.removeprefix(f"| {start} |").split("|")[:-1]]
+
+
+def make_run(workload: str, engine: str, gb_per_second: float, cores: float, reactor: float = 0,
+             marks: tuple[Mark, ...] = ()) -> Run:
+    roles = {Role.REACTOR: reactor, Role.NETWORK: cores - reactor, Role.IO: 0, Role.OTHER: 0}
+    measurement = dataclasses.replace(simulate_run(), records_per_second=gb_per_second * 1e9 / 1024,
+                                      server_cores=cores, role_cores=roles, marks=list(marks))
+    return Run(workload, engine, 1, measurement, 10, None, [])
 
 
 class WarmUpTest(unittest.TestCase):
@@ -147,6 +163,91 @@ class RatioTest(unittest.TestCase):
         text = format_results("java-plaintext", [[]], quick=True)
         self.assertIn("must not be published", text)
         self.assertEqual(find_ratio(text, "server cores"), "none")
+
+
+class ThreadTest(unittest.TestCase):
+    def test_roles_are_summed_over_the_nodes_and_exclude_the_warm_up(self) -> None:
+        cores = {Thread(1, 1, "klamm-broker"): 0.1, Thread(1, 2, "klamm-net-0"): 0.3, Thread(1, 3, "klamm-io-7"): 0.4,
+                 Thread(1, 4, "klamm-broker"): 0.05, Thread(5, 5, "klamm-broker"): 0.1}
+        samples = [Sample(t, 1000 * t, t, server_threads={thread: 50 * (t > 0) + c * t for thread, c in cores.items()})
+                   for t in range(22)]
+        roles = method.evaluate_samples(samples, TIMING, None).role_cores
+        self.assertEqual([round(roles[role], 6) for role in Role], [0.2, 0.3, 0.4, 0.05])
+
+    def test_threads_that_start_exit_or_change_their_name(self) -> None:
+        exiting, unnamed = Thread(1, 2, "klamm-io-0"), Thread(1, 3, "klamm-broker")
+        named, late = Thread(1, 3, "klamm-net-0"), Thread(1, 4, "klamm-net-1")
+        readings = ({exiting: 7.0, unnamed: 0.5}, {exiting: 8.0, named: 1.0}, {named: 2.0, late: 0.5})
+        samples = [Sample(t, 0, 0, server_threads=threads) for t, threads in enumerate(readings)]
+        self.assertEqual(method.compute_thread_cores(samples), {exiting: 0.5, named: 0.75, late: 0.25})
+
+    def test_ceiling_is_set_by_the_cores_or_by_the_reactor(self) -> None:
+        self.assertEqual([method.project_ceiling(0.125, 2, cores) for cores in (8, 32)], [4, 8])
+
+
+class PlanTest(unittest.TestCase):
+    def list_launches(self, name: str, pair: int, only: tuple[str, ...] = (), has_baseline: bool = False,
+                      cores: int = 2) -> list[tuple[str, tuple[int, ...]]]:
+        selected = [workload for workload in (*WORKLOADS, *CORES_WORKLOADS) if workload.name == name]
+        plan = engines.plan_launches(selected, pair, only, has_baseline, range(cores))
+        return [(launch.engine, launch.cpus) for launch, _ in plan]
+
+    def test_pairs_alternate_and_apache_runs_prebuilt_batches_once(self) -> None:
+        self.assertEqual([[engine for engine, _ in self.list_launches("cores-tls", pair)] for pair in (1, 2)],
+                         [["inline", "klamm", "limit", "apache"], ["limit", "klamm", "inline"]])
+
+    def test_two_cores_against_one(self) -> None:
+        self.assertEqual(self.list_launches("cores-zstd", 2), [("klamm", ()), ("inline", ()), ("one-core", (1,))])
+        self.assertEqual(self.list_launches("cores-zstd", 2, cores=8),
+                         [("klamm", (6, 7)), ("inline", (6, 7)), ("one-core", (7,))])
+
+    def test_baseline_runs_only_latency_unless_it_is_selected(self) -> None:
+        self.assertIn(("baseline", ()), self.list_launches("latency", 1, has_baseline=True))
+        self.assertNotIn(("baseline", ()), self.list_launches("latency", 1))
+        self.assertNotIn(("baseline", ()), self.list_launches("java-tls", 1, has_baseline=True))
+        self.assertEqual(self.list_launches("java-tls", 1, ("baseline",), True), [("baseline", ())])
+
+    def test_one_start_serves_workloads_with_the_same_settings(self) -> None:
+        plan = engines.plan_launches(CORES_WORKLOADS, 1, ["apache"], False, [0, 1])
+        self.assertEqual([(launch.nodes, launch.internal_tls, len(served)) for launch, served in plan],
+                         [(1, False, 3), (3, True, 1)])
+
+    def test_prebuilt_batches_warm_apache_for_a_minute(self) -> None:
+        self.assertEqual([choose_timing(CORES_WORKLOADS[0], "apache", loaded, False).min_warm_up for loaded in (0, 70)],
+                         [60, 10])
+
+    def test_prebuilt_batches_fill_their_size(self) -> None:
+        self.assertEqual([count_batch_records(workload) for workload in CORES_WORKLOADS], [126, 126, 126, 15])
+        self.assertEqual(derive_request_shape(CORES_WORKLOADS[0]).records, 4 * 126)
+
+
+class ReportTest(unittest.TestCase):
+    def test_cores(self) -> None:
+        busy = (Mark.SATURATED,)
+        text = report.format_report(Results(False, {}, runs=[
+            make_run("cores-zstd", "klamm", 0.8, 1.6, 0.128, busy), make_run("cores-zstd", "inline", 0.6, 1, 1),
+            make_run("cores-zstd", "one-core", 0.5, 1, 1),
+            make_run("cores-zstd", "apache", 1, 1, 0, (Mark.DISTURBED,))]))
+        self.assertEqual(find_cells(text, f"{CORES_WORKLOADS[2].title} (`cores-zstd`) | klamm")[:5],
+                         ["800", "2.00", "8.00", "0.160", "1.84"])
+        ratios = text[text.index("klamm against"):]
+        self.assertEqual([find_cells(ratios, f"`cores-zstd` | {name}")
+                          for name in ("klamm, inline", "klamm, one core", "Apache Kafka")],
+                         [["1.33", "1.20"], ["1.60", "1.00"], ["none", "none"]])
+        self.assertEqual(find_cells(text[text.index("projection for 8 cores"):], "`cores-zstd`"), ["4.00", "6.25"])
+
+    def test_ratio_to_the_limit(self) -> None:
+        text = report.format_report(Results(False, {}, runs=[
+            make_run("throughput-1kib", "klamm", 0.5, 0.6), make_run("throughput-1kib", "limit", 1, 0.8)]))
+        self.assertEqual(find_cells(text, " | CPU s/GB")[-2:], ["1.50", "none"])
+
+    def test_baseline(self) -> None:
+        text = report.format_report(Results(
+            False, {}, runs=[make_run("latency", "klamm", 1, 0.06), make_run("latency", "baseline", 1, 0.05)],
+            idle_runs=[IdleRun("klamm", 1, 11, 0.001, 3), IdleRun("baseline", 1, 10, 0.002, 3)]))
+        self.assertEqual(find_cells(text, "`latency` | server cores"), ["0.0600", "baseline", "0.0500", "1.20"])
+        self.assertEqual(find_cells(text, "resident MiB"), ["11.0", "10.0", "1.10"])
+        self.assertEqual(find_cells(text, "CPU, % of a core"), ["0.100", "0.200", "0.500"])
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import method
+from clusters import until
 from drivers import Driver, LimitDriver, create_driver
 from engines import describe_launch
 from method import Role, Sample, Timing
@@ -19,6 +20,7 @@ from servers import Servers
 from workloads import JAVA_WARM_UP_SECONDS, Kind, Workload
 
 WARM_UP_SECONDS = 3  # until retention frees as many pages as are written
+CATCH_UP_SECONDS = 60
 
 
 @contextlib.contextmanager
@@ -54,10 +56,17 @@ def run_limit(workload: Workload, directory: Path, shape: RequestShape,
         driver.processes.kill_all()
 
 
+def has_caught_up(driver: Driver) -> bool:
+    sample = take_sample(driver)
+    return sample.produced - (sample.consumed or 0) <= method.LAG_LIMIT_SECONDS * (driver.workload.rate or 0)
+
+
 def warm_up_briefly(driver: Driver) -> None:
     wait_for_first_record(driver)
     has_java_clients = driver.workload.kind is Kind.JAVA and not isinstance(driver, LimitDriver)
     time.sleep(JAVA_WARM_UP_SECONDS["klamm"] if has_java_clients else WARM_UP_SECONDS)
+    if has_java_clients:
+        until(lambda: has_caught_up(driver), CATCH_UP_SECONDS, "the Java consumer has caught up", 0.5)
 
 
 def print_figures(workload: Workload, samples: Sequence[Sample]) -> None:

@@ -83,7 +83,7 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--syscalls cannot be combined with --probe or Apache Kafka")
     if args.syscalls and not args.names:
         args.names = list(syscalls.DEFAULT_WORKLOADS)
-    if (args.probe or args.syscalls) and not (args.names and set(args.names) <= {workload.name for workload in ALL_WORKLOADS}):
+    if (args.probe or args.syscalls) and not (args.names and set(args.names) <= {w.name for w in ALL_WORKLOADS}):
         parser.error("--probe and --syscalls need the names of workloads that have clients")
     if "baseline" in args.only and not args.baseline:
         parser.error("--only baseline needs --baseline")

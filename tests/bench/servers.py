@@ -70,7 +70,7 @@ class Servers:
                            "ssl.truststore.location": self.directory / "crt"}
         if self.exporter_port:
             monitoring = self.directory / f"node-{node}.monitoring"
-            monitoring.write_text(f"jmx.exporter={host}:{self.exporter_port}\nlevel=DEFAULT\n")
+            monitoring.write_text(f"jmx.exporter={host}:{self.exporter_port}\nlevel=PER_BROKER\n")
             properties["klamm.monitoring.file"] = monitoring
         path = self.directory / f"node-{node}.properties"
         path.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))

@@ -1,11 +1,12 @@
 """Counts the servers' system calls and heap allocations per produce request. Not for publication.
 
-perf counts the system calls with tracepoints, which barely slows the server and so leaves its batching unchanged.
+perf records the system calls with a tracepoint, which barely slows the server and so leaves its batching unchanged.
 It needs root. The request counts come from the broker's own metrics.
 """
 import argparse
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -15,6 +16,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+import machine
 import probe
 import report
 from clusters import until
@@ -29,27 +31,21 @@ from workloads import Workload
 DEFAULT_WORKLOADS = ("java-plaintext", "java-tls", "throughput-1kib", "throughput-100b")
 EXPORTER_PORT = 11001
 METRICS_REFRESH_SECONDS = 1.1  # a broker repeats its page for one second
-# Each tracepoint takes tens of milliseconds to release, so the rarer calls are only counted as "other".
-CALLS = ("read", "readv", "recvfrom", "recvmsg", "write", "writev", "sendto", "sendmsg", "sendfile64", "pread64",
-         "pwrite64", "pwritev", "epoll_wait", "epoll_pwait", "epoll_pwait2", "epoll_ctl", "timerfd_settime", "futex",
-         "ioctl", "setsockopt", "mmap", "munmap", "madvise", "brk")
-ALL_CALLS, PAGE_FAULTS = "raw_syscalls:sys_enter", "page-faults"
 
 
-def list_events() -> list[str]:
-    """The set of system calls depends on the architecture."""
-    known = subprocess.run(["perf", "list", "--raw-dump", "tracepoint"], capture_output=True, text=True,
-                           check=True).stdout.split()
-    if ALL_CALLS not in known:
-        sys.exit("perf cannot read the system call tracepoints. Run as root, on a kernel that has them.")
-    return [ALL_CALLS, PAGE_FAULTS, *(event for call in CALLS if (event := f"syscalls:sys_enter_{call}") in known)]
+def read_call_names() -> dict[str, str]:
+    """The names of this architecture's system calls, by number."""
+    macros = subprocess.run(["cpp", "-dM"], input="#include <sys/syscall.h>\n", capture_output=True, text=True,
+                            check=True).stdout
+    return {number: name for name, number in re.findall(r"#define __NR(?:3264)?_(\w+) (\d+)$", macros, re.MULTILINE)}
 
 
 @contextlib.contextmanager
-def count_events(pids: Sequence[int], output: Path) -> Iterator[None]:
-    """Counts exactly while the block runs. `output` is complete afterwards."""
-    command = ["perf", "stat", "--field-separator", ",", "--output", str(output), "--delay", "-1",
-               "--control", "fd:0,1", "--event", ",".join(list_events()), "--pid", ",".join(map(str, pids))]
+def record_calls(pids: Sequence[int], output: Path) -> Iterator[None]:
+    """Records exactly while the block runs. `output` is complete afterwards."""
+    command = ["perf", "record", "--event", "raw_syscalls:sys_enter", "--pid", ",".join(map(str, pids)),
+               "--delay", "-1", "--control", "fd:0,1", "--mmap-pages", "16M", "--no-buildid", "--no-buildid-cache",
+               "--no-bpf-event", "--output", str(output)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                           bufsize=0) as perf:
         def send_command(text: bytes) -> None:
@@ -67,23 +63,34 @@ def count_events(pids: Sequence[int], output: Path) -> Iterator[None]:
             perf.wait()
 
 
-def read_allocations(pids: Sequence[int], directory: Path) -> int:
-    return sum(int.from_bytes((directory / str(pid)).read_bytes(), sys.byteorder) for pid in pids)
+def count_calls(recording: Path) -> dict[str, int]:
+    events = subprocess.run(["perf", "script", "--input", recording, "--fields", "trace", "--show-lost-events"],
+                            capture_output=True, text=True, check=True).stdout
+    recording.unlink()
+    if "PERF_RECORD_LOST" in events:
+        raise RuntimeError("perf lost events, so the counts would be too low")
+    names = read_call_names()
+    return dict(Counter(names.get(number, f"number {number}")
+                        for number in re.findall(r"NR (\d+)", events)).most_common())
+
+
+def read_totals(driver: Driver) -> dict[str, float]:
+    pids = driver.server_pids
+    return {"records": driver.read_progress().produced,
+            "heap allocations": sum(int.from_bytes((driver.directory / str(pid)).read_bytes(), sys.byteorder)
+                                    for pid in pids),
+            "page faults": machine.read_page_faults(pids)}
 
 
 def count_per_record(driver: Driver, seconds: int) -> dict[str, float]:
-    pids, output = driver.server_pids, driver.directory / "perf.csv"
-    with count_events(pids, output):
-        records, allocations = driver.read_progress().produced, read_allocations(pids, driver.directory)
+    recording = driver.directory / "perf.data"
+    with record_calls(driver.server_pids, recording):
+        before = read_totals(driver)
         time.sleep(seconds)
-        records = driver.read_progress().produced - records
-        allocations = read_allocations(pids, driver.directory) - allocations
-    rows = (line.split(",") for line in output.read_text().splitlines() if line and not line.startswith("#"))
-    counts = {row[2].removeprefix("syscalls:sys_enter_"): int(row[0]) for row in rows}
-    total, faults = counts.pop(ALL_CALLS), counts.pop(PAGE_FAULTS)
-    counts |= {"other system calls": max(0, total - sum(counts.values())), "all system calls": total,
-               "heap allocations": allocations, "page faults": faults}
-    return {name: count / records for name, count in counts.items()}
+        totals = {name: total - before[name] for name, total in read_totals(driver).items()}
+    calls = count_calls(recording)
+    counts = {**totals, "all system calls": sum(calls.values()), **{f"`{name}`": n for name, n in calls.items()}}
+    return {name: count / totals["records"] for name, count in counts.items()}
 
 
 def count_requests(servers: Servers, driver: Driver) -> Counter[str]:
@@ -111,7 +118,7 @@ def measure_broker(workload: Workload, engine: str, directory: Path,
         requests = count_requests(servers, driver) - before
     records = requests["records"] / requests["Produce"]
     size = round(records * (workload.record_bytes + RECORD_OVERHEAD_BYTES)) + REQUEST_OVERHEAD_BYTES
-    counts["fetch requests"] = requests["Fetch"] / requests["records"]
+    counts = {"fetch requests": requests["Fetch"] / requests["records"], **counts}
     return counts, RequestShape(size, records, "observed")
 
 
@@ -121,8 +128,8 @@ def describe_preload(directory: Path) -> dict[str, str]:
 
 def format_counts(columns: dict[str, tuple[dict[str, float], RequestShape]]) -> str:
     """Omits the rows that would show only zeros."""
-    rows = [["records", *(f"{shape.records:,.1f}" for _, shape in columns.values())]]
-    for name in next(iter(columns.values()))[0]:
+    rows = []
+    for name in dict.fromkeys(name for counts, _ in columns.values() for name in counts):
         cells = [f"{counts.get(name, 0) * shape.records:.2f}" for counts, shape in columns.values()]
         if any(float(cell) for cell in cells) or name == "heap allocations":
             rows.append([name, *cells])
