@@ -26,6 +26,7 @@ class Launch:
     nodes: int = 1
     internal_tls: bool = False
     cpus: tuple[int, ...] = ()  # the affinity of every node; empty: not confined
+    short_retention: bool = False
 
 
 def order_engines(pair: int, engines: Sequence[str] = ("klamm", "apache")) -> list[str]:
@@ -44,7 +45,7 @@ def describe_launch(engine: str, workload: Workload, cpus: Sequence[int]) -> Lau
     """`cpus` are those that the benchmark may use."""
     cores = 1 if engine == "one-core" else workload.server_cores
     confined = tuple(cpus[-cores:]) if cores and cores < len(cpus) else ()
-    return Launch(engine, workload.nodes, workload.internal_tls, confined)
+    return Launch(engine, workload.nodes, workload.internal_tls, confined, workload.kind is Kind.PREBUILT)
 
 
 def plan_launches(workloads: Sequence[Workload], pair: int, only: Sequence[str], has_baseline: bool,

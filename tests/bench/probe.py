@@ -19,7 +19,7 @@ from secure import certificate
 from servers import Servers
 from workloads import JAVA_WARM_UP_SECONDS, Kind, Workload
 
-WARM_UP_SECONDS = 3  # until retention frees as many pages as are written
+WARM_UP_SECONDS = 4  # until retention frees as many pages as are written
 CATCH_UP_SECONDS = 60
 
 

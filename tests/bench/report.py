@@ -43,7 +43,7 @@ CORES_LEGEND = f"""\
 - The client is `tests/bench/feed.c`, which resends prebuilt batches of 1 KiB JSON records at full speed. It has
   {workloads.PREBUILT_CONNECTIONS} connections to each node, {workloads.PREBUILT_IN_FLIGHT} requests in flight on each,
   and batches for {workloads.PREBUILT_BATCHES_PER_REQUEST} partitions in each request. Batch sizes, MB and GB are
-  before compression. The limit program uses one connection and its own client.
+  before compression. Retention keeps only the active segments. The limit program has one connection and its own client.
 - A run is measured for {workloads.PREBUILT_TIMING.measure} s, after at least {workloads.PREBUILT_TIMING.min_warm_up} s
   of warm-up. Apache Kafka has its usual warm-up and runs only in the first pair. These runs saturate the machine by
   design, so saturation does not remove a ratio.

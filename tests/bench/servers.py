@@ -12,7 +12,7 @@ from engines import THREAD_SETTINGS, Launch
 from one_node import APACHE, BUILD, CLUSTER_ID, random_network
 from processes import ProcessGroup
 from secure import certificate
-from workloads import Workload
+from workloads import Kind, Workload
 
 APACHE_JAVA_OPTIONS = "-Xms1g -Xmx1g -XX:+UseG1GC -XX:MaxGCPauseMillis=20"
 PLAINTEXT_PORT, CONTROLLER_PORT, TLS_PORT = 9092, 9093, 9094
@@ -24,6 +24,14 @@ RETENTION = {
     "log.segment.delete.delay.ms": 1000,
     "log.initial.task.delay.ms": 1000,
 }
+# Memory that a virtual machine has not used recently can cost several times more to write, so a run is not
+# representative until retention frees as many pages as are written. These settings reach that state within seconds.
+SHORT_RETENTION = {
+    **RETENTION,
+    "log.retention.bytes": 1,
+    "log.retention.check.interval.ms": 100,
+    "log.segment.delete.delay.ms": 100,
+}
 
 
 class Servers:
@@ -33,7 +41,7 @@ class Servers:
         network, engine, nodes = random_network(), launch.engine, launch.nodes
         self.launch, self.engine = launch, engine
         self.program = baseline if engine == "baseline" else BUILD / "klamm-broker"
-        self.retention = RETENTION
+        self.retention = SHORT_RETENTION if launch.short_retention else RETENTION
         self.exporter_port: int | None = None  # of klamm's metrics
         self.environment = {"KLAMM_JAVA_OPTS": APACHE_JAVA_OPTIONS}
         if engine in THREAD_SETTINGS:
@@ -115,6 +123,8 @@ class Servers:
 
         assert self.admin is not None
         config = {"compression.type": workload.topic_compression} if workload.topic_compression else {}
+        if workload.kind is Kind.PREBUILT:
+            config["min.insync.replicas"] = str(len(self.hosts))  # a lost follower must fail the run, not speed it up
         topic = NewTopic(workload.name, workload.partitions, len(self.hosts), config=config)
         self.admin.create_topics([topic])[workload.name].result(REQUEST_SECONDS)
         until(has_leaders, 30, f"the leaders of {workload.name}", 0.1)

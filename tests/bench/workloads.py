@@ -15,7 +15,7 @@ IDLE_SETTLE_SECONDS, IDLE_SECONDS = 5, 30
 QUICK_TIMING = Timing(min_warm_up=3, max_warm_up=3, window=1, measure=2)
 LIMIT_TIMING = Timing(min_warm_up=3, max_warm_up=9, window=1, measure=MEASURE_SECONDS)
 # Prebuilt requests load a server evenly from the first second, so these runs can be shorter.
-PREBUILT_TIMING = Timing(min_warm_up=3, max_warm_up=7, window=1, measure=6)
+PREBUILT_TIMING = Timing(min_warm_up=4, max_warm_up=8, window=1, measure=6)
 PREBUILT_APACHE_WARM_UP_SECONDS = 10
 PREBUILT_CONNECTIONS, PREBUILT_BATCHES_PER_REQUEST, PREBUILT_IN_FLIGHT = 4, 4, 5
 
