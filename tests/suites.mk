@@ -39,7 +39,7 @@ suite.bench-method = python3 -B tests/bench/method_test.py
 
 # make check
 suite.upgrade        = tests/upgrade/run.sh
-suite.lint-go        = nice tests/terraform/checks.sh
+suite.lint-go        = nice tests/terraform/checks.sh --changed
 suite.lint-new       = tests/lint/new_files_test.py && nice tests/lint/new_files.py
 suite.lint-console   = tests/console/types.sh
 suite.unit-asan      = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
@@ -65,7 +65,7 @@ suite.integration-all = tests/integration/run.sh --full && \
                           KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/serverless_test.py $B/klammd $B/klamm && \
                           KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/encryption_test.py $B/klammd
 suite.upgrade-all     = tests/upgrade/run.sh --all
-suite.lint-deep       = tests/lint/new_files.py --deep
+suite.lint-deep       = tests/lint/new_files.py --deep && tests/terraform/checks.sh
 suite.speed           = tests/speed.sh
 needs.speed           = all
 suite.bare-debian     = tests/bare/run.sh

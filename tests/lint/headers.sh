@@ -11,5 +11,8 @@ if [ "${1:-}" = --one ]; then
     alone "$2"
     exit
 fi
-git ls-files '*.h' ':!:tests/lib/test.h' | xargs -P "$(nproc)" -n 1 tests/lint/headers.sh --one || exit 1
+# The build has already compiled a header alone if it is the first directive of its own source file.
+covered=$(git grep -m 1 '^ *#' -- 'common/*.c' 'api/*.c' 'broker/*.c' 'controlplane/*.c' 'agent/*.c' |
+    sed -n 's/^\(.*\)\.c:#include "\1\.h"$/\1.h/p')
+git ls-files '*.h' ':!:tests/lib/test.h' | grep -vxF "$covered" | xargs -P "$(nproc)" -n 1 tests/lint/headers.sh --one || exit 1
 echo "lint headers: ok"

@@ -2,8 +2,8 @@
 """Runs clang-tidy, shellcheck, ruff and mypy on the files added after the base commit.
 
 Older files are exempt, also when moved. mypy skips tests. Closes with `N passed, N failed`, counting each linter
-once per file. clang-tidy's static analyzer takes most of the time, so without --deep it checks only the files that
-have changed since it last passed on all of them."""
+once per file. clang-tidy takes most of the time, so without --deep it checks only the files that have changed since it
+last passed on all of them, and the files that include those. Its static analyzer checks only the changed files."""
 import argparse
 import os
 import re
@@ -14,10 +14,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from added_files import MissingHistory, find_added_files, find_changed_files
+from includes import find_affected_files
 
 ROOT = Path(__file__).resolve().parents[2]
 BASE = "17ef051"
-# The static analyzer passed on every new file of this commit.
+# The suite lint-deep passed on this commit. tests/terraform/checks.sh reads this line too.
 ANALYZED = "bf33fd2a"
 LANGUAGES = {".c": "c", ".h": "c", ".sh": "shell", ".bash": "shell", ".py": "python"}
 # The first line of a clang-tidy finding. Notes and source excerpts follow it.
@@ -46,6 +47,15 @@ def select_linters(repository: Path, path: str) -> list[str]:
         is_test = path.startswith("tests/") or path.endswith("_test.py")
         return ["ruff"] if is_test else ["ruff", "mypy"]
     return {"c": ["clang-tidy"], "shell": ["shellcheck"], None: []}[language]
+
+
+def list_checks(repository: Path, added: list[str], changed: set[str]) -> list[tuple[str, str]]:
+    """Returns pairs of linter and file, without the runs of clang-tidy whose input has not changed."""
+    checks = [(linter, path) for path in added for linter in select_linters(repository, path)]
+    if ".clang-tidy" in changed:
+        return checks
+    affected = find_affected_files(repository, [path for linter, path in checks if linter == "clang-tidy"], changed)
+    return [(linter, path) for linter, path in checks if linter != "clang-tidy" or path in affected]
 
 
 def require_programs(*programs: str) -> None:
@@ -114,9 +124,9 @@ def main() -> int:
     parser.add_argument("--repository", type=Path, default=ROOT, help="root of the work tree (default: this one)")
     parser.add_argument("--base", default=BASE, help="the commit whose files are exempt (default: %(default)s)")
     parser.add_argument("--analyzed", default=ANALYZED,
-                        help="run the static analyzer on files changed after this commit (default: %(default)s)")
+                        help="run clang-tidy on files changed after this commit (default: %(default)s)")
     parser.add_argument("--deep", action="store_true",
-                        help="run the static analyzer on all new files, and explore three times as many paths")
+                        help="run clang-tidy on all new files, and let its analyzer explore three times as many paths")
     options = parser.parse_args()
     repository = options.repository.resolve()
     try:
@@ -128,7 +138,7 @@ def main() -> int:
         print(f"FAIL  setup\n{error}\n0 passed, 1 failed")
         return 1
 
-    checks = [(linter, path) for path in added for linter in select_linters(repository, path)]
+    checks = list_checks(repository, added, analyzed)
     failed = 0
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         results = pool.map(lambda check: linters.check_file(*check), checks)

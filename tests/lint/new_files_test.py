@@ -85,11 +85,26 @@ def test_findings_in_old_files_pass(scratch: Scratch) -> None:
 def test_the_analyzer_checks_changed_files_or_all(scratch: Scratch) -> None:
     division = "int divide(int a)\n{\n    int b = 0;\n\n    return a / b;\n}\n"
     scratch.commit_files({})
-    scratch.commit_files({"kept.c": division, "changed.c": division, "redundant.c": BAD_C})
-    scratch.write_files({"changed.c": "\n" + division, "untracked.c": division})
+    include = '#include "shared.h"\n'
+    scratch.commit_files({"kept.c": include + division, "changed.c": division, "redundant.c": include + BAD_C,
+                          "shared.h": ""})
+    scratch.write_files({"changed.c": "\n" + division, "untracked.c": division, "shared.h": "\n"})
     expected = {"clang-tidy changed.c", "clang-tidy untracked.c", "clang-tidy redundant.c"}
     assert scratch.run_linters("--analyzed", "HEAD")[0] == expected
     assert scratch.run_linters("--analyzed", "HEAD", "--deep")[0] == expected | {"clang-tidy kept.c"}
+
+
+def test_clang_tidy_checks_the_files_that_a_change_affects(scratch: Scratch) -> None:
+    scratch.commit_files({"lib/old.h": '#include "inner.h"\n', "lib/inner.h": "", "removed.h": ""})
+    scratch.commit_files({"indirect.c": '#include "lib/old.h"\n' + BAD_C, "orphan.c": '#include "removed.h"\n',
+                          "unaffected.c": BAD_C})
+    scratch.write_files({"lib/inner.h": "\n"})
+    scratch.run_git("rm", "removed.h")
+    expected = {"clang-tidy indirect.c", "clang-tidy orphan.c"}
+    assert scratch.run_linters("--analyzed", "HEAD")[0] == expected
+    assert scratch.run_linters("--analyzed", "HEAD", "--deep")[0] == expected | {"clang-tidy unaffected.c"}
+    scratch.write_files({".clang-tidy": ""})
+    assert scratch.run_linters("--analyzed", "HEAD")[0] == expected | {"clang-tidy unaffected.c"}
 
 
 def test_move_survives_a_rewrite_and_a_merge(scratch: Scratch) -> None:

@@ -1,6 +1,8 @@
 #!/bin/sh
 # Checks the Terraform provider's source: gofmt, go vet, staticcheck, the generated manual and the unit tests.
 # Needs Go, but neither terraform nor klamm's programs. Closes with `N passed, N failed`.
+#
+# With --changed, go vet and staticcheck run only if the provider has changed since the suite lint-deep last passed.
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
 go=$root/scripts/go.sh
@@ -34,13 +36,22 @@ run_staticcheck() {
         PATH=$goroot/bin:$PATH "$staticcheck" ./...
 }
 
+is_unchanged() {
+    analyzed=$(sed -n 's/^ANALYZED = "\(.*\)"$/\1/p' "$root/tests/lint/new_files.py")
+    git diff --quiet "$analyzed" -- . && [ -z "$(git ls-files --others --exclude-standard)" ]
+}
+
 set +e
 check_format
 record_result gofmt $?
-"$go" vet ./...
-record_result "go vet" $?
-run_staticcheck
-record_result staticcheck $?
+if [ "${1:-}" = --changed ] && is_unchanged; then
+    echo "go vet and staticcheck are left to the suite lint-deep: the provider has not changed since $analyzed"
+else
+    "$go" vet ./...
+    record_result "go vet" $?
+    run_staticcheck
+    record_result staticcheck $?
+fi
 "$go" run ./internal/manual -check
 record_result manual $?
 "$go" test -vet=off ./internal/...
