@@ -179,7 +179,8 @@ def a_whole_cluster_speaks_tls() -> None:
         admin.create_topics([NewTopic("t", 1, 3)])["t"].result(30)
         rng = random.Random(SEED)
         values = [rng.randbytes(1000) for _ in range(5000)]
-        assert not write({**config, "acks": "all"}, values)
+        # On a busy machine the in-sync set can shrink, and a retry must not duplicate or reorder records.
+        assert not write({**config, "acks": "all", "enable.idempotence": True}, values)
         until(lambda: len(admin.list_topics("t", timeout=10 * PATIENCE).topics["t"].partitions[0].isrs) == 3, 20, "all are in sync", 0.1)
         c.brokers[admin.list_topics("t", timeout=10 * PATIENCE).topics["t"].partitions[0].leader - 1].kill()
         assert read(config, len(values)) == values
