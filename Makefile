@@ -44,7 +44,7 @@ PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agen
 LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/log_dir_future_test controlplane/store/store_fault_test)
 TESTS    := $(LONGEST) $(filter-out $(LONGEST),$(TEST_SRC:%.c=$B/%))
 
-.PHONY: FORCE all help run programs terraform install package test check slow soak list-suites suites sanitized thread-sanitized unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
+.PHONY: FORCE all help run programs terraform install package test check slow soak list-suites suites sanitized thread-sanitized released unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
 # Objects stay: make would count those of tests and tools as intermediate.
 .PRECIOUS: $B/%.o
 all: $(PROGRAMS) $(TESTS)
@@ -218,7 +218,7 @@ package: ## VERSION=: packages for this Debian, in build/packages
 	@scripts/package.sh $(INSTALL_MODE) build/packages $(VERSION)
 
 # Each target installs packages first, so the build and the suites run in a second make.
-test: ## SUITES=: install missing packages, build, and run the quick suites
+test: ## SUITES= UNIT_TESTS=broker/log/%: install missing packages, build, and run the quick suites
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(TEST_SUITES))"
 
@@ -259,6 +259,11 @@ THREAD_TESTS := $(patsubst %.c,build/tsan/%,$(filter common/threads/% %_threads_
 thread-sanitized:
 	@$(MAKE) --no-print-directory MODE=tsan B=build/tsan build/tsan/klamm-broker build/tsan/tests/threads/race_probe \
 	    $(THREAD_TESTS)
+
+# The released versions that the suite upgrade starts. It builds them itself if they are missing.
+released:
+	@awk '/^[0-9]/ && NF == 2 && $$2 != "current" { print $$2 }' tests/upgrade/versions.txt | \
+	    MAKEFLAGS= xargs -n 1 tests/upgrade/released.sh >/dev/null
 
 clean:
 	rm -rf build

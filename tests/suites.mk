@@ -3,13 +3,14 @@
 #   suite.NAME   its command; it ends with `N passed, N failed` and must contain no single quote
 #   needs.NAME   make targets to build first, in addition to the four programs
 #
-# Suites start in the order listed, two at a time, so the longest come first. Linters and simulators have no
-# deadlines, so they run with `nice` and use the processor time that the other suite leaves while it waits.
+# Suites start in the order listed, two at a time, so the longest come first, and suites that wait alternate with
+# suites that compute. Linters and simulators have no deadlines, so they run with `nice` and use the processor time
+# that the other suite leaves while it waits.
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
 TEST_SUITES  := integration rest unit sim lint bench-method
-CHECK_SUITES := upgrade lint-go lint-new faults docs power-cuts threads power-model unit-asan lint-console \
-                  fuzz mixed-cluster recorded-tools
+CHECK_SUITES := upgrade lint-go faults lint-new docs unit-asan power-cuts power-model lint-console fuzz \
+                  threads mixed-cluster recorded-tools
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum properties)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
@@ -28,8 +29,8 @@ HOSTS_TOOLS := $B/tests/hosts/switch $B/tests/bench/load
 
 # make test
 suite.integration  = tests/integration/run.sh
-suite.unit         = scripts/unit.sh $(TESTS)
-needs.unit         = all
+suite.unit         = scripts/unit.sh $(needs.unit)
+needs.unit         = $(filter $(addprefix $B/,$(or $(UNIT_TESTS),%)),$(TESTS))
 suite.rest         = tests/integration/rest/run.sh
 suite.sim          = nice tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 \
                         compaction=1-300 fleet=1-12
