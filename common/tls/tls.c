@@ -12,6 +12,7 @@
 #include "common/tls/dn.h"
 #include "common/tls/tls_groups.h"
 #include "common/tls/tls_revoked.h"
+#include "common/tls/tls_socket.h"
 #include "common/tls/tls_usable.h"
 
 enum {
@@ -172,7 +173,6 @@ static void set_habits(SSL_CTX *c, const struct tls_options *o)
                                SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_mode(c, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                             SSL_MODE_RELEASE_BUFFERS);
-    SSL_CTX_set_read_ahead(c, 1);
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_session_id_context(c, (const unsigned char *)"klamm", 5);
     (void)SSL_CTX_set_num_tickets(c, 1);
@@ -299,7 +299,7 @@ err_t tls_handshake(SSL *s, uint32_t *ret_events, struct why *reterr)
     errno = 0;
     status = SSL_do_handshake(s);
     if (status == 1)
-        return ERR_OK;
+        return tls_socket_attach(s) ? ERR_OK : why(reterr, ERR_NOMEM, "not enough memory for the connection");
     switch (SSL_get_error(s, status)) {
     case SSL_ERROR_WANT_READ:
         *ret_events = EPOLLIN;
@@ -333,33 +333,58 @@ static ssize_t nothing(SSL *s, int status)
     }
 }
 
-/* A whole record tells that more may be there; less, that the sender had no more. */
-ssize_t tls_recv(SSL *s, void *p, size_t n)
+/* SSL_get_error needs an empty error queue. Checking the queue costs much less than clearing it. */
+static void clear_errors(void)
 {
-    size_t got = 0, last = RECORD_BYTES_MAX;
-
-    ERR_clear_error();
+    if (ERR_peek_error())
+        ERR_clear_error();
     errno = 0;
-    while (got < n && (last == RECORD_BYTES_MAX || SSL_has_pending(s))) {
-        int status = SSL_read_ex(s, (uint8_t *)p + got, n - got, &last);
-
-        if (status != 1)
-            return got ? (ssize_t)got : nothing(s, status);
-        got += last;
-    }
-    return (ssize_t)got;
 }
 
+/* The kernel decrypts one record per read. After a short record, the sender probably had no more data. */
+static bool should_read_on(const SSL *s, const struct tls_socket *t, size_t last)
+{
+    return t ? tls_socket_can_read(t) : last == RECORD_BYTES_MAX || SSL_has_pending(s);
+}
+
+ssize_t tls_recv(SSL *s, void *p, size_t n)
+{
+    struct tls_socket *t = tls_socket_find(SSL_get_rbio(s));
+    size_t got = 0, last = RECORD_BYTES_MAX;
+    ssize_t failure = 0;
+    bool usable = true;
+
+    clear_errors();
+    tls_socket_begin_read(t, n);
+    while (got < n && should_read_on(s, t, last)) {
+        int status = SSL_read_ex(s, (uint8_t *)p + got, n - got, &last);
+
+        if (status != 1) {
+            failure = nothing(s, status);
+            usable = failure < 0 && errno == EAGAIN;
+            break;
+        }
+        got += last;
+    }
+    tls_socket_end_read(t, usable);
+    return got ? (ssize_t)got : failure;
+}
+
+/* OpenSSL gets at most 16 KiB at a time. With more, it can block after it has consumed two or more records,
+ * and then rejects a retry that offers only one. */
 ssize_t tls_send(SSL *s, const void *p, size_t n)
 {
+    struct tls_socket *t = tls_socket_find(SSL_get_wbio(s));
     size_t sent = 0, last;
 
+    clear_errors();
     while (sent < n) {
+        bool more = n - sent > RECORD_BYTES_MAX;
         int status;
 
-        ERR_clear_error();
-        errno = 0;
-        status = SSL_write_ex(s, (const uint8_t *)p + sent, n - sent, &last);
+        tls_socket_set_more(t, more);
+        status = SSL_write_ex(s, (const uint8_t *)p + sent, more ? RECORD_BYTES_MAX : n - sent, &last);
+        tls_socket_set_more(t, false);
         if (status != 1)
             return sent ? (ssize_t)sent : nothing(s, status);
         sent += last;
@@ -367,9 +392,12 @@ ssize_t tls_send(SSL *s, const void *p, size_t n)
     return (ssize_t)sent;
 }
 
+/* Without read-ahead, OpenSSL holds either decrypted bytes or an incomplete record, which does not count. */
 bool tls_has_more(const SSL *s)
 {
-    return SSL_has_pending(s) == 1;
+    const struct tls_socket *t = tls_socket_find(SSL_get_rbio(s));
+
+    return t ? tls_socket_has_input(t) || SSL_pending(s) > 0 : SSL_has_pending(s) == 1;
 }
 
 bool tls_is_in_kernel(SSL *s)
@@ -381,8 +409,7 @@ ssize_t tls_sendfile(SSL *s, int fd, int64_t *at, size_t n)
 {
     ssize_t sent;
 
-    ERR_clear_error();
-    errno = 0;
+    clear_errors();
     sent = SSL_sendfile(s, fd, *at, n, 0);
     if (sent < 0)
         return errno == EIO ? -1 : nothing(s, (int)sent);

@@ -44,9 +44,15 @@ SSL *tls_free(SSL *s);
  * that we talk with, and `reterr` says why. */
 err_t tls_handshake(SSL *s, uint32_t *ret_events, struct why *reterr);
 
-/* As recv(2) and send(2): -1 with errno, EAGAIN when the socket is empty or full; 0: no more comes.
- * Less than `n` from tls_recv: the rest is still in the socket; `n` of it: more may be in `s`, of
- * which the socket says nothing (tls_has_more). What tls_send did not take is given to it again. */
+/* These work as recv(2) and send(2) once tls_handshake has succeeded: -1 with errno, EAGAIN when the socket
+ * is empty or full; 0 at the end of the stream.
+ *
+ * If tls_recv returns less than `n`, `s` holds no complete record, but the socket may hold more. If it
+ * returns `n`, `s` may hold input that epoll does not report: check tls_has_more. Check it also when a
+ * blocked tls_send completes, because a TLS 1.3 key update that waits for the socket suspends reading.
+ *
+ * The bytes that tls_send reports are in the socket. Offer the others again, unchanged and at least 16 KiB
+ * of them if there are that many; their address may differ. Large calls are cheaper in both directions. */
 ssize_t tls_recv(SSL *s, void *p, size_t n);
 ssize_t tls_send(SSL *s, const void *p, size_t n);
 bool tls_has_more(const SSL *s);
