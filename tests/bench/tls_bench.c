@@ -1,18 +1,17 @@
-/* What TLS costs in CPU time: a handshake, each side, by key and by group; and what a server receives.
+/* The CPU time that TLS costs: a server's transfers over TCP, and handshakes by key and by group.
  *
- *   make -s build/debug/libcommon.a
+ *   make -s MODE=rel build/rel/libcommon.a
  *   gcc -O2 -std=gnu17 -D_GNU_SOURCE -I. -o /tmp/tls_bench tests/bench/tls_bench.c \
- *       build/debug/libcommon.a -lssl -lcrypto && /tmp/tls_bench [HANDSHAKES]
+ *       build/rel/libcommon.a -lssl -lcrypto && /tmp/tls_bench [HANDSHAKES [CIPHER_SUITE]]
  *
- * The server has klamm's own context; the client offers one group and checks no certificate. What it
- * receives comes as librdkafka sends 1 KiB records: a TLS record for each, and one for its few bytes of
- * head. */
+ * The server has klamm's own context; the client offers one group and checks no certificate. Both run on
+ * one thread, and only the server's calls are measured. Each transfer is also measured without TLS. */
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/ssl.h>
-#include <poll.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -112,58 +111,173 @@ static void measure(const char *name, EVP_PKEY *key, const char *group, int coun
     tls_context_free(server);
 }
 
-enum { STREAM_BYTES = 64 * 1024 * 1024, VALUE = 1024, HEAD = 12, READ_BYTES = 256 * 1024 };
+enum { CALL_BYTES = 256 * 1024, LINKS_MAX = 16, SERVER = 0, CLIENT = 1 };
 
-static void *send_records(void *client)
+struct workload {
+    const char *name;
+    int links, rounds;
+    size_t request, response; /* bytes per link and round */
+    size_t head, value;       /* if set, the client writes pieces of these two sizes in turn */
+};
+
+struct link {
+    int fds[2];
+    SSL *tls[2]; /* NULL for plaintext */
+};
+
+static uint8_t payload[CALL_BYTES];
+static long allocations;
+
+static void *count_allocation(size_t n, const char *file, int line)
 {
-    static const char bytes[VALUE];
-
-    for (int sent = 0; sent < STREAM_BYTES; sent += VALUE + HEAD)
-        if (SSL_write(client, bytes, HEAD) != HEAD || SSL_write(client, bytes, VALUE) != VALUE)
-            errx(1, "nothing is written");
-    (void)SSL_shutdown(client);
-    return NULL;
+    (void)file;
+    (void)line;
+    allocations++;
+    return malloc(n);
 }
 
-static double receive_all(SSL *s, int fd)
+static void connect_sockets(int fds[2])
 {
-    static uint8_t bytes[READ_BYTES];
-    double from = cpu_us();
-    ssize_t n;
+    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
+    socklen_t n = sizeof(address);
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
 
-    while ((n = tls_recv(s, bytes, sizeof(bytes))))
-        if (n < 0 && errno == EAGAIN)
-            (void)poll(&(struct pollfd){ fd, POLLIN, 0 }, 1, -1);
-        else if (n < 0)
-            err(1, "receive");
-    return (cpu_us() - from) / 1e6;
+    fds[CLIENT] = socket(AF_INET, SOCK_STREAM, 0);
+    if (bind(listener, (struct sockaddr *)&address, n) || listen(listener, 1) ||
+        getsockname(listener, (struct sockaddr *)&address, &n) ||
+        connect(fds[CLIENT], (struct sockaddr *)&address, n))
+        err(1, "connect");
+    fds[SERVER] = accept(listener, NULL, NULL);
+    close(listener);
+    for (int i = 0; i < 2; i++)
+        if (fcntl(fds[i], F_SETFL, O_NONBLOCK) ||
+            setsockopt(fds[i], IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)))
+            err(1, "socket options");
 }
 
-static void measure_stream(EVP_PKEY *key)
+static void start_tls(struct link *l, SSL_CTX *server, SSL_CTX *client)
 {
-    SSL_CTX *server = server_context(key), *client = client_context("X25519");
     struct why reason = { "" };
     uint32_t events;
-    pthread_t thread;
-    SSL *s, *c;
-    int fds[2];
+    err_t e[2];
 
-    if (socketpair(AF_UNIX, SOCK_STREAM, 0, fds))
-        err(1, "socketpair");
-    s = tls_accept_new(server, fds[0]);
-    c = SSL_new(client);
-    SSL_set_fd(c, fds[1]);
-    SSL_set_connect_state(c);
-    (void)fcntl(fds[0], F_SETFL, O_NONBLOCK);
-    (void)fcntl(fds[1], F_SETFL, O_NONBLOCK);
-    while (SSL_do_handshake(c) != 1 || tls_handshake(s, &events, &reason))
-        (void)tls_handshake(s, &events, &reason);
-    (void)fcntl(fds[1], F_SETFL, 0);
-    pthread_create(&thread, NULL, send_records, c);
-    printf("received: %.2f cpu-s per GB\n", receive_all(s, fds[0]) / (STREAM_BYTES / 1e9));
-    pthread_join(thread, NULL);
-    tls_free(s);
-    SSL_free(c);
+    l->tls[SERVER] = tls_accept_new(server, l->fds[SERVER]);
+    l->tls[CLIENT] = tls_connect_new(client, l->fds[CLIENT], "localhost", false);
+    do {
+        for (int i = 0; i < 2; i++)
+            if ((e[i] = tls_handshake(l->tls[i], &events, &reason)) && e[i] != ERR_AGAIN)
+                errx(1, "handshake: %s", reason.text);
+    } while (e[SERVER] || e[CLIENT]);
+}
+
+static size_t check_count(ssize_t n)
+{
+    if (n == 0 || (n < 0 && errno != EAGAIN))
+        err(1, "transfer");
+    return n < 0 ? 0 : (size_t)n;
+}
+
+static size_t send_some(struct link *l, int side, size_t n)
+{
+    return check_count(l->tls[side] ? tls_send(l->tls[side], payload, n) : send(l->fds[side], payload, n, 0));
+}
+
+static size_t receive_some(struct link *l, int side)
+{
+    static uint8_t bytes[CALL_BYTES];
+
+    return check_count(l->tls[side] ? tls_recv(l->tls[side], bytes, sizeof(bytes))
+                                    : recv(l->fds[side], bytes, sizeof(bytes), 0));
+}
+
+/* Sends from offset `at` until the socket is full, and returns the new offset. */
+static size_t send_from(const struct workload *w, struct link *l, int side, size_t at)
+{
+    size_t total = side == CLIENT ? w->request : w->response;
+
+    for (size_t n = 1; at < total && n; at += n) {
+        n = total - at;
+        if (side == CLIENT && w->value) {
+            size_t offset = at % (w->head + w->value);
+
+            n = (offset < w->head ? w->head : w->head + w->value) - offset;
+        }
+        n = send_some(l, side, n);
+    }
+    return at;
+}
+
+struct cost {
+    double us;
+    long allocations;
+};
+
+static void add_counters(struct cost *c, int sign)
+{
+    c->us += sign * cpu_us();
+    c->allocations += sign * allocations;
+}
+
+/* Moves one message over each link, starting at side `from`. */
+static void transfer(const struct workload *w, struct link *links, int from, struct cost costs[2])
+{
+    size_t total = from == CLIENT ? w->request : w->response, sent[LINKS_MAX] = { 0 }, got = 0;
+
+    while (got < total * (size_t)w->links) {
+        add_counters(&costs[from], -1);
+        for (int i = 0; i < w->links; i++)
+            sent[i] = send_from(w, &links[i], from, sent[i]);
+        add_counters(&costs[from], 1);
+        add_counters(&costs[!from], -1);
+        for (int i = 0; i < w->links; i++)
+            got += receive_some(&links[i], !from);
+        add_counters(&costs[!from], 1);
+    }
+}
+
+static void measure_workload(const struct workload *w, SSL_CTX *server, SSL_CTX *client)
+{
+    double requests = (double)w->links * w->rounds, gb = requests * (double)(w->request + w->response) / 1e9;
+    struct link links[LINKS_MAX] = { 0 };
+    struct cost costs[2] = { 0 };
+
+    for (int i = 0; i < w->links; i++) {
+        connect_sockets(links[i].fds);
+        if (server)
+            start_tls(&links[i], server, client);
+    }
+    for (int round = 0; round < w->rounds; round++) {
+        transfer(w, links, CLIENT, costs);
+        transfer(w, links, SERVER, costs);
+    }
+    printf("%-28s %-9s %7.2f CPU s/GB %8.2f us %6.1f allocations per request\n", w->name,
+           server ? "TLS" : "plaintext", costs[SERVER].us / 1e6 / gb, costs[SERVER].us / requests,
+           (double)costs[SERVER].allocations / requests);
+    for (int i = 0; i < w->links; i++)
+        for (int side = 0; side < 2; side++) {
+            tls_free(links[i].tls[side]);
+            close(links[i].fds[side]);
+        }
+}
+
+static void measure_transfers(EVP_PKEY *key, const char *suite)
+{
+    static const struct workload workloads[] = {
+        { "receive 256 KiB", 1, 1000, CALL_BYTES, 0, 0, 0 },
+        /* librdkafka writes one TLS record for each value, and one for the bytes between two values. */
+        { "receive 128 x (12 + 1024) B", 1, 300, 128 * 1036UL, 0, 12, 1024 },
+        { "send 256 KiB", 1, 1000, 0, CALL_BYTES, 0, 0 },
+        { "receive 16500 B, send 60 B", LINKS_MAX, 300, 16500, 60, 0, 0 },
+        { "receive 200 B, send 60 B", LINKS_MAX, 1000, 200, 60, 0, 0 },
+    };
+    SSL_CTX *server = server_context(key), *client = client_context("X25519");
+
+    if (suite && !SSL_CTX_set_ciphersuites(client, suite))
+        errx(1, "unknown cipher suite %s", suite);
+    for (size_t i = 0; i < sizeof(workloads) / sizeof(workloads[0]); i++) {
+        measure_workload(&workloads[i], NULL, NULL);
+        measure_workload(&workloads[i], server, client);
+    }
     SSL_CTX_free(client);
     tls_context_free(server);
 }
@@ -171,11 +285,15 @@ static void measure_stream(EVP_PKEY *key)
 int main(int argc, char **argv)
 {
     static const char *const groups[] = { "X25519", "P-256", "P-384" };
-    EVP_PKEY *ec = EVP_EC_gen("P-256"), *rsa = EVP_RSA_gen(2048);
     int count = argc > 1 ? (int)strtol(argv[1], NULL, 10) : 300;
+    EVP_PKEY *ec, *rsa;
 
-    measure_stream(ec);
-    for (unsigned i = 0; i < 3; i++) {
+    if (!CRYPTO_set_mem_functions(count_allocation, NULL, NULL))
+        errx(1, "cannot count OpenSSL's allocations");
+    ec = EVP_EC_gen("P-256");
+    rsa = count > 0 ? EVP_RSA_gen(2048) : NULL;
+    measure_transfers(ec, argc > 2 ? argv[2] : NULL);
+    for (unsigned i = 0; i < 3 && count > 0; i++) {
         measure("ECDSA P-256", ec, groups[i], count);
         measure("RSA 2048", rsa, groups[i], count);
     }
