@@ -38,7 +38,7 @@ static void wake(struct loop *l)
 {
     uint64_t one = 1;
 
-    /* Only EAGAIN can happen: the counter is full, so the loop is awake anyway. */
+    /* It cannot fail before the counter is full, after 2^64 calls. */
     if (write(l->wake_fd, &one, sizeof(one)) < 0)
         return;
 }
@@ -46,7 +46,8 @@ static void wake(struct loop *l)
 err_t loop_new(struct loop **ret)
 {
     OWNED(loop) l = mem_new(struct loop);
-    struct epoll_event ev = { .events = EPOLLIN, .data.ptr = NULL };
+    /* Edge-triggered, so that the counter never has to be read. */
+    struct epoll_event ev = { .events = EPOLLIN | EPOLLET, .data.ptr = NULL };
 
     l->wake_fd = -1;
     pthread_mutex_init(&l->lock, NULL);
@@ -218,13 +219,25 @@ void loop_post(struct loop *l, struct loop_task *t)
         wake(l);
 }
 
+void loop_unpost(struct loop *l, struct loop_task *t)
+{
+    struct loop_task **at = &l->posted;
+
+    pthread_mutex_lock(&l->lock);
+    while (*at && *at != t)
+        at = &(*at)->next;
+    if (*at) {
+        *at = t->next;
+        if (!*at)
+            l->posted_tail = at;
+    }
+    pthread_mutex_unlock(&l->lock);
+}
+
 static void run_posted(struct loop *l)
 {
     struct loop_task *t, *next;
-    uint64_t count;
 
-    if (read(l->wake_fd, &count, sizeof(count)) < 0)
-        return; /* woken by another event; nothing was posted */
     pthread_mutex_lock(&l->lock);
     t = l->posted;
     l->posted = NULL;
