@@ -23,6 +23,7 @@
 #include "broker/net/conn_limits.h"
 #include "broker/net/request_counters.h"
 #include "broker/security/authorizer.h"
+#include "broker/server/append_queue.h"
 #include "broker/server/batch_checks.h"
 #include "broker/server/broker.h"
 #include "broker/server/broker_life.h"
@@ -387,6 +388,7 @@ static err_t start_listeners(struct broker *b, struct why *reterr)
             .connections_max = (uint32_t)config_int(c, "max.connections"), .limits = b->conn_limits,
             .principal_rules = node_tls_principals(b, l),
             .handle = broker_handle, .ctx = b, .counters = b->counters, .paused = true,
+            .streams = b->threads.streams,
             .meter = &b->request_meter, .reviews_certificates = config_closes_revoked(c),
         };
         err_t e;
@@ -491,8 +493,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     if (e)
         return e;
     e = flushing_start(b, flushed_log);
-    if (!e)
-        e = batch_checks_new(b->loop, &b->batch_checks);
+    b->batch_checks = batch_checks_new(b->loop);
     if (e)
         return why(reterr, e, "out of file descriptors at startup; raise the open file limit (ulimit -n)");
     e = start_listeners(b, reterr);
@@ -506,6 +507,16 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->shut = shut_listeners_new(b);
     life_begin(b);
     return ERR_OK;
+}
+
+/* A write that ends needs most of the broker. */
+static void finish_writes(struct broker *b)
+{
+    struct replicas_walk at = { 0 };
+    struct partition *p;
+
+    while ((p = replicas_next(&b->replicas, &at)))
+        append_queue_stop(p, KF_ERR_NOT_LEADER_OR_FOLLOWER);
 }
 
 /* Requests first, then what they stand on; logs last, so that the directories are called
@@ -525,6 +536,7 @@ static void stop_broker(struct broker *b)
     node_sasl_stop(b);
     mem_free(b->listeners);
     mem_free(b->listener_names);
+    finish_writes(b);
     b->batch_checks = batch_checks_free(b->batch_checks);
     b->preload = preload_free(b->preload);
     b->share_sessions = share_sessions_free(b->share_sessions);
@@ -554,6 +566,7 @@ static void stop_broker(struct broker *b)
     b->directories = directories_free(b->directories);
     b->link = link_free(b->link);
     b->forwarding = link_free(b->forwarding);
+    threads_stop(&b->threads);
     replicas_done(&b->replicas);
     map_done(&b->changed_topics);
     map_done(&b->wished_topics);
@@ -626,6 +639,8 @@ static err_t start(struct node *n, struct why *reterr)
         n->failure.fire = failure_look;
         loop_timer_in(n->b.loop, &n->failure, FAILURE_LOOK_MS);
     }
+    if (!e && n->b.config->broker)
+        e = threads_start(&n->b.threads, n->b.loop, reterr);
     if (!e && n->b.config->broker)
         e = start_broker(n, reterr);
     if (!e)

@@ -15,6 +15,7 @@
 #include "common/invariant.h"
 #include "common/limits.h"
 #include "common/log.h"
+#include "common/threads/streams.h"
 #include "common/tls/tls.h"
 
 enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000, TRUST_CHECK_MS = 1000 };
@@ -45,7 +46,14 @@ struct kf_channel {
     bool connected, up, failed, *freed; /* freed: told when a callback frees the channel */
     int32_t next_correlation_id;
     struct list calls;
-    struct buf out, in;
+    struct output out;
+    struct buf in;
+    struct stream *stream;         /* NULL: the socket is served inline */
+    struct stream_usage usage;
+    struct stream_input *inputs;   /* from the thread and not yet processed; they precede `in` */
+    struct stream_input *shared;   /* the one being processed */
+    bool is_returning;             /* recalled, and its input has not been looked at since */
+    bool stays_inline, has_ended;
     struct arena node_arena;
     struct buf node_bytes;
     struct kf_api_versions_response node;
@@ -53,10 +61,47 @@ struct kf_channel {
 
 static void fail(struct kf_channel *c, err_t e, const char *reason);
 
+/* Channels send no file ranges. */
+static void absorb_news(struct kf_channel *c, const struct stream_news *news)
+{
+    struct stream_input **tail = &c->inputs;
+    struct output unsent = { 0 };
+
+    while (*tail)
+        tail = &(*tail)->next;
+    *tail = news->inputs;
+    for (struct stream_output *o = news->outputs, *next; o; o = next) {
+        next = o->next;
+        if (output_left(&o->out))
+            buf_put(&unsent.bytes, o->out.bytes.p + o->out.sent, output_left(&o->out));
+        output_done(&o->out);
+        mem_free(o);
+    }
+    if (unsent.bytes.n) {
+        output_append(&unsent, &c->out);
+        c->out = unsent;
+    }
+    c->stays_inline |= news->is_closing;
+    c->has_ended |= news->has_ended || news->has_failed;
+}
+
+static void recall_stream(struct kf_channel *c)
+{
+    struct stream_news news;
+
+    stream_recall(c->stream, &news);
+    c->stream = NULL;
+    absorb_news(c, &news);
+}
+
 static void close_fd(struct kf_channel *c)
 {
     if (c->watch.fd < 0)
         return;
+    if (c->stream)
+        recall_stream(c);
+    for (struct stream_input *in; (in = c->inputs); stream_input_unref(in))
+        c->inputs = in->next;
     loop_unwatch(c->o.loop, &c->watch);
     c->tls = tls_free(c->tls);
     loop_timer_clear(c->o.loop, &c->over);
@@ -133,13 +178,31 @@ static void want(struct kf_channel *c, uint32_t events)
         fail(c, ERR_IO, "cannot monitor the connection: epoll failed");
 }
 
+/* The end of the turn processes what the thread has read. Returns false if the channel failed. */
+static bool take_back(struct kf_channel *c)
+{
+    recall_stream(c);
+    c->is_returning = true;
+    c->watch.events = EPOLLIN;
+    loop_defer(c->o.loop, &c->flush);
+    if (!loop_watch(c->o.loop, &c->watch))
+        return true;
+    fail(c, ERR_IO, "cannot monitor the connection: epoll failed");
+    return false;
+}
+
 /* Called before each send and receive, so that a revoked peer exchanges no more data. Returns false if the
  * channel failed, and may have been freed. */
 static bool check_trust(struct kf_channel *c)
 {
-    const char *reason = c->trust ? kf_security_check_peer(c->trust, c->tls, &c->trust_edition) : NULL;
     OWNED_MEM char *subject = NULL;
+    const char *reason;
 
+    if (!c->trust || kf_security_is_current(c->trust, c->trust_edition))
+        return true;
+    if (c->stream && !take_back(c))
+        return false;
+    reason = kf_security_check_peer(c->trust, c->tls, &c->trust_edition);
     if (!reason)
         return true;
     subject = tls_peer_name(c->tls);
@@ -157,27 +220,46 @@ static void check_idle_trust(struct loop_timer *t)
         loop_timer_in(c->o.loop, t, TRUST_CHECK_MS);
 }
 
+static bool receive(struct kf_channel *c);
+static void receive_news(void *channel, struct stream_news *news);
+
+static void lend_if_heavy(struct kf_channel *c)
+{
+    struct stream_options o = { .fd = c->watch.fd, .tls = c->tls, .usage = &c->usage,
+                                .report = receive_news, .ctx = c };
+
+    if (!c->usage.is_heavy || !c->up || c->stays_inline || c->in.n || c->out.bytes.n)
+        return;
+    c->stream = stream_lend(c->o.streams, &o);
+    if (!c->stream)
+        return;
+    loop_unwatch(c->o.loop, &c->watch);
+    buf_done(&c->in);
+}
+
 static void send_out(struct loop_task *t)
 {
     struct kf_channel *c = container_of(t, struct kf_channel, flush);
-    ssize_t n;
+    size_t sent = 0;
+    err_t e;
 
-    if (!c->connected || c->failed || !check_trust(c))
+    if (!c->connected || c->failed || !check_trust(c) || (c->is_returning && !receive(c)))
         return;
-    while (c->out.n) {
-        n = c->tls ? tls_send(c->tls, c->out.p, c->out.n)
-                   : send(c->watch.fd, c->out.p, c->out.n, MSG_NOSIGNAL);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0 && errno == EAGAIN)
-            break;
-        if (n < 0) {
-            fail(c, err_from_errno(errno), "cannot send the request");
-            return;
-        }
-        buf_consume(&c->out, (size_t)n);
+    if (c->stream) {
+        if (c->out.bytes.n)
+            stream_send(c->stream, &c->out);
+        return;
     }
-    want(c, c->out.n ? EPOLLIN | EPOLLOUT : EPOLLIN);
+    e = output_send(&c->out, c->watch.fd, c->tls, SIZE_MAX, &sent);
+    if (e == ERR_CLOSED) {
+        fail(c, err_from_errno(errno), "cannot send the request");
+        return;
+    }
+    buf_consume(&c->out.bytes, c->out.sent);
+    c->out.sent = 0;
+    lend_if_heavy(c);
+    if (!c->stream)
+        want(c, e ? EPOLLIN | EPOLLOUT : EPOLLIN);
 }
 
 static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t version, struct why *reterr)
@@ -186,7 +268,7 @@ static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t ver
     struct call *open;
     err_t e;
 
-    e = kf_request_encode(&h, call->msg, &c->out, reterr);
+    e = kf_request_encode(&h, call->msg, &c->out.bytes, reterr);
     if (e)
         return e;
     open = mem_new(struct call);
@@ -323,48 +405,112 @@ static bool on_frame(struct kf_channel *c, struct slice frame)
     return finish(c, call, ERR_OK, msg) && !c->failed;
 }
 
-/* Cuts frames off the input; false when the channel is gone. */
-static bool cut_frames(struct kf_channel *c)
+/* Processes the whole frames at the start of `in`; false when the channel is gone. */
+static bool cut_frames(struct kf_channel *c, struct slice in, size_t *ret_n)
 {
     size_t at = 0;
 
-    while (c->in.n - at >= 4) {
-        uint32_t n = be32_get(c->in.p + at);
+    while (in.n - at >= 4) {
+        size_t n = be32_get(in.p + at);
 
         if (n > c->o.response_bytes_max) {
             fail(c, ERR_TOO_LARGE, "received a response that exceeds the size limit");
             return false;
         }
-        if (c->in.n - at - 4 < n)
+        if (in.n - at - 4 < n)
             break;
-        if (!on_frame(c, slice_make(c->in.p + at + 4, n)))
+        if (4 + n > c->usage.largest_frame_n)
+            c->usage.largest_frame_n = 4 + n;
+        if (!on_frame(c, slice_make(in.p + at + 4, n)))
             return false;
         at += 4 + n;
     }
-    buf_consume(&c->in, at);
+    *ret_n = at;
     return true;
 }
 
-static void receive(struct kf_channel *c)
+/* False when the channel is gone. */
+static bool process_inputs(struct kf_channel *c)
 {
-    for (;;) {
-        uint8_t *to = buf_reserve(&c->in, READ_STEP);
-        ssize_t n = c->tls ? tls_recv(c->tls, to, READ_STEP) : recv(c->watch.fd, to, READ_STEP, 0);
+    for (struct stream_input *in; (in = c->inputs);) {
+        bool is_alive = true;
+        size_t n;
+
+        c->inputs = in->next;
+        if (in->stream) {
+            c->shared = in;
+            is_alive = cut_frames(c, slice_make(in->bytes, in->n), &n);
+        } else {
+            buf_put(&c->in, in->bytes, in->n);
+        }
+        stream_input_unref(in);
+        if (!is_alive)
+            return false;
+        c->shared = NULL;
+    }
+    return true;
+}
+
+static void receive_news(void *channel, struct stream_news *news)
+{
+    struct kf_channel *c = channel;
+
+    absorb_news(c, news);
+    if (news->wants_recall)
+        (void)take_back(c);
+    else if (check_trust(c) && process_inputs(c))
+        arm(c);
+}
+
+/* A response that is known to be large is read in large steps. */
+static size_t choose_read_step(const struct kf_channel *c)
+{
+    size_t frame_n = c->in.n >= 4 ? 4 + (size_t)be32_get(c->in.p) : 0;
+
+    if (frame_n > c->usage.largest_frame_n || frame_n < c->in.n + READ_STEP)
+        return READ_STEP;
+    return frame_n - c->in.n + 4;
+}
+
+/* Returns the error that has ended the input, or ERR_OK. */
+static err_t read_available(struct kf_channel *c)
+{
+    while (!c->has_ended) {
+        size_t step = choose_read_step(c);
+        uint8_t *to = buf_reserve(&c->in, step);
+        ssize_t n = c->tls ? tls_recv(c->tls, to, step) : recv(c->watch.fd, to, step, 0);
 
         if (n < 0 && errno == EINTR)
             continue;
-        if (n < 0 && errno == EAGAIN)
-            break;
-        if (n <= 0) {
-            fail(c, n ? err_from_errno(errno) : ERR_CLOSED, "the node closed the connection");
-            return;
-        }
+        if (n <= 0)
+            return !n ? ERR_CLOSED : errno == EAGAIN ? ERR_OK : err_from_errno(errno);
         c->in.n += (size_t)n;
-        if (n < READ_STEP)
-            break;
+        streams_note_traffic(c->o.streams, &c->usage, (size_t)n);
+        if ((size_t)n < step)
+            return ERR_OK;
     }
-    if (cut_frames(c))
-        arm(c);
+    return ERR_CLOSED;
+}
+
+/* False when the channel is gone. */
+static bool receive(struct kf_channel *c)
+{
+    size_t n;
+    err_t e;
+
+    c->is_returning = false;
+    if (!process_inputs(c))
+        return false;
+    e = read_available(c);
+    if (e) {
+        fail(c, e, "the node closed the connection");
+        return false;
+    }
+    if (!cut_frames(c, buf_slice(&c->in), &n))
+        return false;
+    buf_consume(&c->in, n);
+    arm(c);
+    return true;
 }
 
 static void begin_talk(struct kf_channel *c)
@@ -423,7 +569,7 @@ static void on_ready(struct loop_watch *w, uint32_t events)
     if (events & EPOLLOUT)
         loop_defer(c->o.loop, &c->flush);
     if ((events & ~(uint32_t)EPOLLOUT) && check_trust(c))
-        receive(c);
+        (void)receive(c);
 }
 
 static err_t dial(struct kf_channel *c, struct why *reterr)
@@ -501,7 +647,7 @@ struct kf_channel *kf_channel_free(struct kf_channel *c)
     sasl_client_free(c->login);
     kf_security_free(c->trust);
     buf_done(&c->in);
-    buf_done(&c->out);
+    output_done(&c->out);
     buf_done(&c->node_bytes);
     arena_done(&c->node_arena);
     mem_free(c->client_id);
@@ -553,6 +699,11 @@ err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct w
     if (!e && call->timeout_ms)
         arm(c);
     return e;
+}
+
+struct stream_input *kf_channel_shared_input(const struct kf_channel *c)
+{
+    return c->shared;
 }
 
 void kf_channel_cancel(struct kf_channel *c, const void *ctx)

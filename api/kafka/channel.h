@@ -15,6 +15,8 @@
 #include "common/loop.h"
 
 struct kf_channel;
+struct stream_input;
+struct streams;
 
 struct kf_channel_options {
     struct loop *loop;          /* kept */
@@ -24,6 +26,7 @@ struct kf_channel_options {
     const char *client_id;
     int64_t connect_timeout_ms; /* until up; 0 means 10,000 */
     size_t response_bytes_max;  /* 0 means REQUEST_BYTES_MAX */
+    struct streams *streams;    /* network threads for a busy channel; NULL: none; kept */
     void (*up)(void *ctx);      /* calls may be made; NULL is fine */
     void (*down)(void *ctx, err_t e, const char *reason); /* may free the channel */
     void *ctx;
@@ -58,6 +61,9 @@ struct kf_call {
 /* Queues the request; it leaves at the end of the turn. ERR_UNREACHABLE when the channel is not up,
  * ERR_UNSUPPORTED when the node has no version in common or the message does not fit that version. */
 err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct why *reterr);
+/* Within `done`: the buffer that holds the response if a network thread has read it, or else NULL. A reference
+ * (common/threads/stream.h) keeps the bytes that the message points to. */
+struct stream_input *kf_channel_shared_input(const struct kf_channel *c);
 /* Calls of `ctx` still open end without `done`. */
 void kf_channel_cancel(struct kf_channel *c, const void *ctx);
 

@@ -89,6 +89,11 @@ struct kf_security *kf_security_watch(const struct kf_security *s)
     return own;
 }
 
+bool kf_security_is_current(const struct kf_security *s, uint64_t edition)
+{
+    return atomic_load(&s->edition) == edition;
+}
+
 const char *kf_security_check_peer(const struct kf_security *s, const SSL *tls, uint64_t *edition)
 {
     uint64_t now = atomic_load(&s->edition);

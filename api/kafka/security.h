@@ -31,6 +31,8 @@ struct kf_security *kf_security_watch(const struct kf_security *s);
 /* Returns NULL if the peer of `tls` is still trusted, or else the reason. `edition` belongs to the
  * connection and starts at 0; while nothing changes, the call only compares it. */
 const char *kf_security_check_peer(const struct kf_security *s, const SSL *tls, uint64_t *edition);
+/* Whether nothing has changed since that call. */
+bool kf_security_is_current(const struct kf_security *s, uint64_t edition);
 /* The login of a new connection, moved to the caller; NULL: nobody asks. */
 struct sasl_client *kf_security_login(const struct kf_security *s);
 /* NULL is plain text. */

@@ -1,11 +1,9 @@
-#include "api/kafka/msg/produce.h"
-
-#include <stdlib.h>
+#include "broker/handlers/produce_internal.h"
 
 #include "broker/metadata/topic_name.h"
 #include "broker/net/request_accounting.h"
 #include "broker/replica/client_batch.h"
-#include "broker/server/append.h"
+#include "broker/server/append_queue.h"
 #include "broker/server/batch_checks.h"
 #include "broker/server/waits.h"
 #include "broker/server/broker.h"
@@ -21,54 +19,9 @@
 #include "common/clock.h"
 
 enum {
-    IDS_SINCE = 13, LEADER_HINT_SINCE = 10, ACKS_ALL = -1,
-    ABORTABLE_SINCE = 11,   /* TRANSACTION_ABORTABLE by its name */
-    ADDS_SINCE = 12,        /* transactions of version 2: the leader adds partitions */
+    ACKS_ALL = -1,
     ASK_MAX = 5,
-    BLOCKED_MS = 200,       /* by a log that is being made or cut */
-    ROLL_WAIT_MS = 2000,    /* for the next segment's file; after that the active segment grows */
     INLINE_BYTES = 8 << 20, /* a batch that decompresses to more is checked on another thread */
-};
-
-typedef struct kf_produce_request_topic_produce_data topic_in;
-typedef struct kf_produce_request_partition_produce_data partition_in;
-typedef struct kf_produce_response_topic_produce_response topic_out;
-typedef struct kf_produce_response_partition_produce_response partition_out;
-
-/* A partition where the batch may begin its transaction: the coordinator is asked first. */
-struct produce_ticket {
-    const partition_in *in;
-    int32_t topic, partition; /* places in the question */
-    uint64_t ticket;
-    int32_t leader_epoch;     /* in which it was drawn */
-};
-
-/* One request; in its arena, also while it waits. */
-struct produce {
-    struct broker *b;
-    struct request *r;
-    const struct asker *who;
-    struct kf_produce_request *q;
-    struct kf_produce_response *m;
-    int64_t now_ms;
-    struct txn_verify *verify; /* NULL: the coordinator is not asked */
-    struct produce_ticket *tickets; /* sorted by compare_tickets */
-    int32_t tickets_n;
-    int16_t txn_error; /* of all transactional batches */
-    int asked;         /* how often the coordinator was */
-    int32_t waiting; /* partitions that have not reached their high watermark */
-    struct produce_wait *waits;
-    struct producers_wait unknown; /* what a partition's log says of a batch's producer */
-    struct append_wait blocked;    /* a partition's log: it is being made, or cut */
-    struct loop_task unblocked;
-    bool hangs;                    /* for too long */
-    int64_t roll_due_ms;           /* end of the request's waits for segment rolls; 0: none began */
-    struct loop_timer timer;
-    bool failed;
-    int32_t records_named;          /* in the response, as invalid */
-    int32_t topic_at, partition_at; /* the next batch to append */
-    struct batch_check *check;      /* of that batch, on another thread; NULL: none */
-    bool appended;                  /* all batches are, and only `waits` are left */
 };
 
 struct produce_verify {
@@ -80,6 +33,16 @@ struct produce_wait {
     struct append_wait wait;
     struct produce *produce;
     struct produce_wait *next;
+    partition_out *out;
+};
+
+/* A batch in an append queue. */
+struct produce_batch {
+    struct append_client client;
+    struct produce *produce;
+    struct produce_batch *next;
+    const partition_in *in;
+    const topic_out *topic;
     partition_out *out;
 };
 
@@ -131,6 +94,8 @@ static void peer_gone(struct request *r)
 {
     struct produce *p = r->parked;
 
+    for (struct produce_batch *batch = p->queued; batch; batch = batch->next)
+        append_queue_cancel(&batch->client);
     p->check = batch_check_free(p->check);
     append_wait_cancel(&p->blocked);
     loop_undefer(p->b->loop, &p->unblocked);
@@ -153,90 +118,25 @@ static void wait_for_replicas(struct produce *p, struct partition *part, int64_t
     p->waiting++;
 }
 
-static int compare_tickets(const void *a, const void *b)
+static uint64_t find_ticket_value(const struct produce *p, const partition_in *in)
 {
-    uintptr_t x = (uintptr_t)((const struct produce_ticket *)a)->in;
-    uintptr_t y = (uintptr_t)((const struct produce_ticket *)b)->in;
+    const struct produce_ticket *t = produce_find_ticket(p, in);
 
-    return (x > y) - (x < y);
+    return t ? t->ticket : 0;
 }
 
-static const struct produce_ticket *ticket_of(const struct produce *p, const partition_in *in)
+static void take_result(struct produce *p, struct partition *part, const struct append_result *at,
+                        partition_out *out)
 {
-    struct produce_ticket key = { .in = in };
-
-    if (!p->tickets_n)
-        return NULL;
-    return bsearch(&key, p->tickets, (size_t)p->tickets_n, sizeof(key), compare_tickets);
-}
-
-/* What the coordinator said of the partition. */
-static int16_t verified(const struct produce *p, const struct produce_ticket *t)
-{
-    int16_t error = t && p->verify ? p->verify->errors[t->topic][t->partition] : KF_ERR_NONE;
-
-    return error == KF_ERR_TRANSACTION_ABORTABLE && p->r->api_version < ABORTABLE_SINCE
-               ? KF_ERR_INVALID_TXN_STATE : error;
-}
-
-/* The transactional batch of `in`, if it has one. */
-static bool transactional(const partition_in *in, struct producer_batch *ret)
-{
-    struct head h;
-
-    if (in->records.n < HEAD_BYTES || !head_parse(in->records.p, &h) ||
-        !(h.attributes & HEAD_ATTR_TRANSACTIONAL))
-        return false;
-    *ret = producers_batch_of(&h);
-    return true;
-}
-
-/* The batch would begin its transaction here without an answer that still holds. While the coordinator
- * was asked the partition has come to this broker, or has been led elsewhere, or a marker of the
- * transaction before has come in between. */
-static bool unverified(const struct produce *p, struct partition *part, const partition_in *in)
-{
-    const struct produce_ticket *t = ticket_of(p, in);
-    struct producer_batch batch;
-
-    if (!p->verify || verified(p, t) || !transactional(in, &batch) || !part || partition_error(p->b, part))
-        return false;
-    if (producers_ready(part))
-        return true; /* what was known when the ticket was drawn is being read anew */
-    if (!producer_needs_ticket(&part->producers, &batch))
-        return false;
-    return !t || t->leader_epoch != part->leader_epoch ||
-           !producer_ticket_valid(&part->producers, batch.producer_id, t->ticket);
-}
-
-static void append(struct produce *p, struct partition *part, const partition_in *in,
-                   const struct client_batch *batch, partition_out *out)
-{
-    const struct produce_ticket *ticket = ticket_of(p, in);
-    bool all = p->q->acks == ACKS_ALL;
-    struct append_result at = append_with_ticket(p->b, part, (uint8_t *)(uintptr_t)batch->bytes.p,
-                                                 batch->bytes.n, &batch->head, all, p->now_ms,
-                                                 ticket ? ticket->ticket : 0);
-
-    if (at.error) {
-        fail(p, out, at.error, at.message);
+    if (at->error) {
+        fail(p, out, at->error, at->message);
         return;
     }
-    out->base_offset = at.base_offset;
-    out->log_append_time_ms = at.log_append_time_ms;
+    out->base_offset = at->base_offset;
+    out->log_append_time_ms = at->log_append_time_ms;
     out->log_start_offset = log_start_offset(part->log);
     if (p->q->acks)
-        wait_for_replicas(p, part, at.last_offset + 1, all, out);
-}
-
-static bool may_write(const struct produce *p, const topic_in *in)
-{
-    struct str name;
-
-    if (!p->who)
-        return true;
-    name = allow_topic_name(p->b, in->name, &in->topic_id);
-    return !name.n || allow(p->who, ACL_WRITE, ACL_TOPIC, name);
+        wait_for_replicas(p, part, at->last_offset + 1, p->q->acks == ACKS_ALL, out);
 }
 
 /* The errors of `batch` may belong to a check, which ends before the request. */
@@ -257,17 +157,37 @@ static void refuse_batch(struct produce *p, const struct client_batch *batch, pa
     }
 }
 
-static void append_checked(struct produce *p, struct partition *part, const partition_in *in,
-                           struct client_batch batch, partition_out *out)
+/* Returns false if it has refused the batch. */
+static bool admit_batch(struct produce *p, struct partition *part, const partition_in *in,
+                        struct client_batch batch, partition_out *out)
 {
     if (!batch.error && (batch.head.attributes & HEAD_ATTR_TRANSACTIONAL))
-        batch.error = p->txn_error ? p->txn_error : verified(p, ticket_of(p, in));
-    if (!batch.error && unverified(p, part, in))
+        batch.error = (int16_t)(p->txn_error ? p->txn_error
+                                             : produce_get_verdict(p, produce_find_ticket(p, in)));
+    if (!batch.error && produce_is_unverified(p, part, in))
         batch.error = KF_ERR_NOT_ENOUGH_REPLICAS; /* every client tries again, and looks for no leader */
     if (batch.error)
         refuse_batch(p, &batch, out);
-    else
-        append(p, part, in, &batch, out);
+    return !batch.error;
+}
+
+static void append_checked(struct produce *p, struct partition *part, const partition_in *in,
+                           struct client_batch batch, partition_out *out)
+{
+    struct append_result at;
+
+    if (!admit_batch(p, part, in, batch, out))
+        return;
+    at = append_with_ticket(p->b, part, (uint8_t *)(uintptr_t)batch.bytes.p, batch.bytes.n, &batch.head,
+                            p->q->acks == ACKS_ALL, p->now_ms, find_ticket_value(p, in));
+    take_result(p, part, &at, out);
+}
+
+static struct client_batch_place describe_place(const struct produce *p, const struct partition *part)
+{
+    return (struct client_batch_place){ str_of(part->topic->name), part->index, &part->topic->config,
+                                        p->r->api_version, p->now_ms, p->r->arena, INLINE_BYTES,
+                                        p->records_named };
 }
 
 static void checked(void *arg);
@@ -276,9 +196,7 @@ static void checked(void *arg);
 static bool check_and_append(struct produce *p, struct partition *part, const partition_in *in,
                              partition_out *out)
 {
-    const struct topic *t = part->topic;
-    struct client_batch_place at = { str_of(t->name), in->index, &t->config, p->r->api_version, p->now_ms,
-                                     p->r->arena, INLINE_BYTES, p->records_named };
+    struct client_batch_place at = describe_place(p, part);
     struct client_batch batch;
 
     if (p->check) {
@@ -324,7 +242,7 @@ static void blocked_for_long(struct loop_timer *t)
  * try again. A burst also waits here for the next segment's file, so that segment.bytes holds. */
 static bool await_log(struct produce *p, struct partition *part, const partition_in *in)
 {
-    int64_t now_ms = loop_now_ms(p->b->loop), due_ms = now_ms + BLOCKED_MS;
+    int64_t now_ms = loop_now_ms(p->b->loop), due_ms = now_ms + APPEND_BLOCKED_MS;
 
     if (p->hangs)
         return false;
@@ -332,12 +250,87 @@ static bool await_log(struct produce *p, struct partition *part, const partition
         if (!roll_wait_begin(part, &p->blocked, (int64_t)in->records.n, unblocked))
             return false;
         if (!p->roll_due_ms)
-            p->roll_due_ms = now_ms + ROLL_WAIT_MS;
+            p->roll_due_ms = now_ms + APPEND_ROLL_WAIT_MS;
         due_ms = p->roll_due_ms;
     }
     p->timer.fire = blocked_for_long;
     loop_timer_set(p->b->loop, &p->timer, due_ms);
     return true;
+}
+
+/* KIP-951: who leads instead, so that the client need not ask. */
+static void hint_leader(struct produce *p, const topic_out *topic, partition_out *out)
+{
+    const struct topic_state *t;
+
+    if (out->error_code != KF_ERR_NOT_LEADER_OR_FOLLOWER || p->r->api_version < LEADER_HINT_SINCE)
+        return;
+    t = p->r->api_version >= IDS_SINCE ? image_topic_by_id(p->b->image, &topic->topic_id)
+                                       : image_topic(p->b->image, topic->name);
+    if (!t || out->index < 0 || out->index >= t->partitions_n)
+        return;
+    out->current_leader.leader_id = t->partitions[out->index].leader;
+    out->current_leader.leader_epoch = t->partitions[out->index].leader_epoch;
+}
+
+static void conclude(struct produce *p);
+
+static void end_queued(struct produce_batch *batch)
+{
+    struct produce *p = batch->produce;
+
+    hint_leader(p, batch->topic, batch->out);
+    p->thread_ns += batch->client.work_ns;
+    if (--p->queued_n == 0 && p->awaits_queued)
+        conclude(p);
+}
+
+static bool admit_queued(struct append_client *c, struct partition *part, const struct client_batch *checked,
+                         uint64_t *ret_ticket)
+{
+    struct produce_batch *batch = container_of(c, struct produce_batch, client);
+    struct produce *p = batch->produce;
+    int16_t error = (int16_t)(p->q->acks ? leadership_error(p->b, part) : partition_error(p->b, part));
+
+    *ret_ticket = find_ticket_value(p, batch->in);
+    if (error)
+        fail(p, batch->out, error, NULL);
+    else if (admit_batch(p, part, batch->in, *checked, batch->out))
+        return true;
+    end_queued(batch);
+    return false;
+}
+
+static void complete_queued(struct append_client *c, struct partition *part, const struct append_result *at)
+{
+    struct produce_batch *batch = container_of(c, struct produce_batch, client);
+
+    take_result(batch->produce, part, at, batch->out);
+    end_queued(batch);
+}
+
+/* The coordinators expect their topics to change only in their own calls. */
+static bool should_queue(const struct produce *p, const struct partition *part, const partition_in *in)
+{
+    if (p->check) /* no earlier batch of this connection is queued, or this one would be too */
+        return false;
+    return part->appends || (request_has_shared_frame(p->r) && append_queue_pays(p->b, part, in->records) &&
+                             !topic_is_internal(str_of(part->topic->name)));
+}
+
+static void queue_batch(struct produce *p, struct partition *part, const partition_in *in, partition_out *out)
+{
+    struct produce_batch *batch = arena_new(p->r->arena, struct produce_batch);
+    struct client_batch_place at = describe_place(p, part);
+
+    *batch = (struct produce_batch){
+        .client = { .admit = admit_queued, .done = complete_queued, .wants_all = p->q->acks == ACKS_ALL,
+                    .records_named = &p->records_named },
+        .produce = p, .next = p->queued, .in = in, .topic = &p->m->responses[p->topic_at], .out = out,
+    };
+    p->queued = batch;
+    p->queued_n++;
+    append_queue_add(p->b, part, in->records, request_share_frame(p->r), &at, &batch->client);
 }
 
 /* False: the batch waits for its log or its check, and this is called again afterwards. */
@@ -361,26 +354,12 @@ static bool produce_partition(struct produce *p, const struct topic *t, const to
         fail(p, out, error, NULL);
         return true;
     }
+    if (should_queue(p, part, in)) {
+        queue_batch(p, part, in, out);
+        return true;
+    }
+    partition_finish_write(part);
     return !await_log(p, part, in) && check_and_append(p, part, in, out);
-}
-
-/* KIP-951: who leads instead, so that the client need not ask. */
-static void hint_leader(struct produce *p, const topic_in *topic, partition_out *out)
-{
-    const struct topic_state *t = p->r->api_version >= IDS_SINCE
-                                      ? image_topic_by_id(p->b->image, &topic->topic_id)
-                                      : image_topic(p->b->image, topic->name);
-
-    if (!t || out->index < 0 || out->index >= t->partitions_n)
-        return;
-    out->current_leader.leader_id = t->partitions[out->index].leader;
-    out->current_leader.leader_epoch = t->partitions[out->index].leader_epoch;
-}
-
-static const struct topic *topic_of(const struct produce *p, const topic_in *in)
-{
-    return p->r->api_version >= IDS_SINCE ? replicas_topic_by_id(&p->b->replicas, &in->topic_id)
-                                          : replicas_topic(&p->b->replicas, in->name);
 }
 
 /* A transaction that is not the client's counts for more than a topic that is not. */
@@ -398,8 +377,8 @@ static void next_turn(struct loop_timer *t)
 /* False: it goes on in a later turn, at `partition_at`. */
 static bool produce_topic(struct produce *p, const topic_in *in, topic_out *out)
 {
-    const struct topic *t = topic_of(p, in);
-    bool refused = !may_write(p, in);
+    const struct topic *t = produce_find_topic(p, in);
+    bool refused = !produce_may_write(p, in);
 
     out->name = in->name;
     out->topic_id = in->topic_id;
@@ -425,23 +404,61 @@ static bool produce_topic(struct produce *p, const topic_in *in, topic_out *out)
         else if (!produce_partition(p, t, in, data, part))
             return false;
         p->check = batch_check_free(p->check);
-        if (part->error_code == KF_ERR_NOT_LEADER_OR_FOLLOWER &&
-            p->r->api_version >= LEADER_HINT_SINCE)
-            hint_leader(p, in, part);
+        hint_leader(p, out, part);
     }
     return true;
 }
 
 /* The frame's buffer serves the next request meanwhile: topic names move to the arena. */
-static void park(struct produce *p)
+static void keep_names(struct produce *p)
 {
     for (int32_t i = 0; i < p->m->responses_n; i++)
         p->m->responses[i].name = arena_str(p->r->arena, p->m->responses[i].name);
+}
+
+static void park(struct produce *p)
+{
     p->timer.fire = timed_out;
     loop_timer_in(p->b->loop, &p->timer, p->q->timeout_ms < 0 ? 0 : p->q->timeout_ms);
     p->appended = true;
     request_set_local_wait(p->r, p->q->acks != ACKS_ALL);
+    if (p->is_detached) {
+        request_end_effects(p->r);
+        request_end_work(p->r);
+        return;
+    }
+    keep_names(p);
     request_let_next(p->r);
+}
+
+/* Every batch has its result. Without acks there is no place for an error: a closed connection says it. */
+static void conclude(struct produce *p)
+{
+    if (p->awaits_queued)
+        request_charge(p->r, p->thread_ns);
+    if (p->failed && !p->q->acks)
+        request_count_errors(p->r, &kf_produce_response_schema, p->m);
+    if (p->waiting)
+        park(p);
+    else if (p->q->acks)
+        reply(p);
+    else if (p->failed)
+        request_close(p->r, "a Produce request with acks=0 failed; the connection is closed so that the "
+                            "client notices the failure");
+    else
+        request_done(p->r);
+}
+
+/* The connection's next batches may be queued behind these, as far as its stream's memory allows. A batch that
+ * begins a transaction is appended first, so that the next one needs no ticket. */
+static void await_queued(struct produce *p)
+{
+    p->awaits_queued = true;
+    if (p->verify || !request_has_shared_frame(p->r))
+        return;
+    keep_names(p);
+    p->is_detached = true;
+    request_let_next_produce(p->r);
 }
 
 static void unpark(struct produce *p)
@@ -469,8 +486,7 @@ static void checked(void *arg)
     resume_appends(p);
 }
 
-/* May take several turns, during which the connection's next request waits. Without acks there is no place
- * for an error: a closed connection says it. */
+/* May take several turns, during which the connection's next request waits. */
 static void produce_all(struct produce *p)
 {
     p->r->parked = p;
@@ -479,45 +495,24 @@ static void produce_all(struct produce *p)
     for (; p->topic_at < p->q->topic_data_n; p->topic_at++, p->partition_at = 0)
         if (!produce_topic(p, &p->q->topic_data[p->topic_at], &p->m->responses[p->topic_at]))
             return;
-    if (p->failed && !p->q->acks)
-        request_count_errors(p->r, &kf_produce_response_schema, p->m);
-    if (p->waiting)
-        park(p);
-    else if (p->q->acks)
-        reply(p);
-    else if (p->failed)
-        request_close(p->r, "a Produce request with acks=0 failed; the connection is closed so that the "
-                            "client notices the failure");
+    if (p->queued_n)
+        await_queued(p);
     else
-        request_done(p->r);
+        conclude(p);
 }
 
 /* --- transactions --- */
 
-static bool out_of_date(const struct produce *p)
-{
-    for (int32_t i = 0; i < p->q->topic_data_n; i++) {
-        const topic_in *in = &p->q->topic_data[i];
-        const struct topic *t = topic_of(p, in);
-
-        for (int32_t k = 0; k < in->partition_data_n; k++)
-            if (unverified(p, topic_partition(t, in->partition_data[k].index), &in->partition_data[k]))
-                return true;
-    }
-    return false;
-}
-
-static bool look_for_transactions(struct produce *p, struct txn_add *what);
 static void ask_coordinator(struct produce *p, const struct txn_add *what);
 
 static void asked(struct txn_verify *v)
 {
     struct produce *p = container_of(v, struct produce_verify, verify)->produce;
-    bool again = out_of_date(p) && ++p->asked < ASK_MAX;
+    bool again = produce_has_unverified(p) && ++p->asked < ASK_MAX;
     struct txn_add what;
 
     unpark(p);
-    if (again && look_for_transactions(p, &what))
+    if (again && produce_collect_transactions(p, &what))
         ask_coordinator(p, &what);
     else
         produce_all(p);
@@ -528,81 +523,6 @@ static void asking_gone(struct request *r)
     struct produce *p = r->parked;
 
     txn_verify_cancel(p->verify);
-}
-
-/* A batch that begins its transaction in a partition that is led here; others need no question. */
-static bool draw_ticket(struct produce *p, struct partition *part,
-                        const struct producer_batch *batch, uint64_t *ret)
-{
-    if (!part || partition_error(p->b, part) || producers_ready(part) ||
-        !producer_needs_ticket(&part->producers, batch))
-        return false;
-    *ret = producer_verify(&part->producers, batch, p->r->api_version >= ADDS_SINCE, p->now_ms);
-    return true;
-}
-
-/* Whose transaction it is: one producer's in one request. */
-static void note_producer(struct produce *p, struct txn_add *what,
-                          const struct producer_batch *batch)
-{
-    if (what->producer_id == batch->producer_id && what->epoch == batch->epoch && batch->producer_id >= 0)
-        return;
-    if (!p->q->transactional_id.n ||
-        !allow(p->who, ACL_WRITE, ACL_TRANSACTIONAL_ID, p->q->transactional_id))
-        p->txn_error = KF_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-    else if (what->producer_id >= 0 &&
-             (what->producer_id != batch->producer_id || what->epoch != batch->epoch))
-        p->txn_error = KF_ERR_INVALID_PRODUCER_ID_MAPPING;
-    what->producer_id = batch->producer_id;
-    what->epoch = batch->epoch;
-}
-
-static void look_at_topic(struct produce *p, const topic_in *in, struct txn_add *what,
-                          struct txn_topic *out)
-{
-    int32_t *indexes = arena_array(p->r->arena, (size_t)in->partition_data_n, sizeof(*indexes));
-    const struct topic *t = topic_of(p, in);
-    bool allowed = may_write(p, in);
-
-    /* The topic may go while the coordinator is asked. */
-    *out = (struct txn_topic){ .name = t ? arena_str(p->r->arena, str_of(t->name)) : in->name,
-                               .partitions = indexes };
-    for (int32_t i = 0; i < in->partition_data_n; i++) {
-        const partition_in *part = &in->partition_data[i];
-        struct partition *led = topic_partition(t, part->index);
-        struct producer_batch batch;
-        uint64_t ticket;
-
-        if (!transactional(part, &batch))
-            continue;
-        note_producer(p, what, &batch);
-        if (!allowed || !draw_ticket(p, led, &batch, &ticket))
-            continue;
-        p->tickets[p->tickets_n++] = (struct produce_ticket){
-            part, what->topics_n, out->partitions_n, ticket, led->leader_epoch };
-        indexes[out->partitions_n++] = part->index;
-    }
-    what->topics_n += out->partitions_n != 0;
-}
-
-/* What is to be asked of the coordinator: nothing for most requests. */
-static bool look_for_transactions(struct produce *p, struct txn_add *what)
-{
-    struct txn_topic *topics;
-    size_t most = 0;
-
-    for (int32_t i = 0; i < p->q->topic_data_n; i++)
-        most += (size_t)p->q->topic_data[i].partition_data_n;
-    *what = (struct txn_add){ .id = p->q->transactional_id, .producer_id = -1 };
-    p->tickets_n = 0;
-    p->tickets = arena_array(p->r->arena, most, sizeof(*p->tickets));
-    topics = arena_array(p->r->arena, (size_t)p->q->topic_data_n + 1, sizeof(*topics));
-    what->topics = topics;
-    for (int32_t i = 0; i < p->q->topic_data_n; i++)
-        look_at_topic(p, &p->q->topic_data[i], what, &topics[what->topics_n]);
-    if (p->tickets_n)
-        qsort(p->tickets, (size_t)p->tickets_n, sizeof(*p->tickets), compare_tickets);
-    return p->tickets_n && !p->txn_error;
 }
 
 /* The frame stays as it is: no other request of the connection is let in before this one's batches
@@ -665,7 +585,7 @@ static bool await_producers(struct produce *p)
 {
     for (; p->topic_at < p->q->topic_data_n; p->topic_at++, p->partition_at = 0) {
         const topic_in *in = &p->q->topic_data[p->topic_at];
-        const struct topic *t = topic_of(p, in);
+        const struct topic *t = produce_find_topic(p, in);
 
         for (; p->partition_at < in->partition_data_n; p->partition_at++)
             if (awaits_producers(p, t, &in->partition_data[p->partition_at])) {
@@ -676,17 +596,6 @@ static bool await_producers(struct produce *p)
             }
     }
     p->topic_at = 0;
-    return false;
-}
-
-static bool has_transaction(const struct produce *p)
-{
-    struct producer_batch batch;
-
-    for (int32_t i = 0; i < p->q->topic_data_n; i++)
-        for (int32_t k = 0; k < p->q->topic_data[i].partition_data_n; k++)
-            if (transactional(&p->q->topic_data[i].partition_data[k], &batch))
-                return true;
     return false;
 }
 
@@ -706,7 +615,7 @@ static void begin(struct produce *p)
 
     if (await_producers(p))
         return;
-    if (has_transaction(p) && look_for_transactions(p, &what) &&
+    if (produce_has_transaction(p) && produce_collect_transactions(p, &what) &&
         (p->b->verifies_txns || p->r->api_version >= ADDS_SINCE))
         ask_coordinator(p, &what);
     else

@@ -98,6 +98,7 @@ static err_t open_for_cut(struct segment *s)
 
 static err_t may_cut(const struct log *l)
 {
+    INVARIANT(!l->writing);
     return l->broken ? ERR_IO : l->cutting ? ERR_BUSY : ERR_OK;
 }
 

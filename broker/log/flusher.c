@@ -441,7 +441,7 @@ static void leave(struct log *l)
 
 void log_abandon(struct log *l)
 {
-    INVARIANT(!l->flushing && !l->doing);
+    INVARIANT(!l->flushing && !l->doing && !l->writing);
     leave(l);
 }
 

@@ -458,6 +458,12 @@ err_t index_make_room(struct index *x, uint32_t entries)
     return e;
 }
 
+void index_keep_room(struct index *x, uint32_t entries)
+{
+    if (!room_left(x, entries))
+        widen(x, entries);
+}
+
 static uint8_t *pending_slot(struct view v)
 {
     INVARIANT(v.pending && v.f->n - v.f->filed < v.x->pending->room);

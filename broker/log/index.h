@@ -77,6 +77,8 @@ bool index_full(const struct index *x, int32_t index_bytes_max);
 /* Room for `entries` more of each kind, writing pending ones out when there is none: before
  * an append, so that nothing can fail after it. */
 err_t index_make_room(struct index *x, uint32_t entries);
+/* Restores that room without I/O, in case the index was closed while another thread wrote the batches. */
+void index_keep_room(struct index *x, uint32_t entries);
 /* As Kafka: the time entry only if `max_timestamp` rose. Cannot fail after make_room. */
 void index_put(struct index *x, int64_t last_offset, int64_t position, int64_t max_timestamp,
                int64_t max_timestamp_offset);

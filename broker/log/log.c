@@ -209,7 +209,7 @@ err_t log_roll(struct log *l, int64_t base, int64_t now_ms)
     INVARIANT(base >= old->next);
     if (segment_empty(old) && base == old->base)
         return ERR_OK;
-    e = can_roll(l) ? seal(l, old) : ERR_BUSY;
+    e = !l->writing && can_roll(l) ? seal(l, old) : ERR_BUSY;
     if (e)
         return e;
     s = segment_new(l->fs, l->dir, base, now_ms ? now_ms : clock_wall_ms());
@@ -326,7 +326,7 @@ err_t log_close(struct log *l, bool clean)
     if (!l)
         return ERR_OK;
     log_set_flusher(l, NULL);
-    INVARIANT(!l->flushing && !l->doing);
+    INVARIANT(!l->flushing && !l->doing && !l->writing);
     if (clean)
         e = l->broken ? ERR_IO : chores_do_all(l);
     if (clean && !e && !l->epochs_wait)
@@ -443,6 +443,7 @@ err_t log_assign_epoch(struct log *l, int32_t epoch)
 {
     bool wait;
 
+    INVARIANT(!l->writing);
     if (l->broken)
         return ERR_IO;
     if (epoch < epochs_last(&l->epochs))

@@ -39,7 +39,7 @@
  *
  * Owned by one thread (the reactor that leads the partition, or the controller for
  * the metadata log); nothing here locks. The offsets below marked "any thread" may
- * be read elsewhere; log_flush_run runs elsewhere. */
+ * be read elsewhere; log_flush_run and log_write_run (log_write.h) run elsewhere. */
 #ifndef KLAMM_BROKER_LOG_LOG_H
 #define KLAMM_BROKER_LOG_LOG_H
 
@@ -179,6 +179,8 @@ err_t log_may_append(const struct log *l);
  * the next segment's file yet. The file has then been requested. A caller that cannot wait may append all the
  * same: the segment grows, and the answer is false until the log has rolled. */
 bool log_roll_pending(struct log *l, int64_t bytes);
+/* How many bytes the active segment can take within segment.bytes; may be negative. */
+int64_t log_segment_room(const struct log *l);
 
 /* Before an append that may come after a silence: when some of what it needs has left memory, log_may_append
  * answers ERR_BUSY until another thread has read it in. Without a flusher nothing happens. */
@@ -230,7 +232,7 @@ err_t log_read_kept(struct log *l, int64_t offset, size_t max_bytes, struct log_
  * any, looked at by one small read): the offset behind the last of them. Else -1, also when the file
  * cannot be read. */
 int64_t log_span_hollow_end(const struct log_span *s);
-/* False once a truncation reached into the file: drop the connection, not the bytes. */
+/* False once a truncation reached into the file: drop the connection, not the bytes. Any thread. */
 bool log_span_valid(const struct log_span *s);
 /* Sending it ended with an error of the file, not of the socket: log_read answers ERR_IO from now
  * on, so that who asks again hears of it. On the owner's thread. */

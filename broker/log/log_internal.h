@@ -72,6 +72,7 @@ struct log {
     int64_t warm[LOG_WARM];     /* bases of sealed segments read last, the newest first */
     bool metadata_log;
     bool broken;
+    bool writing;               /* between the begin and the end of a log_write */
     bool names_dirty;           /* files came, went or were replaced since the last sync */
     bool dir_new;               /* the directory itself is not synced into its parent yet */
     bool used;                  /* appended to or read since the last log_retain */

@@ -209,7 +209,7 @@ int64_t log_span_hollow_end(const struct log_span *s)
 
 bool log_span_valid(const struct log_span *s)
 {
-    return !s->ref || s->ref->cut == s->cut;
+    return !s->ref || OBSERVE(s->ref->cut) == s->cut;
 }
 
 void log_span_failed(const struct log_span *s)

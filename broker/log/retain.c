@@ -81,6 +81,7 @@ static err_t drop_oldest(struct log *l, int64_t now_ms)
 /* Nothing was appended or read since the last call: descriptors and buffers go. */
 static void rest(struct log *l)
 {
+    l->used |= l->writing;
     for (uint32_t i = 0; i < l->segments_n; i++) {
         struct segment *s = l->segments[i];
 

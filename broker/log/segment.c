@@ -145,33 +145,15 @@ err_t segment_load(struct segment *s)
     return ERR_OK;
 }
 
-err_t segment_append(struct segment *s, const struct iovec *v, int count, bool *ret_broken)
-{
-    err_t e;
-
-    *ret_broken = false;
-    e = segment_open(s);
-    if (e)
-        return e;
-    e = fs_pwritev(s->fs, s->fd, v, count, s->size);
-    if (e) /* a short write may have left a torn tail: cut it off */
-        *ret_broken = fs_truncate(s->fs, s->fd, s->size) != ERR_OK;
-    else
-        s->dirty = s->expects_appends = true;
-    return e;
-}
-
-void segment_make_room(struct segment *s, int64_t bytes, int64_t most)
+int64_t segment_claim_room(struct segment *s, int64_t bytes, int64_t most)
 {
     int64_t end = s->size + bytes + SEGMENT_ROOM_BYTES;
 
-    if (segment_open(s))
-        return;
     end = end < most ? end : most;
     if (end <= s->size + bytes)
-        return;
-    (void)fs_allocate(s->fs, s->fd, s->size, end - s->size);
+        return 0;
     s->room = end;
+    return end - s->size;
 }
 
 void segment_give_room_back(struct segment *s)
@@ -356,7 +338,7 @@ err_t segment_cut(struct segment *s, int64_t offset, int64_t position)
     if (e)
         return e;
     s->size = position;
-    s->cut++;
+    __atomic_store_n(&s->cut, s->cut + 1, __ATOMIC_SEQ_CST); /* network threads read it */
     if (!position)
         s->first_timestamp = -1;
     return segment_rescan(s);

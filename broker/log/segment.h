@@ -5,12 +5,13 @@
  *
  * Invariants (segment_check):
  *   S1  base <= next; every batch in [0, size) has offsets in [base, next), ascending
- *   S2  after a failed append the file is back at `size`, or segment_append says broken
+ *   S2  after a failed append the file is back at `size`, or the log is broken
  *   S3  a reference keeps the object; a hold also keeps `fd` open, even when the names are gone.
  *       Without a hold, opening a file of another segment may close this one's (file_cache.h)
  *   S4  a file with unflushed writes is open or pinned (file_pin.h)
  *
- * Owned by its log; only segment_ref and segment_unref are for any thread. */
+ * Owned by its log; only segment_ref and segment_unref are for any thread. While it is held, any thread may
+ * use `fs` and `fd`, and read `cut` atomically. */
 #ifndef KLAMM_BROKER_LOG_SEGMENT_H
 #define KLAMM_BROKER_LOG_SEGMENT_H
 
@@ -108,16 +109,13 @@ struct file_pin *segment_mark_clean(struct segment *s);
 /* Loads the indexes of a sealed segment and its largest timestamp, once. */
 err_t segment_load(struct segment *s);
 
-/* Writes `n` bytes at `size` whole or not at all; ret_broken when the cut-back failed too.
- * Bookkeeping is segment_note's, one batch at a time, before `size` moves. */
-err_t segment_append(struct segment *s, const struct iovec *v, int count, bool *ret_broken);
 /* It has shown that it grows, and the `bytes` that come next have no blocks yet. */
 static inline bool segment_wants_room(const struct segment *s, int64_t bytes)
 {
     return s->size >= SEGMENT_ROOM_FROM && s->size + bytes > s->room;
 }
-/* Blocks for them and some behind them; not behind `most`. Whether that works is of no matter. */
-void segment_make_room(struct segment *s, int64_t bytes, int64_t most);
+/* Returns how many bytes the caller should allocate from `size` on: for them and some more, up to `most`. */
+int64_t segment_claim_room(struct segment *s, int64_t bytes, int64_t most);
 void segment_give_room_back(struct segment *s);
 /* Batch `h` lies at s->size: indexes, timestamps, next and size move over it. Room in the
  * index was made before (index_make_room). */

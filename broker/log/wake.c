@@ -31,7 +31,7 @@ void log_wake(struct log *l)
     struct fs_miss miss;
     err_t e;
 
-    if (is_awake(s) || !l->flusher || l->cutting || l->broken)
+    if (is_awake(s) || !l->flusher || l->cutting || l->broken || l->writing)
         return;
     if (l->woken) { /* it was read in just now, and is gone again: memory is that short */
         l->woken = false;

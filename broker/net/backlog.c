@@ -74,7 +74,7 @@ static void evict(struct backlog *b, struct backlog_share *s)
 void backlog_update(struct conn *c)
 {
     struct backlog_share *s = &c->backlog, *victim;
-    size_t bytes = c->out.n + c->held_n + c->arenas_n;
+    size_t bytes = c->out.bytes.n + c->loan.out_memory + c->held_n + c->arenas_n;
     bool grows = bytes > s->bytes;
 
     if (!s->of || s->evicted || (bytes <= BACKLOG_FREE_BYTES && !s->bytes))

@@ -6,11 +6,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "api/kafka/api_keys.h"
 #include "broker/net/request_accounting.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
 #include "common/loop_load.h"
+#include "common/threads/streams.h"
 #include "common/tls/tls.h"
 
 enum {
@@ -36,10 +38,22 @@ void conn_close(struct conn *c, const char *reason)
     conn_wake(c);
 }
 
+/* Returns whether the next frame has been waiting for this. */
+static bool end_effects(struct conn *c, struct request_slot *s)
+{
+    c->effects_n -= s->has_effects;
+    s->has_effects = false;
+    if (c->effects_n || !c->awaits_effects)
+        return false;
+    c->awaits_effects = false;
+    return true;
+}
+
 static struct request_slot *open_pop(struct conn *c)
 {
     struct request_slot *s = c->oldest;
 
+    (void)end_effects(c, s);
     c->oldest = s->next;
     if (!c->oldest)
         c->youngest = NULL;
@@ -89,7 +103,7 @@ static void conn_free(struct conn *c)
 static void zombie_done(struct conn *c)
 {
     give_back(NULL, open_pop(c));
-    mem_free(c->in);
+    stream_input_unref(c->in);
     conn_free(c);
 }
 
@@ -104,6 +118,7 @@ void conn_request_over(struct request *r)
     if (c->request == s)
         c->request = NULL;
     s->answered = true;
+    (void)end_effects(c, s);
     if (c->zombie) {
         zombie_done(c);
         return;
@@ -136,6 +151,19 @@ void request_let_next(struct request *r)
     request_end_work(r);
     conn_timing_note_ready(c, c->l->load->turn_ns);
     conn_wake(c);
+}
+
+void request_let_next_produce(struct request *r)
+{
+    ((struct request_slot *)r)->has_effects = true;
+    r->conn->effects_n++;
+    request_let_next(r);
+}
+
+void request_end_effects(struct request *r)
+{
+    if (end_effects(r->conn, (struct request_slot *)r))
+        conn_wake(r->conn);
 }
 
 /* The handler may still hold the request: without a way to take it back, it keeps
@@ -187,6 +215,7 @@ void conn_destroy(struct conn *c)
     struct listener *l = c->l;
 
     INVARIANT(!c->in_handler);
+    conn_end_loan(c);
     loop_unwatch(l->o.loop, &c->watch);
     loop_undefer(l->o.loop, &c->turn);
     loop_timer_clear(l->o.loop, &c->mute);
@@ -235,7 +264,7 @@ static size_t next_frame(struct conn *c)
 
 bool conn_is_paused_by_broker(const struct conn *c)
 {
-    return c->request || c->mute.slot || c->open_n >= OPEN_REQUESTS_MAX ||
+    return c->request || c->mute.slot || c->open_n >= OPEN_REQUESTS_MAX || c->awaits_effects ||
            c->arenas_n > ARENA_BYTES_PAUSE || reservation_waits(&c->reservation);
 }
 
@@ -252,7 +281,31 @@ static void drop_empty_buffer(struct conn *c)
     listener_give_in(c->l, c->in);
     c->in = NULL;
     c->in_n = c->taken = 0;
-    reservation_release(c->memory, c);
+    if (!c->loan.stream && !c->loan.oldest)
+        reservation_release(c->memory, c);
+}
+
+static bool has_input(const struct conn *c)
+{
+    return c->in || c->loan.oldest;
+}
+
+/* The size of the next frame with its prefix, if it is complete and may be started (C6); else 0. */
+static size_t find_frame(struct conn *c)
+{
+    size_t n;
+
+    if (c->loan.oldest)
+        drop_empty_buffer(c);
+    if (c->loan.oldest && !c->in) {
+        c->in = conn_take_input(c);
+        c->in_n = c->in->n;
+    }
+    n = next_frame(c);
+    if (!n || in_left(c) < n)
+        return 0;
+    c->awaits_effects = c->effects_n && be16_get(c->in->bytes + c->taken + SIZE_BYTES) != KF_API_PRODUCE;
+    return c->awaits_effects ? 0 : n;
 }
 
 bool request_should_yield(const struct request *r)
@@ -299,11 +352,13 @@ static void cut_frames(struct conn *c)
 
     c->in_handler = true;
     c->timing.is_clock_fresh = false;
-    while (!c->closing && !is_full(c) && (n = next_frame(c)) && in_left(c) >= n && has_share_left(c)) {
+    while (!c->closing && !is_full(c) && (n = find_frame(c)) && has_share_left(c)) {
         uint8_t *frame = c->in->bytes + c->taken + SIZE_BYTES;
 
         c->taken += n;
         c->last_frame_n = n;
+        if (n > c->loan.usage.largest_frame_n)
+            c->loan.usage.largest_frame_n = n;
         listener_touch(c->l, c);
         c->reservation.begun_ms = c->reservation.started_ms = c->active_ms;
         conn_start_request(c, slice_make(frame, n - SIZE_BYTES));
@@ -318,7 +373,7 @@ static void cut_frames(struct conn *c)
 static bool regrow(struct conn *c, size_t n)
 {
     size_t left = c->in ? in_left(c) : 0;
-    struct in_buffer *b = c->in;
+    struct stream_input *b = c->in;
 
     if (!b || b->capacity < n) {
         b = listener_take_in(c->l, n);
@@ -355,7 +410,7 @@ static size_t make_room(struct conn *c)
         want = believed > c->last_frame_n ? believed : c->last_frame_n;
     if (want < IN_BYTES_MIN)
         want = IN_BYTES_MIN;
-    INVARIANT(want > left);
+    INVARIANT(want > left && !c->loan.oldest && !(c->in && c->in->stream));
     if ((!c->in || c->taken + want > c->in->capacity) && !regrow(c, want))
         return 0;
     return want - left;
@@ -397,6 +452,7 @@ static void read_some(struct conn *c)
         c->in_n += (size_t)n;
         listener_count(c->l, LISTENER_BYTES_IN, (uint64_t)n);
         c->reservation.read_ms = loop_now_ms(c->l->o.loop);
+        streams_note_traffic(c->l->o.streams, &c->loan.usage, (size_t)n);
         cut_frames(c);
         acknowledge_part(c);
         /* A full read in the middle of a large frame has more behind it. */
@@ -439,12 +495,12 @@ static void on_ready(struct loop_watch *w, uint32_t events)
     conn_meter_start(c);
     conn_timing_note_ready(c, c->l->load->ready_ns);
     /* A request that ended earlier in this turn may have left whole frames in the buffer. */
-    if (c->in && !c->request)
+    if (has_input(c) && !c->request)
         cut_frames(c);
     if (c->eof || is_full(c))
         want_events(c, (w->events & EPOLLOUT) |
                            (c->eof || c->blocked || !cancels_on_close(c) ? 0 : EPOLLRDHUP));
-    else
+    else if (!c->closing)
         read_some(c);
     conn_meter_sample(c, true);
 }
@@ -455,6 +511,8 @@ static void end_of_turn(struct loop_task *t)
     err_t e = ERR_OK;
 
     conn_meter_start(c);
+    if (!c->closing && (c->loan.wants_recall || c->eof))
+        conn_take_back(c);
     if (!c->closing && !c->blocked)
         e = conn_flush(c);
     c->blocked = e == ERR_AGAIN || c->blocked;
@@ -462,9 +520,14 @@ static void end_of_turn(struct loop_task *t)
         conn_destroy(c);
         return;
     }
-    if (!c->blocked && !c->request && c->in && !c->is_reconnecting)
+    if (c->loan.usage.is_heavy)
+        conn_lend(c);
+    if (!c->blocked && !c->request && has_input(c) && !c->is_reconnecting)
         cut_frames(c);
     conn_meter_sample(c, true);
+    if (c->loan.stream)
+        return;
+    c->eof |= c->loan.has_input_ended && !is_full(c);
     if (c->blocked)
         want_events(c, EPOLLOUT);
     else if (!c->eof || c->oldest || conn_out_left(c))

@@ -12,6 +12,10 @@
  *   C3  memory follows the bytes that arrived, never a length that was announced
  *   C4  a connection is destroyed only in its own end-of-turn task
  *   C5  answers leave in the order of the requests: one that comes early is held
+ *   C6  while an open request has pending effects, only Produce requests are started
+ *
+ * While the socket is lent to a network thread (conn_lend.c), `in` is one of the thread's buffers of whole
+ * frames, and `out` is handed to the thread once a turn.
  *
  * Private to broker/net/listener.c and broker/net/conn*.c. */
 #ifndef KLAMM_BROKER_NET_CONN_H
@@ -25,31 +29,18 @@
 #include "broker/net/request_counters.h"
 #include "broker/net/request_memory.h"
 #include "common/list.h"
+#include "common/threads/stream.h"
 
 enum {
     IN_BYTES_MIN = 16 * 1024,      /* first buffer of a connection */
     OUT_BYTES_PAUSE = 1024 * 1024, /* unsent reply bytes that stop further requests */
     ARENA_BYTES_PAUSE = 16 * 1024 * 1024, /* of waiting requests: the same */
-    SPAN_COPY_MAX = 64 * 1024,     /* file ranges up to this are read into the reply */
     SPARE_BYTES_MAX = 4 * 1024 * 1024,  /* of spare input buffers, a listener */
     SPARE_OUT_BYTES_MAX = 1024 * 1024,  /* of one spare output buffer */
     SPARE_REQUESTS_MAX = 64,
     OPEN_REQUESTS_MAX = 64,             /* of one connection */
     UNSENT_OF_CONN_MAX = 1024,          /* its part of UNSENT_RESPONSES_MAX */
     TURN_SHARE_NS = 5 * 1000 * 1000,    /* after this, a connection's other frames wait for the next turn */
-    PIECE_BYTES = 64 * 1024,            /* of a file range that is encrypted here */
-};
-
-/* What goes out: bytes of `out` up to `until`, or a file range. */
-struct out_span {
-    size_t at;             /* position in `out` before which the range goes */
-    struct log_span span;
-};
-
-struct in_buffer {
-    struct in_buffer *next;
-    size_t capacity;
-    uint8_t bytes[];
 };
 
 enum timing_state { TIMING_OFF, TIMING_WORKING, TIMING_WAITING, TIMING_YIELDED };
@@ -83,10 +74,21 @@ struct request_slot {
     struct request_slot *next; /* spare, or the younger open one */
     bool answered;             /* `held` waits for the older ones; may be empty (acks=0) */
     bool chargeable;           /* the meter may charge it */
+    bool has_effects;          /* pending ones: request_let_next_produce */
     size_t counted;            /* its part of conn.arenas_n */
     struct buf held;
     size_t response_bytes;
     struct request_timing timing;
+};
+
+struct conn_loan {
+    struct stream *stream; /* NULL: the socket is served inline */
+    struct stream_usage usage;
+    struct stream_input *oldest, *newest; /* follow conn.in; they may outlast the loan */
+    size_t out_n, out_memory; /* the size of the outputs that the thread has, and their part in memory */
+    bool wants_recall;
+    bool is_final;        /* it stays inline from now on */
+    bool has_input_ended; /* behind `newest` */
 };
 
 struct conn {
@@ -103,7 +105,7 @@ struct conn {
     int64_t busy_since_ns; /* 0: the meter is stopped */
     int64_t busy_turn_ms;  /* the loop's time in the turn in which it was started */
 
-    struct in_buffer *in;
+    struct stream_input *in;
     size_t in_n;           /* bytes that are there */
     size_t taken;          /* bytes before the frame that is next */
     size_t last_frame_n;   /* guess for the next read */
@@ -116,10 +118,10 @@ struct conn {
     size_t arenas_n;       /* bytes in large arenas of open requests */
     struct backlog_share backlog;
 
-    struct buf out;
-    size_t out_sent;
-    struct out_span *spans;
-    unsigned spans_n, spans_at, spans_capacity;
+    struct output out;
+    struct conn_loan loan;
+    unsigned effects_n;    /* open requests with pending effects */
+    bool awaits_effects;   /* the next frame does (C6) */
 
     bool closing;          /* nothing more is read; destroyed at the end of the turn */
     bool blocked;          /* the peer does not read: wait for EPOLLOUT */
@@ -176,9 +178,8 @@ struct listener {
     /* 0: never; of the log's last word about each. */
     int64_t failure_told_ms, refusal_told_ms, tls_client_told_ms;
     struct handshakes *handshakes;      /* NULL: plain text */
-    uint8_t *piece;        /* PIECE_BYTES of a file on their way into TLS */
     bool tls_way_told;
-    struct in_buffer *spare_in[2]; /* up to IN_BYTES_MIN, above */
+    struct stream_input *spare_in[2]; /* up to IN_BYTES_MIN, above */
     size_t spare_in_bytes;
     struct buf spare_out[4];
     unsigned spare_out_n;
@@ -215,6 +216,20 @@ err_t conn_flush(struct conn *c);
 void conn_out_done(struct conn *c);
 /* Frees all unsent responses of a connection that is closing. */
 void conn_out_discard(struct conn *c);
+/* Releases the file ranges that have been sent. */
+void conn_out_release_sent(struct output *o);
+
+/* conn_lend.c */
+/* Lends the socket to a network thread, if the connection's state allows that now. */
+void conn_lend(struct conn *c);
+/* Serves the socket inline again. Does nothing if it is not lent. */
+void conn_take_back(struct conn *c);
+/* For a connection that ends: conn_take_back, and drops the inputs that are left. */
+void conn_end_loan(struct conn *c);
+/* Hands `out` to the thread. */
+void conn_send_lent(struct conn *c);
+/* Removes `loan.oldest`. */
+struct stream_input *conn_take_input(struct conn *c);
 
 /* conn_meter.c. All of them do nothing unless the connection is metered. */
 static inline bool conn_is_metered(const struct conn *c)
@@ -244,8 +259,8 @@ void conn_timing_count_encoded_errors(struct request *r, struct slice body);
 void conn_timing_answer(struct conn *c, struct request_slot *s);
 /* The response, if there is one, is next in the connection's output. */
 void conn_timing_queue_response(struct conn *c, struct request_slot *s);
-/* A write that began at `begun_ns` has sent `bytes`. */
-void conn_timing_note_sent(struct conn *c, int64_t begun_ns, size_t bytes);
+/* A write that lasted from `begun_ns` to `ended_ns` (0: now) has sent `bytes`. */
+void conn_timing_note_sent(struct conn *c, int64_t begun_ns, int64_t ended_ns, size_t bytes);
 /* Records the responses that will never be sent. */
 void conn_timing_done(struct conn *c);
 
@@ -265,8 +280,6 @@ void conn_set_login_method(struct conn *c, enum login_method method);
 void conn_tls_new(void *listener, const struct handshaken *h);
 /* As recv(2). */
 ssize_t conn_tls_recv(struct conn *c, void *p, size_t n);
-/* As sendfile(2), but `at` stays. */
-ssize_t conn_tls_sendfile(struct conn *c, int fd, int64_t at, size_t n);
 /* The first frame makes no sense: says so when it is a greeting of TLS. */
 void conn_tls_suspect(struct conn *c, const uint8_t *first);
 
@@ -312,8 +325,8 @@ uint8_t listener_peer_bytes(const struct sockaddr *a, uint8_t *ret);
 bool listener_is_to_tell(struct listener *l, int64_t *told_ms);
 /* Whether who comes from there may come in (listener_let_in). */
 bool listener_lets_in(const struct listener *l, const uint8_t *peer, uint8_t peer_n);
-struct in_buffer *listener_take_in(struct listener *l, size_t n);
-void listener_give_in(struct listener *l, struct in_buffer *b);
+struct stream_input *listener_take_in(struct listener *l, size_t n);
+void listener_give_in(struct listener *l, struct stream_input *b);
 struct buf listener_take_out(struct listener *l);
 void listener_give_out(struct listener *l, struct buf *b);
 struct request_slot *listener_take_request(struct listener *l);

@@ -1,7 +1,3 @@
-#include <errno.h>
-#include <sys/sendfile.h>
-#include <sys/socket.h>
-
 #include "api/kafka/api_keys.h"
 #include "api/kafka/codec_errors.h"
 #include "api/kafka/request_limits.h"
@@ -10,7 +6,7 @@
 #include "broker/net/throttle_field.h"
 #include "common/invariant.h"
 #include "common/log.h"
-#include "common/tls/tls.h"
+#include "common/threads/streams.h"
 
 enum {
     FRAME_SIZE = 4,
@@ -19,118 +15,93 @@ enum {
 
 size_t conn_out_left(const struct conn *c)
 {
-    size_t n = c->out.n - c->out_sent + c->held_n;
+    return output_left(&c->out) + c->loan.out_n + c->held_n;
+}
 
-    for (unsigned i = c->spans_at; i < c->spans_n; i++)
-        n += c->spans[i].span.n;
-    return n;
+static struct log_span make_span(const struct output_range *r)
+{
+    return (struct log_span){ .ref = r->file, .fd = r->fd, .cut = r->version };
+}
+
+static bool is_range_valid(const struct output_range *r)
+{
+    struct log_span s = make_span(r);
+
+    return log_span_valid(&s);
+}
+
+static void release_ranges(struct output *o, unsigned until)
+{
+    for (; o->ranges_released < until; o->ranges_released++) {
+        const struct output_range *r = &o->ranges[o->ranges_released];
+        struct log_span s = make_span(r);
+
+        if (r->is_unreadable)
+            log_span_failed(&s);
+        log_span_done(&s);
+    }
+}
+
+void conn_out_release_sent(struct output *o)
+{
+    release_ranges(o, o->ranges_sent);
 }
 
 /* Everything is sent: the memory serves the next connection. */
 static void rewind_out(struct conn *c)
 {
-    listener_give_out(c->l, &c->out);
-    c->out_sent = 0;
-    c->spans_n = c->spans_at = 0;
+    listener_give_out(c->l, &c->out.bytes);
+    c->out.sent = 0;
+    c->out.ranges_n = c->out.ranges_sent = c->out.ranges_released = 0;
 }
 
 void conn_out_done(struct conn *c)
 {
-    for (unsigned i = c->spans_at; i < c->spans_n; i++)
-        log_span_done(&c->spans[i].span);
-    mem_free(c->spans);
-    c->spans = NULL;
-    c->spans_n = c->spans_at = c->spans_capacity = 0;
-    buf_done(&c->out);
+    release_ranges(&c->out, c->out.ranges_n);
+    output_done(&c->out);
 }
 
 void conn_out_discard(struct conn *c)
 {
     INVARIANT(c->closing);
+    conn_take_back(c);
     conn_out_done(c);
-    c->out_sent = c->held_n = 0;
+    c->held_n = 0;
     for (struct request_slot *s = c->oldest; s; s = s->next)
         buf_done(&s->held);
 }
 
-static err_t sent(ssize_t n)
-{
-    if (n > 0)
-        return ERR_OK;
-    if (n < 0 && (errno == EAGAIN || errno == EINTR))
-        return ERR_AGAIN;
-    return ERR_CLOSED; /* also a file that is shorter than its span says */
-}
-
-static err_t flush_bytes(struct conn *c, size_t until, bool more, size_t *total)
-{
-    size_t left = until - c->out_sent < TURN_BYTES ? until - c->out_sent : TURN_BYTES;
-    ssize_t n = c->tls ? tls_send(c->tls, c->out.p + c->out_sent, left)
-                       : send(c->watch.fd, c->out.p + c->out_sent, left,
-                              MSG_NOSIGNAL | (more ? MSG_MORE : 0));
-
-    if (n > 0) {
-        c->out_sent += (size_t)n;
-        *total += (size_t)n;
-    }
-    return sent(n);
-}
-
-static err_t flush_span(struct conn *c, struct log_span *s, size_t *total)
-{
-    off_t at = s->position;
-    size_t left = s->n < TURN_BYTES ? s->n : TURN_BYTES;
-    ssize_t n = c->tls ? conn_tls_sendfile(c, s->fd, at, left) : sendfile(c->watch.fd, s->fd, &at, left);
-
-    if (n < 0 && errno == EIO) /* sockets never say so */
-        log_span_failed(s);
-    if (n > 0) {
-        s->position += n;
-        s->n -= (size_t)n;
-        *total += (size_t)n;
-    }
-    if (!s->n) {
-        log_span_done(s);
-        c->spans_at++;
-    }
-    return sent(n);
-}
-
 err_t conn_flush(struct conn *c)
 {
-    int64_t begun_ns = c->timing.oldest ? clock_mono_ns() : 0;
+    int64_t begun_ns;
     size_t total = 0;
-    err_t e = ERR_OK;
+    err_t e;
 
-    if (!c->out.p)
+    if (!c->out.bytes.p)
         return ERR_OK;
-    while (!e) {
-        bool span = c->spans_at < c->spans_n;
-        size_t until = span ? c->spans[c->spans_at].at : c->out.n;
-
-        if (total >= TURN_BYTES && (span || c->out_sent < until)) {
-            e = ERR_AGAIN;
-        } else if (c->out_sent < until) {
-            e = flush_bytes(c, until, span, &total);
-        } else if (span) {
-            e = flush_span(c, &c->spans[c->spans_at].span, &total);
-        } else {
-            rewind_out(c);
-            backlog_update(c);
-            break;
-        }
-        if (!e)
-            c->backlog.progress_ms = loop_now_ms(c->l->o.loop);
+    if (c->loan.stream) {
+        conn_send_lent(c);
+        return ERR_OK;
     }
-    conn_timing_note_sent(c, begun_ns, total);
-    return e;
+    begun_ns = c->timing.oldest ? clock_mono_ns() : 0;
+    e = output_send(&c->out, c->watch.fd, c->tls, TURN_BYTES, &total);
+    conn_out_release_sent(&c->out);
+    if (total)
+        c->backlog.progress_ms = loop_now_ms(c->l->o.loop);
+    if (!e) {
+        rewind_out(c);
+        backlog_update(c);
+    }
+    conn_timing_note_sent(c, begun_ns, 0, total);
+    streams_note_traffic(c->l->o.streams, &c->loan.usage, total);
+    return e == ERR_BUSY ? ERR_AGAIN : e;
 }
 
 static struct buf *out_of(struct conn *c)
 {
-    if (!c->out.p)
-        c->out = listener_take_out(c->l);
-    return &c->out;
+    if (!c->out.bytes.p)
+        c->out.bytes = listener_take_out(c->l);
+    return &c->out.bytes;
 }
 
 void conn_out_put(struct conn *c, const struct buf *held)
@@ -233,22 +204,21 @@ void request_reply(struct request *r, const struct kf_schema *s, const void *msg
 
 static void add_span(struct conn *c, const struct log_span *s)
 {
-    if (c->spans_n == c->spans_capacity) {
-        c->spans_capacity = c->spans_capacity ? 2 * c->spans_capacity : 8;
-        c->spans = mem_resize_array(c->spans, c->spans_capacity, sizeof(*c->spans));
-    }
-    c->spans[c->spans_n++] = (struct out_span){ c->out.n, *s };
+    output_add_range(&c->out, (struct output_range){ .fd = s->fd, .position = s->position, .n = s->n,
+                                                     .is_valid = is_range_valid, .file = s->ref,
+                                                     .version = s->cut });
 }
 
 /* Small ranges are cheaper copied into the reply than sent by a call of their own; an answer
- * that is held (rare: a fetch behind a waiting produce) takes copies of all. */
+ * that is held (rare: a fetch behind a waiting produce) takes copies of all. A network thread makes the
+ * copies of a lent connection. */
 static err_t put_span(struct request *r, struct buf *b, struct log_span *s, size_t *spans_bytes)
 {
     err_t e = ERR_OK;
 
     if (!s->n) {
         log_span_done(s);
-    } else if (s->n <= SPAN_COPY_MAX || !is_next(r)) {
+    } else if ((s->n <= OUTPUT_COPY_MAX && !r->conn->loan.stream) || !is_next(r)) {
         e = fs_pread(fs_posix(), s->fd, buf_reserve(b, s->n), s->n, s->position);
         if (!e)
             b->n += s->n;

@@ -32,8 +32,12 @@ void conn_revoke(struct conn *c, const char *reason)
 bool conn_review_certificate(struct conn *c)
 {
     const struct listener *l = c->l;
-    const char *reason = l->o.reviews_certificates ? tls_revoked_check(c->tls, l->o.tls) : NULL;
+    const char *reason = NULL;
 
+    if (l->o.reviews_certificates) {
+        conn_take_back(c);
+        reason = tls_revoked_check(c->tls, l->o.tls);
+    }
     c->tls_edition = l->review.tls_edition;
     if (reason)
         conn_revoke(c, reason);

@@ -255,7 +255,7 @@ static void record_oldest(struct conn *c, int64_t now_ns)
     c->l->o.counters->spare = u;
 }
 
-void conn_timing_note_sent(struct conn *c, int64_t begun_ns, size_t bytes)
+void conn_timing_note_sent(struct conn *c, int64_t begun_ns, int64_t ended_ns, size_t bytes)
 {
     int64_t now_ns;
 
@@ -263,8 +263,9 @@ void conn_timing_note_sent(struct conn *c, int64_t begun_ns, size_t bytes)
     listener_count(c->l, LISTENER_BYTES_OUT, bytes);
     if (!c->timing.oldest || !bytes)
         return;
-    now_ns = clock_mono_ns();
-    conn_timing_note_ready(c, now_ns); /* most clients send a request after they have read a response */
+    now_ns = ended_ns ? ended_ns : clock_mono_ns();
+    if (!c->loan.stream) /* a thread's inputs carry their own time */
+        conn_timing_note_ready(c, now_ns); /* most clients send a request after they read a response */
     while (c->timing.oldest && c->timing.oldest->begin < c->timing.sent_bytes) {
         if (!c->timing.oldest->sending_ns)
             c->timing.oldest->sending_ns = begun_ns;

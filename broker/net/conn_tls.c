@@ -1,4 +1,3 @@
-#include <errno.h>
 #include <unistd.h>
 
 #include "broker/config/principal_rules.h"
@@ -66,23 +65,6 @@ ssize_t conn_tls_recv(struct conn *c, void *p, size_t n)
 
     c->tls_more = got == (ssize_t)n && tls_has_more(c->tls);
     return got;
-}
-
-/* Without the kernel's help a piece at a time is read and encrypted. What the socket did not take
- * is read again, so nothing is kept for it. */
-ssize_t conn_tls_sendfile(struct conn *c, int fd, int64_t at, size_t n)
-{
-    err_t e;
-
-    if (tls_is_in_kernel(c->tls))
-        return tls_sendfile(c->tls, fd, &at, n);
-    if (n > PIECE_BYTES)
-        n = PIECE_BYTES;
-    e = fs_pread(fs_posix(), fd, c->l->piece, n, at);
-    if (!e)
-        return tls_send(c->tls, c->l->piece, n);
-    errno = EIO;
-    return -1;
 }
 
 void conn_tls_suspect(struct conn *c, const uint8_t *first)

@@ -23,10 +23,10 @@ enum {
 };
 
 /* Small buffers and large ones are kept apart, so that a rare large frame finds one. */
-struct in_buffer *listener_take_in(struct listener *l, size_t n)
+struct stream_input *listener_take_in(struct listener *l, size_t n)
 {
     bool large = n > IN_BYTES_MIN;
-    struct in_buffer *b = l->spare_in[large];
+    struct stream_input *b = l->spare_in[large];
 
     if (b && b->capacity >= n) {
         l->spare_in[large] = b->next;
@@ -35,16 +35,16 @@ struct in_buffer *listener_take_in(struct listener *l, size_t n)
     }
     b = mem_try(sizeof(*b) + n);
     if (b)
-        b->capacity = n;
+        *b = (struct stream_input){ .capacity = n };
     return b;
 }
 
-void listener_give_in(struct listener *l, struct in_buffer *b)
+void listener_give_in(struct listener *l, struct stream_input *b)
 {
     bool large = b->capacity > IN_BYTES_MIN;
 
-    if (l->spare_in_bytes + b->capacity > SPARE_BYTES_MAX) {
-        mem_free(b);
+    if (b->stream || l->spare_in_bytes + b->capacity > SPARE_BYTES_MAX) {
+        stream_input_unref(b);
         return;
     }
     b->next = l->spare_in[large];
@@ -296,7 +296,6 @@ static err_t bind_any(const struct listener_options *o, int *ret_fd, struct why 
 
 static err_t start_tls(struct listener *l)
 {
-    l->piece = mem_zero(PIECE_BYTES);
     return handshakes_new(l->o.loop, l->name, conn_tls_new, l, &l->handshakes);
 }
 
@@ -341,7 +340,7 @@ err_t listener_new(const struct listener_options *o, struct listener **ret, stru
 static void free_spares(struct listener *l)
 {
     for (unsigned i = 0; i < ARRAY_LEN(l->spare_in); i++)
-        for (struct in_buffer *b; (b = l->spare_in[i]);) {
+        for (struct stream_input *b; (b = l->spare_in[i]);) {
             l->spare_in[i] = b->next;
             mem_free(b);
         }
@@ -373,7 +372,6 @@ struct listener *listener_free(struct listener *l)
     listener_counts_done(l);
     free_spares(l);
     mem_free(l->let_in);
-    mem_free(l->piece);
     mem_free(l->name);
     mem_free(l);
     return NULL;

@@ -6,7 +6,8 @@
  * until then. A handler that has done its work and only waits to answer says so
  * (request_let_next): the next request is served meanwhile, answers stay in order.
  * All of it runs on the loop given: the data plane's reactor and the controller's thread
- * each have listeners of their own. */
+ * each have listeners of their own. Network threads may read and write the sockets (`streams`), but handlers
+ * never run there. */
 #ifndef KLAMM_BROKER_NET_LISTENER_H
 #define KLAMM_BROKER_NET_LISTENER_H
 
@@ -25,6 +26,8 @@ struct log_span;
 struct request_counters;
 struct principal_rules;
 struct request;
+struct stream_input;
+struct streams;
 
 /* Who sees each request and each answer. */
 struct request_judge {
@@ -98,6 +101,7 @@ struct listener_options {
     struct conn_limits *limits; /* with other listeners; NULL: none. kept */
     struct request_counters *counters; /* NULL: nobody counts; kept */
     const struct request_meter *meter; /* NULL: none; kept */
+    struct streams *streams;   /* network threads for busy connections; NULL: none; kept */
     bool paused;               /* bound, but nobody is accepted until listener_resume */
     request_fn handle;
     /* Serves a connection until request_admit, and its SASL requests ever after; NULL: all are
@@ -158,6 +162,15 @@ void request_done(struct request *r);
  * connection is handled now. What `r` had in its frame is gone: frame, body, client_id and what
  * was decoded to point into it. Up to OPEN_REQUESTS_MAX wait at a time. */
 void request_let_next(struct request *r);
+/* request_let_next for a Produce request whose batches are queued but not yet appended. Until
+ * request_end_effects or its answer, a following request of another API waits, so that it sees them. */
+void request_let_next_produce(struct request *r);
+void request_end_effects(struct request *r);
+/* Whether `r` is being handled and a network thread has read its frame. */
+bool request_has_shared_frame(const struct request *r);
+/* While `r` is being handled: a reference that keeps its frame in memory (stream_input_unref), or NULL unless
+ * request_has_shared_frame. */
+struct stream_input *request_share_frame(struct request *r);
 /* Whether the connection has had its share of this turn. A handler that can should go on in a later turn, and
  * call request_resume then. */
 bool request_should_yield(const struct request *r);

@@ -84,6 +84,11 @@ static void evict(struct loop_timer *t)
         struct conn *c = container_of(r, struct conn, reservation);
         bool is_parked = is_parked_long(c, now_ms);
 
+        if (c->loan.stream) { /* its read-ahead is optional */
+            c->loan.wants_recall = true;
+            conn_wake(c);
+            continue;
+        }
         if (is_parked && parked + r->bytes > m->budget / 4) {
             conn_close(c, "closed to free memory: a request on this connection has waited a long time, and "
                           "other requests need its memory");
@@ -130,6 +135,13 @@ bool reservation_try(struct request_memory *m, struct conn *c, size_t n)
         return false;
     resize(m, r, n);
     return true;
+}
+
+bool reservation_try_optional(struct request_memory *m, struct conn *c, size_t n)
+{
+    if (m && (!list_empty(&m->waiting) || m->used - c->reservation.bytes + n > m->budget / 2))
+        return false;
+    return reservation_try(m, c, n);
 }
 
 void reservation_await(struct request_memory *m, struct conn *c, size_t n)

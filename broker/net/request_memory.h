@@ -9,6 +9,7 @@
  *   M2  frames above REQUEST_LARGE_BYTES leave a quarter of the budget to smaller ones, unless alone
  *   M3  while a connection waits, connections whose frame has stalled are closed, and so are those whose
  *       request has been parked for REQUEST_SILENT_MS, as far as they hold over a quarter of the budget
+ *   M4  while a connection waits, connections on network threads return to the loop and stop reading ahead
  *
  * Private to broker/net; on the loop of its listeners. */
 #ifndef KLAMM_BROKER_NET_REQUEST_MEMORY_H
@@ -50,6 +51,8 @@ void request_memory_done(struct request_memory *m);
 void reservation_init(struct reservation *r);
 /* Whether `c` may have a buffer of `n` bytes, now or already. `m` NULL: always. */
 bool reservation_try(struct request_memory *m, struct conn *c, size_t n);
+/* The same for a network thread's read-ahead, which must leave half of the budget free. */
+bool reservation_try_optional(struct request_memory *m, struct conn *c, size_t n);
 /* After reservation_try has failed: `c` is woken (conn_wake) once it has the reservation. */
 void reservation_await(struct request_memory *m, struct conn *c, size_t n);
 /* `c` has no buffer any more. */

@@ -20,8 +20,10 @@
 #include "broker/replica/traffic.h"
 #include "common/list.h"
 #include "common/map.h"
+#include "common/threads/jobs.h"
 #include "common/uuid.h"
 
+struct append_queue;
 struct leader;
 struct fetcher_partition;
 struct move;
@@ -53,6 +55,8 @@ struct partition {
     bool leads;
     struct leader *leader;   /* while it leads (broker/server/leading.h) */
     struct fetcher_partition *fetched; /* while it follows: broker/server/fetcher.h's own */
+    struct append_queue *appends; /* while batches wait for threads (broker/server/append_queue.h) */
+    struct job *write;       /* while a thread writes to its log, as leader or as follower */
     enum joining joining;
     struct move *move;       /* while it is on its way to another directory (broker/server/moving.h) */
     struct list unsettled;   /* leading.c's list of leaders with a replica that is behind or out */
@@ -106,6 +110,15 @@ struct topic *replicas_add_topic(struct replicas *r, struct str name, const stru
 /* With its partitions, whose logs are closed. */
 void replicas_remove_topic(struct replicas *r, struct topic *t);
 struct partition *topic_add_partition(struct topic *t, int32_t index);
+
+/* Completes the write that a thread has in hand, with all its effects on the partition. Call it before
+ * anything else appends to the log, truncates or replaces it, or changes the partition's role. It waits at
+ * most as long as an inline append would. No other write begins before the caller returns to the loop. */
+static inline void partition_finish_write(struct partition *p)
+{
+    if (p->write)
+        job_finish(p->write);
+}
 
 /* Consumers see what is below. */
 static inline int64_t partition_high_watermark(const struct partition *p)

@@ -15,7 +15,7 @@ int16_t append_all_error(const struct partition *p)
                                                               : KF_ERR_NONE;
 }
 
-static struct append_result refuse(int16_t error, const char *message)
+struct append_result append_refuse(int16_t error, const char *message)
 {
     return (struct append_result){ .error = error, .message = message, .base_offset = -1,
                                    .last_offset = -1, .log_append_time_ms = -1 };
@@ -82,7 +82,7 @@ static bool check_producer(struct broker *b, struct partition *p,
 
     if (e) {
         (void)directories_read_error(b, p, log_start_offset(p->log), e);
-        *ret = refuse(KF_ERR_KAFKA_STORAGE_ERROR, "The partition's producer state cannot be read");
+        *ret = append_refuse(KF_ERR_KAFKA_STORAGE_ERROR, "The partition's producer state cannot be read");
         return false;
     }
     switch (producer_decide(&p->producers, batch, b->verifies_txns, ticket, &old)) {
@@ -90,7 +90,8 @@ static bool check_producer(struct broker *b, struct partition *p,
         if (!awaits_first_batch(b, p, batch))
             return true;
         /* Clients retry after this error. OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal in librdkafka. */
-        *ret = refuse(KF_ERR_NOT_LEADER_OR_FOLLOWER, "The new partition awaits the producer's first batch");
+        *ret = append_refuse(KF_ERR_NOT_LEADER_OR_FOLLOWER,
+                             "The new partition awaits the producer's first batch");
         return false;
     case PRODUCER_DUPLICATE:
         *ret = (struct append_result){
@@ -99,26 +100,28 @@ static bool check_producer(struct broker *b, struct partition *p,
         };
         return false;
     case PRODUCER_OUT_OF_ORDER:
-        *ret = refuse(KF_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, "The batch's sequence number is out of order");
+        *ret = append_refuse(KF_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER,
+                             "The batch's sequence number is out of order");
         return false;
     case PRODUCER_OLD_EPOCH:
     case PRODUCER_OLD_COORDINATOR: /* of markers alone */
-        *ret = refuse(KF_ERR_INVALID_PRODUCER_EPOCH, "The producer was fenced by a newer producer epoch");
+        *ret = append_refuse(KF_ERR_INVALID_PRODUCER_EPOCH,
+                             "The producer was fenced by a newer producer epoch");
         return false;
     case PRODUCER_NO_TXN:
         log_event(LOG_WARN, "txn_batch_refused",
                   "topic=%s partition=%d producer=%lld epoch=%d transactional=%d", p->topic->name, p->index,
                   (long long)batch->producer_id, batch->epoch, batch->transactional);
-        *ret = refuse(KF_ERR_INVALID_TXN_STATE,
-                      batch->transactional
-                          ? "The batch does not belong to a transaction that is open on this partition"
-                          : "The producer's transaction is open, and the batch is not part of it");
+        *ret = append_refuse(KF_ERR_INVALID_TXN_STATE,
+                             batch->transactional
+                                 ? "The batch does not belong to a transaction that is open on this partition"
+                                 : "The producer's transaction is open, and the batch is not part of it");
         return false;
     }
     return false;
 }
 
-static void grown(struct broker *b, struct partition *p, size_t n)
+void append_announce(struct broker *b, struct partition *p, size_t n)
 {
     house_appended(b->house, n);
     leading_grew(b, p);
@@ -128,32 +131,46 @@ static struct append_result not_appended(struct broker *b, struct partition *p, 
 {
     house_refused(b->house, e);
     directories_suspect(b, p, e);
-    return refuse(append_error(e), e == ERR_NO_SPACE ? "No space left on the volume" : err_text(e));
+    return append_refuse(append_error(e), e == ERR_NO_SPACE ? "No space left on the volume" : err_text(e));
 }
 
-static struct append_result append(struct broker *b, struct partition *p, struct slice bytes,
-                                   struct producer_batch *batch, int64_t now_ms)
+struct append_result append_record(struct broker *b, struct partition *p, const struct head *head,
+                                   const struct log_appended *at, err_t e)
 {
-    struct log_appended at;
-    err_t e = log_append_leader(p->log, (uint8_t *)(uintptr_t)bytes.p, bytes.n, p->leader_epoch,
-                                now_ms, &at);
+    struct producer_batch batch = producers_batch_of(head);
 
     traffic_add(&p->topic->traffic, &b->traffic, TRAFFIC_PRODUCES, 1);
     if (e) {
         traffic_add(&p->topic->traffic, &b->traffic, TRAFFIC_PRODUCES_FAILED, 1);
         return not_appended(b, p, e);
     }
-    batch->base_offset = at.base_offset;
-    batch->last_offset = at.last_offset;
-    if (at.log_append_time_ms >= 0)
-        batch->timestamp = at.log_append_time_ms;
-    producers_appended(p, batch);
-    traffic_add(&p->topic->traffic, &b->traffic, TRAFFIC_BYTES_IN, bytes.n);
+    batch.base_offset = at->base_offset;
+    batch.last_offset = at->last_offset;
+    if (at->log_append_time_ms >= 0)
+        batch.timestamp = at->log_append_time_ms;
+    producers_appended(p, &batch);
+    traffic_add(&p->topic->traffic, &b->traffic, TRAFFIC_BYTES_IN, (uint64_t)head->size);
     traffic_add(&p->topic->traffic, &b->traffic, TRAFFIC_MESSAGES_IN,
-                (uint64_t)(at.last_offset - at.base_offset + 1));
-    grown(b, p, bytes.n);
-    return (struct append_result){ .base_offset = at.base_offset, .last_offset = at.last_offset,
-                                   .log_append_time_ms = at.log_append_time_ms };
+                (uint64_t)(at->last_offset - at->base_offset + 1));
+    return (struct append_result){ .base_offset = at->base_offset, .last_offset = at->last_offset,
+                                   .log_append_time_ms = at->log_append_time_ms };
+}
+
+bool append_decide(struct broker *b, struct partition *p, const struct head *head, bool all, uint64_t ticket,
+                   struct append_result *ret)
+{
+    struct producer_batch batch = producers_batch_of(head);
+    int16_t short_of = all ? append_all_error(p) : KF_ERR_NONE;
+    /* First: a batch behind one that a full disk refused is refused alike, not for its sequence. */
+    err_t e = log_may_append(p->log);
+
+    if (short_of)
+        *ret = append_refuse(short_of, "The number of in-sync replicas is below min.insync.replicas");
+    else if (e)
+        *ret = not_appended(b, p, e);
+    else
+        return batch.producer_id < 0 || check_producer(b, p, &batch, ticket, ret);
+    return false;
 }
 
 struct append_result append_batch(struct broker *b, struct partition *p, uint8_t *bytes, size_t n,
@@ -166,20 +183,18 @@ struct append_result append_with_ticket(struct broker *b, struct partition *p, u
                                         size_t n, const struct head *head, bool all, int64_t now_ms,
                                         uint64_t ticket)
 {
-    struct producer_batch batch = producers_batch_of(head);
-    int16_t short_of = all ? append_all_error(p) : KF_ERR_NONE;
     struct append_result ret;
+    struct log_appended at;
     err_t e;
 
-    if (short_of)
-        return refuse(short_of, "The number of in-sync replicas is below min.insync.replicas");
-    /* First: a batch behind one that a full disk refused is refused alike, not for its sequence. */
-    e = log_may_append(p->log);
-    if (e)
-        return not_appended(b, p, e);
-    if (batch.producer_id >= 0 && !check_producer(b, p, &batch, ticket, &ret))
+    partition_finish_write(p);
+    if (!append_decide(b, p, head, all, ticket, &ret))
         return ret;
-    return append(b, p, slice_make(bytes, n), &batch, now_ms);
+    e = log_append_leader(p->log, bytes, n, p->leader_epoch, now_ms, &at);
+    ret = append_record(b, p, head, &at, e);
+    if (!e)
+        append_announce(b, p, n);
+    return ret;
 }
 
 static int16_t marker_error(struct partition *p, const struct producer_marker *m)
@@ -203,13 +218,15 @@ static int16_t marker_error(struct partition *p, const struct producer_marker *m
 struct append_result append_marker(struct broker *b, struct partition *p, struct producer_marker *m,
                                    int64_t now_ms)
 {
-    int16_t error = marker_error(p, m);
     struct log_appended at;
     OWNED_BUF bytes = { 0 };
+    int16_t error;
     err_t e;
 
+    partition_finish_write(p);
+    error = marker_error(p, m);
     if (error)
-        return refuse(error, NULL);
+        return append_refuse(error, NULL);
     m->timestamp = now_ms;
     txn_marker_put(m, &bytes);
     e = log_append_leader(p->log, bytes.p, bytes.n, p->leader_epoch, now_ms, &at);
@@ -217,7 +234,7 @@ struct append_result append_marker(struct broker *b, struct partition *p, struct
         return not_appended(b, p, e);
     m->offset = at.base_offset;
     producers_marked(p, m);
-    grown(b, p, bytes.n);
+    append_announce(b, p, bytes.n);
     return (struct append_result){ .base_offset = at.base_offset, .last_offset = at.last_offset,
                                    .log_append_time_ms = at.log_append_time_ms };
 }

@@ -31,6 +31,18 @@ struct append_result append_batch(struct broker *b, struct partition *p, uint8_t
 struct append_result append_with_ticket(struct broker *b, struct partition *p, uint8_t *bytes,
                                         size_t n, const struct head *head, bool all, int64_t now_ms,
                                         uint64_t ticket);
+
+/* The steps of append_with_ticket around the write, for append_queue.h. */
+/* Returns true if the batch is to be written. Otherwise `ret` is its result. */
+bool append_decide(struct broker *b, struct partition *p, const struct head *head, bool all, uint64_t ticket,
+                   struct append_result *ret);
+/* The write has ended with `e`: updates the producer state and the metrics. `at` is valid without an error. */
+struct append_result append_record(struct broker *b, struct partition *p, const struct head *head,
+                                   const struct log_appended *at, err_t e);
+/* After all batches of a write of `n` bytes have been recorded: wakes fetches and moves the high watermark. */
+void append_announce(struct broker *b, struct partition *p, size_t n);
+struct append_result append_refuse(int16_t error, const char *message);
+
 /* A marker that ends a transaction; fenced by epochs. Its offset and time are filled in. */
 struct append_result append_marker(struct broker *b, struct partition *p, struct producer_marker *m,
                                    int64_t now_ms);

@@ -1,22 +1,15 @@
 #include "broker/server/batch_checks.h"
 
-#include "broker/log/flusher.h"
-#include "common/clock.h"
-#include "common/invariant.h"
-#include "common/list.h"
+#include "common/threads/jobs.h"
 
-enum { RUNNING_MAX = 2 };
+enum { CHECK_COST = 16 * 1024 * 1024 }; /* enough to be worth a thread and a report of its own */
 
 struct batch_checks {
-    struct flusher *threads; /* has no logs */
-    struct list queue;
-    unsigned running;
+    struct jobs *jobs;
 };
 
 struct batch_check {
-    struct flusher_task task;
-    struct batch_checks *all;
-    struct list queued;
+    struct job job;
     bool running;
     void (*done)(void *arg); /* NULL: freed while it runs */
     void *arg;
@@ -25,65 +18,46 @@ struct batch_check {
     struct log_config config;
     struct client_batch_place at;
     struct client_batch result;
-    int64_t took_ns;
 };
 
-static void run(struct flusher_task *t)
+static void run(struct job *j)
 {
-    struct batch_check *c = container_of(t, struct batch_check, task);
-    int64_t began_ns = clock_mono_ns();
+    struct batch_check *c = container_of(j, struct batch_check, job);
 
     c->result = client_batch_check(buf_slice(&c->records), &c->at);
-    c->took_ns = clock_mono_ns() - began_ns;
 }
 
-static void start_next(struct batch_checks *all)
+static void ended(struct job *j)
 {
-    struct batch_check *c;
-
-    if (all->running == RUNNING_MAX || list_empty(&all->queue))
-        return;
-    c = list_item(all->queue.next, struct batch_check, queued);
-    list_remove(&c->queued);
-    c->running = true;
-    all->running++;
-    flusher_do(all->threads, &c->task);
-}
-
-static void ended(struct flusher_task *t)
-{
-    struct batch_check *c = container_of(t, struct batch_check, task);
+    struct batch_check *c = container_of(j, struct batch_check, job);
 
     c->running = false;
-    c->all->running--;
-    start_next(c->all);
     if (c->done)
         c->done(c->arg);
     else
         (void)batch_check_free(c);
 }
 
-err_t batch_checks_new(struct loop *loop, struct batch_checks **ret)
+struct batch_checks *batch_checks_new(struct loop *loop)
 {
-    struct flusher *threads = NULL;
-    err_t e = flusher_new(loop, NULL, NULL, &threads);
+    struct batch_checks *all = mem_new(struct batch_checks);
 
-    if (e)
-        return e;
-    *ret = mem_new(struct batch_checks);
-    (*ret)->threads = threads;
-    list_init(&(*ret)->queue);
-    return ERR_OK;
+    all->jobs = jobs_new(loop, "klamm-check");
+    return all;
 }
 
 struct batch_checks *batch_checks_free(struct batch_checks *all)
 {
     if (!all)
         return NULL;
-    INVARIANT(list_empty(&all->queue));
-    (void)flusher_free(all->threads);
+    (void)jobs_free(all->jobs);
     mem_free(all);
     return NULL;
+}
+
+void batch_checks_set_limit(struct batch_checks *all, unsigned n)
+{
+    jobs_set_limit(all->jobs, n);
 }
 
 struct batch_check *batch_check_begin(struct batch_checks *all, struct slice records,
@@ -91,15 +65,14 @@ struct batch_check *batch_check_begin(struct batch_checks *all, struct slice rec
 {
     struct batch_check *c = mem_new(struct batch_check);
 
-    *c = (struct batch_check){ .task = { .run = run, .done = ended }, .all = all, .done = done, .arg = arg,
-                               .config = *at->config, .at = *at };
+    *c = (struct batch_check){ .job = { .run = run, .done = ended, .cost = CHECK_COST }, .running = true,
+                               .done = done, .arg = arg, .config = *at->config, .at = *at };
     buf_put(&c->records, records.p, records.n);
     c->at.topic = arena_str(&c->arena, at->topic);
     c->at.config = &c->config;
     c->at.arena = &c->arena;
     c->at.inline_bytes = 0;
-    list_push(&all->queue, &c->queued);
-    start_next(all);
+    job_submit(all->jobs, &c->job);
     return c;
 }
 
@@ -110,7 +83,7 @@ const struct client_batch *batch_check_result(const struct batch_check *c)
 
 int64_t batch_check_duration_ns(const struct batch_check *c)
 {
-    return c->took_ns;
+    return c->job.run_ns;
 }
 
 struct batch_check *batch_check_free(struct batch_check *c)
@@ -118,9 +91,8 @@ struct batch_check *batch_check_free(struct batch_check *c)
     if (!c)
         return NULL;
     c->done = NULL;
-    if (c->running)
+    if (c->running && !job_withdraw(&c->job))
         return NULL;
-    list_remove(&c->queued);
     client_batch_done(&c->result);
     buf_done(&c->records);
     arena_done(&c->arena);

@@ -1,6 +1,7 @@
 /* batch_checks - runs client_batch_check on other threads for batches that would occupy the reactor too long.
  *
- * Checks start in the order of arrival, two at a time, which bounds the memory for decompressed records.
+ * Checks start in the order of arrival, a limited number at a time, which bounds the memory for decompressed
+ * records. They have threads of their own, so that they do not delay writes.
  * A check works on its own copies, so its request and its topic may go away meanwhile.
  *
  * Owned by the reactor. */
@@ -13,7 +14,9 @@
 struct batch_checks;
 struct batch_check;
 
-err_t batch_checks_new(struct loop *loop, struct batch_checks **ret);
+/* One check runs at a time until batch_checks_set_limit. */
+struct batch_checks *batch_checks_new(struct loop *loop);
+void batch_checks_set_limit(struct batch_checks *all, unsigned n);
 /* After every check has been freed. Waits for those that still run. NULL is fine; returns NULL. */
 struct batch_checks *batch_checks_free(struct batch_checks *all);
 

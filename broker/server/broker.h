@@ -4,7 +4,8 @@
  *   clients --listeners--> handlers --> replicas, image, or the controller (forward)
  *
  * Everything here runs on the reactor's thread. Beside it run the controller's thread
- * (when this node is one) and the background thread (fsync, deletion). */
+ * (when this node is one), the background threads (fsync, deletion) and, under load, network and I/O
+ * threads (threads.h), which never touch this structure. */
 #ifndef KLAMM_BROKER_SERVER_BROKER_H
 #define KLAMM_BROKER_SERVER_BROKER_H
 
@@ -22,6 +23,7 @@
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/allocate_producer_ids.h"
 #include "broker/server/releasing.h"
+#include "broker/server/threads.h"
 #include "broker/server/lifecycle.h"
 #include "broker/net/listener.h"
 #include "common/age.h"
@@ -100,6 +102,7 @@ struct broker {
     struct controller_link *link;
     struct housekeeping *house;
     struct releasing releasing;
+    struct broker_threads threads;
     struct batch_checks *batch_checks;
     struct preload *preload;    /* what consumers read that is not in memory */
     struct file_cache *file_cache; /* bounds the descriptors of all logs (flushing.h) */

@@ -1,5 +1,7 @@
 #include "broker/server/fetcher_internal.h"
 
+#include <limits.h>
+
 #include "broker/server/cleaned.h"
 #include "broker/server/directories.h"
 #include "broker/server/flushing.h"
@@ -235,6 +237,7 @@ static void dial(struct fetcher_peer *p)
         .loop = p->all->b->loop,
         .client_id = "klamm-fetcher",
         .security = p->all->b->to_brokers,
+        .streams = p->all->b->threads.streams,
         .up = came_up,
         .down = went_down,
         .ctx = p,
@@ -278,12 +281,13 @@ static void on_timer(struct loop_timer *t)
     arm(p);
 }
 
-static struct fetcher_peer *peer_new(struct fetchers *all, int32_t broker_id)
+static struct fetcher_peer *peer_new(struct fetchers *all, int32_t broker_id, unsigned lane)
 {
     struct fetcher_peer *p = mem_new(struct fetcher_peer);
 
     p->all = all;
     p->broker_id = broker_id;
+    p->lane = lane;
     p->send.run = at_end_of_turn;
     p->timer.fire = on_timer;
     list_init(&p->partitions);
@@ -307,15 +311,37 @@ static void peer_free(struct fetcher_peer *p)
     mem_free(p);
 }
 
-static struct fetcher_peer *peer_of(struct fetchers *all, int32_t broker_id)
+static struct fetcher_peer *peer_of(struct fetchers *all, int32_t broker_id, unsigned lane)
 {
     list_each(node, &all->peers) {
         struct fetcher_peer *p = list_item(node, struct fetcher_peer, node);
 
-        if (p->broker_id == broker_id)
+        if (p->broker_id == broker_id && p->lane == lane)
             return p;
     }
-    return peer_new(all, broker_id);
+    return peer_new(all, broker_id, lane);
+}
+
+/* The lane to the partition's leader that has the fewest partitions. */
+static unsigned choose_lane(const struct fetchers *all, int32_t broker_id)
+{
+    unsigned best = 0, fewest = UINT_MAX;
+
+    for (unsigned lane = 0; lane < all->lanes && fewest; lane++) {
+        unsigned n = 0;
+
+        list_each(node, &all->peers) {
+            const struct fetcher_peer *p = list_item(node, struct fetcher_peer, node);
+
+            if (p->broker_id == broker_id && p->lane == lane)
+                n = p->partitions_n;
+        }
+        if (n < fewest) {
+            best = lane;
+            fewest = n;
+        }
+    }
+    return best;
 }
 
 static struct fetcher_partition *join(struct fetcher_peer *peer, struct partition *p)
@@ -339,8 +365,10 @@ static struct fetcher_partition *join(struct fetcher_peer *peer, struct partitio
 void fetcher_follow(struct broker *b, struct partition *p)
 {
     struct fetcher_partition *f = p->fetched;
-    struct follower_log l = partition_log(p);
+    struct follower_log l;
 
+    partition_finish_write(p);
+    l = partition_log(p);
     if (f && f->peer->broker_id != p->leader_id) {
         fetcher_stop(b, p);
         f = NULL;
@@ -348,7 +376,7 @@ void fetcher_follow(struct broker *b, struct partition *p)
     if (p->leader_id < 0)
         return;
     if (!f)
-        f = join(peer_of(b->fetchers, p->leader_id), p);
+        f = join(peer_of(b->fetchers, p->leader_id, choose_lane(b->fetchers, p->leader_id)), p);
     if (f->state == FETCHER_ASKING)
         kf_channel_cancel(f->peer->channel, f);
     list_remove(&f->asleep);
@@ -363,6 +391,7 @@ void fetcher_stop(struct broker *b, struct partition *p)
     (void)b;
     if (!f)
         return;
+    partition_finish_write(p);
     partition_leave(f);
     list_remove(&f->node);
     list_remove(&f->missed);
@@ -427,6 +456,49 @@ void fetcher_registered(struct broker *b)
         redial(list_item(node, struct fetcher_peer, node));
 }
 
+/* Only partitions in the plain state move, because a move starts the fetch over. Lanes beyond the limit are
+ * emptied regardless. */
+static bool should_change_lane(const struct fetchers *all, const struct fetcher_partition *f, unsigned turn)
+{
+    return f->peer->lane >= all->lanes || (f->state == FETCHER_ACTIVE && turn % all->lanes);
+}
+
+static void spread_partitions(struct loop_task *t)
+{
+    struct fetchers *all = container_of(t, struct fetchers, spread);
+    unsigned limit = all->b->threads.fetchers_limit, lanes = all->has_used_threads && limit ? limit : 1;
+    struct replicas_walk at = { 0 };
+    struct partition *p;
+
+    if (lanes == all->lanes)
+        return;
+    all->lanes = lanes;
+    log_event(LOG_INFO, "replica_fetchers", "connections_per_leader=%u", lanes);
+    list_each(node, &all->peers)
+        list_item(node, struct fetcher_peer, node)->spread_n = 0;
+    while ((p = replicas_next(&all->b->replicas, &at)))
+        if (p->fetched && should_change_lane(all, p->fetched, p->fetched->peer->spread_n++)) {
+            fetcher_stop(all->b, p);
+            fetcher_follow(all->b, p);
+        }
+    list_each(node, &all->peers)
+        if (list_item(node, struct fetcher_peer, node)->lane >= lanes)
+            peer_free(list_item(node, struct fetcher_peer, node));
+}
+
+void fetchers_note_load(struct fetchers *all)
+{
+    if (!all->has_used_threads)
+        loop_defer(all->b->loop, &all->spread);
+    all->has_used_threads = true;
+}
+
+void fetcher_configure(struct broker *b)
+{
+    if (b->fetchers && b->fetchers->has_used_threads)
+        loop_defer(b->loop, &b->fetchers->spread);
+}
+
 struct fetchers *fetchers_new(struct broker *b)
 {
     struct fetchers *f = mem_new(struct fetchers);
@@ -438,6 +510,8 @@ struct fetchers *fetchers_new(struct broker *b)
     f->partition_bytes_max = (int32_t)config_int(b->config, "replica.fetch.max.bytes");
     f->pause_ms_max = config_int(b->config, "replica.fetch.backoff.ms");
     f->call_ms_max = config_int(b->config, "replica.socket.timeout.ms");
+    f->lanes = 1;
+    f->spread.run = spread_partitions;
     list_init(&f->peers);
     return f;
 }
@@ -448,6 +522,7 @@ struct fetchers *fetchers_free(struct fetchers *f)
         return NULL;
     list_each(node, &f->peers)
         peer_free(list_item(node, struct fetcher_peer, node));
+    loop_undefer(f->b->loop, &f->spread);
     arena_done(&f->arena);
     mem_free(f);
     return NULL;

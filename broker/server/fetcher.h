@@ -11,6 +11,10 @@
  * What a durable topic's replica tells the leader to have is flushed: it asks for more only
  * after that.
  *
+ * Under load, network threads read the responses and I/O threads verify and write the records; the next Fetch
+ * leaves when all are written. The partitions of each leader are then spread over up to
+ * num.replica.fetchers connections.
+ *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_FETCHER_H
 #define KLAMM_BROKER_SERVER_FETCHER_H
@@ -29,6 +33,8 @@ void fetcher_follow(struct broker *b, struct partition *p);
 void fetcher_flushed(struct partition *p);
 /* Idempotent; before a log is closed, deleted or led. */
 void fetcher_stop(struct broker *b, struct partition *p);
+/* num.replica.fetchers may have changed. */
+void fetcher_configure(struct broker *b);
 /* Endpoints in the image may have moved. */
 void fetcher_brokers_changed(struct broker *b);
 /* This broker has another epoch: its leaders let it into no ISR before they have heard of it, and a

@@ -14,7 +14,18 @@
 
 enum { ROLL_WAIT_MS = 2000 }; /* for the next segment's file, as in Produce; then the active segment grows */
 
+enum { THREAD_BYTES_MIN = 4096, LARGE_RESPONSE_BYTES = 64 * 1024 };
+
 typedef struct kf_fetch_response_partition_data partition_in;
+
+/* One partition's records, while an I/O thread verifies and writes them. */
+struct fetched_write {
+    struct job job;
+    struct log_write write;
+    struct fetcher_partition *f;
+    struct stream_input *response; /* holds in.records */
+    partition_in in;               /* the records and offsets only */
+};
 
 /* Batches of an epoch that this replica has not heard of yet are not taken: the leader that
  * wrote them may not be the one it follows (KAFKA-18723). */
@@ -70,15 +81,8 @@ static err_t append_whole(struct partition *p, struct slice records)
     return ERR_BUSY;
 }
 
-static err_t append(struct broker *b, struct partition *p, struct slice records)
+static err_t record_append(struct broker *b, struct partition *p, struct slice records, err_t e)
 {
-    err_t e;
-
-    records.n = known_part(p, records);
-    if (!records.n)
-        return ERR_OK;
-    log_wake(p->log);
-    e = append_whole(p, records);
     if (e) {
         house_refused(b->house, e);
         directories_suspect(b, p, e);
@@ -88,6 +92,15 @@ static err_t append(struct broker *b, struct partition *p, struct slice records)
     b->traffic.count[TRAFFIC_REPLICATION_IN] += records.n;
     house_appended(b->house, records.n);
     return ERR_OK;
+}
+
+static err_t append(struct broker *b, struct partition *p, struct slice records)
+{
+    records.n = known_part(p, records);
+    if (!records.n)
+        return ERR_OK;
+    log_wake(p->log);
+    return record_append(b, p, records, append_whole(p, records));
 }
 
 static void raise(struct broker *b, struct partition *p, const partition_in *in)
@@ -119,14 +132,13 @@ static void note_refused(struct fetcher_partition *f, err_t e)
               (long long)log_end_offset(p->log), err_name(e));
 }
 
-/* Records, or the high watermark and the log start alone. Named in the next request when the
- * leader is to hear of it: a new end, a new start. */
-static void take(struct fetcher_partition *f, const partition_in *in)
+/* After the append, which has ended with `e`; the log ended at `end` before. The partition is named in the
+ * next request when the leader is to hear of it: a new end, a new start. */
+static void continue_fetching(struct fetcher_partition *f, const partition_in *in, int64_t end, err_t e)
 {
     struct broker *b = f->peer->all->b;
     struct partition *p = f->partition;
-    int64_t end = log_end_offset(p->log), start = log_start_offset(p->log);
-    err_t e = in->records.n ? append(b, p, in->records) : ERR_OK;
+    int64_t start = log_start_offset(p->log);
     int64_t rest_ms, slow_ms;
 
     if (e == ERR_BUSY) { /* its files are being made or cut */
@@ -151,6 +163,66 @@ static void take(struct fetcher_partition *f, const partition_in *in)
         partition_rest(f, slow_ms > rest_ms ? slow_ms : rest_ms);
     else if (log_end_offset(p->log) != end || log_start_offset(p->log) != start)
         partition_fetch(f);
+}
+
+/* Records, or the high watermark and the log start alone. */
+static void take(struct fetcher_partition *f, const partition_in *in)
+{
+    int64_t end = log_end_offset(f->partition->log);
+
+    continue_fetching(f, in, end, in->records.n ? append(f->peer->all->b, f->partition, in->records) : ERR_OK);
+}
+
+static void run_write(struct job *j)
+{
+    log_write_run(&container_of(j, struct fetched_write, job)->write);
+}
+
+static void end_write(struct job *j)
+{
+    struct fetched_write *w = container_of(j, struct fetched_write, job);
+    struct fetcher_peer *peer = w->f->peer;
+    struct partition *p = w->f->partition;
+    int64_t end = log_end_offset(p->log);
+
+    p->write = NULL;
+    continue_fetching(w->f, &w->in, end,
+                      record_append(peer->all->b, p, w->in.records, log_write_end(p->log, &w->write)));
+    stream_input_unref(w->response);
+    mem_free(w);
+    if (!--peer->writing_n)
+        peer_wake(peer);
+}
+
+/* Returns false if the records are to be appended inline. */
+static bool begin_write(struct fetcher_partition *f, const partition_in *in)
+{
+    struct stream_input *response = kf_channel_shared_input(f->peer->channel);
+    struct broker *b = f->peer->all->b;
+    struct partition *p = f->partition;
+    struct fetched_write *w;
+    struct log_write write;
+
+    if (!response || in->records.n < (b->threads.are_forced ? 1 : THREAD_BYTES_MIN) ||
+        log_last_epoch(p->log) > p->leader_epoch)
+        return false;
+    log_wake(p->log);
+    if (!log_write_begin_follower(p->log, in->records.p, in->records.n, &write))
+        return false;
+    w = mem_new(struct fetched_write);
+    w->job = (struct job){ .run = run_write, .done = end_write, .cost = in->records.n };
+    w->write = write;
+    w->f = f;
+    w->response = stream_input_ref(response);
+    w->in = (partition_in){ .records = in->records, .high_watermark = in->high_watermark,
+                            .log_start_offset = in->log_start_offset };
+    list_remove(&f->missed); /* this response has the leader's current offsets */
+    f->peer->writing_n++;
+    p->write = &w->job;
+    job_submit(b->threads.jobs, p->write);
+    if (response->n >= LARGE_RESPONSE_BYTES || b->threads.are_forced)
+        fetchers_note_load(f->peer->all);
+    return true;
 }
 
 /* True if the records would take the active segment past segment.bytes because the next file does not exist
@@ -186,7 +258,7 @@ static void take_partition(struct fetcher_partition *f, const partition_in *in)
         log_end_offset_for_epoch(f->partition->log, a.diverging_epoch, &a.local_epoch, &a.local_end);
     s = follower_answer(&l, &a);
     if (s.act == FOLLOWER_TAKE) {
-        if (!await_roll(f, in))
+        if (!await_roll(f, in) && !begin_write(f, in))
             take(f, in);
         return;
     }
@@ -227,6 +299,7 @@ static void take_all(struct fetcher_peer *p, const struct kf_fetch_response *m)
 
             if (!q || !q->fetched || q->fetched->peer != p)
                 continue;
+            partition_finish_write(q);
             if (is_heard(q->fetched))
                 take_partition(q->fetched, in);
             else

@@ -4,6 +4,7 @@
 
 #include "api/kafka/channel.h"
 #include "api/kafka/msg/fetch.h"
+#include "broker/log/log_write.h"
 #include "broker/replica/follower.h"
 #include "broker/server/broker.h"
 #include "broker/server/fetcher.h"
@@ -45,11 +46,13 @@ struct fetcher_forgotten {
     int32_t index;
 };
 
-/* The broker that leads some of this one's replicas. */
+/* One connection to a broker that leads some of this one's replicas. */
 struct fetcher_peer {
     struct fetchers *all;
     struct list node;
     int32_t broker_id;
+    unsigned spread_n; /* for spread_partitions */
+    unsigned lane; /* which of the connections to that broker it is */
     char *host;
     uint16_t port;
     struct kf_channel *channel; /* dialling or up, or NULL */
@@ -60,6 +63,7 @@ struct fetcher_peer {
     struct fetcher_forgotten *forgotten;
     size_t forgotten_n, forgotten_capacity;
     unsigned open; /* Fetch requests under way */
+    unsigned writing_n; /* partitions whose records are being written by threads; no request is sent then */
     uint64_t sent, answered; /* of all on this and earlier connections: their numbers */
     struct loop_task send;
     struct loop_timer timer; /* redial, or someone wakes */
@@ -72,6 +76,9 @@ struct fetchers {
     struct arena arena; /* of the request that is being made */
     int32_t wait_ms, min_bytes, bytes_max, partition_bytes_max;
     int64_t pause_ms_max, call_ms_max;
+    unsigned lanes;         /* connections to each leader */
+    bool has_used_threads;  /* for a large response: from then on, all lanes are used */
+    struct loop_task spread;
 };
 
 /* fetcher.c */
@@ -85,6 +92,9 @@ void partition_rest(struct fetcher_partition *f, int64_t ms); /* asks for nothin
 void partition_sleep(struct fetcher_partition *f);   /* tries again after its pause */
 void partition_carry_out(struct fetcher_partition *f, struct follower_step s);
 struct follower_log partition_log(const struct partition *p);
+
+/* A network thread has read a large response. */
+void fetchers_note_load(struct fetchers *all);
 
 /* fetcher_request.c */
 void peer_send(struct fetcher_peer *p);

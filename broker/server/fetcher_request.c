@@ -114,7 +114,7 @@ static void advance_epoch(struct fetcher_peer *p)
  * answer has made. */
 static bool may_send(const struct fetcher_peer *p)
 {
-    if (!p->channel || !kf_channel_is_up(p->channel) || p->open == OPEN_MAX)
+    if (!p->channel || !kf_channel_is_up(p->channel) || p->open == OPEN_MAX || p->writing_n)
         return false;
     if (p->open)
         return p->session_id && p->newcomers;

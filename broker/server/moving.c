@@ -353,6 +353,7 @@ static void finish(struct move *m)
         go_on(m);
         return;
     }
+    partition_finish_write(m->p);
     if (!copy_rest(m))
         return;
     if (caught_up(m))

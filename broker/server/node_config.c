@@ -5,8 +5,10 @@
 #include "api/kafka/resource.h"
 #include "broker/metadata/record.h"
 #include "broker/net/conn_limits.h"
+#include "broker/server/batch_checks.h"
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
+#include "broker/server/fetcher.h"
 #include "broker/server/node_tls.h"
 #include "broker/server/roles.h"
 #include "broker/config/topic_config.h"
@@ -57,6 +59,10 @@ void node_config_apply(struct broker *b)
 
     if (b->conn_limits) /* simulations have no listeners */
         conn_limits_apply(b->conn_limits, &l);
+    threads_configure(&b->threads, &l);
+    if (b->batch_checks && b->threads.io_limit)
+        batch_checks_set_limit(b->batch_checks, b->threads.io_limit);
+    fetcher_configure(b);
     b->verifies_txns = broker_config_bool(&l, "transaction.partition.verification.enable");
     cordon(b, &l);
     node_tls_renew(b);

@@ -1,5 +1,6 @@
 #include "broker/server/offline.h"
 
+#include "broker/server/append_queue.h"
 #include "broker/server/broker.h"
 #include "broker/server/broker_life.h"
 #include "broker/server/cleaning.h"
@@ -13,6 +14,7 @@
 
 static void close_replica(struct broker *b, struct partition *p)
 {
+    append_queue_stop(p, KF_ERR_KAFKA_STORAGE_ERROR);
     fetcher_stop(b, p);
     leading_stop(b, p, KF_ERR_KAFKA_STORAGE_ERROR);
     directories_forget(p);
@@ -79,6 +81,7 @@ static void close_unreadable(struct broker *b)
     b->directories->unreadable = false;
     while ((p = replicas_next(&b->replicas, &at))) {
         if (p->unreadable && p->log) {
+            partition_finish_write(p);
             p->extent = (struct log_extent){ log_end_offset(p->log),
                                              log_epoch_of(p->log, log_end_offset(p->log) - 1) };
             directories_tell_damaged(b, p, "damaged records cannot be repaired in place");

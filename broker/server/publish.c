@@ -1,6 +1,7 @@
 #include "api/kafka/resource.h"
 #include "broker/metadata/scram_users.h"
 #include "broker/log/flusher.h"
+#include "broker/server/append_queue.h"
 #include "broker/server/broker.h"
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
@@ -71,6 +72,7 @@ void broker_note_change(void *broker, const struct image_change *c)
 
 static void delete_partition(struct broker *b, struct partition *p)
 {
+    append_queue_stop(p, KF_ERR_UNKNOWN_TOPIC_OR_PARTITION);
     p->leads = false;
     p->joining = JOINING_NONE;
     p->leader_id = p->leader_epoch = p->partition_epoch = -1;
@@ -134,6 +136,10 @@ static void set_role(struct broker *b, struct partition *p, const struct partiti
     bool changed = s->leader_epoch != p->leader_epoch || leads != p->leads ||
                    s->leader != p->leader_id || repaired;
 
+    if (changed && leads)
+        partition_finish_write(p);
+    else if (changed)
+        append_queue_stop(p, KF_ERR_NOT_LEADER_OR_FOLLOWER);
     p->joining = joining_after_metadata(p->joining, ids_has(s->adding, s->adding_n, b->config->node_id) &&
                                                         !ids_has(s->isr, s->isr_n, b->config->node_id));
     p->partition_epoch = s->partition_epoch;
@@ -341,6 +347,7 @@ bool broker_close_logs(struct broker *b)
     bool clean;
 
     while ((p = replicas_next(&b->replicas, &at))) {
+        append_queue_stop(p, KF_ERR_NOT_LEADER_OR_FOLLOWER);
         fetcher_stop(b, p);
         leading_stop(b, p, KF_ERR_NOT_LEADER_OR_FOLLOWER);
         directories_forget(p);

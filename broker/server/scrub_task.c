@@ -166,6 +166,7 @@ err_t scrub_task_seal(struct scrub_task *t, struct broker *b)
         return ERR_UNREACHABLE;
     if (cleaning_is_busy_with(b, p))
         return ERR_BUSY;
+    partition_finish_write(p);
     e = log_seal_for_rewrite(p->log, t->segment, age_now_ms(&b->age));
     if (!e)
         e = log_describe_segment(p->log, t->segment, &t->job.segment);
