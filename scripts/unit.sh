@@ -1,6 +1,20 @@
 #!/bin/sh
 # Runs the unit test programs given, all of them and two for each processor at a time, and prints what fails.
+
+# These tests flush files thousands of times and simulate their disk faults, so a real device only slows them down.
+select_tmpdir() {
+    case $1 in
+    */controlplane/* | */broker/log/log_dir_future_test)
+        free_kib=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')
+        if [ -w /dev/shm ] && [ "${free_kib:-0}" -gt 1048576 ]; then
+            export TMPDIR="${TMPDIR:-/dev/shm}"
+        fi
+        ;;
+    esac
+}
+
 one() {
+    select_tmpdir "$1"
     if timeout 300 "$1" >"$1.log" 2>&1; then
         grep -hE '^\[  (PASSED |SKIPPED) \]' "$1.log"
         return 0
