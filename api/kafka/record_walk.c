@@ -6,6 +6,7 @@ enum {
     PLAIN_BYTES = 32, /* five varints and the attributes take no more */
     VALUE_BYTES = 6,  /* the value's length and the count of headers */
     LENGTH_BYTES = 5,
+    ZIGZAG_BYTES = 4, /* the most that read_zigzag reads */
 };
 
 void record_walk_begin(struct record_walk *w, struct slice records, int32_t count,
@@ -85,62 +86,82 @@ static enum record_fault any_record(struct record_walk *w)
 
 /* What is known of many, in registers. */
 struct tally {
-    int64_t min, max; /* timestamp deltas */
+    int32_t min, max; /* timestamp deltas */
     int32_t seen, keyless;
-    bool shifted;
+    uint32_t shifted; /* nonzero if an offset delta differed from its record's position */
 };
 
-/* At most four bytes; `odd` for more. */
-static inline int32_t short_varint(const uint8_t **at, bool *odd)
+/* Reads a varint of at most four bytes and leaves it zigzag-encoded: an even value is twice a length, 1 is
+ * null, and any other odd value is negative. Returns false for a longer varint. */
+static inline bool read_zigzag(const uint8_t **at, uint32_t *ret)
 {
     const uint8_t *p = *at;
-    uint32_t v = p[0];
+    uint32_t v = *p++;
 
-    if (v < 0x80) {
-        *at = p + 1;
-    } else if (p[1] < 0x80) {
-        v = (v & 0x7f) | (uint32_t)p[1] << 7;
-        *at = p + 2;
-    } else {
-        v = (v & 0x7f) | (uint32_t)(p[1] & 0x7f) << 7 | (uint32_t)(p[2] & 0x7f) << 14;
-        *at = p + 3 + (p[2] >> 7);
-        if (p[2] >= 0x80)
-            v |= (uint32_t)p[3] << 21;
-        *odd |= p[2] >= 0x80 && p[3] >= 0x80;
+    if (v >= 0x80) {
+        v += ((uint32_t)*p << 7) - 0x80;
+        if (__builtin_expect(*p++ >= 0x80, 0)) {
+            v += ((uint32_t)*p << 14) - (0x80 << 7);
+            if (*p++ >= 0x80) {
+                v += ((uint32_t)*p << 21) - (0x80 << 14);
+                if (*p++ >= 0x80)
+                    return false;
+            }
+        }
     }
-    return (int32_t)(v >> 1) ^ -(int32_t)(v & 1);
+    *at = p;
+    *ret = v;
+    return true;
+}
+
+/* Returns true if the bytes from `p` to `body_end` are exactly one valid list of headers. */
+static inline bool check_headers(const uint8_t *p, const uint8_t *body_end, const uint8_t *end)
+{
+    uint32_t parts, length;
+
+    /* Each header has two parts, a name and a value, so the encoded count is the number of parts. */
+    if (end - body_end < ZIGZAG_BYTES || !read_zigzag(&p, &parts) || parts & 1)
+        return false;
+    for (; parts; parts--) {
+        if (p >= body_end || !read_zigzag(&p, &length) || length / 2 > body_end - p)
+            return false;
+        if (length & 1 && (length != 1 || parts % 2 == 0)) /* only a value may be null */
+            return false;
+        p += length / 2;
+    }
+    return p == body_end;
 }
 
 /* The record's end, or NULL for all that is not plainly right: any_record looks at it again. */
 static inline const uint8_t *plain_record(const uint8_t *p, const uint8_t *end, struct tally *t)
 {
-    int32_t length, timestamp, offset, key, value;
+    uint32_t length, timestamp, offset, value, key = 1;
     const uint8_t *body_end;
-    bool odd = false;
+    int32_t delta;
 
-    length = short_varint(&p, &odd);
-    if (odd || length < 0 || length > end - p)
+    if (!read_zigzag(&p, &length) || length & 1 || length / 2 > end - p)
         return NULL;
-    body_end = p + length;
+    body_end = p + length / 2;
     p++;
-    timestamp = short_varint(&p, &odd);
-    offset = short_varint(&p, &odd);
-    key = short_varint(&p, &odd);
-    if (odd || key < -1 || key > body_end - p)
+    if (!read_zigzag(&p, &timestamp) || !read_zigzag(&p, &offset))
         return NULL;
-    p += key > 0 ? key : 0;
-    if (end - p < VALUE_BYTES)
+    if (*p == 1) {
+        p++;
+    } else {
+        if (!read_zigzag(&p, &key) || key & 1 || key / 2 > end - p - VALUE_BYTES)
+            return NULL;
+        p += key / 2;
+    }
+    if (!read_zigzag(&p, &value) || (value & 1 && value != 1) || value / 2 >= body_end - p)
         return NULL;
-    value = short_varint(&p, &odd);
-    if (odd || value < -1 || value > body_end - p)
+    p += value / 2;
+    if (__builtin_expect(p + 1 != body_end || *p, 0) && !check_headers(p, body_end, end))
         return NULL;
-    p += value > 0 ? value : 0;
-    if (p + 1 != body_end || *p) /* no headers */
-        return NULL;
-    t->min = timestamp < t->min ? timestamp : t->min;
-    t->max = timestamp > t->max ? timestamp : t->max;
-    t->shifted |= offset != t->seen;
-    t->keyless += key < 0;
+    delta = (int32_t)(timestamp >> 1) ^ -(int32_t)(timestamp & 1);
+    t->min = delta < t->min ? delta : t->min;
+    t->max = delta > t->max ? delta : t->max;
+    t->shifted |= offset ^ 2 * (uint32_t)t->seen;
+    t->keyless += key == 1;
     t->seen++;
     return body_end;
 }
@@ -159,17 +180,23 @@ static void take(struct record_walk *w, const struct tally *t)
         w->max_timestamp = max > w->max_timestamp ? max : w->max_timestamp;
     }
     w->keyless += t->keyless;
-    w->shifted |= t->shifted;
+    w->shifted |= t->shifted != 0;
     w->seen = t->seen;
 }
 
 static void plain_records(struct record_walk *w, const uint8_t *until)
 {
-    struct tally t = { .min = INT64_MAX, .max = INT64_MIN, .seen = w->seen };
+    struct tally t = { .min = INT32_MAX, .max = INT32_MIN, .seen = w->seen };
     const uint8_t *p = w->p, *next;
 
-    while (p < until && t.seen < w->count && w->end - p >= PLAIN_BYTES &&
-           (next = plain_record(p, w->end, &t)))
+    /* If adding a delta can overflow, the extreme deltas are not the extreme timestamps. */
+    if (w->base_timestamp > INT64_MAX - INT32_MAX || w->base_timestamp < INT64_MIN - INT32_MIN)
+        return;
+    if (w->end - p < PLAIN_BYTES)
+        return;
+    if (until > w->end - PLAIN_BYTES)
+        until = w->end - PLAIN_BYTES;
+    while (p < until && t.seen < w->count && (next = plain_record(p, w->end, &t)))
         p = next;
     w->p = p;
     take(w, &t);

@@ -137,5 +137,45 @@ static void every_field_is_checked(void **state)
     assert_true(!w.fault && w.odd_null && w.keyless == 1); /* a key of -2 bytes */
 }
 
+/* Walks one record with `headers` as its last field, followed by enough bytes for the fast path. */
+static struct record_walk walk_with_headers(const char *headers, size_t n)
+{
+    uint8_t bytes[64] = { (uint8_t)(2 * (5 + n)), 0, 0, 0, 1, 1 };
+
+    memcpy(bytes + 6, headers, n);
+    return walk(slice_make(bytes, sizeof(bytes)), 1);
+}
+
+static void headers_are_checked_on_the_fast_path(void **state)
+{
+    (void)state;
+    assert_int_equal(walk_with_headers("\x02\x02h\x02v", 5).seen, 1);
+    assert_int_equal(walk_with_headers("\x04\x02h\x01\0\0", 6).seen, 1);      /* a null value, then empty */
+    assert_int_equal(walk_with_headers("\x02\x01\x02v", 4).fault, RECORD_BROKEN);    /* a null name */
+    assert_int_equal(walk_with_headers("\x02\x02h\x04v", 5).fault, RECORD_BROKEN);   /* a long value */
+    assert_int_equal(walk_with_headers("\x02\x02h\x02v\0", 6).fault, RECORD_BROKEN); /* an extra byte */
+    assert_int_equal(walk_with_headers("\x04\x02h\x02v", 5).fault, RECORD_BROKEN);   /* a missing header */
+    assert_int_equal(walk_with_headers("\x01\0", 2).fault, RECORD_BROKEN);           /* a negative count */
+    assert_int_equal(walk_with_headers("", 0).fault, RECORD_BROKEN);                 /* no count */
+    assert_int_equal(walk_with_headers("\x02\x02h\x03v", 5).fault, RECORD_BROKEN);   /* -2 is not 1 byte */
+    assert_true(walk_with_headers("\x02\x02h\x03", 4).odd_null);
+}
+
+static void a_timestamp_that_overflows_does_not_hide_the_others(void **state)
+{
+    /* The deltas are 0 and 5. */
+    static const uint8_t bytes[64] = { 12, 0, 0, 0, 1, 1, 0, 12, 0, 10, 2, 1, 1, 0 };
+    struct record_walk w;
+
+    (void)state;
+    record_walk_begin(&w, slice_make(bytes, sizeof(bytes)), 2, INT64_MAX - 1);
+    record_walk_end(&w);
+    assert_int_equal(w.seen, 2);
+    assert_int_equal(w.max_timestamp, INT64_MAX - 1);
+    assert_int_equal(w.min_timestamp, INT64_MIN + 3);
+}
+
 TEST_MAIN(TEST(it_sees_what_the_reader_sees_whole_or_in_pieces),
-          TEST(a_count_that_is_not_the_records_is_a_fault), TEST(every_field_is_checked))
+          TEST(a_count_that_is_not_the_records_is_a_fault), TEST(every_field_is_checked),
+          TEST(headers_are_checked_on_the_fast_path),
+          TEST(a_timestamp_that_overflows_does_not_hide_the_others))
