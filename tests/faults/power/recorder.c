@@ -188,7 +188,7 @@ int mkdir(const char *path, mode_t mode)
     int r;
 
     pthread_mutex_lock(&lock);
-    r = (int)syscall(SYS_mkdir, path, mode);
+    r = (int)syscall(SYS_mkdirat, AT_FDCWD, path, mode);
     if (!r && journal >= 0 && below(path) && !stat(path, &st))
         put_path(MKDIR, st.st_ino, path);
     pthread_mutex_unlock(&lock);
@@ -202,19 +202,19 @@ int rename(const char *from, const char *to)
     int r;
 
     pthread_mutex_lock(&lock);
-    r = (int)syscall(SYS_rename, from, to);
+    r = (int)syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, 0);
     if (!r && journal >= 0 && (below(from) || below(to)))
         put(RENAME, 0, (int64_t)strlen(from), v, 2);
     pthread_mutex_unlock(&lock);
     return r;
 }
 
-static int remove_any(const char *path, long number)
+static int remove_any(const char *path, int flags)
 {
     int r;
 
     pthread_mutex_lock(&lock);
-    r = (int)syscall(number, path);
+    r = (int)syscall(SYS_unlinkat, AT_FDCWD, path, flags);
     if (!r && journal >= 0 && below(path))
         put_path(UNLINK, 0, path);
     pthread_mutex_unlock(&lock);
@@ -223,12 +223,12 @@ static int remove_any(const char *path, long number)
 
 int unlink(const char *path)
 {
-    return remove_any(path, SYS_unlink);
+    return remove_any(path, 0);
 }
 
 int rmdir(const char *path)
 {
-    return remove_any(path, SYS_rmdir);
+    return remove_any(path, AT_REMOVEDIR);
 }
 
 /* --- content --- */
