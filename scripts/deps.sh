@@ -17,7 +17,9 @@ build="gcc make pkg-config ca-certificates libc6-dev libevent-dev libcurl4-opens
 test="$build libcmocka-dev librdkafka-dev python3 python3-venv kcat procps iproute2 nftables git xfsprogs e2fsprogs"
 package="debhelper dpkg-dev"
 check="$test $package clang-tidy shellcheck nftables"
-interop="$check lintian clang libclang-rt-14-dev debootstrap chromium fonts-dejavu-core"
+interop="$check lintian clang libclang-rt-14-dev debootstrap chromium fonts-dejavu-core qemu-user"
+# An arm64 machine has no cross compiler for itself.
+[ "$(dpkg --print-architecture 2>/dev/null)" = arm64 ] || interop="$interop gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 
 case ${1:-build} in
 build) wanted=$build ;;

@@ -15,7 +15,7 @@ INTEROP      := $(addprefix interop-,codec log metadata clients config tools rep
                   records security sasl iam acls share tls quorum properties)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
-                threads-all faults-threads power-cuts-threads
+                threads-all faults-threads power-cuts-threads arm
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
@@ -69,6 +69,7 @@ suite.upgrade-all     = tests/upgrade/run.sh --all
 suite.lint-deep       = tests/lint/new_files.py --deep && tests/terraform/checks.sh
 suite.speed           = tests/speed.sh
 needs.speed           = all
+suite.arm             = tests/arm/run.sh
 suite.bare-debian     = tests/bare/run.sh
 suite.packages        = tests/packages/run.sh
 suite.sim-mutants     = tests/sim/mutants.sh $B
