@@ -449,7 +449,11 @@ static err_t start_broker(struct node *n, struct why *reterr)
     snprintf(client_id, sizeof(client_id), "broker-%d", b->config->node_id);
     b->incarnation = uuid_random();
     releasing_init(b);
+    b->batch_checks = batch_checks_new(b->loop);
     b->counters = request_counters_new(b->loop);
+    b->counters->threads = (struct thread_metrics){ .streams = b->threads.streams, .io = b->threads.jobs,
+                                                    .checks = batch_checks_get_jobs(b->batch_checks),
+                                                    .cpus = b->threads.cpus };
     b->link = link_new(b->loop, client_id);
     link_secure(b->link, b->to_controllers);
     b->forwarding = link_new(b->loop, client_id);
@@ -493,7 +497,6 @@ static err_t start_broker(struct node *n, struct why *reterr)
     if (e)
         return e;
     e = flushing_start(b, flushed_log);
-    b->batch_checks = batch_checks_new(b->loop);
     if (e)
         return why(reterr, e, "out of file descriptors at startup; raise the open file limit (ulimit -n)");
     e = start_listeners(b, reterr);

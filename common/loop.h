@@ -74,7 +74,7 @@ void loop_undefer(struct loop *l, struct loop_task *t);
 
 /* From any thread: `t` is kept until it runs on the loop's thread. */
 void loop_post(struct loop *l, struct loop_task *t);
-/* Takes back `t` if it is still posted. No thread may post it any more, and the caller is not a posted task. */
+/* Takes back `t` if it is still posted. No thread may post it any more. Not from a posted task. */
 void loop_unpost(struct loop *l, struct loop_task *t);
 
 #endif

@@ -108,7 +108,7 @@ groups:
             in cluster {{ $labels.cluster }}.
           runbook: runbook.md#klammconsumerstuck
       - alert: KlammBrokerSaturated
-        expr: klamm_reactor_utilization_ratio > 0.8
+        expr: klamm_broker_utilization_ratio > 0.8
         for: 15m
         labels: {severity: warning}
         annotations:

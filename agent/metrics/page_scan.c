@@ -111,14 +111,21 @@ static void take_client_bytes(struct page_scan *s, const struct page_line *line)
     reading_put(s->reading, "TrafficBytes", SERIES_INCREASE, line->value);
 }
 
-/* The reactor does the work of both of Kafka's thread pools. */
-static void take_busy_time(struct page_scan *s, const struct page_line *line)
+/* Both of Kafka's idle metrics describe the broker's bottleneck. */
+static void take_broker_time(struct page_scan *s, const struct page_line *line)
+{
+    s->has_broker_time = true;
+    reading_put(s->reading, "NetworkProcessorAvgIdlePercent", SERIES_IDLE, line->value);
+    reading_put(s->reading, "RequestHandlerAvgIdlePercent", SERIES_IDLE, line->value);
+}
+
+static void take_reactor_time(struct page_scan *s, const struct page_line *line)
 {
     if (!is_equal(page_line_label(line, "reactor"), "0"))
         return;
     reading_put(s->reading, "ReactorUtilization", SERIES_PERCENT, line->value);
-    reading_put(s->reading, "NetworkProcessorAvgIdlePercent", SERIES_IDLE, line->value);
-    reading_put(s->reading, "RequestHandlerAvgIdlePercent", SERIES_IDLE, line->value);
+    if (!s->has_broker_time) /* it comes first, unless the broker is of a release without thread pools */
+        take_broker_time(s, line);
 }
 
 /* These requests are also counted under Fetch. */
@@ -221,7 +228,8 @@ static const struct {
     { "klamm_connections", take_authenticated },
     { "klamm_all_clients_received_bytes_total", take_client_bytes },
     { "klamm_all_clients_sent_bytes_total", take_client_bytes },
-    { "klamm_reactor_busy_seconds_total", take_busy_time },
+    { "klamm_broker_busy_seconds_total", take_broker_time },
+    { "klamm_reactor_busy_seconds_total", take_reactor_time },
 };
 
 static void take_line(struct page_scan *s)

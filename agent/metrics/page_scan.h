@@ -16,7 +16,7 @@ struct page_scan {
     char line[PAGE_LINE_BYTES_MAX];
     size_t line_n; /* PAGE_LINE_BYTES_MAX: the current line is too long */
     struct map histograms;
-    bool is_standby;
+    bool is_standby, has_broker_time;
 };
 
 void page_scan_feed(struct page_scan *s, struct str text);

@@ -119,6 +119,19 @@ static void means_describe_only_the_requests_of_the_minute(void **state)
     end_run(&r);
 }
 
+static void the_idle_metrics_describe_the_bottleneck(void **state)
+{
+    struct run r = { 0 };
+
+    (void)state;
+    scan(&r, 40, "klamm_broker_busy_seconds_total 0\nklamm_reactor_busy_seconds_total{reactor=\"0\"} 0\n");
+    scan(&r, 100, "klamm_broker_busy_seconds_total 45\nklamm_reactor_busy_seconds_total{reactor=\"0\"} 6\n");
+    expect(&r, "ReactorUtilization", 10);
+    expect(&r, "RequestHandlerAvgIdlePercent", 0.25);
+    expect(&r, "NetworkProcessorAvgIdlePercent", 0.25);
+    end_run(&r);
+}
+
 static void labels_become_dimensions(void **state)
 {
     struct run r = { 0 };
@@ -193,6 +206,7 @@ static void many_topics_do_not_displace_other_series(void **state)
 
 TEST_MAIN(TEST(rates_cover_the_time_since_the_previous_minute),
           TEST(totals_after_a_gap_are_scaled_to_one_minute),
-          TEST(means_describe_only_the_requests_of_the_minute), TEST(labels_become_dimensions),
+          TEST(means_describe_only_the_requests_of_the_minute), TEST(the_idle_metrics_describe_the_bottleneck),
+          TEST(labels_become_dimensions),
           TEST(only_the_active_controller_has_samples), TEST(bad_lines_are_skipped),
           TEST(many_topics_do_not_displace_other_series))

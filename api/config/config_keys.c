@@ -72,6 +72,13 @@ const struct config_key *config_broker_key_of(const char *name, const char **ret
     return config_broker_key(name);
 }
 
+bool config_is_listener_threads(const char *name)
+{
+    const char *base;
+
+    return config_broker_key_of(name, &base) && base != name && strcmp(base, "num.network.threads") == 0;
+}
+
 bool config_listener_key_is_clusters(const char *base)
 {
     return strcmp(base, "max.connections") == 0 ||

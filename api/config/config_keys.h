@@ -76,6 +76,8 @@ const struct config_key *config_broker_key_of(const char *name, const char **ret
 
 /* Of the keys that a listener may have, those that the cluster's default may set too. */
 bool config_listener_key_is_clusters(const char *base);
+/* listener.name.X.num.network.threads, which has no effect because all listeners share the threads. */
+bool config_is_listener_threads(const char *name);
 
 /* Whether `text` may be the value of `k`; ERR_INVALID names property, value and rule. */
 err_t config_key_check(const struct config_key *k, const char *text, struct why *reterr);

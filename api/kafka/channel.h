@@ -61,8 +61,8 @@ struct kf_call {
 /* Queues the request; it leaves at the end of the turn. ERR_UNREACHABLE when the channel is not up,
  * ERR_UNSUPPORTED when the node has no version in common or the message does not fit that version. */
 err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct why *reterr);
-/* Within `done`: the buffer that holds the response if a network thread has read it, or else NULL. A reference
- * (common/threads/stream.h) keeps the bytes that the message points to. */
+/* Within `done`: the buffer that holds the response if a network thread has read it, or else NULL. A
+ * reference (common/threads/stream.h) keeps the bytes that the message points to. */
 struct stream_input *kf_channel_shared_input(const struct kf_channel *c);
 /* Calls of `ctx` still open end without `done`. */
 void kf_channel_cancel(struct kf_channel *c, const void *ctx);

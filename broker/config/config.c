@@ -100,8 +100,8 @@ static void warn_about(const char *name, const struct config_key *k, config_warn
 {
     char text[512];
 
-    if (!warn || (k && k->flags & (CONFIG_USED | CONFIG_TOLD)) || is_authorizers(name) ||
-        config_is_provider_property(name))
+    if (!warn || (k && k->flags & (CONFIG_USED | CONFIG_TOLD) && !config_is_listener_threads(name)) ||
+        is_authorizers(name) || config_is_provider_property(name))
         return;
     snprintf(text, sizeof(text),
              k ? "property=%s reason=\"klamm accepts this Kafka property, but it has no effect\""

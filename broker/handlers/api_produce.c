@@ -3,6 +3,7 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/net/request_accounting.h"
 #include "broker/replica/client_batch.h"
+#include "broker/replica/record_errors.h"
 #include "broker/server/append_queue.h"
 #include "broker/server/batch_checks.h"
 #include "broker/server/waits.h"
@@ -145,10 +146,13 @@ static void refuse_batch(struct produce *p, const struct client_batch *batch, pa
     fail(p, out, batch->error, NULL);
     if (batch->message)
         out->error_message = arena_str(p->r->arena, str_of(batch->message));
-    p->records_named += batch->records_n;
-    out->record_errors_n = batch->records_n;
-    out->record_errors = arena_array(p->r->arena, (size_t)batch->records_n, sizeof(*out->record_errors));
-    for (int32_t i = 0; i < batch->records_n; i++) {
+    /* The checks of several partitions may have run at the same time. */
+    out->record_errors_n = RECORD_ERRORS_MAX - p->records_named;
+    if (out->record_errors_n > batch->records_n)
+        out->record_errors_n = batch->records_n;
+    p->records_named += out->record_errors_n;
+    out->record_errors = arena_array(p->r->arena, (size_t)out->record_errors_n, sizeof(*out->record_errors));
+    for (int32_t i = 0; i < out->record_errors_n; i++) {
         struct str *text = &out->record_errors[i].batch_index_error_message;
 
         out->record_errors[i] = batch->records[i];
@@ -449,8 +453,8 @@ static void conclude(struct produce *p)
         request_done(p->r);
 }
 
-/* The connection's next batches may be queued behind these, as far as its stream's memory allows. A batch that
- * begins a transaction is appended first, so that the next one needs no ticket. */
+/* The connection's next batches may be queued behind these, as far as its stream's memory allows. A batch
+ * that begins a transaction is appended first, so that the next one needs no ticket. */
 static void await_queued(struct produce *p)
 {
     p->awaits_queued = true;

@@ -1,6 +1,6 @@
 /* log_write - an append in three parts, so that its bytes can be written by another thread.
  *
- *   begin (owner)   checks the batches, rolls the segment if that is due, assigns offsets and the file position
+ *   begin (owner)   checks the batches, rolls the segment if due, and assigns offsets and a position
  *   run   (any)     writes behind the end of the active segment, where no reader looks
  *   end   (owner)   publishes the index entries and the log end, or leaves the log as it was (L2)
  *

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "api/kafka/api_keys.h"
+#include "broker/net/conn_request.h"
 #include "broker/net/request_accounting.h"
 #include "common/clock.h"
 #include "common/invariant.h"
@@ -38,15 +39,13 @@ void conn_close(struct conn *c, const char *reason)
     conn_wake(c);
 }
 
-/* Returns whether the next frame has been waiting for this. */
+/* Returns whether the connection may have been waiting for this. */
 static bool end_effects(struct conn *c, struct request_slot *s)
 {
     c->effects_n -= s->has_effects;
     s->has_effects = false;
-    if (c->effects_n || !c->awaits_effects)
-        return false;
-    c->awaits_effects = false;
-    return true;
+    c->awaits_effects &= c->effects_n > 0;
+    return !c->effects_n;
 }
 
 static struct request_slot *open_pop(struct conn *c)
@@ -256,7 +255,9 @@ static size_t next_frame(struct conn *c)
     n = be32_get(c->in->bytes + c->taken);
     if ((n < FRAME_BYTES_MIN && !c->raw) || n > conn_frame_bytes_max(c)) {
         conn_tls_suspect(c, c->in->bytes + c->taken);
-        conn_close(c, "the request is too short, or exceeds the size limit");
+        c->awaits_effects = c->effects_n > 0;
+        if (!c->awaits_effects)
+            conn_close(c, "the request is too short, or exceeds the size limit");
         return 0;
     }
     return SIZE_BYTES + (size_t)n;
@@ -274,6 +275,13 @@ static bool is_full(const struct conn *c)
     return conn_is_paused_by_broker(c) || c->blocked || conn_out_left(c) > OUT_BYTES_PAUSE;
 }
 
+/* A stream's inputs can outlast it, in the connection's queue and in requests with pending effects. */
+static void release_unused_memory(struct conn *c)
+{
+    if (!c->in && !c->loan.stream && !c->loan.oldest && !c->effects_n)
+        reservation_release(c->memory, c);
+}
+
 static void drop_empty_buffer(struct conn *c)
 {
     if (!c->in || c->request || in_left(c))
@@ -281,8 +289,7 @@ static void drop_empty_buffer(struct conn *c)
     listener_give_in(c->l, c->in);
     c->in = NULL;
     c->in_n = c->taken = 0;
-    if (!c->loan.stream && !c->loan.oldest)
-        reservation_release(c->memory, c);
+    release_unused_memory(c);
 }
 
 static bool has_input(const struct conn *c)
@@ -527,6 +534,7 @@ static void end_of_turn(struct loop_task *t)
     conn_meter_sample(c, true);
     if (c->loan.stream)
         return;
+    release_unused_memory(c);
     c->eof |= c->loan.has_input_ended && !is_full(c);
     if (c->blocked)
         want_events(c, EPOLLOUT);
@@ -605,6 +613,9 @@ void request_close(struct request *r, const char *reason)
         log_event(LOG_INFO, "request_refused", "listener=%s api=%d version=%d reason=\"%s\"",
                   c->l->name, r->api_key, r->api_version, reason);
     (void)conn_meter_charge(r);
-    conn_close(c, reason);
+    if (c->effects_n > ((struct request_slot *)r)->has_effects)
+        request_is_last(r); /* the batches of other requests are appended first */
+    else
+        conn_close(c, reason);
     conn_request_over(r);
 }

@@ -101,8 +101,6 @@ void conn_take_back(struct conn *c)
     c->loan.wants_recall = false;
     c->tls_more = c->tls && tls_has_more(c->tls);
     c->reservation.begun_ms = c->reservation.read_ms = loop_now_ms(c->l->o.loop);
-    if (!c->in && !c->loan.oldest)
-        reservation_release(c->memory, c);
     c->watch.events = EPOLLIN | EPOLLRDHUP;
     if (loop_watch(c->l->o.loop, &c->watch))
         conn_close(c, "cannot monitor the connection");
@@ -141,11 +139,8 @@ void conn_lend(struct conn *c)
         return;
     }
     c->loan.stream = stream_lend(c->l->o.streams, &o);
-    if (!c->loan.stream) {
-        if (!c->in)
-            reservation_release(c->memory, c);
+    if (!c->loan.stream)
         return;
-    }
     loop_unwatch(c->l->o.loop, &c->watch);
     if (c->in)
         listener_give_in(c->l, c->in);

@@ -7,9 +7,11 @@
 #include "common/invariant.h"
 #include "common/log.h"
 #include "common/threads/streams.h"
+#include "common/tls/tls.h"
 
 enum {
     FRAME_SIZE = 4,
+    DEFERRED_COPIES_MAX = 256, /* each keeps a file open until the client has read it */
     TURN_BYTES = 4 << 20, /* a fast reader never fills the socket, and would keep the loop to itself */
 };
 
@@ -86,6 +88,7 @@ err_t conn_flush(struct conn *c)
     begun_ns = c->timing.oldest ? clock_mono_ns() : 0;
     e = output_send(&c->out, c->watch.fd, c->tls, TURN_BYTES, &total);
     conn_out_release_sent(&c->out);
+    c->tls_more |= total && c->tls && tls_has_more(c->tls); /* a send can resume reading */
     if (total)
         c->backlog.progress_ms = loop_now_ms(c->l->o.loop);
     if (!e) {
@@ -214,11 +217,12 @@ static void add_span(struct conn *c, const struct log_span *s)
  * copies of a lent connection. */
 static err_t put_span(struct request *r, struct buf *b, struct log_span *s, size_t *spans_bytes)
 {
+    bool defers_copy = r->conn->loan.stream && r->conn->out.ranges_n < DEFERRED_COPIES_MAX;
     err_t e = ERR_OK;
 
     if (!s->n) {
         log_span_done(s);
-    } else if ((s->n <= OUTPUT_COPY_MAX && !r->conn->loan.stream) || !is_next(r)) {
+    } else if ((s->n <= OUTPUT_COPY_MAX && !defers_copy) || !is_next(r)) {
         e = fs_pread(fs_posix(), s->fd, buf_reserve(b, s->n), s->n, s->position);
         if (!e)
             b->n += s->n;

@@ -197,7 +197,7 @@ struct conn_end {
 /* `e` (its node initialised) belongs to the request's connection now, and to no other; list_remove
  * takes it off. */
 void request_watch_conn(struct request *r, struct conn_end *e);
-/* Malformed or unanswerable: the connection is closed. */
+/* Malformed or unanswerable: the connection is closed, after the pending effects of its other requests. */
 void request_close(struct request *r, const char *reason);
 /* A body already encoded, and file ranges to be inserted at body positions (Fetch):
  * `body` is moved, spans are moved. */

@@ -46,7 +46,14 @@ void request_counters_update(struct request_counters *c, int64_t elapsed_ns, int
     c->utilization = (double)busy_ns / (double)elapsed_ns;
     c->idle_ns.count += (uint64_t)(elapsed_ns - busy_ns);
     meter_update(&c->idle_ns, &c->interval);
+    c->spare_ns.count += (uint64_t)(elapsed_ns - thread_metrics_update(&c->threads, busy_ns, elapsed_ns));
+    meter_update(&c->spare_ns, &c->interval);
     client_usage_update(&c->usage, seconds);
+}
+
+int64_t request_counters_get_busy_ns(const struct request_counters *c)
+{
+    return loop_load(c->loop)->busy_ns + c->threads.excess_ns;
 }
 
 static void update_on_timer(struct loop_timer *t)

@@ -9,6 +9,7 @@
 #include "api/kafka/api_keys.h"
 #include "api/kafka/errors.h"
 #include "broker/net/client_usage.h"
+#include "broker/net/thread_metrics.h"
 #include "common/loop.h"
 #include "common/metrics/histogram.h"
 #include "common/metrics/meter.h"
@@ -109,12 +110,16 @@ struct request_counters {
     double window_seconds;              /* age of the newest window of the histograms */
     int64_t updated_ns, updated_busy_ns;
     struct meter idle_ns;               /* of the loop */
-    double utilization;                 /* between the last two updates, 0 to 1 */
+    struct thread_metrics threads;
+    struct meter spare_ns;              /* the idle time of the bottleneck (thread_metrics.h) */
+    double utilization;                 /* of the loop between the last two updates, 0 to 1 */
     struct client_usage usage;
 };
 
 /* Updates its rates on `loop`, which it must not outlive. */
 struct request_counters *request_counters_new(struct loop *loop);
+/* The total busy time of the bottleneck. The threads' part is as of the last update. */
+int64_t request_counters_get_busy_ns(const struct request_counters *c);
 /* After its listeners. NULL is fine; returns NULL. */
 struct request_counters *request_counters_free(struct request_counters *c);
 

@@ -95,7 +95,7 @@ static void evict(struct loop_timer *t)
             continue;
         }
         parked += is_parked ? r->bytes : 0;
-        if (conn_is_paused_by_broker(c))
+        if (conn_is_paused_by_broker(c) || c->effects_n)
             r->begun_ms = r->read_ms = now_ms;
         else if (now_ms - r->read_ms >= REQUEST_SILENT_MS || now_ms - r->begun_ms >= REQUEST_SLOW_MS)
             conn_close(c, "closed to free memory: the client stopped sending in the middle of a request, and "

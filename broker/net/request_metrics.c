@@ -148,7 +148,12 @@ static void put_reactor(struct metrics *m, const struct request_counters *c, enu
     static const char *const pool[METER_ATTRIBUTES] = METER_FAMILIES("kafka_server_KafkaRequestHandlerPool");
     const struct metric_label reactor = { "reactor", STR_LIT("0") };
     double idle = meter_value(&c->idle_ns, METER_ONE_MINUTE_RATE) / 1e9;
+    double spare = meter_value(&c->spare_ns, METER_ONE_MINUTE_RATE) / 1e9;
 
+    thread_metrics_put(m, &c->threads);
+    metrics_family(m, "klamm_broker_busy_seconds_total", "counter",
+                   "Busy time of the reactor, thread pool or processors, whichever is closest to its limit");
+    metrics_sample(m, NULL, 0, (double)request_counters_get_busy_ns(c) / 1e9);
     metrics_family(m, "klamm_reactor_busy_seconds_total", "counter",
                    "Time that the event loop spent working rather than waiting for events");
     metrics_sample(m, &reactor, 1, (double)loop_load(c->loop)->busy_ns / 1e9);
@@ -157,15 +162,18 @@ static void put_reactor(struct metrics *m, const struct request_counters *c, enu
     metrics_family(m, "klamm_reactor_utilization_ratio", "gauge",
                    "Share of its time that the event loop was busy, as a one-minute average");
     metrics_sample(m, &reactor, 1, idle < 1 ? 1 - idle : 0);
+    metrics_family(m, "klamm_broker_utilization_ratio", "gauge",
+                   "The one-minute average rate of klamm_broker_busy_seconds_total");
+    metrics_sample(m, NULL, 0, spare < 1 ? 1 - spare : 0);
     for (int a = 0; a < METER_ATTRIBUTES; a++) {
         metrics_family(m, pool[a], "untyped", OF_MBEAN("server:type=KafkaRequestHandlerPool"));
         monitoring_value(m, "RequestHandlerAvgIdlePercent", NULL, 0,
-                         meter_value(&c->idle_ns, (enum meter_attribute)a) / (a == METER_COUNT ? 1 : 1e9));
+                         meter_value(&c->spare_ns, (enum meter_attribute)a) / (a == METER_COUNT ? 1 : 1e9));
     }
     if (level < MONITORING_BROKER)
         return;
     metrics_family(m, "kafka_network_SocketServer_Value", "untyped", OF_MBEAN("network:type=SocketServer"));
-    monitoring_value(m, "NetworkProcessorAvgIdlePercent", NULL, 0, idle);
+    monitoring_value(m, "NetworkProcessorAvgIdlePercent", NULL, 0, spare);
 }
 
 /* --- listeners --- */

@@ -111,6 +111,10 @@ struct topic *replicas_add_topic(struct replicas *r, struct str name, const stru
 void replicas_remove_topic(struct replicas *r, struct topic *t);
 struct partition *topic_add_partition(struct topic *t, int32_t index);
 
+/* job.patience_ms of a write. A broker whose device hangs must stop sending heartbeats, as it does when an
+ * inline write blocks, so that other brokers take over its partitions. */
+enum { PARTITION_WRITE_PATIENCE_MS = 500 };
+
 /* Completes the write that a thread has in hand, with all its effects on the partition. Call it before
  * anything else appends to the log, truncates or replaces it, or changes the partition's role. It waits at
  * most as long as an inline append would. No other write begins before the caller returns to the loop. */

@@ -36,10 +36,10 @@ struct append_result append_with_ticket(struct broker *b, struct partition *p, u
 /* Returns true if the batch is to be written. Otherwise `ret` is its result. */
 bool append_decide(struct broker *b, struct partition *p, const struct head *head, bool all, uint64_t ticket,
                    struct append_result *ret);
-/* The write has ended with `e`: updates the producer state and the metrics. `at` is valid without an error. */
+/* The write has ended with `e`: updates the producer state and the metrics. `at` is valid unless `e`. */
 struct append_result append_record(struct broker *b, struct partition *p, const struct head *head,
                                    const struct log_appended *at, err_t e);
-/* After all batches of a write of `n` bytes have been recorded: wakes fetches and moves the high watermark. */
+/* After the batches of a write of `n` bytes are recorded: wakes fetches and moves the high watermark. */
 void append_announce(struct broker *b, struct partition *p, size_t n);
 struct append_result append_refuse(int16_t error, const char *message);
 

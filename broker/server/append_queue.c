@@ -127,6 +127,8 @@ static void run_check(struct job *j)
 
     a->batch = client_batch_check(a->records, &a->at);
     a->batch.too_costly |= a->batch.anew.n > EXPANSION_MAX * a->records.n;
+    a->batch.too_costly |= a->batch.error == KF_ERR_INVALID_RECORD ||
+                           a->batch.error == KF_ERR_INVALID_TIMESTAMP;
     if (a->batch.error || a->batch.too_costly)
         client_batch_done(&a->batch);
 }
@@ -156,17 +158,12 @@ static void end_check(struct job *j)
 /* For the first batch of the queue. Returns whether its check is complete. */
 static bool complete_check(struct append_queue *q, struct queued_append *a)
 {
-    if (a->state == APPEND_CHECKING || a->costly)
-        return a->state == APPEND_CHECKED;
-    a->at.records_named = *a->client->records_named;
     if (a->state == APPEND_COSTLY) {
+        a->at.records_named = *a->client->records_named;
         a->state = APPEND_CHECKING_COSTLY;
         a->costly = batch_check_begin(q->b->batch_checks, a->records, &a->at, end_costly_check, a);
-        return false;
     }
-    if (a->batch.error)
-        run_check(&a->check);
-    return true;
+    return a->state == APPEND_CHECKED;
 }
 
 /* --- writing --- */
@@ -360,7 +357,8 @@ static struct append_queue *create_queue(struct broker *b, struct partition *p)
     q->p = p;
     q->advance.run = advance_queue;
     q->timer.fire = fire_timer;
-    q->write_job = (struct job){ .run = run_write, .done = end_write };
+    q->write_job = (struct job){ .run = run_write, .done = end_write,
+                                 .patience_ms = PARTITION_WRITE_PATIENCE_MS };
     list_init(&q->appends);
     list_init(&q->blocked.by_partition);
     return q;

@@ -1,19 +1,19 @@
 /* append_queue - client batches that I/O threads check and write, in the order of their arrival.
  *
- *   add -> [thread: client_batch_check] -> first in the queue: admit, sequence, offsets -> [thread: write] -> done
+ *   add -> [thread: check] -> first in the queue: admit, sequence, offsets -> [thread: write] -> done
  *
  * The batches of a partition are checked in parallel. Everything that depends on the partition's state is
  * decided on the reactor when a batch's turn comes, so a queued batch is like a request that has not been
- * read yet: markers, elections and deletions may overtake it. A batch whose write has begun is appended before
- * anything else happens to the partition (partition_finish_write).
+ * read yet: markers, elections and deletions may overtake it. A batch whose write has begun is appended
+ * before anything else happens to the partition (partition_finish_write).
  *
  * Invariants:
  *   Q1  while a partition has a queue, a client batch that arrives for it joins the queue
  *   Q2  a write holds at most one batch of each producer ID, so that each sequence is checked against a state
  *       that includes all earlier batches
  *
- * The memory for the results of checks stays proportional to the queued bytes: a check that needs more, because
- * it names invalid records or expands the batch, is repeated when the batch is first in the queue.
+ * The memory for the results of checks stays proportional to the queued bytes: a check that needs more,
+ * because it names invalid records or expands the batch, is repeated when the batch is first in the queue.
  *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_APPEND_QUEUE_H
@@ -47,11 +47,11 @@ struct append_client {
 /* Whether handing `records` to threads would cost the reactor less than appending them itself. */
 bool append_queue_pays(const struct broker *b, const struct partition *p, struct slice records);
 
-/* `p` leads. `frame` (moved) keeps `records` in memory; if it is NULL, they are copied. `at` is copied, except
- * for its arena, which is not used. `c` is kept, and is never called from here. */
+/* `p` leads. `frame` (moved) keeps `records` in memory; if it is NULL, they are copied. `at` is copied,
+ * except for its arena, which is not used. `c` is kept, and is never called from here. */
 void append_queue_add(struct broker *b, struct partition *p, struct slice records, struct stream_input *frame,
                       const struct client_batch_place *at, struct append_client *c);
-/* `c` is not called any more. Its batch is appended only if its write has begun. Accepts a finished client. */
+/* `c` is not called any more. Its batch is appended only if its write has begun. `c` may be finished. */
 void append_queue_cancel(struct append_client *c);
 /* Before `p` stops leading or loses its log: finishes the write, and ends all other batches with `error`. */
 void append_queue_stop(struct partition *p, int16_t error);

@@ -60,6 +60,11 @@ void batch_checks_set_limit(struct batch_checks *all, unsigned n)
     jobs_set_limit(all->jobs, n);
 }
 
+const struct jobs *batch_checks_get_jobs(const struct batch_checks *all)
+{
+    return all->jobs;
+}
+
 struct batch_check *batch_check_begin(struct batch_checks *all, struct slice records,
                                       const struct client_batch_place *at, void (*done)(void *arg), void *arg)
 {

@@ -13,10 +13,12 @@
 
 struct batch_checks;
 struct batch_check;
+struct jobs;
 
 /* One check runs at a time until batch_checks_set_limit. */
 struct batch_checks *batch_checks_new(struct loop *loop);
 void batch_checks_set_limit(struct batch_checks *all, unsigned n);
+const struct jobs *batch_checks_get_jobs(const struct batch_checks *all);
 /* After every check has been freed. Waits for those that still run. NULL is fine; returns NULL. */
 struct batch_checks *batch_checks_free(struct batch_checks *all);
 

@@ -169,8 +169,9 @@ static void continue_fetching(struct fetcher_partition *f, const partition_in *i
 static void take(struct fetcher_partition *f, const partition_in *in)
 {
     int64_t end = log_end_offset(f->partition->log);
+    err_t e = in->records.n ? append(f->peer->all->b, f->partition, in->records) : ERR_OK;
 
-    continue_fetching(f, in, end, in->records.n ? append(f->peer->all->b, f->partition, in->records) : ERR_OK);
+    continue_fetching(f, in, end, e);
 }
 
 static void run_write(struct job *j)
@@ -210,7 +211,8 @@ static bool begin_write(struct fetcher_partition *f, const partition_in *in)
     if (!log_write_begin_follower(p->log, in->records.p, in->records.n, &write))
         return false;
     w = mem_new(struct fetched_write);
-    w->job = (struct job){ .run = run_write, .done = end_write, .cost = in->records.n };
+    w->job = (struct job){ .run = run_write, .done = end_write, .cost = in->records.n,
+                           .patience_ms = PARTITION_WRITE_PATIENCE_MS };
     w->write = write;
     w->f = f;
     w->response = stream_input_ref(response);

@@ -4,11 +4,11 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "broker/net/request_counters.h"
 #include "broker/replica/leader.h"
 #include "broker/server/broker.h"
 #include "common/clock.h"
 #include "common/fs.h"
-#include "common/loop_load.h"
 
 enum { STATM_BYTES_MAX = 256 };
 
@@ -50,7 +50,7 @@ void figures_of(const struct broker *b, struct figures *ret)
                              .bytes_in = (int64_t)b->traffic.count[TRAFFIC_BYTES_IN],
                              .bytes_out = (int64_t)b->traffic.count[TRAFFIC_BYTES_OUT],
                              .messages_in = (int64_t)b->traffic.count[TRAFFIC_MESSAGES_IN],
-                             .loop_ms = loop_load(b->loop)->busy_ns / 1000000,
+                             .loop_ms = request_counters_get_busy_ns(b->counters) / 1000000,
                              .memory_bytes = resident_bytes() };
     if (!getrusage(RUSAGE_SELF, &used))
         ret->cpu_ms = milliseconds(used.ru_utime) + milliseconds(used.ru_stime);

@@ -38,7 +38,7 @@ static void warn_of(struct broker *b, const char *key, const char *value, bool p
 
     if (!config_dynamic_valid(key, value, per_broker))
         reason = "the property cannot be set dynamically at this level, or its value is invalid";
-    else if (!k || !(k->flags & CONFIG_USED))
+    else if (!k || !(k->flags & CONFIG_USED) || config_is_listener_threads(key))
         reason = k ? "the property has no effect in klamm" : "unknown property";
     if (reason && !map_set(&b->warned_configs, key, strlen(key), b))
         log_event(LOG_WARN, "property_ignored", "property=%s reason=\"%s\"", key, reason);

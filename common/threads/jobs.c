@@ -13,6 +13,8 @@ enum {
     REPORT_COST = 1024 * 1024,
     /* A smaller backlog is not worth waking another thread. */
     WAKE_COST = 256 * 1024,
+    /* A job can take far longer than its cost says, for example when its device stalls. */
+    WATCH_MS = 10,
     DELAY_ONE_IN = 8,
     DELAY_NS_MAX = 2 * 1000 * 1000,
 };
@@ -23,14 +25,16 @@ struct jobs {
     struct list submitted; /* in this turn; the loop's own */
     struct list reported;  /* `done` is about to be called; the loop's own */
     struct loop_task hand_over, report;
+    struct loop_timer watch; /* armed while the threads have jobs */
     struct jobs_stats stats;
     pthread_t threads[THREADS_MAX];
 
     pthread_mutex_t lock; /* guards the rest, and the state and node of jobs in these lists */
     pthread_cond_t has_work, has_ended;
-    struct list waiting, ended;
+    struct list waiting, running, ended;
     size_t waiting_cost;
     unsigned limit, threads_n, sleeping_n, running_n;
+    bool has_progress; /* a job has started since the last watch */
     bool is_report_posted, is_awaited, is_stopping, has_delays;
     struct rng rng;
 };
@@ -93,9 +97,12 @@ static void run_first(struct jobs *p, struct job *j, bool reports)
     bool wakes;
 
     list_remove(&j->node);
+    list_push(&p->running, &j->node);
     j->state = JOB_RUNNING;
+    j->seen_ms = 0;
     p->waiting_cost -= j->cost;
     p->running_n++;
+    p->has_progress = true;
     wakes = !list_empty(&p->waiting) && (p->waiting_cost + j->cost >= WAKE_COST || p->has_delays) &&
             add_worker(p);
     if (p->has_delays && !rng_below(&p->rng, DELAY_ONE_IN))
@@ -111,6 +118,7 @@ static void run_first(struct jobs *p, struct job *j, bool reports)
     pthread_mutex_lock(&p->lock);
     p->running_n--;
     j->state = JOB_ENDED;
+    list_remove(&j->node);
     list_push(&p->ended, &j->node);
     if (p->is_awaited)
         pthread_cond_signal(&p->has_ended);
@@ -153,19 +161,65 @@ static void call_done(struct jobs *p, struct job *j)
     j->done(j);
 }
 
+static void complete_reported(struct jobs *p)
+{
+    struct job *j;
+
+    while ((j = get_first(&p->reported))) {
+        list_remove(&j->node);
+        call_done(p, j);
+    }
+}
+
 static void report_ended(struct loop_task *t)
 {
     struct jobs *p = container_of(t, struct jobs, report);
-    struct job *j;
 
     pthread_mutex_lock(&p->lock);
     move_all(&p->reported, &p->ended);
     p->is_report_posted = false;
     pthread_mutex_unlock(&p->lock);
-    while ((j = get_first(&p->reported))) {
-        list_remove(&j->node);
-        call_done(p, j);
+    complete_reported(p);
+}
+
+/* With the lock held. */
+static struct job *find_overdue(struct jobs *p)
+{
+    int64_t now_ms = loop_now_ms(p->loop);
+
+    list_each(node, &p->running) {
+        struct job *j = list_item(node, struct job, node);
+
+        if (!j->seen_ms)
+            j->seen_ms = now_ms;
+        if (j->patience_ms && now_ms - j->seen_ms >= j->patience_ms)
+            return j;
     }
+    return NULL;
+}
+
+/* Releases the jobs that wait behind a slow one, or for its report. */
+static void watch_threads(struct loop_timer *t)
+{
+    struct jobs *p = container_of(t, struct jobs, watch);
+    bool is_stuck, wakes, is_busy;
+    struct job *overdue;
+
+    pthread_mutex_lock(&p->lock);
+    overdue = find_overdue(p);
+    move_all(&p->reported, &p->ended);
+    is_stuck = !list_empty(&p->waiting) && !p->has_progress;
+    wakes = is_stuck && add_worker(p);
+    is_busy = p->running_n || !list_empty(&p->waiting);
+    p->has_progress = false;
+    pthread_mutex_unlock(&p->lock);
+    if (wakes)
+        pthread_cond_signal(&p->has_work);
+    if (is_busy)
+        loop_timer_in(p->loop, t, WATCH_MS);
+    if (overdue)
+        job_finish(overdue);
+    complete_reported(p);
 }
 
 static void hand_over_jobs(struct loop_task *t)
@@ -177,19 +231,21 @@ static void hand_over_jobs(struct loop_task *t)
     if (list_empty(&p->submitted))
         return;
     pthread_mutex_lock(&p->lock);
-    wakes = add_worker(p);
-    has_threads = p->threads_n > 0;
-    while (has_threads && (j = get_first(&p->submitted))) {
+    while ((j = get_first(&p->submitted))) {
         list_remove(&j->node);
         list_push(&p->waiting, &j->node);
         j->state = JOB_WAITING;
         p->waiting_cost += j->cost;
     }
+    wakes = (p->sleeping_n == p->threads_n || p->waiting_cost >= WAKE_COST) && add_worker(p);
+    has_threads = p->threads_n > 0;
     pthread_mutex_unlock(&p->lock);
     if (wakes)
         pthread_cond_signal(&p->has_work);
-    while (!has_threads && (j = get_first(&p->submitted)))
+    while (!has_threads && (j = get_first(&p->waiting)))
         job_finish(j);
+    if (!p->watch.slot)
+        loop_timer_in(p->loop, &p->watch, WATCH_MS);
 }
 
 void job_submit(struct jobs *p, struct job *j)
@@ -244,9 +300,11 @@ struct jobs *jobs_new(struct loop *loop, const char *name)
     p->limit = 1;
     p->hand_over.run = hand_over_jobs;
     p->report.run = report_ended;
+    p->watch.fire = watch_threads;
     list_init(&p->submitted);
     list_init(&p->reported);
     list_init(&p->waiting);
+    list_init(&p->running);
     list_init(&p->ended);
     pthread_mutex_init(&p->lock, NULL);
     pthread_cond_init(&p->has_work, NULL);
@@ -270,6 +328,7 @@ struct jobs *jobs_free(struct jobs *p)
         job_finish(j);
     loop_unpost(p->loop, &p->report);
     loop_undefer(p->loop, &p->hand_over);
+    loop_timer_clear(p->loop, &p->watch);
     pthread_cond_destroy(&p->has_ended);
     pthread_cond_destroy(&p->has_work);
     pthread_mutex_destroy(&p->lock);
@@ -300,6 +359,7 @@ struct jobs_stats jobs_get_stats(const struct jobs *p)
 {
     struct jobs_stats stats = p->stats;
 
+    stats.limit = p->limit; /* only the loop changes it */
     stats.threads_n = __atomic_load_n(&p->threads_n, __ATOMIC_RELAXED);
     return stats;
 }

@@ -21,15 +21,17 @@ struct job {
     void (*run)(struct job *j);  /* on any thread */
     void (*done)(struct job *j); /* on the loop; may free the job or submit it again */
     size_t cost;                 /* an estimate, in bytes that could be copied in the same time */
+    int64_t patience_ms;         /* once it has run this long, the loop waits for it; 0: never */
     int64_t run_ns;              /* set before `done`: the duration of `run` */
     /* Private. */
     struct jobs *pool;
     struct list node;
     enum job_state state;
+    int64_t seen_ms; /* when the loop first saw it running; 0: not yet */
 };
 
 struct jobs_stats {
-    unsigned threads_n;
+    unsigned threads_n, limit;
     uint64_t ended_n;
     int64_t busy_ns; /* the sum of job.run_ns */
 };
@@ -44,12 +46,12 @@ void jobs_set_limit(struct jobs *p, unsigned n);
 void jobs_enable_delays(struct jobs *p);
 struct jobs_stats jobs_get_stats(const struct jobs *p);
 
-/* `j` is kept until `done`, which is never called from here. If no thread can be started, the loop runs it. */
+/* `j` is kept until `done`, which is never called from here. If no thread can start, the loop runs it. */
 void job_submit(struct jobs *p, struct job *j);
 /* Completes a submitted job now, including `done`: waits if it is running, and runs it here if it has not
  * started. */
 void job_finish(struct job *j);
-/* Takes back a submitted job that has not started, without calling `done`. Returns false if it is too late. */
+/* Takes back a submitted job that has not started, without calling `done`. Returns false if too late. */
 bool job_withdraw(struct job *j);
 
 #endif

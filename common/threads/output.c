@@ -114,6 +114,8 @@ static ssize_t send_range(const struct sink *to, struct output_range *r, size_t 
     if (!is_current(r))
         return 0;
     sent = to->tls ? tls_sendfile(to->tls, r->fd, &position, n) : sendfile(to->fd, r->fd, &offset, n);
+    if (!is_current(r))
+        return 0;
     r->is_unreadable = sent < 0 && errno == EIO; /* sockets never report it */
     return sent;
 }

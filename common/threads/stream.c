@@ -35,7 +35,7 @@ static size_t compute_read_max(const struct stream_usage *u)
     return n < READ_MAX ? n : READ_MAX;
 }
 
-/* One input can cross the limit and another can be incomplete. Capacities are rounded up by less than half. */
+/* One input can cross the limit and another can be incomplete. Capacities round up by less than half. */
 size_t stream_memory(const struct stream_usage *u)
 {
     size_t frame_max = stream_frame_max(u), read_max = compute_read_max(u);

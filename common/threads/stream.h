@@ -75,9 +75,9 @@ size_t stream_memory(const struct stream_usage *u);
 /* Moves the contents of `out`, of which nothing has been sent, to the thread. */
 void stream_send(struct stream *s, struct output *out);
 
-/* Ends the loan and frees `s`; waits if the thread is in a system call for it. In `ret`, the last input may be
- * an ordinary allocation that holds an incomplete frame, and the last outputs may be unsent or partly sent.
- * The SSL object may hold more input. */
+/* Ends the loan and frees `s`; waits if the thread is in a system call for it. In `ret`, the last input
+ * may be an ordinary allocation that holds an incomplete frame, and the last outputs may be unsent or partly
+ * sent. The SSL object may hold more input. */
 void stream_recall(struct stream *s, struct stream_news *ret);
 
 /* Only for an input whose `stream` is set. It stays valid after the stream has been recalled. */

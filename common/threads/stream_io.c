@@ -299,6 +299,7 @@ static void serve_locked(struct stream *s, uint32_t events)
     s->is_blocked &= !(events & EPOLLOUT);
     s->has_input |= (events & EPOLLIN) != 0;
     send_outputs(s, &p, began_ns);
+    s->has_input |= p.news.sent && s->o.tls && tls_has_more(s->o.tls); /* a send can resume reading */
     if (!s->read_n) { /* the first turn: `partial` is what the owner had not processed */
         s->read_n = READ_MIN;
         cut_frames(s, &p);

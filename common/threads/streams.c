@@ -223,7 +223,7 @@ void streams_set_limit(struct streams *p, unsigned n)
 
 struct streams_stats streams_get_stats(const struct streams *p)
 {
-    struct streams_stats stats = { .threads_n = p->threads_n, .loans_n = p->loans_n };
+    struct streams_stats stats = { .threads_n = p->threads_n, .limit = p->limit, .loans_n = p->loans_n };
 
     for (unsigned i = 0; i < p->threads_n; i++) {
         stats.lent_n += p->threads[i]->streams_n;

@@ -17,7 +17,7 @@ struct hour_sample {
     int32_t span_ms; /* the period that the rates cover */
     float bytes_in, bytes_out, messages_in; /* a second */
     float cpu;                              /* cores */
-    float loop;                             /* the busy share of the event loop; `cpu` if not reported */
+    float loop;                             /* the busy share of its bottleneck; `cpu` if not reported */
     float memory_bytes, under_replicated;
 };
 

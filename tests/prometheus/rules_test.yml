@@ -5,7 +5,7 @@ tests:
   - name: saturation and a forecast alert after 15 minutes, and clear
     interval: 1m
     input_series:
-      - series: klamm_reactor_utilization_ratio{instance="orders/broker-1"}
+      - series: klamm_broker_utilization_ratio{instance="orders/broker-1"}
         values: 0.9x20 0.2x5
       - series: klamm_cluster_health_cause{cluster="orders",code="VolumeFillingUp"}
         values: 3x20 stale

@@ -38,6 +38,11 @@ SELECTION = {
         "one_request_that_repeats_a_partition_obeys_segment_bytes",
         "a_response_names_a_limited_number_of_invalid_records",
     ],
+    "threads_test.py": [
+        "pipelined_producers_keep_their_order_and_retries_are_recognized",
+        "a_request_sees_the_batches_that_were_sent_before_it_without_acks",
+        "a_deleted_topic_ends_its_queued_batches",
+    ],
     "exactly_once_test.py": [],
     "aborted_test.py": [],
     "compaction_test.py": [],
