@@ -146,9 +146,9 @@ $(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/libtest.a $B/libbroker.a $B/libcontrol
 # The simulators: tests/sim/x_sim.c with what they share.
 sim_obj = $(patsubst %.c,$B/%.o,$(filter-out %_sim.c,$(1)))
 SIMS := $(patsubst %.c,$B/%,$(wildcard tests/sim/*_sim.c))
-SIM_SHARED := $(call sim_obj,$(filter-out tests/sim/fleet_%,$(wildcard tests/sim/*.c)))
+SIM_SHARED := $(call sim_obj,$(filter-out tests/sim/fleet_% tests/sim/append_%,$(wildcard tests/sim/*.c)))
 $B/tests/sim/%.o: CFLAGS += -O2
-$(filter-out %/fleet_sim,$(SIMS)): %: %.o $(SIM_SHARED) $B/libbroker.a $(BASE)
+$(filter-out %/fleet_sim %/append_sim,$(SIMS)): %: %.o $(SIM_SHARED) $B/libbroker.a $(BASE)
 	$(link)
 
 # Of the control plane and the agents, whose clock and chance are the simulator's.
@@ -159,10 +159,17 @@ $B/tests/sim/fleet_sim: LDLIBS += $(SIM_FLAGS.fleet_sim)
 $B/tests/sim/fleet_sim: %: %.o $(SIM_SHARED.fleet_sim) $(SIM_LIBS.fleet_sim) $(BASE)
 	$(link)
 
+# Its own objects replace the threads, the clocks and part of the broker (tests/sim/append_broker.c).
+SIM_SHARED.append_sim := $(call sim_obj,$(wildcard tests/sim/append_*.c)) $B/tests/sim/sim.o $B/tests/lib/fault_fs.o
+SIM_FLAGS.append_sim := -Wl,--wrap=log_roll_pending
+$B/tests/sim/append_sim: LDLIBS += $(SIM_FLAGS.append_sim)
+$B/tests/sim/append_sim: %: %.o $(SIM_SHARED.append_sim) $B/libbroker.a $(BASE)
+	$(link)
+
 sims: $(SIMS)
 
-sim: sims ## SEEDS=1-5000 SIMS_RUN="raft cluster group txn share compaction fleet": whole clusters and groups under faults, one life a seed
-	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction fleet),$s=$(or $(SEEDS),1-5000))
+sim: sims ## SEEDS=1-5000 SIMS_RUN="raft cluster group txn share compaction append fleet": whole clusters and groups under faults, one life a seed
+	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction append fleet),$s=$(or $(SEEDS),1-5000))
 
 # One simulator with one file of the code under test replaced (tests/sim/mutants.sh).
 sim-mutant:
@@ -268,5 +275,6 @@ released:
 clean:
 	rm -rf build
 
--include $(OBJ:.o=.d) $(SIM_SHARED:.o=.d) $(SIM_SHARED.fleet_sim:.o=.d) $(SIMS:%=%.d) $(FUZZ:%=%.d) $B/tests/fuzz/replay.d \
+-include $(OBJ:.o=.d) $(SIM_SHARED:.o=.d) $(SIM_SHARED.fleet_sim:.o=.d) $(SIM_SHARED.append_sim:.o=.d) \
+         $(SIMS:%=%.d) $(FUZZ:%=%.d) $B/tests/fuzz/replay.d \
          $(patsubst %.c,$B/%.d,$(wildcard tests/interop/*/*.c tests/bench/*.c tests/faults/*.c tests/hosts/*.c))

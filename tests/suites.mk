@@ -33,7 +33,7 @@ suite.unit         = scripts/unit.sh $(needs.unit)
 needs.unit         = $(filter $(addprefix $B/,$(or $(UNIT_TESTS),%)),$(TESTS))
 suite.rest         = tests/integration/rest/run.sh
 suite.sim          = nice tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 \
-                        compaction=1-300 fleet=1-12
+                        compaction=1-300 append=1-800 fleet=1-12
 needs.sim          = sims
 suite.lint         = nice tests/lint/all.sh
 suite.bench-method = python3 -B tests/bench/method_test.py
@@ -75,10 +75,10 @@ suite.packages        = tests/packages/run.sh
 suite.sim-mutants     = tests/sim/mutants.sh $B
 needs.sim-mutants     = all sims
 suite.sim-more        = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
-                            compaction=301-1000 fleet=13-60
+                            compaction=301-1000 append=801-4000 fleet=13-60
 needs.sim-more        = sims
 suite.sim-long        = tests/sim/run.sh $B raft=10001-27000 cluster=10001-15400 group=1001-1530 txn=1001-4800 \
-                            share=1001-1600 compaction=1001-3200 fleet=1001-1080
+                            share=1001-1600 compaction=1001-3200 append=10001-18000 fleet=1001-1080
 needs.sim-long        = sims
 suite.terraform       = tests/terraform/run.sh
 suite.terraform-aws   = tests/interop/terraform/run.sh
@@ -101,7 +101,8 @@ day_seeds = $(1)=$(DAY)-$(shell expr $(DAY) + $(2))
 suite.systemd           = tests/systemd/run.sh
 suite.sim-soak          = tests/sim/run.sh $B $(call day_seeds,raft,400000) $(call day_seeds,cluster,120000) \
                               $(call day_seeds,group,12000) $(call day_seeds,txn,80000) $(call day_seeds,share,12000) \
-                              $(call day_seeds,compaction,80000) $(call day_seeds,fleet,5000)
+                              $(call day_seeds,compaction,80000) $(call day_seeds,append,150000) \
+                              $(call day_seeds,fleet,5000)
 needs.sim-soak          = sims
 suite.faults-soak       = tests/faults/run.sh --faults 300 --kinds process,network,disk --seed $(DAY)
 suite.faults-mixed-soak = tests/faults/run.sh --faults 100 --seed $(DAY) $(MIXED)
