@@ -1,4 +1,5 @@
 """TLS on a broker's listeners and between nodes, with librdkafka and Python's own TLS."""
+import os
 import random
 import re
 import signal
@@ -241,7 +242,7 @@ def a_storm_of_clients_is_served_and_others_do_not_wait_for_it() -> None:
     with TlsCluster() as c:
         c.topic("t", replicas=[[1]])
         storm = c.dir / "storm"
-        subprocess.run([BENCH / "client.sh", BUILD, storm], check=True)
+        subprocess.run([BENCH / "client.sh", os.environ.get("KLAMM_CLIENT_BUILD", BUILD), storm], check=True)
         done = subprocess.run([storm, c.address(), str(TLS_PORT), "t", "300", "1000", str(c.brokers[0].process.pid)],
                               capture_output=True, text=True, timeout=240, check=False)
         assert done.returncode == 0, done.stdout + done.stderr

@@ -74,7 +74,7 @@ def run_sanitized(build: Path, command: list[str]) -> Result:
     options = f"log_path={work}/tsan second_deadlock_stack=1 history_size=4"
     env = {**os.environ, VARIABLE: MODE, "KLAMM_BUILD": str(build), "TSAN_OPTIONS": options, "TMPDIR": str(work),
            "KLAMM_KEEP": "1", "PYTHONDONTWRITEBYTECODE": "1",
-           "CC": "gcc -fsanitize=thread"}  # tests/bench/client.sh links a client with this build's libraries
+           "KLAMM_CLIENT_BUILD": str(ROOT / "build/debug")}  # a sanitized client is too slow for 300 TLS handshakes
     try:
         done = subprocess.run(["timeout", str(TIMEOUT_SECONDS), *disable_address_randomization(), *command], cwd=ROOT,
                               env=env, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
