@@ -84,6 +84,9 @@ static void end_attempt(struct attempt *a, enum attempt_state state)
     sim_mix(&world.s, (uint64_t)get_index(a) << 8 | state);
     if (a->producer != NO_PRODUCER && state != ATTEMPT_ACKNOWLEDGED && state != ATTEMPT_DUPLICATE)
         world.senders[a->producer].has_failed = true;
+    /* Sending a response can close a connection, which cancels its other batches. */
+    if (a->source == SOURCE_CLIENT && draw_chance(20))
+        cancel_some_client();
 }
 
 static void acknowledge_attempt(struct attempt *a, int64_t base_offset)

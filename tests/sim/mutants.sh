@@ -326,13 +326,16 @@ append_queue=broker/server/append_queue.c
 log_append=broker/log/append.c
 mutant marker-during-a-write append_sim 1000 broker/server/append.c \
     '/^struct append_result append_marker/,/^}/s/partition_finish_write(p);//'
+mutant overtaken-batch-reopens-its-transaction append_sim 1000 broker/server/append.c 's/b->verifies_txns/false/'
+mutant checked-batch-overtakes append_sim 1000 $append_queue \
+    '/^static void end_check/,/^}/s/schedule_advance(a->queue);/list_remove(\&a->node); list_push(a->queue->appends.next, \&a->node); &/'
 mutant one-producer-twice-in-a-write append_sim 1000 $append_queue \
     's/i < q->group_n \&\& h->producer_id >= 0/false/'
 mutant large-batch-fails-its-group append_sim 1000 $append_queue \
     's/exceeds_limits(q, h->size) || exceeds_limits(q, (int64_t)q->batches\[0\].n) ||//'
 mutant queue-stalls-after-a-write append_sim 1000 $append_queue \
     '/^static void end_write/,/^}/s/schedule_advance(q);//'
-mutant queue-stalls-after-a-cancellation append_sim 411/5000 $append_queue \
+mutant queue-stalls-after-a-cancellation append_sim 1000 $append_queue \
     '/^void append_queue_cancel/,/^}/s/schedule_advance(a->queue);//'
 mutant failed-write-is-published append_sim 1000 $log_append '/^err_t log_write_end/,/^}/s/if (w->error)/if (false)/'
 mutant failed-write-is-not-cut-back append_sim 1000 $log_append 's/w->is_torn = fs_truncate.*/w->is_torn = false;/'
