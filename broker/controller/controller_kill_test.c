@@ -48,6 +48,12 @@ static int create_until_death(pid_t pid, uint16_t port, int from, struct rng *rn
     int n = from;
 
     assert_int_equal(metadata_unfence(c), 0);
+    /* Two creates precede the timer, so that progress does not depend on speed. */
+    for (; n < from + 2; n++) {
+        int error = metadata_create(c, n);
+
+        assert_true(error == 0 || error == KF_ERR_TOPIC_ALREADY_EXISTS);
+    }
     kill_in(pid, (int64_t)rng_below(rng, 30000));
     while (n < from + CREATES_MAX) {
         int error = metadata_create(c, n);
