@@ -436,6 +436,14 @@ static void start_monitoring(struct broker *b)
     b->lag = b->monitoring ? lag_new(b) : NULL;
 }
 
+static void start_counters(struct broker *b)
+{
+    b->counters = request_counters_new(b->loop);
+    b->counters->threads = (struct thread_metrics){ .streams = b->threads.streams, .io = b->threads.jobs,
+                                                    .checks = batch_checks_get_jobs(b->batch_checks),
+                                                    .cpus = b->threads.cpus };
+}
+
 enum { FORWARDED_AT_ONCE = 4 }; /* a controller serves a connection's requests one at a time anyway */
 
 static err_t start_broker(struct node *n, struct why *reterr)
@@ -450,10 +458,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->incarnation = uuid_random();
     releasing_init(b);
     b->batch_checks = batch_checks_new(b->loop);
-    b->counters = request_counters_new(b->loop);
-    b->counters->threads = (struct thread_metrics){ .streams = b->threads.streams, .io = b->threads.jobs,
-                                                    .checks = batch_checks_get_jobs(b->batch_checks),
-                                                    .cpus = b->threads.cpus };
+    start_counters(b);
     b->link = link_new(b->loop, client_id);
     link_secure(b->link, b->to_controllers);
     b->forwarding = link_new(b->loop, client_id);

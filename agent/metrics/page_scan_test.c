@@ -206,7 +206,8 @@ static void many_topics_do_not_displace_other_series(void **state)
 
 TEST_MAIN(TEST(rates_cover_the_time_since_the_previous_minute),
           TEST(totals_after_a_gap_are_scaled_to_one_minute),
-          TEST(means_describe_only_the_requests_of_the_minute), TEST(the_idle_metrics_describe_the_bottleneck),
+          TEST(means_describe_only_the_requests_of_the_minute),
+          TEST(the_idle_metrics_describe_the_bottleneck),
           TEST(labels_become_dimensions),
           TEST(only_the_active_controller_has_samples), TEST(bad_lines_are_skipped),
           TEST(many_topics_do_not_displace_other_series))

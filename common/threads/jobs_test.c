@@ -1,8 +1,8 @@
 #include "common/threads/jobs.h"
 
+#include <sched.h>
 #include <semaphore.h>
 #include <stdatomic.h>
-#include <time.h>
 
 #include "common/rng.h"
 #include "tests/lib/wait.h"
@@ -97,9 +97,12 @@ static void a_blocked_small_job_does_not_hold_up_the_others(void **state)
     jobs_free(p);
 }
 
-static void run_slowly(struct job *j)
+static _Atomic int64_t turned_ms;
+
+static void run_until_the_loop_stands_still(struct job *j)
 {
-    (void)nanosleep(&(struct timespec){ .tv_nsec = 300L * 1000 * 1000 }, NULL);
+    while (clock_mono_ms() - turned_ms < 100)
+        (void)sched_yield();
     run_job(j);
 }
 
@@ -108,22 +111,14 @@ static void the_loop_stops_turning_while_a_job_is_overdue(void **state)
     OWNED(loop) loop = NULL;
     struct test_job slow = { 0 };
     struct jobs *p;
-    int turns = 0;
 
     (void)state;
     assert_ok(loop_new(&loop));
     p = jobs_new(loop, "test");
     submit(p, &slow, 1);
-    slow.job.run = run_slowly;
+    slow.job.run = run_until_the_loop_stands_still;
     slow.job.patience_ms = 1;
-    while (!slow.dones) {
-        int64_t began_ms = clock_mono_ms();
-
-        assert_ok(loop_turn(loop, 5));
-        turns++;
-        if (slow.dones) /* a loop that went on would have needed 60 turns, unless it was starved */
-            assert_true(turns < 30 || clock_mono_ms() - began_ms > 100);
-    }
+    TURN_UNTIL(loop, (turned_ms = clock_mono_ms()) && slow.dones);
     jobs_free(p);
 }
 
