@@ -675,6 +675,7 @@ int broker_run(const struct config *c)
     } else {
         e = loop_run(loop);
     }
+    loop_close_posts(loop);
     n.access = node_access_free(n.access);
     n.beats = node_beats_free(n.beats);
     stop_broker(&n.b);

@@ -211,9 +211,11 @@ void loop_post(struct loop *l, struct loop_task *t)
 
     t->next = NULL;
     pthread_mutex_lock(&l->lock);
-    first = !l->posted;
-    *l->posted_tail = t;
-    l->posted_tail = &t->next;
+    first = l->posted_tail && !l->posted;
+    if (l->posted_tail) {
+        *l->posted_tail = t;
+        l->posted_tail = &t->next;
+    }
     pthread_mutex_unlock(&l->lock);
     if (first)
         wake(l);
@@ -231,6 +233,14 @@ void loop_unpost(struct loop *l, struct loop_task *t)
         if (!*at)
             l->posted_tail = at;
     }
+    pthread_mutex_unlock(&l->lock);
+}
+
+void loop_close_posts(struct loop *l)
+{
+    pthread_mutex_lock(&l->lock);
+    l->posted = NULL;
+    l->posted_tail = NULL;
     pthread_mutex_unlock(&l->lock);
 }
 

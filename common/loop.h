@@ -76,5 +76,8 @@ void loop_undefer(struct loop *l, struct loop_task *t);
 void loop_post(struct loop *l, struct loop_task *t);
 /* Takes back `t` if it is still posted. No thread may post it any more. Not from a posted task. */
 void loop_unpost(struct loop *l, struct loop_task *t);
+/* After the last turn: forgets the posted tasks and ignores new ones, so that their owners can be freed while
+ * other threads still post. */
+void loop_close_posts(struct loop *l);
 
 #endif

@@ -1,6 +1,9 @@
 #include "api/kafka/batch_head.h"
 #include "broker/log/log_internal.h"
 
+#include <linux/magic.h>
+#include <sys/vfs.h>
+
 #include "broker/log/log_write.h"
 #include "common/invariant.h"
 
@@ -109,6 +112,14 @@ static bool has_valid_checksums(const uint8_t *p, int64_t bytes)
     return true;
 }
 
+/* tmpfs would allocate memory pages, which leave the processor's cache before they are written. */
+static bool gains_from_allocation(int fd)
+{
+    struct statfs system;
+
+    return fstatfs(fd, &system) || system.f_type != TMPFS_MAGIC;
+}
+
 /* Uses only what does not change while the segment is held. */
 void log_write_run(struct log_write *w)
 {
@@ -128,7 +139,7 @@ void log_write_run(struct log_write *w)
             be32_put(b->p + BATCH_AT_CRC, crc32c(0, b->p + HEAD_CRC_FROM, b->n - HEAD_CRC_FROM));
         v[i] = (struct iovec){ b->p, b->n };
     }
-    if (w->allocated_n) /* only for speed: the write decides whether there is space */
+    if (w->allocated_n && gains_from_allocation(fd)) /* only for speed: the write decides about space */
         (void)fs_allocate(fs, fd, w->position, w->allocated_n);
     w->error = fs_pwritev(fs, fd, v, count, w->position);
     if (w->error) /* a short write may have left a torn tail: cut it off */
