@@ -22,6 +22,7 @@
 #include "broker/log/preload.h"
 #include "broker/net/conn_limits.h"
 #include "broker/net/request_counters.h"
+#include "broker/replica/batch_notes.h"
 #include "broker/security/authorizer.h"
 #include "broker/server/append_queue.h"
 #include "broker/server/batch_checks.h"
@@ -388,7 +389,7 @@ static err_t start_listeners(struct broker *b, struct why *reterr)
             .connections_max = (uint32_t)config_int(c, "max.connections"), .limits = b->conn_limits,
             .principal_rules = node_tls_principals(b, l),
             .handle = broker_handle, .ctx = b, .counters = b->counters, .paused = true,
-            .streams = b->threads.streams,
+            .streams = b->threads.streams, .inspect = batch_notes_add,
             .meter = &b->request_meter, .reviews_certificates = config_closes_revoked(c),
         };
         err_t e;

@@ -191,7 +191,7 @@ static struct client_batch_place describe_place(const struct produce *p, const s
 {
     return (struct client_batch_place){ str_of(part->topic->name), part->index, &part->topic->config,
                                         p->r->api_version, p->now_ms, p->r->arena, INLINE_BYTES,
-                                        p->records_named };
+                                        p->records_named, NULL };
 }
 
 static void checked(void *arg);

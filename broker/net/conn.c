@@ -20,6 +20,7 @@ enum {
     SIZE_BYTES = 4,
     FRAME_BYTES_MIN = 8, /* api key, version, correlation id */
     GUESS_SLACK = 1024,
+    GUESS_BYTES_MAX = 64 << 10,
     READS_PER_TURN = 8,  /* of one connection, the others wait */
     ACKNOWLEDGED_BYTES_MAX = 64 << 10,
 };
@@ -397,12 +398,22 @@ static bool regrow(struct conn *c, size_t n)
     return true;
 }
 
+/* Small frames vary in size, and asking for too little costs a second read. */
+static size_t guess_frame(const struct conn *c)
+{
+    size_t largest = c->loan.usage.largest_frame_n;
+
+    if (largest > GUESS_BYTES_MAX)
+        largest = GUESS_BYTES_MAX;
+    return (c->last_frame_n > largest ? c->last_frame_n : largest) + GUESS_SLACK;
+}
+
 /* How much to ask the socket for, and room for it. A frame's announced size is believed
  * up to four times what already arrived (C3); the guess is a size that did arrive once. */
 static size_t make_room(struct conn *c)
 {
     size_t left = c->in ? in_left(c) : 0, frame = c->in ? next_frame(c) : 0;
-    size_t want = frame ? frame : c->last_frame_n + GUESS_SLACK;
+    size_t want = frame ? frame : guess_frame(c);
     size_t believed = 4 * left > IN_BYTES_MIN ? 4 * left : IN_BYTES_MIN;
 
     if (c->closing)

@@ -129,6 +129,7 @@ void conn_lend(struct conn *c)
 {
     struct stream_options o = {
         .fd = c->watch.fd, .tls = c->tls, .usage = &c->loan.usage, .report = receive_news, .ctx = c,
+        .inspect = c->l->o.inspect,
         .unread = c->in ? slice_make(c->in->bytes + c->taken, c->in_n - c->taken) : slice_make(NULL, 0),
     };
 

@@ -102,6 +102,7 @@ struct listener_options {
     struct request_counters *counters; /* NULL: nobody counts; kept */
     const struct request_meter *meter; /* NULL: none; kept */
     struct streams *streams;   /* network threads for busy connections; NULL: none; kept */
+    void (*inspect)(struct slice frame, struct buf *notes); /* stream_options.inspect */
     bool paused;               /* bound, but nobody is accepted until listener_resume */
     request_fn handle;
     /* Serves a connection until request_admit, and its SASL requests ever after; NULL: all are

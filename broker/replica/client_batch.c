@@ -101,6 +101,27 @@ static bool checksum_ok(struct slice batch, struct record_walk *walk)
     return crc == be32_get(batch.p + BATCH_AT_CRC);
 }
 
+static bool walk_batch(struct slice s, struct record_walk *walk)
+{
+    bool is_compressed = be16_get(s.p + HEAD_CRC_FROM) & HEAD_ATTR_CODEC;
+
+    record_walk_begin(walk, slice_make(s.p + HEAD_BYTES, s.n - HEAD_BYTES),
+                      is_compressed ? 0 : (int32_t)be32_get(s.p + BATCH_AT_COUNT),
+                      (int64_t)be64_get(s.p + BATCH_AT_BASE_TIMESTAMP));
+    return checksum_ok(s, walk);
+}
+
+bool client_batch_summarize(struct slice records, struct record_walk *ret)
+{
+    struct head h;
+
+    if (records.n < HEAD_BYTES || !head_parse(records.p, &h) || h.size != (int64_t)records.n ||
+        (h.attributes & (HEAD_ATTR_CODEC | HEAD_ATTR_APPEND_TIME)))
+        return false;
+    return walk_batch(records, ret) && !record_walk_end(ret) && !ret->shifted && !ret->odd_null &&
+           ret->max_timestamp == h.max_timestamp;
+}
+
 static bool check_bytes(struct check *c)
 {
     struct slice s = c->b->bytes;
@@ -115,10 +136,9 @@ static bool check_bytes(struct check *c)
     if (s.n < HEAD_BYTES)
         return refuse_batch(c->b, KF_ERR_CORRUPT_MESSAGE, "The batch is shorter than its header");
     codec = be16_get(s.p + HEAD_CRC_FROM) & HEAD_ATTR_CODEC;
-    record_walk_begin(&c->walk, slice_make(s.p + HEAD_BYTES, s.n - HEAD_BYTES),
-                      codec ? 0 : (int32_t)be32_get(s.p + BATCH_AT_COUNT),
-                      (int64_t)be64_get(s.p + BATCH_AT_BASE_TIMESTAMP));
-    if (!checksum_ok(s, &c->walk))
+    if (c->at->summary)
+        c->walk = *c->at->summary;
+    else if (!walk_batch(s, &c->walk))
         return refuse_batch(c->b, KF_ERR_CORRUPT_MESSAGE, "The batch has an invalid checksum");
     return codec < KF_CODECS || refuse_batch(c->b, KF_ERR_UNKNOWN_SERVER_ERROR,
                                              "The batch's compression type is unknown");

@@ -23,6 +23,7 @@
 #define KLAMM_BROKER_REPLICA_CLIENT_BATCH_H
 
 #include "api/kafka/msg/produce.h"
+#include "api/kafka/record_walk.h"
 #include "broker/log/head.h"
 #include "broker/log/log.h"
 #include "common/arena.h"
@@ -41,6 +42,7 @@ struct client_batch_place {
     struct arena *arena;  /* for what is said of errors */
     size_t inline_bytes;  /* the most to decompress, and 32 times the most to compress; 0: no limit */
     int32_t records_named; /* as invalid, in other batches of the request */
+    const struct record_walk *summary; /* from client_batch_summarize, of the same bytes; may be NULL */
 };
 
 struct client_batch {
@@ -56,6 +58,9 @@ struct client_batch {
 
 /* `records` is the field of the request (p NULL is null); its header is patched in place. */
 struct client_batch client_batch_check(struct slice records, const struct client_batch_place *at);
+/* The part of the check that grows with the batch and needs no topic. Returns false unless `records` is one
+ * uncompressed batch whose checksum and records are sound, and that can be stored as it is. */
+bool client_batch_summarize(struct slice records, struct record_walk *ret);
 void client_batch_done(struct client_batch *b);
 
 #endif

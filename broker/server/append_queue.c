@@ -1,6 +1,7 @@
 #include "broker/server/append_queue.h"
 
 #include "broker/log/log_write.h"
+#include "broker/replica/batch_notes.h"
 #include "broker/replica/record_errors.h"
 #include "broker/server/batch_checks.h"
 #include "broker/server/broker.h"
@@ -9,7 +10,7 @@
 #include "common/threads/jobs.h"
 
 enum {
-    GROUP_MAX = 64,
+    GROUP_MAX = 32,
     GROUP_BYTES_MAX = 2 * 1024 * 1024, /* unless it is one batch; bounds the wait of partition_finish_write */
     THREAD_BYTES_MIN = 4096,           /* less is checked and written faster than it is handed over */
     CODEC_COST = 16,                   /* of decompressing a byte, relative to copying it */
@@ -393,7 +394,8 @@ void append_queue_add(struct broker *b, struct partition *p, struct slice record
     a->at.records_named = RECORD_ERRORS_MAX;
     a->check = (struct job){ .run = run_check, .done = end_check,
                              .cost = estimate_check(at->config, records) };
-    if (append_queue_pays(b, p, records)) {
+    a->at.summary = frame && !at->config->recompress ? batch_notes_find(&frame->notes, records) : NULL;
+    if (!a->at.summary && append_queue_pays(b, p, records)) {
         job_submit(b->threads.jobs, &a->check);
     } else {
         run_check(&a->check);

@@ -77,6 +77,7 @@ struct batch_check *batch_check_begin(struct batch_checks *all, struct slice rec
     c->at.config = &c->config;
     c->at.arena = &c->arena;
     c->at.inline_bytes = 0;
+    c->at.summary = NULL; /* it points into the original */
     job_submit(all->jobs, &c->job);
     return c;
 }

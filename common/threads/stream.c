@@ -139,6 +139,7 @@ struct stream_input *stream_input_unref(struct stream_input *in)
     if (--in->refs)
         return NULL;
     t = s->thread;
+    buf_done(&in->notes);
     pthread_mutex_lock(&t->lock);
     s->ahead -= in->capacity;
     if (s->is_paused && s->ahead <= s->ahead_max / 2) {

@@ -28,6 +28,7 @@ struct stream_input {
     size_t capacity, n;
     unsigned refs;
     int64_t received_ns;
+    struct buf notes; /* see stream_options.inspect */
     uint8_t bytes[];
 };
 
@@ -62,6 +63,9 @@ struct stream_options {
     SSL *tls;            /* NULL: plaintext */
     struct slice unread; /* received but not yet processed; starts with a frame; copied */
     struct stream_usage *usage; /* kept */
+    /* Called on the thread for each frame, without its size, while that is in the cache. It may append to the
+     * notes of the frame's input, and must use nothing else. May be NULL. */
+    void (*inspect)(struct slice frame, struct buf *notes);
     /* Called in a turn of the loop, never from a function of this module. It may recall the stream. */
     void (*report)(void *ctx, struct stream_news *news);
     void *ctx;

@@ -129,6 +129,10 @@ static void cut_frames(struct stream *s, struct progress *p)
         p->news.is_closing = true;
         return;
     }
+    for (size_t at = 0; s->o.inspect && at < whole; at += n) {
+        n = peek_frame(in, at);
+        s->o.inspect(slice_make(in->bytes + at + STREAM_SIZE_BYTES, n - STREAM_SIZE_BYTES), &in->notes);
+    }
     s->partial = rest;
     in->n = whole;
     in->stream = s;
