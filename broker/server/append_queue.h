@@ -2,10 +2,11 @@
  *
  *   add -> [thread: check] -> first in the queue: admit, sequence, offsets -> [thread: write] -> done
  *
- * The batches of a partition are checked in parallel. Everything that depends on the partition's state is
- * decided on the reactor when a batch's turn comes, so a queued batch is like a request that has not been
- * read yet: markers, elections and deletions may overtake it. A batch whose write has begun is appended
- * before anything else happens to the partition (partition_finish_write).
+ * The batches of a partition are checked in parallel, except for those with a note (batch_notes.h), whose
+ * check takes no time. Everything that depends on the partition's state is decided on the reactor when a
+ * batch's turn comes, so a queued batch is like a request that has not been read yet: markers, elections and
+ * deletions may overtake it. A batch whose write has begun is appended before anything else happens to the
+ * partition (partition_finish_write).
  *
  * Invariants:
  *   Q1  while a partition has a queue, a client batch that arrives for it joins the queue

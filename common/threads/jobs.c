@@ -33,7 +33,7 @@ struct jobs {
     pthread_cond_t has_work, has_ended;
     struct list waiting, running, ended;
     size_t waiting_cost;
-    unsigned limit, threads_n, sleeping_n, running_n;
+    unsigned limit, threads_n, named_n, sleeping_n, running_n;
     bool has_progress; /* a job has started since the last watch */
     bool is_report_posted, is_awaited, is_stopping, has_delays;
     struct rng rng;
@@ -68,15 +68,11 @@ static void *serve_jobs(void *arg);
 /* With the lock held. Returns whether the caller must signal `has_work` after it has unlocked. */
 static bool add_worker(struct jobs *p)
 {
-    char name[16];
-
     if (p->sleeping_n)
         return p->running_n < p->limit;
     if (p->threads_n >= p->limit || p->running_n < p->threads_n || p->is_stopping ||
         pthread_create(&p->threads[p->threads_n], NULL, serve_jobs, p))
         return false;
-    (void)snprintf(name, sizeof(name), "%.11s-%u", p->name, p->threads_n % THREADS_MAX);
-    (void)pthread_setname_np(p->threads[p->threads_n], name);
     __atomic_store_n(&p->threads_n, p->threads_n + 1, __ATOMIC_RELAXED);
     return false;
 }
@@ -128,8 +124,12 @@ static void *serve_jobs(void *arg)
 {
     struct jobs *p = arg;
     size_t unreported_cost = 0;
+    char name[16];
 
     pthread_mutex_lock(&p->lock);
+    /* A confined process may not write to /proc, so a thread can only name itself. */
+    (void)snprintf(name, sizeof(name), "%.11s-%u", p->name, p->named_n++ % THREADS_MAX);
+    (void)pthread_setname_np(pthread_self(), name);
     while (!p->is_stopping) {
         struct job *j = p->running_n < p->limit ? get_first(&p->waiting) : NULL;
 

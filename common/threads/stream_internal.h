@@ -21,6 +21,7 @@ enum { STREAM_SIZE_BYTES = 4, STREAM_SPARES_MAX = 64 };
 struct stream_thread {
     struct loop *loop; /* of the owners */
     pthread_t thread;
+    char name[16];
     int epoll_fd, wake_fd;
 
     /* The loop's. */

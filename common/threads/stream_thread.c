@@ -147,6 +147,7 @@ static void *serve_streams(void *arg)
     struct epoll_event events[EVENTS_PER_TURN];
     int n;
 
+    (void)pthread_setname_np(pthread_self(), t->name);
     while ((n = await_events(t, events)) >= 0) {
         pthread_mutex_lock(&t->lock);
         t->is_sleeping = false;
@@ -179,8 +180,8 @@ struct stream_thread *stream_thread_new(struct loop *loop, unsigned number)
     struct stream_thread *t = mem_new(struct stream_thread);
     /* Edge-triggered, so that the counter never has to be read. */
     struct epoll_event wake = { .events = EPOLLIN | EPOLLET };
-    char name[16];
 
+    (void)snprintf(t->name, sizeof(t->name), "klamm-net-%u", number % 1000);
     t->loop = loop;
     t->wake.run = wake_if_sleeping;
     t->report.run = deliver_news;
@@ -196,8 +197,6 @@ struct stream_thread *stream_thread_new(struct loop *loop, unsigned number)
         destroy_thread(t);
         return NULL;
     }
-    (void)snprintf(name, sizeof(name), "klamm-net-%u", number % 1000);
-    (void)pthread_setname_np(t->thread, name);
     return t;
 }
 
