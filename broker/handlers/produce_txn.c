@@ -38,10 +38,14 @@ const struct produce_ticket *produce_find_ticket(const struct produce *p, const 
 
 int16_t produce_get_verdict(const struct produce *p, const struct produce_ticket *t)
 {
-    int16_t error = t && p->verify ? p->verify->errors[t->topic][t->partition] : KF_ERR_NONE;
+    int16_t error;
 
-    return error == KF_ERR_TRANSACTION_ABORTABLE && p->r->api_version < ABORTABLE_SINCE
-               ? KF_ERR_INVALID_TXN_STATE : error;
+    if (!t || !p->verify)
+        return KF_ERR_NONE;
+    error = p->verify->errors[t->topic][t->partition];
+    if (error == KF_ERR_TRANSACTION_ABORTABLE && p->r->api_version < ABORTABLE_SINCE)
+        return KF_ERR_INVALID_TXN_STATE;
+    return error;
 }
 
 /* The transactional batch of `in`, if it has one. */

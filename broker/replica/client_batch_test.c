@@ -47,7 +47,7 @@ static int16_t check(struct sent *s)
 {
     client_batch_done(&s->b);
     s->b = client_batch_check(buf_slice(&s->bytes), &(struct client_batch_place){
-        STR_LIT("t"), 4, &s->config, 8, NOW, &s->arena, 0, 0 });
+        STR_LIT("t"), 4, &s->config, 8, NOW, &s->arena, 0, 0, NULL });
     return s->b.error;
 }
 

@@ -106,6 +106,13 @@ static void run_until_the_loop_stands_still(struct job *j)
     run_job(j);
 }
 
+/* Returns whether the job has ended. */
+static bool note_turn(const struct test_job *t)
+{
+    turned_ms = clock_mono_ms();
+    return t->dones > 0;
+}
+
 static void the_loop_stops_turning_while_a_job_is_overdue(void **state)
 {
     OWNED(loop) loop = NULL;
@@ -118,7 +125,7 @@ static void the_loop_stops_turning_while_a_job_is_overdue(void **state)
     submit(p, &slow, 1);
     slow.job.run = run_until_the_loop_stands_still;
     slow.job.patience_ms = 1;
-    TURN_UNTIL(loop, (turned_ms = clock_mono_ms()) && slow.dones);
+    TURN_UNTIL(loop, note_turn(&slow));
     jobs_free(p);
 }
 

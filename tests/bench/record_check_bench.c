@@ -47,7 +47,7 @@ static double seconds(const struct buf *b, long rounds, bool whole)
 
         if (whole) {
             struct client_batch c = client_batch_check(s, &(struct client_batch_place){
-                STR_LIT("t"), 0, &config, 8, NOW, &arena, 0, 0 });
+                STR_LIT("t"), 0, &config, 8, NOW, &arena, 0, 0, NULL });
 
             if (c.error)
                 exit(1);

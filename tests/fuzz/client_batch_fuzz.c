@@ -30,7 +30,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct log_config config = log_config_default();
     OWNED_ARENA arena = { 0 };
     OWNED_BUF bytes = { 0 };
+    struct record_walk summary;
     struct client_batch b;
+    bool is_summarized;
 
     if (size < 1)
         return 0;
@@ -43,8 +45,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (bytes.n > KF_BATCH_HEADER)
         be32_put(bytes.p + BATCH_AT_CRC,
                  crc32c(0, bytes.p + KF_BATCH_CRC_FROM, bytes.n - KF_BATCH_CRC_FROM));
+    is_summarized = data[0] & 0x80 && client_batch_summarize(buf_slice(&bytes), &summary);
     b = client_batch_check(buf_slice(&bytes), &(struct client_batch_place){
-        STR_LIT("t"), 0, &config, 8, 1700000000000, &arena, 0, 0 });
+        STR_LIT("t"), 0, &config, 8, 1700000000000, &arena, 0, 0, is_summarized ? &summary : NULL });
     if (!b.error)
         read_back(b.bytes);
     client_batch_done(&b);
