@@ -159,12 +159,14 @@ def threads_start_under_load_within_their_limits():
                 writer.sendall(frames)
 
     # Without acks, with many small records and a single send call, the broker is much slower than its client.
-    frames = encode_produce({0: make_batch([b""] * 5000)}, acks=0) * 50
-    limits = {"num.network.threads": 1, "num.io.threads": 1, "log.retention.check.interval.ms": 200}
+    # Each request brings enough writes for several threads, because a partition has only one at a time.
+    frames = encode_produce(dict.fromkeys(range(16), make_batch([b""] * 5000)), acks=0) * 4
+    limits = {"num.network.threads": 1, "num.io.threads": 1, "log.retention.check.interval.ms": 200,
+              "log.segment.delete.delay.ms": 100}
     done = threading.Event()
     with start_cluster("", limits) as c, connect(c) as connection, ThreadPoolExecutor(2) as pool:
         broker, address = c.broker(1), connection.socket.getpeername()
-        create_topic(c, connection, "t", 1, {"retention.bytes": "1", "segment.bytes": str(16 << 20)})
+        create_topic(c, connection, "t", 16, {"retention.bytes": "1", "segment.bytes": str(8 << 20)})
         assert produce(connection, "t", [0], make_batch([bytes(100000)]))[0]["error_code"] == 0
         assert not list_threads(broker, ("klamm-net-", "klamm-io-"))
         if "thread_limits cpus=1 " in read_log(broker):
@@ -173,7 +175,7 @@ def threads_start_under_load_within_their_limits():
         try:
             until(lambda: list_threads(broker, "klamm-io-"), WHOLE_SECONDS, "an I/O thread starts")
             end = find_end(connection)
-            until(lambda: find_end(connection) > end + 5000 * 500, WHOLE_SECONDS, "the threads append")
+            until(lambda: find_end(connection) > end + 5000 * 50, WHOLE_SECONDS, "the threads append")
             assert list_threads(broker, ("klamm-net-", "klamm-io-")) == ["klamm-io-0", "klamm-net-0"]
             set_property(connection, "num.io.threads", "2")
             until(lambda: "klamm-io-1" in list_threads(broker, "klamm-io-"), WHOLE_SECONDS, "a second one starts")
