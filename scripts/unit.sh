@@ -13,9 +13,26 @@ select_tmpdir() {
     esac
 }
 
+# A new mount namespace keeps a copy of every mount, and with it the loop device below. Suites that create one would
+# thus prevent a volume test from releasing its disk. That test gets its own namespace, without other tests' mounts.
+run_test() {
+    case $1 in
+    */agent/volume/*)
+        if unshare --mount true 2>/dev/null; then
+            exec unshare --mount --propagation private "$0" --in-namespace "$1"
+        fi
+        ;;
+    esac
+    exec timeout 300 "$1"
+}
+if [ "${1:-}" = --in-namespace ]; then
+    findmnt -rn -o TARGET | grep -E "^${TMPDIR:-/tmp}/klamm-(it|test)-" | sort -r | xargs -r umount --lazy
+    exec timeout 300 "$2"
+fi
+
 one() {
     select_tmpdir "$1"
-    if timeout 300 "$1" >"$1.log" 2>&1; then
+    if (run_test "$1") >"$1.log" 2>&1; then
         grep -hE '^\[  (PASSED |SKIPPED) \]' "$1.log"
         return 0
     fi
