@@ -48,6 +48,8 @@ SELECTION = {
     "compaction_test.py": [],
     "first_batch_test.py": [],
 }
+# These bound the broker's CPU time, which ThreadSanitizer multiplies. They run with threads, but on the debug build.
+CPU_TESTS = {"produce_fetch_limits_test.py": "a_large_waiting_fetch_costs_little_while_records_arrive"}
 AT_ONCE = 3  # the tests wait more than they compute
 TIMEOUT_SECONDS = 3600
 PASSED = re.compile(r"^(?:\[  PASSED  \] (\d+) test|(\d+) passed, 0 failed)", re.MULTILINE)
@@ -115,11 +117,22 @@ def run_test(build: Path, name: str, command: list[str], starts_brokers: bool) -
     return passed, result.events
 
 
+def list_sanitized_tests(file: str) -> list[str]:
+    """The arguments that select them; none selects all."""
+    if file not in CPU_TESTS:
+        return []
+    listed = (ROOT / "tests/integration" / file).read_text().rpartition("run([")[2].partition("]")[0]
+    return [name for name in re.findall(r"\w+", listed) if name != CPU_TESTS[file]]
+
+
 def list_integration_tests(run_all: bool) -> list[tuple[str, list[str], bool]]:
     python = subprocess.run([ROOT / "tests/integration/venv.sh"], check=True, stdout=subprocess.PIPE,
                             text=True).stdout.strip()
     if run_all:
-        return [(file, ["env", "KLAMM_FULL=1", python, f"tests/integration/{file}"], True) for file in SELECTION]
+        debug = f"KLAMM_BUILD={ROOT / 'build/debug'}"
+        return [(file, ["env", "KLAMM_FULL=1", python, f"tests/integration/{file}", *list_sanitized_tests(file)], True)
+                for file in SELECTION] + [(test, ["env", debug, python, f"tests/integration/{file}", test], True)
+                                          for file, test in CPU_TESTS.items()]
     return [(test, ["env", "KLAMM_KILLS=3", python, f"tests/integration/{file}", test], True)
             for file, tests in SELECTION.items() for test in tests]
 
