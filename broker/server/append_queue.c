@@ -7,15 +7,14 @@
 #include "broker/server/broker.h"
 #include "broker/server/waits.h"
 #include "common/invariant.h"
+#include "common/limits.h"
 #include "common/threads/jobs.h"
 
 enum {
     GROUP_MAX = 32,
     GROUP_BYTES_MAX = 2 * 1024 * 1024, /* unless it is one batch; bounds the wait of partition_finish_write */
-    THREAD_BYTES_MIN = 4096,           /* less is checked and written faster than it is handed over */
     CODEC_COST = 16,                   /* of decompressing a byte, relative to copying it */
     EXPANSION_MAX = 16,
-    TOPIC_NAME_BYTES_MAX = 249,
 };
 
 enum append_state { APPEND_CHECKING, APPEND_COSTLY, APPEND_CHECKING_COSTLY, APPEND_CHECKED, APPEND_WRITING };
@@ -36,7 +35,7 @@ struct queued_append {
     struct log_config config;
     struct arena arena;
     struct client_batch batch;
-    char topic[TOPIC_NAME_BYTES_MAX];
+    char topic[TOPIC_NAME_MAX];
 };
 
 struct append_queue {
@@ -118,8 +117,8 @@ static size_t estimate_check(const struct log_config *config, struct slice recor
 
 bool append_queue_pays(const struct broker *b, const struct partition *p, struct slice records)
 {
-    return b->threads.are_forced || records.n >= THREAD_BYTES_MIN ||
-           estimate_check(&p->topic->config, records) >= THREAD_BYTES_MIN;
+    return b->threads.are_forced || records.n >= APPEND_THREAD_BYTES_MIN ||
+           estimate_check(&p->topic->config, records) >= APPEND_THREAD_BYTES_MIN;
 }
 
 static void run_check(struct job *j)
@@ -210,7 +209,7 @@ static void write_group(struct append_queue *q)
 
     if (e) {
         complete_group(q, e);
-    } else if (q->group_bytes < THREAD_BYTES_MIN && !q->b->threads.are_forced) {
+    } else if (q->group_bytes < APPEND_THREAD_BYTES_MIN && !q->b->threads.are_forced) {
         log_write_run(&q->write);
         complete_group(q, log_write_end(p->log, &q->write));
     } else {

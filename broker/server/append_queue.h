@@ -31,6 +31,9 @@ enum {
     APPEND_ROLL_WAIT_MS = 2000, /* for the next segment's file; then the active segment grows */
 };
 
+/* Less is checked and written faster than it is handed to a thread. */
+enum { APPEND_THREAD_BYTES_MIN = 4096 };
+
 /* The receiver of a batch's outcome. None of its functions may append, or add to a queue. */
 struct append_client {
     /* The batch's turn has come. `checked` may have an error. Returns false if the client has refused the

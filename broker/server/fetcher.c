@@ -466,7 +466,7 @@ static bool should_change_lane(const struct fetchers *all, const struct fetcher_
 static void spread_partitions(struct loop_task *t)
 {
     struct fetchers *all = container_of(t, struct fetchers, spread);
-    unsigned limit = all->b->threads.fetchers_limit, lanes = all->has_used_threads && limit ? limit : 1;
+    unsigned limit = all->b->threads.fetchers_limit, lanes = limit ? limit : 1;
     struct replicas_walk at = { 0 };
     struct partition *p;
 

@@ -2,6 +2,7 @@
 
 #include "broker/log/flusher.h"
 #include "broker/log/head.h"
+#include "broker/server/append_queue.h"
 #include "broker/server/directories.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
@@ -12,9 +13,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 
-enum { ROLL_WAIT_MS = 2000 }; /* for the next segment's file, as in Produce; then the active segment grows */
-
-enum { THREAD_BYTES_MIN = 4096, LARGE_RESPONSE_BYTES = 64 * 1024 };
+enum { LARGE_RESPONSE_BYTES = 64 * 1024 };
 
 typedef struct kf_fetch_response_partition_data partition_in;
 
@@ -204,7 +203,7 @@ static bool begin_write(struct fetcher_partition *f, const partition_in *in)
     struct fetched_write *w;
     struct log_write write;
 
-    if (!response || in->records.n < (b->threads.are_forced ? 1 : THREAD_BYTES_MIN) ||
+    if (!response || in->records.n < (b->threads.are_forced ? 1 : APPEND_THREAD_BYTES_MIN) ||
         log_last_epoch(p->log) > p->leader_epoch)
         return false;
     log_wake(p->log);
@@ -240,7 +239,7 @@ static bool await_roll(struct fetcher_partition *f, const partition_in *in)
         return false;
     }
     if (!f->roll_due_ms)
-        f->roll_due_ms = now_ms + ROLL_WAIT_MS;
+        f->roll_due_ms = now_ms + APPEND_ROLL_WAIT_MS;
     if (now_ms >= f->roll_due_ms)
         return false;
     partition_rest(f, f->roll_due_ms - now_ms);
