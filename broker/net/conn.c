@@ -298,7 +298,14 @@ static bool has_input(const struct conn *c)
     return c->in || c->loan.oldest;
 }
 
-/* The size of the next frame with its prefix, if it is complete and may be started (C6); else 0. */
+/* Metadata that is computed early and then held (C5) can reach the client after newer metadata from another
+ * broker. librdkafka then returns to the former leader, and may stay there. */
+static bool must_wait(const struct conn *c, uint16_t api_key)
+{
+    return (c->effects_n && api_key != KF_API_PRODUCE) || (c->oldest && api_key == KF_API_METADATA);
+}
+
+/* The size of the next frame with its prefix, if it is complete and may be started (C6, C7); else 0. */
 static size_t find_frame(struct conn *c)
 {
     size_t n;
@@ -312,7 +319,7 @@ static size_t find_frame(struct conn *c)
     n = next_frame(c);
     if (!n || in_left(c) < n)
         return 0;
-    c->awaits_effects = c->effects_n && be16_get(c->in->bytes + c->taken + SIZE_BYTES) != KF_API_PRODUCE;
+    c->awaits_effects = must_wait(c, be16_get(c->in->bytes + c->taken + SIZE_BYTES));
     return c->awaits_effects ? 0 : n;
 }
 

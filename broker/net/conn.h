@@ -13,6 +13,7 @@
  *   C4  a connection is destroyed only in its own end-of-turn task
  *   C5  answers leave in the order of the requests: one that comes early is held
  *   C6  while an open request has pending effects, only Produce requests are started
+ *   C7  a Metadata request is started only after all earlier requests have been answered
  *
  * While the socket is lent to a network thread (conn_lend.c), `in` is one of the thread's buffers of whole
  * frames, and `out` is handed to the thread once a turn.
@@ -121,7 +122,7 @@ struct conn {
     struct output out;
     struct conn_loan loan;
     unsigned effects_n;    /* open requests with pending effects */
-    bool awaits_effects;   /* the next frame does (C6) */
+    bool awaits_effects;   /* the next frame waits for open requests (C6, C7) */
 
     bool closing;          /* nothing more is read; destroyed at the end of the turn */
     bool blocked;          /* the peer does not read: wait for EPOLLOUT */

@@ -330,6 +330,38 @@ static void requests_that_only_wait_let_the_next_in_and_are_answered_in_order(vo
     stop(&s);
 }
 
+static void metadata_is_not_computed_before_earlier_requests_are_answered(void **state)
+{
+    struct server s = start();
+    OWNED_BUF out = { 0 };
+    uint8_t in[3 * 8 + 10];
+    size_t metadata_at;
+    int fd;
+
+    (void)state;
+    serve(&s, 60000);
+    fd = dial(&s);
+    s.let_next = true;
+    put_request(&out, 0, 10);
+    put_request(&out, 1, 10);
+    metadata_at = out.n;
+    put_request(&out, 2, 10);
+    be16_put(out.p + metadata_at + 4, KF_API_METADATA);
+    send_all(&s, fd, out.p, out.n);
+    run_until(&s, &s.seen, 2);
+    s.let_next = false;
+    answer(s.waiting[0]);
+    for (int i = 0; i < 5; i++)
+        assert_ok(loop_turn(s.loop, 1));
+    assert_int_equal(s.seen, 2);
+    answer(s.waiting[1]);
+    assert_int_equal(read_back(&s, fd, in, sizeof(in)), sizeof(in));
+    for (uint32_t i = 0; i < 3; i++)
+        assert_int_equal(be32_get(in + 8 * i + 4), i);
+    close(fd);
+    stop(&s);
+}
+
 static void only_so_many_requests_wait_and_all_are_cancelled_with_their_peer(void **state)
 {
     struct server s = start();
@@ -537,6 +569,7 @@ TEST_MAIN(TEST(pipelined_requests_are_answered_in_order), TEST(a_buffer_full_of_
           TEST(api_versions_of_the_future_reach_the_handler_without_a_body),
           TEST(one_request_at_a_time_and_the_next_after_the_answer),
           TEST(requests_that_only_wait_let_the_next_in_and_are_answered_in_order),
+          TEST(metadata_is_not_computed_before_earlier_requests_are_answered),
           TEST(only_so_many_requests_wait_and_all_are_cancelled_with_their_peer),
           TEST(a_peer_that_leaves_cancels_what_it_waits_for),
           TEST(idle_connections_are_closed_and_make_room_for_who_waits),
