@@ -88,7 +88,6 @@ static err_t record_append(struct broker *b, struct partition *p, struct slice r
         return e;
     }
     producers_followed(p, records.p, records.n);
-    b->traffic.count[TRAFFIC_REPLICATION_IN] += records.n;
     house_appended(b->house, records.n);
     return ERR_OK;
 }
@@ -298,6 +297,8 @@ static void take_all(struct fetcher_peer *p, const struct kf_fetch_response *m)
             const partition_in *in = &m->responses[i].partitions[k];
             struct partition *q = topic_partition(t, in->partition_index);
 
+            /* Includes records that are dropped and fetched again, which the leader also counts twice. */
+            p->all->b->traffic.count[TRAFFIC_REPLICATION_IN] += in->records.n;
             if (!q || !q->fetched || q->fetched->peer != p)
                 continue;
             partition_finish_write(q);

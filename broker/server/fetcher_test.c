@@ -619,6 +619,25 @@ static void batches_of_an_epoch_not_heard_of_are_not_taken(void **state)
     stop(n);
 }
 
+/* ReplicationBytesInPerSec must add up to the leaders' ReplicationBytesOutPerSec. */
+static void dropped_records_count_as_fetched_bytes(void **state)
+{
+    struct node *n = start();
+    OWNED_BUF b = { 0 };
+
+    (void)state;
+    put(&b, 0, 2, EPOCH);
+    next_request(n, 1);
+    elect(n, 1, 2);
+    feed(n, 1, 0, 2, EPOCH);
+    assert_int_equal(log_end_offset(partition(n, 1)->log), 0);
+    assert_int_equal(n->b.traffic.count[TRAFFIC_REPLICATION_IN], b.n);
+    feed(n, 1, 0, 2, EPOCH);
+    assert_int_equal(log_end_offset(partition(n, 1)->log), 2);
+    assert_int_equal(n->b.traffic.count[TRAFFIC_REPLICATION_IN], 2 * b.n);
+    stop(n);
+}
+
 static void damaged_records_are_fetched_again_after_a_pause(void **state)
 {
     struct node *n = start();
@@ -777,6 +796,7 @@ TEST_MAIN(TEST(the_first_request_names_all_and_opens_a_session),
           TEST(an_answer_to_an_older_epoch_is_not_heard),
           TEST(a_high_watermark_in_an_answer_not_heard_is_asked_for),
           TEST(batches_of_an_epoch_not_heard_of_are_not_taken),
+          TEST(dropped_records_count_as_fetched_bytes),
           TEST(damaged_records_are_fetched_again_after_a_pause),
           TEST(out_of_range_begins_anew_where_the_leader_does),
           TEST(a_log_longer_than_the_leaders_is_cut_to_it),
