@@ -572,6 +572,7 @@ static void an_answer_to_an_older_epoch_is_not_heard(void **state)
 {
     struct node *n = start();
     const struct kf_fetch_request *q;
+    OWNED_BUF b = { 0 };
 
     (void)state;
     next_request(n, 1);
@@ -580,6 +581,12 @@ static void an_answer_to_an_older_epoch_is_not_heard(void **state)
     q = feed(n, 1, 0, 2, EPOCH);
     assert_int_equal(log_end_offset(partition(n, 1)->log), 0);
     assert_int_equal(named(q, 1)->current_leader_epoch, EPOCH + 1);
+    /* The leader counts dropped records in ReplicationBytesOutPerSec, so the follower counts them too. */
+    put(&b, 0, 2, EPOCH);
+    assert_int_equal(n->b.traffic.count[TRAFFIC_REPLICATION_IN], b.n);
+    feed(n, 1, 0, 2, EPOCH);
+    assert_int_equal(log_end_offset(partition(n, 1)->log), 2);
+    assert_int_equal(n->b.traffic.count[TRAFFIC_REPLICATION_IN], 2 * b.n);
     stop(n);
 }
 
@@ -616,25 +623,6 @@ static void batches_of_an_epoch_not_heard_of_are_not_taken(void **state)
     next_request(n, 1);
     feed(n, 1, 0, 2, EPOCH + 1);
     assert_int_equal(log_end_offset(partition(n, 1)->log), 0);
-    stop(n);
-}
-
-/* ReplicationBytesInPerSec must add up to the leaders' ReplicationBytesOutPerSec. */
-static void dropped_records_count_as_fetched_bytes(void **state)
-{
-    struct node *n = start();
-    OWNED_BUF b = { 0 };
-
-    (void)state;
-    put(&b, 0, 2, EPOCH);
-    next_request(n, 1);
-    elect(n, 1, 2);
-    feed(n, 1, 0, 2, EPOCH);
-    assert_int_equal(log_end_offset(partition(n, 1)->log), 0);
-    assert_int_equal(n->b.traffic.count[TRAFFIC_REPLICATION_IN], b.n);
-    feed(n, 1, 0, 2, EPOCH);
-    assert_int_equal(log_end_offset(partition(n, 1)->log), 2);
-    assert_int_equal(n->b.traffic.count[TRAFFIC_REPLICATION_IN], 2 * b.n);
     stop(n);
 }
 
@@ -796,7 +784,6 @@ TEST_MAIN(TEST(the_first_request_names_all_and_opens_a_session),
           TEST(an_answer_to_an_older_epoch_is_not_heard),
           TEST(a_high_watermark_in_an_answer_not_heard_is_asked_for),
           TEST(batches_of_an_epoch_not_heard_of_are_not_taken),
-          TEST(dropped_records_count_as_fetched_bytes),
           TEST(damaged_records_are_fetched_again_after_a_pause),
           TEST(out_of_range_begins_anew_where_the_leader_does),
           TEST(a_log_longer_than_the_leaders_is_cut_to_it),
