@@ -117,6 +117,7 @@ def whoever_has_a_brokers_address_is_named() -> None:
         assert at.startswith(left.network) and int(pid) in broker_pids(left.dir), done.stderr
         assert str(left.dir) in done.stderr, done.stderr
     with Dev(start=False) as fresh, socket.socket(socket.AF_INET6) as taken:
+        taken.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # earlier tests leave sockets in TIME_WAIT
         taken.bind((f"::ffff:{fresh.network}.2.11", 9093))  # as Java does
         taken.listen()
         done = subprocess.run(fresh.command(), capture_output=True, text=True, timeout=120)
@@ -141,9 +142,7 @@ def refusals_are_clear():
         assert other.returncode == 1 and "another `klamm dev` is running" in other.stderr, other.stderr
         fresh = Dev(start=False)
         with fresh:
-            with socket.socket() as taken:
-                taken.bind(("127.0.0.1", fresh.port + 1))
-                taken.listen()
+            with socket.create_server(("127.0.0.1", fresh.port + 1)):
                 done = subprocess.run(fresh.command(), capture_output=True, text=True, timeout=120)
             assert done.returncode == 1, done
             assert f"127.0.0.1:{fresh.port + 1} is not available" in done.stderr, done.stderr
