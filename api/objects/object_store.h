@@ -1,0 +1,99 @@
+/* object_store - immutable objects in an S3 bucket, or in a directory that stands in for one.
+ *
+ * Every call blocks, so none may run on an event loop. Any number of threads can share a store.
+ *
+ * A key consists of segments separated by '/'. Each segment has the characters [A-Za-z0-9._-] and does not
+ * begin with '.'. Keys are relative to the store's prefix. Any other key gives ERR_INVALID.
+ *
+ * Each request has a deadline and a bounded number of attempts. A failed call fills `reterr` with the
+ * operation, the key and the cause, never with a secret, and returns:
+ *
+ *   ERR_NOT_FOUND        the object does not exist (a missing bucket or directory is ERR_UNREACHABLE)
+ *   ERR_OUT_OF_RANGE     the object is shorter than the requested range
+ *   ERR_UNAUTHENTICATED  there are no credentials, or the server rejects them
+ *   ERR_FORBIDDEN        the credentials lack a permission
+ *   ERR_UNREACHABLE, ERR_TIMEOUT, ERR_BUSY, ERR_NO_SPACE, ERR_IO
+ *                        the store has failed
+ *   ERR_CLOSED           object_store_interrupt was called
+ *
+ * A put or a deletion that has failed may still take effect, even later. */
+#ifndef KLAMM_API_OBJECTS_OBJECT_STORE_H
+#define KLAMM_API_OBJECTS_OBJECT_STORE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/buf.h"
+#include "common/err.h"
+#include "common/slice.h"
+
+enum { OBJECT_KEY_MAX = 512 };
+
+struct object_store;
+
+/* The strings are copied. NULL and "" select the default. */
+struct object_store_options {
+    const char *endpoint;         /* https://HOST[:PORT], http://HOST[:PORT] or file:///DIRECTORY */
+    const char *bucket;           /* required, except for a directory */
+    const char *prefix;           /* key segments that precede every key; default: none */
+    const char *region;           /* default: us-east-1 */
+    const char *credentials_file; /* default: the search of credentials_find; read again when it changes */
+    const char *ca_file;          /* default: the system's certificate authorities */
+    bool virtual_hosted;          /* BUCKET.HOST/KEY instead of HOST/BUCKET/KEY */
+    int64_t timeout_ms;           /* for one attempt to make progress; 0: 10 s */
+};
+
+/* Checks the options without any I/O. ERR_INVALID: `reterr` names the option. */
+err_t object_store_check(const struct object_store_options *o, struct why *reterr);
+/* Sends no request, so it succeeds while the store is down. Errors: those of object_store_check, and
+ * ERR_UNSUPPORTED if libcurl cannot be loaded. */
+err_t object_store_new(const struct object_store_options *o, struct object_store **ret, struct why *reterr);
+/* Current and future calls return ERR_CLOSED at once. Any thread. */
+void object_store_interrupt(struct object_store *s);
+/* No call may be running. Accepts NULL, and returns NULL. */
+struct object_store *object_store_free(struct object_store *s);
+
+/* Supplies an object's bytes. `read` fills p[0..n) from `position`, and may be asked for a range more than
+ * once. Its error ends the put, which returns that error. */
+struct object_source {
+    int64_t n;
+    err_t (*read)(void *arg, int64_t position, uint8_t *p, size_t n);
+    void *arg;
+};
+
+/* The object appears whole and durable, or not at all. The server verifies a checksum. One call needs less
+ * than 2 MiB of memory and makes one request per attempt. ERR_TOO_LARGE above 5 GiB. */
+err_t object_put(struct object_store *s, const char *key, const struct object_source *from,
+                 struct why *reterr);
+err_t object_put_bytes(struct object_store *s, const char *key, struct slice bytes, struct why *reterr);
+
+/* Reads exactly `n` bytes, which is not 0, from `position`. The caller verifies their integrity. */
+err_t object_get(struct object_store *s, const char *key, int64_t position, uint8_t *p, size_t n,
+                 struct why *reterr);
+
+struct object_listing {
+    const char *folder; /* ends with '/' */
+    const char *after;  /* only names that sort after this string; NULL: all */
+    /* Called for each direct child, in no particular order. `name` lacks the folder. A child that is itself a
+     * folder has `bytes` -1 and no final '/'. Returning false ends the listing with ERR_OK. */
+    bool (*visit)(void *arg, struct str name, int64_t bytes);
+    void *arg;
+};
+
+/* A folder that does not exist is empty. Memory does not grow with the number of objects. */
+err_t object_list(struct object_store *s, const struct object_listing *l, struct why *reterr);
+
+/* Absent keys count as deleted. After an error, any subset may have been deleted. */
+err_t object_delete(struct object_store *s, const char *const *keys, size_t n, struct why *reterr);
+
+enum object_operation { OBJECT_PUT, OBJECT_GET, OBJECT_LIST, OBJECT_DELETE, OBJECT_OPERATIONS };
+
+/* Each attempt counts as a request, as it does on a provider's bill. */
+struct object_store_counts {
+    uint64_t requests[OBJECT_OPERATIONS], failures[OBJECT_OPERATIONS];
+};
+
+/* Does not block. */
+struct object_store_counts object_store_count(const struct object_store *s);
+
+#endif
