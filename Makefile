@@ -9,7 +9,7 @@ SAY   = $(if $(filter 0,$(V)),true,echo)
 B    ?= build/$(MODE)
 CC   ?= gcc
 PKG  := libevent libevent_openssl libevent_pthreads libcurl jansson yaml-0.1 sqlite3 openssl liblz4 libzstd zlib libxxhash \
-        libcbor
+        libcbor expat
 
 WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
         -Wundef -Wvla -Wformat=2 -Wmissing-format-attribute -Wcast-qual -Wwrite-strings -Werror
@@ -24,7 +24,7 @@ CFLAGS.tsan  := -O1 -fsanitize=thread
 KLAMM_CFLAGS  = -std=gnu17 -g -D_GNU_SOURCE -I. -pthread -fno-strict-aliasing -fstack-protector-strong \
                 $(WARN) $(CFLAGS.$(MODE)) $(CFLAGS)
 KLAMM_LDLIBS  = -levent -levent_openssl -levent_pthreads -lcurl -ljansson -lyaml -lsqlite3 -lssl -lcrypto \
-                -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lm -pthread $(LDLIBS.$(MODE)) $(LDLIBS)
+                -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lexpat -lm -pthread $(LDLIBS.$(MODE)) $(LDLIBS)
 LDLIBS.rel   := -Wl,-z,relro,-z,now
 # gold links the hundreds of test programs three times as fast as the default linker.
 LDLIBS.debug := $(if $(shell command -v ld.gold),-fuse-ld=gold)

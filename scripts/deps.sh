@@ -13,7 +13,7 @@ set -eu
 
 build="gcc make pkg-config ca-certificates libc6-dev libevent-dev libcurl4-openssl-dev libjansson-dev
  libyaml-dev libsqlite3-dev libssl-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev libxxhash-dev
- libcbor-dev"
+ libcbor-dev libexpat1-dev"
 test="$build libcmocka-dev librdkafka-dev python3 python3-venv kcat procps iproute2 nftables git xfsprogs e2fsprogs"
 package="debhelper dpkg-dev"
 check="$test $package clang-tidy shellcheck nftables"

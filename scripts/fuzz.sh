@@ -38,7 +38,7 @@ run() {
             $(find common api broker controlplane/aws/cloudwatch/wire*.c controlplane/aws/cloudwatch/shape*.c controlplane/backup/sealed.c controlplane/backup/contents.c agent/network/ruleset.c agent/network/connections.c \
                 agent/metrics/outbox.c agent/metrics/page_line.c agent/metrics/page_scan.c agent/metrics/reading.c \
                 -name '*.c' ! -name '*_test.c' ! -name main.c ! -path 'api/cli/*') \
-            -lcurl -ljansson -lyaml -lssl -lcrypto -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lm || exit 1
+            -lcurl -ljansson -lyaml -lssl -lcrypto -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lexpat -lm || exit 1
         echo "fuzzing $name for $seconds s"
         "$out/$name" -max_total_time="$seconds" -timeout=10 -artifact_prefix="$out/" "$out/corpus" \
             "tests/fuzz/corpus/$name" >"$out/log" 2>&1 || { tail -n 40 "$out/log"; exit 1; }

@@ -2,8 +2,11 @@
  *
  * Every call blocks, so none may run on an event loop. Any number of threads can share a store.
  *
- * A key consists of segments separated by '/'. Each segment has the characters [A-Za-z0-9._-] and does not
- * begin with '.'. Keys are relative to the store's prefix. Any other key gives ERR_INVALID.
+ * A key consists of at most 30 segments separated by '/'. Each segment has 1 to 255 characters from
+ * [A-Za-z0-9._-] and does not begin with '.'. Keys are relative to the store's prefix. Any other key gives
+ * ERR_INVALID. Do not use one name for both an object and a folder: not every store can hold both.
+ *
+ * Requests go only to the endpoint. Proxy variables and redirects are ignored. A directory has no deadlines.
  *
  * Each request has a deadline and a bounded number of attempts. A failed call fills `reterr` with the
  * operation, the key and the cause, never with a secret, and returns:
@@ -37,7 +40,7 @@ struct object_store_options {
     const char *bucket;           /* required, except for a directory */
     const char *prefix;           /* key segments that precede every key; default: none */
     const char *region;           /* default: us-east-1 */
-    const char *credentials_file; /* default: the search of credentials_find; read again when it changes */
+    const char *credentials_file; /* default: the search of credentials_find; read for each request */
     const char *ca_file;          /* default: the system's certificate authorities */
     bool virtual_hosted;          /* BUCKET.HOST/KEY instead of HOST/BUCKET/KEY */
     int64_t timeout_ms;           /* for one attempt to make progress; 0: 10 s */
@@ -46,7 +49,7 @@ struct object_store_options {
 /* Checks the options without any I/O. ERR_INVALID: `reterr` names the option. */
 err_t object_store_check(const struct object_store_options *o, struct why *reterr);
 /* Sends no request, so it succeeds while the store is down. Errors: those of object_store_check, and
- * ERR_UNSUPPORTED if libcurl cannot be loaded. */
+ * ERR_UNSUPPORTED if libcurl cannot be loaded, or ERR_NOMEM without a free file descriptor. */
 err_t object_store_new(const struct object_store_options *o, struct object_store **ret, struct why *reterr);
 /* Current and future calls return ERR_CLOSED at once. Any thread. */
 void object_store_interrupt(struct object_store *s);
@@ -72,15 +75,17 @@ err_t object_get(struct object_store *s, const char *key, int64_t position, uint
                  struct why *reterr);
 
 struct object_listing {
-    const char *folder; /* ends with '/' */
+    const char *folder; /* ends with '/'; "" is the top level */
     const char *after;  /* only names that sort after this string; NULL: all */
     /* Called for each direct child, in no particular order. `name` lacks the folder. A child that is itself a
-     * folder has `bytes` -1 and no final '/'. Returning false ends the listing with ERR_OK. */
+     * folder has `bytes` -1 and no final '/'. Returning false ends the listing with ERR_OK. The function may
+     * call the store. Names that are not valid segments are omitted. */
     bool (*visit)(void *arg, struct str name, int64_t bytes);
     void *arg;
 };
 
-/* A folder that does not exist is empty. Memory does not grow with the number of objects. */
+/* A folder that does not exist is empty, and a folder that is listed as a child can be empty too. Memory does
+ * not grow with the number of objects. */
 err_t object_list(struct object_store *s, const struct object_listing *l, struct why *reterr);
 
 /* Absent keys count as deleted. After an error, any subset may have been deleted. */
@@ -88,7 +93,8 @@ err_t object_delete(struct object_store *s, const char *const *keys, size_t n, s
 
 enum object_operation { OBJECT_PUT, OBJECT_GET, OBJECT_LIST, OBJECT_DELETE, OBJECT_OPERATIONS };
 
-/* Each attempt counts as a request, as it does on a provider's bill. */
+/* Each attempt counts as a request, as it does on a provider's bill. ERR_NOT_FOUND, ERR_OUT_OF_RANGE and
+ * ERR_CLOSED do not count as failures. */
 struct object_store_counts {
     uint64_t requests[OBJECT_OPERATIONS], failures[OBJECT_OPERATIONS];
 };

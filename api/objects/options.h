@@ -1,0 +1,24 @@
+/* options - validates the options of an object store, and applies their defaults. No I/O. */
+#ifndef KLAMM_API_OBJECTS_OPTIONS_H
+#define KLAMM_API_OBJECTS_OPTIONS_H
+
+#include "api/objects/object_store.h"
+
+/* The strings are borrowed from the options. */
+struct object_settings {
+    struct str directory; /* null for S3 */
+    bool tls;
+    struct str authority; /* HOST[:PORT] */
+    struct str bucket;    /* can be empty for a directory */
+    struct str prefix;    /* without a final '/'; can be empty */
+    const char *region;
+    const char *credentials_file, *ca_file; /* NULL: the default */
+    bool virtual_hosted;
+    int64_t timeout_ms;
+};
+
+/* ERR_INVALID: `reterr` begins with the name of the option. */
+err_t object_parse_options(const struct object_store_options *o, struct object_settings *ret,
+                           struct why *reterr);
+
+#endif

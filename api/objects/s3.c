@@ -1,0 +1,200 @@
+#include "api/objects/s3.h"
+
+#include "api/objects/key.h"
+#include "api/objects/s3_request.h"
+#include "api/rest/sigv4.h"
+#include "common/mem.h"
+
+/* S3 returns empty pages while it skips delete markers, but not without end. */
+enum { EMPTY_PAGES_MAX = 10000 };
+
+static struct s3_store *get_s3(struct object_store *s)
+{
+    return container_of(s, struct s3_store, store);
+}
+
+static err_t put_object(struct object_store *s, const char *key, const struct object_source *from,
+                        struct why *reterr)
+{
+    struct s3_request request = { .action = S3_PUT, .key = key, .body = from };
+
+    return s3_perform_request(get_s3(s), &request, NULL, reterr);
+}
+
+static err_t get_object(struct object_store *s, const char *key, int64_t position, uint8_t *p, size_t n,
+                        struct why *reterr)
+{
+    struct s3_request request = { .action = S3_GET, .key = key, .range = { position, p, n } };
+
+    return s3_perform_request(get_s3(s), &request, NULL, reterr);
+}
+
+static err_t fetch_page(struct s3_store *s, struct str folder, const char *after, const char *token,
+                        struct s3_document *ret, struct why *reterr)
+{
+    /* Servers interpret other characters in different ways. A shorter bound only returns more names. */
+    struct str bound = str_make(after, object_measure_segment(str_of(after)));
+    OWNED_BUF query = { 0 };
+
+    buf_put_text(&query, "delimiter=%2F&list-type=2&prefix=");
+    uri_encode(folder, false, &query);
+    if (token) {
+        buf_put_text(&query, "&continuation-token=");
+        uri_encode(str_of(token), false, &query);
+    } else if (bound.n) {
+        buf_put_text(&query, "&start-after=");
+        uri_encode(folder, false, &query);
+        uri_encode(bound, false, &query);
+    }
+    return s3_perform_request(s, &(struct s3_request){ .action = S3_LIST, .query = buf_text(&query) }, ret,
+                              reterr);
+}
+
+/* Returns false if the visitor has ended the listing. */
+static bool visit_entry(const struct s3_entry *entry, struct str folder, const struct object_listing *l)
+{
+    struct str name;
+
+    if (strncmp(entry->key, folder.p, folder.n) != 0)
+        return true;
+    name = str_of(entry->key + folder.n);
+    if (entry->bytes < 0 && name.n && name.p[name.n - 1] == '/')
+        name.n--;
+    return l->visit(l->arg, name, entry->bytes);
+}
+
+struct paging {
+    char *token;
+    char *checkpoint; /* an earlier token, renewed at doubling intervals so that any cycle returns to it */
+    uint64_t pages, empty_pages;
+};
+
+static void release_paging(struct paging *p)
+{
+    mem_free(p->token);
+    mem_free(p->checkpoint);
+}
+
+static err_t advance_paging(struct paging *p, const struct s3_document *page, struct why *reterr)
+{
+    p->empty_pages = page->entries_n ? 0 : p->empty_pages + 1;
+    if (p->empty_pages > EMPTY_PAGES_MAX || (p->checkpoint && strcmp(p->checkpoint, page->next_token) == 0))
+        return why(reterr, ERR_IO, "the server's listing does not advance");
+    mem_free(p->token);
+    p->token = mem_strdup(page->next_token);
+    p->pages++;
+    if (!(p->pages & (p->pages - 1))) {
+        mem_free(p->checkpoint);
+        p->checkpoint = mem_strdup(p->token);
+    }
+    return ERR_OK;
+}
+
+/* A page is visited only when it is complete, so that a repeated request never repeats a name. */
+static err_t list_objects(struct object_store *s, const struct object_listing *l, struct why *reterr)
+{
+    OWNED_MEM char *folder = mem_printf("%s%s", get_s3(s)->prefix, l->folder);
+    __attribute__((cleanup(release_paging))) struct paging paging = { 0 };
+
+    for (;;) {
+        OWNED_S3_DOCUMENT page = { 0 };
+        err_t e = fetch_page(get_s3(s), str_of(folder), l->after, paging.token, &page, reterr);
+
+        for (size_t i = 0; !e && i < page.entries_n; i++) {
+            if (!visit_entry(&page.entries[i], str_of(folder), l))
+                return ERR_OK;
+            e = object_check_interrupt(s, reterr);
+        }
+        if (e || !page.next_token)
+            return e;
+        e = advance_paging(&paging, &page, reterr);
+        if (e)
+            return e;
+    }
+}
+
+static err_t delete_batch(struct s3_store *s, const char *const *keys, size_t n, struct why *reterr)
+{
+    OWNED_BUF xml = { 0 };
+    struct slice bytes;
+    struct object_source body;
+    struct s3_request request = { .action = S3_DELETE_MANY, .query = "delete=", .body = &body };
+
+    buf_put_text(&xml, "<Delete xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><Quiet>true</Quiet>");
+    for (size_t i = 0; i < n; i++)
+        buf_printf(&xml, "<Object><Key>%s%s</Key></Object>", s->prefix, keys[i]);
+    buf_put_text(&xml, "</Delete>");
+    bytes = buf_slice(&xml);
+    body = object_make_source(&bytes);
+    return s3_perform_request(s, &request, NULL, reterr);
+}
+
+static err_t delete_objects(struct object_store *store, const char *const *keys, size_t n, struct why *reterr)
+{
+    struct s3_store *s = get_s3(store);
+    err_t e = atomic_load(&s->lacks_batch_delete) ? ERR_UNSUPPORTED : delete_batch(s, keys, n, reterr);
+
+    if (e != ERR_UNSUPPORTED)
+        return e;
+    atomic_store(&s->lacks_batch_delete, true);
+    for (size_t i = 0; i < n; i++) {
+        struct s3_request request = { .action = S3_DELETE_ONE, .key = keys[i] };
+
+        e = s3_perform_request(s, &request, NULL, reterr);
+        if (e)
+            return e;
+    }
+    return ERR_OK;
+}
+
+static void wake_calls(struct object_store *s)
+{
+    s3_transport_interrupt(get_s3(s)->transport);
+}
+
+static void destroy_store(struct object_store *store)
+{
+    struct s3_store *s = get_s3(store);
+
+    s3_transport_free(s->transport);
+    mem_free(s->host);
+    mem_free(s->bucket_path);
+    mem_free(s->prefix);
+    mem_free(s->region);
+    mem_free(s->credentials_file);
+    mem_free(s);
+}
+
+err_t s3_store_new(const struct object_settings *settings, struct object_store **ret, struct why *reterr)
+{
+    static const struct object_backend backend = {
+        .put = put_object,
+        .get = get_object,
+        .list = list_objects,
+        .remove = delete_objects,
+        .wake = wake_calls,
+        .destroy = destroy_store,
+    };
+    struct s3_transport *transport;
+    struct s3_store *s;
+    err_t e = s3_transport_new(settings, &transport, reterr);
+
+    if (e)
+        return e;
+    s = mem_new(struct s3_store);
+    s->store.backend = &backend;
+    s->transport = transport;
+    s->tls = settings->tls;
+    if (settings->virtual_hosted) {
+        s->host = mem_printf("%.*s.%.*s", STR_ARG(settings->bucket), STR_ARG(settings->authority));
+        s->bucket_path = mem_strdup("");
+    } else {
+        s->host = mem_printf("%.*s", STR_ARG(settings->authority));
+        s->bucket_path = mem_printf("/%.*s", STR_ARG(settings->bucket));
+    }
+    s->prefix = mem_printf("%.*s%s", STR_ARG(settings->prefix), settings->prefix.n ? "/" : "");
+    s->region = mem_strdup(settings->region);
+    s->credentials_file = settings->credentials_file ? mem_strdup(settings->credentials_file) : NULL;
+    *ret = &s->store;
+    return ERR_OK;
+}

@@ -1,0 +1,205 @@
+#include "api/objects/s3_request.h"
+
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "api/rest/credentials.h"
+#include "api/rest/sigv4.h"
+#include "common/base64.h"
+#include "common/clock.h"
+#include "common/rng.h"
+
+enum { DIGEST_CHUNK_BYTES = 256 << 10, FIRST_BACKOFF_MS = 100, HEADERS_MAX = 7 };
+
+static const struct {
+    const char *method;
+    enum object_operation operation;
+} actions[] = {
+    [S3_PUT] = { "PUT", OBJECT_PUT },
+    [S3_GET] = { "GET", OBJECT_GET },
+    [S3_LIST] = { "GET", OBJECT_LIST },
+    [S3_DELETE_MANY] = { "POST", OBJECT_DELETE },
+    [S3_DELETE_ONE] = { "DELETE", OBJECT_DELETE },
+};
+
+/* The parts of a request that every attempt shares. */
+struct call {
+    struct s3_store *store;
+    const struct s3_request *request;
+    const char *path, *url, *md5;
+};
+
+/* Appends the value of Content-MD5, the only checksum that every server verifies. */
+static err_t compute_md5(const struct s3_store *s, const struct object_source *from, struct buf *ret,
+                         struct why *reterr)
+{
+    OWNED_MEM uint8_t *chunk = mem_resize(NULL, DIGEST_CHUNK_BYTES);
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    bool is_available = context && EVP_DigestInit_ex(context, EVP_md5(), NULL);
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    unsigned digest_n = 0;
+    err_t e = ERR_OK;
+
+    for (int64_t at = 0; is_available && !e && at < from->n; at += DIGEST_CHUNK_BYTES) {
+        size_t n = from->n - at < DIGEST_CHUNK_BYTES ? (size_t)(from->n - at) : DIGEST_CHUNK_BYTES;
+
+        e = object_check_interrupt(&s->store, reterr);
+        if (!e)
+            e = object_read_source(from, at, chunk, n, reterr);
+        if (!e)
+            is_available = EVP_DigestUpdate(context, chunk, n);
+    }
+    if (!e && !(is_available && EVP_DigestFinal_ex(context, digest, &digest_n)))
+        e = why(reterr, ERR_IO, "OpenSSL cannot compute an MD5 checksum");
+    EVP_MD_CTX_free(context);
+    if (!e)
+        base64_put(ret, slice_make(digest, digest_n));
+    return e;
+}
+
+static bool is_header_safe(const char *text)
+{
+    for (; text && *text; text++)
+        if ((unsigned char)*text <= ' ' || (unsigned char)*text > '~')
+            return false;
+    return true;
+}
+
+/* Reading the file costs little next to a request, and a rotated key takes effect at once. */
+static err_t load_credentials(const struct s3_store *s, struct credentials **ret, struct why *reterr)
+{
+    struct why cause = { "" };
+    err_t e = credentials_find(s->credentials_file, NULL, ret, &cause);
+
+    if (e == ERR_NOT_FOUND && !s->credentials_file)
+        return why(reterr, ERR_UNAUTHENTICATED,
+                   "no credentials found: configure a credentials file, or set AWS_ACCESS_KEY_ID and "
+                   "AWS_SECRET_ACCESS_KEY");
+    if (e)
+        return why(reterr, e == ERR_NOMEM ? ERR_BUSY : ERR_UNAUTHENTICATED, "%s", cause.text);
+    if (!is_header_safe((*ret)->access_key) || !is_header_safe((*ret)->session_token))
+        return why(reterr, ERR_UNAUTHENTICATED,
+                   "the access key ID or the session token contains a space or an invalid character");
+    return ERR_OK;
+}
+
+static void put_header_line(struct buf *lines, struct str name, struct str value)
+{
+    buf_printf(lines, "%.*s: %.*s", STR_ARG(name), STR_ARG(value));
+    buf_put_u8(lines, 0);
+}
+
+/* sigv4_sign escapes the path twice, which S3 does not. Valid keys have nothing to escape. */
+static err_t sign_request(const struct call *call, const struct credentials *c, struct buf *ret,
+                          struct why *reterr)
+{
+    const struct s3_request *request = call->request;
+    OWNED_BUF authorization = { 0 };
+    char timestamp[17], range[64];
+    struct sigv4_header headers[HEADERS_MAX];
+    struct sigv4_request r = {
+        .method = str_of(actions[request->action].method),
+        .path = str_of(call->path),
+        .query = str_of(request->query ? request->query : ""),
+        .headers = headers,
+    };
+
+    sigv4_timestamp(clock_wall_ms(), timestamp);
+    headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("Host"), str_of(call->store->host) };
+    headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("X-Amz-Date"), str_of(timestamp) };
+    headers[r.headers_n++] =
+        (struct sigv4_header){ STR_LIT("X-Amz-Content-Sha256"), STR_LIT("UNSIGNED-PAYLOAD") };
+    if (c->session_token)
+        headers[r.headers_n++] =
+            (struct sigv4_header){ STR_LIT("X-Amz-Security-Token"), str_of(c->session_token) };
+    if (request->body) {
+        const char *type = request->action == S3_PUT ? "application/octet-stream" : "application/xml";
+
+        headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("Content-MD5"), str_of(call->md5) };
+        headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("Content-Type"), str_of(type) };
+    }
+    if (request->action == S3_GET) {
+        snprintf(range, sizeof(range), "bytes=%" PRId64 "-%" PRId64, request->range.position,
+                 request->range.position + (int64_t)request->range.n - 1);
+        headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("Range"), str_of(range) };
+    }
+    if (sigv4_sign(&r, str_of(c->access_key), str_of(c->secret), str_of(call->store->region), str_of("s3"),
+                   &authorization, reterr))
+        return ERR_IO;
+    for (unsigned i = 0; i < r.headers_n; i++)
+        put_header_line(ret, headers[i].name, headers[i].value);
+    put_header_line(ret, str_of("Authorization"), str_of(buf_text(&authorization)));
+    return ERR_OK;
+}
+
+static struct s3_verdict make_attempt(const struct call *call, bool is_retry, struct s3_document *ret,
+                                      struct why *reterr)
+{
+    const struct s3_request *request = call->request;
+    struct s3_response response = { .action = request->action, .range = request->range };
+    OWNED(credentials) credentials = NULL;
+    OWNED_BUF headers = { 0 };
+    struct s3_verdict verdict = { load_credentials(call->store, &credentials, reterr), false };
+
+    if (!verdict.error)
+        verdict.error = sign_request(call, credentials, &headers, reterr);
+    if (!verdict.error) {
+        /* A new connection can reach a healthier server behind the same name. */
+        struct s3_http_request http = { actions[request->action].method, call->url, buf_slice(&headers),
+                                        request->body, is_retry };
+
+        verdict = s3_transport_send(call->store->transport, &http, &response, reterr);
+    }
+    if (!verdict.error)
+        verdict = s3_judge_response(&response, ret, reterr);
+    s3_response_done(&response);
+    return verdict;
+}
+
+static int choose_backoff_ms(int attempt)
+{
+    int half = (FIRST_BACKOFF_MS << (attempt - 1)) / 2;
+    uint16_t jitter;
+
+    rng_system(&jitter, sizeof(jitter));
+    return half + jitter % (half + 1);
+}
+
+static err_t repeat_attempts(const struct call *call, struct s3_document *ret, struct why *reterr)
+{
+    struct s3_store *s = call->store;
+
+    for (int attempt = 1; !object_check_interrupt(&s->store, reterr); attempt++) {
+        OWNED_S3_DOCUMENT document = { 0 };
+        struct why cause = { "" };
+        struct s3_verdict verdict = make_attempt(call, attempt > 1, &document, &cause);
+
+        object_count_attempt(&s->store, actions[call->request->action].operation, verdict.error);
+        if (!verdict.error && ret) {
+            *ret = document;
+            document = (struct s3_document){ 0 };
+        }
+        if (!verdict.error)
+            return ERR_OK;
+        if (!verdict.is_transient)
+            return why(reterr, verdict.error, "%s", cause.text);
+        if (attempt == S3_ATTEMPTS_MAX)
+            return why(reterr, verdict.error, "%s; gave up after %d attempts", cause.text, attempt);
+        s3_transport_pause(s->transport, choose_backoff_ms(attempt));
+    }
+    return ERR_CLOSED;
+}
+
+err_t s3_perform_request(struct s3_store *s, const struct s3_request *request, struct s3_document *ret,
+                         struct why *reterr)
+{
+    OWNED_MEM char *path = request->key ? mem_printf("%s/%s%s", s->bucket_path, s->prefix, request->key)
+                                        : mem_strdup(*s->bucket_path ? s->bucket_path : "/");
+    OWNED_MEM char *url = mem_printf("%s://%s%s%s%s", s->tls ? "https" : "http", s->host, path,
+                                     request->query ? "?" : "", request->query ? request->query : "");
+    OWNED_BUF md5 = { 0 };
+    err_t e = request->body ? compute_md5(s, request->body, &md5, reterr) : ERR_OK;
+
+    return e ? e : repeat_attempts(&(struct call){ s, request, path, url, buf_text(&md5) }, ret, reterr);
+}
