@@ -120,6 +120,9 @@ $(addprefix $B/,$(STALL_FREE_TESTS)): LDLIBS += -Wl,--wrap=clock_mono_ms -Wl,--w
 $B/tests/interop/%: $B/tests/interop/%.o $B/libtest.a $B/libbroker.a $(BASE)
 	$(link)
 
+$B/tests/objects/contract: $B/tests/objects/contract.o $B/libtest.a $(BASE)
+	$(link) -lcmocka
+
 $B/tests/threads/race_probe: $B/tests/threads/race_probe.o
 	$(link)
 
@@ -277,4 +280,5 @@ clean:
 
 -include $(OBJ:.o=.d) $(SIM_SHARED:.o=.d) $(SIM_SHARED.fleet_sim:.o=.d) $(SIM_SHARED.append_sim:.o=.d) \
          $(SIMS:%=%.d) $(FUZZ:%=%.d) $B/tests/fuzz/replay.d \
-         $(patsubst %.c,$B/%.d,$(wildcard tests/interop/*/*.c tests/bench/*.c tests/faults/*.c tests/hosts/*.c))
+         $(patsubst %.c,$B/%.d,$(wildcard tests/interop/*/*.c tests/bench/*.c tests/faults/*.c tests/hosts/*.c \
+             tests/objects/*.c))

@@ -15,7 +15,7 @@ INTEROP      := $(addprefix interop-,codec log metadata clients config tools rep
                   records security sasl iam acls share tls quorum properties)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
-                threads-all faults-threads power-cuts-threads arm
+                threads-all faults-threads power-cuts-threads arm object-stores
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
@@ -84,6 +84,8 @@ suite.terraform       = tests/terraform/run.sh
 suite.terraform-aws   = tests/interop/terraform/run.sh
 suite.console         = tests/console/run.sh
 suite.prometheus      = tests/prometheus/run.sh
+suite.object-stores   = python3 -B tests/objects/contract_test.py $(needs.object-stores)
+needs.object-stores   = $B/tests/objects/contract
 suite.hosts           = tests/hosts/run.sh
 needs.hosts           = $(HOSTS_TOOLS)
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
