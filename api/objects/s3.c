@@ -51,13 +51,14 @@ static err_t fetch_page(struct s3_store *s, struct str folder, const char *after
 }
 
 /* Returns false if the visitor has ended the listing. */
-static bool visit_entry(const struct s3_entry *entry, struct str folder, const struct object_listing *l)
+static bool visit_entry(const struct s3_entry *entry, const char *folder, const struct object_listing *l)
 {
+    size_t folder_n = strlen(folder);
     struct str name;
 
-    if (strncmp(entry->key, folder.p, folder.n) != 0)
+    if (strncmp(entry->key, folder, folder_n) != 0)
         return true;
-    name = str_of(entry->key + folder.n);
+    name = str_of(entry->key + folder_n);
     if (entry->bytes < 0 && name.n && name.p[name.n - 1] == '/')
         name.n--;
     return l->visit(l->arg, name, entry->bytes);
@@ -101,7 +102,7 @@ static err_t list_objects(struct object_store *s, const struct object_listing *l
         err_t e = fetch_page(get_s3(s), str_of(folder), l->after, paging.token, &page, reterr);
 
         for (size_t i = 0; !e && i < page.entries_n; i++) {
-            if (!visit_entry(&page.entries[i], str_of(folder), l))
+            if (!visit_entry(&page.entries[i], folder, l))
                 return ERR_OK;
             e = object_check_interrupt(s, reterr);
         }
