@@ -79,8 +79,8 @@ static int start_server(void **state)
 static int stop_server(void **state)
 {
     (void)state;
+    scripted_http_stop(server); /* first, because its thread can still be interrupting the store */
     store = object_store_free(store);
-    scripted_http_stop(server);
     mem_free(credentials_file);
     return 0;
 }
