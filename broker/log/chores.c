@@ -211,7 +211,8 @@ static err_t replace(struct chore *c)
 {
     struct path p = path_in(c->dir, c->name);
 
-    return checkpoint_replace_soft(c->fs, p.text, buf_slice(&c->content));
+    return c->sync ? fs_replace(c->fs, p.text, buf_slice(&c->content), 0644)
+                   : checkpoint_replace_soft(c->fs, p.text, buf_slice(&c->content));
 }
 
 static err_t remove_files(struct chore *c)
@@ -424,6 +425,14 @@ static struct chore *replacer(struct log *l, const char *name, struct slice cont
 err_t chore_replace(struct log *l, const char *name, struct slice content)
 {
     return put(l, replacer(l, name, content));
+}
+
+err_t chore_replace_durably(struct log *l, const char *name, struct slice content)
+{
+    struct chore *c = replacer(l, name, content);
+
+    c->sync = true;
+    return put(l, c);
 }
 
 err_t chore_replace_first(struct log *l, const char *name, struct slice content)
@@ -729,7 +738,7 @@ err_t chores_end(struct log *l, struct chores *c, err_t run)
         take_over(l, list_item(node, struct chore, node));
     l->cutting = is_to_be_cut(l);
     if (list_empty(&l->chores))
-        l->settled_start = l->start;
+        l->settled_start = log_start_offset(l);
     free_all(&c->todo);
     free_all(&c->refused);
     mem_free(c);

@@ -27,7 +27,9 @@ struct chores; /* under way */
 
 /* Replaces `name` in the log's directory, softly (checkpoint.h); `content` is copied. */
 err_t chore_replace(struct log *l, const char *name, struct slice content);
-/* The same before anything is appended. */
+/* The same, but the file survives a power cut once the chore is done. */
+err_t chore_replace_durably(struct log *l, const char *name, struct slice content);
+/* As chore_replace, before anything is appended. */
 err_t chore_replace_first(struct log *l, const char *name, struct slice content);
 /* The files of `s`, which the log lets go, through its trash if it has one. */
 err_t chore_remove(struct log *l, const struct segment *s);

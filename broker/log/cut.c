@@ -11,6 +11,10 @@ static void lower_to(struct log *l, int64_t end)
         PUBLISH(l->recovery_point, end);
     if (l->high_watermark > end)
         PUBLISH(l->high_watermark, end);
+    if (l->uploaded > end)
+        l->uploaded = end;
+    if (l->unsynced_start > end)
+        PUBLISH(l->unsynced_start, end);
     log_flush_cut(l, end);
     if (l->held >= end)
         l->held = INT64_MAX;
@@ -111,8 +115,10 @@ err_t log_truncate(struct log *l, int64_t offset)
         return e;
     if (offset >= l->end)
         return drop_empty_epoch(l);
-    if (offset <= l->start)
+    if (offset <= log_start_offset(l))
         return log_restart_at(l, offset);
+    if (offset < l->start)
+        return log_restart_remote(l, offset, &(struct log_history){ l->remote_start, &l->epochs, { 0 } });
     if (open_for_cut(l->segments[log_floor(l, offset)]) == ERR_NOMEM)
         return ERR_NOMEM;
     e = announce(l, offset);
@@ -134,7 +140,8 @@ err_t log_truncate(struct log *l, int64_t offset)
     return settle_files(l);
 }
 
-err_t log_restart_at(struct log *l, int64_t offset)
+/* `h` is NULL unless the log is tiered. */
+static err_t restart_log(struct log *l, int64_t offset, const struct log_history *h)
 {
     struct segment *s;
     int64_t now_ms = clock_wall_ms();
@@ -146,6 +153,10 @@ err_t log_restart_at(struct log *l, int64_t offset)
         return e;
     if (l->tail)
         l->tail->n = 0;
+    if (h)
+        e = log_install_history(l, offset, h);
+    else
+        epochs_clear(&l->epochs);
     s = segment_new(l->fs, l->dir, offset, now_ms);
     s->index_loaded = true;
     log_push_segment(l, s);
@@ -155,9 +166,9 @@ err_t log_restart_at(struct log *l, int64_t offset)
         e = chore_create(l, s);
     l->names_dirty = true;
     l->broken |= e != ERR_OK;
-    epochs_clear(&l->epochs);
     PUBLISH(l->start, offset);
     lower_to(l, offset);
+    PUBLISH(l->unsynced_start, h && h->start < offset ? offset : 0);
     PUBLISH(l->end, offset);
     PUBLISH(l->recovery_point, offset);
     PUBLISH(l->high_watermark, offset);
@@ -166,17 +177,32 @@ err_t log_restart_at(struct log *l, int64_t offset)
     return e ? e : settle_files(l);
 }
 
+err_t log_restart_at(struct log *l, int64_t offset)
+{
+    struct log_history none = { .start = offset, .epochs = &(struct epochs){ 0 } };
+
+    return restart_log(l, offset, log_is_tiered(l) ? &none : NULL);
+}
+
+err_t log_restart_remote(struct log *l, int64_t offset, const struct log_history *h)
+{
+    return restart_log(l, offset, h);
+}
+
 err_t log_raise_start(struct log *l, int64_t offset)
 {
     err_t e = ERR_OK;
 
     if (l->broken)
         return ERR_IO;
-    if (offset <= l->start)
+    if (offset <= log_start_offset(l))
         return ERR_OK;
     if (offset > l->end)
         return ERR_OUT_OF_RANGE;
-    PUBLISH(l->start, offset);
+    if (l->start < offset)
+        PUBLISH(l->start, offset);
+    if (log_is_tiered(l))
+        e = log_set_remote_start(l, offset);
     if (l->high_watermark < offset)
         PUBLISH(l->high_watermark, offset);
     epochs_truncate_start(&l->epochs, offset);

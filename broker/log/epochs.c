@@ -59,12 +59,43 @@ void epochs_clear(struct epochs *c)
     c->n = 0;
 }
 
+void epochs_prepend(struct epochs *c, const struct epochs *older, int64_t end)
+{
+    struct epochs all = { 0 };
+
+    if (c->n)
+        end = c->entries[0].start;
+    for (uint32_t i = 0; i < older->n && older->entries[i].start < end; i++)
+        epochs_assign(&all, older->entries[i].epoch, older->entries[i].start);
+    if (!all.n)
+        return;
+    for (uint32_t i = 0; i < c->n; i++)
+        epochs_assign(&all, c->entries[i].epoch, c->entries[i].start);
+    epochs_done(c);
+    *c = all;
+}
+
+int32_t epochs_find(const struct epochs *c, int64_t offset, int64_t *ret_end)
+{
+    uint32_t low = 0, high = c->n;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (c->entries[middle].start <= offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *ret_end = low < c->n ? c->entries[low].start : INT64_MAX;
+    return low ? c->entries[low - 1].epoch : -1;
+}
+
 int32_t epochs_of(const struct epochs *c, int64_t offset)
 {
-    for (uint32_t i = c->n; i > 0; i--)
-        if (c->entries[i - 1].start <= offset)
-            return c->entries[i - 1].epoch;
-    return -1;
+    int64_t end;
+
+    return epochs_find(c, offset, &end);
 }
 
 void epochs_end_offset(const struct epochs *c, int32_t epoch, int64_t log_end, int32_t *ret_epoch,

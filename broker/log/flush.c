@@ -233,6 +233,8 @@ err_t log_flush_end(struct log *l, struct log_flush *f, err_t run)
     } else if (f->up_to > l->recovery_point) {
         PUBLISH(l->recovery_point, f->up_to);
     }
+    if (!run && f->up_to >= l->unsynced_start)
+        PUBLISH(l->unsynced_start, 0);
     release_held(l);
     flush_free(f);
     return run;

@@ -44,8 +44,12 @@ static void draw_jitter(struct log *l)
 
 void log_reconfigure(struct log *l, const struct log_config *c)
 {
+    bool is_new_generation = l->segments_n && c->remote_generation != l->config.remote_generation;
+
     l->config = *c;
     draw_jitter(l);
+    if (is_new_generation)
+        log_reset_remote(l);
 }
 
 void log_push_segment(struct log *l, struct segment *s)
@@ -277,6 +281,7 @@ err_t log_new(const struct log_open *o, struct log **ret, struct why *reterr)
     memset(l->warm, 0xff, sizeof(l->warm)); /* -1: none */
     l->held = INT64_MAX;
     l->prepared_fd = -1;
+    l->remote_start = o->config.remote_generation ? 0 : -1;
     list_init(&l->chores);
     list_init(&l->flusher_node);
     list_init(&l->flusher_logs);
@@ -293,7 +298,7 @@ err_t log_new(const struct log_open *o, struct log **ret, struct why *reterr)
         log_free(l, false);
         return e;
     }
-    l->settled_start = l->start;
+    l->settled_start = log_start_offset(l);
     log_check(l);
     *ret = l;
     return ERR_OK;
@@ -345,12 +350,19 @@ err_t log_close(struct log *l, bool clean)
 
 int64_t log_start_offset(const struct log *l)
 {
+    int64_t remote = OBSERVE(l->remote_start);
+
+    return remote >= 0 ? remote : OBSERVE(l->start);
+}
+
+int64_t log_local_start_offset(const struct log *l)
+{
     return OBSERVE(l->start);
 }
 
 int64_t log_settled_start(const struct log *l)
 {
-    return l->doing || !list_empty(&l->chores) ? l->settled_start : l->start;
+    return l->doing || !list_empty(&l->chores) ? l->settled_start : log_start_offset(l);
 }
 
 int64_t log_end_offset(const struct log *l)
@@ -480,6 +492,7 @@ void log_check(const struct log *l)
 
     INVARIANT(l->segments_n > 0);
     INVARIANT(l->start <= l->high_watermark && l->high_watermark <= l->end);
+    INVARIANT(l->remote_start <= l->start && (l->remote_start >= 0) == log_is_tiered(l));
     INVARIANT(l->recovery_point <= l->end && l->segments[0]->base <= l->start);
     INVARIANT(!l->epochs.n || l->epochs.entries[l->epochs.n - 1].start <= l->end);
     INVARIANT(l->broken || log_active(l)->next == l->end);

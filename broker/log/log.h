@@ -67,6 +67,9 @@ struct log_config {
     int32_t max_message_bytes;    /* max.message.bytes */
     int64_t flush_messages, flush_ms;
     int64_t retention_bytes, retention_ms;
+    int64_t remote_generation;    /* identifies one period of remote.storage.enable=true; 0: not tiered */
+    int64_t local_retention_bytes, local_retention_ms; /* of a tiered log; -1: unlimited */
+    bool remote_copy_disabled;    /* remote.log.copy.disable */
     int64_t file_delete_delay_ms;
     bool compact, delete_;        /* cleanup.policy */
     double min_cleanable_dirty_ratio;
@@ -135,6 +138,9 @@ int64_t log_settled_start(const struct log *l);
 
 /* Any thread. */
 int64_t log_start_offset(const struct log *l);
+/* The first offset that log_read accepts. It differs from log_start_offset only in a tiered log (remote.h),
+ * where it takes the place of log_start in the contracts of reads and of the high watermark. */
+int64_t log_local_start_offset(const struct log *l);
 int64_t log_end_offset(const struct log *l);
 int64_t log_recovery_point(const struct log *l); /* everything below is on the device */
 int64_t log_high_watermark(const struct log *l); /* as last set; [log_start, log_end] */

@@ -10,6 +10,7 @@
 #include "broker/log/checkpoint.h"
 #include "broker/log/log_dir_internal.h"
 #include "broker/log/names.h"
+#include "broker/log/remote.h"
 #include "broker/log/trash.h"
 #include "common/clock.h"
 #include "common/fs.h"
@@ -444,8 +445,8 @@ static void part_refresh(struct part *p)
 {
     if (!p->log)
         return;
-    p->recovery_point = log_recovery_point(p->log);
-    p->high_watermark = log_high_watermark(p->log);
+    p->recovery_point = log_limit_promise(p->log, log_recovery_point(p->log));
+    p->high_watermark = log_limit_promise(p->log, log_high_watermark(p->log));
     p->log_start = log_start_offset(p->log);
 }
 

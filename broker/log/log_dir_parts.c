@@ -97,8 +97,8 @@ static struct part *take_out(struct log_dir *d, struct log *l)
     pthread_mutex_lock(&d->lock);
     p = log_dir_part_of(d, l);
     INVARIANT(p->log == l);
-    p->recovery_point = log_recovery_point(l);
-    p->high_watermark = log_high_watermark(l);
+    p->recovery_point = log_limit_promise(l, log_recovery_point(l));
+    p->high_watermark = log_limit_promise(l, log_high_watermark(l));
     p->log_start = log_start_offset(l);
     p->log = NULL;
     p->busy = true;

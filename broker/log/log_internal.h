@@ -8,6 +8,7 @@
 #include "broker/log/epochs.h"
 #include "broker/log/flusher.h"
 #include "broker/log/log.h"
+#include "broker/log/remote.h"
 #include "broker/log/segment.h"
 #include "broker/log/tail.h"
 
@@ -38,6 +39,9 @@ struct log {
                                  * opening drops anyway: the next append stores them */
 
     int64_t start, end, recovery_point, high_watermark, bytes; /* PUBLISH, OBSERVE */
+    int64_t remote_start;       /* log_start_offset of a tiered log, at most `start`; otherwise -1 */
+    int64_t uploaded;           /* log_set_uploaded */
+    bool awaits_upload;
 
     void *owner;
     void (*rolled)(struct log *l, int64_t base);
@@ -73,6 +77,8 @@ struct log {
     bool metadata_log;
     bool broken;
     bool writing;               /* between the begin and the end of a log_write */
+    bool has_remote_file;       /* LOG_REMOTE_FILE is written, or its chore is queued */
+    int64_t unsynced_start;     /* tiered: the offsets jumped here, and no flush has followed; otherwise 0 */
     bool names_dirty;           /* files came, went or were replaced since the last sync */
     bool dir_new;               /* the directory itself is not synced into its parent yet */
     bool used;                  /* appended to or read since the last log_retain */
@@ -128,5 +134,14 @@ err_t log_sync_aborted(struct log *l);
 /* Completes or undoes what a compaction or deletion left half done; `names` lists the directory,
  * before and after. */
 err_t log_tidy(struct log *l, char **names, struct why *reterr);
+
+/* Sets and stores `remote_start`. */
+err_t log_set_remote_start(struct log *l, int64_t start);
+/* Reads `remote_start` of a log that is being opened. `checkpoint` is log_open.log_start. */
+err_t log_load_remote_start(struct log *l, int64_t checkpoint);
+/* remote_generation has changed: the log forgets everything below its local start. */
+void log_reset_remote(struct log *l);
+/* Replaces the epochs and `remote_start` of a log that is about to restart at `offset`. */
+err_t log_install_history(struct log *l, int64_t offset, const struct log_history *h);
 
 #endif

@@ -179,6 +179,15 @@ err_t log_read(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_of
     return e || offset >= limit_offset || offset == l->end ? e : trust_check_span(l, offset, ret);
 }
 
+err_t log_read_unchecked(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_offset,
+                         struct log_span *ret)
+{
+    *ret = (struct log_span){ .fd = -1 };
+    if (offset < l->start || offset > l->end)
+        return ERR_OUT_OF_RANGE;
+    return read_span(l, offset, max_bytes, limit_offset, true, ret);
+}
+
 int64_t log_kept_offset(const struct log *l)
 {
     return l->segments[0]->base;

@@ -467,7 +467,7 @@ static err_t settle_epochs(struct recovery *r, const struct buf *text)
     epochs_truncate_end(c, r->l->end);
     end = c->changed;
     c->changed = false;
-    epochs_truncate_start(c, r->l->start);
+    epochs_truncate_start(c, log_start_offset(r->l));
     other |= c->changed;
     c->changed = other || end;
     r->l->epochs_wait = end && !other;
@@ -674,6 +674,9 @@ static err_t open_existing(struct recovery *r, char **names)
     if (e)
         return e;
     set_offsets(r);
+    e = log_load_remote_start(l, r->o->log_start);
+    if (e)
+        return why(r->reterr, e, "%s/%s: %s", l->dir, LOG_REMOTE_FILE, fs_error_text(e));
     if (l->end < l->start)
         return log_restart_at(l, l->start);
     if (!r->o->clean && segment_empty(log_active(l))) /* what it tells of was lost */
@@ -692,9 +695,10 @@ static err_t make_directory(struct recovery *r)
     if (e)
         return why(r->reterr, e, "%s: cannot create the directory: %s", r->l->dir, fs_error_text(e));
     e = make_first(r, r->o->log_start > 0 ? r->o->log_start : 0);
-    if (!e)
-        set_offsets(r);
-    return e;
+    if (e)
+        return e;
+    set_offsets(r);
+    return log_load_remote_start(r->l, r->o->log_start);
 }
 
 /* Nothing lies there: all that is to be known of it is. */

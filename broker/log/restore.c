@@ -86,7 +86,7 @@ err_t log_correct_epochs(struct log *l, int64_t base, int64_t next, const struct
         if (later->epoch > epochs_last(&fixed))
             epochs_assign(&fixed, later->epoch, later->start > next ? later->start : next);
     }
-    epochs_truncate_start(&fixed, l->start);
+    epochs_truncate_start(&fixed, log_start_offset(l));
     epochs_done(&l->epochs);
     l->epochs = fixed;
     l->epochs.changed = true;

@@ -23,20 +23,35 @@ static int64_t segment_time(struct segment *s)
     return stat(fs_local(p.text), &st) ? INT64_MAX : (int64_t)st.st_mtime * 1000;
 }
 
+/* Whether retention removes only the local copy of a segment. */
+static bool is_uploading(const struct log *l)
+{
+    return log_is_tiered(l) && !l->config.remote_copy_disabled;
+}
+
+/* The limit on the local segments, or a negative number. */
+static int64_t choose_limit(const struct log *l, int64_t total, int64_t local)
+{
+    if (is_uploading(l))
+        return local;
+    return l->config.delete_ ? total : -1;
+}
+
 static bool due_by_time(const struct log *l, struct segment *s, int64_t now_ms)
 {
-    int64_t t;
+    int64_t limit = choose_limit(l, l->config.retention_ms, l->config.local_retention_ms), t;
 
-    if (!l->config.delete_ || l->config.retention_ms < 0)
+    if (limit < 0)
         return false;
     t = segment_time(s);
-    return t <= now_ms && now_ms - t > l->config.retention_ms;
+    return t <= now_ms && now_ms - t > limit;
 }
 
 static bool due_by_size(const struct log *l, const struct segment *s)
 {
-    return l->config.delete_ && l->config.retention_bytes >= 0 &&
-           l->bytes - l->config.retention_bytes >= s->size;
+    int64_t limit = choose_limit(l, l->config.retention_bytes, l->config.local_retention_bytes);
+
+    return limit >= 0 && l->bytes - limit >= s->size;
 }
 
 /* A damaged time index can make a segment look old. */
@@ -61,14 +76,26 @@ static bool oldest_due(struct log *l, int64_t now_ms, int64_t high_watermark)
 
 static err_t drop_oldest(struct log *l, int64_t now_ms)
 {
+    int64_t upper;
     err_t e = ERR_OK;
 
     if (l->segments_n == 1)
         e = log_roll(l, l->end, now_ms);
+    if (e)
+        return e;
+    upper = l->segments[1]->base;
+    l->awaits_upload = is_uploading(l) && upper > l->uploaded && upper > l->start;
+    if (l->awaits_upload)
+        return ERR_OK;
+    /* The file's generation tells a later start whether the dropped records are still in the store. */
+    if (is_uploading(l) && !l->has_remote_file)
+        e = log_set_remote_start(l, l->remote_start);
     if (!e)
         e = log_drop_segment(l, 0);
     if (e)
         return e;
+    if (log_is_tiered(l) && l->recovery_point < upper)
+        PUBLISH(l->unsynced_start, upper);
     if (l->start < l->segments[0]->base)
         PUBLISH(l->start, l->segments[0]->base);
     if (l->recovery_point < l->start)
@@ -129,14 +156,17 @@ err_t log_retain(struct log *l, int64_t now_ms, int64_t high_watermark, int64_t 
         return ERR_IO;
     if (!l->metadata_log && log_roll_due(l, 0, l->end, -1, now_ms))
         e = log_roll(l, l->end, now_ms);
-    while (!e && oldest_due(l, now_ms, high_watermark))
+    l->awaits_upload = false;
+    while (!e && !l->awaits_upload && oldest_due(l, now_ms, high_watermark))
         e = drop_oldest(l, now_ms);
     waits = e == ERR_BUSY;
     if (waits)
         e = ERR_OK;
     *ret_freed = before - l->bytes;
-    if (l->start != start) {
+    if (l->start != start && !is_uploading(l)) {
         epochs_truncate_start(&l->epochs, l->start);
+        if (log_is_tiered(l) && log_set_remote_start(l, l->start))
+            l->broken = true;
         if (!e)
             e = log_store_epochs(l);
     }
