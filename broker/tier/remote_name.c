@@ -1,0 +1,110 @@
+#include "broker/tier/remote_name.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/invariant.h"
+
+#define PRINT(key, ...) MUST((size_t)snprintf((key).text, sizeof((key).text), __VA_ARGS__) < sizeof(key))
+
+enum { NAME_BYTES_MAX = 128 };
+
+struct remote_key remote_topics_folder(const struct uuid *store_id)
+{
+    struct remote_key k;
+
+    PRINT(k, "v1/%s/topics/", uuid_print(store_id).text);
+    return k;
+}
+
+struct remote_key remote_topic_folder(const struct remote_key *topics, const struct uuid *topic_id,
+                                      int64_t generation)
+{
+    struct remote_key k;
+
+    PRINT(k, "%s%s.%lld/", topics->text, uuid_print(topic_id).text, (long long)generation);
+    return k;
+}
+
+struct remote_key remote_partition_folder(const struct uuid *store_id, const struct uuid *topic_id,
+                                          int64_t generation, int32_t partition)
+{
+    struct remote_key topics = remote_topics_folder(store_id), k;
+
+    PRINT(k, "%s%d/", remote_topic_folder(&topics, topic_id, generation).text, partition);
+    return k;
+}
+
+static bool copy_name(struct str name, char ret[NAME_BYTES_MAX])
+{
+    if (!name.n || name.n >= NAME_BYTES_MAX)
+        return false;
+    memcpy(ret, name.p, name.n);
+    ret[name.n] = '\0';
+    return true;
+}
+
+bool remote_parse_topic(struct str name, struct uuid *ret_topic_id, int64_t *ret_generation)
+{
+    char text[NAME_BYTES_MAX];
+    struct remote_key expected;
+
+    if (name.n <= UUID_TEXT || !copy_name(name, text) || !uuid_parse(str_make(text, UUID_TEXT), ret_topic_id))
+        return false;
+    *ret_generation = strtoll(text + UUID_TEXT + 1, NULL, 10);
+    PRINT(expected, "%s.%lld", uuid_print(ret_topic_id).text, (long long)*ret_generation);
+    return *ret_generation > 0 && str_is(name, expected.text);
+}
+
+struct remote_key remote_print_key(const struct remote_key *folder, const struct remote_segment *s)
+{
+    struct remote_key k;
+
+    if (remote_is_marker(s))
+        PRINT(k, "%s%020lld_%d.start", folder->text, (long long)s->end, s->writer_epoch);
+    else
+        PRINT(k, "%s%020lld_%lld_%d_%d_%lld_%u_%016llx.segment", folder->text, (long long)s->end,
+              (long long)s->base, s->epoch, s->writer_epoch, (long long)s->max_timestamp, s->record_bytes,
+              (unsigned long long)s->nonce);
+    return k;
+}
+
+/* Skips one separator. A value that does not fit its field fails the caller's final comparison. */
+static int64_t read_number(char **at)
+{
+    int64_t v = strtoll(*at, at, 10);
+
+    *at += **at != '\0';
+    return v;
+}
+
+bool remote_parse_name(struct str name, int64_t object_bytes, struct remote_segment *ret)
+{
+    static const struct remote_key root;
+    char text[NAME_BYTES_MAX], *at = text;
+
+    if (!copy_name(name, text) || object_bytes < 0 || object_bytes > UINT32_MAX)
+        return false;
+    *ret = remote_make_marker(read_number(&at), 0);
+    if (strstr(at, ".start")) {
+        ret->writer_epoch = (int32_t)read_number(&at);
+    } else {
+        ret->base = read_number(&at);
+        ret->epoch = (int32_t)read_number(&at);
+        ret->writer_epoch = (int32_t)read_number(&at);
+        ret->max_timestamp = read_number(&at);
+        ret->record_bytes = (uint32_t)read_number(&at);
+        ret->nonce = strtoull(at, NULL, 16);
+        ret->object_bytes = (uint32_t)object_bytes;
+    }
+    return ret->base >= 0 && ret->base <= ret->end && ret->epoch >= -1 && ret->epoch <= ret->writer_epoch &&
+           ret->max_timestamp >= 0 && str_is(name, remote_print_key(&root, ret).text);
+}
+
+struct remote_key remote_print_bound(int64_t offset)
+{
+    struct remote_key k;
+
+    PRINT(k, "%020llu", (unsigned long long)offset + 1);
+    return k;
+}
