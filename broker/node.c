@@ -52,6 +52,7 @@
 #include "broker/server/shut_listeners.h"
 #include "broker/server/silent_brokers.h"
 #include "broker/server/throttling.h"
+#include "broker/server/tiering.h"
 #include "broker/server/writeback.h"
 #include "common/clock.h"
 #include "common/limits.h"
@@ -445,6 +446,13 @@ static void start_counters(struct broker *b)
                                                     .cpus = b->threads.cpus };
 }
 
+static void read_static_properties(struct broker *b)
+{
+    b->fetch_bytes_max = (int32_t)config_int(b->config, "fetch.max.bytes");
+    b->rack_aware = selects_by_rack(b->config);
+    b->verifies_txns = config_bool(b->config, "transaction.partition.verification.enable");
+}
+
 enum { FORWARDED_AT_ONCE = 4 }; /* a controller serves a connection's requests one at a time anyway */
 
 static err_t start_broker(struct node *n, struct why *reterr)
@@ -480,9 +488,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->share_coordinator = share_coordinator_new(b);
     b->share_sessions = share_sessions_new(b);
     b->metadata_offset = -1;
-    b->fetch_bytes_max = (int32_t)config_int(b->config, "fetch.max.bytes");
-    b->rack_aware = selects_by_rack(b->config);
-    b->verifies_txns = config_bool(b->config, "transaction.partition.verification.enable");
+    read_static_properties(b);
     fetch_sessions_init(
         &b->sessions, (unsigned)config_int(b->config, "max.incremental.fetch.session.cache.slots"),
         seed);
@@ -499,7 +505,9 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->moving = moving_new(b, flushed_wake_waiters);
     b->scrubbing = scrubbing_new(b);
     b->replica_status = replica_status_new(b);
-    e = start_authorizer(b->config, &b->authorizer, reterr);
+    e = tiering_start(b, reterr);
+    if (!e)
+        e = start_authorizer(b->config, &b->authorizer, reterr);
     if (e)
         return e;
     e = flushing_start(b, flushed_log);
@@ -546,6 +554,7 @@ static void stop_broker(struct broker *b)
     mem_free(b->listeners);
     mem_free(b->listener_names);
     finish_writes(b);
+    tiering_stop(b);
     b->batch_checks = batch_checks_free(b->batch_checks);
     b->preload = preload_free(b->preload);
     b->share_sessions = share_sessions_free(b->share_sessions);

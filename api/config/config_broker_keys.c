@@ -84,7 +84,7 @@ const struct config_key config_broker_keys[] = {
     K("early.start.listeners", LIST, READ_ONLY, MIN, MAX, DISTINCT, NULL, NULL, NULL)
     K("fetch.max.bytes", INT, READ_ONLY, 1024, MAX, USED, "57671680", NULL, NULL)
     K("fetch.purgatory.purge.interval.requests", INT, READ_ONLY, MIN, MAX, 0, "1000", NULL, NULL)
-    K("follower.fetch.last.tiered.offset.enable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, 0,
+    K("follower.fetch.last.tiered.offset.enable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, USED,
       "false", NULL, NULL)
     K("follower.replication.throttled.rate", LONG, CLUSTER_WIDE, 0, MAX, DYNAMIC_ONLY | USED,
       "9223372036854775807", NULL, NULL)
@@ -191,6 +191,17 @@ const struct config_key config_broker_keys[] = {
     /* klamm only: see broker/server/silent_brokers.h. */
     K("klamm.reconnect.clients.on.broker.loss", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED,
       "true", NULL, NULL)
+    /* klamm only: the object store of tiered storage (broker/config/tiering_config.h). */
+    K("klamm.remote.bucket", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.ca.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.cache.bytes", LONG, CLUSTER_WIDE, 1048576, MAX, INTERNAL | USED, "268435456", NULL, NULL)
+    K("klamm.remote.credentials.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.endpoint", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.key.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.prefix", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.region", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, "us-east-1", NULL, NULL)
+    K("klamm.remote.timeout.ms", INT, READ_ONLY, 1, MAX, INTERNAL | USED, "10000", NULL, NULL)
+    K("klamm.remote.virtual.hosted", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     /* Not of Kafka: a file that says where nodes are really dialled (api/kafka/routes.h). */
     K("klamm.routes.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     /* Not of Kafka: a file with users of SCRAM (scram_file.h). */
@@ -238,8 +249,8 @@ const struct config_key config_broker_keys[] = {
     K("log.index.interval.bytes", INT, CLUSTER_WIDE, 0, MAX, USED, "4096", NULL, NULL)
     K("log.index.size.max.bytes", INT, CLUSTER_WIDE, 4, MAX, USED, "10485760", NULL, NULL)
     K("log.initial.task.delay.ms", LONG, READ_ONLY, 0, MAX, INTERNAL | USED, "30000", NULL, NULL)
-    K("log.local.retention.bytes", LONG, CLUSTER_WIDE, -2, MAX, 0, "-2", NULL, NULL)
-    K("log.local.retention.ms", LONG, CLUSTER_WIDE, -2, MAX, 0, "-2", NULL, NULL)
+    K("log.local.retention.bytes", LONG, CLUSTER_WIDE, -2, MAX, USED, "-2", NULL, NULL)
+    K("log.local.retention.ms", LONG, CLUSTER_WIDE, -2, MAX, USED, "-2", NULL, NULL)
     K("log.message.timestamp.after.max.ms", LONG, CLUSTER_WIDE, 0, MAX, USED, "3600000", NULL, NULL)
     K("log.message.timestamp.before.max.ms", LONG, CLUSTER_WIDE, 0, MAX, USED,
       "9223372036854775807", NULL, NULL)
@@ -307,30 +318,30 @@ const struct config_key config_broker_keys[] = {
     K("queued.max.requests", INT, READ_ONLY, 1, MAX, 0, "500", NULL, NULL)
     K("quota.window.num", INT, READ_ONLY, 1, MAX, USED, "11", NULL, NULL)
     K("quota.window.size.seconds", INT, READ_ONLY, 1, MAX, USED, "1", NULL, NULL)
-    K("remote.fetch.max.wait.ms", INT, CLUSTER_WIDE, 1, MAX, 0, "500", NULL, NULL)
-    K("remote.list.offsets.request.timeout.ms", LONG, CLUSTER_WIDE, 1, MAX, 0, "30000", NULL, NULL)
+    K("remote.fetch.max.wait.ms", INT, CLUSTER_WIDE, 1, MAX, USED, "500", NULL, NULL)
+    K("remote.list.offsets.request.timeout.ms", LONG, CLUSTER_WIDE, 1, MAX, USED, "30000", NULL, NULL)
     K("remote.log.index.file.cache.total.size.bytes", LONG, CLUSTER_WIDE, 1, MAX, 0,
       "1073741824", NULL, NULL)
     K("remote.log.index.file.cache.ttl.ms", LONG, READ_ONLY, -1, MAX, INTERNAL,
       "900000", NULL, NULL)
-    K("remote.log.manager.copier.thread.pool.size", INT, CLUSTER_WIDE, 1, MAX, 0, "10", NULL, NULL)
-    K("remote.log.manager.copy.max.bytes.per.second", LONG, CLUSTER_WIDE, 1, MAX, 0,
+    K("remote.log.manager.copier.thread.pool.size", INT, CLUSTER_WIDE, 1, MAX, USED, "10", NULL, NULL)
+    K("remote.log.manager.copy.max.bytes.per.second", LONG, CLUSTER_WIDE, 1, MAX, USED,
       "9223372036854775807", NULL, NULL)
     K("remote.log.manager.copy.quota.window.num", INT, READ_ONLY, 1, MAX, 0, "11", NULL, NULL)
     K("remote.log.manager.copy.quota.window.size.seconds", INT, READ_ONLY, 1, MAX, 0,
       "1", NULL, NULL)
-    K("remote.log.manager.expiration.thread.pool.size", INT, CLUSTER_WIDE, 1, MAX, 0,
+    K("remote.log.manager.expiration.thread.pool.size", INT, CLUSTER_WIDE, 1, MAX, USED,
       "10", NULL, NULL)
-    K("remote.log.manager.fetch.max.bytes.per.second", LONG, CLUSTER_WIDE, 1, MAX, 0,
+    K("remote.log.manager.fetch.max.bytes.per.second", LONG, CLUSTER_WIDE, 1, MAX, USED,
       "9223372036854775807", NULL, NULL)
     K("remote.log.manager.fetch.quota.window.num", INT, READ_ONLY, 1, MAX, 0, "11", NULL, NULL)
     K("remote.log.manager.fetch.quota.window.size.seconds", INT, READ_ONLY, 1, MAX, 0,
       "1", NULL, NULL)
-    K("remote.log.manager.follower.thread.pool.size", INT, CLUSTER_WIDE, 1, MAX, 0, "2", NULL, NULL)
-    K("remote.log.manager.task.interval.ms", LONG, READ_ONLY, 1, MAX, 0, "30000", NULL, NULL)
-    K("remote.log.manager.task.retry.backoff.max.ms", LONG, READ_ONLY, 1, MAX, INTERNAL,
+    K("remote.log.manager.follower.thread.pool.size", INT, CLUSTER_WIDE, 1, MAX, USED, "2", NULL, NULL)
+    K("remote.log.manager.task.interval.ms", LONG, READ_ONLY, 1, MAX, USED, "30000", NULL, NULL)
+    K("remote.log.manager.task.retry.backoff.max.ms", LONG, READ_ONLY, 1, MAX, INTERNAL | USED,
       "30000", NULL, NULL)
-    K("remote.log.manager.task.retry.backoff.ms", LONG, READ_ONLY, 1, MAX, INTERNAL,
+    K("remote.log.manager.task.retry.backoff.ms", LONG, READ_ONLY, 1, MAX, INTERNAL | USED,
       "500", NULL, NULL)
     K("remote.log.manager.task.retry.jitter", DOUBLE, READ_ONLY, 0, 1, INTERNAL,
       "0.2", NULL, NULL)
@@ -345,13 +356,13 @@ const struct config_key config_broker_keys[] = {
     K("remote.log.metadata.manager.listener.name", STRING, READ_ONLY, MIN, MAX, NON_EMPTY,
       NULL, NULL, NULL)
     K("remote.log.reader.max.pending.tasks", INT, READ_ONLY, 1, MAX, 0, "100", NULL, NULL)
-    K("remote.log.reader.threads", INT, CLUSTER_WIDE, 1, MAX, 0, "10", NULL, NULL)
+    K("remote.log.reader.threads", INT, CLUSTER_WIDE, 1, MAX, USED, "10", NULL, NULL)
     K("remote.log.storage.manager.class.name", STRING, READ_ONLY, MIN, MAX, NON_EMPTY,
       NULL, NULL, NULL)
     K("remote.log.storage.manager.class.path", STRING, READ_ONLY, MIN, MAX, 0, NULL, NULL, NULL)
     K("remote.log.storage.manager.impl.prefix", STRING, READ_ONLY, MIN, MAX, NON_EMPTY,
       "rsm.config.", NULL, NULL)
-    K("remote.log.storage.system.enable", BOOLEAN, READ_ONLY, MIN, MAX, 0, "false", NULL, NULL)
+    K("remote.log.storage.system.enable", BOOLEAN, READ_ONLY, MIN, MAX, USED, "false", NULL, NULL)
     K("replica.alter.log.dirs.io.max.bytes.per.second", LONG, CLUSTER_WIDE, 0, MAX, DYNAMIC_ONLY | USED,
       "9223372036854775807", NULL, NULL)
     K("replica.fetch.backoff.ms", INT, READ_ONLY, 0, MAX, USED, "1000", NULL, NULL)

@@ -43,9 +43,9 @@ const struct config_key config_topic_keys[] = {
       "false", NULL, "klamm.durable.acks")
     K("leader.replication.throttled.replicas", LIST, CLUSTER_WIDE, MIN, MAX,
       REPLICAS | USED, "", NULL, NULL)
-    K("local.retention.bytes", LONG, CLUSTER_WIDE, -2, MAX, 0,
+    K("local.retention.bytes", LONG, CLUSTER_WIDE, -2, MAX, USED,
       "-2", NULL, "log.local.retention.bytes")
-    K("local.retention.ms", LONG, CLUSTER_WIDE, -2, MAX, 0, "-2", NULL, "log.local.retention.ms")
+    K("local.retention.ms", LONG, CLUSTER_WIDE, -2, MAX, USED, "-2", NULL, "log.local.retention.ms")
     K("max.compaction.lag.ms", LONG, CLUSTER_WIDE, 1, MAX, USED,
       "9223372036854775807", NULL, "log.cleaner.max.compaction.lag.ms")
     K("max.message.bytes", INT, CLUSTER_WIDE, 0, MAX, USED, "1048588", NULL, "message.max.bytes")
@@ -61,9 +61,9 @@ const struct config_key config_topic_keys[] = {
       "0", NULL, "log.cleaner.min.compaction.lag.ms")
     K("min.insync.replicas", INT, CLUSTER_WIDE, 1, MAX, USED, "1", NULL, "min.insync.replicas")
     K("preallocate", BOOLEAN, CLUSTER_WIDE, MIN, MAX, 0, "false", NULL, "log.preallocate")
-    K("remote.log.copy.disable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, 0, "false", NULL, NULL)
-    K("remote.log.delete.on.disable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, 0, "false", NULL, NULL)
-    K("remote.storage.enable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, 0, "false", NULL, NULL)
+    K("remote.log.copy.disable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, USED, "false", NULL, NULL)
+    K("remote.log.delete.on.disable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, USED, "false", NULL, NULL)
+    K("remote.storage.enable", BOOLEAN, CLUSTER_WIDE, MIN, MAX, USED, "false", NULL, NULL)
     K("retention.bytes", LONG, CLUSTER_WIDE, MIN, MAX, USED, "-1", NULL, "log.retention.bytes")
     K("retention.ms", LONG, CLUSTER_WIDE, -1, MAX, USED,
       "604800000", NULL, "log.retention.ms,log.retention.minutes*60000,log.retention.hours*3600000")

@@ -1,4 +1,5 @@
 #include "broker/config/topic_config.h"
+#include "broker/config/tiering_config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -169,6 +170,28 @@ static void read_compression(const struct config_levels *l, struct str topic, st
     }
 }
 
+/* Inherited values are not checked against each other, so the total limit also bounds the local one. */
+static int64_t resolve_local_limit(int64_t local, int64_t total, bool deletes)
+{
+    if (total < 0)
+        return local < 0 ? -1 : local;
+    return local == -2 || (deletes && (local < 0 || local > total)) ? total : local;
+}
+
+static void read_tiering(const struct config_levels *l, struct str topic, struct log_config *c,
+                         struct arena *a)
+{
+    c->remote_generation = tiering_find_generation(l->image, topic);
+    if (!c->remote_generation)
+        return;
+    c->compact = false; /* only a changed broker default can ask for it */
+    c->remote_copy_disabled = strcmp(effective(l, topic, "remote.log.copy.disable", a), "true") == 0;
+    c->local_retention_ms =
+        resolve_local_limit(number(l, topic, "local.retention.ms", a), c->retention_ms, c->delete_);
+    c->local_retention_bytes =
+        resolve_local_limit(number(l, topic, "local.retention.bytes", a), c->retention_bytes, c->delete_);
+}
+
 struct log_config topic_log_config(const struct config_levels *l, struct str topic)
 {
     struct log_config c = log_config_default();
@@ -195,6 +218,7 @@ struct log_config topic_log_config(const struct config_levels *l, struct str top
     c.timestamp_after_max_ms = number(l, topic, "message.timestamp.after.max.ms", &a);
     c.compact = config_list_has(policy, "compact");
     c.delete_ = config_list_has(policy, "delete");
+    read_tiering(l, topic, &c, &a);
     if (c.compact && c.max_compaction_lag_ms < c.segment_ms) /* only what is sealed is compacted */
         c.segment_ms = c.max_compaction_lag_ms;
     c.log_append_time = strcmp(type, "LogAppendTime") == 0;

@@ -1,5 +1,6 @@
 /* Brokers come, beat, go: registration, heartbeats, fencing, controlled shutdown. */
 #include "broker/controller/core.h"
+#include "broker/controller/tiered_topics.h"
 
 #include "api/kafka/msg/allocate_producer_ids.h"
 #include "api/kafka/msg/broker_heartbeat.h"
@@ -133,6 +134,8 @@ static int16_t check_registration(const struct call *k,
         return KF_ERR_BROKER_ID_NOT_REGISTERED;
     if (r->broker_id < 0)
         return KF_ERR_INVALID_REGISTRATION;
+    if (!tiered_admits_broker(k, r))
+        return KF_ERR_UNSUPPORTED_VERSION;
     error = check_dirs(k, r);
     return error ? error : check_features(k, r);
 }

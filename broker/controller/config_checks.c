@@ -51,20 +51,14 @@ static int64_t number_in_force(const struct call *c, const struct config_set *s,
 
 static const char *topic_refusal(const struct call *c, const struct config_set *s)
 {
-    const char *remote = config_set_get(s, "remote.storage.enable");
     int64_t least = number_in_force(c, s, config_topic_key("min.compaction.lag.ms"));
     int64_t most = number_in_force(c, s, config_topic_key("max.compaction.lag.ms"));
-    bool flag;
 
     if (least > most)
         return core_text(c,
                          "conflict topic config setting min.compaction.lag.ms (%lld) > "
                          "max.compaction.lag.ms (%lld)",
                          (long long)least, (long long)most);
-    if (remote && config_parse_bool(remote, &flag) && flag)
-        return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured "
-               "with "
-               "remote log storage.";
     return NULL;
 }
 

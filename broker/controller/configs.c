@@ -9,8 +9,10 @@
 #include "api/kafka/msg/config_record.h"
 #include "api/kafka/msg/incremental_alter_configs.h"
 #include "api/kafka/msg/partition_change_record.h"
+#include "broker/config/tiering_config.h"
 #include "broker/controller/config_checks.h"
 #include "broker/config/config_describe.h"
+#include "broker/controller/tiered_topics.h"
 #include "common/invariant.h"
 
 enum { OP_SET, OP_DELETE, OP_APPEND, OP_SUBTRACT, VALUE_MAX = 32767, NAME_MAX_BYTES = 255 };
@@ -144,6 +146,12 @@ static bool would_be_ignored(struct alter *a, const char *name, struct str value
     return true;
 }
 
+/* Only the controller changes it. */
+static bool is_generation(const struct alter *a, const char *name)
+{
+    return a->type == RESOURCE_TOPIC && strcmp(name, TIERING_GENERATION) == 0;
+}
+
 static bool turns_on(const char *name, struct str value, struct arena *a)
 {
     bool on;
@@ -166,6 +174,8 @@ static void set_config(struct alter *a, struct str key, struct str value)
         refuse_alter(a, KF_ERR_INVALID_CONFIG,
                      "The configuration value cannot be added because it exceeds the "
                      "maximum value size of 32767 bytes.");
+    else if (is_generation(a, name))
+        refuse_alter(a, KF_ERR_INVALID_CONFIG, "Unknown topic config name: " TIERING_GENERATION);
     if (a->f.error || elr_forbids(a, name, value) || too_early_to_cordon(a, name) ||
         belongs_to_klammd(a, name, value) || would_be_ignored(a, name, value))
         return;
@@ -259,6 +269,15 @@ static bool counts_here(const struct alter *a)
            str_is(a->name, core_text(a->k, "%d", a->k->c->node_id));
 }
 
+static void settle_tiering(struct alter *a, bool validate_only)
+{
+    a->f = tiered_check_topic(a->k, a->name, &a->after);
+    if (!a->f.error)
+        a->f = core_reserve(a->k, tiered_count_records(a->k, a->name, &a->after), 0);
+    if (!a->f.error && !validate_only)
+        tiered_put_records(a->k, a->name, &a->after);
+}
+
 /* The end of one resource: all of its records or none; ELR cleared when min ISR moved; elections
  * that the change allows. */
 static void settle_alter(struct alter *a, int before, bool validate_only)
@@ -274,6 +293,8 @@ static void settle_alter(struct alter *a, int before, bool validate_only)
         a->f = config_set_refusal(k, a->type, &a->after);
     if (!a->f.error)
         check_existence(a);
+    if (!a->f.error && a->type == RESOURCE_TOPIC)
+        settle_tiering(a, validate_only);
     if (a->f.error || validate_only)
         records_cut(k->out, before);
     INVARIANT(!a->f.error || k->out->n == before); /* all of its records or none */
@@ -315,6 +336,8 @@ static void begin_alter(struct alter *a, int32_t keys_n)
     if (a->f.error)
         return;
     a->after = config_set_of(a->k->c->image, a->k->a, a->type, a->name, keys_n);
+    if (a->type == RESOURCE_TOPIC && stored(a, TIERING_GENERATION))
+        config_set_put(&a->after, str_of(TIERING_GENERATION), (struct str){ 0 });
     a->stored_n = a->after.n;
 }
 
@@ -371,7 +394,7 @@ static void replace_all(struct alter *a,
     for (int32_t i = 0; i < x->configs_n; i++)
         (void)map_set(&kept, x->configs[i].name.p, x->configs[i].name.n, a);
     while (!a->f.error && image_config_next(a->k->c->image, a->type, a->name, &at, &key, &value))
-        if (!map_get_str(&kept, str_of(key)))
+        if (!map_get_str(&kept, str_of(key)) && !is_generation(a, key))
             set_config(a, str_of(key), (struct str){ 0 });
     map_done(&kept);
     for (int32_t i = 0; i < x->configs_n && !a->f.error; i++)

@@ -122,6 +122,7 @@ struct call {
     int64_t wall_ms;          /* since 1970 */
     const struct caller *who; /* NULL: the controller itself */
     int64_t reserved_records, reserved_bytes; /* core_reserve */
+    bool has_put_store_id; /* tiered_topics.c; the image does not have the record yet */
     struct map changed; /* core_note_change; whoever notes frees it */
 };
 

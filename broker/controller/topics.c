@@ -13,6 +13,7 @@
 #include "broker/controller/placement.h"
 #include "broker/controller/throttle.h"
 #include "broker/config/topic_config.h"
+#include "broker/controller/tiered_topics.h"
 #include "broker/metadata/topic_name.h"
 #include "common/invariant.h"
 #include "common/limits.h"
@@ -129,10 +130,11 @@ static struct refusal check_name(struct creating *x, const creatable *t)
     return fine;
 }
 
-static struct refusal check_configs(const struct call *k, const creatable *t)
+static struct refusal check_configs(const struct call *k, const creatable *t, struct config_set *ret)
 {
-    struct config_set s = config_set_of(k->c->image, k->a, RESOURCE_TOPIC, str_of(""), t->configs_n);
+    struct refusal f;
 
+    *ret = config_set_of(k->c->image, k->a, RESOURCE_TOPIC, str_of(""), t->configs_n);
     if (t->configs_n > CONFIG_KEYS_MAX)
         return (struct refusal){ KF_ERR_INVALID_REQUEST, "The topic has too many configs." };
 
@@ -142,9 +144,10 @@ static struct refusal check_configs(const struct call *k, const creatable *t)
                                      core_text(k,
                                                "Null value not supported for topic configs: %.*s",
                                                STR_ARG(t->configs[n].name)) };
-        config_set_put(&s, t->configs[n].name, t->configs[n].value);
+        config_set_put(ret, t->configs[n].name, t->configs[n].value);
     }
-    return config_set_refusal(k, RESOURCE_TOPIC, &s);
+    f = config_set_refusal(k, RESOURCE_TOPIC, ret);
+    return f.error ? f : tiered_check_topic(k, t->name, ret);
 }
 
 /* `factor` is what the partitions before have, 0 when this is the first. */
@@ -366,12 +369,12 @@ static void put_topic_records(struct creating *x, const creatable *t, int32_t pa
 }
 
 static struct refusal check_topic(struct creating *x, const creatable *t, int32_t *ret_partitions,
-                                  int32_t *ret_factor)
+                                  int32_t *ret_factor, struct config_set *ret_configs)
 {
     struct refusal f = check_name(x, t);
 
     if (!f.error)
-        f = check_configs(x->k, t);
+        f = check_configs(x->k, t, ret_configs);
     if (!f.error && t->assignments_n) {
         *ret_partitions = t->assignments_n;
         *ret_factor = t->assignments[0].broker_ids_n;
@@ -379,7 +382,9 @@ static struct refusal check_topic(struct creating *x, const creatable *t, int32_
     } else if (!f.error) {
         f = check_counts(x, t, ret_partitions, ret_factor);
     }
-    if (!f.error && core_reserve(x->k, 1 + t->configs_n + (int64_t)*ret_partitions,
+    if (!f.error && core_reserve(x->k,
+                                 1 + t->configs_n + (int64_t)*ret_partitions +
+                                     tiered_count_records(x->k, t->name, ret_configs),
                                  estimate_bytes(t, *ret_partitions, *ret_factor)).error)
         f = too_many_partitions;
     return f;
@@ -390,8 +395,9 @@ static void create_topic(struct creating *x, const struct kf_create_topics_reque
 {
     const creatable *t = &r->topics[index];
     int32_t partitions = 0, factor = 0;
+    struct config_set configs = { 0 };
     struct refusal f = index < RECORDS_PER_CALL_MAX /* earlier refusals have given the reason */
-                           ? check_topic(x, t, &partitions, &factor)
+                           ? check_topic(x, t, &partitions, &factor, &configs)
                            : (struct refusal){ too_many_partitions.error, NULL };
     int before = x->k->out->n;
 
@@ -409,6 +415,8 @@ static void create_topic(struct creating *x, const struct kf_create_topics_reque
         set_folded(x, t->name, arena_text(x->k->a, t->name));
     put_topic_records(x, t, partitions, factor, ret);
     INVARIANT(x->k->out->n == before + 1 + t->configs_n + partitions); /* as check_topic counted */
+    if (!r->validate_only)
+        tiered_put_records(x->k, t->name, &configs);
     INVARIANT(x->k->out->n <= RECORDS_PER_CALL_MAX);
     if (r->validate_only)
         records_cut(x->k->out, before);

@@ -3,6 +3,7 @@
 #include "broker/group/group_property.h"
 #include "broker/replica/leader.h"
 #include "broker/server/broker.h"
+#include "broker/server/remote_read.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
@@ -72,6 +73,9 @@ static err_t first_offset(const struct share_lead *l, int64_t *ret)
         !config_parse_duration(text + sizeof(by) - 1, &ms))
         return ERR_OK;
     timestamp = clock_wall_ms() - ms;
+    *ret = remote_search_bound(l->p, timestamp);
+    if (*ret < log_local_start_offset(l->p->log))
+        return ERR_OK;
     e = log_offset_for_time(l->p->log, timestamp, ret, &timestamp, &epoch);
     if (*ret < 0 || *ret > partition_high_watermark(l->p))
         *ret = partition_high_watermark(l->p);

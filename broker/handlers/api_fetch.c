@@ -15,7 +15,9 @@
 #include "broker/server/leading.h"
 #include "broker/server/producers.h"
 #include "broker/net/request_accounting.h"
+#include "broker/server/remote_read.h"
 #include "broker/server/throttling.h"
+#include "broker/server/tiering.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 
@@ -50,6 +52,8 @@ struct fetch {
     int64_t due_ms;    /* when it is answered with what there is */
     struct preload_wait absent; /* records that are read into memory */
     struct producers_wait unknown; /* a partition's producers, which say where READ_COMMITTED ends */
+    bool awaits_remote; /* records are being read from tiered storage */
+    int64_t begun_ms;
     bool urgent;       /* an error, or news that must not wait for bytes */
     int64_t rest_ms;   /* not evaluated again before this time */
 };
@@ -120,6 +124,10 @@ static bool diverges(const struct fetch *f, const struct fetch_partition *p, str
 
     if (p->last_epoch < 0)
         return false;
+    if (tiering_awaits_epoch(p->partition, p->last_epoch)) {
+        ret->error = KF_ERR_NOT_LEADER_OR_FOLLOWER;
+        return true;
+    }
     log_end_offset_for_epoch(p->partition->log, p->last_epoch, &epoch, &end);
     if (epoch == p->last_epoch && end >= p->offset)
         return false;
@@ -169,16 +177,17 @@ static err_t find_ends(const struct fetch *f, struct partition *p, struct fetch_
 }
 
 /* The aborted transactions that the records may hold parts of. */
-static err_t add_aborted(const struct fetch *f, const struct fetch_partition *p, struct fetch_result *ret)
+static err_t add_aborted(const struct fetch *f, const struct fetch_partition *p, int64_t offset,
+                         struct fetch_result *ret)
 {
     struct log *l = p->partition->log;
     OWNED_BUF found = { 0 };
     uint8_t *copy;
     err_t e;
 
-    if (!f->committed || is_follower(f) || !ret->span.n || !log_has_aborted(l, p->offset))
+    if (!f->committed || is_follower(f) || !ret->span.n || !log_has_aborted(l, offset))
         return ERR_OK;
-    e = log_aborted(l, p->offset, log_span_upper(l, &ret->span, ret->readable), &found);
+    e = log_aborted(l, offset, log_span_upper(l, &ret->span, ret->readable), &found);
     if (e || !found.n)
         return e;
     copy = arena_alloc(f->r->arena, found.n);
@@ -210,16 +219,19 @@ static err_t read_behind_hollow(const struct fetch *f, const struct fetch_partit
     return ERR_OK;
 }
 
+/* A fetch that is still below the local start has found that no remote records follow its offset. */
 static err_t read_records(const struct fetch *f, const struct fetch_partition *p, size_t max_bytes,
                           struct fetch_result *ret)
 {
+    int64_t local_start = log_local_start_offset(p->partition->log);
+    int64_t offset = p->offset < local_start ? local_start : p->offset;
     err_t e;
 
-    e = log_read(p->partition->log, p->offset, max_bytes, ret->readable, !f->bytes, &ret->span);
+    e = log_read(p->partition->log, offset, max_bytes, ret->readable, !f->bytes, &ret->span);
     if (!e)
         e = read_behind_hollow(f, p, max_bytes, ret);
     if (!e)
-        e = add_aborted(f, p, ret);
+        e = add_aborted(f, p, offset, ret);
     if (e)
         log_span_done(&ret->span);
     return e;
@@ -268,6 +280,24 @@ static bool has_room(struct fetch *f, const struct fetch_partition *p, size_t *r
     return throttled && (left || !f->bytes);
 }
 
+/* Returns false if the records are to be read from the local log instead. */
+static bool read_remote(struct fetch *f, const struct fetch_partition *p, size_t max_bytes,
+                        struct fetch_result *ret)
+{
+    struct remote_read q = { .offset = p->offset, .limit = ret->readable, .max_bytes = max_bytes,
+                             .at_least_one = !f->bytes };
+    int64_t due_ms = f->begun_ms + remote_read_wait_ms(f->b);
+
+    ret->error = remote_read(p->partition, &q, f->committed ? f->r->arena : NULL);
+    ret->remote = q.batches;
+    ret->aborted = q.aborted;
+    f->awaits_remote |= q.is_pending;
+    f->urgent |= q.batches.n > 0; /* a read ends with its block, so waiting would not reach min_bytes */
+    if (q.is_pending && f->due_ms < due_ms)
+        f->due_ms = due_ms;
+    return q.offset < log_local_start_offset(p->partition->log);
+}
+
 static void read_partition(struct fetch *f, struct fetch_partition *p, struct fetch_result *ret)
 {
     struct log *l = p->partition->log;
@@ -281,6 +311,11 @@ static void read_partition(struct fetch *f, struct fetch_partition *p, struct fe
         ret->error = p->offset < ret->log_start ? KF_ERR_OFFSET_OUT_OF_RANGE : above_the_end(f, p->partition);
         return;
     }
+    if (is_follower(f) && tiering_must_bootstrap(f->b, p->partition, p->offset, p->last_epoch)) {
+        ret->error = KF_ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+        ret->high_watermark = partition_high_watermark(p->partition);
+        return;
+    }
     if (!learn(f, p)) {
         ret->error = KF_ERR_NOT_LEADER_OR_FOLLOWER;
         return;
@@ -291,7 +326,7 @@ static void read_partition(struct fetch *f, struct fetch_partition *p, struct fe
         ret->last_stable = -1;
         return;
     }
-    ret->error = directories_read_error(f->b, p->partition, ret->log_start, e);
+    ret->error = directories_read_error(f->b, p->partition, log_local_start_offset(l), e);
     if (ret->error)
         return;
     ret->preferred = preferred(f, p);
@@ -300,6 +335,8 @@ static void read_partition(struct fetch *f, struct fetch_partition *p, struct fe
     if (p->offset >= ret->readable || f->reads == READS_MAX || !has_room(f, p, &most))
         return;
     f->reads++;
+    if (p->offset < log_local_start_offset(l) && read_remote(f, p, most, ret))
+        return;
     ret->error = directories_read_error(f->b, p->partition, p->offset, read_present(f, p, most, ret));
 }
 
@@ -342,6 +379,15 @@ static int16_t refusal_of(const struct fetch *f, const struct fetch_partition *p
     return allowed ? KF_ERR_NONE : KF_ERR_TOPIC_AUTHORIZATION_FAILED;
 }
 
+/* Clients retry a failed remote read at once, so its response waits as an empty one would. */
+static bool is_urgent_error(const struct fetch_partition *p, const struct fetch_result *r)
+{
+    bool is_store_error = r->error == KF_ERR_UNKNOWN_SERVER_ERROR || r->error == KF_ERR_CORRUPT_MESSAGE;
+
+    return r->error && !(is_store_error && p->partition && p->partition->log &&
+                         p->offset < log_local_start_offset(p->partition->log));
+}
+
 /* Looks at one partition; true when the answer must name it. */
 static bool evaluate(struct fetch *f, struct fetch_partition *p, struct fetch_result *ret)
 {
@@ -357,13 +403,14 @@ static bool evaluate(struct fetch *f, struct fetch_partition *p, struct fetch_re
         ret->error = source_error(f, p);
     if (!ret->error)
         read_partition(f, p, ret);
-    if (ret->error) {
+    if (ret->error && ret->error != KF_ERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
         forget_failed(ret);
         hint_leader(f, p, ret);
     }
-    f->bytes += ret->span.n;
-    f->urgent |= ret->error || ret->diverging_epoch >= 0 || ret->preferred >= 0 || start_moved(f, p, ret);
-    news = ret->error || ret->span.n || ret->diverging_epoch >= 0 || ret->preferred >= 0 ||
+    f->bytes += fetch_result_bytes(ret);
+    f->urgent |= is_urgent_error(p, ret) || ret->diverging_epoch >= 0 || ret->preferred >= 0 ||
+                 start_moved(f, p, ret);
+    news = ret->error || fetch_result_bytes(ret) || ret->diverging_epoch >= 0 || ret->preferred >= 0 ||
            ret->high_watermark != p->sent_high_watermark || ret->log_start != p->sent_log_start;
     if (!news && p->offset >= ret->readable) /* nothing unread was left out for its size */
         fetch_partition_clean(p);
@@ -377,7 +424,7 @@ static void release(struct fetch *f)
             log_span_done(&f->results[i].span);
     f->results_n = f->reads = 0;
     f->bytes = 0;
-    f->urgent = false;
+    f->urgent = f->awaits_remote = false;
 }
 
 /* An incremental fetch costs memory by what has changed, not by the size of its session. */
@@ -432,11 +479,11 @@ static void settle(struct fetch *f)
         struct fetch_partition *p = f->sources[i];
         const struct fetch_result *r = &f->results[i];
 
-        if (r->span.n)
-            note_sent(f, p->partition, r->span.n);
+        if (fetch_result_bytes(r))
+            note_sent(f, p->partition, fetch_result_bytes(r));
         p->sent_high_watermark = r->error ? -1 : r->high_watermark;
         p->sent_log_start = r->error ? -1 : r->log_start;
-        if (r->error || r->span.n || r->diverging_epoch >= 0) {
+        if (r->error || fetch_result_bytes(r) || r->diverging_epoch >= 0) {
             fetch_partition_clean(p);
             fetch_partition_mark(p);
         } else if (p->offset >= r->readable) {
@@ -477,9 +524,13 @@ static void end_fetch(struct fetch *f)
 /* What a consumer gets counts for its quota; over it, it is not heard for a while. */
 static void throttle(struct fetch *f, struct buf *body)
 {
+    size_t bytes = body->n;
+
+    for (unsigned i = 0; i < f->results_n; i++)
+        bytes += f->results[i].span.n;
     if (!is_follower(f))
         be32_put(body->p, (uint32_t)broker_quotas_record(f->b, QUOTA_FETCH, f->r, f->r->client_id,
-                                                         (int64_t)(body->n + f->bytes)));
+                                                         (int64_t)bytes));
 }
 
 static void answer(struct fetch *f)
@@ -516,7 +567,9 @@ static void answer_now(struct fetch *f)
 /* An answer without records would say that there are none. */
 static bool is_loading(const struct fetch *f)
 {
-    return (f->absent.job || !list_empty(&f->unknown.node)) && !f->bytes && !f->urgent;
+    bool awaits_remote = f->awaits_remote && loop_now_ms(f->b->loop) < f->due_ms;
+
+    return (f->absent.job || !list_empty(&f->unknown.node) || awaits_remote) && !f->bytes && !f->urgent;
 }
 
 /* Something has changed: an answer, or back to sleep. */
@@ -534,7 +587,7 @@ static void look(struct fetch *f)
     request_set_local_wait(f->r, is_loading(f));
     release(f);
     request_end_work(f->r);
-    if (!due)
+    if (loop_now_ms(f->b->loop) < f->due_ms)
         loop_timer_set(f->b->loop, &f->timer, f->due_ms);
 }
 
@@ -704,7 +757,8 @@ void api_fetch(struct broker *b, struct request *r)
     f->rack = q->rack_id;
     f->committed = q->isolation_level == READ_COMMITTED;
     f->min_bytes = q->min_bytes < 0 ? 0 : q->min_bytes;
-    f->due_ms = loop_now_ms(b->loop) + q->max_wait_ms;
+    f->begun_ms = loop_now_ms(b->loop);
+    f->due_ms = f->begun_ms + q->max_wait_ms;
     f->max_bytes = q->max_bytes < b->fetch_bytes_max ? q->max_bytes : b->fetch_bytes_max;
     replica = r->api_version >= STATE_SINCE ? q->replica_state.replica_id : q->replica_id;
     f->replica_epoch = r->api_version >= STATE_SINCE ? q->replica_state.replica_epoch : -1;

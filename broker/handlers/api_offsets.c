@@ -3,6 +3,7 @@
 
 #include "broker/log/lookup.h"
 #include "broker/log/preload.h"
+#include "broker/log/remote.h"
 #include "broker/replica/leader.h"
 #include "broker/server/batch_search.h"
 #include "broker/server/broker.h"
@@ -11,6 +12,9 @@
 #include "broker/handlers/handlers.h"
 #include "broker/server/leadership.h"
 #include "broker/server/producers.h"
+#include "broker/server/remote_read.h"
+#include "broker/server/tiering.h"
+#include "common/clock.h"
 #include "common/limits.h"
 
 enum {
@@ -21,6 +25,7 @@ enum {
     CONSUMER = -1,  /* the replica id of one */
     DEBUGGING = -2, /* asks any replica, who leads or not */
     READ_COMMITTED = 1,
+    REMOTE_POLL_MS = 5,
     NOT_BEGUN = INT32_MIN, /* lookup.leader_epoch */
 };
 
@@ -65,7 +70,10 @@ static bool special_known(int64_t timestamp, int16_t version)
 /* The lookup by timestamp of the current partition, which can take several turns. */
 struct lookup {
     struct time_search search;
+    struct remote_search remote;
     bool unfinished;
+    bool awaits_remote;    /* it is repeated after a pause, */
+    int64_t remote_due_ms; /* until this time */
     int32_t leader_epoch; /* in which it began */
 };
 
@@ -102,18 +110,68 @@ static bool lags(const struct broker *b, const struct partition *p, const struct
     return by->replica == CONSUMER && !leadership_knows_end(b, p);
 }
 
-static err_t look_up_time(struct broker *b, const struct partition *p, int64_t timestamp,
-                          const struct reader *by, list_out *out)
+static int16_t await_remote(const struct broker *b, struct lookup *l)
+{
+    l->awaits_remote = loop_now_ms(b->loop) < l->remote_due_ms;
+    return l->awaits_remote ? KF_ERR_NONE : KF_ERR_REQUEST_TIMED_OUT;
+}
+
+/* Clients see neither offset before it is below the high watermark. */
+static int16_t look_up_uploaded(struct broker *b, struct partition *p, int64_t timestamp,
+                                const struct reader *by, list_out *out)
+{
+    int64_t uploaded, offset;
+
+    if (!p->tier || !p->leads)
+        return KF_ERR_NONE;
+    if (!tiering_find_uploaded(p, &uploaded)) /* a follower retries, and must not block its connection */
+        return by->replica >= 0 ? KF_ERR_OFFSET_NOT_AVAILABLE : await_remote(b, by->lookup);
+    offset = timestamp == LATEST_TIERED ? uploaded - 1 : uploaded;
+    if (offset < log_start_offset(p->log) ||
+        (by->replica == CONSUMER && offset >= partition_high_watermark(p)))
+        return KF_ERR_NONE;
+    out->offset = offset;
+    out->leader_epoch = log_epoch_of(p->log, offset);
+    return KF_ERR_NONE;
+}
+
+static void begin_search(struct lookup *l, const struct partition *p, int64_t timestamp)
+{
+    time_search_done(&l->search);
+    l->search = (struct time_search){ .timestamp = timestamp, .wants_largest = timestamp == MAX_TIMESTAMP };
+    if (l->leader_epoch == p->leader_epoch)
+        return;
+    remote_search_done(&l->remote);
+    l->remote = (struct remote_search){ .timestamp = timestamp };
+    l->leader_epoch = p->leader_epoch;
+}
+
+/* Returns false if the search continues in the local log. It comes back here whenever retention has removed a
+ * local segment meanwhile. As in Apache Kafka, the largest timestamp is only sought locally. */
+static bool search_remote(struct broker *b, struct partition *p, struct lookup *l, list_out *out,
+                          int16_t *ret_error)
+{
+    if (!log_is_tiered(p->log) || l->search.wants_largest || l->remote.from >= log_local_start_offset(p->log))
+        return false;
+    if (!remote_search_step(p, &l->remote, ret_error)) {
+        *ret_error = await_remote(b, l);
+        return true;
+    }
+    if (!*ret_error && l->remote.found_offset < 0) {
+        begin_search(l, p, l->remote.timestamp);
+        return false;
+    }
+    out->offset = l->remote.found_offset;
+    out->timestamp = l->remote.found_timestamp;
+    out->leader_epoch = log_epoch_of(p->log, out->offset);
+    return true;
+}
+
+static err_t look_up_time(struct broker *b, const struct partition *p, const struct reader *by, list_out *out)
 {
     struct lookup *l = by->lookup;
     err_t e;
 
-    if (l->leader_epoch != p->leader_epoch) {
-        time_search_done(&l->search);
-        l->search = (struct time_search){ .timestamp = timestamp,
-                                          .wants_largest = timestamp == MAX_TIMESTAMP };
-        l->leader_epoch = p->leader_epoch;
-    }
     do {
         preload_look(by->absent);
         e = log_search_time(p->log, &l->search);
@@ -128,6 +186,7 @@ static err_t look_up_time(struct broker *b, const struct partition *p, int64_t t
 static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp, const struct reader *by,
                        list_out *out)
 {
+    int16_t error = KF_ERR_NONE;
     int64_t visible;
     err_t e;
 
@@ -137,7 +196,7 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
         return KF_ERR_NONE;
     }
     if (e)
-        return directories_read_error(b, p, log_start_offset(p->log), e);
+        return directories_read_error(b, p, log_local_start_offset(p->log), e);
     switch (timestamp) {
     case LATEST:
         if (lags(b, p, by))
@@ -147,18 +206,23 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
         return KF_ERR_NONE;
     case EARLIEST:
     case EARLIEST_LOCAL:
-        out->offset = log_start_offset(p->log);
+        out->offset = timestamp == EARLIEST ? log_start_offset(p->log) : log_local_start_offset(p->log);
         out->leader_epoch = log_epoch_of(p->log, out->offset);
         return KF_ERR_NONE;
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
-        return KF_ERR_NONE; /* nothing is tiered: -1 */
+        return look_up_uploaded(b, p, timestamp, by, out);
     }
-    e = look_up_time(b, p, timestamp, by, out);
+    if (by->lookup->leader_epoch != p->leader_epoch)
+        begin_search(by->lookup, p, timestamp);
+    if (!search_remote(b, p, by->lookup, out, &error))
+        e = look_up_time(b, p, by, out);
+    if (error || by->lookup->awaits_remote)
+        return error;
     if (e == ERR_BUSY || e == ERR_AGAIN) /* asked again */
         return KF_ERR_NONE;
     if (e)
-        return directories_read_error(b, p, log_start_offset(p->log), e);
+        return directories_read_error(b, p, log_local_start_offset(p->log), e);
     if (out->offset >= visible)
         out->offset = -1;
     /* The first record after a time stays the first; the latest timestamp and "none" depend on the end. */
@@ -257,13 +321,16 @@ static bool list_one(struct listing *l)
 
     if (out->error_code == KF_ERR_INVALID_REQUEST)
         return true;
-    l->lookup.unfinished = false;
+    l->lookup.unfinished = l->lookup.awaits_remote = false;
     list_partition(l->b, l->r, clip_name(t->name), &by, &t->partitions[l->partition], out);
     if (l->lookup.unfinished && l->lookup.search.batch.n)
         l->searching = batch_search_begin(l->b, &l->lookup.search, listing_searched, l);
-    if (l->lookup.unfinished || l->absent.job || !list_empty(&l->unknown.node))
+    if (l->lookup.awaits_remote)
+        loop_timer_in(l->b->loop, &l->next_turn, REMOTE_POLL_MS);
+    if (l->lookup.unfinished || l->lookup.awaits_remote || l->absent.job || !list_empty(&l->unknown.node))
         return false;
     time_search_done(&l->lookup.search);
+    remote_search_done(&l->lookup.remote);
     l->lookup.leader_epoch = NOT_BEGUN;
     l->absent.misses = 0;
     return true;
@@ -280,7 +347,8 @@ static bool run_pass(struct listing *l, bool (*step)(struct listing *l))
             }
             if (step(l))
                 l->partition++;
-            else if (l->searching || l->absent.job || !list_empty(&l->unknown.node))
+            else if (l->searching || l->lookup.awaits_remote || l->absent.job ||
+                     !list_empty(&l->unknown.node))
                 return false;
         }
     return true;
@@ -295,6 +363,7 @@ static void listing_gone(struct request *r)
     loop_timer_clear(l->b->loop, &l->next_turn);
     batch_search_cancel(l->searching);
     time_search_done(&l->lookup.search);
+    remote_search_done(&l->lookup.remote);
     map_done(&l->topics);
     map_done(&l->partitions);
 }
@@ -374,6 +443,8 @@ void api_list_offsets(struct broker *b, struct request *r)
     *l = (struct listing){ .absent.ready = listing_loaded, .unknown.known = listing_known, .b = b, .r = r,
                            .q = q, .m = empty_answer(r, q), .next_turn.fire = listing_turn,
                            .lookup.leader_epoch = NOT_BEGUN };
+    l->lookup.remote_due_ms =
+        clock_after_ms(loop_now_ms(b->loop), q->timeout_ms > 0 ? q->timeout_ms : remote_search_timeout_ms(b));
     list_init(&l->unknown.node);
     r->parked = l;
     r->cancelled = listing_gone;

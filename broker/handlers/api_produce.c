@@ -579,7 +579,7 @@ static bool awaits_producers(struct produce *p, const struct topic *t, const par
     if (e == ERR_BUSY)
         producers_await(part, &p->unknown);
     else
-        (void)directories_read_error(p->b, part, log_start_offset(part->log), e);
+        (void)directories_read_error(p->b, part, log_local_start_offset(part->log), e);
     return e == ERR_BUSY;
 }
 

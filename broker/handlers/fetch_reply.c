@@ -91,9 +91,11 @@ static void put_partition(const struct fetch_reply *f, const struct fetch_result
     if (f->version >= PREFERRED_SINCE)
         buf_put_be32(b, (uint32_t)r->preferred);
     if (flexible(f))
-        buf_put_uvarint(b, (uint32_t)r->span.n + 1);
+        buf_put_uvarint(b, (uint32_t)fetch_result_bytes(r) + 1);
     else
-        buf_put_be32(b, (uint32_t)r->span.n);
+        buf_put_be32(b, (uint32_t)fetch_result_bytes(r));
+    if (r->remote.n)
+        buf_put(b, r->remote.p, r->remote.n);
     *at = b->n;
     if (flexible(f))
         put_partition_tags(r, b);

@@ -21,8 +21,14 @@ struct fetch_result {
     bool aborted_list;                              /* READ_COMMITTED: a list, else null */
     struct slice aborted;                           /* its entries, as in a .txnindex */
     struct log_span span;                           /* n == 0: no records */
+    struct slice remote;                            /* records from tiered storage, instead of a span */
     int64_t readable;                               /* not sent: where this reader's log ends */
 };
+
+static inline size_t fetch_result_bytes(const struct fetch_result *r)
+{
+    return r->span.n + r->remote.n;
+}
 
 struct fetch_node {
     int32_t id;

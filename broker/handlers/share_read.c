@@ -5,6 +5,7 @@
 #include "broker/server/broker.h"
 #include "broker/server/directories.h"
 #include "broker/server/producers.h"
+#include "broker/server/remote_read.h"
 
 enum {
     READ_BYTES_MAX = 1024 * 1024, /* of one read; a fetch is for few records */
@@ -38,7 +39,7 @@ static bool find_range(struct share_reading *q, const struct share_limits *l, in
     if (e == ERR_BUSY)
         producers_await(p, q->unknown);
     else
-        q->error = directories_read_error(q->lead->b, p, begin, e);
+        q->error = directories_read_error(q->lead->b, p, log_local_start_offset(p->log), e);
     if (e)
         return false;
     if (q->lead->core->start < begin)
@@ -65,6 +66,8 @@ size_t share_read_size(struct share_reading *q)
 
     if (!find_range(q, &l, &from, &until))
         return 0;
+    if (from < log_local_start_offset(partition_of(q)->log))
+        return q->bytes_max;
     fs_memory_only(&miss, 0);
     e = open_span(q, from, until, &span);
     fs_memory_end();
@@ -115,6 +118,27 @@ static err_t read_bytes(struct share_reading *q, int64_t from, int64_t until, st
         e = read_all(q, from, until, ret, ret_aborted);
     } while (!preload_looked(q->lead->b->preload, q->absent, &e));
     return e;
+}
+
+/* Returns false if the records are to be read from the local log, at `from`. */
+static bool read_remote(struct share_reading *q, int64_t *from, int64_t until, struct slice *ret,
+                        struct slice *ret_aborted)
+{
+    struct partition *p = partition_of(q);
+    struct remote_read r = { .offset = *from, .limit = until, .at_least_one = true,
+                             .max_bytes = q->bytes_max < READ_BYTES_MAX ? q->bytes_max : READ_BYTES_MAX };
+
+    if (*from >= log_local_start_offset(p->log))
+        return false;
+    q->error = remote_read(p, &r, share_reads_committed(q->lead->b, q->lead->group) ? q->arena : NULL);
+    if (q->error == KF_ERR_UNKNOWN_SERVER_ERROR) /* clients would retry at once, so the fetch waits instead */
+        q->error = KF_ERR_NONE;
+    *ret = r.batches;
+    if (ret->n) /* the response may be sent in a later turn */
+        ret->p = memcpy(arena_alloc(q->arena, ret->n), ret->p, ret->n);
+    *ret_aborted = r.aborted;
+    *from = r.offset;
+    return r.offset < log_local_start_offset(p->log);
 }
 
 static bool is_aborted(const struct kf_batch *b, struct slice aborted)
@@ -182,17 +206,19 @@ static bool read_once(struct share_reading *q, const struct share_limits *l)
     struct slice bytes, aborted;
     OWNED_BUF got = { 0 };
     struct batches b = { 0 };
-    int64_t from, until;
-    err_t e;
+    int64_t from, until, at;
+    err_t e = ERR_OK;
 
     if (!find_range(q, l, &from, &until))
         return false;
-    e = read_bytes(q, from, until, &bytes, &aborted);
-    if (e == ERR_BUSY)
+    at = from;
+    if (!read_remote(q, &at, until, &bytes, &aborted))
+        e = read_bytes(q, at, until, &bytes, &aborted);
+    if (e == ERR_BUSY || q->error)
         return false;
     if (!e)
         e = cut_batches(q, bytes, aborted, &b);
-    q->error = directories_read_error(q->lead->b, partition_of(q), from, e);
+    q->error = directories_read_error(q->lead->b, partition_of(q), at, e);
     if (q->error || !b.n)
         return false;
     a.chunks = b.chunks;

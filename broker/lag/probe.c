@@ -127,6 +127,10 @@ static bool probe_log(struct lag_prober *p, struct log *l, int64_t offset, bool 
     err_t e;
 
     out->offset = from < end ? end - from : 0;
+    if (from < log_local_start_offset(l)) { /* a probe does not read from tiered storage */
+        out->timestamp = v.time_known ? LAG_TIME_UNCHANGED : LAG_TIME_UNKNOWN;
+        return true;
+    }
     if (p->scanned < from)
         p->scanned = from;
     e = p->scanned < end ? view_cached_batch(p, l, end, &v) : ERR_OUT_OF_RANGE;

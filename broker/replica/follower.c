@@ -57,6 +57,8 @@ struct follower_step follower_answer(const struct follower_log *l, const struct 
 {
     if (a->error == KF_ERR_OFFSET_OUT_OF_RANGE)
         return act(FOLLOWER_ASK_LATEST);
+    if (a->error == KF_ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        return act(FOLLOWER_ASK_UPLOADED);
     if (a->error)
         return act(FOLLOWER_BACK_OFF);
     if (a->diverging_epoch < 0 && a->leader_start >= l->end && l->start < l->end)

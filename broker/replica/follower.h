@@ -35,6 +35,7 @@ enum follower_act {
     FOLLOWER_RESTART,      /* an empty log that begins at `offset`, then fetch */
     FOLLOWER_ASK_LATEST,   /* ListOffsets -1, then follower_latest */
     FOLLOWER_ASK_EARLIEST, /* ListOffsets -2, then follower_earliest */
+    FOLLOWER_ASK_UPLOADED, /* ListOffsets -5, then restart after that record (broker/log/remote.h) */
     FOLLOWER_BACK_OFF,     /* fetch again after a pause */
     FOLLOWER_GIVE_UP,      /* not until the image changes: local storage */
 };

@@ -29,6 +29,7 @@ struct fetcher_partition;
 struct move;
 struct producers_reader;
 struct producers_reading;
+struct tier_partition;
 
 /* Why a replica's log cannot be used as it is. */
 enum replica_damage {
@@ -59,6 +60,7 @@ struct partition {
     struct job *write;       /* while a thread writes to its log, as leader or as follower */
     enum joining joining;
     struct move *move;       /* while it is on its way to another directory (broker/server/moving.h) */
+    struct tier_partition *tier; /* while its topic is tiered (broker/server/tiering.h) */
     struct list unsettled;   /* leading.c's list of leaders with a replica that is behind or out */
     struct list altering;    /* leading.c's list of proposals to send, or sent */
     struct list misplaced;   /* directories.c's list of what the controller does not know */

@@ -81,7 +81,7 @@ static bool check_producer(struct broker *b, struct partition *p,
     err_t e = producers_ready(p);
 
     if (e) {
-        (void)directories_read_error(b, p, log_start_offset(p->log), e);
+        (void)directories_read_error(b, p, log_local_start_offset(p->log), e);
         *ret = append_refuse(KF_ERR_KAFKA_STORAGE_ERROR, "The partition's producer state cannot be read");
         return false;
     }

@@ -54,6 +54,7 @@ struct scram_users;
 struct scrubbing;
 struct silent_brokers;
 struct replica_status;
+struct tiering;
 
 struct broker_dir {
     struct log_dir *dir;
@@ -125,6 +126,7 @@ struct broker {
     struct scrubbing *scrubbing;
     struct replica_status *replica_status;
     struct moving *moving;      /* replicas between directories */
+    struct tiering *tiering;    /* NULL without an object store */
     struct replicas replicas;
     struct fetch_sessions sessions;
     struct throttle throttle_out, throttle_in; /* of replication: as leader, as follower */

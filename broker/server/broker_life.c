@@ -2,6 +2,7 @@
 
 #include "api/kafka/msg/broker_heartbeat.h"
 #include "api/kafka/msg/broker_registration.h"
+#include "broker/config/tiering_config.h"
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
 #include "broker/server/directories.h"
@@ -93,6 +94,11 @@ static void registration_done(void *ctx, err_t e, const void *answer)
             fetcher_registered(b);
         return;
     }
+    if (!b->life.lacks_object_store && !b->tiering && tiering_has_topics(b->image)) {
+        b->life.lacks_object_store = true;
+        log_event(LOG_ERROR, "object_store_missing", "reason=\"%s\"",
+                  "the cluster has tiered topics, so this broker needs klamm.remote.endpoint");
+    }
     /* Tried again soon and often: said once. */
     if (b->life.refusals++ == 0)
         log_event(LOG_WARN, "registration_refused", "node=%d error=%s", b->config->node_id,
@@ -120,13 +126,15 @@ static void put_listeners(struct broker *b, struct kf_broker_registration_reques
 
 static void put_features(struct broker *b, struct kf_broker_registration_request *q)
 {
-    q->features = arena_array(&b->life_arena, broker_features_n, sizeof(*q->features));
+    q->features = arena_array(&b->life_arena, broker_features_n + 1, sizeof(*q->features));
     q->features_n = (int32_t)broker_features_n;
     for (unsigned i = 0; i < broker_features_n; i++) {
         q->features[i].name = str_of(broker_features[i].name);
         q->features[i].min_supported_version = broker_features[i].min;
         q->features[i].max_supported_version = broker_features[i].max;
     }
+    if (b->tiering)
+        q->features[q->features_n++] = (__typeof__(*q->features)){ str_of(TIERING_FEATURE), 0, 1 };
 }
 
 /* The run before this one as all directories know it; none when something in one of them may be lost. To

@@ -77,6 +77,7 @@ void partition_leave(struct fetcher_partition *f)
     list_remove(&f->asleep);
     if (f->state == FETCHER_ASKING && f->peer->channel)
         kf_channel_cancel(f->peer->channel, f);
+    bootstrap_cancel(f);
     if (f->in_session)
         forget(f->peer, f->partition);
     partition_in_session(f, false);
@@ -169,6 +170,9 @@ void partition_carry_out(struct fetcher_partition *f, struct follower_step s)
         return;
     case FOLLOWER_ASK_EARLIEST:
         partition_ask(f, FETCHER_EARLIEST);
+        return;
+    case FOLLOWER_ASK_UPLOADED:
+        partition_ask(f, FETCHER_UPLOADED);
         return;
     case FOLLOWER_BACK_OFF:
         partition_sleep(f);
@@ -379,6 +383,7 @@ void fetcher_follow(struct broker *b, struct partition *p)
         f = join(peer_of(b->fetchers, p->leader_id, choose_lane(b->fetchers, p->leader_id)), p);
     if (f->state == FETCHER_ASKING)
         kf_channel_cancel(f->peer->channel, f);
+    bootstrap_cancel(f);
     list_remove(&f->asleep);
     f->pause_ms = 0;
     partition_carry_out(f, follower_begin(&l));

@@ -262,6 +262,7 @@ static void take_partition(struct fetcher_partition *f, const partition_in *in)
             take(f, in);
         return;
     }
+    f->leader_start = in->log_start_offset;
     log_event(LOG_INFO, "fetch_refused", "topic=%s partition=%d leader=%d error=%s diverging=%d",
               f->partition->topic->name, f->partition->index, f->peer->broker_id,
               kf_error_name(in->error_code), a.diverging_epoch);

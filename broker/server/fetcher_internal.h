@@ -14,6 +14,7 @@ enum fetcher_state {
     FETCHER_ACTIVE,  /* part of the session, or to be */
     FETCHER_ASLEEP,  /* until wake_ms; on peer->asleep */
     FETCHER_ASKING,  /* ListOffsets is under way */
+    FETCHER_BOOTSTRAPPING, /* the state after the last uploaded record is being read */
     FETCHER_FLUSHING, /* a durable topic: until the log is flushed to its end */
     FETCHER_GAVE_UP,
 };
@@ -39,6 +40,9 @@ struct fetcher_partition {
     struct buf first;       /* for these records, which came with */
     int64_t first_high_watermark, first_start;
     err_t refused;          /* by the log, the last time: it is tried again and said once */
+    struct bootstrap *bootstrap; /* while FETCHER_BOOTSTRAPPING */
+    int64_t leader_start;        /* the log start that came with OFFSET_MOVED_TO_TIERED_STORAGE */
+    err_t bootstrap_error;       /* the last one, which is logged once */
 };
 
 struct fetcher_forgotten {
@@ -103,6 +107,10 @@ void partition_ask(struct fetcher_partition *f, int64_t timestamp);
 /* fetcher_answer.c: kf_done_fn of Fetch, ctx is the peer. */
 void peer_answered(void *ctx, err_t e, const void *msg, int16_t version);
 
-enum { FETCHER_LATEST = -1, FETCHER_EARLIEST = -2 }; /* ListOffsets timestamps */
+/* fetcher_bootstrap.c: the leader's last uploaded record has this offset and epoch. */
+void bootstrap_begin(struct fetcher_partition *f, int64_t last_offset, int32_t epoch);
+void bootstrap_cancel(struct fetcher_partition *f);
+
+enum { FETCHER_LATEST = -1, FETCHER_EARLIEST = -2, FETCHER_UPLOADED = -5 }; /* ListOffsets timestamps */
 
 #endif

@@ -160,8 +160,11 @@ static void take_offset(struct fetcher_partition *f, err_t e, const void *msg, i
     int64_t offset = p ? p->offset : -1;
 
     f->state = FETCHER_ACTIVE;
-    partition_carry_out(f, timestamp == FETCHER_LATEST ? follower_latest(&l, error, offset)
-                                                       : follower_earliest(&l, error, offset));
+    if (timestamp == FETCHER_UPLOADED)
+        bootstrap_begin(f, error ? -1 : offset, p ? p->leader_epoch : -1);
+    else
+        partition_carry_out(f, timestamp == FETCHER_LATEST ? follower_latest(&l, error, offset)
+                                                           : follower_earliest(&l, error, offset));
 }
 
 static void latest_is(void *ctx, err_t e, const void *msg, int16_t version)
@@ -174,6 +177,12 @@ static void earliest_is(void *ctx, err_t e, const void *msg, int16_t version)
 {
     (void)version;
     take_offset(ctx, e, msg, FETCHER_EARLIEST);
+}
+
+static void take_uploaded(void *ctx, err_t e, const void *msg, int16_t version)
+{
+    (void)version;
+    take_offset(ctx, e, msg, FETCHER_UPLOADED);
 }
 
 void partition_ask(struct fetcher_partition *f, int64_t timestamp)
@@ -189,7 +198,10 @@ void partition_ask(struct fetcher_partition *f, int64_t timestamp)
                                          .topics_n = 1 };
     struct kf_call call = {
         .api_key = KF_API_LIST_OFFSETS, .version_max = -1, .msg = &q, .timeout_ms = all->call_ms_max,
-        .done = timestamp == FETCHER_LATEST ? latest_is : earliest_is, .ctx = f,
+        .done = timestamp == FETCHER_LATEST     ? latest_is
+                : timestamp == FETCHER_EARLIEST ? earliest_is
+                                                : take_uploaded,
+        .ctx = f,
     };
     struct why reason;
 

@@ -70,6 +70,7 @@ struct lifecycle {
     int64_t stop_by_ms;
     bool controlled;         /* controlled.shutdown.enable */
     bool fenced;
+    bool lacks_object_store; /* that has been logged (by the shell) */
     unsigned refusals;       /* of the registration, so far (the shell's count) */
 };
 

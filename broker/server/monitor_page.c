@@ -8,6 +8,7 @@
 #include "broker/server/leading.h"
 #include "broker/server/monitor_walk.h"
 #include "broker/server/replica_status.h"
+#include "broker/server/tiering.h"
 #include "common/metrics/metrics_process.h"
 
 enum { NUMBER_TEXT = 12 };
@@ -30,6 +31,21 @@ static const struct counted topic_metrics[] = {
     { TRAFFIC_PRODUCES_FAILED, "FailedProduceRequestsPerSec", MONITORING_BROKER, MONITORING_TOPIC },
     { TRAFFIC_REPLICATION_IN, "ReplicationBytesInPerSec", MONITORING_BROKER, NEVER },
     { TRAFFIC_REPLICATION_OUT, "ReplicationBytesOutPerSec", MONITORING_BROKER, NEVER },
+};
+
+static const struct counted remote_metrics[] = {
+    { TRAFFIC_REMOTE_COPY_BYTES, "RemoteCopyBytesPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_COPIES, "RemoteCopyRequestsPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_COPIES_FAILED, "RemoteCopyErrorsPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_FETCH_BYTES, "RemoteFetchBytesPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_FETCHES, "RemoteFetchRequestsPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_FETCHES_FAILED, "RemoteFetchErrorsPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_DELETES, "RemoteDeleteRequestsPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_DELETES_FAILED, "RemoteDeleteErrorsPerSec", MONITORING_DEFAULT, MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_BOOTSTRAPS, "BuildRemoteLogAuxStateRequestsPerSec", MONITORING_DEFAULT,
+      MONITORING_TOPIC },
+    { TRAFFIC_REMOTE_BOOTSTRAPS_FAILED, "BuildRemoteLogAuxStateErrorsPerSec", MONITORING_DEFAULT,
+      MONITORING_TOPIC },
 };
 
 static const struct counted replica_metrics[] = {
@@ -103,6 +119,8 @@ static void put_traffic(const struct broker *b, enum monitoring_level level, str
         metrics_step(m);
         metrics_family(m, topics[a], "untyped", OF_MBEAN("server:type=BrokerTopicMetrics"));
         put_counted(b, level, topic_metrics, ARRAY_LEN(topic_metrics), (enum attribute)a, m);
+        if (b->tiering)
+            put_counted(b, level, remote_metrics, ARRAY_LEN(remote_metrics), (enum attribute)a, m);
     }
     for (int a = 0; level >= MONITORING_BROKER && a < ATTRIBUTES; a++) {
         metrics_step(m);
@@ -291,6 +309,8 @@ void monitor_page(void *broker, enum monitoring_level level, struct metrics *m)
         put_replicas(b, m);
     if (metrics_step(m))
         replica_status_metrics(b, m);
+    if (metrics_step(m))
+        tiering_metrics(b, m);
     monitor_requests(m, b->counters, level);
     /* Last, because their series by topic and partition take whatever room is left. */
     put_traffic(b, level, m);

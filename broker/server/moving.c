@@ -1,6 +1,7 @@
 #include "broker/server/moving_internal.h"
 
 #include "broker/log/flusher.h"
+#include "broker/log/remote.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
@@ -116,7 +117,6 @@ static void adopt(struct move *m)
     m->copy.log = NULL;
     log_set_owner(p->log, p);
     producers_moved(p);
-    log_reconfigure(p->log, &p->topic->config);
     flushing_bind(b, p);
     p->flushed = log_recovery_point(p->log);
     m->to->replicas++;
@@ -139,6 +139,10 @@ static void change(struct move *m)
     log_set_flusher(m->copy.log, flushing_of(b, m->to->dir));
     log_set_high_watermark(m->copy.log, log_high_watermark(p->log));
     e = log_raise_start(m->copy.log, log_start_offset(p->log));
+    if (!e && log_is_tiered(p->log))
+        e = log_adopt_history(m->copy.log, p->log);
+    if (!e)
+        log_reconfigure(m->copy.log, &p->topic->config);
     if (!e && p->leads)
         e = log_assign_epoch(m->copy.log, p->leader_epoch);
     if (e) {
@@ -159,14 +163,14 @@ static void change(struct move *m)
 static err_t read_next(struct move *m, size_t bytes)
 {
     struct log *l = m->p->log;
-    int64_t at = log_end_offset(m->copy.log), start = log_start_offset(l);
+    int64_t at = log_end_offset(m->copy.log), start = log_local_start_offset(l);
     err_t e;
 
     if (m->cut < at)
         at = m->cut;
     m->job = (struct move_job){ .cut = m->cut,
                                 .start = start,
-                                .log_start = start,
+                                .log_start = log_start_offset(l),
                                 .settle_from = INT64_MAX,
                                 .high_watermark = log_high_watermark(l) };
     e = log_read(l, at < start ? start : at, bytes, log_end_offset(l), true, &m->job.span);
@@ -191,7 +195,7 @@ static void source_failed(struct move *m, err_t e)
 {
     struct broker *b = m->all->b;
     struct partition *p = m->p;
-    int64_t at = m->open ? log_end_offset(m->copy.log) : log_start_offset(p->log);
+    int64_t at = m->open ? log_end_offset(m->copy.log) : log_local_start_offset(p->log);
 
     fail(m, e);
     (void)directories_read_error(b, p, at, e);
@@ -368,7 +372,7 @@ static void check_found(struct move *m)
 {
     if (m->open || !m->copy.log || !m->p || log_is_copy(m->p->log, m->copy.log))
         return;
-    m->cut = log_start_offset(m->copy.log);
+    m->cut = log_local_start_offset(m->copy.log);
     log_event(LOG_INFO, "replica_copied_anew", "topic=%s partition=%d to=%s", m->topic, m->index,
               log_dir_path(m->to->dir));
 }
@@ -577,7 +581,7 @@ bool moving_view(const struct partition *p, const struct broker_dir *d, int64_t 
         return false;
     *ret_bytes = m->open ? log_size_bytes(m->copy.log) : 0;
     *ret_lag =
-        log_end_offset(p->log) - (m->open ? log_end_offset(m->copy.log) : log_start_offset(p->log));
+        log_end_offset(p->log) - (m->open ? log_end_offset(m->copy.log) : log_local_start_offset(p->log));
     return true;
 }
 

@@ -1,4 +1,5 @@
 #include "broker/log/head.h"
+#include "broker/log/remote.h"
 #include "broker/replica/follower.h"
 #include "broker/server/moving_internal.h"
 #include "broker/server/producers.h"
@@ -38,13 +39,15 @@ static err_t open_copy(struct move *m)
 static err_t cut_copy(struct move *m)
 {
     struct log *l = m->copy.log;
+    struct log_history history = { .start = m->job.log_start, .epochs = &(struct epochs){ 0 } };
     int64_t end = log_end_offset(l);
     err_t e = ERR_OK;
 
     if (m->job.cut < end)
         e = log_truncate(l, m->job.cut);
     if (!e && log_end_offset(l) < m->job.start)
-        e = log_restart_at(l, m->job.start);
+        e = log_is_tiered(l) ? log_restart_remote(l, m->job.start, &history)
+                             : log_restart_at(l, m->job.start);
     if (log_end_offset(l) != end)
         producers_truncated(&m->copy);
     return e ? e : producers_ready(&m->copy);
@@ -54,7 +57,7 @@ static err_t cut_copy(struct move *m)
 static err_t append(struct move *m, struct slice bytes)
 {
     struct log *l = m->copy.log;
-    struct follower_log at = { .start = log_start_offset(l), .end = log_end_offset(l) };
+    struct follower_log at = { .start = log_local_start_offset(l), .end = log_end_offset(l) };
     err_t e = log_append_as_is(l, bytes.p, bytes.n);
     struct head h;
 

@@ -9,19 +9,6 @@
 
 /* --- applying --- */
 
-struct producer_batch producers_batch_of(const struct head *h)
-{
-    int64_t last = h->base_sequence < 0 ? -1 : (int64_t)h->base_sequence + (h->last - h->base);
-
-    return (struct producer_batch){
-        .producer_id = h->producer_id, .epoch = h->producer_epoch,
-        .first_sequence = h->base_sequence,
-        .last_sequence = (int32_t)(last > INT32_MAX ? last - INT32_MAX - 1 : last),
-        .base_offset = h->base, .last_offset = h->last, .timestamp = h->max_timestamp,
-        .transactional = h->attributes & HEAD_ATTR_TRANSACTIONAL,
-    };
-}
-
 static err_t apply_marker(struct partition *p, const struct producer_marker *m)
 {
     struct producer_txn t;
@@ -89,10 +76,11 @@ static void rolled(struct log *l, int64_t base)
 void producers_opened(struct partition *p)
 {
     int64_t end = log_end_offset(p->log);
+    bool has_no_records = end == log_kept_offset(p->log) && end == log_start_offset(p->log);
 
     producer_state_done(&p->producers); /* a replica that was here before has left its own */
     log_set_rolled(p->log, rolled);
-    p->producers_ready = end == log_kept_offset(p->log) ||
+    p->producers_ready = has_no_records ||
                          (end == log_recovered(p->log)->trusted && !producers_load_present(p, end));
     p->producers_files = p->producers_ready;
     if (p->producers_ready)
@@ -147,6 +135,15 @@ void producers_truncated(struct partition *p)
         return;
     producer_state_done(&p->producers);
     p->producers_ready = false;
+}
+
+void producers_replace(struct partition *p, struct producer_state *state)
+{
+    producers_moved(p);
+    producer_state_move(&p->producers, state);
+    p->producers.next_offset = log_end_offset(p->log);
+    p->producers_files = true;
+    p->producers_ready = !p->reading; /* a reading starts over, and finds the snapshot */
 }
 
 void producers_distrust(struct partition *p)

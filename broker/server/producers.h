@@ -12,7 +12,7 @@
 #ifndef KLAMM_BROKER_SERVER_PRODUCERS_H
 #define KLAMM_BROKER_SERVER_PRODUCERS_H
 
-#include "broker/log/head.h"
+#include "broker/replica/producer_batch.h"
 #include "broker/replica/replicas.h"
 #include "common/loop.h"
 
@@ -49,6 +49,8 @@ void producers_marked(struct partition *p, const struct producer_marker *m);
 void producers_followed(struct partition *p, const uint8_t *bytes, size_t n);
 /* The log was truncated or restarted: what is not in it any more is forgotten. */
 void producers_truncated(struct partition *p);
+/* The log was restarted with a snapshot of `state`, which is moved. */
+void producers_replace(struct partition *p, struct producer_state *state);
 /* Batches that were read after a crash have been replaced: the state is read again. */
 void producers_distrust(struct partition *p);
 /* Writes <log end>.snapshot beside the segments; for a clean close. */
@@ -56,8 +58,5 @@ err_t producers_save(const struct partition *p);
 
 /* Where READ_COMMITTED ends. Errors as of producers_ready. */
 err_t producers_last_stable(struct partition *p, int64_t *ret);
-
-/* The batch of `h` as the producer state takes it. */
-struct producer_batch producers_batch_of(const struct head *h);
 
 #endif

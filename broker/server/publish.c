@@ -19,6 +19,7 @@
 #include "broker/server/silent_brokers.h"
 #include "broker/server/throttling.h"
 #include "broker/config/topic_config.h"
+#include "broker/server/tiering.h"
 #include "common/invariant.h"
 #include "common/log.h"
 
@@ -47,6 +48,8 @@ void broker_note_change(void *broker, const struct image_change *c)
 {
     struct broker *b = broker;
 
+    if (c->kind == IMAGE_TOPIC_GONE || (c->kind == IMAGE_CONFIG && c->resource_type == RESOURCE_TOPIC))
+        tiering_note_removal(b);
     switch (c->kind) {
     case IMAGE_TOPIC_NEW:
     case IMAGE_TOPIC_GONE:
@@ -83,6 +86,7 @@ static void delete_partition(struct broker *b, struct partition *p)
     cleaning_forget(b, p);
     cleaned_forget(b, p);
     moving_forget(p, true);
+    tiering_forget(p);
     releasing_heir_closes(b, p, true);
     p->lost = p->damaged = p->unopened = false; /* if it comes back, it is another replica */
     if (!p->log)
@@ -188,6 +192,7 @@ static void publish_partition(struct broker *b, struct topic *t, int32_t index,
     }
     directories_note(b, p, s, place);
     set_role(b, p, s);
+    tiering_update(b, p);
 }
 
 static void apply_min_isr(struct broker *b, struct topic *t)
@@ -304,6 +309,7 @@ void broker_publish(struct broker *b)
         throttling_rates(b);
         broker_quotas_network(b);
         scrubbing_configure(b->scrubbing);
+        tiering_configure(b);
         node_config_apply(b);
     }
     b->config_changed = false;

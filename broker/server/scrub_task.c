@@ -62,7 +62,8 @@ err_t scrub_task_begin(struct scrub_task *t, struct broker *b, struct partition 
         .dir = mem_strdup(log_path(p->log)), .segment = facts, .epochs = log_copy_epochs(p->log),
         .peers = scrub_peers_new(links, p->topic->name, &p->topic->id, p->index),
         .high_watermark = partition_high_watermark(p), .leader_epoch = p->leader_epoch,
-        .log_start = log_start_offset(p->log), .index_interval = p->topic->config.index_interval_bytes,
+        .log_start = log_local_start_offset(p->log),
+        .index_interval = p->topic->config.index_interval_bytes,
         .compacted = p->topic->config.compact, .checks_aborted = !producers,
     };
     add_peers(&t->job, b, p);

@@ -75,9 +75,9 @@ static void begin_pass(struct scrubbing *s, bool verifying)
     while ((p = replicas_next(&s->b->replicas, &walk))) {
         struct pass_item item = { .key = { p->topic->id, p->index } }, *other;
 
-        if (!p->log || log_end_offset(p->log) == log_start_offset(p->log))
+        if (!p->log || log_end_offset(p->log) == log_local_start_offset(p->log))
             continue;
-        item.from = log_start_offset(p->log);
+        item.from = log_local_start_offset(p->log);
         item.to = log_end_offset(p->log);
         buf_put(&s->pass, &item, sizeof(item));
         other = current_item(s) - map_hash(seed, &s->pass.n, sizeof(s->pass.n)) % (s->pass.n / sizeof(item));

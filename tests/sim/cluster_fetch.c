@@ -147,6 +147,7 @@ static void carry_out(struct broker_model *b, struct replica *r, struct follower
     case FOLLOWER_ASK_EARLIEST:
         ask(b, r, RPC_OFFSETS, EARLIEST, true);
         break;
+    case FOLLOWER_ASK_UPLOADED: /* this simulator has no tiered topics */
     case FOLLOWER_BACK_OFF:
         pause(b, r);
         break;

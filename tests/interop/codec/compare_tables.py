@@ -12,8 +12,8 @@ import re
 import sys
 import zipfile
 
-# Schemas that no node of a klamm cluster reads or writes: tiered storage is not offered,
-# and RemoteLog* are its internal topic.
+# Schemas that no node of a klamm cluster reads or writes: RemoteLog* belong to
+# __remote_log_metadata, which klamm's tiered storage does not have.
 NOT_NEEDED = re.compile(r"^Remote(Log|Partition)")
 NUMBERS = {"bool", "int8", "int16", "uint16", "int32", "uint32", "int64", "float64"}
 KF_MAX = 32767

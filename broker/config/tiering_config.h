@@ -1,0 +1,35 @@
+/* tiering_config - the properties of tiered storage, and the two values that the controller adds to them.
+ *
+ * Both values are config records that DescribeConfigs does not show and that clients cannot change:
+ *
+ * - A topic's *generation* is the metadata offset at which tiering was last enabled for it. Objects of an
+ *   earlier generation are never used again, so they can be deleted without coordination.
+ * - The *store ID* names the cluster's folder. It is drawn with the first tiered topic, so neither another
+ *   cluster with the same cluster ID nor a reformatted one can touch that folder.
+ *
+ * Pure. */
+#ifndef KLAMM_BROKER_CONFIG_TIERING_CONFIG_H
+#define KLAMM_BROKER_CONFIG_TIERING_CONFIG_H
+
+#include "api/objects/object_store.h"
+#include "broker/config/config.h"
+#include "broker/metadata/image.h"
+
+#define TIERING_GENERATION "klamm.remote.generation"
+#define TIERING_STORE_ID "klamm.remote.store.id"
+#define TIERING_STORE_ID_TOPIC "__cluster_metadata" /* no client can create or alter this topic */
+#define TIERING_FEATURE "klamm.tiered.storage"      /* registered by a broker that has an object store */
+
+bool tiering_is_configured(const struct config *c);
+/* The strings belong to `c`. */
+struct object_store_options tiering_read_options(const struct config *c);
+/* ERR_INVALID names the property. */
+err_t tiering_check_config(const struct config *c, struct why *reterr);
+
+/* 0 if the topic is not tiered. */
+int64_t tiering_find_generation(const struct image *i, struct str topic);
+bool tiering_has_topics(const struct image *i);
+/* False if no topic has been tiered yet. */
+bool tiering_find_store_id(const struct image *i, struct uuid *ret);
+
+#endif

@@ -1,0 +1,22 @@
+/* tiered_topics - when a topic may enable or disable tiered storage, and the records that such a change adds
+ * (broker/config/tiering_config.h). Pure. */
+#ifndef KLAMM_BROKER_CONTROLLER_TIERED_TOPICS_H
+#define KLAMM_BROKER_CONTROLLER_TIERED_TOPICS_H
+
+#include "broker/config/config_set.h"
+#include "broker/controller/core.h"
+
+struct kf_broker_registration_request;
+
+/* `after` is the topic's complete configuration, and has passed config_set_refusal. The topic need not exist
+ * yet. */
+struct refusal tiered_check_topic(const struct call *k, struct str topic, const struct config_set *after);
+/* The number of records that tiered_put_records would add. */
+int tiered_count_records(const struct call *k, struct str topic, const struct config_set *after);
+/* Not for a change that is only validated. */
+void tiered_put_records(struct call *k, struct str topic, const struct config_set *after);
+
+/* False if the cluster has tiered topics, and the broker cannot serve them. */
+bool tiered_admits_broker(const struct call *k, const struct kf_broker_registration_request *r);
+
+#endif

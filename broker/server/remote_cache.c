@@ -1,0 +1,250 @@
+#include "broker/server/remote_cache.h"
+
+#include "broker/server/tiering_internal.h"
+#include "common/log.h"
+
+enum {
+    FAILURE_MS = 1000,
+    IN_USE_MS = 1000, /* a reader does not evict what another has loaded or used within this time */
+    IDLE_MS = 10000,  /* nor does read-ahead within this time */
+    EXPIRY_MS = 60000,
+    ENTRY_BYTES = 1024,
+};
+
+struct entry_key {
+    struct uuid topic_id;
+    int64_t end;
+    uint64_t nonce;
+    int32_t partition, number;
+};
+
+struct entry {
+    struct remote_cached visible;
+    struct job job;
+    struct remote_cache *cache;
+    struct list node; /* in one of the cache's lists, unless it is loading */
+    struct entry_key key;
+    int64_t bytes, used_ms;
+    /* The load's own copies. */
+    struct remote_place place;
+    struct remote_segment segment;
+    struct remote_block_entry block;
+    struct remote_cached outcome;
+    struct why why;
+};
+
+struct remote_cache {
+    struct tiering *all;
+    struct map entries;
+    struct list consumed, in_use; /* each with the least recently used first */
+    struct list retired;          /* evicted in this turn, and possibly still referenced */
+    struct loop_timer reap, expiry;
+    int64_t bytes, limit;
+    int64_t quiet_until_ms[ERR_AGAIN + 1]; /* limits the logging of each kind of failure */
+};
+
+static void reap_entries(struct loop_timer *timer)
+{
+    struct remote_cache *c = container_of(timer, struct remote_cache, reap);
+
+    list_each(node, &c->retired) {
+        struct entry *e = list_item(node, struct entry, node);
+
+        remote_index_done(&e->visible.index);
+        mem_free(e->visible.loaded.memory);
+        mem_free(e);
+    }
+    list_init(&c->retired);
+}
+
+static void evict_entry(struct remote_cache *c, struct entry *e)
+{
+    (void)map_remove(&c->entries, &e->key, sizeof(e->key));
+    c->bytes -= e->bytes;
+    list_remove(&e->node);
+    list_push(&c->retired, &e->node);
+    loop_timer_in(c->all->b->loop, &c->reap, 0);
+}
+
+/* Evicts from the front of `from` while the cache exceeds `target` and the entry is `age_ms` old. */
+static void evict_older(struct remote_cache *c, struct list *from, int64_t target, int64_t age_ms)
+{
+    while (c->bytes > target && !list_empty(from)) {
+        struct entry *e = list_item(from->next, struct entry, node);
+
+        if (tier_now_ms(c->all) - e->used_ms < age_ms)
+            return;
+        evict_entry(c, e);
+    }
+}
+
+static void expire_entries(struct loop_timer *timer)
+{
+    struct remote_cache *c = container_of(timer, struct remote_cache, expiry);
+
+    evict_older(c, &c->consumed, 0, IDLE_MS);
+    evict_older(c, &c->in_use, 0, EXPIRY_MS);
+    if (c->bytes)
+        loop_timer_in(c->all->b->loop, timer, IDLE_MS);
+}
+
+/* Read-ahead leaves a quarter of the cache to the blocks that readers are waiting for. */
+static bool make_room(struct remote_cache *c, int64_t bytes, bool is_read_ahead)
+{
+    int64_t target = (is_read_ahead ? c->limit - c->limit / 4 : c->limit) - bytes;
+
+    evict_older(c, &c->consumed, target, 0);
+    evict_older(c, &c->in_use, target, is_read_ahead ? IDLE_MS : IN_USE_MS);
+    return c->bytes <= target || (!is_read_ahead && !c->bytes);
+}
+
+static void touch_entry(struct entry *e, struct list *to)
+{
+    e->used_ms = tier_now_ms(e->cache->all);
+    list_remove(&e->node);
+    list_push(to, &e->node);
+}
+
+static void run_load(struct job *j)
+{
+    struct entry *e = container_of(j, struct entry, job);
+    struct remote_cached *out = &e->outcome;
+
+    if (e->key.number == REMOTE_PART_INDEX)
+        out->result = remote_load_index(&e->place, &e->segment, &out->index, &e->why);
+    else if (remote_is_small(&e->segment))
+        out->result = remote_load_small(&e->place, &e->segment, &out->loaded, &e->why);
+    else
+        out->result = remote_load_block(&e->place, &e->segment, (uint32_t)e->key.number, &e->block,
+                                        &out->loaded, &e->why);
+}
+
+static void report_load(struct entry *e, struct tier_partition *t)
+{
+    struct remote_cache *c = e->cache;
+    err_t result = e->outcome.result;
+
+    tier_count(t, TRAFFIC_REMOTE_FETCHES, 1);
+    if (!result) {
+        tier_count(t, TRAFFIC_REMOTE_FETCH_BYTES, e->visible.loaded.block.batches.n);
+        return;
+    }
+    tier_count(t, TRAFFIC_REMOTE_FETCHES_FAILED, 1);
+    if (result == ERR_NOT_FOUND) /* another leader may have expired it */
+        (void)tier_request_listing(t);
+    if (tier_now_ms(c->all) < c->quiet_until_ms[result])
+        return;
+    c->quiet_until_ms[result] = tier_now_ms(c->all) + IDLE_MS;
+    log_event(LOG_ERROR, "remote_read_failed", "topic=%s partition=%d error=%s reason=\"%s\"",
+              t->p->topic->name, t->p->index, err_name(result), e->why.text);
+}
+
+static void end_load(struct job *j)
+{
+    struct entry *e = container_of(j, struct entry, job);
+    struct remote_cache *c = e->cache;
+    struct partition *p =
+        topic_partition(replicas_topic_by_id(&c->all->b->replicas, &e->key.topic_id), e->key.partition);
+
+    e->outcome.read_ahead = e->visible.read_ahead;
+    e->visible = e->outcome;
+    if (e->visible.result == ERR_BUSY) /* the store's own meaning */
+        e->visible.result = ERR_UNREACHABLE;
+    if (e->visible.result) {
+        c->bytes -= e->bytes - ENTRY_BYTES;
+        e->bytes = ENTRY_BYTES;
+    }
+    touch_entry(e, e->visible.result ? &c->consumed : &c->in_use);
+    if (!p || !p->tier)
+        return;
+    report_load(e, p->tier);
+    tier_wake_readers(p);
+}
+
+static int64_t estimate_bytes(const struct remote_part *part)
+{
+    if (part->number == REMOTE_PART_INDEX)
+        return ENTRY_BYTES + REMOTE_HEAD_BYTES_MAX;
+    return ENTRY_BYTES + (int64_t)(remote_is_small(part->segment) ? part->segment->object_bytes
+                                                                  : part->entry.bytes);
+}
+
+static struct entry *begin_load(struct tier_partition *t, const struct remote_part *part,
+                                const struct entry_key *key)
+{
+    struct remote_cache *c = t->all->cache;
+    struct entry *e = mem_new(struct entry);
+
+    *e = (struct entry){ .visible.result = ERR_BUSY, .job = { .run = run_load, .done = end_load }, .cache = c,
+                         .key = *key, .bytes = estimate_bytes(part), .place = t->place,
+                         .segment = *part->segment, .block = part->entry };
+    list_init(&e->node);
+    (void)map_set(&c->entries, key, sizeof(*key), e);
+    c->bytes += e->bytes;
+    if (!c->expiry.slot)
+        loop_timer_in(c->all->b->loop, &c->expiry, IDLE_MS);
+    tier_charge_quota(t->all, &t->all->fetch_quota, e->bytes - ENTRY_BYTES);
+    tier_submit_job(t->all, POOL_READ, &e->job);
+    return e;
+}
+
+struct remote_cached *remote_cache_get(struct tier_partition *t, const struct remote_part *part,
+                                       bool is_read_ahead)
+{
+    struct entry_key key = { t->p->topic->id, part->segment->end, part->segment->nonce, t->p->index,
+                             part->number };
+    struct remote_cache *c = t->all->cache;
+    struct entry *e = map_get(&c->entries, &key, sizeof(key));
+
+    if (e && !e->visible.result && !is_read_ahead)
+        touch_entry(e, &c->in_use);
+    if (e && e->visible.result && e->visible.result != ERR_BUSY &&
+        tier_now_ms(c->all) - e->used_ms >= FAILURE_MS && !is_read_ahead) {
+        evict_entry(c, e);
+        e = NULL;
+    }
+    if (e)
+        return &e->visible;
+    if (tier_is_throttled(t->all, &t->all->fetch_quota) || !make_room(c, estimate_bytes(part), is_read_ahead))
+        return NULL;
+    return &begin_load(t, part, &key)->visible;
+}
+
+void remote_cache_release(struct remote_cache *c, struct remote_cached *block)
+{
+    touch_entry(container_of(block, struct entry, visible), &c->consumed);
+}
+
+struct remote_cache *remote_cache_new(struct tiering *all)
+{
+    struct remote_cache *c = mem_new(struct remote_cache);
+
+    c->all = all;
+    list_init(&c->consumed);
+    list_init(&c->in_use);
+    list_init(&c->retired);
+    c->reap.fire = reap_entries;
+    c->expiry.fire = expire_entries;
+    return c;
+}
+
+void remote_cache_free(struct remote_cache *c)
+{
+    evict_older(c, &c->consumed, 0, 0);
+    evict_older(c, &c->in_use, 0, 0);
+    reap_entries(&c->reap);
+    loop_timer_clear(c->all->b->loop, &c->reap);
+    loop_timer_clear(c->all->b->loop, &c->expiry);
+    map_done(&c->entries);
+    mem_free(c);
+}
+
+void remote_cache_set_limit(struct remote_cache *c, int64_t bytes)
+{
+    c->limit = bytes;
+}
+
+int64_t remote_cache_count_bytes(const struct remote_cache *c)
+{
+    return c->bytes;
+}

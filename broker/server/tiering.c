@@ -1,0 +1,284 @@
+#include "broker/server/tiering_internal.h"
+
+#include <openssl/crypto.h>
+
+#include "broker/config/tiering_config.h"
+#include "broker/config/topic_config.h"
+#include "broker/server/remote_cache.h"
+#include "common/clock.h"
+#include "common/log.h"
+
+enum {
+    TURN_NS = 1000 * 1000,
+    KEY_DIGITS = 2 * SECTION_KEY_BYTES,
+    KEY_FILE_BYTES_MAX = 4096,
+    THREADS_MAX = 256,
+};
+
+/* Steps the partitions that are due for a bounded time. */
+static void run_turn(struct loop_timer *timer)
+{
+    struct tiering *all = container_of(timer, struct tiering, turn);
+    int64_t end_ns = clock_mono_ns() + TURN_NS;
+
+    while (!list_empty(&all->due) || (!list_empty(&all->waiting) && all->uploads_n < all->uploads_max)) {
+        struct list *from = list_empty(&all->waiting) || all->uploads_n >= all->uploads_max ? &all->due
+                                                                                            : &all->waiting;
+        struct tier_partition *t = list_item(from->next, struct tier_partition, queued);
+
+        if (clock_mono_ns() > end_ns) {
+            loop_timer_in(all->b->loop, &all->turn, 1);
+            return;
+        }
+        list_remove(&t->queued);
+        tier_step(t);
+    }
+}
+
+static void run_tick(struct loop_timer *timer)
+{
+    struct tiering *all = container_of(timer, struct tiering, tick);
+
+    list_each(node, &all->partitions) {
+        struct tier_partition *t = list_item(node, struct tier_partition, node);
+
+        tier_note_tick(&t->core);
+        tier_schedule(t, 0);
+    }
+    loop_timer_in(all->b->loop, timer, all->interval_ms);
+}
+
+static bool parse_key(struct str text, uint8_t ret[SECTION_KEY_BYTES])
+{
+    static const char bom[] = "\xef\xbb\xbf";
+
+    if (text.n >= sizeof(bom) - 1 && memcmp(text.p, bom, sizeof(bom) - 1) == 0)
+        text = str_make(text.p + sizeof(bom) - 1, text.n - (sizeof(bom) - 1));
+    text = config_trim(text);
+    if (text.n != KEY_DIGITS)
+        return false;
+    for (size_t i = 0; i < KEY_DIGITS; i++) {
+        int digit = OPENSSL_hexchar2int((unsigned char)text.p[i]);
+
+        if (digit < 0)
+            return false;
+        ret[i / 2] = (uint8_t)(ret[i / 2] << 4 | digit);
+    }
+    return true;
+}
+
+static err_t read_key(struct tiering *all, struct why *reterr)
+{
+    const char *path = config_text(all->b->config, "klamm.remote.key.file");
+    OWNED_BUF text = { 0 };
+    err_t e;
+
+    if (!path || !*path)
+        return ERR_OK;
+    e = fs_read_all(fs_posix(), path, KEY_FILE_BYTES_MAX, &text);
+    if (e)
+        return why(reterr, e, "klamm.remote.key.file: cannot read %s: %s", path, fs_error_text(e));
+    all->has_key = parse_key(str_make(buf_text(&text), text.n), all->key);
+    OPENSSL_cleanse(text.p, text.n);
+    return all->has_key ? ERR_OK
+                        : why(reterr, ERR_INVALID,
+                              "klamm.remote.key.file: %s must contain %d hexadecimal digits in ASCII", path,
+                              KEY_DIGITS);
+}
+
+static void free_tiering(struct tiering *all)
+{
+    object_store_free(all->store);
+    OPENSSL_cleanse(all->key, sizeof(all->key));
+    mem_free(all);
+}
+
+err_t tiering_start(struct broker *b, struct why *reterr)
+{
+    static const char *const names[TIER_POOLS] = { "klamm-upload", "klamm-remote", "klamm-expire",
+                                                   "klamm-follow" };
+    struct object_store_options options = tiering_read_options(b->config);
+    struct tiering *all;
+    err_t e;
+
+    if (!tiering_is_configured(b->config)) {
+        if (config_bool(b->config, "remote.log.storage.system.enable"))
+            log_event(LOG_WARN, "property_ignored", "property=remote.log.storage.system.enable reason=\"%s\"",
+                      "tiered storage also requires klamm.remote.endpoint");
+        return ERR_OK;
+    }
+    all = mem_new(struct tiering);
+    all->b = b;
+    e = read_key(all, reterr);
+    if (!e)
+        e = object_store_new(&options, &all->store, reterr);
+    if (e) {
+        free_tiering(all);
+        return e;
+    }
+    for (int i = 0; i < TIER_POOLS; i++)
+        all->pools[i] = jobs_new(b->loop, names[i]);
+    list_init(&all->partitions);
+    list_init(&all->due);
+    list_init(&all->waiting);
+    all->tick.fire = run_tick;
+    all->turn.fire = run_turn;
+    all->interval_ms = config_age(config_int(b->config, "remote.log.manager.task.interval.ms"));
+    all->cache = remote_cache_new(all);
+    all->sweep = tier_sweep_new(all);
+    loop_timer_in(b->loop, &all->tick, all->interval_ms);
+    b->tiering = all;
+    return ERR_OK;
+}
+
+void tiering_stop(struct broker *b)
+{
+    struct tiering *all = b->tiering;
+
+    if (!all)
+        return;
+    all->is_stopping = true;
+    object_store_interrupt(all->store);
+    list_each(node, &all->partitions)
+        tiering_forget(list_item(node, struct tier_partition, node)->p);
+    for (int i = 0; i < TIER_POOLS; i++)
+        jobs_free(all->pools[i]);
+    remote_cache_free(all->cache);
+    tier_sweep_free(all->sweep);
+    loop_timer_clear(b->loop, &all->tick);
+    loop_timer_clear(b->loop, &all->turn);
+    free_tiering(all);
+    b->tiering = NULL;
+}
+
+void tiering_configure(struct broker *b)
+{
+    static const char *const sizes[TIER_POOLS] = {
+        "remote.log.manager.copier.thread.pool.size", "remote.log.reader.threads",
+        "remote.log.manager.expiration.thread.pool.size", "remote.log.manager.follower.thread.pool.size"
+    };
+    struct tiering *all = b->tiering;
+    struct config_levels l;
+
+    if (!all)
+        return;
+    l = config_levels(b->config, b->image);
+    for (int i = 0; i < TIER_POOLS; i++) {
+        int64_t wanted = broker_config_int(&l, sizes[i]);
+        unsigned n = wanted < THREADS_MAX ? (unsigned)wanted : THREADS_MAX;
+
+        jobs_set_limit(all->pools[i], n);
+        if (i == POOL_UPLOAD)
+            all->uploads_max = n;
+    }
+    all->copy_quota.bytes_per_second = broker_config_int(&l, "remote.log.manager.copy.max.bytes.per.second");
+    all->fetch_quota.bytes_per_second =
+        broker_config_int(&l, "remote.log.manager.fetch.max.bytes.per.second");
+    all->fetch_wait_ms = broker_config_int(&l, "remote.fetch.max.wait.ms");
+    all->search_timeout_ms = broker_config_int(&l, "remote.list.offsets.request.timeout.ms");
+    all->skips_uploaded = broker_config_bool(&l, "follower.fetch.last.tiered.offset.enable");
+    remote_cache_set_limit(all->cache, broker_config_int(&l, "klamm.remote.cache.bytes"));
+}
+
+/* --- partitions --- */
+
+static void retry_partition(struct loop_timer *timer)
+{
+    tier_schedule(container_of(timer, struct tier_partition, retry), 0);
+}
+
+static void resume_partition(struct preload_wait *w)
+{
+    tier_schedule(container_of(w, struct tier_partition, absent), 0);
+}
+
+static void adopt_partition(struct tiering *all, struct partition *p, const struct uuid *store_id)
+{
+    struct tier_partition *t = mem_new(struct tier_partition);
+
+    t->all = all;
+    t->p = p;
+    t->generation = p->topic->config.remote_generation;
+    t->place = (struct remote_place){
+        all->store, all->has_key ? all->key : NULL,
+        remote_partition_folder(store_id, &p->topic->id, t->generation, p->index)
+    };
+    t->retry.fire = retry_partition;
+    t->absent.ready = resume_partition;
+    t->producers.next_offset = t->missing_offset = -1;
+    list_init(&t->queued);
+    list_push(&all->partitions, &t->node);
+    p->tier = t;
+}
+
+void tiering_update(struct broker *b, struct partition *p)
+{
+    int64_t generation = p->topic->config.remote_generation;
+    struct uuid store_id;
+
+    if (p->tier && p->tier->generation != generation) {
+        tiering_forget(p);
+        partition_touched(p); /* the log start may have moved */
+    }
+    if (!p->tier && generation && b->tiering && tiering_find_store_id(b->image, &store_id))
+        adopt_partition(b->tiering, p, &store_id);
+    if (p->tier)
+        tier_schedule(p->tier, 0);
+}
+
+void tiering_forget(struct partition *p)
+{
+    struct tier_partition *t = p->tier;
+
+    if (!t)
+        return;
+    p->tier = NULL;
+    t->p = NULL;
+    list_remove(&t->node);
+    list_remove(&t->queued);
+    loop_timer_clear(t->all->b->loop, &t->retry);
+    preload_forget(&t->absent);
+    if (!t->is_busy)
+        tier_free_partition(t);
+}
+
+void tiering_note_removal(struct broker *b)
+{
+    if (b->tiering)
+        tier_sweep_soon(b->tiering->sweep);
+}
+
+bool tiering_find_uploaded(struct partition *p, int64_t *ret)
+{
+    if (!p->tier || !tier_is_current(&p->tier->core, p->leader_epoch))
+        return false;
+    *ret = tier_find_uploaded(&p->tier->core, tier_make_lineage(p->log), log_local_start_offset(p->log));
+    return true;
+}
+
+bool tiering_skips_uploaded(const struct broker *b)
+{
+    return b->tiering && b->tiering->skips_uploaded;
+}
+
+bool tiering_must_bootstrap(const struct broker *b, struct partition *p, int64_t offset, int32_t last_epoch)
+{
+    int64_t uploaded;
+
+    if (!p->tier)
+        return false;
+    if (offset < log_local_start_offset(p->log))
+        return true;
+    return last_epoch < 0 && tiering_skips_uploaded(b) && tiering_find_uploaded(p, &uploaded) &&
+           offset < uploaded;
+}
+
+bool tiering_awaits_epoch(const struct partition *p, int32_t epoch)
+{
+    const struct tier_partition *t = p->tier;
+
+    if (!t || (tier_is_current(&t->core, p->leader_epoch) && !t->is_history_pending))
+        return false;
+    return tier_has_lost_epoch(log_epochs(p->log), log_start_offset(p->log), log_local_start_offset(p->log),
+                               epoch);
+}

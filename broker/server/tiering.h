@@ -1,0 +1,43 @@
+/* tiering - the shell of tiered storage (KIP-405): performs what broker/tier/tier_core.h decides.
+ *
+ * Requests to the object store run on four pools of threads, for uploads, reads, the other tasks of leaders,
+ * and the tasks of followers. A slow store thus never delays the reactor, and reads never wait for uploads.
+ * docs/internals/tiered-storage.md describes the design.
+ *
+ * Owned by the reactor. broker.tiering is NULL if no store is configured; the functions then do nothing. */
+#ifndef KLAMM_BROKER_SERVER_TIERING_H
+#define KLAMM_BROKER_SERVER_TIERING_H
+
+#include "broker/replica/replicas.h"
+
+struct broker;
+struct metrics;
+
+/* Sets b->tiering if a store is configured. Sends no request. */
+err_t tiering_start(struct broker *b, struct why *reterr);
+/* Abandons the requests that are running. Before the logs are closed. */
+void tiering_stop(struct broker *b);
+/* Applies the broker's dynamic properties. */
+void tiering_configure(struct broker *b);
+
+/* The partition's role or configuration may have changed. */
+void tiering_update(struct broker *b, struct partition *p);
+/* The replica is about to be deleted. Its objects stay. */
+void tiering_forget(struct partition *p);
+/* A topic may have been deleted, or may have disabled tiering. */
+void tiering_note_removal(struct broker *b);
+
+/* The offset after the last uploaded record of a tiered partition that this broker leads. False while that is
+ * unknown. */
+bool tiering_find_uploaded(struct partition *p, int64_t *ret);
+/* Whether a follower with an empty log is to skip all that is uploaded. */
+bool tiering_skips_uploaded(const struct broker *b);
+/* Whether a follower that fetches at `offset`, with `last_epoch` below it, must restart its log after the
+ * uploaded records. Followers never read remote records. */
+bool tiering_must_bootstrap(const struct broker *b, struct partition *p, int64_t offset, int32_t last_epoch);
+/* Whether the end of `epoch` is unknown until lost leader epochs have been read from the store. */
+bool tiering_awaits_epoch(const struct partition *p, int32_t epoch);
+
+void tiering_metrics(const struct broker *b, struct metrics *m);
+
+#endif

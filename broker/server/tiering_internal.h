@@ -1,0 +1,134 @@
+/* tiering_internal - shared by tiering*.c, remote_*.c and fetcher_bootstrap.c. */
+#ifndef KLAMM_BROKER_SERVER_TIERING_INTERNAL_H
+#define KLAMM_BROKER_SERVER_TIERING_INTERNAL_H
+
+#include "broker/log/preload.h"
+#include "broker/log/remote.h"
+#include "broker/server/broker.h"
+#include "broker/server/tiering.h"
+#include "broker/tier/remote_io.h"
+#include "broker/tier/tier_core.h"
+
+enum tier_pool { POOL_UPLOAD, POOL_READ, POOL_LEADER, POOL_FOLLOWER, TIER_POOLS };
+
+/* A limit on bytes per second, enforced between requests. */
+struct tier_quota {
+    int64_t bytes_per_second;
+    double free_ms; /* no request begins before this time */
+};
+
+/* The pause after a failure. */
+struct tier_backoff {
+    int64_t until_ms, pause_ms;
+};
+
+/* Each kind of task backs off on its own, so that a missing permission for one does not stop the others. */
+enum tier_lane { LANE_LIST, LANE_UPLOAD, LANE_DELETE, TIER_LANES };
+
+struct tiering {
+    struct broker *b;
+    struct object_store *store;
+    uint8_t key[SECTION_KEY_BYTES];
+    bool has_key, skips_uploaded, is_stopping;
+    struct jobs *pools[TIER_POOLS];
+    struct list partitions; /* tier_partition.node */
+    struct list due;        /* tier_partition.queued: to be stepped */
+    struct list waiting;    /* the same: for a free upload thread */
+    struct loop_timer tick, turn;
+    unsigned uploads_n, uploads_max;
+    struct tier_quota copy_quota, fetch_quota;
+    int64_t interval_ms, fetch_wait_ms, search_timeout_ms;
+    struct remote_cache *cache;
+    struct tier_sweep *sweep;
+};
+
+/* partition.tier: one generation of a tiered replica. */
+struct tier_partition {
+    struct tiering *all;
+    struct partition *p; /* NULL once forgotten; it is then freed when its task ends */
+    struct list node, queued;
+    int64_t generation;
+    struct remote_place place;
+    struct tier_core core;
+    bool is_busy;            /* a task is running */
+    bool is_history_pending; /* after a listing, until the core has checked for lost leader epochs */
+    int64_t missing_offset;  /* the last one that was logged */
+    struct tier_backoff backoff[TIER_LANES];
+    struct loop_timer retry;
+    struct preload_wait absent;
+    /* Saves the next upload from reading its predecessor: the producers below producers.next_offset, where a
+     * batch of `producers_epoch` ends. */
+    struct producer_state producers;
+    int32_t producers_epoch;
+};
+
+/* One action of a partition. */
+struct tier_task {
+    struct job job;
+    struct tier_partition *t;
+    enum tier_lane lane;
+    err_t result;
+    struct why why;
+};
+
+static inline struct lineage tier_make_lineage(const struct log *l)
+{
+    return (struct lineage){ log_epochs(l), log_end_offset(l) };
+}
+
+static inline int64_t tier_now_ms(const struct tiering *all)
+{
+    return loop_now_ms(all->b->loop);
+}
+
+/* Whether repeating a read cannot help. */
+static inline bool tier_is_damage(err_t e)
+{
+    return e == ERR_CORRUPT || e == ERR_NOT_FOUND;
+}
+
+static inline void tier_count(const struct tier_partition *t, enum traffic_kind kind, uint64_t n)
+{
+    traffic_add(&t->p->topic->traffic, &t->all->b->traffic, kind, n);
+}
+
+/* --- tiering_task.c --- */
+
+/* The partition is stepped in a later turn, at the earliest after `delay_ms`. */
+void tier_schedule(struct tier_partition *t, int64_t delay_ms);
+void tier_free_partition(struct tier_partition *t);
+/* `j` has `run` and `done`. */
+void tier_submit_job(struct tiering *all, enum tier_pool pool, struct job *j);
+void tier_begin_task(struct tier_partition *t, enum tier_pool pool, struct tier_task *task);
+/* First in a task's `done`. Logs a failure and backs off. False if the partition is forgotten or has no log;
+ * task->t must not be used then. */
+bool tier_end_task(struct tier_task *task);
+/* Records were waiting for the store; their readers look again. */
+void tier_wake_readers(struct partition *p);
+bool tier_is_throttled(const struct tiering *all, const struct tier_quota *q);
+void tier_charge_quota(const struct tiering *all, struct tier_quota *q, int64_t bytes);
+/* The object that is valid at `offset`, and where it ceases to be. ERR_BUSY: the folder is being listed.
+ * ERR_NOT_FOUND: there is none. ERR_UNREACHABLE: the listing has failed. */
+err_t tier_find_object(struct tier_partition *t, int64_t offset, struct remote_segment *ret,
+                       int64_t *ret_end);
+/* Lists the folder again, unless that was done just now. Returns whether it will. */
+bool tier_request_listing(struct tier_partition *t);
+/* The Kafka error for a failed read. */
+int16_t tier_map_error(err_t e);
+
+/* --- tiering_step.c --- */
+
+void tier_step(struct tier_partition *t);
+
+/* --- tiering_upload.c --- */
+
+void tier_begin_upload(struct tier_partition *t, const struct remote_segment *range);
+
+/* --- tiering_sweep.c --- */
+
+struct tier_sweep *tier_sweep_new(struct tiering *all);
+/* After the pools. */
+void tier_sweep_free(struct tier_sweep *s);
+void tier_sweep_soon(struct tier_sweep *s);
+
+#endif

@@ -1,0 +1,214 @@
+/* Asks the core for a partition's next action, and performs all actions but uploads. */
+#include "broker/server/tiering_internal.h"
+
+#include "broker/server/directories.h"
+#include "broker/server/housekeeping.h"
+#include "broker/server/leadership.h"
+#include "broker/server/producers.h"
+#include "broker/server/waits.h"
+#include "common/log.h"
+
+enum { PRODUCERS_RETRY_MS = 100 };
+
+struct action_task {
+    struct tier_task task;
+    struct tier_action action;
+    int32_t leader_epoch;
+    struct catalog objects; /* listed, or to be deleted */
+    struct remote_state state;
+};
+
+static void run_action(struct job *j)
+{
+    struct action_task *a = container_of(j, struct action_task, task.job);
+    const struct remote_place *at = &a->task.t->place;
+    const struct remote_segment *s = &a->action.segment;
+
+    if (a->action.act == TIER_LIST)
+        a->task.result = remote_list(at, a->action.offset, &a->objects, &a->task.why);
+    else if (a->action.act == TIER_LOAD_HISTORY)
+        a->task.result = remote_load_state(at, s, s->end, &a->state, &a->task.why);
+    else if (a->action.act == TIER_MARK_START)
+        a->task.result = remote_store_marker(at, s, &a->task.why);
+    else
+        a->task.result = remote_delete(at, &a->objects, &a->task.why);
+}
+
+static void restore_history(struct tier_partition *t, const struct action_task *a)
+{
+    struct partition *p = t->p;
+
+    if (a->leader_epoch != p->leader_epoch) /* the log may have been truncated */
+        return;
+    tier_note_history(&t->core, a->action.offset);
+    directories_suspect(t->all->b, p, log_restore_epochs(p->log, &a->state.epochs));
+    log_event(LOG_WARN, "leader_epochs_restored", "topic=%s partition=%d below=%lld", p->topic->name,
+              p->index, (long long)a->action.segment.end);
+}
+
+static void apply_action(struct tier_partition *t, struct action_task *a)
+{
+    if (a->action.act == TIER_LIST) {
+        tier_note_listed(&t->core, a->action.offset, &a->objects, a->leader_epoch, tier_now_ms(t->all));
+        t->is_history_pending = true;
+    } else if (a->action.act == TIER_LOAD_HISTORY) {
+        restore_history(t, a);
+    } else if (a->action.act == TIER_MARK_START) {
+        tier_note_stored(&t->core, &a->action.segment);
+    } else {
+        tier_note_deleted(&t->core, &a->objects);
+    }
+}
+
+static void end_action(struct job *j)
+{
+    struct action_task *a = container_of(j, struct action_task, task.job);
+    struct tier_partition *t = a->task.t;
+
+    if (tier_end_task(&a->task)) {
+        if (a->action.act == TIER_DELETE)
+            tier_count(t, TRAFFIC_REMOTE_DELETES, a->objects.n);
+        if (a->task.result && a->task.lane == LANE_DELETE)
+            tier_count(t, TRAFFIC_REMOTE_DELETES_FAILED, 1);
+        if (!a->task.result)
+            apply_action(t, a);
+        else if (a->action.act == TIER_LOAD_HISTORY && tier_is_damage(a->task.result))
+            tier_note_history(&t->core, a->action.offset);
+        if (a->task.lane == LANE_LIST)
+            tier_wake_readers(t->p);
+    }
+    catalog_done(&a->objects);
+    remote_state_done(&a->state);
+    mem_free(a);
+}
+
+static void begin_action(struct tier_partition *t, const struct tier_view *v,
+                         const struct tier_action *action)
+{
+    struct action_task *a = mem_new(struct action_task);
+
+    a->task.job = (struct job){ .run = run_action, .done = end_action };
+    a->task.lane = action->act == TIER_LIST || action->act == TIER_LOAD_HISTORY ? LANE_LIST : LANE_DELETE;
+    a->action = *action;
+    a->leader_epoch = v->leader_epoch;
+    if (action->act == TIER_DELETE)
+        tier_collect_expired(&t->core, v, &a->objects);
+    tier_begin_task(t, v->leads ? POOL_LEADER : POOL_FOLLOWER, &a->task);
+}
+
+static void raise_start(struct tier_partition *t, int64_t offset)
+{
+    struct broker *b = t->all->b;
+    struct partition *p = t->p;
+    err_t e = log_raise_start(p->log, offset);
+
+    directories_suspect(b, p, e);
+    if (e)
+        return;
+    log_event(LOG_INFO, "remote_log_start_raised", "topic=%s partition=%d offset=%lld", p->topic->name,
+              p->index, (long long)offset);
+    partition_touched(p);
+    house_checkpoint(b->house);
+    house_sweep(b->house);
+    tier_schedule(t, 0);
+}
+
+/* Schedules a step for the end of the pause. */
+static bool is_backing_off(struct tier_partition *t, enum tier_lane lane)
+{
+    int64_t left_ms = t->backoff[lane].until_ms - tier_now_ms(t->all);
+
+    if (left_ms > 0)
+        tier_schedule(t, left_ms);
+    return left_ms > 0;
+}
+
+/* The producer state is loaded only if a sealed segment is waiting. */
+static int64_t find_sealed_end(struct tier_partition *t, int64_t uploaded)
+{
+    struct partition *p = t->p;
+    int64_t stable = partition_high_watermark(p);
+    err_t e = log_find_segment_base(p->log, stable) > uploaded ? producers_last_stable(p, &stable) : ERR_OK;
+
+    if (e == ERR_BUSY)
+        tier_schedule(t, PRODUCERS_RETRY_MS);
+    return e ? 0 : log_find_segment_base(p->log, stable);
+}
+
+static struct tier_view make_view(struct tier_partition *t, int64_t uploaded)
+{
+    struct broker *b = t->all->b;
+    struct partition *p = t->p;
+    const struct log_config *c = log_config(p->log);
+    bool leads = p->leads && p->leader;
+
+    return (struct tier_view){
+        .leads = leads,
+        .leader_epoch = p->leader_epoch,
+        .lineage = tier_make_lineage(p->log),
+        .start = log_start_offset(p->log),
+        .local_start = log_local_start_offset(p->log),
+        .high_watermark = partition_high_watermark(p),
+        .local_bytes = log_size_bytes(p->log),
+        .sealed_end = leads && !c->remote_copy_disabled ? find_sealed_end(t, uploaded) : 0,
+        .is_confirmed = leads && leadership_of(b, p) == LEADERSHIP_CONFIRMED,
+        .agreed_start = leads ? deletion_low_watermark(b, p) : -1,
+        .awaits_upload = log_awaits_upload(p->log),
+        .may_upload = !c->remote_copy_disabled && !is_backing_off(t, LANE_UPLOAD),
+        .may_delete = !is_backing_off(t, LANE_DELETE),
+        .retention_ms = c->delete_ ? c->retention_ms : -1,
+        .retention_bytes = c->delete_ ? c->retention_bytes : -1,
+        .wall_ms = age_now_ms(&b->age),
+        .now_ms = tier_now_ms(t->all),
+    };
+}
+
+/* Only a success ends a failure, so it must be forgotten when the task is no longer attempted. */
+static void forget_failures(struct tier_partition *t, const struct tier_view *v, enum tier_act next)
+{
+    if (!v->leads)
+        t->backoff[LANE_DELETE] = (struct tier_backoff){ 0 };
+    if (!v->leads || log_config(t->p->log)->remote_copy_disabled || (v->may_upload && next == TIER_IDLE))
+        t->backoff[LANE_UPLOAD] = (struct tier_backoff){ 0 };
+    if (next == TIER_IDLE)
+        t->backoff[LANE_LIST] = (struct tier_backoff){ 0 };
+}
+
+void tier_step(struct tier_partition *t)
+{
+    struct log *l = t->p->log;
+    struct tier_action action;
+    struct tier_view v;
+    int64_t uploaded;
+
+    if (t->is_busy || !l || log_broken(l) || !log_is_tiered(l))
+        return;
+    uploaded = tier_find_uploaded(&t->core, tier_make_lineage(l), log_local_start_offset(l));
+    log_set_uploaded(l, uploaded);
+    v = make_view(t, uploaded);
+    action = tier_decide(&t->core, &v);
+    forget_failures(t, &v, action.act);
+    if (t->is_history_pending && action.act != TIER_LIST && action.act != TIER_LOAD_HISTORY) {
+        t->is_history_pending = false;
+        tier_wake_readers(t->p);
+    }
+    switch (action.act) {
+    case TIER_IDLE:
+        break;
+    case TIER_RAISE_START:
+        raise_start(t, action.offset);
+        break;
+    case TIER_UPLOAD:
+        tier_begin_upload(t, &action.segment);
+        break;
+    case TIER_LIST:
+    case TIER_LOAD_HISTORY:
+        if (!is_backing_off(t, LANE_LIST))
+            begin_action(t, &v, &action);
+        break;
+    case TIER_MARK_START:
+    case TIER_DELETE:
+        begin_action(t, &v, &action);
+        break;
+    }
+}
