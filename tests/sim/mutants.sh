@@ -343,6 +343,19 @@ mutant no-index-room-after-a-write append_sim 1000 $log_append '/index_keep_room
 mutant follower-writes-corrupt-batches append_sim 1000 $log_append 's/\.verifies_crc = true/.verifies_crc = false/'
 mutant roll-during-a-write append_sim 1000 broker/log/log.c 's/!l->writing \&\& can_roll(l)/can_roll(l)/'
 
+tier=broker/tier/tier_core.c
+catalog=broker/tier/catalog.c
+mutant tier-ignores-the-epoch tier_sim 2000 $catalog 's/s->epoch < low || s->epoch > high/s->epoch > high/'
+mutant tier-object-outlives-its-epoch tier_sim 2000 $catalog 's/s \&\& \*ret_end > s->end/s/'
+mutant tier-uploads-uncommitted tier_sim 2000 $tier 's/choose_lower(s.end, v->sealed_end)/choose_lower(s.end, v->lineage.end)/'
+mutant tier-marks-without-agreement tier_sim 2000 $tier 's/choose_lower(v->start, v->agreed_start)/v->start/'
+mutant tier-deletes-without-a-marker tier_sim 2000 $tier 's/marked = find_own_marker(c, v)/marked = v->start + 0 * find_own_marker(c, v)/'
+mutant tier-deletes-for-later-leaders tier_sim 2000 $tier 's/s->writer_epoch <= v->leader_epoch \&\& !is_current_marker/!is_current_marker/'
+mutant tier-ignores-markers tier_sim 2000 $tier 's/start = find_marked_start(c, v)/start = 0 * find_marked_start(c, v)/'
+mutant tier-never-lists-again tier_sim 2000 $tier 's/ || v->now_ms - c->listed_ms >= TIER_RELIST_MS//'
+mutant tier-tries-one-ancestor tier_sim 16165/40000 $tier 's/attempts > (s != NULL)/attempts/'
+mutant tier-guesses-a-lost-epoch tier_sim 40000 $tier 's/return start < local_start \&\& epoch >= 0/return start < local_start \&\& epoch < -1/'
+
 wait
 found=0
 missed=0
