@@ -51,6 +51,15 @@ int64_t tiering_find_generation(const struct image *i, struct str topic)
     return text && config_parse_int64(text, &generation) && generation > 0 ? generation : 0;
 }
 
+int64_t tiering_find_generation_base(const struct image *i)
+{
+    const char *text = image_config(i, RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC),
+                                    TIERING_GENERATION_BASE);
+    int64_t base;
+
+    return text && config_parse_int64(text, &base) && base > 0 ? base : 0;
+}
+
 bool tiering_has_topics(const struct image *i)
 {
     const char *topic;

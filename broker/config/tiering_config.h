@@ -17,8 +17,16 @@
 
 #define TIERING_GENERATION "klamm.remote.generation"
 #define TIERING_STORE_ID "klamm.remote.store.id"
+#define TIERING_GENERATION_BASE "klamm.remote.generation.base" /* a restored cluster adds it to offsets */
 #define TIERING_STORE_ID_TOPIC "__cluster_metadata" /* no client can create or alter this topic */
 #define TIERING_FEATURE "klamm.tiered.storage"      /* registered by a broker that has an object store */
+
+/* Express: every topic has a generation. Those with remote.storage.enable=true are tiered. The others keep all
+ * records on disk, and their objects are only a backup. */
+static inline bool tiering_is_express(const struct config *c)
+{
+    return config_bool(c, "klamm.express");
+}
 
 bool tiering_is_configured(const struct config *c);
 /* The strings belong to `c`. */
@@ -28,6 +36,8 @@ err_t tiering_check_config(const struct config *c, struct why *reterr);
 
 /* 0 if the topic is not tiered. */
 int64_t tiering_find_generation(const struct image *i, struct str topic);
+/* 0 unless the cluster was restored from the store. */
+int64_t tiering_find_generation_base(const struct image *i);
 bool tiering_has_topics(const struct image *i);
 /* False if no topic has been tiered yet. */
 bool tiering_find_store_id(const struct image *i, struct uuid *ret);

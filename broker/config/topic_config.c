@@ -184,6 +184,11 @@ static void read_tiering(const struct config_levels *l, struct str topic, struct
     c->remote_generation = tiering_find_generation(l->image, topic);
     if (!c->remote_generation)
         return;
+    if (strcmp(effective(l, topic, "remote.storage.enable", a), "true") != 0) {
+        c->backup_generation = c->remote_generation;
+        c->remote_generation = 0;
+        return;
+    }
     c->compact = false; /* only a changed broker default can ask for it */
     c->remote_copy_disabled = strcmp(effective(l, topic, "remote.log.copy.disable", a), "true") == 0;
     c->local_retention_ms =

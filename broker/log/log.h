@@ -69,6 +69,7 @@ struct log_config {
     int64_t retention_bytes, retention_ms;
     int64_t remote_generation;    /* identifies one period of remote.storage.enable=true; 0: not tiered */
     int64_t local_retention_bytes, local_retention_ms; /* of a tiered log; -1: unlimited */
+    int64_t backup_generation;    /* instead of remote_generation: the objects are only a backup */
     bool remote_copy_disabled;    /* remote.log.copy.disable */
     int64_t file_delete_delay_ms;
     bool compact, delete_;        /* cleanup.policy */
