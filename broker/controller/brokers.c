@@ -1,5 +1,6 @@
 /* Brokers come, beat, go: registration, heartbeats, fencing, controlled shutdown. */
 #include "broker/controller/core.h"
+#include "broker/controller/express_rules.h"
 #include "broker/controller/tiered_topics.h"
 
 #include "api/kafka/msg/allocate_producer_ids.h"
@@ -134,7 +135,7 @@ static int16_t check_registration(const struct call *k,
         return KF_ERR_BROKER_ID_NOT_REGISTERED;
     if (r->broker_id < 0)
         return KF_ERR_INVALID_REGISTRATION;
-    if (!tiered_admits_broker(k, r))
+    if (!tiered_admits_broker(k, r) || !express_admits_broker(k, r))
         return KF_ERR_UNSUPPORTED_VERSION;
     error = check_dirs(k, r);
     return error ? error : check_features(k, r);
@@ -209,6 +210,8 @@ void decide_broker_registration(struct call *k, const void *request, void *respo
         change_remove_broker(k, r->broker_id, core_elr(k->c) && unclean);
     put_registration(k, r, res->broker_epoch, again ? b->fenced : true,
                      again && b->in_controlled_shutdown);
+    if (tiered_is_express(k)) /* ACLs and users are backed up even before the first topic */
+        tiered_put_store_id(k);
     x = core_contact(k->c, r->broker_id);
     if (!again) /* what was lost before a clean stop is still lost */
         x->unclean = (b && unclean) || ((!b || x->unclean) && last_of_some_isr(k, r->broker_id));

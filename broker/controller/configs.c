@@ -12,6 +12,7 @@
 #include "broker/config/tiering_config.h"
 #include "broker/controller/config_checks.h"
 #include "broker/config/config_describe.h"
+#include "broker/controller/express_rules.h"
 #include "broker/controller/tiered_topics.h"
 #include "common/invariant.h"
 
@@ -146,6 +147,13 @@ static bool would_be_ignored(struct alter *a, const char *name, struct str value
     return true;
 }
 
+static bool express_forbids(struct alter *a, const char *name, struct str value)
+{
+    if (a->type == RESOURCE_BROKER && value.p)
+        a->f = express_check_broker_config(a->k, name, arena_text(a->k->a, value));
+    return a->f.error != 0;
+}
+
 /* Only the controller changes it. */
 static bool is_generation(const struct alter *a, const char *name)
 {
@@ -177,7 +185,8 @@ static void set_config(struct alter *a, struct str key, struct str value)
     else if (is_generation(a, name))
         refuse_alter(a, KF_ERR_INVALID_CONFIG, "Unknown topic config name: " TIERING_GENERATION);
     if (a->f.error || elr_forbids(a, name, value) || too_early_to_cordon(a, name) ||
-        belongs_to_klammd(a, name, value) || would_be_ignored(a, name, value))
+        belongs_to_klammd(a, name, value) || would_be_ignored(a, name, value) ||
+        express_forbids(a, name, value))
         return;
     config_set_put(&a->after, key, value);
     a->unclean_on |= turns_on(name, value, a->k->a);
@@ -271,7 +280,9 @@ static bool counts_here(const struct alter *a)
 
 static void settle_tiering(struct alter *a, bool validate_only)
 {
-    a->f = tiered_check_topic(a->k, a->name, &a->after);
+    a->f = express_check_topic(a->k, a->name, &a->after);
+    if (!a->f.error)
+        a->f = tiered_check_topic(a->k, a->name, &a->after);
     if (!a->f.error)
         a->f = core_reserve(a->k, tiered_count_records(a->k, a->name, &a->after), 0);
     if (!a->f.error && !validate_only)
@@ -383,6 +394,14 @@ void decide_incremental_alter_configs(struct call *k, const void *request, void 
     }
 }
 
+/* On Express brokers the controller has set remote.storage.enable, so clients do not know to repeat it. */
+static bool survives_replacement(const struct alter *a, const char *key)
+{
+    return is_generation(a, key) ||
+           (a->type == RESOURCE_TOPIC && tiered_is_express(a->k) &&
+            strcmp(key, "remote.storage.enable") == 0);
+}
+
 /* The request is the whole set: what it does not name goes. */
 static void replace_all(struct alter *a,
                         const struct kf_alter_configs_request_alter_configs_resource *x)
@@ -394,7 +413,7 @@ static void replace_all(struct alter *a,
     for (int32_t i = 0; i < x->configs_n; i++)
         (void)map_set(&kept, x->configs[i].name.p, x->configs[i].name.n, a);
     while (!a->f.error && image_config_next(a->k->c->image, a->type, a->name, &at, &key, &value))
-        if (!map_get_str(&kept, str_of(key)) && !is_generation(a, key))
+        if (!map_get_str(&kept, str_of(key)) && !survives_replacement(a, key))
             set_config(a, str_of(key), (struct str){ 0 });
     map_done(&kept);
     for (int32_t i = 0; i < x->configs_n && !a->f.error; i++)

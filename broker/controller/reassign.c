@@ -4,6 +4,7 @@
  * ends by itself with the ISR change that makes it complete (election.c). A new one, or a
  * cancellation, first takes back what the one under way was adding. */
 #include "broker/controller/core.h"
+#include "broker/controller/express_rules.h"
 
 #include "api/kafka/msg/alter_partition_reassignments.h"
 #include "api/kafka/msg/list_partition_reassignments.h"
@@ -67,7 +68,7 @@ struct refusal assignment_refusal(const struct call *k, const int32_t *ids, int3
                           ids[i])
             };
     }
-    return fine;
+    return express_check_replicas(k, n);
 }
 
 /* Where one partition stands, and the change it is to get. */

@@ -17,8 +17,12 @@ static bool is_true(const struct config_set *s, const char *key)
     return text && config_parse_bool(text, &flag) && flag;
 }
 
-/* The topic's value, or else the one that it inherits from this node's properties. */
-static const char *find_value(const struct call *k, const struct config_set *s, const char *name)
+bool tiered_is_express(const struct call *k)
+{
+    return core_config_bool(k->c, "klamm.express", false);
+}
+
+const char *tiered_find_value(const struct call *k, const struct config_set *s, const char *name)
 {
     const struct config_key *key = config_topic_key(name);
     struct config_entry chain[CONFIG_CHAIN_MAX];
@@ -36,7 +40,7 @@ static int64_t find_number(const struct call *k, const struct config_set *s, con
 {
     int64_t v = 0;
 
-    MUST(config_parse_int64(find_value(k, s, name), &v));
+    MUST(config_parse_int64(tiered_find_value(k, s, name), &v));
     return v;
 }
 
@@ -91,7 +95,7 @@ static const char *check_tiered(const struct call *k, struct str topic, const st
 
     if (!message && topic_is_internal(topic))
         message = "Internal topics cannot use tiered storage.";
-    if (!message && config_list_has(find_value(k, s, "cleanup.policy"), "compact"))
+    if (!message && config_list_has(tiered_find_value(k, s, "cleanup.policy"), "compact"))
         message = "Tiered storage requires cleanup.policy to be delete or empty.";
     if (!message)
         message = check_local_limit(k, s, "retention.bytes", "local.retention.bytes");
@@ -104,7 +108,8 @@ struct refusal tiered_check_topic(const struct call *k, struct str topic, const 
 
     if (is_true(after, "remote.storage.enable"))
         message = check_tiered(k, topic, after);
-    else if (tiering_find_generation(k->c->image, topic) && !is_true(after, "remote.log.delete.on.disable"))
+    else if (!tiered_is_express(k) && tiering_find_generation(k->c->image, topic) &&
+             !is_true(after, "remote.log.delete.on.disable"))
         message = "Disabling tiered storage deletes the topic's remote records. To confirm, also set "
                   "remote.log.delete.on.disable=true. To keep them and only stop uploading, set "
                   "remote.log.copy.disable=true instead.";
@@ -118,9 +123,14 @@ static bool needs_store_id(const struct call *k)
     return !k->has_put_store_id && !tiering_find_store_id(k->c->image, &id);
 }
 
+static bool needs_generation(const struct call *k, const struct config_set *after)
+{
+    return tiered_is_express(k) || is_true(after, "remote.storage.enable");
+}
+
 int tiered_count_records(const struct call *k, struct str topic, const struct config_set *after)
 {
-    bool enables = is_true(after, "remote.storage.enable");
+    bool enables = needs_generation(k, after);
 
     if (enables == (tiering_find_generation(k->c->image, topic) != 0))
         return 0;
@@ -133,21 +143,30 @@ static void put_config(struct call *k, struct str topic, const char *key, const 
                 &(struct kf_config_record){ RESOURCE_TOPIC, topic, str_of(key), str_of(value) });
 }
 
+void tiered_put_store_id(struct call *k)
+{
+    struct uuid id;
+
+    if (!needs_store_id(k))
+        return;
+    id = core_new_id(k->c);
+    put_config(k, str_of(TIERING_STORE_ID_TOPIC), TIERING_STORE_ID, uuid_print(&id).text);
+    k->has_put_store_id = true;
+}
+
 void tiered_put_records(struct call *k, struct str topic, const struct config_set *after)
 {
+    int64_t generation;
+
     if (!tiered_count_records(k, topic, after))
         return;
-    if (!is_true(after, "remote.storage.enable")) {
+    if (!needs_generation(k, after)) {
         put_config(k, topic, TIERING_GENERATION, NULL);
         return;
     }
-    if (needs_store_id(k)) {
-        struct uuid id = core_new_id(k->c);
-
-        put_config(k, str_of(TIERING_STORE_ID_TOPIC), TIERING_STORE_ID, uuid_print(&id).text);
-        k->has_put_store_id = true;
-    }
-    put_config(k, topic, TIERING_GENERATION, core_text(k, "%lld", (long long)k->next_offset + k->out->n));
+    tiered_put_store_id(k);
+    generation = tiering_find_generation_base(k->c->image) + k->next_offset + k->out->n;
+    put_config(k, topic, TIERING_GENERATION, core_text(k, "%lld", (long long)generation));
 }
 
 bool tiered_admits_broker(const struct call *k, const struct kf_broker_registration_request *r)

@@ -8,6 +8,10 @@
 
 struct kf_broker_registration_request;
 
+bool tiered_is_express(const struct call *k);
+/* The topic's value in `s`, or else the one that it inherits from this node's properties. */
+const char *tiered_find_value(const struct call *k, const struct config_set *s, const char *name);
+
 /* `after` is the topic's complete configuration, and has passed config_set_refusal. The topic need not exist
  * yet. */
 struct refusal tiered_check_topic(const struct call *k, struct str topic, const struct config_set *after);
@@ -15,6 +19,8 @@ struct refusal tiered_check_topic(const struct call *k, struct str topic, const 
 int tiered_count_records(const struct call *k, struct str topic, const struct config_set *after);
 /* Not for a change that is only validated. */
 void tiered_put_records(struct call *k, struct str topic, const struct config_set *after);
+/* Does nothing if the cluster has a store ID. */
+void tiered_put_store_id(struct call *k);
 
 /* False if the cluster has tiered topics, and the broker cannot serve them. */
 bool tiered_admits_broker(const struct call *k, const struct kf_broker_registration_request *r);

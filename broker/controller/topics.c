@@ -10,6 +10,7 @@
 #include "api/kafka/msg/remove_topic_record.h"
 #include "api/kafka/msg/topic_record.h"
 #include "broker/controller/config_checks.h"
+#include "broker/controller/express_rules.h"
 #include "broker/controller/placement.h"
 #include "broker/controller/throttle.h"
 #include "broker/config/topic_config.h"
@@ -147,6 +148,8 @@ static struct refusal check_configs(const struct call *k, const creatable *t, st
         config_set_put(ret, t->configs[n].name, t->configs[n].value);
     }
     f = config_set_refusal(k, RESOURCE_TOPIC, ret);
+    if (!f.error)
+        f = express_check_topic(k, t->name, ret);
     return f.error ? f : tiered_check_topic(k, t->name, ret);
 }
 
@@ -390,10 +393,16 @@ static struct refusal check_topic(struct creating *x, const creatable *t, int32_
     return f;
 }
 
+static creatable complete_topic(const struct call *k, creatable t)
+{
+    express_complete_topic(k, &t);
+    return t;
+}
+
 static void create_topic(struct creating *x, const struct kf_create_topics_request *r, int32_t index,
                          created *ret)
 {
-    const creatable *t = &r->topics[index];
+    const creatable completed = complete_topic(x->k, r->topics[index]), *t = &completed;
     int32_t partitions = 0, factor = 0;
     struct config_set configs = { 0 };
     struct refusal f = index < RECORDS_PER_CALL_MAX /* earlier refusals have given the reason */

@@ -1,0 +1,169 @@
+#include "broker/controller/express_rules.h"
+
+#include "api/kafka/msg/broker_registration.h"
+#include "api/kafka/msg/create_topics.h"
+#include "broker/config/express_config.h"
+#include "broker/config/tiering_config.h"
+#include "broker/controller/tiered_topics.h"
+#include "broker/metadata/topic_name.h"
+
+#define TIERED_KEY "remote.storage.enable"
+
+static struct refusal refuse_config(const char *message)
+{
+    return (struct refusal){ message ? KF_ERR_INVALID_CONFIG : KF_ERR_NONE, message };
+}
+
+static bool is_true(const char *text)
+{
+    bool flag;
+
+    return text && config_parse_bool(text, &flag) && flag;
+}
+
+static bool is_compacted(const struct call *k, const struct config_set *s)
+{
+    return config_list_has(tiered_find_value(k, s, "cleanup.policy"), "compact");
+}
+
+void express_complete_topic(const struct call *k, struct kf_create_topics_request_creatable_topic *t)
+{
+    struct kf_create_topics_request_creatable_topic_config *configs;
+    struct config_set own;
+
+    if (!tiered_is_express(k) || t->configs_n > CONFIG_KEYS_MAX)
+        return;
+    if (!t->assignments_n && (t->replication_factor == -1 || t->replication_factor > 0))
+        t->replication_factor = EXPRESS_REPLICAS;
+    own = config_set_of(k->c->image, k->a, RESOURCE_TOPIC, str_of(""), t->configs_n);
+    for (int32_t i = 0; i < t->configs_n; i++)
+        config_set_put(&own, t->configs[i].name, t->configs[i].value);
+    if (topic_is_internal(t->name) || is_compacted(k, &own) || config_set_get(&own, TIERED_KEY))
+        return;
+    configs = arena_array(k->a, (size_t)t->configs_n + 1, sizeof(*configs));
+    for (int32_t i = 0; i < t->configs_n; i++)
+        configs[i] = t->configs[i];
+    configs[t->configs_n].name = str_of(TIERED_KEY);
+    configs[t->configs_n++].value = str_of("true");
+    t->configs = configs;
+}
+
+/* Topics and brokers use the same names for these properties. */
+static const char *check_durability(const struct call *k, const char *name, const char *value)
+{
+    int64_t n;
+
+    if (strcmp(name, "min.insync.replicas") == 0 && !(config_parse_int64(value, &n) && n == EXPRESS_MIN_ISR))
+        return core_text(k, "min.insync.replicas must be %d on Express brokers.", EXPRESS_MIN_ISR);
+    if (strcmp(name, "unclean.leader.election.enable") == 0 && is_true(value))
+        return "unclean.leader.election.enable must be false on Express brokers.";
+    return NULL;
+}
+
+static const char *check_mode(const struct call *k, struct str topic, const struct config_set *after)
+{
+    bool exists = image_topic(k->c->image, topic) != NULL;
+    bool is_tiered = exists ? is_true(image_config(k->c->image, RESOURCE_TOPIC, topic, TIERED_KEY))
+                            : !topic_is_internal(topic) && !is_compacted(k, after);
+    bool enables = is_true(config_set_get(after, TIERED_KEY));
+
+    if (is_tiered && !enables)
+        return TIERED_KEY " must be true: Express brokers tier every topic that is not created as compacted.";
+    if (is_tiered && is_compacted(k, after))
+        return "cleanup.policy cannot include compact, because this topic is tiered. On Express brokers, a "
+               "compacted topic must be created with that policy.";
+    if (!is_tiered && enables)
+        return TIERED_KEY " cannot be true: Express brokers back up internal topics and topics that are "
+                          "created as compacted, but do not tier them.";
+    if (is_true(config_set_get(after, "remote.log.copy.disable")))
+        return "remote.log.copy.disable cannot be true: Express brokers upload every topic.";
+    return NULL;
+}
+
+static bool is_express_broker(const struct broker_registration *b)
+{
+    for (int32_t i = 0; i < b->features_n; i++)
+        if (strcmp(b->features[i].name, EXPRESS_FEATURE) == 0)
+            return true;
+    return false;
+}
+
+/* Brokers do not register again when a controller with other properties takes over. */
+static const char *check_brokers(const struct call *k)
+{
+    bool is_express = tiered_is_express(k);
+    const struct broker_registration *b;
+
+    for (size_t at = 0; (b = image_broker_next(k->c->image, &at));)
+        if (is_express_broker(b) != is_express)
+            return core_text(k, "klamm.express differs between controller %d and broker %d.", k->c->node_id,
+                             b->id);
+    return NULL;
+}
+
+struct refusal express_check_topic(const struct call *k, struct str topic, const struct config_set *after)
+{
+    const char *message = check_brokers(k);
+
+    if (message || !tiered_is_express(k))
+        return refuse_config(message);
+    for (int32_t i = 0; i < after->n && !message; i++)
+        message = check_durability(k, after->v[i].key.p, after->v[i].value.p);
+    return refuse_config(message ? message : check_mode(k, topic, after));
+}
+
+static const char *check_default_policy(const struct call *k)
+{
+    const struct topic_state *t;
+
+    for (size_t at = 0; (t = image_topic_next(k->c->image, &at));)
+        if (is_true(image_config(k->c->image, RESOURCE_TOPIC, str_of(t->name), TIERED_KEY)) &&
+            !image_config(k->c->image, RESOURCE_TOPIC, str_of(t->name), "cleanup.policy"))
+            return core_text(k,
+                             "log.cleanup.policy cannot include compact, because the tiered topic %s would "
+                             "inherit it. Set cleanup.policy=delete on that topic first.",
+                             t->name);
+    return NULL;
+}
+
+struct refusal express_check_broker_config(const struct call *k, const char *name, const char *value)
+{
+    if (!tiered_is_express(k))
+        return refuse_config(NULL);
+    if (strcmp(name, "log.cleanup.policy") == 0 && config_list_has(value, "compact"))
+        return refuse_config(check_default_policy(k));
+    return refuse_config(check_durability(k, name, value));
+}
+
+struct refusal express_check_replicas(const struct call *k, int32_t n)
+{
+    if (n == EXPRESS_REPLICAS || !tiered_is_express(k))
+        return (struct refusal){ 0 };
+    return (struct refusal){ KF_ERR_INVALID_REPLICA_ASSIGNMENT,
+                             core_text(k, "A partition on Express brokers must have %d replicas, not %d.",
+                                       EXPRESS_REPLICAS, n) };
+}
+
+/* Such a topic was created by a standard cluster, and would never be backed up. */
+static bool has_topic_without_generation(const struct image *i)
+{
+    const struct topic_state *t;
+
+    for (size_t at = 0; (t = image_topic_next(i, &at));)
+        if (!tiering_find_generation(i, str_of(t->name)))
+            return true;
+    return false;
+}
+
+bool express_admits_broker(const struct call *k, const struct kf_broker_registration_request *r)
+{
+    bool is_express = false, has_store = false;
+
+    for (int32_t i = 0; i < r->features_n; i++) {
+        is_express |= str_is(r->features[i].name, EXPRESS_FEATURE);
+        has_store |= str_is(r->features[i].name, TIERING_FEATURE);
+    }
+    if (!tiered_is_express(k))
+        return !is_express;
+    return is_express && has_store && !has_topic_without_generation(k->c->image);
+}
