@@ -7,6 +7,7 @@
 #include "broker/config/config_providers.h"
 #include "broker/config/config_sasl.h"
 #include "broker/config/config_security.h"
+#include "broker/config/express_config.h"
 #include "broker/config/tiering_config.h"
 #include "common/invariant.h"
 
@@ -233,6 +234,8 @@ static err_t read_all(struct config *c, const struct properties *p, config_warni
         e = config_check_roles(c, reterr);
     if (!e)
         e = tiering_check_config(c, reterr);
+    if (!e)
+        e = express_check_config(c, reterr);
     return e ? e : config_read_outgoing(c, reterr);
 }
 

@@ -43,21 +43,27 @@ err_t tiering_check_config(const struct config *c, struct why *reterr)
     return ERR_OK;
 }
 
+static int64_t find_number(const struct image *i, struct str topic, const char *key)
+{
+    const char *text = image_config(i, RESOURCE_TOPIC, topic, key);
+    int64_t number;
+
+    return text && config_parse_int64(text, &number) && number > 0 ? number : 0;
+}
+
 int64_t tiering_find_generation(const struct image *i, struct str topic)
 {
-    const char *text = image_config(i, RESOURCE_TOPIC, topic, TIERING_GENERATION);
-    int64_t generation;
-
-    return text && config_parse_int64(text, &generation) && generation > 0 ? generation : 0;
+    return find_number(i, topic, TIERING_GENERATION);
 }
 
 int64_t tiering_find_generation_base(const struct image *i)
 {
-    const char *text = image_config(i, RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC),
-                                    TIERING_GENERATION_BASE);
-    int64_t base;
+    return find_number(i, str_of(TIERING_STORE_ID_TOPIC), TIERING_GENERATION_BASE);
+}
 
-    return text && config_parse_int64(text, &base) && base > 0 ? base : 0;
+int64_t tiering_find_restored_point(const struct image *i)
+{
+    return find_number(i, str_of(TIERING_STORE_ID_TOPIC), TIERING_RESTORED_POINT);
 }
 
 bool tiering_has_topics(const struct image *i)

@@ -18,6 +18,7 @@
 #define TIERING_GENERATION "klamm.remote.generation"
 #define TIERING_STORE_ID "klamm.remote.store.id"
 #define TIERING_GENERATION_BASE "klamm.remote.generation.base" /* a restored cluster adds it to offsets */
+#define TIERING_RESTORED_POINT "klamm.remote.restored.point"   /* the number of that restore point */
 #define TIERING_STORE_ID_TOPIC "__cluster_metadata" /* no client can create or alter this topic */
 #define TIERING_FEATURE "klamm.tiered.storage"      /* registered by a broker that has an object store */
 
@@ -36,8 +37,9 @@ err_t tiering_check_config(const struct config *c, struct why *reterr);
 
 /* 0 if the topic is not tiered. */
 int64_t tiering_find_generation(const struct image *i, struct str topic);
-/* 0 unless the cluster was restored from the store. */
+/* Both are 0 unless the cluster was restored from the store. */
 int64_t tiering_find_generation_base(const struct image *i);
+int64_t tiering_find_restored_point(const struct image *i);
 bool tiering_has_topics(const struct image *i);
 /* False if no topic has been tiered yet. */
 bool tiering_find_store_id(const struct image *i, struct uuid *ret);

@@ -122,7 +122,7 @@ static int16_t look_up_uploaded(struct broker *b, struct partition *p, int64_t t
 {
     int64_t uploaded, offset;
 
-    if (!p->tier || !p->leads)
+    if (!p->tier || !p->leads || !log_is_tiered(p->log))
         return KF_ERR_NONE;
     if (!tiering_find_uploaded(p, &uploaded)) /* a follower retries, and must not block its connection */
         return by->replica >= 0 ? KF_ERR_OFFSET_NOT_AVAILABLE : await_remote(b, by->lookup);

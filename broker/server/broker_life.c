@@ -2,6 +2,7 @@
 
 #include "api/kafka/msg/broker_heartbeat.h"
 #include "api/kafka/msg/broker_registration.h"
+#include "broker/config/express_config.h"
 #include "broker/config/tiering_config.h"
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
@@ -99,6 +100,11 @@ static void registration_done(void *ctx, err_t e, const void *answer)
         log_event(LOG_ERROR, "object_store_missing", "reason=\"%s\"",
                   "the cluster has tiered topics, so this broker needs klamm.remote.endpoint");
     }
+    if (!e && m->error_code == KF_ERR_UNSUPPORTED_VERSION && !b->life.refusals)
+        log_event(LOG_ERROR, "broker_incompatible", "express=%s reason=\"%s\"",
+                  tiering_is_express(b->config) ? "true" : "false",
+                  "the cluster needs a feature that this broker lacks, or klamm.express differs from the "
+                  "value that the cluster was created with");
     /* Tried again soon and often: said once. */
     if (b->life.refusals++ == 0)
         log_event(LOG_WARN, "registration_refused", "node=%d error=%s", b->config->node_id,
@@ -126,7 +132,7 @@ static void put_listeners(struct broker *b, struct kf_broker_registration_reques
 
 static void put_features(struct broker *b, struct kf_broker_registration_request *q)
 {
-    q->features = arena_array(&b->life_arena, broker_features_n + 1, sizeof(*q->features));
+    q->features = arena_array(&b->life_arena, broker_features_n + 2, sizeof(*q->features));
     q->features_n = (int32_t)broker_features_n;
     for (unsigned i = 0; i < broker_features_n; i++) {
         q->features[i].name = str_of(broker_features[i].name);
@@ -135,6 +141,8 @@ static void put_features(struct broker *b, struct kf_broker_registration_request
     }
     if (b->tiering)
         q->features[q->features_n++] = (__typeof__(*q->features)){ str_of(TIERING_FEATURE), 0, 1 };
+    if (tiering_is_express(b->config))
+        q->features[q->features_n++] = (__typeof__(*q->features)){ str_of(EXPRESS_FEATURE), 0, 1 };
 }
 
 /* The run before this one as all directories know it; none when something in one of them may be lost. To

@@ -14,6 +14,7 @@
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"
+#include "broker/server/tiering.h"
 #include "broker/server/scrubbing.h"
 #include "broker/config/topic_config.h"
 #include "common/clock.h"
@@ -145,8 +146,10 @@ static bool look_at(struct cleaning *c, struct partition *p, int64_t now_ms, str
     int64_t stable;
 
     *ret = (struct candidate){ .p = p, .kept = cleaned_of(c->b->cleaned, p) };
-    if (ret->kept->damaged || producers_last_stable(p, &stable) ||
-        look_at_times(c, p, ret->kept->first_dirty, stable) == ERR_BUSY)
+    if (ret->kept->damaged || producers_last_stable(p, &stable))
+        return false;
+    stable = tiering_limit_compaction(p, stable);
+    if (look_at_times(c, p, ret->kept->first_dirty, stable) == ERR_BUSY)
         return false;
     ret->state = log_clean_state(p->log, ret->kept->first_dirty, stable, now_ms);
     if (ret->kept->first_dirty >= 0)

@@ -5,15 +5,11 @@
 #include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "broker/server/remote_cache.h"
+#include "broker/tier/data_key.h"
 #include "common/clock.h"
 #include "common/log.h"
 
-enum {
-    TURN_NS = 1000 * 1000,
-    KEY_DIGITS = 2 * SECTION_KEY_BYTES,
-    KEY_FILE_BYTES_MAX = 4096,
-    THREADS_MAX = 256,
-};
+enum { TURN_NS = 1000 * 1000, THREADS_MAX = 256 };
 
 /* Steps the partitions that are due for a bounded time. */
 static void run_turn(struct loop_timer *timer)
@@ -48,44 +44,6 @@ static void run_tick(struct loop_timer *timer)
     loop_timer_in(all->b->loop, timer, all->interval_ms);
 }
 
-static bool parse_key(struct str text, uint8_t ret[SECTION_KEY_BYTES])
-{
-    static const char bom[] = "\xef\xbb\xbf";
-
-    if (text.n >= sizeof(bom) - 1 && memcmp(text.p, bom, sizeof(bom) - 1) == 0)
-        text = str_make(text.p + sizeof(bom) - 1, text.n - (sizeof(bom) - 1));
-    text = config_trim(text);
-    if (text.n != KEY_DIGITS)
-        return false;
-    for (size_t i = 0; i < KEY_DIGITS; i++) {
-        int digit = OPENSSL_hexchar2int((unsigned char)text.p[i]);
-
-        if (digit < 0)
-            return false;
-        ret[i / 2] = (uint8_t)(ret[i / 2] << 4 | digit);
-    }
-    return true;
-}
-
-static err_t read_key(struct tiering *all, struct why *reterr)
-{
-    const char *path = config_text(all->b->config, "klamm.remote.key.file");
-    OWNED_BUF text = { 0 };
-    err_t e;
-
-    if (!path || !*path)
-        return ERR_OK;
-    e = fs_read_all(fs_posix(), path, KEY_FILE_BYTES_MAX, &text);
-    if (e)
-        return why(reterr, e, "klamm.remote.key.file: cannot read %s: %s", path, fs_error_text(e));
-    all->has_key = parse_key(str_make(buf_text(&text), text.n), all->key);
-    OPENSSL_cleanse(text.p, text.n);
-    return all->has_key ? ERR_OK
-                        : why(reterr, ERR_INVALID,
-                              "klamm.remote.key.file: %s must contain %d hexadecimal digits in ASCII", path,
-                              KEY_DIGITS);
-}
-
 static void free_tiering(struct tiering *all)
 {
     object_store_free(all->store);
@@ -98,6 +56,7 @@ err_t tiering_start(struct broker *b, struct why *reterr)
     static const char *const names[TIER_POOLS] = { "klamm-upload", "klamm-remote", "klamm-expire",
                                                    "klamm-follow" };
     struct object_store_options options = tiering_read_options(b->config);
+    const char *key_file = config_text(b->config, "klamm.remote.key.file");
     struct tiering *all;
     err_t e;
 
@@ -109,7 +68,9 @@ err_t tiering_start(struct broker *b, struct why *reterr)
     }
     all = mem_new(struct tiering);
     all->b = b;
-    e = read_key(all, reterr);
+    all->is_express = tiering_is_express(b->config);
+    all->has_key = key_file && *key_file;
+    e = all->has_key ? data_key_read(key_file, all->key, reterr) : ERR_OK;
     if (!e)
         e = object_store_new(&options, &all->store, reterr);
     if (e) {
@@ -127,6 +88,9 @@ err_t tiering_start(struct broker *b, struct why *reterr)
     all->cache = remote_cache_new(all);
     all->sweep = tier_sweep_new(all);
     loop_timer_in(b->loop, &all->tick, all->interval_ms);
+    all->upload_ms = config_int(b->config, "klamm.express.upload.ms");
+    if (all->is_express)
+        tier_start_scans(all);
     b->tiering = all;
     return ERR_OK;
 }
@@ -147,6 +111,7 @@ void tiering_stop(struct broker *b)
     tier_sweep_free(all->sweep);
     loop_timer_clear(b->loop, &all->tick);
     loop_timer_clear(b->loop, &all->turn);
+    loop_timer_clear(b->loop, &all->scan);
     free_tiering(all);
     b->tiering = NULL;
 }
@@ -176,7 +141,10 @@ void tiering_configure(struct broker *b)
         broker_config_int(&l, "remote.log.manager.fetch.max.bytes.per.second");
     all->fetch_wait_ms = broker_config_int(&l, "remote.fetch.max.wait.ms");
     all->search_timeout_ms = broker_config_int(&l, "remote.list.offsets.request.timeout.ms");
-    all->skips_uploaded = broker_config_bool(&l, "follower.fetch.last.tiered.offset.enable");
+    all->skips_uploaded =
+        all->is_express || broker_config_bool(&l, "follower.fetch.last.tiered.offset.enable");
+    all->upload_bytes = broker_config_int(&l, "klamm.express.upload.bytes");
+    all->upload_ms = broker_config_int(&l, "klamm.express.upload.ms");
     remote_cache_set_limit(all->cache, broker_config_int(&l, "klamm.remote.cache.bytes"));
 }
 
@@ -192,13 +160,22 @@ static void resume_partition(struct preload_wait *w)
     tier_schedule(container_of(w, struct tier_partition, absent), 0);
 }
 
+static int64_t find_generation(const struct partition *p)
+{
+    const struct log_config *c = &p->topic->config;
+
+    return c->remote_generation ? c->remote_generation : c->backup_generation;
+}
+
 static void adopt_partition(struct tiering *all, struct partition *p, const struct uuid *store_id)
 {
     struct tier_partition *t = mem_new(struct tier_partition);
 
     t->all = all;
     t->p = p;
-    t->generation = p->topic->config.remote_generation;
+    t->generation = find_generation(p);
+    t->is_copy = !p->topic->config.remote_generation;
+    t->led_epoch = -1;
     t->place = (struct remote_place){
         all->store, all->has_key ? all->key : NULL,
         remote_partition_folder(store_id, &p->topic->id, t->generation, p->index)
@@ -211,9 +188,21 @@ static void adopt_partition(struct tiering *all, struct partition *p, const stru
     p->tier = t;
 }
 
+/* A leader's own knowledge ends with its epoch. */
+static void note_role(struct tier_partition *t, int32_t led_epoch)
+{
+    if (t->led_epoch == led_epoch)
+        return;
+    t->led_epoch = led_epoch;
+    t->all->role_changes_n++;
+    t->uploaded = t->uploaded_before[0] = t->uploaded_before[1] = t->tail_since_ms = 0;
+    t->copy = (struct copy_core){ 0 };
+    t->backup = (struct tier_backup){ .restorable_start = -1, .restorable_stable = -1 };
+}
+
 void tiering_update(struct broker *b, struct partition *p)
 {
-    int64_t generation = p->topic->config.remote_generation;
+    int64_t generation = find_generation(p);
     struct uuid store_id;
 
     if (p->tier && p->tier->generation != generation) {
@@ -222,8 +211,10 @@ void tiering_update(struct broker *b, struct partition *p)
     }
     if (!p->tier && generation && b->tiering && tiering_find_store_id(b->image, &store_id))
         adopt_partition(b->tiering, p, &store_id);
-    if (p->tier)
-        tier_schedule(p->tier, 0);
+    if (!p->tier)
+        return;
+    note_role(p->tier, p->leads ? p->leader_epoch : -1);
+    tier_schedule(p->tier, 0);
 }
 
 void tiering_forget(struct partition *p)
@@ -232,6 +223,7 @@ void tiering_forget(struct partition *p)
 
     if (!t)
         return;
+    note_role(t, -1);
     p->tier = NULL;
     t->p = NULL;
     list_remove(&t->node);
@@ -252,7 +244,7 @@ bool tiering_find_uploaded(struct partition *p, int64_t *ret)
 {
     if (!p->tier || !tier_is_current(&p->tier->core, p->leader_epoch))
         return false;
-    *ret = tier_find_uploaded(&p->tier->core, tier_make_lineage(p->log), log_local_start_offset(p->log));
+    *ret = tier_update_uploaded(p->tier);
     return true;
 }
 
@@ -265,9 +257,10 @@ bool tiering_must_bootstrap(const struct broker *b, struct partition *p, int64_t
 {
     int64_t uploaded;
 
-    if (!p->tier)
+    if (!p->tier || p->tier->is_copy)
         return false;
-    if (offset < log_local_start_offset(p->log))
+    if (offset < log_local_start_offset(p->log) ||
+        (offset < p->tier->uploaded_before[1] && tier_is_far_behind(p->tier, offset)))
         return true;
     return last_epoch < 0 && tiering_skips_uploaded(b) && tiering_find_uploaded(p, &uploaded) &&
            offset < uploaded;

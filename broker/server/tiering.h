@@ -38,6 +38,9 @@ bool tiering_must_bootstrap(const struct broker *b, struct partition *p, int64_t
 /* Whether the end of `epoch` is unknown until lost leader epochs have been read from the store. */
 bool tiering_awaits_epoch(const struct partition *p, int32_t epoch);
 
+/* Lowers the last stable offset of a backed-up partition to the offset below which it may be compacted. */
+int64_t tiering_limit_compaction(const struct partition *p, int64_t stable);
+
 void tiering_metrics(const struct broker *b, struct metrics *m);
 
 #endif

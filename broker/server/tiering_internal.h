@@ -1,4 +1,4 @@
-/* tiering_internal - shared by tiering*.c, remote_*.c and fetcher_bootstrap.c. */
+/* tiering_internal - shared by tiering*.c, remote_*.c, fetcher_bootstrap.c and broker/backup. */
 #ifndef KLAMM_BROKER_SERVER_TIERING_INTERNAL_H
 #define KLAMM_BROKER_SERVER_TIERING_INTERNAL_H
 
@@ -6,8 +6,8 @@
 #include "broker/log/remote.h"
 #include "broker/server/broker.h"
 #include "broker/server/tiering.h"
+#include "broker/tier/copy_core.h"
 #include "broker/tier/remote_io.h"
-#include "broker/tier/tier_core.h"
 
 enum tier_pool { POOL_UPLOAD, POOL_READ, POOL_LEADER, POOL_FOLLOWER, TIER_POOLS };
 
@@ -40,6 +40,24 @@ struct tiering {
     int64_t interval_ms, fetch_wait_ms, search_timeout_ms;
     struct remote_cache *cache;
     struct tier_sweep *sweep;
+    /* Express only. */
+    bool is_express;
+    struct loop_timer scan;
+    unsigned scans_n;
+    int64_t upload_bytes, upload_ms;
+    uint64_t role_changes_n;   /* a partition has begun or ceased to be led here */
+    int64_t restorable_number; /* of the newest restore point that this broker knows; 0: none */
+    int64_t restorable_offset; /* the metadata in that point is at least this recent */
+};
+
+/* A leader's part in restore points. broker/backup maintains it. */
+struct tier_backup {
+    bool is_pinned; /* the records from `floor` on are about to be packed */
+    int64_t floor;
+    int64_t packed_end;    /* packs hold the records from the uploaded end to here */
+    int64_t oldest_number; /* of those packs */
+    int64_t mark_number, mark_offset; /* a later pack, and where its records begin; number 0: none */
+    int64_t restorable_start, restorable_stable; /* as in copy_view */
 };
 
 /* partition.tier: one generation of a tiered replica. */
@@ -50,6 +68,13 @@ struct tier_partition {
     int64_t generation;
     struct remote_place place;
     struct tier_core core;
+    bool is_copy; /* the topic is backed up, not tiered */
+    struct copy_core copy;
+    struct tier_backup backup;
+    int32_t led_epoch;          /* -1 unless it leads */
+    int64_t uploaded;           /* the last result of tier_update_uploaded */
+    int64_t uploaded_before[2]; /* Express: two older values, the second of 5 to 10 seconds ago */
+    int64_t tail_since_ms;      /* Express: when records began to wait for an upload; 0: none do */
     bool is_busy;            /* a task is running */
     bool is_history_pending; /* after a listing, until the core has checked for lost leader epochs */
     int64_t missing_offset;  /* the last one that was logged */
@@ -119,6 +144,20 @@ int16_t tier_map_error(err_t e);
 /* --- tiering_step.c --- */
 
 void tier_step(struct tier_partition *t);
+/* The offset below which the local records are known to be uploaded. The partition has a log. */
+int64_t tier_update_uploaded(struct tier_partition *t);
+/* The offset below which local records may be deleted or compacted. */
+int64_t tier_find_released(const struct tier_partition *t);
+/* False in a restored cluster until it has a restore point of its own, so that the restore can be repeated. */
+bool tier_may_change_store(const struct tiering *all);
+
+/* --- tiering_express.c --- */
+
+void tier_start_scans(struct tiering *all);
+/* `u` has its span. False if it is to wait for more records. */
+bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u);
+/* Whether a follower at `offset` had better skip the uploaded records than replicate them. */
+bool tier_is_far_behind(const struct tier_partition *t, int64_t offset);
 
 /* --- tiering_upload.c --- */
 
@@ -126,6 +165,8 @@ void tier_begin_upload(struct tier_partition *t, const struct remote_segment *ra
 
 /* --- tiering_sweep.c --- */
 
+/* Whether this is the live broker with the lowest ID, which does the work for the whole cluster. */
+bool tier_is_first_broker(const struct broker *b);
 struct tier_sweep *tier_sweep_new(struct tiering *all);
 /* After the pools. */
 void tier_sweep_free(struct tier_sweep *s);

@@ -8,7 +8,7 @@ struct totals {
     int64_t lag_bytes, lag_segments, remote_bytes, objects_n, failing_n;
 };
 
-static void add_partition(const struct tier_partition *t, struct totals *sum)
+static void add_partition(struct tier_partition *t, struct totals *sum)
 {
     const struct log *l = t->p->log;
     bool is_failing = false;
@@ -23,7 +23,7 @@ static void add_partition(const struct tier_partition *t, struct totals *sum)
     sum->objects_n += (int64_t)(t->core.catalog.n - t->core.catalog.markers_n);
     if (log_config(l)->remote_copy_disabled)
         return;
-    uploaded = tier_find_uploaded(&t->core, tier_make_lineage(l), log_local_start_offset(l));
+    uploaded = tier_update_uploaded(t);
     sum->lag_bytes += log_sum_sealed_bytes(l, uploaded, &segments);
     sum->lag_segments += segments;
 }

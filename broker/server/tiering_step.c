@@ -1,6 +1,7 @@
 /* Asks the core for a partition's next action, and performs all actions but uploads. */
 #include "broker/server/tiering_internal.h"
 
+#include "broker/config/tiering_config.h"
 #include "broker/server/directories.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leadership.h"
@@ -82,16 +83,27 @@ static void end_action(struct job *j)
     mem_free(a);
 }
 
+static struct copy_view make_copy_view(const struct tier_partition *t)
+{
+    const struct log *l = t->p->log;
+
+    return (struct copy_view){ log_find_segment_base(l, log_end_offset(l)), t->backup.restorable_start,
+                               t->backup.restorable_stable };
+}
+
 static void begin_action(struct tier_partition *t, const struct tier_view *v,
                          const struct tier_action *action)
 {
     struct action_task *a = mem_new(struct action_task);
+    struct copy_view more = make_copy_view(t);
 
     a->task.job = (struct job){ .run = run_action, .done = end_action };
     a->task.lane = action->act == TIER_LIST || action->act == TIER_LOAD_HISTORY ? LANE_LIST : LANE_DELETE;
     a->action = *action;
     a->leader_epoch = v->leader_epoch;
-    if (action->act == TIER_DELETE)
+    if (action->act == TIER_DELETE && t->is_copy)
+        copy_collect_replaced(&t->copy, &t->core.catalog, v, &more, &a->objects);
+    else if (action->act == TIER_DELETE)
         tier_collect_expired(&t->core, v, &a->objects);
     tier_begin_task(t, v->leads ? POOL_LEADER : POOL_FOLLOWER, &a->task);
 }
@@ -123,16 +135,22 @@ static bool is_backing_off(struct tier_partition *t, enum tier_lane lane)
     return left_ms > 0;
 }
 
-/* The producer state is loaded only if a sealed segment is waiting. */
+/* Express brokers also upload from the active segment. */
+static int64_t round_to_uploadable(const struct tier_partition *t, int64_t offset)
+{
+    return t->all->is_express ? offset : log_find_segment_base(t->p->log, offset);
+}
+
+/* The producer state is loaded only if records are waiting. */
 static int64_t find_sealed_end(struct tier_partition *t, int64_t uploaded)
 {
     struct partition *p = t->p;
     int64_t stable = partition_high_watermark(p);
-    err_t e = log_find_segment_base(p->log, stable) > uploaded ? producers_last_stable(p, &stable) : ERR_OK;
+    err_t e = round_to_uploadable(t, stable) > uploaded ? producers_last_stable(p, &stable) : ERR_OK;
 
     if (e == ERR_BUSY)
         tier_schedule(t, PRODUCERS_RETRY_MS);
-    return e ? 0 : log_find_segment_base(p->log, stable);
+    return e ? 0 : round_to_uploadable(t, stable);
 }
 
 static struct tier_view make_view(struct tier_partition *t, int64_t uploaded)
@@ -140,7 +158,8 @@ static struct tier_view make_view(struct tier_partition *t, int64_t uploaded)
     struct broker *b = t->all->b;
     struct partition *p = t->p;
     const struct log_config *c = log_config(p->log);
-    bool leads = p->leads && p->leader;
+    bool leads = p->leads && p->leader, may_change = leads && tier_may_change_store(t->all);
+    bool awaits_copy = c->compact && uploaded < log_find_segment_base(p->log, log_end_offset(p->log));
 
     return (struct tier_view){
         .leads = leads,
@@ -153,9 +172,9 @@ static struct tier_view make_view(struct tier_partition *t, int64_t uploaded)
         .sealed_end = leads && !c->remote_copy_disabled ? find_sealed_end(t, uploaded) : 0,
         .is_confirmed = leads && leadership_of(b, p) == LEADERSHIP_CONFIRMED,
         .agreed_start = leads ? deletion_low_watermark(b, p) : -1,
-        .awaits_upload = log_awaits_upload(p->log),
-        .may_upload = !c->remote_copy_disabled && !is_backing_off(t, LANE_UPLOAD),
-        .may_delete = !is_backing_off(t, LANE_DELETE),
+        .awaits_upload = t->is_copy ? awaits_copy : log_awaits_upload(p->log),
+        .may_upload = may_change && !c->remote_copy_disabled && !is_backing_off(t, LANE_UPLOAD),
+        .may_delete = may_change && !is_backing_off(t, LANE_DELETE),
         .retention_ms = c->delete_ ? c->retention_ms : -1,
         .retention_bytes = c->delete_ ? c->retention_bytes : -1,
         .wall_ms = age_now_ms(&b->age),
@@ -174,19 +193,43 @@ static void forget_failures(struct tier_partition *t, const struct tier_view *v,
         t->backoff[LANE_LIST] = (struct tier_backoff){ 0 };
 }
 
+int64_t tier_update_uploaded(struct tier_partition *t)
+{
+    const struct log *l = t->p->log;
+
+    t->uploaded = t->is_copy ? copy_find_uploaded(&t->core.catalog, tier_make_lineage(l), log_start_offset(l))
+                             : tier_advance_uploaded(&t->core, t->led_epoch, tier_make_lineage(l),
+                                                     log_local_start_offset(l));
+    return t->uploaded;
+}
+
+int64_t tier_find_released(const struct tier_partition *t)
+{
+    return t->backup.is_pinned && t->backup.floor < t->uploaded ? t->backup.floor : t->uploaded;
+}
+
+bool tier_may_change_store(const struct tiering *all)
+{
+    int64_t source = all->is_express ? tiering_find_restored_point(all->b->image) : 0;
+
+    return !source || all->restorable_number > source;
+}
+
 void tier_step(struct tier_partition *t)
 {
     struct log *l = t->p->log;
     struct tier_action action;
+    struct copy_view more;
     struct tier_view v;
-    int64_t uploaded;
 
-    if (t->is_busy || !l || log_broken(l) || !log_is_tiered(l))
+    if (t->is_busy || !l || log_broken(l) || log_is_tiered(l) == t->is_copy)
         return;
-    uploaded = tier_find_uploaded(&t->core, tier_make_lineage(l), log_local_start_offset(l));
-    log_set_uploaded(l, uploaded);
-    v = make_view(t, uploaded);
-    action = tier_decide(&t->core, &v);
+    (void)tier_update_uploaded(t);
+    if (!t->is_copy)
+        log_set_uploaded(l, tier_find_released(t));
+    v = make_view(t, t->uploaded);
+    more = make_copy_view(t);
+    action = t->is_copy ? copy_decide(&t->copy, &t->core, &v, &more) : tier_decide(&t->core, &v);
     forget_failures(t, &v, action.act);
     if (t->is_history_pending && action.act != TIER_LIST && action.act != TIER_LOAD_HISTORY) {
         t->is_history_pending = false;

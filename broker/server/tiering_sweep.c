@@ -23,8 +23,9 @@ struct tier_sweep {
     struct job job;
     struct tiering *all;
     struct loop_timer timer;
-    bool is_running, is_wanted, needs_follow_up, has_failed;
+    bool is_running, is_wanted, needs_follow_up, has_failed, awaits_point;
     int64_t next_ms;
+    int64_t dead_offset; /* of the metadata by which `folders` are dead */
     struct remote_key root;
     struct buf folders; /* struct topic_folder: all that were listed, then the dead ones */
     int64_t deleted_n;
@@ -88,9 +89,20 @@ static bool is_dead(const struct image *image, const struct topic_folder *f)
 {
     const struct topic_state *t = image_topic_by_id(image, &f->id);
 
-    if (image_in_transaction(image) || image_offset(image) < f->generation)
+    if (image_in_transaction(image) ||
+        tiering_find_generation_base(image) + image_offset(image) < f->generation)
         return false;
     return !t || tiering_find_generation(image, str_of(t->name)) != f->generation;
+}
+
+/* A restore point needs the objects of all topics that existed in it. */
+static void begin_deletion(struct tier_sweep *s)
+{
+    if (s->all->is_express && (s->all->restorable_offset < s->dead_offset || !tier_may_change_store(s->all)))
+        return;
+    s->awaits_point = false;
+    s->job = (struct job){ .run = delete_folders, .done = end_sweep };
+    tier_submit_job(s->all, POOL_LEADER, &s->job);
 }
 
 static void select_dead(struct job *j)
@@ -111,12 +123,12 @@ static void select_dead(struct job *j)
         end_sweep(j);
         return;
     }
-    s->needs_follow_up = true;
-    s->job = (struct job){ .run = delete_folders, .done = end_sweep };
-    tier_submit_job(s->all, POOL_LEADER, &s->job);
+    s->needs_follow_up = s->awaits_point = true;
+    s->dead_offset = image_offset(s->all->b->image);
+    begin_deletion(s);
 }
 
-static bool is_sweeper(const struct broker *b)
+bool tier_is_first_broker(const struct broker *b)
 {
     const struct broker_registration *r;
     size_t at = 0;
@@ -133,8 +145,10 @@ static void check_sweep(struct loop_timer *timer)
     struct uuid store_id;
 
     loop_timer_in(b->loop, timer, s->all->interval_ms);
-    if (s->is_running || (!s->is_wanted && tier_now_ms(s->all) < s->next_ms) || !is_sweeper(b) ||
-        !tiering_find_store_id(b->image, &store_id))
+    if (s->awaits_point)
+        begin_deletion(s);
+    if (s->is_running || (!s->is_wanted && tier_now_ms(s->all) < s->next_ms) ||
+        !tier_is_first_broker(b) || !tiering_find_store_id(b->image, &store_id))
         return;
     s->needs_follow_up = s->is_wanted;
     s->is_wanted = false;
@@ -158,6 +172,7 @@ struct tier_sweep *tier_sweep_new(struct tiering *all)
 void tier_sweep_free(struct tier_sweep *s)
 {
     loop_timer_clear(s->all->b->loop, &s->timer);
+    buf_done(&s->folders);
     mem_free(s);
 }
 

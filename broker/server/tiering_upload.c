@@ -78,6 +78,12 @@ static void apply_upload(struct tier_partition *t, struct upload_task *u)
               t->p->index, remote_print_key(&t->place.folder, s).text);
     tier_count(t, TRAFFIC_REMOTE_COPY_BYTES, s->record_bytes);
     tier_note_stored(&t->core, s);
+    t->tail_since_ms = 0;
+    if (t->is_copy) {
+        if (s->writer_epoch == t->led_epoch)
+            copy_note_stored(&t->copy, s);
+        return;
+    }
     producer_state_move(&t->producers, &u->upload.state.producers);
     t->producers.next_offset = s->end;
     t->producers_epoch = s->epoch;
@@ -102,7 +108,7 @@ static err_t read_range(struct log *l, struct remote_upload *u)
     err_t e = log_read_unchecked(l, u->segment.base, REMOTE_OBJECT_BYTES, u->segment.end, &u->span);
 
     buf_clear(&u->aborted);
-    if (!e && u->span.n && log_has_aborted(l, u->segment.base))
+    if (!e && u->span.n && !u->is_copy && log_has_aborted(l, u->segment.base))
         e = log_aborted(l, u->segment.base, log_span_upper(l, &u->span, u->segment.end), &u->aborted);
     if (e)
         log_span_done(&u->span);
@@ -151,6 +157,7 @@ void tier_begin_upload(struct tier_partition *t, const struct remote_segment *ra
         return;
     u = mem_new(struct upload_task);
     u->upload.segment = *range;
+    u->upload.is_copy = t->is_copy;
     do {
         preload_look(&t->absent);
         e = read_range(t->p->log, &u->upload);
@@ -164,9 +171,15 @@ void tier_begin_upload(struct tier_partition *t, const struct remote_segment *ra
         return;
     }
     t->absent.misses = 0;
+    if (!tier_is_upload_due(t, &u->upload)) {
+        free_upload(u);
+        return;
+    }
     rng_system(&u->upload.segment.nonce, sizeof(u->upload.segment.nonce));
-    epochs_prepend(&u->upload.state.epochs, log_epochs(t->p->log), range->end);
-    choose_producers(t, u);
+    if (!t->is_copy) {
+        epochs_prepend(&u->upload.state.epochs, log_epochs(t->p->log), range->end);
+        choose_producers(t, u);
+    }
     u->upload.now_ms = age_now_ms(&b->age);
     u->upload.producer_expiration_ms = broker_config_int(&levels, "producer.id.expiration.ms");
     u->task = (struct tier_task){ .job = { .run = run_upload, .done = end_upload }, .lane = LANE_UPLOAD };

@@ -114,6 +114,17 @@ bool remote_parse_block(struct slice bytes, struct remote_block *ret)
     return ret->batches.n > 0;
 }
 
+bool remote_verify_batches(const uint8_t *p, size_t n)
+{
+    struct head h;
+
+    for (size_t at = 0; at < n; at += (size_t)h.size)
+        if (n - at < HEAD_BYTES || !head_parse(p + at, &h) || (size_t)h.size > n - at ||
+            !head_crc_ok(&h, p + at))
+            return false;
+    return true;
+}
+
 struct slice remote_cut_batches(struct slice batches, int64_t offset, int64_t limit, size_t max_bytes,
                                 bool at_least_one, int64_t *ret_end)
 {

@@ -74,6 +74,8 @@ struct remote_block {
 /* The batches follow. */
 void remote_put_block_prefix(struct slice aborted, struct buf *out);
 bool remote_parse_block(struct slice bytes, struct remote_block *ret);
+/* Whether p[0..n) consists of whole batches with correct checksums. */
+bool remote_verify_batches(const uint8_t *p, size_t n);
 /* Whole batches from the first that ends at or above `offset`: none that begins at or above `limit`, and at
  * most `max_bytes` unless `at_least_one`. `ret_end` is the offset after them, or `offset`. */
 struct slice remote_cut_batches(struct slice batches, int64_t offset, int64_t limit, size_t max_bytes,

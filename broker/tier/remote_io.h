@@ -78,6 +78,7 @@ struct remote_upload {
      * undefined after an error. */
     struct remote_state state;
     int64_t now_ms, producer_expiration_ms;
+    bool is_copy;           /* as in copy_core.h; needs neither `aborted` nor `state` */
     bool has_source_failed; /* out: the error is that of the local file */
 };
 

@@ -78,9 +78,9 @@ static err_t scan_span(struct writer *w)
               SCAN_HEAP_BYTES);
     while (!(e = scan_next(&scan, &h))) {
         if (h.base < next || h.last < u->segment.base || h.last >= u->segment.end ||
-            (h.epoch >= 0 && h.epoch != u->segment.epoch))
+            h.epoch > u->segment.epoch || (!u->is_copy && h.epoch >= 0 && h.epoch != u->segment.epoch))
             return ERR_CORRUPT;
-        e = apply_batch(&u->state.producers, &scan, &h);
+        e = u->is_copy ? ERR_OK : apply_batch(&u->state.producers, &scan, &h);
         if (e)
             return e;
         add_batch(w, scan.pos, &h);
@@ -93,9 +93,9 @@ static err_t scan_span(struct writer *w)
 static void complete_index(struct writer *w)
 {
     struct remote_segment *s = &w->u->segment;
+    int64_t max_timestamp = -1;
     OWNED_BUF aborted = { 0 };
 
-    s->max_timestamp = -1;
     for (uint32_t i = 0; i < w->index.blocks_n; i++) {
         struct remote_block_entry *entry = &w->entries[i];
 
@@ -104,11 +104,11 @@ static void complete_index(struct writer *w)
         remote_put_block_prefix(buf_slice(&aborted), &w->sources[i].prefix);
         entry->bytes = (uint32_t)(w->sources[i].prefix.n + w->sources[i].n);
         s->end = entry->end;
-        if (s->max_timestamp < entry->max_timestamp)
-            s->max_timestamp = entry->max_timestamp;
+        if (max_timestamp < entry->max_timestamp)
+            max_timestamp = entry->max_timestamp;
     }
-    if (s->max_timestamp < 0)
-        s->max_timestamp = w->u->now_ms;
+    if (!w->u->is_copy)
+        s->max_timestamp = max_timestamp < 0 ? w->u->now_ms : max_timestamp;
     s->record_bytes = (uint32_t)w->u->span.n;
     remote_place_blocks(&w->index);
     w->key = remote_print_key(&w->at->folder, s);
@@ -140,17 +140,6 @@ static err_t build_head_and_state(struct writer *w)
     return e ? e : seal_buffer(w, REMOTE_SECTION_FIRST_BLOCK + w->index.blocks_n, &w->state, 0);
 }
 
-static bool verify_batches(const uint8_t *p, size_t n)
-{
-    struct head h;
-
-    for (size_t at = 0; at < n; at += (size_t)h.size)
-        if (n - at < HEAD_BYTES || !head_parse(p + at, &h) || (size_t)h.size > n - at ||
-            !head_crc_ok(&h, p + at))
-            return false;
-    return true;
-}
-
 /* Validity is checked after the read, so the bytes cannot belong to what has replaced the span. */
 static err_t check_source(struct remote_upload *u, err_t e)
 {
@@ -172,7 +161,7 @@ static err_t build_block(struct writer *w, uint32_t number)
     buf_put(&w->block, from->prefix.p, from->prefix.n);
     batches = buf_reserve(&w->block, from->n + SECTION_TAG_BYTES);
     e = fs_pread(fs_posix(), w->u->span.fd, batches, from->n, from->position);
-    e = check_source(w->u, !e && !verify_batches(batches, from->n) ? ERR_CORRUPT : e);
+    e = check_source(w->u, !e && !remote_verify_batches(batches, from->n) ? ERR_CORRUPT : e);
     w->block.n += from->n;
     w->block_number = number;
     if (!e)

@@ -23,6 +23,7 @@ void tier_note_listed(struct tier_core *c, int64_t after, struct catalog *listed
 {
     catalog_replace(&c->catalog, after, listed);
     c->is_poll_due = false;
+    c->uploaded = 0;
     if (after != TIER_LIST_ALL)
         return;
     c->is_complete = c->is_review_due = true;
@@ -50,6 +51,14 @@ bool tier_is_current(const struct tier_core *c, int32_t leader_epoch)
 int64_t tier_find_uploaded(const struct tier_core *c, struct lineage l, int64_t local_start)
 {
     return catalog_find_gap(&c->catalog, l, local_start);
+}
+
+int64_t tier_advance_uploaded(struct tier_core *c, int32_t led_epoch, struct lineage l, int64_t local_start)
+{
+    if (led_epoch < 0 || !tier_is_current(c, led_epoch))
+        return tier_find_uploaded(c, l, local_start);
+    c->uploaded = tier_find_uploaded(c, l, c->uploaded > local_start ? c->uploaded : local_start);
+    return c->uploaded;
 }
 
 /* --- history --- */
@@ -207,11 +216,11 @@ static struct tier_action review_log(const struct tier_core *c, const struct tie
 
 /* --- the next action --- */
 
-static struct tier_action decide_upload(const struct tier_core *c, const struct tier_view *v)
+static struct tier_action decide_upload(struct tier_core *c, const struct tier_view *v)
 {
     struct remote_segment s = { .writer_epoch = v->leader_epoch };
 
-    s.base = tier_find_uploaded(c, v->lineage, v->local_start);
+    s.base = tier_advance_uploaded(c, v->leader_epoch, v->lineage, v->local_start);
     s.epoch = epochs_find(v->lineage.epochs, s.base, &s.end);
     s.end = choose_lower(s.end, v->sealed_end);
     return s.base < s.end ? (struct tier_action){ TIER_UPLOAD, 0, s } : idle;

@@ -28,7 +28,7 @@ struct tier_view {
     struct lineage lineage;
     int64_t start, local_start, high_watermark;
     int64_t local_bytes;
-    int64_t sealed_end;   /* leader: the sealed segments below it have no open transaction */
+    int64_t sealed_end;   /* leader: the records below it are to be uploaded, and in no open transaction */
     bool is_confirmed;    /* leader: it has no reason to believe that it was deposed */
     int64_t agreed_start; /* leader: the log start of all live replicas, or -1 if one is unknown */
     bool awaits_upload;   /* follower: local retention waits for a segment to be uploaded */
@@ -44,6 +44,7 @@ struct tier_core {
     bool is_complete;     /* the whole folder has been listed, */
     int32_t listed_epoch; /* at this leader epoch */
     int64_t listed_ms;    /* and this time */
+    int64_t uploaded;     /* the last result of tier_advance_uploaded for a leader since that listing */
     bool wants_all;       /* set by the shell: a reader did not find its object */
     bool is_poll_due, is_review_due;
     int64_t history_start; /* where the log's epochs began at the last TIER_LOAD_HISTORY, */
@@ -88,5 +89,7 @@ bool tier_is_current(const struct tier_core *c, int32_t leader_epoch);
 bool tier_has_lost_epoch(const struct epochs *e, int64_t start, int64_t local_start, int32_t epoch);
 /* The offset below which the local records are known to be uploaded. */
 int64_t tier_find_uploaded(const struct tier_core *c, struct lineage l, int64_t local_start);
+/* The same, but a leader continues from its last result. `led_epoch` is -1 for a follower. */
+int64_t tier_advance_uploaded(struct tier_core *c, int32_t led_epoch, struct lineage l, int64_t local_start);
 
 #endif

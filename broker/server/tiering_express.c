@@ -1,0 +1,75 @@
+/* The additions of Express brokers to tiered storage: uploads from the active segment, and replicas that skip
+ * what is uploaded. */
+#include "broker/server/tiering_internal.h"
+
+enum {
+    SCAN_MS = 1000,
+    SAMPLE_SCANS = 5,
+    SKIPPED_OBJECTS_MIN = 4, /* fewer are replicated, so that a quick restart keeps the local records */
+};
+
+static void scan_leaders(struct loop_timer *timer)
+{
+    struct tiering *all = container_of(timer, struct tiering, scan);
+    bool takes_sample = ++all->scans_n % SAMPLE_SCANS == 0;
+
+    list_each(node, &all->partitions) {
+        struct tier_partition *t = list_item(node, struct tier_partition, node);
+
+        if (takes_sample) {
+            t->uploaded_before[1] = t->uploaded_before[0];
+            t->uploaded_before[0] = t->uploaded;
+        }
+        if (t->p->leader && t->uploaded < partition_high_watermark(t->p))
+            tier_schedule(t, 0);
+    }
+    loop_timer_in(all->b->loop, timer, all->upload_ms < SCAN_MS ? all->upload_ms : SCAN_MS);
+}
+
+void tier_start_scans(struct tiering *all)
+{
+    all->scan.fire = scan_leaders;
+    loop_timer_in(all->b->loop, &all->scan, SCAN_MS);
+}
+
+bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u)
+{
+    struct tiering *all = t->all;
+    struct log *l = t->p->log;
+
+    if (!all->is_express || u->segment.base < t->uploaded || (int64_t)u->span.n >= all->upload_bytes)
+        return true;
+    if (!t->tail_since_ms)
+        t->tail_since_ms = tier_now_ms(all);
+    /* An object cannot grow past the end of its segment, or of its epoch. */
+    return tier_now_ms(all) - t->tail_since_ms >= all->upload_ms ||
+           u->segment.base < log_find_segment_base(l, u->segment.end) ||
+           (!t->is_copy && u->segment.end < partition_high_watermark(t->p) &&
+            log_epoch_of(l, u->segment.end) != u->segment.epoch);
+}
+
+/* Only objects of several seconds ago count, so that a follower is not sent ahead again while it restarts. */
+bool tier_is_far_behind(const struct tier_partition *t, int64_t offset)
+{
+    struct lineage l = tier_make_lineage(t->p->log);
+    int64_t left = SKIPPED_OBJECTS_MIN * t->all->upload_bytes, end;
+    const struct remote_segment *s;
+
+    while (left > 0 && offset < t->uploaded_before[1] &&
+           (s = catalog_find(&t->core.catalog, l, offset, &end))) {
+        left -= s->record_bytes;
+        offset = end;
+    }
+    return left <= 0;
+}
+
+int64_t tiering_limit_compaction(const struct partition *p, int64_t stable)
+{
+    int64_t uploaded = p->tier ? tier_find_released(p->tier) : 0;
+
+    if (!log_config(p->log)->backup_generation)
+        return stable;
+    if (uploaded < log_start_offset(p->log))
+        uploaded = log_start_offset(p->log);
+    return uploaded < stable ? uploaded : stable;
+}

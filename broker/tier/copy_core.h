@@ -1,0 +1,52 @@
+/* copy_core - decides how an Express broker backs up a partition that is not tiered. Pure.
+ *
+ * Such a partition keeps all records on disk, and its objects, the *copy*, are read only by a restore. The
+ * leader uploads new records as for a tiered partition. Because compaction shrinks the log but not the copy,
+ * it occasionally uploads the whole log again, from the front, and deletes the objects that it has replaced.
+ *
+ * Compaction can remove the first batches of an epoch, so replicas disagree on where epochs begin. A copy's
+ * objects therefore span epochs. An object is valid for the records whose epoch is at most its writer's, and
+ * the newest object wins: the one with the highest writer epoch, then with the highest sequence number, which
+ * takes the place of the timestamp in its name.
+ *
+ * The shell uses the catalog of tier_core.h, and reports to it with tier_note_*.
+ *
+ * Invariants (copy_core_test.c):
+ *   C1  the objects cover the log from the start of the newest restore point to the uploaded end
+ *   C2  no object reflects the compaction of records beyond the newest restore point */
+#ifndef KLAMM_BROKER_TIER_COPY_CORE_H
+#define KLAMM_BROKER_TIER_COPY_CORE_H
+
+#include "broker/tier/tier_core.h"
+
+/* Supplements a tier_view. Compaction must stay below the uploaded end. */
+struct copy_view {
+    int64_t active_base; /* of the active segment, which is never compacted */
+    /* The log start and last stable offset in the newest restore point. -1 until this leader is in one. */
+    int64_t restorable_start, restorable_stable;
+};
+
+/* The zero struct is that of a new leader. */
+struct copy_core {
+    int64_t sequence;      /* of the last upload that was begun */
+    int64_t pass_sequence; /* the first of the current or last rewrite; 0: there was none */
+    int64_t pass_end, pass_goal;
+    size_t settled_n; /* the objects that the last rewrite has stored */
+};
+
+/* Returns TIER_IDLE, TIER_LIST, TIER_DELETE or TIER_UPLOAD. */
+struct tier_action copy_decide(struct copy_core *c, struct tier_core *objects, const struct tier_view *v,
+                               const struct copy_view *more);
+/* After TIER_DELETE, with the same views. */
+void copy_collect_replaced(const struct copy_core *c, const struct catalog *objects,
+                           const struct tier_view *v, const struct copy_view *more, struct catalog *ret);
+/* After TIER_UPLOAD, in addition to tier_note_stored. */
+void copy_note_stored(struct copy_core *c, const struct remote_segment *s);
+
+/* The first offset at or above `start` at which no object is valid. */
+int64_t copy_find_uploaded(const struct catalog *objects, struct lineage l, int64_t start);
+/* The newest object that contains `offset`, or NULL. `ret_end` is where it ends or a newer one begins. */
+const struct remote_segment *copy_find_newest(const struct catalog *objects, int64_t offset,
+                                              int64_t *ret_end);
+
+#endif
