@@ -25,13 +25,13 @@ def compute_crc32c(data):
     return crc ^ 0xffffffff
 
 
-def make_batch(values, timestamp=None, producer=None):
+def make_batch(values, timestamp=None, producer=None, transactional=False):
     """`producer` is (id, first sequence) for an idempotent batch."""
     timestamp = int(time.time() * 1000) if timestamp is None else timestamp
     producer_id, sequence = producer or (-1, -1)
     records = [b"\0\0" + varint(2 * i) + b"\1" + varint(2 * len(v)) + v + b"\0" for i, v in enumerate(values)]
-    body = struct.pack(">hiqqqhii", 0, len(values) - 1, timestamp, timestamp, producer_id, 0 if producer else -1,
-                       sequence, len(values)) + b"".join(varint(2 * len(r)) + r for r in records)
+    body = struct.pack(">hiqqqhii", 0x10 if transactional else 0, len(values) - 1, timestamp, timestamp, producer_id,
+                       0 if producer else -1, sequence, len(values)) + b"".join(varint(2 * len(r)) + r for r in records)
     return struct.pack(">qiibI", 0, len(body) + 9, -1, 2, compute_crc32c(body)) + body
 
 
