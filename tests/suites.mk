@@ -12,10 +12,10 @@ TEST_SUITES  := integration rest unit sim lint bench-method
 CHECK_SUITES := upgrade lint-go faults lint-new docs unit-asan power-cuts power-model lint-console fuzz \
                   threads mixed-cluster recorded-tools
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
-                  records security sasl iam acls share tls quorum properties)
+                  records security sasl iam acls share tls quorum properties tiered)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
-                threads-all faults-threads power-cuts-threads arm object-stores
+                threads-all faults-threads power-cuts-threads arm object-stores faults-tiered faults-express
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
@@ -90,6 +90,8 @@ needs.object-stores   = all $B/tests/objects/contract
 suite.hosts           = tests/hosts/run.sh
 needs.hosts           = $(HOSTS_TOOLS)
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
+suite.faults-tiered   = tests/faults/run.sh tiered --faults 40 --seed 7
+suite.faults-express  = tests/faults/run.sh tiered --express --faults 40 --seed 7
 suite.migrate         = tests/faults/run.sh migrate --seed 7
 
 # With threads forced on. Each suite fails unless the brokers' logs show that the threads were used.

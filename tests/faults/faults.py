@@ -75,7 +75,7 @@ class Faults:
         steps = kind(self.kinds)
         what, seconds = next(steps)
         self.watch.whole = False
-        group = Kinds.group_of(kind)
+        group = self.kinds.group_of(kind)
         self.counts[group] = self.counts.get(group, 0) + 1
         print(f"{clock()} fault {sum(self.counts.values())}: {what} for {seconds} s", flush=True)
         time.sleep(seconds)
@@ -115,10 +115,10 @@ def run_faults(args, cluster, client, rng):
     return faults, longest
 
 
-def claims(args, cluster, rng):
+def claims(args, cluster, rng, inject=run_faults):
     client = Client(cluster, args.rate)
     try:
-        faults, longest = run_faults(args, cluster, client, rng)
+        faults, longest = inject(args, cluster, client, rng)
         result = client.ask("finish")
     finally:
         client.stop()

@@ -17,7 +17,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -129,8 +129,9 @@ def find_free_ports(count: int) -> list[int]:
 
 
 def write_credentials(path: Path, access_key: str = ACCESS_KEY, secret_key: str = SECRET_KEY) -> Path:
-    path.write_text(f"[default]\naws_access_key_id = {access_key}\naws_secret_access_key = {secret_key}\n")
-    return path
+    temporary = path.with_suffix(".new")
+    temporary.write_text(f"[default]\naws_access_key_id = {access_key}\naws_secret_access_key = {secret_key}\n")
+    return temporary.replace(path)
 
 
 def create_environment(home: Path) -> dict[str, str]:
@@ -219,22 +220,24 @@ ProxyMode = Literal["forward", "refuse", "hang"]
 
 
 class Proxy:
-    """Forwards plain HTTP from a free port to a server on 127.0.0.1. Any thread can change its behavior.
+    """Forwards plain HTTP from a free port of `host` to a server on 127.0.0.1. Any thread can change its behavior.
 
-    `delay` is the number of seconds by which each request is held back, and `requests` counts the requests."""
+    `delay` is the number of seconds by which each request is held back, and `requests` counts the requests.
+    `observer` receives each request's client address and first line, and holds the request back until it returns."""
 
     REQUEST_LINE = re.compile(rb"(GET|HEAD|PUT|POST|DELETE) /\S* HTTP/1\.1\r\n")
 
-    def __init__(self, target_port: int, delay: float = 0.0) -> None:
+    def __init__(self, target_port: int, delay: float = 0.0, host: str = HOST) -> None:
         self.delay = delay
+        self.observer: Callable[[str, str], None] = lambda client, line: None
         self.requests = 0
         self._target_port = target_port
         self._mode: ProxyMode = "forward"
         self._changed = threading.Condition()
         self._sockets: set[socket.socket] = set()
-        self._listener = socket.create_server((HOST, 0))
+        self._listener = socket.create_server((host, 0))
         self.port: int = self._listener.getsockname()[1]
-        self.endpoint = f"http://{HOST}:{self.port}"
+        self.endpoint = f"http://{host}:{self.port}"
         self._acceptor = threading.Thread(target=self._accept_clients, daemon=True)
         self._acceptor.start()
 
@@ -292,9 +295,12 @@ class Proxy:
         with suppress(OSError):
             destination.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 18):
+                # Clients do not pipeline, so a request begins at the start of a read.
+                request = self.REQUEST_LINE.match(data) if has_requests else None
+                if request:
+                    self.observer(source.getpeername()[0], request[0].decode())
                 with self._changed:
-                    # Clients do not pipeline, so a request begins at the start of a read.
-                    if has_requests and self.REQUEST_LINE.match(data):
+                    if request:
                         self.requests += 1
                         self._changed.wait_for(lambda: self._mode == "refuse", self.delay)
                     self._changed.wait_for(lambda: self._mode != "hang")
