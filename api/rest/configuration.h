@@ -1,10 +1,10 @@
 /* configuration - what a configuration's server.properties may say. Pure.
  *
- * The properties are those that MSK lets its users set on Standard brokers, by Kafka's rules and with MSK's
- * bounds where those are narrower, and those that Kafka 4 removed, which are returned in translated form
- * (configuration_removed.h). Everything else is refused by name: listeners, directories, ids and security
- * belong to klamm. Numbers of threads and sizes of socket buffers are accepted and change nothing:
- * klamm-broker sizes both itself. */
+ * The properties are those that MSK lets its users set on any kind of cluster (storage_mode.h has
+ * the rules for each kind), by Kafka's rules and with MSK's bounds where those are narrower, and those
+ * that Kafka 4 removed, which are returned in translated form (configuration_removed.h). Everything else is
+ * refused by name: listeners, directories, ids, security and the object store belong to klamm. Numbers of
+ * threads and sizes of socket buffers are accepted and change nothing: klamm-broker sizes both itself. */
 #ifndef KLAMM_API_REST_CONFIGURATION_H
 #define KLAMM_API_REST_CONFIGURATION_H
 

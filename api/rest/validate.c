@@ -6,6 +6,7 @@
 #include "api/rest/instances.h"
 #include "api/rest/kafka_version.h"
 #include "api/rest/security.h"
+#include "api/rest/storage_mode.h"
 #include "api/rest/validate_throughput.h"
 #include "common/buf.h"
 
@@ -15,9 +16,10 @@ enum {
     TAG_KEY_MAX = 128,
     TAG_VALUE_MAX = 256,
     BROKERS_MAX = 60,
-    VOLUME_GIB_DEFAULT = 1000,
     SUBNETS_MIN = 2,
     SUBNETS_MAX = 3,
+    BUCKET_NAME_MIN = 3,
+    BUCKET_NAME_MAX = 63,
 };
 
 /* The member at a path of names that ends in NULL; null counts as absent. members_check has seen
@@ -110,14 +112,7 @@ static bool check_instance_type(const json_t *group, struct refusal *r)
 
     if (!type || instance_type_find(type))
         return true;
-    if (strncmp(type, "express.", 8) == 0)
-        return refuse(r, "instanceType",
-                      "instanceType: '%s': Express brokers are not supported by klamm. Choose a kafka.* "
-                      "instance type.",
-                      type);
-    return refuse(r, "instanceType",
-                  "Unsupported InstanceType [%s]. Valid values: kafka.t3.small, kafka.m5.* (large "
-                  "to 24xlarge) and kafka.m7g.* (large to 16xlarge).",
+    return refuse(r, "instanceType", "Unsupported InstanceType [%s]. Valid values: " INSTANCE_TYPE_NAMES ".",
                   type);
 }
 
@@ -217,15 +212,6 @@ static bool check_brokers(const json_t *in, const json_t *group, struct refusal 
                   (long long)n, json_array_size(subnets));
 }
 
-static bool check_mode(const json_t *in, struct refusal *r)
-{
-    const char *mode = json_string_value(AT(in, "storageMode"));
-
-    return !mode || strcmp(mode, "LOCAL") == 0 ||
-           refuse(r, "storageMode", "storageMode: '%s' is not supported by klamm. Use LOCAL.",
-                  mode);
-}
-
 /* The path of what is switched on below, "s3.enabled", appended; false: nothing is. */
 static bool find_enabled(const json_t *o, struct buf *ret)
 {
@@ -282,24 +268,44 @@ static bool check_logging(const json_t *in, struct refusal *r)
     bool is_unsupported;
 
     json_object_del(json_object_get(others, "brokerLogs"), "cloudWatchLogs");
+    json_object_del(json_object_get(others, "brokerLogs"), "s3");
     is_unsupported = find_enabled(others, &what);
     json_decref(others);
     if (is_unsupported)
         return refuse(r, "loggingInfo",
                       "loggingInfo: %s: this kind of log delivery is not supported by klamm. Only "
-                      "brokerLogs.cloudWatchLogs is.", buf_text(&what));
+                      "brokerLogs.cloudWatchLogs and brokerLogs.s3 are.", buf_text(&what));
     return !json_is_true(AT(cloud_watch, "enabled")) || json_string_length(AT(cloud_watch, "logGroup")) ||
            refuse(r, "loggingInfo",
                   "To use CloudWatch Logs as a destination for broker logs, you must specify a CloudWatch "
                   "log group. Set loggingInfo.brokerLogs.cloudWatchLogs.logGroup.");
 }
 
-static bool check_rebalancing(const json_t *in, struct refusal *r)
+static bool is_bucket_name(const char *name)
 {
-    return !AT(in, "rebalancing") ||
-           refuse(r, "rebalancing",
-                  "rebalancing: this setting applies only to Express brokers, which are not supported by "
-                  "klamm.");
+    size_t n = strlen(name);
+
+    return n >= BUCKET_NAME_MIN && n <= BUCKET_NAME_MAX &&
+           !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-")] && !strchr(".-", name[0]) &&
+           !strchr(".-", name[n - 1]) && !strstr(name, "..");
+}
+
+static bool check_log_bucket(const json_t *in, struct refusal *r)
+{
+    const json_t *s3 = AT(in, "loggingInfo", "brokerLogs", "s3");
+    const char *bucket = json_string_value(AT(s3, "bucket"));
+
+    if (!json_is_true(AT(s3, "enabled")))
+        return true;
+    if (!bucket || !*bucket)
+        return refuse(r, "loggingInfo",
+                      "To use Amazon S3 as a destination for broker logs, you must specify an S3 bucket. Set "
+                      "loggingInfo.brokerLogs.s3.bucket.");
+    return is_bucket_name(bucket) ||
+           refuse(r, "loggingInfo",
+                  "loggingInfo: '%.80s' is not a valid bucket name. It must have %d to %d lowercase letters, "
+                  "digits, hyphens and single periods, and begin and end with a letter or digit.",
+                  bucket, BUCKET_NAME_MIN, BUCKET_NAME_MAX);
 }
 
 /* Each rule is looked at, so that all refusals come at once. */
@@ -380,7 +386,7 @@ static void refuse_same_monitoring(const json_t *given, struct refusal *r)
 json_t *validate_monitoring(const json_t *in, const json_t *now, struct refusal *r)
 {
     static const char *const names[] = { "enhancedMonitoring", "openMonitoring", "loggingInfo" };
-    static const rule_fn rules[] = { check_logging, NULL };
+    static const rule_fn rules[] = { check_logging, check_log_bucket, NULL };
     struct refusal all = { 0 };
     json_t *given = members_take(members_monitoring, in, &all), *before, *change;
 
@@ -537,18 +543,11 @@ static void check_vpc(const json_t *in, const struct validate_vpc *vpc, struct r
 /* What is told of a cluster though nobody gave it. */
 static void complete(json_t *spec)
 {
-    json_t *group = AT(spec, "brokerNodeGroupInfo"), *storage = AT(group, "storageInfo"), *ebs;
+    json_t *group = AT(spec, "brokerNodeGroupInfo");
 
-    json_object_set_new(spec, "storageMode", json_string("LOCAL"));
+    storage_mode_complete(spec);
     json_object_set_new(group, "brokerAZDistribution", json_string("DEFAULT"));
     json_object_del(group, "zoneIds"); /* of the subnets */
-    if (!storage)
-        json_object_set_new(group, "storageInfo", storage = json_object());
-    ebs = AT(storage, "ebsStorageInfo");
-    if (!ebs)
-        json_object_set_new(storage, "ebsStorageInfo", ebs = json_object());
-    if (!AT(ebs, "volumeSize"))
-        json_object_set_new(ebs, "volumeSize", json_integer(VOLUME_GIB_DEFAULT));
     json_object_update_new(spec, validate_monitoring_of(spec));
 }
 
@@ -556,7 +555,8 @@ json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc, s
 {
     static const rule_fn of_group[] = { check_instance_type, check_public_access, check_vpc_connectivity,
                                         check_network_type, validate_group_throughput, NULL };
-    static const rule_fn rules[] = { check_mode, security_check, check_rebalancing, check_logging, NULL };
+    static const rule_fn rules[] = { storage_mode_check, security_check, check_logging, check_log_bucket,
+                                     NULL };
     static const rule_fn of_version[] = { check_version, NULL };
     struct refusal all = { 0 };
     json_t *spec = members_take(members_provisioned, in, &all);

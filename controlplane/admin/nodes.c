@@ -232,6 +232,21 @@ void rest_klamm_list_subnets(struct call *c)
     page_end(c, &page);
 }
 
+static json_t *describe_instance_type(const struct instance_type *t)
+{
+    json_t *item = json_pack("{s:s, s:i, s:i, s:i, s:i, s:i}", "instanceType", t->name, "vcpus", t->vcpus,
+                             "memoryGiB", t->memory_gib, "networkMbps", t->network_mbps,
+                             "partitionsRecommended", t->partitions_recommended, "partitionsMax",
+                             t->partitions_max);
+
+    if (instance_type_is_express(t)) {
+        json_object_set_new(item, "cacheGiB", json_integer(t->cache_gib));
+        json_object_set_new(item, "ingressBytesPerSecond", json_integer(t->ingress_kb_per_s * 1000LL));
+        json_object_set_new(item, "egressBytesPerSecond", json_integer(t->egress_kb_per_s * 1000LL));
+    }
+    return item;
+}
+
 /* What placement takes a broker of each type for. */
 void rest_klamm_list_instance_types(struct call *c)
 {
@@ -244,11 +259,7 @@ void rest_klamm_list_instance_types(struct call *c)
         return;
     for (unsigned i = 0; (t = instance_type_at(i)); i++)
         if (page_take(&page, arena_printf(c->arena, "%04u", i)))
-            json_array_append_new(
-                items, json_pack("{s:s, s:i, s:i, s:i, s:i, s:i}", "instanceType", t->name, "vcpus", t->vcpus,
-                                 "memoryGiB", t->memory_gib, "networkMbps", t->network_mbps,
-                                 "partitionsRecommended", t->partitions_recommended, "partitionsMax",
-                                 t->partitions_max));
+            json_array_append_new(items, describe_instance_type(t));
     page_end(c, &page);
 }
 

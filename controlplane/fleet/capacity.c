@@ -1,5 +1,6 @@
 #include "controlplane/fleet/capacity.h"
 
+#include "api/rest/storage_mode.h"
 #include "api/rest/validate_throughput.h"
 #include "common/map.h"
 #include "controlplane/fleet/encryption/status.h"
@@ -25,11 +26,9 @@ const char *capacity_instance_type(const struct cluster *c)
 struct placement_amount capacity_of_broker(const struct cluster *c)
 {
     const struct instance_type *t = instance_type_find(capacity_instance_type(c));
-    const json_t *storage = json_object_get(group_of(c), "storageInfo");
-    const json_t *size = json_object_get(json_object_get(storage, "ebsStorageInfo"), "volumeSize");
 
     return (struct placement_amount){ t ? t->vcpus : 0, t ? t->memory_gib * gib : 0,
-                                      json_integer_value(size) * gib, provisioned_mib(group_of(c)) };
+                                      spec_get_volume_gib(c->spec) * gib, provisioned_mib(group_of(c)) };
 }
 
 struct placement_amount capacity_of_controller(void)

@@ -1,5 +1,6 @@
 #include "controlplane/fleet/grow.h"
 
+#include "api/rest/storage_mode.h"
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/nodes/node_state.h"
@@ -14,7 +15,7 @@ static json_t *ebs_of(const struct cluster *c)
 
 int64_t grow_gib(const struct cluster *c)
 {
-    return json_integer_value(json_object_get(ebs_of(c), "volumeSize"));
+    return spec_get_volume_gib(c->spec);
 }
 
 int64_t grow_used_bytes(const struct cluster *c)

@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "api/rest/storage_mode.h"
 #include "api/rest/validate.h"
 #include "common/buf.h"
 #include "common/log.h"
@@ -105,6 +106,9 @@ static const char *check(struct call *c, const json_t *provisioned, json_t **ret
     check_configuration(c, provisioned);
     if (*ret_spec)
         configuration_check_authorizer(c, *ret_spec, c->config->network != CONFIG_LOOPBACK);
+    configuration_check_storage_mode(c, *ret_spec);
+    if (spec_is_tiered(*ret_spec))
+        update_check_object_store(c, spec_is_express(*ret_spec) ? "instanceType" : "storageMode");
     rest_check_authorities(c, *ret_spec, NULL);
     if (name && store_cluster_named(c->store, str_of(name)))
         call_refuse(c, 409, "ConflictException", "clusterName",

@@ -1,5 +1,6 @@
 /* Configurations: named texts of server.properties with revisions that never change. */
 #include "api/rest/configuration.h"
+#include "api/rest/storage_mode.h"
 #include "api/rest/configuration_removed.h"
 #include "api/rest/security.h"
 #include "common/log.h"
@@ -311,6 +312,7 @@ static void check_against_cluster(struct call *c, const struct cluster *cluster,
 
     json_object_set(whole, "configurationInfo", (json_t *)(uintptr_t)info);
     rest_check_public(c, whole);
+    configuration_check_storage_mode(c, whole);
     if (!is_the_same(info, json_object_get(cluster->spec, "configurationInfo")))
         configuration_check_authorizer(c, whole, false);
     json_decref(whole);
@@ -328,6 +330,16 @@ void configuration_check_authorizer(struct call *c, const json_t *spec, bool on_
                  "The configuration sets allow.everyone.if.no.acl.found=false, which would have no effect: "
                  "in the loopback network mode, a cluster enforces ACLs only if "
                  "encryptionInTransit.inCluster is true.");
+    json_decref(properties);
+}
+
+void configuration_check_storage_mode(struct call *c, const json_t *spec)
+{
+    json_t *properties = wanted_configured(c->store, spec);
+    struct refusal refusal;
+
+    if (!storage_mode_check_properties(spec, properties, &refusal))
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
     json_decref(properties);
 }
 

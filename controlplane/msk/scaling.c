@@ -1,5 +1,6 @@
 #include "controlplane/msk/scaling.h"
 
+#include "api/rest/storage_mode.h"
 #include "common/log.h"
 #include "controlplane/fleet/grow.h"
 
@@ -148,6 +149,9 @@ static void register_target(struct call *c)
     json_t *suspended = suspended_state(c, json_object_get(old, "suspended"));
     int64_t min, max;
 
+    if (cluster && spec_is_express(cluster->spec))
+        target_bad(c, "ResourceId: storage auto scaling does not apply to Express brokers, which keep their "
+                      "records in the object store.");
     capacity(c, old, "MinCapacity", "min", &min);
     capacity(c, old, "MaxCapacity", "max", &max);
     if (max && min > max)

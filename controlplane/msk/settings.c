@@ -1,4 +1,5 @@
 /* Updates that restart no process. */
+#include "api/rest/storage_mode.h"
 #include "api/rest/validate.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/msk/logging.h"
@@ -57,19 +58,42 @@ void rest_update_monitoring(struct call *c)
     update_answer(c, cluster, o);
 }
 
-/* MSK's intelligent rebalancing is of Express brokers alone. */
+static void set_rebalancing(struct call *c, struct cluster *cluster, const char *status)
+{
+    struct operation *o = update_begin(c, cluster, "UPDATE_REBALANCING");
+    json_t *wanted = json_pack("{s:s}", "status", status);
+
+    json_object_set(o->source, "rebalancing", json_object_get(cluster->spec, "rebalancing"));
+    json_object_set(o->target, "rebalancing", wanted);
+    json_object_set_new(cluster->spec, "rebalancing", wanted);
+    /* Brokers may have been added during the pause. */
+    if (spec_is_rebalancing_active(cluster->spec))
+        json_object_set_new(o->plan, "fill", json_true());
+    update_answer(c, cluster, o);
+}
+
 void rest_update_rebalancing(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
+    const char *status =
+        json_string_value(json_object_get(json_object_get(c->body, "rebalancing"), "status"));
     struct refusal refusal = { 0 };
 
     if (!cluster)
         return;
     if (!members_check(members_rebalancing, c->body, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    else
+    else if (!spec_is_express(cluster->spec))
         call_bad(c, "rebalancing",
                  "rebalancing: this setting applies only to Express brokers, and this cluster uses %s. To "
                  "move partitions between brokers, run `klamm rebalance`.",
                  capacity_instance_type(cluster));
+    else if (!status)
+        call_bad(c, "status", "The request is missing a required parameter: rebalancing.status.");
+    else if ((strcmp(status, "ACTIVE") == 0) == spec_is_rebalancing_active(cluster->spec))
+        call_bad(c, "rebalancing",
+                 "The request does not include any updates to the rebalancing of the cluster. Verify the "
+                 "request, then try again. rebalancing: the status is already %s.", status);
+    else if (!call_refused(c))
+        set_rebalancing(c, cluster, status);
 }

@@ -1,5 +1,6 @@
 #include "controlplane/msk/shape.h"
 
+#include "api/rest/storage_mode.h"
 #include "api/rest/validate.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/encryption/status.h"
@@ -115,7 +116,7 @@ static json_t *software(const struct cluster *cluster, const json_t *configurati
  * compares what is told with what was asked for (Terraform) takes everything else for a change. */
 static void set_provisioned(struct call *c, const struct cluster *cluster, json_t *o)
 {
-    static const char *const as_given[] = { "clientAuthentication", "encryptionInfo" };
+    static const char *const as_given[] = { "clientAuthentication", "encryptionInfo", "rebalancing" };
 
     for (unsigned i = 0; i < ARRAY_LEN(as_given); i++)
         if (json_object_get(cluster->spec, as_given[i]))
@@ -127,7 +128,7 @@ static void set_provisioned(struct call *c, const struct cluster *cluster, json_
                         software(cluster, json_object_get(cluster->spec, "configurationInfo")));
     json_object_update_new(o, validate_monitoring_of(cluster->spec));
     json_object_set_new(o, "numberOfBrokerNodes", json_integer(cluster->brokers_n));
-    json_object_set_new(o, "storageMode", json_string("LOCAL"));
+    json_object_set_new(o, "storageMode", json_string(spec_is_tiered(cluster->spec) ? "TIERED" : "LOCAL"));
     json_object_set_new(o, "customerActionStatus", json_string("NONE"));
 }
 

@@ -1,6 +1,7 @@
 /* How large a cluster is: brokers, their volumes, their type. */
 #include <strings.h>
 
+#include "api/rest/storage_mode.h"
 #include "api/rest/validate.h"
 #include "api/rest/validate_throughput.h"
 #include "controlplane/fleet/capacity.h"
@@ -149,6 +150,16 @@ static void set_storage(struct call *c, struct cluster *cluster, const json_t *i
     }
 }
 
+static bool check_has_ebs(struct call *c, const struct cluster *cluster)
+{
+    if (!spec_is_express(cluster->spec))
+        return true;
+    call_bad(c, "clusterArn",
+             "The storage of Express brokers cannot be updated: they keep their records in the object store, "
+             "and the instance type determines the size of their local cache.");
+    return false;
+}
+
 void rest_update_broker_storage(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
@@ -157,7 +168,7 @@ void rest_update_broker_storage(struct call *c)
     const char *id;
     json_t *info;
 
-    if (!cluster)
+    if (!cluster || !check_has_ebs(c, cluster))
         return;
     if (!json_is_array(infos) || !json_array_size(infos)) {
         call_bad(c, "targetBrokerEBSVolumeInfo",
@@ -176,6 +187,44 @@ void rest_update_broker_storage(struct call *c)
     json_decref(info);
 }
 
+/* Clients of MSK repeat the current volume settings next to a new storage mode. */
+static bool changes_volumes(const struct cluster *cluster, const json_t *in)
+{
+    const json_t *size = json_object_get(in, "volumeSizeGB");
+    const json_t *throughput = json_object_get(in, "provisionedThroughput");
+    int64_t mib = json_integer_value(json_object_get(throughput, "volumeThroughput"));
+
+    if (size && json_integer_value(size) != grow_gib(cluster))
+        return true;
+    if (json_is_true(json_object_get(throughput, "enabled")))
+        return !mib || mib != provisioned_mib(group_of(cluster));
+    return throughput && provisioned_mib(group_of(cluster));
+}
+
+/* Dedicated controllers do not use the store, so only the brokers restart. */
+static void enable_tiering(struct call *c, struct cluster *cluster, const json_t *in)
+{
+    struct refusal refusal = { 0 };
+    struct operation *o;
+
+    if (!storage_mode_check_tiered_type(capacity_instance_type(cluster), "storageMode", &refusal))
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    if (changes_volumes(cluster, in))
+        call_bad(c, "storageMode",
+                 "storageMode: change the storage mode in a separate request from volumeSizeGB and "
+                 "provisionedThroughput. A change to TIERED can be rolled back, but volumes cannot shrink.");
+    update_check_object_store(c, "storageMode");
+    if (call_refused(c))
+        return;
+    o = update_begin(c, cluster, "UPDATE_STORAGE");
+    json_object_set_new(o->source, "storageMode", json_string("LOCAL"));
+    json_object_set_new(o->target, "storageMode", json_string("TIERED"));
+    json_object_set_new(o->plan, "undo", json_deep_copy(o->source));
+    json_object_set_new(cluster->spec, "storageMode", json_string("TIERED"));
+    update_touch(c, o, "restart", NULL, false);
+    update_answer(c, cluster, o);
+}
+
 void rest_update_storage(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
@@ -183,20 +232,24 @@ void rest_update_storage(struct call *c)
     const char *mode;
     json_t *in;
 
-    if (!cluster)
+    if (!cluster || !check_has_ebs(c, cluster))
         return;
     in = members_take(members_storage, c->body, &refusal);
     mode = json_string_value(json_object_get(in, "storageMode"));
     if (refusal.parameter[0])
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    if (mode && strcmp(mode, "LOCAL") != 0)
-        call_bad(c, "storageMode", "storageMode: '%.32s' is not supported by klamm. Use LOCAL.", mode);
-    if (!mode || json_object_size(in) > 1 || call_refused(c))
+    if (mode && strcmp(mode, "LOCAL") == 0 && spec_is_tiered(cluster->spec))
+        call_bad(c, "storageMode",
+                 "storageMode: a cluster cannot change from TIERED back to LOCAL. To stop tiering a topic, "
+                 "change its remote.storage.enable property.");
+    else if (mode && strcmp(mode, "TIERED") == 0 && !spec_is_tiered(cluster->spec))
+        enable_tiering(c, cluster, in);
+    else if (!mode || json_object_size(in) > 1 || call_refused(c))
         set_storage(c, cluster, in);
     else
         call_bad(c, "storageMode",
                  "The request does not include any updates to the EBS volumes of the cluster. Verify the "
-                 "request, then try again. storageMode: the cluster already uses LOCAL.");
+                 "request, then try again. storageMode: the cluster already uses %s.", mode);
     json_decref(in);
 }
 
@@ -253,7 +306,8 @@ void rest_update_broker_count(struct call *c)
     struct cluster *cluster = update_cluster(c, true);
     const json_t *wanted = json_object_get(c->body, "targetNumberOfBrokerNodes");
     const json_t *rate = json_object_get(c->body, "klammRateMiB");
-    bool fill = !json_is_false(json_object_get(c->body, "klammRebalance"));
+    const json_t *asked = json_object_get(c->body, "klammRebalance");
+    bool fill = asked ? json_is_true(asked) : !cluster || !spec_is_rebalancing_paused(cluster->spec);
     json_int_t n = json_integer_value(wanted);
     struct operation *o;
 
@@ -282,11 +336,17 @@ static void set_type(struct call *c, struct cluster *cluster, const char *type)
 {
     const char *before = capacity_instance_type(cluster);
     const struct instance_type *from = instance_type_find(before), *to = instance_type_find(type);
+    int64_t cache_growth = to->cache_gib > grow_gib(cluster) ? to->cache_gib - grow_gib(cluster) : 0;
     struct placement_amount more = { to->vcpus - from->vcpus,
-                                     (int64_t)(to->memory_gib - from->memory_gib) * (1 << 30), 0, 0 };
+                                     (int64_t)(to->memory_gib - from->memory_gib) * (1 << 30),
+                                     cache_growth << 30, 0 };
     struct refusal refusal = { 0 };
     struct operation *o;
 
+    if (!storage_mode_check_type_change(cluster->spec, type, &refusal)) {
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+        return;
+    }
     if (!validate_throughput(json_object_get(ebs_of(cluster), "provisionedThroughput"), type,
                              grow_gib(cluster), &refusal))
         call_bad(c, "targetInstanceType", "%s Lower or disable the provisioned throughput first.",
@@ -300,6 +360,8 @@ static void set_type(struct call *c, struct cluster *cluster, const char *type)
     json_object_set_new(o->plan, "undo",
                         json_pack("{s:o}", "brokerNodeGroupInfo", json_deep_copy(group_of(cluster))));
     json_object_set_new(group_of(cluster), "instanceType", json_string(type));
+    if (cache_growth) /* not part of the rollback, because volumes cannot shrink */
+        json_object_set_new(cluster->spec, SPEC_CACHE_GIB, json_integer(to->cache_gib));
     update_touch(c, o, "restart", NULL, false);
     update_answer(c, cluster, o);
 }
@@ -316,9 +378,7 @@ void rest_update_broker_type(struct call *c)
                  "The request is missing a required parameter: targetInstanceType.");
     else if (!instance_type_find(type))
         call_bad(c, "targetInstanceType",
-                 "Unsupported InstanceType [%.32s]. Valid values: kafka.t3.small,"
-                 " kafka.m5.* (large to 24xlarge) and kafka.m7g.* (large to 16xlarge).",
-                 type);
+                 "Unsupported InstanceType [%.32s]. Valid values: " INSTANCE_TYPE_NAMES ".", type);
     else if (strcmp(type, capacity_instance_type(cluster)) == 0)
         call_bad(c, "targetInstanceType", "targetInstanceType: the brokers already use %s.", type);
     if (!call_refused(c))

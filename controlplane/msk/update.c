@@ -58,6 +58,14 @@ bool update_partitions_fit(struct call *c, const struct cluster *cluster, const 
     return !call_refused(c);
 }
 
+void update_check_object_store(struct call *c, const char *parameter)
+{
+    if (c->config)
+        call_bad(c, parameter,
+                 "%s: Express brokers and the storage mode TIERED require an object store. Set objectStore "
+                 "in klammd.yaml, and restart klammd.", parameter);
+}
+
 struct operation *rest_new_operation(struct call *c, const struct cluster *cluster, const char *type)
 {
     struct operation *o = act_new_operation(&(struct act){ c->store, c->config, c->now_ms }, cluster, type);

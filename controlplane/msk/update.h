@@ -19,6 +19,8 @@ struct operation *update_begin(struct call *c, struct cluster *cluster, const ch
  * (NULL: the type that it is). False: refused, by `parameter`. */
 bool update_partitions_fit(struct call *c, const struct cluster *cluster, const char *type,
                            const char *parameter);
+/* Refuses `parameter` unless klammd has an object store. */
+void update_check_object_store(struct call *c, const char *parameter);
 void update_answer(struct call *c, struct cluster *cluster, struct operation *o);
 
 /* `how` of the plan, "restart" or "apply", from a new revision on; `brokers` NULL: all of them. */
