@@ -41,7 +41,7 @@ static struct rebalance_input build(struct arena *a, unsigned replicas, unsigned
                                              (int64_t)rng_below(&r, (uint64_t)4 << 30),
                                              (int64_t)rng_below(&r, 1 << 20) };
     }
-    return (struct rebalance_input){ b, brokers, p, n };
+    return (struct rebalance_input){ .brokers = b, .brokers_n = brokers, .partitions = p, .partitions_n = n };
 }
 
 static void measure(const char *what, unsigned replicas, unsigned brokers, unsigned used, unsigned drain)
