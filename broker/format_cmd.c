@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/backup/restore.h"
 #include "broker/format_scram.h"
 #include "broker/log/meta.h"
 #include "api/kafka/release.h"
@@ -15,7 +16,8 @@
 enum { FEATURES_MAX = 16, VOTERS_MAX = 64 };
 
 struct format {
-    const char *cluster_id, *config_path, *initial, *release;
+    const char *cluster_id, *config_path, *initial, *release, *point, *brokers;
+    struct restore *restore;
     bool standalone, no_initial, ignore_formatted;
     struct format_feature features[FEATURES_MAX];
     unsigned features_n;
@@ -55,6 +57,8 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
         { "feature", required_argument, NULL, 'f' },
         { "ignore-formatted", no_argument, NULL, 'g' },
         { "add-scram", required_argument, NULL, 'S' },
+        { "restore", required_argument, NULL, 'R' },
+        { "restore-brokers", required_argument, NULL, 'B' },
         { NULL, 0, NULL, 0 },
     };
     err_t e = ERR_OK;
@@ -71,6 +75,8 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
         case 'N': f->no_initial = true; break;
         case 'r': f->release = optarg; break;
         case 'f': e = add_feature(f, optarg, reterr); break;
+        case 'R': f->point = optarg; break;
+        case 'B': f->brokers = optarg; break;
         case 'g': f->ignore_formatted = true; break;
         case 'S': e = format_scram_parse(str_of(optarg), &f->arena, &f->users[f->users_n++], reterr); break;
         default:
@@ -92,6 +98,10 @@ static err_t check_options(struct format *f, struct why *reterr)
     if (f->standalone + f->no_initial + (f->initial != NULL) > 1)
         return why(reterr, ERR_INVALID,
                    "--standalone, --initial-controllers and --no-initial-controllers are mutually exclusive");
+    if (!f->point != !f->brokers)
+        return why(reterr, ERR_INVALID, "--restore and --restore-brokers must be used together");
+    if (f->point && f->features_n)
+        return why(reterr, ERR_INVALID, "--feature cannot be used with --restore, which restores the features");
     f->metadata_version = f->release ? release_metadata_version(f->release) : METADATA_VERSION_LATEST;
     if (!f->metadata_version)
         return why(reterr, ERR_INVALID,
@@ -222,6 +232,8 @@ static err_t write_checkpoints(const struct format *f, const char *dir, struct w
     bool voters = f->voters_n && strcmp(dir, f->config->metadata_log_dir) == 0;
     err_t e = fs_mkdirs(fs, dir, 0755);
 
+    if (f->restore)
+        b.restored = restore_get_records(f->restore);
     if (e)
         return why(reterr, e, "cannot create log directory %s: %s", dir, fs_error_text(e));
     printf("Formatting %s%s with metadata.version %s.\n", voters ? "dynamic metadata voter directory " : "",
@@ -258,30 +270,51 @@ static err_t format_dir(const struct format *f, unsigned i, struct why *reterr)
     return e ? why(reterr, e, "%s/meta.properties cannot be written: %s", dir, fs_error_text(e)) : ERR_OK;
 }
 
+/* A formatted directory shows that the logs were complete, or that the node has run since. */
+static err_t restore_node(struct format *f, const bool *formatted, struct why *reterr)
+{
+    err_t e;
+
+    for (unsigned i = 0; i < f->config->log_dirs_n; i++)
+        if (formatted[i])
+            return ERR_OK;
+    e = restore_open(f->config, f->point, f->brokers, &f->restore, reterr);
+    if (e)
+        return e;
+    restore_print_point(f->restore);
+    f->metadata_version = restore_get_metadata_version(f->restore);
+    return f->config->broker ? restore_logs(f->restore, reterr) : ERR_OK;
+}
+
 static err_t format_all(struct format *f, struct why *reterr)
 {
     bool done[ARRAY_LEN(f->directory_ids)] = { false };
+    err_t e;
 
     for (unsigned i = 0; i < f->config->log_dirs_n; i++) {
-        err_t e = check_dir(f, f->config->log_dirs[i], reterr);
-
+        e = check_dir(f, f->config->log_dirs[i], reterr);
         done[i] = e == ERR_EXISTS;
         if (e && !done[i])
             return e;
     }
-    for (unsigned i = 0; i < f->config->log_dirs_n; i++) {
-        err_t e = done[i] ? ERR_OK : format_dir(f, i, reterr);
-
-        if (e)
-            return e;
+    e = f->point ? restore_node(f, done, reterr) : ERR_OK;
+    if (!e && f->restore) {
+        /* Once any directory is formatted, a repeated command no longer knows the restored metadata. */
+        e = format_dir(f, metadata_index(f->config), reterr);
+        done[metadata_index(f->config)] = true;
     }
-    return ERR_OK;
+    for (unsigned i = 0; !e && i < f->config->log_dirs_n; i++)
+        e = done[i] ? ERR_OK : format_dir(f, i, reterr);
+    if (!e && f->restore)
+        restore_finish(f->restore);
+    return e;
 }
 
 static void format_done(struct format *f)
 {
     for (unsigned i = 0; i < f->voters_n; i++)
         mem_free((void *)(uintptr_t)f->voters[i].host);
+    restore_free(f->restore);
     config_free(f->config);
     arena_done(&f->arena);
 }

@@ -1,4 +1,5 @@
 #include "api/kafka/routes.h"
+#include "broker/backup/backup.h"
 #include "broker/node.h"
 #include "broker/node_access.h"
 #include "broker/node_beats.h"
@@ -510,6 +511,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
         e = start_authorizer(b->config, &b->authorizer, reterr);
     if (e)
         return e;
+    b->backup = backup_new(b);
     e = flushing_start(b, flushed_log);
     if (e)
         return why(reterr, e, "out of file descriptors at startup; raise the open file limit (ulimit -n)");
@@ -554,6 +556,7 @@ static void stop_broker(struct broker *b)
     mem_free(b->listeners);
     mem_free(b->listener_names);
     finish_writes(b);
+    b->backup = backup_free(b->backup);
     tiering_stop(b);
     b->batch_checks = batch_checks_free(b->batch_checks);
     b->preload = preload_free(b->preload);

@@ -1,5 +1,6 @@
 #include "api/kafka/msg/write_txn_markers.h"
 
+#include "broker/backup/backup.h"
 #include "broker/server/broker.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/request_steps.h"
@@ -122,6 +123,14 @@ static void finish_writing(struct request_steps *s)
     }
 }
 
+static void answer_backup(struct broker *b, struct request *r, const struct kf_write_txn_markers_request *q)
+{
+    struct kf_write_txn_markers_response *m = MESSAGE_NEW(r->arena, kf_write_txn_markers_response);
+
+    backup_answer(b->backup, q, r->arena, m);
+    request_reply(r, &kf_write_txn_markers_response_schema, m);
+}
+
 void api_write_txn_markers(struct broker *b, struct request *r)
 {
     struct kf_write_txn_markers_request *q = REQUEST_DECODE(r, kf_write_txn_markers_request);
@@ -129,6 +138,10 @@ void api_write_txn_markers(struct broker *b, struct request *r)
 
     if (!q)
         return;
+    if (b->backup && r->privileged && backup_is_request(q)) {
+        answer_backup(b, r, q);
+        return;
+    }
     k = arena_new(r->arena, struct marking);
     k->b = b;
     k->r = r;

@@ -63,6 +63,17 @@ static void put_user(struct batch_file_writer *w, const struct kf_user_scram_cre
     batch_file_put(w, &(struct batch_record){ .value = buf_slice(&value) }, 1, false);
 }
 
+static void put_restored(struct batch_file_writer *w, struct slice records)
+{
+    struct cursor c = cursor_over(records);
+
+    while (cursor_left(&c)) {
+        size_t n = cursor_be32(&c);
+
+        batch_file_put(w, &(struct batch_record){ .value = slice_make(cursor_take(&c, n), n) }, 1, false);
+    }
+}
+
 err_t format_bootstrap(const struct format_bootstrap *f, struct why *reterr)
 {
     struct batch_record records[RELEASE_FEATURES_N + 1] = { 0 };
@@ -89,7 +100,10 @@ err_t format_bootstrap(const struct format_bootstrap *f, struct why *reterr)
         records[k].value = slice_make(values.p + begin, ends[k] - begin);
     batch_file_begin(&w, &file, 0, 0);
     batch_file_put_header(&w, 0, NULL, 0);
-    batch_file_put(&w, records, n, false);
+    if (f->restored.n)
+        put_restored(&w, f->restored);
+    else
+        batch_file_put(&w, records, n, false);
     for (unsigned k = 0; k < f->users_n; k++)
         put_user(&w, &f->users[k]);
     batch_file_put_footer(&w);

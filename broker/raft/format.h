@@ -31,6 +31,8 @@ struct format_bootstrap {
     unsigned features_n;
     const struct kf_user_scram_credential_record *users;
     unsigned users_n;
+    /* Not empty: these records, each preceded by its length in four bytes, replace the feature levels. */
+    struct slice restored;
 };
 
 /* Writes bootstrap.checkpoint, whole or not at all, durably. ERR_INVALID with a sentence for an

@@ -28,6 +28,7 @@
 #include "broker/net/listener.h"
 #include "common/age.h"
 
+struct backup;
 struct housekeeping;
 struct role_listener;
 struct writeback;
@@ -127,6 +128,7 @@ struct broker {
     struct replica_status *replica_status;
     struct moving *moving;      /* replicas between directories */
     struct tiering *tiering;    /* NULL without an object store */
+    struct backup *backup;      /* NULL unless this is an Express broker */
     struct replicas replicas;
     struct fetch_sessions sessions;
     struct throttle throttle_out, throttle_in; /* of replication: as leader, as follower */
@@ -140,6 +142,7 @@ struct broker {
     struct arena life_arena;    /* the registration or heartbeat under way */
     struct uuid incarnation;    /* of this process */
     int64_t metadata_offset;    /* applied and published up to here */
+    uint64_t metadata_edition;  /* counts the changes of the image */
     int16_t topic_refused;      /* the controller's last refusal of an internal topic, said once */
     struct map wished_topics;   /* made by the controller just now (forward.c) */
     struct map warned_configs;  /* properties that are set and not obeyed (node_config.c) */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/kafka/msg/alter_partition.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
 #include "broker/server/flushing.h"
@@ -30,6 +31,7 @@ struct leading {
     struct loop_timer retry;
     struct link_request *call;
     struct arena arena;    /* of the request under way */
+    bool holds_transactions;
 };
 
 static struct leader_context context(const struct leading *g)
@@ -57,7 +59,9 @@ static void propose(struct leading *g, struct partition *p)
 
 static void carry_out(struct leading *g, struct partition *p, unsigned effects)
 {
-    if (effects & LEADER_HIGH_WATERMARK) {
+    bool is_held = g->holds_transactions && strcmp(p->topic->name, TRANSACTIONS_TOPIC) == 0;
+
+    if ((effects & LEADER_HIGH_WATERMARK) && !is_held) {
         log_set_high_watermark(p->log, p->leader->high_watermark);
         partition_exposed(p);
         append_waits_release(p);
@@ -406,4 +410,18 @@ bool leading_fetched(struct broker *b, struct partition *p, const struct leader_
 void leading_brokers_changed(struct broker *b)
 {
     look_at_all(b->leading);
+}
+
+void leading_hold_transactions(struct broker *b, bool holds)
+{
+    const struct topic *t = replicas_topic(&b->replicas, str_of(TRANSACTIONS_TOPIC));
+    bool was_held = b->leading->holds_transactions;
+
+    b->leading->holds_transactions = holds;
+    for (int32_t i = 0; t && was_held && !holds && i < t->partitions_n; i++) {
+        struct partition *p = t->partitions[i];
+
+        if (p && p->leader && p->leader->high_watermark > partition_high_watermark(p))
+            carry_out(b->leading, p, LEADER_HIGH_WATERMARK);
+    }
 }

@@ -34,5 +34,7 @@ void leading_flushed(struct broker *b, struct partition *p);
 bool leading_fetched(struct broker *b, struct partition *p, const struct leader_fetch *f);
 /* Brokers were registered, fenced, unfenced: others may join. */
 void leading_brokers_changed(struct broker *b);
+/* While `holds`, the high watermarks of __transaction_state do not advance (broker/backup/cut.h). */
+void leading_hold_transactions(struct broker *b, bool holds);
 
 #endif

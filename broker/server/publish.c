@@ -48,6 +48,7 @@ void broker_note_change(void *broker, const struct image_change *c)
 {
     struct broker *b = broker;
 
+    b->metadata_edition++;
     if (c->kind == IMAGE_TOPIC_GONE || (c->kind == IMAGE_CONFIG && c->resource_type == RESOURCE_TOPIC))
         tiering_note_removal(b);
     switch (c->kind) {

@@ -32,6 +32,12 @@ void tier_start_scans(struct tiering *all)
     loop_timer_in(all->b->loop, &all->scan, SCAN_MS);
 }
 
+void tier_note_restorable(struct tiering *all, int64_t number, int64_t time_ms)
+{
+    all->restorable_number = number;
+    all->restorable_ms = time_ms;
+}
+
 bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u)
 {
     struct tiering *all = t->all;

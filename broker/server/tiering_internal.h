@@ -40,6 +40,7 @@ struct tiering {
     int64_t interval_ms, fetch_wait_ms, search_timeout_ms;
     struct remote_cache *cache;
     struct tier_sweep *sweep;
+    struct why upload_failure; /* of the last listing or upload that has failed */
     /* Express only. */
     bool is_express;
     struct loop_timer scan;
@@ -47,7 +48,10 @@ struct tiering {
     int64_t upload_bytes, upload_ms;
     uint64_t role_changes_n;   /* a partition has begun or ceased to be led here */
     int64_t restorable_number; /* of the newest restore point that this broker knows; 0: none */
+    int64_t restorable_ms;     /* its wall-clock time */
     int64_t restorable_offset; /* the metadata in that point is at least this recent */
+    uint64_t restore_failures_n;
+    struct why restore_failure; /* empty unless this broker directs the rounds, and the last one has failed */
 };
 
 /* A leader's part in restore points. broker/backup maintains it. */
@@ -154,6 +158,7 @@ bool tier_may_change_store(const struct tiering *all);
 /* --- tiering_express.c --- */
 
 void tier_start_scans(struct tiering *all);
+void tier_note_restorable(struct tiering *all, int64_t number, int64_t time_ms);
 /* `u` has its span. False if it is to wait for more records. */
 bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u);
 /* Whether a follower at `offset` had better skip the uploaded records than replicate them. */

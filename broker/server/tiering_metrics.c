@@ -3,6 +3,7 @@
 
 #include "broker/net/monitoring.h"
 #include "broker/server/remote_cache.h"
+#include "common/clock.h"
 
 struct totals {
     int64_t lag_bytes, lag_segments, remote_bytes, objects_n, failing_n;
@@ -44,6 +45,17 @@ static void put_requests(const struct tiering *all, struct metrics *m)
                        (double)counts.failures[i]);
 }
 
+static void put_restore_points(const struct tiering *all, struct metrics *m)
+{
+    int64_t age_ms = clock_wall_ms() - all->restorable_ms;
+
+    if (all->restorable_number)
+        metrics_single(m, "klamm_restore_point_age_seconds", "gauge", "Age of the newest restore point",
+                       age_ms > 0 ? (double)age_ms / 1000 : 0);
+    metrics_single(m, "klamm_restore_point_failures_total", "counter",
+                   "Failed attempts of this broker to store a restore point", (double)all->restore_failures_n);
+}
+
 void tiering_metrics(const struct broker *b, struct metrics *m)
 {
     struct tiering *all = b->tiering;
@@ -64,4 +76,6 @@ void tiering_metrics(const struct broker *b, struct metrics *m)
     metrics_single(m, "klamm_remote_cache_bytes", "gauge", "Memory that holds remote records for consumers",
                    (double)remote_cache_count_bytes(all->cache));
     put_requests(all, m);
+    if (all->is_express)
+        put_restore_points(all, m);
 }

@@ -55,6 +55,8 @@ static void note_result(const struct tier_task *task)
     struct tier_backoff *b = &t->backoff[task->lane];
     int64_t longest_ms = config_age(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
 
+    if (task->result && task->lane != LANE_DELETE)
+        t->all->upload_failure = task->why;
     if (task->result && !b->pause_ms)
         log_event(LOG_ERROR, "remote_task_failed", "topic=%s partition=%d task=%s error=%s reason=\"%s\"",
                   t->p->topic->name, t->p->index, names[task->lane], err_name(task->result), task->why.text);

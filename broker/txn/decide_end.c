@@ -131,6 +131,16 @@ struct txn_decision txns_decide_abort(const struct txns *x, const struct txn_con
     return prepare(&fenced, c, false, c->version, false);
 }
 
+struct txn_decision txns_decide_retire(const struct txn_context *c, const struct txn *t)
+{
+    struct txn_next n = txn_next_of(t, t->state == TXN_ONGOING ? TXN_PREPARE_ABORT : t->state, c->now_ms);
+
+    n.epoch = INT16_MAX;
+    n.last_epoch = -1;
+    n.next_id = -1;
+    return txn_decide(t->id, c, &n);
+}
+
 struct txn_decision txns_decide_complete(const struct txns *x, const struct txn_context *c,
                                          const struct txn *t)
 {

@@ -169,6 +169,9 @@ struct txn_decision txns_decide_abort(const struct txns *x, const struct txn_con
 bool txn_marked(struct txn *t, struct str topic, int32_t index);
 struct txn_decision txns_decide_complete(const struct txns *x, const struct txn_context *c,
                                          const struct txn *t);
+/* For a cluster that is restored from a backup: fences the producer whatever its epoch, and aborts an open
+ * transaction. A decision that was made stands. */
+struct txn_decision txns_decide_retire(const struct txn_context *c, const struct txn *t);
 /* Not used for transactional.id.expiration.ms: a tombstone. */
 bool txn_expired(const struct txn *t, const struct txn_context *c);
 struct txn_decision txns_decide_forget(const struct txn *t);

@@ -1,0 +1,342 @@
+/* Directs the rounds while this is the live broker with the lowest ID, stores the points, and deletes old
+ * ones. */
+#include "broker/backup/backup_internal.h"
+
+#include "broker/config/topic_config.h"
+#include "broker/coordinator/txn_peers.h"
+#include "common/clock.h"
+#include "common/log.h"
+#include "common/rng.h"
+
+enum {
+    CALL_MS_MAX = 2000,
+    POLL_MS_MIN = 5,
+    POLL_MS_MAX = 200,
+    RETRY_MS_MIN = 100,
+    STANDBY_MS = 1000,
+    CLEANUP_POINTS = 6,
+    QUIET_FAILURES = 5, /* every election fails a round or two, which is not worth a warning */
+};
+
+struct call {
+    struct txn_peer_call peer;
+    struct director *d;
+    int32_t broker;
+    struct kf_write_txn_markers_request message;
+    struct pack_ref pack;
+};
+
+struct director {
+    struct backup *k;
+    struct cut_director core;
+    struct txn_peers *peers;
+    struct loop_timer timer, resend;
+    struct point_place place;
+    bool has_listed;
+    unsigned failures_n; /* in a row */
+    int64_t begun_ms, poll_ms, cleaned_number;
+    /* This round. */
+    struct arena arena;
+    struct call *calls;
+    unsigned calls_n, unanswered_n;
+    struct point_name name;
+    struct point point;
+    /* The metadata: `snapshot` is empty if the pack `metadata` has been stored. */
+    struct pack_ref metadata;
+    uint64_t metadata_edition;
+    struct buf snapshot;
+    /* The request to the store. */
+    struct job job;
+    err_t result, cleanup_result;
+    struct why why;
+};
+
+static int64_t find_interval_ms(const struct broker *b)
+{
+    struct config_levels levels = config_levels(b->config, b->image);
+
+    return broker_config_int(&levels, "klamm.express.backup.interval.ms");
+}
+
+static void schedule_round(struct director *d, const char *failure, int32_t broker)
+{
+    struct broker *b = d->k->b;
+    int64_t interval_ms = find_interval_ms(b), pause_ms = d->begun_ms + interval_ms - loop_now_ms(b->loop);
+
+    if (!failure && d->failures_n >= QUIET_FAILURES)
+        log_event(LOG_INFO, "restore_point_recovered", "number=%lld", (long long)d->name.number);
+    d->failures_n = failure ? d->failures_n + 1 : 0;
+    (void)why(&b->tiering->restore_failure, ERR_OK, "%s", failure ? failure : "");
+    if (failure) {
+        b->tiering->restore_failures_n++;
+        log_event(d->failures_n == QUIET_FAILURES ? LOG_WARN : LOG_DEBUG, "restore_point_failed",
+                  "broker=%d reason=\"%s\"", broker, failure);
+        pause_ms = (int64_t)RETRY_MS_MIN << (d->failures_n < QUIET_FAILURES ? d->failures_n : QUIET_FAILURES);
+    }
+    loop_timer_in(b->loop, &d->timer, pause_ms < 0 ? 0 : pause_ms < interval_ms ? pause_ms : interval_ms);
+}
+
+/* --- the store --- */
+
+static void delete_older(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+
+    d->result = point_delete_older(&d->place, d->core.kept_point_number, d->core.kept_pack_number, &d->why);
+}
+
+static void end_cleanup(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+
+    if (d->k->is_stopping)
+        return;
+    if (d->result && !d->cleanup_result)
+        log_event(LOG_ERROR, "restore_cleanup_failed", "error=%s reason=\"%s\"", err_name(d->result),
+                  d->why.text);
+    d->cleanup_result = d->result;
+    d->cleaned_number = d->core.kept_point_number;
+    schedule_round(d, NULL, -1);
+}
+
+static void end_round(struct director *d)
+{
+    if (d->core.status) {
+        schedule_round(d, d->result ? d->why.text : cut_describe_status(d->core.status), d->core.failed_broker);
+    } else if (d->core.kept_point_number >= d->cleaned_number + CLEANUP_POINTS) {
+        d->job = (struct job){ .run = delete_older, .done = end_cleanup };
+        backup_submit_job(d->k, &d->job);
+    } else {
+        schedule_round(d, NULL, -1);
+    }
+}
+
+static void store_point(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+    OWNED_BUF contents = { 0 };
+
+    d->result = d->snapshot.n ? point_store_pack(&d->place, &d->metadata, &d->snapshot, &d->why) : ERR_OK;
+    point_put(&d->point, &contents);
+    if (!d->result)
+        d->result = point_store(&d->place, &d->name, &contents, &d->why);
+}
+
+static void end_point(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+
+    if (d->k->is_stopping)
+        return;
+    if (d->result && d->snapshot.n)
+        d->metadata = (struct pack_ref){ 0 };
+    if (!d->result)
+        d->k->b->tiering->restorable_offset = d->point.metadata_offset;
+    buf_done(&d->snapshot);
+    cut_note_point(&d->core, !d->result, d->name.time_ms);
+    loop_timer_in(d->k->b->loop, &d->resend, 0);
+}
+
+static void begin_point(struct director *d)
+{
+    d->point.metadata = d->metadata;
+    d->point.packs = arena_array(&d->arena, d->calls_n, sizeof(*d->point.packs));
+    for (unsigned i = 0; i < d->calls_n; i++)
+        if (d->calls[i].pack.number)
+            d->point.packs[d->point.packs_n++] = d->calls[i].pack;
+    d->job = (struct job){ .run = store_point, .done = end_point };
+    backup_submit_job(d->k, &d->job);
+}
+
+/* --- the members --- */
+
+static void send_step(struct director *d);
+
+static void note_reply(struct call *c, const struct cut_reply *r)
+{
+    struct director *d = c->d;
+
+    d->unanswered_n--;
+    c->pack = r->pack;
+    if (d->core.request.step >= CUT_COMMIT) {
+        if (!d->unanswered_n)
+            end_round(d);
+        return;
+    }
+    switch (cut_note_reply(&d->core, c->broker, r)) {
+    case CUT_WAIT:
+        break;
+    case CUT_SEND:
+        send_step(d);
+        break;
+    case CUT_POLL:
+        loop_timer_in(d->k->b->loop, &d->resend, d->poll_ms);
+        d->poll_ms = 2 * d->poll_ms < POLL_MS_MAX ? 2 * d->poll_ms : POLL_MS_MAX;
+        break;
+    case CUT_STORE_POINT:
+        begin_point(d);
+        break;
+    }
+}
+
+static void receive_reply(struct txn_peer_call *peer, err_t e, const void *answer)
+{
+    struct cut_reply r = backup_decode_reply(e ? NULL : answer);
+
+    note_reply(container_of(peer, struct call, peer), &r);
+}
+
+/* The first call is to this broker. Its reply can begin the next step, so it is made last. */
+static void send_step(struct director *d)
+{
+    struct cut_reply own;
+
+    d->unanswered_n = d->calls_n;
+    for (struct call *c = d->calls + 1; c < d->calls + d->calls_n; c++) {
+        backup_encode_request(&d->core.request, &d->arena, &c->message);
+        c->peer = (struct txn_peer_call){ .api_key = KF_API_WRITE_TXN_MARKERS, .message = &c->message,
+                                          .timeout_ms = CALL_MS_MAX, .done = receive_reply };
+        txn_peers_send(d->peers, c->broker, &c->peer);
+    }
+    own = member_handle(d->k->member, &d->core.request);
+    note_reply(d->calls, &own);
+}
+
+static void resend_step(struct loop_timer *timer)
+{
+    send_step(container_of(timer, struct director, resend));
+}
+
+/* --- the beginning of a round --- */
+
+static err_t put_record(void *out, struct slice record)
+{
+    buf_put_be32(out, (uint32_t)record.n);
+    buf_put(out, record.p, record.n);
+    return ERR_OK;
+}
+
+static void capture_metadata(struct director *d)
+{
+    const struct broker *b = d->k->b;
+
+    d->point = (struct point){ .metadata_offset = image_offset(b->image) };
+    if (d->metadata.number && d->metadata_edition == b->metadata_edition && !d->snapshot.n &&
+        d->core.stored_number == d->core.request.newest_number &&
+        d->name.number - d->metadata.number < PACK_REFRESH_POINTS)
+        return;
+    buf_clear(&d->snapshot);
+    (void)image_snapshot(b->image, put_record, &d->snapshot);
+    d->metadata = (struct pack_ref){ .number = d->name.number, .bytes = (int64_t)d->snapshot.n };
+    rng_system(&d->metadata.nonce, sizeof(d->metadata.nonce));
+    d->metadata_edition = b->metadata_edition;
+}
+
+static uint64_t sum_leaders(const struct image *image)
+{
+    const struct topic_state *t;
+    uint64_t digest = 0;
+
+    for (size_t at = 0; (t = image_topic_next(image, &at));)
+        for (int32_t i = 0; i < t->partitions_n; i++)
+            digest += cut_hash_leader(&t->id, i, t->partitions[i].leader_epoch);
+    return digest;
+}
+
+static void choose_members(struct director *d)
+{
+    const struct image *image = d->k->b->image;
+    const struct broker_registration *r;
+    size_t registered_n = 0;
+
+    while (image_broker_next(image, &registered_n))
+        ;
+    d->calls = arena_array(&d->arena, registered_n + 1, sizeof(*d->calls));
+    d->calls_n = 0;
+    for (size_t at = 0; (r = image_broker_next(image, &at));)
+        if (!r->fenced)
+            d->calls[d->calls_n++] = (struct call){ .d = d, .broker = r->id };
+}
+
+static void begin_round(struct director *d)
+{
+    uint64_t round;
+
+    arena_clear(&d->arena);
+    rng_system(&round, sizeof(round));
+    d->name = (struct point_name){ d->core.request.newest_number + 1, clock_wall_ms(), round };
+    d->poll_ms = POLL_MS_MIN;
+    d->result = ERR_OK;
+    choose_members(d);
+    capture_metadata(d);
+    cut_begin_round(&d->core, round | 1, d->calls_n, sum_leaders(d->k->b->image), d->metadata.number);
+    send_step(d);
+}
+
+static void find_newest(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+    int64_t bytes;
+
+    d->result = point_find_newest(&d->place, &d->name, &bytes, &d->why);
+}
+
+static void end_listing(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+
+    if (d->k->is_stopping)
+        return;
+    if (d->result) {
+        schedule_round(d, d->why.text, -1);
+        return;
+    }
+    d->has_listed = true;
+    cut_learn_point(&d->core, d->name.number, d->name.time_ms);
+    loop_timer_in(d->k->b->loop, &d->timer, 0);
+}
+
+static void check_duty(struct loop_timer *timer)
+{
+    struct director *d = container_of(timer, struct director, timer);
+    struct broker *b = d->k->b;
+    int64_t interval_ms = find_interval_ms(b);
+
+    d->begun_ms = loop_now_ms(b->loop);
+    if (!tier_is_first_broker(b) || !backup_find_place(d->k, &d->place)) {
+        d->has_listed = false;
+        d->failures_n = 0;
+        b->tiering->restore_failure = (struct why){ "" };
+        loop_timer_in(b->loop, timer, interval_ms < STANDBY_MS ? interval_ms : STANDBY_MS);
+    } else if (image_in_transaction(b->image)) {
+        loop_timer_in(b->loop, timer, RETRY_MS_MIN);
+    } else if (!d->has_listed) {
+        d->job = (struct job){ .run = find_newest, .done = end_listing };
+        backup_submit_job(d->k, &d->job);
+    } else {
+        begin_round(d);
+    }
+}
+
+struct director *director_new(struct backup *k)
+{
+    struct director *d = mem_new(struct director);
+
+    d->k = k;
+    d->peers = txn_peers_new(k->b);
+    txn_peers_set_client_id(d->peers, "klamm-backup");
+    d->timer.fire = check_duty;
+    d->resend.fire = resend_step;
+    loop_timer_in(k->b->loop, &d->timer, RETRY_MS_MIN);
+    return d;
+}
+
+void director_free(struct director *d)
+{
+    txn_peers_free(d->peers);
+    loop_timer_clear(d->k->b->loop, &d->timer);
+    loop_timer_clear(d->k->b->loop, &d->resend);
+    arena_done(&d->arena);
+    buf_done(&d->snapshot);
+    mem_free(d);
+}

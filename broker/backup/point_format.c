@@ -1,0 +1,266 @@
+#include "broker/backup/point_format.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/cursor.h"
+#include "common/invariant.h"
+
+#define PRINT(key, ...) MUST((size_t)snprintf((key).text, sizeof((key).text), __VA_ARGS__) < sizeof(key))
+
+enum { REF_BYTES = 24, POSITION_BYTES = 60, EXTENT_BYTES = 40, NAME_BYTES_MAX = 80 };
+
+/* Leaves room for the margins that a restore adds. */
+static const int64_t number_max = INT64_MAX / 2;
+
+static void put_ref(const struct pack_ref *r, struct buf *out)
+{
+    buf_put_be64(out, (uint64_t)r->number);
+    buf_put_be64(out, r->nonce);
+    buf_put_be64(out, (uint64_t)r->bytes);
+}
+
+static void put_refs(const struct pack_ref *refs, uint32_t n, struct buf *out)
+{
+    buf_put_be32(out, n);
+    for (uint32_t i = 0; i < n; i++)
+        put_ref(&refs[i], out);
+}
+
+void pack_put_index(const struct pack *p, struct buf *out)
+{
+    put_refs(p->earlier, p->earlier_n, out);
+    buf_put_be32(out, p->positions_n);
+    for (uint32_t i = 0; i < p->positions_n; i++) {
+        const struct pack_position *x = &p->positions[i];
+
+        buf_put(out, x->topic_id.b, sizeof(x->topic_id.b));
+        buf_put_be32(out, (uint32_t)x->partition);
+        buf_put_be32(out, (uint32_t)x->leader_epoch);
+        buf_put_be32(out, (uint32_t)x->floor_epoch);
+        buf_put_be64(out, (uint64_t)x->start);
+        buf_put_be64(out, (uint64_t)x->floor);
+        buf_put_be64(out, (uint64_t)x->stable);
+        buf_put_be64(out, (uint64_t)x->end);
+    }
+    buf_put_be32(out, p->extents_n);
+    for (uint32_t i = 0; i < p->extents_n; i++) {
+        const struct pack_extent *x = &p->extents[i];
+
+        buf_put(out, x->topic_id.b, sizeof(x->topic_id.b));
+        buf_put_be32(out, (uint32_t)x->partition);
+        buf_put_be32(out, x->bytes);
+        buf_put_be64(out, (uint64_t)x->base);
+        buf_put_be64(out, (uint64_t)x->end);
+    }
+}
+
+void point_put(const struct point *p, struct buf *out)
+{
+    buf_put_be64(out, (uint64_t)p->metadata_offset);
+    put_ref(&p->metadata, out);
+    put_refs(p->packs, p->packs_n, out);
+}
+
+/* --- parsing --- */
+
+static void require(struct cursor *c, bool is_valid)
+{
+    if (!is_valid)
+        cursor_fail(c);
+}
+
+static int64_t read_number(struct cursor *c)
+{
+    int64_t v = (int64_t)cursor_be64(c);
+
+    require(c, v >= 0 && v <= number_max);
+    return v;
+}
+
+static uint32_t read_count(struct cursor *c, size_t item_bytes)
+{
+    uint32_t n = cursor_be32(c);
+
+    require(c, n <= cursor_left(c) / item_bytes);
+    return cursor_bad(c) ? 0 : n;
+}
+
+static void read_partition(struct cursor *c, struct uuid *ret_topic_id, int32_t *ret_partition)
+{
+    const uint8_t *p = cursor_take(c, sizeof(ret_topic_id->b));
+
+    if (!cursor_bad(c))
+        memcpy(ret_topic_id->b, p, sizeof(ret_topic_id->b));
+    *ret_partition = (int32_t)cursor_be32(c);
+    require(c, *ret_partition >= 0);
+}
+
+static struct pack_ref read_ref(struct cursor *c)
+{
+    struct pack_ref r;
+
+    r.number = read_number(c);
+    r.nonce = cursor_be64(c);
+    r.bytes = read_number(c);
+    require(c, r.number > 0);
+    return r;
+}
+
+static struct pack_ref *read_refs(struct cursor *c, struct arena *a, uint32_t *ret_n)
+{
+    struct pack_ref *refs;
+
+    *ret_n = read_count(c, REF_BYTES);
+    refs = arena_array(a, *ret_n, sizeof(*refs));
+    for (uint32_t i = 0; i < *ret_n; i++)
+        refs[i] = read_ref(c);
+    return refs;
+}
+
+static void read_position(struct cursor *c, struct pack_position *x)
+{
+    read_partition(c, &x->topic_id, &x->partition);
+    x->leader_epoch = (int32_t)cursor_be32(c);
+    x->floor_epoch = (int32_t)cursor_be32(c);
+    x->start = read_number(c);
+    x->floor = read_number(c);
+    x->stable = read_number(c);
+    x->end = read_number(c);
+    require(c, x->leader_epoch >= 0 && x->floor_epoch >= -1 && x->floor_epoch <= x->leader_epoch);
+    require(c, x->start <= x->floor && x->floor <= x->stable && x->stable <= x->end);
+}
+
+bool pack_parse(struct slice bytes, struct arena *a, struct pack *ret)
+{
+    struct cursor c = cursor_over(bytes);
+    uint64_t batch_bytes = 0;
+
+    ret->earlier = read_refs(&c, a, &ret->earlier_n);
+    ret->positions_n = read_count(&c, POSITION_BYTES);
+    ret->positions = arena_array(a, ret->positions_n, sizeof(*ret->positions));
+    for (uint32_t i = 0; i < ret->positions_n; i++)
+        read_position(&c, &ret->positions[i]);
+    ret->extents_n = read_count(&c, EXTENT_BYTES);
+    ret->extents = arena_array(a, ret->extents_n, sizeof(*ret->extents));
+    for (uint32_t i = 0; i < ret->extents_n; i++) {
+        struct pack_extent *x = &ret->extents[i];
+
+        read_partition(&c, &x->topic_id, &x->partition);
+        x->bytes = cursor_be32(&c);
+        x->base = read_number(&c);
+        x->end = read_number(&c);
+        require(&c, x->base < x->end);
+        batch_bytes += x->bytes;
+    }
+    if (cursor_bad(&c) || batch_bytes != cursor_left(&c))
+        return false;
+    ret->batches = slice_make(bytes.p + bytes.n - batch_bytes, (size_t)batch_bytes);
+    return true;
+}
+
+bool point_parse(struct slice bytes, struct arena *a, struct point *ret)
+{
+    struct cursor c = cursor_over(bytes);
+
+    ret->metadata_offset = read_number(&c);
+    ret->metadata = read_ref(&c);
+    ret->packs = read_refs(&c, a, &ret->packs_n);
+    return !cursor_bad(&c) && !cursor_left(&c);
+}
+
+/* --- names --- */
+
+static struct remote_key print_folder(const struct uuid *store_id, const char *name)
+{
+    struct remote_key k;
+
+    PRINT(k, "v1/%s/%s/", uuid_print(store_id).text, name);
+    return k;
+}
+
+struct remote_key pack_print_folder(const struct uuid *store_id)
+{
+    return print_folder(store_id, "packs");
+}
+
+struct remote_key point_print_folder(const struct uuid *store_id)
+{
+    return print_folder(store_id, "points");
+}
+
+static struct remote_key print_pack(const char *folder, const struct pack_ref *ref)
+{
+    struct remote_key k;
+
+    PRINT(k, "%s%020lld_%016llx.pack", folder, (long long)ref->number, (unsigned long long)ref->nonce);
+    return k;
+}
+
+static struct remote_key print_point(const char *folder, const struct point_name *name)
+{
+    struct remote_key k;
+
+    PRINT(k, "%s%020lld_%lld_%016llx.point", folder, (long long)name->number, (long long)name->time_ms,
+          (unsigned long long)name->nonce);
+    return k;
+}
+
+struct remote_key pack_print_key(const struct uuid *store_id, const struct pack_ref *ref)
+{
+    return print_pack(pack_print_folder(store_id).text, ref);
+}
+
+struct remote_key point_print_key(const struct uuid *store_id, const struct point_name *name)
+{
+    return print_point(point_print_folder(store_id).text, name);
+}
+
+static bool copy_name(struct str name, char ret[NAME_BYTES_MAX])
+{
+    if (!name.n || name.n >= NAME_BYTES_MAX)
+        return false;
+    memcpy(ret, name.p, name.n);
+    ret[name.n] = '\0';
+    return true;
+}
+
+/* Skips one separator. The caller compares the name with the printed result. */
+static int64_t read_field(char **at)
+{
+    int64_t v = strtoll(*at, at, 10);
+
+    *at += **at != '\0';
+    return v;
+}
+
+bool pack_parse_name(struct str name, struct pack_ref *ret)
+{
+    char text[NAME_BYTES_MAX], *at = text;
+
+    if (!copy_name(name, text))
+        return false;
+    ret->number = read_field(&at);
+    ret->nonce = strtoull(at, NULL, 16);
+    return ret->number > 0 && str_is(name, print_pack("", ret).text);
+}
+
+bool point_parse_name(struct str name, struct point_name *ret)
+{
+    char text[NAME_BYTES_MAX], *at = text;
+
+    if (!copy_name(name, text))
+        return false;
+    ret->number = read_field(&at);
+    ret->time_ms = read_field(&at);
+    ret->nonce = strtoull(at, NULL, 16);
+    return ret->number > 0 && ret->number <= number_max && ret->time_ms >= 0 &&
+           str_is(name, print_point("", ret).text);
+}
+
+bool point_is_newer(const struct point_name *a, const struct point_name *b)
+{
+    if (a->number != b->number)
+        return a->number > b->number;
+    return a->time_ms != b->time_ms ? a->time_ms > b->time_ms : a->nonce > b->nonce;
+}

@@ -1,0 +1,37 @@
+/* point_io - writes, reads, lists and deletes restore points and packs.
+ *
+ * Every function blocks, and runs on any thread. Errors are as in broker/tier/remote_io.h. */
+#ifndef KLAMM_BROKER_BACKUP_POINT_IO_H
+#define KLAMM_BROKER_BACKUP_POINT_IO_H
+
+#include "api/objects/object_store.h"
+#include "broker/backup/point_format.h"
+
+/* The pointers are borrowed. */
+struct point_place {
+    struct object_store *store;
+    const uint8_t *data_key; /* NULL: objects are not encrypted */
+    struct uuid store_id;
+};
+
+/* Both encrypt `contents` in place, so a failed call cannot be repeated. */
+err_t point_store_pack(const struct point_place *at, const struct pack_ref *ref, struct buf *contents,
+                       struct why *reterr);
+err_t point_store(const struct point_place *at, const struct point_name *name, struct buf *contents,
+                  struct why *reterr);
+
+/* The contents lie in `memory`, which is cleared first. */
+err_t point_load_pack(const struct point_place *at, const struct pack_ref *ref, struct buf *memory,
+                      struct slice *ret, struct why *reterr);
+/* `object_bytes` is from point_find_newest. */
+err_t point_load(const struct point_place *at, const struct point_name *name, int64_t object_bytes,
+                 struct buf *memory, struct slice *ret, struct why *reterr);
+
+/* The number is 0 if there is no point. */
+err_t point_find_newest(const struct point_place *at, struct point_name *ret, int64_t *ret_object_bytes,
+                        struct why *reterr);
+/* Deletes the points and the packs whose numbers are below these. */
+err_t point_delete_older(const struct point_place *at, int64_t point_number, int64_t pack_number,
+                         struct why *reterr);
+
+#endif

@@ -1,0 +1,135 @@
+/* Reads a restore point and its metadata. */
+#include "broker/backup/restore_internal.h"
+
+#include <openssl/crypto.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "broker/config/tiering_config.h"
+#include "broker/tier/data_key.h"
+#include "common/cursor.h"
+
+static err_t open_store(struct restore *r, struct why *reterr)
+{
+    struct object_store_options options = tiering_read_options(r->config);
+    const char *key_file = config_text(r->config, "klamm.remote.key.file");
+    err_t e = ERR_OK;
+
+    if (!tiering_is_express(r->config) || !tiering_is_configured(r->config))
+        return why(reterr, ERR_INVALID, "--restore requires klamm.express=true, "
+                   "remote.log.storage.system.enable=true and klamm.remote.endpoint, also on controllers");
+    if (key_file && *key_file) {
+        e = data_key_read(key_file, r->key, reterr);
+        r->place.data_key = r->key;
+    }
+    return e ? e : object_store_new(&options, &r->place.store, reterr);
+}
+
+static err_t load_point(struct restore *r, const char *text, struct why *reterr)
+{
+    const char *slash = strchr(text, '/');
+    struct point_name wanted = { 0 };
+    OWNED_BUF memory = { 0 };
+    struct slice contents;
+    int64_t bytes;
+    err_t e;
+
+    if (!uuid_parse(str_make(text, slash ? (size_t)(slash - text) : strlen(text)), &r->place.store_id) ||
+        (slash && !point_parse_name(str_of(slash + 1), &wanted)))
+        return why(reterr, ERR_INVALID, "--restore %s: the value must have the form STORE_ID[/NAME.point]",
+                   text);
+    e = point_find_newest(&r->place, &r->name, &bytes, reterr);
+    if (e)
+        return e;
+    if (!r->name.number || (slash && point_is_newer(&wanted, &r->name)))
+        return why(reterr, ERR_NOT_FOUND, "the object store has no restore point %s", text);
+    if (slash && point_is_newer(&r->name, &wanted))
+        return why(reterr, ERR_CONFLICT, "only the newest restore point can be restored, which is %s",
+                   point_print_key(&r->place.store_id, &r->name).text);
+    e = point_load(&r->place, &r->name, bytes, &memory, &contents, reterr);
+    if (!e && !point_parse(contents, &r->arena, &r->point))
+        e = why(reterr, ERR_CORRUPT, "the restore point %s is malformed", text);
+    return e;
+}
+
+static err_t load_metadata(struct restore *r, struct why *reterr)
+{
+    OWNED_BUF memory = { 0 };
+    struct slice contents = { 0 };
+    err_t e = point_load_pack(&r->place, &r->point.metadata, &memory, &contents, reterr);
+    struct cursor c = cursor_over(contents);
+
+    r->image = image_new();
+    for (int64_t offset = 0; !e && cursor_left(&c); offset++) {
+        size_t n = cursor_be32(&c);
+        const uint8_t *p = cursor_take(&c, n);
+
+        if (cursor_bad(&c))
+            return why(reterr, ERR_CORRUPT, "the metadata of the restore point is malformed");
+        e = image_apply(r->image, offset, slice_make(p, n), NULL, NULL, reterr);
+    }
+    return e;
+}
+
+static err_t put_record(void *out, struct slice record)
+{
+    buf_put_be32(out, (uint32_t)record.n);
+    buf_put(out, record.p, record.n);
+    return ERR_OK;
+}
+
+err_t restore_open(const struct config *config, const char *point, const char *brokers, struct restore **ret,
+                   struct why *reterr)
+{
+    struct restore *r = mem_new(struct restore);
+    err_t e;
+
+    r->config = config;
+    e = open_store(r, reterr);
+    if (!e)
+        e = load_point(r, point, reterr);
+    if (!e)
+        e = load_metadata(r, reterr);
+    if (!e)
+        e = restore_make_plan(r->image, brokers, &r->arena, &r->plan, reterr);
+    if (!e)
+        e = restore_emit_records(r->image, &r->plan, r->name.number, r->point.metadata_offset, put_record,
+                                 &r->records);
+    *ret = e ? restore_free(r) : r;
+    return e;
+}
+
+struct restore *restore_free(struct restore *r)
+{
+    if (!r)
+        return NULL;
+    object_store_free(r->place.store);
+    OPENSSL_cleanse(r->key, sizeof(r->key));
+    image_free(r->image);
+    buf_done(&r->records);
+    arena_done(&r->arena);
+    mem_free(r);
+    return NULL;
+}
+
+void restore_print_point(const struct restore *r)
+{
+    time_t seconds = (time_t)(r->name.time_ms / 1000);
+    char text[32] = "an unknown time";
+    struct tm parts;
+
+    if (gmtime_r(&seconds, &parts))
+        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts);
+    printf("Restoring the cluster as of %s from %s.\n", text,
+           point_print_key(&r->place.store_id, &r->name).text);
+}
+
+int16_t restore_get_metadata_version(const struct restore *r)
+{
+    return image_feature(r->image, "metadata.version");
+}
+
+struct slice restore_get_records(const struct restore *r)
+{
+    return buf_slice(&r->records);
+}

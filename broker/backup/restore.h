@@ -1,0 +1,30 @@
+/* restore - fills the unformatted directories of a node from a restore point (`klamm-broker format --restore`).
+ *
+ * It only reads from the object store, and can be repeated after a crash. Every function blocks. */
+#ifndef KLAMM_BROKER_BACKUP_RESTORE_H
+#define KLAMM_BROKER_BACKUP_RESTORE_H
+
+#include "broker/config/config.h"
+#include "common/buf.h"
+
+struct restore;
+
+/* `point` is STORE_ID/NAME, or STORE_ID for the newest point; only that one can be restored. `brokers` is as
+ * for restore_make_plan. `config` is kept. */
+err_t restore_open(const struct config *config, const char *point, const char *brokers, struct restore **ret,
+                   struct why *reterr);
+/* Accepts NULL, and returns NULL. */
+struct restore *restore_free(struct restore *r);
+
+/* Prints the point and its time to standard output. */
+void restore_print_point(const struct restore *r);
+int16_t restore_get_metadata_version(const struct restore *r);
+/* The new cluster's first metadata records, each preceded by its length in four bytes. */
+struct slice restore_get_records(const struct restore *r);
+
+/* Downloads this broker's partitions, and makes them durable. Refuses directories that hold other logs. */
+err_t restore_logs(struct restore *r, struct why *reterr);
+/* After the directories are formatted. */
+void restore_finish(const struct restore *r);
+
+#endif

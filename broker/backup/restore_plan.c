@@ -1,0 +1,268 @@
+#include "broker/backup/restore_plan.h"
+
+#include <stdlib.h>
+
+#include "api/kafka/msg/config_record.h"
+#include "api/kafka/msg/partition_record.h"
+#include "api/kafka/msg/producer_ids_record.h"
+#include "api/kafka/msg/topic_record.h"
+#include "api/kafka/resource.h"
+#include "broker/config/tiering_config.h"
+#include "broker/metadata/record.h"
+#include "common/invariant.h"
+#include "common/mem.h"
+
+/* The old cluster may have assigned producer IDs and generations after the point. */
+static const int64_t id_margin = INT64_C(1) << 32;
+
+struct target {
+    int32_t id;
+    struct str rack;
+    size_t rank; /* within its rack */
+};
+
+struct targets {
+    struct target *v;
+    size_t n;
+};
+
+static bool parse_target(struct str item, struct target *ret)
+{
+    const char *colon = item.n ? memchr(item.p, ':', item.n) : NULL;
+    size_t id_n = colon ? (size_t)(colon - item.p) : item.n;
+    OWNED_MEM char *text = mem_strndup(item.p, id_n);
+    int64_t id;
+
+    if (!config_parse_int64(text, &id) || id < 0 || id > INT32_MAX)
+        return false;
+    *ret = (struct target){ .id = (int32_t)id, .rack = str_of("") };
+    if (colon)
+        ret->rack = config_trim(str_make(colon + 1, item.n - id_n - 1));
+    return true;
+}
+
+/* Alternates between the racks. */
+static int compare_targets(const void *left, const void *right)
+{
+    const struct target *a = left, *b = right;
+
+    if (a->rank != b->rank)
+        return a->rank < b->rank ? -1 : 1;
+    return str_cmp(a->rack, b->rack);
+}
+
+static err_t parse_targets(const char *text, struct arena *a, struct targets *ret, struct why *reterr)
+{
+    struct str item;
+
+    *ret = (struct targets){ .v = arena_array(a, RESTORE_BROKERS_MAX, sizeof(*ret->v)) };
+    while (config_next_item(&text, &item)) {
+        if (ret->n == RESTORE_BROKERS_MAX)
+            return why(reterr, ERR_INVALID, "--restore-brokers: at most %d brokers are allowed",
+                       RESTORE_BROKERS_MAX);
+        if (!parse_target(item, &ret->v[ret->n++]))
+            return why(reterr, ERR_INVALID, "--restore-brokers %.*s: each item must have the form ID[:RACK]",
+                       STR_ARG(item));
+    }
+    if (ret->n < EXPRESS_REPLICAS)
+        return why(reterr, ERR_INVALID, "--restore-brokers must name at least %d brokers", EXPRESS_REPLICAS);
+    for (struct target *t = ret->v; t < ret->v + ret->n; t++) {
+        for (const struct target *other = ret->v; other < ret->v + ret->n; other++) {
+            if (other != t && other->id == t->id)
+                return why(reterr, ERR_INVALID, "--restore-brokers names broker %d more than once", t->id);
+            t->rank += other->id < t->id && !str_cmp(other->rack, t->rack);
+        }
+    }
+    qsort(ret->v, ret->n, sizeof(*ret->v), compare_targets);
+    return ERR_OK;
+}
+
+/* Prefers racks that have no replica yet. `turn` varies the followers of a leader. */
+static void choose_replicas(const struct targets *all, size_t first, size_t turn, int32_t ret[EXPRESS_REPLICAS])
+{
+    const struct target *chosen[EXPRESS_REPLICAS] = { &all->v[first] };
+    int n = 1;
+
+    for (size_t step = 0; n < EXPRESS_REPLICAS; step++) {
+        const struct target *t = &all->v[(first + turn + step) % all->n];
+        bool is_free = true;
+
+        for (int i = 0; i < n; i++)
+            is_free &= t != chosen[i] && (step >= all->n || str_cmp(t->rack, chosen[i]->rack) != 0);
+        if (is_free)
+            chosen[n++] = t;
+    }
+    for (int i = 0; i < EXPRESS_REPLICAS; i++)
+        ret[i] = chosen[i]->id;
+}
+
+struct source {
+    int32_t id;
+    size_t led_n;
+};
+
+static size_t find_source(struct source *sources, size_t *n, int32_t id)
+{
+    size_t i = 0;
+
+    while (i < *n && sources[i].id != id)
+        i++;
+    if (i == *n)
+        sources[(*n)++] = (struct source){ .id = id };
+    return i;
+}
+
+/* The partitions of one old leader go to as few brokers as an even spread allows, because each of those has
+ * to download all of that leader's packs. */
+static void place_partitions(const struct targets *all, struct restore_plan *plan, struct arena *a)
+{
+    struct source *sources = arena_array(a, plan->partitions_n, sizeof(*sources));
+    size_t *led_n = arena_array(a, all->n, sizeof(*led_n)), sources_n = 0, before = 0;
+    struct restore_partition *end = plan->partitions + plan->partitions_n;
+
+    for (struct restore_partition *p = plan->partitions; p < end; p++)
+        sources[find_source(sources, &sources_n, p->topic->partitions[p->index].leader)].led_n++;
+    for (size_t i = 0; i < sources_n; i++) {
+        size_t n = sources[i].led_n;
+
+        sources[i].led_n = before; /* now the rank of its next partition among all */
+        before += n;
+    }
+    for (struct restore_partition *p = plan->partitions; p < end; p++) {
+        size_t source = find_source(sources, &sources_n, p->topic->partitions[p->index].leader);
+        size_t first = sources[source].led_n++ * all->n / plan->partitions_n;
+
+        choose_replicas(all, first, led_n[first]++, p->replicas);
+    }
+}
+
+err_t restore_make_plan(const struct image *image, const char *brokers, struct arena *a,
+                        struct restore_plan *ret, struct why *reterr)
+{
+    const struct topic_state *t;
+    struct targets all;
+    err_t e = parse_targets(brokers, a, &all, reterr);
+
+    if (e)
+        return e;
+    ret->partitions = arena_array(a, image_partitions_n(image), sizeof(*ret->partitions));
+    ret->partitions_n = 0;
+    for (size_t at = 0; (t = image_topic_next(image, &at));) {
+        for (int32_t i = 0; i < t->partitions_n; i++) {
+            int32_t epoch = t->partitions[i].leader_epoch;
+
+            if (!t->partitions[i].directories || epoch < 0 || epoch > INT32_MAX - 2 * RESTORE_EPOCH_MARGIN)
+                return why(reterr, ERR_CORRUPT, "partition %s-%d has no usable leader epoch", t->name, i);
+            ret->partitions[ret->partitions_n++] =
+                (struct restore_partition){ .topic = t, .index = i, .epoch = epoch + RESTORE_EPOCH_MARGIN };
+        }
+    }
+    place_partitions(&all, ret, a);
+    return ERR_OK;
+}
+
+/* --- the records --- */
+
+struct emitter {
+    const struct image *image;
+    const struct restore_plan *plan;
+    size_t next; /* partition of the plan */
+    err_t (*emit)(void *ctx, struct slice record);
+    void *ctx;
+};
+
+static err_t emit_record(const struct emitter *o, enum metadata_record type, int16_t version, const void *msg)
+{
+    OWNED_BUF record = { 0 };
+
+    record_put(&record, type, version, msg);
+    return o->emit(o->ctx, buf_slice(&record));
+}
+
+static err_t emit_partition(const struct emitter *o, struct restore_partition *p)
+{
+    int16_t level = image_feature(o->image, "metadata.version");
+    struct uuid directories[EXPRESS_REPLICAS];
+    struct kf_partition_record r;
+
+    kf_init(&kf_partition_record_schema, &r);
+    r.topic_id = p->topic->id;
+    r.partition_id = p->index;
+    r.replicas = r.isr = p->replicas;
+    r.replicas_n = EXPRESS_REPLICAS;
+    r.isr_n = 1;
+    r.leader_epoch = p->epoch;
+    r.partition_epoch = 0;
+    for (int i = 0; i < EXPRESS_REPLICAS; i++)
+        directories[i] = directory_unassigned;
+    r.directories = directories;
+    r.directories_n = level >= METADATA_VERSION_DIRECTORIES ? EXPRESS_REPLICAS : 0;
+    return emit_record(o, RECORD_PARTITION, record_version_partition(level), &r);
+}
+
+static err_t emit_topic(struct emitter *o, struct slice record)
+{
+    struct kf_topic_record topic;
+    OWNED_ARENA a = { 0 };
+    err_t e = o->emit(o->ctx, record);
+
+    record_read(record, &a, &topic);
+    while (!e && o->next < o->plan->partitions_n &&
+           uuid_eq(&o->plan->partitions[o->next].topic->id, &topic.topic_id))
+        e = emit_partition(o, &o->plan->partitions[o->next++]);
+    return e;
+}
+
+/* Whether a value concerns the old cluster's brokers, or a reassignment among them. */
+static bool is_obsolete_config(struct slice record)
+{
+    struct kf_config_record r;
+    OWNED_ARENA a = { 0 };
+
+    record_read(record, &a, &r);
+    return (r.resource_type == RESOURCE_BROKER && r.resource_name.n) ||
+           str_is(r.name, "leader.replication.throttled.replicas") ||
+           str_is(r.name, "follower.replication.throttled.replicas");
+}
+
+static err_t filter_record(void *ctx, struct slice record)
+{
+    struct emitter *o = ctx;
+    struct cursor c = cursor_over(record);
+    enum metadata_record type;
+    struct why reason;
+    int16_t version;
+
+    MUST(!record_open(&c, &type, &version, &reason));
+    if (type == RECORD_TOPIC)
+        return emit_topic(o, record);
+    if (type == RECORD_REGISTER_BROKER || type == RECORD_REGISTER_CONTROLLER || type == RECORD_PARTITION ||
+        type == RECORD_PARTITION_CHANGE || type == RECORD_PRODUCER_IDS ||
+        (type == RECORD_CONFIG && is_obsolete_config(record)))
+        return ERR_OK;
+    return o->emit(o->ctx, record);
+}
+
+static err_t emit_number(const struct emitter *o, const char *key, int64_t value)
+{
+    OWNED_MEM char *text = mem_printf("%lld", (long long)value);
+
+    return emit_record(o, RECORD_CONFIG, 0,
+                       &(struct kf_config_record){ RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC), str_of(key),
+                                                   str_of(text) });
+}
+
+err_t restore_emit_records(const struct image *image, const struct restore_plan *plan, int64_t number,
+                           int64_t metadata_offset, err_t (*emit)(void *ctx, struct slice record), void *ctx)
+{
+    struct emitter o = { image, plan, 0, emit, ctx };
+    struct kf_producer_ids_record ids = { -1, -1, image_next_producer_id(image) + id_margin };
+    int64_t base = tiering_find_generation_base(image) + metadata_offset + id_margin;
+    err_t e = image_snapshot(image, filter_record, &o);
+
+    if (!e)
+        e = emit_record(&o, RECORD_PRODUCER_IDS, 0, &ids);
+    if (!e)
+        e = emit_number(&o, TIERING_GENERATION_BASE, base);
+    return e ? e : emit_number(&o, TIERING_RESTORED_POINT, number);
+}

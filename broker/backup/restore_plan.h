@@ -1,0 +1,40 @@
+/* restore_plan - places the partitions of a restore point on the brokers of a new cluster, and builds that
+ * cluster's first metadata records. Pure, so that every node arrives at the same result.
+ *
+ * Each partition is downloaded by its first replica, which is alone in the ISR until the others have
+ * replicated it. */
+#ifndef KLAMM_BROKER_BACKUP_RESTORE_PLAN_H
+#define KLAMM_BROKER_BACKUP_RESTORE_PLAN_H
+
+#include "broker/config/express_config.h"
+#include "broker/metadata/image.h"
+#include "common/arena.h"
+
+enum {
+    /* The old cluster may have elected leaders after the point, and they may have stored objects. */
+    RESTORE_EPOCH_MARGIN = 100000,
+    RESTORE_BROKERS_MAX = 1000,
+};
+
+struct restore_partition {
+    const struct topic_state *topic;
+    int32_t index;
+    int32_t replicas[EXPRESS_REPLICAS];
+    int32_t epoch; /* above all epochs of the old cluster */
+};
+
+struct restore_plan {
+    struct restore_partition *partitions; /* in the image's order */
+    size_t partitions_n;
+};
+
+/* `brokers` has the form ID[:RACK],... and ERR_INVALID explains what is wrong with it. The plan lies in `a`,
+ * and refers to `image`. */
+err_t restore_make_plan(const struct image *image, const char *brokers, struct arena *a,
+                        struct restore_plan *ret, struct why *reterr);
+
+/* Calls `emit` for each record. `number` and `metadata_offset` are those of the restore point. */
+err_t restore_emit_records(const struct image *image, const struct restore_plan *plan, int64_t number,
+                           int64_t metadata_offset, err_t (*emit)(void *ctx, struct slice record), void *ctx);
+
+#endif
