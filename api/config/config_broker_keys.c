@@ -174,6 +174,11 @@ const struct config_key config_broker_keys[] = {
     K("klamm.close.revoked.connections", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     /* Not of Kafka: acks=all, and what consumers see, mean flushed on every in-sync replica. */
     K("klamm.durable.acks", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
+    /* klamm only: Express brokers (broker/config/tiering_config.h). */
+    K("klamm.express", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
+    K("klamm.express.backup.interval.ms", INT, CLUSTER_WIDE, 100, MAX, INTERNAL | USED, "10000", NULL, NULL)
+    K("klamm.express.upload.bytes", INT, CLUSTER_WIDE, 1, 268435456, INTERNAL | USED, "8388608", NULL, NULL)
+    K("klamm.express.upload.ms", INT, CLUSTER_WIDE, 100, MAX, INTERNAL | USED, "900000", NULL, NULL)
     /* Not of Kafka: who may log in by AWS_MSK_IAM, and their policies (api/iam/book.h). */
     K("klamm.iam.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     /* klamm only: the process's directory, if klamm-agent runs it. */
@@ -191,11 +196,6 @@ const struct config_key config_broker_keys[] = {
     /* klamm only: see broker/server/silent_brokers.h. */
     K("klamm.reconnect.clients.on.broker.loss", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED,
       "true", NULL, NULL)
-    /* klamm only: Express brokers (broker/config/tiering_config.h). */
-    K("klamm.express", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
-    K("klamm.express.backup.interval.ms", INT, CLUSTER_WIDE, 100, MAX, INTERNAL | USED, "10000", NULL, NULL)
-    K("klamm.express.upload.bytes", INT, CLUSTER_WIDE, 1, 268435456, INTERNAL | USED, "8388608", NULL, NULL)
-    K("klamm.express.upload.ms", INT, CLUSTER_WIDE, 100, MAX, INTERNAL | USED, "900000", NULL, NULL)
     /* klamm only: the object store of tiered storage (broker/config/tiering_config.h). */
     K("klamm.remote.bucket", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.ca.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)

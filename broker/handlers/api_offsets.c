@@ -116,9 +116,9 @@ static int16_t await_remote(const struct broker *b, struct lookup *l)
     return l->awaits_remote ? KF_ERR_NONE : KF_ERR_REQUEST_TIMED_OUT;
 }
 
-/* Clients see neither offset before it is below the high watermark. */
+/* Clients see neither offset before they could fetch it. */
 static int16_t look_up_uploaded(struct broker *b, struct partition *p, int64_t timestamp,
-                                const struct reader *by, list_out *out)
+                                const struct reader *by, int64_t visible, list_out *out)
 {
     int64_t uploaded, offset;
 
@@ -127,8 +127,7 @@ static int16_t look_up_uploaded(struct broker *b, struct partition *p, int64_t t
     if (!tiering_find_uploaded(p, &uploaded)) /* a follower retries, and must not block its connection */
         return by->replica >= 0 ? KF_ERR_OFFSET_NOT_AVAILABLE : await_remote(b, by->lookup);
     offset = timestamp == LATEST_TIERED ? uploaded - 1 : uploaded;
-    if (offset < log_start_offset(p->log) ||
-        (by->replica == CONSUMER && offset >= partition_high_watermark(p)))
+    if (offset < log_start_offset(p->log) || (by->replica == CONSUMER && offset >= visible))
         return KF_ERR_NONE;
     out->offset = offset;
     out->leader_epoch = log_epoch_of(p->log, offset);
@@ -211,7 +210,7 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
         return KF_ERR_NONE;
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
-        return look_up_uploaded(b, p, timestamp, by, out);
+        return look_up_uploaded(b, p, timestamp, by, visible, out);
     }
     if (by->lookup->leader_epoch != p->leader_epoch)
         begin_search(by->lookup, p, timestamp);
