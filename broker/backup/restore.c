@@ -78,6 +78,14 @@ static err_t put_record(void *out, struct slice record)
     return ERR_OK;
 }
 
+static bool is_planned(const struct restore *r)
+{
+    for (size_t i = 0; i < r->plan.brokers_n; i++)
+        if (r->plan.brokers[i].id == r->config->node_id)
+            return true;
+    return false;
+}
+
 err_t restore_open(const struct config *config, const char *point, const char *brokers, struct restore **ret,
                    struct why *reterr)
 {
@@ -92,6 +100,8 @@ err_t restore_open(const struct config *config, const char *point, const char *b
         e = load_metadata(r, reterr);
     if (!e)
         e = restore_make_plan(r->image, brokers, &r->arena, &r->plan, reterr);
+    if (!e && config->broker && !is_planned(r))
+        e = why(reterr, ERR_INVALID, "--restore-brokers does not name this broker, %d", config->node_id);
     if (!e)
         e = restore_emit_records(r->image, &r->plan, r->name.number, r->point.metadata_offset, put_record,
                                  &r->records);

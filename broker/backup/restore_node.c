@@ -96,7 +96,7 @@ static err_t close_directories(struct download *d, err_t e, struct why *reterr)
         txns_free(l->txns);
     }
     for (unsigned i = 0; i < d->r->config->log_dirs_n && d->dirs[i]; i++) {
-        err_t closed = log_dir_free(d->dirs[i], !e, -1);
+        err_t closed = log_dir_free(d->dirs[i], !e, RESTORE_BROKER_EPOCH);
 
         if (closed && !e)
             e = why(reterr, closed, "cannot write the checkpoints of %s: %s", d->r->config->log_dirs[i],

@@ -5,6 +5,7 @@
 #include "api/kafka/msg/config_record.h"
 #include "api/kafka/msg/partition_record.h"
 #include "api/kafka/msg/producer_ids_record.h"
+#include "api/kafka/msg/register_broker_record.h"
 #include "api/kafka/msg/topic_record.h"
 #include "api/kafka/resource.h"
 #include "broker/config/tiering_config.h"
@@ -15,18 +16,7 @@
 /* The old cluster may have assigned producer IDs and generations after the point. */
 static const int64_t id_margin = INT64_C(1) << 32;
 
-struct target {
-    int32_t id;
-    struct str rack;
-    size_t rank; /* within its rack */
-};
-
-struct targets {
-    struct target *v;
-    size_t n;
-};
-
-static bool parse_target(struct str item, struct target *ret)
+static bool parse_broker(struct str item, struct restore_broker *ret)
 {
     const char *colon = item.n ? memchr(item.p, ':', item.n) : NULL;
     size_t id_n = colon ? (size_t)(colon - item.p) : item.n;
@@ -35,60 +25,61 @@ static bool parse_target(struct str item, struct target *ret)
 
     if (!config_parse_int64(text, &id) || id < 0 || id > INT32_MAX)
         return false;
-    *ret = (struct target){ .id = (int32_t)id, .rack = str_of("") };
+    *ret = (struct restore_broker){ .id = (int32_t)id, .rack = str_of("") };
     if (colon)
         ret->rack = config_trim(str_make(colon + 1, item.n - id_n - 1));
     return true;
 }
 
 /* Alternates between the racks. */
-static int compare_targets(const void *left, const void *right)
+static int compare_brokers(const void *left, const void *right)
 {
-    const struct target *a = left, *b = right;
+    const struct restore_broker *a = left, *b = right;
 
     if (a->rank != b->rank)
         return a->rank < b->rank ? -1 : 1;
     return str_cmp(a->rack, b->rack);
 }
 
-static err_t parse_targets(const char *text, struct arena *a, struct targets *ret, struct why *reterr)
+static err_t parse_brokers(const char *text, struct arena *a, struct restore_plan *ret, struct why *reterr)
 {
     struct str item;
 
-    *ret = (struct targets){ .v = arena_array(a, RESTORE_BROKERS_MAX, sizeof(*ret->v)) };
+    *ret = (struct restore_plan){ .brokers = arena_array(a, RESTORE_BROKERS_MAX, sizeof(*ret->brokers)) };
     while (config_next_item(&text, &item)) {
-        if (ret->n == RESTORE_BROKERS_MAX)
+        if (ret->brokers_n == RESTORE_BROKERS_MAX)
             return why(reterr, ERR_INVALID, "--restore-brokers: at most %d brokers are allowed",
                        RESTORE_BROKERS_MAX);
-        if (!parse_target(item, &ret->v[ret->n++]))
+        if (!parse_broker(item, &ret->brokers[ret->brokers_n++]))
             return why(reterr, ERR_INVALID, "--restore-brokers %.*s: each item must have the form ID[:RACK]",
                        STR_ARG(item));
     }
-    if (ret->n < EXPRESS_REPLICAS)
+    if (ret->brokers_n < EXPRESS_REPLICAS)
         return why(reterr, ERR_INVALID, "--restore-brokers must name at least %d brokers", EXPRESS_REPLICAS);
-    for (struct target *t = ret->v; t < ret->v + ret->n; t++) {
-        for (const struct target *other = ret->v; other < ret->v + ret->n; other++) {
+    for (struct restore_broker *t = ret->brokers; t < ret->brokers + ret->brokers_n; t++) {
+        for (const struct restore_broker *other = ret->brokers; other < ret->brokers + ret->brokers_n; other++) {
             if (other != t && other->id == t->id)
                 return why(reterr, ERR_INVALID, "--restore-brokers names broker %d more than once", t->id);
             t->rank += other->id < t->id && !str_cmp(other->rack, t->rack);
         }
     }
-    qsort(ret->v, ret->n, sizeof(*ret->v), compare_targets);
+    qsort(ret->brokers, ret->brokers_n, sizeof(*ret->brokers), compare_brokers);
     return ERR_OK;
 }
 
 /* Prefers racks that have no replica yet. `turn` varies the followers of a leader. */
-static void choose_replicas(const struct targets *all, size_t first, size_t turn, int32_t ret[EXPRESS_REPLICAS])
+static void choose_replicas(const struct restore_plan *plan, size_t first, size_t turn,
+                            int32_t ret[EXPRESS_REPLICAS])
 {
-    const struct target *chosen[EXPRESS_REPLICAS] = { &all->v[first] };
+    const struct restore_broker *chosen[EXPRESS_REPLICAS] = { &plan->brokers[first] };
     int n = 1;
 
     for (size_t step = 0; n < EXPRESS_REPLICAS; step++) {
-        const struct target *t = &all->v[(first + turn + step) % all->n];
+        const struct restore_broker *t = &plan->brokers[(first + turn + step) % plan->brokers_n];
         bool is_free = true;
 
         for (int i = 0; i < n; i++)
-            is_free &= t != chosen[i] && (step >= all->n || str_cmp(t->rack, chosen[i]->rack) != 0);
+            is_free &= t != chosen[i] && (step >= plan->brokers_n || str_cmp(t->rack, chosen[i]->rack) != 0);
         if (is_free)
             chosen[n++] = t;
     }
@@ -114,10 +105,10 @@ static size_t find_source(struct source *sources, size_t *n, int32_t id)
 
 /* The partitions of one old leader go to as few brokers as an even spread allows, because each of those has
  * to download all of that leader's packs. */
-static void place_partitions(const struct targets *all, struct restore_plan *plan, struct arena *a)
+static void place_partitions(struct restore_plan *plan, struct arena *a)
 {
     struct source *sources = arena_array(a, plan->partitions_n, sizeof(*sources));
-    size_t *led_n = arena_array(a, all->n, sizeof(*led_n)), sources_n = 0, before = 0;
+    size_t *led_n = arena_array(a, plan->brokers_n, sizeof(*led_n)), sources_n = 0, before = 0;
     struct restore_partition *end = plan->partitions + plan->partitions_n;
 
     for (struct restore_partition *p = plan->partitions; p < end; p++)
@@ -130,9 +121,9 @@ static void place_partitions(const struct targets *all, struct restore_plan *pla
     }
     for (struct restore_partition *p = plan->partitions; p < end; p++) {
         size_t source = find_source(sources, &sources_n, p->topic->partitions[p->index].leader);
-        size_t first = sources[source].led_n++ * all->n / plan->partitions_n;
+        size_t first = sources[source].led_n++ * plan->brokers_n / plan->partitions_n;
 
-        choose_replicas(all, first, led_n[first]++, p->replicas);
+        choose_replicas(plan, first, led_n[first]++, p->replicas);
     }
 }
 
@@ -140,13 +131,11 @@ err_t restore_make_plan(const struct image *image, const char *brokers, struct a
                         struct restore_plan *ret, struct why *reterr)
 {
     const struct topic_state *t;
-    struct targets all;
-    err_t e = parse_targets(brokers, a, &all, reterr);
+    err_t e = parse_brokers(brokers, a, ret, reterr);
 
     if (e)
         return e;
     ret->partitions = arena_array(a, image_partitions_n(image), sizeof(*ret->partitions));
-    ret->partitions_n = 0;
     for (size_t at = 0; (t = image_topic_next(image, &at));) {
         for (int32_t i = 0; i < t->partitions_n; i++) {
             int32_t epoch = t->partitions[i].leader_epoch;
@@ -157,7 +146,7 @@ err_t restore_make_plan(const struct image *image, const char *brokers, struct a
                 (struct restore_partition){ .topic = t, .index = i, .epoch = epoch + RESTORE_EPOCH_MARGIN };
         }
     }
-    place_partitions(&all, ret, a);
+    place_partitions(ret, a);
     return ERR_OK;
 }
 
@@ -177,6 +166,23 @@ static err_t emit_record(const struct emitter *o, enum metadata_record type, int
 
     record_put(&record, type, version, msg);
     return o->emit(o->ctx, buf_slice(&record));
+}
+
+static err_t emit_broker(const struct emitter *o, const struct restore_broker *b)
+{
+    struct kf_register_broker_record_broker_feature features[] = { { str_of(TIERING_FEATURE), 0, 1 },
+                                                                   { str_of(EXPRESS_FEATURE), 0, 1 } };
+    struct kf_register_broker_record r;
+
+    kf_init(&kf_register_broker_record_schema, &r);
+    r.broker_id = b->id;
+    r.broker_epoch = RESTORE_BROKER_EPOCH;
+    r.rack = b->rack.n ? b->rack : (struct str){ 0 };
+    r.fenced = true;
+    r.features = features;
+    r.features_n = ARRAY_LEN(features);
+    return emit_record(o, RECORD_REGISTER_BROKER,
+                       record_version_register_broker(image_feature(o->image, "metadata.version")), &r);
 }
 
 static err_t emit_partition(const struct emitter *o, struct restore_partition *p)
@@ -260,6 +266,8 @@ err_t restore_emit_records(const struct image *image, const struct restore_plan 
     int64_t base = tiering_find_generation_base(image) + metadata_offset + id_margin;
     err_t e = image_snapshot(image, filter_record, &o);
 
+    for (size_t i = 0; !e && i < plan->brokers_n; i++)
+        e = emit_broker(&o, &plan->brokers[i]);
     if (!e)
         e = emit_record(&o, RECORD_PRODUCER_IDS, 0, &ids);
     if (!e)

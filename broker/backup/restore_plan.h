@@ -2,7 +2,8 @@
  * cluster's first metadata records. Pure, so that every node arrives at the same result.
  *
  * Each partition is downloaded by its first replica, which is alone in the ISR until the others have
- * replicated it. */
+ * replicated it. The records register each broker as fenced, with RESTORE_BROKER_EPOCH. The controller then
+ * elects it only if its directories show a clean shutdown in that epoch, as restored ones do. */
 #ifndef KLAMM_BROKER_BACKUP_RESTORE_PLAN_H
 #define KLAMM_BROKER_BACKUP_RESTORE_PLAN_H
 
@@ -13,6 +14,7 @@
 enum {
     /* The old cluster may have elected leaders after the point, and they may have stored objects. */
     RESTORE_EPOCH_MARGIN = 100000,
+    RESTORE_BROKER_EPOCH = 0,
     RESTORE_BROKERS_MAX = 1000,
 };
 
@@ -23,13 +25,21 @@ struct restore_partition {
     int32_t epoch; /* above all epochs of the old cluster */
 };
 
+struct restore_broker {
+    int32_t id;
+    struct str rack; /* empty: none */
+    size_t rank;     /* within its rack */
+};
+
 struct restore_plan {
+    struct restore_broker *brokers;
+    size_t brokers_n;
     struct restore_partition *partitions; /* in the image's order */
     size_t partitions_n;
 };
 
 /* `brokers` has the form ID[:RACK],... and ERR_INVALID explains what is wrong with it. The plan lies in `a`,
- * and refers to `image`. */
+ * and refers to `image` and `brokers`. */
 err_t restore_make_plan(const struct image *image, const char *brokers, struct arena *a,
                         struct restore_plan *ret, struct why *reterr);
 
