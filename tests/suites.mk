@@ -90,8 +90,8 @@ needs.object-stores   = all $B/tests/objects/contract
 suite.hosts           = tests/hosts/run.sh
 needs.hosts           = $(HOSTS_TOOLS)
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
-suite.faults-tiered   = tests/faults/run.sh tiered --faults 40 --seed 7
-suite.faults-express  = tests/faults/run.sh tiered --express --faults 40 --seed 7
+suite.faults-tiered   = tests/faults/run.sh tiered --faults 60 --seed 7
+suite.faults-express  = tests/faults/run.sh tiered --express --faults 60 --seed 7
 suite.migrate         = tests/faults/run.sh migrate --seed 7
 
 # With threads forced on. Each suite fails unless the brokers' logs show that the threads were used.

@@ -19,7 +19,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal, Self
 from urllib.parse import quote
@@ -45,6 +45,7 @@ class Server:
     bucket: str = "klamm-test"
     region: str = "us-east-1"
     ca_file: Path | None = None  # set if the server uses TLS
+    pid: int = 0
 
     @property
     def endpoint(self) -> str:
@@ -161,7 +162,7 @@ def run_process(server: Server, home: Path, command: list[str], variables: dict[
                                                     stdin=subprocess.DEVNULL, stdout=output, stderr=output) as process:
         try:
             wait_until_writable(server, process, log)
-            yield server
+            yield replace(server, pid=process.pid)
         finally:
             # The data is discarded, and SeaweedFS takes half a minute to obey SIGTERM.
             process.kill()
@@ -188,8 +189,8 @@ def run_minio(tls: bool = False) -> Iterator[Server]:
                    f"{home}/data"]
         variables = {"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_UPDATE": "off",
                      "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_SITE_REGION": server.region}
-        with run_process(server, home, command, variables):
-            yield server
+        with run_process(server, home, command, variables) as running:
+            yield running
 
 
 @contextmanager
@@ -207,8 +208,8 @@ def run_seaweedfs() -> Iterator[Server]:
                    f"-filer.localSocket={home}/filer.sock", *(f"-{name}={port}" for name, port in ports.items())]
         try:
             with run_process(server, home, command,
-                             {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY}):
-                yield server
+                             {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY}) as running:
+                yield running
         finally:
             # SeaweedFS always creates these sockets in /tmp.
             for port in ports.values():
