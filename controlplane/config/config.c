@@ -559,7 +559,7 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
                                         "encryption_at_rest", "metrics", "logs",
                                         "names",    "audit_log", "networks",    "client_domain",
                                         "brokers",  "read_records", "default_client_broker", "webhooks",
-                                        "produce_records", "serverless",
+                                        "produce_records", "serverless", "object_store",
                                         "strict_permissions", "enforce_security_groups", NULL };
     const json_t *credentials = json_object_get(root, "credentials");
     OWNED_MEM char *data_dir = NULL;
@@ -636,6 +636,8 @@ err_t config_load(const char *path, struct config **ret, struct why *reterr)
                           &reason);
     if (!e)
         e = serverless_policy_read(json_object_get(root, "serverless"), &c->serverless, &reason);
+    if (!e)
+        e = objects_config_read(&c->objects, json_object_get(root, "object_store"), path, &reason);
     json_decref(root);
     if (e)
         return why(reterr, e, "%s: %s", path, reason.text);
@@ -666,6 +668,7 @@ struct config *config_free(struct config *c)
         mem_free(c->networks[i].cidr);
     }
     webhooks_done(&c->webhooks);
+    objects_config_done(&c->objects);
     mem_free(c->domain);
     mem_free(c->names_dir);
     mem_free(c->client_domain);

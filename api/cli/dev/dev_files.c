@@ -251,6 +251,20 @@ static bool has_strict_permissions(const struct dev *d)
     return fs_read_all(fs_posix(), path, 1 << 20, &old) || memmem(old.p, old.n, line, strlen(line));
 }
 
+/* A JSON string is also a quoted YAML scalar. */
+static void put_object_store(const struct dev *d, struct buf *y)
+{
+    OWNED_MEM char *path = dev_path(d, "objects");
+    OWNED_MEM char *url = mem_printf("file://%s", path);
+    json_t *text = json_string(url);
+    OWNED_MEM char *quoted = json_dumps(text, JSON_ENCODE_ANY);
+
+    json_decref(text);
+    (void)fs_mkdirs(fs_posix(), path, 0700); /* the cluster that needs a missing directory reports it */
+    if (quoted)
+        buf_printf(y, "object_store:\n  endpoint: %s\n", quoted);
+}
+
 static int write_yaml(const struct dev *d, const char *key_id)
 {
     OWNED_BUF y = { 0 };
@@ -273,6 +287,7 @@ static int write_yaml(const struct dev *d, const char *key_id)
         buf_put_text(&y, "strict_permissions: true\n");
     if (args_get(d->cli->args, "encrypt"))
         buf_put_text(&y, "encryption_at_rest: required\n");
+    put_object_store(d, &y);
     buf_printf(&y, "credentials:\n  - access_key_id: %s\n    secret_file: secret\n", key_id);
     return write_file(d, "klammd.yaml", &y, 0600);
 }
