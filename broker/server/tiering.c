@@ -136,9 +136,10 @@ void tiering_configure(struct broker *b)
         if (i == POOL_UPLOAD)
             all->uploads_max = n;
     }
-    all->copy_quota.bytes_per_second = broker_config_int(&l, "remote.log.manager.copy.max.bytes.per.second");
-    all->fetch_quota.bytes_per_second =
-        broker_config_int(&l, "remote.log.manager.fetch.max.bytes.per.second");
+    tier_set_quota(all, &all->copy_quota,
+                   broker_config_int(&l, "remote.log.manager.copy.max.bytes.per.second"));
+    tier_set_quota(all, &all->fetch_quota,
+                   broker_config_int(&l, "remote.log.manager.fetch.max.bytes.per.second"));
     all->fetch_wait_ms = broker_config_int(&l, "remote.fetch.max.wait.ms");
     all->search_timeout_ms = broker_config_int(&l, "remote.list.offsets.request.timeout.ms");
     all->skips_uploaded =

@@ -71,7 +71,7 @@ bool tier_is_far_behind(const struct tier_partition *t, int64_t offset)
 
 int64_t tiering_limit_compaction(const struct partition *p, int64_t stable)
 {
-    int64_t uploaded = p->tier ? tier_find_released(p->tier) : 0;
+    int64_t uploaded = p->tier ? copy_limit_compaction(&p->tier->copy, tier_find_released(p->tier)) : 0;
 
     if (!log_config(p->log)->backup_generation)
         return stable;

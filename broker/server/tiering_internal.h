@@ -134,6 +134,8 @@ void tier_begin_task(struct tier_partition *t, enum tier_pool pool, struct tier_
 bool tier_end_task(struct tier_task *task);
 /* Records were waiting for the store; their readers look again. */
 void tier_wake_readers(struct partition *p);
+/* Bytes that exceeded the old rate count against the new one. */
+void tier_set_quota(const struct tiering *all, struct tier_quota *q, int64_t bytes_per_second);
 bool tier_is_throttled(const struct tiering *all, const struct tier_quota *q);
 void tier_charge_quota(const struct tiering *all, struct tier_quota *q, int64_t bytes);
 /* The object that is valid at `offset`, and where it ceases to be. ERR_BUSY: the folder is being listed.

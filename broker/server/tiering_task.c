@@ -96,6 +96,15 @@ void tier_wake_readers(struct partition *p)
         p->exposed(p);
 }
 
+void tier_set_quota(const struct tiering *all, struct tier_quota *q, int64_t bytes_per_second)
+{
+    double now_ms = (double)tier_now_ms(all);
+
+    if (q->free_ms > now_ms)
+        q->free_ms = now_ms + (q->free_ms - now_ms) * (double)q->bytes_per_second / (double)bytes_per_second;
+    q->bytes_per_second = bytes_per_second;
+}
+
 bool tier_is_throttled(const struct tiering *all, const struct tier_quota *q)
 {
     return q->free_ms > (double)tier_now_ms(all);

@@ -13,13 +13,14 @@
  *
  * Invariants (copy_core_test.c):
  *   C1  the objects cover the log from the start of the newest restore point to the uploaded end
- *   C2  no object reflects the compaction of records beyond the newest restore point */
+ *   C2  the objects that the newest restore point uses reflect no compaction of records beyond it
+ *   C3  a record that a tombstone has deleted is not in the copy without that tombstone */
 #ifndef KLAMM_BROKER_TIER_COPY_CORE_H
 #define KLAMM_BROKER_TIER_COPY_CORE_H
 
 #include "broker/tier/tier_core.h"
 
-/* Supplements a tier_view. Compaction must stay below the uploaded end. */
+/* Supplements a tier_view. */
 struct copy_view {
     int64_t active_base; /* of the active segment, which is never compacted */
     /* The log start and last stable offset in the newest restore point. -1 until this leader is in one. */
@@ -42,6 +43,13 @@ void copy_collect_replaced(const struct copy_core *c, const struct catalog *obje
                            const struct tier_view *v, const struct copy_view *more, struct catalog *ret);
 /* After TIER_UPLOAD, in addition to tier_note_stored. */
 void copy_note_stored(struct copy_core *c, const struct remote_segment *s);
+
+/* The offset below which the log may be compacted. Nothing may be during a rewrite, or its first objects could
+ * hold a record whose tombstone the later ones lack. */
+static inline int64_t copy_limit_compaction(const struct copy_core *c, int64_t uploaded)
+{
+    return c->pass_end < c->pass_goal ? 0 : uploaded;
+}
 
 /* The first offset at or above `start` at which no object is valid. */
 int64_t copy_find_uploaded(const struct catalog *objects, struct lineage l, int64_t start);

@@ -46,9 +46,8 @@ def run_and_restore(c, histories, rng, commits, disturb=lambda: None):
         w.is_stopping = True
     cut_time = int(c.stored("points")[-1].name.split("_")[1]) / 1000
     c.restore("events", "state")
-    for w in workers:  # each may have been in a transaction, and must fail to complete it
-        w.join(30 * PATIENCE)
-        assert not w.is_alive()
+    for w in workers:  # the survivors get a chance to commit a transaction whose first records are lost
+        w.join(0.5)
     assert check_transactions(c, histories, cut_time) > known
 
 

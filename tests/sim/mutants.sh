@@ -345,6 +345,10 @@ mutant roll-during-a-write append_sim 1000 broker/log/log.c 's/!l->writing \&\& 
 
 tier=broker/tier/tier_core.c
 catalog=broker/tier/catalog.c
+mutant cut-ignores-elections cut_sim 1000 broker/backup/cut.c 's/role_changes_n != m->role_changes_n/role_changes_n < m->role_changes_n/'
+mutant cut-outlives-its-hold cut_sim 1000 broker/backup/cut.c 's/^    m->round = 0;/    m->done = m->done == CUT_HOLD ? CUT_STORE : m->done, m->round *= m->done == CUT_STORE;/; s/q->step != m->done + 1/q->step < CUT_HOLD/'
+mutant cut-waits-for-one-reply cut_sim 1000 broker/backup/cut.c 's/if (status == CUT_OK || d->status > CUT_PENDING)/if (status == CUT_OK || broker == 1 || d->status > CUT_PENDING)/'
+mutant cut-deletes-at-once cut_sim 1000 broker/backup/cut.c 's/d->stored_number == d->request.newest_number/(d->stored_oldest_number = d->oldest_number)/'
 mutant tier-ignores-the-epoch tier_sim 2000 $catalog 's/s->epoch < low || s->epoch > high/s->epoch > high/'
 mutant tier-object-outlives-its-epoch tier_sim 2000 $catalog 's/s \&\& \*ret_end > s->end/s/'
 mutant tier-uploads-uncommitted tier_sim 2000 $tier 's/choose_lower(s.end, v->sealed_end)/choose_lower(s.end, v->lineage.end)/'
