@@ -314,6 +314,7 @@ void monitor_page(void *broker, enum monitoring_level level, struct metrics *m)
     monitor_requests(m, b->counters, level);
     /* Last, because their series by topic and partition take whatever room is left. */
     put_traffic(b, level, m);
+    tiering_topic_metrics(b, level >= MONITORING_TOPIC, m);
     if (level >= MONITORING_PARTITION)
         put_partitions(b, m);
     if (!metrics_step(m))

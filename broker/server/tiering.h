@@ -41,6 +41,9 @@ bool tiering_awaits_epoch(const struct partition *p, int32_t epoch);
 /* Lowers the last stable offset of a backed-up partition to the offset below which it may be compacted. */
 int64_t tiering_limit_compaction(const struct partition *p, int64_t stable);
 
+/* One step of the page. */
 void tiering_metrics(const struct broker *b, struct metrics *m);
+/* The gauges of BrokerTopicMetrics, in steps of their own. */
+void tiering_topic_metrics(const struct broker *b, bool by_topic, struct metrics *m);
 
 #endif

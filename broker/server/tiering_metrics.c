@@ -2,31 +2,89 @@
 #include "broker/server/tiering_internal.h"
 
 #include "broker/net/monitoring.h"
+#include "broker/server/monitor_walk.h"
 #include "broker/server/remote_cache.h"
 #include "common/clock.h"
 
-struct totals {
-    int64_t lag_bytes, lag_segments, remote_bytes, objects_n, failing_n;
-};
+enum gauge { COPY_BYTES, COPY_SEGMENTS, DELETE_BYTES, DELETE_SEGMENTS, REMOTE_BYTES, OBJECTS, GAUGES };
 
-static void add_partition(struct tier_partition *t, struct totals *sum)
+static void add_partition(struct tier_partition *t, int64_t sums[GAUGES])
 {
     const struct log *l = t->p->log;
-    bool is_failing = false;
-    int64_t uploaded, segments;
+    const struct catalog *c = &t->core.catalog;
+    int64_t segments;
 
-    for (int i = 0; i < TIER_LANES; i++)
-        is_failing |= t->backoff[i].pause_ms > 0;
-    sum->failing_n += is_failing;
     if (!l || !t->p->leads)
         return;
-    sum->remote_bytes += t->core.catalog.record_bytes;
-    sum->objects_n += (int64_t)(t->core.catalog.n - t->core.catalog.markers_n);
+    sums[REMOTE_BYTES] += c->record_bytes;
+    sums[OBJECTS] += (int64_t)(c->n - c->markers_n);
+    for (size_t i = 0; i < c->n && c->v[i].end <= log_start_offset(l); i++) {
+        sums[DELETE_BYTES] += c->v[i].record_bytes;
+        sums[DELETE_SEGMENTS] += !remote_is_marker(&c->v[i]);
+    }
     if (log_config(l)->remote_copy_disabled)
         return;
-    uploaded = tier_update_uploaded(t);
-    sum->lag_bytes += log_sum_sealed_bytes(l, uploaded, &segments);
-    sum->lag_segments += segments;
+    sums[COPY_BYTES] += log_sum_sealed_bytes(l, tier_update_uploaded(t), &segments);
+    sums[COPY_SEGMENTS] += segments;
+}
+
+static void put_gauges(const int64_t sums[GAUGES], const struct metric_label *topic, struct metrics *m)
+{
+    static const char *const names[GAUGES] = { "RemoteCopyLagBytes",   "RemoteCopyLagSegments",
+                                               "RemoteDeleteLagBytes", "RemoteDeleteLagSegments",
+                                               "RemoteLogSizeBytes",   "RemoteLogMetadataCount" };
+
+    for (int i = 0; i < GAUGES; i++)
+        monitoring_value(m, names[i], topic, topic != NULL, (double)sums[i]);
+}
+
+static void put_topics(const struct broker *b, struct metrics *m)
+{
+    struct monitor_walk walk = monitor_walk_resume(b, m);
+    const struct topic *t;
+
+    while ((t = monitor_next_topic(&walk))) {
+        int64_t sums[GAUGES] = { 0 };
+        bool leads = false;
+
+        for (int32_t i = 0; i < t->partitions_n; i++) {
+            if (!t->partitions[i] || !t->partitions[i]->tier)
+                continue;
+            leads |= t->partitions[i]->leads;
+            add_partition(t->partitions[i]->tier, sums);
+        }
+        if (leads && metrics_has_room(m))
+            put_gauges(sums, &(struct metric_label){ "topic", str_of(t->name) }, m);
+    }
+}
+
+void tiering_topic_metrics(const struct broker *b, bool by_topic, struct metrics *m)
+{
+    int64_t sums[GAUGES] = { 0 };
+
+    if (!b->tiering)
+        return;
+    if (metrics_step(m)) {
+        list_each(node, &b->tiering->partitions)
+            add_partition(list_item(node, struct tier_partition, node), sums);
+        metrics_family(m, "kafka_server_BrokerTopicMetrics_Value", "untyped",
+                       OF_MBEAN("server:type=BrokerTopicMetrics"));
+        put_gauges(sums, NULL, m);
+    }
+    if (by_topic && metrics_step(m))
+        put_topics(b, m);
+}
+
+static int64_t count_failing(const struct tiering *all)
+{
+    int64_t n = 0;
+
+    list_each(node, &all->partitions) {
+        const struct tier_backoff *b = list_item(node, struct tier_partition, node)->backoff;
+
+        n += b[LANE_LIST].pause_ms || b[LANE_UPLOAD].pause_ms || b[LANE_DELETE].pause_ms;
+    }
+    return n;
 }
 
 static void put_requests(const struct tiering *all, struct metrics *m)
@@ -59,20 +117,11 @@ static void put_restore_points(const struct tiering *all, struct metrics *m)
 void tiering_metrics(const struct broker *b, struct metrics *m)
 {
     struct tiering *all = b->tiering;
-    struct totals sum = { 0 };
 
     if (!all)
         return;
-    list_each(node, &all->partitions)
-        add_partition(list_item(node, struct tier_partition, node), &sum);
-    metrics_family(m, "kafka_server_BrokerTopicMetrics_Value", "untyped",
-                   OF_MBEAN("server:type=BrokerTopicMetrics"));
-    monitoring_value(m, "RemoteCopyLagBytes", NULL, 0, (double)sum.lag_bytes);
-    monitoring_value(m, "RemoteCopyLagSegments", NULL, 0, (double)sum.lag_segments);
-    monitoring_value(m, "RemoteLogSizeBytes", NULL, 0, (double)sum.remote_bytes);
-    monitoring_value(m, "RemoteLogMetadataCount", NULL, 0, (double)sum.objects_n);
     metrics_single(m, "klamm_remote_failing_partitions", "gauge",
-                   "Replicas whose last listing, upload or deletion has failed", (double)sum.failing_n);
+                   "Replicas whose last listing, upload or deletion has failed", (double)count_failing(all));
     metrics_single(m, "klamm_remote_cache_bytes", "gauge", "Memory that holds remote records for consumers",
                    (double)remote_cache_count_bytes(all->cache));
     put_requests(all, m);

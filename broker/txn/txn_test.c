@@ -381,6 +381,37 @@ static void verification_says_which_partitions_are_in(void **state)
     end(&k);
 }
 
+static void a_restore_fences_every_producer_and_keeps_its_decision(void **state)
+{
+    static const char *const ids[] = { "idle", "open", "decided" };
+    static const enum txn_state after[] = { TXN_EMPTY, TXN_COMPLETE_ABORT, TXN_COMPLETE_COMMIT };
+    struct coordinator k;
+
+    (void)state;
+    for (int16_t version = 1; version <= 2; version++) {
+        begin(&k, version);
+        for (int i = 0; i < 3; i++) {
+            int64_t pid = init(&k, ids[i]).producer_id;
+
+            if (i > 0)
+                assert_error(add_as(&k, ids[i], pid, 0, "t", 0, version), 0);
+            if (i > 1)
+                assert_error(finish(&k, ids[i], pid, 0, true, version), 0);
+            take(&k, str_of(ids[i]), txns_decide_retire(&k.c, find(&k, ids[i])));
+            if (i > 0)
+                complete(&k, ids[i]);
+            assert_int_equal(find(&k, ids[i])->state, after[i]);
+            for (int16_t epoch = 0; epoch < 4; epoch++) {
+                assert_error(add_as(&k, ids[i], pid, epoch, "t", 0, version), KF_ERR_PRODUCER_FENCED);
+                assert_error(finish(&k, ids[i], pid, epoch, true, version), KF_ERR_PRODUCER_FENCED);
+                assert_error(init_as(&k, ids[i], pid, epoch), KF_ERR_PRODUCER_FENCED);
+            }
+            assert_answer(init(&k, ids[i]), 0, pid + 1, 0);
+        }
+        end(&k);
+    }
+}
+
 TEST_MAIN(TEST(a_transaction_of_version_1_runs_from_init_to_complete),
           TEST(with_version_2_every_end_raises_the_epoch),
           TEST(epochs_that_are_used_up_give_a_new_producer_id),
@@ -388,4 +419,5 @@ TEST_MAIN(TEST(a_transaction_of_version_1_runs_from_init_to_complete),
           TEST(who_continues_after_an_error_gets_the_next_epoch_once),
           TEST(a_transaction_lasts_as_long_though_the_clock_is_set),
           TEST(a_transaction_that_takes_too_long_is_aborted), TEST(bad_requests_are_refused_by_name),
+          TEST(a_restore_fences_every_producer_and_keeps_its_decision),
           TEST(an_id_that_nobody_uses_is_forgotten), TEST(verification_says_which_partitions_are_in))
