@@ -8,6 +8,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/agents.h"
 #include "controlplane/http/http.h"
+#include "controlplane/objects/checks.h"
 #include "controlplane/store/store.h"
 
 struct api {
@@ -17,6 +18,7 @@ struct api {
     struct metric_history *metrics;
     struct log_service *logs;
     struct alarms *alarms;
+    struct object_checks *object_checks;
 };
 
 /* Handler of the REST servers; its ctx is a struct api. */
