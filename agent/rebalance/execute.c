@@ -41,7 +41,7 @@ static enum execute_action end(struct execute *x, enum execute_state state)
 }
 
 /* The plan outlives the survey that it was made of. */
-static struct rebalance_input keep_input(const struct survey *s, struct arena *a)
+static struct rebalance_input keep_input(const struct survey *s, bool is_express, struct arena *a)
 {
     struct rebalance_input in = survey_input(s, a);
     struct rebalance_partition *p = arena_array(a, in.partitions_n + 1, sizeof(*p));
@@ -50,6 +50,8 @@ static struct rebalance_input keep_input(const struct survey *s, struct arena *a
     for (unsigned i = 0; i < in.brokers_n; i++) {
         b[i] = in.brokers[i];
         b[i].zone = arena_str(a, b[i].zone);
+        if (is_express) /* the broker drops cached segments when it needs the space */
+            b[i].used_bytes = 0;
     }
     for (unsigned i = 0; i < in.partitions_n; i++) {
         int32_t *replicas = arena_array(a, (size_t)in.partitions[i].replicas_n, sizeof(*replicas));
@@ -59,6 +61,7 @@ static struct rebalance_input keep_input(const struct survey *s, struct arena *a
         p[i].replicas = replicas;
         p[i].topic = i && str_eq(p[i].topic, p[i - 1].topic) ? p[i - 1].topic : arena_str(a, p[i].topic);
     }
+    in.is_express = is_express;
     in.brokers = b;
     in.partitions = p;
     return in;
@@ -70,7 +73,7 @@ static err_t make_plan(struct execute *x, const struct survey *s)
     err_t e;
 
     arena_clear(&x->a);
-    x->in = keep_input(s, &x->a);
+    x->in = keep_input(s, x->wish.is_express, &x->a);
     e = x->wish.handover.successor ? handover_plan(&x->in, &x->wish.handover, &x->a, &x->plan, &reason)
                                    : rebalance_plan(&x->in, &x->a, &x->plan, &reason);
     if (e) {
@@ -110,7 +113,8 @@ static bool take(struct execute *x, const struct rebalance_move *m, const struct
 {
     const struct rebalance_partition *in = &x->in.partitions[m->partition];
     const struct survey_partition *now = survey_find(s, in->topic, in->partition);
-    struct execute_target t = { in->topic, in->partition, m->replicas, m->replicas_n, m->added_n > 0,
+    bool copies = m->added_n > 0 && (x->wish.rate_bytes || !rebalance_is_cheap(&x->in, in));
+    struct execute_target t = { in->topic, in->partition, m->replicas, m->replicas_n, copies,
                                 m->replicas_n != in->replicas_n };
 
     if (m->why == REBALANCE_ELECT || !now ||
@@ -136,7 +140,7 @@ static void fill_batch(struct execute *x, const struct survey *s)
         const struct rebalance_move *m = &x->plan.moves[x->next++];
 
         if (take(x, m, s))
-            copies += m->added_n > 0;
+            copies += x->batch[x->batch_n - 1].copies;
     }
     x->batch_moves_n = x->next - x->batch_from;
 }
@@ -190,7 +194,8 @@ static enum execute_action close_pass(struct execute *x, const struct survey *s)
         return EXECUTE_WAIT;
     }
     if (!again) {
-        say(x, "%u moves, %lld bytes copied", x->done_n, (long long)x->bytes_done);
+        say(x, "%u moves, %s%lld bytes copied", x->done_n, x->wish.is_express ? "an estimated " : "",
+            (long long)x->bytes_done);
         return end(x, EXECUTE_DONE);
     }
     if (x->passes < EXECUTE_PASSES_MAX) {
@@ -254,6 +259,24 @@ static enum execute_action step_plan(struct execute *x, const struct survey *s)
     return close_pass(x, s);
 }
 
+static enum execute_action require_empty(struct execute *x, const struct survey *s)
+{
+    x->passes++;
+    for (unsigned b = 0; b < s->brokers_n; b++)
+        for (unsigned i = 0; s->brokers[b].drains && i < s->partitions_n; i++) {
+            const struct survey_partition *p = &s->partitions[i];
+
+            if (!survey_holds(p->replicas, p->replicas_n, s->brokers[b].id))
+                continue;
+            say(x, "rebalancing is PAUSED, and broker %d still holds %.*s-%d; set rebalancing to ACTIVE, or "
+                   "first drain the brokers with `klamm rebalance --drain`",
+                s->brokers[b].id, cut(p->topic), p->topic.p, p->partition);
+            return end(x, EXECUTE_FAILED);
+        }
+    say(x, "the brokers hold no replicas");
+    return end(x, EXECUTE_DONE);
+}
+
 enum execute_action execute_step(struct execute *x, const struct survey *s, bool sized)
 {
     if (x->wish.cancel)
@@ -264,6 +287,8 @@ enum execute_action execute_step(struct execute *x, const struct survey *s, bool
     if (!x->planned) {
         if (!sized)
             return EXECUTE_SIZES;
+        if (x->wish.must_be_empty)
+            return require_empty(x, s);
         if (make_plan(x, s))
             return end(x, EXECUTE_FAILED);
         if (x->wish.dry_run)

@@ -25,7 +25,7 @@
 #include "agent/rebalance/survey.h"
 
 enum {
-    EXECUTE_BATCH_COPIES = 40,    /* partitions that are copied at once */
+    EXECUTE_BATCH_COPIES = 40,    /* partitions that are copied at once, apart from cheap ones */
     EXECUTE_BATCH_MOVES = 1000,   /* of a batch, those without copies as well */
     EXECUTE_PASSES_MAX = 4,
     EXECUTE_ELECTIONS_MAX = 20,
@@ -39,10 +39,12 @@ struct execute_wish {
     bool dry_run, cancel;
     int64_t rate_bytes; /* a second, for each broker and direction; 0: by headroom */
     struct handover handover;
+    bool is_express;
+    bool must_be_empty; /* nothing moves: fail if a draining broker holds a replica */
 };
 
 enum execute_action {
-    EXECUTE_WAIT,    /* look again after EXECUTE_WAIT_MS */
+    EXECUTE_WAIT,    /* look again within EXECUTE_WAIT_MS */
     EXECUTE_SIZES,   /* look again at once, with sizes and traffic */
     EXECUTE_SUBMIT,  /* the moves of `batch`, under throttles: then execute_answer for each refusal */
     EXECUTE_ELECT,   /* the preferred leaders of `batch` */
@@ -58,7 +60,7 @@ struct execute_target {
     int32_t partition;
     const int32_t *replicas;
     int32_t replicas_n;
-    bool copies;
+    bool copies;         /* under a throttle */
     bool changes_factor; /* the plan changes the replication factor on purpose */
 };
 

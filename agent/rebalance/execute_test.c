@@ -435,7 +435,58 @@ static void the_rate_is_what_clients_leave_and_never_nothing(void **state)
     assert_int_equal(execute_rate(&x, 1), 12345);
 }
 
-TEST_MAIN(TEST(new_brokers_are_filled_and_preferred_leaders_lead),
+/* Every replica has 1 GiB on disk, and the brokers' disks are full. Returns the throttled moves. */
+static unsigned count_throttled(const struct execute_wish *wish, bool is_tiered, int64_t *ret_bytes)
+{
+    unsigned throttled = 0;
+    struct model m;
+
+    begin(&m, 1, 6, 3, 0);
+    m.x.wish = *wish;
+    look(&m, true);
+    for (unsigned i = 0; i < PARTITIONS; i++) {
+        m.s.partitions[i].bytes = 1 << 30;
+        m.s.partitions[i].is_tiered = is_tiered;
+    }
+    for (unsigned i = 0; i < m.s.brokers_n; i++)
+        m.s.brokers[i].used_bytes = m.s.brokers[i].capacity_bytes = (int64_t)50 << 30;
+    assert_int_equal(execute_step(&m.x, &m.s, true), EXECUTE_SUBMIT);
+    for (unsigned i = 0; i < m.x.batch_n; i++)
+        throttled += m.x.batch[i].copies;
+    *ret_bytes = m.x.bytes_total;
+    finish(&m);
+    return throttled;
+}
+
+static void express_moves_cost_only_the_tail_and_need_no_throttle(void **state)
+{
+    int64_t bytes;
+
+    (void)state;
+    assert_int_equal(count_throttled(&(struct execute_wish){ .is_express = true }, true, &bytes), 0);
+    assert_in_range(bytes, 30 * EXPRESS_TAIL_BYTES, 42 * EXPRESS_TAIL_BYTES);
+    assert_true(count_throttled(&(struct execute_wish){ .is_express = true, .rate_bytes = 1 }, true, &bytes));
+    assert_true(count_throttled(&(struct execute_wish){ .is_express = true }, false, &bytes));
+    assert_true(bytes >= (int64_t)30 << 30);
+}
+
+static void brokers_that_must_be_empty_are_not_drained(void **state)
+{
+    (void)state;
+    for (unsigned used = 3; used <= 6; used += 3) {
+        struct model m;
+
+        begin(&m, 1, 6, used, 3);
+        m.x.wish.must_be_empty = true;
+        assert_int_equal(run(&m, false), used == 3 ? EXECUTE_DONE : EXECUTE_FAILED);
+        assert_int_equal(m.submitted + m.elected, 0);
+        finish(&m);
+    }
+}
+
+TEST_MAIN(TEST(express_moves_cost_only_the_tail_and_need_no_throttle),
+          TEST(brokers_that_must_be_empty_are_not_drained),
+          TEST(new_brokers_are_filled_and_preferred_leaders_lead),
           TEST(killed_and_cut_anywhere_it_ends_as_undisturbed),
           TEST(a_batch_that_was_lost_is_submitted_again),
           TEST(what_comes_to_a_draining_broker_meanwhile_is_drained_as_well),

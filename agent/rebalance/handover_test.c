@@ -12,7 +12,7 @@ static struct rebalance_plan plan_one(struct arena *a, unsigned brokers_n, const
 {
     struct rebalance_partition p = { .topic = str_of("t"), .replicas = replicas, .replicas_n = n,
                                      .bytes = 7 };
-    struct rebalance_input in = { brokers, brokers_n, &p, 1 };
+    struct rebalance_input in = { brokers, brokers_n, &p, 1, false };
     struct rebalance_plan plan;
 
     assert_ok(handover_plan(&in, &(struct handover){ TO, 3 }, a, &plan, NULL));
@@ -60,7 +60,7 @@ static void a_replica_beyond_the_size_of_the_cluster_is_dropped(void **state)
 static void a_handover_needs_one_draining_broker(void **state)
 {
     OWNED_ARENA a = { 0 };
-    struct rebalance_input in = { brokers + 1, 3, NULL, 0 };
+    struct rebalance_input in = { brokers + 1, 3, NULL, 0, false };
     struct rebalance_plan plan;
 
     (void)state;

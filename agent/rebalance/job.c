@@ -102,7 +102,7 @@ static void *run(void *ctx)
         .retire = j->wish.retire, .unregister = j->wish.unregister,
         .release = j->wish.release,
         .wish = { j->wish.dry_run, j->wish.cancel, j->wish.rate_bytes,
-                  { j->wish.successor, j->wish.replicas_max } },
+                  { j->wish.successor, j->wish.replicas_max }, j->wish.express, j->wish.must_be_empty },
         .stop = &j->stop, .cancel = &j->cancel, .progress = on_progress, .ctx = j,
     };
     struct why reason = { "" };

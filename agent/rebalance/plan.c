@@ -35,7 +35,7 @@ static int zone_of(const struct board *b, unsigned i)
 
 static err_t set_brokers(struct board *b, struct why *reterr)
 {
-    bool known = true;
+    bool known = !b->in->is_express;
 
     if (b->in->brokers_n > REBALANCE_BROKERS_MAX)
         return why(reterr, ERR_INVALID, "brokers: %u brokers exceed the limit of %d", b->in->brokers_n,
@@ -127,7 +127,7 @@ static void set_loads(struct board *b)
     for (unsigned p = 0; p < b->in->partitions_n; p++) {
         struct board_partition *of = &b->partitions[p];
 
-        of->cost = (double)board_in(b, p)->bytes + count;
+        of->cost = b->in->is_express ? COUNT_BYTES_MIN : (double)board_in(b, p)->bytes + count;
         for (int32_t i = 0; i < of->n; i++)
             if (of->at[i] != BOARD_NOBODY)
                 put(b, p, of->at[i]);

@@ -20,10 +20,14 @@
  *   P6  a broker is given bytes for disk only while it holds less than the one that gives
  *
  * Within REBALANCE_TOLERANCE of the mean nothing moves. Replicas without bytes count a little, so that
- * their number is spread as well. A partition's replicas on brokers that are not in the list stay. */
+ * their number is spread as well. A partition's replicas on brokers that are not in the list stay.
+ *
+ * The disk of an Express broker is a cache, whose contents say little about the broker's load. With
+ * `is_express`, the disk phase therefore balances the number of replicas instead, and P6 does not apply. */
 #ifndef KLAMM_AGENT_REBALANCE_PLAN_H
 #define KLAMM_AGENT_REBALANCE_PLAN_H
 
+#include "api/rest/storage_mode.h"
 #include "common/arena.h"
 #include "common/err.h"
 
@@ -57,7 +61,14 @@ struct rebalance_input {
     unsigned brokers_n;
     const struct rebalance_partition *partitions; /* those of one topic are adjacent */
     unsigned partitions_n;
+    bool is_express;
 };
+
+/* Whether a new replica of `p` copies so little that its move needs no throttle. */
+static inline bool rebalance_is_cheap(const struct rebalance_input *in, const struct rebalance_partition *p)
+{
+    return in->is_express && p->bytes <= EXPRESS_TAIL_BYTES;
+}
 
 enum rebalance_why {
     REBALANCE_NO_REASON,

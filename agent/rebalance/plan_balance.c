@@ -69,17 +69,20 @@ static int32_t choose_by_size(const struct board *b, int32_t from, int32_t to, d
     const struct board_broker *source = &b->brokers[from], *target = &b->brokers[to];
     double limit = (source->load - target->load) * OVERSHOOT_MAX, best = 0;
     int32_t found = -1;
-    bool found_leads = false;
+    bool found_leads = false, found_cheap = false;
 
     for (int32_t i = 0; i < source->held_n; i++) {
         const struct board_partition *of = &b->partitions[source->held[i]];
         double load = of->cost * (1 / source->weight + 1 / target->weight) / 2;
         bool leads = of->at[0] == from, better;
+        bool is_cheap = rebalance_is_cheap(b->in, board_in(b, (unsigned)source->held[i]));
 
         if (load > limit || (must_spread && (load > want || b->topic_surplus[of->topic] <= 0)))
             continue;
         if (found < 0)
             better = true;
+        else if (load == best && is_cheap != found_cheap)
+            better = is_cheap;
         else if (load == best)
             better = found_leads && !leads;
         else if (load <= want)
@@ -90,6 +93,7 @@ static int32_t choose_by_size(const struct board *b, int32_t from, int32_t to, d
             continue;
         found = source->held[i];
         found_leads = leads;
+        found_cheap = is_cheap;
         best = load;
     }
     return found;
@@ -120,6 +124,9 @@ static const char *disk_text(struct board *b, int32_t from, int32_t to)
     const struct board_broker *f = &b->brokers[from], *t = &b->brokers[to];
     bool is_new = t->in->state == REBALANCE_IS_NEW;
 
+    if (b->in->is_express)
+        return arena_printf(b->a, "uneven replica counts: broker %d holds %d, while %sbroker %d holds %d",
+                            f->in->id, f->held_n, is_new ? "the new " : "", t->in->id, t->held_n);
     return arena_printf(
         b->a,
         "uneven disk usage: broker %d holds %s in %d replicas, while %sbroker %d holds %s in %d replicas",

@@ -31,7 +31,7 @@ static struct cluster new_cluster(unsigned brokers_n, unsigned zones_n, unsigned
     for (unsigned i = 0; i < partitions_n; i++)
         c.partitions[i] = (struct rebalance_partition){ .topic = str_of("t"), .partition = (int32_t)i,
                                                         .leader = -1 };
-    c.in = (struct rebalance_input){ c.brokers, brokers_n, c.partitions, partitions_n };
+    c.in = (struct rebalance_input){ c.brokers, brokers_n, c.partitions, partitions_n, false };
     return c;
 }
 
@@ -463,7 +463,27 @@ static void input_that_makes_no_sense_is_refused_by_name(void **state)
     arena_done(&c.a);
 }
 
-TEST_MAIN(TEST(any_cluster_gets_a_plan_that_keeps_every_rule_and_leaves_nothing_to_plan),
+/* By bytes, the large replica would count as much as all others, which would then share one broker. */
+static void express_brokers_share_replicas_by_number_and_keep_the_large_ones(void **state)
+{
+    struct cluster c = new_cluster(6, 3, 40);
+    struct rebalance_plan plan;
+
+    (void)state;
+    c.in.is_express = true;
+    for (unsigned p = 0; p < 40; p++) {
+        spread(&c, p, 3, 3, p);
+        c.partitions[p].bytes = p == 1 ? GIB : MIB;
+    }
+    assert_ok(rebalance_plan(&c.in, &c.a, &plan, NULL));
+    for (unsigned b = 0; b < 6; b++)
+        assert_in_range(plan.after[b].replicas, 19, 21);
+    assert_true(plan.bytes <= 63 * MIB);
+    arena_done(&c.a);
+}
+
+TEST_MAIN(TEST(express_brokers_share_replicas_by_number_and_keep_the_large_ones),
+          TEST(any_cluster_gets_a_plan_that_keeps_every_rule_and_leaves_nothing_to_plan),
           TEST(a_partition_gets_as_many_zones_as_it_has_replicas),
           TEST(the_same_input_gives_the_same_plan_in_any_order_of_brokers),
           TEST(a_balanced_cluster_gets_an_empty_plan),

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/rebalance/run_internal.h"
+#include "api/kafka/resource.h"
 #include "common/clock.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -18,6 +19,15 @@ static void pause_ms(const struct run *r, int ms)
 {
     for (; ms > 0 && !stopped(r); ms -= 50)
         (void)poll(NULL, 0, ms < 50 ? ms : 50);
+}
+
+/* Most waits end within milliseconds, when a broker has applied the controller's latest records. */
+static void back_off(const struct run *r, int *last_ms, int max_ms)
+{
+    *last_ms = *last_ms ? *last_ms + (*last_ms + 1) / 2 : RUN_RETRY_MS_MIN;
+    if (*last_ms > max_ms)
+        *last_ms = max_ms;
+    pause_ms(r, *last_ms);
 }
 
 err_t run_metadata(struct run *r, int32_t broker, struct survey *ret, struct why *reterr)
@@ -68,6 +78,29 @@ static err_t look_at_sizes(struct run *r, int64_t since_ms, struct why *reterr)
     return e;
 }
 
+static err_t look_at_tiering(struct run *r, struct why *reterr)
+{
+    OWNED_ARENA a = { 0 };
+    const struct survey *s = &r->survey;
+    struct str key = str_of(SURVEY_TIERED_KEY);
+    struct kf_describe_configs_request q;
+    const struct kf_describe_configs_response *got;
+    err_t e;
+
+    kf_init(&kf_describe_configs_request_schema, &q);
+    q.resources = arena_array(&a, s->partitions_n + 1, sizeof(*q.resources));
+    for (unsigned i = 0; i < s->partitions_n; i++)
+        if (!i || !str_eq(s->partitions[i].topic, s->partitions[i - 1].topic))
+            q.resources[q.resources_n++] = (struct kf_describe_configs_request_describe_configs_resource){
+                .resource_type = RESOURCE_TOPIC, .resource_name = s->partitions[i].topic,
+                .configuration_keys = &key, .configuration_keys_n = 1,
+            };
+    e = run_call(r, -1, KF_API_DESCRIBE_CONFIGS, &q, &a, (const void **)&got, reterr);
+    if (!e)
+        survey_tiered_topics(&r->survey, got);
+    return e;
+}
+
 err_t run_look(struct run *r, struct why *reterr)
 {
     err_t e = run_metadata(r, -1, &r->survey, reterr);
@@ -112,6 +145,8 @@ static err_t look(struct run *r, bool sized, struct why *reterr)
         e = run_find_successor(r, reterr);
     if (!e && sized)
         e = wait_for_all(r, reterr);
+    if (!e && sized && r->x->wish.is_express)
+        e = look_at_tiering(r, reterr);
     if (e || !sized)
         return e;
     e = look_at_sizes(r, 0, reterr);
@@ -152,6 +187,18 @@ static err_t confirm(struct run *r, struct why *reterr)
     return e;
 }
 
+/* A broker that lags briefly behind the last move should not cost a new plan. */
+static err_t confirm_patiently(struct run *r, struct why *reterr)
+{
+    int64_t deadline_ms = clock_mono_ms() + RUN_RETRY_MS;
+    int last_ms = 0;
+    err_t e;
+
+    while ((e = confirm(r, reterr)) == ERR_AGAIN && clock_mono_ms() < deadline_ms && !stopped(r))
+        back_off(r, &last_ms, RUN_RETRY_MS);
+    return e;
+}
+
 static err_t act(struct run *r, enum execute_action action, struct why *reterr)
 {
     err_t e = ERR_OK;
@@ -172,13 +219,16 @@ static err_t act(struct run *r, enum execute_action action, struct why *reterr)
         e = run_take_back(r, reterr);
         break;
     case EXECUTE_END:
-        return r->x->state == EXECUTE_DONE && !r->x->wish.dry_run ? confirm(r, reterr) : ERR_OK;
+        return r->x->state == EXECUTE_DONE && !r->x->wish.dry_run ? confirm_patiently(r, reterr) : ERR_OK;
     case EXECUTE_SIZES:
         return ERR_OK;
     case EXECUTE_WAIT:
         break;
     }
-    pause_ms(r, action == EXECUTE_WAIT || action == EXECUTE_ELECT ? EXECUTE_WAIT_MS : 0);
+    if (action == EXECUTE_WAIT || action == EXECUTE_ELECT)
+        back_off(r, &r->backoff_ms, EXECUTE_WAIT_MS);
+    else if (!e)
+        r->backoff_ms = 0;
     return e;
 }
 
@@ -204,7 +254,7 @@ static bool turn(struct run *r, bool *sized)
     if (e) {
         execute_not_done(r->x, action);
         r->o->progress(r->o->ctx, r->x, reason.text);
-        pause_ms(r, RUN_RETRY_MS);
+        back_off(r, &r->backoff_ms, RUN_RETRY_MS);
         return false;
     }
     *sized = action == EXECUTE_SIZES;
@@ -219,11 +269,12 @@ static err_t insist_until(struct run *r, attempt what, unsigned refusals, int64_
                           struct why *reterr)
 {
     err_t e = ERR_AGAIN;
+    int last_ms = 0;
 
     while (!stopped(r) && (e = what(r, reterr)) && (e != ERR_INVALID || --refusals) &&
            clock_mono_ms() < deadline_ms) {
         r->o->progress(r->o->ctx, r->x, reterr->text);
-        pause_ms(r, RUN_RETRY_MS);
+        back_off(r, &last_ms, RUN_RETRY_MS);
     }
     return e;
 }
@@ -248,8 +299,9 @@ static bool begin_to_retire(struct run *r)
         (void)snprintf(r->x->reason, sizeof(r->x->reason), "%s", reason.text);
         return false;
     }
-    /* A broker tells its controller of cordoned directories with its next heartbeat. */
-    pause_ms(r, cancelled(r) ? 0 : 2 * HEARTBEAT_MS);
+    /* A broker tells its controller of cordoned directories with its next heartbeat. The traffic sample
+     * fills the rest of that wait: it precedes every move, and the confirmation that the broker is empty. */
+    pause_ms(r, cancelled(r) ? 0 : 2 * HEARTBEAT_MS - RUN_SAMPLE_MS);
     return true;
 }
 

@@ -14,6 +14,7 @@
 
 enum {
     RUN_ANSWER_MS = 5000,
+    RUN_RETRY_MS_MIN = 5, /* grows up to the next */
     RUN_RETRY_MS = 300,
     RUN_ABSENT_MS = 10000, /* a plan waits so long for a broker that is away */
     RUN_SAMPLE_MS = 400,

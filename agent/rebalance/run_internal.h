@@ -19,6 +19,7 @@ struct run {
     struct run_node *nodes;
     unsigned nodes_n;
     int64_t short_since_ms; /* a broker that was there, or is in the bootstrap list, is not; 0: all are */
+    int backoff_ms;         /* the last pause of the current wait; 0: none yet */
 };
 
 /* The addresses of a bootstrap list. ERR_INVALID names the word. */

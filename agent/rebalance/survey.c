@@ -165,6 +165,20 @@ err_t survey_log_dirs(struct survey *s, int32_t broker, const struct kf_describe
     return ERR_OK;
 }
 
+void survey_tiered_topics(struct survey *s, const struct kf_describe_configs_response *r)
+{
+    for (int32_t t = 0; t < r->results_n; t++) {
+        struct survey_partition *p;
+        bool is_tiered = false;
+
+        for (int32_t i = 0; i < r->results[t].configs_n; i++)
+            is_tiered |= str_is(r->results[t].configs[i].name, SURVEY_TIERED_KEY) &&
+                         str_is(r->results[t].configs[i].value, "true");
+        for (int32_t i = 0; is_tiered && (p = survey_find(s, r->results[t].resource_name, i)); i++)
+            p->is_tiered = true;
+    }
+}
+
 err_t survey_ongoing(struct survey *s, const struct kf_list_partition_reassignments_response *r,
                      struct why *reterr)
 {
@@ -212,6 +226,8 @@ struct rebalance_input survey_input(const struct survey *s, struct arena *a)
 
         partitions[i] = (struct rebalance_partition){ p->topic, p->partition, p->replicas, p->replicas_n,
                                                       p->leader, p->bytes, p->traffic };
+        if (p->is_tiered && p->bytes > EXPRESS_TAIL_BYTES)
+            partitions[i].bytes = EXPRESS_TAIL_BYTES;
     }
-    return (struct rebalance_input){ brokers, s->brokers_n, partitions, s->partitions_n };
+    return (struct rebalance_input){ brokers, s->brokers_n, partitions, s->partitions_n, false };
 }

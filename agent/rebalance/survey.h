@@ -7,9 +7,12 @@
 #define KLAMM_AGENT_REBALANCE_SURVEY_H
 
 #include "agent/rebalance/plan.h"
+#include "api/kafka/msg/describe_configs.h"
 #include "api/kafka/msg/describe_log_dirs.h"
 #include "api/kafka/msg/list_partition_reassignments.h"
 #include "api/kafka/msg/metadata.h"
+
+#define SURVEY_TIERED_KEY "remote.storage.enable"
 
 struct survey_broker {
     int32_t id;
@@ -28,6 +31,7 @@ struct survey_partition {
     int32_t *adding; /* of a reassignment under way */
     int32_t adding_n;
     bool moving;     /* one is under way */
+    bool is_tiered;  /* known only on an Express cluster */
     int64_t bytes, traffic;
 };
 
@@ -49,6 +53,8 @@ err_t survey_metadata(struct survey *s, const struct kf_metadata_response *m, co
  * was added meanwhile is the traffic. ERR_IO: the broker does not tell. */
 err_t survey_log_dirs(struct survey *s, int32_t broker, const struct kf_describe_log_dirs_response *r,
                       int64_t since_ms, struct why *reterr);
+/* Marks the partitions of the topics whose SURVEY_TIERED_KEY is true. */
+void survey_tiered_topics(struct survey *s, const struct kf_describe_configs_response *r);
 /* Reassignments under way. ERR_IO: the broker does not tell. */
 err_t survey_ongoing(struct survey *s, const struct kf_list_partition_reassignments_response *r,
                      struct why *reterr);

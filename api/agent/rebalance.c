@@ -18,6 +18,10 @@ json_t *rebalance_wish_encode(const struct rebalance_wish *w)
         json_object_set_new(o, "successor", json_integer(w->successor));
         json_object_set_new(o, "replicasMax", json_integer(w->replicas_max));
     }
+    if (w->express)
+        json_object_set_new(o, "express", json_true());
+    if (w->must_be_empty)
+        json_object_set_new(o, "mustBeEmpty", json_true());
     return o;
 }
 
@@ -101,6 +105,8 @@ err_t rebalance_wish_decode(const json_t *o, struct rebalance_wish *ret, struct 
     ret->cancel = json_is_true(json_object_get(o, "cancel"));
     ret->retire = json_is_true(json_object_get(o, "retire"));
     ret->unregister = json_is_true(json_object_get(o, "unregister"));
+    ret->express = json_is_true(json_object_get(o, "express"));
+    ret->must_be_empty = json_is_true(json_object_get(o, "mustBeEmpty"));
     return ERR_OK;
 }
 

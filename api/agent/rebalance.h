@@ -1,7 +1,8 @@
 /* rebalance - what klammd and the agent of one node say about the moves of a cluster's partitions.
  *
  *   in the answer to a poll   rebalances: [{clusterId, id, bootstrap, drain: [broker ids], dryRun, cancel,
- *                             retire, unregister, rate, release, successor, replicasMax}]
+ *                             retire, unregister, rate, release, successor, replicasMax, express,
+ *                             mustBeEmpty}]
  *   in a report               rebalances: [{clusterId, id, state, reason, ...}]: agent/rebalance/show.h says
  *                             what else is in it
  *
@@ -26,6 +27,8 @@ struct rebalance_wish {
     bool retire;        /* the brokers of `drain` go for good: nothing new is placed on them meanwhile */
     bool unregister;    /* they are stopped: the cluster shall forget them; nothing moves. Failed: one
                          * of them is not empty */
+    bool express;       /* the cluster has Express brokers */
+    bool must_be_empty; /* with `retire`: nothing moves, and a replica on a broker of `drain` is a failure */
     char *release;      /* the cluster's features become those of that release; nothing moves; NULL: not so */
     int32_t successor;  /* with `retire`, the broker that takes all replicas of the one in `drain`; 0: none */
     int32_t replicas_max; /* with `successor`: see agent/rebalance/handover.h */

@@ -13,7 +13,11 @@ struct refusal;
 
 #define SPEC_CACHE_GIB "klammCacheGiB"
 
-enum { EXPRESS_ZONES = 3 };
+enum {
+    EXPRESS_ZONES = 3,
+    /* An Express broker uploads a partition's records at this size, and a new replica copies the rest. */
+    EXPRESS_TAIL_BYTES = 8 << 20,
+};
 
 bool spec_is_express(const json_t *spec);
 /* True for Express clusters too. */

@@ -1,5 +1,6 @@
 /* How full the volumes of a cluster are, and what becomes of that: klamm's own, AWS shows it in
  * CloudWatch. */
+#include "api/rest/storage_mode.h"
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/capacity.h"
@@ -33,7 +34,7 @@ static json_t *broker_item(struct store *s, const struct process *p)
     json_object_set_new(item, "totalBytes", json_integer(p->total_bytes));
     json_object_set_new(item, "utilization",
                         json_real(100.0 * (double)p->used_bytes / (double)p->total_bytes));
-    if (days >= 0)
+    if (days >= 0 && !spec_is_express(p->cluster->spec)) /* a cache grows until it drops segments */
         json_object_set_new(item, "daysToFull", json_real(days));
     return item;
 }

@@ -36,6 +36,15 @@ struct placement_amount capacity_of_controller(void)
     return (struct placement_amount){ .storage_bytes = gib };
 }
 
+int64_t capacity_estimate_copy(const struct process *p)
+{
+    int64_t tails = p->replicas * EXPRESS_TAIL_BYTES;
+
+    return p->kind == PROCESS_BROKER && spec_is_express(p->cluster->spec) && tails < p->used_bytes
+               ? tails
+               : p->used_bytes;
+}
+
 struct placement_amount capacity_of_node(const struct config *config, const struct node *n)
 {
     return (struct placement_amount){ n->cpus * config->cpu_overcommit,

@@ -13,6 +13,9 @@ const char *capacity_instance_type(const struct cluster *c);
  * metadata log; of vCPUs and memory it takes what brokers leave, as at MSK, where controllers are free. */
 struct placement_amount capacity_of_broker(const struct cluster *c);
 struct placement_amount capacity_of_controller(void);
+/* Estimates what another broker copies to take over all replicas of `p`. For an Express broker, that leaves
+ * out compacted topics beyond EXPRESS_TAIL_BYTES per replica, since klammd does not know their size. */
+int64_t capacity_estimate_copy(const struct process *p);
 /* What the agent says that the node has, times klammd's overcommit; without storage throughput. */
 struct placement_amount capacity_of_node(const struct config *config, const struct node *n);
 

@@ -2,6 +2,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "api/rest/storage_mode.h"
+#include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/reconcile/plan.h"
 
@@ -44,8 +46,8 @@ static void add(struct foreseen *x, const struct process *p, struct amounts *ret
     ret->brokers++;
     ret->added += added;
     ret->drained += drained;
-    ret->all += p->used_bytes;
-    ret->going += drained ? p->used_bytes : 0;
+    ret->all += capacity_estimate_copy(p);
+    ret->going += drained ? capacity_estimate_copy(p) : 0;
     ret->unknown |= !added && !p->total_bytes;
 }
 
@@ -64,8 +66,8 @@ static struct amounts amounts_of(struct foreseen *x)
     list_each(node, &x->cluster->processes) {
         const struct process *p = list_item(node, struct process, node);
 
-        if (p->kind == PROCESS_BROKER && p->wanted == WANTED_RUN && p->used_bytes > mean)
-            ret.above += p->used_bytes - mean;
+        if (p->kind == PROCESS_BROKER && p->wanted == WANTED_RUN && capacity_estimate_copy(p) > mean)
+            ret.above += capacity_estimate_copy(p) - mean;
     }
     return ret;
 }
@@ -84,10 +86,19 @@ void foresee_move(struct foreseen *x)
 {
     struct amounts a = amounts_of(x);
 
+    if (json_object_get(x->cluster->rebalance, "mustBeEmpty")) {
+        foresee_risk(x->ret, FORESEE_MEDIUM,
+                     "Rebalancing is PAUSED, so no partition moves. The operation fails unless the brokers "
+                     "to be removed are already empty.");
+        return;
+    }
     x->ret->unknown |= a.unknown;
-    foresee_risk(x->ret, FORESEE_LOW,
-                 "Copying partitions is throttled, but still competes with client traffic for disk and "
-                 "network bandwidth.");
+    foresee_risk(x->ret, FORESEE_LOW, "%s",
+                 spec_is_express(x->cluster->spec)
+                     ? "A new replica copies only the records that are not in the object store yet. "
+                       "Compacted topics are copied in full, which this estimate does not include."
+                     : "Copying partitions is throttled, but still competes with client traffic for disk and "
+                       "network bandwidth.");
     if (a.drained)
         copy(x, a.going, a.brokers - a.drained);
     else if (a.added)
@@ -99,5 +110,5 @@ void foresee_move(struct foreseen *x)
 void foresee_copy(struct foreseen *x, const struct process *p)
 {
     x->ret->unknown |= !p->total_bytes;
-    copy(x, p->used_bytes, 1);
+    copy(x, capacity_estimate_copy(p), 1);
 }

@@ -45,6 +45,7 @@ err_t act_move(const struct act *a, struct cluster *c, struct why *reterr)
     const struct operation *o = store_active_operation(a->store, c);
     bool drain = json_object_get(o->plan, "remove") != NULL;
     struct rebalance_options w = { .retire = drain, .cancel = plan_gives_up(o),
+                                   .must_be_empty = json_is_true(json_object_get(o->plan, PLAN_EMPTY)),
                                    .rate_bytes = json_integer_value(json_object_get(o->plan, "rate")) };
 
     return wish(a, c, &w, "wish", drain ? PLAN_STEP_DRAIN : PLAN_STEP_FILL, reterr);

@@ -1,6 +1,7 @@
 #include "controlplane/fleet/rebalance.h"
 
 #include "api/agent/rebalance.h"
+#include "api/rest/storage_mode.h"
 #include "common/buf.h"
 #include "controlplane/fleet/network/listeners.h"
 
@@ -40,6 +41,8 @@ int64_t rebalance_want(struct store *s, struct cluster *c, const struct rebalanc
                              o->drain ? o->drain : json_array()));
     if (o->release)
         json_object_set_new(c->rebalance, "release", json_string(o->release));
+    if (o->must_be_empty)
+        json_object_set_new(c->rebalance, "mustBeEmpty", json_true());
     if (o->successor)
         json_object_set_new(c->rebalance, "successor", json_integer(o->successor));
     store_put_rebalance(s, c);
@@ -83,6 +86,10 @@ static json_t *encode(struct cluster *c)
         json_object_set(o, "successor", json_object_get(c->rebalance, "successor"));
         json_object_set_new(o, "replicasMax", json_integer(c->brokers_n));
     }
+    if (spec_is_express(c->spec))
+        json_object_set_new(o, "express", json_true());
+    if (json_object_get(c->rebalance, "mustBeEmpty"))
+        json_object_set_new(o, "mustBeEmpty", json_true());
     for (unsigned i = 0; i < ARRAY_LEN(flags); i++)
         json_object_set_new(o, flags[i], json_boolean(json_is_true(json_object_get(c->rebalance, flags[i]))));
     return o;

@@ -7,8 +7,8 @@
  * what moves, so a second agent goes on where the first one was. One wish a cluster; a newer one replaces it.
  *
  * cluster->rebalance, an object: id, dryRun, cancel, drain, retire, unregister, rate, release, successor,
- * over, host (absent: nobody yet), seen (the newest report). What is seen is on disk when its state is
- * another one; klammd hears the rest again. */
+ * mustBeEmpty, over, host (absent: nobody yet), seen (the newest report). What is seen is on disk when its
+ * state is another one; klammd hears the rest again. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_REBALANCE_H
 #define KLAMM_CONTROLPLANE_FLEET_REBALANCE_H
 
@@ -22,6 +22,7 @@ struct rebalance_options {
     int64_t rate_bytes; /* a second; 0: by headroom */
     json_t *drain;      /* broker ids that shall hold nothing, taken over; NULL: none */
     bool retire;        /* they go for good: nothing new is placed on them meanwhile */
+    bool must_be_empty; /* with `retire`: fail instead of moving partitions */
     bool unregister;    /* their processes are stopped: the cluster shall forget them; nothing moves */
     const char *release; /* the cluster's features become those of it; nothing moves; NULL: not so */
     int32_t successor;  /* with `retire`, the broker that takes all replicas of the one in `drain`; 0: none */

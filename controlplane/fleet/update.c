@@ -175,7 +175,8 @@ err_t act_abort(const struct act *a, struct cluster *c, const struct reconcile_n
     OWNED_MEM char *end = act_describe_end(c, next);
     bool goes_on = !first && !plan_restarts(o);
     OWNED_MEM char *reason =
-        mem_printf("%s%s", end, goes_on ? "; the agents will still apply the change" : "");
+        mem_printf("%s%s%s", end, goes_on ? "; the agents will still apply the change" : "",
+                   plan_is_irreversible(c, o) ? "; the update has reached every broker and stays" : "");
     OWNED_MEM char *message =
         first ? mem_printf("%s, but the rollback did not finish: %s", first, reason) : mem_strdup(reason);
     OWNED_MEM char *kept = mem_strdup(code ? code : code_of(next->cause));

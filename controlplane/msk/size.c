@@ -11,6 +11,7 @@
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/resize.h"
 #include "controlplane/scaling/storage.h"
 #include "controlplane/store/elastic.h"
@@ -212,7 +213,7 @@ static void enable_tiering(struct call *c, struct cluster *cluster, const json_t
     if (changes_volumes(cluster, in))
         call_bad(c, "storageMode",
                  "storageMode: change the storage mode in a separate request from volumeSizeGB and "
-                 "provisionedThroughput. A change to TIERED can be rolled back, but volumes cannot shrink.");
+                 "provisionedThroughput. A failed change is rolled back, but volumes cannot shrink.");
     update_check_object_store(c, "storageMode");
     if (call_refused(c))
         return;
@@ -220,6 +221,7 @@ static void enable_tiering(struct call *c, struct cluster *cluster, const json_t
     json_object_set_new(o->source, "storageMode", json_string("LOCAL"));
     json_object_set_new(o->target, "storageMode", json_string("TIERED"));
     json_object_set_new(o->plan, "undo", json_deep_copy(o->source));
+    json_object_set_new(o->plan, PLAN_ONE_WAY, json_true());
     json_object_set_new(cluster->spec, "storageMode", json_string("TIERED"));
     update_touch(c, o, "restart", NULL, false);
     update_answer(c, cluster, o);
@@ -321,6 +323,8 @@ void rest_update_broker_count(struct call *c)
         return;
     o = update_begin(c, cluster, resize_operation_type(cluster, (int32_t)n));
     resize_plan(cluster, o, (int32_t)n, fill, store_next_revision(c->store));
+    if (n < cluster->brokers_n && !fill && spec_is_rebalancing_paused(cluster->spec))
+        json_object_set_new(o->plan, PLAN_EMPTY, json_true());
     if (rate)
         json_object_set_new(o->plan, "rate", json_integer(json_integer_value(rate) << 20));
     update_answer(c, cluster, o);

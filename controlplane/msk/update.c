@@ -5,6 +5,7 @@
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/msk/msk_handlers.h"
+#include "controlplane/objects/objects.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/store/elastic.h"
 
@@ -60,10 +61,10 @@ bool update_partitions_fit(struct call *c, const struct cluster *cluster, const 
 
 void update_check_object_store(struct call *c, const char *parameter)
 {
-    if (c->config)
+    if (!objects_are_configured(c->config))
         call_bad(c, parameter,
-                 "%s: Express brokers and the storage mode TIERED require an object store. Set objectStore "
-                 "in klammd.yaml, and restart klammd.", parameter);
+                 "%s: Express brokers and the storage mode TIERED require an object store. Set "
+                 "object_store in klammd.yaml, and restart klammd.", parameter);
 }
 
 struct operation *rest_new_operation(struct call *c, const struct cluster *cluster, const char *type)

@@ -183,10 +183,12 @@ static bool can_undo(const struct operation *o)
     return !plan_is_undone(o) && (json_object_get(o->plan, "undo") || json_object_get(o->plan, "count"));
 }
 
-static struct reconcile_next take_back(const struct operation *o, const struct process *p,
-                                       enum reconcile_cause cause, int64_t quiet)
+static struct reconcile_next take_back(const struct cluster *c, const struct operation *o,
+                                       const struct process *p, enum reconcile_cause cause, int64_t quiet)
 {
-    return act_because(can_undo(o) ? RECONCILE_UNDO : RECONCILE_ABORT, p, cause, quiet);
+    bool undoes = can_undo(o) && !plan_is_irreversible(c, o);
+
+    return act_because(undoes ? RECONCILE_UNDO : RECONCILE_ABORT, p, cause, quiet);
 }
 
 /* Somebody wants its end, and that was not heeded yet. */
@@ -195,11 +197,11 @@ static bool is_cancelled(const struct operation *o)
     return json_is_true(json_object_get(o->plan, "cancel")) && !plan_is_undone(o) && !plan_gives_up(o);
 }
 
-static struct reconcile_next cancelled(const struct operation *o)
+static struct reconcile_next cancelled(const struct cluster *c, const struct operation *o)
 {
     if (json_object_get(o->plan, "remove"))
         return act_because(RECONCILE_STAY, NULL, CAUSE_CANCELLED, 0);
-    return take_back(o, NULL, CAUSE_CANCELLED, 0);
+    return take_back(c, o, NULL, CAUSE_CANCELLED, 0);
 }
 
 static bool starts_without_a_word(const struct cluster *c)
@@ -238,7 +240,7 @@ static struct reconcile_next overdue(const struct cluster *c, const struct proce
         return act_because(RECONCILE_STAY, p, CAUSE_QUIET, quiet);
     if (force && !longest_silent(c, SEEN_RUNNING, v, &since))
         return act(RECONCILE_FORCE, force);
-    return take_back(v->operation, p, CAUSE_QUIET, quiet);
+    return take_back(c, v->operation, p, CAUSE_QUIET, quiet);
 }
 
 /* Volumes that go are waited for, as in a deletion: the cluster has forgotten these brokers. */
@@ -306,7 +308,7 @@ static struct reconcile_next updating(const struct cluster *c, const struct reco
     if (!v->operation) /* a store that was mended by hand */
         return act(RECONCILE_FINISH, NULL);
     if (is_cancelled(v->operation))
-        return cancelled(v->operation);
+        return cancelled(c, v->operation);
     if (lost) /* without a place for it the cluster heals when the update is over */
         return quiet_ms(c, v) >= RECONCILE_AWAY_MS_MAX ? overdue(c, lost, v) : replace(c, lost, v);
     next = plan_next(c, v->operation);
@@ -320,7 +322,7 @@ static struct reconcile_next updating(const struct cluster *c, const struct reco
     case PLAN_TOUCH:
         return act(RECONCILE_TOUCH, next.process);
     case PLAN_FAILED:
-        return take_back(v->operation, next.process, CAUSE_FAILED, 0);
+        return take_back(c, v->operation, next.process, CAUSE_FAILED, 0);
     case PLAN_PROVE:
         if (quiet_ms(c, v) < RECONCILE_QUIET_MS_MAX)
             return act(RECONCILE_PROVE, next.process);

@@ -306,6 +306,20 @@ static void an_update_that_comes_no_further_is_taken_back(void **state)
     json_decref(o.plan);
 }
 
+static void a_one_way_update_is_rolled_back_only_until_it_has_reached_every_broker(void **state)
+{
+    struct operation o;
+    OWNED_MEM struct world *w = new_roll(&o, plan_with_undo());
+
+    (void)state;
+    json_object_set_new(o.plan, PLAN_ONE_WAY, json_true());
+    w->processes[1].seen = SEEN_FAILED;
+    assert_int_equal(next(w).action, RECONCILE_ABORT);
+    w->processes[0].restart = w->processes[0].revision = 9;
+    assert_int_equal(next(w).action, RECONCILE_UNDO);
+    json_decref(o.plan);
+}
+
 static void an_undo_that_comes_no_further_is_forced_then_ends(void **state)
 {
     struct operation o;
@@ -349,6 +363,7 @@ TEST_MAIN(TEST(a_cluster_is_placed_then_awaited_then_active),
           TEST(a_controller_is_placed_anew_only_while_the_others_run),
           TEST(what_is_wanted_gone_on_a_removed_node_is_written_off),
           TEST(an_update_that_comes_no_further_is_taken_back),
+          TEST(a_one_way_update_is_rolled_back_only_until_it_has_reached_every_broker),
           TEST(an_undo_that_comes_no_further_is_forced_then_ends),
           TEST(a_cancelled_update_is_taken_back_at_once),
           TEST(a_stale_report_is_not_accepted),

@@ -90,6 +90,19 @@ json_t *plan_spec_of(const struct operation *o, const struct process *p)
     return spec;
 }
 
+bool plan_is_irreversible(const struct cluster *c, const struct operation *o)
+{
+    if (!json_is_true(json_object_get(o->plan, PLAN_ONE_WAY)) || plan_is_undone(o))
+        return false;
+    for (struct list *n = c->processes.next; n != &c->processes; n = n->next) {
+        const struct process *p = list_item(n, struct process, node);
+
+        if (p->kind == PROCESS_BROKER && !is_of_update(o, p))
+            return false;
+    }
+    return true;
+}
+
 bool plan_is_undone(const struct operation *o)
 {
     return json_object_get(o->plan, "undoing") != NULL;

@@ -33,6 +33,7 @@
  *   fill        true: brokers that were added get their share of what there is before the end
  *   remove      [ids] of brokers that go: they are drained, then stopped, then the cluster forgets them,
  *               then their volumes go, then klammd forgets them
+ *   mustBeEmpty true: they are not drained, and the operation fails if they hold a replica
  *   rate        bytes a second that each broker may copy for that; absent: by headroom
  *   wish        the rebalance that was asked for to fill or drain; absent: not yet
  *   farewell    the one that makes the cluster forget the removed; absent: not yet
@@ -43,6 +44,8 @@
  *   encrypt     true: the volume of each process is converted when it is touched, and must then be reported
  *               as encrypted (api/agent/encryption.h)
  *   undo        members of the cluster's spec as they were: put back when a process does not come up
+ *   oneWay      true: no rollback once every broker has the update. Clients can then enable tiered storage on
+ *               a topic, and a broker without the object store could no longer register
  *   undoing     {code, message}: that has happened, and is why the operation fails in the end
  *   hurt        [ids] of what had not come up with the update by then; absent (an older klammd's):
  *               any may be
@@ -55,6 +58,8 @@
 #include "controlplane/store/store.h"
 
 #define PLAN_DRAIN "drainNode"
+#define PLAN_ONE_WAY "oneWay"
+#define PLAN_EMPTY "mustBeEmpty"
 
 enum plan_action {
     PLAN_WAIT,
@@ -97,6 +102,8 @@ bool plan_has_touched(const struct operation *o, const struct process *p);
 void plan_put_back(const struct operation *o, json_t *spec);
 /* The spec as `p` has it by its revision (R7), a new one. `o`: what is under way, or NULL. */
 json_t *plan_spec_of(const struct operation *o, const struct process *p);
+/* Whether a `oneWay` update has reached every broker. */
+bool plan_is_irreversible(const struct cluster *c, const struct operation *o);
 /* Whether it was begun to put back what the operation did. */
 bool plan_is_undone(const struct operation *o);
 /* Of an operation that is undone and does not get on: what is to be stopped out of order; NULL: nothing. */

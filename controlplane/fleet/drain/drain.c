@@ -4,6 +4,7 @@
 
 #include "api/agent/fields.h"
 #include "common/log.h"
+#include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/drain/move.h"
 #include "controlplane/fleet/drain/operation.h"
 #include "controlplane/fleet/drain/target.h"
@@ -56,7 +57,7 @@ static json_t *describe_move(const struct process *p, const char *to)
                              "id", p->node_id, "from", p->host, "to", to, "state", "pending");
 
     if (p->total_bytes)
-        json_object_set_new(move, "bytes", json_integer(p->used_bytes));
+        json_object_set_new(move, "bytes", json_integer(capacity_estimate_copy(p)));
     return move;
 }
 

@@ -10,8 +10,8 @@ from collections import Counter
 from pathlib import Path
 
 import rest_test
-from klammd import ACCOUNT, REGION, Klammd, run_tests, wait_until
-from rest_test import MODEL, client, raw, v1
+from klammd import ACCOUNT, REGION, Klammd, run_tests
+from rest_test import MODEL, raw
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/reference/msk-api.md"
 TABLE = re.compile(r"^\| Operation \| Status \|.*\n\|[-|]+\n((?:\|.*\n)+)", re.MULTILINE)
@@ -42,16 +42,6 @@ def lacks_handler(operation: str) -> bool:
     return status == 400 and operation in message
 
 
-def rejects_valid_rebalancing_updates() -> bool:
-    """UpdateRebalancing has a handler, so only a valid request for an active cluster shows whether it works."""
-    kafka = client()
-    arn = kafka.create_cluster(**v1("rebalancing"))["ClusterArn"]
-    wait_until("an active cluster", lambda: kafka.describe_cluster(ClusterArn=arn)["ClusterInfo"]["State"] == "ACTIVE")
-    version = kafka.describe_cluster(ClusterArn=arn)["ClusterInfo"]["CurrentVersion"]
-    bodies = [{"currentVersion": version, "rebalancing": {"status": status}} for status in ("ACTIVE", "PAUSED")]
-    return all(send_request("UpdateRebalancing", arn, body)[0] == 400 for body in bodies)
-
-
 def test_page_lists_each_operation_of_the_model_once() -> None:
     listed, modelled = Counter(operation for operation, _ in read_rows()), Counter(MODEL.operations.keys())
     assert listed == modelled, f"missing: {sorted(modelled - listed)}; unknown or repeated: {sorted(listed - modelled)}"
@@ -66,8 +56,6 @@ def test_each_status_is_known() -> None:
 def test_page_and_klammd_agree_on_unsupported_operations() -> None:
     documented = {operation for operation, status in read_rows() if status == NOT_SUPPORTED}
     rejected = {operation for operation in MODEL.operations if lacks_handler(operation)}
-    if rejects_valid_rebalancing_updates():
-        rejected.add("UpdateRebalancing")
     assert documented == rejected, (
         f"klammd rejects, but the page calls supported: {sorted(rejected - documented)}; "
         f"klammd accepts, but the page calls unsupported: {sorted(documented - rejected)}"

@@ -288,7 +288,7 @@ REFUSED = [
      "Unsupported KafkaVersion [2.1.0]. Valid values: [2.8.0, 2.8.1, 2.8.2.tiered, 3.1.1, "),
     ("numberOfBrokerNodes", dict(NumberOfBrokerNodes=4), "multiple"),
     ("instanceType", dict(group=dict(instanceType="kafka.m1.tiny")), "kafka.m1.tiny"),
-    ("instanceType", dict(group=dict(instanceType="express.m7g.large")), "not supported by klamm"),
+    ("instanceType", dict(group=dict(instanceType="express.m5.large")), "express.m7g.*"),
     ("clientSubnets", dict(group=dict(clientSubnets=["subnet-a"])), "two or three"),
     ("clientSubnets", dict(group=dict(clientSubnets=["subnet-a", "subnet-a2", "subnet-b"])), "us-east-1a"),
     ("clientSubnets", dict(group=dict(clientSubnets=["subnet-a", "subnet-x", "subnet-b"])), "subnet-x"),
@@ -308,9 +308,11 @@ REFUSED = [
     ("provisionedThroughput", dict(group=dict(storageInfo={"ebsStorageInfo": {"provisionedThroughput": {
         "enabled": True}}})), "does not support provisioned throughput"),
     ("dataVolumeKMSKeyId", dict(EncryptionInfo={"EncryptionAtRest": {"DataVolumeKMSKeyId": "k"}}), "KMS"),
-    ("loggingInfo", dict(LoggingInfo={"BrokerLogs": {"S3": {"Enabled": True}}}), "log delivery"),
+    ("loggingInfo", dict(LoggingInfo={"BrokerLogs": {"S3": {"Enabled": True}}}), "specify an S3 bucket"),
+    ("loggingInfo", dict(LoggingInfo={"BrokerLogs": {"S3": {"Enabled": True, "Bucket": "A_b"}}}), "not a valid bucket name"),
+    ("loggingInfo", dict(LoggingInfo={"BrokerLogs": {"Firehose": {"Enabled": True}}}), "log delivery"),
     ("rebalancing", dict(Rebalancing={"Status": "ACTIVE"}), "Express"),
-    ("storageMode", dict(StorageMode="TIERED"), "TIERED"),
+    ("storageMode", dict(StorageMode="TIERED"), "object_store in klammd.yaml"),
     ("storageMode", dict(StorageMode="REMOTE"), "REMOTE"),
     ("enhancedMonitoring", dict(EnhancedMonitoring="ALL"), "ALL"),
     ("tags", dict(Tags={"aws:x": "y"}), "aws:"),
@@ -366,18 +368,18 @@ def test_all_refusals_of_a_call_come_at_once():
     arn = c.create_cluster(**v1("at-once"))["ClusterArn"]
     active(arn)
     request = v1("under_score", 4, KafkaVersion="1", ClientAuthentication={"Unauthenticated": {"Enabled": False}},
-                 StorageMode="TIERED", Tags={"aws:a": "b", "aws:c": "d"}, ConfigurationInfo={"Arn": "a", "Revision": 1})
+                 StorageMode="REMOTE", Tags={"aws:a": "b", "aws:c": "d"}, ConfigurationInfo={"Arn": "a", "Revision": 1})
     refused(c.create_cluster, "BadRequestException", "under_score", "multiple", "[1]", "Unauthenticated cannot", "storageMode", "aws:a",
             "aws:c", "Invalid Configuration ARN.", **request)
     at = {"ClusterArn": arn, "CurrentVersion": "KNOTTHIS"}
     for call, words, more in (
             (c.update_broker_type, ("Unsupported InstanceType",), {"TargetInstanceType": "kafka.m1.tiny"}),
             (c.update_broker_count, ("multiple",), {"TargetNumberOfBrokerNodes": 4}),
-            (c.update_storage, ("TIERED", "does not support provisioned"), {"StorageMode": "TIERED", "ProvisionedThroughput": {"Enabled": True}}),
+            (c.update_storage, ("object_store", "separate request"), {"StorageMode": "TIERED", "ProvisionedThroughput": {"Enabled": True}}),
             (c.update_broker_storage, ("must be All", "at least 10 GiB"), {"TargetBrokerEBSVolumeInfo": [
                 {"KafkaBrokerNodeId": "1", "VolumeSizeGB": 1}]}),
             (c.update_monitoring, ("'ALL'", "log delivery"), {"EnhancedMonitoring": "ALL", "LoggingInfo": {
-                "BrokerLogs": {"S3": {"Enabled": True}}}}),
+                "BrokerLogs": {"Firehose": {"Enabled": True}}}}),
             (c.update_security, ("inter-broker encryption", "clientBroker to either"), {
                 "EncryptionInfo": {"EncryptionInTransit": {"ClientBroker": "PLAINTEXT", "InCluster": False}},
                 "ClientAuthentication": {"Sasl": {"Iam": {"Enabled": True}}}}),
@@ -925,7 +927,7 @@ def test_monitoring_is_kept_and_shown_and_survives_a_kill():
     refused(c.update_monitoring, "BadRequestException", "isn't current", ClusterArn=arn, CurrentVersion="KNOTTHIS",
             EnhancedMonitoring="PER_BROKER")
     refused(c.update_monitoring, "BadRequestException", "log delivery", ClusterArn=arn, CurrentVersion=before,
-            LoggingInfo={"BrokerLogs": {"S3": {"Enabled": True}}})
+            LoggingInfo={"BrokerLogs": {"Firehose": {"Enabled": True}}})
     operation = c.update_monitoring(ClusterArn=arn, CurrentVersion=before, EnhancedMonitoring="PER_TOPIC_PER_PARTITION",
                                     OpenMonitoring={"Prometheus": {"NodeExporter": {"EnabledInBroker": True}}})
     active(arn)

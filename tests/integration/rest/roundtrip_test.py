@@ -43,10 +43,11 @@ REFUSED = [
     ("clientAuthentication.tls.enabled", True, "specify a private CA"),
     ("clientAuthentication.unauthenticated.enabled", False, "without enabling any"),
     ("brokerLogs.cloudWatchLogs.enabled", True, "must specify a CloudWatch log group"),
+    ("brokerLogs.s3.enabled", True, "must specify an S3 bucket"),
     ("cloudWatchLogs.enabled", True, "log delivery"), ("firehose.enabled", True, "log delivery"), ("s3.enabled", True, "log delivery"),
     ("publicAccess.type", "SERVICE_PROVIDED_EIPS", "DISABLED"), ("networkType", "DUAL", "Use IPV4"),
     ("provisionedThroughput.enabled", True, "does not support provisioned throughput"),
-    ("rebalancing.status", None, "Express"), ("storageMode", "TIERED", "Use LOCAL"),
+    ("rebalancing.status", None, "Express"), ("storageMode", "TIERED", "object_store"),
     ("zookeeperAccess.enabled", True, "no ZooKeeper"),
 ]
 # Of single operations: the end of the path, and words of the reason.
@@ -301,7 +302,7 @@ def test_configurations_and_topics_are_read_back():
 # Calls that create or update, and have no optional member to read back; why.
 WITHOUT = {
     "TagResource": "none", "RebootBroker": "none", "UpdateBrokerCount": "none", "UpdateBrokerType": "none",
-    "UpdateClusterConfiguration": "none", "UpdateRebalancing": "is refused", "PutClusterPolicy": "a version is a condition",
+    "UpdateClusterConfiguration": "none", "UpdateRebalancing": "express_cluster_test.py reads it back", "PutClusterPolicy": "a version is a condition",
     "UpdateConfiguration": "with CreateConfiguration", "CreateVpcConnection": "vpc_test.py reads it back",
     "RejectClientVpcConnection": "none", "BatchAssociateScramSecret": "none", "BatchDisassociateScramSecret": "none",
 }
