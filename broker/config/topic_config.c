@@ -7,6 +7,9 @@
 #include "api/kafka/resource.h"
 #include "common/invariant.h"
 
+/* An Express broker frees its disk a segment at a time. */
+#define EXPRESS_SEGMENT_BYTES "134217728"
+
 struct config_levels config_levels(const struct config *c, const struct image *i)
 {
     struct config_levels l = { .config = c, .image = i };
@@ -35,6 +38,8 @@ const char *config_at_level(const struct config_levels *l, enum config_source so
     case SOURCE_STATIC:
         return config_get(l->config, name);
     case SOURCE_DEFAULT:
+        if (strcmp(name, "log.segment.bytes") == 0 && tiering_is_express(l->config))
+            return EXPRESS_SEGMENT_BYTES;
         k = config_broker_key(name);
         return k ? k->value : NULL;
     case SOURCE_TOPIC:

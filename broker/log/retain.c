@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include "broker/log/evict.h"
 #include "broker/log/names.h"
 #include "broker/log/prepared.h"
 #include "broker/log/trust.h"
@@ -103,6 +104,43 @@ static err_t drop_oldest(struct log *l, int64_t now_ms)
     if (l->high_watermark < l->start)
         PUBLISH(l->high_watermark, l->start);
     return ERR_OK;
+}
+
+bool log_is_evictable(const struct log *l)
+{
+    return is_uploading(l) && !l->broken;
+}
+
+uint32_t log_count_segments(const struct log *l)
+{
+    return l->segments_n;
+}
+
+struct log_segment_facts log_inspect_segment(const struct log *l, uint32_t i)
+{
+    const struct segment *next = i + 1 < l->segments_n ? l->segments[i + 1] : NULL;
+
+    INVARIANT(i < l->segments_n);
+    return (struct log_segment_facts){
+        .bytes = l->segments[i]->size,
+        .sealed_ms = next ? next->created_ms : 0,
+        .is_uploaded = next && next->base <= l->uploaded && next->base <= l->high_watermark,
+    };
+}
+
+err_t log_evict_oldest(struct log *l, int64_t now_ms)
+{
+    if (!log_is_evictable(l))
+        return ERR_OK;
+    l->awaits_upload = !log_inspect_segment(l, 0).is_uploaded;
+    return l->awaits_upload ? ERR_OK : drop_oldest(l, now_ms);
+}
+
+err_t log_seal_active(struct log *l, int64_t now_ms)
+{
+    if (l->broken)
+        return ERR_IO;
+    return l->cutting ? ERR_BUSY : log_roll(l, l->end, now_ms);
 }
 
 /* Nothing was appended or read since the last call: descriptors and buffers go. */

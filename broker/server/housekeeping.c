@@ -5,6 +5,8 @@
 #include "broker/log/preload.h"
 #include "broker/server/broker.h"
 #include "broker/server/directories.h"
+#include "broker/server/tiering_evict.h"
+#include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "common/clock.h"
 #include "common/log.h"
@@ -13,6 +15,8 @@ enum {
     SPACE_LOOK_MS = 1000,
     AGAIN_MS = 1000,
     SPACE_LOOK_BYTES = 4 * 1024 * 1024, /* well below the floor that is kept free */
+    EVICTION_MS = 200,
+    EVICTION_LISTING_MS = 1000,
 };
 
 /* A directory's replicas that retention has to read something of first. */
@@ -27,14 +31,16 @@ struct housekeeping {
     uint32_t round;    /* of retention */
     bool again;        /* it waits for a file: the next one comes soon */
     void (*open_again)(struct broker *b);
-    struct loop_timer checkpoint, space, retention, expiry;
+    struct loop_timer checkpoint, space, retention, expiry, eviction;
+    bool is_express, has_evicted;
+    int64_t next_listing_ms;
     int64_t space_looked_ms;
     size_t appended; /* since the last look */
     bool refusing, unopened;
     pthread_t thread;
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t wanted;
-    bool want_checkpoint, want_sweep, want_stop;
+    bool want_checkpoint, want_sweep, want_purge, want_stop;
 };
 
 /* Tried again every few seconds: a full disk is told of when it fills and when it has room again. */
@@ -61,31 +67,33 @@ static void checkpoint_all(struct broker *b)
     }
 }
 
-static void sweep_all(struct broker *b)
+/* `is_urgent` disregards the deletion delay. */
+static void sweep_all(struct broker *b, bool is_urgent)
 {
     for (unsigned i = 0; i < b->dirs_n; i++)
-        while (log_dir_sweep(b->dirs[i].dir, clock_mono_ms()))
+        while (log_dir_sweep(b->dirs[i].dir, is_urgent ? INT64_MAX : clock_mono_ms()))
             ;
 }
 
 static void *background(void *arg)
 {
     struct housekeeping *h = arg;
-    bool checkpoint, sweep, stop = false;
+    bool checkpoint, sweep, purge, stop = false;
 
     while (!stop) {
         pthread_mutex_lock(&h->lock);
-        while (!h->want_checkpoint && !h->want_sweep && !h->want_stop)
+        while (!h->want_checkpoint && !h->want_sweep && !h->want_purge && !h->want_stop)
             pthread_cond_wait(&h->wanted, &h->lock);
         checkpoint = h->want_checkpoint;
         sweep = h->want_sweep;
+        purge = h->want_purge;
         stop = h->want_stop;
-        h->want_checkpoint = h->want_sweep = false;
+        h->want_checkpoint = h->want_sweep = h->want_purge = false;
         pthread_mutex_unlock(&h->lock);
         if (checkpoint)
             checkpoint_all(h->b);
-        if (sweep)
-            sweep_all(h->b);
+        if (sweep || purge)
+            sweep_all(h->b, purge);
     }
     return NULL;
 }
@@ -117,6 +125,29 @@ static void checkpoint_due(struct loop_timer *t)
     house_checkpoint(h);
 }
 
+static void schedule_eviction(struct housekeeping *h)
+{
+    if (h->is_express && !h->eviction.slot)
+        loop_timer_in(h->b->loop, &h->eviction, EVICTION_MS);
+}
+
+/* Another thread moves the files to the trash, so the following round empties it once more. */
+static void eviction_due(struct loop_timer *t)
+{
+    struct housekeeping *h = container_of(t, struct housekeeping, eviction);
+    int64_t now_ms = loop_now_ms(h->b->loop);
+    bool may_list = now_ms >= h->next_listing_ms, has_excess = tiering_evict(h->b, may_list);
+
+    if (has_excess || h->has_evicted)
+        want(h, &h->want_purge);
+    h->has_evicted = has_excess;
+    if (!has_excess)
+        return;
+    if (may_list)
+        h->next_listing_ms = now_ms + EVICTION_LISTING_MS;
+    schedule_eviction(h);
+}
+
 static void look_at_space(struct housekeeping *h)
 {
     bool refusing = false;
@@ -124,6 +155,7 @@ static void look_at_space(struct housekeeping *h)
 
     h->space_looked_ms = loop_now_ms(h->b->loop);
     h->appended = 0;
+    schedule_eviction(h);
     for (unsigned i = 0; i < h->b->dirs_n; i++) {
         (void)log_dir_space_check(h->b->dirs[i].dir, &room, &total);
         refusing |= log_dir_no_space(h->b->dirs[i].dir);
@@ -155,6 +187,8 @@ void house_appended(struct housekeeping *h, size_t n)
     if (!h->checkpoint.slot)
         loop_timer_in(h->b->loop, &h->checkpoint,
                       config_int(h->b->config, "replica.high.watermark.checkpoint.interval.ms"));
+    if (n)
+        schedule_eviction(h);
     h->appended += n;
     if (h->appended >= SPACE_LOOK_BYTES ||
         loop_now_ms(h->b->loop) - h->space_looked_ms >= SPACE_LOOK_MS)
@@ -250,6 +284,7 @@ static void retention_due(struct loop_timer *t)
     h->round++;
     h->again = false;
     retain_all(h);
+    schedule_eviction(h);
     house_checkpoint(h);
     house_sweep(h);
     if (h->again && interval_ms > AGAIN_MS)
@@ -281,6 +316,8 @@ struct housekeeping *house_new(struct broker *b, void (*open_again)(struct broke
     h->space.fire = space_due;
     h->retention.fire = retention_due;
     h->expiry.fire = expiry_due;
+    h->eviction.fire = eviction_due;
+    h->is_express = tiering_is_express(b->config);
     pthread_mutex_init(&h->lock, NULL);
     pthread_cond_init(&h->wanted, NULL);
     if (pthread_create(&h->thread, NULL, background, h)) {
@@ -300,6 +337,7 @@ struct housekeeping *house_free(struct housekeeping *h)
     loop_timer_clear(h->b->loop, &h->space);
     loop_timer_clear(h->b->loop, &h->retention);
     loop_timer_clear(h->b->loop, &h->expiry);
+    loop_timer_clear(h->b->loop, &h->eviction);
     want(h, &h->want_stop);
     pthread_join(h->thread, NULL);
     for (unsigned i = 0; h->cold && i < h->b->dirs_n; i++)
