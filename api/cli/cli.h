@@ -6,6 +6,7 @@
 #define KLAMM_API_CLI_CLI_H
 
 #include <signal.h>
+#include <string.h>
 
 #include "api/cli/args.h"
 #include "api/rest/client.h"
@@ -111,6 +112,11 @@ int cli_cluster_version(struct cli *c, char **ret_arn, char **ret_version);
 int cli_update_text(struct cli *c, const char *path, const char *member);
 /* DescribeClusterV2's clusterInfo, the caller's. */
 int cli_describe(struct cli *c, const char *arn, json_t **ret);
+
+static inline bool cli_is_express(const char *instance_type)
+{
+    return strncmp(instance_type, "express.", strlen("express.")) == 0;
+}
 
 /* Says "klamm: ..." on standard error and returns `code`. */
 int cli_fail(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -5,6 +5,7 @@
 #include "api/cli/encrypt.h"
 #include "api/cli/follow.h"
 #include "api/cli/health.h"
+#include "api/cli/log_delivery.h"
 #include "api/cli/print.h"
 #include "api/cli/security_group.h"
 #include "api/rest/exposure.h"
@@ -15,9 +16,12 @@ static const struct cli_option create_options[] = {
     { "subnets", "IDS", "two or three comma-separated subnet IDs in different zones (default: one subnet "
                         "from each of the first three zones)" },
     { "brokers", "N", "number of brokers, a multiple of the number of subnets (default: one per subnet)" },
-    { "instance-type", "TYPE", "broker instance type (default: kafka.m7g.large)" },
-    { "volume-gib", "N", "size of each broker's volume in GiB (default: 10)" },
+    { "instance-type", "TYPE", "broker instance type from `klamm types` (default: kafka.m7g.large)" },
+    { "volume-gib", "N", "size of each broker's volume in GiB; not for Express brokers (default: 10)" },
     { "throughput-mib", "N", "provisioned storage throughput of each broker in MiB/s (default: none)" },
+    { "storage-mode", "MODE", "LOCAL, or TIERED to let topics use the object store (default: LOCAL)" },
+    { "rebalancing", "STATUS",
+      "automatic rebalancing of Express brokers: ACTIVE or PAUSED (default: ACTIVE)" },
     { "kafka-version", "VERSION", "Kafka version (default: the latest in `klamm versions`)" },
     { "configuration", "NAME", "name or ARN of the configuration to apply (see `klamm config list`)" },
     { "revision", "N", "revision of the configuration (default: the latest)" },
@@ -27,6 +31,7 @@ static const struct cli_option create_options[] = {
     { "kms-key", "KEY",
       "ID, ARN or alias of the KMS key for encryption at rest (default: alias/aws/kafka, if klammd.yaml "
       "enables encryption_at_rest)" },
+    LOG_DELIVERY_OPTIONS,
     { "tag", "KEY=VALUE", "add a tag; can be repeated" },
     { "request", "FILE",
       "read the CreateClusterV2 request from a JSON file instead of using the options above" },
@@ -162,6 +167,22 @@ static int add_options(struct cli *c, json_t *provisioned)
     return code;
 }
 
+static int add_storage_options(struct cli *c, json_t *provisioned)
+{
+    const char *mode = args_get(c->args, "storage-mode"), *status = args_get(c->args, "rebalancing");
+    json_t *group = json_object_get(provisioned, "brokerNodeGroupInfo");
+
+    if ((mode && json_object_set_new(provisioned, "storageMode", json_string(mode))) ||
+        (status && json_object_set_new(provisioned, "rebalancing", json_pack("{s:s}", "status", status))))
+        return cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
+    if (!cli_is_express(cli_text(group, "instanceType")))
+        return CLI_OK;
+    if (args_get(c->args, "volume-gib") || args_get(c->args, "throughput-mib"))
+        return cli_fail(CLI_USAGE, "--volume-gib and --throughput-mib do not apply to Express brokers");
+    json_object_del(group, "storageInfo");
+    return CLI_OK;
+}
+
 /* What every request has; the lists are taken over. */
 static json_t *pack(struct cli *c, const char *version, int64_t brokers, int64_t gib, json_t *subnets,
                     json_t *tags)
@@ -180,7 +201,7 @@ static int request_of(struct cli *c, json_t **ret)
 {
     const char *version = args_get(c->args, "kafka-version");
     OWNED_MEM char *newest = NULL;
-    json_t *subnets = NULL, *tags = NULL;
+    json_t *subnets = NULL, *tags = NULL, *provisioned;
     int64_t brokers, gib = 10;
     struct why reason;
     int code = subnets_of(c, &subnets);
@@ -198,8 +219,13 @@ static int request_of(struct cli *c, json_t **ret)
         return code;
     }
     *ret = pack(c, version ? version : newest, brokers, gib, subnets, tags);
-    return *ret ? add_options(c, json_object_get(*ret, "provisioned"))
-                : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
+    if (!*ret)
+        return cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
+    provisioned = json_object_get(*ret, "provisioned");
+    code = add_storage_options(c, provisioned);
+    if (!code)
+        code = log_delivery_add(c, provisioned);
+    return code ? code : add_options(c, provisioned);
 }
 
 static int request_from(const char *path, const char *name, json_t **ret)
@@ -321,6 +347,9 @@ static int describe(struct cli *c)
         { "maximum brokers", "klammAutoscaling.maxBrokers" },
         { "instance type", "provisioned.brokerNodeGroupInfo.instanceType" },
         { "volume GiB", "provisioned.brokerNodeGroupInfo.storageInfo.ebsStorageInfo.volumeSize" },
+        { "storage mode", "provisioned.storageMode" },
+        { "rebalancing", "provisioned.rebalancing.status" },
+        { "broker logs", "brokerLogs" },
         { "client to broker", "provisioned.encryptionInfo.encryptionInTransit.clientBroker" },
         { "client access", "access" },
         { "encryption at rest", "atRest" },
@@ -345,6 +374,7 @@ static int describe(struct cli *c)
         json_object_set_new(info, "health", cli_health_text(c, arn));
         json_object_set_new(info, "atRest", encrypt_summarize(c, arn));
         json_object_set_new(info, "firewall", security_group_summarize(c, arn));
+        json_object_set_new(info, "brokerLogs", log_delivery_summarize(info));
         print_fields(fields, info);
     }
     json_decref(info);

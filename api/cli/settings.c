@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "api/cli/follow.h"
+#include "api/cli/log_delivery.h"
 #include "api/cli/print.h"
 #include "api/rest/policy.h"
 #include "common/fs.h"
@@ -13,8 +14,8 @@ static const struct cli_option monitor_options[] = {
       "monitoring level: DEFAULT, PER_BROKER, PER_TOPIC_PER_BROKER or PER_TOPIC_PER_PARTITION" },
     { "jmx-exporter", "SWITCH", "on or off: Prometheus exporter for Kafka metrics" },
     { "node-exporter", "SWITCH", "on or off: Prometheus exporter for host metrics" },
-    { "log-group", "NAME", "deliver broker logs to this existing CloudWatch Logs group" },
-    { "no-log-group", NULL, "stop delivering broker logs to a log group" },
+    LOG_DELIVERY_OPTIONS,
+    LOG_DELIVERY_STOP_OPTIONS,
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
@@ -51,20 +52,6 @@ static int add_exporter(struct cli *c, const char *option, const char *member, j
     return CLI_OK;
 }
 
-static int add_log_group(struct cli *c, json_t *body)
-{
-    const char *group = args_get(c->args, "log-group");
-    bool is_off = args_get(c->args, "no-log-group") != NULL;
-
-    if (group && is_off)
-        return cli_fail(CLI_USAGE, "specify either --log-group or --no-log-group, not both");
-    if (group || is_off)
-        json_object_set_new(body, "loggingInfo",
-                            json_pack("{s:{s:{s:b, s:s*}}}", "brokerLogs", "cloudWatchLogs", "enabled",
-                                      !is_off, "logGroup", group));
-    return CLI_OK;
-}
-
 static int monitor(struct cli *c)
 {
     json_t *body = json_object();
@@ -73,12 +60,14 @@ static int monitor(struct cli *c)
     if (!code)
         code = add_exporter(c, "node-exporter", "nodeExporter", body);
     if (!code)
-        code = add_log_group(c, body);
+        code = log_delivery_add(c, body);
+    if (!code)
+        code = log_delivery_keep_others(c, body);
     if (args_get(c->args, "level"))
         json_object_set_new(body, "enhancedMonitoring", json_string(args_get(c->args, "level")));
     if (!code && !json_object_size(body))
         code = cli_fail(CLI_USAGE, "specify at least one of --level, --jmx-exporter, --node-exporter, "
-                                   "--log-group and --no-log-group");
+                                   "--log-group, --no-log-group, --log-bucket and --no-log-bucket");
     if (!code)
         return follow_update(c, "PUT", "/v1/clusters/%s/monitoring", body);
     json_decref(body);
@@ -151,7 +140,7 @@ const struct cli_command cli_settings_commands[] = {
       "Calls UpdateClusterKafkaVersion. Run `klamm versions --for CLUSTER` to list the versions that you can "
       "upgrade to.", 2, 2, upgrade_options, false,
       upgrade },
-    { "cluster monitor", "CLUSTER", "set the monitoring level, exporters and log group",
+    { "cluster monitor", "CLUSTER", "set the monitoring level, exporters and log delivery",
       "When the exporters are on, every broker and controller serves /metrics on port 11001 (Kafka metrics) "
       "and port 11002 (host metrics).", 1, 1,
       monitor_options, false, monitor },

@@ -141,6 +141,21 @@ static int set_throughput(struct cli *c)
                                    "volumeThroughput", off ? NULL : json_integer(mib)));
 }
 
+static int enable_tiering(struct cli *c)
+{
+    return follow_update(c, "PUT", "/v1/clusters/%s/storage", json_pack("{s:s}", "storageMode", "TIERED"));
+}
+
+static int set_rebalancing(struct cli *c)
+{
+    const char *status = c->args->positional[1];
+
+    if (strcmp(status, "ACTIVE") != 0 && strcmp(status, "PAUSED") != 0)
+        return cli_fail(CLI_USAGE, "STATUS: '%s' must be ACTIVE or PAUSED", status);
+    return follow_update(c, "PUT", "/v1/clusters/%s/rebalancing",
+                         json_pack("{s:{s:s}}", "rebalancing", "status", status));
+}
+
 static int scale(struct cli *c)
 {
     json_t *more;
@@ -251,6 +266,13 @@ const struct cli_command cli_update_commands[] = {
       "The instance type must be kafka.m5.4xlarge, kafka.m7g.2xlarge or larger, and the brokers' nodes must "
       "have enough free storage throughput (see `klamm node list`).",
       1, 1, throughput_options, false, set_throughput },
+    { "cluster tier", "CLUSTER", "enable tiered storage",
+      "Sets the storage mode to TIERED with a rolling restart. Topics with remote.storage.enable=true then "
+      "keep their older records in the object store that klammd.yaml names. The mode cannot be set back to "
+      "LOCAL.",
+      1, 1, follow_options, false, enable_tiering },
+    { "cluster balancing", "CLUSTER STATUS", "pause or resume automatic rebalancing of Express brokers",
+      "Calls UpdateRebalancing. STATUS is ACTIVE or PAUSED.", 2, 2, follow_options, false, set_rebalancing },
     { "cluster scale", "CLUSTER", "add or remove brokers",
       "You can add one or more brokers per zone, or remove one broker per zone. Existing partitions are "
       "rebalanced onto new brokers. Brokers are drained before they are removed; if draining is impossible, "

@@ -260,7 +260,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammUpdateCluster": "cluster update", "KlammVerifyCluster": "cluster verify", "KlammDescribeVerification": "cluster verify",
     "KlammCreateMetricsToken": "metrics add-token", "KlammListMetricsTokens": "metrics tokens",
     "KlammDeleteMetricsToken": "metrics revoke",
-    "KlammReadLogs": "logs",
+    "KlammReadLogs": "logs", "UpdateRebalancing": "cluster balancing",
     "KlammListHealth": "health", "KlammDescribeFigures": "figures", "KlammDescribeTop": "top",
     "KlammEncryptCluster": "cluster encrypt", "KlammDescribeEncryption": "cluster encrypt",
     "KlammDescribeRebalance": "rebalance", "KlammCancelRebalance": "rebalance", "KlammCancelOperation": "operation cancel",
