@@ -2,8 +2,10 @@
 /** create - the dialog that creates a cluster. By default, the cluster requires IAM authentication and encrypts all traffic and data. */
 import { begin, planView } from "./act.js";
 import { all, call, get } from "./api.js";
+import { buildLoggingInfo, destinationFields } from "./destinations.js";
 import { h } from "./dom.js";
 import { accessOf, exposureNote } from "./exposure.js";
+import { isExpress } from "./express.js";
 import { LEGACY_VERSION_HINT, versionLabel } from "./format.js";
 import { quoted, value } from "./text.js";
 import { facts, field, say, select } from "./ui.js";
@@ -54,18 +56,28 @@ async function loadOffers() {
 /** A name such as 4.1.x or 4.1.x.kraft, which selects the same release as 4.1.0. @param {string} name */
 const isAlias = (name) => parseInt(name, 10) >= 4 && name.includes(".x");
 
-/** @param {Offers} offers */
-function brokerFields({ subnets, versions, types, configurations }) {
+/** @param {string} type the chosen instance type */
+function storageFields(type) {
+  if (isExpress(type)) {
+    return h("div.pair", { key: "express" }, select("Automatic rebalancing", { name: "rebalancing" }, [["ACTIVE", "Active"], ["PAUSED", "Paused"]], "ACTIVE"),
+      h("p.hint", null, "Express brokers keep their records in the object store, so there is no storage size to choose."));
+  }
+  return h("div.pair", { key: "volumes" }, field("Storage per broker (GiB)", { name: "gib", type: "number", min: 1, max: 16384, value: "10", required: true }, "You can increase it later, but not reduce it."),
+    select("Storage mode", { name: "storageMode" }, [["LOCAL", "Local"], ["TIERED", "Tiered"]], "LOCAL", "Tiered lets topics keep older records in the object store."));
+}
+
+/** @param {Offers} offers @param {string} type the chosen instance type @param {(e: Event) => void} onchange of that type */
+function brokerFields({ subnets, versions, types, configurations }, type, onchange) {
   const chosen = [...new Map(subnets.map((s) => [s.availabilityZone, s])).values()].slice(0, 3);
   return [field("Name", { name: "name", required: true, maxlength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9\\-]*", autofocus: true }, "Letters, digits and hyphens."),
     h("div.pair", null, field("Brokers", { name: "brokers", type: "number", min: 1, value: String(chosen.length), required: true }, "A multiple of the number of subnets."),
-      field("Storage per broker (GiB)", { name: "gib", type: "number", min: 1, max: 16384, value: "10", required: true }, "You can increase it later, but not reduce it."),
-      types ? select("Instance type", { name: "type" }, types.map((/** @type {any} */ t) => [t.instanceType, `${t.instanceType.replace("kafka.", "")}: ${t.vcpus} vCPUs, ${t.memoryGiB} GiB`]), DEFAULT_TYPE)
-        : field("Instance type", { name: "type", value: DEFAULT_TYPE, required: true }),
+      types ? select("Instance type", { name: "type", onchange }, types.map((/** @type {any} */ t) => [t.instanceType, `${t.instanceType.replace("kafka.", "")}: ${t.vcpus} vCPUs, ${t.memoryGiB} GiB`]), DEFAULT_TYPE)
+        : field("Instance type", { name: "type", value: DEFAULT_TYPE, required: true, oninput: onchange }),
       select("Kafka version", { name: "version" }, versions.map((v) => v.version).filter((v) => !isAlias(v)).reverse().map((v) => [v, versionLabel(v)]), undefined, LEGACY_VERSION_HINT),
       configurations?.length > 0 && select("Configuration", { name: "configuration" }, [["", "klamm's defaults"],
         ...configurations.map((/** @type {any} */ c) => [`${c.arn} ${c.latestRevision.revision}`, `${c.name}, revision ${c.latestRevision.revision}`])]),
       select("Detail of metrics", { name: "level" }, LEVELS)),
+    storageFields(type),
     choices("Subnets", subnets.map((s) => checkbox("subnet", s.subnetId, s.subnetId, `${s.availabilityZone}, ${s.cidrBlock}`, chosen.includes(s))))];
 }
 
@@ -102,7 +114,8 @@ function provisionedOf(f) {
     kafkaVersion: value(f, "version"), numberOfBrokerNodes: Number(f.get("brokers")), enhancedMonitoring: value(f, "level"),
     configurationInfo: arn ? { arn, revision: Number(revision) } : undefined,
     brokerNodeGroupInfo: { instanceType: value(f, "type"), clientSubnets: listOf(f, "subnet"), securityGroups: groups.length ? groups : undefined,
-      storageInfo: { ebsStorageInfo: { volumeSize: Number(f.get("gib")) } } },
+      storageInfo: f.has("gib") ? { ebsStorageInfo: { volumeSize: Number(f.get("gib")) } } : undefined },
+    storageMode: f.get("storageMode") || undefined, rebalancing: f.has("rebalancing") ? { status: f.get("rebalancing") } : undefined, loggingInfo: buildLoggingInfo(f),
     clientAuthentication: { sasl: { iam: method("iam"), scram: method("scram") }, unauthenticated: method("unauthenticated"),
       tls: authorities.length ? { enabled: true, certificateAuthorityArnList: authorities } : undefined },
     encryptionInfo: { encryptionInTransit: { clientBroker: value(f, "transport"), inCluster: value(f, "inCluster") === "true" },
@@ -123,7 +136,10 @@ function review(plan, f, { keys }) {
 export async function createCluster(ctx) {
   const offers = await loadOffers().catch((e) => say("bad", `Cannot create a cluster: ${e.message}`));
   if (!offers) return;
-  begin({ title: "Create a cluster", verb: "Create cluster", fields: () => [brokerFields(offers), securityFields(offers)].flat(),
+  let type = DEFAULT_TYPE, redraw = () => {};
+  const chooseType = (/** @type {Event} */ e) => { type = /** @type {HTMLInputElement} */ (e.target).value.trim(); redraw(); };
+  begin({ title: "Create a cluster", verb: "Create cluster", redraws: (draw) => { redraw = draw; },
+    fields: () => [brokerFields(offers, type, chooseType), securityFields(offers), h("h3.section", null, "Broker log delivery"), destinationFields()].flat(),
     wish: (f) => ({ method: "POST", target: "/api/v2/clusters", body: { clusterName: value(f, "name"), provisioned: provisionedOf(f) } }),
     plan: (plan, f) => review(plan, f, offers),
     command: (f) => `aws kafka create-cluster-v2 --cluster-name ${value(f, "name")} --provisioned ${quoted(JSON.stringify(provisionedOf(f)).replace(/"([a-z])(\w*)":/g, (_, first, rest) => `"${first.toUpperCase()}${rest}":`))}`,

@@ -2,7 +2,9 @@
 /** settings - what a cluster's brokers run: Kafka's version, the instance type, the configuration. All that is chosen changes by one roll. */
 import { begin } from "../act.js";
 import { all, get, target } from "../api.js";
+import { destinationsCard } from "../destinations.js";
 import { h } from "../dom.js";
+import { isExpress, rebalancingCard } from "../express.js";
 import { count, versionLabel } from "../format.js";
 import { fromBase64, quoted, slug, value } from "../text.js";
 import { asCommands, card, code, facts, note } from "../ui.js";
@@ -66,7 +68,7 @@ function change(ctx) {
   if (!revisions.some(([id]) => id === has)) revisions.unshift([has, has ? "current configuration" : "none"]);
   begin({ title: `Edit the settings of ${ctx.name}`, verb: "Apply changes",
     fields: () => [choice("version", "Kafka version", [software.kafkaVersion, ...versions].map((v) => [v, versionLabel(v)]), software.kafkaVersion, versions.length ? "You cannot downgrade after an upgrade." : "This is the latest version."),
-      choice("type", "Instance type", types.length ? types.map((/** @type {any} */ t) => [t.instanceType, typeText(t)]) : [[type, type]], type), choice("configuration", "Configuration", revisions, has),
+      choice("type", "Instance type", types.length ? types.filter((/** @type {any} */ t) => isExpress(t.instanceType) === isExpress(type)).map((/** @type {any} */ t) => [t.instanceType, typeText(t)]) : [[type, type]], type), choice("configuration", "Configuration", revisions, has),
       h("p.hint", null, "All changes are applied together in one rolling restart.")],
     wish: (f) => wish(ctx, f), command: (f) => command(ctx, f), done: ctx.reload });
 }
@@ -83,6 +85,8 @@ export const settings = {
       card("Broker settings", facts([["Kafka version", software.kafkaVersion, versions.length ? `${versions[versions.length - 1]} is available` : "latest version"],
         ["Instance type", type.replace("kafka.", ""), t && `${t.vcpus} vCPUs, ${t.memoryGiB} GiB of memory`], ["Recommended partitions per broker", t ? `up to ${count(t.partitionsRecommended)}` : "–", t && `hard limit: ${count(t.partitionsMax)}`],
         ["Configuration", c ? h("a", { href: configurationHref(c.name) }, c.name) : software.configurationArn ? "name unavailable" : "none", software.configurationArn ? `revision ${software.configurationRevision}` : "klamm's defaults"]]), { key: "run" }),
+      rebalancingCard(ctx, cluster),
+      !cluster.serverless && destinationsCard(ctx, cluster),
       software.configurationArn && card("Properties", h("div.stack.tight", null, newest > software.configurationRevision && h("p.small", null, `The cluster uses revision ${software.configurationRevision}. Revision ${newest} is available.`), code(ctx.ui.text || "# none", "properties")), { key: "properties" }),
       asCommands({ klamm: `klamm cluster update ${ctx.name} --version ${versions[versions.length - 1] || software.kafkaVersion} --type ${type}\nklamm versions --for ${ctx.name}\nklamm types`,
         aws: [`aws kafka update-cluster-kafka-version --cluster-arn ${ctx.arn} \\`, `  --current-version ${cluster.currentVersion} --target-kafka-version ${versions[versions.length - 1] || software.kafkaVersion}`].join("\n"),

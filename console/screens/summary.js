@@ -7,6 +7,7 @@ import { connectionBox } from "../connect.js";
 import { h } from "../dom.js";
 import { encryptionBadge, encryptionOf } from "../encryption.js";
 import { exposureNote } from "../exposure.js";
+import { isExpress, storageFact } from "../express.js";
 import { figuresOf } from "../figures.js";
 import { firewallFact, firewallNote, firewallOf } from "../firewall.js";
 import { many } from "../format.js";
@@ -70,7 +71,10 @@ function commands(c) {
     aws: `aws kafka describe-cluster-v2 --cluster-arn ${c.clusterArn}\naws kafka get-bootstrap-brokers --cluster-arn ${c.clusterArn}`,
     Terraform: c.serverless ? serverlessResource(c) : [`resource "aws_msk_cluster" "${slug(c.clusterName)}" {`, `  cluster_name           = "${c.clusterName}"`, `  kafka_version          = "${p.currentBrokerSoftwareInfo.kafkaVersion}"`,
       `  number_of_broker_nodes = ${p.numberOfBrokerNodes}`, "  broker_node_group_info {", `    instance_type   = "${g.instanceType}"`, `    client_subnets  = ${JSON.stringify(g.clientSubnets)}`,
-      `    security_groups = ${JSON.stringify(g.securityGroups || [])}`, "    storage_info {", "      ebs_storage_info {", `        volume_size = ${g.storageInfo?.ebsStorageInfo?.volumeSize}`, "      }", "    }", "  }", "}",
+      `    security_groups = ${JSON.stringify(g.securityGroups || [])}`,
+      ...(isExpress(g.instanceType) ? [] : ["    storage_info {", "      ebs_storage_info {", `        volume_size = ${g.storageInfo?.ebsStorageInfo?.volumeSize}`, "      }", "    }"]), "  }",
+      ...(p.storageMode === "TIERED" && !isExpress(g.instanceType) ? ['  storage_mode = "TIERED"'] : []),
+      ...(p.rebalancing ? ["  rebalancing {", `    status = "${p.rebalancing.status}"`, "  }"] : []), "}",
       "", `# terraform import aws_msk_cluster.${slug(c.clusterName)} ${c.clusterArn}`].join("\n"),
   };
 }
@@ -99,7 +103,7 @@ export const summary = {
       exposureNote(p),
       firewallNote(ctx.data.firewall),
       h("section.card", { key: "health", "aria-label": "Health" }, h("div.body.stack", null, health && healthLine(health),
-        facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")} in ${many(zones, "zone")}${c.klammAutoscaling ? `, scales from ${c.klammAutoscaling.minBrokers} to ${c.klammAutoscaling.maxBrokers}` : ""}`], ["Kafka version", p.currentBrokerSoftwareInfo.kafkaVersion], ["Storage", `${p.brokerNodeGroupInfo.storageInfo?.ebsStorageInfo?.volumeSize} GiB`, "per broker"],
+        facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")} in ${many(zones, "zone")}${c.klammAutoscaling ? `, scales from ${c.klammAutoscaling.minBrokers} to ${c.klammAutoscaling.maxBrokers}` : ""}`], ["Kafka version", p.currentBrokerSoftwareInfo.kafkaVersion], storageFact(p),
           ["Encryption", encryption[p.encryptionInfo?.encryptionInTransit?.clientBroker] || "–"], ["Data at rest", encryptionBadge(ctx.data.atRest.state)], firewallFact(ctx.data.firewall), ["Created", when(c.creationTime)]]))),
       running && card("Operation in progress", runningOperation(running, ctx), { key: "running" }),
       h("div.row.apart", { key: "range" }, h("h2", null, "Metrics"), rangePicker(ctx)),
