@@ -112,12 +112,40 @@ type Throughput struct {
 	MiB     int64 `json:"volumeThroughput,omitempty"`
 }
 
+// VolumeGiB returns the size of each volume, or 0 for Express brokers.
+func (s *Storage) VolumeGiB() int64 {
+	if s == nil {
+		return 0
+	}
+	return s.EBS.VolumeSize
+}
+
 // ThroughputMiB returns the provisioned MiB/s, or 0 if provisioned throughput is disabled.
 func (s *Storage) ThroughputMiB() int64 {
-	if t := s.EBS.Throughput; t != nil && t.Enabled {
-		return t.MiB
+	if s == nil || s.EBS.Throughput == nil || !s.EBS.Throughput.Enabled {
+		return 0
 	}
-	return 0
+	return s.EBS.Throughput.MiB
+}
+
+// Rebalancing is the automatic rebalancing of Express brokers.
+type Rebalancing struct {
+	Status string `json:"status"`
+}
+
+// Logging has the destinations of the broker logs.
+type Logging struct {
+	Broker struct {
+		CloudWatch struct {
+			Enabled bool   `json:"enabled"`
+			Group   string `json:"logGroup,omitempty"`
+		} `json:"cloudWatchLogs"`
+		S3 struct {
+			Enabled bool   `json:"enabled"`
+			Bucket  string `json:"bucket,omitempty"`
+			Prefix  string `json:"prefix,omitempty"`
+		} `json:"s3"`
+	} `json:"brokerLogs"`
 }
 
 // Provisioned is the part of a cluster that has brokers.
@@ -130,11 +158,27 @@ type Provisioned struct {
 	Configuration  *Configuration  `json:"configurationInfo,omitempty"`
 	Monitoring     string          `json:"enhancedMonitoring,omitempty"`
 	OpenMonitoring *OpenMonitoring `json:"openMonitoring,omitempty"`
+	Logging        *Logging        `json:"loggingInfo,omitempty"`
+	StorageMode    string          `json:"storageMode,omitempty"`
+	Rebalancing    *Rebalancing    `json:"rebalancing,omitempty"`
 	Software       *struct {
 		KafkaVersion  string `json:"kafkaVersion"`
 		Configuration string `json:"configurationArn"`
 		Revision      int64  `json:"configurationRevision"`
 	} `json:"currentBrokerSoftwareInfo,omitempty"`
+}
+
+// IsExpress reports whether the brokers are Express brokers.
+func (p *Provisioned) IsExpress() bool {
+	return strings.HasPrefix(p.Group.InstanceType, "express.")
+}
+
+// RebalancingStatus is empty for Standard brokers.
+func (p *Provisioned) RebalancingStatus() string {
+	if p.Rebalancing == nil {
+		return ""
+	}
+	return p.Rebalancing.Status
 }
 
 // NewCluster is the body of CreateClusterV2.

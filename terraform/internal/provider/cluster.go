@@ -46,6 +46,10 @@ func (r *clusterResource) request(ctx context.Context, m *clusterModel, diags *d
 	p.Encryption = encryptionWanted(ctx, m.Encryption, diags)
 	p.Configuration = configurationWanted(ctx, m.Configuration, diags)
 	p.Monitoring, p.OpenMonitoring = monitoringWanted(ctx, m.Monitoring, diags)
+	p.Logging, p.StorageMode = requestLogging(ctx, m.Logging, diags), m.StorageMode.ValueString()
+	if known(m.Rebalancing) {
+		p.Rebalancing = &client.Rebalancing{Status: m.Rebalancing.ValueString()}
+	}
 	if !m.SubnetIDs.IsNull() && !m.SubnetIDs.IsUnknown() {
 		p.Group.Subnets = texts(ctx, m.SubnetIDs, diags)
 	}
@@ -68,7 +72,9 @@ func (r *clusterResource) complete(ctx context.Context, p *client.Provisioned) e
 	if p.Brokers == 0 {
 		p.Brokers = int64(len(p.Group.Subnets))
 	}
-	if p.Group.Storage.EBS.VolumeSize == 0 {
+	if p.IsExpress() && *p.Group.Storage == (client.Storage{}) {
+		p.Group.Storage = nil
+	} else if p.Group.Storage.EBS.VolumeSize == 0 {
 		p.Group.Storage.EBS.VolumeSize = 10
 	}
 	return err

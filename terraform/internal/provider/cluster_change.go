@@ -27,7 +27,7 @@ func known(v attr.Value) bool { return !v.IsNull() && !pending(v) }
 func changesOf(ctx context.Context, now *client.Cluster, m *clusterModel, diags *diag.Diagnostics) []change {
 	var ret []change
 	p := &now.Provisioned
-	if known(m.VolumeSize) && m.VolumeSize.ValueInt64() > p.Group.Storage.EBS.VolumeSize {
+	if known(m.VolumeSize) && m.VolumeSize.ValueInt64() > p.Group.Storage.VolumeGiB() {
 		ret = append(ret, change{"PUT", "/v1/clusters/{}/storage", map[string]any{"volumeSizeGB": m.VolumeSize.ValueInt64()}})
 	}
 	// The throughput must be valid for the instance type at all times: lower it before the type changes, raise it after.
@@ -40,6 +40,15 @@ func changesOf(ctx context.Context, now *client.Cluster, m *clusterModel, diags 
 		ret = append(ret, change{"PUT", "/v1/clusters/{}/monitoring",
 			map[string]any{"enhancedMonitoring": level, "openMonitoring": open}})
 	}
+	if known(m.Logging) && !m.Logging.Equal(readLogging(p.Logging)) {
+		ret = append(ret, change{"PUT", "/v1/clusters/{}/monitoring",
+			map[string]any{"loggingInfo": requestLogging(ctx, m.Logging, diags)}})
+	}
+	// The status decides whether partitions move when the broker count changes.
+	if known(m.Rebalancing) && m.Rebalancing.ValueString() != p.RebalancingStatus() {
+		ret = append(ret, change{"PUT", "/v1/clusters/{}/rebalancing",
+			map[string]any{"rebalancing": client.Rebalancing{Status: m.Rebalancing.ValueString()}}})
+	}
 	count := m.BrokerCount.ValueInt64()
 	if known(m.BrokerCount) && count < p.Brokers {
 		// One a zone goes at a time.
@@ -47,6 +56,10 @@ func changesOf(ctx context.Context, now *client.Cluster, m *clusterModel, diags 
 	}
 	if roll := rollOf(ctx, p, m, diags); len(roll) > 0 {
 		ret = append(ret, change{"PATCH", "/klamm/v1/clusters/{}", roll})
+	}
+	// Tiered storage may need the new instance type or Kafka version.
+	if known(m.StorageMode) && m.StorageMode.ValueString() != p.StorageMode {
+		ret = append(ret, change{"PUT", "/v1/clusters/{}/storage", map[string]any{"storageMode": m.StorageMode.ValueString()}})
 	}
 	if known(m.Throughput) && throughput > p.Group.Storage.ThroughputMiB() {
 		ret = append(ret, changeThroughput(throughput))
@@ -70,6 +83,7 @@ func keepIndependent(all []change) []change {
 	for _, c := range all {
 		switch {
 		case c.in["provisionedThroughput"] != nil && (earlier["volumeSizeGB"] || earlier["targetInstanceType"]):
+		case c.in["storageMode"] == "TIERED" && (earlier["targetKafkaVersion"] || earlier["targetInstanceType"]):
 		case c.in["targetInstanceType"] != nil && earlier["provisionedThroughput"]:
 			ret = append(ret, change{"PUT", "/klamm/v1/clusters/{}/restart", map[string]any{}})
 		default:

@@ -89,6 +89,13 @@ func configurationOf(p *client.Provisioned) types.Object {
 		"revision": types.Int64Value(p.Software.Revision)})
 }
 
+func readVolumeSize(p *client.Provisioned) types.Int64 {
+	if p.IsExpress() {
+		return types.Int64Null()
+	}
+	return types.Int64Value(p.Group.Storage.VolumeGiB())
+}
+
 // show makes the model what the cluster is. The size that was asked for stays while volumes have that or more.
 func (m *clusterModel) show(s *session, c *client.Cluster, bootstrap map[string]string) {
 	p := &c.Provisioned
@@ -100,6 +107,8 @@ func (m *clusterModel) show(s *session, c *client.Cluster, bootstrap map[string]
 	m.Authentication, m.Encryption = authenticationOf(p.Authentication), keepKeyName(encryptionOf(p.Encryption), m.Encryption)
 	m.Monitoring, m.Configuration = monitoringOf(p), configurationOf(p)
 	m.Connectivity = connectivityOf(&p.Group)
+	m.Logging = readLogging(p.Logging)
+	m.StorageMode, m.Rebalancing = textOrNull(p.StorageMode), textOrNull(p.RebalancingStatus())
 	m.Tags, m.TagsAll = s.ownTags(c.Tags, m.Tags), mapOf(c.Tags, types.MapValueMust(types.StringType, nil))
 	m.Bootstrap = bootstrapValue(bootstrap)
 	if p.Software != nil {
@@ -109,7 +118,7 @@ func (m *clusterModel) show(s *session, c *client.Cluster, bootstrap map[string]
 		m.DeletionProtection = types.BoolValue(true)
 	}
 	m.Throughput = types.Int64Value(p.Group.Storage.ThroughputMiB())
-	m.ActualVolumeSize = types.Int64Value(p.Group.Storage.EBS.VolumeSize)
+	m.ActualVolumeSize = readVolumeSize(p)
 	if m.VolumeSize.IsNull() || m.VolumeSize.IsUnknown() || m.VolumeSize.ValueInt64() > m.ActualVolumeSize.ValueInt64() {
 		m.VolumeSize = m.ActualVolumeSize
 	}
@@ -129,9 +138,6 @@ func (r *clusterResource) read(ctx context.Context, m *clusterModel, diags *diag
 		if addresses, err = r.api.Bootstrap(ctx, c.ARN); failed(diags, err, "Cannot read the bootstrap brokers of cluster %s", c.Name) {
 			return false
 		}
-	}
-	if c.Provisioned.Group.Storage == nil {
-		c.Provisioned.Group.Storage = new(client.Storage)
 	}
 	m.show(r.api, c, addresses)
 	return true

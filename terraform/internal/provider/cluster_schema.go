@@ -34,10 +34,13 @@ type clusterModel struct {
 	SubnetIDs          types.Set      `tfsdk:"subnet_ids"`
 	VolumeSize         types.Int64    `tfsdk:"volume_size_gib"`
 	Throughput         types.Int64    `tfsdk:"storage_throughput_mib"`
+	StorageMode        types.String   `tfsdk:"storage_mode"`
+	Rebalancing        types.String   `tfsdk:"rebalancing"`
 	Authentication     types.Object   `tfsdk:"authentication"`
 	Encryption         types.Object   `tfsdk:"encryption"`
 	Configuration      types.Object   `tfsdk:"configuration"`
 	Monitoring         types.Object   `tfsdk:"monitoring"`
+	Logging            types.Object   `tfsdk:"logging"`
 	Connectivity       types.Object   `tfsdk:"connectivity"`
 	Tags               types.Map      `tfsdk:"tags"`
 	TagsAll            types.Map      `tfsdk:"tags_all"`
@@ -142,7 +145,8 @@ func timeoutsAttribute(ctx context.Context) schema.Attribute {
 func (r *clusterResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a Kafka cluster, with brokers and controllers spread across availability " +
-			"zones.\n\nAn `apply` restarts each broker at most once. Brokers restart one at a time, and only while " +
+			"zones.\n\nAn `apply` restarts each broker at most once, and once more if it enables tiered storage. " +
+			"Brokers restart one at a time, and only while " +
 			"all replicas are in sync. Changing `name` replaces the cluster; other changes are made in " +
 			"place.\n\n`terraform plan` sends each change to klammd as a dry run. The plan reports invalid changes, " +
 			"the brokers that will restart, the amount of data to copy and the estimated duration.",
@@ -158,7 +162,7 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 		"kafka_version": kept("Apache Kafka version, as listed by `klamm versions`. Default: the latest. You can upgrade " +
 			"in place, but not downgrade."),
 		"instance_type": kept("Broker instance type. Each type has the same vCPUs and memory as in Amazon MSK. Default: " +
-			"`kafka.m7g.large`."),
+			"`kafka.m7g.large`. An `express.*` type selects Express brokers; you cannot change between those and other types."),
 		"broker_count": schema.Int64Attribute{Optional: true, Computed: true,
 			MarkdownDescription: "Number of brokers. Must be a multiple of the number of subnets. Default: one per subnet. " +
 				"Partitions are rebalanced onto added brokers, and moved off brokers before they are removed.",
@@ -171,7 +175,8 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 			PlanModifiers: []planmodifier.Set{setplanmodifier.UseStateForUnknown()}},
 		"volume_size_gib": schema.Int64Attribute{Optional: true, Computed: true,
 			MarkdownDescription: "Minimum size of each broker's volume, in GiB. Default: 10. Growth beyond this size, " +
-				"whether automatic or manual, is not reported as drift. `actual_volume_size_gib` has the current size.",
+				"whether automatic or manual, is not reported as drift. `actual_volume_size_gib` has the current size. " +
+				"Omit it for Express brokers.",
 			Validators:    []validator.Int64{int64validator.Between(1, 16384)},
 			PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
 		"storage_throughput_mib": schema.Int64Attribute{Optional: true, Computed: true,
@@ -179,6 +184,11 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 				"Requires `kafka.m5.4xlarge`, `kafka.m7g.2xlarge` or a larger instance type. If omitted, the current setting is kept.",
 			Validators:    []validator.Int64{int64validator.Any(int64validator.OneOf(0), int64validator.AtLeast(250))},
 			PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
+		"storage_mode": kept("`LOCAL`, or `TIERED` to let topics use the object store. Default: `LOCAL`. Changing it to `TIERED` "+
+			"causes a rolling restart and cannot be undone. Omit it for Express brokers.", stringvalidator.OneOf("LOCAL", "TIERED")),
+		"rebalancing": kept("Automatic rebalancing of Express brokers: `ACTIVE` or `PAUSED`. Default: `ACTIVE`. Null for "+
+			"other brokers.", stringvalidator.OneOf("ACTIVE", "PAUSED")),
+		"logging":        loggingAttribute(),
 		"authentication": authenticationAttribute(),
 		"encryption":     encryptionAttribute(),
 		"configuration": schema.SingleNestedAttribute{Optional: true, Computed: true,
@@ -202,7 +212,7 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 		"current_version": told("Version of the cluster's settings. It changes with every update, including updates made " +
 			"outside Terraform."),
 		"actual_volume_size_gib": schema.Int64Attribute{Computed: true,
-			MarkdownDescription: "Current size of each broker's volume, in GiB."},
+			MarkdownDescription: "Current size of each broker's volume, in GiB. Null for Express brokers."},
 		"bootstrap": bootstrapAttribute(),
 	}
 }

@@ -59,15 +59,17 @@ func listed(description string, members map[string]schema.Attribute) schema.Attr
 }
 
 type clusterData struct {
-	Name      types.String      `tfsdk:"name"`
-	ARN       types.String      `tfsdk:"arn"`
-	State     types.String      `tfsdk:"state"`
-	Version   types.String      `tfsdk:"kafka_version"`
-	Type      types.String      `tfsdk:"instance_type"`
-	Volume    types.Int64       `tfsdk:"volume_size_gib"`
-	Tags      map[string]string `tfsdk:"tags"`
-	Bootstrap types.Object      `tfsdk:"bootstrap"`
-	Brokers   []brokerData      `tfsdk:"brokers"`
+	Name        types.String      `tfsdk:"name"`
+	ARN         types.String      `tfsdk:"arn"`
+	State       types.String      `tfsdk:"state"`
+	Version     types.String      `tfsdk:"kafka_version"`
+	Type        types.String      `tfsdk:"instance_type"`
+	Volume      types.Int64       `tfsdk:"volume_size_gib"`
+	StorageMode types.String      `tfsdk:"storage_mode"`
+	Rebalancing types.String      `tfsdk:"rebalancing"`
+	Tags        map[string]string `tfsdk:"tags"`
+	Bootstrap   types.Object      `tfsdk:"bootstrap"`
+	Brokers     []brokerData      `tfsdk:"brokers"`
 }
 
 type brokerData struct {
@@ -88,7 +90,9 @@ func newClusterData() datasource.DataSource {
 			"state":           answered("State of the cluster. `ACTIVE` means that it is running and no operation is in progress."),
 			"kafka_version":   answered("Apache Kafka version."),
 			"instance_type":   answered("Broker instance type."),
-			"volume_size_gib": answeredNumber("Current size of each broker's volume, in GiB."),
+			"volume_size_gib": answeredNumber("Current size of each broker's volume, in GiB. Null for Express brokers."),
+			"storage_mode":    answered("Storage mode: `LOCAL` or `TIERED`."),
+			"rebalancing":     answered("Automatic rebalancing of Express brokers: `ACTIVE` or `PAUSED`. Null for other brokers."),
 			"tags":            schema.MapAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "Tags of the cluster."},
 			"bootstrap": schema.SingleNestedAttribute{Computed: true, Attributes: addresses,
 				MarkdownDescription: "The `bootstrap.servers` value for each listener."},
@@ -113,7 +117,8 @@ func readClusterData(ctx context.Context, s *session, m *clusterData) error {
 	}
 	brokers, err := s.Brokers(ctx, arn)
 	m.ARN, m.State, m.Type = types.StringValue(arn), types.StringValue(c.State), types.StringValue(c.Provisioned.Group.InstanceType)
-	m.Version, m.Volume = types.StringValue(c.Provisioned.Software.KafkaVersion), types.Int64Value(c.Provisioned.Group.Storage.EBS.VolumeSize)
+	m.Version, m.Volume = types.StringValue(c.Provisioned.Software.KafkaVersion), readVolumeSize(&c.Provisioned)
+	m.StorageMode, m.Rebalancing = textOrNull(c.Provisioned.StorageMode), textOrNull(c.Provisioned.RebalancingStatus())
 	m.Tags, m.Bootstrap, m.Brokers = c.Tags, bootstrapValue(addresses), []brokerData{}
 	for _, b := range brokers {
 		m.Brokers = append(m.Brokers, brokerData{types.Int64Value(b.ID), types.StringValue(b.Host), types.StringValue(b.Zone)})

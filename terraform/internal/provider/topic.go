@@ -43,7 +43,7 @@ func newTopic() resource.Resource {
 				MarkdownDescription: "Number of partitions. It can be increased, but not reduced."},
 			"replication_factor": schema.Int64Attribute{Optional: true, Computed: true,
 				MarkdownDescription: "Number of replicas of each partition. Default: one per availability zone. The topic " +
-					"stays available while new replicas are copied.",
+					"stays available while new replicas are copied. On Express brokers it is always 3.",
 				Validators:    []validator.Int64{int64validator.AtLeast(1)},
 				PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
 			"config": stringMap("Topic properties, such as `retention.ms`. Terraform does not change properties that " +
@@ -69,10 +69,16 @@ func zonesOf(ctx context.Context, s *session, cluster string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	if c.Provisioned.IsExpress() {
+		return expressReplicas, nil
+	}
 	return min(int64(len(c.Provisioned.Group.Subnets)), c.Provisioned.Brokers), nil
 }
 
 func createTopic(ctx context.Context, s *session, m *topicModel, diags *diag.Diagnostics) {
+	if checkExpressReplicas(ctx, s, m, diags); diags.HasError() {
+		return
+	}
 	t := topicOf(ctx, m, diags)
 	var err error
 	if t.Replicas == 0 {
@@ -153,6 +159,8 @@ func readTopic(ctx context.Context, s *session, m *topicModel, diags *diag.Diagn
 			}
 		}
 		keepSpelling(t.Configs, declared, sameTopicValue)
+	} else if _, there := t.Configs[tieredKey]; there && isExpress(ctx, s, m, diags) {
+		delete(t.Configs, tieredKey)
 	}
 	m.Config = mapOf(t.Configs, m.Config)
 	return true
@@ -175,7 +183,7 @@ func configsToSet(now, was map[string]string) map[string]*string {
 }
 
 func changeTopic(ctx context.Context, s *session, m, was *topicModel, dry bool, diags *diag.Diagnostics) error {
-	configs := configsToSet(textMap(ctx, m.Config, diags), textMap(ctx, was.Config, diags))
+	configs := listConfigChanges(ctx, s, m, was, diags)
 	partitions := m.Partitions.ValueInt64()
 	if partitions == was.Partitions.ValueInt64() {
 		partitions = 0
@@ -193,7 +201,7 @@ func changeTopic(ctx context.Context, s *session, m, was *topicModel, dry bool, 
 
 func updateTopic(ctx context.Context, s *session, m, was *topicModel, diags *diag.Diagnostics) {
 	if !failed(diags, changeTopic(ctx, s, m, was, false, diags), "Cannot update topic %s", m.Name.ValueString()) {
-		heard(ctx, s, m, configsToSet(textMap(ctx, m.Config, diags), textMap(ctx, was.Config, diags)), diags)
+		heard(ctx, s, m, listConfigChanges(ctx, s, m, was, diags), diags)
 	}
 }
 

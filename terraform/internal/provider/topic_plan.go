@@ -12,6 +12,7 @@ import (
 // returns the factor for a dry run, which is lower if the same apply may add the missing brokers.
 func replicasToTry(ctx context.Context, s *session, m *topicModel, diags *diag.Diagnostics) int64 {
 	wanted, at := m.Replicas.ValueInt64(), path.Root("replication_factor")
+	checkExpressReplicas(ctx, s, m, diags)
 	future, isPlanned := s.planned.cluster(m.Cluster.ValueString())
 	if known(future.brokers) && wanted > future.brokers.ValueInt64() {
 		diags.AddAttributeError(at, "Too few brokers for topic "+m.Name.ValueString(),
