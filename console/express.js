@@ -18,7 +18,7 @@ export function storageFact({ brokerNodeGroupInfo: group, storageMode }) {
 function setRebalancing(ctx, cluster, pauses) {
   const status = pauses ? "PAUSED" : "ACTIVE", verb = `${pauses ? "Pause" : "Resume"} automatic rebalancing`;
   begin({ title: `${verb} of ${ctx.name}`, verb,
-    fields: () => [h("p", null, pauses ? "Partitions will stay on their brokers until you move them." : "klamm will move partitions to keep the brokers balanced.")],
+    fields: () => [h("p", null, pauses ? "Existing partitions will not be moved to brokers that you add." : "Partitions will be rebalanced now, and whenever you add brokers.")],
     wish: () => ({ method: "PUT", target: target("/v1/clusters/{}/rebalancing", [ctx.arn]), body: { currentVersion: cluster.currentVersion, rebalancing: { status } } }),
     command: () => `klamm cluster balancing ${ctx.name} ${status}`, done: ctx.reload });
 }

@@ -234,7 +234,8 @@ static int types(struct cli *c)
     static const struct table_column columns[] = {
         { "TYPE", "instanceType" },       { "VCPUS", "vcpus" },
         { "MEMORY GIB", "memoryGiB" },    { "NETWORK MBPS", "networkMbps" },
-        { "PARTITIONS", "partitionsMax" }, { NULL, NULL },
+        { "PARTITIONS", "partitionsMax" }, { "CACHE GIB", "cacheGiB" },
+        { NULL, NULL },
     };
 
     return cli_list(c, "/klamm/v1/instance-types", "instanceTypes", columns);
@@ -250,6 +251,10 @@ const struct cli_command cli_info_commands[] = {
       operations },
     { "versions", "", "list the supported Kafka versions", NULL, 0, 0, versions_options, false,
       versions },
-    { "types", "", "list the broker instance types", NULL, 0, 0, NULL, false, types },
+    { "types", "", "list the broker instance types",
+      "Express types (express.*) keep their records in the object store and have no volume size to choose. "
+      "CACHE GIB is the disk space that each such broker uses. With -o json, they also show their throughput "
+      "limits.",
+      0, 0, NULL, false, types },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

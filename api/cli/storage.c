@@ -189,7 +189,22 @@ static void print_throughput(const json_t *answer)
     }
 }
 
-static void print_storage(const json_t *answer)
+/* False also if the caller may not describe the cluster. */
+static bool has_express_brokers(struct cli *c, const char *arn)
+{
+    OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", arn);
+    struct rest_refusal refusal;
+    json_t *answer = NULL;
+    bool is_express;
+
+    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
+        return false;
+    is_express = cli_is_express(cli_text(answer, "clusterInfo.provisioned.brokerNodeGroupInfo.instanceType"));
+    json_decref(answer);
+    return is_express;
+}
+
+static void print_storage(const json_t *answer, bool is_express)
 {
     static const struct table_column columns[] = {
         { "BROKER", "brokerId" }, { "NODE", "node" },    { "USED GIB", "used" },
@@ -201,7 +216,10 @@ static void print_storage(const json_t *answer)
 
     json_array_foreach(brokers, i, broker) add_texts(broker);
     print_table(columns, brokers);
-    print_scaling(json_object_get(answer, "autoScaling"));
+    if (is_express)
+        printf("Express brokers keep their records in the object store and use these volumes as a cache\n");
+    else
+        print_scaling(json_object_get(answer, "autoScaling"));
     print_throughput(answer);
 }
 
@@ -219,7 +237,7 @@ static int storage(struct cli *c)
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        print_storage(answer);
+        print_storage(answer, has_express_brokers(c, arn));
     json_decref(answer);
     return code;
 }

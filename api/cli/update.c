@@ -272,7 +272,9 @@ const struct cli_command cli_update_commands[] = {
       "LOCAL.",
       1, 1, follow_options, false, enable_tiering },
     { "cluster balancing", "CLUSTER STATUS", "pause or resume automatic rebalancing of Express brokers",
-      "Calls UpdateRebalancing. STATUS is ACTIVE or PAUSED.", 2, 2, follow_options, false, set_rebalancing },
+      "Calls UpdateRebalancing. STATUS is ACTIVE or PAUSED. While rebalancing is paused, existing partitions "
+      "are not moved to added brokers.",
+      2, 2, follow_options, false, set_rebalancing },
     { "cluster scale", "CLUSTER", "add or remove brokers",
       "You can add one or more brokers per zone, or remove one broker per zone. Existing partitions are "
       "rebalanced onto new brokers. Brokers are drained before they are removed; if draining is impossible, "
