@@ -1,4 +1,4 @@
-/* tiering_evict - performs what broker/tier/eviction.h chooses, on an Express broker. Owned by the reactor. */
+/* tiering_evict - performs what broker/tier/eviction.h chooses. Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_TIERING_EVICT_H
 #define KLAMM_BROKER_SERVER_TIERING_EVICT_H
 

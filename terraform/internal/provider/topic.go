@@ -159,7 +159,7 @@ func readTopic(ctx context.Context, s *session, m *topicModel, diags *diag.Diagn
 			}
 		}
 		keepSpelling(t.Configs, declared, sameTopicValue)
-	} else if _, there := t.Configs[tieredKey]; there && isExpress(ctx, s, m, diags) {
+	} else if _, there := t.Configs[tieredKey]; there && isExpress(ctx, s, m) {
 		delete(t.Configs, tieredKey)
 	}
 	m.Config = mapOf(t.Configs, m.Config)

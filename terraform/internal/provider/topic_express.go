@@ -14,15 +14,15 @@ const (
 	tieredKey       = "remote.storage.enable"
 )
 
-func isExpress(ctx context.Context, s *session, m *topicModel, diags *diag.Diagnostics) bool {
+// isExpress is false if the cluster cannot be read, because managing a topic does not require that permission.
+func isExpress(ctx context.Context, s *session, m *topicModel) bool {
 	c, err := s.Cluster(ctx, m.Cluster.ValueString())
-	return !isGone(err) && !failed(diags, err, "Cannot read the cluster of topic %s", m.Name.ValueString()) &&
-		c.Provisioned.IsExpress()
+	return err == nil && c.Provisioned.IsExpress()
 }
 
 // checkExpressReplicas refuses a factor that the brokers would replace, because every later plan would show a change.
 func checkExpressReplicas(ctx context.Context, s *session, m *topicModel, diags *diag.Diagnostics) {
-	if known(m.Replicas) && m.Replicas.ValueInt64() != expressReplicas && isExpress(ctx, s, m, diags) {
+	if known(m.Replicas) && m.Replicas.ValueInt64() != expressReplicas && isExpress(ctx, s, m) {
 		diags.AddAttributeError(path.Root("replication_factor"), "Invalid replication factor for topic "+m.Name.ValueString(),
 			fmt.Sprintf("Topics on Express brokers have %d replicas. Set replication_factor to %[1]d, or omit it.", expressReplicas))
 	}
@@ -31,7 +31,7 @@ func checkExpressReplicas(ctx context.Context, s *session, m *topicModel, diags 
 // listConfigChanges returns the properties to set or remove. Express brokers keep tieredKey when the map omits it.
 func listConfigChanges(ctx context.Context, s *session, m, was *topicModel, diags *diag.Diagnostics) map[string]*string {
 	changes := configsToSet(textMap(ctx, m.Config, diags), textMap(ctx, was.Config, diags))
-	if value, there := changes[tieredKey]; there && value == nil && isExpress(ctx, s, m, diags) {
+	if value, there := changes[tieredKey]; there && value == nil && isExpress(ctx, s, m) {
 		delete(changes, tieredKey)
 	}
 	return changes

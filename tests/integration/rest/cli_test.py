@@ -288,7 +288,6 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammCancelNodeDrain": "node drain",
     "KlammDescribeCa": "ca status", "KlammRotateCa": "ca rotate", "KlammRetireCa": "ca retire",
 }
-WITHOUT = {"UpdateRebalancing"}  # there is one way to be yet
 
 
 def list_commands():
@@ -315,7 +314,7 @@ def test_every_operation_has_a_command_and_every_command_a_help():
     routes = [r.group(1) for r in re.finditer(r'\{ "(\w+)", "\w+", "[^"]+",\s+rest_', table)]
     assert len(routes) > 40, routes
     commands = list_commands()
-    for name in set(routes) - WITHOUT:
+    for name in set(routes):
         assert COMMANDS[name] in commands, (name, COMMANDS[name])
     for words in set(COMMANDS.values()):
         assert "usage: klamm " + words in klamm(*words.split(), "--help").stdout
