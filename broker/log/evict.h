@@ -20,6 +20,8 @@ struct log_segment_facts log_inspect_segment(const struct log *l, uint32_t i);
 /* Removes the oldest segment if it is uploaded. If it is sealed but not uploaded, log_awaits_upload becomes
  * true instead. */
 err_t log_evict_oldest(struct log *l, int64_t now_ms);
+/* Whether another thread has yet to create, rename or remove some of its files. */
+bool log_has_chores(const struct log *l);
 /* Seals the active segment. ERR_BUSY: the next file is being created; call again later. */
 err_t log_seal_active(struct log *l, int64_t now_ms);
 

@@ -136,6 +136,11 @@ err_t log_evict_oldest(struct log *l, int64_t now_ms)
     return l->awaits_upload ? ERR_OK : drop_oldest(l, now_ms);
 }
 
+bool log_has_chores(const struct log *l)
+{
+    return l->doing || !list_empty(&l->chores);
+}
+
 err_t log_seal_active(struct log *l, int64_t now_ms)
 {
     if (l->broken)

@@ -17,6 +17,7 @@ enum {
     SPACE_LOOK_BYTES = 4 * 1024 * 1024, /* well below the floor that is kept free */
     EVICTION_MS = 200,
     EVICTION_LISTING_MS = 1000,
+    EVICTION_URGENT_MS = 1500, /* allows for two listings */
 };
 
 /* A directory's replicas that retention has to read something of first. */
@@ -32,8 +33,8 @@ struct housekeeping {
     bool again;        /* it waits for a file: the next one comes soon */
     void (*open_again)(struct broker *b);
     struct loop_timer checkpoint, space, retention, expiry, eviction;
-    bool is_express, has_evicted;
-    int64_t next_listing_ms;
+    bool is_express, has_excess, awaits_trash;
+    int64_t next_listing_ms, urgent_ms;
     int64_t space_looked_ms;
     size_t appended; /* since the last look */
     bool refusing, unopened;
@@ -131,21 +132,25 @@ static void schedule_eviction(struct housekeeping *h)
         loop_timer_in(h->b->loop, &h->eviction, EVICTION_MS);
 }
 
-/* Another thread moves the files to the trash, so the following round empties it once more. */
 static void eviction_due(struct loop_timer *t)
 {
     struct housekeeping *h = container_of(t, struct housekeeping, eviction);
     int64_t now_ms = loop_now_ms(h->b->loop);
-    bool may_list = now_ms >= h->next_listing_ms, has_excess = tiering_evict(h->b, may_list);
+    struct eviction_round round = { .may_list = !h->has_excess || now_ms >= h->next_listing_ms,
+                                    .is_urgent = h->has_excess && now_ms >= h->urgent_ms };
 
-    if (has_excess || h->has_evicted)
-        want(h, &h->want_purge);
-    h->has_evicted = has_excess;
-    if (!has_excess)
-        return;
-    if (may_list)
+    if (!h->has_excess)
+        h->urgent_ms = now_ms + EVICTION_URGENT_MS;
+    if (round.may_list)
         h->next_listing_ms = now_ms + EVICTION_LISTING_MS;
-    schedule_eviction(h);
+    h->has_excess = tiering_evict(h->b, round);
+    if (!h->has_excess && !h->awaits_trash)
+        return;
+    /* Another thread moves the files to the trash, possibly after a long flush. */
+    h->awaits_trash = h->has_excess || tiering_is_evicting(h->b);
+    want(h, &h->want_purge);
+    if (h->awaits_trash)
+        schedule_eviction(h);
 }
 
 static void look_at_space(struct housekeeping *h)

@@ -74,7 +74,7 @@ static bool perform_act(struct broker *b, const struct eviction_segment *s, bool
     return s->act != EVICTION_AWAIT;
 }
 
-static bool evict_from(struct broker *b, struct log_dir *dir, bool may_list)
+static bool evict_from(struct broker *b, struct log_dir *dir, struct eviction_round round)
 {
     OWNED_MEM struct eviction_segment *segments = NULL;
     struct eviction_space space = { 0 };
@@ -90,18 +90,29 @@ static bool evict_from(struct broker *b, struct log_dir *dir, bool may_list)
         return false;
     segments = mem_resize_array(NULL, n, sizeof(*segments));
     list_segments(b, dir, segments);
-    eviction_choose(segments, n, excess);
+    eviction_choose(segments, n, excess, round.is_urgent);
     for (size_t i = 0; i < n && changes < CHANGES_PER_ROUND_MAX; i++)
-        changes += perform_act(b, &segments[i], may_list);
+        changes += perform_act(b, &segments[i], round.may_list);
     return true;
 }
 
-bool tiering_evict(struct broker *b, bool may_list)
+bool tiering_evict(struct broker *b, struct eviction_round round)
 {
     bool has_excess = false;
 
     for (unsigned i = 0; i < b->dirs_n; i++)
         if (!b->dirs[i].offline)
-            has_excess |= evict_from(b, b->dirs[i].dir, may_list);
+            has_excess |= evict_from(b, b->dirs[i].dir, round);
     return has_excess;
+}
+
+bool tiering_is_evicting(struct broker *b)
+{
+    struct replicas_walk at = { 0 };
+    struct partition *p;
+
+    while ((p = replicas_next(&b->replicas, &at)))
+        if (is_cached(p, p->dir) && log_has_chores(p->log))
+            return true;
+    return false;
 }

@@ -6,8 +6,15 @@
 
 struct broker;
 
+struct eviction_round {
+    bool may_list;  /* replicas whose segments are due ask the store about them */
+    bool is_urgent; /* as in eviction_choose */
+};
+
 /* One round over all log directories. Returns whether one of them held too much; the caller then empties the
- * trash and calls again soon. With `may_list`, replicas whose segments are due ask the store about them. */
-bool tiering_evict(struct broker *b, bool may_list);
+ * trash and calls again soon. */
+bool tiering_evict(struct broker *b, struct eviction_round round);
+/* Whether the files of an evicted segment may still be on their way to the trash. */
+bool tiering_is_evicting(struct broker *b);
 
 #endif

@@ -33,7 +33,7 @@ static int compare_segments(const void *left, const void *right)
     return compare_numbers(b->successors, a->successors);
 }
 
-void eviction_choose(struct eviction_segment *v, size_t n, int64_t excess)
+void eviction_choose(struct eviction_segment *v, size_t n, int64_t excess, bool is_urgent)
 {
     int64_t dropped = 0, expected = 0;
 
@@ -41,7 +41,7 @@ void eviction_choose(struct eviction_segment *v, size_t n, int64_t excess)
         qsort(v, n, sizeof(*v), compare_segments);
     for (struct eviction_segment *s = v; n; n--, s++) {
         s->act = EVICTION_KEEP;
-        if (s->successors && dropped < excess)
+        if (s->successors && dropped + (is_urgent ? 0 : expected) < excess)
             s->act = s->is_uploaded ? EVICTION_DROP : EVICTION_AWAIT;
         else if (!s->successors && s->bytes && dropped + expected < excess)
             s->act = EVICTION_ROLL;

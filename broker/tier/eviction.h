@@ -33,7 +33,8 @@ struct eviction_segment {
 
 /* The number of bytes to remove, or 0. */
 int64_t eviction_find_excess(struct eviction_space s);
-/* Sets every `act`, and sorts `v` into the order in which to perform them. */
-void eviction_choose(struct eviction_segment *v, size_t n, int64_t excess);
+/* Sets every `act`, and sorts `v` into the order in which to perform them. Unless `is_urgent`, newer segments
+ * are not dropped in place of awaited ones, which a follower often just has not listed yet. */
+void eviction_choose(struct eviction_segment *v, size_t n, int64_t excess, bool is_urgent);
 
 #endif

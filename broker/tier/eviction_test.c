@@ -14,7 +14,7 @@ static void check_choice(struct eviction_segment *v, size_t n, int64_t excess, c
     static const char signs[] = { [EVICTION_DROP] = '-', [EVICTION_AWAIT] = '?', [EVICTION_ROLL] = '|' };
     OWNED_BUF text = { 0 };
 
-    eviction_choose(v, n, excess);
+    eviction_choose(v, n, excess, true);
     for (size_t i = 0; i < n; i++)
         if (v[i].act != EVICTION_KEEP)
             buf_printf(&text, "%c%s", signs[v[i].act], (const char *)v[i].owner);
@@ -68,6 +68,8 @@ static void a_segment_that_is_not_uploaded_is_never_dropped(void **state)
     (void)state;
     check_choice(v, ARRAY_LEN(v), 10, "?a1-b1");
     check_choice(v, ARRAY_LEN(v), 30, "?a1-b1?a2");
+    eviction_choose(v, ARRAY_LEN(v), 10, false);
+    assert_true(v[0].act == EVICTION_AWAIT && v[1].act == EVICTION_KEEP);
 }
 
 static void active_segments_roll_only_if_the_sealed_ones_are_too_few(void **state)

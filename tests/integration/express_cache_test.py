@@ -7,14 +7,15 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import ConfigResource
 from harness import long, run, until
 from replication_test import write
-from tiered import MIB, TieredCluster
+from tiered import LATEST_TIERED, MIB, TieredCluster
 
 VOLUME = 192 * MIB  # producers are refused in its last 64 MiB
 RECORD = 64 * 1024
-# Only eviction can free space within a test.
+# Only eviction can free space within a test. A follower's segment can end in records that the leader uploads by age.
 EXPRESS = {"klamm.express": "true", "min.insync.replicas": 2, "transaction.state.log.min.isr": 2,
            "share.coordinator.state.topic.min.isr": 2, "remote.log.manager.task.interval.ms": 600_000,
-           "log.retention.check.interval.ms": 600_000, "log.segment.delete.delay.ms": 600_000}
+           "log.retention.check.interval.ms": 600_000, "log.segment.delete.delay.ms": 600_000,
+           "klamm.express.upload.ms": 500}
 
 
 @contextmanager
@@ -40,7 +41,12 @@ def measure(broker, topic="*"):
 
 
 def wait_half_empty(c):
-    until(lambda: all(measure(b) <= VOLUME // 2 + MIB for b in c.brokers), 60, "the volumes are half empty", 0.05)
+    try:
+        until(lambda: all(measure(b) <= VOLUME // 2 + MIB for b in c.brokers), 60, "the volumes are half empty", 0.05)
+    except AssertionError:
+        for b in c.brokers:
+            print(f"segments of broker {b.id}:", sorted(p.name for p in b.dir.glob("data/*/*.log*")))
+        raise
 
 
 def check_records(c, topic, mebibytes):
@@ -72,35 +78,46 @@ def an_active_segment_is_rolled_and_evicted_by_every_replica():
         check_records(c, "t", 100)
 
 
+def create_topics(c, *names):
+    for name in names:
+        c.topic(name, config={"segment.bytes": str(4 * MIB)})
+        c.wait_whole(name)
+
+
 @long
-def the_oldest_segments_go_first_and_only_after_their_upload():
+def the_oldest_segments_of_all_topics_go_first():
     with start_cluster() as c:
-        small = {"segment.bytes": str(4 * MIB)}
-        for name, config in (("old", small), ("new", small), ("kept", {**small, "cleanup.policy": "delete,compact"})):
-            c.topic(name, config=config)
-            c.wait_whole(name)
+        create_topics(c, "old", "new")
         fill(c, "old", 40)
+        until(lambda: c.offset("old", LATEST_TIERED) == 40 * MIB // RECORD - 1, 30, "old is uploaded", 0.05)
         fill(c, "new", 70)
         wait_half_empty(c)
-        assert all(measure(b, "old") < 30 * MIB and measure(b, "new") > 60 * MIB for b in c.brokers)
+        sizes = [(measure(b, "old") // MIB, measure(b, "new") // MIB) for b in c.brokers]
+        assert all(8 < old < 28 and new == 70 for old, new in sizes), sizes
+        check_records(c, "old", 40)
 
+
+@long
+def nothing_is_evicted_before_its_upload():
+    with start_cluster() as c:
+        create_topics(c, "t")
         away = c.store.with_suffix(".away")
         c.store.rename(away)
         c.store.touch()
         try:
-            c.topic("late", config=small)
-            c.wait_whole("late")
-            fill(c, "late", 100)
-            until(lambda: measure(c.leader("new"), "new") < 12 * MIB, 60, "the uploaded segments are evicted", 0.05)
-            assert all(measure(b, "late") >= 100 * MIB for b in c.brokers)
+            fill(c, "t", 110)
+            # Only eviction makes a follower list the store.
+            until(lambda: all("remote_task_failed" in (b.dir / "log.txt").read_text() for b in c.brokers), 30,
+                  "every replica has tried the store", 0.05)
+            assert all(measure(b) >= 110 * MIB for b in c.brokers)
         finally:
             c.store.unlink()
             away.rename(c.store)
         wait_half_empty(c)
-        for name, mebibytes in (("old", 40), ("new", 70), ("late", 100)):
-            check_records(c, name, mebibytes)
+        check_records(c, "t", 110)
 
 
 if __name__ == "__main__":
     run([an_active_segment_is_rolled_and_evicted_by_every_replica,
-         the_oldest_segments_go_first_and_only_after_their_upload])
+         the_oldest_segments_of_all_topics_go_first,
+         nothing_is_evicted_before_its_upload])
