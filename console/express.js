@@ -3,6 +3,7 @@
 import { begin } from "./act.js";
 import { target } from "./api.js";
 import { h } from "./dom.js";
+import { duration } from "./format.js";
 import { badge, card } from "./ui.js";
 
 /** @param {string} type an instance type */
@@ -12,6 +13,13 @@ export const isExpress = (type) => type.startsWith("express.");
 export function storageFact({ brokerNodeGroupInfo: group, storageMode }) {
   if (isExpress(group.instanceType)) return ["Storage", "Object store", "disks are a cache"];
   return ["Storage", `${group.storageInfo?.ebsStorageInfo?.volumeSize} GiB`, storageMode === "TIERED" ? "per broker, and tiered storage" : "per broker"];
+}
+
+/** One fact for Express brokers, otherwise none. @param {any} provisioned @param {any} [health] of KlammListHealth @returns {[string, string, string?][]} */
+export function restorePointFacts(provisioned, health) {
+  const age = health?.tieredStorage?.restorePointAgeSeconds;
+  if (!isExpress(provisioned.brokerNodeGroupInfo.instanceType)) return [];
+  return [["Newest restore point", typeof age === "number" ? `${duration(age * 1000)} old` : "unknown"]];
 }
 
 /** @param {import("./main.js").Context} ctx @param {any} cluster @param {boolean} pauses */

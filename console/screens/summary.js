@@ -7,7 +7,7 @@ import { connectionBox } from "../connect.js";
 import { h } from "../dom.js";
 import { encryptionBadge, encryptionOf } from "../encryption.js";
 import { exposureNote } from "../exposure.js";
-import { isExpress, storageFact } from "../express.js";
+import { isExpress, restorePointFacts, storageFact } from "../express.js";
 import { figuresOf } from "../figures.js";
 import { firewallFact, firewallNote, firewallOf } from "../firewall.js";
 import { many } from "../format.js";
@@ -103,7 +103,7 @@ export const summary = {
       exposureNote(p),
       firewallNote(ctx.data.firewall),
       h("section.card", { key: "health", "aria-label": "Health" }, h("div.body.stack", null, health && healthLine(health),
-        facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")} in ${many(zones, "zone")}${c.klammAutoscaling ? `, scales from ${c.klammAutoscaling.minBrokers} to ${c.klammAutoscaling.maxBrokers}` : ""}`], ["Kafka version", p.currentBrokerSoftwareInfo.kafkaVersion], storageFact(p),
+        facts([["Brokers", p.numberOfBrokerNodes, `${p.brokerNodeGroupInfo.instanceType.replace("kafka.", "")} in ${many(zones, "zone")}${c.klammAutoscaling ? `, scales from ${c.klammAutoscaling.minBrokers} to ${c.klammAutoscaling.maxBrokers}` : ""}`], ["Kafka version", p.currentBrokerSoftwareInfo.kafkaVersion], storageFact(p), ...restorePointFacts(p, health),
           ["Encryption", encryption[p.encryptionInfo?.encryptionInTransit?.clientBroker] || "–"], ["Data at rest", encryptionBadge(ctx.data.atRest.state)], firewallFact(ctx.data.firewall), ["Created", when(c.creationTime)]]))),
       running && card("Operation in progress", runningOperation(running, ctx), { key: "running" }),
       h("div.row.apart", { key: "range" }, h("h2", null, "Metrics"), rangePicker(ctx)),

@@ -54,6 +54,7 @@ def an_express_cluster_has_no_volume_controls() -> None:
 
         page.go("#/clusters/fast")
         page.says("disks are a cache")
+        page.until("/Newest restore point\\n.* old/.test(document.body.innerText)", 30)
         assert "undefined" not in page.value("document.querySelector('main').textContent")
         page.go("#/clusters/fast/storage")
         page.says("On disk")

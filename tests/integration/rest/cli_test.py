@@ -633,6 +633,8 @@ def test_the_manual_has_every_option_and_every_key():
         tables = re.findall(r"keys\[\] = \{([^}]*)\};.*?known_keys\(\w+, \"([^\"]*)\", keys", f.read(), re.S)
     with open("controlplane/config/webhooks.c") as f:
         tables.append((re.search(r"keys\[\] = \{([^}]*)\};", f.read())[1], "webhooks."))
+    with open("controlplane/config/objects.c") as f:
+        tables.append((" ".join(re.findall(r'\{ ("\w+"), &c->', f.read())) + ' "virtual_hosted"', "object_store."))
     keys = {prefix + key for table, prefix in tables for key in re.findall(r'"(\w+)"', table)}
     assert len(keys) > 20, keys
     told = set(re.findall(r"^\.B ([a-z_.]+)$", text_of("man5/klammd.yaml.5").split(".SH KEYS")[1], re.M)) - {"never"}
