@@ -16,6 +16,25 @@ FINISH_SECONDS = 120
 NUMBER = struct.Struct(">q")
 
 
+def create_consumer(bootstrap, group="unused"):
+    return Consumer({**CONNECTION, "bootstrap.servers": bootstrap, "group.id": group, "check.crcs": True,
+                     "enable.auto.commit": False, "auto.offset.reset": "error", "enable.partition.eof": True,
+                     "fetch.wait.max.ms": 100, "isolation.level": "read_committed"})
+
+
+def read_log(bootstrap, topic, partition=0):
+    """Returns the log start and {offset: value} of the committed records. No fetch may fail."""
+    consumer, found = create_consumer(bootstrap), {}
+    start, _ = consumer.get_watermark_offsets(TopicPartition(topic, partition), timeout=30)
+    consumer.assign([TopicPartition(topic, partition, start)])
+    while (message := consumer.poll(FINISH_SECONDS)) is not None and not message.error():
+        found[message.offset()] = message.value()
+    consumer.close()
+    error = "timeout" if message is None else message.error().name()
+    assert error == "_PARTITION_EOF", f"{topic}-{partition} was not read to its end: {error}"
+    return start, found
+
+
 class Worker(threading.Thread):
     """A subclass provides run_step(), which is repeated until stop() is called, and check_result()."""
 
@@ -35,23 +54,6 @@ class Worker(threading.Thread):
         self.join(FINISH_SECONDS)
         assert not self.is_alive(), f"the client of {self.topic} does not stop"
 
-    def create_consumer(self):
-        return Consumer({**CONNECTION, "bootstrap.servers": self.bootstrap, "group.id": "unused", "check.crcs": True,
-                         "enable.auto.commit": False, "auto.offset.reset": "error", "enable.partition.eof": True,
-                         "fetch.wait.max.ms": 100, "isolation.level": "read_committed"})
-
-    def read_log(self):
-        """Returns the log start and {offset: value} of partition 0. Any error is a finding."""
-        consumer, found = self.create_consumer(), {}
-        start, _ = consumer.get_watermark_offsets(TopicPartition(self.topic, 0), timeout=30)
-        consumer.assign([TopicPartition(self.topic, 0, start)])
-        while (message := consumer.poll(FINISH_SECONDS)) is not None and not message.error():
-            found[message.offset()] = message.value()
-        consumer.close()
-        if message is None or message.error().name() != "_PARTITION_EOF":
-            self.wrong.append(f"{self.topic} was not read to its end: {message.error() if message else 'timeout'}")
-        return start, found
-
 
 class HistoryReader(Worker):
     """Reads one partition after another from offset 0. Records may be delayed, but never missing or changed."""
@@ -59,7 +61,7 @@ class HistoryReader(Worker):
     def __init__(self, bootstrap, topic, partitions):
         super().__init__(bootstrap, topic)
         self.seen = [[] for _ in range(partitions)]
-        self.consumer, self.passes, self.records = self.create_consumer(), 0, 0
+        self.consumer, self.passes, self.records = create_consumer(bootstrap), 0, 0
         self.begin_pass()
 
     def begin_pass(self):
@@ -116,7 +118,7 @@ class ExpiringWriter(Worker):
         assert self.producer.flush(FINISH_SECONDS) == 0, f"records of {self.topic} were never acknowledged"
 
     def check_result(self):
-        start, found = self.read_log()
+        start, found = read_log(self.bootstrap, self.topic)
         self.wrong += [f"{self.topic} offset {offset} was acknowledged and is not there"
                        for offset, number in self.acknowledged.items()
                        if offset >= start and found.get(offset) != number + self.PADDING]
@@ -160,7 +162,7 @@ class TransactionWriter(Worker):
 
     def check_result(self):
         expected = Counter({number: self.RECORDS for number, committed in enumerate(self.outcomes) if committed})
-        found = Counter(NUMBER.unpack(value)[0] for value in self.read_log()[1].values())
+        found = Counter(NUMBER.unpack(value)[0] for value in read_log(self.bootstrap, self.topic)[1].values())
         if found != expected or not 0 < len(expected) < len(self.outcomes):
             self.wrong.append(f"{self.topic}: of {len(self.outcomes)} transactions, records are missing from "
                               f"{dict(expected - found)} and should not be visible from {dict(found - expected)}")

@@ -3,7 +3,8 @@
 
 Each fault of store_faults.py occurs at least once. Records leave the disks within seconds, so the final check reads
 them from the store. At the end the topics are deleted, the broker that removes their objects is killed, and no object
-may remain. Closes with `N passed, N failed`. Needs root, iproute2, nftables and micromamba."""
+may remain. With --express, all nodes are destroyed before that, and the cluster is restored from the store.
+Closes with `N passed, N failed`. Needs root, iproute2, nftables and micromamba."""
 import argparse
 import ctypes
 import os
@@ -22,6 +23,7 @@ from faults import PARTITIONS, TOPIC, WHOLE_SECONDS
 from messages import Connection
 from network import Network
 from nodes import BROKER_PORT, Cluster, wait_until
+from restoring import check_restore
 from servers import MINIO, Proxy, install_program, run_minio
 from store_faults import Store, StoreKinds, count_events
 from tiered_clients import ExpiringWriter, HistoryReader, TransactionWriter
@@ -165,7 +167,11 @@ def run_campaign(args, net, store):
         cluster.start()
         campaign.create_topics(args.express)
         results = faults.claims(args, cluster, random.Random(args.seed), campaign.inject_faults)
-        results += [*campaign.check_workers(), campaign.check_activity(), campaign.check_topic_deletion()]
+        results += [*campaign.check_workers(), campaign.check_activity()]
+        if args.express:
+            partitions = {topic: count for topic, (count, _) in TOPICS.items()}
+            results.append(report_claim("the cluster is restored", *check_restore(cluster, store.server, partitions)))
+        results.append(campaign.check_topic_deletion())
         held = results + forced_threads.check_cluster(cluster)
     except Exception:
         traceback.print_exc(file=sys.stdout)
