@@ -171,8 +171,8 @@ $B/tests/sim/append_sim: %: %.o $(SIM_SHARED.append_sim) $B/libbroker.a $(BASE)
 
 sims: $(SIMS)
 
-sim: sims ## SEEDS=1-5000 SIMS_RUN="raft cluster group txn share compaction append tier fleet": whole clusters and groups under faults, one life a seed
-	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction append tier fleet),$s=$(or $(SEEDS),1-5000))
+sim: sims ## SEEDS=1-5000 SIMS_RUN="raft cluster group txn share compaction append tier cut fleet": whole clusters and groups under faults, one life a seed
+	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction append tier cut fleet),$s=$(or $(SEEDS),1-5000))
 
 # One simulator with one file of the code under test replaced (tests/sim/mutants.sh).
 sim-mutant:
