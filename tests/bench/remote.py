@@ -2,7 +2,8 @@
 
   catch-up   a consumer of remote records against a parallel download, and the produce latency meanwhile
   start      the start time and memory of a broker with many remote segments
-  requests   S3 requests per GB written and read, and per idle partition and hour"""
+  requests   S3 requests per GB written and read, and per idle partition and hour
+  latency    produce and commit latency of Express brokers against brokers without an object store"""
 import argparse
 import signal
 import tempfile
@@ -12,13 +13,14 @@ from pathlib import Path
 from run import check_machine_idle
 
 # isort: split
+import express_latency
 import machine
 import remote_catch_up
 import remote_requests
 import remote_start
 
 MEASURES = {"catch-up": remote_catch_up.measure_catch_up, "start": remote_start.measure_start,
-            "requests": remote_requests.measure_requests}
+            "requests": remote_requests.measure_requests, "latency": express_latency.measure_express_latency}
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -30,7 +32,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--mib", type=int, help="catch-up, requests: the records to write (default: 1024)")
     parser.add_argument("--segments", type=int, help="start: the remote segments (default: 100,000)")
     parser.add_argument("--partitions", type=int, help="default: 1 for catch-up, and 100 otherwise")
-    parser.add_argument("--pairs", type=int, help="catch-up, start: the repetitions (default: 4)")
+    parser.add_argument("--pairs", type=int, help="catch-up, start, latency: the repetitions (default: 4)")
     parser.add_argument("--data-dir", type=Path, default=Path("/dev/shm"), help="default: %(default)s")
     args = parser.parse_args()
     if args.express and args.name == "start":
@@ -52,7 +54,7 @@ def main() -> None:
         check_machine_idle()
     tempfile.tempdir = str(args.data_dir)
     print(f"{machine.describe_hardware()}, shared by MinIO, brokers and clients; data on "
-          f"{machine.describe_file_system(args.data_dir)}{'; smoke test, not for publication' * args.quick}", flush=True)
+          f"{machine.describe_file_system(args.data_dir)}" + "; a smoke test" * args.quick, flush=True)
     MEASURES[args.name](args)
 
 

@@ -22,7 +22,7 @@ object_servers = importlib.util.module_from_spec(specification)
 specification.loader.exec_module(object_servers)
 
 MIB = 1 << 20
-LATEST, EARLIEST_LOCAL, EARLIEST_PENDING = -1, -4, -6
+LATEST, EARLIEST_LOCAL, LATEST_TIERED = -1, -4, -5
 RECORD_BYTES, BATCH_RECORDS = 1024, 126
 LOCAL_RETENTION = {"log.retention.check.interval.ms": 500, "log.initial.task.delay.ms": 100,
                    "log.segment.delete.delay.ms": 0}
@@ -89,7 +89,7 @@ class RemoteCluster(Cluster):
                 if object_bytes:
                     least = (i // partitions + 1 - object_bytes // len(batch)) * BATCH_RECORDS
                     until(lambda p=i % partitions, least=least:
-                          list_offsets(connection, topic, partitions, EARLIEST_PENDING)[p] >= least, 30, "an upload",
+                          list_offsets(connection, topic, partitions, LATEST_TIERED)[p] + 1 >= least, 30, "an upload",
                           0.005)
         return count * len(batch)
 
