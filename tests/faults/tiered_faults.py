@@ -109,12 +109,14 @@ class Campaign:
         schedule = [*StoreKinds.STORE, *rng.choices(kinds, k=args.faults - len(StoreKinds.STORE))]
         rng.shuffle(schedule)
         for number, kind in enumerate(schedule, 1):
-            injector.run_one([kind])
+            seconds = injector.run_one([kind])
             if rng.random() < 0.6 or number == len(schedule):
                 wait_until(lambda: injector.is_whole(client), WHOLE_SECONDS, "the cluster is whole again", 0.2)
                 injector.watch.whole = True
             totals = client.ask("totals")
             longest = max(longest, totals["gap"])
+            if totals["gap"] > seconds + faults.EXPLAINED_SECONDS:
+                print(f"         LONG: gap {totals['gap']} s", flush=True)
             wrong = totals["wrong"] + [line for worker in self.workers for line in worker.wrong]
             assert not wrong, "\n".join(wrong)
         # Everything that was written during the faults must leave the disks before the final check reads it.

@@ -55,8 +55,6 @@ DIFFERENCES = (
     # These describe Apache Kafka's implementation.
     accept_missing_metrics("(AvgIdlePercent|RemoteLogReader|Delayed|RemoteLogSizeComputationTime)",
                            "thread pools, queues and timers"),
-    # klamm does not compute these.
+    # klamm does not compute this.
     accept_missing_metrics("RetentionSizeInPercent", "RetentionSizeInPercent"),
-    accept_missing_metrics("RemoteDeleteLag", "RemoteDeleteLag"),
-    accept_missing_metrics(r"'Remote(CopyLag\w+|LogSizeBytes|LogMetadataCount)', True", "only as broker totals"),
 )
