@@ -153,6 +153,9 @@ static void on_wanted(void *ctx, const json_t *wanted)
     for (unsigned i = 0; i < a->processes_n; i++)
         process_take_key(a->processes[i], json_object_get(wanted, "keys"));
     volume_keys_wipe(json_object_get(wanted, "keys"));
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_take_objects(a->processes[i], wanted);
+    volume_keys_wipe(json_object_get(wanted, "objectKeys"));
     jobs_want(&a->rebalances, a->stopping ? NULL : json_object_get(wanted, "rebalances"));
     topics_want(&a->topics, a->stopping ? NULL : json_object_get(wanted, "asks"));
     exams_want(&a->exams, a->stopping ? NULL : json_object_get(wanted, "asks"));

@@ -298,6 +298,7 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     json_object_set_new(body, "administers", json_integer(ADMIN_OPERATIONS));
     json_object_set_new(body, "verifies", json_true());
     json_object_set_new(body, "logs", json_true());
+    json_object_set_new(body, "objectStore", json_true());
     json_object_set_new(body, "identities", link_identities_request(l->identities));
     pthread_mutex_lock(&l->lock);
     json_object_set_new(body, "legacy", json_deep_copy(l->legacy));

@@ -166,6 +166,14 @@ err_t confinement_build(struct confinement *c, const char *program, struct why *
     return c->landlock_abi ? build_ruleset(c, program, reterr) : ERR_OK;
 }
 
+err_t confinement_share_folder(struct confinement *c, int fd, gid_t group, struct why *reterr)
+{
+    OWNED_MEM char *path = mem_printf("/proc/self/fd/%d", fd);
+
+    c->shared_group = group;
+    return c->landlock_abi ? allow_path(c, path, STORE, reterr) : ERR_OK;
+}
+
 void confinement_done(struct confinement *c)
 {
     for (char **variable = c->environment; variable && *variable; variable++)
@@ -186,9 +194,9 @@ static bool empty_bounding_set(bool is_required)
 }
 
 /* System calls instead of the C library's functions, which signal the parent's other threads. */
-static bool switch_user(uid_t id)
+static bool switch_user(uid_t id, gid_t shared)
 {
-    return prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) == 0 && syscall(SYS_setgroups, 0, NULL) == 0 &&
+    return prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) == 0 && syscall(SYS_setgroups, shared ? 1 : 0, &shared) == 0 &&
            syscall(SYS_setresgid, id, id, id) == 0 && syscall(SYS_setresuid, id, id, id) == 0;
 }
 
@@ -210,7 +218,7 @@ const char *confinement_enter(const struct confinement *c)
         return "setting no_new_privs";
     if (!empty_bounding_set(c->has_own_user))
         return "emptying the capability bounding set";
-    if (c->has_own_user && !switch_user(c->uid))
+    if (c->has_own_user && !switch_user(c->uid, c->shared_group))
         return "changing the user";
     if (!set_capabilities(c->has_own_user ? CAP_TO_MASK(CAP_DAC_OVERRIDE) : 0))
         return "dropping capabilities";

@@ -24,6 +24,7 @@ struct confinement {
     /* Set by confinement_build. */
     int ruleset_fd;
     char **environment;
+    gid_t shared_group; /* set by confinement_share_folder; 0: none */
 };
 
 /* Returns the kernel's Landlock ABI version, or 0 with errno set. */
@@ -31,6 +32,8 @@ int confinement_probe_landlock(void);
 
 /* Completes `c` for running `program`. Call confinement_done afterwards, also after a failure. */
 err_t confinement_build(struct confinement *c, const char *program, struct why *reterr);
+/* After confinement_build: also allows storing files below `fd`, as a member of `group`. */
+err_t confinement_share_folder(struct confinement *c, int fd, gid_t group, struct why *reterr);
 /* A zeroed confinement is fine. */
 void confinement_done(struct confinement *c);
 

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "agent/supervise/store_access.h"
+#include "api/agent/fields.h"
 #include "api/config/config_managed.h"
 #include "api/config/config_rules.h"
 #include "common/fs.h"
@@ -43,10 +45,13 @@ static void put_configured(const struct wanted_process *w, const char *dir, stru
 {
     OWNED(properties) p = properties_new();
     const char *key;
-    json_t *value;
+    json_t *store = store_access_make_properties(w), *value;
 
     json_object_foreach (w->properties, key, value)
         properties_set(p, key, json_string_value(value));
+    json_object_foreach (store, key, value)
+        properties_set(p, key, json_string_value(value));
+    json_decref(store);
     config_rules_mend(p, tell_left_out, (void *)(uintptr_t)w);
     for (size_t i = 0; i < properties_n(p); i++) {
         OWNED_MEM char *text = with_files(properties_value(p, i), dir);
@@ -151,6 +156,12 @@ void engine_format_args(const char *program, const struct wanted_process *w, con
     memset(ret, 0, ENGINE_ARGS_MAX * sizeof(ret[0]));
     for (size_t i = 0; i < n; i++)
         ret[i] = args[i] ? mem_strdup(args[i]) : mem_printf("%s/server.properties", dir);
+    if (!*field_text(w->objects, "restorePoint"))
+        return;
+    ret[n++] = mem_strdup("--restore");
+    ret[n++] = mem_strdup(field_text(w->objects, "restorePoint"));
+    ret[n++] = mem_strdup("--restore-brokers");
+    ret[n] = mem_strdup(field_text(w->objects, "restoreBrokers"));
 }
 
 void engine_run_args(const char *program, const char *dir, char *ret[ENGINE_ARGS_MAX])

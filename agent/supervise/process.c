@@ -109,6 +109,8 @@ static void hand_files(struct process *p)
     struct why reason = { "" };
 
     p->handed = p->wanted.gone || access_write(&p->access, &p->wanted, &reason) == ERR_OK;
+    if (p->handed && !p->wanted.gone)
+        p->handed = store_access_write_files(&p->wanted, p->dir, &reason) == ERR_OK;
     if (!p->handed)
         log_event(LOG_ERROR, "files_not_handed", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
     if (handed_security(p->wanted.files, p->security, &reason))
@@ -142,7 +144,7 @@ static void spawn(struct process *p, bool format)
     err_t e = process_launch(p, format, &fd, &reason);
     bool adopted = is_here_already(p, e, &fd);
 
-    if (e == ERR_AGAIN && p->volume.is_waiting) {
+    if (e == ERR_AGAIN && (p->volume.is_waiting || p->objects.is_waiting)) {
         probe_end(&p->probe);
         feed_type(p, SUPERVISE_BLOCKED, 0);
         return;
@@ -385,7 +387,7 @@ void process_hold(struct process *p, bool hold)
 {
     if (p->held && !hold && p->core.state == SUPERVISE_NEW)
         loop_defer(p->o->loop, &p->start);
-    p->held = hold && p->wanted.files;
+    p->held = hold && (p->wanted.files || p->wanted.objects);
 }
 
 static pid_t find_broker(void *ctx, bool *ret_is_ready)
@@ -490,6 +492,7 @@ struct process *process_free(struct process *p)
     routes_remove(p->routes);
     mem_free(p->routes);
     wanted_done(&p->wanted);
+    explicit_bzero(&p->objects, sizeof(p->objects));
     mem_free(p->dir);
     mem_free(p);
     return NULL;
@@ -520,6 +523,7 @@ void process_want(struct process *p, struct wanted_process *w)
         take_files(p, w);
     process_want_throughput(p, w);
     process_want_level(p, w);
+    process_objects_want(p, w);
     /* Older or the same: a stale instruction does nothing. And nothing comes back from gone. */
     if (w->revision <= p->wanted.revision || (p->wanted.gone && !w->gone))
         return;
@@ -549,6 +553,33 @@ void process_want(struct process *p, struct wanted_process *w)
     feed_type(p, p->wanted.stopped ? SUPERVISE_WANT_STOPPED : SUPERVISE_WANT_RUN, 0);
     restart_when_due(p);
     p->o->changed(p->o->ctx);
+}
+
+static bool is_superseded(const struct process *p, const json_t *clusters)
+{
+    struct str cluster = str_make(p->wanted.id, strcspn(p->wanted.id, "/"));
+
+    for (size_t i = 0; i < json_array_size(clusters); i++)
+        if (json_is_string(json_array_get(clusters, i)) &&
+            str_is(cluster, json_string_value(json_array_get(clusters, i))))
+            return true;
+    return false;
+}
+
+void process_take_objects(struct process *p, const json_t *response)
+{
+    struct why reason;
+
+    if (!p->wanted.gone && !p->wanted.stopped && is_superseded(p, json_object_get(response, "superseded"))) {
+        log_event(LOG_WARN, "process_superseded", "id=%s", p->wanted.id);
+        p->wanted.stopped = true;
+        if (wanted_file_keep(p->dir, &p->wanted, &reason))
+            log_event(LOG_ERROR, "wanted_not_kept", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
+        sync_end(&p->sync);
+        feed_type(p, SUPERVISE_WANT_STOPPED, 0);
+    }
+    if (process_objects_take_key(p, json_object_get(response, "objectKeys")))
+        on_volume_ready(p);
 }
 
 void process_shutdown(struct process *p)

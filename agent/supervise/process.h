@@ -88,4 +88,7 @@ bool process_is_wanted_anew(const struct process *p, const struct wanted_process
 /* Nothing of it runs: after a shutdown. */
 bool process_is_down(const struct process *p);
 
+/* Applies `objectKeys` and `superseded` of a poll response (api/agent/objects.h). */
+void process_take_objects(struct process *p, const json_t *response);
+
 #endif

@@ -8,6 +8,7 @@
 #include "agent/supervise/notice.h"
 #include "agent/supervise/probe.h"
 #include "agent/supervise/process.h"
+#include "agent/supervise/process_objects.h"
 #include "agent/supervise/process_volume.h"
 #include "agent/supervise/pulse.h"
 #include "agent/supervise/replica_watch.h"
@@ -33,6 +34,7 @@ struct process {
     bool handed;      /* it has the files that are wanted */
     bool held;        /* process_hold */
     struct process_volume volume;
+    struct process_objects objects;
     struct isolation_report isolation; /* of the running process */
     struct throughput throughput; /* of the running process (cgroup_process.h) */
     struct access access;

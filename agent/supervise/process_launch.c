@@ -18,6 +18,8 @@ static err_t prepare(struct process *p, struct why *reterr)
         e = process_volume_up(p, reterr);
     if (!e)
         e = access_write(&p->access, &p->wanted, reterr);
+    if (!e)
+        e = process_objects_prepare(p, reterr);
     if (e)
         return e;
     journal_rotate(p->dir, JOURNAL_BYTES_MAX);
@@ -45,6 +47,7 @@ void process_adopt(struct process *p)
     struct why reason;
 
     access_adopted(&p->access);
+    process_objects_adopt(p);
     p->isolation = spawn_read_isolation(p->dir);
     if (isolation_adopt(p->dir, &p->isolation, &reason))
         log_event(LOG_ERROR, "files_not_shared", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
@@ -55,12 +58,15 @@ void process_adopt(struct process *p)
 static err_t start_program(struct process *p, char *const *args, char *const *join, int *ret_fd,
                            struct why *reterr)
 {
-    struct spawn_request r = { p->dir, args, join, p->wanted.restart, NULL };
+    struct store_descriptors store;
+    struct spawn_request r = { p->dir, args, join, p->wanted.restart, NULL, &store };
     struct confinement c = { 0 };
-    err_t e = ERR_OK;
+    err_t e = store_descriptors_open(&p->wanted, p->objects.key, &store, reterr);
 
-    if (p->o->isolation.node.drops_privileges) {
+    if (!e && p->o->isolation.node.drops_privileges) {
         e = isolation_prepare(&p->o->isolation, p->dir, args[0], join, &c, reterr);
+        if (!e && store.folder >= 0)
+            e = confinement_share_folder(&c, store.folder, store.group, reterr);
         r.confinement = &c;
     }
     if (!e)
@@ -68,6 +74,7 @@ static err_t start_program(struct process *p, char *const *args, char *const *jo
     if (!e)
         p->isolation = confinement_describe(r.confinement);
     confinement_done(&c);
+    store_descriptors_close(&store);
     return e;
 }
 

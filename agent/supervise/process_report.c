@@ -34,6 +34,7 @@ void process_seen(const struct process *p, struct seen_process *ret)
         .going = p->wanted.gone && !process_is_gone(p),
         .throughput = p->pidfd.fd >= 0 ? p->throughput : (struct throughput){ 0 },
     };
+    process_objects_report(p, ret);
     process_volume_report(p, ret);
 }
 

@@ -119,10 +119,20 @@ static bool put_pid(const char *pid_tmp, const char *pid_path, const struct spaw
     return put_line(pid_path, 0, line, n);
 }
 
+/* `fd` may be -1. */
+static bool put_optional_descriptor(int fd, int number)
+{
+    if (fd >= 0)
+        return dup2(fd, number) >= 0;
+    close(number);
+    return true;
+}
+
 /* Standard streams and the lock, and nothing else of the agent's: a connection of the agent that lived
  * on here would not end with the agent. */
-static bool put_descriptors(int log_fd, int lock_fd, const struct confinement *c)
+static bool put_descriptors(int log_fd, int lock_fd, const struct spawn_request *r)
 {
+    const struct confinement *c = r->confinement;
     bool has_ruleset = c && c->landlock_abi;
     int fd = open("/dev/null", O_RDONLY);
 
@@ -132,7 +142,11 @@ static bool put_descriptors(int log_fd, int lock_fd, const struct confinement *c
         return false;
     if (has_ruleset && dup3(c->ruleset_fd, RULESET_FD, O_CLOEXEC) < 0)
         return false;
-    return syscall(SYS_close_range, (has_ruleset ? RULESET_FD : LOCK_FD) + 1, ~0u, 0) == 0;
+    if (!has_ruleset)
+        close(RULESET_FD);
+    return put_optional_descriptor(r->store ? r->store->key : -1, STORE_KEY_FD) &&
+           put_optional_descriptor(r->store ? r->store->folder : -1, STORE_FOLDER_FD) &&
+           syscall(SYS_close_range, STORE_FOLDER_FD + 1, ~0u, 0) == 0;
 }
 
 static bool put_groups(char *const *join)
@@ -169,8 +183,10 @@ static _Noreturn void become(const struct spawn_request *r, const char *pid_tmp,
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
     setsid();
-    if (!put_groups(r->join) || !put_pid(pid_tmp, pid_path, r) || !put_descriptors(log_fd, lock_fd, c))
+    if (!put_groups(r->join) || !put_pid(pid_tmp, pid_path, r) || !put_descriptors(log_fd, lock_fd, r))
         _exit(126);
+    if (r->store && r->store->folder >= 0)
+        umask(007); /* the cluster's other brokers read and delete its objects */
     failed_step = c ? confinement_enter(c) : NULL;
     if (failed_step) {
         say_unstarted("cannot isolate the process: ", failed_step);
@@ -225,7 +241,9 @@ static err_t start_child(const struct spawn_request *r, int lock_fd, pid_t *ret_
 err_t spawn_process(const char *dir, char *const *argv, char *const *join, int64_t launch, pid_t *ret_pid,
                     int *ret_pidfd, struct why *reterr)
 {
-    return spawn_start(&(struct spawn_request){ dir, argv, join, launch, NULL }, ret_pid, ret_pidfd, reterr);
+    const struct spawn_request r = { dir, argv, join, launch, NULL, NULL };
+
+    return spawn_start(&r, ret_pid, ret_pidfd, reterr);
 }
 
 err_t spawn_start(const struct spawn_request *r, pid_t *ret_pid, int *ret_pidfd, struct why *reterr)

@@ -8,7 +8,7 @@
  *   S1  at most one process per directory: <dir>/lock is locked before the fork, and the lock lives as
  *       long as the child, whoever started it; it ends with the machine, unlike the pid file. A confined
  *       process that releases the lock is still found.
- *   S2  a child holds nothing of the agent's but that lock and its log */
+ *   S2  a child holds nothing of the agent's but that lock, its log and the descriptors of store_access.h */
 #ifndef KLAMM_AGENT_SUPERVISE_SPAWN_H
 #define KLAMM_AGENT_SUPERVISE_SPAWN_H
 
@@ -17,6 +17,7 @@
 #include <sys/types.h>
 
 #include "agent/supervise/confine.h"
+#include "agent/supervise/store_access.h"
 #include "common/err.h"
 
 /* `argv[0]` is the program's path, up to NULL. The child joins the cgroups of `join` (cgroup.h), up to NULL,
@@ -30,6 +31,7 @@ struct spawn_request {
     char *const *argv, *const *join;
     int64_t launch;
     const struct confinement *confinement; /* NULL: the child keeps the agent's user and privileges */
+    const struct store_descriptors *store; /* may be NULL */
 };
 
 /* Like spawn_process. A child that cannot be confined logs the reason and exits with code 126. */

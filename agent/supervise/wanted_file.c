@@ -24,6 +24,10 @@ static json_t *encode_stored(const struct wanted_process *w)
         json_object_set_new(o, "sharedFilesRevision", json_integer(w->files_revision));
         json_object_set_new(o, "filesRevision", json_integer(1));
     }
+    if (w->objects) { /* an older agent refuses this kind, instead of starting it without its store */
+        json_object_set_new(o, "objectStoreKind", json_string(w->kind));
+        json_object_set_new(o, "kind", json_string("needs-a-newer-agent"));
+    }
     return o;
 }
 
@@ -60,6 +64,8 @@ static void load_one(const char *dir, void (*found)(void *ctx, struct wanted_pro
     o = json_loadb((char *)text.p, text.n, 0, NULL);
     if (json_object_get(o, "sharedFilesRevision"))
         json_object_set(o, "filesRevision", json_object_get(o, "sharedFilesRevision"));
+    if (json_object_get(o, "objectStoreKind"))
+        json_object_set(o, "kind", json_object_get(o, "objectStoreKind"));
     if (wanted_decode(o, &w, &reason))
         log_event(LOG_ERROR, "wanted_unreadable", "path=%s reason=\"%s\"", path, reason.text);
     else

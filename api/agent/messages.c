@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/agent/fields.h"
+#include "api/agent/objects.h"
 #include "common/mem.h"
 #include "common/net.h"
 
@@ -64,6 +65,8 @@ json_t *wanted_encode(const struct wanted_process *w)
         json_object_set(o, "files", w->files);
         json_object_set_new(o, "filesRevision", json_integer(w->files_revision));
     }
+    if (w->objects)
+        json_object_set(o, "objectStore", w->objects);
     if (w->shares_identities)
         json_object_set_new(o, "sharesIdentities", json_true());
     return o;
@@ -293,6 +296,9 @@ err_t wanted_decode(const json_t *o, struct wanted_process *ret, struct why *ret
     ret->shares_identities = json_is_true(json_object_get(o, "sharesIdentities"));
     ret->properties = json_incref(json_object_get(o, "properties"));
     ret->files = json_incref(json_object_get(o, "files"));
+    ret->objects = json_incref(json_object_get(o, "objectStore"));
+    if (!e)
+        e = wanted_objects_check(ret->objects, reterr);
     if (!e)
         e = check_wanted(ret, reterr);
     if (e)
@@ -380,6 +386,7 @@ void wanted_done(struct wanted_process *w)
     mem_free(w->release);
     json_decref(w->properties);
     json_decref(w->files);
+    json_decref(w->objects);
     memset(w, 0, sizeof(*w));
 }
 

@@ -30,6 +30,7 @@
  * Reports also carry each broker's view of its cluster: see cluster_view.h. klammd answers a poll early when
  * it needs a new report: see controlplane/health/monitor.h.
  * Encryption at rest, including the delivery of keys, is described in encryption.h.
+ * The object store is described in objects.h.
  *
  * A poll carries `trusts`, the SHA-256 of the agent's ca.crt; older agents leave it out. From the first
  * rotation of klammd's CA on, the answer carries `trust`: {bundle, renew}. The agent stores `bundle` as its
@@ -145,6 +146,7 @@ struct wanted_process {
     struct wanted_monitoring monitoring;
     struct wanted_encryption encryption;
     json_t *properties; /* more of server.properties, text to text; may be NULL */
+    json_t *objects;    /* `objectStore` of objects.h; may be NULL */
     json_t *files;      /* handed to it, text by name; may be NULL */
     int64_t files_revision; /* newer ones are taken whatever `revision` is; 0: there are none */
     bool shares_identities; /* its iam.json names the node's journal */
