@@ -32,6 +32,8 @@
 #include "controlplane/console/console.h"
 #include "controlplane/doctor.h"
 #include "controlplane/fleet/fleet.h"
+#include "controlplane/fleet/objects/keeper.h"
+#include "controlplane/fleet/objects/location.h"
 #include "controlplane/fleet/security/expiry.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/fleet/trust.h"
@@ -149,6 +151,8 @@ static err_t start(struct klammd *k, struct why *reterr)
         e = open_authority(k, (const char *const *)names, reterr);
     names_free(names);
     if (!e)
+        e = object_location_check(k->store, k->config, reterr);
+    if (!e)
         e = token_keys_update(k->store, NULL, clock_wall_ms(), reterr);
     if (!e)
         e = ca_server_context(k->ca, false, &k->rest_tls, reterr);
@@ -182,6 +186,8 @@ static void stop(struct klammd *k)
 {
     metric_history_free(k->api.metrics); /* first, because it answers the calls that wait for it */
     log_service_free(k->api.logs);
+    if (k->fleet)
+        object_keeper_end_calls(fleet_objects(k->fleet));
     top_stop();
     http_server_free(k->rest);
     http_server_free(k->rest_http);

@@ -7,6 +7,7 @@
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/fleet/encryption/status.h"
+#include "controlplane/fleet/objects/claims.h"
 #include "controlplane/msk/update.h"
 #include "controlplane/reconcile/plan.h"
 
@@ -128,6 +129,10 @@ void rest_klamm_encrypt_cluster(struct call *c)
     n = encryption_count(cluster);
     if (n.encrypted == n.all && json_object_get(cluster->spec, SPEC_VOLUME_KMS_KEY))
         call_bad(c, "clusterArn", "All volumes of the cluster are already encrypted.");
+    if (claims_find(c->store, cluster->uuid) && !json_object_get(claims_find(c->store, cluster->uuid), "key"))
+        call_bad(c, "clusterArn",
+                 "The cluster can't be encrypted, because its records in the object store would stay "
+                 "unencrypted. Copy its topics to a new, encrypted cluster.");
     check_nodes(c, cluster);
     key = choose_key(c, cluster);
     if (!key)

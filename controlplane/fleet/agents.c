@@ -13,6 +13,7 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/network/reach.h"
 #include "controlplane/fleet/generation.h"
+#include "controlplane/fleet/objects/handout.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/replicas.h"
 #include "controlplane/fleet/transfer/leftovers.h"
@@ -87,6 +88,7 @@ static void poll_answer(struct poll *p)
         refuse_removed(r, p->node);
     } else {
         wanted = wanted_of_node(p->fleet->store, &p->fleet->identities, p->node);
+        object_handout_answer_poll(&p->fleet->objects, p->node, p->body, wanted);
         if (key_delivery_answer_poll(&p->fleet->keys, p->node, wanted, &reason))
             fleet_stop_broken(&reason);
         if (book_hand_out(&p->fleet->handout, p->fleet->catalog, p->body, wanted))
@@ -176,6 +178,11 @@ void fleet_answer_polls(struct fleet *f)
 void fleet_wake(struct fleet *f)
 {
     event_active(f->wake, 0, 0);
+}
+
+struct object_keeper *fleet_objects(struct fleet *f)
+{
+    return &f->objects;
 }
 
 bool fleet_node_connected(const struct node *n)

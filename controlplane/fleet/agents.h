@@ -23,6 +23,9 @@ void fleet_add_route(struct fleet *f, const char *path, fleet_route_fn handle, v
 /* Something that a reconciler looks at has changed and is committed. */
 void fleet_wake(struct fleet *f);
 
+/* See objects/keeper.h. */
+struct object_keeper *fleet_objects(struct fleet *f);
+
 /* Whether the node's agent is connected now. */
 bool fleet_node_connected(const struct node *n);
 /* Answers the node's open poll, if it has one. A working agent then reports and polls again. */

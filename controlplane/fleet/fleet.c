@@ -181,6 +181,17 @@ static int64_t look_at_keys(struct fleet *f)
     return again;
 }
 
+/* Returns when to look again; 0: no need. */
+static int64_t look_at_objects(struct fleet *f)
+{
+    struct why reason;
+    int64_t again;
+
+    if (object_keeper_look(&f->objects, &again, &reason))
+        fleet_stop_broken(&reason);
+    return again;
+}
+
 /* Returns when to look again; 0: no node is entering or leaving maintenance. */
 static int64_t follow_node_operations(struct fleet *f)
 {
@@ -234,6 +245,7 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     soonest = sooner(fleet_rotate_ca(f), soonest);
     list_each(node, store_clusters(f->store))
         soonest = sooner(reconcile(f, list_item(node, struct cluster, node)), soonest);
+    soonest = sooner(look_at_objects(f), soonest);
     soonest = sooner(look_at_keys(f), soonest);
     if (revocations_update(&f->revocations, clock_wall_ms(), &reason))
         fleet_stop_broken(&reason);
@@ -266,6 +278,30 @@ void fleet_repeat_revocations(struct fleet *f, const json_t *copy)
     reconcile_all(-1, 0, f);
 }
 
+static void wake_for_objects(void *ctx)
+{
+    fleet_wake(ctx);
+}
+
+static void answer_all_polls(void *ctx)
+{
+    struct fleet *f = ctx;
+
+    list_each(node, store_nodes(f->store))
+        fleet_answer_poll(list_item(node, struct node, node));
+}
+
+static void start_object_keeper(struct fleet *f)
+{
+    const struct object_keeper_options o = {
+        f->base, f->store, f->config, f->keys.keys.sealing, wake_for_objects, answer_all_polls, f,
+    };
+    struct why reason;
+
+    if (object_keeper_init(&f->objects, &o, &reason))
+        fleet_stop_broken(&reason);
+}
+
 struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca, const struct config *config)
 {
     struct fleet *f = mem_new(struct fleet);
@@ -282,6 +318,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
         can_seal = false;
     }
     key_delivery_init(&f->keys, s, config, can_seal ? f->seal : NULL);
+    start_object_keeper(f);
     rotation_init(&f->rotation, ca, s);
     f->catalog = book_catalog_new(s, config, f->seal);
     list_init(&f->asks.all);
@@ -308,6 +345,7 @@ struct fleet *fleet_free(struct fleet *f)
 {
     if (!f)
         return NULL;
+    object_keeper_done(&f->objects);
     maintenance_loop_done(f);
     asks_done(&f->asks);
     proofs_done(f);

@@ -8,6 +8,7 @@
 #include "controlplane/fleet/firewall/firewalls.h"
 #include "controlplane/fleet/lost.h"
 #include "controlplane/fleet/network/records.h"
+#include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/fleet/replicas/throttles.h"
 #include "controlplane/fleet/revocations/revocations.h"
 #include "controlplane/fleet/security/book_handout.h"
@@ -37,6 +38,7 @@ struct fleet {
     struct firewalls firewalls;
     struct revocations revocations;
     struct key_delivery keys;
+    struct object_keeper objects;
     uint8_t seal[SEAL_KEY_BYTES];
     struct {
         const char *path;

@@ -87,6 +87,8 @@ static const char *const steps[] = {
     /* The same for the keys of encrypted volumes, and for node maintenance and drains, which older releases
      * would ignore. */
     "SELECT 1;",
+    /* The same for clusters that use the object store, which older releases would start without it. */
+    "SELECT 1;",
 };
 
 enum { STEPS = sizeof(steps) / sizeof(steps[0]) };

@@ -1,0 +1,162 @@
+#include "controlplane/fleet/objects/claims.h"
+
+#include "api/agent/fields.h"
+#include "api/rest/storage_mode.h"
+#include "common/log.h"
+#include "controlplane/objects/folder.h"
+#include "controlplane/store/scram_users.h"
+#include "controlplane/store/touch.h"
+
+#define RESOURCE "object-claims"
+
+json_t *claims_get_all(struct store *s)
+{
+    return json_object_get(store_resources(s), RESOURCE);
+}
+
+const json_t *claims_find(struct store *s, const char *uuid)
+{
+    return json_object_get(claims_get_all(s), uuid);
+}
+
+enum folder_phase claim_get_phase(const json_t *claim)
+{
+    return folder_phase_parse(field_text(claim, "phase"));
+}
+
+struct cluster *claim_find_cluster(struct store *s, const json_t *claim)
+{
+    return store_cluster(s, str_of(field_text(claim, "arn")));
+}
+
+json_t *claim_new(const struct config *config, const struct cluster *c, const char *folder,
+                  enum folder_phase phase)
+{
+    OWNED_MEM char *location = objects_config_format_location(&config->objects);
+
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:[]}", "name", c->name, "arn", c->arn, "phase",
+                     folder_phase_name(phase), "location", location, "folder", folder, "epoch", 1, "sources");
+}
+
+/* Takes `claim` over; NULL removes it. */
+static void replace_claim(struct store *s, const char *uuid, json_t *claim)
+{
+    json_t *all = claims_get_all(s) ? json_copy(claims_get_all(s)) : json_object();
+
+    if (claim)
+        json_object_set_new(all, uuid, claim);
+    else
+        json_object_del(all, uuid);
+    store_put_resource(s, RESOURCE, all);
+}
+
+void claims_update(struct store *s, const char *uuid, json_t *changes)
+{
+    json_t *claim = claims_find(s, uuid) ? json_deep_copy(claims_find(s, uuid)) : json_object(), *value;
+    struct cluster *c;
+    const char *key;
+
+    json_object_foreach (changes, key, value) {
+        if (json_is_null(value))
+            json_object_del(claim, key);
+        else
+            json_object_set(claim, key, value);
+    }
+    json_decref(changes);
+    c = claim_find_cluster(s, claim);
+    replace_claim(s, uuid, claim);
+    if (!c)
+        return;
+    list_each (node, &c->processes)
+        (void)store_touch_node(s, store_node(s, str_of(list_item(node, struct process, node)->host)));
+}
+
+void claims_set_phase(struct store *s, const char *uuid, enum folder_phase phase)
+{
+    if (phase == FOLDER_FORGOTTEN)
+        replace_claim(s, uuid, NULL);
+    else
+        claims_update(s, uuid, json_pack("{s:s}", "phase", folder_phase_name(phase)));
+}
+
+static void stop_cluster(struct store *s, struct cluster *c, const char *message, int64_t now_ms)
+{
+    struct operation *o = store_active_operation(s, c);
+
+    list_each (node, &c->processes) {
+        struct process *p = list_item(node, struct process, node);
+
+        if (p->wanted != WANTED_RUN)
+            continue;
+        p->wanted = WANTED_STOPPED;
+        store_touch_process(s, p);
+    }
+    if (o) {
+        o->state = OPERATION_FAILED;
+        o->ended_ms = now_ms;
+        store_set_text(&o->error_code, CLAIM_SUPERSEDED);
+        store_set_text(&o->error_message, message);
+        store_put_operation(s, o);
+    }
+    c->state = CLUSTER_FAILED;
+    store_set_text(&c->state_code, CLAIM_SUPERSEDED);
+    store_set_text(&c->state_message, message);
+    store_put_cluster(s, c);
+}
+
+void claims_supersede(struct store *s, const char *uuid, const char *successor_arn, int64_t now_ms)
+{
+    struct cluster *c = claim_find_cluster(s, claims_find(s, uuid));
+    OWNED_MEM char *message =
+        mem_printf("The cluster %s has taken over this cluster's objects, so this cluster cannot run again. "
+                   "Deleting it does not delete the objects.",
+                   successor_arn);
+
+    log_event(LOG_WARN, "cluster_superseded", "name=%s by=%s", field_text(claims_find(s, uuid), "name"),
+              successor_arn);
+    if (c && c->state != CLUSTER_DELETING)
+        stop_cluster(s, c, message, now_ms);
+    claims_set_phase(s, uuid, FOLDER_SUPERSEDED);
+}
+
+json_t *claims_list_superseded(struct store *s)
+{
+    json_t *list = json_array(), *claim;
+    const char *uuid;
+
+    json_object_foreach (claims_get_all(s), uuid, claim) {
+        json_array_extend(list, json_object_get(claim, "sources"));
+        if (claim_get_phase(claim) == FOLDER_SUPERSEDED)
+            json_array_append_new(list, json_string(uuid));
+    }
+    return list;
+}
+
+static json_t *describe_configuration(struct store *s, const struct cluster *c)
+{
+    const json_t *info = json_object_get(c->spec, "configurationInfo");
+    const struct configuration *k = store_configuration(s, str_of(field_text(info, "arn")));
+    long number = (long)json_integer_value(json_object_get(info, "revision"));
+    const struct configuration_revision *r = k ? store_configuration_revision(k, number) : NULL;
+
+    return r ? json_pack("{s:s, s:s, s:i, s:s}", "arn", k->arn, "name", k->name, "revision", r->number,
+                         "properties", r->properties)
+             : NULL;
+}
+
+json_t *claim_describe(struct store *s, const struct cluster *c, const json_t *claim)
+{
+    json_t *o = json_pack("{s:i, s:s, s:O, s:O, s:s, s:s, s:O*}", "version", FOLDER_DESCRIPTION_VERSION,
+                          "owner", c->uuid, "epoch", json_object_get(claim, "epoch"), "sources",
+                          json_object_get(claim, "sources"), "name", c->name, "arn", c->arn, "key",
+                          json_object_get(claim, "key"));
+    json_t *copy;
+
+    if (spec_is_express(c->spec))
+        json_object_update_new(o, json_pack("{s:O, s:O, s:s*, s:O*, s:o*}", "spec", c->spec, "tags", c->tags,
+                                            "policy", c->policy, "users", scram_users_stored(s, c),
+                                            "configuration", describe_configuration(s, c)));
+    copy = json_deep_copy(o);
+    json_decref(o);
+    return copy;
+}

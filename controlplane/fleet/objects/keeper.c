@@ -1,0 +1,206 @@
+#include "controlplane/fleet/objects/keeper.h"
+
+#include <event2/event.h>
+#include <string.h>
+
+#include "api/agent/fields.h"
+#include "api/agent/objects.h"
+#include "api/rest/storage_mode.h"
+#include "common/clock.h"
+#include "common/rng.h"
+#include "controlplane/fleet/encryption/key_wrap.h"
+#include "controlplane/fleet/encryption/status.h"
+#include "controlplane/fleet/objects/claims.h"
+#include "controlplane/fleet/objects/tasks.h"
+#include "controlplane/objects/folder.h"
+#include "controlplane/objects/objects.h"
+#include "controlplane/store/copy.h"
+#include "controlplane/store/event.h"
+
+enum { FILES_CHECK_S = 2, CALL_THREADS = 2, RESTORE_CHECK_MS = 10000, REPORT_AGE_MS_MAX = 60000 };
+
+static void check_files(evutil_socket_t fd, short what, void *ctx)
+{
+    struct object_keeper *k = ctx;
+
+    (void)fd;
+    (void)what;
+    if (store_files_refresh(&k->files, &k->o.config->objects))
+        k->o.files_changed(k->o.ctx);
+}
+
+err_t object_keeper_init(struct object_keeper *k, const struct object_keeper_options *o, struct why *reterr)
+{
+    *k = (struct object_keeper){ .o = *o, .keys = { o->store, o->sealing, false } };
+    list_init(&k->tasks);
+    if (!objects_are_configured(o->config))
+        return ERR_OK;
+    k->descriptions = object_jobs_new(o->base, o->config, 1);
+    k->purges = object_jobs_new(o->base, o->config, 1);
+    k->calls = object_jobs_new(o->base, o->config, CALL_THREADS);
+    if (!k->descriptions || !k->purges || !k->calls)
+        return why(reterr, ERR_NOMEM, "cannot start the threads for the object store");
+    (void)store_files_refresh(&k->files, &o->config->objects);
+    if (o->config->objects.credentials_file) {
+        k->files_timer = event_new(o->base, -1, EV_PERSIST, check_files, k);
+        event_add(k->files_timer, &(struct timeval){ FILES_CHECK_S, 0 });
+    }
+    return ERR_OK;
+}
+
+void object_keeper_end_calls(struct object_keeper *k)
+{
+    k->calls = object_jobs_free(k->calls);
+}
+
+void object_keeper_done(struct object_keeper *k)
+{
+    object_keeper_end_calls(k);
+    object_jobs_free(k->descriptions);
+    object_jobs_free(k->purges);
+    object_tasks_done(k);
+    if (k->files_timer)
+        event_free(k->files_timer);
+    store_files_done(&k->files);
+}
+
+/* Returns NULL if the key cannot be wrapped. */
+static json_t *wrap_key(const struct object_keeper *k, const struct cluster *c, const char *folder,
+                        const uint8_t key[VOLUME_KEY_BYTES])
+{
+    json_t *entry = json_pack("{s:o}", "id", json_sprintf("objects-%s", folder));
+
+    if (k->o.sealing && key_wrap(k->o.store, k->o.sealing, data_keys_kms_key(c), key, entry))
+        return entry;
+    json_decref(entry);
+    return NULL;
+}
+
+/* After a restore of klammd, an existing cluster can already have objects. A directory is removed when it is
+ * empty, so it gets its description before a broker opens it. */
+static bool needs_check(const struct object_keeper *k, const struct cluster *c)
+{
+    return (store_generation(k->o.store) && c->state != CLUSTER_CREATING) ||
+           objects_config_get_directory(&k->o.config->objects);
+}
+
+static void create_claim(struct object_keeper *k, const struct cluster *c)
+{
+    json_t *claim = claim_new(k->o.config, c, c->uuid, needs_check(k, c) ? FOLDER_CHECKING : FOLDER_ACTIVE);
+    uint8_t key[VOLUME_KEY_BYTES];
+    bool failed = false;
+
+    if (encryption_mode_of(k->o.store, k->o.config, c) != ENCRYPTION_NONE) {
+        rng_system(key, sizeof(key));
+        failed = json_object_set_new(claim, "key", wrap_key(k, c, c->uuid, key)) != 0;
+        explicit_bzero(key, sizeof(key));
+    }
+    if (failed) { /* its processes are withheld, and give the reason */
+        json_decref(claim);
+        return;
+    }
+    key_store_begin(&k->keys);
+    claims_update(k->o.store, c->uuid, claim);
+}
+
+static void follow_kms_key(struct object_keeper *k, const struct cluster *c, const json_t *claim)
+{
+    const json_t *entry = json_object_get(claim, "key");
+    uint8_t key[VOLUME_KEY_BYTES];
+    json_t *rewrapped;
+
+    if (!entry || !k->o.sealing || !*data_keys_kms_key(c) ||
+        strcmp(field_text(entry, "kmsKey"), data_keys_kms_key(c)) == 0 ||
+        key_wrap_state(k->o.store, field_text(entry, "kmsKey"), clock_wall_ms()) != WRAPPING_ENABLED ||
+        !key_unwrap(k->o.store, k->o.sealing, entry, key))
+        return;
+    rewrapped = wrap_key(k, c, field_text(claim, "folder"), key);
+    explicit_bzero(key, sizeof(key));
+    if (!rewrapped)
+        return;
+    key_store_begin(&k->keys);
+    claims_update(k->o.store, c->uuid, json_pack("{s:o}", "key", rewrapped));
+}
+
+static enum folder_cluster classify_cluster(const struct cluster *c)
+{
+    if (!c)
+        return FOLDER_CLUSTER_GONE;
+    return c->state == CLUSTER_CREATING || c->state == CLUSTER_FAILED || c->state == CLUSTER_DELETING
+               ? FOLDER_CLUSTER_OTHER
+               : FOLDER_CLUSTER_SERVING;
+}
+
+static void advance_phase(struct object_keeper *k, const char *uuid, const json_t *claim)
+{
+    struct store *s = k->o.store;
+    const char *arn = field_text(claim, "arn");
+    enum folder_phase phase = claim_get_phase(claim);
+    enum folder_phase next = folder_choose_phase(phase, classify_cluster(claim_find_cluster(s, claim)));
+
+    if (next == phase)
+        return;
+    key_store_begin(&k->keys);
+    if (next == FOLDER_ACTIVE) {
+        store_put_event(s, arn, "RESTORE_COMPLETED", NULL, "The cluster was restored from the object store.");
+        claims_update(s, uuid, json_pack("{s:n}", "restore"));
+    } else if (next == FOLDER_KEPT) {
+        store_put_event(s, arn, "OBJECTS_KEPT", NULL,
+                        "The restore did not complete, so the objects in " FOLDER_ROOT "%s are kept.",
+                        field_text(claim, "folder"));
+    } else if (next == FOLDER_DELETING) {
+        claims_update(s, uuid, json_pack("{s:I, s:n}", "deletedMs", (json_int_t)clock_wall_ms(), "key"));
+        if (json_object_get(claim, "key") && key_chain_is_prepared(s))
+            key_chain_note_scrub_needed(s);
+    }
+    claims_set_phase(s, uuid, next);
+}
+
+/* A download has no time limit, because it fails by itself when the store stops answering. */
+static void note_restore_progress(struct store *s, struct cluster *c)
+{
+    list_each (node, &c->processes) {
+        const struct process *p = list_item(node, struct process, node);
+        const struct node *n = store_node(s, str_of(p->host));
+
+        if (p->said && strcmp(p->said, OBJECTS_RESTORING) == 0 && n &&
+            clock_mono_ms() - n->reported_ms < REPORT_AGE_MS_MAX)
+            c->progress.at_ms = clock_mono_ms();
+    }
+}
+
+err_t object_keeper_look(struct object_keeper *k, int64_t *ret_again_ms, struct why *reterr)
+{
+    struct store *s = k->o.store;
+    bool is_restoring = false;
+    json_t *all, *claim;
+    const char *uuid;
+
+    *ret_again_ms = 0;
+    if (!objects_are_configured(k->o.config))
+        return ERR_OK;
+    object_tasks_collect(k);
+    list_each (node, store_clusters(s)) {
+        struct cluster *c = list_item(node, struct cluster, node);
+        const json_t *own = claims_find(s, c->uuid);
+
+        if (own && claim_get_phase(own) == FOLDER_RESTORING && c->state == CLUSTER_CREATING) {
+            note_restore_progress(s, c);
+            is_restoring = true;
+        }
+        if (own)
+            follow_kms_key(k, c, own);
+        else if (spec_is_tiered(c->spec))
+            create_claim(k, c);
+    }
+    all = json_incref(claims_get_all(s));
+    json_object_foreach (all, uuid, claim)
+        advance_phase(k, uuid, claim);
+    json_decref(all);
+    if (key_store_commit(&k->keys, reterr))
+        return ERR_IO;
+    *ret_again_ms = object_tasks_start(k);
+    if (is_restoring && (!*ret_again_ms || *ret_again_ms > RESTORE_CHECK_MS))
+        *ret_again_ms = RESTORE_CHECK_MS;
+    return ERR_OK;
+}

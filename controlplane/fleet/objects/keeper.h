@@ -1,0 +1,46 @@
+/* keeper - manages the clusters' folders in the object store: creates claims (claims.h) and data keys, keeps
+ * each folder's description current, and empties the folders of deleted clusters.
+ *
+ *   O1  a claim and its key are committed before a process learns of the folder
+ *   O2  the description is read before each write and each deletion, so a klammd with an outdated database
+ *       neither overwrites nor deletes a folder that has a later owner
+ *   O3  a restored cluster starts only after the description names it as the owner
+ *   O4  a folder without a claim is never deleted */
+#ifndef KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
+#define KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
+
+#include "controlplane/fleet/encryption/data_keys.h"
+#include "controlplane/fleet/objects/store_files.h"
+#include "controlplane/objects/jobs.h"
+
+struct object_keeper_options {
+    struct event_base *base;
+    struct store *store;
+    const struct config *config;
+    const uint8_t *sealing;            /* NULL: no data key is generated or sent */
+    void (*wake)(void *ctx);           /* asks for a call of object_keeper_look */
+    void (*files_changed)(void *ctx);  /* the agents' polls should be answered */
+    void *ctx;
+};
+
+struct object_keeper {
+    struct object_keeper_options o;
+    struct key_store keys;
+    struct store_files files;
+    struct event *files_timer;
+    /* Descriptions have one thread, so that they are written in order. `calls` is for the API. */
+    struct object_jobs *descriptions, *purges, *calls;
+    struct list tasks;
+};
+
+/* The options are borrowed. Without a configured store, nothing is started. */
+err_t object_keeper_init(struct object_keeper *k, const struct object_keeper_options *o, struct why *reterr);
+/* Completes the jobs of API calls. */
+void object_keeper_end_calls(struct object_keeper *k);
+void object_keeper_done(struct object_keeper *k);
+
+/* For each pass of the reconcile loop, after the clusters. `*ret_again_ms`: when to call it again; 0: no
+ * need. An error means that the store is broken. */
+err_t object_keeper_look(struct object_keeper *k, int64_t *ret_again_ms, struct why *reterr);
+
+#endif

@@ -1,0 +1,304 @@
+#include "controlplane/fleet/objects/tasks.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "api/agent/fields.h"
+#include "common/clock.h"
+#include "common/log.h"
+#include "controlplane/fleet/objects/claims.h"
+#include "controlplane/fleet/objects/keeper.h"
+#include "controlplane/objects/folder.h"
+#include "controlplane/store/event.h"
+
+enum {
+    VERIFY_MS = 60000,
+    RETRY_MS_MIN = 1000,
+    RETRY_MS_MAX = 30000,
+    /* Longer than the interval between restore points. It exposes a source that runs with a wrong clock. */
+    CLAIM_DELAY_MS = 12000,
+};
+
+struct task {
+    struct list link;
+    struct object_keeper *keeper;
+    char *uuid;
+    enum folder_phase phase;
+    enum { TASK_IDLE, TASK_RUNNING, TASK_FINISHED } state;
+    int64_t due_ms, retry_ms;      /* retry_ms is 0 unless the last attempt failed */
+    int64_t puts, resources;       /* the cluster's and the store's, when it was last described */
+    int64_t began_wall_ms;
+    json_t *claim, *description;   /* private copies for the thread */
+    json_t *found;                 /* an earlier description of the same cluster */
+    err_t error;
+    struct why reason;
+};
+
+/* --- on a thread --- */
+
+/* ERR_STALE: the source has written another restore point. */
+static err_t check_point(const struct task *t, struct object_store *store, struct why *reterr)
+{
+    const json_t *chosen = json_object_get(t->claim, "restore");
+    json_t *points = json_array();
+    err_t e = folder_list_points(store, field_text(t->claim, "folder"), points, reterr);
+    bool is_newest = false;
+
+    for (size_t i = 0; i < json_array_size(points); i++)
+        is_newest |= json_equal(json_array_get(points, i), chosen);
+    json_decref(points);
+    return e || is_newest ? e : why(reterr, ERR_STALE, "the restore point is no longer the newest");
+}
+
+static err_t run_task(void *ctx, struct object_store *store, struct why *reterr)
+{
+    struct task *t = ctx;
+    const char *folder = field_text(t->claim, "folder");
+    err_t e = ERR_OK;
+
+    if (t->phase == FOLDER_DELETING)
+        return folder_purge(store, folder, t->description, reterr);
+    if (t->phase == FOLDER_CLAIMING)
+        e = check_point(t, store, reterr);
+    if (t->phase == FOLDER_CHECKING) {
+        e = folder_read_description(store, folder, &t->found, reterr);
+        if (!e && strcmp(field_text(t->found, "owner"), t->uuid) != 0)
+            return why(reterr, ERR_CONFLICT, "%s", field_text(t->found, "arn"));
+        if (e != ERR_NOT_FOUND)
+            return e;
+        e = ERR_OK;
+    }
+    return e ? e : folder_write_description(store, folder, t->description, reterr);
+}
+
+/* --- results --- */
+
+static void finish_task(void *ctx, err_t e, const char *reason)
+{
+    struct task *t = ctx;
+
+    t->state = TASK_FINISHED;
+    t->error = e;
+    (void)snprintf(t->reason.text, sizeof(t->reason.text), "%s", reason);
+    t->keeper->o.wake(t->keeper->o.ctx);
+}
+
+static void fail_restore(struct store *s, struct cluster *c)
+{
+    static const char code[] = "SourceStillRunning";
+    static const char message[] = "The source cluster is still writing restore points. Stop its brokers, "
+                                  "delete this cluster, and restore again.";
+    struct operation *o = store_active_operation(s, c);
+
+    if (o) {
+        o->state = OPERATION_FAILED;
+        o->ended_ms = clock_wall_ms();
+        store_set_text(&o->error_code, code);
+        store_set_text(&o->error_message, message);
+        store_put_operation(s, o);
+    }
+    c->state = CLUSTER_FAILED;
+    store_set_text(&c->state_code, code);
+    store_set_text(&c->state_message, message);
+    store_put_cluster(s, c);
+}
+
+static void apply_failure(struct task *t)
+{
+    struct object_keeper *k = t->keeper;
+    struct cluster *c = claim_find_cluster(k->o.store, t->claim);
+    bool is_purge = t->phase == FOLDER_DELETING;
+
+    if (t->error == ERR_CONFLICT) {
+        key_store_begin(&k->keys);
+        claims_supersede(k->o.store, t->uuid, t->reason.text, clock_wall_ms());
+    } else if (t->error == ERR_STALE && c && c->state == CLUSTER_CREATING) {
+        key_store_begin(&k->keys);
+        fail_restore(k->o.store, c);
+    } else if (!t->retry_ms) {
+        log_event(LOG_WARN, is_purge ? "objects_not_deleted" : "cluster_description_not_stored",
+                  "cluster=%s reason=\"%s\"", field_text(t->claim, "name"), t->reason.text);
+    }
+    t->retry_ms = t->retry_ms ? 2 * t->retry_ms : RETRY_MS_MIN;
+    t->retry_ms = t->retry_ms < RETRY_MS_MAX ? t->retry_ms : RETRY_MS_MAX;
+    t->due_ms = clock_mono_ms() + t->retry_ms;
+}
+
+static void apply_purge(struct task *t)
+{
+    struct object_keeper *k = t->keeper;
+    int64_t age_ms = t->began_wall_ms - json_integer_value(json_object_get(t->claim, "deletedMs"));
+    int64_t pause_ms = folder_choose_sweep_pause_ms(age_ms);
+
+    t->due_ms = clock_mono_ms() + pause_ms;
+    if (!json_object_get(t->claim, "purged")) {
+        key_store_begin(&k->keys);
+        log_event(LOG_INFO, "objects_deleted", "cluster=%s", field_text(t->claim, "name"));
+        store_put_event(k->o.store, field_text(t->claim, "arn"), "OBJECTS_DELETED", NULL,
+                        "The cluster's objects were deleted from the object store.");
+        claims_update(k->o.store, t->uuid, json_pack("{s:b}", "purged", true));
+    }
+    if (!pause_ms) {
+        key_store_begin(&k->keys);
+        claims_set_phase(k->o.store, t->uuid, FOLDER_FORGOTTEN);
+    }
+}
+
+static void apply_success(struct task *t)
+{
+    struct object_keeper *k = t->keeper;
+
+    t->retry_ms = 0;
+    t->due_ms = clock_mono_ms() + VERIFY_MS;
+    if (t->phase == FOLDER_DELETING)
+        apply_purge(t);
+    if (t->phase != FOLDER_CHECKING && t->phase != FOLDER_CLAIMING)
+        return;
+    key_store_begin(&k->keys);
+    if (t->found) /* existing objects are readable only with the key that they were written with */
+        claims_update(k->o.store, t->uuid, json_pack("{s:O?}", "key", json_object_get(t->found, "key")));
+    claims_set_phase(k->o.store, t->uuid, t->phase == FOLDER_CHECKING ? FOLDER_ACTIVE : FOLDER_RESTORING);
+}
+
+static void free_task(struct task *t)
+{
+    list_remove(&t->link);
+    json_decref(t->claim);
+    json_decref(t->description);
+    json_decref(t->found);
+    mem_free(t->uuid);
+    mem_free(t);
+}
+
+void object_tasks_collect(struct object_keeper *k)
+{
+    for (struct list *link = k->tasks.next; link != &k->tasks;) {
+        struct task *t = list_item(link, struct task, link);
+        const json_t *claim = claims_find(k->o.store, t->uuid);
+
+        link = link->next;
+        if (t->state == TASK_RUNNING)
+            continue;
+        if (!claim) {
+            free_task(t);
+            continue;
+        }
+        if (t->state == TASK_FINISHED && t->phase == claim_get_phase(claim))
+            (t->error ? apply_failure : apply_success)(t);
+        t->state = TASK_IDLE;
+    }
+}
+
+/* --- scheduling --- */
+
+static struct task *get_task(struct object_keeper *k, const char *uuid)
+{
+    struct task *t;
+
+    list_each (link, &k->tasks)
+        if (strcmp(list_item(link, struct task, link)->uuid, uuid) == 0)
+            return list_item(link, struct task, link);
+    t = mem_new(struct task);
+    *t = (struct task){ .keeper = k, .uuid = mem_strdup(uuid), .phase = FOLDER_FORGOTTEN };
+    list_push(&k->tasks, &t->link);
+    return t;
+}
+
+/* After a restore of klammd, nodes can run brokers that the database does not know. */
+static bool may_have_strays(struct store *s, const char *uuid)
+{
+    const char *node;
+    json_t *list;
+
+    json_object_foreach (store_strays(s), node, list)
+        for (size_t i = 0; i < json_array_size(list); i++)
+            if (strncmp(field_text(json_array_get(list, i), "id"), uuid, strlen(uuid)) == 0)
+                return true;
+    return false;
+}
+
+static bool has_work(const struct object_keeper *k, const char *uuid, const json_t *claim,
+                     const struct cluster *c)
+{
+    OWNED_MEM char *location = objects_config_format_location(&k->o.config->objects);
+    enum folder_phase phase = claim_get_phase(claim);
+
+    if (strcmp(location, field_text(claim, "location")) != 0)
+        return false;
+    if (phase == FOLDER_DELETING)
+        return !may_have_strays(k->o.store, uuid);
+    return c && (phase == FOLDER_CLAIMING ? c->state == CLUSTER_CREATING
+                                          : phase == FOLDER_CHECKING || folder_is_usable(phase));
+}
+
+/* Returns whether the description has changed. */
+static bool refresh_description(struct task *t, const json_t *claim, const struct cluster *c)
+{
+    struct store *s = t->keeper->o.store;
+    json_t *description;
+    bool has_changed;
+
+    if (t->description && t->resources == store_resources_revision(s) && (!c || t->puts == c->puts))
+        return false;
+    description = c ? claim_describe(s, c, claim)
+                    : json_pack("{s:s, s:I}", "owner", t->uuid, "epoch",
+                                json_integer_value(json_object_get(claim, "epoch")));
+    has_changed = !json_equal(description, t->description);
+    store_set_json(&t->description, description);
+    t->resources = store_resources_revision(s);
+    t->puts = c ? c->puts : 0;
+    return has_changed;
+}
+
+/* Returns the milliseconds until the task is due, or 0 if it is running or has nothing to do. */
+static int64_t start_task(struct object_keeper *k, const char *uuid, const json_t *claim)
+{
+    const struct cluster *c = claim_find_cluster(k->o.store, claim);
+    enum folder_phase phase = claim_get_phase(claim);
+    struct task *t = get_task(k, uuid);
+    int64_t now_ms = clock_mono_ms();
+
+    if (t->state != TASK_IDLE || !has_work(k, uuid, claim, c))
+        return 0;
+    if (t->phase != phase) {
+        t->phase = phase;
+        t->retry_ms = 0;
+        t->due_ms = now_ms + (phase == FOLDER_CLAIMING ? CLAIM_DELAY_MS : 0);
+    }
+    if (refresh_description(t, claim, c) && folder_is_usable(phase) && !t->retry_ms)
+        t->due_ms = now_ms;
+    if (t->due_ms > now_ms)
+        return t->due_ms - now_ms;
+    store_set_json(&t->claim, json_deep_copy(claim));
+    store_set_json(&t->found, NULL);
+    t->began_wall_ms = clock_wall_ms();
+    t->state = TASK_RUNNING;
+    object_jobs_submit(phase == FOLDER_DELETING ? k->purges : k->descriptions,
+                       &(struct object_job){ .run = run_task, .done = finish_task, .ctx = t });
+    return 0;
+}
+
+int64_t object_tasks_start(struct object_keeper *k)
+{
+    int64_t soonest_ms = 0;
+    const char *uuid;
+    json_t *claim;
+
+    json_object_foreach (claims_get_all(k->o.store), uuid, claim) {
+        int64_t ms = start_task(k, uuid, claim);
+
+        if (ms && (!soonest_ms || ms < soonest_ms))
+            soonest_ms = ms;
+    }
+    return soonest_ms;
+}
+
+void object_tasks_done(struct object_keeper *k)
+{
+    for (struct list *link = k->tasks.next; link != &k->tasks;) {
+        struct task *t = list_item(link, struct task, link);
+
+        link = link->next;
+        free_task(t);
+    }
+}

@@ -1,0 +1,45 @@
+/* phase - the life cycle of a cluster's claim to a folder in the object store. Pure.
+ *
+ *   CHECKING -> ACTIVE -> DELETING -> FORGOTTEN      a cluster that was created
+ *   CLAIMING -> RESTORING -> ACTIVE                  a cluster that is restored into another's folder
+ *   CLAIMING, RESTORING -> KEPT                      it was deleted before it ever served
+ *   any -> SUPERSEDED -> FORGOTTEN                   another cluster has taken the folder over
+ *
+ * Objects are deleted only in DELETING, which begins when the cluster and all its processes are gone. */
+#ifndef KLAMM_CONTROLPLANE_OBJECTS_PHASE_H
+#define KLAMM_CONTROLPLANE_OBJECTS_PHASE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum folder_phase {
+    FOLDER_CHECKING, /* the folder may already have a data key */
+    FOLDER_ACTIVE,
+    FOLDER_CLAIMING,
+    FOLDER_RESTORING,
+    FOLDER_SUPERSEDED,
+    FOLDER_KEPT,
+    FOLDER_DELETING,
+    FOLDER_FORGOTTEN,
+};
+
+enum folder_cluster {
+    FOLDER_CLUSTER_GONE,
+    FOLDER_CLUSTER_SERVING,
+    FOLDER_CLUSTER_OTHER, /* it is being created or deleted, or has failed */
+};
+
+enum { FOLDER_SWEEP_MS_MIN = 5000, FOLDER_SWEEP_END_MS = 24 * 3600 * 1000 };
+
+enum folder_phase folder_choose_phase(enum folder_phase phase, enum folder_cluster cluster);
+/* Whether the cluster's processes may use the folder. */
+bool folder_is_usable(enum folder_phase phase);
+/* An upload can land after its broker has died, so an emptied folder is swept again. Returns the pause after
+ * a sweep that began `age_ms` after the deletion, or 0 if that sweep was the last. */
+int64_t folder_choose_sweep_pause_ms(int64_t age_ms);
+
+const char *folder_phase_name(enum folder_phase phase);
+/* An unknown name gives FOLDER_KEPT, in which nothing happens. */
+enum folder_phase folder_phase_parse(const char *name);
+
+#endif
