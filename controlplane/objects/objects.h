@@ -1,4 +1,4 @@
-/* objects - whether klammd has an object store, and which clusters use it. */
+/* objects - whether klammd has an object store. api/rest/storage_mode.h says which clusters use it. */
 #ifndef KLAMM_CONTROLPLANE_OBJECTS_OBJECTS_H
 #define KLAMM_CONTROLPLANE_OBJECTS_OBJECTS_H
 
@@ -8,10 +8,5 @@ static inline bool objects_are_configured(const struct config *config)
 {
     return config->objects.endpoint != NULL;
 }
-
-/* Whether a cluster's spec, which may be NULL, has an `express.*` instance type. */
-bool objects_spec_is_express(const json_t *spec);
-/* Whether it has such a type, or the storage mode TIERED. */
-bool objects_spec_uses_store(const json_t *spec);
 
 #endif
