@@ -15,7 +15,7 @@ def check_failure(line, code, text):
 
 def read_fields(name):
     lines = DEV.klamm("cluster", "describe", name).stdout.splitlines()
-    return {key: value.strip() for key, value in (line.split(":", 1) for line in lines)}
+    return {key: value.strip() for key, value in (line.split("  ", 1) for line in lines)}
 
 
 def invalid_options_are_refused_by_name():
