@@ -101,7 +101,7 @@ static err_t check_options(struct format *f, struct why *reterr)
     if (!f->point != !f->brokers)
         return why(reterr, ERR_INVALID, "--restore and --restore-brokers must be used together");
     if (f->point && f->features_n)
-        return why(reterr, ERR_INVALID, "--feature cannot be used with --restore, which restores the features");
+        return why(reterr, ERR_INVALID, "--feature cannot be used with --restore");
     f->metadata_version = f->release ? release_metadata_version(f->release) : METADATA_VERSION_LATEST;
     if (!f->metadata_version)
         return why(reterr, ERR_INVALID,

@@ -48,7 +48,8 @@ void backup_submit_job(struct backup *k, struct job *j)
 
 struct tier_partition *backup_find_partition(const struct broker *b, const struct pack_position *x)
 {
-    const struct partition *p = topic_partition(replicas_topic_by_id(&b->replicas, &x->topic_id), x->partition);
+    const struct topic *topic = replicas_topic_by_id(&b->replicas, &x->topic_id);
+    const struct partition *p = topic_partition(topic, x->partition);
 
     return p && p->log && p->tier && p->tier->led_epoch == x->leader_epoch ? p->tier : NULL;
 }

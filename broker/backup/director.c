@@ -102,7 +102,8 @@ static void end_cleanup(struct job *j)
 static void end_round(struct director *d)
 {
     if (d->core.status) {
-        schedule_round(d, d->result ? d->why.text : cut_describe_status(d->core.status), d->core.failed_broker);
+        schedule_round(d, d->result ? d->why.text : cut_describe_status(d->core.status),
+                       d->core.failed_broker);
     } else if (d->core.kept_point_number >= d->cleaned_number + CLEANUP_POINTS) {
         d->job = (struct job){ .run = delete_older, .done = end_cleanup };
         backup_submit_job(d->k, &d->job);

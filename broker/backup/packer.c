@@ -136,7 +136,8 @@ static void end_round(struct packer *p)
         buf_clear(&p->positions_packed);
     }
     if (p->error && p->error != ERR_STALE && !p->has_failed)
-        log_event(LOG_ERROR, "restore_pack_failed", "error=%s reason=\"%s\"", err_name(p->error), p->why.text);
+        log_event(LOG_ERROR, "restore_pack_failed", "error=%s reason=\"%s\"", err_name(p->error),
+                  p->why.text);
     p->has_failed = p->error != ERR_OK;
     p->stored_n = p->chain_n;
     p->status = !p->error ? CUT_OK : p->error == ERR_STALE ? CUT_LEADERS_CHANGED : CUT_STORE_FAILED;

@@ -8,7 +8,8 @@ static const struct uuid id = { { 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2
 static void names_are_stable_and_ordered(void **state)
 {
     const struct point_name name = { 7, 1700000000000, 0xab };
-    const char *invalid[] = { "", "7_1_00000000000000ab.point", "00000000000000000000_1_00000000000000ab.point",
+    const char *invalid[] = { "", "7_1_00000000000000ab.point",
+                              "00000000000000000000_1_00000000000000ab.point",
                               "00000000000000000007_-1_00000000000000ab.point",
                               "00000000000000000007_1_00000000000000ab.point.tmp" };
     struct point_name parsed;
@@ -20,7 +21,8 @@ static void names_are_stable_and_ordered(void **state)
                         "00000000000000000007_1700000000000_00000000000000ab.point");
     assert_string_equal(pack_print_key(&id, &(struct pack_ref){ 7, 0xab, 1 }).text,
                         "v1/AgICAgICAgICAgICAgICAg/packs/00000000000000000007_00000000000000ab.pack");
-    assert_true(point_parse_name(str_of("00000000000000000007_1700000000000_00000000000000ab.point"), &parsed));
+    assert_true(point_parse_name(str_of("00000000000000000007_1700000000000_00000000000000ab.point"),
+                                 &parsed));
     assert_memory_equal(&parsed, &name, sizeof(name));
     assert_true(pack_parse_name(str_of("00000000000000000007_00000000000000ab.pack"), &ref));
     assert_int_equal(ref.number, 7);

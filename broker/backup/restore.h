@@ -1,4 +1,4 @@
-/* restore - fills the unformatted directories of a node from a restore point (`klamm-broker format --restore`).
+/* restore - fills a node's unformatted directories from a restore point, for `klamm-broker format`.
  *
  * It only reads from the object store, and can be repeated after a crash. Every function blocks. */
 #ifndef KLAMM_BROKER_BACKUP_RESTORE_H

@@ -2,6 +2,7 @@
 #include "broker/backup/restore_internal.h"
 
 #include "api/kafka/batch.h"
+#include "broker/config/tiering_config.h"
 #include "broker/log/remote.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replica/producer_snapshot.h"
@@ -150,10 +151,11 @@ static err_t adopt_objects(struct restored_log *l, const struct remote_place *at
     else if (!e)
         e = report_missing(l, x->floor - 1, reterr);
     if (!e) {
+        struct log_history history = { .start = x->start, .epochs = &state.epochs };
+
         producer_snapshot_encode(&state.producers, &producers);
-        e = report_log(l, log_restart_remote(l->log, x->floor, &(struct log_history){ x->start, &state.epochs,
-                                                                                      buf_slice(&producers) }),
-                       reterr);
+        history.producers = buf_slice(&producers);
+        e = report_log(l, log_restart_remote(l->log, x->floor, &history), reterr);
     }
     l->next = x->floor;
     remote_state_done(&state);
@@ -164,7 +166,7 @@ static err_t adopt_objects(struct restored_log *l, const struct remote_place *at
 err_t restore_begin_log(const struct restore *r, struct restored_log *l, struct why *reterr)
 {
     const struct topic_state *t = l->planned->topic;
-    int64_t generation = l->config.remote_generation ? l->config.remote_generation : l->config.backup_generation;
+    int64_t generation = tiering_find_generation(r->image, str_of(t->name));
     struct remote_place at = { r->place.store, r->place.data_key,
                                remote_partition_folder(&r->place.store_id, &t->id, generation,
                                                        l->planned->index) };

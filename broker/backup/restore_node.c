@@ -82,8 +82,8 @@ static err_t open_directories(struct download *d, struct why *reterr)
     for (unsigned i = 0; !e && i < c->log_dirs_n; i++) {
         e = clear_directory(c->log_dirs[i], reterr);
         if (!e)
-            e = log_dir_new(&(struct log_dir_options){ .fs = fs_posix(), .path = c->log_dirs[i] }, &d->dirs[i],
-                            reterr);
+            e = log_dir_new(&(struct log_dir_options){ .fs = fs_posix(), .path = c->log_dirs[i] },
+                            &d->dirs[i], reterr);
     }
     return e;
 }

@@ -43,6 +43,7 @@ static int compare_brokers(const void *left, const void *right)
 
 static err_t parse_brokers(const char *text, struct arena *a, struct restore_plan *ret, struct why *reterr)
 {
+    const struct restore_broker *end;
     struct str item;
 
     *ret = (struct restore_plan){ .brokers = arena_array(a, RESTORE_BROKERS_MAX, sizeof(*ret->brokers)) };
@@ -56,8 +57,9 @@ static err_t parse_brokers(const char *text, struct arena *a, struct restore_pla
     }
     if (ret->brokers_n < EXPRESS_REPLICAS)
         return why(reterr, ERR_INVALID, "--restore-brokers must name at least %d brokers", EXPRESS_REPLICAS);
-    for (struct restore_broker *t = ret->brokers; t < ret->brokers + ret->brokers_n; t++) {
-        for (const struct restore_broker *other = ret->brokers; other < ret->brokers + ret->brokers_n; other++) {
+    end = ret->brokers + ret->brokers_n;
+    for (struct restore_broker *t = ret->brokers; t < end; t++) {
+        for (const struct restore_broker *other = ret->brokers; other < end; other++) {
             if (other != t && other->id == t->id)
                 return why(reterr, ERR_INVALID, "--restore-brokers names broker %d more than once", t->id);
             t->rank += other->id < t->id && !str_cmp(other->rack, t->rack);
@@ -254,8 +256,8 @@ static err_t emit_number(const struct emitter *o, const char *key, int64_t value
     OWNED_MEM char *text = mem_printf("%lld", (long long)value);
 
     return emit_record(o, RECORD_CONFIG, 0,
-                       &(struct kf_config_record){ RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC), str_of(key),
-                                                   str_of(text) });
+                       &(struct kf_config_record){ RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC),
+                                                   str_of(key), str_of(text) });
 }
 
 err_t restore_emit_records(const struct image *image, const struct restore_plan *plan, int64_t number,

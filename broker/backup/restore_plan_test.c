@@ -29,7 +29,8 @@ static void add_record(struct image *image, enum metadata_record type, const voi
 
 static void add_config(struct image *image, int8_t type, const char *name, const char *key, const char *value)
 {
-    add_record(image, RECORD_CONFIG, &(struct kf_config_record){ type, str_of(name), str_of(key), str_of(value) });
+    add_record(image, RECORD_CONFIG,
+               &(struct kf_config_record){ type, str_of(name), str_of(key), str_of(value) });
 }
 
 /* Brokers 11, 12 and 13 lead the partitions in turn. */
@@ -69,7 +70,7 @@ static void leaders_are_even_and_replicas_span_the_racks(void **state)
 
     (void)state;
     assert_int_equal(restore_make_plan(image, "1:b,2:c,3:a,4:b,5:c,6:a", &a, &plan, &reason), ERR_OK);
-    assert_int_equal(restore_make_plan(image, "6:a, 5:c, 4:b, 3:a, 2:c, 1:b", &a, &reordered, &reason), ERR_OK);
+    assert_int_equal(restore_make_plan(image, "6:a, 5:c,4:b,3:a,2:c,1:b", &a, &reordered, &reason), ERR_OK);
     assert_int_equal(plan.partitions_n, PARTITIONS);
     for (int i = 0; i < PARTITIONS; i++) {
         const int32_t *r = plan.partitions[i].replicas;
@@ -92,8 +93,8 @@ static void leaders_are_even_and_replicas_span_the_racks(void **state)
 
 static void an_invalid_list_of_brokers_is_refused(void **state)
 {
-    const char *cases[][2] = { { "1,2", "at least 3" }, { "1,2,1", "more than once" }, { "1,2,x:a", "ID[:RACK]" },
-                               { "1,2,-3", "ID[:RACK]" }, { "", "at least 3" } };
+    const char *cases[][2] = { { "1,2", "at least 3" }, { "1,2,1", "more than once" },
+                               { "1,2,x:a", "ID[:RACK]" }, { "1,2,-3", "ID[:RACK]" }, { "", "at least 3" } };
     struct image *image = make_image();
     struct restore_plan plan;
     OWNED_ARENA a = { 0 };

@@ -17,8 +17,8 @@
 
 #define TIERING_GENERATION "klamm.remote.generation"
 #define TIERING_STORE_ID "klamm.remote.store.id"
-#define TIERING_GENERATION_BASE "klamm.remote.generation.base" /* a restored cluster adds it to offsets */
-#define TIERING_RESTORED_POINT "klamm.remote.restored.point"   /* the number of that restore point */
+#define TIERING_GENERATION_BASE "klamm.remote.generation.base" /* set by a restore */
+#define TIERING_RESTORED_POINT "klamm.remote.restored.point"   /* the same: the point's number */
 #define TIERING_STORE_ID_TOPIC "__cluster_metadata" /* no client can create or alter this topic */
 #define TIERING_FEATURE "klamm.tiered.storage"      /* registered by a broker that has an object store */
 

@@ -196,7 +196,7 @@ static void note_role(struct tier_partition *t, int32_t led_epoch)
         return;
     t->led_epoch = led_epoch;
     t->all->role_changes_n++;
-    t->uploaded = t->uploaded_before[0] = t->uploaded_before[1] = t->tail_since_ms = 0;
+    t->uploaded = t->uploaded_before[0] = t->uploaded_before[1] = t->tail_since_ms = t->tail_end = 0;
     t->copy = (struct copy_core){ 0 };
     t->backup = (struct tier_backup){ .restorable_start = -1, .restorable_stable = -1 };
 }
@@ -260,9 +260,10 @@ bool tiering_must_bootstrap(const struct broker *b, struct partition *p, int64_t
 
     if (!p->tier || p->tier->is_copy)
         return false;
-    if (offset < log_local_start_offset(p->log) ||
-        (offset < p->tier->uploaded_before[1] && tier_is_far_behind(p->tier, offset)))
+    if (offset < log_local_start_offset(p->log))
         return true;
+    if (b->tiering->is_express)
+        return tier_should_skip(p->tier, offset, last_epoch);
     return last_epoch < 0 && tiering_skips_uploaded(b) && tiering_find_uploaded(p, &uploaded) &&
            offset < uploaded;
 }

@@ -8,6 +8,18 @@ enum {
     SKIPPED_OBJECTS_MIN = 4, /* fewer are replicated, so that a quick restart keeps the local records */
 };
 
+static bool has_waited(const struct tier_partition *t)
+{
+    return t->tail_since_ms && tier_now_ms(t->all) - t->tail_since_ms >= t->all->upload_ms;
+}
+
+static bool needs_step(const struct tier_partition *t)
+{
+    int64_t end = t->p->leader ? partition_high_watermark(t->p) : 0;
+
+    return t->uploaded < end && (t->tail_end != end || has_waited(t));
+}
+
 static void scan_leaders(struct loop_timer *timer)
 {
     struct tiering *all = container_of(timer, struct tiering, scan);
@@ -20,7 +32,7 @@ static void scan_leaders(struct loop_timer *timer)
             t->uploaded_before[1] = t->uploaded_before[0];
             t->uploaded_before[0] = t->uploaded;
         }
-        if (t->p->leader && t->uploaded < partition_high_watermark(t->p))
+        if (needs_step(t))
             tier_schedule(t, 0);
     }
     loop_timer_in(all->b->loop, timer, all->upload_ms < SCAN_MS ? all->upload_ms : SCAN_MS);
@@ -48,14 +60,16 @@ bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u)
     if (!t->tail_since_ms)
         t->tail_since_ms = tier_now_ms(all);
     /* An object cannot grow past the end of its segment, or of its epoch. */
-    return tier_now_ms(all) - t->tail_since_ms >= all->upload_ms ||
-           u->segment.base < log_find_segment_base(l, u->segment.end) ||
-           (!t->is_copy && u->segment.end < partition_high_watermark(t->p) &&
-            log_epoch_of(l, u->segment.end) != u->segment.epoch);
+    if (has_waited(t) || u->segment.base < log_find_segment_base(l, u->segment.end) ||
+        (!t->is_copy && u->segment.end < partition_high_watermark(t->p) &&
+         log_epoch_of(l, u->segment.end) != u->segment.epoch))
+        return true;
+    t->tail_end = u->segment.end;
+    return false;
 }
 
 /* Only objects of several seconds ago count, so that a follower is not sent ahead again while it restarts. */
-bool tier_is_far_behind(const struct tier_partition *t, int64_t offset)
+static bool is_far_behind(const struct tier_partition *t, int64_t offset)
 {
     struct lineage l = tier_make_lineage(t->p->log);
     int64_t left = SKIPPED_OBJECTS_MIN * t->all->upload_bytes, end;
@@ -67,6 +81,20 @@ bool tier_is_far_behind(const struct tier_partition *t, int64_t offset)
         offset = end;
     }
     return left <= 0;
+}
+
+/* While the store fails, a follower could not restart its log. An empty one waits for a new leader's listing,
+ * unless there is little to replicate. */
+bool tier_should_skip(struct tier_partition *t, int64_t offset, int32_t last_epoch)
+{
+    if (t->backoff[LANE_LIST].pause_ms || t->backoff[LANE_UPLOAD].pause_ms)
+        return false;
+    if (last_epoch >= 0)
+        return is_far_behind(t, offset);
+    if (!tier_is_current(&t->core, t->led_epoch))
+        return offset == log_start_offset(t->p->log) &&
+               log_size_bytes(t->p->log) > SKIPPED_OBJECTS_MIN * t->all->upload_bytes;
+    return offset < tier_update_uploaded(t);
 }
 
 int64_t tiering_limit_compaction(const struct partition *p, int64_t stable)

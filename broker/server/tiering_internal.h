@@ -79,6 +79,7 @@ struct tier_partition {
     int64_t uploaded;           /* the last result of tier_update_uploaded */
     int64_t uploaded_before[2]; /* Express: two older values, the second of 5 to 10 seconds ago */
     int64_t tail_since_ms;      /* Express: when records began to wait for an upload; 0: none do */
+    int64_t tail_end;           /* Express: the records below it were too few to upload */
     bool is_busy;            /* a task is running */
     bool is_history_pending; /* after a listing, until the core has checked for lost leader epochs */
     int64_t missing_offset;  /* the last one that was logged */
@@ -154,7 +155,7 @@ void tier_step(struct tier_partition *t);
 int64_t tier_update_uploaded(struct tier_partition *t);
 /* The offset below which local records may be deleted or compacted. */
 int64_t tier_find_released(const struct tier_partition *t);
-/* False in a restored cluster until it has a restore point of its own, so that the restore can be repeated. */
+/* False in a restored cluster until it has stored a restore point, so that the restore can be repeated. */
 bool tier_may_change_store(const struct tiering *all);
 
 /* --- tiering_express.c --- */
@@ -163,8 +164,8 @@ void tier_start_scans(struct tiering *all);
 void tier_note_restorable(struct tiering *all, int64_t number, int64_t time_ms);
 /* `u` has its span. False if it is to wait for more records. */
 bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u);
-/* Whether a follower at `offset` had better skip the uploaded records than replicate them. */
-bool tier_is_far_behind(const struct tier_partition *t, int64_t offset);
+/* Whether a follower had better skip the uploaded records than replicate them. As tiering_must_bootstrap. */
+bool tier_should_skip(struct tier_partition *t, int64_t offset, int32_t last_epoch);
 
 /* --- tiering_upload.c --- */
 

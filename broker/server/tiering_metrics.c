@@ -111,7 +111,8 @@ static void put_restore_points(const struct tiering *all, struct metrics *m)
         metrics_single(m, "klamm_restore_point_age_seconds", "gauge", "Age of the newest restore point",
                        age_ms > 0 ? (double)age_ms / 1000 : 0);
     metrics_single(m, "klamm_restore_point_failures_total", "counter",
-                   "Failed attempts of this broker to store a restore point", (double)all->restore_failures_n);
+                   "Failed attempts of this broker to store a restore point",
+                   (double)all->restore_failures_n);
 }
 
 void tiering_metrics(const struct broker *b, struct metrics *m)

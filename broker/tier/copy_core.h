@@ -44,8 +44,8 @@ void copy_collect_replaced(const struct copy_core *c, const struct catalog *obje
 /* After TIER_UPLOAD, in addition to tier_note_stored. */
 void copy_note_stored(struct copy_core *c, const struct remote_segment *s);
 
-/* The offset below which the log may be compacted. Nothing may be during a rewrite, or its first objects could
- * hold a record whose tombstone the later ones lack. */
+/* The offset below which the log may be compacted. Nothing may be during a rewrite, or its first objects
+ * could hold a record whose tombstone the later ones lack. */
 static inline int64_t copy_limit_compaction(const struct copy_core *c, int64_t uploaded)
 {
     return c->pass_end < c->pass_goal ? 0 : uploaded;

@@ -156,7 +156,8 @@ static void check_cut(struct world *w, const struct stored_point *p)
 
             SIM_CHECK(&w->sim, !is_decided || has_record, "K1: a committed transaction lacks a record");
             SIM_CHECK(&w->sim, is_added || !has_record, "K2: a record belongs to no transaction");
-            SIM_CHECK(&w->sim, is_decided || t->markers[i] >= p->cut[i][TOPIC], "K2: a marker has no decision");
+            SIM_CHECK(&w->sim, is_decided || t->markers[i] >= p->cut[i][TOPIC],
+                      "K2: a marker has no decision");
         }
     }
 }
@@ -212,7 +213,8 @@ static void receive_request(void *ctx, const struct sim_event *ev)
         b->role_changes_n++;
         b->state_watermark = b->ends[STATE];
     }
-    m->reply.status = has_fault(w) ? CUT_UNREACHABLE : cut_admit_step(&b->member, &m->request, b->role_changes_n);
+    m->reply.status = has_fault(w) ? CUT_UNREACHABLE
+                                   : cut_admit_step(&b->member, &m->request, b->role_changes_n);
     if (!m->reply.status) {
         m->reply.status = perform_step(w, b, m);
         if (m->reply.status > CUT_PENDING)
@@ -306,7 +308,8 @@ static void begin_round(void *ctx, const struct sim_event *ev)
         d->core = (struct cut_director){ 0 };
         cut_learn_point(&d->core, w->newest.name.number, w->newest.name.time_ms);
     }
-    d->point.name = (struct point_name){ d->core.request.newest_number + 1, sim_ms(&w->sim) + d->skew_ms, round };
+    d->point.name =
+        (struct point_name){ d->core.request.newest_number + 1, sim_ms(&w->sim) + d->skew_ms, round };
     d->point.oldest_pack = d->point.name.number;
     cut_begin_round(&d->core, round, BROKERS, BROKERS, d->point.name.number);
     send_step(w, ev);
