@@ -47,8 +47,13 @@ static int64_t created_ms(struct call *c)
     return c->now_ms > last ? c->now_ms : last + 1;
 }
 
-static struct cluster *store_new_cluster(struct call *c, const char *name, json_t *spec,
-                                         json_t *tags)
+struct extension {
+    rest_extend_fn extend; /* NULL: none */
+    void *ctx;
+};
+
+static struct cluster *store_new_cluster(struct call *c, const char *name, json_t *spec, json_t *tags,
+                                         struct extension x)
 {
     const char *uuid = rest_new_uuid(c->arena);
     const char *arn = arena_printf(c->arena, "arn:aws:kafka:%s:%s:cluster/%s/%s", c->config->region,
@@ -73,6 +78,8 @@ static struct cluster *store_new_cluster(struct call *c, const char *name, json_
     if (json_object_get(spec, SERVERLESS))
         scaling_begin(c, cluster);
     (void)rest_new_operation(c, cluster, "CREATE_CLUSTER");
+    if (x.extend)
+        x.extend(c, cluster, x.ctx);
     call_commit(c);
     log_event(LOG_INFO, "cluster_create", "name=%s brokers=%d", name, cluster->brokers_n);
     return cluster;
@@ -120,7 +127,7 @@ static const char *check(struct call *c, const json_t *provisioned, json_t **ret
 
 /* `provisioned` has the members that v1 has at the top; `serverless` is kept beside them, or
  * NULL. */
-static void create(struct call *c, const json_t *provisioned, json_t *serverless, bool v2)
+static void create(struct call *c, const json_t *provisioned, json_t *serverless, bool v2, struct extension x)
 {
     json_t *spec, *tags;
     const char *name = check(c, provisioned, &spec, &tags);
@@ -135,7 +142,7 @@ static void create(struct call *c, const json_t *provisioned, json_t *serverless
         security_apply_default(spec, provisioned, c->config->default_client_broker);
     if (serverless)
         serverless_mark(spec, serverless);
-    cluster = store_new_cluster(c, name, spec, tags);
+    cluster = store_new_cluster(c, name, spec, tags, x);
     c->answer = json_pack("{s:s, s:s, s:s}", "clusterArn", cluster->arn, "clusterName",
                           cluster->name, "state", store_cluster_state_name(cluster->state));
     if (v2)
@@ -145,14 +152,19 @@ static void create(struct call *c, const json_t *provisioned, json_t *serverless
 
 void rest_create_cluster(struct call *c)
 {
-    create(c, c->body, NULL, false);
+    rest_create_cluster_with(c, NULL, NULL);
+}
+
+void rest_create_cluster_with(struct call *c, rest_extend_fn extend, void *ctx)
+{
+    create(c, c->body, NULL, false, (struct extension){ extend, ctx });
 }
 
 static void create_serverless(struct call *c, const json_t *in)
 {
     json_t *kept = NULL, *provisioned = serverless_provisioned(c, in, &kept);
 
-    create(c, provisioned, kept, true);
+    create(c, provisioned, kept, true, (struct extension){ 0 });
     json_decref(provisioned);
     json_decref(kept);
 }
@@ -170,7 +182,7 @@ void rest_create_cluster_v2(struct call *c)
         call_bad(c, "serverless", "serverless: specify either serverless or provisioned, not both.");
     else if (!json_is_object(provisioned))
         call_bad(c, "provisioned", "The request is missing a required parameter: provisioned.");
-    create(c, json_is_object(provisioned) ? provisioned : NULL, NULL, true);
+    create(c, json_is_object(provisioned) ? provisioned : NULL, NULL, true, (struct extension){ 0 });
 }
 
 void rest_describe_cluster(struct call *c)

@@ -5,6 +5,9 @@
 #include "controlplane/call/call.h"
 
 void rest_create_cluster(struct call *c);
+/* CreateCluster. `extend` runs in the transaction that stores the new cluster. */
+typedef void (*rest_extend_fn)(struct call *c, struct cluster *cluster, void *ctx);
+void rest_create_cluster_with(struct call *c, rest_extend_fn extend, void *ctx);
 void rest_create_cluster_v2(struct call *c);
 void rest_describe_cluster(struct call *c);
 void rest_describe_cluster_v2(struct call *c);

@@ -157,6 +157,9 @@ static const struct permission kafka[] = {
     ROW("KlammUpdateCluster", ON(CLUSTER, PATH(0))),
     ROW("KlammRestartCluster", ON(CLUSTER, PATH(0))),
     ROW("KlammEncryptCluster", ON(CLUSTER, PATH(0))), /* the handler checks kms:CreateGrant */
+    ROW("KlammListRestorePoints"),
+    ROW("KlammRestoreCluster"), /* the source need not exist in klammd, so it is not the resource */
+    ROW("KlammRestoreCluster", ACTION("kafka:CreateCluster"), ON(NEW_CLUSTER, MEMBER("clusterName"))),
     ROW("KlammDescribeEncryption", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeStorage", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeFigures", ON(CLUSTER, PATH(0))),

@@ -6,6 +6,7 @@
 #include "controlplane/admin/ca.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/admin/firewall.h"
+#include "controlplane/admin/restore.h"
 #include "controlplane/aws/ec2/klamm_groups.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scram.h"
@@ -92,6 +93,8 @@ static const struct route routes[] = {
     { "KlammListSubnets", "GET", "/klamm/v1/subnets", rest_klamm_list_subnets },
     { "KlammListInstanceTypes", "GET", "/klamm/v1/instance-types", rest_klamm_list_instance_types },
     { "KlammDescribeStorage", "GET", "/klamm/v1/clusters/{}/storage", rest_klamm_storage },
+    { "KlammListRestorePoints", "GET", "/klamm/v1/restore-points", rest_klamm_list_restore_points },
+    { "KlammRestoreCluster", "POST", "/klamm/v1/restores", rest_klamm_restore_cluster },
     { "KlammListHealth", "GET", "/klamm/v1/health", rest_klamm_list_health },
     { "KlammDescribeFigures", "GET", "/klamm/v1/clusters/{}/figures", rest_klamm_describe_figures },
     { "KlammDescribeTop", "GET", "/klamm/v1/clusters/{}/top", rest_klamm_describe_top },

@@ -141,3 +141,30 @@ json_t *scram_users_open(struct store *s, const char *data_dir, const struct clu
     OPENSSL_cleanse(sealing, sizeof(sealing));
     return users;
 }
+
+json_t *scram_users_copy(const char *data_dir, const char *from_uuid, json_t *entries,
+                         const struct cluster *to)
+{
+    const struct cluster from = { .uuid = (char *)(uintptr_t)from_uuid, .name = to->name };
+    json_t *copies = json_object(), *entry;
+    uint8_t sealing[SEAL_KEY_BYTES];
+    const char *key;
+
+    if (!load_key_or_log(data_dir, sealing))
+        return copies;
+    json_object_foreach (entries, key, entry) {
+        json_t *user = text_of(entry, "name") ? open_entry(sealing, &from, key, entry) : NULL;
+
+        if (user) {
+            OWNED_MEM char *name = seal_name(to, key, entry);
+
+            json_object_update_missing(user, entry);
+            seal_entry(sealing, name, user);
+            json_object_set_new(copies, key, user);
+        } else if (!text_of(entry, "name")) {
+            json_object_set_new(copies, key, json_deep_copy(entry));
+        }
+    }
+    OPENSSL_cleanse(sealing, sizeof(sealing));
+    return copies;
+}

@@ -33,4 +33,9 @@ json_t *scram_users_open_one(struct store *s, const char *data_dir, const struct
  * unsealed is logged and left out. */
 json_t *scram_users_open(struct store *s, const char *data_dir, const struct cluster *c);
 
+/* Returns a new object with the `entries` of the cluster `from_uuid`, sealed for `to`. A user whose verifier
+ * cannot be unsealed is logged and left out. */
+json_t *scram_users_copy(const char *data_dir, const char *from_uuid, json_t *entries,
+                         const struct cluster *to);
+
 #endif

@@ -132,6 +132,18 @@ json_t *claims_list_superseded(struct store *s)
     return list;
 }
 
+const char *claims_find_stray_node(struct store *s, const char *uuid)
+{
+    const char *node;
+    json_t *list;
+
+    json_object_foreach (store_strays(s), node, list)
+        for (size_t i = 0; i < json_array_size(list); i++)
+            if (strncmp(field_text(json_array_get(list, i), "id"), uuid, strlen(uuid)) == 0)
+                return node;
+    return NULL;
+}
+
 static json_t *describe_configuration(struct store *s, const struct cluster *c)
 {
     const json_t *info = json_object_get(c->spec, "configurationInfo");

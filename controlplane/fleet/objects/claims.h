@@ -39,6 +39,8 @@ void claims_set_phase(struct store *s, const char *uuid, enum folder_phase phase
 void claims_supersede(struct store *s, const char *uuid, const char *successor_arn, int64_t now_ms);
 /* Returns a new array with the UUIDs of all clusters that must never run again. */
 json_t *claims_list_superseded(struct store *s);
+/* Returns a node that runs a process of the cluster which a restored klammd does not know, or NULL. */
+const char *claims_find_stray_node(struct store *s, const char *uuid);
 
 /* Returns a new description of the cluster's folder. It shares nothing with the store, so that another thread
  * can use it. */

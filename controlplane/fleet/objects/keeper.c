@@ -62,6 +62,7 @@ void object_keeper_done(struct object_keeper *k)
     if (k->files_timer)
         event_free(k->files_timer);
     store_files_done(&k->files);
+    json_decref(k->survey);
 }
 
 /* Returns NULL if the key cannot be wrapped. */

@@ -31,6 +31,8 @@ struct object_keeper {
     /* Descriptions have one thread, so that they are written in order. `calls` is for the API. */
     struct object_jobs *descriptions, *purges, *calls;
     struct list tasks;
+    json_t *survey; /* survey.h */
+    int64_t surveyed_ms;
 };
 
 /* The options are borrowed. Without a configured store, nothing is started. */

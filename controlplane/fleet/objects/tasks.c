@@ -204,19 +204,6 @@ static struct task *get_task(struct object_keeper *k, const char *uuid)
     return t;
 }
 
-/* After a restore of klammd, nodes can run brokers that the database does not know. */
-static bool may_have_strays(struct store *s, const char *uuid)
-{
-    const char *node;
-    json_t *list;
-
-    json_object_foreach (store_strays(s), node, list)
-        for (size_t i = 0; i < json_array_size(list); i++)
-            if (strncmp(field_text(json_array_get(list, i), "id"), uuid, strlen(uuid)) == 0)
-                return true;
-    return false;
-}
-
 static bool has_work(const struct object_keeper *k, const char *uuid, const json_t *claim,
                      const struct cluster *c)
 {
@@ -226,7 +213,7 @@ static bool has_work(const struct object_keeper *k, const char *uuid, const json
     if (strcmp(location, field_text(claim, "location")) != 0)
         return false;
     if (phase == FOLDER_DELETING)
-        return !may_have_strays(k->o.store, uuid);
+        return !claims_find_stray_node(k->o.store, uuid);
     return c && (phase == FOLDER_CLAIMING ? c->state == CLUSTER_CREATING
                                           : phase == FOLDER_CHECKING || folder_is_usable(phase));
 }
