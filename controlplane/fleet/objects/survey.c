@@ -121,6 +121,7 @@ json_t *survey_describe_source(struct store *s, const json_t *entry)
     return c && is_current ? claim_describe(s, c, claim) : json_deep_copy(stored);
 }
 
+/* A process that is only starting, such as a replacement that finds no controller, is simply stopped. */
 static err_t check_processes(struct store *s, struct cluster *c, struct why *reterr)
 {
     list_each (node, &c->processes) {
@@ -128,7 +129,7 @@ static err_t check_processes(struct store *s, struct cluster *c, struct why *ret
         const struct node *n = store_node(s, str_of(p->host));
 
         if (n && n->reported_ms && !n->has_hung_up && clock_mono_ms() - n->reported_ms < REPORT_AGE_MS_MAX &&
-            (p->seen == SEEN_RUNNING || p->seen == SEEN_STARTING))
+            p->seen == SEEN_RUNNING)
             return why(reterr, ERR_CONFLICT, "The cluster is still running: node %s reports its %s %d.",
                        p->host, store_process_kind_name(p->kind), p->node_id);
     }
