@@ -6,11 +6,11 @@
 #include "api/config/config_rules.h"
 #include "api/rest/configuration.h"
 #include "api/rest/kafka_version.h"
-#include "api/rest/storage_mode.h"
 #include "common/buf.h"
 #include "common/limits.h"
 #include "common/properties.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/capacity/type_properties.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/strays.h"
@@ -20,7 +20,6 @@
 
 /* What is restarted must take one of ASK_PROOF_BYTES, and its head. */
 enum { REQUEST_BYTES_MIN = ASK_PROOF_BYTES + 1024, BATCH_BYTES_MIN = 68 };
-enum { TIERED_SEGMENT_BYTES = 128 << 20 };
 
 /* id@host:port of the cluster's controllers. */
 static void put_voters(struct buf *b, const struct cluster *c)
@@ -73,61 +72,6 @@ static json_t *defaults(const struct cluster *c)
                      "transaction.state.log.min.isr", json_sprintf("%d", in_sync),
                      "replica.selector.class",
                      "org.apache.kafka.common.replica.RackAwareReplicaSelector");
-}
-
-static int at_least(int low, int n)
-{
-    return n < low ? low : n;
-}
-
-/* MSK's numbers of threads (its column of tiered storage: in the other one they stay at what 8 vCPUs have).
- * klamm-broker tells of them and obeys the last one alone (docs/reference/instance-types.md):
- * so many open logs. */
-static void add_threads(const struct instance_type *t, json_t *to)
-{
-    bool express = instance_type_is_express(t);
-
-    json_object_set_new(to, "num.io.threads", json_sprintf("%d", at_least(8, t->vcpus * (express ? 2 : 1))));
-    json_object_set_new(to, "num.network.threads",
-                        json_sprintf("%d", express ? at_least(8, t->vcpus) : at_least(5, t->vcpus / 2)));
-    json_object_set_new(to, "num.replica.fetchers", json_sprintf("%d", at_least(2, t->vcpus / 4)));
-    json_object_set_new(to, "num.recovery.threads.per.data.dir", json_sprintf("%d", at_least(2, t->vcpus)));
-}
-
-/* What clients may send to a broker of the type and get from it. */
-static void add_network(const struct instance_type *t, json_t *to)
-{
-    bool express = instance_type_is_express(t);
-    long long link = t->network_mbps * 1000000LL / 8;
-
-    json_object_set_new(to, "klamm.network.ingress.bytes.per.second",
-                        json_sprintf("%lld", express ? t->ingress_kb_per_s * 1000LL : link));
-    json_object_set_new(to, "klamm.network.egress.bytes.per.second",
-                        json_sprintf("%lld", express ? t->egress_kb_per_s * 1000LL : link));
-}
-
-/* MSK's defaults for tiered clusters. `t` is NULL for a controller. */
-static void add_storage_mode(const json_t *spec, const struct instance_type *t, json_t *to)
-{
-    if (spec_is_express(spec))
-        json_object_set_new(to, "klamm.express", json_string("true"));
-    if (!t || !spec_is_tiered(spec))
-        return;
-    if (!spec_is_express(spec)) /* Express brokers have a default of their own */
-        json_object_set_new(to, "log.segment.bytes", json_sprintf("%d", TIERED_SEGMENT_BYTES));
-    json_object_set_new(to, "remote.log.reader.threads", json_sprintf("%d", at_least(10, t->vcpus * 2 / 3)));
-}
-
-/* After the cluster's configuration, which cannot set this property (MSK does not allow it) but can raise the
- * largest request: a broker refuses a budget below that. */
-static void add_request_memory(const struct instance_type *t, json_t *to)
-{
-    const char *configured = json_string_value(json_object_get(to, "socket.request.max.bytes"));
-    int64_t bytes = ((int64_t)t->memory_gib << 30) / 8, largest;
-
-    if (configured && config_parse_int64(configured, &largest) && largest > bytes)
-        bytes = largest;
-    json_object_set_new(to, "queued.max.request.bytes", json_sprintf("%lld", (long long)bytes));
 }
 
 /* Sizes that Kafka takes, and with which nothing can be sent. */
@@ -257,16 +201,12 @@ static json_t *encode(struct store *s, const struct identities *i, const struct 
         .properties = properties,
     };
 
-    if (t) {
-        add_threads(t, properties);
-        add_network(t, properties);
-    }
-    add_storage_mode(c.spec, t, properties);
+    type_properties_add_defaults(c.spec, t, properties);
     if (seated)
         listeners_put(c.spec, p, &seat, &i->domains, properties);
     add_configured(s, &c, properties);
     if (t)
-        add_request_memory(t, properties);
+        type_properties_add_request_memory(t, properties);
     put_voters(&voters, p->cluster);
     buf_put_u8(&voters, 0);
     w.voters = (char *)voters.p;
