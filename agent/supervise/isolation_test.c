@@ -69,7 +69,7 @@ static int act_as_agent(const char *root, const char *dir)
     int fd;
 
     return isolation_open(&i, root, PROGRAM, NULL) || isolation_prepare(&i, dir, PROGRAM, join, &c, NULL) ||
-           spawn_start(&(struct spawn_request){ dir, argv, join, 0, &c }, &pid, &fd, NULL) ||
+           spawn_start(&(struct spawn_request){ dir, argv, join, 0, &c, NULL }, &pid, &fd, NULL) ||
            waitpid(pid, NULL, 0) != pid;
 }
 
