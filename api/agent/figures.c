@@ -27,6 +27,8 @@ json_t *figures_encode(const struct figures *f)
 
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         json_object_set_new(o, members[i].name, json_integer(*member(&copy, i)));
+    if (f->uploads.is_known)
+        json_object_set_new(o, "uploads", upload_figures_encode(&f->uploads));
     return o;
 }
 
@@ -40,5 +42,6 @@ err_t figures_decode(const json_t *o, struct figures *ret, struct why *reterr)
     for (size_t i = 0; !e && i < ARRAY_LEN(members); i++)
         if (json_object_get(o, members[i].name))
             e = field_number(o, members[i].name, 0, AGENT_BYTES_MAX, member(ret, i), reterr);
+    ret->uploads = upload_figures_decode(json_object_get(o, "uploads"));
     return e;
 }

@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "api/agent/upload_figures.h"
 #include "common/err.h"
 
 #define FIGURES_KEY "klamm.figures"
@@ -24,6 +25,7 @@ struct figures {
 #define FIGURES_MEMBER(member, name) int64_t member;
     FIGURES(FIGURES_MEMBER)
 #undef FIGURES_MEMBER
+    struct upload_figures uploads;
 };
 
 /* A new object of the caller. */

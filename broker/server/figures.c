@@ -7,6 +7,7 @@
 #include "broker/net/request_counters.h"
 #include "broker/replica/leader.h"
 #include "broker/server/broker.h"
+#include "broker/server/tiering_figures.h"
 #include "common/clock.h"
 #include "common/fs.h"
 
@@ -57,4 +58,5 @@ void figures_of(const struct broker *b, struct figures *ret)
     for (unsigned i = 0; i < b->listeners_n; i++)
         ret->connections += listener_connections(b->listeners[i]);
     count_partitions(b, ret);
+    ret->uploads = tiering_measure_uploads(b);
 }

@@ -1,0 +1,70 @@
+#include "broker/server/tiering_figures.h"
+
+#include "broker/server/tiering_internal.h"
+#include "common/clock.h"
+
+/* The size of the segment that contains `offset` and of all later ones, including the active segment. */
+static int64_t sum_bytes_from(const struct log *l, int64_t offset)
+{
+    int64_t segments, below = log_sum_sealed_bytes(l, log_local_start_offset(l), &segments);
+
+    below -= log_sum_sealed_bytes(l, offset, &segments);
+    return log_size_bytes(l) - below;
+}
+
+/* Express brokers also upload the active segment. Its uploaded share is estimated from the offsets, because
+ * finding the exact position would read the index. */
+static int64_t measure_lag(const struct tier_partition *t, int64_t uploaded)
+{
+    const struct log *l = t->p->log;
+    int64_t end = log_end_offset(l), base, segments;
+
+    if (!t->all->is_express)
+        return log_sum_sealed_bytes(l, uploaded, &segments);
+    if (uploaded >= end)
+        return 0;
+    base = log_find_segment_base(l, uploaded);
+    if (uploaded <= base)
+        return sum_bytes_from(l, uploaded);
+    return (int64_t)((double)sum_bytes_from(l, uploaded) * (double)(end - uploaded) / (double)(end - base));
+}
+
+static void add_partition(struct tier_partition *t, struct upload_figures *f)
+{
+    const struct log *l = t->p->log;
+    int64_t uploaded, held;
+
+    f->failing += t->backoff[LANE_LIST].pause_ms > 0 || t->backoff[LANE_UPLOAD].pause_ms > 0;
+    if (!l)
+        return;
+    if (t->p->leads)
+        f->remote_bytes += t->core.catalog.record_bytes;
+    if (log_config(l)->remote_copy_disabled)
+        return;
+    uploaded = tier_update_uploaded(t);
+    if (t->p->leads)
+        f->lag_bytes += measure_lag(t, uploaded);
+    held = sum_bytes_from(l, tier_find_released(t));
+    f->held_bytes += held;
+    if (!t->is_copy)
+        f->releasable_bytes += log_size_bytes(l) - held;
+}
+
+struct upload_figures tiering_measure_uploads(const struct broker *b)
+{
+    struct tiering *all = b->tiering;
+    struct upload_figures f = { .is_known = all != NULL };
+    int64_t now_ms = clock_wall_ms();
+
+    if (!all)
+        return f;
+    list_each(node, &all->partitions)
+        add_partition(list_item(node, struct tier_partition, node), &f);
+    if (f.failing)
+        f.failure = all->upload_failure;
+    f.restore_failure = all->restore_failure;
+    f.has_restore_point = all->restorable_number != 0;
+    if (f.has_restore_point && now_ms > all->restorable_ms)
+        f.restore_point_age_ms = now_ms - all->restorable_ms;
+    return f;
+}
