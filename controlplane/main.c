@@ -174,6 +174,9 @@ static err_t start(struct klammd *k, struct why *reterr)
     k->api.logs = log_service_new(k->base, k->store, k->fleet, k->config);
     if (!k->api.logs)
         return why(reterr, ERR_NOMEM, "cannot start the thread for logs.db");
+    k->api.object_checks = object_checks_new(k->base, k->config);
+    if (!k->api.object_checks)
+        return why(reterr, ERR_NOMEM, "cannot start the threads that test the object store");
     e = listen_at(k, &k->config->rest, k->rest_tls, false, &k->rest, reterr);
     if (!e)
         e = listen_at(k, &k->config->rest_http, NULL, false, &k->rest_http, reterr);
@@ -192,6 +195,7 @@ static void stop(struct klammd *k)
     http_server_free(k->rest);
     http_server_free(k->rest_http);
     http_server_free(k->agents);
+    object_checks_free(k->api.object_checks);
     metric_intake_free(k->intake);
     alarms_free(k->api.alarms);
     autoscaler_free(k->autoscaler);

@@ -10,6 +10,7 @@
 #include "common/err.h"
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/agents.h"
+#include "controlplane/objects/checks.h"
 #include "controlplane/store/store.h"
 
 /* Which service the signature's scope names. */
@@ -78,6 +79,11 @@ struct call {
     /* Even if the call only grants access, the answer waits until this cluster's agents have written its
      * files. May be NULL. Calls that take access away wait without it (controlplane/fleet/handing.h). */
     const struct cluster *handed;
+
+    /* A handler that needs a test of the object store sets `object_check` and changes nothing. The whole
+     * request is then handled again, with `object_checked`. A timeout of 0 means that no test is needed. */
+    struct object_check_request object_check;
+    const struct object_check_result *object_checked; /* valid only until the handler returns */
 
     struct later *later; /* set while the answer is deferred (later.h) */
 

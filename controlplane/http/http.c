@@ -372,6 +372,8 @@ void http_park(struct http_request *r, void *parked, void (*cancelled)(struct ht
     r->parked = parked;
     r->cancelled = cancelled;
     ask_for_signs_of_life(bufferevent_getfd(b));
+    if (r->watch)
+        event_free(r->watch);
     r->watch = event_new(bufferevent_get_base(b), bufferevent_getfd(b), EV_READ, on_watch, r);
     event_add(r->watch, NULL);
 }

@@ -61,7 +61,7 @@ struct http_server *http_server_free(struct http_server *s);
 
 /* Keeps the request for a later answer; `cancelled` is called instead when its client dies or closes its
  * side before, at once, or when the network has not delivered its signs of life for HTTP_ALIVE_S. `parked`
- * is left in r->parked. */
+ * is left in r->parked. A parked request can be parked again. */
 void http_park(struct http_request *r, void *parked, void (*cancelled)(struct http_request *r));
 /* True when the client of a parked request is gone and `cancelled` only waits for its turn. */
 bool http_peer_gone(const struct http_request *r);

@@ -89,6 +89,22 @@ err_t log_archive_query(struct log_archive *a, const struct log_query *q, struct
     return end_work(a, e ? e : log_query_run(&a->db, q, arena, ret));
 }
 
+err_t log_archive_take_chunk(struct log_archive *a, struct log_queue_filter filter, int64_t now_ms,
+                             struct log_chunk *ret)
+{
+    err_t e = open_for_writing(a);
+
+    *ret = (struct log_chunk){ 0 };
+    return end_work(a, e ? e : log_queue_take(&a->db, filter, now_ms, ret));
+}
+
+err_t log_archive_remove_chunk(struct log_archive *a, const struct log_chunk *c)
+{
+    err_t e = aux_file_open(&a->db.file);
+
+    return end_work(a, e ? e : log_queue_remove(&a->db, c));
+}
+
 /* Returns ERR_NOT_FOUND if there was nothing to do. */
 static err_t delete_some(struct log_archive *a, const json_t *oldest, int64_t now_ms)
 {

@@ -7,6 +7,7 @@
 
 #include "controlplane/logs/db.h"
 #include "controlplane/logs/query.h"
+#include "controlplane/logs/queue.h"
 
 struct log_status {
     struct aux_status file;
@@ -28,6 +29,10 @@ void log_archive_done(struct log_archive *a);
 err_t log_archive_append(struct log_archive *a, struct log_batch *batches, size_t n, int64_t now_ms);
 err_t log_archive_query(struct log_archive *a, const struct log_query *q, struct arena *arena,
                         struct log_page *ret);
+/* These call log_queue_take and log_queue_remove. */
+err_t log_archive_take_chunk(struct log_archive *a, struct log_queue_filter filter, int64_t now_ms,
+                             struct log_chunk *ret);
+err_t log_archive_remove_chunk(struct log_archive *a, const struct log_chunk *c);
 /* Does one step of deleting expired events (log_db_expire) or of shrinking the file, and returns true if
  * there may be more to do. `*ret_sizes` is a new object for log_db_measure_sinks, or NULL. */
 bool log_archive_maintain(struct log_archive *a, const json_t *oldest, int64_t now_ms, json_t **ret_sizes);

@@ -5,6 +5,7 @@
 
 #include "common/buf.h"
 #include "common/mem.h"
+#include "controlplane/logs/bucket.h"
 #include "controlplane/store/row.h"
 
 enum {
@@ -14,6 +15,7 @@ enum {
     EXPIRED_EVENTS = 2000,
     FUTURE_MS_MAX = 3600 * 1000, /* later timestamps were stored while klammd's clock was wrong */
     EMPTY_STREAM_MS = 15 * 86400 * 1000,
+    QUEUED_MS_MAX = 15 * 86400 * 1000,
 };
 
 const char log_db_schema[] =
@@ -74,16 +76,18 @@ static int64_t find_first_time(const json_t *lines, int64_t now_ms)
 
 /* Timestamps never decrease within a stream, so its lines keep their order. A line without a time, such as a
  * crash report, gets the timestamp of a neighbor. */
-static void add_events(struct log_sql *db, const struct log_batch *b, bool is_group, int64_t now_ms)
+static void add_events(struct log_sql *db, const struct log_batch *b, const char *key, const char *name,
+                       int64_t now_ms)
 {
-    int64_t sink = find_or_add_sink(db, is_group ? b->group : b->cluster);
+    bool is_group = key == b->group;
+    int64_t sink = find_or_add_sink(db, key);
     int64_t id = log_sql_number(db, "SELECT max(id) AS n FROM event", "");
     int64_t stream =
         log_sql_number(db,
                        "INSERT INTO stream (sink, name, cluster, created, ingested)"
                        " VALUES (?1, ?2, ?3, ?4, ?4)"
                        " ON CONFLICT DO UPDATE SET ingested = ?4 RETURNING id AS n",
-                       "itti", sink, is_group ? b->group_stream : b->process, b->cluster, now_ms);
+                       "itti", sink, name, b->cluster, now_ms);
     int64_t time_ms =
         log_sql_number(db,
                        is_group ? "SELECT max(time) AS n FROM event WHERE sink = ? AND time < ?"
@@ -125,9 +129,11 @@ static void append_batch(struct log_sql *db, struct log_batch *b, int64_t now_ms
     if (!b->from || strcmp(b->from, b->position) != 0)
         return;
     if (json_array_size(b->lines))
-        add_events(db, b, false, now_ms);
+        add_events(db, b, b->cluster, b->process, now_ms);
     if (json_array_size(b->lines) && b->group)
-        add_events(db, b, true, now_ms);
+        add_events(db, b, b->group, b->group_stream, now_ms);
+    if (json_array_size(b->lines) && b->queue)
+        add_events(db, b, b->queue, b->queue_stream, now_ms);
     log_sql_run(db, "INSERT OR REPLACE INTO position VALUES (?, ?, ?, ?)", "ittt",
                 find_or_add_sink(db, b->cluster), b->process, b->node, b->to);
     (void)snprintf(b->position, sizeof(b->position), "%s", b->to);
@@ -176,6 +182,21 @@ static void remove_sink(struct log_sql *db, int64_t sink)
     log_sql_run(db, "DELETE FROM sink WHERE id = ?", "i", sink);
 }
 
+/* Records the loss as an eviction, so that the next object reports the gap. Returns the number of lines. */
+static int64_t expire_queue(struct log_sql *db, int64_t sink, int64_t now_ms, int64_t limit)
+{
+    if (!log_sql_number(db, "SELECT count(*) AS n FROM stream WHERE sink = ?", "i", sink))
+        remove_sink(db, sink);
+    log_sql_run(db,
+                "UPDATE stream SET evicted = ?2 WHERE sink = ?1"
+                " AND EXISTS (SELECT 1 FROM event WHERE event.stream = stream.id AND time < ?2)",
+                "ii", sink, now_ms - QUEUED_MS_MAX);
+    return log_sql_run(db,
+                       "DELETE FROM event WHERE id IN"
+                       " (SELECT id FROM event WHERE sink = ? AND time < ? ORDER BY time LIMIT ?)",
+                       "iii", sink, now_ms - QUEUED_MS_MAX, limit);
+}
+
 err_t log_db_expire(struct log_sql *db, const json_t *oldest, int64_t now_ms)
 {
     int64_t sink = 0, left = EXPIRED_EVENTS;
@@ -185,12 +206,18 @@ err_t log_db_expire(struct log_sql *db, const json_t *oldest, int64_t now_ms)
     while (left > 0) {
         sqlite3_stmt *row = log_sql_query(db, "SELECT id, key FROM sink WHERE id > ? ORDER BY id", "i", sink);
         const json_t *limit;
+        bool is_queue;
 
         if (!log_sql_next(db, row))
             break;
         sink = row_int(row, "id");
         limit = json_object_get(oldest, row_text(row, "key"));
+        is_queue = strncmp(row_text(row, "key"), LOG_BUCKET_SCHEME, strlen(LOG_BUCKET_SCHEME)) == 0;
         sqlite3_reset(row);
+        if (is_queue) {
+            left -= expire_queue(db, sink, now_ms, left);
+            continue;
+        }
         left -= log_sql_run(
             db, "DELETE FROM event WHERE id IN (SELECT id FROM event WHERE sink = ? AND time < ? LIMIT ?)",
             "iii", sink, limit ? (int64_t)json_integer_value(limit) : INT64_MAX, left);

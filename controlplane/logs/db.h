@@ -1,9 +1,9 @@
 /* db - the tables of logs.db. Used only on the worker thread.
  *
  * A sink is a set of streams that are read together: either the logs of a cluster, with one stream for each
- * process, or a log group. Its key is the cluster's UUID or the group's ID. A broker's line is stored in
- * both. Event IDs increase in order of arrival and are derived from the time, so they stay unique if the
- * file is lost. */
+ * process, a log group, or the queue of a destination in S3 (queue.h). Its key is the cluster's UUID, the
+ * group's ID or the destination. A broker's line is stored in each. Event IDs increase in order of arrival
+ * and are derived from the time, so they stay unique if the file is lost. */
 #ifndef KLAMM_CONTROLPLANE_LOGS_DB_H
 #define KLAMM_CONTROLPLANE_LOGS_DB_H
 
@@ -20,6 +20,7 @@ struct log_batch {
     const char *process; /* "broker-1" */
     const char *node;
     const char *group, *group_stream; /* ID and stream name; NULL: not delivered to a group */
+    const char *queue, *queue_stream; /* likewise for a destination in S3 */
     const char *from, *to;            /* NULL: only the position is requested */
     const json_t *lines;              /* strings */
     char position[AGENT_LOGS_POSITION_BYTES]; /* the result */
@@ -37,7 +38,8 @@ err_t log_db_append(struct log_sql *db, struct log_batch *batches, size_t n, int
 err_t log_db_evict(struct log_sql *db);
 
 /* `oldest` maps the key of every sink that exists to its oldest timestamp that has not expired. Deletes some
- * of the expired events and of the other sinks. Returns ERR_NOT_FOUND if nothing is left to delete. */
+ * of the expired events and of the other sinks. Queues are not listed, and keep their lines for 15 days.
+ * Returns ERR_NOT_FOUND if nothing is left to delete. */
 err_t log_db_expire(struct log_sql *db, const json_t *oldest, int64_t now_ms);
 
 /* Adds the message bytes of each sink to the object `ret`, by key. */

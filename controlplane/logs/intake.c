@@ -1,5 +1,6 @@
 #include "controlplane/logs/intake.h"
 
+#include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
 
 static bool is_position(const json_t *o)
@@ -41,17 +42,22 @@ static err_t check_item(const json_t *item, size_t *lines_n, struct why *reterr)
     return ERR_OK;
 }
 
-/* As in MSK, only brokers deliver to the log group. */
+/* As in MSK, only brokers deliver to the log group and to S3. */
 static void set_destinations(struct store *s, const struct config *config, const struct process *p,
                              struct arena *a, struct log_batch *b)
 {
     const struct cluster *cluster = p->cluster;
     const char *name = p->kind == PROCESS_BROKER ? log_group_of_spec(cluster->spec) : NULL;
     const json_t *group = name ? log_group_find(s, config, name) : NULL;
+    OWNED_MEM char *queue = p->kind == PROCESS_BROKER ? log_bucket_make_destination(config, cluster) : NULL;
 
     b->cluster = arena_text(a, str_of(cluster->uuid));
     b->process = arena_printf(a, "%s-%d", store_process_kind_name(p->kind), p->node_id);
     b->node = arena_text(a, str_of(p->host));
+    if (queue) {
+        b->queue = arena_text(a, str_of(queue));
+        b->queue_stream = arena_printf(a, "Broker-%d", p->node_id);
+    }
     if (!group)
         return;
     b->group = arena_text(a, str_of(log_group_id(group)));

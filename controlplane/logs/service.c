@@ -4,6 +4,7 @@
 
 #include "common/clock.h"
 #include "controlplane/auxdb/worker.h"
+#include "controlplane/logs/delivery.h"
 #include "controlplane/logs/group.h"
 #include "controlplane/logs/intake.h"
 
@@ -13,6 +14,7 @@ struct log_service {
     struct store *store;
     const struct config *config;
     struct aux_worker *worker;
+    struct log_delivery *delivery;
     struct event *timer;
     atomic_bool is_stopping;
     struct log_archive archive; /* used only by the worker */
@@ -234,6 +236,11 @@ int64_t log_service_sink_bytes(const struct log_service *s, const char *sink)
     return s->sizes ? json_integer_value(json_object_get(s->sizes, sink)) : -1;
 }
 
+json_t *log_service_get_delivery_failures(const struct log_service *s)
+{
+    return log_delivery_get_failures(s->delivery);
+}
+
 struct log_service *log_service_new(struct event_base *base, struct store *store, struct fleet *fleet,
                                     const struct config *config)
 {
@@ -247,7 +254,10 @@ struct log_service *log_service_new(struct event_base *base, struct store *store
     s->status = s->archive.status;
     s->timer = event_new(base, -1, EV_PERSIST, start_maintenance, s);
     s->worker = aux_worker_new(base, 1);
-    if (!s->worker)
+    if (s->worker)
+        s->delivery =
+            log_delivery_new(&(struct log_delivery_options){ base, store, config, s->worker, &s->archive });
+    if (!s->delivery)
         return log_service_free(s);
     fleet_add_route(fleet, AGENT_LOGS_PATH, handle_upload, s);
     event_add(s->timer, &interval);
@@ -260,7 +270,9 @@ struct log_service *log_service_free(struct log_service *s)
     if (!s)
         return NULL;
     atomic_store(&s->is_stopping, true);
+    log_delivery_stop(s->delivery);
     aux_worker_free(s->worker);
+    log_delivery_free(s->delivery);
     event_free(s->timer);
     log_archive_done(&s->archive);
     json_decref(s->sizes);

@@ -28,5 +28,7 @@ void log_service_query(struct log_service *s, const struct log_query *q, log_pag
 const struct log_status *log_service_status(const struct log_service *s);
 /* The bytes of a sink's messages a few seconds ago, or -1 if unknown. */
 int64_t log_service_sink_bytes(const struct log_service *s, const char *sink);
+/* See log_delivery_get_failures. */
+json_t *log_service_get_delivery_failures(const struct log_service *s);
 
 #endif

@@ -6,7 +6,10 @@
 
 /* If `spec` names a log group that the cluster does not deliver to yet, refuses the call unless the caller
  * has logs:CreateLogDelivery on the group, the group exists, and the agents can deliver logs. `cluster` is
- * NULL for a new cluster. `spec` may be NULL. */
+ * NULL for a new cluster. `spec` may be NULL.
+ *
+ * The same applies to a new bucket or prefix, which klammd must be able to write to. Until that has been
+ * tested, the call is refused provisionally (object_check in call.h). */
 void logging_check_destination(struct call *c, const json_t *spec, struct cluster *cluster);
 
 #endif

@@ -460,7 +460,16 @@ static void carry_out(const struct http_request *r, struct call *c)
     audit_end(c);
 }
 
-void api_handle(struct http_request *r)
+/* A request that is handled again after a test of the object store. Parking it discards its body. */
+struct postponed {
+    struct http_request *request;
+    struct buf body;
+    struct object_check *check;
+};
+
+static void postpone_request(struct http_request *r, const struct object_check_request *check);
+
+static void handle_request(struct http_request *r, const struct object_check_result *object_checked)
 {
     struct api *api = r->ctx;
     struct handing_mark mark;
@@ -472,7 +481,7 @@ void api_handle(struct http_request *r)
         .now_ms = clock_wall_ms(), .query = r->query, .status = 200,
         .source_ip = http_address(r), .secure = http_is_secure(r),
         .user_agent = http_header(r, "User-Agent"), .referer = http_header(r, "Referer"),
-        .view = http_header(r, VIEW_HEADER),
+        .view = http_header(r, VIEW_HEADER), .object_checked = object_checked,
     };
 
     if (str_is(r->method, "GET") && str_is(r->path, "/health")) {
@@ -483,6 +492,11 @@ void api_handle(struct http_request *r)
     mark = handing_mark(api->store);
     if (!call_refused(&c))
         carry_out(r, &c);
+    if (c.object_check.timeout_ms) {
+        postpone_request(r, &c.object_check);
+        done(&c);
+        return;
+    }
     has_changed = handing_has_changed(api->store, &mark);
     if (has_changed)
         tell_brokers(&c);
@@ -502,4 +516,43 @@ void api_handle(struct http_request *r)
     }
     answer(r, &c);
     done(&c);
+}
+
+static void free_postponed(struct postponed *p)
+{
+    buf_done(&p->body);
+    mem_free(p);
+}
+
+static void resume_request(void *ctx, const struct object_check_result *result)
+{
+    struct postponed *p = ctx;
+
+    p->request->body = buf_slice(&p->body);
+    handle_request(p->request, result);
+    free_postponed(p);
+}
+
+static void cancel_postponed(struct http_request *r)
+{
+    struct postponed *p = r->parked;
+
+    object_check_cancel(p->check);
+    free_postponed(p);
+}
+
+static void postpone_request(struct http_request *r, const struct object_check_request *check)
+{
+    struct api *api = r->ctx;
+    struct postponed *p = mem_new(struct postponed);
+
+    p->request = r;
+    buf_put(&p->body, r->body.p, r->body.n);
+    p->check = object_check_start(api->object_checks, check, resume_request, p);
+    http_park(r, p, cancel_postponed);
+}
+
+void api_handle(struct http_request *r)
+{
+    handle_request(r, NULL);
 }

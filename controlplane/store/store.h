@@ -70,6 +70,7 @@ struct cluster {
     json_t *scaling;              /* of its storage, by itself: an object, what is in it fleet/grow.h says */
     char *scaling_refusal;        /* why it does not grow though it should, or NULL; not stored */
     int64_t scaling_refused_ms;   /* since when; not stored */
+    struct why log_delivery_failure; /* "s3://BUCKET: reason" (logs/delivery.h), or empty; not stored */
     char *policy, *policy_version; /* the text of its resource policy; NULL: none */
     struct list processes;        /* by kind and id */
     struct operation *newest;     /* of its operations, NULL: none; not stored */
