@@ -83,6 +83,20 @@ static void add_availability(json_t *to, const struct health *h)
     json_object_set(to, "causes", h->causes);
 }
 
+static json_t *describe_uploads(const struct health_uploads *u)
+{
+    static const char *const states[] = { [UPLOADS_UNKNOWN] = "UNKNOWN", [UPLOADS_OK] = "OK",
+                                          [UPLOADS_BEHIND] = "BEHIND", [UPLOADS_FAILING] = "FAILING" };
+    json_t *o = json_pack("{s:s, s:s*, s:o, s:o}", "uploads", states[u->state], "reason", u->reason,
+                          "uploadLagBytes", u->is_complete ? json_integer(u->lag_bytes) : json_null(),
+                          "secondsToFull", u->soonest ? json_integer(u->seconds_to_full) : json_null());
+
+    if (u->is_express)
+        json_object_set_new(o, "restorePointAgeSeconds",
+                            u->restore_age_ms < 0 ? json_null() : json_integer(u->restore_age_ms / 1000));
+    return o;
+}
+
 static json_t *item(struct call *c, const struct cluster *cluster)
 {
     const struct operation *o = act_operation(c->store, cluster);
@@ -113,6 +127,8 @@ static json_t *item(struct call *c, const struct cluster *cluster)
     json_object_set_new(ret, "fullestVolume", volume(h.fullest));
     if (h.soonest)
         json_object_set_new(ret, "daysToFull", json_real(h.days));
+    if (h.uploads.is_tiered)
+        json_object_set_new(ret, "tieredStorage", describe_uploads(&h.uploads));
     if (o)
         json_object_set_new(ret, "operation", json_pack("{s:s, s:s, s:s*}", "operationArn", o->arn,
                                                         "operationType", o->type, "step", o->step));

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "controlplane/health/assess_storage.h"
+#include "controlplane/health/assess_uploads.h"
 #include "controlplane/health/health.h"
 
 enum { BROKERS_NAMED_MAX = 5 };
@@ -281,4 +282,5 @@ void health_assess(struct health *h)
         report_processes(h, PROCESS_CONTROLLER);
     }
     assess_storage(h);
+    assess_uploads(h);
 }

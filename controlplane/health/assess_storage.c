@@ -2,9 +2,12 @@
 
 #include <string.h>
 
+#include "api/rest/storage_mode.h"
+
 enum {
     FULL_WARNING = 80, /* percent of a volume */
     FULL_CRITICAL = 90,
+    CACHE_PERCENT_MAX = 60, /* an Express broker fills about half of its volume on purpose */
     DAYS_WARNING = 14,
     DAYS_CRITICAL = 2,
     SAMPLE_AGE_MS_MAX = 120000,
@@ -21,6 +24,8 @@ static void count_volume(struct health *h, const struct health_member *m)
     if (!h->fullest || health_volume_percent(p) > health_volume_percent(h->fullest))
         h->fullest = p;
     if (days < 0 || m->state != MEMBER_RUNNING)
+        return;
+    if (spec_is_express(h->cluster->spec) && health_volume_percent(p) < CACHE_PERCENT_MAX)
         return;
     if (days < DAYS_CRITICAL &&
         forecast_is_confirmed(&p->forecast, h->mono_ms, p->used_bytes, p->total_bytes))

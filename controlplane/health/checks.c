@@ -22,6 +22,24 @@ static void list_members(struct store *s, struct health *h)
     }
 }
 
+static void report_healthy(struct health *h)
+{
+    const struct health_uploads *u = &h->uploads;
+    OWNED_BUF more = { 0 };
+
+    if (u->is_tiered && u->state == UPLOADS_OK)
+        buf_printf(&more, " No upload is failing, and %.1f MiB are waiting to be uploaded.",
+                   (double)u->lag_bytes / (1 << 20));
+    else if (u->is_tiered)
+        buf_printf(&more, " The state of uploads is not yet known.");
+    if (u->is_express && u->restore_age_ms >= 0)
+        buf_printf(&more, " The newest restore point is %lld s old.", (long long)(u->restore_age_ms / 1000));
+    else if (u->is_express)
+        buf_printf(&more, " The age of the newest restore point is unknown.");
+    health_add(h, HEALTH_OK, "Healthy", NULL, "All %d brokers are in sync, and no volume is filling up.%s",
+               h->all[PROCESS_BROKER], buf_text(&more));
+}
+
 void health_of_cluster(struct store *s, const struct config *config, const struct cluster *c,
                        struct health *ret)
 {
@@ -29,7 +47,9 @@ void health_of_cluster(struct store *s, const struct config *config, const struc
     list_members(s, ret);
     health_assess(ret);
     health_check_encryption(ret, s, config);
+    if (*c->log_delivery_failure.text)
+        health_add(ret, HEALTH_WARNING, "LogDeliveryFailing", NULL, "Broker logs are not delivered to %s.",
+                   c->log_delivery_failure.text);
     if (ret->severity == HEALTH_OK && c->state == CLUSTER_ACTIVE)
-        health_add(ret, HEALTH_OK, "Healthy", NULL,
-                   "All %d brokers are in sync, and no volume is filling up.", ret->all[PROCESS_BROKER]);
+        report_healthy(ret);
 }

@@ -22,6 +22,10 @@ enum health_severity { HEALTH_OK, HEALTH_BUSY, HEALTH_WARNING, HEALTH_CRITICAL, 
 #define CAUSE_QUORUM_LOST "QuorumLost"
 #define CAUSE_BROKER_FENCED "BrokerFenced"
 #define CAUSE_WRITES_PAUSED "WritesPaused"
+#define CAUSE_UPLOADS_FAILING "UploadsFailing"
+#define CAUSE_UPLOADS_BEHIND "UploadsBehind"
+#define CAUSE_RESTORE_POINT_OLD "RestorePointOld"
+#define CAUSE_RESTORE_POINT_UNKNOWN "RestorePointUnknown"
 
 /* A view is already several seconds old when it is reported. */
 enum { HEALTH_VIEW_AGE_MS_MAX = 15000 };
@@ -41,6 +45,20 @@ struct health_member {
     enum liveness liveness; /* of its node */
     bool in_maintenance;
     enum member_state state; /* output */
+};
+
+enum uploads_state { UPLOADS_UNKNOWN, UPLOADS_OK, UPLOADS_BEHIND, UPLOADS_FAILING };
+
+/* The state of tiered storage. */
+struct health_uploads {
+    bool is_tiered, is_express;
+    enum uploads_state state;
+    const char *reason; /* why uploads are failing, or NULL; borrowed from a process */
+    bool is_complete;   /* every broker has current figures; otherwise the two sums can be too low */
+    int64_t lag_bytes, remote_bytes;
+    const struct process *soonest; /* whose volume the backlog will fill first; NULL: none, or unknown */
+    int64_t seconds_to_full;
+    int64_t restore_age_ms; /* of the newest restore point, when a broker last reported it; -1: unknown */
 };
 
 struct health {
@@ -63,6 +81,7 @@ struct health {
     bool is_filling_critically; /* a confirmed forecast says that a volume will be full very soon */
     int64_t under_replicated, problems[PROBLEM_KINDS];
     double bytes_in, bytes_out, messages_in; /* per second */
+    struct health_uploads uploads;
 };
 
 /* The output members must be zero. */
@@ -82,6 +101,8 @@ const char *health_cause_text(const json_t *cause, const char *member);
 double health_volume_percent(const struct process *p);
 /* The member's own view of the cluster, or NULL if it has no current one. */
 const struct cluster_view *health_member_view(const struct health *h, const struct health_member *m);
+/* The state of a running broker's tiered storage, or NULL if it has no current one. */
+const struct upload_figures *health_member_uploads(const struct health *h, const struct health_member *m);
 /* Appends "a-0, a-1 and 7 more". */
 void health_print_partitions(const struct view_partitions *set, struct buf *to);
 

@@ -172,6 +172,10 @@ static bool is_resolved(const struct health *h, const json_t *cause)
     for (size_t i = 0; i < h->members_n; i++)
         if (h->members[i].liveness == LIVENESS_AWAITED)
             return false;
+    if (has_code(cause, CAUSE_UPLOADS_FAILING) || has_code(cause, CAUSE_UPLOADS_BEHIND))
+        return h->uploads.state != UPLOADS_UNKNOWN;
+    if (has_code(cause, CAUSE_RESTORE_POINT_OLD) || has_code(cause, CAUSE_RESTORE_POINT_UNKNOWN))
+        return h->uploads.restore_age_ms >= 0;
     if (find_transition(cause)) /* older agents send no views */
         return h->view || (is_all_running && !h->has_stale_view && h->quorum != QUORUM_LOST);
     return !m || m->liveness == LIVENESS_CURRENT || m->in_maintenance;

@@ -20,6 +20,10 @@ void hour_note(struct hour *h, int64_t now_ms, const struct figures *f)
     int64_t ms = f->at_ms - b->at_ms;
     float cpu, loop;
 
+    if (f->at_ms != h->last.at_ms)
+        h->last_ms = now_ms;
+    if (!h->started_ms || f->cpu_ms < h->last.cpu_ms)
+        h->started_ms = now_ms;
     h->last = *f;
     /* The first figures, or those of a node that was started anew: what was before says nothing of them. */
     if (!b->at_ms || ms < 0) {
@@ -38,7 +42,11 @@ void hour_note(struct hour *h, int64_t now_ms, const struct figures *f)
                                    .cpu = cpu,
                                    .loop = loop < 1 ? loop : 1,
                                    .memory_bytes = (float)f->memory_bytes,
-                                   .under_replicated = (float)f->under_replicated });
+                                   .under_replicated = (float)f->under_replicated,
+                                   .has_uploads = f->uploads.is_known,
+                                   .are_uploads_failing = f->uploads.failing > 0,
+                                   .upload_lag_bytes = (float)f->uploads.lag_bytes,
+                                   .held_bytes = f->uploads.held_bytes });
     h->counted = *f;
 }
 

@@ -19,11 +19,16 @@ struct hour_sample {
     float cpu;                              /* cores */
     float loop;                             /* the busy share of its bottleneck; `cpu` if not reported */
     float memory_bytes, under_replicated;
+    bool has_uploads, are_uploads_failing; /* these and the following are from struct upload_figures */
+    float upload_lag_bytes;
+    int64_t held_bytes;
 };
 
 struct hour {
     struct figures last;   /* as told last: of the newest sample, or newer */
     struct figures counted; /* what the newest sample ends with */
+    int64_t last_ms;       /* when `last` arrived, by the wall clock */
+    int64_t started_ms;    /* likewise for the first figures since the broker was seen to start */
     struct hour_sample samples[HOUR_SAMPLES];
     unsigned first, n;
 };
