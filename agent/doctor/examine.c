@@ -40,6 +40,8 @@ static const struct part {
       FINDING_UNKNOWN },
     { look_at_overrides, "overrides", "the node's brokers did not report their dynamic configuration",
       "Run `klamm doctor` again.", FINDING_UNKNOWN },
+    { look_at_object_stores, "object-store", "a test of the object store did not finish",
+      "Check the node's DNS settings, its network path to the store, and the store's load.", FINDING_ERROR },
     { look_at_klammd, "klammd", "klammd did not respond to the node's agent",
       "Run `klamm doctor --host` on the klammd host.", FINDING_ERROR },
     { look_at_answers, "process", "some of the node's brokers and controllers did not respond",

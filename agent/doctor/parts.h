@@ -29,6 +29,8 @@ void look_at_volume(struct look *l, const char *dir, const struct wanted_process
 void look_at_partitions(struct look *l);
 /* overrides.c: security settings that clients have changed on the node's brokers. */
 void look_at_overrides(struct look *l);
+/* object_store.c: whether the object stores of the node's brokers work from here. */
+void look_at_object_stores(struct look *l);
 /* klammd.c: whether klammd is reached, by its certificate and its clock. */
 void look_at_klammd(struct look *l);
 /* answers.c: whether what runs here answers. */

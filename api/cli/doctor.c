@@ -7,7 +7,7 @@
 
 /* A klammd that is there says so at once, and then has agents look for up to seven seconds
  * (controlplane/fleet/exam.h); one that is not leaves time for this machine. */
-enum { ALIVE_MS = 1500, ANSWER_MS = 8000 };
+enum { ALIVE_MS = 1500, ANSWER_MS = 9400 };
 
 static const struct cli_option options[] = {
     { "host", NULL, "check only this machine, without contacting klammd" },

@@ -11,6 +11,10 @@
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/admin/ca.h"
 #include "controlplane/admin/doctor_alarms.h"
+#include "controlplane/objects/objects.h"
+
+/* Together with the examination of the nodes, this keeps the call under 10 seconds. */
+enum { STORE_PROBE_MS = 2000 };
 
 static unsigned count(const struct list *all)
 {
@@ -48,6 +52,7 @@ static void finish(struct call *c, const json_t *told)
     json_t *notices = doctor_exposure(&d);
 
     look_at_klammd(&d);
+    findings_take(d.findings, c->given);
     doctor_certificates(&d, c->fleet);
     doctor_nodes(&d);
     doctor_clusters(&d);
@@ -71,5 +76,13 @@ static void finish(struct call *c, const json_t *told)
 
 void rest_klamm_list_findings(struct call *c)
 {
+    struct doctor d = { .store = c->store, .config = c->config };
+
+    if (objects_are_configured(c->config) && !c->object_checked) {
+        c->object_check.timeout_ms = STORE_PROBE_MS;
+        return;
+    }
+    d.findings = c->given = json_array();
+    doctor_object_store(&d, c->object_checked);
     c->finish = finish;
 }

@@ -44,5 +44,8 @@ void doctor_firewall(struct doctor *d, json_t *notices);
 struct log_service;
 /* Logs that are not stored or not delivered. Recent losses are added to `notices`. `logs` may be NULL. */
 void doctor_logs(struct doctor *d, const struct log_service *logs, json_t *notices);
+struct object_check_result;
+/* A failure of klammd's probe of the object store. `probe` is NULL without a store. */
+void doctor_object_store(struct doctor *d, const struct object_check_result *probe);
 
 #endif

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "api/doctor/finding.h"
+#include "api/objects/remedy.h"
+#include "api/rest/storage_mode.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/health/checks.h"
@@ -64,7 +66,15 @@ static void look_at_room(struct doctor *d, const struct process *p, const char *
 
     if (p->kind != PROCESS_BROKER)
         return;
-    if (percent >= CROWDED_PERCENT)
+    if (percent >= CROWDED_PERCENT && spec_is_express(p->cluster->spec))
+        finding_add(d->findings, percent >= FULL_PERCENT ? FINDING_ERROR : FINDING_WARNING, "storage",
+                    subject,
+                    "the broker's volume is %d%% full, mostly of compacted topics or of records that are "
+                    "not uploaded\n"
+                    "Check the uploads with `klamm health %s`. If they work, add brokers or change to a "
+                    "larger instance type.",
+                    percent, p->cluster->name);
+    else if (percent >= CROWDED_PERCENT)
         finding_add(
             d->findings, percent >= FULL_PERCENT ? FINDING_ERROR : FINDING_WARNING, "storage", subject,
             "the broker's volume is %d%% full\n"
@@ -123,14 +133,21 @@ static void look_at_process(struct doctor *d, const struct process *p)
 /* The causes of `klamm health` that no other check reports. Agents report offline partitions themselves. */
 static void look_at_health(struct doctor *d, const struct cluster *c, const char *subject)
 {
+    static const char restore_remedy[] = "Fix failing uploads and offline partitions first. `klamm logs "
+                                         "CLUSTER --filter restore_point_failed` shows other causes.";
     static const struct {
-        const char *code, *check, *remedy;
+        const char *code, *check, *remedy; /* no remedy: it depends on the store's error */
     } checks[] = {
         { CAUSE_QUORUM_LOST, "quorum",
           "Bring a majority of the controllers back online, and check the network between their nodes." },
         { CAUSE_UNDER_MIN_ISR, "partitions",
           "Bring those brokers back online. Writes resume when their replicas have caught up." },
         { CAUSE_BROKER_FENCED, "process", "Check the network between that node and the controllers' nodes." },
+        { CAUSE_UPLOADS_FAILING, "object-store", NULL },
+        { CAUSE_UPLOADS_BEHIND, "object-store",
+          "Check the throughput of the store and of the network to it, or add brokers." },
+        { CAUSE_RESTORE_POINT_OLD, "restore-point", restore_remedy },
+        { CAUSE_RESTORE_POINT_UNKNOWN, "restore-point", restore_remedy },
     };
     struct health h;
 
@@ -144,7 +161,7 @@ static void look_at_health(struct doctor *d, const struct cluster *c, const char
                 health_cause_severity(cause) >= HEALTH_WARNING)
                 finding_add(d->findings, FINDING_ERROR, checks[k].check, subject, "%c%.*s\n%s",
                             tolower((unsigned char)message[0]), (int)strlen(message) - 2, message + 1,
-                            checks[k].remedy);
+                            checks[k].remedy ? checks[k].remedy : object_find_remedy(message));
     }
     health_done(&h);
 }

@@ -1,6 +1,9 @@
 /* Logs that are not stored or not delivered. */
+#include "api/agent/fields.h"
 #include "api/doctor/finding.h"
+#include "api/objects/remedy.h"
 #include "controlplane/admin/doctor.h"
+#include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
 #include "controlplane/logs/service.h"
 
@@ -11,9 +14,9 @@ static void check_delivery(struct doctor *d, const struct cluster *c)
     OWNED_MEM char *subject = mem_printf("cluster %s", c->name);
     const char *group = log_group_of_spec(c->spec);
 
-    if (!group)
+    if (!group && !log_bucket_of_spec(c->spec).name)
         return;
-    if (!log_group_find(d->store, d->config, group))
+    if (group && !log_group_find(d->store, d->config, group))
         finding_add(d->findings, FINDING_WARNING, "logs", subject,
                     "broker logs are not delivered, because the log group %.200s does not exist\n"
                     "Create the group again, or run `klamm cluster monitor %s --no-log-group`.",
@@ -30,6 +33,27 @@ static void check_delivery(struct doctor *d, const struct cluster *c)
     }
 }
 
+/* A deleted cluster's lines are kept too, and nothing else reports their failure. */
+static void check_buckets(struct doctor *d, json_t *failures)
+{
+    const char *destination;
+    json_t *failure;
+
+    json_object_foreach (failures, destination, failure) {
+        const char *uuid = field_text(failure, "cluster"), *reason = field_text(failure, "reason");
+        const char *name = NULL;
+        OWNED_MEM char *subject = NULL;
+
+        list_each(link, store_clusters(d->store))
+            if (strcmp(list_item(link, struct cluster, node)->uuid, uuid) == 0)
+                name = list_item(link, struct cluster, node)->name;
+        subject = name ? mem_printf("cluster %s", name) : mem_printf("deleted cluster %s", uuid);
+        finding_add(d->findings, FINDING_WARNING, "logs", subject,
+                    "broker logs are not delivered to %s\n%s klammd keeps the lines for up to 15 days.",
+                    reason, object_find_remedy(reason));
+    }
+}
+
 void doctor_logs(struct doctor *d, const struct log_service *logs, json_t *notices)
 {
     const struct log_status *s = logs ? log_service_status(logs) : NULL;
@@ -38,6 +62,7 @@ void doctor_logs(struct doctor *d, const struct log_service *logs, json_t *notic
         check_delivery(d, list_item(link, struct cluster, node));
     if (!s)
         return;
+    check_buckets(d, log_service_get_delivery_failures(logs));
     if (*s->failure.text)
         finding_add(d->findings, FINDING_WARNING, "logs", "klammd",
                     "log lines cannot be stored: %s\n"
