@@ -94,6 +94,53 @@ groups:
           summary: "Cluster {{ $labels.cluster }} reports {{ $labels.code }}."
           runbook: runbook.md#klammreplicasdamaged
 
+  - name: klamm-object-store
+    rules:
+      - alert: KlammUploadsFailing
+        expr: max by (cluster) (klamm_cluster_health_cause{code="UploadsFailing"}) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Brokers of cluster {{ $labels.cluster }} cannot upload to the object store."
+          runbook: runbook.md#klammuploadsfailing
+      - alert: KlammUploadLagGrowing
+        expr: max by (cluster) (klamm_cluster_health_cause{code="UploadsBehind"}) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} receives records faster than it uploads them."
+          runbook: runbook.md#klammuploadlaggrowing
+      - alert: KlammUploadBacklogFillingVolume
+        expr: max by (cluster) (klamm_cluster_health_cause{code=~"UploadsFailing|UploadsBehind"}) > 2
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Records that are not uploaded will fill a volume of cluster {{ $labels.cluster }} within six hours."
+          runbook: runbook.md#klammuploadbacklogfillingvolume
+      - alert: KlammRemoteReadsFailing
+        expr: >-
+          sum by (cluster)
+          (rate(kafka_server_BrokerTopicMetrics_Count{name="RemoteFetchErrorsPerSec",topic=""}[3m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumers of cluster {{ $labels.cluster }} cannot read records from the object store."
+          runbook: runbook.md#klammremotereadsfailing
+      - alert: KlammRestorePointOld
+        expr: max by (cluster) (klamm_cluster_health_cause{code=~"RestorePointOld|RestorePointUnknown"}) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no recent restore point."
+          runbook: runbook.md#klammrestorepointold
+      - alert: KlammLogDeliveryFailing
+        expr: max by (cluster) (klamm_cluster_health_cause{code="LogDeliveryFailing"}) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The broker logs of cluster {{ $labels.cluster }} are not delivered to S3."
+          runbook: runbook.md#klammlogdeliveryfailing
+
   - name: klamm-clients
     rules:
       - alert: KlammConsumerStuck

@@ -215,6 +215,7 @@ static const struct {
     { CONTROLLER, take_controller },
     { REPLICAS, take_gauge },
     { TOPICS, take_meter },
+    { "kafka_server_BrokerTopicMetrics_Value", take_gauge },
     { LAG, take_gauge },
     { REQUESTS "Count", take_request_count },
     { REQUESTS "Mean", take_request_mean },

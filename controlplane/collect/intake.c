@@ -137,6 +137,10 @@ static void fill_in_cluster(struct metric_intake *in, const struct cluster *c, i
     health_of_cluster(in->store, in->config, c, &h);
     if (!map_get_str(&in->delivered, str_of(c->uuid)))
         fallback_of_controller(&h, add_unlabelled, &samples);
+    if (h.uploads.is_express && h.uploads.is_complete)
+        add_unlabelled(&samples, "StorageUsed", (double)h.uploads.remote_bytes);
+    if (h.uploads.restore_age_ms >= 0)
+        add_unlabelled(&samples, "RestorePointAge", (double)h.uploads.restore_age_ms / 1000);
     (void)samples_commit(&samples, in->history);
     for (size_t i = 0; i < h.members_n; i++) {
         const struct process *p = h.members[i].process;

@@ -1,7 +1,8 @@
 /* intake - receives the agents' samples (api/agent/metrics.h), and adds them to the metric history.
  *
  * An agent may report only on the processes of its own node. Near the end of each minute, the intake fills
- * in for the pages that no agent has delivered (fallback.h). */
+ * in for the pages that no agent has delivered (fallback.h), and adds the metrics of tiered storage that
+ * describe a whole cluster. */
 #ifndef KLAMM_CONTROLPLANE_COLLECT_INTAKE_H
 #define KLAMM_CONTROLPLANE_COLLECT_INTAKE_H
 

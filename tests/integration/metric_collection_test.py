@@ -16,6 +16,8 @@ from managed import Managed
 # Not measured with the directory driver, with enforced memory limits, or without authentication.
 NOT_HERE = {"VolumeReadOps", "VolumeWriteOps", "VolumeTotalReadTime", "VolumeTotalWriteTime", "VolumeQueueLength",
             "MemoryBuffered", "IAMNumberOfConnectionRequests"}
+# object_store_health_test.py checks these.
+TIERED = ("Remote", "RestorePointAge", "StorageUsed")
 
 
 class Measured(Managed):
@@ -81,7 +83,7 @@ def every_documented_metric_has_data_at_the_highest_level() -> None:
         assert not c.names() & {"TrafficBytes", "FetchConsumerTotalTimeMsMean", "OffsetLag", "VolumeWriteBytes"}
         assert not c.points("MessagesInPerSec", Broker_ID="1", Topic="t")
         c.klamm("cluster", "monitor", "orders", "--level", "PER_TOPIC_PER_PARTITION")
-        wait_for_names(documented - NOT_HERE)
+        wait_for_names({name for name in documented - NOT_HERE if not name.startswith(TIERED)})
         c.wait_for("MessagesInPerSec", lambda n: n > 0, Broker_ID="1", Topic="t")
         consumer.close()
         stuck = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "stuck"})

@@ -9,8 +9,10 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from harness import ROOT, cluster_request, kill_and_wait, processes_of, run, state_of, until
+from harness import ROOT, ZONES, cluster_request, kill_and_wait, processes_of, run, state_of, until
 from managed import Managed
+from managed_objects import CAPACITY
+from object_stores import use_directory
 from server import SHIPPED, Prometheus
 
 HERE = Path(__file__).parent
@@ -73,9 +75,42 @@ def promtool_accepts_the_files_and_every_alert_has_a_runbook_entry():
     assert not [name for name in alerts if name not in tested]
 
 
+class WatchedExpress(Watched):
+    def prepare(self):
+        use_directory(self.dir / "klammd.yaml")
+
+    def start(self):
+        self.start_klammd()
+        for zone in ZONES:
+            self.start_agent(zone, f"agent-{zone}", CAPACITY)
+
+    def create(self, name):
+        request = cluster_request(name)
+        request["BrokerNodeGroupInfo"]["InstanceType"] = "express.m7g.large"
+        del request["BrokerNodeGroupInfo"]["StorageInfo"]
+        self.arn = self.create_watched(request)
+        return self.client().get_bootstrap_brokers(ClusterArn=self.arn)["BootstrapBrokerString"]
+
+
+def list_queries(are_tiered):
+    """The panels for tiered storage are the last row."""
+    start = next(i for i, panel in enumerate(DASHBOARD["panels"]) if panel["title"] == "Tiered storage and Express")
+    panels = DASHBOARD["panels"][start:] if are_tiered else DASHBOARD["panels"][:start]
+    return [target["expr"].replace("$cluster", "orders").replace("$__rate_interval", "1m")
+            for panel in panels for target in panel.get("targets", [])]
+
+
+def every_query_for_tiered_storage_returns_data():
+    with WatchedExpress() as parts:
+        prometheus = Prometheus(parts)
+        parts.add_topic("events", [1, 2, 3])
+        parts.produce("events", 1000)
+        for query in list_queries(True):
+            until(lambda query=query: prometheus.query(query), 30, f"data for {query}", 0.5)
+
+
 def every_dashboard_query_returns_data():
-    queries = [target["expr"].replace("$cluster", "orders").replace("$__rate_interval", "1m")
-               for panel in DASHBOARD["panels"] for target in panel.get("targets", [])]
+    queries = list_queries(False)
     with Watched() as parts:
         prometheus = Prometheus(parts)
         parts.add_topic("events", [1, 2, 3])
@@ -203,5 +238,6 @@ if __name__ == "__main__":
     run([an_expiring_certificate_and_failing_logins_alert_and_clear,
          a_dead_broker_lost_nodes_and_a_lost_klammd_alert_and_clear,
          a_filling_disk_and_a_damaged_replica_alert_and_clear, a_stuck_consumer_alerts_and_clears,
-         every_dashboard_query_returns_data, promtool_accepts_the_files_and_every_alert_has_a_runbook_entry],
+         every_dashboard_query_returns_data, every_query_for_tiered_storage_returns_data,
+         promtool_accepts_the_files_and_every_alert_has_a_runbook_entry],
         together=2)

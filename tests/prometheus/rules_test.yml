@@ -42,3 +42,87 @@ tests:
       - {eval_time: 30m, alertname: KlammNodeLost}
       - {eval_time: 30m, alertname: KlammPartitionsUnderReplicated}
       - {eval_time: 2m, alertname: KlammExporterDown}
+
+  - name: failing uploads alert, become critical when a volume is at risk, and clear
+    interval: 1m
+    input_series:
+      - series: klamm_cluster_health_cause{cluster="orders",code="UploadsFailing"}
+        values: 2x9 3x9 stale
+      - series: klamm_cluster_health_cause{cluster="brief",code="UploadsFailing"}
+        values: 2 2 stale
+      - series: klamm_cluster_health_cause{cluster="slow",code="UploadsBehind"}
+        values: 2x19 stale
+    alert_rule_test:
+      - {eval_time: 4m, alertname: KlammUploadsFailing}
+      - eval_time: 6m
+        alertname: KlammUploadsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: orders}
+            exp_annotations:
+              summary: Brokers of cluster orders cannot upload to the object store.
+              runbook: runbook.md#klammuploadsfailing
+      - {eval_time: 9m, alertname: KlammUploadBacklogFillingVolume}
+      - {eval_time: 9m, alertname: KlammUploadLagGrowing}
+      - eval_time: 13m
+        alertname: KlammUploadBacklogFillingVolume
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: orders}
+            exp_annotations:
+              summary: Records that are not uploaded will fill a volume of cluster orders within six hours.
+              runbook: runbook.md#klammuploadbacklogfillingvolume
+      - eval_time: 16m
+        alertname: KlammUploadLagGrowing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: slow}
+            exp_annotations:
+              summary: Cluster slow receives records faster than it uploads them.
+              runbook: runbook.md#klammuploadlaggrowing
+      - {eval_time: 22m, alertname: KlammUploadsFailing}
+      - {eval_time: 22m, alertname: KlammUploadBacklogFillingVolume}
+      - {eval_time: 22m, alertname: KlammUploadLagGrowing}
+
+  - name: lasting errors of remote reads alert, but a single error does not
+    interval: 1m
+    input_series:
+      - series: kafka_server_BrokerTopicMetrics_Count{cluster="orders",name="RemoteFetchErrorsPerSec"}
+        values: 0+5x10 50x10
+      - series: kafka_server_BrokerTopicMetrics_Count{cluster="once",name="RemoteFetchErrorsPerSec"}
+        values: 0 1x20
+    alert_rule_test:
+      - {eval_time: 5m, alertname: KlammRemoteReadsFailing}
+      - eval_time: 7m
+        alertname: KlammRemoteReadsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: orders}
+            exp_annotations:
+              summary: Consumers of cluster orders cannot read records from the object store.
+              runbook: runbook.md#klammremotereadsfailing
+      - {eval_time: 16m, alertname: KlammRemoteReadsFailing}
+
+  - name: a restore point that is old and then unknown alerts without a break, as do undelivered logs
+    interval: 1m
+    input_series:
+      - series: klamm_cluster_health_cause{cluster="orders",code="RestorePointOld"}
+        values: 2x2 stale
+      - series: klamm_cluster_health_cause{cluster="orders",code="RestorePointUnknown"}
+        values: _x3 2x15 stale
+      - series: klamm_cluster_health_cause{cluster="orders",code="LogDeliveryFailing"}
+        values: 2x18 stale
+    alert_rule_test:
+      - {eval_time: 4m, alertname: KlammRestorePointOld}
+      - eval_time: 6m
+        alertname: KlammRestorePointOld
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: orders}
+            exp_annotations:
+              summary: Cluster orders has no recent restore point.
+              runbook: runbook.md#klammrestorepointold
+      - eval_time: 16m
+        alertname: KlammLogDeliveryFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: orders}
+            exp_annotations:
+              summary: The broker logs of cluster orders are not delivered to S3.
+              runbook: runbook.md#klammlogdeliveryfailing
+      - {eval_time: 21m, alertname: KlammRestorePointOld}
+      - {eval_time: 21m, alertname: KlammLogDeliveryFailing}
