@@ -105,17 +105,22 @@ static void count_topics(struct board *b, int32_t broker, int32_t change)
         b->topic_surplus[b->partitions[b->brokers[broker].held[i]].topic] += change;
 }
 
+/* Fills topic_surplus with `sign` 1, and clears it again with -1. */
+static void count_surplus(struct board *b, int32_t from, int32_t to, int32_t sign)
+{
+    count_topics(b, from, sign);
+    count_topics(b, to, -sign);
+}
+
 /* Prefers topics of which `from` has more replicas than `to`. By size alone, the topic with the largest
  * replicas, which is often the busiest, would move to a new broker entirely. */
 static int32_t choose(struct board *b, int32_t from, int32_t to, double want)
 {
     int32_t p;
 
-    count_topics(b, from, 1);
-    count_topics(b, to, -1);
+    count_surplus(b, from, to, 1);
     p = choose_by_size(b, from, to, want, true);
-    count_topics(b, from, -1);
-    count_topics(b, to, 1);
+    count_surplus(b, from, to, -1);
     return p >= 0 ? p : choose_by_size(b, from, to, want, false);
 }
 
@@ -188,6 +193,13 @@ static bool keeps_disk(const struct board *b, int32_t broker, double change)
     return after <= before || after <= REBALANCE_TOLERANCE * b->mean;
 }
 
+/* Express replicas all weigh the same, so any idle one would be a partner for a swap. A short traffic sample
+ * must not gather a topic on one broker. `direction`: 1 if the replica leaves the busier broker, else -1. */
+static bool keeps_spread(const struct board *b, const struct board_partition *p, int direction)
+{
+    return !b->in->is_express || b->topic_surplus[p->topic] * direction > 0;
+}
+
 struct swap {
     int32_t p, q;
     double worth; /* traffic that changes its broker, per byte that is copied for it */
@@ -205,18 +217,22 @@ static void consider(const struct board *b, int32_t from, int32_t to, int32_t p,
         return;
     if (!keeps_disk(b, from, y->cost - x->cost) || !keeps_disk(b, to, x->cost - y->cost))
         return;
+    if (x->topic != y->topic && (!keeps_spread(b, x, 1) || !keeps_spread(b, y, -1)))
+        return;
     if (board_may(b, (unsigned)p, slot_of(x, from), to) && board_may(b, (unsigned)q, slot_of(y, to), from))
         *best = (struct swap){ p, q, worth };
 }
 
 /* The pair of replicas whose exchange is worth most. */
-static struct swap find_swap(const struct board *b, int32_t from, int32_t to)
+static struct swap find_swap(struct board *b, int32_t from, int32_t to)
 {
     struct swap best = { -1, -1, 0 };
 
+    count_surplus(b, from, to, 1);
     for (int32_t i = 0; i < b->brokers[from].held_n; i++)
         for (int32_t j = 0; j < b->brokers[to].held_n; j++)
             consider(b, from, to, b->brokers[from].held[i], b->brokers[to].held[j], &best);
+    count_surplus(b, from, to, -1);
     return best;
 }
 
@@ -238,17 +254,19 @@ static bool move_alone(struct board *b, int32_t from, int32_t to)
     double best = TRAFFIC_STEP_MIN * b->mean_traffic;
     int32_t found = -1;
 
+    count_surplus(b, from, to, 1);
     for (int32_t i = 0; i < f->held_n; i++) {
         const struct board_partition *of = &b->partitions[f->held[i]];
         double traffic = (double)board_in(b, (unsigned)f->held[i])->traffic;
 
         if (traffic <= best || traffic > (double)(f->traffic - t->traffic) * OVERSHOOT_MAX ||
-            !keeps_disk(b, from, -of->cost) || !keeps_disk(b, to, of->cost) ||
+            !keeps_disk(b, from, -of->cost) || !keeps_disk(b, to, of->cost) || !keeps_spread(b, of, 1) ||
             !board_may(b, (unsigned)f->held[i], slot_of(of, from), to))
             continue;
         found = f->held[i];
         best = traffic;
     }
+    count_surplus(b, from, to, -1);
     if (found < 0)
         return false;
     board_move(b, (unsigned)found, slot_of(&b->partitions[found], from), to, REBALANCE_TRAFFIC,

@@ -482,7 +482,29 @@ static void express_brokers_share_replicas_by_number_and_keep_the_large_ones(voi
     arena_done(&c.a);
 }
 
-TEST_MAIN(TEST(express_brokers_share_replicas_by_number_and_keep_the_large_ones),
+static void a_busy_express_partition_does_not_concentrate_an_idle_topic(void **state)
+{
+    struct cluster c = new_cluster(6, 3, 10);
+    struct rebalance_plan plan;
+    int idle_on_broker_4 = 0;
+
+    (void)state;
+    c.in.is_express = true;
+    for (unsigned p = 0; p < 10; p++) {
+        spread(&c, p, 3, 3, p);
+        c.partitions[p].topic = str_of(p < 4 ? "idle" : "load");
+        c.partitions[p].traffic = p < 4 ? 0 : p == 9 ? 5 * MIB : MIB;
+    }
+    assert_ok(rebalance_plan(&c.in, &c.a, &plan, NULL));
+    for (unsigned i = 0; i < plan.moves_n; i++)
+        for (int r = 0; r < 3; r++)
+            idle_on_broker_4 += plan.moves[i].partition < 4 && plan.moves[i].replicas[r] == 4;
+    assert_int_equal(idle_on_broker_4, 2);
+    arena_done(&c.a);
+}
+
+TEST_MAIN(TEST(a_busy_express_partition_does_not_concentrate_an_idle_topic),
+          TEST(express_brokers_share_replicas_by_number_and_keep_the_large_ones),
           TEST(any_cluster_gets_a_plan_that_keeps_every_rule_and_leaves_nothing_to_plan),
           TEST(a_partition_gets_as_many_zones_as_it_has_replicas),
           TEST(the_same_input_gives_the_same_plan_in_any_order_of_brokers),

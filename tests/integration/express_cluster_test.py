@@ -112,6 +112,8 @@ def paused_rebalancing_moves_nothing() -> None:
         c.resize(6)
         assert sorted(count_replicas(c, "orders")) == [1, 2, 3]
 
+        assert "A new replica copies only" in json.dumps(preview(c, "cluster", "balancing", "ops", "ACTIVE"))
+        assert c.info()["Provisioned"]["Rebalancing"] == {"Status": "PAUSED"}
         operation = c.update(c.client.update_rebalancing, Rebalancing={"Status": "ACTIVE"})
         assert operation["OperationType"] == "UPDATE_REBALANCING", operation
         assert operation["SourceClusterInfo"] == {"Rebalancing": {"Status": "PAUSED"}}, operation
@@ -136,6 +138,8 @@ def a_local_cluster_becomes_tiered() -> None:
         fast = create_configuration(c, "fast", "remote.log.manager.task.interval.ms=100")
         refused(c.client.update_cluster_configuration, BAD, "storage mode TIERED", **c.target(), ConfigurationInfo=fast)
         refused(c.client.update_storage, BAD, "separate request", **c.target(), StorageMode="TIERED", VolumeSizeGB=20)
+        plan = json.dumps(preview(c, "cluster", "tier", "ops"))
+        assert "TIERED" in plan and "restart" in plan, plan
         with Load(c.bootstrap):
             operation = c.update(c.client.update_storage, StorageMode="TIERED", VolumeSizeGB=10)
         assert operation["SourceClusterInfo"] == {"StorageMode": "LOCAL"}, operation
