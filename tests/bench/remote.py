@@ -32,13 +32,13 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--mib", type=int, help="catch-up, requests: the records to write (default: 1024)")
     parser.add_argument("--segments", type=int, help="start: the remote segments (default: 100,000)")
     parser.add_argument("--partitions", type=int, help="default: 1 for catch-up, and 100 otherwise")
-    parser.add_argument("--pairs", type=int, help="catch-up, start, latency: the repetitions (default: 4)")
+    parser.add_argument("--pairs", type=int, help="catch-up, start, latency: the repetitions (default: 4; start: 2)")
     parser.add_argument("--data-dir", type=Path, default=Path("/dev/shm"), help="default: %(default)s")
     args = parser.parse_args()
     if args.express and args.name == "start":
         parser.error("start runs a single broker, which cannot be an Express cluster")
     defaults = {"mib": 384, "segments": 2000, "pairs": 1} if args.quick else \
-        {"mib": 1024, "segments": 100_000, "pairs": 4}
+        {"mib": 1024, "segments": 100_000, "pairs": 2 if args.name == "start" else 4}
     for name, default in {**defaults, "partitions": 1 if args.name == "catch-up" else 100}.items():
         if getattr(args, name) is None:
             setattr(args, name, default)

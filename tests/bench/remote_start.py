@@ -20,18 +20,20 @@ import method
 import records
 from batches import make_batch
 from confluent_kafka.admin import AdminClient, NewTopic
+from exposition import scrape
 from harness import until
 from messages import Connection
 from nodes import BROKER_PORT
 from one_node import Server
 
 TOPIC, FIRST_MS = "history", 1_700_000_000_000
+EXPORTER_PORT = 11001
 LOCAL_SEGMENTS = 4000  # the most that wait for their upload
 
 
 def upload_segments(server, partitions, count):
-    """Adds about `count` segments to each partition. Every batch makes a roll due, and about every second one finds
-    the files of the next segment ready."""
+    """Adds up to about `count` segments to each partition. Every second batch makes a roll due, which the broker
+    performs when the files of the next segment are ready."""
     window = max(2, 2 * LOCAL_SEGMENTS // partitions)
     with Connection(server.host, BROKER_PORT) as connection:
         def wait_for_uploads(offset):
@@ -40,9 +42,15 @@ def upload_segments(server, partitions, count):
         first = list_offsets(connection, TOPIC, partitions, LATEST)[0]
         for offset in range(first, first + 2 * count):
             wait_for_uploads(offset - window)
-            batch = make_batch([bytes(100)], FIRST_MS + 10 * offset)
+            batch = make_batch([bytes(100)], FIRST_MS + 10 * (offset // 2))
             assert not any(produce_batch(connection, TOPIC, range(partitions), batch))
         wait_for_uploads(first + 2 * count)
+
+
+def count_segments(server):
+    time.sleep(1)  # the exporter serves a page for up to a second
+    page = scrape(f"{server.host}:{EXPORTER_PORT}")
+    return int(page.value("kafka_server_BrokerTopicMetrics_Value", name="RemoteLogMetadataCount"))
 
 
 def restart_broker(server, partitions, is_clean):
@@ -73,7 +81,9 @@ def report_restarts(title, server, partitions, pairs):
 
 def measure_start(args):
     with object_servers.run_minio() as store, Server("klamm") as server:
-        properties = {**describe_store(store), **LOCAL_RETENTION, "remote.log.manager.task.interval.ms": 200}
+        (server.dir / "monitoring").write_text(f"jmx.exporter={server.host}:{EXPORTER_PORT}\n")
+        properties = {**describe_store(store), **LOCAL_RETENTION, "remote.log.manager.task.interval.ms": 200,
+                      "klamm.monitoring.file": server.dir / "monitoring"}
         with server.config.open("a") as file:
             file.writelines(f"{name}={value}\n" for name, value in properties.items())
         server.up("probe", 1)
@@ -85,7 +95,8 @@ def measure_start(args):
         began, objects = time.monotonic(), 0
         while objects < args.segments:
             upload_segments(server, args.partitions, math.ceil((args.segments - objects) / args.partitions))
-            uploaded = time.monotonic()
-            objects = len(store.list_objects())
+            objects = count_segments(server)
+        uploaded = time.monotonic()
+        assert len(store.list_objects()) == objects
         print(f"Uploading took {uploaded - began:.0f} s, and one plain listing {time.monotonic() - uploaded:.1f} s")
         report_restarts(f"{objects} remote segments", server, args.partitions, args.pairs)
