@@ -77,7 +77,7 @@ function brokerFields({ subnets, versions, types, configurations }, type, onchan
       configurations?.length > 0 && select("Configuration", { name: "configuration" }, [["", "klamm's defaults"],
         ...configurations.map((/** @type {any} */ c) => [`${c.arn} ${c.latestRevision.revision}`, `${c.name}, revision ${c.latestRevision.revision}`])]),
       select("Detail of metrics", { name: "level" }, LEVELS)),
-    storageFields(type),
+    h("div", null, storageFields(type)), // without this wrapper, replacing these fields would reset all later ones
     choices("Subnets", subnets.map((s) => checkbox("subnet", s.subnetId, s.subnetId, `${s.availabilityZone}, ${s.cidrBlock}`, chosen.includes(s))))];
 }
 

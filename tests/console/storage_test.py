@@ -24,7 +24,7 @@ def wait_settings(name: str, is_ready=lambda provisioned: True) -> dict:
 def confirm(page: Page, verb: str) -> list[str]:
     """Previews and confirms the open dialog. Returns the equivalent command."""
     page.click("dialog button", "Preview changes")
-    page.says("Equivalent command")
+    page.says("Equivalent command:")
     command = shlex.split(page.value("[...document.querySelectorAll('dialog code')].pop().innerText"))
     page.click("dialog button", verb)
     page.until("!document.querySelector('dialog[open]')")
@@ -39,7 +39,7 @@ def an_express_cluster_has_no_volume_controls() -> None:
     with open_console(BROWSER, make_link(DEV)) as page:
         page.click("button", "Create cluster")
         page.type("dialog [name=name]", "fast")
-        page.type("dialog [name=logPrefix]", "kept")
+        page.type("dialog [name=logPrefix]", "kept")  # must survive the change of the instance type
         choose(page, "dialog [name=type]", "express.m7g.large")
         page.until("!document.querySelector('dialog [name=gib]')")
         choose(page, "dialog [name=rebalancing]", "Paused")
