@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/cli/records.h"
+#include "api/cli/restore.h"
 #include "api/cli/security_group.h"
 
 static const struct cli_command *const groups[] = {
@@ -19,14 +20,14 @@ static const struct cli_command *const groups[] = {
     cli_acl_commands,           cli_user_commands,      cli_quota_commands,
     cli_log_commands,
     cli_event_commands,         cli_authority_commands, cli_console_commands,
-    cli_ca_rotation_commands,
+    cli_ca_rotation_commands,   cli_restore_commands,
     cli_doctor_commands,        cli_health_commands,    cli_shell_commands,
 };
 
 const struct cli_section cli_sections[] = {
     { "Clusters",
-      { "cluster create", "cluster list", "cluster describe", "cluster delete", "bootstrap", "nodes",
-        "wait", "versions", "types" } },
+      { "cluster create", "cluster list", "cluster describe", "cluster delete", "cluster restorable",
+        "cluster restore", "bootstrap", "nodes", "wait", "versions", "types" } },
     { "Cluster changes",
       { "cluster scale", "cluster grow", "cluster throughput", "cluster autoscale", "cluster tier",
         "cluster retype", "cluster upgrade", "cluster configure", "cluster update", "cluster reboot",
