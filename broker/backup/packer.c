@@ -36,7 +36,6 @@ struct packer {
     struct loop_timer turn;
     struct preload_wait absent;
     enum cut_status status;
-    bool has_failed;             /* the last round, which was logged */
     struct pack_ref *chain;      /* the packs that are still needed, oldest first; then those of this round */
     size_t chain_n, stored_n;    /* all of them, and those of earlier rounds */
     struct buf positions_packed; /* the positions in the last pack */
@@ -135,10 +134,11 @@ static void end_round(struct packer *p)
         p->chain_n = p->stored_n;
         buf_clear(&p->positions_packed);
     }
-    if (p->error && p->error != ERR_STALE && !p->has_failed)
+    if (p->error && p->error != ERR_STALE && !b->tiering->pack_failure.text[0])
         log_event(LOG_ERROR, "restore_pack_failed", "error=%s reason=\"%s\"", err_name(p->error),
                   p->why.text);
-    p->has_failed = p->error != ERR_OK;
+    if (p->error != ERR_STALE)
+        b->tiering->pack_failure = p->error ? p->why : (struct why){ "" };
     p->stored_n = p->chain_n;
     p->status = !p->error ? CUT_OK : p->error == ERR_STALE ? CUT_LEADERS_CHANGED : CUT_STORE_FAILED;
     free_job(p->filling);

@@ -60,8 +60,12 @@ struct upload_figures tiering_measure_uploads(const struct broker *b)
         return f;
     list_each(node, &all->partitions)
         add_partition(list_item(node, struct tier_partition, node), &f);
-    if (f.failing)
+    if (f.failing) {
         f.failure = all->upload_failure;
+    } else if (all->pack_failure.text[0]) {
+        f.failing = 1;
+        f.failure = all->pack_failure;
+    }
     f.restore_failure = all->restore_failure;
     f.has_restore_point = all->restorable_number != 0;
     if (f.has_restore_point && now_ms > all->restorable_ms)

@@ -51,6 +51,7 @@ struct tiering {
     int64_t restorable_ms;     /* its wall-clock time */
     int64_t restorable_offset; /* the metadata in that point is at least this recent */
     uint64_t restore_failures_n;
+    struct why pack_failure;    /* empty unless this broker's last pack could not be stored */
     struct why restore_failure; /* empty unless this broker directs the rounds, and the last one has failed */
 };
 
