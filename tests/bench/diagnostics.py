@@ -16,6 +16,7 @@ import disk
 # isort: split
 import clusters
 import control
+import express_scaling
 import failover
 import far
 import groups
@@ -58,7 +59,7 @@ def print_creations(secured: bool, quick: bool) -> None:
 
 ALONE = {"C1": partial(print_creations, False), "C1-secured": partial(print_creations, True), "C2": operations.c2,
          "C3": operations.c3, "C4": control.c4, "C5": control.c5, "C6": operations.c6,
-         "scrub": scrub.measure_scrub}
+         "scrub": scrub.measure_scrub, "express-scaling": express_scaling.measure_express_scaling}
 NAMES = [*COMPARED, *ALONE]
 
 
