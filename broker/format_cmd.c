@@ -279,6 +279,10 @@ static err_t restore_node(struct format *f, const bool *formatted, struct why *r
         if (formatted[i])
             return ERR_OK;
     e = restore_open(f->config, f->point, f->brokers, &f->restore, reterr);
+    if (e == ERR_EXISTS) {
+        printf("Nothing to restore: %s. This node will join it empty.\n", reterr->text);
+        return ERR_OK;
+    }
     if (e)
         return e;
     restore_print_point(f->restore);

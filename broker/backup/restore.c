@@ -25,7 +25,8 @@ static err_t open_store(struct restore *r, struct why *reterr)
     return e ? e : object_store_new(&options, &r->place.store, reterr);
 }
 
-static err_t load_point(struct restore *r, const char *text, struct why *reterr)
+/* Loads the newest point. `ret_outdated` is the number of the one in `text` if that is older, or else 0. */
+static err_t load_point(struct restore *r, const char *text, int64_t *ret_outdated, struct why *reterr)
 {
     const char *slash = strchr(text, '/');
     struct point_name wanted = { 0 };
@@ -43,9 +44,7 @@ static err_t load_point(struct restore *r, const char *text, struct why *reterr)
         return e;
     if (!r->name.number || (slash && point_is_newer(&wanted, &r->name)))
         return why(reterr, ERR_NOT_FOUND, "the object store has no restore point %s", text);
-    if (slash && point_is_newer(&r->name, &wanted))
-        return why(reterr, ERR_CONFLICT, "only the newest restore point can be restored, which is %s",
-                   point_print_key(&r->place.store_id, &r->name).text);
+    *ret_outdated = slash && point_is_newer(&r->name, &wanted) ? wanted.number : 0;
     e = point_load(&r->place, &r->name, bytes, &memory, &contents, reterr);
     if (!e && !point_parse(contents, &r->arena, &r->point))
         e = why(reterr, ERR_CORRUPT, "the restore point %s is malformed", text);
@@ -78,6 +77,14 @@ static err_t put_record(void *out, struct slice record)
     return ERR_OK;
 }
 
+static err_t explain_outdated(const struct restore *r, int64_t number, struct why *reterr)
+{
+    if (tiering_find_restored_point(r->image) == number)
+        return why(reterr, ERR_EXISTS, "a cluster has already been restored from this point");
+    return why(reterr, ERR_CONFLICT, "only the newest restore point can be restored, which is %s",
+               point_print_key(&r->place.store_id, &r->name).text);
+}
+
 static bool is_planned(const struct restore *r)
 {
     for (size_t i = 0; i < r->plan.brokers_n; i++)
@@ -90,14 +97,17 @@ err_t restore_open(const struct config *config, const char *point, const char *b
                    struct why *reterr)
 {
     struct restore *r = mem_new(struct restore);
+    int64_t outdated = 0;
     err_t e;
 
     r->config = config;
     e = open_store(r, reterr);
     if (!e)
-        e = load_point(r, point, reterr);
+        e = load_point(r, point, &outdated, reterr);
     if (!e)
         e = load_metadata(r, reterr);
+    if (!e && outdated)
+        e = explain_outdated(r, outdated, reterr);
     if (!e)
         e = restore_make_plan(r->image, brokers, &r->arena, &r->plan, reterr);
     if (!e && config->broker && !is_planned(r))

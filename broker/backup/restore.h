@@ -10,7 +10,8 @@
 struct restore;
 
 /* `point` is STORE_ID/NAME, or STORE_ID for the newest point; only that one can be restored. `brokers` is as
- * for restore_make_plan. `config` is kept. */
+ * for restore_make_plan. `config` is kept. ERR_EXISTS: the other nodes have completed the restore, and the
+ * new cluster has stored a point of its own. */
 err_t restore_open(const struct config *config, const char *point, const char *brokers, struct restore **ret,
                    struct why *reterr);
 /* Accepts NULL, and returns NULL. */

@@ -191,6 +191,26 @@ def a_damaged_restore_point_is_refused_and_the_restore_can_be_repeated():
         assert sorted(numbers(c.read_topic("t", 3))) == list(range(100))
 
 
+def a_node_that_is_formatted_late_joins_the_restored_cluster():
+    with ExpressCluster() as c:
+        c.topic("t")
+        assert not write(c, "t", 100, 1000)
+        c.wait_point()
+        c.destroy()
+        point = f"{next(c.store.glob('v1/*')).name}/{c.stored('points')[-1].name}"
+        results = {node: c.format_restored(node, point) for node in c.nodes()}
+        late = next(b for b in c.brokers if "Restored 0 partitions" in results[b].stdout)
+        shutil.rmtree(late.dir)
+        for node in set(c.nodes()) - {late}:
+            node.start()
+        c.wait_point()
+        done = c.format_restored(late, point)
+        assert done.returncode == 0 and "will join it empty" in done.stdout, done
+        late.start()
+        c.wait_whole("t")
+        assert numbers(c.read_topic("t")) == list(range(100))
+
+
 def the_copy_of_a_compacted_topic_shrinks_and_old_points_are_deleted():
     config = {**COMPACTED, "segment.bytes": str(MIB), "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "0"}
     with ExpressCluster({"log.cleaner.backoff.ms": 50, "klamm.express.upload.bytes": 200_000}) as c:
@@ -262,6 +282,7 @@ if __name__ == "__main__":
          a_transaction_that_was_open_is_aborted_although_its_commit_was_uploaded,
          metadata_and_offsets_are_restored_from_encrypted_objects,
          a_damaged_restore_point_is_refused_and_the_restore_can_be_repeated,
+         a_node_that_is_formatted_late_joins_the_restored_cluster,
          the_copy_of_a_compacted_topic_shrinks_and_old_points_are_deleted,
          producers_continue_while_the_store_is_down_and_restore_points_resume,
          a_new_replica_copies_only_what_is_not_uploaded], together=2)
