@@ -12,27 +12,36 @@ static int64_t sum_bytes_from(const struct log *l, int64_t offset)
     return log_size_bytes(l) - below;
 }
 
-/* Express brokers also upload the active segment. Its uploaded share is estimated from the offsets, because
+/* The size of the records from `offset` on. The share of a segment is estimated from the offsets, because
  * finding the exact position would read the index. */
-static int64_t measure_lag(const struct tier_partition *t, int64_t uploaded)
+static int64_t estimate_bytes_from(const struct log *l, int64_t offset)
 {
-    const struct log *l = t->p->log;
-    int64_t end = log_end_offset(l), base, segments;
+    int64_t end = log_end_offset(l), base;
 
-    if (!t->all->is_express)
-        return log_sum_sealed_bytes(l, uploaded, &segments);
-    if (uploaded >= end)
+    if (offset >= end)
         return 0;
-    base = log_find_segment_base(l, uploaded);
-    if (uploaded <= base)
-        return sum_bytes_from(l, uploaded);
-    return (int64_t)((double)sum_bytes_from(l, uploaded) * (double)(end - uploaded) / (double)(end - base));
+    base = log_find_segment_base(l, offset);
+    if (offset <= base)
+        return sum_bytes_from(l, offset);
+    return (int64_t)((double)sum_bytes_from(l, offset) * (double)(end - offset) / (double)(end - base));
+}
+
+/* An Express leader keeps a short tail in packs on purpose, so that tail is stored and is not a lag. */
+static void add_express_tail(const struct tier_partition *t, int64_t uploaded, struct upload_figures *f)
+{
+    int64_t tail = estimate_bytes_from(t->p->log, uploaded), unpacked = tail;
+
+    if (t->backup.packed_end > uploaded)
+        unpacked = estimate_bytes_from(t->p->log, t->backup.packed_end);
+    if (unpacked < tail)
+        f->remote_bytes += tail - unpacked;
+    f->lag_bytes += tail > 2 * t->all->upload_bytes ? tail : unpacked;
 }
 
 static void add_partition(struct tier_partition *t, struct upload_figures *f)
 {
     const struct log *l = t->p->log;
-    int64_t uploaded, held;
+    int64_t uploaded, held, segments;
 
     f->failing += t->backoff[LANE_LIST].pause_ms > 0 || t->backoff[LANE_UPLOAD].pause_ms > 0;
     if (!l)
@@ -42,8 +51,10 @@ static void add_partition(struct tier_partition *t, struct upload_figures *f)
     if (log_config(l)->remote_copy_disabled)
         return;
     uploaded = tier_update_uploaded(t);
-    if (t->p->leads)
-        f->lag_bytes += measure_lag(t, uploaded);
+    if (t->p->leads && t->all->is_express)
+        add_express_tail(t, uploaded, f);
+    else if (t->p->leads)
+        f->lag_bytes += log_sum_sealed_bytes(l, uploaded, &segments);
     held = sum_bytes_from(l, tier_find_released(t));
     f->held_bytes += held;
     if (!t->is_copy)

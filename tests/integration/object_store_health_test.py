@@ -65,7 +65,7 @@ def every_metric_of_tiered_storage_has_data():
     expected = set(re.findall(r'"(Remote\w+|RestorePointAge|StorageUsed)"', catalog))
     with Stored() as parts:
         use_directory(parts.config)
-        start_express(parts, EnhancedMonitoring="PER_TOPIC_PER_BROKER")
+        arn = start_express(parts, EnhancedMonitoring="PER_TOPIC_PER_BROKER")
         cloudwatch = parts.client("cloudwatch")
 
         def list_names(**more):
@@ -79,7 +79,10 @@ def every_metric_of_tiered_storage_has_data():
             return any(1.9e6 < point["Sum"] < 2.5e6 for point in points)
         until(is_storage_used, 130, "StorageUsed counts each record once", 1)
         until(lambda: expected <= list_names(), 70, f"all of {expected} have data", 1)
-        assert {"RemoteCopyBytesPerSec", "RemoteLogSizeBytes"} <= list_names(Dimensions=[{"Name": "Topic"}])
+        assert read_health(parts)["tieredStorage"]["uploadLagBytes"] < 1e5
+        produce(parts.servers(arn), "t", 100)  # enough for a segment object
+        until(lambda: {"RemoteCopyBytesPerSec", "RemoteLogSizeBytes"} <= list_names(Dimensions=[{"Name": "Topic"}]),
+              70, "the metrics by topic have data", 1)
 
 
 if __name__ == "__main__":
