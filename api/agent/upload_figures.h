@@ -1,4 +1,4 @@
-/* upload_figures - the state of a broker's tiered storage, as the member "uploads" of its figures (figures.h).
+/* upload_figures - the state of a broker's tiered storage: the member "uploads" of figures.h.
  *
  * The member is absent if the broker has no object store, or if it or its agent is of an older release. */
 #ifndef KLAMM_API_AGENT_UPLOAD_FIGURES_H

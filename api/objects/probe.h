@@ -1,7 +1,7 @@
 /* probe - tests whether a store accepts, returns, lists and deletes an object.
  *
- * The object is "klamm-probe-TIME-RANDOM", directly below the store's prefix. A probe also deletes the objects
- * that interrupted probes have left there. It blocks, like every call of a store. */
+ * The object is "klamm-probe-TIME-RANDOM", directly below the store's prefix. A probe also deletes the
+ * objects that interrupted probes have left there. It blocks, like every call of a store. */
 #ifndef KLAMM_API_OBJECTS_PROBE_H
 #define KLAMM_API_OBJECTS_PROBE_H
 

@@ -2,7 +2,7 @@
 
 #include "api/doctor/finding.h"
 #include "api/rest/storage_mode.h"
-#include "controlplane/scaling/upload_trend.h"
+#include "controlplane/health/upload_trend.h"
 
 enum {
     FIGURES_AGE_MS_MAX = 45000, /* an agent asks its broker every 10 seconds */

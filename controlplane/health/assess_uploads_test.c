@@ -111,7 +111,8 @@ static void a_failure_has_its_reason_and_the_time_left(void **state)
     assert_int_equal(run_for(w, 60, 1024)->seconds_to_full, 7200);
     assert_string_equal(describe_cause(w, CAUSE_UPLOADS_FAILING).text,
                         "CRITICAL Broker 1 cannot use the object store: access denied. 60.0 MiB are waiting "
-                        "to be uploaded. At the current rate, the volume of broker 2 will be full in 2 hours.");
+                        "to be uploaded. At the current rate, the volume of broker 2 will be full in "
+                        "2 hours.");
     assert_null(run_for(w, 320, 0)->soonest);
     assert_non_null(strstr(describe_cause(w, CAUSE_UPLOADS_FAILING).text, "WARNING"));
     free_world(w);
@@ -175,8 +176,8 @@ static void the_newest_restore_point_of_any_broker_counts(void **state)
                                                      .restore_failure = { "no leader" } };
     (void)run_for(w, STEP_S, 0);
     assert_string_equal(describe_cause(w, CAUSE_RESTORE_POINT_OLD).text,
-                        "WARNING The newest restore point is 5 minutes old, so a restore would lose the later "
-                        "records. The last attempt failed: no leader.");
+                        "WARNING The newest restore point is 5 minutes old, so a restore would lose the "
+                        "later records. The last attempt failed: no leader.");
     w->figures[1].uploads.has_restore_point = true;
     assert_int_equal(run_for(w, STEP_S, 0)->restore_age_ms, 0);
     assert_string_equal(describe_cause(w, CAUSE_RESTORE_POINT_OLD).text, "");

@@ -169,7 +169,7 @@ static void the_folder_of_the_clusters_is_reserved(void **state)
     assert_ok(log_bucket_check(&c, (struct log_bucket){ "data", "clusters" }, NULL));
     assert_ok(log_bucket_check(&c, (struct log_bucket){ "other", "clusters/" }, NULL));
     c.objects.prefix = prefix;
-    assert_int_equal(log_bucket_check(&c, (struct log_bucket){ "data", "a/b/clusters/x" }, NULL), ERR_INVALID);
+    assert_int_equal(log_bucket_check(&c, (struct log_bucket){ "data", "a/b/clusters/" }, NULL), ERR_INVALID);
     assert_int_equal(log_bucket_check(&c, (struct log_bucket){ "logs", "../data/" }, NULL), ERR_INVALID);
     assert_ok(log_bucket_check(&c, (struct log_bucket){ "data", "a/b/" }, NULL));
 }

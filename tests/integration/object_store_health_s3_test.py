@@ -25,6 +25,8 @@ def health_explains_an_outage_and_says_how_long_the_disks_last():
 
         proxy.refuse()
         parts.klamm("cluster", "monitor", "orders", "--no-log-bucket")
+        produce(servers, "t", 1)  # too little for a segment object, so only the packs fail
+        wait_for_uploads(parts, lambda u: u["uploads"] == "FAILING", "the failure is reported")
 
         def has_forecast(uploads):
             produce(servers, "t", 5)

@@ -4,9 +4,9 @@ import json
 import re
 import time
 
-from harness import ROOT, long, run, until
+from harness import ROOT, cluster_request, long, run, until
 from managed_objects import Stored, create_topic, produce
-from object_stores import use_directory
+from object_stores import find_folder, use_directory
 
 
 def read_health(parts):
@@ -85,5 +85,26 @@ def every_metric_of_tiered_storage_has_data():
               70, "the metrics by topic have data", 1)
 
 
+@long
+def standard_brokers_report_their_uploads_and_a_failure():
+    with Stored() as parts:
+        root = use_directory(parts.config)
+        parts.start_klammd()
+        parts.start_nodes()
+        arn = parts.kafka.create_cluster(**cluster_request("orders"), StorageMode="TIERED")["ClusterArn"]
+        parts.wait_state(arn)
+        uploads = wait_for_uploads(parts, lambda u: u["uploads"] == "OK", "uploads work")["tieredStorage"]
+        assert uploads == {"uploads": "OK", "uploadLagBytes": 0, "secondsToFull": None}, uploads
+        (root / find_folder(arn) / "v1").touch()  # a file where the brokers need a folder
+        create_topic(parts.servers(arn), "t", remote_storage_enable="true", segment_bytes=str(1 << 20))
+
+        def has_forecast(uploads):
+            produce(parts.servers(arn), "t", 5)
+            return uploads["secondsToFull"]
+        uploads = wait_for_uploads(parts, has_forecast, "there is a forecast", 90)["tieredStorage"]
+        assert uploads["uploads"] == "FAILING" and uploads["reason"] and uploads["uploadLagBytes"] > 1e6, uploads
+
+
 if __name__ == "__main__":
-    run([an_express_cluster_is_healthy_and_delivers_its_logs, every_metric_of_tiered_storage_has_data], together=2)
+    run([an_express_cluster_is_healthy_and_delivers_its_logs, every_metric_of_tiered_storage_has_data,
+         standard_brokers_report_their_uploads_and_a_failure], together=3)

@@ -1,4 +1,4 @@
-#include "controlplane/scaling/upload_trend.h"
+#include "controlplane/health/upload_trend.h"
 
 #include <math.h>
 

@@ -1,8 +1,8 @@
 /* upload_trend - whether a broker's uploads keep up, and how fast its volume fills if they do not. Pure. */
-#ifndef KLAMM_CONTROLPLANE_SCALING_UPLOAD_TREND_H
-#define KLAMM_CONTROLPLANE_SCALING_UPLOAD_TREND_H
+#ifndef KLAMM_CONTROLPLANE_HEALTH_UPLOAD_TREND_H
+#define KLAMM_CONTROLPLANE_HEALTH_UPLOAD_TREND_H
 
-#include "controlplane/scaling/hour.h"
+#include "controlplane/store/store.h"
 
 /* The lag rises and falls as segments close, so it counts as growing only if, in a recent period of 3, 12 or
  * 48 minutes, it was always higher in the last third than in the first, and exceeded a minute's input.
