@@ -4,6 +4,8 @@ Each run gets new servers. Measures of throughput and latency get a generic warm
 """
 import os
 import statistics
+import subprocess
+import sys
 import tempfile
 import time
 import traceback
@@ -16,7 +18,6 @@ import disk
 # isort: split
 import clusters
 import control
-import express_scaling
 import failover
 import far
 import groups
@@ -57,9 +58,15 @@ def print_creations(secured: bool, quick: bool) -> None:
               + " ".join(f"{s:.3f}" for s in seconds), flush=True)
 
 
+def run_express_scaling(quick: bool) -> None:
+    """The module needs tests/objects/servers.py, which has the name of a module here, so it gets its own process."""
+    code = f"import express_scaling; express_scaling.measure_express_scaling({quick})"
+    subprocess.run([sys.executable, "-c", code], cwd=Path(__file__).parent, check=True)
+
+
 ALONE = {"C1": partial(print_creations, False), "C1-secured": partial(print_creations, True), "C2": operations.c2,
          "C3": operations.c3, "C4": control.c4, "C5": control.c5, "C6": operations.c6,
-         "scrub": scrub.measure_scrub, "express-scaling": express_scaling.measure_express_scaling}
+         "scrub": scrub.measure_scrub, "express-scaling": run_express_scaling}
 NAMES = [*COMPARED, *ALONE]
 
 
