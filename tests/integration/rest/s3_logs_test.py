@@ -122,6 +122,22 @@ def test_a_destination_that_cannot_work_is_refused():
     assert "none" not in [item["ClusterName"] for item in kafka.list_clusters()["ClusterInfoList"]]
 
 
+def test_a_policy_limits_the_buckets_and_prefixes():
+    c, iam = Delivering("policy"), client("iam")
+    iam.create_user(UserName="dev")
+    key = iam.create_access_key(UserName="dev")["AccessKey"]
+    iam.put_user_policy(UserName="dev", PolicyName="p", PolicyDocument=json.dumps({
+        "Version": "2012-10-17",
+        "Statement": [{"Effect": "Allow", "Action": "logs:CreateLogDelivery", "Resource": "arn:aws:s3:::shared/a/*"},
+                      {"Effect": "Allow", "Action": "kafka:*", "Resource": "*"}]}))
+    kafka = client("kafka", key["SecretAccessKey"], key["AccessKeyId"])
+    refused(kafka.update_monitoring, "AccessDeniedException", "logs:CreateLogDelivery", **c.version(),
+            LoggingInfo=make_logging_info("shared", "b/"))
+    assert not (find_root() / "shared").exists()
+    kafka.update_monitoring(**c.version(), LoggingInfo=make_logging_info("shared", "a/"))
+    rest_test.violations.clear()  # AccessDeniedException is not among the errors of MSK's model
+
+
 def test_without_a_store_delivery_is_refused_by_name():
     config = Path(rest_test.K.path("klammd.yaml"))
     text = config.read_text()
