@@ -1,6 +1,7 @@
 """Scales an Express cluster from 3 to 6 brokers and back under a producer, for several amounts of stored data.
 
-KLAMM_BENCH_MIB sets the amounts, such as "1024,10240". The temporary directory needs four times the largest."""
+KLAMM_BENCH_MIB sets the amounts, such as "1024,10240". The temporary directory needs four times the largest.
+KLAMM_BENCH_RATE sets the records per second. They are hardly batched, so 5,000 keep more than one core busy."""
 import os
 import statistics
 
@@ -13,7 +14,7 @@ from harness import until
 
 PARTITIONS = 48
 RECORD_BYTES = 1024
-RECORDS_PER_SECOND = 5000
+RECORDS_PER_SECOND = int(os.environ.get("KLAMM_BENCH_RATE", "1000"))
 TAIL_MIB = 9
 INSTANCE_TYPE = "express.m7g.4xlarge"  # the ingress limit of a smaller type would slow down the filling
 
