@@ -10,6 +10,7 @@ from remote_cluster import MIB, RemoteCluster, consume_records, describe_store, 
 
 # isort: split
 from batches import make_batch
+from harness import until
 
 OPERATIONS = ("put", "get", "list", "delete")
 WRITE_MIB_PER_SECOND, BUSY_PARTITIONS, SEGMENT_MIB, IDLE_SECONDS = 56, 8, 128, 60
@@ -58,8 +59,8 @@ def measure_requests(args):
         size = cluster.write_records("busy", BUSY_PARTITIONS, args.mib, WRITE_MIB_PER_SECOND)
         ends = cluster.evict_records("busy", BUSY_PARTITIONS)
         print_counts("per GB written", select_requests(lines, busy_id), 1e9 / size)
-        uploads = [line for line in select_requests(lines, idle_id) if name_operation(line) == "put"]
-        assert len(uploads) >= args.partitions, "the idle partitions have no remote records"
+        until(lambda: sum(name_operation(line) == "put" for line in select_requests(lines, idle_id)) >= args.partitions,
+              60, "the idle partitions have remote records", 0.5)
 
         lines.clear()
         assert consume_records(cluster.host, "busy", ends) == size
