@@ -81,7 +81,7 @@ def a_cluster_is_created_by_keyboard_alone() -> None:
         page.press("Enter")
         page.until("document.activeElement.name === 'name'")
         page.call("Input.insertText", text="second")
-        for _ in range(4):
+        for _ in range(3):
             page.press("Tab")
         page.press("ArrowDown")
         assert page.value("[document.activeElement.name, document.activeElement.selectedIndex]") == ["version", 1], "not the newest but one"
