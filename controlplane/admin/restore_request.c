@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/agent/fields.h"
+#include "common/base64.h"
 #include "controlplane/fleet/encryption/data_keys.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/msk_handlers.h"
@@ -18,8 +19,10 @@ static json_t *find_revision(const struct configuration *k, const char *properti
 static struct configuration *create_configuration(struct call *c, const char *name, const char *properties)
 {
     json_t *body = c->body;
+    OWNED_BUF encoded = { 0 };
 
-    c->body = json_pack("{s:s, s:s}", "name", name, "serverProperties", properties);
+    base64_put(&encoded, slice_make(properties, strlen(properties)));
+    c->body = json_pack("{s:s, s:s}", "name", name, "serverProperties", buf_text(&encoded));
     rest_create_configuration(c);
     store_set_json(&c->body, body);
     store_set_json(&c->answer, NULL);
