@@ -1,6 +1,7 @@
 /* phase - the life cycle of a cluster's claim to a folder in the object store. Pure.
  *
  *   CHECKING -> ACTIVE -> DELETING -> FORGOTTEN      a cluster that was created
+ *   ACTIVE -> CHECKING                               klammd was restored from a backup
  *   CLAIMING -> RESTORING -> ACTIVE                  a cluster that is restored into another's folder
  *   CLAIMING, RESTORING -> KEPT                      it was deleted before it ever served
  *   any -> SUPERSEDED -> FORGOTTEN                   another cluster has taken the folder over
@@ -13,7 +14,7 @@
 #include <stdint.h>
 
 enum folder_phase {
-    FOLDER_CHECKING, /* the folder may already have a data key */
+    FOLDER_CHECKING, /* the folder may already have a data key, or another owner */
     FOLDER_ACTIVE,
     FOLDER_CLAIMING,
     FOLDER_RESTORING,

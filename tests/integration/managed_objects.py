@@ -1,5 +1,7 @@
 """A klammd with an object store, and clusters that use it."""
 import json
+import shutil
+import subprocess
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -51,6 +53,19 @@ class Stored(Parts):
         for name in [name for name, child in self.children.items() if name != "klammd" and child.poll() is None]:
             self.kill(name)
         kill_and_wait(processes_of(self.dir / "agents"), 10)
+
+    def run_klammd(self, command: str, backup: str) -> None:
+        (self.dir / "passphrase").write_text("correct horse battery\n")
+        subprocess.run([self.build / "klammd", command, self.dir / backup, "--config", self.config, "--passphrase-file",
+                        self.dir / "passphrase"], check=True, capture_output=True)
+
+    def go_back_to(self, backup: str) -> None:
+        self.kill("klammd")
+        shutil.rmtree(self.dir / "klammd")
+        self.config.unlink()
+        (self.dir / "secret").unlink()
+        self.run_klammd("restore", backup)
+        self.start_klammd()
 
     def run_json(self, *words: str) -> Any:
         return json.loads(self.klamm(*words, "-o", "json").stdout)

@@ -4,7 +4,7 @@ import re
 import shutil
 import subprocess
 
-from harness import kill_and_wait, long, run, until
+from harness import cluster_request, kill_and_wait, long, run, until
 from managed_objects import MARKER, Stored, count_records, create_topic, produce
 from object_stores import Proxy, find_folder, run_minio, set_object_store, use_directory, use_server, write_credentials
 
@@ -127,6 +127,41 @@ def test_a_deletion_outlasts_an_outage_and_a_crash():
         use_server(k.config, server, moved_from=former)
         k.start_klammd()
         until(lambda: not server.list_objects("clusters/"), 30, "the objects are deleted", 0.2)
+
+
+@long
+def test_a_data_key_that_is_newer_than_the_backup_is_recovered():
+    with Stored() as k:
+        use_directory(k.config)
+        k.start_klammd()
+        k.start_nodes()
+        kms = k.client("kms")
+        kms_key = kms.create_key()["KeyMetadata"]["Arn"]
+        request = cluster_request("orders")
+        request["EncryptionInfo"]["EncryptionAtRest"] = {"DataVolumeKMSKeyId": kms_key}
+        arn = k.kafka.create_cluster(**request)["ClusterArn"]
+        plain = k.create_express("plain")
+        k.wait_state(arn)
+        k.wait_state(plain)
+        assert "would stay unencrypted" in k.klamm("cluster", "encrypt", "plain", ok=False).stderr
+        k.run_klammd("backup", "local")
+        k.klamm("cluster", "tier", "orders")
+        key = read_data_key(k, arn)
+
+        k.go_back_to("local")
+        until(lambda: all("klamm.remote" not in (d / "server.properties").read_text() for d in k.process_dirs(arn)), 60,
+              "the brokers return to the backup's settings", 0.2)
+        k.wait_state(arn)
+        k.klamm("cluster", "tier", "orders")
+        assert read_data_key(k, arn) == key
+
+        kms.disable_key(KeyId=kms_key)
+        k.kill_nodes()
+        k.start_nodes()
+        until(lambda: len(k.pids(plain)) == 6, 30, "the unencrypted cluster runs again")
+        assert not k.pids(arn, "broker")
+        kms.enable_key(KeyId=kms_key)
+        until(lambda: len(k.pids(arn, "broker")) == 3, 30, "the brokers get their key")
 
 
 if __name__ == "__main__":

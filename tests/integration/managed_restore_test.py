@@ -139,27 +139,12 @@ def test_a_cluster_is_restored_after_the_loss_of_every_node():
         return f"{kept} transactions restored in {seconds:.0f} s; the last {lost_at - point_time:.1f} s were lost"
 
 
-def run_klammd(k, command, name):
-    (k.dir / "passphrase").write_text("correct horse battery\n")
-    subprocess.run([k.build / "klammd", command, k.dir / name, "--config", k.config, "--passphrase-file",
-                    k.dir / "passphrase"], check=True, capture_output=True)
-
-
-def go_back_to(k, backup):
-    k.kill("klammd")
-    shutil.rmtree(k.dir / "klammd")
-    k.config.unlink()
-    (k.dir / "secret").unlink()
-    run_klammd(k, "restore", backup)
-    k.start_klammd()
-
-
 @long
 def test_the_only_copy_survives_outdated_databases_and_deletions():
     with Stored() as k:
         root = use_directory(k.config)
         k.start_klammd()
-        run_klammd(k, "backup", "before")
+        k.run_klammd("backup", "before")
         k.start_nodes()
         configuration = k.kafka.create_configuration(Name="settings", ServerProperties=b"num.partitions=7")["Arn"]
         source = k.create_express("orders", ConfigurationInfo={"Arn": configuration, "Revision": 1})
@@ -167,10 +152,10 @@ def test_the_only_copy_survives_outdated_databases_and_deletions():
         create_topic(k.servers(source), "t")
         produce(k.servers(source), "t", 100)
         wait_for_new_point(k)
-        run_klammd(k, "backup", "with-source")
+        k.run_klammd("backup", "with-source")
         k.kill_nodes()
 
-        go_back_to(k, "before")
+        k.go_back_to("before")
         assert not k.kafka.list_clusters()["ClusterInfoList"]
         wait_until_restorable(k)
         abandoned = k.run_json("cluster", "restore", "orders", "abandoned", "--no-wait")["clusterArn"]
@@ -188,11 +173,12 @@ def test_the_only_copy_survives_outdated_databases_and_deletions():
         until(lambda: not k.pids(source), 30, "the source is stopped")
 
         servers = k.servers(arn)
-        go_back_to(k, "with-source")
+        launches = k.log("agent-a").count("process_launched")
+        k.go_back_to("with-source")
+        k.wait_state(source, "FAILED")
+        assert k.log("agent-a").count("process_launched") == launches
         k.kafka.delete_cluster(ClusterArn=source)
         k.wait_state(source, "GONE")
-        until(lambda: "cluster_superseded" in k.log("klammd").rsplit("klammd_ready", 1)[1], 30,
-              "klammd notices the later owner")
         assert json.loads((root / find_folder(source) / "cluster.json").read_text())["arn"] == arn
         assert list((root / find_folder(source)).rglob("*.segment"))
         assert count_records(servers, "t") == 100

@@ -6,6 +6,7 @@
  *   phase                  controlplane/objects/phase.h
  *   location, folder       where the objects are; `location` is that of objects_config_format_location
  *   epoch, sources, key    as in the folder's description
+ *   generation             of the store (controlplane/store/copy.h) when the claim was last confirmed
  *   restore                {storeId, name, timeMs}: the restore point, until the cluster has served
  *   deletedMs, purged      when the cluster was gone, and whether the folder has been emptied once
  *

@@ -96,6 +96,8 @@ static void create_claim(struct object_keeper *k, const struct cluster *c)
         failed = json_object_set_new(claim, "key", wrap_key(k, c, c->uuid, key)) != 0;
         explicit_bzero(key, sizeof(key));
     }
+    if (!needs_check(k, c))
+        json_object_set_new(claim, "generation", json_integer(store_generation(k->o.store)));
     if (failed) { /* its processes are withheld, and give the reason */
         json_decref(claim);
         return;
@@ -121,6 +123,13 @@ static void follow_kms_key(struct object_keeper *k, const struct cluster *c, con
         return;
     key_store_begin(&k->keys);
     claims_update(k->o.store, c->uuid, json_pack("{s:o}", "key", rewrapped));
+}
+
+/* O4: the backup can be older than a takeover of the folder. */
+static bool may_be_superseded(struct store *s, const struct cluster *c, const json_t *claim)
+{
+    return spec_is_express(c->spec) && claim_get_phase(claim) == FOLDER_ACTIVE &&
+           json_integer_value(json_object_get(claim, "generation")) != store_generation(s);
 }
 
 static enum folder_cluster classify_cluster(const struct cluster *c)
@@ -189,10 +198,14 @@ err_t object_keeper_look(struct object_keeper *k, int64_t *ret_again_ms, struct 
             note_restore_progress(s, c);
             is_restoring = true;
         }
-        if (own)
+        if (own && may_be_superseded(s, c, own)) {
+            key_store_begin(&k->keys);
+            claims_set_phase(s, c->uuid, FOLDER_CHECKING);
+        } else if (own) {
             follow_kms_key(k, c, own);
-        else if (spec_is_tiered(c->spec))
+        } else if (spec_is_tiered(c->spec)) {
             create_claim(k, c);
+        }
     }
     all = json_incref(claims_get_all(s));
     json_object_foreach (all, uuid, claim)

@@ -5,7 +5,8 @@
  *   O2  the description is read before each write and each deletion, so a klammd with an outdated database
  *       neither overwrites nor deletes a folder that has a later owner
  *   O3  a restored cluster starts only after the description names it as the owner
- *   O4  a folder without a claim is never deleted */
+ *   O4  after a restore of klammd, no Express broker starts until its folder is known to be its own
+ *   O5  a folder without a claim is never deleted */
 #ifndef KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
 #define KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
 

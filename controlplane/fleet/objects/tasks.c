@@ -9,6 +9,7 @@
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/objects/folder.h"
+#include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
 
 enum {
@@ -155,8 +156,11 @@ static void apply_success(struct task *t)
     if (t->phase != FOLDER_CHECKING && t->phase != FOLDER_CLAIMING)
         return;
     key_store_begin(&k->keys);
-    if (t->found) /* existing objects are readable only with the key that they were written with */
+    /* A new claim to existing objects must use the key that they were written with. */
+    if (t->found && !json_object_get(t->claim, "generation"))
         claims_update(k->o.store, t->uuid, json_pack("{s:O?}", "key", json_object_get(t->found, "key")));
+    claims_update(k->o.store, t->uuid,
+                  json_pack("{s:I}", "generation", (json_int_t)store_generation(k->o.store)));
     claims_set_phase(k->o.store, t->uuid, t->phase == FOLDER_CHECKING ? FOLDER_ACTIVE : FOLDER_RESTORING);
 }
 
