@@ -9,7 +9,7 @@
 #include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/nodes/maintenance.h"
-#include "controlplane/fleet/objects/claims.h"
+#include "controlplane/fleet/objects/restore_nodes.h"
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/reconcile/plan.h"
@@ -146,19 +146,6 @@ static err_t act_no_place(const struct act *a, struct cluster *c, const char *re
     return store_commit(a->store, reterr);
 }
 
-/* A restore follows the loss of nodes, which usually have not been removed yet. */
-static void close_disconnected_nodes(struct store *s, struct placement *p)
-{
-    for (size_t i = 0; i < p->nodes_n; i++) {
-        const struct node *n = store_node(s, str_of(p->nodes[i].name));
-        int64_t silent_ms = clock_mono_ms() - n->silent_since_ms;
-        bool is_between_polls = n->heard && !n->has_hung_up && silent_ms < AGAIN_MS;
-
-        if (!p->nodes[i].closed && !n->session && !is_between_polls)
-            p->nodes[i].closed = "disconnected";
-    }
-}
-
 /* Its `nodes` are the caller's to free. */
 struct placement act_placement(const struct act *a, const struct cluster *c)
 {
@@ -170,8 +157,7 @@ struct placement act_placement(const struct act *a, const struct cluster *c)
     };
 
     p.nodes = capacity_nodes(a->store, a->config, c, &p.nodes_n);
-    if (json_object_get(claims_find(a->store, c->uuid), "restore"))
-        close_disconnected_nodes(a->store, &p);
+    restore_nodes_close_disconnected(a->store, c, &p);
     return p;
 }
 
