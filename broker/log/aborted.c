@@ -49,8 +49,10 @@ err_t log_forget_aborted(struct log *l, int64_t offset)
     int64_t size;
     err_t e = ERR_OK;
 
+    /* An absent file is not looked for again. A file system need not cache its absence, so a caller that
+     * repeats this after ERR_BUSY would never get past the second such segment. */
     for (uint32_t i = first; !e && i < l->segments_n; i++)
-        if (!l->segments[i]->aborted.chores) {
+        if (!l->segments[i]->aborted.chores && l->segments[i]->txn_bytes) {
             l->segments[i]->txn_bytes = -1; /* whatever a crash has made of it */
             e = index_bytes(l->segments[i], &size);
         }
