@@ -22,8 +22,8 @@
 #define TIERING_STORE_ID_TOPIC "__cluster_metadata" /* no client can create or alter this topic */
 #define TIERING_FEATURE "klamm.tiered.storage"      /* registered by a broker that has an object store */
 
-/* Express: every topic has a generation. Those with remote.storage.enable=true are tiered. The others keep all
- * records on disk, and their objects are only a backup. */
+/* Express: every topic has a generation. Those with remote.storage.enable=true are tiered. The others keep
+ * all records on disk, and their objects are only a backup. */
 static inline bool tiering_is_express(const struct config *c)
 {
     return config_bool(c, "klamm.express");
