@@ -100,7 +100,8 @@ def test_replaced_credentials_reach_isolated_brokers_over_tls():
               "uploads", 0.2)
         assert k.pids(arn) == pids
         secret = re.search(r"aws_secret_access_key *= *(\S+)", credentials.read_text())[1]
-        holders = subprocess.run(["grep", "-rlF", "-D", "skip", secret, k.dir / "agents", k.dir / "logs", k.dir / "klammd"],
+        searched = [k.dir / name for name in ("agents", "logs", "klammd")]
+        holders = subprocess.run(["grep", "-rlF", "-D", "skip", secret, *searched],
                                  capture_output=True, text=True, check=True).stdout.split()
         assert {path.rsplit("/", 1)[1] for path in holders} == {"wanted.json", "object-store-credentials"}, holders
         assert all((k.dir / path).stat().st_mode & 0o007 == 0 for path in holders)
@@ -119,7 +120,8 @@ def test_a_deletion_outlasts_an_outage_and_a_crash():
             k.wait_state(arn)
             create_topic(k.servers(arn), "t")
             produce(k.servers(arn), "t", 100)
-            until(lambda: any(key.endswith(".segment") for key in server.list_objects("clusters/")), 30, "an upload", 0.2)
+            until(lambda: any(key.endswith(".segment") for key in server.list_objects("clusters/")), 30,
+                  "an upload", 0.2)
         k.kafka.delete_cluster(ClusterArn=arn)
         k.wait_state(arn, "GONE")
         until(lambda: "objects_not_deleted" in k.log("klammd"), 60, "klammd reports the outage")

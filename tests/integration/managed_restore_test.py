@@ -76,7 +76,8 @@ def create_source(k):
     k.klamm("user", "add", "orders", "alice", "--password-file", k.dir / "password")
     k.klamm("acl", "add", "orders", "--principal", "alice", "--operation", "READ", "--topic", "private")
     k.kafka.put_cluster_policy(ClusterArn=arn, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
-        {"Effect": "Allow", "Principal": {"AWS": "123456789012"}, "Action": "kafka:DescribeCluster", "Resource": arn}]}))
+        {"Effect": "Allow", "Principal": {"AWS": "123456789012"}, "Action": "kafka:DescribeCluster",
+         "Resource": arn}]}))
     create_topic(k.servers(arn), "events", PARTITIONS, retention_ms="86400000")
     create_topic(k.servers(arn), "state", PARTITIONS, cleanup_policy="compact")
     return arn, configuration
@@ -100,7 +101,7 @@ def test_a_cluster_is_restored_after_the_loss_of_every_node():
         wait_for_new_point(k)
         check_refusal(k, "is still running", "orders", "restored")
         counts = [writer.count_commits() for writer in writers]
-        until(lambda: all(w.count_commits() >= n + 10 for w, n in zip(writers, counts, strict=True)), 60, "more of them")
+        until(lambda: all(w.count_commits() >= n + 10 for w, n in zip(writers, counts, strict=True)), 60, "commits")
 
         destroy_nodes(k)
         lost_at = time.time()
