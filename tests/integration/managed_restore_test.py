@@ -185,5 +185,36 @@ def test_the_only_copy_survives_outdated_databases_and_deletions():
         assert count_records(servers, "t") == 100
 
 
+@long
+def test_a_new_installation_restores_a_cluster_unless_it_still_writes():
+    with Stored() as k:
+        root = use_directory(k.config)
+        k.start_klammd()
+        k.start_nodes()
+        source = k.create_express("orders")
+        k.wait_state(source)
+        create_topic(k.servers(source), "t")
+        produce(k.servers(source), "t", 100)
+        wait_for_new_point(k)
+        destroy_nodes(k)
+        k.kill("klammd")
+        shutil.rmtree(k.dir / "klammd")
+
+        k.start_klammd()
+        k.start_nodes("new")
+        wait_until_restorable(k)
+        refused = k.run_json("cluster", "restore", "orders", "refused", "--no-wait")["clusterArn"]
+        newest = max(root.glob("clusters/*/v1/*/points/*.point"))
+        later = newest.with_name(f"{int(newest.name[:20]) + 1:020}{newest.name[20:]}")
+        later.touch()
+        k.wait_state(refused, "FAILED")
+        assert k.describe(refused)["StateInfo"]["Code"] == "SourceStillRunning"
+        later.unlink()
+        k.kafka.delete_cluster(ClusterArn=refused)
+        k.wait_state(refused, "GONE")
+        arn = k.run_json("cluster", "restore", "orders", "orders")["clusterArn"]
+        assert count_records(k.servers(arn), "t") == 100
+
+
 if __name__ == "__main__":
     run([test for name, test in list(globals().items()) if name.startswith("test_")])
