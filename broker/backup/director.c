@@ -2,6 +2,7 @@
  * ones. */
 #include "broker/backup/backup_internal.h"
 
+#include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "broker/coordinator/txn_peers.h"
 #include "common/clock.h"
@@ -48,6 +49,8 @@ struct director {
     /* The request to the store. */
     struct job job;
     err_t result, cleanup_result;
+    bool has_rival;        /* the cleanup has found a newer point than its own */
+    int64_t newest_offset; /* the metadata offset of the point that the listing has found */
     struct why why;
 };
 
@@ -81,8 +84,14 @@ static void schedule_round(struct director *d, const char *failure, int32_t brok
 static void delete_older(struct job *j)
 {
     struct director *d = container_of(j, struct director, job);
+    struct point_name newest;
+    int64_t bytes;
 
-    d->result = point_delete_older(&d->place, d->core.kept_point_number, d->core.kept_pack_number, &d->why);
+    d->result = point_find_newest(&d->place, &newest, &bytes, &d->why);
+    d->has_rival = !d->result && point_is_newer(&newest, &d->name);
+    if (!d->result && !d->has_rival)
+        d->result =
+            point_delete_older(&d->place, d->core.kept_point_number, d->core.kept_pack_number, &d->why);
 }
 
 static void end_cleanup(struct job *j)
@@ -95,6 +104,7 @@ static void end_cleanup(struct job *j)
         log_event(LOG_ERROR, "restore_cleanup_failed", "error=%s reason=\"%s\"", err_name(d->result),
                   d->why.text);
     d->cleanup_result = d->result;
+    d->has_listed = !d->has_rival;
     d->cleaned_number = d->core.kept_point_number;
     schedule_round(d, NULL, -1);
 }
@@ -102,6 +112,7 @@ static void end_cleanup(struct job *j)
 static void end_round(struct director *d)
 {
     if (d->core.status) {
+        d->has_listed = d->core.status != CUT_STORE_FAILED;
         schedule_round(d, d->result ? d->why.text : cut_describe_status(d->core.status),
                        d->core.failed_broker);
     } else if (d->core.kept_point_number >= d->cleaned_number + CLEANUP_POINTS) {
@@ -132,7 +143,8 @@ static void end_point(struct job *j)
     if (d->result && d->snapshot.n)
         d->metadata = (struct pack_ref){ 0 };
     if (!d->result)
-        d->k->b->tiering->restorable_offset = d->point.metadata_offset;
+        d->k->b->tiering->restorable_offset =
+            d->point.metadata_offset - tiering_find_generation_base(d->k->b->image);
     buf_done(&d->snapshot);
     cut_note_point(&d->core, !d->result, d->name.time_ms);
     loop_timer_in(d->k->b->loop, &d->resend, 0);
@@ -217,11 +229,16 @@ static err_t put_record(void *out, struct slice record)
     return ERR_OK;
 }
 
+static int64_t find_metadata_offset(const struct broker *b)
+{
+    return tiering_find_generation_base(b->image) + image_offset(b->image);
+}
+
 static void capture_metadata(struct director *d)
 {
     const struct broker *b = d->k->b;
 
-    d->point = (struct point){ .metadata_offset = image_offset(b->image) };
+    d->point = (struct point){ .metadata_offset = find_metadata_offset(b) };
     if (d->metadata.number && d->metadata_edition == b->metadata_edition && !d->snapshot.n &&
         d->core.stored_number == d->core.request.newest_number &&
         d->name.number - d->metadata.number < PACK_REFRESH_POINTS)
@@ -277,9 +294,21 @@ static void begin_round(struct director *d)
 static void find_newest(struct job *j)
 {
     struct director *d = container_of(j, struct director, job);
+    OWNED_BUF memory = { 0 };
+    OWNED_ARENA a = { 0 };
+    struct slice contents;
+    struct point point;
     int64_t bytes;
 
+    d->newest_offset = 0;
     d->result = point_find_newest(&d->place, &d->name, &bytes, &d->why);
+    if (d->result || !d->name.number)
+        return;
+    d->result = point_load(&d->place, &d->name, bytes, &memory, &contents, &d->why);
+    if (!d->result && point_parse(contents, &a, &point))
+        d->newest_offset = point.metadata_offset;
+    if (d->result == ERR_CORRUPT) /* a new point must be able to replace it */
+        d->result = ERR_OK;
 }
 
 static void end_listing(struct job *j)
@@ -290,6 +319,11 @@ static void end_listing(struct job *j)
         return;
     if (d->result) {
         schedule_round(d, d->why.text, -1);
+        return;
+    }
+    /* Without points, this cluster deletes none of the objects that its successor has taken over. */
+    if (d->newest_offset > find_metadata_offset(d->k->b) + POINT_OFFSET_MARGIN / 2) {
+        schedule_round(d, "another cluster has been restored from this cluster's objects; stop this one", -1);
         return;
     }
     d->has_listed = true;

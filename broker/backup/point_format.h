@@ -46,8 +46,11 @@ struct pack {
     struct slice batches; /* of all extents, in their order */
 };
 
+/* A restore adds this to the metadata offset, and to the next producer ID. */
+#define POINT_OFFSET_MARGIN (INT64_C(1) << 32)
+
 struct point {
-    int64_t metadata_offset;
+    int64_t metadata_offset; /* including the base of generations */
     struct pack_ref metadata;
     struct pack_ref *packs; /* the last one of each broker that leads a partition */
     uint32_t packs_n;

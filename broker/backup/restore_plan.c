@@ -8,13 +8,11 @@
 #include "api/kafka/msg/register_broker_record.h"
 #include "api/kafka/msg/topic_record.h"
 #include "api/kafka/resource.h"
+#include "broker/backup/point_format.h"
 #include "broker/config/tiering_config.h"
 #include "broker/metadata/record.h"
 #include "common/invariant.h"
 #include "common/mem.h"
-
-/* The old cluster may have assigned producer IDs and generations after the point. */
-static const int64_t id_margin = INT64_C(1) << 32;
 
 static bool parse_broker(struct str item, struct restore_broker *ret)
 {
@@ -264,8 +262,8 @@ err_t restore_emit_records(const struct image *image, const struct restore_plan 
                            int64_t metadata_offset, err_t (*emit)(void *ctx, struct slice record), void *ctx)
 {
     struct emitter o = { image, plan, 0, emit, ctx };
-    struct kf_producer_ids_record ids = { -1, -1, image_next_producer_id(image) + id_margin };
-    int64_t base = tiering_find_generation_base(image) + metadata_offset + id_margin;
+    /* The old cluster may have assigned producer IDs and generations after the point. */
+    struct kf_producer_ids_record ids = { -1, -1, image_next_producer_id(image) + POINT_OFFSET_MARGIN };
     err_t e = image_snapshot(image, filter_record, &o);
 
     for (size_t i = 0; !e && i < plan->brokers_n; i++)
@@ -273,6 +271,6 @@ err_t restore_emit_records(const struct image *image, const struct restore_plan 
     if (!e)
         e = emit_record(&o, RECORD_PRODUCER_IDS, 0, &ids);
     if (!e)
-        e = emit_number(&o, TIERING_GENERATION_BASE, base);
+        e = emit_number(&o, TIERING_GENERATION_BASE, metadata_offset + POINT_OFFSET_MARGIN);
     return e ? e : emit_number(&o, TIERING_RESTORED_POINT, number);
 }

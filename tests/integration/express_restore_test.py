@@ -211,6 +211,32 @@ def a_node_that_is_formatted_late_joins_the_restored_cluster():
         assert numbers(c.read_topic("t")) == list(range(100))
 
 
+@long
+def an_old_cluster_that_returns_leaves_the_points_of_its_successor_alone():
+    with ExpressCluster() as c:
+        c.topic("t")
+        assert not write(c, "t", 100, 1000)
+        c.wait_point()
+        c.stop()
+        for node in c.nodes():
+            shutil.copytree(node.dir, c.dir / "old" / node.host)
+        c.destroy()
+        c.restore("t")
+        assert not write(c, "t", 5, 1000)
+        c.wait_point()
+        c.destroy()
+        stored = c.stored("points") + c.stored("packs")
+        for node in c.nodes():
+            (c.dir / "old" / node.host).rename(node.dir)
+        c.ensure_running()
+        until(lambda: any("another cluster has been restored" in (b.dir / "log.txt").read_text() for b in c.brokers),
+              30, "the old cluster has noticed")
+        assert c.stored("points") + c.stored("packs") == stored
+        c.destroy()
+        c.restore("t")
+        assert numbers(c.read_topic("t")) == list(range(100)) + list(range(5))
+
+
 def the_copy_of_a_compacted_topic_shrinks_and_old_points_are_deleted():
     config = {**COMPACTED, "segment.bytes": str(MIB), "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "0"}
     with ExpressCluster({"log.cleaner.backoff.ms": 50, "klamm.express.upload.bytes": 200_000}) as c:
@@ -283,6 +309,7 @@ if __name__ == "__main__":
          metadata_and_offsets_are_restored_from_encrypted_objects,
          a_damaged_restore_point_is_refused_and_the_restore_can_be_repeated,
          a_node_that_is_formatted_late_joins_the_restored_cluster,
+         an_old_cluster_that_returns_leaves_the_points_of_its_successor_alone,
          the_copy_of_a_compacted_topic_shrinks_and_old_points_are_deleted,
          producers_continue_while_the_store_is_down_and_restore_points_resume,
          a_new_replica_copies_only_what_is_not_uploaded], together=2)
