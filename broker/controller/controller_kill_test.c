@@ -69,7 +69,7 @@ static int create_until_death(pid_t pid, uint16_t port, int from, struct rng *rn
 static void what_was_acknowledged_survives_a_kill_at_any_moment(void **state)
 {
     OWNED_MEM char *dir = test_dir();
-    struct format_bootstrap b = { fs_posix(), dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0 };
+    struct format_bootstrap b = { fs_posix(), dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0, { 0 } };
     struct rng rng;
     struct why why;
     int acknowledged = 0;

@@ -44,7 +44,7 @@ static struct controller *start(const char *dir, bool dynamic, int64_t snapshot_
 
 static void format(const char *dir, bool dynamic)
 {
-    struct format_bootstrap b = { fs_posix(), dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0 };
+    struct format_bootstrap b = { fs_posix(), dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0, { 0 } };
     struct format_voter v = { 1, { { 7 } }, "CONTROLLER", "127.0.0.1", 1 };
     struct why why;
 

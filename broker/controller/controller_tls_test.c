@@ -16,7 +16,7 @@ static struct certificate authority, node;
 
 static struct controller *start(const char *dir)
 {
-    struct format_bootstrap b = { fs_posix(), dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0 };
+    struct format_bootstrap b = { fs_posix(), dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0, { 0 } };
     struct controller_voter voter = { 1, "127.0.0.1", 9093 };
     struct controller_options o = {
         .fs = fs_posix(), .node_id = 1, .cluster_id = "9gVjPrCWQ2Ow5uLUe9Qm1A", .metadata_log_dir = dir,

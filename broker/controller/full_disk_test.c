@@ -50,7 +50,7 @@ static void begin(struct quorum *q)
 
     full_fs_init(&q->fs);
     q->dir = test_dir();
-    b = (struct format_bootstrap){ &q->fs.fs, q->dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0 };
+    b = (struct format_bootstrap){ &q->fs.fs, q->dir, METADATA_VERSION_LATEST, NULL, 0, NULL, 0, { 0 } };
     assert_ok(format_bootstrap(&b, &why));
     start(q);
 }

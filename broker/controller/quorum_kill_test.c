@@ -62,7 +62,7 @@ static void open_quorum(struct quorum *q)
 
     *q = (struct quorum){ .leads = -1 };
     for (int n = 0; n < NODES; n++) {
-        struct format_bootstrap b = { fs_posix(), NULL, METADATA_VERSION_LATEST, NULL, 0, NULL, 0 };
+        struct format_bootstrap b = { fs_posix(), NULL, METADATA_VERSION_LATEST, NULL, 0, NULL, 0, { 0 } };
 
         b.log_dir = q->dir[n] = test_dir();
         assert_ok(format_bootstrap(&b, &why));

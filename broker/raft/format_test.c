@@ -7,7 +7,7 @@
 static void a_feature_beyond_its_range_is_refused_with_a_sentence(void **state)
 {
     struct format_feature f = { "group.version", 2 };
-    struct format_bootstrap b = { fs_posix(), "/nowhere", 30, &f, 1, NULL, 0 };
+    struct format_bootstrap b = { fs_posix(), "/nowhere", 30, &f, 1, NULL, 0, { 0 } };
     struct why why;
 
     (void)state;
