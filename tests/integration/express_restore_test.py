@@ -181,7 +181,7 @@ def a_damaged_restore_point_is_refused_and_the_restore_can_be_repeated():
             if damaged:
                 pack.write_bytes(damaged)
             results = [c.format_restored(b) for b in c.brokers]
-            failed = [b for b, r in zip(c.brokers, results) if r.returncode]
+            failed = [b for b, r in zip(c.brokers, results, strict=True) if r.returncode]
             assert failed and all(pack.name in r.stderr and reason in r.stderr for r in results if r.returncode)
             assert not any((b.dir / "data/meta.properties").exists() for b in failed)
             for b in set(c.brokers) - set(failed):
