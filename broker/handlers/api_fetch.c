@@ -527,7 +527,7 @@ static void throttle(struct fetch *f, struct buf *body)
     size_t bytes = body->n;
 
     for (unsigned i = 0; i < f->results_n; i++)
-        bytes += f->results[i].span.n;
+        bytes += fetch_result_bytes(&f->results[i]);
     if (!is_follower(f))
         be32_put(body->p, (uint32_t)broker_quotas_record(f->b, QUOTA_FETCH, f->r, f->r->client_id,
                                                          (int64_t)bytes));
@@ -541,12 +541,14 @@ static void answer(struct fetch *f)
         .results_n = f->results_n, .nodes = nodes, .nodes_n = hinted_nodes(f, nodes),
     };
     struct log_span *spans = arena_array(f->r->arena, f->results_n, sizeof(*spans));
+    struct slice *remote = arena_array(f->r->arena, f->results_n, sizeof(*remote));
     size_t *at = arena_array(f->r->arena, f->results_n, sizeof(*at));
     struct buf body = { 0 };
     unsigned n = 0;
 
     for (unsigned i = 0; i < f->results_n; i++) {
-        if (f->results[i].span.n)
+        remote[n] = f->results[i].remote;
+        if (fetch_result_bytes(&f->results[i]))
             spans[n++] = f->results[i].span;
         if (f->results[i].error)
             request_count_error(f->r, f->results[i].error);
@@ -555,7 +557,7 @@ static void answer(struct fetch *f)
     throttle(f, &body);
     settle(f);
     end_fetch(f);
-    request_reply_raw(f->r, &body, spans, at, n);
+    request_reply_mixed(f->r, &body, spans, remote, at, n);
 }
 
 static void answer_now(struct fetch *f)

@@ -94,8 +94,6 @@ static void put_partition(const struct fetch_reply *f, const struct fetch_result
         buf_put_uvarint(b, (uint32_t)fetch_result_bytes(r) + 1);
     else
         buf_put_be32(b, (uint32_t)fetch_result_bytes(r));
-    if (r->remote.n)
-        buf_put(b, r->remote.p, r->remote.n);
     *at = b->n;
     if (flexible(f))
         put_partition_tags(r, b);
@@ -167,7 +165,7 @@ void fetch_reply_encode(const struct fetch_reply *f, struct buf *ret, size_t *re
             size_t at;
 
             put_partition(f, &f->results[k], ret, &at);
-            if (f->results[k].span.n)
+            if (fetch_result_bytes(&f->results[k]))
                 *ret_at++ = at;
         }
         if (flexible(f))

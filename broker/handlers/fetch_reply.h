@@ -46,7 +46,7 @@ struct fetch_reply {
 };
 
 /* Appends the body, which begins with the throttle time, 0; ret_at[i] is where the i-th non-empty
- * span goes. */
+ * span, or slice of remote records, goes. */
 void fetch_reply_encode(const struct fetch_reply *f, struct buf *ret, size_t *ret_at);
 
 #endif

@@ -235,7 +235,7 @@ static err_t put_span(struct request *r, struct buf *b, struct log_span *s, size
 }
 
 static err_t put_body(struct request *r, struct buf *b, const struct buf *body, struct log_span *spans,
-                      const size_t *at, unsigned spans_n, size_t *spans_bytes)
+                      const struct slice *borrowed, const size_t *at, unsigned spans_n, size_t *spans_bytes)
 {
     size_t done = 0;
     err_t e = ERR_OK;
@@ -248,6 +248,8 @@ static err_t put_body(struct request *r, struct buf *b, const struct buf *body, 
         INVARIANT(at[i] >= done && at[i] <= body->n);
         buf_put(b, body->p + done, at[i] - done);
         done = at[i];
+        if (borrowed)
+            buf_put(b, borrowed[i].p, borrowed[i].n);
         e = put_span(r, b, &spans[i], spans_bytes);
     }
     if (!e)
@@ -269,6 +271,12 @@ static void throttle_encoded(struct request *r, struct buf *body)
 void request_reply_raw(struct request *r, struct buf *body, struct log_span *spans, const size_t *at,
                        unsigned spans_n)
 {
+    request_reply_mixed(r, body, spans, NULL, at, spans_n);
+}
+
+void request_reply_mixed(struct request *r, struct buf *body, struct log_span *spans,
+                         const struct slice *borrowed, const size_t *at, unsigned spans_n)
+{
     struct conn *c = r->conn;
     size_t frame, spans_bytes = 0;
     struct buf *b;
@@ -285,7 +293,7 @@ void request_reply_raw(struct request *r, struct buf *body, struct log_span *spa
     conn_timing_count_encoded_errors(r, buf_slice(body));
     b = answer_of(r);
     frame = begin_frame(b, r);
-    e = put_body(r, b, body, spans, at, spans_n, &spans_bytes);
+    e = put_body(r, b, body, spans, borrowed, at, spans_n, &spans_bytes);
     buf_done(body);
     if (!e) {
         end_frame(r, b, frame, spans_bytes);

@@ -204,5 +204,8 @@ void request_close(struct request *r, const char *reason);
  * `body` is moved, spans are moved. */
 void request_reply_raw(struct request *r, struct buf *body, struct log_span *spans, const size_t *at,
                        unsigned spans_n);
+/* The same, but where borrowed[i] is not empty, it is copied in place of spans[i], which is empty. */
+void request_reply_mixed(struct request *r, struct buf *body, struct log_span *spans,
+                         const struct slice *borrowed, const size_t *at, unsigned spans_n);
 
 #endif
