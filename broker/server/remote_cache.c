@@ -1,5 +1,8 @@
 #include "broker/server/remote_cache.h"
 
+#include <pthread.h>
+#include <sys/resource.h>
+
 #include "broker/server/tiering_internal.h"
 #include "common/log.h"
 
@@ -9,6 +12,7 @@ enum {
     IDLE_MS = 10000,  /* nor does read-ahead within this time */
     EXPIRY_MS = 60000,
     ENTRY_BYTES = 1024,
+    READER_NICE = 10,
 };
 
 struct entry_key {
@@ -35,6 +39,7 @@ struct entry {
 
 struct remote_cache {
     struct tiering *all;
+    pthread_t reactor;
     struct map entries;
     struct list consumed, in_use; /* each with the least recently used first */
     struct list retired;          /* evicted in this turn, and possibly still referenced */
@@ -105,11 +110,23 @@ static void touch_entry(struct entry *e, struct list *to)
     list_push(to, &e->node);
 }
 
+/* Read-ahead comes in bursts, which must not keep the reactor from the CPU. On Linux, niceness belongs to a
+ * thread. The reactor runs a job itself if no thread can start. */
+static void lower_priority(const struct remote_cache *c)
+{
+    static _Thread_local bool is_lowered;
+
+    if (!is_lowered && !pthread_equal(pthread_self(), c->reactor))
+        (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + READER_NICE);
+    is_lowered = true;
+}
+
 static void run_load(struct job *j)
 {
     struct entry *e = container_of(j, struct entry, job);
     struct remote_cached *out = &e->outcome;
 
+    lower_priority(e->cache);
     if (e->key.number == REMOTE_PART_INDEX)
         out->result = remote_load_index(&e->place, &e->segment, &out->index, &e->why);
     else if (remote_is_small(&e->segment))
@@ -220,6 +237,7 @@ struct remote_cache *remote_cache_new(struct tiering *all)
     struct remote_cache *c = mem_new(struct remote_cache);
 
     c->all = all;
+    c->reactor = pthread_self();
     list_init(&c->consumed);
     list_init(&c->in_use);
     list_init(&c->retired);

@@ -129,6 +129,17 @@ def compare_latencies(cluster, readers, pairs):
         print(f"  {name:44}{median:6.2f} ({low:.2f}-{high:.2f})  {median - statistics.median(p99['no reader']):+.2f}")
 
 
+def make_idle(pid):
+    """Its threads then run only while a core has nothing else to do, which resembles another machine."""
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
+
+
+def read_idly(read):
+    make_idle(os.getpid())
+    return read()
+
+
 def consume_with_librdkafka(cluster, ends, size):
     load("consume", cluster.bootstrap(), TOPIC, sum(ends))
     return size
@@ -168,3 +179,9 @@ def measure_catch_up(args):
             f"consumer at {PACED_MIB_PER_SECOND} MiB/s": partial(consume, PACED_MIB_PER_SECOND),
             "consumer at full speed": consume,
             "download at full speed, without the broker": download}, args.pairs)
+        make_idle(server.pid)
+        print("With MinIO and the consumer at idle priority:")
+        compare_latencies(cluster, {
+            "no reader": None,
+            f"consumer at {PACED_MIB_PER_SECOND} MiB/s": partial(read_idly, partial(consume, PACED_MIB_PER_SECOND)),
+            "consumer at full speed": partial(read_idly, consume)}, args.pairs)
