@@ -42,6 +42,7 @@ from sampling import sample_load
 from workloads import Kind, Workload, choose_timing
 
 LABEL = "diagnostic, not for publication"
+PUBLISHED = {"express-scaling"}  # with their own method, in docs/reference/performance-object-storage.md
 COMPARED = {**one_node.MEASURES, **replicated.MEASURES, **failover.MEASURES, **groups.MEASURES,
             **transactions.MEASURES, **disk.MEASURES, **reading.MEASURES, **many.MEASURES, **secure.MEASURES,
             **far.MEASURES}
@@ -136,7 +137,7 @@ def compare_engines(name: str, pairs: int, only: str | None, quick: bool) -> Non
 
 def run_diagnostic(name: str, pairs: int, only: str | None, quick: bool) -> bool:
     """Returns False if the measure failed."""
-    print(f"{name} ({LABEL})", flush=True)
+    print(name if name in PUBLISHED else f"{name} ({LABEL})", flush=True)
     try:
         if name in ALONE:
             ALONE[name](quick)
