@@ -3,6 +3,7 @@
 #include "common/clock.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/fleet/encryption/status.h"
+#include "controlplane/fleet/objects/claims.h"
 
 #define CHECK "encryption"
 
@@ -25,12 +26,16 @@ static void check_volumes(struct doctor *d, json_t *notices, const struct cluste
     const struct process *p = plain ? plain : find_example(c, ENCRYPTED_UNKNOWN);
     bool expected = d->config->encryption_at_rest == CONFIG_ENCRYPTION_REQUIRED ||
                     (plain && encryption_count(c).encrypted);
+    const json_t *claim = claims_find(d->store, c->uuid);
     OWNED_MEM char *summary = encryption_summarize(c), *remedy = NULL;
     struct why reason;
 
     if (!p)
         return;
-    if (encryption_check_node(d->store, p->host, &reason))
+    if (plain && claim && !json_object_get(claim, "key"))
+        remedy = mem_strdup("Its objects are not encrypted either, which cannot be changed. Copy its topics "
+                            "to a new, encrypted cluster.");
+    else if (encryption_check_node(d->store, p->host, &reason))
         remedy = mem_printf("Fix the node first (%s). Then run `klamm cluster encrypt %s`.", reason.text,
                             c->name);
     else

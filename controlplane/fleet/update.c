@@ -115,6 +115,8 @@ err_t act_on_process(const struct act *a, struct cluster *c, const struct proces
     store_begin(a->store);
     ask_anew(a, p, plan_restarts(o));
     act_set_step(a->store, c, step);
+    if (c->state_code && strcmp(c->state_code, "WaitingForBroker") == 0) /* it was about the previous step */
+        act_set_state(a->store, c, NULL, NULL);
     return store_commit(a->store, reterr);
 }
 

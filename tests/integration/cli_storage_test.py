@@ -42,6 +42,8 @@ def an_express_cluster_has_a_cache_and_a_rebalancing_status():
     assert read_fields("fast")["rebalancing"] == "ACTIVE"
     text = DEV.klamm("storage", "fast").stdout
     assert "as a cache" in text and "autoscale" not in text, text
+    text = DEV.klamm("doctor", ok=False).stdout
+    assert "cluster encrypt dev" in text and "cluster encrypt fast" not in text, text
     DEV.klamm("cluster", "delete", "fast")
 
 
@@ -57,6 +59,9 @@ def tiering_is_enabled_and_log_destinations_change_one_at_a_time():
         DEV.klamm("cluster", "monitor", "cold", *options.split())
         assert read_fields("cold").get("broker logs") == expected, options
     DEV.klamm("cluster", "delete", "cold")
+    progress = DEV.klamm("cluster", "tier", "dev").stderr
+    assert all(step == broker for step, broker in re.findall(r"UPDATE_BROKER_(\d): broker (\d)", progress)), progress
+    assert read_fields("dev")["storage mode"] == "TIERED"
 
 
 if __name__ == "__main__":
