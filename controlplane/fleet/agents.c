@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/agent/admin.h"
 #include "api/agent/messages.h"
 #include "common/clock.h"
 #include "common/invariant.h"
@@ -13,6 +12,7 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/network/reach.h"
 #include "controlplane/fleet/generation.h"
+#include "controlplane/fleet/nodes/asking.h"
 #include "controlplane/fleet/objects/handout.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/replicas.h"
@@ -22,7 +22,7 @@
 #include "controlplane/store/copy.h"
 #include "controlplane/store/node_isolation.h"
 
-enum { ASK_PAUSE_MS = 3000, PROBE_PAUSE_MS = 2000, ZONE_BYTES_MAX = 64 };
+enum { ZONE_BYTES_MAX = 64 };
 
 static void poll_free(struct poll *p)
 {
@@ -185,76 +185,16 @@ struct object_keeper *fleet_objects(struct fleet *f)
     return &f->objects;
 }
 
-bool fleet_node_connected(const struct node *n)
+static void deliver_asks(struct node *n)
 {
-    const struct poll *p = n->session;
-
-    if (!p) /* the frequent pauses after fleet_answer_poll are not disconnections */
-        return n->probed_ms && !n->has_hung_up && clock_mono_ms() - n->probed_ms < PROBE_PAUSE_MS;
-    /* Of an agent that was killed while it waited for an answer nobody has told us. */
-    return !http_peer_gone(p->request);
-}
-
-/* Its agent waits for an answer, or (`soon`) has just had one and asks again at once. */
-static bool listens(const struct node *n, bool soon)
-{
-    bool paused = !n->session && clock_mono_ms() - n->silent_since_ms < ASK_PAUSE_MS;
-
-    return !n->removed_ms && (soon ? paused : fleet_node_connected(n));
-}
-
-struct pending *fleet_ask_node(struct fleet *f, struct node *n, int wait_ms, struct ask *a,
-                               asks_done_fn done, void *ctx)
-{
-    struct pending *q;
-
-    if (!n->examines || (!listens(n, false) && !listens(n, true))) {
-        ask_done(a);
-        return NULL;
-    }
-    q = asks_new_at(&f->asks, n->name, n->name, wait_ms, a, done, ctx);
     if (n->session)
         poll_answer(n->session);
-    return q;
-}
-
-static bool knows(const struct node *n, const struct ask *a)
-{
-    return a->action != ASK_ADMIN || n->administers > (int)admin_operation_in(a->with);
-}
-
-/* A broker that serves, on such a node. */
-static struct process *broker_to_ask(struct fleet *f, struct cluster *c, const struct ask *a, bool soon)
-{
-    list_each(node, &c->processes) {
-        struct process *p = list_item(node, struct process, node);
-        const struct node *n = store_node(f->store, str_of(p->host));
-
-        if (p->kind == PROCESS_BROKER && p->wanted == WANTED_RUN && p->seen == SEEN_RUNNING && n &&
-            listens(n, soon) && knows(n, a))
-            return p;
-    }
-    return NULL;
-}
-
-bool fleet_can_ask(struct fleet *f, struct cluster *c, const struct ask *a)
-{
-    return broker_to_ask(f, c, a, false) || broker_to_ask(f, c, a, true);
-}
-
-bool fleet_is_too_old(struct fleet *f, struct cluster *c, const struct ask *a)
-{
-    static const struct ask any = { .action = ASK_LIST };
-
-    return !fleet_can_ask(f, c, a) && fleet_can_ask(f, c, &any);
 }
 
 struct pending *fleet_ask(struct fleet *f, struct cluster *c, struct ask *a, asks_done_fn done, void *ctx)
 {
-    struct process *p = broker_to_ask(f, c, a, false);
+    const struct process *p = asking_choose_broker(f, c, a);
 
-    if (!p)
-        p = broker_to_ask(f, c, a, true);
     if (!p) {
         ask_done(a);
         return NULL;
@@ -266,10 +206,22 @@ struct pending *fleet_ask_process(struct fleet *f, const struct process *p, stru
                                   void *ctx)
 {
     struct pending *q = asks_new(&f->asks, p, a, done, ctx);
-    const struct node *n = store_node(f->store, str_of(p->host));
 
-    if (n->session)
-        poll_answer(n->session);
+    deliver_asks(store_node(f->store, str_of(p->host)));
+    return q;
+}
+
+struct pending *fleet_ask_node(struct fleet *f, struct node *n, int wait_ms, struct ask *a, asks_done_fn done,
+                               void *ctx)
+{
+    struct pending *q;
+
+    if (!n->examines || !asking_can_reach(n)) {
+        ask_done(a);
+        return NULL;
+    }
+    q = asks_new_at(&f->asks, n->name, n->name, wait_ms, a, done, ctx);
+    deliver_asks(n);
     return q;
 }
 

@@ -37,7 +37,8 @@ err_t fleet_remove_node(struct fleet *f, struct store *s, struct str name, bool 
                         struct why *reterr);
 
 /* Has a broker of the cluster asked, by the agent of its node; `a` is moved. NULL: none of its
- * brokers runs on a node whose agent is connected, and `done` is never called. */
+ * brokers runs on a node whose agent is connected, and `done` is never called. A broker that is still
+ * catching up is chosen only if there is no other. */
 struct pending *fleet_ask(struct fleet *f, struct cluster *c, struct ask *a, asks_done_fn done,
                           void *ctx);
 /* The same for one process, whose node must exist. Never returns NULL. */

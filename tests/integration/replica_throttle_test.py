@@ -77,6 +77,9 @@ def the_throttle_is_removed_after_crashes_and_leaves_other_throttles_alone():
         m.start_agent("c")
         until(lambda: ("t", lists) in throttles(m), 20, "another agent restores the list", 0.2)
         assert rates_mib(m) == [1, 1, 2]
+        until(lambda: m.klamm("topic", "list", "orders", ok=False).returncode == 0, 2,
+              "the API uses the broker that is catching up")
+        assert len(records.partitions_of(m.bootstrap, "t")[0].isrs) == 1
         m.wait_in_sync("t")
         until(lambda: throttles(m) == {("3", RATE): str(2 * MIB)}, 20, "only the administrator's rate is left", 0.2)
 
