@@ -1,6 +1,5 @@
 """Cordons and maintenance of nodes, through the CLI. The cluster has one broker and one controller on each node."""
 import json
-import os
 import signal
 import subprocess
 import time
@@ -161,12 +160,12 @@ def a_start_and_an_end_resume_after_kills() -> None:
             k.maintenance("status", "agent-b")
             assert k.state("agent-b") == goal
         k.await_guard("agent-c")
-        broker = k.pid(3)
-        os.kill(broker, signal.SIGSTOP)  # holds the start in progress
+        agent = k.children["agent-c"]
+        agent.send_signal(signal.SIGSTOP)  # holds the start in progress; a stopped broker would be killed as hung
         k.maintenance("start", "agent-c", "--no-wait")
         until(lambda: "is stopping" in k.node("agent-c")["maintenance"]["reason"], 30, "the broker is being stopped")
         k.maintenance("cancel", "agent-c", "--no-wait")
-        os.kill(broker, signal.SIGCONT)
+        agent.send_signal(signal.SIGCONT)
         k.maintenance("status", "agent-c")
         assert k.node("agent-c")["maintenance"]["state"] == "cancelled" and len(k.pids_on("agent-c")) == 2
 

@@ -53,7 +53,8 @@ def uploads_keep_to_the_copy_quota():
 
 @long
 def remote_reads_keep_to_the_fetch_quota():
-    with TieredCluster({FETCH_QUOTA: 2 * MIB}) as c:
+    # A scrub compares segments with peers, which would load some of them before the measurement begins.
+    with TieredCluster({FETCH_QUOTA: 2 * MIB, "klamm.scrub.bytes.per.second": 0}) as c:
         start_topic(c, count=10000)
         began = time.monotonic()
         assert number(consume(c, 10000)) == list(range(10000))
