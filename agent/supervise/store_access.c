@@ -10,18 +10,14 @@
 
 #include "agent/supervise/handed.h"
 #include "api/agent/fields.h"
+#include "api/objects/object_store.h"
 #include "common/mem.h"
-
-#define DIRECTORY_SCHEME "file://"
 
 enum { KEY_SEALS = F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK | F_SEAL_SEAL, NOGROUP = 65534 };
 
 static const char *find_directory(const struct wanted_process *w)
 {
-    const char *endpoint = field_text(w->objects, "endpoint");
-    size_t n = strlen(DIRECTORY_SCHEME);
-
-    return strncmp(endpoint, DIRECTORY_SCHEME, n) == 0 ? endpoint + n : NULL;
+    return object_find_directory(field_text(w->objects, "endpoint"));
 }
 
 static bool is_encrypted(const struct wanted_process *w)
@@ -52,7 +48,7 @@ json_t *store_access_make_properties(const struct wanted_process *w)
     json_object_set_new(properties, "remote.log.storage.system.enable", json_string("true"));
     if (find_directory(w))
         json_object_set_new(properties, "klamm.remote.endpoint",
-                            json_sprintf(DIRECTORY_SCHEME "/proc/self/fd/%d", STORE_FOLDER_FD));
+                            json_sprintf(OBJECT_DIRECTORY_SCHEME "/proc/self/fd/%d", STORE_FOLDER_FD));
     else
         add_server_properties(w->objects, properties);
     if (is_encrypted(w))

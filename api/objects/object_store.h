@@ -34,6 +34,11 @@ enum { OBJECT_KEY_MAX = 512 };
 
 struct object_store;
 
+#define OBJECT_DIRECTORY_SCHEME "file://"
+
+/* Returns the path within a file:// endpoint, or NULL for any other endpoint and for NULL. */
+const char *object_find_directory(const char *endpoint);
+
 /* The strings are copied. NULL and "" select the default. */
 struct object_store_options {
     const char *endpoint;         /* https://HOST[:PORT], http://HOST[:PORT] or file:///DIRECTORY */

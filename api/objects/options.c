@@ -62,10 +62,15 @@ static size_t measure_port(const char *text)
     return port > 0 && port <= UINT16_MAX ? digits + 1 : 0;
 }
 
+const char *object_find_directory(const char *endpoint)
+{
+    return endpoint ? skip_scheme(endpoint, OBJECT_DIRECTORY_SCHEME) : NULL;
+}
+
 /* The messages do not quote the endpoint, because a mistaken one can contain a password. */
 static err_t parse_endpoint(const char *endpoint, struct object_settings *s, struct why *reterr)
 {
-    const char *path = skip_scheme(endpoint, "file://"), *secure = skip_scheme(endpoint, "https://");
+    const char *path = object_find_directory(endpoint), *secure = skip_scheme(endpoint, "https://");
     const char *host = secure ? secure : skip_scheme(endpoint, "http://");
     size_t host_n = host ? measure_host(host) : 0, n = host_n ? host_n + measure_port(host + host_n) : 0;
 

@@ -222,13 +222,6 @@ static void resend_step(struct loop_timer *timer)
 
 /* --- the beginning of a round --- */
 
-static err_t put_record(void *out, struct slice record)
-{
-    buf_put_be32(out, (uint32_t)record.n);
-    buf_put(out, record.p, record.n);
-    return ERR_OK;
-}
-
 static int64_t find_metadata_offset(const struct broker *b)
 {
     return tiering_find_generation_base(b->image) + image_offset(b->image);
@@ -244,7 +237,7 @@ static void capture_metadata(struct director *d)
         d->name.number - d->metadata.number < PACK_REFRESH_POINTS)
         return;
     buf_clear(&d->snapshot);
-    (void)image_snapshot(b->image, put_record, &d->snapshot);
+    (void)image_snapshot(b->image, pack_put_record, &d->snapshot);
     d->metadata = (struct pack_ref){ .number = d->name.number, .bytes = (int64_t)d->snapshot.n };
     rng_system(&d->metadata.nonce, sizeof(d->metadata.nonce));
     d->metadata_edition = b->metadata_edition;

@@ -2,8 +2,6 @@
 #include "broker/backup/backup_internal.h"
 
 #include "broker/log/aborted.h"
-#include "broker/log/trust.h"
-#include "broker/server/directories.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
@@ -147,15 +145,12 @@ static void end_round(struct packer *p)
     backup_unpin(b, p->positions, p->positions_n);
 }
 
-/* Damage is reported as it is for a consumer's read, which has the replica checked and repaired. */
 static void report_source(struct broker *b, const struct pack_extent *x, err_t e)
 {
     struct partition *p = topic_partition(replicas_topic_by_id(&b->replicas, &x->topic_id), x->partition);
 
-    if (e == ERR_STALE || !p || !p->log || x->base < log_local_start_offset(p->log) ||
-        x->base >= log_end_offset(p->log))
-        return;
-    (void)directories_read_error(b, p, x->base, e == ERR_CORRUPT ? log_suspect(p->log, x->base) : e);
+    if (e != ERR_STALE && p && p->log)
+        tier_report_read_error(b, p, x->base, e);
 }
 
 static void end_pack(struct job *job)

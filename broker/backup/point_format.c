@@ -1,14 +1,9 @@
 #include "broker/backup/point_format.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
+#include "broker/tier/remote_text.h"
 #include "common/cursor.h"
-#include "common/invariant.h"
 
-#define PRINT(key, ...) MUST((size_t)snprintf((key).text, sizeof((key).text), __VA_ARGS__) < sizeof(key))
-
-enum { REF_BYTES = 24, POSITION_BYTES = 60, EXTENT_BYTES = 40, NAME_BYTES_MAX = 80 };
+enum { REF_BYTES = 24, POSITION_BYTES = 60, EXTENT_BYTES = 40 };
 
 /* Leaves room for the margins that a restore adds. */
 static const int64_t number_max = INT64_MAX / 2;
@@ -53,6 +48,13 @@ void pack_put_index(const struct pack *p, struct buf *out)
         buf_put_be64(out, (uint64_t)x->base);
         buf_put_be64(out, (uint64_t)x->end);
     }
+}
+
+err_t pack_put_record(void *out, struct slice record)
+{
+    buf_put_be32(out, (uint32_t)record.n);
+    buf_put(out, record.p, record.n);
+    return ERR_OK;
 }
 
 void point_put(const struct point *p, struct buf *out)
@@ -175,7 +177,7 @@ static struct remote_key print_folder(const struct uuid *store_id, const char *n
 {
     struct remote_key k;
 
-    PRINT(k, "v1/%s/%s/", uuid_print(store_id).text, name);
+    REMOTE_PRINT(k, "v1/%s/%s/", uuid_print(store_id).text, name);
     return k;
 }
 
@@ -193,7 +195,8 @@ static struct remote_key print_pack(const char *folder, const struct pack_ref *r
 {
     struct remote_key k;
 
-    PRINT(k, "%s%020lld_%016llx.pack", folder, (long long)ref->number, (unsigned long long)ref->nonce);
+    REMOTE_PRINT(k, "%s%020lld_%016llx.pack", folder, (long long)ref->number,
+                 (unsigned long long)ref->nonce);
     return k;
 }
 
@@ -201,8 +204,8 @@ static struct remote_key print_point(const char *folder, const struct point_name
 {
     struct remote_key k;
 
-    PRINT(k, "%s%020lld_%lld_%016llx.point", folder, (long long)name->number, (long long)name->time_ms,
-          (unsigned long long)name->nonce);
+    REMOTE_PRINT(k, "%s%020lld_%lld_%016llx.point", folder, (long long)name->number, (long long)name->time_ms,
+                 (unsigned long long)name->nonce);
     return k;
 }
 
@@ -216,43 +219,25 @@ struct remote_key point_print_key(const struct uuid *store_id, const struct poin
     return print_point(point_print_folder(store_id).text, name);
 }
 
-static bool copy_name(struct str name, char ret[NAME_BYTES_MAX])
-{
-    if (!name.n || name.n >= NAME_BYTES_MAX)
-        return false;
-    memcpy(ret, name.p, name.n);
-    ret[name.n] = '\0';
-    return true;
-}
-
-/* Skips one separator. The caller compares the name with the printed result. */
-static int64_t read_field(char **at)
-{
-    int64_t v = strtoll(*at, at, 10);
-
-    *at += **at != '\0';
-    return v;
-}
-
 bool pack_parse_name(struct str name, struct pack_ref *ret)
 {
-    char text[NAME_BYTES_MAX], *at = text;
+    char text[REMOTE_NAME_BYTES_MAX], *at = text;
 
-    if (!copy_name(name, text))
+    if (!remote_copy_name(name, text))
         return false;
-    ret->number = read_field(&at);
+    ret->number = remote_read_field(&at);
     ret->nonce = strtoull(at, NULL, 16);
     return ret->number > 0 && str_is(name, print_pack("", ret).text);
 }
 
 bool point_parse_name(struct str name, struct point_name *ret)
 {
-    char text[NAME_BYTES_MAX], *at = text;
+    char text[REMOTE_NAME_BYTES_MAX], *at = text;
 
-    if (!copy_name(name, text))
+    if (!remote_copy_name(name, text))
         return false;
-    ret->number = read_field(&at);
-    ret->time_ms = read_field(&at);
+    ret->number = remote_read_field(&at);
+    ret->time_ms = remote_read_field(&at);
     ret->nonce = strtoull(at, NULL, 16);
     return ret->number > 0 && ret->number <= number_max && ret->time_ms >= 0 &&
            str_is(name, print_point("", ret).text);

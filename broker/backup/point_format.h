@@ -14,6 +14,7 @@
 #include "broker/tier/remote_name.h"
 #include "common/arena.h"
 #include "common/buf.h"
+#include "common/err.h"
 
 /* The zero struct refers to no pack. */
 struct pack_ref {
@@ -64,6 +65,8 @@ struct point_name {
 /* Everything but the batches, which follow. */
 void pack_put_index(const struct pack *p, struct buf *out);
 bool pack_parse(struct slice bytes, struct arena *a, struct pack *ret);
+/* Appends a metadata record to `out`, a struct buf. A callback for image_snapshot; it never fails. */
+err_t pack_put_record(void *out, struct slice record);
 void point_put(const struct point *p, struct buf *out);
 bool point_parse(struct slice bytes, struct arena *a, struct point *ret);
 

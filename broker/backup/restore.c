@@ -70,13 +70,6 @@ static err_t load_metadata(struct restore *r, struct why *reterr)
     return e;
 }
 
-static err_t put_record(void *out, struct slice record)
-{
-    buf_put_be32(out, (uint32_t)record.n);
-    buf_put(out, record.p, record.n);
-    return ERR_OK;
-}
-
 static err_t explain_outdated(const struct restore *r, int64_t number, struct why *reterr)
 {
     if (tiering_find_restored_point(r->image) == number)
@@ -113,8 +106,8 @@ err_t restore_open(const struct config *config, const char *point, const char *b
     if (!e && config->broker && !is_planned(r))
         e = why(reterr, ERR_INVALID, "--restore-brokers does not name this broker, %d", config->node_id);
     if (!e)
-        e = restore_emit_records(r->image, &r->plan, r->name.number, r->point.metadata_offset, put_record,
-                                 &r->records);
+        e = restore_emit_records(r->image, &r->plan, r->name.number, r->point.metadata_offset,
+                                 pack_put_record, &r->records);
     *ret = e ? restore_free(r) : r;
     return e;
 }

@@ -171,6 +171,8 @@ bool tier_should_skip(struct tier_partition *t, int64_t offset, int32_t last_epo
 /* --- tiering_upload.c --- */
 
 void tier_begin_upload(struct tier_partition *t, const struct remote_segment *range);
+/* Reports a failed read of the local log, so that the replica is checked and repaired. */
+void tier_report_read_error(struct broker *b, struct partition *p, int64_t offset, err_t e);
 
 /* --- tiering_sweep.c --- */
 

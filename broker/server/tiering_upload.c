@@ -50,14 +50,10 @@ static void free_upload(struct upload_task *u)
     mem_free(u);
 }
 
-/* Damage is reported as it is for a consumer's read, which has the replica checked and repaired. */
-static void report_source(struct tier_partition *t, int64_t offset, err_t e)
+void tier_report_read_error(struct broker *b, struct partition *p, int64_t offset, err_t e)
 {
-    if (offset < log_local_start_offset(t->p->log) || offset >= log_end_offset(t->p->log))
-        return;
-    if (e == ERR_CORRUPT)
-        e = log_suspect(t->p->log, offset);
-    (void)directories_read_error(t->all->b, t->p, offset, e);
+    if (offset >= log_local_start_offset(p->log) && offset < log_end_offset(p->log))
+        (void)directories_read_error(b, p, offset, e == ERR_CORRUPT ? log_suspect(p->log, offset) : e);
 }
 
 static void apply_upload(struct tier_partition *t, struct upload_task *u)
@@ -68,7 +64,7 @@ static void apply_upload(struct tier_partition *t, struct upload_task *u)
     if (u->task.result) {
         tier_count(t, TRAFFIC_REMOTE_COPIES_FAILED, 1);
         if (u->upload.has_source_failed)
-            report_source(t, s->base, u->task.result);
+            tier_report_read_error(t->all->b, t->p, s->base, u->task.result);
         return;
     }
     if (u->lost_producers.text[0])
@@ -167,7 +163,7 @@ void tier_begin_upload(struct tier_partition *t, const struct remote_segment *ra
         if (e == ERR_BUSY)
             tier_schedule(t, BUSY_RETRY_MS);
         else
-            report_source(t, range->base, e);
+            tier_report_read_error(t->all->b, t->p, range->base, e);
         return;
     }
     t->absent.misses = 0;

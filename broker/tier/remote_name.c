@@ -1,19 +1,12 @@
 #include "broker/tier/remote_name.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
-#include "common/invariant.h"
-
-#define PRINT(key, ...) MUST((size_t)snprintf((key).text, sizeof((key).text), __VA_ARGS__) < sizeof(key))
-
-enum { NAME_BYTES_MAX = 128 };
+#include "broker/tier/remote_text.h"
 
 struct remote_key remote_topics_folder(const struct uuid *store_id)
 {
     struct remote_key k;
 
-    PRINT(k, "v1/%s/topics/", uuid_print(store_id).text);
+    REMOTE_PRINT(k, "v1/%s/topics/", uuid_print(store_id).text);
     return k;
 }
 
@@ -22,7 +15,7 @@ struct remote_key remote_topic_folder(const struct remote_key *topics, const str
 {
     struct remote_key k;
 
-    PRINT(k, "%s%s.%lld/", topics->text, uuid_print(topic_id).text, (long long)generation);
+    REMOTE_PRINT(k, "%s%s.%lld/", topics->text, uuid_print(topic_id).text, (long long)generation);
     return k;
 }
 
@@ -31,28 +24,20 @@ struct remote_key remote_partition_folder(const struct uuid *store_id, const str
 {
     struct remote_key topics = remote_topics_folder(store_id), k;
 
-    PRINT(k, "%s%d/", remote_topic_folder(&topics, topic_id, generation).text, partition);
+    REMOTE_PRINT(k, "%s%d/", remote_topic_folder(&topics, topic_id, generation).text, partition);
     return k;
-}
-
-static bool copy_name(struct str name, char ret[NAME_BYTES_MAX])
-{
-    if (!name.n || name.n >= NAME_BYTES_MAX)
-        return false;
-    memcpy(ret, name.p, name.n);
-    ret[name.n] = '\0';
-    return true;
 }
 
 bool remote_parse_topic(struct str name, struct uuid *ret_topic_id, int64_t *ret_generation)
 {
-    char text[NAME_BYTES_MAX];
+    char text[REMOTE_NAME_BYTES_MAX];
     struct remote_key expected;
 
-    if (name.n <= UUID_TEXT || !copy_name(name, text) || !uuid_parse(str_make(text, UUID_TEXT), ret_topic_id))
+    if (name.n <= UUID_TEXT || !remote_copy_name(name, text) ||
+        !uuid_parse(str_make(text, UUID_TEXT), ret_topic_id))
         return false;
     *ret_generation = strtoll(text + UUID_TEXT + 1, NULL, 10);
-    PRINT(expected, "%s.%lld", uuid_print(ret_topic_id).text, (long long)*ret_generation);
+    REMOTE_PRINT(expected, "%s.%lld", uuid_print(ret_topic_id).text, (long long)*ret_generation);
     return *ret_generation > 0 && str_is(name, expected.text);
 }
 
@@ -61,39 +46,30 @@ struct remote_key remote_print_key(const struct remote_key *folder, const struct
     struct remote_key k;
 
     if (remote_is_marker(s))
-        PRINT(k, "%s%020lld_%d.start", folder->text, (long long)s->end, s->writer_epoch);
+        REMOTE_PRINT(k, "%s%020lld_%d.start", folder->text, (long long)s->end, s->writer_epoch);
     else
-        PRINT(k, "%s%020lld_%lld_%d_%d_%lld_%u_%016llx.segment", folder->text, (long long)s->end,
-              (long long)s->base, s->epoch, s->writer_epoch, (long long)s->max_timestamp, s->record_bytes,
-              (unsigned long long)s->nonce);
+        REMOTE_PRINT(k, "%s%020lld_%lld_%d_%d_%lld_%u_%016llx.segment", folder->text, (long long)s->end,
+                     (long long)s->base, s->epoch, s->writer_epoch, (long long)s->max_timestamp,
+                     s->record_bytes, (unsigned long long)s->nonce);
     return k;
-}
-
-/* Skips one separator. A value that does not fit its field fails the caller's final comparison. */
-static int64_t read_number(char **at)
-{
-    int64_t v = strtoll(*at, at, 10);
-
-    *at += **at != '\0';
-    return v;
 }
 
 bool remote_parse_name(struct str name, int64_t object_bytes, struct remote_segment *ret)
 {
     static const struct remote_key root;
-    char text[NAME_BYTES_MAX], *at = text;
+    char text[REMOTE_NAME_BYTES_MAX], *at = text;
 
-    if (!copy_name(name, text) || object_bytes < 0 || object_bytes > UINT32_MAX)
+    if (!remote_copy_name(name, text) || object_bytes < 0 || object_bytes > UINT32_MAX)
         return false;
-    *ret = remote_make_marker(read_number(&at), 0);
+    *ret = remote_make_marker(remote_read_field(&at), 0);
     if (strstr(at, ".start")) {
-        ret->writer_epoch = (int32_t)read_number(&at);
+        ret->writer_epoch = (int32_t)remote_read_field(&at);
     } else {
-        ret->base = read_number(&at);
-        ret->epoch = (int32_t)read_number(&at);
-        ret->writer_epoch = (int32_t)read_number(&at);
-        ret->max_timestamp = read_number(&at);
-        ret->record_bytes = (uint32_t)read_number(&at);
+        ret->base = remote_read_field(&at);
+        ret->epoch = (int32_t)remote_read_field(&at);
+        ret->writer_epoch = (int32_t)remote_read_field(&at);
+        ret->max_timestamp = remote_read_field(&at);
+        ret->record_bytes = (uint32_t)remote_read_field(&at);
         ret->nonce = strtoull(at, NULL, 16);
         ret->object_bytes = (uint32_t)object_bytes;
     }
@@ -105,6 +81,6 @@ struct remote_key remote_print_bound(int64_t offset)
 {
     struct remote_key k;
 
-    PRINT(k, "%020llu", (unsigned long long)offset + 1);
+    REMOTE_PRINT(k, "%020llu", (unsigned long long)offset + 1);
     return k;
 }

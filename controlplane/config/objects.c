@@ -5,8 +5,6 @@
 #include "common/mem.h"
 #include "controlplane/config/config.h"
 
-#define DIRECTORY_SCHEME "file://"
-
 static char **find_text_setting(struct objects_config *c, const char *key)
 {
     const struct {
@@ -123,9 +121,7 @@ struct object_store_options objects_config_get_options(const struct objects_conf
 
 const char *objects_config_get_directory(const struct objects_config *c)
 {
-    size_t n = strlen(DIRECTORY_SCHEME);
-
-    return c->endpoint && strncmp(c->endpoint, DIRECTORY_SCHEME, n) == 0 ? c->endpoint + n : NULL;
+    return object_find_directory(c->endpoint);
 }
 
 char *objects_config_format_location(const struct objects_config *c)

@@ -10,15 +10,13 @@
 #include "controlplane/objects/folder.h"
 #include "controlplane/objects/objects.h"
 
-#define DIRECTORY_SCHEME "file://"
-
 static bool has_moved(const struct objects_config *c, const char *from)
 {
-    size_t n = strlen(DIRECTORY_SCHEME);
+    const char *directory = object_find_directory(from);
 
     if (c->moved_from)
         return strcmp(c->moved_from, from) == 0;
-    return objects_config_get_directory(c) && strncmp(from, DIRECTORY_SCHEME, n) == 0 && !fs_exists(from + n);
+    return objects_config_get_directory(c) && directory && !fs_exists(directory);
 }
 
 static err_t find_description(const struct config *config, const json_t *claim, struct why *reterr)
