@@ -122,29 +122,12 @@ char *store_process_id(const struct process *p)
     return mem_printf("%s/%s-%d", p->cluster->uuid, store_process_kind_name(p->kind), p->node_id);
 }
 
-struct process *store_process(struct store *s, struct str id)
-{
-    list_each(node, &s->clusters) {
-        struct cluster *c = list_item(node, struct cluster, node);
-
-        if (id.n <= strlen(c->uuid) || memcmp(id.p, c->uuid, strlen(c->uuid)) != 0)
-            continue;
-        list_each(at, &c->processes) {
-            struct process *p = list_item(at, struct process, node);
-            OWNED_MEM char *own = store_process_id(p);
-
-            if (str_is(id, own))
-                return p;
-        }
-    }
-    return NULL;
-}
-
 struct cluster *store_cluster_new(struct store *s, const char *arn, const char *name, json_t *spec,
                                   json_t *tags)
 {
     struct cluster *c = mem_new(struct cluster);
 
+    c->store = s;
     c->arn = mem_strdup(arn);
     c->name = mem_strdup(name);
     c->spec = spec;
@@ -163,6 +146,7 @@ struct process *store_process_new(struct cluster *c, enum process_kind kind, int
     p->kind = kind;
     p->node_id = node_id;
     list_push(&c->processes, &p->node);
+    placement_discard(c->store);
     return p;
 }
 
@@ -198,6 +182,7 @@ struct node *store_node_new(struct store *s, const char *name, const char *zone)
 
 void process_forget(struct process *p)
 {
+    placement_discard(p->cluster->store);
     list_remove(&p->node);
     mem_free(p->host);
     mem_free(p->zone);

@@ -17,6 +17,7 @@
 #include <event2/http.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +29,7 @@
 #include "tests/bench/fleet_load.h"
 
 enum { REPORT_AFTER_MS = 5, AGAIN_MS = 500, QUIET_S = 3 };
+enum { START_GAP_MS = 20 }; /* this one process performs the handshakes of all agents */
 
 struct agent {
     struct load *load;
@@ -153,9 +155,13 @@ static bool is_good(struct evhttp_request *r)
 
 static void on_later(evutil_socket_t fd, short what, void *ctx)
 {
+    struct agent *a = ctx;
+
     (void)fd;
     (void)what;
-    poll_again(ctx);
+    evhttp_connection_free(a->poll); /* libevent cannot reconnect a TLS connection */
+    a->poll = connect_to(a);
+    poll_again(a);
 }
 
 static void on_polled(struct evhttp_request *r, void *ctx)
@@ -272,10 +278,12 @@ int fleet_agents(const char *data_dir, const char *host, uint16_t port, int n, i
         a->tls = context(ca, key, a->name);
         a->poll = connect_to(a);
         a->later = evtimer_new(l.base, on_time, a);
-        event_base_once(l.base, -1, EV_TIMEOUT, on_start, a,
-                        &(struct timeval){ i * 5 / 1000, i * 5 % 1000 * 1000 });
     }
+    for (int i = 0; i < n; i++) /* only now, because signing the certificates takes seconds */
+        event_base_once(l.base, -1, EV_TIMEOUT, on_start, &l.agents[i],
+                        &(struct timeval){ i * START_GAP_MS / 1000, i * START_GAP_MS % 1000 * 1000 });
     event_add(tick, &(struct timeval){ 1, 0 });
+    (void)signal(SIGPIPE, SIG_IGN);
     event_base_loopexit(l.base, &(struct timeval){ seconds, 0 });
     event_base_dispatch(l.base);
     return 0;
