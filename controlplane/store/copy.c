@@ -2,6 +2,7 @@
 
 #include "common/clock.h"
 #include "controlplane/store/migrate.h"
+#include "controlplane/store/replica.h"
 #include "controlplane/store/row.h"
 #include "controlplane/store/store_private.h"
 
@@ -135,6 +136,7 @@ err_t store_succeed(struct store *s, int64_t now_ms, struct why *reterr)
     s->replaced = 0;
     store_begin(s);
     store_run(s, "DELETE FROM token", "");
+    store_forget_replicas(s);
     store_run(s, "DELETE FROM counter WHERE name = 'replaced'", "");
     store_run(s, "INSERT OR REPLACE INTO counter VALUES ('generation', ?)", "i", s->generation);
     return store_commit(s, reterr);

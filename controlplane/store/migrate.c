@@ -89,9 +89,22 @@ static const char *const steps[] = {
     "SELECT 1;",
     /* The same for clusters that use the object store, which older releases would start without it. */
     "SELECT 1;",
+    /* For replication through etcd (replica.h). The tables are empty in a single klammd. */
+    "CREATE TABLE IF NOT EXISTS replica ("
+    "  id INTEGER PRIMARY KEY CHECK (id = 1), dataset INTEGER NOT NULL, sequence INTEGER NOT NULL,"
+    "  commit_id INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE IF NOT EXISTS shared (name TEXT PRIMARY KEY, content TEXT NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE IF NOT EXISTS receipt ("
+    "  id TEXT PRIMARY KEY, expires_ms INTEGER NOT NULL, content TEXT NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX IF NOT EXISTS receipt_expiry ON receipt(expires_ms);",
 };
 
 enum { STEPS = sizeof(steps) / sizeof(steps[0]) };
+
+int store_schema_version(void)
+{
+    return STEPS;
+}
 
 err_t store_error(sqlite3 *db)
 {

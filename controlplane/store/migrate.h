@@ -6,6 +6,9 @@
 
 #include "common/err.h"
 
+/* The version to which store_migrate brings a database. */
+int store_schema_version(void);
+
 /* ERR_NO_SPACE, ERR_CORRUPT, ERR_BUSY (another holds the lock) or ERR_IO: the last failure's kind. */
 err_t store_error(sqlite3 *db);
 

@@ -31,3 +31,8 @@ struct slice row_bytes(sqlite3_stmt *q, const char *column)
 
     return slice_make(p, p ? (size_t)sqlite3_column_bytes(q, place) : 0);
 }
+
+sqlite3_value *row_value(sqlite3_stmt *q, const char *column)
+{
+    return sqlite3_column_value(q, place_in_row(q, column));
+}

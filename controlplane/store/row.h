@@ -13,5 +13,7 @@ const char *row_text(sqlite3_stmt *q, const char *column);
 int64_t row_int(sqlite3_stmt *q, const char *column);
 /* A BLOB; lives until the next step. */
 struct slice row_bytes(sqlite3_stmt *q, const char *column);
+/* Lives until the next step. */
+sqlite3_value *row_value(sqlite3_stmt *q, const char *column);
 
 #endif

@@ -116,12 +116,10 @@ void seal_derive(const uint8_t key[SEAL_KEY_BYTES], struct str purpose, uint8_t 
          n == SEAL_KEY_BYTES);
 }
 
-char *seal(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice plain)
+void seal_bytes(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice plain, struct buf *ret)
 {
     EVP_CIPHER_CTX *x = EVP_CIPHER_CTX_new();
-    OWNED_BUF b = { 0 };
-    OWNED_BUF text = { 0 };
-    uint8_t *p = buf_reserve(&b, NONCE_BYTES + plain.n + TAG_BYTES);
+    uint8_t *p = buf_reserve(ret, NONCE_BYTES + plain.n + TAG_BYTES);
     int n = 0;
     bool good;
 
@@ -133,34 +131,50 @@ char *seal(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice pla
            EVP_CIPHER_CTX_ctrl(x, EVP_CTRL_GCM_GET_TAG, TAG_BYTES, p + NONCE_BYTES + plain.n);
     EVP_CIPHER_CTX_free(x);
     INVARIANT(good); /* a cipher that every OpenSSL has, with sizes that fit */
-    b.n = NONCE_BYTES + plain.n + TAG_BYTES;
+    ret->n += NONCE_BYTES + plain.n + TAG_BYTES;
+}
+
+char *seal(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice plain)
+{
+    OWNED_BUF b = { 0 };
+    OWNED_BUF text = { 0 };
+
+    seal_bytes(key, name, plain, &b);
     base64_put(&text, buf_slice(&b));
     return mem_strndup((char *)text.p, text.n);
 }
 
-err_t seal_break(const uint8_t key[SEAL_KEY_BYTES], const char *name, const char *sealed,
-                 struct buf *ret)
+err_t seal_break_bytes(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice sealed,
+                       struct buf *ret)
 {
+    uint8_t tag[TAG_BYTES], *out;
     EVP_CIPHER_CTX *x;
-    OWNED_BUF b = { 0 };
     size_t plain_n;
-    uint8_t *out;
     int n = 0;
     bool good;
 
-    if (!base64_read(str_of(sealed), &b) || b.n < NONCE_BYTES + TAG_BYTES)
+    if (sealed.n < NONCE_BYTES + TAG_BYTES)
         return ERR_CORRUPT;
-    plain_n = b.n - NONCE_BYTES - TAG_BYTES;
+    plain_n = sealed.n - NONCE_BYTES - TAG_BYTES;
+    memcpy(tag, sealed.p + NONCE_BYTES + plain_n, TAG_BYTES);
     out = buf_reserve(ret, plain_n + 1);
     x = EVP_CIPHER_CTX_new();
-    good = EVP_DecryptInit_ex2(x, EVP_aes_256_gcm(), key, b.p, NULL) &&
+    good = EVP_DecryptInit_ex2(x, EVP_aes_256_gcm(), key, sealed.p, NULL) &&
            EVP_DecryptUpdate(x, NULL, &n, (const uint8_t *)name, (int)strlen(name)) &&
-           EVP_DecryptUpdate(x, out, &n, b.p + NONCE_BYTES, (int)plain_n) &&
-           EVP_CIPHER_CTX_ctrl(x, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, b.p + NONCE_BYTES + plain_n) &&
+           EVP_DecryptUpdate(x, out, &n, sealed.p + NONCE_BYTES, (int)plain_n) &&
+           EVP_CIPHER_CTX_ctrl(x, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, tag) &&
            EVP_DecryptFinal_ex(x, out + plain_n, &n) > 0;
     EVP_CIPHER_CTX_free(x);
     if (!good)
         return ERR_CORRUPT;
     ret->n += plain_n;
     return ERR_OK;
+}
+
+err_t seal_break(const uint8_t key[SEAL_KEY_BYTES], const char *name, const char *sealed,
+                 struct buf *ret)
+{
+    OWNED_BUF b = { 0 };
+
+    return base64_read(str_of(sealed), &b) ? seal_break_bytes(key, name, buf_slice(&b), ret) : ERR_CORRUPT;
 }

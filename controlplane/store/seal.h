@@ -28,5 +28,9 @@ void seal_derive(const uint8_t key[SEAL_KEY_BYTES], struct str purpose, uint8_t 
 char *seal(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice plain);
 /* ERR_CORRUPT: sealed by another key, for another name, or changed. Appends to `ret`. */
 err_t seal_break(const uint8_t key[SEAL_KEY_BYTES], const char *name, const char *sealed, struct buf *ret);
+/* The same without base64. Both append to `ret`. */
+void seal_bytes(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice plain, struct buf *ret);
+err_t seal_break_bytes(const uint8_t key[SEAL_KEY_BYTES], const char *name, struct slice sealed,
+                       struct buf *ret);
 
 #endif

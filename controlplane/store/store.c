@@ -9,6 +9,7 @@
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "controlplane/store/migrate.h"
+#include "controlplane/store/replica.h"
 #include "controlplane/store/row.h"
 #include "controlplane/store/store_private.h"
 
@@ -227,6 +228,11 @@ static void load_counter(struct store *s, sqlite3_stmt *q)
         s->replaced = row_int(q, "value");
 }
 
+static void load_position(struct store *s, sqlite3_stmt *q)
+{
+    s->is_replica = row_int(q, "dataset") != 0;
+}
+
 static err_t load(struct store *s)
 {
     each(s, "SELECT arn, name, uuid, kafka_id, current_version, state, state_code, state_message,"
@@ -247,6 +253,10 @@ static err_t load(struct store *s)
     each(s, "SELECT id, document FROM resource ORDER BY rowid", load_resource);
     each(s, "SELECT kind, name, document FROM identity ORDER BY rowid", load_identity);
     each(s, "SELECT name, value FROM counter", load_counter);
+    /* On a full disk, the migration that adds the table may not have run. */
+    if (!s->failed && sqlite3_table_column_metadata(s->db, NULL, "replica", NULL, NULL, NULL, NULL, NULL,
+                                                    NULL) == SQLITE_OK)
+        each(s, "SELECT dataset FROM replica", load_position);
     return s->failed;
 }
 
@@ -305,8 +315,13 @@ static bool has_room(const char *path)
     return (uint64_t)(geteuid() ? fs.f_bavail : fs.f_bfree) * fs.f_frsize >= ROOM_BYTES;
 }
 
+bool store_disk_has_room(const char *path)
+{
+    return has_room(path);
+}
+
 /* The file is made before SQLite sees it, so that it never is anybody else's to read. */
-static err_t open_database(struct store *s, const char *path, struct why *reterr)
+err_t store_open_database(const char *path, sqlite3 **ret, struct why *reterr)
 {
     err_t e = check_remains(path, reterr);
     int fd = e ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -315,12 +330,12 @@ static err_t open_database(struct store *s, const char *path, struct why *reterr
         return e;
     if (fd < 0 || fchmod(fd, 0600) < 0 || close(fd) < 0)
         return why(reterr, err_from_errno(errno), "%s", strerror(errno));
-    if (sqlite3_open_v2(path, &s->db, SQLITE_OPEN_READWRITE, NULL))
-        return why(reterr, ERR_IO, "%s", s->db ? sqlite3_errmsg(s->db) : "out of memory");
-    sqlite3_busy_timeout(s->db, BUSY_MS);
-    if (set_up(s->db))
-        return why(reterr, store_error(s->db), "%s", sqlite3_errmsg(s->db));
-    return store_migrate(s->db, reterr);
+    if (sqlite3_open_v2(path, ret, SQLITE_OPEN_READWRITE, NULL))
+        return why(reterr, ERR_IO, "%s", *ret ? sqlite3_errmsg(*ret) : "out of memory");
+    sqlite3_busy_timeout(*ret, BUSY_MS);
+    if (set_up(*ret))
+        return why(reterr, store_error(*ret), "%s", sqlite3_errmsg(*ret));
+    return store_migrate(*ret, reterr);
 }
 
 /* Alone with the file SQLite needs no other one beside it, for which there is no room. */
@@ -350,7 +365,7 @@ static bool has_room_to_write(struct store *s)
         return true;
     sqlite3_close(s->db);
     s->db = NULL;
-    if (open_database(s, s->path, &reason))
+    if (store_open_database(s->path, &s->db, &reason))
         return open_cramped(s, s->path, &reason), false;
     s->cramped = false;
     return true;
@@ -381,7 +396,23 @@ bool store_has_room(struct store *s)
     return !store_trouble(s);
 }
 
-err_t store_open(const char *path, struct store **ret, struct why *reterr)
+/* Replaces the connection with one to a copy in memory. */
+static err_t move_to_memory(struct store *s)
+{
+    sqlite3 *file = s->db;
+    sqlite3_backup *copy =
+        sqlite3_open(":memory:", &s->db) ? NULL : sqlite3_backup_init(s->db, "main", file, "main");
+    int status = copy ? sqlite3_backup_step(copy, -1) : SQLITE_NOMEM;
+
+    (void)sqlite3_backup_finish(copy);
+    sqlite3_close(file);
+    store_set_text(&s->path, NULL);
+    if (status != SQLITE_DONE)
+        return why(&s->reason, ERR_IO, "cannot copy the database: %s", sqlite3_errstr(status));
+    return ERR_OK;
+}
+
+static err_t open_and_load(const char *path, bool is_copy, struct store **ret, struct why *reterr)
 {
     OWNED(store) s = mem_new(struct store);
     err_t e;
@@ -395,9 +426,11 @@ err_t store_open(const char *path, struct store **ret, struct why *reterr)
     s->identities = json_object();
     s->strays = json_object();
     s->opened_ms = clock_mono_ms();
-    e = open_database(s, path, &s->reason);
+    e = store_open_database(path, &s->db, &s->reason);
     if (e && e != ERR_BUSY && e != ERR_UNSUPPORTED && !has_room(path))
         e = open_cramped(s, path, &s->reason);
+    if (!e && is_copy)
+        e = move_to_memory(s);
     if (!e)
         each(s, "PRAGMA quick_check(1)", check_row);
     if (!e)
@@ -412,6 +445,16 @@ err_t store_open(const char *path, struct store **ret, struct why *reterr)
     *ret = s;
     s = NULL;
     return ERR_OK;
+}
+
+err_t store_open(const char *path, struct store **ret, struct why *reterr)
+{
+    return open_and_load(path, false, ret, reterr);
+}
+
+err_t store_open_copy(const char *path, struct store **ret, struct why *reterr)
+{
+    return open_and_load(path, true, ret, reterr);
 }
 
 struct store *store_free(struct store *s)
@@ -430,6 +473,8 @@ struct store *store_free(struct store *s)
     json_decref(s->identities);
     json_decref(s->strays);
     map_done(&s->nodes_by_name);
+    placement_discard(s);
+    publishing_free(s);
     sqlite3_close(s->db);
     mem_free(s->path);
     mem_free(s->held);
@@ -441,16 +486,46 @@ void store_begin(struct store *s)
 {
     INVARIANT(!s->in_transaction);
     s->in_transaction = true;
-    store_run(s, "BEGIN IMMEDIATE", "");
+    if (!s->is_batch_open)
+        store_run(s, "BEGIN IMMEDIATE", "");
+    s->is_batch_open = s->in_batch;
+}
+
+static void finish_transaction(struct store *s)
+{
+    if (s->publishing)
+        publishing_send(s);
+    store_run(s, "COMMIT", "");
+    if (s->publishing)
+        publishing_conclude(s);
+}
+
+void store_begin_batch(struct store *s)
+{
+    INVARIANT(!s->in_batch && !s->in_transaction);
+    s->in_batch = true;
+}
+
+err_t store_end_batch(struct store *s, struct why *reterr)
+{
+    INVARIANT(s->in_batch && !s->in_transaction);
+    if (s->is_batch_open)
+        finish_transaction(s);
+    s->in_batch = s->is_batch_open = false;
+    return s->failed ? why(reterr, s->failed, "%s", s->reason.text) : ERR_OK;
 }
 
 err_t store_commit(struct store *s, struct why *reterr)
 {
     INVARIANT(s->in_transaction);
+    /* The next leader starts its count of access changes at the stored revision. */
+    if (s->publishing && s->revision < s->access)
+        s->revision = s->access;
     /* `klammd token create` commits beside a running klammd: never back to an older number. */
     if (s->revision != s->stored_revision)
         store_run(s, "UPDATE counter SET value = max(value, ?) WHERE name = 'revision'", "i", s->revision);
-    store_run(s, "COMMIT", "");
+    if (!s->in_batch)
+        finish_transaction(s);
     s->stored_revision = s->revision;
     s->in_transaction = false;
     return s->failed ? why(reterr, s->failed, "%s", s->reason.text) : ERR_OK;

@@ -57,6 +57,7 @@ struct progress {
 
 struct cluster {
     struct list node;             /* in the store, oldest first */
+    struct store *store;
     char *arn, *name;
     char *uuid;                   /* the ARN's last part; names directories on nodes */
     char *kafka_id;               /* 22 characters, as Kafka's cluster.id */
@@ -102,6 +103,7 @@ struct process {
     enum process_kind kind;
     int32_t node_id;              /* Kafka's node.id */
     char *host;                   /* name of the node that it is placed on */
+    struct process *next_on_host; /* placement.h */
     char *zone, *subnet_id, *address;
     enum process_wanted wanted;
     int64_t revision;             /* of the last change of what is wanted */

@@ -14,11 +14,17 @@ struct sober {
     int64_t jumped_ms;
 };
 
+struct placement_index { /* placement.h */
+    bool is_built;
+    struct map first_by_host, clusters_by_uuid; /* only clusters that have processes */
+};
+
 struct store {
     sqlite3 *db; /* NULL: a fork, in memory alone */
     struct store *origin; /* of a fork: where what stays on disk is read */
     struct list clusters, operations, nodes, configurations;
     struct map nodes_by_name; /* asked for of every process again and again */
+    struct placement_index placement;
     json_t *resources, *identities; /* documents by id, and by kind and name */
     void (*identity_changed)(void *ctx, const char *kind, const char *name); /* identity_watch.h */
     void *identity_watcher;
@@ -32,6 +38,9 @@ struct store {
     struct sober sober;
     char *held;   /* store_hold; NULL: it is not */
     bool in_transaction;
+    bool in_batch, is_batch_open;  /* replica.h; open: SQLite's transaction has begun */
+    bool is_replica;
+    struct publishing *publishing; /* NULL unless this klammd leads others */
     char *path;   /* NULL: a fork */
     bool cramped; /* opened on a full disk, where SQLite can only read */
     err_t failed; /* the first failure since store_begin; never cleared: the store is broken */
@@ -40,6 +49,14 @@ struct store {
 
 /* Runs one statement; `types` has a letter per parameter: s text (NULL is null), i int64_t. */
 void store_run(struct store *s, const char *sql, const char *types, ...);
+
+/* Opens or creates the file, and migrates it. Close `*ret` even after a failure. */
+err_t store_open_database(const char *path, sqlite3 **ret, struct why *reterr);
+
+/* Before and after SQLite's commit, if there is a publisher. */
+void publishing_send(struct store *s);
+void publishing_conclude(struct store *s);
+void publishing_free(struct store *s);
 
 /* Events of what has become another since it was told (event.h), and what is told from here on. */
 void event_cluster(struct store *s, const struct cluster *c);
@@ -58,6 +75,8 @@ void event_told_scaling(struct cluster *c);
 void event_told_rebalance(struct cluster *c);
 void event_told_process(struct process *p);
 void event_told_operation(struct operation *o);
+
+void placement_discard(struct store *s);
 
 /* Off their lists, and freed. */
 void cluster_forget(struct cluster *c);

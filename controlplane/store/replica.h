@@ -1,0 +1,83 @@
+/* replica - the store's database as one of several copies that etcd keeps equal (controlplane/ha).
+ *
+ * The leader opens the store as usual, and store_publish_to makes each commit conditional on a callback. A
+ * standby does not load the store. It opens the file as a `struct replica`, and applies the leader's changes.
+ * Either way the file records its position in the same transaction as the rows. */
+#ifndef KLAMM_CONTROLPLANE_STORE_REPLICA_H
+#define KLAMM_CONTROLPLANE_STORE_REPLICA_H
+
+#include "controlplane/store/store.h"
+#include "controlplane/store/tables.h"
+
+/* The dataset of a file that has joined, but has no rows yet. */
+enum { REPLICA_EMPTY = -1 };
+
+struct replica_position {
+    int64_t dataset;  /* identifies one import into etcd; 0: the file belongs to a single klammd */
+    int64_t sequence; /* the number of commits since the import */
+    int64_t commit;   /* the random ID of the last one */
+};
+
+/* --- the leader --- */
+
+struct store_publisher {
+    /* Makes `changes` durable elsewhere, and returns the position after them. An error breaks the store. */
+    err_t (*publish)(void *ctx, struct slice changes, struct replica_position *ret, struct why *reterr);
+    /* The changes were published, but could not be committed to the file. */
+    void (*diverged)(void *ctx, const char *reason);
+    void *ctx;
+};
+
+err_t store_publish_to(struct store *s, const struct store_publisher *p, struct why *reterr);
+/* Whether the file was one of several copies when it was opened. */
+bool store_is_replica(const struct store *s);
+/* In the open transaction, makes the file that of a single klammd. */
+void store_forget_replicas(struct store *s);
+/* As store_open, but loads a copy in memory, which is never written back. */
+err_t store_open_copy(const char *path, struct store **ret, struct why *reterr);
+
+/* All transactions between these two calls become one, so that none is committed without the others. Nothing
+ * may be reported as done before store_end_batch, which fails as store_commit does. */
+void store_begin_batch(struct store *s);
+bool store_batch_has_changes(const struct store *s);
+err_t store_end_batch(struct store *s, struct why *reterr);
+
+/* --- a standby --- */
+
+struct replica;
+
+/* Whether the file system of `path` has room for a commit. */
+bool store_disk_has_room(const char *path);
+
+/* Creates the file if it is missing, and migrates it. Errors are those of store_open. */
+err_t replica_open(const char *path, struct replica **ret, struct why *reterr);
+/* Rolls an open transaction back. NULL is accepted. */
+struct replica *replica_free(struct replica *r);
+DEFINE_OWNED(replica)
+
+struct replica_position replica_get_position(const struct replica *r);
+/* For reading, and for writing between replica_begin and replica_commit. */
+struct tables *replica_get_tables(struct replica *r);
+
+err_t replica_begin(struct replica *r, struct why *reterr);
+err_t replica_commit(struct replica *r, const struct replica_position *position, struct why *reterr);
+void replica_roll_back(struct replica *r);
+/* Writes a copy of the database to `path`, replacing an earlier one. */
+err_t replica_save_copy(struct replica *r, const char *path, struct why *reterr);
+
+/* --- what only replicas store --- */
+
+#define SHARED_AUTHORITY "authority" /* fleet/security/shared_ca.h */
+
+/* Texts that every klammd needs outside the store. Reading returns NULL if there is none; the caller frees.
+ */
+void store_put_shared(struct store *s, const char *name, const char *text);
+char *store_read_shared(struct store *s, const char *name);
+char *replica_read_shared(struct replica *r, const char *name);
+
+/* The results of recent calls. Putting one also deletes those that have expired. */
+void store_put_receipt(struct store *s, const char *id, const char *text, int64_t now_ms,
+                       int64_t lifetime_ms);
+char *store_read_receipt(struct store *s, const char *id);
+
+#endif
