@@ -180,7 +180,8 @@ void http_wake(struct http_client *c)
 
 static bool stopped(const struct http_call *call)
 {
-    return call->stop && atomic_load(call->stop);
+    return (call->stop && atomic_load(call->stop)) ||
+           (call->moves && atomic_load(call->moves) != call->moves_seen);
 }
 
 /* What curl_easy_perform does, but it can be woken. */

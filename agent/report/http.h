@@ -20,6 +20,8 @@ struct http_call {
     const char *key_file, *certificate_file; /* NULL: none */
     long timeout_s;
     const atomic_bool *stop; /* NULL, or: break off when it becomes true (and http_wake is called) */
+    const atomic_uint *moves; /* NULL, or: break off likewise when it differs from `moves_seen` */
+    unsigned moves_seen;
     unsigned identity;       /* another one than the last call's: the files have changed, connect anew */
 };
 

@@ -60,7 +60,7 @@ static err_t call(struct http_client *client, const struct join_options *o, stru
     struct http_call call = { .url = url, .ca_file = ca_file, .timeout_s = JOIN_TIMEOUT_S };
     err_t e = http_post(client, &call, body, ret_status, ret, reterr);
 
-    if (e)
+    if (e || *ret_status == 503)
         (void)servers_failed(servers, at);
     return e;
 }

@@ -7,12 +7,14 @@
 #include <time.h>
 
 #include "agent/report/http.h"
+#include "agent/report/leader_watch.h"
 #include "agent/report/link_identities.h"
 #include "agent/report/lookout.h"
 #include "agent/report/pki.h"
 #include "agent/report/revocations.h"
 #include "agent/report/servers.h"
 #include "api/agent/admin.h"
+#include "api/agent/leader.h"
 #include "api/agent/messages.h"
 #include "common/clock.h"
 #include "common/log.h"
@@ -32,6 +34,8 @@ struct link {
     struct link_options o;
     struct servers *servers;
     struct lookout *lookout;
+    struct leader_watch *watch; /* of the poller; NULL until a klammd reports a term */
+    atomic_uint moves;          /* counts the moves to a new leader, which end all calls and pauses */
     char *ca, *key, *certificate;
     pthread_t poller, reporter;
     struct http_client *poll, *post; /* of the two threads */
@@ -71,8 +75,8 @@ static struct timespec in_ms(int64_t ms)
     return at;
 }
 
-/* Sleeps, or until the link stops. */
-static void wait_a_while(struct link *l, int64_t *ms)
+/* Sleeps, or until the link stops, or there have been more than `moves`. */
+static void wait_a_while(struct link *l, unsigned moves, int64_t *ms)
 {
     struct timespec until;
     uint8_t jitter;
@@ -83,8 +87,23 @@ static void wait_a_while(struct link *l, int64_t *ms)
         *ms = WAIT_MS_MAX;
     until = in_ms(*ms + *ms * jitter / 1024);
     pthread_mutex_lock(&l->lock);
-    while (!atomic_load(&l->stop) && pthread_cond_timedwait(&l->changed, &l->lock, &until) != ETIMEDOUT)
+    while (!atomic_load(&l->stop) && atomic_load(&l->moves) == moves &&
+           pthread_cond_timedwait(&l->changed, &l->lock, &until) != ETIMEDOUT)
         ;
+    pthread_mutex_unlock(&l->lock);
+    if (atomic_load(&l->moves) != moves)
+        *ms = 0;
+}
+
+static void move_to_leader(void *ctx)
+{
+    struct link *l = ctx;
+
+    pthread_mutex_lock(&l->lock);
+    atomic_fetch_add(&l->moves, 1);
+    pthread_cond_broadcast(&l->changed);
+    http_wake(l->poll);
+    http_wake(l->post);
     pthread_mutex_unlock(&l->lock);
 }
 
@@ -92,6 +111,20 @@ static struct http_call call_of(struct link *l, const char *url, long timeout_s)
 {
     return (struct http_call){ .url = url, .ca_file = l->ca, .key_file = l->key,
                                .certificate_file = l->certificate, .timeout_s = timeout_s, .stop = &l->stop };
+}
+
+/* Returns a call to the current server, which a move breaks off. The caller frees `*ret_url`. */
+static struct http_call call_current(struct link *l, const char *path, long timeout_s, char **ret_url,
+                                     unsigned *ret_at)
+{
+    unsigned moves = atomic_load(&l->moves); /* first, so that no move is missed */
+    struct http_call call;
+
+    *ret_url = servers_url(l->servers, path, ret_at);
+    call = call_of(l, *ret_url, timeout_s);
+    call.moves = &l->moves;
+    call.moves_seen = moves;
+    return call;
 }
 
 /* On the loop's thread. */
@@ -204,8 +237,8 @@ static err_t post(struct link *l, struct http_client *c, const char *path, const
                   struct why *reterr)
 {
     unsigned at;
-    OWNED_MEM char *url = servers_url(l->servers, path, &at);
-    struct http_call call = call_of(l, url, REPORT_TIMEOUT_S);
+    OWNED_MEM char *url = NULL;
+    struct http_call call = call_current(l, path, REPORT_TIMEOUT_S, &url, &at);
     long status;
     err_t e;
 
@@ -220,8 +253,8 @@ err_t link_post(struct link *l, struct http_client *c, const atomic_bool *stop, 
                 json_t *body, long *ret_status, json_t **ret, struct why *reterr)
 {
     unsigned at;
-    OWNED_MEM char *url = servers_url(l->servers, path, &at);
-    struct http_call call = call_of(l, url, REPORT_TIMEOUT_S);
+    OWNED_MEM char *url = NULL;
+    struct http_call call = call_current(l, path, REPORT_TIMEOUT_S, &url, &at);
 
     call.stop = stop;
     call.identity = atomic_load(&l->identity);
@@ -285,8 +318,8 @@ static void hang_up(struct link *l, struct http_client *c)
 static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret_status, struct why *reterr)
 {
     unsigned at;
-    OWNED_MEM char *url = servers_url(l->servers, "/agent/v1/poll", &at);
-    struct http_call call = call_of(l, url, AGENT_POLL_MS / 1000 + 15);
+    OWNED_MEM char *url = NULL;
+    struct http_call call = call_current(l, "/agent/v1/poll", AGENT_POLL_MS / 1000 + 15, &url, &at);
     json_t *body = json_pack("{s:I, s:s, s:s, s:s, s:b, s:b, s:b}", "revision", (json_int_t)revision,
                              "instance", l->instance, "installation", l->o.installation, "zone", l->o.zone,
                              "proves", 1, "examines", 1, "transfers", 1);
@@ -311,12 +344,18 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     call.identity = atomic_load(&l->identity);
     e = http_post(l->poll, &call, body, ret_status, ret, reterr);
     json_decref(body);
+    if (!e && *ret_status == LEADER_STATUS_ELSEWHERE && servers_follow_leader(l->servers, *ret)) {
+        move_to_leader(l);
+        return ERR_CLOSED;
+    }
     if (!e && *ret_status != AGENT_STATUS_REMOVED &&
         (*ret_status != 200 || !json_is_integer(json_object_get(*ret, "revision"))))
         e = why(reterr, ERR_INVALID, "klammd returned HTTP status %ld", *ret_status);
     if (!e && !servers_heard(l->servers, *ret))
         e = why(reterr, ERR_STALE,
-                "the klammd at %s has been replaced by another klammd that was restored from a backup", url);
+                "the klammd at %s has been replaced by a new leader, or by another klammd that was restored "
+                "from a backup",
+                url);
     if (e == ERR_OK || e == ERR_CLOSED)
         return e;
     if (servers_failed(l->servers, at) || e == ERR_STALE)
@@ -377,6 +416,14 @@ static void follow_rotation(struct link *l, const json_t *trust)
         log_event(LOG_WARN, "ca_rotation_failing", "reason=\"%s\"", reason.text);
 }
 
+static void watch_for_new_leaders(struct link *l)
+{
+    struct http_call call = call_of(l, NULL, 0);
+
+    if (!l->watch && servers_get_term(l->servers))
+        l->watch = leader_watch_start(l->servers, &call, move_to_leader, l);
+}
+
 static void *poll_for_ever(void *ctx)
 {
     struct link *l = ctx;
@@ -389,6 +436,7 @@ static void *poll_for_ever(void *ctx)
     while (!atomic_load(&l->stop)) {
         json_t *answer = NULL;
         struct why reason = { "" };
+        unsigned moves = atomic_load(&l->moves);
         long status;
         err_t e;
 
@@ -398,7 +446,7 @@ static void *poll_for_ever(void *ctx)
         }
         changes = servers_changes(l->servers);
         e = poll_once(l, revision, &answer, &status, &reason);
-
+        watch_for_new_leaders(l);
         if (!e && status == AGENT_STATUS_REMOVED) {
             give(l, answer, true);
             break;
@@ -415,7 +463,7 @@ static void *poll_for_ever(void *ctx)
         note(&failing, e && e != ERR_CLOSED, "poll_failing", reason.text);
         if (e) {
             json_decref(answer);
-            wait_a_while(l, &wait_ms);
+            wait_a_while(l, moves, &wait_ms);
             continue;
         }
         wait_ms = 0;
@@ -424,6 +472,7 @@ static void *poll_for_ever(void *ctx)
         follow_rotation(l, json_object_get(answer, "trust"));
         give_and_report(l, answer);
     }
+    leader_watch_stop(l->watch);
     json_decref(l->revocations);
     return NULL;
 }
@@ -458,11 +507,12 @@ static void renew_when_due(struct link *l, bool *failing)
 static void send_report(struct link *l, struct taken *t, int64_t *wait_ms, bool *failing)
 {
     struct why reason = { "" };
+    unsigned moves = atomic_load(&l->moves);
     err_t e = post_report(l, l->post, t, &reason);
 
     note(failing, e && e != ERR_CLOSED, "report_failing", reason.text);
     if (e)
-        wait_a_while(l, wait_ms);
+        wait_a_while(l, moves, wait_ms);
     else
         *wait_ms = 0;
 }

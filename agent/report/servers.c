@@ -20,6 +20,7 @@ struct servers {
     unsigned at, changes; /* the current one; counts its changes */
     json_t *told;         /* by klammd: the others, as it said them */
     char *generation;     /* the highest, or NULL: none was heard of */
+    int64_t term;         /* the highest in that generation; not saved */
 };
 
 static bool knows(const struct servers *s, struct str url)
@@ -200,10 +201,17 @@ bool servers_heard(struct servers *s, const json_t *answer)
     const char *generation = generation_in(answer);
     const json_t *urls = json_object_get(answer, "urls"); /* an older klammd says none */
     int64_t number = generation_number(generation), known;
+    int64_t term = json_integer_value(json_object_get(answer, "term"));
     bool others, news;
 
     pthread_mutex_lock(&s->lock);
     known = generation_number(s->generation);
+    if (number == known && term && term < s->term) {
+        pthread_mutex_unlock(&s->lock);
+        return false;
+    }
+    if (number >= known && urls)
+        s->term = term;
     others = number >= known && json_array_size(urls) <= SERVERS_MAX && urls && !json_equal(urls, s->told);
     if (others)
         change_urls(s, urls);
@@ -216,4 +224,51 @@ bool servers_heard(struct servers *s, const json_t *answer)
         save(s);
     pthread_mutex_unlock(&s->lock);
     return number >= known;
+}
+
+int64_t servers_get_term(struct servers *s)
+{
+    int64_t term;
+
+    pthread_mutex_lock(&s->lock);
+    term = s->term;
+    pthread_mutex_unlock(&s->lock);
+    return term;
+}
+
+bool servers_follow_leader(struct servers *s, const json_t *hint)
+{
+    const char *leader = json_string_value(json_object_get(hint, "leader"));
+    int64_t term = json_integer_value(json_object_get(hint, "term"));
+    unsigned before;
+    bool has_moved;
+
+    pthread_mutex_lock(&s->lock);
+    before = s->at;
+    /* Only once per term, because this node may reach the leader only at another URL. */
+    if (leader && term > s->term && add(s, str_of(leader))) {
+        s->term = term;
+        for (unsigned i = 0; i < s->n; i++)
+            if (strcmp(s->urls[i], leader) == 0)
+                s->at = i;
+    }
+    has_moved = s->at != before;
+    s->changes += has_moved;
+    pthread_mutex_unlock(&s->lock);
+    return has_moved;
+}
+
+char *servers_pick_listed(struct servers *s, unsigned turn, const char *path)
+{
+    char *url = NULL;
+
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0, n = json_array_size(s->told); !url && i < n; i++) {
+        const char *member = json_string_value(json_array_get(s->told, (turn + i) % n));
+
+        if (member && strncmp(member, "https://", 8) == 0)
+            url = mem_printf("%s%s", member, path);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return url;
 }

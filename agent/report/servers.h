@@ -45,4 +45,14 @@ void servers_tell(struct servers *s, json_t *body);
  */
 bool servers_heard(struct servers *s, const json_t *answer);
 
+/* The rest is for replicated klammds (api/agent/leader.h). Returns the highest term, or 0 for a single
+ * klammd. */
+int64_t servers_get_term(struct servers *s);
+/* Makes the leader that {leader, term} names the current server, if its term is new. Returns whether that
+ * changed the current server. */
+bool servers_follow_leader(struct servers *s, const json_t *hint);
+/* Returns one of the servers that klammd has listed, chosen by `turn`, with `path`; NULL if there is
+ * none. The caller frees it. */
+char *servers_pick_listed(struct servers *s, unsigned turn, const char *path);
+
 #endif

@@ -116,6 +116,30 @@ static void a_klammd_of_a_lower_generation_does_not_count(void **state)
     servers_free(s);
 }
 
+static bool follow(struct servers *s, const char *leader, int term)
+{
+    json_auto_t *hint = json_pack("{s:s, s:i}", "leader", leader, "term", term);
+
+    return servers_follow_leader(s, hint);
+}
+
+static void a_former_leader_does_not_count(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+    OWNED(servers) s = open_servers(dir, "https://a:1");
+
+    (void)state;
+    assert_true(hear(s, "{\"urls\": [\"https://a:1\", \"https://b:1\"], \"term\": 5}"));
+    assert_false(follow(s, "https://b:1", 5));
+    assert_true(follow(s, "https://b:1", 6));
+    expect_current(s, "https://b:1");
+    assert_false(hear(s, "{\"urls\": [], \"term\": 5}"));
+    assert_true(follow(s, "https://c:1", 7)); /* it joined while this agent was not listening */
+    expect_current(s, "https://c:1");
+    assert_true(hear(s, "{\"urls\": []}")); /* it runs alone again */
+    assert_int_equal(servers_get_term(s), 0);
+}
+
 TEST_MAIN(TEST(the_next_one_has_its_turn_once_a_failure), TEST(what_is_no_url_is_refused),
           TEST(what_klammd_has_told_is_known_after_a_start),
-          TEST(a_klammd_of_a_lower_generation_does_not_count))
+          TEST(a_klammd_of_a_lower_generation_does_not_count), TEST(a_former_leader_does_not_count))
