@@ -29,7 +29,8 @@ done
 "$build/klamm" completion bash >"$to/share/bash-completion/completions/klamm"
 "$build/klamm" completion zsh >"$to/$zsh/_klamm"
 install -D -m 644 -t "$to/share/klamm/monitoring" monitoring/* docs/guides/runbook.md
-for unit in scripts/systemd/*.service; do
+install -D -m 755 scripts/etcd-files.sh "$to/share/klamm/etcd-files"
+for unit in scripts/systemd/*.service scripts/systemd/*.timer; do
     sed "$debian; s|@bin@|$3/bin|g" "$unit" >"$units/${unit##*/}"
 done
 echo "installed the programs, manual pages, shell completion and systemd units in $to"

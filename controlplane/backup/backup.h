@@ -26,6 +26,7 @@ struct restore_options {
     const char *file;
     const char *config_file; /* made when it is not there; NULL: only the data is restored */
     const char *data_dir;    /* NULL: as klammd.yaml has it */
+    const char *listen;      /* ADDRESS[:PORT] for klammd.yaml; NULL: as it has it */
     bool undo_revocations;   /* also restores access that was revoked after the backup */
 };
 

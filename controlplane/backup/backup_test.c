@@ -89,7 +89,7 @@ static err_t restore_to(struct fs *fs, const char *dir, const char *to, const ch
 {
     OWNED_MEM char *file = mem_printf("%s/backup", dir);
     OWNED_MEM char *config = mem_printf("%s/klammd.yaml", to);
-    struct restore_options o = { fs, file, data_dir ? NULL : config, data_dir, false };
+    struct restore_options o = { fs, file, data_dir ? NULL : config, data_dir, NULL, false };
     OWNED(sealed_reader) r = NULL;
 
     assert_ok(sealed_open(file, &r, reterr));

@@ -12,7 +12,8 @@
 static int usage(FILE *to)
 {
     fputs("usage: klammd backup FILE --config klammd.yaml [--passphrase-file FILE]\n"
-          "       klammd restore FILE --config klammd.yaml [--data-dir DIR] [--passphrase-file FILE]\n"
+          "       klammd restore FILE --config klammd.yaml [--listen ADDRESS[:PORT]] [--data-dir DIR]\n"
+          "                      [--passphrase-file FILE]\n"
           "       klammd restore FILE --data-dir DIR [--passphrase-file FILE]\n"
           "restore --undo-revocations also restores access that was revoked after the backup.\n",
           to);
@@ -32,6 +33,7 @@ static bool parse(int argc, char **argv, struct arguments *ret)
         { "data-dir", required_argument, NULL, 'd' },
         { "passphrase-file", required_argument, NULL, 'p' },
         { "undo-revocations", no_argument, NULL, 'u' },
+        { "listen", required_argument, NULL, 'l' },
         { "help", no_argument, NULL, 'h' },
         { 0 },
     };
@@ -45,6 +47,8 @@ static bool parse(int argc, char **argv, struct arguments *ret)
             ret->o.data_dir = optarg;
         else if (c == 'u' && ret->restores)
             ret->o.undo_revocations = true;
+        else if (c == 'l' && ret->restores)
+            ret->o.listen = optarg;
         else if (c == 'p')
             ret->passphrase_file = optarg;
         else if (c == 'h')
@@ -53,7 +57,7 @@ static bool parse(int argc, char **argv, struct arguments *ret)
             return false;
     }
     ret->o.file = optind == argc - 1 ? argv[optind] : NULL;
-    return ret->o.file && *ret->o.file && (ret->o.config_file || ret->o.data_dir);
+    return ret->o.file && *ret->o.file && (ret->o.config_file || (ret->o.data_dir && !ret->o.listen));
 }
 
 /* What is wrong with the file is said before anybody is asked for a passphrase. */

@@ -12,7 +12,8 @@
 #include "common/yaml.h"
 #include "controlplane/backup/contents.h"
 #include "controlplane/backup/sealed.h"
-#include "controlplane/config/config.h"
+#include "controlplane/config/admin_env.h"
+#include "controlplane/config/edit.h"
 #include "controlplane/config/owner.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/lock.h"
@@ -27,6 +28,8 @@ struct restore {
     struct contents contents;
     json_t *yaml;    /* klammd.yaml: the one that is there, or the backup's */
     bool has_config; /* it is there */
+    struct buf edited; /* its new text; empty: it needs no change */
+    bool has_new_env;  /* admin.env was written */
     char *data_dir, *draft;
     char **made;             /* outside of data_dir: taken back when the restore fails */
     unsigned made_n, kept_n; /* secrets that are there and others than in the backup */
@@ -66,6 +69,27 @@ static err_t parse_config(struct restore *r, struct why *reterr)
     if (!e)
         r->data_dir = r->o->data_dir ? mem_strdup(r->o->data_dir) : config_path_from(r->o->config_file, dir);
     return e;
+}
+
+/* A restored klammd runs alone, because the data in etcd does not continue from the backup. */
+static err_t edit_config(struct restore *r, struct why *reterr)
+{
+    const struct restore_options *o = r->o;
+    err_t e = ERR_OK;
+
+    if (!o->config_file || (!o->listen && !json_object_get(r->yaml, "etcd")))
+        return ERR_OK;
+    if (r->has_config) {
+        e = fs_read_all(fs_posix(), o->config_file, YAML_BYTES_MAX, &r->edited);
+    } else {
+        const struct contents_file *f = contents_find(&r->contents, CONTENTS_CONFIG);
+
+        buf_put(&r->edited, f->text.p, f->text.n);
+    }
+    if (e)
+        return why(reterr, e, "%s: %s", o->config_file, fs_error_text(e));
+    e = config_edit(&r->edited, "etcd", NULL, reterr);
+    return e || !o->listen ? e : config_edit_listeners(&r->edited, o->listen, reterr);
 }
 
 static struct str trimmed(const struct buf *b)
@@ -269,6 +293,29 @@ static err_t put_config(struct restore *r, struct why *reterr)
     return e || r->has_config || !f ? e : put_beside(r, r->o->config_file, f, 0644, reterr);
 }
 
+static err_t draft_config(struct restore *r, struct why *reterr)
+{
+    OWNED(config) c = NULL;
+    err_t e = config_write_draft(r->o->config_file, &r->edited, &c, reterr);
+
+    if (!e && r->o->listen)
+        e = config_check_listener(&c->rest, reterr);
+    if (!e && r->o->listen)
+        e = config_check_listener(&c->agents, reterr);
+    return e;
+}
+
+/* A configuration that does not load yet, for lack of a file that backups leave out, gets none. */
+static void write_admin_env(struct restore *r)
+{
+    OWNED_MEM char *path = admin_env_name(r->o->config_file);
+    OWNED(config) c = NULL;
+    struct why reason;
+
+    r->has_new_env = (!fs_exists(path) || r->o->listen) && !config_load(r->o->config_file, &c, &reason) &&
+                     !admin_env_write(r->o->config_file, c, &reason);
+}
+
 /* The store last: where it is, all else is. */
 static err_t move_in(struct restore *r, struct why *reterr)
 {
@@ -329,6 +376,11 @@ static char *say(const struct restore *r)
     if (config)
         buf_printf(&b, "  configuration: %s%s\n", config,
                    r->has_config ? " (the existing file was kept)" : "");
+    if (config && json_object_get(r->yaml, "etcd"))
+        buf_put_text(
+            &b, "  removed the etcd section: this klammd runs alone until `klammd etcd convert --replace`\n");
+    if (r->has_new_env)
+        buf_put_text(&b, "  administrator's credentials: admin.env, beside the configuration\n");
     if (r->kept_n)
         buf_printf(&b, "  secret files not restored because a different version already exists: %u\n",
                    r->kept_n);
@@ -338,6 +390,7 @@ static char *say(const struct restore *r)
         "  1. If the old klammd is still running, stop it permanently. Agents accept instructions only\n"
         "     from the most recently restored klammd.\n"
         "  2. Check that rest.listen and agents.listen in klammd.yaml are addresses of this machine.\n"
+        "     restore --listen sets both, and the endpoint in admin.env.\n"
         "  3. Start klammd: klammd --config %s\n"
         "  4. Point klammd's DNS name at this machine. For agents that use an IP address instead, set\n"
         "     --server to the new address.\n"
@@ -371,6 +424,8 @@ static err_t restore(struct restore *r, struct why *reterr)
         return why(reterr, e, "%s: %s", r->o->file, reason.text);
     e = parse_config(r, reterr);
     if (!e)
+        e = edit_config(r, reterr);
+    if (!e)
         e = check_target(r, reterr);
     if (!e)
         e = own_data_dir(r, reterr);
@@ -383,10 +438,18 @@ static err_t restore(struct restore *r, struct why *reterr)
     e = write_draft(r, reterr);
     if (!e)
         e = put_config(r, reterr);
+    if (!e && r->edited.n)
+        e = draft_config(r, reterr);
+    if (!e && r->edited.n)
+        e = config_adopt_draft(r->o->config_file, reterr);
     if (!e)
         e = move_in(r, reterr);
+    if (e && r->edited.n)
+        config_discard_draft(r->o->config_file);
     if (e)
         take_back(r);
+    else if (r->o->config_file)
+        write_admin_env(r);
     (void)fs_remove_tree(r->o->fs, r->draft);
     close(lock);
     return e;
@@ -405,6 +468,7 @@ err_t backup_restore(struct sealed_reader *from, const struct restore_options *o
     mem_free(r.made);
     mem_free(r.data_dir);
     mem_free(r.draft);
+    buf_done(&r.edited);
     json_decref(r.yaml);
     contents_done(&r.contents);
     return e;

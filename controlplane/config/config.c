@@ -559,7 +559,7 @@ static err_t read_all(struct config *c, const char *path, const json_t *root, st
                                         "encryption_at_rest", "metrics", "logs",
                                         "names",    "audit_log", "networks",    "client_domain",
                                         "brokers",  "read_records", "default_client_broker", "webhooks",
-                                        "produce_records", "serverless", "object_store",
+                                        "produce_records", "serverless", "object_store", "etcd",
                                         "strict_permissions", "enforce_security_groups", NULL };
     const json_t *credentials = json_object_get(root, "credentials");
     OWNED_MEM char *data_dir = NULL;
@@ -638,6 +638,10 @@ err_t config_load(const char *path, struct config **ret, struct why *reterr)
         e = serverless_policy_read(json_object_get(root, "serverless"), &c->serverless, &reason);
     if (!e)
         e = objects_config_read(&c->objects, json_object_get(root, "object_store"), path, &reason);
+    if (!e)
+        e = etcd_config_read(&c->etcd, json_object_get(root, "etcd"), path, &reason);
+    if (!e)
+        c->shared_settings = etcd_config_print_shared(root);
     json_decref(root);
     if (e)
         return why(reterr, e, "%s: %s", path, reason.text);
@@ -669,6 +673,8 @@ struct config *config_free(struct config *c)
     }
     webhooks_done(&c->webhooks);
     objects_config_done(&c->objects);
+    etcd_config_done(&c->etcd);
+    mem_free(c->shared_settings);
     mem_free(c->domain);
     mem_free(c->names_dir);
     mem_free(c->client_domain);

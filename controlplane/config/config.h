@@ -11,6 +11,7 @@
 #include "common/mem.h"
 #include "common/slice.h"
 #include "controlplane/config/address_ranges.h"
+#include "controlplane/config/etcd.h"
 #include "controlplane/config/objects.h"
 #include "controlplane/config/serverless.h"
 #include "controlplane/config/webhooks.h"
@@ -100,6 +101,8 @@ struct config {
     struct webhooks webhooks;
     struct serverless_policy serverless;
     struct objects_config objects;
+    struct etcd_config etcd;
+    char *shared_settings; /* as JSON: those that must be equal among replicated klammds */
     int64_t certificate_lifetime_s; /* of an agent's certificate */
     int64_t lost_after_s; /* an agent that is away so long does not come back by itself; 0: never */
     int64_t metrics_bytes_max; /* the size limit of metrics.db */

@@ -6,14 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "common/cidr.h"
 #include "common/fs.h"
 #include "common/rng.h"
 #include "common/service.h"
-#include "controlplane/config/config.h"
+#include "controlplane/config/admin_env.h"
+#include "controlplane/config/edit.h"
+#include "controlplane/config/names.h"
 #include "controlplane/config/owner.h"
 
 #define SERVICE "klammd.service"
@@ -27,7 +28,7 @@
 enum { PORT = 8443, KEY_ID_RANDOM = 16, SECRET_LENGTH = 40, VPC_BITS = 16 };
 
 struct first {
-    const char *listen, *region, *account_id, *config, *data_dir;
+    const char *listen, *region, *account_id, *config, *data_dir, *name;
     const char *subnets[CONFIG_SUBNETS_MAX]; /* "ZONE=CIDR" */
     unsigned subnets_n, zones_n;             /* zones_n: of --zone */
     bool no_start, has_region;
@@ -46,6 +47,7 @@ static int usage(FILE *to)
           "With --zone, brokers use the IP address of their node. With --subnet, each broker gets its own\n"
           "address in the subnet of its zone. With neither, the zones are NAMEa, NAMEb and NAMEc, as in\n"
           "AWS, and brokers use the IP address of their node.\n\n"
+          "  --name DNS-NAME    a name that you can point at another machine if you restore klammd there\n"
           "  --region NAME      default: us-east-1\n"
           "  --account-id ID    the 12-digit account ID in ARNs; default: 123456789012\n"
           "  --config FILE      default: " SERVICE_CONFIG "\n"
@@ -75,19 +77,14 @@ static err_t parse_listen(struct first *o, struct why *reterr)
  * written. */
 static err_t check_port(const char *host, uint16_t port, struct why *reterr)
 {
-    struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons(port) };
-    const int on = 1;
-    int fd, error;
+    struct address a = { .port = port };
+    struct in_addr parsed;
 
-    if (inet_pton(AF_INET, host, &a.sin_addr) != 1)
+    if (inet_pton(AF_INET, host, &parsed) != 1)
         return why(reterr, ERR_INVALID, "--listen: '%.64s' must be an IPv4 address of this machine",
                    host);
-    fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    error = bind(fd, (const struct sockaddr *)&a, sizeof(a)) ? errno : 0;
-    (void)close(fd);
-    return error ? why(reterr, ERR_INVALID, "--listen: %s:%u: %s", host, port, strerror(error))
-                 : ERR_OK;
+    (void)snprintf(a.host, sizeof(a.host), "%s", host);
+    return config_check_listener(&a, reterr);
 }
 
 /* The network of --subnet ZONE=CIDR. */
@@ -176,11 +173,11 @@ static err_t put_yaml(const struct first *o, struct buf *ret, struct why *reterr
         "  listen: %s:%d\n"
         "  # loopback_http: 127.0.0.1:8080 # without TLS, for tools on this machine and Prometheus\n"
         "agents:\n"
-        "  listen: %s:%d\n"
-        "vpc:\n"
-        "  id: vpc-1\n"
-        "  cidr: ",
+        "  listen: %s:%d\n",
         o->data_dir, o->region, o->account_id, o->host, o->port, o->host, o->port + 1);
+    if (o->name)
+        buf_printf(ret, "  urls: [\"https://%s:%d\"]\nnames: [%s]\n", o->name, o->port + 1, o->name);
+    buf_put_text(ret, "vpc:\n  id: vpc-1\n  cidr: ");
     e = put_vpc(o, ret, reterr);
     buf_put_text(ret, "\n  security_group: sg-1\n  subnets:\n");
     if (!e)
@@ -232,40 +229,18 @@ static void remove_secret(const struct first *o)
     (void)fs_unlink(fs_posix(), path);
 }
 
-static err_t write_env(const struct first *o, struct why *reterr)
-{
-    const char *host = strcmp(o->host, "0.0.0.0") == 0 ? "127.0.0.1" : o->host;
-    OWNED_BUF env = { 0 };
-
-    buf_printf(
-        &env,
-        "# Administrator credentials for klamm and the AWS tools. In a root shell, run: . %sadmin.env\n"
-        "export KLAMM_ENDPOINT=https://%s:%d AWS_ENDPOINT_URL=https://%s:%d\n"
-        "export AWS_CA_BUNDLE=%s/pki/ca.crt AWS_REGION=%s AWS_DEFAULT_REGION=%s\n"
-        "export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n"
-        "unset AWS_PROFILE AWS_SESSION_TOKEN\n",
-        o->dir, host, o->port, host, o->port, o->data_dir, o->region, o->region, o->key_id, o->secret);
-    return write_file(o, "admin.env", &env, 0600, reterr);
-}
-
 /* Read as klammd will read it, before it is klammd.yaml. */
-static err_t write_config(const struct first *o, struct why *reterr)
+static err_t write_config(const struct first *o, struct config **ret, struct why *reterr)
 {
-    OWNED_MEM char *draft = mem_printf("%s.new", o->config);
     OWNED_BUF yaml = { 0 };
-    OWNED(config) read = NULL;
     err_t e = put_yaml(o, &yaml, reterr);
 
+    if (!e)
+        e = config_write_draft(o->config, &yaml, ret, reterr);
+    if (!e)
+        e = config_adopt_draft(o->config, reterr);
     if (e)
-        return e;
-    e = fs_replace(fs_posix(), draft, buf_slice(&yaml), 0644);
-    if (e)
-        return why(reterr, e, "%s: %s", draft, err_text(e));
-    e = config_load(draft, &read, reterr);
-    if (!e && fs_rename(fs_posix(), draft, o->config))
-        e = why(reterr, ERR_IO, "%s: %s", o->config, strerror(errno));
-    if (e)
-        (void)fs_unlink(fs_posix(), draft);
+        config_discard_draft(o->config);
     return e;
 }
 
@@ -281,8 +256,11 @@ static err_t make_data_dir(const struct first *o, struct why *reterr)
 
 static err_t init(struct first *o, struct why *reterr)
 {
+    OWNED(config) written = NULL;
     err_t e = parse_listen(o, reterr);
 
+    if (!e && o->name && (!name_is_good(o->name) || strpbrk(o->name, "*:")))
+        e = why(reterr, ERR_INVALID, "--name: '%.100s' must be a DNS name, without a port", o->name);
     if (fs_exists(o->config))
         return why(reterr, ERR_EXISTS, "%s already exists; edit it, or move it elsewhere and retry",
                    o->config);
@@ -296,10 +274,10 @@ static err_t init(struct first *o, struct why *reterr)
     if (!e)
         e = make_data_dir(o, reterr);
     if (!e)
-        e = write_config(o, reterr);
+        e = write_config(o, &written, reterr);
     if (e)
         remove_secret(o);
-    return e ? e : write_env(o, reterr);
+    return e ? e : admin_env_write(o->config, written, reterr);
 }
 
 /* Zone names that the user gave are kept, because agents join with the same names. */
@@ -369,6 +347,9 @@ static bool parse_option(struct first *o, int letter)
     case 'd':
         o->data_dir = optarg;
         return true;
+    case 'N':
+        o->name = optarg;
+        return true;
     case 'n':
         o->no_start = true;
         return true;
@@ -396,6 +377,7 @@ static bool parse(int argc, char **argv, struct first *o)
         { "config", required_argument, NULL, 'c' },
         { "data-dir", required_argument, NULL, 'd' },
         { "no-start", no_argument, NULL, 'n' },
+        { "name", required_argument, NULL, 'N' },
         { "zone", required_argument, NULL, 'z' },
         { 0 },
     };

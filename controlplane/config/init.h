@@ -1,7 +1,7 @@
 /* init - `klammd init`: the first klammd.yaml, with an administrator's key.
  *
  *   klammd init --listen ADDRESS[:PORT] --zone ZONE... | --subnet ZONE=CIDR... [--region NAME]
- *               [--account-id ID] [--config FILE] [--data-dir DIR] [--no-start]
+ *               [--name DNS-NAME] [--account-id ID] [--config FILE] [--data-dir DIR] [--no-start]
  *
  * Beside FILE (default /etc/klamm/klammd.yaml) it writes secrets/KEY-ID, which the service's user
  * alone may read, and admin.env (root alone), from which a shell has endpoint and key. A

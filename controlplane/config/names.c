@@ -130,6 +130,8 @@ char **names_of(const struct config *c)
 
     for (unsigned i = 0; i < c->names_n; i++)
         add(names, c->names[i]);
+    if (c->etcd.address)
+        add(names, c->etcd.address);
     add_reachable(names, &c->rest, false);
     add_reachable(names, &c->agents, false);
     if (!gethostname(host, sizeof(host) - 1))

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/invariant.h"
+
 err_t owner_become(const char *data_dir, struct why *reterr)
 {
     struct stat s;
@@ -17,6 +19,27 @@ err_t owner_become(const char *data_dir, struct why *reterr)
         return why(reterr, ERR_IO, "%s: cannot switch to its owner, user %u: %s", data_dir,
                    (unsigned)s.st_uid, strerror(errno));
     return ERR_OK;
+}
+
+err_t owner_act_as(const char *data_dir, struct why *reterr)
+{
+    const struct passwd *user;
+    struct stat s;
+
+    if (geteuid() || stat(data_dir, &s) || !s.st_uid)
+        return ERR_OK;
+    user = getpwuid(s.st_uid);
+    if ((user ? initgroups(user->pw_name, s.st_gid) : setgroups(0, NULL)) || setegid(s.st_gid) ||
+        seteuid(s.st_uid))
+        return why(reterr, ERR_IO, "%s: cannot switch to its owner, user %u: %s", data_dir,
+                   (unsigned)s.st_uid, strerror(errno));
+    return ERR_OK;
+}
+
+void owner_stop_acting(void)
+{
+    if (!getuid() && geteuid())
+        MUST(seteuid(0) == 0 && setegid(getgid()) == 0);
 }
 
 err_t owner_give(const char *path, const char *user, struct why *reterr)

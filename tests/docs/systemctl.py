@@ -28,9 +28,20 @@ def stop_unit(name: str) -> None:
         pid_file.unlink()
 
 
+def run_oneshot(settings: list[tuple[str, str]]) -> None:
+    environment = dict(value.split("=", 1) for key, value in settings if key == "Environment")
+    for command in (value for key, value in settings if key == "ExecStart"):
+        expanded = re.sub(r"\$\{(\w+)\}", lambda match: environment[match[1]], command)
+        subprocess.run(shlex.split(expanded.replace("$$", "$").replace("%%", "%")), env=os.environ | environment,
+                       check=True)
+
+
 def start_unit(name: str) -> None:
     text = Path(f"/lib/systemd/system/{name}.service").read_text().replace("\\\n", " ")
     settings = re.findall(r"^(\w+)=(.*)$", text, re.M)
+    if ("Type", "oneshot") in settings:
+        run_oneshot(settings)
+        return
     conditions = [Path(value.lstrip("|")) for key, value in settings if key == "ConditionPathExists"]
     if Path(f"/run/{name}.pid").exists() or not any(path.exists() for path in conditions):
         return
@@ -53,7 +64,7 @@ def start_unit(name: str) -> None:
 
 def main() -> None:
     verb, *units = [word for word in sys.argv[1:] if not word.startswith("-")]
-    for name in (unit.removesuffix(".service") for unit in units if unit.startswith("klamm")):
+    for name in (unit.removesuffix(".service") for unit in units if unit.startswith("klamm") and ".timer" not in unit):
         if verb in ("stop", "restart"):
             stop_unit(name)
         if verb in ("start", "restart"):

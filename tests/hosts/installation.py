@@ -72,13 +72,12 @@ class Installation:
         service.start(host, "klamm-agent")
 
     def move_klammd(self, to: Host, backup: bytes, passphrase: str) -> None:
-        """docs/guides/backup.md's five steps, on a host that has klamm's programs."""
+        """docs/guides/backup.md's steps, on a host that has klamm's programs."""
         old = self.control
         to.write("/root/passphrase", passphrase, 0o600)
         to.path("/root/backup").write_bytes(backup)
-        to.run("klammd", "restore", "/root/backup", "--config", YAML, "--passphrase-file", "/root/passphrase")
-        yaml = to.path(YAML)
-        yaml.write_text(yaml.read_text().replace(f"listen: {old.address}:", f"listen: {to.address}:"))
+        to.run("klammd", "restore", "/root/backup", "--config", YAML, "--passphrase-file", "/root/passphrase",
+               "--listen", to.address)
         service.start(to, "klammd")
         self.control = to
         self.environment = {name: value.replace(old.address, to.address) for name, value in self.environment.items()}

@@ -143,8 +143,35 @@ def zones_alone_are_enough_for_a_cluster() -> None:
         assert len(re.findall(r"127\.0\.0\.1:30\d\d\d", shell("klamm bootstrap c"))) >= 2
 
 
+def agents_find_a_klammd_that_is_restored_behind_its_name() -> None:
+    """The name is localhost, so it leads to the second machine, 127.0.0.1."""
+    with Parts() as parts:
+        def shell(machine: str, command: str) -> str:
+            script = f". {parts.dir}/{machine}/admin.env; unset https_proxy; PATH={parts.build}:$PATH; {command}"
+            return subprocess.run(["sh", "-ec", script], capture_output=True, text=True, check=False).stdout
+
+        def klammd(machine: str, *words: str) -> None:
+            subprocess.run([parts.build / "klammd", *words, "--config", f"{machine}/klammd.yaml"], cwd=parts.dir,
+                           capture_output=True, check=True)
+
+        klammd("first", "init", "--listen", f"{parts.network}.0.2:{parts.port}", "--name", "localhost", "--zone", "a",
+               "--data-dir", f"{parts.dir}/data")
+        parts.spawn("first", parts.build / "klammd", "--config", parts.dir / "first/klammd.yaml")
+        until(lambda: "NAME" in shell("first", "klamm node list && echo NAME"), 15, "klammd answers")
+        shell("first", f"klamm-agent join $(klamm node token) --zone a --name a --data-dir {parts.dir}/agent")
+        parts.spawn("a", parts.build / "klamm-agent", "--data-dir", parts.dir / "agent", "--volume-driver", "directory")
+        until(lambda: "CONNECTED" in shell("first", "klamm node list").split(), 15, "the agent is connected")
+        (parts.dir / "passphrase").write_text("correct horse battery")
+        klammd("first", "backup", "backup", "--passphrase-file", "passphrase")
+        parts.kill("first")
+        (parts.dir / "data").rename(parts.dir / "lost")
+        klammd("second", "restore", "backup", "--passphrase-file", "passphrase", "--listen", "127.0.0.1")
+        parts.spawn("second", parts.build / "klammd", "--config", parts.dir / "second/klammd.yaml")
+        until(lambda: "CONNECTED" in shell("second", "klamm node list").split(), 30, "the agent has found it")
+
+
 if __name__ == "__main__":
     run([a_node_joins_by_a_token_and_starts_with_its_directory_alone, a_refusal_names_the_cause,
          a_node_that_changes_its_klammd_forgets_what_the_other_one_told,
          a_token_is_good_for_an_hour_and_a_wrong_clock_is_named, a_first_configuration_is_one_command,
-         zones_alone_are_enough_for_a_cluster], together=2)
+         zones_alone_are_enough_for_a_cluster, agents_find_a_klammd_that_is_restored_behind_its_name], together=2)
