@@ -4,6 +4,7 @@
  *   klammd doctor                              what is wrong with it (controlplane/doctor.h)
  *   klammd init --listen ADDRESS --subnet ZONE=CIDR...   a first klammd.yaml (controlplane/config/init.h)
  *   klammd token create --config klammd.yaml   a one-time join token on standard output
+ *   klammd etcd ...                            standbys (controlplane/ha/setup/command.h)
  *   klammd backup FILE ..., klammd restore FILE ...   controlplane/backup/backup.h */
 #include <signal.h>
 #include <stdio.h>
@@ -20,44 +21,27 @@
 #include "common/log.h"
 #include "common/service.h"
 #include "common/version.h"
-#include "controlplane/admin/metrics.h"
-#include "controlplane/admin/top.h"
-#include "controlplane/aws/cloudwatch/alarms.h"
-#include "controlplane/autoscale/autoscaler.h"
 #include "controlplane/backup/backup.h"
-#include "controlplane/collect/intake.h"
 #include "controlplane/config/init.h"
 #include "controlplane/config/names.h"
 #include "controlplane/config/owner.h"
-#include "controlplane/console/console.h"
 #include "controlplane/doctor.h"
-#include "controlplane/fleet/fleet.h"
-#include "controlplane/fleet/objects/keeper.h"
-#include "controlplane/fleet/objects/location.h"
 #include "controlplane/fleet/security/expiry.h"
-#include "controlplane/fleet/security/token_keys.h"
-#include "controlplane/fleet/trust.h"
-#include "controlplane/health/monitor.h"
-#include "controlplane/logs/service.h"
-#include "controlplane/metrics/history.h"
-#include "controlplane/msk/scram.h"
-#include "controlplane/rest/api.h"
-#include "controlplane/room.h"
+#include "controlplane/ha/restart.h"
+#include "controlplane/ha/setup/command.h"
+#include "controlplane/replicated.h"
 #include "controlplane/store/lock.h"
 #include "controlplane/store/sober.h"
+#include "controlplane/token.h"
 
 enum { JOIN_BYTES_MAX = 64 * 1024, REFRESH_S = 60, CLOCK_S = 5 };
 
 struct klammd {
     struct config *config;
-    struct store *store;
     struct ca *ca;
     struct event_base *base;
-    struct fleet *fleet;
-    struct health_monitor *health;
-    struct autoscaler *autoscaler;
-    struct metric_intake *intake;
-    struct api api;
+    struct services services;      /* a standby has neither a store nor a fleet */
+    struct replicated *replicated; /* NULL without an etcd section */
     SSL_CTX *rest_tls, *agents_tls;
     struct http_server *rest, *rest_http, *agents;
     json_t *logged_expiries; /* of expiry_log */
@@ -69,6 +53,7 @@ static int usage(FILE *to)
           "       klammd init --listen ADDRESS --subnet ZONE=CIDR...\n"
           "       klammd token create --config FILE\n"
           "       klammd backup|restore --help\n"
+          "       klammd etcd --help\n"
           "       klammd doctor [--config FILE]\n", to);
     return to == stdout ? 0 : 2;
 }
@@ -95,16 +80,24 @@ static err_t open_store(struct klammd *k, struct why *reterr)
                    "%s: the database is empty, although %s/pki exists; restore a backup, or delete the empty "
                    "file to start with no clusters and no nodes",
                    path, k->config->data_dir);
-    return store_open(path, &k->store, reterr);
+    e = store_open(path, &k->services.api.store, reterr);
+    if (!e && store_is_replica(k->services.api.store))
+        return why(
+            reterr, ERR_CONFLICT,
+            "%s is shared with other klammds through etcd, but klammd.yaml has no etcd section; restore the "
+            "section, or run `klammd etcd revert --force`",
+            path);
+    return e;
 }
 
-static void handle_api_or_metrics(struct http_request *r)
+static void handle_api(struct http_request *r)
 {
-    const struct api *api = r->ctx;
+    services_handle_api(r->ctx, r);
+}
 
-    if (!console_handle(r, api->config->region) && !room_refuses(api->store, r) &&
-        !metrics_handle(api->store, api->config, fleet_rotation(api->fleet)->ca, r))
-        api_handle(r);
+static void handle_agent(struct http_request *r)
+{
+    services_handle_agent(r->ctx, r);
 }
 
 static err_t listen_at(struct klammd *k, const struct address *a, SSL_CTX *tls, bool agents,
@@ -115,11 +108,15 @@ static err_t listen_at(struct klammd *k, const struct address *a, SSL_CTX *tls, 
         .host = a->host,
         .port = a->port,
         .tls = tls,
-        .handle = agents ? fleet_handle : handle_api_or_metrics,
-        .ctx = agents ? (void *)k->fleet : (void *)&k->api,
+        .handle = agents ? handle_agent : handle_api,
+        .ctx = &k->services,
         .stranger_bytes_max = agents ? JOIN_BYTES_MAX : 0,
     };
 
+    if (k->replicated) {
+        o.handle = agents ? gate_handle_agent : gate_handle_api;
+        o.ctx = replicated_get_gate(k->replicated);
+    }
     return a->port ? http_server_new(&o, ret, reterr) : ERR_OK;
 }
 
@@ -132,82 +129,71 @@ static err_t open_authority(struct klammd *k, const char *const *names, struct w
     if (!e || ca_open_without_key(k->config->data_dir, &k->ca, &reason))
         return e;
     log_event(LOG_ERROR, "key_missing", "reason=\"%s\"", reterr->text);
-    store_hold(k->store, "klammd cannot use its private key, pki/ca.key in data_dir. No changes are possible "
-                         "until you restore the key from a backup and restart klammd.");
+    store_hold(k->services.api.store,
+               "klammd cannot use its private key, pki/ca.key in data_dir. No changes are possible "
+               "until you restore the key from a backup and restart klammd.");
     return ERR_OK;
+}
+
+static err_t start_alone(struct klammd *k, struct why *reterr)
+{
+    char **names = names_of(k->config);
+    err_t e = open_store(k, reterr);
+
+    if (!e)
+        e = open_authority(k, (const char *const *)names, reterr);
+    names_free(names);
+    return e ? e : services_start(&k->services, k->base, k->ca, reterr);
 }
 
 static err_t start(struct klammd *k, struct why *reterr)
 {
-    char **names = names_of(k->config);
     int lock; /* until the end */
     err_t e = store_lock(k->config->data_dir, &lock, reterr);
 
-    if (!e) {
-        backup_tidy(k->config->data_dir);
-        e = open_store(k, reterr);
-    }
-    if (!e)
-        e = open_authority(k, (const char *const *)names, reterr);
-    names_free(names);
-    if (!e)
-        e = object_location_check(k->store, k->config, reterr);
-    if (!e)
-        e = token_keys_update(k->store, NULL, clock_wall_ms(), reterr);
+    if (e)
+        return e;
+    backup_tidy(k->config->data_dir);
+    k->base = event_base_new();
+    k->services.api.config = k->config;
+    e = k->config->etcd.endpoints_n
+            ? replicated_new(k->base, k->config, &k->services, &k->replicated, &k->ca, reterr)
+            : start_alone(k, reterr);
     if (!e)
         e = ca_server_context(k->ca, false, &k->rest_tls, reterr);
     if (!e)
         e = ca_server_context(k->ca, true, &k->agents_tls, reterr);
-    if (e)
-        return e;
-    scram_start(k->store, k->config);
-    k->base = event_base_new();
-    k->fleet = fleet_new(k->base, k->store, k->ca, k->config);
-    k->health = health_monitor_new(k->base, k->store, k->fleet, k->config);
-    k->autoscaler = autoscaler_new(k->base, k->store, k->fleet, k->config);
-    k->api = (struct api){ .store = k->store, .config = k->config, .fleet = k->fleet };
-    k->api.metrics = metric_history_new(k->base, k->config->data_dir, k->config->metrics_bytes_max);
-    if (!k->api.metrics)
-        return why(reterr, ERR_NOMEM, "cannot start the threads of the metric history");
-    k->api.alarms = alarms_new(k->base, k->store, k->config, k->api.metrics);
-    k->intake = metric_intake_new(k->base, k->store, k->fleet, k->config, k->api.metrics);
-    k->api.logs = log_service_new(k->base, k->store, k->fleet, k->config);
-    if (!k->api.logs)
-        return why(reterr, ERR_NOMEM, "cannot start the thread for logs.db");
-    k->api.object_checks = object_checks_new(k->base, k->config);
-    if (!k->api.object_checks)
-        return why(reterr, ERR_NOMEM, "cannot start the threads that test the object store");
-    e = listen_at(k, &k->config->rest, k->rest_tls, false, &k->rest, reterr);
+    if (!e)
+        e = listen_at(k, &k->config->rest, k->rest_tls, false, &k->rest, reterr);
     if (!e)
         e = listen_at(k, &k->config->rest_http, NULL, false, &k->rest_http, reterr);
     if (!e)
         e = listen_at(k, &k->config->agents, k->agents_tls, true, &k->agents, reterr);
-    return e;
+    return e || !k->replicated ? e : replicated_start(k->replicated, reterr);
 }
 
 static void stop(struct klammd *k)
 {
-    metric_history_free(k->api.metrics); /* first, because it answers the calls that wait for it */
-    log_service_free(k->api.logs);
-    if (k->fleet)
-        object_keeper_end_calls(fleet_objects(k->fleet));
-    top_stop();
+    services_end_calls(&k->services);
     http_server_free(k->rest);
     http_server_free(k->rest_http);
     http_server_free(k->agents);
-    object_checks_free(k->api.object_checks);
-    metric_intake_free(k->intake);
-    alarms_free(k->api.alarms);
-    autoscaler_free(k->autoscaler);
-    health_monitor_free(k->health);
-    fleet_free(k->fleet);
+    services_stop(&k->services);
+    replicated_free(k->replicated);
     if (k->base)
         event_base_free(k->base);
     SSL_CTX_free(k->rest_tls);
     SSL_CTX_free(k->agents_tls);
     ca_free(k->ca);
-    store_free(k->store);
     config_free(k->config);
+}
+
+static void on_restart_signal(evutil_socket_t number, short what, void *ctx)
+{
+    (void)number;
+    (void)what;
+    (void)ctx;
+    restart_now("a command needs the database");
 }
 
 static void on_signal(evutil_socket_t number, short what, void *ctx)
@@ -221,14 +207,20 @@ static void on_signal(evutil_socket_t number, short what, void *ctx)
 static void look_at_clock(evutil_socket_t fd, short what, void *ctx)
 {
     struct klammd *k = ctx;
-    int64_t jumped_ms = sober_jumped_ms(k->store);
+    int64_t jumped_ms = k->services.api.store ? sober_jumped_ms(k->services.api.store) : 0;
 
     (void)fd;
     (void)what;
     if (!jumped_ms)
         return;
     log_event(LOG_WARN, "clock_jumped", "by_s=%lld", (long long)jumped_ms / 1000);
-    fleet_wake(k->fleet);
+    fleet_wake(k->services.api.fleet);
+}
+
+static void log_expiries(struct klammd *k)
+{
+    if (k->services.api.store)
+        expiry_log(k->ca, k->services.api.store, clock_wall_ms(), k->logged_expiries);
 }
 
 static void refresh(evutil_socket_t fd, short what, void *ctx)
@@ -242,7 +234,7 @@ static void refresh(evutil_socket_t fd, short what, void *ctx)
     if (ca_refresh(k->ca, (const char *const *)names, &reason))
         log_event(LOG_ERROR, "certificate_not_renewed", "reason=\"%s\"", reason.text);
     names_free(names);
-    expiry_log(k->ca, k->store, clock_wall_ms(), k->logged_expiries);
+    log_expiries(k);
 }
 
 static void run(struct klammd *k)
@@ -252,15 +244,18 @@ static void run(struct klammd *k)
     struct event *clock = event_new(k->base, -1, EV_PERSIST, look_at_clock, k);
     struct event *term = evsignal_new(k->base, SIGTERM, on_signal, k->base);
     struct event *interrupt = evsignal_new(k->base, SIGINT, on_signal, k->base);
+    struct event *restart = evsignal_new(k->base, RESTART_SIGNAL, on_restart_signal, NULL);
 
     event_add(certificate, &often);
     event_add(clock, &soon);
     event_add(term, NULL);
     event_add(interrupt, NULL);
+    event_add(restart, NULL);
     log_event(LOG_INFO, "klammd_ready", "rest=%s:%u agents=%s:%u", k->config->rest.host, k->config->rest.port,
               k->config->agents.host, k->config->agents.port);
     k->logged_expiries = json_object();
-    expiry_log(k->ca, k->store, clock_wall_ms(), k->logged_expiries);
+    log_expiries(k);
+    restart_offer(k->config->data_dir);
     service_ready();
     event_base_dispatch(k->base);
     json_decref(k->logged_expiries);
@@ -268,23 +263,29 @@ static void run(struct klammd *k)
     event_free(clock);
     event_free(term);
     event_free(interrupt);
+    event_free(restart);
     log_event(LOG_INFO, "klammd_stopped", "clean=true");
 }
 
 static err_t create_token(struct klammd *k, struct why *reterr)
 {
     char token[JOIN_TOKEN_SECRET_HEX + 1];
-    err_t e = owner_become(k->config->data_dir, reterr);
+    struct store *s;
+    err_t e;
 
+    if (k->config->etcd.endpoints_n)
+        return token_request(k->config, reterr);
+    e = owner_become(k->config->data_dir, reterr);
     if (!e)
         e = open_store(k, reterr);
     if (e)
         return e;
-    if (store_trouble(k->store))
-        return why(reterr, ERR_CONFLICT, "%s", store_trouble(k->store));
-    store_begin(k->store);
-    fleet_put_token(k->store, token);
-    e = store_commit(k->store, reterr);
+    s = k->services.api.store;
+    if (store_trouble(s))
+        return why(reterr, ERR_CONFLICT, "%s", store_trouble(s));
+    store_begin(s);
+    fleet_put_token(s, token);
+    e = store_commit(s, reterr);
     if (!e)
         puts(token);
     return e;
@@ -316,6 +317,8 @@ int main(int argc, char **argv)
         return init_command(argc - 1, argv + 1);
     if (argc > 1 && (strcmp(argv[1], "backup") == 0 || strcmp(argv[1], "restore") == 0))
         return backup_command(argc - 1, argv + 1);
+    if (argc > 1 && !strcmp(argv[1], "etcd"))
+        return etcd_command(argc - 1, argv + 1);
     if (argc > 1 && !strcmp(argv[1], "doctor"))
         return doctor_command(argc - 1, argv + 1);
     if (!(argc == 3 || token) || strcmp(argv[argc - 2], "--config") != 0)
@@ -324,7 +327,12 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     umask(077);
     raise_descriptors();
+    restart_init(argv);
     e = config_load(argv[argc - 1], &k.config, &reason);
+    if (!e && restart_wait_for_command(k.config->data_dir)) {
+        k.config = config_free(k.config);
+        e = config_load(argv[argc - 1], &k.config, &reason);
+    }
     if (!e)
         e = token ? create_token(&k, &reason) : start(&k, &reason);
     if (e)

@@ -1,10 +1,13 @@
 #include "controlplane/room.h"
 
+#include <stdlib.h>
 #include <strings.h>
 
+#include "api/rest/form.h"
 #include "common/buf.h"
 #include "common/mem.h"
 #include "controlplane/aws/cloudwatch/wire.h"
+#include "controlplane/store/replica.h"
 
 /* Whether an operation stores nothing. */
 static bool reads(const char *operation)
@@ -63,7 +66,7 @@ static bool is_record_search(const struct http_request *r)
 }
 
 /* The services beside MSK name their operation in a header, in a form or in the query. */
-static bool writes(const struct http_request *r)
+bool room_is_change(const struct http_request *r)
 {
     const char *target = http_header(r, "x-amz-target"), *dry = http_header(r, "x-klamm-dry-run"),
                *dot = target ? strrchr(target, '.') : NULL;
@@ -80,39 +83,59 @@ static bool writes(const struct http_request *r)
 }
 
 /* In the words of the service that was called. */
-static void refuse(struct http_request *r, const char *trouble)
+void room_refuse(struct http_request *r, int status, const char *reason)
 {
-    OWNED_MEM char *reason = mem_printf("%s Read-only requests still work.", trouble);
+    const char *code = status == 503 ? "ServiceUnavailable" : "InternalServerError";
+    OWNED_MEM char *type = mem_printf("%sException", code);
     OWNED_MEM char *text = NULL;
     json_t *o;
 
     if (http_header(r, "smithy-protocol")) {
-        struct wire_error e = { "ServiceUnavailable", "ServiceUnavailableException", 503 };
+        struct wire_error e = { code, type, status };
         OWNED_BUF body = { 0 };
 
         wire_print_error(WIRE_CBOR, &e, reason, r->id, &body);
         http_answer_header(r, "Smithy-Protocol", "rpc-v2-cbor");
         http_reply(r, e.status, NULL, wire_content_type(WIRE_CBOR), buf_slice(&body));
     } else if (http_header(r, "x-amz-target")) {
-        o = json_pack("{s:s, s:s}", "__type", "ServiceUnavailableException", "message", reason);
+        o = json_pack("{s:s, s:s}", "__type", type, "message", reason);
         text = json_dumps(o, JSON_COMPACT);
         json_decref(o);
-        http_reply(r, 503, NULL, "application/x-amz-json-1.1", slice_make(text, strlen(text)));
+        http_reply(r, status, NULL, "application/x-amz-json-1.1", slice_make(text, text ? strlen(text) : 0));
     } else if (is_form(r) || has_action_in_query(r)) {
-        text = mem_printf("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Response><Errors><Error>"
-                          "<Code>ServiceUnavailable</Code><Message>%s</Message></Error></Errors></Response>",
-                          reason);
-        http_reply(r, 503, NULL, "text/xml;charset=UTF-8", slice_make(text, strlen(text)));
+        OWNED_BUF xml = { 0 };
+
+        buf_printf(&xml,
+                   "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Response><Errors><Error>"
+                   "<Code>%s</Code><Message>",
+                   code);
+        form_print_text(&xml, str_of(reason));
+        buf_put_text(&xml, "</Message></Error></Errors></Response>");
+        http_reply(r, status, NULL, "text/xml;charset=UTF-8", buf_slice(&xml));
     } else {
-        http_reply_json(r, 503, "ServiceUnavailableException", json_pack("{s:s}", "message", reason));
+        http_reply_json(r, status, type, json_pack("{s:s}", "message", reason));
     }
+}
+
+/* The AWS SDKs number their attempts. */
+static bool is_retry(const struct http_request *r)
+{
+    const char *header = http_header(r, "amz-sdk-request"), *at = header ? strstr(header, "attempt=") : NULL;
+
+    return at && strtol(at + strlen("attempt="), NULL, 10) > 1;
 }
 
 bool room_refuses(struct store *s, struct http_request *r)
 {
-    const char *trouble = writes(r) ? store_trouble(s) : NULL;
+    const char *trouble = room_is_change(r) ? store_trouble(s) : NULL;
+    OWNED_MEM char *reason = NULL;
 
-    if (trouble)
-        refuse(r, trouble);
-    return trouble;
+    if (!trouble)
+        return false;
+    reason = mem_printf("%s Read-only requests still work.%s", trouble,
+                        store_is_replica(s) && is_retry(r)
+                            ? " An earlier attempt that got no response may have taken effect."
+                            : "");
+    room_refuse(r, 503, reason);
+    return true;
 }

@@ -9,4 +9,9 @@
 /* True: it has been refused, and answered. MSK's clients try again after that status. */
 bool room_refuses(struct store *s, struct http_request *r);
 
+/* Whether the request may store something. */
+bool room_is_change(const struct http_request *r);
+/* Replies with status 500 or 503, in the protocol of the service that the request is for. */
+void room_refuse(struct http_request *r, int status, const char *reason);
+
 #endif

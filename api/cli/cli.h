@@ -58,6 +58,7 @@ extern const struct cli_command cli_node_commands[];
 extern const struct cli_command cli_node_operation_commands[];
 extern const struct cli_command cli_authority_commands[];
 extern const struct cli_command cli_ca_rotation_commands[];
+extern const struct cli_command cli_control_commands[];
 extern const struct cli_command cli_update_commands[];
 extern const struct cli_command cli_storage_commands[];
 extern const struct cli_command cli_event_commands[];

@@ -21,6 +21,7 @@ static const struct cli_command *const groups[] = {
     cli_log_commands,
     cli_event_commands,         cli_authority_commands, cli_console_commands,
     cli_ca_rotation_commands,   cli_restore_commands,
+    cli_control_commands,
     cli_doctor_commands,        cli_health_commands,    cli_shell_commands,
 };
 
@@ -48,6 +49,7 @@ const struct cli_section cli_sections[] = {
       { "cluster secure", "user list", "user add", "user remove", "scram list", "scram add", "scram remove",
         "ca import", "ca list", "ca show" } },
     { "klammd's certificate authority", { "ca status", "ca bundle", "ca rotate", "ca retire" } },
+    { "High availability", { "control status", "control handover" } },
     { "Access control",
       { "acl list", "acl add", "acl remove", "policy show", "policy put", "policy delete",
         "permissions" } },

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "api/cli/control.h"
 #include "api/cli/print.h"
 
 /* All sentences in a member of its own. */
@@ -55,6 +56,8 @@ static int health(struct cli *c)
         cli_print_json(clusters);
     else
         print_table(columns, clusters);
+    if (!c->json && !arn)
+        cli_print_control_summary(c);
     json_decref(clusters);
     return CLI_OK;
 }

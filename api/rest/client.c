@@ -7,8 +7,10 @@
 #include "api/rest/sigv4.h"
 #include "api/rest/unconfirmed.h"
 #include "api/rest/view.h"
+#include "common/base64.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/rng.h"
 
 struct rest_client {
     CURL *curl;
@@ -134,6 +136,18 @@ static void add_header(struct curl_slist **list, const char *name, struct str va
     *list = curl_slist_append(*list, line);
 }
 
+/* libcurl sends a request again if a connection that it has reused is closed. This ID lets a replicated
+ * klammd recognize the repetition. */
+static void add_invocation_id(struct curl_slist **list)
+{
+    OWNED_BUF id = { 0 };
+    uint8_t random[18];
+
+    rng_system(random, sizeof(random));
+    base64_put(&id, slice_make(random, sizeof(random)));
+    add_header(list, "amz-sdk-invocation-id", str_of(buf_text(&id)));
+}
+
 /* What is asked for, and of which service. */
 struct question {
     const char *service, *method, *target;
@@ -186,6 +200,7 @@ static err_t signed_headers(const struct rest_client *c, const struct question *
         add_header(ret, headers[i].name.p, headers[i].value);
     add_header(ret, "Authorization", str_make((char *)authorization.p, authorization.n));
     add_header(ret, VIEW_HEADER, str_of(VIEW_OPERATOR));
+    add_invocation_id(ret);
     *ret = curl_slist_append(*ret, "Expect:");
     return ERR_OK;
 }

@@ -10,6 +10,7 @@
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/admin/ca.h"
+#include "controlplane/admin/control_plane.h"
 #include "controlplane/admin/doctor_alarms.h"
 #include "controlplane/objects/objects.h"
 
@@ -50,8 +51,10 @@ static void finish(struct call *c, const json_t *told)
 {
     struct doctor d = { c->store, c->config, clock_mono_ms(), told, json_array() };
     json_t *notices = doctor_exposure(&d);
+    json_auto_t *control_plane = member_describe(c->member);
 
     look_at_klammd(&d);
+    control_plane_add_findings(control_plane, d.findings);
     findings_take(d.findings, c->given);
     doctor_certificates(&d, c->fleet);
     doctor_nodes(&d);

@@ -4,6 +4,7 @@
 
 #include "common/clock.h"
 #include "common/metrics/metrics_process.h"
+#include "controlplane/admin/control_plane.h"
 #include "controlplane/admin/discovery.h"
 #include "controlplane/admin/metrics_tokens.h"
 #include "controlplane/fleet/agents.h"
@@ -193,8 +194,11 @@ static void put_expiries(struct store *s, const struct ca *ca, struct metrics *m
     }
 }
 
-static void render(struct store *s, const struct config *config, const struct ca *ca, struct metrics *m)
+static void render(struct store *s, const struct config *config, const struct ca *ca, struct member *member,
+                   struct metrics *m)
 {
+    json_auto_t *control_plane = member_describe(member);
+
     put_clusters(s, m);
     put_processes(s, m);
     health_put_metrics(s, config, m);
@@ -208,16 +212,17 @@ static void render(struct store *s, const struct config *config, const struct ca
     put_nodes(s, m);
     put_connections(s, m);
     put_expiries(s, ca, m);
+    control_plane_put_metrics(control_plane, m);
     metrics_process(m);
 }
 
 static void reply_metrics(struct store *store, const struct config *config, const struct ca *ca,
-                          struct http_request *r)
+                          struct member *member, struct http_request *r)
 {
     OWNED_BUF text = { 0 };
     struct metrics m = { .out = &text };
 
-    render(store, config, ca, &m);
+    render(store, config, ca, member, &m);
     if (m.full)
         http_reply(r, 503, NULL, NULL, slice_make(NULL, 0));
     else
@@ -225,7 +230,7 @@ static void reply_metrics(struct store *store, const struct config *config, cons
 }
 
 bool metrics_handle(struct store *store, const struct config *config, const struct ca *ca,
-                    struct http_request *r)
+                    struct member *member, struct http_request *r)
 {
     bool is_page = str_is(r->path, "/metrics"), is_kafka = str_is(r->path, "/metrics/targets/kafka");
 
@@ -238,7 +243,7 @@ bool metrics_handle(struct store *store, const struct config *config, const stru
                                   "This request needs a valid bearer token. Create one with `klamm "
                                   "metrics add-token NAME`."));
     } else if (is_page) {
-        reply_metrics(store, config, ca, r);
+        reply_metrics(store, config, ca, member, r);
     } else {
         http_reply_json(r, 200, NULL, discovery_targets(store, is_kafka ? DISCOVERY_JMX : DISCOVERY_NODE));
     }

@@ -11,11 +11,12 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/security/ca.h"
+#include "controlplane/ha/member.h"
 #include "controlplane/http/http.h"
 #include "controlplane/store/store.h"
 
 /* Returns false, without answering, for any other request. */
 bool metrics_handle(struct store *store, const struct config *config, const struct ca *ca,
-                    struct http_request *r);
+                    struct member *member, struct http_request *r);
 
 #endif

@@ -42,6 +42,7 @@ struct call {
     struct metric_history *metrics;
     struct log_service *logs;
     struct alarms *alarms;
+    struct member *member;        /* controlplane/ha/member.h; NULL in a single klammd */
     struct arena *arena;          /* dies with the call */
     int64_t now_ms;
     enum call_service service;

@@ -15,6 +15,7 @@
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/touch.h"
 
 enum { AGAIN_MS = 1000 };
@@ -121,7 +122,7 @@ void act_add_process(const struct act *a, struct cluster *c, const struct placed
     char text[INET_ADDRSTRLEN];
 
     store_set_text(&p->address, inet_ntop(AF_INET, &address, text, sizeof(text)));
-    store_set_text(&p->host, placed->host);
+    placement_set_host(p, placed->host);
     store_set_text(&p->zone, placed->zone);
     store_set_text(&p->subnet_id, placed->subnet_id);
     p->added_ms = a->now_ms;
@@ -330,7 +331,7 @@ static err_t act_replace(const struct act *a, struct cluster *c, const struct pr
     message = mem_printf("%s %d is being recreated on node %s, because node %s was removed.",
                          p->kind == PROCESS_BROKER ? "Broker" : "Controller", p->node_id, to->name, p->host);
     store_begin(a->store);
-    store_set_text(&p->host, to->name);
+    placement_set_host(p, to->name);
     store_set_text(&p->reason, NULL);
     p->seen = SEEN_NOTHING;
     act_touch(a->store, p);

@@ -62,6 +62,13 @@ static void say_servers(const struct fleet *f, json_t *to)
         json_array_append_new(urls, json_string(f->config->urls[i]));
     json_object_set_new(to, "urls", urls);
     generation_say(f->store, f->seal, to);
+    if (f->term)
+        json_object_set_new(to, "term", json_integer(f->term));
+}
+
+void fleet_set_term(struct fleet *f, int64_t term)
+{
+    f->term = term;
 }
 
 /* Until the catalog is complete, an answer lacks the processes of clusters with IAM. */

@@ -23,6 +23,9 @@ void fleet_add_route(struct fleet *f, const char *path, fleet_route_fn handle, v
 /* Something that a reconciler looks at has changed and is committed. */
 void fleet_wake(struct fleet *f);
 
+/* For the leader of replicated klammds (api/agent/leader.h). */
+void fleet_set_term(struct fleet *f, int64_t term);
+
 /* See objects/keeper.h. */
 struct object_keeper *fleet_objects(struct fleet *f);
 

@@ -14,6 +14,7 @@
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
 #include "controlplane/fleet/security/admission.h"
+#include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/fleet/trust.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/store/sober.h"
@@ -248,6 +249,8 @@ static void reconcile_all(evutil_socket_t fd, short what, void *ctx)
     soonest = sooner(look_at_objects(f), soonest);
     soonest = sooner(look_at_keys(f), soonest);
     if (revocations_update(&f->revocations, clock_wall_ms(), &reason))
+        fleet_stop_broken(&reason);
+    if (!list_empty(store_clusters(f->store)) && token_keys_update(f->store, NULL, clock_wall_ms(), &reason))
         fleet_stop_broken(&reason);
     soonest = sooner(revocations_due_in_ms(&f->revocations, clock_wall_ms()), soonest);
     list_each(node, store_clusters(f->store))

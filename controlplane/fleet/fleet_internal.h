@@ -22,6 +22,7 @@ struct fleet {
     const struct config *config;
     struct event *wake, *later;
     int64_t since_ms; /* its start, by the monotonic clock */
+    int64_t term; /* 0: a single klammd */
     struct asks asks;
     struct list proofs; /* of prove.c */
     struct list handings; /* of handing.c */

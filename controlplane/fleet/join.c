@@ -38,6 +38,9 @@ void fleet_put_token(struct store *s, char ret[JOIN_TOKEN_SECRET_HEX + 1])
 
 static void add_server(struct join_token *t, const char *host_and_port)
 {
+    for (unsigned i = 0; i < t->servers_n; i++)
+        if (strcmp(t->servers[i], host_and_port) == 0)
+            return;
     if (t->servers_n < JOIN_TOKEN_SERVERS_MAX && strlen(host_and_port) < JOIN_TOKEN_SERVER_BYTES)
         (void)snprintf(t->servers[t->servers_n++], JOIN_TOKEN_SERVER_BYTES, "%s", host_and_port);
 }

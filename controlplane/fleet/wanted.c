@@ -17,6 +17,7 @@
 #include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/store/placement.h"
 
 /* What is restarted must take one of ASK_PROOF_BYTES, and its head. */
 enum { REQUEST_BYTES_MIN = ASK_PROOF_BYTES + 1024, BATCH_BYTES_MIN = 68 };
@@ -238,23 +239,33 @@ static void add_doubles(struct store *s, const struct identities *i, const struc
     }
 }
 
+/* Adds the processes whose volumes are being copied to the node. */
+static void add_incoming(struct store *s, const struct node *n, json_t *to)
+{
+    if (!json_object_size(transfer_all(s)))
+        return;
+    list_each (node, store_clusters(s))
+        list_each (at, &list_item(node, struct cluster, node)->processes) {
+            const struct process *p = list_item(at, struct process, node);
+            json_t *wanted = strcmp(p->host, n->name) == 0 ? NULL : transfer_wanted(s, p, n);
+
+            if (wanted)
+                json_array_append_new(to, wanted);
+        }
+}
+
 json_t *wanted_of_node(struct store *s, const struct identities *i, const struct node *n)
 {
     json_t *processes = json_array();
 
     leftovers_of_node(s, n, processes);
-    list_each(node, store_clusters(s)) {
-        struct cluster *c = list_item(node, struct cluster, node);
+    for (const struct process *p = placement_first_on(s, n->name); p; p = p->next_on_host) {
+        json_t *wanted = encode(s, i, p);
 
-        list_each(at, &c->processes) {
-            const struct process *p = list_item(at, struct process, node);
-
-            json_t *wanted = strcmp(p->host, n->name) == 0 ? encode(s, i, p) : transfer_wanted(s, p, n);
-
-            if (wanted)
-                json_array_append_new(processes, wanted);
-        }
+        if (wanted)
+            json_array_append_new(processes, wanted);
     }
+    add_incoming(s, n, processes);
     add_doubles(s, i, n, processes);
     return json_pack("{s:I, s:o, s:o}", "revision", (json_int_t)n->revision, "processes", processes,
                      "rebalances", rebalance_of_node(s, n));

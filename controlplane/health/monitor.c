@@ -9,16 +9,23 @@
 #include "controlplane/health/checks.h"
 #include "controlplane/health/history.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/placement.h"
+#include "controlplane/store/replica.h"
 
 #define DOCUMENT_PREFIX "health/"
 
-enum { TICK_S = 1, STALL_MS = 4000 };
+enum {
+    ROUND_MS = 1000,
+    STALL_MS = 4000,
+    SLICE_ITEMS = 100, /* nodes and clusters together */
+    SLICES_MAX = 50,
+};
 
 struct tracked_cluster {
     struct list node;
     char *document_id;
     struct health_history history;
-    bool exists; /* set during a tick */
+    bool exists; /* set during a round */
 };
 
 struct health_monitor {
@@ -27,6 +34,7 @@ struct health_monitor {
     const struct config *config;
     struct event *timer;
     int64_t ticked_ms;
+    unsigned slice, slices;
     struct list clusters;
     struct map by_document_id;
 };
@@ -117,32 +125,73 @@ static void forget_deleted_clusters(struct health_monitor *m)
     }
 }
 
+/* By a hash, so that additions and removals during a round move nothing else to another slice. */
+static bool is_in_slice(const struct health_monitor *m, const char *key)
+{
+    return map_hash(0, key, strlen(key)) % m->slices == m->slice;
+}
+
+static bool has_processes(struct store *s, const struct node *n)
+{
+    const struct process *p = placement_first_on(s, n->name);
+
+    while (p && p->seen == SEEN_GONE)
+        p = p->next_on_host;
+    return p;
+}
+
 /* A node that is unreachable stays so when klammd stalls; any other node gets a new timeout. */
 static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
 {
     bool has_stalled = now_ms - m->ticked_ms > STALL_MS;
-    struct map hosts = { 0 };
 
-    list_each (node, store_clusters(m->store))
-        list_each (at, &list_item(node, struct cluster, node)->processes) {
-            struct process *p = list_item(at, struct process, node);
-
-            if (p->seen != SEEN_GONE)
-                (void)map_set(&hosts, p->host, strlen(p->host), p);
-        }
     list_each (node, store_nodes(m->store)) {
         struct node *n = list_item(node, struct node, node);
-        bool must_report = !is_held && map_get_str(&hosts, str_of(n->name));
 
-        if (!must_report || !n->expected_ms ||
+        if (is_held || !n->expected_ms ||
             (has_stalled && liveness_of(n, m->ticked_ms) != LIVENESS_UNREACHABLE))
             n->expected_ms = now_ms;
-        if (must_report &&
-            (!n->reported_ms || n->has_hung_up || now_ms - n->reported_ms >= LIVENESS_PROBE_MS))
+        if (is_held || !is_in_slice(m, n->name))
+            continue;
+        if (!has_processes(m->store, n))
+            n->expected_ms = now_ms;
+        else if (!n->reported_ms || n->has_hung_up || now_ms - n->reported_ms >= LIVENESS_PROBE_MS)
             fleet_answer_poll(n);
     }
-    map_done(&hosts);
     m->ticked_ms = now_ms;
+}
+
+static void watch_clusters(struct health_monitor *m)
+{
+    struct why reason;
+
+    store_begin_batch(m->store); /* the loss of a zone affects every cluster, and a commit may go to etcd */
+    list_each (node, store_clusters(m->store)) {
+        const struct cluster *c = list_item(node, struct cluster, node);
+
+        if (is_in_slice(m, c->uuid))
+            watch_cluster(m, c);
+    }
+    if (m->slice + 1 == m->slices)
+        forget_deleted_clusters(m);
+    if (store_end_batch(m->store, &reason))
+        fleet_stop_broken(&reason);
+}
+
+static void begin_round(struct health_monitor *m)
+{
+    unsigned items = 0, slices, ms;
+
+    list_each (node, store_nodes(m->store))
+        items++;
+    list_each (node, store_clusters(m->store))
+        items++;
+    slices = items < SLICE_ITEMS * SLICES_MAX ? 1 + items / SLICE_ITEMS : SLICES_MAX;
+    ms = ROUND_MS / slices;
+    if (slices != m->slices)
+        event_add(m->timer, &(struct timeval){ ms / 1000, (suseconds_t)(ms % 1000) * 1000 });
+    m->slices = slices;
+    m->slice = 0;
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *ctx)
@@ -153,17 +202,15 @@ static void on_tick(evutil_socket_t fd, short what, void *ctx)
     (void)fd;
     (void)what;
     watch_nodes(m, clock_mono_ms(), is_held);
-    if (is_held)
-        return;
-    list_each (node, store_clusters(m->store))
-        watch_cluster(m, list_item(node, struct cluster, node));
-    forget_deleted_clusters(m);
+    if (!is_held)
+        watch_clusters(m);
+    if (is_held || ++m->slice == m->slices) /* only a complete round shows which clusters are deleted */
+        begin_round(m);
 }
 
 struct health_monitor *health_monitor_new(struct event_base *base, struct store *s, struct fleet *f,
                                           const struct config *config)
 {
-    static const struct timeval interval = { TICK_S, 0 };
     struct health_monitor *m = mem_new(struct health_monitor);
     json_t *document;
     const char *id;
@@ -174,7 +221,7 @@ struct health_monitor *health_monitor_new(struct event_base *base, struct store 
         if (strncmp(id, DOCUMENT_PREFIX, strlen(DOCUMENT_PREFIX)) == 0)
             (void)track_cluster(m, id);
     m->timer = event_new(base, -1, EV_PERSIST, on_tick, m);
-    event_add(m->timer, &interval);
+    begin_round(m);
     return m;
 }
 

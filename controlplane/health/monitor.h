@@ -4,6 +4,9 @@
  * any release then reports and polls again, while a frozen or cut-off node is left without an open poll.
  * Time during which klammd could not receive reports does not count against a node.
  *
+ * A large installation is visited in slices that are spread over the second. Otherwise the assessments and
+ * the burst of reports would delay API calls.
+ *
  * The recorded causes of a cluster are the document "health/UUID" of the resource table. */
 #ifndef KLAMM_CONTROLPLANE_HEALTH_MONITOR_H
 #define KLAMM_CONTROLPLANE_HEALTH_MONITOR_H

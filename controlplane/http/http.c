@@ -130,8 +130,8 @@ static void on_close(void *ctx)
     request_free(r);
 }
 
-/* Head and body leave as records of their own: the second would wait 40 ms for the other side's kernel to
- * acknowledge the first. */
+/* A large response leaves as several records: the last would wait 40 ms for the other side's kernel to
+ * acknowledge the others. */
 static void send_at_once(struct evhttp_request *raw)
 {
     static const int on = 1;
@@ -263,6 +263,8 @@ const char *http_address(const struct http_request *r)
     char *address = NULL;
     uint16_t port;
 
+    if (r->origin.is_set)
+        return r->origin.address;
     if (connection)
         evhttp_connection_get_peer(connection, &address, &port);
     return address;
@@ -275,7 +277,14 @@ const X509 *http_peer_certificate(const struct http_request *r)
 
 bool http_is_secure(const struct http_request *r)
 {
-    return bufferevent_openssl_get_ssl(buffer_of(r->raw)) != NULL;
+    return r->origin.is_set ? r->origin.is_secure : bufferevent_openssl_get_ssl(buffer_of(r->raw)) != NULL;
+}
+
+void http_set_origin(struct http_request *r, const char *address, bool is_secure)
+{
+    (void)snprintf(r->origin.address, sizeof(r->origin.address), "%s", address);
+    r->origin.is_set = true;
+    r->origin.is_secure = is_secure;
 }
 
 const char *http_header(const struct http_request *r, const char *name)
@@ -302,23 +311,55 @@ void http_answer_header(struct http_request *r, const char *name, const char *va
     evhttp_add_header(evhttp_request_get_output_headers(r->raw), name, value);
 }
 
+/* libevent writes each chunk of its buffer as a TLS record. If klammd died after the head, boto3 would take
+ * the missing body for a result without fields instead of retrying. */
+static void join_head_and_body(struct evhttp_connection *connection)
+{
+    struct evbuffer *out = bufferevent_get_output(evhttp_connection_get_bufferevent(connection));
+    size_t n = evbuffer_get_length(out);
+
+    (void)evbuffer_pullup(out, n < SSL3_RT_MAX_PLAIN_LENGTH ? (ev_ssize_t)n : SSL3_RT_MAX_PLAIN_LENGTH);
+}
+
+void http_relay(struct http_request *r, int status, struct slice body)
+{
+    struct evhttp_connection *connection = evhttp_request_get_connection(r->raw);
+    struct evbuffer *out = evbuffer_new();
+
+    guard_served(r->guard, connection);
+    if (body.n)
+        evbuffer_add(out, body.p, body.n);
+    evhttp_send_reply(r->raw, status, status < 300 ? "OK" : "Error", out);
+    if (connection)
+        join_head_and_body(connection);
+    evbuffer_free(out);
+    request_free(r);
+}
+
+void http_guard_reply(struct http_request *r, bool (*holds)(void *ctx), void *ctx, int status)
+{
+    r->condition.holds = holds;
+    r->condition.ctx = ctx;
+    r->condition.status = status;
+}
+
 void http_reply(struct http_request *r, int status, const char *error_type,
                 const char *content_type, struct slice body)
 {
     struct evkeyvalq *headers = evhttp_request_get_output_headers(r->raw);
-    struct evbuffer *out = evbuffer_new();
 
-    guard_served(r->guard, evhttp_request_get_connection(r->raw));
+    if (r->condition.holds && !r->condition.holds(r->condition.ctx)) {
+        http_relay(r, r->condition.status, slice_make(NULL, 0));
+        return;
+    }
     evhttp_add_header(headers, "x-amzn-RequestId", r->id);
     if (error_type)
         evhttp_add_header(headers, "x-amzn-ErrorType", error_type);
-    if (body.n && !str_is(r->method, "HEAD")) { /* libevent would send it */
+    if (str_is(r->method, "HEAD")) /* libevent would send it */
+        body.n = 0;
+    if (body.n)
         evhttp_add_header(headers, "Content-Type", content_type);
-        evbuffer_add(out, body.p, body.n);
-    }
-    evhttp_send_reply(r->raw, status, status < 300 ? "OK" : "Error", out);
-    evbuffer_free(out);
-    request_free(r);
+    http_relay(r, status, body);
 }
 
 void http_reply_json(struct http_request *r, int status, const char *error_type, json_t *body)
@@ -376,4 +417,13 @@ void http_park(struct http_request *r, void *parked, void (*cancelled)(struct ht
         event_free(r->watch);
     r->watch = event_new(bufferevent_get_base(b), bufferevent_getfd(b), EV_READ, on_watch, r);
     event_add(r->watch, NULL);
+}
+
+void http_unpark(struct http_request *r, struct slice body)
+{
+    r->body = body.p ? body : slice_make("", 0);
+    r->parked = NULL;
+    r->cancelled = NULL;
+    event_free(r->watch);
+    r->watch = NULL;
 }

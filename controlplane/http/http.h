@@ -9,6 +9,7 @@
 
 #include <event2/event.h>
 #include <jansson.h>
+#include <netinet/in.h>
 #include <openssl/ssl.h>
 
 #include "common/err.h"
@@ -42,6 +43,15 @@ struct http_request {
     struct event *watch;            /* of a parked request: its client goes away */
     void *ctx;                      /* of the server */
     struct guard *guard;            /* of the server */
+    struct {                        /* http_set_origin */
+        char address[INET6_ADDRSTRLEN];
+        bool is_set, is_secure;
+    } origin;
+    struct {                        /* http_guard_reply */
+        bool (*holds)(void *ctx);
+        void *ctx;
+        int status;
+    } condition;
 };
 
 struct http_server_options {
@@ -63,6 +73,8 @@ struct http_server *http_server_free(struct http_server *s);
  * side before, at once, or when the network has not delivered its signs of life for HTTP_ALIVE_S. `parked`
  * is left in r->parked. A parked request can be parked again. */
 void http_park(struct http_request *r, void *parked, void (*cancelled)(struct http_request *r));
+/* Makes a parked request look as if it had just arrived. `body` must outlive the call of its next handler. */
+void http_unpark(struct http_request *r, struct slice body);
 /* True when the client of a parked request is gone and `cancelled` only waits for its turn. */
 bool http_peer_gone(const struct http_request *r);
 
@@ -77,6 +89,8 @@ const char *http_address(const struct http_request *r);
 /* The certificate that `peer` comes from, borrowed from the connection; NULL if `peer` is. */
 const X509 *http_peer_certificate(const struct http_request *r);
 bool http_is_secure(const struct http_request *r);
+/* For a forwarded request: sets what http_address and http_is_secure return. */
+void http_set_origin(struct http_request *r, const char *address, bool is_secure);
 
 /* A header of the answer, before http_reply; both texts are copied. */
 void http_answer_header(struct http_request *r, const char *name, const char *value);
@@ -86,5 +100,9 @@ void http_reply(struct http_request *r, int status, const char *error_type,
                 const char *content_type, struct slice body);
 /* As above with a JSON document, which is taken over. */
 void http_reply_json(struct http_request *r, int status, const char *error_type, json_t *body);
+/* Ends the request with another server's response, whose headers were added by http_answer_header. */
+void http_relay(struct http_request *r, int status, struct slice body);
+/* Unless `holds` returns true at the time of the reply, the reply is replaced by `status` without a body. */
+void http_guard_reply(struct http_request *r, bool (*holds)(void *ctx), void *ctx, int status);
 
 #endif

@@ -141,6 +141,8 @@ static const struct permission kafka[] = {
     ROW("KlammDescribeCa"),
     ROW("KlammRotateCa"),
     ROW("KlammRetireCa"),
+    ROW("KlammDescribeControlPlane"),
+    ROW("KlammHandOverLeadership"),
     ROW("KlammCreateMetricsToken"),
     ROW("KlammListMetricsTokens"),
     ROW("KlammDeleteMetricsToken"),

@@ -19,6 +19,7 @@
 #include "controlplane/rest/dispatch.h"
 #include "controlplane/rest/dry.h"
 #include "controlplane/rest/monitoring.h"
+#include "controlplane/rest/receipt.h"
 #include "controlplane/rest/services.h"
 #include "controlplane/rest/unconfirmed.h"
 #include "controlplane/rest/unsupported.h"
@@ -299,6 +300,7 @@ struct waiting {
     struct exam *exam;
     struct node_check *check; /* one of the four */
     struct handing_mark mark;
+    struct receipt receipt;
     bool has_changed; /* the call has changed the store, so it may have changed who has access */
 };
 
@@ -339,9 +341,11 @@ static void on_answer(void *ctx, const json_t *told)
     struct handing_mark before = handing_mark(w->call.store);
 
     w->call.handed = NULL; /* the cluster may be gone */
+    receipt_begin(&w->receipt, &w->call);
     audit_begin(w->request, &w->call);
     w->call.finish(&w->call, told);
     audit_end(&w->call);
+    receipt_end(&w->receipt, &w->call, &w->mark, true);
     w->has_changed |= handing_has_changed(w->call.store, &before);
     conclude(w);
 }
@@ -392,11 +396,12 @@ static void wait_for_broker(struct waiting *w, struct ask *ask)
 }
 
 static void wait_for_nodes(struct http_request *r, struct call *c, struct arena *arena,
-                           const struct handing_mark *mark, bool has_changed)
+                           const struct handing_mark *mark, const struct receipt *receipt, bool has_changed)
 {
     struct waiting *w = waiting_new(r, c, arena);
 
     w->mark = *mark;
+    w->receipt = *receipt;
     w->has_changed = has_changed;
     http_park(r, w, on_cancelled);
     if (!call_refused(c) && c->finish && c->asked) {
@@ -472,12 +477,13 @@ static void postpone_request(struct http_request *r, const struct object_check_r
 static void handle_request(struct http_request *r, const struct object_check_result *object_checked)
 {
     struct api *api = r->ctx;
+    struct receipt receipt = { 0 };
     struct handing_mark mark;
     bool has_changed;
     OWNED_ARENA arena = { 0 };
     struct call c = {
         .store = api->store, .config = api->config, .fleet = api->fleet, .arena = &arena,
-        .metrics = api->metrics, .logs = api->logs, .alarms = api->alarms,
+        .metrics = api->metrics, .logs = api->logs, .alarms = api->alarms, .member = api->member,
         .now_ms = clock_wall_ms(), .query = r->query, .status = 200,
         .source_ip = http_address(r), .secure = http_is_secure(r),
         .user_agent = http_header(r, "User-Agent"), .referer = http_header(r, "Referer"),
@@ -491,7 +497,12 @@ static void handle_request(struct http_request *r, const struct object_check_res
     authenticate(&c, r);
     mark = handing_mark(api->store);
     if (!call_refused(&c))
+        receipt = receipt_prepare(api->receipt_key, r, &c);
+    if (!call_refused(&c) && !receipt_replay(&receipt, &c, &mark)) {
+        receipt_begin(&receipt, &c);
         carry_out(r, &c);
+        receipt_end(&receipt, &c, &mark, !c.finish && !c.later && !c.object_check.timeout_ms);
+    }
     if (c.object_check.timeout_ms) {
         postpone_request(r, &c.object_check);
         done(&c);
@@ -511,7 +522,7 @@ static void handle_request(struct http_request *r, const struct object_check_res
     if (c.service == CALL_KAFKA && !call_refused(&c) && !c.dry && !c.finish && !str_is(r->method, "GET"))
         has_changed = true;
     if (has_changed || (!call_refused(&c) && c.finish)) {
-        wait_for_nodes(r, &c, &arena, &mark, has_changed);
+        wait_for_nodes(r, &c, &arena, &mark, &receipt, has_changed);
         return;
     }
     answer(r, &c);

@@ -19,6 +19,8 @@ struct api {
     struct log_service *logs;
     struct alarms *alarms;
     struct object_checks *object_checks;
+    struct member *member;      /* NULL in a single klammd */
+    const uint8_t *receipt_key; /* the same (receipt.h) */
 };
 
 /* Handler of the REST servers; its ctx is a struct api. */

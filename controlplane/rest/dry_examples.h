@@ -108,6 +108,7 @@ static const struct example examples[] = {
     { "KlammDeleteMetricsToken", "none", NULL, "", "", "No metrics token is named" },
     { "KlammRotateCa", "", NULL, "", "", NULL },
     { "KlammRetireCa", "", NULL, "", "", "No CA rotation is in progress" },
+    { "KlammHandOverLeadership", "", NULL, "", "", "This klammd runs alone" },
     { "KlammCreateNodeToken", NULL, NULL, "", "", NULL },
     { "KlammCancelOperation", "x", NULL, "", "", "doesn't identify an existing cluster operation" },
     { "KlammUpdateCluster", NULL, NULL, "",

@@ -4,6 +4,7 @@
 #include "controlplane/admin/nodes.h"
 #include "controlplane/admin/records.h"
 #include "controlplane/admin/ca.h"
+#include "controlplane/admin/control_plane.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/admin/firewall.h"
 #include "controlplane/admin/restore.h"
@@ -14,8 +15,7 @@
 
 /* Every operation of the MSK API (service model 2018-11-14), by name. */
 static const struct route routes[] = {
-    { "BatchAssociateScramSecret", "POST", "/v1/clusters/{}/scram-secrets",
-      rest_associate_scram_secrets },
+    { "BatchAssociateScramSecret", "POST", "/v1/clusters/{}/scram-secrets", rest_associate_scram_secrets },
     { "BatchDisassociateScramSecret", "PATCH", "/v1/clusters/{}/scram-secrets",
       rest_disassociate_scram_secrets },
     { "CreateChannel", "POST", "/v1/clusters/{}/channels", NULL },
@@ -45,8 +45,7 @@ static const struct route routes[] = {
     { "DescribeTopicPartitions", "GET", "/v1/clusters/{}/topics/{}/partitions",
       rest_describe_topic_partitions },
     { "DescribeVpcConnection", "GET", "/v1/vpc-connection/{}", rest_describe_vpc_connection },
-    { "GetBootstrapBrokers", "GET", "/v1/clusters/{}/bootstrap-brokers",
-      rest_get_bootstrap_brokers },
+    { "GetBootstrapBrokers", "GET", "/v1/clusters/{}/bootstrap-brokers", rest_get_bootstrap_brokers },
     { "GetClusterPolicy", "GET", "/v1/clusters/{}/policy", rest_get_cluster_policy },
     { "GetCompatibleKafkaVersions", "GET", "/v1/compatible-kafka-versions",
       rest_get_compatible_kafka_versions },
@@ -126,6 +125,9 @@ static const struct route routes[] = {
     { "KlammRotateCa", "POST", "/klamm/v1/ca/rotation", rest_klamm_rotate_ca },
     { "KlammRetireCa", "POST", "/klamm/v1/ca/retirement", rest_klamm_retire_ca },
     /* docs/guides/prometheus.md. */
+    { "KlammDescribeControlPlane", "GET", "/klamm/v1/control-plane", rest_klamm_describe_control_plane },
+    { "KlammHandOverLeadership", "POST", "/klamm/v1/control-plane/handover",
+      rest_klamm_hand_over_leadership },
     { "KlammCreateMetricsToken", "POST", "/klamm/v1/metrics-tokens", rest_klamm_create_metrics_token },
     { "KlammListMetricsTokens", "GET", "/klamm/v1/metrics-tokens", rest_klamm_list_metrics_tokens },
     { "KlammDeleteMetricsToken", "DELETE", "/klamm/v1/metrics-tokens/{}", rest_klamm_delete_metrics_token },
@@ -140,10 +142,8 @@ static const struct route routes[] = {
     { "KlammDescribeEncryption", "GET", "/klamm/v1/clusters/{}/encryption", rest_klamm_describe_encryption },
     /* How a cluster's partitions move. docs/guides/rebalance.md. */
     { "KlammRebalance", "POST", "/klamm/v1/clusters/{}/rebalance", rest_klamm_rebalance },
-    { "KlammDescribeRebalance", "GET", "/klamm/v1/clusters/{}/rebalance",
-      rest_klamm_describe_rebalance },
-    { "KlammCancelRebalance", "DELETE", "/klamm/v1/clusters/{}/rebalance",
-      rest_klamm_cancel_rebalance },
+    { "KlammDescribeRebalance", "GET", "/klamm/v1/clusters/{}/rebalance", rest_klamm_describe_rebalance },
+    { "KlammCancelRebalance", "DELETE", "/klamm/v1/clusters/{}/rebalance", rest_klamm_cancel_rebalance },
     /* Checks and compares all replicas. docs/guides/repair.md. */
     { "KlammVerifyCluster", "POST", "/klamm/v1/clusters/{}/verification", rest_klamm_verify_cluster },
     { "KlammDescribeVerification", "GET", "/klamm/v1/clusters/{}/verification",

@@ -14,6 +14,7 @@
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/temporary.h"
 
 /* A member of the cluster's spec. */
@@ -110,7 +111,7 @@ static void want_process(struct context *x, struct process *p, enum process_want
 static void place_process(struct context *x, struct process *p, const char *host)
 {
     act_touch(x->store, p); /* the previous node's list changes too */
-    store_set_text(&p->host, host);
+    placement_set_host(p, host);
     store_set_text(&p->reason, NULL);
     p->wanted = WANTED_RUN;
     p->seen = SEEN_NOTHING;

@@ -7,6 +7,7 @@
 #include "common/clock.h"
 #include "controlplane/fleet/replicas/replica_events.h"
 #include "controlplane/fleet/replicas/verification.h"
+#include "controlplane/store/placement.h"
 
 static bool is_broker_on(const struct process *p, const struct node *n)
 {
@@ -76,9 +77,8 @@ json_t *replicas_of_node(struct store *s, const struct node *n)
 {
     json_t *all = json_object();
 
-    list_each (node, store_clusters(s))
-        list_each (at, &list_item(node, struct cluster, node)->processes)
-            if (is_broker_on(list_item(at, struct process, node), n))
-                add_process(all, list_item(at, struct process, node));
+    for (struct process *p = placement_first_on(s, n->name); p; p = p->next_on_host)
+        if (p->kind == PROCESS_BROKER)
+            add_process(all, p);
     return all;
 }

@@ -248,7 +248,7 @@ err_t admission_look(struct store *s, const struct config *config, const struct 
     bool is_behind = has_node_ahead(s, c, before), uses_iam, restricts_iam, is_grant;
     char hash[2 * HASH_BYTES + 1];
     json_t *files;
-    err_t e = token_keys_update(s, c, now_ms, reterr);
+    err_t e = token_keys_has_slot(s, c) ? ERR_OK : token_keys_update(s, c, now_ms, reterr);
 
     if (e || c->state == CLUSTER_DELETING || list_empty(&c->processes) ||
         (!is_behind && admission_is_current(s, catalog, c, now_ms)))

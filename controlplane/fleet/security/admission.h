@@ -40,7 +40,7 @@ int64_t admission_restricted(struct store *s, const struct cluster *c);
 
 /* Renews c->handed, when the cluster needs it, and has the agents told. A cluster with IAM has to wait until
  * the catalog is complete. If a node reports a later revision than klammd has, as after a restore, the files
- * get a new revision. An error: the store is broken. */
+ * get a new revision. Call token_keys_update first, once for all clusters. An error: the store is broken. */
 err_t admission_look(struct store *s, const struct config *config, const struct book_catalog *catalog,
                      struct cluster *c, int64_t now_ms, struct why *reterr);
 

@@ -419,3 +419,24 @@ err_t ca_retire_current(struct ca *c, struct why *reterr)
     e = ca_files_promote_next(&c->files, reterr);
     return e ? e : reload_files(c, reterr);
 }
+
+const char *ca_directory(const struct ca *c)
+{
+    return c->files.dir;
+}
+
+err_t ca_follow(struct ca *c, bool next_signs, struct why *reterr)
+{
+    OWNED_MEM char *before = mem_strdup(c->bundle);
+    err_t e;
+
+    X509_free(c->cross); /* it may be that of an earlier rotation */
+    c->cross = NULL;
+    e = reload_files(c, reterr);
+    if (!e && c->files.next.key && strcmp(before, c->bundle) != 0) {
+        e = replace_server_key(c, reterr);
+        if (!e)
+            e = certify_server(c, reterr);
+    }
+    return !e && next_signs && c->files.next.key ? ca_sign_with_next(c, reterr) : e;
+}

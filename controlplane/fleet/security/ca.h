@@ -78,4 +78,9 @@ err_t ca_sign_with_next(struct ca *c, struct why *reterr);
 /* Deletes the current CA's key; the next CA becomes the current one. */
 err_t ca_retire_current(struct ca *c, struct why *reterr);
 
+/* The directory pki/, borrowed. */
+const char *ca_directory(const struct ca *c);
+/* For a standby: adopts the files that the leader's rotation has produced (shared_ca.h). */
+err_t ca_follow(struct ca *c, bool next_signs, struct why *reterr);
+
 #endif

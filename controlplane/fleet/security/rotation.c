@@ -4,7 +4,9 @@
 #include "common/log.h"
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/security/node_keys.h"
+#include "controlplane/fleet/security/shared_ca.h"
 #include "controlplane/fleet/security/x509.h"
+#include "controlplane/store/replica.h"
 #include "controlplane/store/sober.h"
 
 /* {from: hash of the key that is being replaced, startedMs, reissuing, retireMs, force} */
@@ -313,7 +315,10 @@ err_t rotation_look(struct rotation *r, int64_t *ret_again_ms, struct why *reter
         if (has_stepped || !r->has_notified) /* a restart may have interrupted what the agents were doing */
             notify_agents(r->store);
         r->has_notified = true;
-        e = store_commit(r->store, reterr);
+        if (has_stepped && store_is_replica(r->store))
+            e = shared_ca_put(r->store, r->ca, reterr);
+        if (!e)
+            e = store_commit(r->store, reterr);
     }
     if (r->failure.text[0] && !was_failing)
         log_event(LOG_ERROR, "ca_rotation_failing", "reason=\"%s\"", r->failure.text);
@@ -330,7 +335,7 @@ err_t rotation_look(struct rotation *r, int64_t *ret_again_ms, struct why *reter
 void rotation_init(struct rotation *r, struct ca *ca, struct store *s)
 {
     *r = (struct rotation){ .ca = ca, .store = s, .agents = json_object(), .written = json_object() };
-    if (ca && ca_has_key(ca) && ca_next(ca) &&
+    if (ca && ca_has_key(ca) && ca_next(ca) && !ca_next_signs(ca) &&
         json_is_true(json_object_get(find_active_record(ca, s), "reissuing")))
         start_reissuing(r);
 }

@@ -89,11 +89,16 @@ static void assign_slot(struct store *s, json_t *record, const struct cluster *c
     (void)json_object_set_new(record, "slots", slots);
 }
 
+bool token_keys_has_slot(struct store *s, const struct cluster *c)
+{
+    return json_object_get(json_object_get(get_record(s), "slots"), c->uuid);
+}
+
 err_t token_keys_update(struct store *s, const struct cluster *c, int64_t now_ms, struct why *reterr)
 {
     const json_t *old = get_record(s);
     int64_t removed = count_removed_nodes(s);
-    bool needs_slot = c && !json_object_get(json_object_get(old, "slots"), c->uuid);
+    bool needs_slot = c && !token_keys_has_slot(s, c);
     bool needs_generation = old && get_number(old, "removed") != removed;
     json_t *record;
 

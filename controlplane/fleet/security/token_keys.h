@@ -21,6 +21,7 @@
 /* Brings the resource up to date, in a transaction of its own, and gives `c` a slot. Call it before an IAM
  * file is written, and at startup with a NULL `c`. An error means that the store is broken. */
 err_t token_keys_update(struct store *s, const struct cluster *c, int64_t now_ms, struct why *reterr);
+bool token_keys_has_slot(struct store *s, const struct cluster *c);
 
 /* Returns the keys with which klammd issues and opens tokens now. Does not write to the store. */
 void token_keys_issuer(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], int64_t now_ms,

@@ -10,6 +10,7 @@
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/touch.h"
 
 /* A record: {phase, from, to, generation, wanted, cancel, failures, reason}. `wanted` is the desired state of
@@ -169,7 +170,7 @@ static void advance(struct store *s, struct process *p, enum transfer_phase from
     if (from == PHASE_STOP)
         json_object_set_new(wanted, "revision", json_integer(store_touch_node(s, store_node(s, str_of(to)))));
     if (from == PHASE_COPY) {
-        store_set_text(&p->host, to);
+        placement_set_host(p, to);
         json_object_del(record, "reason");
         want(s, p, WANTED_RUN);
     }

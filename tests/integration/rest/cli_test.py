@@ -287,6 +287,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammStartNodeMaintenance": "node maintenance", "KlammEndNodeMaintenance": "node maintenance",
     "KlammCancelNodeMaintenance": "node maintenance", "KlammDrainNode": "node drain",
     "KlammCancelNodeDrain": "node drain",
+    "KlammDescribeControlPlane": "control status", "KlammHandOverLeadership": "control handover",
     "KlammDescribeCa": "ca status", "KlammRotateCa": "ca rotate", "KlammRetireCa": "ca retire",
 }
 
@@ -624,7 +625,7 @@ def test_what_is_installed_works():
 
 
 def test_the_manual_has_every_option_and_every_key():
-    for name, subcommands in (("klammd", ["init", "backup", "restore"]), ("klamm-agent", ["join", "rebalance"]), ("klamm-broker", [])):
+    for name, subcommands in (("klammd", ["init", "backup", "restore", "etcd"]), ("klamm-agent", ["join", "rebalance"]), ("klamm-broker", [])):
         usage = usage_of(name) + "".join(usage_of(name, word) for word in subcommands)
         page = text_of("man8/%s.8" % name)
         options = set(re.findall(r"--[a-z][a-z-]+", usage)) | {"--help"}
@@ -636,6 +637,8 @@ def test_the_manual_has_every_option_and_every_key():
         tables.append((re.search(r"keys\[\] = \{([^}]*)\};", f.read())[1], "webhooks."))
     with open("controlplane/config/objects.c") as f:
         tables.append((" ".join(re.findall(r'\{ ("\w+"), &c->', f.read())) + ' "virtual_hosted"', "object_store."))
+    with open("controlplane/config/etcd.c") as f:
+        tables.append((" ".join(re.findall(r'\{ ("\w+"), &c->', f.read())) + ' "endpoints" "lease"', "etcd."))
     keys = {prefix + key for table, prefix in tables for key in re.findall(r'"(\w+)"', table)}
     assert len(keys) > 20, keys
     told = set(re.findall(r"^\.B ([a-z_.]+)$", text_of("man5/klammd.yaml.5").split(".SH KEYS")[1], re.M)) - {"never"}

@@ -1,0 +1,152 @@
+#include "controlplane/admin/control_plane.h"
+
+#include "api/agent/fields.h"
+#include "api/doctor/finding.h"
+
+/* Three quarters of etcd's default quota, which the gateway does not report. */
+#define DATABASE_BYTES_HIGH (INT64_C(1536) << 20)
+
+void rest_klamm_describe_control_plane(struct call *c)
+{
+    c->answer = member_describe(c->member);
+}
+
+void rest_klamm_hand_over_leadership(struct call *c)
+{
+    const json_t *to = json_object_get(c->body, "to");
+    char successor[ETCD_NAME_MAX + 1];
+    struct why reason;
+    err_t e;
+
+    if ((to && !json_is_string(to)) || json_object_size(c->body) > (size_t)(to != NULL)) {
+        call_bad(c, "to", "The request may contain only `to`, the name of a klammd.");
+        return;
+    }
+    if (!c->member) {
+        call_refuse(c, 409, "ConflictException", "",
+                    "This klammd runs alone. See docs/guides/high-availability.md to add standbys.");
+        return;
+    }
+    e = member_hand_over(c->member, json_string_value(to), c->dry, successor, &reason);
+    if (e == ERR_NOT_FOUND)
+        call_refuse(c, 404, "NotFoundException", "to", "%s", reason.text);
+    else if (e)
+        call_refuse(c, 409, "ConflictException", "", "%s", reason.text);
+    else
+        c->answer = json_pack("{s:s, s:s}", "from", c->config->etcd.name, "to", successor);
+}
+
+static bool has_state(const json_t *member, const char *state)
+{
+    return strcmp(field_text(member, "state"), state) == 0;
+}
+
+static void put_each(struct metrics *m, const json_t *list, const char *label, const char *key,
+                     const char *member)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (list, i, item) {
+        const struct metric_label l = { label, str_of(field_text(item, key)) };
+        const json_t *value = json_object_get(item, member);
+
+        if (value)
+            metrics_sample(m, &l, 1, json_is_boolean(value) ? json_is_true(value) : json_number_value(value));
+    }
+}
+
+void control_plane_put_metrics(const json_t *status, struct metrics *m)
+{
+    const json_t *members = json_object_get(status, "members"), *etcd = json_object_get(status, "etcd"),
+                 *member;
+    size_t i;
+
+    if (!members)
+        return;
+    metrics_family(m, "klamm_control_plane_has_leader", "gauge",
+                   "Whether a klammd leads, so changes are possible.");
+    metrics_sample(m, NULL, 0, json_object_get(status, "leader") != NULL);
+    metrics_family(m, "klamm_control_plane_member_state", "gauge",
+                   "Current state of each klammd, given by the state label. The value is always 1.");
+    json_array_foreach (members, i, member) {
+        const struct metric_label l[] = { { "member", str_of(field_text(member, "name")) },
+                                          { "state", str_of(field_text(member, "state")) } };
+
+        metrics_sample(m, l, ARRAY_LEN(l), 1);
+    }
+    metrics_family(m, "klamm_control_plane_commits_behind", "gauge",
+                   "Number of commits that a standby had not applied at its last report.");
+    put_each(m, members, "member", "name", "commitsBehind");
+    metrics_family(m, "klamm_etcd_endpoint_healthy", "gauge",
+                   "Whether an etcd member responds, has a leader and reports no alarm.");
+    put_each(m, json_object_get(etcd, "endpoints"), "endpoint", "url", "healthy");
+    metrics_family(m, "klamm_etcd_database_bytes", "gauge", "Size of an etcd member's database, in bytes.");
+    put_each(m, json_object_get(etcd, "endpoints"), "endpoint", "url", "databaseBytes");
+}
+
+static void check_member(const json_t *member, const json_t *leader, json_t *findings)
+{
+    OWNED_MEM char *subject = mem_printf("klammd %s", field_text(member, "name"));
+
+    if (has_state(member, "DOWN"))
+        finding_add(
+            findings, FINDING_WARNING, "control-plane", subject,
+            "the klammd at %s is not running, or cannot reach etcd\n"
+            "Start it. If its machine is gone, run `klammd etcd remove %s` on another klammd's machine.",
+            field_text(member, "endpoint"), field_text(member, "name"));
+    else if (has_state(member, "BLOCKED"))
+        finding_add(findings, FINDING_WARNING, "control-plane", subject,
+                    "this klammd cannot take over: %s\nSee docs/guides/high-availability.md.",
+                    field_text(member, "reason"));
+    else if (leader && strcmp(field_text(member, "version"), field_text(leader, "version")) != 0)
+        finding_add(findings, FINDING_WARNING, "control-plane", subject,
+                    "this klammd runs version %s, but the leader runs %s\nFinish the upgrade.",
+                    field_text(member, "version"), field_text(leader, "version"));
+}
+
+static void check_endpoint(const json_t *endpoint, json_t *findings)
+{
+    OWNED_MEM char *subject = mem_printf("etcd %s", field_text(endpoint, "url"));
+    int64_t bytes = json_integer_value(json_object_get(endpoint, "databaseBytes"));
+    const char *problem = field_text(endpoint, "problem");
+
+    if (strstr(problem, "NOSPACE"))
+        finding_add(findings, FINDING_ERROR, "etcd", subject,
+                    "etcd has reached its size quota, and refuses all changes\n"
+                    "Compact and defragment etcd, then run `etcdctl alarm disarm`.");
+    else if (!json_is_true(json_object_get(endpoint, "healthy")))
+        finding_add(findings, FINDING_WARNING, "etcd", subject,
+                    "this member of etcd is not healthy: %s\nOn its machine, run `journalctl -u etcd`.",
+                    *problem ? problem : "it has no leader");
+    else if (bytes >= DATABASE_BYTES_HIGH)
+        finding_add(findings, FINDING_WARNING, "etcd", subject,
+                    "etcd's database has %lld MiB; its default quota is 2,048 MiB\n"
+                    "Check that automatic compaction is on, and run `etcdctl defrag`.",
+                    (long long)(bytes >> 20));
+}
+
+void control_plane_add_findings(const json_t *status, json_t *findings)
+{
+    const json_t *members = json_object_get(status, "members"), *leader = NULL, *item;
+    size_t i;
+
+    if (!members)
+        return;
+    json_array_foreach (members, i, item)
+        if (has_state(item, "LEADER"))
+            leader = item;
+    if (json_object_get(status, "reason"))
+        finding_add(findings, FINDING_ERROR, "control-plane", "klammd",
+                    "nothing can be changed or healed. %s\nClusters keep serving clients. See `klamm control "
+                    "status`.",
+                    field_text(status, "reason"));
+    else if (json_array_size(members) == 1)
+        finding_add(
+            findings, FINDING_WARNING, "control-plane", "klammd",
+            "there is no standby\nRun `klammd etcd token` here, and `klammd etcd join` on another machine.");
+    json_array_foreach (members, i, item)
+        check_member(item, leader, findings);
+    json_array_foreach (json_object_get(json_object_get(status, "etcd"), "endpoints"), i, item)
+        check_endpoint(item, findings);
+}

@@ -1,0 +1,287 @@
+/* The member's thread: follows the journal, campaigns, and does the leader's housekeeping. */
+#include <poll.h>
+#include <sys/eventfd.h>
+
+#include "common/clock.h"
+#include "common/log.h"
+#include "controlplane/ha/member_private.h"
+#include "controlplane/ha/restart.h"
+
+enum {
+    POLL_MS = 200,
+    EAGER_POLL_MS = 20, /* during a change of leader */
+    ANNOUNCE_MS = 1000, /* between reports of nothing but progress */
+    CHECKPOINT_RETRY_MS = 5000,
+    CALL_MS = 1000,
+};
+
+static int64_t make_deadline(const struct member *m)
+{
+    return clock_mono_ms() + (int64_t)CALL_MS * m->config->etcd.endpoints_n;
+}
+
+static enum member_role get_role(struct member *m)
+{
+    enum member_role role;
+
+    pthread_mutex_lock(&m->lock);
+    role = m->role;
+    pthread_mutex_unlock(&m->lock);
+    return role;
+}
+
+static err_t read_control(struct member *m, struct control *c)
+{
+    struct why reason = { "" };
+    err_t e = control_read(m->journal.etcd, make_deadline(m), c, &reason);
+
+    pthread_mutex_lock(&m->lock);
+    if (!e != !*m->etcd_failure.text)
+        log_event(e ? LOG_ERROR : LOG_INFO, "etcd_unavailable", "reason=\"%s\"", e ? reason.text : "over");
+    if (!e && control_find_leader(c) && c->head.term != m->control.head.term)
+        log_event(LOG_INFO, "leader_changed", "name=%s term=%lld", c->leader, (long long)c->head.term);
+    /* A new leader gets its full time after an outage of etcd. */
+    if (!e && (control_find_leader(c) || *m->etcd_failure.text))
+        m->led_ms = clock_mono_ms();
+    m->etcd_failure = reason;
+    if (!e) {
+        m->control = *c;
+        m->read_ms = clock_mono_ms();
+    }
+    pthread_mutex_unlock(&m->lock);
+    return e;
+}
+
+static void set_problem(struct member *m, const char *problem)
+{
+    if (strcmp(m->self.problem.text, problem) == 0)
+        return;
+    log_event(*problem ? LOG_ERROR : LOG_INFO, "cannot_lead", "reason=\"%s\"", *problem ? problem : "over");
+    (void)why(&m->self.problem, ERR_OK, "%s", problem);
+    pthread_mutex_lock(&m->lock);
+    m->problem = m->self.problem;
+    pthread_mutex_unlock(&m->lock);
+}
+
+void follower_note_data(struct member *m)
+{
+    char *authority = replica_read_shared(m->replica, SHARED_AUTHORITY);
+
+    m->self.sequence = replica_get_position(m->replica).sequence;
+    pthread_mutex_lock(&m->lock);
+    m->has_data = replica_get_position(m->replica).dataset != REPLICA_EMPTY;
+    if (authority && (!m->authority || strcmp(authority, m->authority) != 0)) {
+        store_set_text(&m->authority, authority);
+        m->is_authority_new = true;
+    }
+    pthread_mutex_unlock(&m->lock);
+    mem_free(authority);
+}
+
+static bool is_registered(const struct control_member *known, const struct control_member *self)
+{
+    return known && known->lease == self->lease && strcmp(known->problem.text, self->problem.text) == 0;
+}
+
+static err_t announce(struct member *m, const struct control *c, struct why *reterr)
+{
+    const struct control_member *known = control_find_member(c, m->self.name);
+    OWNED_ETCD_TXN t = etcd_txn_begin(m->journal.etcd);
+    OWNED_ETCD_RESULT result = { 0 };
+
+    if (is_registered(known, &m->self) &&
+        (known->sequence == m->self.sequence || clock_mono_ms() - m->announced_ms < ANNOUNCE_MS))
+        return ERR_OK;
+    m->announced_ms = clock_mono_ms();
+    if (!is_registered(known, &m->self))
+        control_put_member(&t, &m->self);
+    control_put_alive(&t, &m->self);
+    return etcd_commit(m->journal.etcd, &t, make_deadline(m), &result, reterr);
+}
+
+static err_t check_disk(const struct member *m, struct why *reterr)
+{
+    return store_disk_has_room(m->config->data_dir)
+               ? ERR_OK
+               : why(reterr, ERR_NO_SPACE, "its disk (data_dir) is full");
+}
+
+/* Errors say why this klammd cannot lead. */
+static err_t catch_up(struct member *m, const struct control *c, struct why *reterr)
+{
+    OWNED_MEM char *copy_path = mem_printf("%s/klammd.db.replaced", m->config->data_dir);
+    struct replica_position before = replica_get_position(m->replica);
+    err_t e = election_check_data(&c->head, m->journal.installation, m->self.schema, reterr);
+
+    if (!e)
+        e = check_disk(m, reterr);
+    if (!e)
+        e = journal_catch_up(&m->journal, c, m->replica, copy_path, reterr);
+    if (!e && before.commit != replica_get_position(m->replica).commit)
+        follower_note_data(m);
+    return e ? e : election_check_config(c, &m->self, reterr);
+}
+
+static err_t campaign(struct member *m, const struct control *c, struct why *reterr)
+{
+    OWNED_ETCD_TXN t = etcd_txn_begin(m->journal.etcd);
+    OWNED_ETCD_RESULT result = { 0 };
+
+    etcd_require_created(&t, CONTROL_LEADER, 0);
+    etcd_require_modified(&t, CONTROL_HEAD, c->head.modified); /* the winner is up to date */
+    control_put_name(&t, CONTROL_LEADER, m->self.name, m->self.lease);
+    return etcd_commit(m->journal.etcd, &t, make_deadline(m), &result, reterr);
+}
+
+static err_t take_over(struct member *m, const struct control *c, struct why *reterr)
+{
+    struct control_head head = election_take_over(c, &m->self, clock_wall_ms());
+    OWNED_ETCD_TXN t = etcd_txn_begin(m->journal.etcd);
+    OWNED_ETCD_RESULT result = { 0 };
+
+    etcd_require_created(&t, CONTROL_LEADER, c->leader_created);
+    etcd_require_modified(&t, CONTROL_HEAD, c->head.modified);
+    control_put_head(&t, &head);
+    etcd_delete(&t, CONTROL_SUCCESSOR, NULL);
+    return etcd_commit(m->journal.etcd, &t, make_deadline(m), &result, reterr);
+}
+
+static void accept_election(struct member *m, const struct control *c)
+{
+    m->replica = replica_free(m->replica);
+    lease_pin(m->lease, c->leader_lease);
+    pthread_mutex_lock(&m->lock);
+    m->head = c->head;
+    m->held_lease = c->leader_lease;
+    m->role = MEMBER_ELECTED;
+    pthread_mutex_unlock(&m->lock);
+}
+
+/* Each step is derived from what etcd shows, so a request with an unknown outcome needs no special care.
+ * Returns ERR_AGAIN after a step that the next read will show. */
+static err_t contend(struct member *m, const struct control *c, bool may_lead, struct why *reterr)
+{
+    bool has_key = strcmp(c->leader, m->self.name) == 0;
+    err_t e = ERR_OK;
+
+    /* The lease of an earlier run would keep everyone waiting. */
+    if (has_key && (c->leader_lease != m->self.lease || !may_lead))
+        e = etcd_revoke_lease(m->journal.etcd, c->leader_lease, make_deadline(m), reterr);
+    else if (has_key && c->head.fence != c->leader_created)
+        e = take_over(m, c, reterr);
+    else if (has_key)
+        accept_election(m, c);
+    else if (may_lead && election_should_campaign(c, m->self.name))
+        e = campaign(m, c, reterr);
+    else
+        return ERR_OK;
+    return e ? e : ERR_AGAIN;
+}
+
+/* Returns whether to continue at once. */
+static bool follow(struct member *m, const struct control *c)
+{
+    struct why problem = { "" }, failure = { "" };
+    err_t e = election_check_name(c, &m->self, &problem);
+    bool is_member = !e && strcmp(c->head.installation, m->journal.installation) == 0;
+
+    if (!e)
+        e = catch_up(m, c, &problem);
+    if (e == ERR_UNREACHABLE || e == ERR_STALE)
+        return false;
+    m->self.lease = lease_get(m->lease);
+    if (!e && !m->self.lease)
+        problem = lease_explain(m->lease);
+    if (!is_member || !m->self.lease) {
+        set_problem(m, problem.text);
+        return false;
+    }
+    /* While etcd is full, the problem must stay until a write succeeds. */
+    if (e || !strstr(m->self.problem.text, "space exceeded"))
+        set_problem(m, problem.text);
+    e = announce(m, c, &failure);
+    if (!e)
+        e = contend(m, c, !*problem.text, &failure);
+    if (e == ERR_NO_SPACE || e == ERR_INVALID)
+        set_problem(m, failure.text);
+    else if (e != ERR_UNREACHABLE)
+        set_problem(m, problem.text);
+    return e == ERR_AGAIN;
+}
+
+static void take_checkpoint(struct member *m, const struct control *c)
+{
+    struct why reason;
+
+    if (clock_mono_ms() - m->checkpoint_failed_ms < CHECKPOINT_RETRY_MS ||
+        !journal_checkpoint(&m->journal, &c->head, false, &m->checkpoint, &reason))
+        return;
+    m->checkpoint_failed_ms = clock_mono_ms();
+    log_event(LOG_WARN, "checkpoint_failed", "reason=\"%s\"", reason.text);
+}
+
+static void lead(struct member *m, const struct control *c)
+{
+    char successor[ETCD_NAME_MAX + 1];
+    struct why reason;
+
+    if (c->leader_lease != m->held_lease)
+        restart_now("etcd no longer lists this klammd as the leader");
+    if (c->head.position.sequence < m->self.sequence)
+        restart_now("etcd has lost commits");
+    m->self.sequence = c->head.position.sequence;
+    if (check_disk(m, &reason) && !member_hand_over(m, NULL, false, successor, NULL))
+        log_event(LOG_ERROR, "cannot_lead", "reason=\"%s\"", reason.text);
+    else
+        take_checkpoint(m, c);
+}
+
+/* Deleting the key fences this leader. The successor's reservation ends with this process's lease. */
+static bool resign(struct member *m, const struct control *c)
+{
+    OWNED_ETCD_TXN t = etcd_txn_begin(m->journal.etcd);
+    OWNED_ETCD_RESULT result = { 0 };
+
+    if (c->leader_lease != m->held_lease)
+        return false;
+    (void)why(&m->self.problem, ERR_OK, "it is restarting after a handover");
+    etcd_require_created(&t, CONTROL_LEADER, c->leader_created);
+    control_put_alive(&t, &m->self);
+    control_put_name(&t, CONTROL_SUCCESSOR, m->successor, m->held_lease);
+    etcd_delete(&t, CONTROL_LEADER, NULL);
+    return !etcd_commit(m->journal.etcd, &t, make_deadline(m), &result, NULL);
+}
+
+/* Returns early once the role changes, so that a handover starts at once. */
+static void pause_follower(struct member *m, enum member_role role, int ms)
+{
+    for (; ms > 0 && !atomic_load(&m->stop) && get_role(m) == role; ms -= EAGER_POLL_MS)
+        (void)poll(NULL, 0, EAGER_POLL_MS);
+}
+
+void *follower_run(void *member)
+{
+    struct member *m = member;
+    struct control c;
+
+    while (!atomic_load(&m->stop)) {
+        enum member_role role = get_role(m);
+        bool is_changing = false, continues = false;
+
+        if (!read_control(m, &c)) {
+            (void)eventfd_write(m->event_fd, 1);
+            if (role == MEMBER_STANDBY)
+                continues = follow(m, &c);
+            else if (role == MEMBER_RESIGNED)
+                continues = resign(m, &c);
+            else
+                lead(m, &c);
+            is_changing = *c.successor || (*c.leader && !control_find_leader(&c)) ||
+                          (!m->self.lease && !*m->self.problem.text);
+        }
+        (void)eventfd_write(m->event_fd, 1);
+        if (!continues)
+            pause_follower(m, role, is_changing ? EAGER_POLL_MS : POLL_MS);
+    }
+    return NULL;
+}
