@@ -32,6 +32,8 @@ type Client struct {
 	config Config
 	http   *http.Client
 	skew   atomic.Int64 // of klammd's clock, in nanoseconds
+	// replicated is set once a response shows that klammd recognizes the retry of a call by its invocation ID.
+	replicated atomic.Bool
 }
 
 // patience is how long a klammd that is away, or busy, is asked again.
@@ -95,6 +97,7 @@ func New(config Config) (*Client, error) {
 
 type call struct {
 	method, path, service, target string
+	invocation                    string // the same in every attempt
 	body                          []byte
 	dry                           bool
 }
@@ -135,13 +138,25 @@ func (c *Client) send(ctx context.Context, what call, in, out any) error {
 	return nil
 }
 
-// patiently asks again while klammd restarts or is busy. What may have been done already is not asked for twice.
+// patiently asks again while klammd restarts or is busy. A call that may have taken effect is repeated only
+// if klammd is replicated.
 func (c *Client) patiently(ctx context.Context, what call) ([]byte, error) {
+	var uncertain error // of an earlier attempt; a later refusal may be the result of that attempt
 	deadline := time.Now().Add(patience)
+	what.invocation = fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64())
 	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 2*time.Second) {
 		answer, err := c.once(ctx, what)
-		if err == nil || !again(what, err) || time.Now().After(deadline) {
-			return answer, err
+		if err == nil {
+			return answer, nil
+		}
+		retries := again(what, err)
+		if !retries && c.replicated.Load() && IsUncertain(err) {
+			uncertain, retries = err, true
+		} else if uncertain != nil && what.method != http.MethodGet {
+			err = fmt.Errorf("%w; a retry failed too: %s", uncertain, err.Error())
+		}
+		if !retries || time.Now().After(deadline) {
+			return nil, err
 		}
 		select {
 		case <-ctx.Done():
@@ -190,6 +205,7 @@ func (c *Client) exchange(ctx context.Context, what call) (answer []byte, date s
 		return nil, "", err
 	}
 	defer response.Body.Close()
+	c.replicated.Store(response.Header.Get("X-Klamm-Replicated") == "true")
 	if answer, err = io.ReadAll(response.Body); err != nil {
 		return nil, "", err
 	}
@@ -225,6 +241,7 @@ func (c *Client) request(ctx context.Context, what call) (*http.Request, error) 
 	}
 	// Without this header, klammd hides the brokers of a serverless cluster, as Amazon MSK does.
 	r.Header.Set("X-Klamm-View", "operator")
+	r.Header.Set("Amz-Sdk-Invocation-Id", what.invocation)
 	if what.dry {
 		r.Header.Set("X-Klamm-Dry-Run", "true")
 	}

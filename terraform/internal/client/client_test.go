@@ -75,3 +75,26 @@ func TestARefusalTellsItsReason(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+func TestAnUncertainChangeIsRepeatedOnlyAtAReplicatedKlammd(t *testing.T) {
+	for _, test := range []struct {
+		replicated    string
+		second, calls int
+		uncertain     bool
+	}{{"", 200, 1, true}, {"true", 200, 2, false}, {"true", 409, 2, true}} {
+		invocations := map[string]bool{}
+		c, calls := serve(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+			status := http.StatusInternalServerError
+			if len(invocations) > 0 {
+				status = test.second
+			}
+			invocations[r.Header.Get("Amz-Sdk-Invocation-Id")] = true
+			w.Header().Set("X-Klamm-Replicated", test.replicated)
+			w.WriteHeader(status)
+		})
+		err := c.Do(context.Background(), "POST", "/v1/configurations", nil, nil)
+		if *calls != test.calls || IsUncertain(err) != test.uncertain || len(invocations) != 1 || invocations[""] {
+			t.Errorf("%+v: %d calls with the IDs %v, error %v", test, *calls, invocations, err)
+		}
+	}
+}
