@@ -58,6 +58,21 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape klammd at {{ $labels.instance }}, so most klamm alerts cannot fire."
           runbook: runbook.md#klammcontrolplanedown
+      - alert: KlammControlPlaneReadOnly
+        expr: klamm_control_plane_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No klammd leads, so nothing can be changed or healed."
+          runbook: runbook.md#klammcontrolplanereadonly
+      - alert: KlammControlPlaneDegraded
+        expr: >-
+          count(klamm_control_plane_member_state{state=~"DOWN|BLOCKED"} or klamm_etcd_endpoint_healthy == 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A standby klammd or a member of etcd is unavailable."
+          runbook: runbook.md#klammcontrolplanedegraded
 
   - name: klamm-storage
     rules:

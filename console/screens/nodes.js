@@ -2,6 +2,7 @@
 /** nodes - the machines: what they have, what runs there, and how more of them join. */
 import { all, call, target } from "../api.js";
 import { begin, planView } from "../act.js";
+import { controlPlaneCard, loadControlPlane } from "../control_plane.js";
 import { h } from "../dom.js";
 import { many } from "../format.js";
 import { asCommands, bar, card, code, facts, field, note, stateBadge, when } from "../ui.js";
@@ -93,10 +94,10 @@ const nodeCard = (n, ctx) => card(n.name, h("div.stack", null,
 
 /** @type {import("../main.js").Screen} */
 export const nodes = {
-  title: () => "Nodes", label: "Nodes", calls: 1,
+  title: () => "Nodes", label: "Nodes", calls: 2,
   load: async () => {
-    const nodes = await all("/klamm/v1/nodes", "nodes");
-    return { nodes, busy: nodes.some((/** @type {any} */ n) => inProgress(n.maintenance) || inProgress(n.drain)) };
+    const [nodes, controlPlane] = await Promise.all([all("/klamm/v1/nodes", "nodes"), loadControlPlane()]);
+    return { nodes, controlPlane, busy: nodes.some((/** @type {any} */ n) => inProgress(n.maintenance) || inProgress(n.drain)) };
   },
   view: (ctx) => {
     const zones = [...new Set(ctx.data.nodes.map((/** @type {any} */ n) => n.zone))].sort();
@@ -105,6 +106,7 @@ export const nodes = {
       ctx.ui.refusal && note("bad", ctx.ui.refusal),
       ctx.ui.token && card("Run this command on the new machine", h("div.stack.tight", null, code(`klamm-agent join ${ctx.ui.token} --zone ${zones[0] || "ZONE"}`, "join command"), h("p.small.quiet", null, "The join token is valid for one node and expires in one hour. Keep it secret.")), { key: "token" }),
       h("div.cards", { key: "cards" }, ctx.data.nodes.map((/** @type {any} */ n) => nodeCard(n, ctx))),
+      controlPlaneCard(ctx.data.controlPlane),
       asCommands({ klamm: "klamm node list\nklamm node token" }, ctx),
     ];
   },

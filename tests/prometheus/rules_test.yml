@@ -126,3 +126,27 @@ tests:
               runbook: runbook.md#klammlogdeliveryfailing
       - {eval_time: 21m, alertname: KlammRestorePointOld}
       - {eval_time: 21m, alertname: KlammLogDeliveryFailing}
+
+  - name: replicated klammds
+    interval: 1m
+    input_series:
+      - {series: 'klamm_control_plane_has_leader', values: '1x19 0x5'}
+      - {series: 'klamm_control_plane_member_state{member="a",state="STANDBY"}', values: '1x25'}
+      - {series: 'klamm_etcd_endpoint_healthy{endpoint="e"}', values: '1x11 0x13'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: KlammControlPlaneReadOnly}
+      - {eval_time: 19m, alertname: KlammControlPlaneDegraded}
+      - eval_time: 23m
+        alertname: KlammControlPlaneReadOnly
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "No klammd leads, so nothing can be changed or healed."
+              runbook: runbook.md#klammcontrolplanereadonly
+      - eval_time: 23m
+        alertname: KlammControlPlaneDegraded
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "A standby klammd or a member of etcd is unavailable."
+              runbook: runbook.md#klammcontrolplanedegraded
