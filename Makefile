@@ -123,6 +123,9 @@ $B/tests/interop/%: $B/tests/interop/%.o $B/libtest.a $B/libbroker.a $(BASE)
 $B/tests/objects/contract: $B/tests/objects/contract.o $B/libtest.a $(BASE)
 	$(link) -lcmocka
 
+$B/tests/etcd/journal_contract: $B/tests/etcd/journal_contract.o $B/libtest.a $B/libcontrolplane.a $(BASE)
+	$(link) -lcmocka
+
 $B/tests/threads/race_probe: $B/tests/threads/race_probe.o
 	$(link)
 
@@ -281,4 +284,4 @@ clean:
 -include $(OBJ:.o=.d) $(SIM_SHARED:.o=.d) $(SIM_SHARED.fleet_sim:.o=.d) $(SIM_SHARED.append_sim:.o=.d) \
          $(SIMS:%=%.d) $(FUZZ:%=%.d) $B/tests/fuzz/replay.d \
          $(patsubst %.c,$B/%.d,$(wildcard tests/interop/*/*.c tests/bench/*.c tests/faults/*.c tests/hosts/*.c \
-             tests/objects/*.c))
+             tests/objects/*.c tests/etcd/*.c))

@@ -146,6 +146,36 @@ ended_in_order() {
 
 nothing_runs_on_node_a() { ! pgrep -f '^[^ ]*klamm-broker /var/lib/klamm-agent/' && ! has_a_volume; }
 
+scheduled_backup_is_written() {
+    (umask 077; openssl rand -base64 32 >/etc/klamm/backup.passphrase)
+    systemctl enable --now klammd-backup.timer && systemctl start klammd-backup && ls /var/backups/klamm/klammd-*
+}
+
+has_state() { klamm control status | grep -qE "^$1 .*$2"; }
+
+converted_to_etcd() { # as in docs/guides/high-availability.md, with a long lease because emulation is slow
+    printf 'etcd:\n  lease: 20s\n' >>/etc/klamm/klammd.yaml
+    /usr/share/klamm/etcd-files /root/etcd host1=127.0.0.1 && tar -C / -xf /root/etcd/host1.tar &&
+        systemctl restart etcd &&
+        klammd etcd convert --name host1 --endpoints https://127.0.0.1:2379 --ca-file /etc/klamm/etcd/ca.crt \
+            --cert-file /etc/klamm/etcd/client.crt --key-file /etc/klamm/etcd/client.key &&
+        until_true 90 has_state host1 LEADER && until_true 90 both_connected
+}
+
+standby_joins() {
+    klammd etcd join "$(klammd etcd token)" --name host2 --listen 127.0.0.2 --config /etc/klamm-b/klammd.yaml \
+        --data-dir /var/lib/klammd-b && sed -i '/loopback_http/d' /etc/klamm-b/klammd.yaml &&
+        systemd-run --unit klammd-b --uid klammd -p Type=notify klammd --config /etc/klamm-b/klammd.yaml &&
+        until_true 90 has_state host2 STANDBY
+}
+
+handed_over() { klamm control handover && until_true 90 has_state host1 STANDBY && until_true 90 both_connected; }
+
+reverted_from_etcd() {
+    systemctl stop klammd-b && until_true 90 has_state host1 LEADER && klammd etcd revert &&
+        until_true 90 both_connected && klamm control status -o json | grep -q SINGLE
+}
+
 second_boot() {
     local expected
     . /etc/klamm/admin.env
@@ -156,6 +186,12 @@ second_boot() {
     claim processes_are_isolated_again isolated
     claim records_are_written_again writes 2001 3000
     claim and_are_read until_true 60 reads_all
+    claim a_scheduled_backup_is_written scheduled_backup_is_written
+    claim klammd_converts_to_etcd converted_to_etcd
+    claim a_standby_joins standby_joins
+    claim the_leader_hands_over handed_over
+    claim etcd_does_not_log_every_request test "$(journalctl -u etcd -b | wc -l)" -lt 200
+    claim klammd_reverts_from_etcd reverted_from_etcd
     claim who_removes_the_agent_stops_its_brokers eval 'dpkg -r klamm-agent && nothing_runs_on_node_a'
     echo "all claims were tried"
     systemctl poweroff

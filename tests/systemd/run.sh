@@ -15,7 +15,7 @@ work=$(mktemp -d "$PWD/build/systemd-XXXXXX")
 root=$work/root
 trap 'umount -R "$root" 2>/dev/null || true; rm -rf --one-file-system "$work"' EXIT
 
-machine_make "$root" systemd,systemd-sysv,dbus,initramfs-tools,linux-image-cloud-amd64,iproute2,nftables,procps,ca-certificates,kcat,xfsprogs,e2fsprogs
+machine_make "$root" systemd,systemd-sysv,dbus,initramfs-tools,linux-image-cloud-amd64,iproute2,nftables,procps,ca-certificates,kcat,xfsprogs,e2fsprogs,etcd-server,openssl
 machine_open "$root"
 scripts/package.sh "$mode" "$root/root/packages"
 machine_run "$root" 'apt-get update -qq && apt-get install -y --no-install-recommends /root/packages/*.deb' >"$work/log" 2>&1 || {
