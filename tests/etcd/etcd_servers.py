@@ -1,7 +1,7 @@
 """Runs real etcd clusters for tests, with the certificates and settings that the guide's script creates.
 
 KLAMM_ETCD chooses the program: `debian` (the default) unpacks Debian's package into build/tools without installing
-its service, and `new` installs a newer release from conda-forge there."""
+its service, and `new` builds a newer release there, with Go."""
 import base64
 import fcntl
 import json
@@ -18,9 +18,19 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/objects"))
-from servers import TOOLS, ServerError, install_program  # noqa: E402
+from servers import TOOLS, ServerError  # noqa: E402
 
-NEW_ETCD = "etcd=3.6"
+NEW_ETCD = "v3.6.17"
+NEW_ETCD_MAIN = """package main
+
+import (
+    "os"
+
+    "go.etcd.io/etcd/server/v3/etcdmain"
+)
+
+func main() { etcdmain.Main(os.Args) }
+"""
 
 
 def unpack_debian_package() -> Path:
@@ -41,9 +51,25 @@ def unpack_debian_package() -> Path:
     return program
 
 
+def build_new_etcd() -> Path:
+    """Neither Debian 12 nor conda-forge has a release after 3.4, and `go install` refuses etcd's own module."""
+    home = TOOLS / f"etcd-{NEW_ETCD}"
+    home.mkdir(parents=True, exist_ok=True)
+    with (TOOLS / "etcd.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (home / "etcd").exists():
+            (home / "main.go").write_text(NEW_ETCD_MAIN)
+            (home / "go.mod").write_text(f"module etcd\n\nrequire go.etcd.io/etcd/server/v3 {NEW_ETCD}\n")
+            done = subprocess.run([ROOT / "scripts/go.sh", "build", "-mod=mod", "-buildvcs=false", "-o", "etcd"],
+                                  cwd=home, check=False, capture_output=True, text=True)
+            if done.returncode:
+                raise ServerError(f"cannot build etcd {NEW_ETCD}:\n{done.stderr}")
+    return home / "etcd"
+
+
 def find_program() -> Path:
     if os.environ.get("KLAMM_ETCD", "debian") == "new":
-        return Path(install_program(NEW_ETCD, "etcd"))
+        return build_new_etcd()
     return unpack_debian_package()
 
 

@@ -276,7 +276,7 @@ def a_standby_continues_alone_when_etcd_and_the_leader_are_lost():
 
 def a_klammd_that_differs_does_not_lead():
     def reason_of(name):
-        return next(m.get("reason", "") for m in parts.status()["members"] if m["name"] == name)
+        return next((m.get("reason", "") for m in parts.status().get("members", []) if m["name"] == name), "")
 
     def restart(name):
         parts.children[name].terminate()
@@ -293,7 +293,7 @@ def a_klammd_that_differs_does_not_lead():
         restart("third")
         parts.await_standbys()  # most klammds now have the new configuration
         parts.klamm("control", "handover", "second")
-        until(lambda: "differ" in (parts.status() and reason_of(FIRST) or ""), 30, "the first klammd is blocked")
+        until(lambda: "differ" in reason_of(FIRST), 30, "the first klammd is blocked")
 
         # A newer release has led, and is gone.
         parts.kill("second")
@@ -455,10 +455,13 @@ def a_store_of_the_last_release_converts_whole():
         assert read_rows(parts.database("second"))["cluster"] == before["cluster"]
         parts.start_member(FIRST)
         await_equal_databases(parts, FIRST, "second")
-        for successor in (FIRST, "second"):  # those agents learn the other address only from a leader
-            parts.await_standbys(1)
-            parts.klamm("control", "handover", successor)
-            parts.await_agents()
+        parts.await_standbys(1)
+        parts.klamm("control", "handover", FIRST)  # those agents learn the other address only from a leader
+        until(lambda: sum(f":{parts.ports['second'] + 2}" in path.read_text()
+                          for path in parts.dir.glob("agents/*/*/klammd.json")) == 3, 30, "the agents know both")
+        parts.await_standbys(1)
+        parts.klamm("control", "handover", "second")
+        parts.await_agents()
         parts.klamm("topic", "create", "old", "new")
         assert state_of(parts.client(), arn) == "ACTIVE" and parts.client("iam").get_user(UserName="old")
 
