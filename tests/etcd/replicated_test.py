@@ -251,7 +251,7 @@ def a_leader_with_a_full_disk_hands_over():
         create_configuration(parts.sdk(FIRST), "before")
         (data_dir / "filler").write_bytes(bytes(shutil.disk_usage(data_dir).free - (512 << 10)))
         until(lambda: parts.at("second").status().get("leader") in NAMES[1:], 30, "a standby leads")
-        until(lambda: parts.states().get(FIRST) == "BLOCKED" and "disk" in str(parts.status()), 30, "the cause is named")
+        until(lambda: parts.states().get(FIRST) == "BLOCKED" and "disk" in str(parts.status()), 30, "it is blocked")
         create_configuration(parts.sdk(FIRST, attempts=10), "during")
         (data_dir / "filler").unlink()
         parts.await_standbys()
