@@ -30,12 +30,19 @@ run() {
         mkdir -p "$out/corpus"
         # This target replaces the storage that these files call, so only it can link them.
         more=
+        folders="common api broker"
         [ "$name" != metric_math ] || more=$(find controlplane/metrics -name '*.c' ! -name '*_test.c' \
             ! -name db.c ! -name file.c ! -name history.c)
+        if [ "$name" = replica ]; then # the parsers are instrumented; what they call comes from the usual build
+            make -s MODE=debug build/debug/libcontrolplane.a || exit 1
+            more="controlplane/config/edit.c controlplane/store/changes.c controlplane/store/tables.c
+                build/debug/libcontrolplane.a -lsqlite3"
+            folders="common api" # the broker has a config_load too
+        fi
         # shellcheck disable=SC2046,SC2086 # the sources are words
         clang -std=gnu17 -g -O1 -D_GNU_SOURCE -I. -pthread -fsanitize=fuzzer,address,undefined \
             -fno-sanitize-recover=undefined -o "$out/$name" "$target" $more \
-            $(find common api broker controlplane/aws/cloudwatch/wire*.c controlplane/aws/cloudwatch/shape*.c controlplane/backup/sealed.c controlplane/backup/contents.c agent/network/ruleset.c agent/network/connections.c \
+            $(find $folders controlplane/aws/cloudwatch/wire*.c controlplane/aws/cloudwatch/shape*.c controlplane/backup/sealed.c controlplane/backup/contents.c agent/network/ruleset.c agent/network/connections.c \
                 agent/metrics/outbox.c agent/metrics/page_line.c agent/metrics/page_scan.c agent/metrics/reading.c \
                 -name '*.c' ! -name '*_test.c' ! -name main.c ! -path 'api/cli/*') \
             -lcurl -ljansson -lyaml -lssl -lcrypto -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lexpat -lm || exit 1
