@@ -49,12 +49,6 @@ static err_t install_authority(struct replicated *r, struct why *reterr)
     return e;
 }
 
-static void answer_all_polls(const struct replicated *r)
-{
-    list_each(link, store_nodes(r->services->api.store))
-        fleet_answer_poll(list_item(link, struct node, node));
-}
-
 /* Returns whether the list has changed. */
 static bool list_member_urls(struct replicated *r, const struct control *c)
 {
@@ -143,7 +137,7 @@ static void dismiss_agents(evutil_socket_t fd, short what, void *ctx)
 {
     (void)fd;
     (void)what;
-    answer_all_polls(ctx);
+    fleet_answer_all_polls(ctx);
 }
 
 static bool adapt_services(void *ctx, const struct member_view *view)
@@ -165,12 +159,13 @@ static bool adapt_services(void *ctx, const struct member_view *view)
     if (r->is_read_only)
         store_hold(api->store, view->trouble.text);
     if (view->role == MEMBER_LEADER && has_new_urls)
-        answer_all_polls(r);
+        fleet_answer_all_polls(api->fleet);
     if (view->role == MEMBER_RESIGNED && !r->has_resigned) {
         r->has_resigned = true;
         store_hold(api->store, "This klammd has handed the leadership over.");
         /* The response to the handover must leave first: thousands of polls take a while. */
-        MUST(event_base_once(r->base, -1, EV_TIMEOUT, dismiss_agents, r, &(struct timeval){ 0, 10000 }) == 0);
+        MUST(event_base_once(r->base, -1, EV_TIMEOUT, dismiss_agents, api->fleet,
+                             &(struct timeval){ 0, 10000 }) == 0);
     }
     return api->fleet;
 }

@@ -122,6 +122,12 @@ void fleet_answer_poll(struct node *n)
     poll_answer(n->session);
 }
 
+void fleet_answer_all_polls(struct fleet *f)
+{
+    list_each(node, store_nodes(f->store))
+        fleet_answer_poll(list_item(node, struct node, node));
+}
+
 static void on_poll_timer(evutil_socket_t fd, short what, void *ctx)
 {
     (void)fd;

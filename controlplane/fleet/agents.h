@@ -33,6 +33,7 @@ struct object_keeper *fleet_objects(struct fleet *f);
 bool fleet_node_connected(const struct node *n);
 /* Answers the node's open poll, if it has one. A working agent then reports and polls again. */
 void fleet_answer_poll(struct node *n);
+void fleet_answer_all_polls(struct fleet *f);
 /* Gives up a node for good (controlplane/reconcile/node.h). ERR_NOT_FOUND, or what stands against
  * it. Once more is fine. `s`: the fleet's store, or a fork of it, in which alone it is then given
  * up. */

@@ -288,10 +288,7 @@ static void wake_for_objects(void *ctx)
 
 static void answer_all_polls(void *ctx)
 {
-    struct fleet *f = ctx;
-
-    list_each(node, store_nodes(f->store))
-        fleet_answer_poll(list_item(node, struct node, node));
+    fleet_answer_all_polls(ctx);
 }
 
 static void start_object_keeper(struct fleet *f)
