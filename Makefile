@@ -30,7 +30,7 @@ LDLIBS.rel   := -Wl,-z,relro,-z,now
 LDLIBS.debug := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 LDLIBS.asan  := $(LDLIBS.debug)
 
-AREAS    := $(wildcard common api broker controlplane agent)
+AREAS    := $(wildcard common api broker controlplane agent replicator)
 SRC      := $(shell find $(AREAS) tests/lib -name '*.c')
 TEST_SRC := $(filter %_test.c,$(SRC))
 MAIN_SRC := $(filter %/main.c,$(SRC))
@@ -38,7 +38,8 @@ LIB_SRC  := $(filter-out $(TEST_SRC) $(MAIN_SRC),$(SRC))
 OBJ      := $(SRC:%.c=$B/%.o)
 lib_obj   = $(patsubst %.c,$B/%.o,$(filter $(1)/%,$(LIB_SRC)))
 
-PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agent api/cli:klamm,\
+PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agent api/cli:klamm \
+              replicator:klamm-replicator,\
               $(if $(wildcard $(firstword $(subst :, ,$p))/main.c),$B/$(lastword $(subst :, ,$p))))
 # The longest start first: the others fill the time beside them.
 LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/log_dir_future_test controlplane/store/store_fault_test)
@@ -83,6 +84,7 @@ $B/libapi.a: $(call lib_obj,api)
 $B/libbroker.a: $(call lib_obj,broker)
 $B/libcontrolplane.a: $(call lib_obj,controlplane) $B/console/assets.o
 $B/libagent.a: $(call lib_obj,agent)
+$B/libreplicator.a: $(call lib_obj,replicator)
 $B/libtest.a: $(call lib_obj,tests/lib)
 $B/%.a:
 	@mkdir -p $(@D)
@@ -98,6 +100,8 @@ $B/klammd: $B/controlplane/main.o $B/libcontrolplane.a $(BASE)
 	$(link)
 $B/klamm-agent: $B/agent/main.o $B/libagent.a $(BASE)
 	$(link)
+$B/klamm-replicator: $B/replicator/main.o $B/libreplicator.a $(BASE)
+	$(link)
 $B/klamm: $B/api/cli/main.o $(BASE)
 	$(link)
 
@@ -110,6 +114,8 @@ $B/broker/%_test: $B/broker/%_test.o $B/libtest.a $B/libbroker.a $(BASE)
 $B/controlplane/%_test: $B/controlplane/%_test.o $B/libtest.a $B/libcontrolplane.a $(BASE)
 	$(link) -lcmocka
 $B/agent/%_test: $B/agent/%_test.o $B/libtest.a $B/libagent.a $(BASE)
+	$(link) -lcmocka
+$B/replicator/%_test: $B/replicator/%_test.o $B/libtest.a $B/libreplicator.a $(BASE)
 	$(link) -lcmocka
 
 # These assert that a timer has not fired yet (tests/lib/stall_free_clock.c).

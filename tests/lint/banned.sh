@@ -19,7 +19,7 @@ ban 'INVARIANT\(.*(\+\+|--|(_(parse|encode|decode|open|put|set|add|apply|remove|
     'an INVARIANT only looks: work that cannot fail is a MUST' "$files"
 tests=$(git ls-files '*_test.c')
 ban '(^|[^_[:alnum:]])(sleep|usleep|nanosleep)[[:space:]]*\(' 'tests poll with a deadline' "$tests"
-heap=$(git ls-files 'broker/*.c' 'controlplane/*.c' 'agent/*.c' 'api/*.c')
+heap=$(git ls-files 'broker/*.c' 'controlplane/*.c' 'agent/*.c' 'api/*.c' 'replicator/*.c')
 ban '(^|[^_[:alnum:]])(malloc|calloc|realloc)[[:space:]]*\(' 'use common/mem.h' "$heap"
 rows=$(git ls-files 'controlplane/*.c' | grep -v '^controlplane/store/row\.c$')
 ban 'sqlite3_column_' 'columns are read by name: controlplane/store/row.h' "$rows"

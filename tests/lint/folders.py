@@ -12,7 +12,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / os.environ.get("KLAMM_BUILD", "build/debug")
-AREAS = ("common", "api", "broker", "controlplane", "agent")
+AREAS = ("common", "api", "broker", "controlplane", "agent", "replicator")
 FOLDER_LINES_MAX = 7500
 # Groups convert between protocols, so this folder and its subfolders are one layer.
 ONE_LAYER = "broker/group"

@@ -1,0 +1,61 @@
+/* spec - the configuration of one klamm-replicator process, as klammd sends it and the process reads it.
+ *
+ *   {id, name, generation, revision, source: side, target: side, targetCompressionType,
+ *    topicReplication, consumerGroupReplication, resolutions: [token], cutover: {id, quietMs}}
+ *
+ *   side  {alias, clusterId, bootstrap: "host:port,...",
+ *          tls:  {caPem, certificatePem, privateKeyPem, privateKeyPassword},
+ *          sasl: {mechanism: "SCRAM-SHA-256" | "SCRAM-SHA-512", username, password}
+ *              | {mechanism: "AWS_MSK_IAM", region, accessKeyId, secretAccessKey, sessionToken}}
+ *
+ * `targetCompressionType`, `topicReplication` and `consumerGroupReplication` are those of MSK's
+ * CreateReplicator, with MSK's defaults. A side without `tls` uses plain text, and `tls` without `caPem`
+ * trusts the system's CAs. `clusterId`, `resolutions` and `cutover` are optional.
+ *
+ * `generation` grows each time the replicator is assigned to a node. A process stops for good when it finds
+ * that a higher generation has started. `revision` grows with every change of the document.
+ *
+ * A resolution is the `token` of a problem in the status (status.h). It accepts that problem's loss, and
+ * applies to no other. A new `cutover.id` starts a new cutover check. */
+#ifndef KLAMM_API_REPLICATOR_SPEC_H
+#define KLAMM_API_REPLICATOR_SPEC_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "api/kafka/compress.h"
+#include "common/err.h"
+
+enum { REPLICATOR_SPEC_BYTES_MAX = 4 << 20, REPLICATOR_TOPICS_MAX = 750, REPLICATOR_PARTITIONS_MAX = 20000 };
+
+enum replicator_side { REPLICATOR_SOURCE, REPLICATOR_TARGET, REPLICATOR_SIDES };
+
+/* Optional text is NULL when it is absent. */
+struct replicator_cluster {
+    const char *alias, *cluster_id, *bootstrap;
+    bool has_tls;
+    const char *ca_pem, *certificate_pem, *private_key_pem, *private_key_password;
+    const char *mechanism, *username, *password;
+    const char *region, *access_key_id, *secret_access_key, *session_token;
+};
+
+/* All pointers point into the decoded document. */
+struct replicator_spec {
+    const char *id, *name; /* the id has 1 to 64 characters of [A-Za-z0-9-] */
+    int64_t generation, revision;
+    struct replicator_cluster clusters[REPLICATOR_SIDES];
+    enum kf_codec codec;
+    const json_t *topics_included, *topics_excluded; /* arrays of expressions; NULL is empty */
+    const json_t *groups_included, *groups_excluded;
+    bool copies_acls, copies_configs, detects_topics, starts_at_earliest, has_identical_names;
+    bool syncs_groups, detects_groups, has_enhanced_sync;
+    const json_t *resolutions; /* may be NULL */
+    int64_t cutover_id;        /* 0: none */
+    int64_t cutover_quiet_ms;
+};
+
+/* ERR_INVALID names the member, and never quotes a secret. `document` must outlive `ret`. */
+err_t replicator_spec_decode(const json_t *document, struct replicator_spec *ret, struct why *reterr);
+
+#endif

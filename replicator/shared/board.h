@@ -1,0 +1,45 @@
+/* board - the only object that a replicator's three threads share.
+ *
+ * Each thread posts one JSON document, which nobody modifies afterwards:
+ *
+ *   BOARD_COPY    the status (api/replicator/status.h) without `groups` and `cutover`, and with only the
+ *                 copier's problems. `topics` lists what the target needs, even before it exists there.
+ *                 `verified` is true while the ids of both clusters are known to be the configured ones and
+ *                 the process is not fenced. The other threads change nothing while it is false.
+ *   BOARD_TOPICS  {problems, limits: {<target topic>: {maxMessageBytes, minInSyncReplicas}}}. The copier
+ *                 writes to a topic, including the state topic, only once it is in `limits`.
+ *   BOARD_GROUPS  {problems, groups, cutover}
+ *
+ * Problems are posted without `sinceMs`. */
+#ifndef KLAMM_REPLICATOR_SHARED_BOARD_H
+#define KLAMM_REPLICATOR_SHARED_BOARD_H
+
+#include "replicator/shared/settings.h"
+
+enum board_slot { BOARD_COPY, BOARD_TOPICS, BOARD_GROUPS, BOARD_SLOTS };
+
+struct board;
+
+/* `settings` is moved. */
+struct board *board_new(struct settings *settings);
+/* After the other threads have ended. NULL is fine; returns NULL. */
+struct board *board_free(struct board *b);
+
+/* `settings` is moved. Wakes the threads. */
+void board_set_settings(struct board *b, struct settings *settings);
+/* Returns a new reference. */
+struct settings *board_get_settings(struct board *b);
+
+/* `document` is moved. */
+void board_post(struct board *b, enum board_slot slot, json_t *document);
+/* Returns a new reference; an empty object before the first post. */
+json_t *board_read(struct board *b, enum board_slot slot);
+
+/* Ends the current or next board_wait of each thread. The copier calls it when `topics` gains a topic or a
+ * partition, or `verified` changes. */
+void board_wake(struct board *b);
+void board_stop(struct board *b);
+/* Waits for at most `ms`. `wakes` belongs to the thread and starts at 0. Returns false after board_stop. */
+bool board_wait(struct board *b, uint64_t *wakes, int64_t ms);
+
+#endif

@@ -1,0 +1,37 @@
+/* settings - a spec with everything that is derived from it. Immutable, and shared by all threads. */
+#ifndef KLAMM_REPLICATOR_SHARED_SETTINGS_H
+#define KLAMM_REPLICATOR_SHARED_SETTINGS_H
+
+#include <stdatomic.h>
+
+#include "api/kafka/security.h"
+#include "api/replicator/names.h"
+
+struct endpoint {
+    char *host;
+    uint16_t port;
+};
+
+struct side_settings {
+    struct endpoint *bootstrap;
+    size_t bootstrap_n;           /* at least 1 */
+    struct kf_security *security; /* never NULL */
+};
+
+struct settings {
+    atomic_int references;
+    json_t *document;
+    struct replicator_spec spec;
+    struct side_settings sides[REPLICATOR_SIDES];
+    struct replicator_filter *topics, *groups;
+    char *state_topic;
+};
+
+/* Takes a reference to `document`. ERR_INVALID says what is wrong, such as a key that does not match its
+ * certificate. */
+err_t settings_new(json_t *document, struct settings **ret, struct why *reterr);
+struct settings *settings_ref(struct settings *s);
+/* Drops a reference. NULL is fine; returns NULL. */
+struct settings *settings_free(struct settings *s);
+
+#endif

@@ -1,0 +1,54 @@
+/* records - the format of a replicator's state topic, which is a compacted topic at the target. Pure.
+ *
+ *   partition 0   the owner, the baseline, and the position of each source partition
+ *   partition 1   full chunks (runs.h); the newest chunk of a partition is part of its position
+ *   partition 2   private to the synchronization of consumer groups
+ *
+ * The copier writes partitions 0 and 1 in the same transaction as the records that they describe, so readers
+ * must read only committed records. A chunk that is no longer needed may be deleted with a tombstone outside
+ * a transaction. Nothing else may write to partition 0.
+ *
+ * A key starts with the format version (1) and its kind. The owner and the baseline are JSON:
+ *
+ *   owner     {generation, sourceClusterId, prefix}; the prefix of the target's topics is "" or "<alias>."
+ *   baseline  {included, excluded}: the topic filter, once all that it selected at first has a position */
+#ifndef KLAMM_REPLICATOR_STATE_RECORDS_H
+#define KLAMM_REPLICATOR_STATE_RECORDS_H
+
+#include "common/err.h"
+#include "common/uuid.h"
+#include "replicator/state/runs.h"
+
+enum { STATE_POSITIONS, STATE_CHUNKS, STATE_GROUPS, STATE_PARTITIONS };
+
+enum state_kind { STATE_OWNER = 'o', STATE_BASELINE = 'b', STATE_POSITION = 'p', STATE_CHUNK = 'c' };
+
+struct state_key {
+    enum state_kind kind;
+    struct str topic; /* at the source; this and the partition are in positions and chunks */
+    int32_t partition;
+    int32_t lineage; /* this and `source_from` are in chunks */
+    int64_t source_from;
+};
+
+struct position {
+    struct uuid source_topic_id, target_topic_id; /* zero: unknown */
+    /* Grows when copying continues after a topic was recreated or truncated. Chunks of an earlier lineage
+     * are obsolete. */
+    int32_t lineage;
+    int64_t first_offset; /* where copying started in this lineage */
+    int32_t leader_epoch; /* of the last source batch that was read; -1: unknown */
+    /* Offsets that the source deleted before they were read, until an operator accepts the loss. */
+    int64_t lost_offsets, lost_until;
+    struct chunk open; /* its `source_to` is the next source offset to read */
+};
+
+void state_key_encode(const struct state_key *key, struct buf *out);
+/* `ret->topic` points into `bytes`. ERR_UNSUPPORTED for a later version or an unknown kind; ERR_CORRUPT. */
+err_t state_key_decode(struct slice bytes, struct state_key *ret);
+
+void position_encode(const struct position *p, struct buf *out);
+/* ERR_CORRUPT. The value of a chunk is read by chunk_decode. */
+err_t position_decode(struct slice bytes, struct position *ret);
+
+#endif
