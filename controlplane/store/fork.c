@@ -101,6 +101,8 @@ struct store *store_fork(struct store *s)
     list_init(&to->operations);
     list_init(&to->nodes);
     list_init(&to->configurations);
+    list_init(&to->replicators);
+    replicators_copy(to, s);
     to->resources = json_deep_copy(s->resources);
     to->identities = json_deep_copy(s->identities);
     to->strays = json_deep_copy(s->strays);

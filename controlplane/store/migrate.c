@@ -97,6 +97,13 @@ static const char *const steps[] = {
     "CREATE TABLE IF NOT EXISTS receipt ("
     "  id TEXT PRIMARY KEY, expires_ms INTEGER NOT NULL, content TEXT NOT NULL) STRICT, WITHOUT ROWID;"
     "CREATE INDEX IF NOT EXISTS receipt_expiry ON receipt(expires_ms);",
+    /* replicator.h */
+    "CREATE TABLE replicator ("
+    "  arn TEXT PRIMARY KEY, name TEXT NOT NULL UNIQUE, description TEXT, role_arn TEXT NOT NULL,"
+    "  current_version TEXT NOT NULL, state INTEGER NOT NULL, state_code TEXT, state_message TEXT,"
+    "  created_ms INTEGER NOT NULL, clusters TEXT NOT NULL, flow TEXT NOT NULL, log_delivery TEXT NOT NULL,"
+    "  tags TEXT NOT NULL, host TEXT, generation INTEGER NOT NULL, revision INTEGER NOT NULL,"
+    "  resolutions TEXT NOT NULL, cutover TEXT NOT NULL, fleet TEXT NOT NULL) STRICT;",
 };
 
 enum { STEPS = sizeof(steps) / sizeof(steps[0]) };

@@ -233,6 +233,19 @@ static void load_position(struct store *s, sqlite3_stmt *q)
     s->is_replica = row_int(q, "dataset") != 0;
 }
 
+static void load_replicator(struct store *s, sqlite3_stmt *q)
+{
+    if (!replicator_load_row(s, q))
+        corrupt(s, row_text(q, "arn"));
+}
+
+/* On a full disk, the migration that adds a table may not have run. */
+static bool has_table(struct store *s, const char *name)
+{
+    return !s->failed &&
+           sqlite3_table_column_metadata(s->db, NULL, name, NULL, NULL, NULL, NULL, NULL, NULL) == SQLITE_OK;
+}
+
 static err_t load(struct store *s)
 {
     each(s, "SELECT arn, name, uuid, kafka_id, current_version, state, state_code, state_message,"
@@ -253,10 +266,10 @@ static err_t load(struct store *s)
     each(s, "SELECT id, document FROM resource ORDER BY rowid", load_resource);
     each(s, "SELECT kind, name, document FROM identity ORDER BY rowid", load_identity);
     each(s, "SELECT name, value FROM counter", load_counter);
-    /* On a full disk, the migration that adds the table may not have run. */
-    if (!s->failed && sqlite3_table_column_metadata(s->db, NULL, "replica", NULL, NULL, NULL, NULL, NULL,
-                                                    NULL) == SQLITE_OK)
+    if (has_table(s, "replica"))
         each(s, "SELECT dataset FROM replica", load_position);
+    if (has_table(s, "replicator"))
+        each(s, "SELECT * FROM replicator ORDER BY created_ms, rowid", load_replicator);
     return s->failed;
 }
 
@@ -421,6 +434,7 @@ static err_t open_and_load(const char *path, bool is_copy, struct store **ret, s
     list_init(&s->operations);
     list_init(&s->nodes);
     list_init(&s->configurations);
+    list_init(&s->replicators);
     s->path = mem_strdup(path);
     s->resources = json_object();
     s->identities = json_object();
@@ -469,6 +483,7 @@ struct store *store_free(struct store *s)
         node_forget(list_item(s->nodes.next, struct node, node));
     while (!list_empty(&s->configurations))
         configuration_forget(list_item(s->configurations.next, struct configuration, node));
+    replicators_free(s);
     json_decref(s->resources);
     json_decref(s->identities);
     json_decref(s->strays);

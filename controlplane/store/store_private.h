@@ -22,7 +22,7 @@ struct placement_index { /* placement.h */
 struct store {
     sqlite3 *db; /* NULL: a fork, in memory alone */
     struct store *origin; /* of a fork: where what stays on disk is read */
-    struct list clusters, operations, nodes, configurations;
+    struct list clusters, operations, nodes, configurations, replicators;
     struct map nodes_by_name; /* asked for of every process again and again */
     struct placement_index placement;
     json_t *resources, *identities; /* documents by id, and by kind and name */
@@ -77,6 +77,11 @@ void event_told_process(struct process *p);
 void event_told_operation(struct operation *o);
 
 void placement_discard(struct store *s);
+
+/* Returns false if the row is damaged. */
+bool replicator_load_row(struct store *s, sqlite3_stmt *q);
+void replicators_copy(struct store *to, struct store *from);
+void replicators_free(struct store *s);
 
 /* Off their lists, and freed. */
 void cluster_forget(struct cluster *c);
