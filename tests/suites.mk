@@ -9,21 +9,21 @@
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
 TEST_SUITES  := integration rest unit sim lint bench-method
-CHECK_SUITES := upgrade lint-go etcd faults lint-new docs unit-asan power-cuts power-model lint-console fuzz \
+CHECK_SUITES := upgrade lint-go etcd replicator faults lint-new docs unit-asan power-cuts power-model lint-console fuzz \
                   threads mixed-cluster recorded-tools
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum properties tiered)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
                 threads-all faults-threads power-cuts-threads arm object-stores faults-tiered faults-express \
-                etcd-all faults-etcd
+                etcd-all faults-etcd replicator-all
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
 # These run with nothing beside them: a starved JVM misses its own timeouts, and speed is measured on an idle machine.
 # packages and systemd relink the programs with the package version, which would break a suite that starts them.
 EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
-                  faults-etcd packages systemd
+                  faults-etcd packages systemd replicator-all
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 HOSTS_TOOLS := $B/tests/hosts/switch $B/tests/bench/load
@@ -43,6 +43,7 @@ suite.bench-method = python3 -B tests/bench/method_test.py
 suite.upgrade        = tests/upgrade/run.sh
 suite.etcd           = tests/etcd/run.sh
 needs.etcd           = $B/tests/etcd/journal_contract
+suite.replicator     = tests/replicator/run.sh
 suite.lint-go        = nice tests/terraform/checks.sh --changed
 suite.lint-new       = tests/lint/new_files_test.py && nice tests/lint/new_files.py
 suite.lint-console   = tests/console/types.sh
@@ -97,6 +98,7 @@ suite.etcd-all        = tests/etcd/run.sh --all
 needs.etcd-all        = $(needs.etcd)
 suite.faults-etcd     = tests/hosts/run.sh replicated_test.py
 needs.faults-etcd     = $(HOSTS_TOOLS)
+suite.replicator-all  = tests/replicator/run.sh --full
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
 suite.faults-tiered   = tests/faults/run.sh tiered --faults 60 --seed 7
 suite.faults-express  = tests/faults/run.sh tiered --express --faults 60 --seed 7
