@@ -35,8 +35,9 @@ void replicators_notify_change(struct fleet *f, const struct replicator *r);
 /* Checks that klammd could build a client configuration for `cluster`, an item of CreateReplicator's
  * kafkaClusters whose shape has been validated. The role must exist and trust kafka.amazonaws.com, a cluster
  * of this installation must accept the authentication method, and the role must be able to read every secret,
- * which must be well-formed. Changes nothing. `reterr` is a sentence that never quotes a secret. */
-err_t replicators_check_cluster(struct fleet *f, const char *role_arn, const json_t *cluster,
+ * which must be well-formed. `arn` is that of the new replicator, which a trust policy sees as aws:SourceArn.
+ * Changes nothing. `reterr` is a sentence that never quotes a secret. */
+err_t replicators_check_cluster(struct fleet *f, const char *arn, const char *role_arn, const json_t *cluster,
                                 struct why *reterr);
 
 #endif
