@@ -1,17 +1,17 @@
 #include "api/kafka/channel.h"
 
 #include <errno.h>
-#include <netdb.h>
-#include <netinet/tcp.h>
-#include <stdio.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "api/kafka/dialer.h"
 #include "api/kafka/errors.h"
 #include "api/kafka/fields.h"
 #include "api/kafka/frame.h"
 #include "api/kafka/msg/api_versions.h"
-#include "api/kafka/routes.h"
+#include "api/kafka/sasl_client_iam.h"
 #include "common/invariant.h"
 #include "common/limits.h"
 #include "common/log.h"
@@ -33,6 +33,8 @@ struct call {
 struct kf_channel {
     struct kf_channel_options o;
     char *client_id;
+    struct dialer dialer;
+    int64_t connect_deadline_ms;
     struct loop_watch watch;
     SSL *tls;                /* NULL: plain text */
     struct sasl_client *login; /* NULL: nobody asks who we are */
@@ -54,6 +56,7 @@ struct kf_channel {
     struct stream_input *shared;   /* the one being processed */
     bool is_returning;             /* recalled, and its input has not been looked at since */
     bool stays_inline, has_ended;
+    bool has_served; /* a call of the owner was answered */
     struct arena node_arena;
     struct buf node_bytes;
     struct kf_api_versions_response node;
@@ -165,10 +168,37 @@ static void arm(struct kf_channel *c)
         loop_timer_clear(c->o.loop, &c->timer);
 }
 
+/* The addresses that are left share the remaining time. */
+static void arm_connect_timer(struct kf_channel *c)
+{
+    int64_t left_ms = c->connect_deadline_ms - loop_now_ms(c->o.loop);
+
+    loop_timer_in(c->o.loop, &c->timer, left_ms / (1 + (int64_t)dialer_count_left(&c->dialer)));
+}
+
+/* Returns false if the host has no other address to try. */
+static bool dial_next_address(struct kf_channel *c)
+{
+    int fd = dialer_connect_next(&c->dialer);
+
+    if (fd < 0)
+        return false;
+    loop_unwatch(c->o.loop, &c->watch);
+    close(c->watch.fd);
+    c->watch.fd = fd;
+    if ((c->tls && !SSL_set_fd(c->tls, fd)) || loop_watch(c->o.loop, &c->watch))
+        fail(c, ERR_NOMEM, "cannot set up the connection");
+    else
+        arm_connect_timer(c);
+    return true;
+}
+
 static void on_timer(struct loop_timer *t)
 {
     struct kf_channel *c = container_of(t, struct kf_channel, timer);
 
+    if (!c->dialled && dial_next_address(c))
+        return;
     fail(c, ERR_TIMEOUT, c->up ? "the request timed out" : "the connection attempt timed out");
 }
 
@@ -252,7 +282,10 @@ static void send_out(struct loop_task *t)
     }
     e = output_send(&c->out, c->watch.fd, c->tls, SIZE_MAX, &sent);
     if (e == ERR_CLOSED) {
-        fail(c, err_from_errno(errno), "cannot send the request");
+        e = err_from_errno(errno);
+        /* A node that has refused the client certificate may have sent an alert before it closed. */
+        if (c->up || !c->tls || receive(c))
+            fail(c, e, "cannot send the request");
         return;
     }
     buf_consume(&c->out.bytes, c->out.sent);
@@ -275,7 +308,8 @@ static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t ver
     *open = (struct call){ .api = kf_api(call->api_key),
                            .version = version,
                            .correlation_id = c->next_correlation_id++,
-                           .deadline_ms = call->timeout_ms ? loop_now_ms(c->o.loop) + call->timeout_ms : 0,
+                           .deadline_ms =
+                               call->timeout_ms ? clock_after_ms(loop_now_ms(c->o.loop), call->timeout_ms) : 0,
                            .done = call->done,
                            .ctx = call->ctx };
     c->next_correlation_id &= INT32_MAX;
@@ -315,7 +349,7 @@ static void on_login(void *ctx, err_t e, const void *msg, int16_t version)
         return; /* the channel fails anyway */
     e = sasl_client_answer(c->login, msg, &reason);
     if (e)
-        fail(c, e, reason.text);
+        fail(c, ERR_UNAUTHENTICATED, reason.text);
     else
         log_in(c);
 }
@@ -359,6 +393,7 @@ static void ask_versions(struct kf_channel *c, int16_t version)
     kf_init(&kf_api_versions_request_schema, &r);
     r.client_software_name = str_of("klamm");
     r.client_software_version = str_of("1");
+    call.timeout_ms = c->o.connect_timeout_ms;
     MUST(queue(c, &call, version, NULL) == ERR_OK);
 }
 
@@ -402,6 +437,7 @@ static bool on_frame(struct kf_channel *c, struct slice frame)
         fail(c, ERR_MALFORMED, "received a malformed response");
         return false;
     }
+    c->has_served = c->up;
     return finish(c, call, ERR_OK, msg) && !c->failed;
 }
 
@@ -414,7 +450,10 @@ static bool cut_frames(struct kf_channel *c, struct slice in, size_t *ret_n)
         size_t n = be32_get(in.p + at);
 
         if (n > c->o.response_bytes_max) {
-            fail(c, ERR_TOO_LARGE, "received a response that exceeds the size limit");
+            bool is_alert = !c->up && in.p[at] == SSL3_RT_ALERT && in.p[at + 1] == SSL3_VERSION_MAJOR;
+
+            fail(c, ERR_TOO_LARGE,
+                 is_alert ? "the node expects TLS" : "received a response that exceeds the size limit");
             return false;
         }
         if (in.n - at - 4 < n)
@@ -492,6 +531,21 @@ static err_t read_available(struct kf_channel *c)
     return ERR_CLOSED;
 }
 
+/* With TLS 1.3, a node refuses a client certificate only after the client has finished its handshake. */
+static void report_end_of_input(struct kf_channel *c, err_t e)
+{
+    const char *alert = c->tls && !c->up && e == ERR_IO ? ERR_reason_error_string(ERR_peek_error()) : NULL;
+    struct why reason;
+
+    if (alert)
+        e = why(&reason, ERR_UNAUTHENTICATED, "the node refused the TLS connection: %s", alert);
+    else if (c->up && !c->has_served && !c->login && !list_empty(&c->calls))
+        (void)why(&reason, e, "the node closed the connection at the first request; it may require SASL");
+    else
+        (void)why(&reason, e, "the node closed the connection");
+    fail(c, e, reason.text);
+}
+
 /* False when the channel is gone. */
 static bool receive(struct kf_channel *c)
 {
@@ -503,7 +557,7 @@ static bool receive(struct kf_channel *c)
         return false;
     e = read_available(c);
     if (e) {
-        fail(c, e, "the node closed the connection");
+        report_end_of_input(c, e);
         return false;
     }
     if (!cut_frames(c, buf_slice(&c->in), &n))
@@ -544,10 +598,12 @@ static void on_connected(struct kf_channel *c)
     if (getsockopt(c->watch.fd, SOL_SOCKET, SO_ERROR, &error, &n) < 0)
         error = errno;
     if (error) {
-        fail(c, err_from_errno(error), strerror(error));
+        if (!dial_next_address(c))
+            fail(c, err_from_errno(error), strerror(error));
         return;
     }
     c->dialled = true;
+    loop_timer_set(c->o.loop, &c->timer, c->connect_deadline_ms);
     if (c->tls)
         greet(c);
     else
@@ -574,28 +630,10 @@ static void on_ready(struct loop_watch *w, uint32_t events)
 
 static err_t dial(struct kf_channel *c, struct why *reterr)
 {
-    struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
-    struct route to;
-    bool routed = routes_find(c->o.host, c->o.port, &to);
-    char port[8];
-    int one = 1, status;
+    err_t e = dialer_start(&c->dialer, c->o.host, c->o.port, &c->watch.fd, reterr);
 
-    snprintf(port, sizeof(port), "%u", routed ? to.port : c->o.port);
-    status = getaddrinfo(routed ? to.host : c->o.host, port, &hints, &found);
-    if (status)
-        return why(reterr, ERR_INVALID, "cannot resolve host %s: %s", c->o.host, gai_strerror(status));
-    c->watch.fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (c->watch.fd >= 0) {
-        setsockopt(c->watch.fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-        /* Whatever comes of it, a refusal too, is told when the descriptor is ready. */
-        if (connect(c->watch.fd, found->ai_addr, found->ai_addrlen) < 0 && errno != EINPROGRESS)
-            status = errno;
-    }
-    freeaddrinfo(found);
-    if (c->watch.fd < 0)
-        return why(reterr, ERR_IO, "cannot create a socket: %s", strerror(errno));
-    if (status)
-        return why(reterr, err_from_errno(status), "%s:%u: %s", c->o.host, c->o.port, strerror(status));
+    if (e)
+        return e;
     if (kf_security_begin(c->o.security, c->watch.fd, c->o.host, &c->tls))
         return why(reterr, ERR_NOMEM, "out of memory while setting up TLS");
     return loop_watch(c->o.loop, &c->watch);
@@ -619,13 +657,15 @@ err_t kf_channel_new(const struct kf_channel_options *o, struct kf_channel **ret
     e = dial(c, reterr);
     c->o.host = NULL; /* borrowed for the call alone */
     c->login = kf_security_login(c->o.security);
+    sasl_client_set_host(c->login, o->host);
     c->over.fire = login_over;
     c->trust = c->tls ? kf_security_watch(c->o.security) : NULL;
     c->trust_timer.fire = check_idle_trust;
     c->o.security = NULL;
     if (e)
         return e;
-    loop_timer_in(o->loop, &c->timer, c->o.connect_timeout_ms);
+    c->connect_deadline_ms = clock_after_ms(loop_now_ms(o->loop), c->o.connect_timeout_ms);
+    arm_connect_timer(c);
     *ret = c;
     c = NULL;
     return ERR_OK;
@@ -644,6 +684,7 @@ struct kf_channel *kf_channel_free(struct kf_channel *c)
         list_remove(&call->node);
         mem_free(call);
     }
+    dialer_done(&c->dialer);
     sasl_client_free(c->login);
     kf_security_free(c->trust);
     buf_done(&c->in);

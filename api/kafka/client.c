@@ -14,7 +14,7 @@ struct kf_client {
     int64_t timeout_ms;
     bool up;
     err_t down; /* ERR_OK as long as the connection stands */
-    char reason[160];
+    char reason[sizeof(struct why)];
     /* the call that is waited for */
     bool done;
     err_t error;

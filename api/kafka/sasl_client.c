@@ -8,13 +8,16 @@
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/sasl_authenticate.h"
 #include "api/kafka/msg/sasl_handshake.h"
+#include "api/kafka/sasl_client_iam.h"
 #include "api/kafka/scram.h"
 #include "common/base64.h"
+#include "common/clock.h"
 #include "common/mem.h"
 
 struct sasl_login {
     atomic_uint refs;
     char *mechanism, *user, *password;
+    char *region, *session_token; /* with IAM, where the user and the password are an access key */
     void (*failed)(const char *ctx, const char *reason);
     const char *ctx;
     pthread_mutex_t
@@ -28,6 +31,7 @@ enum step { HANDSHAKE, FIRST, FINAL, THROUGH };
 
 struct sasl_client {
     struct sasl_login *login;
+    char *host;
     enum step step;
     struct kf_sasl_handshake_request handshake;
     struct kf_sasl_authenticate_request authenticate;
@@ -65,6 +69,15 @@ struct sasl_login *sasl_login_new(const char *mechanism, const char *user, const
     return l;
 }
 
+struct sasl_login *sasl_login_new_iam(const struct msk_iam_key *key)
+{
+    struct sasl_login *l = sasl_login_new(MSK_IAM_MECHANISM, key->access_key_id, key->secret_access_key);
+
+    l->region = mem_strdup(key->region);
+    l->session_token = key->session_token ? mem_strdup(key->session_token) : NULL;
+    return l;
+}
+
 void sasl_login_tell(struct sasl_login *l, void (*failed)(const char *ctx, const char *reason),
                      const char *ctx)
 {
@@ -85,6 +98,10 @@ struct sasl_login *sasl_login_free(struct sasl_login *l)
         return NULL;
     OPENSSL_cleanse(l->password, strlen(l->password));
     OPENSSL_cleanse(&l->salted, sizeof(l->salted));
+    if (l->session_token)
+        OPENSSL_cleanse(l->session_token, strlen(l->session_token));
+    mem_free(l->session_token);
+    mem_free(l->region);
     mem_free(l->mechanism);
     mem_free(l->user);
     mem_free(l->password);
@@ -103,6 +120,12 @@ struct sasl_client *sasl_client_new(struct sasl_login *l)
     return c;
 }
 
+void sasl_client_set_host(struct sasl_client *c, const char *host)
+{
+    if (c)
+        c->host = mem_strdup(host);
+}
+
 struct sasl_client *sasl_client_free(struct sasl_client *c)
 {
     if (!c)
@@ -112,6 +135,7 @@ struct sasl_client *sasl_client_free(struct sasl_client *c)
     buf_done(&c->token);
     buf_done(&c->bare);
     sasl_login_free(c->login);
+    mem_free(c->host);
     mem_free(c);
     return NULL;
 }
@@ -125,6 +149,12 @@ static void put_first(struct sasl_client *c)
 {
     const struct sasl_login *l = c->login;
 
+    if (l->region) {
+        struct msk_iam_key key = { l->region, l->user, l->password, l->session_token };
+
+        msk_iam_put_request(&key, c->host, clock_wall_ms(), &c->token);
+        return;
+    }
     if (is_plain(l->mechanism)) {
         buf_put_u8(&c->token, 0);
         buf_put_text(&c->token, l->user);
@@ -260,7 +290,9 @@ static err_t take_answer(struct sasl_client *c, const void *msg, struct why *ret
                    c->login->user, kf_error_name(m->error_code), STR_ARG(m->error_message));
     c->lifetime_ms = m->session_lifetime_ms;
     token = str_make((const char *)m->auth_bytes.p, m->auth_bytes.n);
-    if (is_plain(c->login->mechanism)) {
+    if (c->login->region && !msk_iam_is_acceptance(m->auth_bytes))
+        return why(reterr, ERR_MALFORMED, "the node sent an invalid %s response", c->login->mechanism);
+    if (c->login->region || is_plain(c->login->mechanism)) {
         c->step = THROUGH;
         return ERR_OK;
     }

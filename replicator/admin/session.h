@@ -2,7 +2,11 @@
  *
  * It keeps one connection per broker, connects when needed, and drops a connection that has failed. Each call
  * is one attempt with a timeout: the caller retries in its next round. Responses live in the caller's arena,
- * and their error codes are the caller's to read. A session belongs to one thread. */
+ * and their error codes are the caller's to read. A session belongs to one thread.
+ *
+ * Any call can fail with ERR_UNAUTHENTICATED (a login or a certificate was refused, by either end),
+ * ERR_INVALID (the broker belongs to another cluster) or ERR_UNSUPPORTED (it lacks the API). Other errors mean
+ * that the broker is unavailable. */
 #ifndef KLAMM_REPLICATOR_ADMIN_SESSION_H
 #define KLAMM_REPLICATOR_ADMIN_SESSION_H
 

@@ -5,12 +5,8 @@
 #include <stdatomic.h>
 
 #include "api/kafka/security.h"
+#include "api/replicator/bootstrap.h"
 #include "api/replicator/names.h"
-
-struct endpoint {
-    char *host;
-    uint16_t port;
-};
 
 struct side_settings {
     struct endpoint *bootstrap;

@@ -1,0 +1,26 @@
+/* dialer - opens non-blocking connections to the addresses of a host, one after the other. It follows
+ * routes.h. A socket becomes writable when its attempt has succeeded or failed. */
+#ifndef KLAMM_API_KAFKA_DIALER_H
+#define KLAMM_API_KAFKA_DIALER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/err.h"
+
+struct addrinfo;
+
+/* The zero struct has no addresses. */
+struct dialer {
+    struct addrinfo *all, *next;
+};
+
+/* Resolves the host and starts the first attempt. The socket is the caller's. ERR_INVALID if the host does
+ * not resolve. Call dialer_done after a failure too. */
+err_t dialer_start(struct dialer *d, const char *host, uint16_t port, int *ret_fd, struct why *reterr);
+/* Returns the socket of the next attempt, or -1 if no remaining address can be tried. */
+int dialer_connect_next(struct dialer *d);
+size_t dialer_count_left(const struct dialer *d);
+void dialer_done(struct dialer *d);
+
+#endif

@@ -1,0 +1,68 @@
+#include "replicator/shared/settings.h"
+
+#include "api/replicator/security.h"
+#include "common/mem.h"
+
+static err_t derive_side(struct settings *s, enum replicator_side side, struct why *reterr)
+{
+    const struct replicator_cluster *cluster = &s->spec.clusters[side];
+    struct side_settings *derived = &s->sides[side];
+    struct why reason;
+
+    if (replicator_bootstrap_parse(cluster->bootstrap, &derived->bootstrap, &derived->bootstrap_n, &reason) ||
+        replicator_security_new(cluster, &derived->security, &reason))
+        return why(reterr, ERR_INVALID, "%s: %s", side == REPLICATOR_SOURCE ? "source" : "target",
+                   reason.text);
+    return ERR_OK;
+}
+
+static err_t derive_all(struct settings *s, struct why *reterr)
+{
+    const struct replicator_spec *spec = &s->spec;
+    struct why reason;
+
+    if (replicator_filter_new(spec->topics_included, spec->topics_excluded, &s->topics, &reason))
+        return why(reterr, ERR_INVALID, "topicReplication: %s", reason.text);
+    if (replicator_filter_new(spec->groups_included, spec->groups_excluded, &s->groups, &reason))
+        return why(reterr, ERR_INVALID, "consumerGroupReplication: %s", reason.text);
+    s->state_topic = mem_printf(REPLICATOR_STATE_TOPIC_PREFIX "%s", spec->id);
+    if (derive_side(s, REPLICATOR_SOURCE, reterr))
+        return ERR_INVALID;
+    return derive_side(s, REPLICATOR_TARGET, reterr);
+}
+
+err_t settings_new(json_t *document, struct settings **ret, struct why *reterr)
+{
+    struct settings *s = mem_new(struct settings);
+    err_t e;
+
+    atomic_init(&s->references, 1);
+    s->document = json_incref(document);
+    e = replicator_spec_decode(document, &s->spec, reterr);
+    if (!e)
+        e = derive_all(s, reterr);
+    *ret = e ? settings_free(s) : s;
+    return e;
+}
+
+struct settings *settings_ref(struct settings *s)
+{
+    atomic_fetch_add(&s->references, 1);
+    return s;
+}
+
+struct settings *settings_free(struct settings *s)
+{
+    if (!s || atomic_fetch_sub(&s->references, 1) > 1)
+        return NULL;
+    for (int side = 0; side < REPLICATOR_SIDES; side++) {
+        replicator_bootstrap_free(s->sides[side].bootstrap, s->sides[side].bootstrap_n);
+        kf_security_free(s->sides[side].security);
+    }
+    replicator_filter_free(s->topics);
+    replicator_filter_free(s->groups);
+    mem_free(s->state_topic);
+    json_decref(s->document);
+    mem_free(s);
+    return NULL;
+}
