@@ -156,6 +156,7 @@ static void on_wanted(void *ctx, const json_t *wanted)
     for (unsigned i = 0; i < a->processes_n; i++)
         process_take_objects(a->processes[i], wanted);
     volume_keys_wipe(json_object_get(wanted, "objectKeys"));
+    replicators_want(a->replicators, a->stopping ? NULL : json_object_get(wanted, AGENT_REPLICATORS));
     jobs_want(&a->rebalances, a->stopping ? NULL : json_object_get(wanted, "rebalances"));
     topics_want(&a->topics, a->stopping ? NULL : json_object_get(wanted, "asks"));
     exams_want(&a->exams, a->stopping ? NULL : json_object_get(wanted, "asks"));
@@ -170,11 +171,14 @@ static bool all_down(const struct agent *a, bool controllers)
     for (unsigned i = 0; i < a->processes_n; i++)
         if (process_is_controller(a->processes[i]) == controllers && !process_is_down(a->processes[i]))
             return false;
-    return true;
+    return controllers || replicators_are_down(a->replicators);
 }
 
+/* Replicators stop together with the brokers. */
 static void shut_down(struct agent *a, bool controllers)
 {
+    if (!controllers)
+        replicators_shutdown(a->replicators);
     for (unsigned i = 0; i < a->processes_n; i++)
         if (process_is_controller(a->processes[i]) == controllers)
             process_shutdown(a->processes[i]);
@@ -299,6 +303,7 @@ static void check_hold(struct loop_timer *t)
     }
     for (unsigned i = 0; i < a->processes_n; i++)
         process_hold(a->processes[i], false);
+    replicators_start(a->replicators);
 }
 
 /* Access may have been revoked while the agent was down, so klammd is asked before anything is launched. */
@@ -308,6 +313,11 @@ static err_t start_link(struct agent *a, struct link_options *o, struct why *ret
         process_hold(a->processes[i], true);
     a->hold.fire = check_hold;
     loop_timer_in(a->loop, &a->hold, HOLD_CHECK_MS);
+    a->replicator_program = replicators_locate_program(a->process_options.broker_program);
+    a->replicators = replicators_new(&(struct replicator_options){
+        &a->process_options, a->data_dir, a->replicator_program, a->installation, REPLICATOR_SILENCE_MS,
+        REPLICATOR_STOP_MS });
+    o->replicator_program = a->replicator_program;
     o->data_dir = a->data_dir;
     o->legacy = list_legacy(a);
     o->needs_identities = needs_identities(a);
@@ -335,7 +345,8 @@ static void send_report(struct loop_task *t)
     if (a->link)
         link_describe(a->link, list_legacy(a), needs_identities(a));
     if (a->link && !a->stopping) /* a stop for now is no news: the next agent starts them again */
-        link_report(a->link, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o}", "processes", all, "node", facts(a),
+        link_report(a->link, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "processes", all, "node",
+                                       facts(a), AGENT_REPLICATORS, replicators_report(a->replicators),
                                        "rebalances", jobs_seen(&a->rebalances), "answers",
                                        json_incref(answers), "firewall", firewall_report(a->firewall),
                                        "networks", interfaces_report(AGENT_NETWORKS_MAX)));
@@ -611,6 +622,7 @@ int main(int argc, char **argv)
     log_shipper_stop(a.log_shipper);
     link_stop(a.link);
     firewall_free(a.firewall, a.stopping && all_down(&a, false) && all_down(&a, true));
+    replicators_free(a.replicators);
     self_close(&a.self);
     log_event(LOG_INFO, "agent_stopped", "processes=%u", a.processes_n);
     return e || a.removed ? 1 : 0;

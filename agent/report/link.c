@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "agent/report/http.h"
 #include "agent/report/leader_watch.h"
@@ -16,6 +17,7 @@
 #include "api/agent/admin.h"
 #include "api/agent/leader.h"
 #include "api/agent/messages.h"
+#include "api/agent/replicators.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/rng.h"
@@ -332,6 +334,8 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     json_object_set_new(body, "verifies", json_true());
     json_object_set_new(body, "logs", json_true());
     json_object_set_new(body, "objectStore", json_true());
+    if (l->o.replicator_program && access(l->o.replicator_program, X_OK) == 0)
+        json_object_set_new(body, AGENT_REPLICATORS, json_true());
     json_object_set_new(body, "identities", link_identities_request(l->identities));
     pthread_mutex_lock(&l->lock);
     json_object_set_new(body, "legacy", json_deep_copy(l->legacy));

@@ -25,6 +25,8 @@
 #include "common/err.h"
 
 #define AGENT_REPLICATORS "replicators" /* the member's name in all three messages */
+/* In the messages of logs.h, a replicator's process is "<id>/replicator". */
+#define REPLICATOR_PROCESS_NAME "replicator"
 
 enum {
     AGENT_REPLICATORS_MAX = 100, /* on one node */
