@@ -6,6 +6,7 @@
 #include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
 #include "controlplane/logs/service.h"
+#include "controlplane/store/replicator.h"
 
 enum { RECENT_MS = 3600 * 1000 };
 
@@ -33,6 +34,29 @@ static void check_delivery(struct doctor *d, const struct cluster *c)
     }
 }
 
+static void check_replicator_group(struct doctor *d, const struct replicator *r)
+{
+    OWNED_MEM char *subject = mem_printf("replicator %s", r->name);
+    const char *group = log_group_of_delivery(r->log_delivery);
+
+    if (group && !log_group_find(d->store, d->config, group))
+        finding_add(d->findings, FINDING_WARNING, "logs", subject,
+                    "its log is not delivered, because the log group %.200s does not exist\n"
+                    "Create the group again, or turn off the delivery.",
+                    group);
+}
+
+static void report_replicator_bucket(struct doctor *d, const char *id, const char *reason)
+{
+    const struct replicator *r = store_replicator_by_id(d->store, str_of(id));
+    OWNED_MEM char *subject =
+        r ? mem_printf("replicator %s", r->name) : mem_printf("deleted replicator %s", id);
+
+    finding_add(d->findings, FINDING_WARNING, "logs", subject,
+                "its log is not delivered to %s\n%s klammd keeps the lines for up to 15 days.", reason,
+                object_find_remedy(reason));
+}
+
 /* A deleted cluster's lines are kept too, and nothing else reports their failure. */
 static void check_buckets(struct doctor *d, json_t *failures)
 {
@@ -47,6 +71,10 @@ static void check_buckets(struct doctor *d, json_t *failures)
         list_each(link, store_clusters(d->store))
             if (strcmp(list_item(link, struct cluster, node)->uuid, uuid) == 0)
                 name = list_item(link, struct cluster, node)->name;
+        if (!name && strstr(destination, "/" LOG_BUCKET_REPLICATORS "/")) {
+            report_replicator_bucket(d, uuid, reason);
+            continue;
+        }
         subject = name ? mem_printf("cluster %s", name) : mem_printf("deleted cluster %s", uuid);
         finding_add(d->findings, FINDING_WARNING, "logs", subject,
                     "broker logs are not delivered to %s\n%s klammd keeps the lines for up to 15 days.",
@@ -60,6 +88,8 @@ void doctor_logs(struct doctor *d, const struct log_service *logs, json_t *notic
 
     list_each(link, store_clusters(d->store))
         check_delivery(d, list_item(link, struct cluster, node));
+    list_each(link, store_replicators(d->store))
+        check_replicator_group(d, list_item(link, struct replicator, node));
     if (!s)
         return;
     check_buckets(d, log_service_get_delivery_failures(logs));

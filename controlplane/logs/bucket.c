@@ -6,16 +6,26 @@
 
 #include "api/objects/key.h"
 #include "controlplane/objects/objects.h"
+#include "controlplane/store/replicator.h"
 
-struct log_bucket log_bucket_of_spec(const json_t *spec)
+static struct log_bucket find_enabled_bucket(const json_t *destinations)
 {
-    const json_t *broker_logs = json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs");
-    const json_t *s3 = json_object_get(broker_logs, "s3");
+    const json_t *s3 = json_object_get(destinations, "s3");
     const char *prefix = json_string_value(json_object_get(s3, "prefix"));
 
     if (!json_is_true(json_object_get(s3, "enabled")))
         return (struct log_bucket){ NULL, "" };
     return (struct log_bucket){ json_string_value(json_object_get(s3, "bucket")), prefix ? prefix : "" };
+}
+
+struct log_bucket log_bucket_of_spec(const json_t *spec)
+{
+    return find_enabled_bucket(json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs"));
+}
+
+struct log_bucket log_bucket_of_delivery(const json_t *log_delivery)
+{
+    return find_enabled_bucket(json_object_get(log_delivery, "replicatorLogDelivery"));
 }
 
 /* Whole paths are compared, because a directory store needs no bucket, and then has the clusters' folder
@@ -56,14 +66,24 @@ err_t log_bucket_check(const struct config *config, struct log_bucket b, struct 
     return log_bucket_check_destination(config, destination, reterr);
 }
 
-char *log_bucket_make_destination(const struct config *config, const struct cluster *c)
+static char *make_destination(const struct config *config, struct log_bucket b, const char *kind,
+                              const char *name, const char *id)
 {
-    struct log_bucket b = log_bucket_of_spec(c->spec);
-
     if (!b.name)
         return NULL;
-    return mem_printf(LOG_BUCKET_SCHEME "%s/%sAWSLogs/%s/KafkaBrokerLogs/%s/%s-%s/", b.name, b.prefix,
-                      config->account_id, config->region, c->name, c->uuid);
+    return mem_printf(LOG_BUCKET_SCHEME "%s/%sAWSLogs/%s/%s/%s/%s-%s/", b.name, b.prefix, config->account_id,
+                      kind, config->region, name, id);
+}
+
+char *log_bucket_make_destination(const struct config *config, const struct cluster *c)
+{
+    return make_destination(config, log_bucket_of_spec(c->spec), "KafkaBrokerLogs", c->name, c->uuid);
+}
+
+char *log_bucket_make_replicator_destination(const struct config *config, const struct replicator *r)
+{
+    return make_destination(config, log_bucket_of_delivery(r->log_delivery), LOG_BUCKET_REPLICATORS,
+                            r->name, r->id);
 }
 
 char *log_bucket_get_name(const char *destination)

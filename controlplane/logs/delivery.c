@@ -10,6 +10,7 @@
 #include "controlplane/logs/bucket.h"
 #include "controlplane/objects/jobs.h"
 #include "controlplane/objects/objects.h"
+#include "controlplane/store/replicator.h"
 
 enum { ROUND_S = 1, FIRST_PAUSE_MS = 1000, PAUSE_MS_MAX = 30000 };
 
@@ -174,6 +175,13 @@ static void list_destinations(struct log_delivery *d)
     list_each(link, store_clusters(d->o.store)) {
         const struct cluster *c = list_item(link, struct cluster, node);
         OWNED_MEM char *open = log_bucket_make_destination(d->o.config, c);
+
+        if (open)
+            json_object_set_new(d->open, open, json_true());
+    }
+    list_each(link, store_replicators(d->o.store)) {
+        const struct replicator *r = list_item(link, struct replicator, node);
+        OWNED_MEM char *open = log_bucket_make_replicator_destination(d->o.config, r);
 
         if (open)
             json_object_set_new(d->open, open, json_true());

@@ -46,12 +46,21 @@ int64_t log_group_oldest_ms(const json_t *group, int64_t now_ms)
     return days ? now_ms - days * 86400 * 1000 : 0;
 }
 
-const char *log_group_of_spec(const json_t *spec)
+static const char *find_enabled_group(const json_t *destinations)
 {
-    const json_t *broker_logs = json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs");
-    const json_t *destination = json_object_get(broker_logs, "cloudWatchLogs");
+    const json_t *destination = json_object_get(destinations, "cloudWatchLogs");
 
     if (!json_is_true(json_object_get(destination, "enabled")))
         return NULL;
     return json_string_value(json_object_get(destination, "logGroup"));
+}
+
+const char *log_group_of_spec(const json_t *spec)
+{
+    return find_enabled_group(json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs"));
+}
+
+const char *log_group_of_delivery(const json_t *log_delivery)
+{
+    return find_enabled_group(json_object_get(log_delivery, "replicatorLogDelivery"));
 }

@@ -1,7 +1,9 @@
 #include "controlplane/logs/intake.h"
 
+#include "api/agent/replicators.h"
 #include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
+#include "controlplane/store/replicator.h"
 
 static bool is_position(const json_t *o)
 {
@@ -64,6 +66,44 @@ static void set_destinations(struct store *s, const struct config *config, const
     b->group_stream = arena_printf(a, "%s-%s-Broker-%d", cluster->name, cluster->uuid, p->node_id);
 }
 
+static void set_replicator_destinations(struct store *s, const struct config *config,
+                                        const struct replicator *r, struct arena *a, struct log_batch *b)
+{
+    const char *name = log_group_of_delivery(r->log_delivery);
+    const json_t *group = name ? log_group_find(s, config, name) : NULL;
+    OWNED_MEM char *queue = log_bucket_make_replicator_destination(config, r);
+
+    b->cluster = arena_text(a, str_of(r->id));
+    b->process = REPLICATOR_PROCESS_NAME;
+    b->node = arena_text(a, str_of(r->host));
+    if (queue) {
+        b->queue = arena_text(a, str_of(queue));
+        b->queue_stream = "Replicator";
+    }
+    if (!group)
+        return;
+    b->group = arena_text(a, str_of(log_group_id(group)));
+    b->group_stream = arena_printf(a, "%s-%s-Replicator", r->name, r->id);
+}
+
+/* Returns false if the process is not placed on the node. */
+static bool route_batch(struct store *s, const struct config *config, const char *node, const char *id,
+                        struct arena *a, struct log_batch *b)
+{
+    size_t n = strcspn(id, "/");
+    const struct process *p = store_process(s, str_of(id));
+    const struct replicator *r =
+        strcmp(id + n, "/" REPLICATOR_PROCESS_NAME) == 0 ? store_replicator_by_id(s, str_make(id, n)) : NULL;
+
+    if (p && strcmp(p->host, node) == 0)
+        set_destinations(s, config, p, a, b);
+    else if (r && r->host && strcmp(r->host, node) == 0)
+        set_replicator_destinations(s, config, r, a, b);
+    else
+        return false;
+    return true;
+}
+
 err_t log_intake_read(struct store *s, const struct config *config, const char *node, const json_t *body,
                       struct log_intake *ret, struct why *reterr)
 {
@@ -77,14 +117,12 @@ err_t log_intake_read(struct store *s, const struct config *config, const char *
         const json_t *item = json_array_get(ret->items, i);
         struct log_batch *b = &ret->batches[ret->batches_n];
         err_t e = check_item(item, &lines_n, reterr);
-        const struct process *p;
 
         if (e)
             return e;
-        p = store_process(s, str_of(json_string_value(json_object_get(item, "process"))));
-        if (!p || strcmp(p->host, node) != 0)
+        if (!route_batch(s, config, node, json_string_value(json_object_get(item, "process")), &ret->arena,
+                         b))
             continue;
-        set_destinations(s, config, p, &ret->arena, b);
         b->from = json_string_value(json_object_get(item, "from"));
         b->to = json_string_value(json_object_get(item, "to"));
         b->lines = json_object_get(item, "lines");

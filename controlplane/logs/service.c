@@ -7,6 +7,7 @@
 #include "controlplane/logs/delivery.h"
 #include "controlplane/logs/group.h"
 #include "controlplane/logs/intake.h"
+#include "controlplane/store/replicator.h"
 
 enum { UPLOADS_MAX = 32, QUERIES_MAX = 32, MAINTAIN_EVERY_S = 5 };
 
@@ -176,6 +177,9 @@ static json_t *list_sinks(const struct log_service *s, int64_t now_ms)
 
     list_each(link, store_clusters(s->store))
         json_object_set_new(oldest, list_item(link, struct cluster, node)->uuid,
+                            json_integer(now_ms - (int64_t)LOG_CLUSTER_RETENTION_DAYS * 86400 * 1000));
+    list_each(link, store_replicators(s->store))
+        json_object_set_new(oldest, list_item(link, struct replicator, node)->id,
                             json_integer(now_ms - (int64_t)LOG_CLUSTER_RETENTION_DAYS * 86400 * 1000));
     json_object_foreach (store_resources(s->store), id, document)
         if (strncmp(id, prefix, strlen(prefix)) == 0)
