@@ -308,8 +308,7 @@ static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t ver
     *open = (struct call){ .api = kf_api(call->api_key),
                            .version = version,
                            .correlation_id = c->next_correlation_id++,
-                           .deadline_ms =
-                               call->timeout_ms ? clock_after_ms(loop_now_ms(c->o.loop), call->timeout_ms) : 0,
+                           .deadline_ms = call->timeout_ms ? loop_now_ms(c->o.loop) + call->timeout_ms : 0,
                            .done = call->done,
                            .ctx = call->ctx };
     c->next_correlation_id &= INT32_MAX;

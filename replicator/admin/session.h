@@ -5,8 +5,8 @@
  * and their error codes are the caller's to read. A session belongs to one thread.
  *
  * Any call can fail with ERR_UNAUTHENTICATED (a login or a certificate was refused, by either end),
- * ERR_INVALID (the broker belongs to another cluster) or ERR_UNSUPPORTED (it lacks the API). Other errors mean
- * that the broker is unavailable. */
+ * ERR_INVALID (the broker belongs to another cluster) or ERR_UNSUPPORTED (it lacks the API). Other errors
+ * mean that the broker is unavailable. */
 #ifndef KLAMM_REPLICATOR_ADMIN_SESSION_H
 #define KLAMM_REPLICATOR_ADMIN_SESSION_H
 
