@@ -20,6 +20,8 @@ struct doctor {
 void doctor_nodes(struct doctor *d);
 /* Clusters, their processes and volumes. */
 void doctor_clusters(struct doctor *d);
+/* Replicators that have failed or have a problem. */
+void doctor_replicators(struct doctor *d);
 /* Stored IAM and resource policies that do not take effect as written. */
 void doctor_policies(struct doctor *d);
 /* Users or roles in an installation without strict_permissions. */

@@ -12,6 +12,7 @@
 #include "controlplane/health/liveness.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/node_isolation.h"
+#include "controlplane/store/replicator.h"
 
 enum { LOST_NAMED_MAX = 50 };
 
@@ -57,6 +58,21 @@ static json_t *shape_processes(struct store *s, const struct node *n)
             if (strcmp(p->host, n->name) == 0)
                 json_array_append_new(all, shape_process(s, n, p));
         }
+    }
+    return all;
+}
+
+static json_t *shape_replicators(struct store *s, const struct node *n)
+{
+    json_t *all = json_array();
+
+    list_each(node, store_replicators(s)) {
+        const struct replicator *r = list_item(node, struct replicator, node);
+
+        if (r->host && strcmp(r->host, n->name) == 0)
+            json_array_append_new(all, json_pack("{s:s, s:s, s:s}", "replicatorName", r->name,
+                                                 "replicatorArn", r->arn, "replicatorState",
+                                                 store_replicator_state_name(r->state)));
     }
     return all;
 }
@@ -123,6 +139,7 @@ static json_t *shape(struct call *c, const struct node *n, const struct placemen
     json_t *o = json_pack("{s:s, s:s, s:s, s:o, s:o}", "name", n->name, "zone", n->zone, "state", state,
                           "joinedTime", json_time(n->joined_ms), "processes", shape_processes(c->store, n));
 
+    json_object_set_new(o, "replicators", shape_replicators(c->store, n));
     add_unknown(c->store, n, o);
     add_admin_state(c->store, n, o);
     if (n->removed_ms)

@@ -16,6 +16,7 @@
 #include "controlplane/fleet/objects/handout.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/replicas.h"
+#include "controlplane/fleet/replicators/runner.h"
 #include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
@@ -103,6 +104,7 @@ static void poll_answer(struct poll *p)
         if (is_starting(p->fleet))
             json_object_set_new(wanted, "revision", json_integer(-1));
         json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
+        replicator_runner_answer_poll(p->fleet->replicators, p->node, wanted);
         json_object_set(wanted, "revocations", newer_revocations(p));
         if (p->fleet->config->enforce_security_groups)
             json_object_set(wanted, "firewall", firewalls_find_policy(&p->fleet->firewalls, p->fleet->store,
@@ -338,6 +340,7 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
         n->reported_ms = clock_mono_ms();
         n->has_hung_up = false;
         node_isolation_take_report(f->store, n, o);
+        replicator_runner_take_report(f->replicators, n, o);
         if (act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
             replicas_take_report(f->store, n, processes, &verified, &reason) ||
@@ -460,6 +463,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     n->sends_logs = json_is_true(json_object_get(o, "logs"));
     n->transfers = json_is_true(json_object_get(o, "transfers"));
     n->administers = (int)json_integer_value(json_object_get(o, "administers"));
+    replicator_runner_take_poll(f->replicators, n, o);
     p->body = o;
     n->session = p;
     http_park(r, p, on_poll_cancelled);

@@ -13,6 +13,7 @@
 #include "controlplane/fleet/prove.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
+#include "controlplane/fleet/replicators/runner.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/fleet/trust.h"
@@ -337,6 +338,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
         verification_restore(s, list_item(node, struct cluster, node), f->since_ms);
     f->wake = event_new(base, -1, 0, reconcile_all, f);
     f->later = evtimer_new(base, reconcile_all, f);
+    f->replicators = replicator_runner_new(f);
     fleet_wake(f);
     return f;
 }
@@ -345,6 +347,7 @@ struct fleet *fleet_free(struct fleet *f)
 {
     if (!f)
         return NULL;
+    replicator_runner_free(f->replicators);
     object_keeper_done(&f->objects);
     maintenance_loop_done(f);
     asks_done(&f->asks);

@@ -11,6 +11,7 @@
 #include "controlplane/store/event.h"
 #include "controlplane/store/placement.h"
 #include "controlplane/store/replica.h"
+#include "controlplane/store/replicator.h"
 
 #define DOCUMENT_PREFIX "health/"
 
@@ -137,7 +138,7 @@ static bool has_processes(struct store *s, const struct node *n)
 
     while (p && p->seen == SEEN_GONE)
         p = p->next_on_host;
-    return p;
+    return p || store_replicator_on(s, n->name);
 }
 
 /* A node that is unreachable stays so when klammd stalls; any other node gets a new timeout. */

@@ -53,6 +53,17 @@ struct replicator *store_replicator_using(struct store *s, const char *cluster_a
     return NULL;
 }
 
+struct replicator *store_replicator_on(struct store *s, const char *node)
+{
+    list_each(link, &s->replicators) {
+        struct replicator *r = list_item(link, struct replicator, node);
+
+        if (r->host && strcmp(r->host, node) == 0)
+            return r;
+    }
+    return NULL;
+}
+
 const json_t *store_replicator_side(const struct replicator *r, enum replicator_side side)
 {
     const json_t *alias = json_object_get(r->flow, side == REPLICATOR_SOURCE ? "sourceKafkaClusterAlias"

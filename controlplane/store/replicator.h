@@ -52,6 +52,8 @@ struct replicator *store_replicator_named(struct store *s, struct str name);
 struct replicator *store_replicator_by_id(struct store *s, struct str id);
 /* The oldest replicator that has the cluster of this installation as one of its sides. */
 struct replicator *store_replicator_using(struct store *s, const char *cluster_arn);
+/* The oldest replicator that is placed on the node. */
+struct replicator *store_replicator_on(struct store *s, const char *node);
 
 /* Adds a CREATING replicator to the list, with empty documents. Set role_arn and current_version before
  * putting it. */

@@ -9,6 +9,7 @@
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/fleet/transfer/transfer.h"
+#include "controlplane/store/replicator.h"
 #include "controlplane/store/resource_arn.h"
 
 static const int client_ports[] = {
@@ -20,7 +21,7 @@ static const int client_ports[] = {
 struct resolver {
     struct store *store;
     const struct config *config;
-    json_t *cluster_members; /* by group: the set of addresses of the nodes of its clusters */
+    json_t *cluster_members; /* by group: the set of addresses of the nodes of its clusters and replicators */
     json_t *connections;     /* by cluster ARN: the list of its VPC connections */
     json_t *lists;           /* by digest: the list of ranges */
     json_t *resolved;        /* by result of describe_sources: the digest of the list */
@@ -294,6 +295,35 @@ static void add_process(struct resolver *r, const struct process *p)
         json_pack("{s:s, s:s, s:o}", "cluster", p->cluster->name, "address", seat.host, "ports", ports));
 }
 
+/* Returns a new list of the groups of both sides. A vpcConfig without groups has the default group. */
+static json_t *list_replicator_groups(struct store *s, const struct config *config,
+                                      const struct replicator *r)
+{
+    json_t *groups = json_array();
+
+    for (size_t i = 0; i < json_array_size(r->clusters); i++) {
+        const json_t *vpc = json_object_get(json_array_get(r->clusters, i), "vpcConfig");
+        const char *subnet = json_string_value(json_array_get(json_object_get(vpc, "subnetIds"), 0));
+        json_t *given = json_object_get(vpc, "securityGroupIds");
+
+        if (json_array_size(given))
+            json_array_extend(groups, given);
+        else if (vpc)
+            json_array_append_new(groups, json_string(vpcs_of_subnet(s, config, subnet).default_group));
+    }
+    return groups;
+}
+
+static void index_replicator(struct resolver *r, const struct replicator *replicator)
+{
+    json_t *groups = list_replicator_groups(r->store, r->config, replicator);
+
+    for (size_t i = 0; replicator->host && i < json_array_size(groups); i++)
+        add_all(get_or_add(r->cluster_members, json_string_value(json_array_get(groups, i)), json_object),
+                json_object_get(policy_find_node(r->store, replicator->host), "addresses"));
+    json_decref(groups);
+}
+
 static void index_store(struct resolver *r)
 {
     const char *id;
@@ -311,6 +341,8 @@ static void index_store(struct resolver *r)
             json_object_update(get_or_add(r->cluster_members, id, json_object), nodes);
         json_decref(nodes);
     }
+    list_each (node, store_replicators(r->store))
+        index_replicator(r, list_item(node, struct replicator, node));
     list_each (node, store_nodes(r->store))
         json_object_set_new(r->policies, list_item(node, struct node, node)->name,
                             json_pack("{s:{}, s:{}}", "sources", "processes"));

@@ -4,7 +4,7 @@
  * groups that covers TCP and the port's number on MSK. A rule that refers to a group accepts its members:
  *
  *   - the ranges in `members` of the group's document (controlplane/aws/ec2/ec2.h);
- *   - the nodes of the clusters that have the group;
+ *   - the nodes of the clusters and replicators that have the group;
  *   - on a multi-VPC port only, the networks of that listener's VPC connections that have the group.
  *
  * On a multi-VPC port, the rules of the groups of these VPC connections apply too. Prefix lists match

@@ -7,6 +7,7 @@
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/store/replicator.h"
 
 static void add_step(struct foresight *f, const char *cluster, const char *action, const char *kind,
                      int32_t id, const char *node, const char *zone)
@@ -107,6 +108,19 @@ static void foresee_drain(struct store *fork, const struct node *n, struct fores
     json_decref(drain);
 }
 
+static void foresee_replicators(struct store *s, const struct node *n, struct foresight *f)
+{
+    list_each (at, store_replicators(s)) {
+        const struct replicator *r = list_item(at, struct replicator, node);
+
+        if (r->host && strcmp(r->host, n->name) == 0)
+            foresee_risk(f, FORESEE_LOW,
+                         "Replicator %s moves to another node as soon as one can run it, and pauses for a "
+                         "few seconds.",
+                         r->name);
+    }
+}
+
 void node_foresee(struct store *before, struct store *fork, struct foresight *ret)
 {
     list_each (at, store_nodes(fork)) {
@@ -117,5 +131,8 @@ void node_foresee(struct store *before, struct store *fork, struct foresight *re
             foresee_maintenance(before, n, now.maintenance == NODE_MAINTENANCE_ENTERING, ret);
         if (now.drain == NODE_DRAIN_RUNNING && old.drain != NODE_DRAIN_RUNNING)
             foresee_drain(fork, n, ret);
+        if ((now.drain == NODE_DRAIN_RUNNING && old.drain != now.drain) ||
+            (now.maintenance == NODE_MAINTENANCE_ENTERING && old.maintenance != now.maintenance))
+            foresee_replicators(fork, n, ret);
     }
 }

@@ -1,0 +1,20 @@
+/* credentials - reads a replicator's secrets as its role, validates them, and adds them to a side of its spec
+ * (api/replicator/spec.h). The side must already have the `tls` or `sasl` member that is filled. Errors are
+ * sentences that name the secret and never quote its value. */
+#ifndef KLAMM_CONTROLPLANE_FLEET_REPLICATORS_CREDENTIALS_H
+#define KLAMM_CONTROLPLANE_FLEET_REPLICATORS_CREDENTIALS_H
+
+#include "controlplane/fleet/replicators/role.h"
+
+/* `root` is PEM, or the ARN of a secret that is PEM or {certificate}. It is trusted in addition to the CAs
+ * that the side already has. */
+err_t credentials_add_root_ca(const struct role_use *u, const char *root, json_t *side, struct why *reterr);
+/* {certificate, privateKey, privateKeyPassword?} */
+err_t credentials_add_certificate(const struct role_use *u, const char *arn, json_t *side,
+                                  struct why *reterr);
+/* {username, password, certificate?}. The certificate is trusted if the side has no CAs yet. */
+err_t credentials_add_password(const struct role_use *u, const char *arn, json_t *side, struct why *reterr);
+/* {accessKeyId, secretAccessKey, sessionToken?} */
+err_t credentials_add_access_key(const struct role_use *u, const char *arn, json_t *side, struct why *reterr);
+
+#endif

@@ -1,0 +1,147 @@
+#include "controlplane/fleet/replicators/history.h"
+
+#include "api/agent/fields.h"
+#include "common/buf.h"
+
+#define OWN_PREFIX "klammd "
+
+struct recorder {
+    json_t *recorded; /* by key: {code, topic, partition, group} */
+    json_t *present;  /* the set of keys */
+    json_t *events;
+};
+
+void replicator_history_done(struct replicator_history *h)
+{
+    json_decref(h->absent_since);
+    *h = (struct replicator_history){ 0 };
+}
+
+/* Takes over `message`. */
+static void add_event(json_t *events, const char *type, json_t *detail, json_t *message)
+{
+    json_array_append_new(
+        events, json_pack("{s:s, s:o, s:o}", "type", type, "message", message, "detail", json_copy(detail)));
+}
+
+static json_t *identify_problem(const json_t *problem)
+{
+    static const char *const members[] = { "code", "topic", "partition", "group" };
+    json_t *identity = json_object();
+
+    for (size_t i = 0; i < ARRAY_LEN(members); i++)
+        json_object_set(identity, members[i], json_object_get(problem, members[i]));
+    return identity;
+}
+
+static bool has_room(const struct recorder *c, const char *code)
+{
+    unsigned same = 0;
+    const char *key;
+    json_t *identity;
+
+    json_object_foreach (c->recorded, key, identity)
+        same += strcmp(field_text(identity, "code"), code) == 0;
+    return same < HISTORY_PER_CODE_MAX && json_object_size(c->recorded) < HISTORY_RECORDED_MAX;
+}
+
+static void note_problem(struct recorder *c, const char *prefix, const json_t *problem)
+{
+    const char *code = field_text(problem, "code");
+    json_t *identity = identify_problem(problem);
+    OWNED_MEM char *text = json_dumps(identity, JSON_COMPACT);
+    OWNED_MEM char *key = mem_printf("%s%s", prefix, text);
+
+    json_object_set_new(c->present, key, json_true());
+    if (!json_object_get(c->recorded, key) && has_room(c, code)) {
+        json_object_set(c->recorded, key, identity);
+        add_event(c->events, "REPLICATOR_PROBLEM", identity,
+                  json_sprintf("%s: %s", code, field_text(problem, "message")));
+    }
+    json_decref(identity);
+}
+
+static void clear_problem(struct recorder *c, const char *key, json_t *identity)
+{
+    const json_t *partition = json_object_get(identity, "partition");
+    OWNED_BUF subject = { 0 };
+
+    if (*field_text(identity, "group"))
+        buf_printf(&subject, " of group %s", field_text(identity, "group"));
+    if (json_is_integer(partition))
+        buf_printf(&subject, " of partition %lld", (long long)json_integer_value(partition));
+    if (*field_text(identity, "topic"))
+        buf_printf(&subject, " of topic %s", field_text(identity, "topic"));
+    add_event(c->events, "REPLICATOR_PROBLEM_CLEARED", identity,
+              json_sprintf("The problem %s%s has ended.", field_text(identity, "code"), buf_text(&subject)));
+    json_object_del(c->recorded, key);
+}
+
+static void clear_absent_problems(struct replicator_history *h, struct recorder *c, bool is_complete,
+                                  int64_t now_ms)
+{
+    json_t *absent_since = json_object(), *identity;
+    const char *key;
+    void *next;
+
+    json_object_foreach_safe (c->recorded, next, key, identity) {
+        const json_t *since = json_object_get(h->absent_since, key);
+        int64_t since_ms = since ? json_integer_value(since) : now_ms;
+
+        if (json_object_get(c->present, key) ||
+            (!is_complete && strncmp(key, OWN_PREFIX, strlen(OWN_PREFIX)) != 0))
+            continue;
+        if (now_ms - since_ms >= HISTORY_SETTLE_MS)
+            clear_problem(c, key, identity);
+        else
+            json_object_set_new(absent_since, key, json_integer(since_ms));
+    }
+    store_set_json(&h->absent_since, absent_since);
+}
+
+void replicator_history_note_problems(struct replicator_history *h, struct replicator *r,
+                                      const struct trouble *own, const json_t *status, int64_t now_ms,
+                                      json_t *events)
+{
+    const json_t *problems = json_object_get(status, "problems");
+    json_int_t count = json_integer_value(json_object_get(status, "problemCount"));
+    json_t *stored = json_object_get(r->fleet, "problems");
+    struct recorder c = { .events = events, .present = json_object(),
+                          .recorded = json_is_object(stored) ? json_incref(stored) : json_object() };
+    /* A process that is still starting has not found its lasting problems again. */
+    bool is_complete = strcmp(field_text(status, "state"), "RUNNING") == 0 &&
+                       count <= (json_int_t)json_array_size(problems);
+
+    if (own) {
+        json_t *problem = json_pack("{s:s, s:s}", "code", own->code, "message", own->why.text);
+
+        note_problem(&c, OWN_PREFIX, problem);
+        json_decref(problem);
+    }
+    for (size_t i = 0; i < json_array_size(problems); i++)
+        note_problem(&c, "", json_array_get(problems, i));
+    clear_absent_problems(h, &c, is_complete, now_ms);
+    json_object_set_new(r->fleet, "problems", c.recorded);
+    json_decref(c.present);
+}
+
+void replicator_history_note_cutover(struct replicator_history *h, struct replicator *r, const json_t *status,
+                                     int64_t now_ms, json_t *events)
+{
+    const json_t *cutover = json_object_get(status, "cutover");
+    const char *phase = field_text(cutover, "phase"), *message = field_text(cutover, "message");
+    bool is_result = strcmp(phase, "READY") == 0 || strcmp(phase, "FAILED") == 0;
+    json_t *id = json_object_get(cutover, "id"), *current;
+
+    if (!*phase || !json_equal(id, json_object_get(r->cutover, "id")) ||
+        (!is_result && h->phase_recorded_ms && now_ms - h->phase_recorded_ms < HISTORY_SETTLE_MS))
+        return;
+    current = json_pack("{s:O, s:s}", "id", id, "phase", phase);
+    if (!json_equal(current, json_object_get(r->fleet, "cutover"))) {
+        add_event(events, "REPLICATOR_CUTOVER_PHASE", current,
+                  json_sprintf("The cutover check is in phase %s.%s%s", phase, *message ? " " : "", message));
+        json_object_set(r->fleet, "cutover", current);
+        h->phase_recorded_ms = now_ms;
+    }
+    json_decref(current);
+}
