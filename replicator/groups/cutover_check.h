@@ -1,0 +1,32 @@
+/* cutover_check - observes both clusters for the cutover that the spec asks for, and reports its state. */
+#ifndef KLAMM_REPLICATOR_GROUPS_CUTOVER_CHECK_H
+#define KLAMM_REPLICATOR_GROUPS_CUTOVER_CHECK_H
+
+#include "replicator/groups/cutover.h"
+#include "replicator/groups/verify.h"
+
+/* The zero struct checks nothing. */
+struct cutover_check {
+    struct cutover state;
+    struct map ends, commits; /* hashes by topic and by group, from the last complete observation */
+    bool has_ends, has_commits;
+    int64_t partitions, groups;
+    struct verification verification;
+    struct why interruption; /* of the last verification */
+};
+
+void cutover_check_done(struct cutover_check *c);
+/* Starts, restarts or ends the check. */
+void cutover_check_follow(struct cutover_check *c, const struct replicator_spec *spec);
+
+/* Reports a round that could not start. */
+void cutover_check_report_outage(struct cutover_check *c, const char *reason);
+/* `r` is a final round, and `t` is its topology. Returns true if cutover_check_verify is due. */
+bool cutover_check_observe(struct cutover_check *c, const struct round *r, struct topology *t);
+/* Returns true if it reached a verdict. */
+bool cutover_check_verify(struct cutover_check *c, const struct round *r, struct topology *t);
+
+/* Returns the status's `cutover`, or NULL if there is no check. */
+json_t *cutover_check_describe(const struct cutover_check *c, const struct replicator_spec *spec);
+
+#endif

@@ -1,0 +1,366 @@
+#include "replicator/groups/round.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "api/kafka/errors.h"
+#include "api/replicator/status.h"
+#include "common/clock.h"
+#include "common/crc32c.h"
+#include "common/mem.h"
+#include "common/printable.h"
+#include "replicator/groups/selection.h"
+
+enum { BATCH_GROUPS = 50, NOTES_MAX = 500000, GROUP_NAME_BYTES = 256 };
+
+/* One group within a batch. */
+struct visit {
+    const struct listed_group *group;
+    struct group_offsets *source, *target, commits;
+    bool has_problem;
+};
+
+void why_set_first(struct why *text, const char *format, ...)
+{
+    va_list args;
+
+    if (text->text[0])
+        return;
+    va_start(args, format);
+    (void)vsnprintf(text->text, sizeof(text->text), format, args);
+    va_end(args);
+}
+
+void round_done(struct round *r)
+{
+    arena_done(&r->arena);
+    buf_done(&r->placements);
+    json_decref(r->problems);
+}
+
+bool round_may_continue(const struct round *r)
+{
+    json_t *copy = board_read(r->board, BOARD_COPY);
+    bool is_verified = json_is_true(json_object_get(copy, "verified"));
+    uint64_t wakes = 0;
+
+    json_decref(copy);
+    return board_wait(r->board, &wakes, 0) && is_verified;
+}
+
+err_t round_refresh_state(struct round *r, struct why *reterr)
+{
+    struct resolver *resolver = r->resolver;
+    /* In this order, our runs include every copy that the opposite positions have passed. */
+    err_t e = r->settings->spec.syncs_groups
+                  ? opposites_refresh(&resolver->opposites, resolver->cluster_ids[REPLICATOR_TARGET], reterr)
+                  : ERR_OK;
+
+    if (!e)
+        e = ledger_refresh(resolver->own, STATE_PARTITIONS, reterr);
+    if (e)
+        return e;
+    if (!round_may_continue(r) || !resolver->own->owner ||
+        json_integer_value(json_object_get(resolver->own->owner, "generation")) !=
+            r->settings->spec.generation)
+        return why(reterr, ERR_STALE, "this process is not the replicator's current one");
+    return ERR_OK;
+}
+
+/* A group has at most one problem. `p` may be NULL. */
+static void report_problem(struct round *r, struct visit *v, const struct replicated_partition *p,
+                           const char *reason)
+{
+    char name[GROUP_NAME_BYTES + 1];
+    json_t *added;
+
+    if (v->has_problem)
+        return;
+    v->has_problem = true;
+    r->failures++;
+    if (!r->problems)
+        r->problems = json_array();
+    if (json_array_size(r->problems) >= REPLICATOR_PROBLEMS_MAX)
+        return;
+    printable_copy(v->group->name, GROUP_NAME_BYTES, name);
+    added = replicator_problem_add(r->problems, PROBLEM_GROUP_OFFSETS, "Group %s is not synchronized: %s.",
+                                   name, reason);
+    json_object_set_new(added, "group", json_string(name));
+    if (!p)
+        return;
+    json_object_set_new(added, "topic", json_sprintf("%.*s", STR_ARG(p->topic->names[REPLICATOR_SOURCE])));
+    json_object_set_new(added, "partition", json_integer(p->index));
+}
+
+static void report_error(struct round *r, struct visit *v, err_t e, const char *action, const char *reason)
+{
+    struct why text;
+
+    (void)why(&text, e, "%s: %s", action, reason[0] ? reason : err_text(e));
+    if (e == ERR_FORBIDDEN || e == ERR_INVALID)
+        report_problem(r, v, NULL, text.text);
+    else
+        why_set_first(&r->delay, "group %.*s: %s", STR_ARG(v->group->name), text.text);
+}
+
+static void report_accuracy(struct round *r, struct visit *v, const struct placement *at)
+{
+    const struct replicated_partition *p = at->partition;
+    const struct resolution *found = &at->resolution;
+    struct why text;
+
+    if (found->translation.accuracy == TRANSLATION_UNCOPIED) {
+        (void)why(&text, ERR_INVALID,
+                  "it has yet to read records of %.*s-%d from offset %lld that were not copied. Let it catch "
+                  "up at the source, or exclude it",
+                  PARTITION_ARG(p), (long long)found->source);
+        report_problem(r, v, p, text.text);
+    } else if (found->stalled_topic) {
+        (void)why(&text, ERR_INVALID,
+                  "the target's record at offset %lld of %.*s-%d has not been copied to the source, and the "
+                  "group is held before it. Run the opposite replicator, or delete the source's topic %s to "
+                  "skip such records",
+                  (long long)found->translation.offset, PARTITION_ARG(p), found->stalled_topic);
+        report_problem(r, v, p, text.text);
+    } else if (found->translation.accuracy == TRANSLATION_HELD) {
+        why_set_first(&r->pending, "group %.*s needs the opposite replicator to catch up in %.*s-%d",
+                      STR_ARG(v->group->name), PARTITION_ARG(p));
+    }
+}
+
+static struct note_key make_key(const struct visit *v, const struct replicated_partition *p)
+{
+    return (struct note_key){ v->group->name, p->topic->names[REPLICATOR_SOURCE], p->index };
+}
+
+static uint32_t hash_metadata(const struct committed_offset *o)
+{
+    return o && o->metadata.n ? crc32c(0, o->metadata.p, o->metadata.n) : 0;
+}
+
+/* Completes `at`, and adds the note and the commit that it calls for. */
+static void decide_offset(struct round *r, struct visit *v, const struct committed_offset *source,
+                          struct placement *at, struct record_list *notes)
+{
+    const struct replicated_partition *p = at->partition;
+    const struct notes *known = &r->resolver->own->notes;
+    const struct note *note = notes_find(known, make_key(v, p));
+    const struct committed_offset *target =
+        group_offsets_find(v->target, p->topic->names[REPLICATOR_TARGET], p->index);
+    const struct listed_group *listed = group_list_find(&r->lists[REPLICATOR_TARGET], v->group->name);
+    enum overwrite_action action;
+    struct note next;
+
+    at->target = target ? target->offset : -1;
+    /* The error is UNSTABLE_OFFSET_COMMIT: a transaction at the target is committing this offset. */
+    at->has_consumers = (listed && listed->has_members) || (target && target->error_code);
+    action = overwrite_decide(
+        note,
+        &(struct offset_facts){ source->offset, hash_metadata(source), at->resolution.translation, at->target,
+                                hash_metadata(target), at->has_consumers, clock_wall_ms() },
+        &next);
+    at->has_moved = note && note->written >= 0 && action != OVERWRITE_COMMIT &&
+                    (at->target >= 0 ? !note_explains(note, at->target) : target && target->error_code);
+    if (action == OVERWRITE_NOTHING)
+        return;
+    if (!note && known->offsets.n >= NOTES_MAX) {
+        report_problem(r, v, NULL,
+                       "the replicator has reached its limit of 500000 offsets. Exclude some groups");
+        return;
+    }
+    notes_put_note(notes, make_key(v, p), &next);
+    if (action == OVERWRITE_COMMIT)
+        v->commits.items[v->commits.n++] =
+            (struct committed_offset){ .topic = p->topic->names[REPLICATOR_TARGET],
+                                       .metadata = source->metadata,
+                                       .partition = p->index,
+                                       .offset = next.written };
+}
+
+static void visit_offset(struct round *r, struct visit *v, const struct committed_offset *source,
+                         struct record_list *notes)
+{
+    const struct replicated_partition *p =
+        topology_find(r->resolver->topology, source->topic, source->partition);
+    struct placement at = { .group = v->group, .partition = p, .committed = source->offset };
+    struct why reason = { "" };
+    err_t e;
+
+    if (p && source->error_code)
+        why_set_first(&r->pending, "the source answers %s for group %.*s in %.*s-%d",
+                      kf_error_name(source->error_code), STR_ARG(v->group->name), PARTITION_ARG(p));
+    if (!p || source->offset < 0 || opposites_wrote(&r->resolver->opposites, make_key(v, p), source->offset))
+        return;
+    e = resolver_translate(r->resolver, p, source->offset, source->leader_epoch, &at.resolution, &reason);
+    if (e) {
+        report_error(r, v, e, "cannot translate its offset", reason.text);
+        return;
+    }
+    decide_offset(r, v, source, &at, notes);
+    if (!at.has_moved)
+        report_accuracy(r, v, &at);
+    at.resolution.stalled_topic = NULL; /* it does not outlive the batch */
+    if (r->is_final)
+        buf_put(&r->placements, &at, sizeof(at));
+}
+
+static bool reads_replicated_topic(const struct round *r, const struct group_offsets *g)
+{
+    for (size_t i = 0; i < g->n; i++)
+        if (topology_find(r->resolver->topology, g->items[i].topic, g->items[i].partition))
+            return true;
+    return false;
+}
+
+/* Leaves the target's coordinator at -1 if the group has nothing to synchronize. */
+static void prepare_visit(struct round *r, struct visit *v)
+{
+    const struct listed_group *listed = group_list_find(&r->lists[REPLICATOR_TARGET], v->group->name);
+    struct why reason = { "" };
+    err_t e;
+
+    *v->target = (struct group_offsets){ .group = v->group->name, .coordinator = -1 };
+    if (v->group->kind == GROUP_SHARE)
+        report_problem(
+            r, v, NULL,
+            "it is a share group, whose delivery state cannot be translated. Exclude it, and set its "
+            "start offsets at the target when it moves");
+    if (v->source->error)
+        report_error(r, v, v->source->error, "cannot read its offsets at the source", v->source->reason);
+    if (v->source->error || !reads_replicated_topic(r, v->source))
+        return;
+    r->groups++;
+    if (listed && (listed->kind == GROUP_SHARE || listed->kind == GROUP_OTHER)) {
+        report_problem(r, v, NULL,
+                       "the target has a group of another type with this name. Delete that group");
+    } else if (listed) {
+        v->target->coordinator = listed->coordinator;
+    } else {
+        e = session_find_coordinator(r->resolver->own->session, v->group->name, &v->target->coordinator,
+                                     &reason);
+        if (e)
+            report_error(r, v, e, "cannot find its coordinator at the target", reason.text);
+    }
+}
+
+static void visit_group(struct round *r, struct visit *v, struct arena *a, struct record_list *notes)
+{
+    if (v->target->error)
+        report_error(r, v, v->target->error, "cannot read its offsets at the target", v->target->reason);
+    if (v->target->error || v->target->coordinator < 0)
+        return;
+    v->commits = (struct group_offsets){ .group = v->group->name, .coordinator = v->target->coordinator };
+    v->commits.items = arena_array(a, v->source->n, sizeof(*v->commits.items));
+    for (size_t i = 0; i < v->source->n; i++)
+        visit_offset(r, v, &v->source->items[i], notes);
+}
+
+/* Consumers have joined the group at the target since it was listed. */
+static bool means_members(int16_t code)
+{
+    return code == KF_ERR_UNKNOWN_MEMBER_ID || code == KF_ERR_ILLEGAL_GENERATION ||
+           code == KF_ERR_REBALANCE_IN_PROGRESS || code == KF_ERR_STALE_MEMBER_EPOCH;
+}
+
+static void commit_group(struct round *r, struct visit *v)
+{
+    const char *action = "cannot commit its offsets at the target";
+    struct why reason = { "" };
+    err_t e = coordinator_commit_offsets(r->resolver->own->session, &v->commits, &reason);
+
+    if (e)
+        report_error(r, v, e, action, reason.text);
+    for (size_t i = 0; !e && i < v->source->n; i++) {
+        const struct replicated_partition *p =
+            topology_find(r->resolver->topology, v->source->items[i].topic, v->source->items[i].partition);
+        const struct committed_offset *sent =
+            p ? group_offsets_find(&v->commits, p->topic->names[REPLICATOR_TARGET], p->index) : NULL;
+
+        if (sent && !sent->error_code)
+            notes_find(&r->resolver->own->notes, make_key(v, p))->is_confirmed = true;
+        else if (sent && !means_members(sent->error_code))
+            report_error(r, v, partition_convert_error(sent->error_code), action,
+                         kf_error_name(sent->error_code));
+    }
+    if (!v->has_problem)
+        why_set_first(&r->pending, "the offsets of group %.*s are being committed", STR_ARG(v->group->name));
+}
+
+static err_t sync_batch(struct round *r, const struct listed_group *groups, size_t n, struct why *reterr)
+{
+    struct session *const *sessions = r->resolver->topology->sessions;
+    struct group_offsets sources[BATCH_GROUPS], targets[BATCH_GROUPS];
+    struct visit visits[BATCH_GROUPS];
+    OWNED_RECORDS notes = { 0 };
+    OWNED_ARENA a = { 0 };
+    err_t e;
+
+    for (size_t i = 0; i < n; i++) {
+        sources[i] = (struct group_offsets){ .group = groups[i].name, .coordinator = groups[i].coordinator };
+        if (groups[i].kind == GROUP_SHARE)
+            sources[i].coordinator = -1;
+        visits[i] = (struct visit){ .group = &groups[i], .source = &sources[i], .target = &targets[i] };
+    }
+    coordinator_fetch_offsets(sessions[REPLICATOR_SOURCE], sources, n, r->is_final, &a);
+    /* The opposite replicator's notes must be at least as new as the offsets that it has committed. */
+    e = round_refresh_state(r, reterr);
+    if (e)
+        return e;
+    for (size_t i = 0; i < n; i++)
+        prepare_visit(r, &visits[i]);
+    coordinator_fetch_offsets(sessions[REPLICATOR_TARGET], targets, n, true, &a);
+    for (size_t i = 0; i < n; i++)
+        visit_group(r, &visits[i], &a, &notes);
+    e = ledger_append(r->resolver->own, STATE_GROUPS, &notes, reterr);
+    for (size_t i = 0; !e && i < n; i++) {
+        if (!round_may_continue(r))
+            return why(reterr, ERR_STALE, "this process is stopping");
+        if (visits[i].commits.n)
+            commit_group(r, &visits[i]);
+    }
+    return e;
+}
+
+/* A note is kept while its offset can exist at the target, so that the opposite replicator recognizes it. */
+static err_t delete_unused_notes(struct round *r, struct why *reterr)
+{
+    struct ledger *own = r->resolver->own;
+    OWNED_RECORDS tombstones = { 0 };
+    struct note_key key;
+
+    for (size_t at = 0; notes_next_key(&own->notes, &at, &key);) {
+        OWNED_MEM char *topic = replicator_target_topic(&r->settings->spec, key.topic);
+        bool has_group = group_list_find(&r->lists[REPLICATOR_TARGET], key.group) ||
+                         group_list_find(&r->selected, key.group);
+
+        if ((!has_group || !topology_describe(r->resolver->topology, REPLICATOR_TARGET, str_of(topic))) &&
+            notes_find(&own->notes, key)->written_ms < clock_wall_ms() - OFFSET_REFRESH_MS)
+            notes_put_note(&tombstones, key, NULL);
+    }
+    return ledger_append(own, STATE_GROUPS, &tombstones, reterr);
+}
+
+void round_sync_groups(struct round *r)
+{
+    enum { ROUNDS_PER_CLEANUP = 64 };
+    const struct topology *t = r->resolver->topology;
+    struct why reason = { "" };
+    err_t e;
+
+    for (int side = 0; side < REPLICATOR_SIDES; side++) {
+        coordinator_list_groups(t->sessions[side], t->metadata[side], &r->arena, &r->lists[side]);
+        if (r->lists[side].error)
+            why_set_first(&r->delay, "at the %s, %s", side == REPLICATOR_SOURCE ? "source" : "target",
+                          r->lists[side].reason.text);
+    }
+    e = selection_apply(r->settings, r->resolver->own, &r->lists[REPLICATOR_SOURCE], &r->arena, &r->selected,
+                        &reason);
+    for (size_t i = 0; !e && i < r->selected.n; i += BATCH_GROUPS)
+        e = sync_batch(r, &r->selected.items[i],
+                       r->selected.n - i < BATCH_GROUPS ? r->selected.n - i : BATCH_GROUPS, &reason);
+    r->is_complete = !e && !r->lists[REPLICATOR_SOURCE].error;
+    if (!e && !r->delay.text[0] && r->resolver->round % ROUNDS_PER_CLEANUP == 0)
+        e = delete_unused_notes(r, &reason);
+    if (e)
+        why_set_first(&r->delay, "%s", reason.text);
+}

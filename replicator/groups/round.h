@@ -1,0 +1,52 @@
+/* round - one pass over the selected groups: reads their offsets at the source, and commits the translations
+ * at the target. */
+#ifndef KLAMM_REPLICATOR_GROUPS_ROUND_H
+#define KLAMM_REPLICATOR_GROUPS_ROUND_H
+
+#include "replicator/groups/coordinator.h"
+#include "replicator/groups/resolver.h"
+#include "replicator/shared/board.h"
+
+/* A group's offset in one partition, as the round found it. */
+struct placement {
+    const struct listed_group *group;
+    const struct replicated_partition *partition;
+    int64_t committed; /* at the source */
+    struct resolution resolution;
+    int64_t target;     /* -1: none */
+    bool has_moved;     /* the group's consumers have committed at the target since it was synchronized */
+    bool has_consumers; /* at the target */
+};
+
+/* The owner sets the members up to `is_final`, and zeroes the rest. */
+struct round {
+    struct board *board;
+    const struct settings *settings;
+    struct resolver *resolver;
+    bool is_final; /* for a cutover: collects placements, and waits for transactional commits */
+
+    struct arena arena;
+    struct group_list lists[REPLICATOR_SIDES];
+    struct group_list selected;
+    struct buf placements; /* without the offsets that an opposite replicator committed */
+    json_t *problems;      /* NULL: none */
+    int64_t groups;        /* selected, with an offset in a replicated partition */
+    int64_t failures;      /* the groups that have a problem */
+    struct why delay;      /* the first transient obstacle; empty if there was none */
+    struct why pending;    /* the first offset that is not final at the target yet */
+    bool is_complete;      /* every selected group was listed and visited */
+};
+
+void round_done(struct round *r);
+/* Whether this process may still write: the board is not stopped, and the copier has verified the clusters.
+ */
+bool round_may_continue(const struct round *r);
+/* Refreshes the state topics. ERR_STALE unless the owner is this generation. */
+err_t round_refresh_state(struct round *r, struct why *reterr);
+/* Needs a successful round_refresh_state. */
+void round_sync_groups(struct round *r);
+
+/* Sets `text` unless it already has a value. */
+void why_set_first(struct why *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+#endif
