@@ -75,7 +75,7 @@ void services_handle_api(struct services *s, struct http_request *r)
 
     r->ctx = api;
     if (!console_handle(r, api->config->region) && !room_refuses(api->store, r) &&
-        !metrics_handle(api->store, api->config, fleet_rotation(api->fleet)->ca, api->member, r))
+        !metrics_handle(api->store, api->config, api->fleet, api->member, r))
         api_handle(r);
 }
 

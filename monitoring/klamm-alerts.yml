@@ -191,3 +191,49 @@ groups:
         annotations:
           summary: "Certificate authority {{ $labels.ca }} expires within 60 days, or has expired."
           runbook: runbook.md#klammcertificateexpiring
+
+  - name: klamm-replicators
+    rules:
+      - alert: KlammReplicatorNotReporting
+        expr: klamm_replicator_reporting == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Replicator {{ $labels.replicator }} has no running process that reports to klammd."
+          runbook: runbook.md#klammreplicatornotreporting
+      - alert: KlammReplicatorClusterUnreachable
+        expr: klamm_replicator_problems{code=~"ConnectivityError.*Unreachable"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Replicator {{ $labels.replicator }} cannot reach a cluster: {{ $labels.code }}."
+          runbook: runbook.md#klammreplicatorclusterunreachable
+      - alert: KlammReplicatorAuthenticationFailing
+        expr: klamm_replicator_problems{code=~"AuthenticationError.*"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Replicator {{ $labels.replicator }} cannot log in: {{ $labels.code }}."
+          runbook: runbook.md#klammreplicatorauthenticationfailing
+      - alert: KlammReplicatorProblem
+        expr: >-
+          klamm_replicator_problems{code!~"ConnectivityError.*Unreachable|AuthenticationError.*|.*StatusUnknown"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicator {{ $labels.replicator }} has the problem {{ $labels.code }}."
+          runbook: runbook.md#klammreplicatorproblem
+      - alert: KlammReplicatorLagging
+        expr: klamm_replicator_message_lag > 100000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicator {{ $labels.replicator }} is {{ $value | humanize }} records behind."
+          runbook: runbook.md#klammreplicatorlagging
+      - alert: KlammReplicatorLatencyHigh
+        expr: klamm_replicator_latency_seconds > 60
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicator {{ $labels.replicator }} copies records {{ $value | humanizeDuration }} late."
+          runbook: runbook.md#klammreplicatorlatencyhigh

@@ -7,9 +7,11 @@
 #include "controlplane/admin/control_plane.h"
 #include "controlplane/admin/discovery.h"
 #include "controlplane/admin/metrics_tokens.h"
+#include "controlplane/collect/replicator_page.h"
 #include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/security/expiry.h"
+#include "controlplane/fleet/trust.h"
 #include "controlplane/health/health_metrics.h"
 #include "controlplane/health/liveness.h"
 
@@ -194,7 +196,7 @@ static void put_expiries(struct store *s, const struct ca *ca, struct metrics *m
     }
 }
 
-static void render(struct store *s, const struct config *config, const struct ca *ca, struct member *member,
+static void render(struct store *s, const struct config *config, struct fleet *fleet, struct member *member,
                    struct metrics *m)
 {
     json_auto_t *control_plane = member_describe(member);
@@ -211,25 +213,26 @@ static void render(struct store *s, const struct config *config, const struct ca
     put_operations(s, m);
     put_nodes(s, m);
     put_connections(s, m);
-    put_expiries(s, ca, m);
+    put_expiries(s, fleet_rotation(fleet)->ca, m);
+    replicator_page_put(s, fleet, m);
     control_plane_put_metrics(control_plane, m);
     metrics_process(m);
 }
 
-static void reply_metrics(struct store *store, const struct config *config, const struct ca *ca,
+static void reply_metrics(struct store *store, const struct config *config, struct fleet *fleet,
                           struct member *member, struct http_request *r)
 {
     OWNED_BUF text = { 0 };
     struct metrics m = { .out = &text };
 
-    render(store, config, ca, member, &m);
+    render(store, config, fleet, member, &m);
     if (m.full)
         http_reply(r, 503, NULL, NULL, slice_make(NULL, 0));
     else
         http_reply(r, 200, NULL, "text/plain; version=0.0.4; charset=utf-8", buf_slice(&text));
 }
 
-bool metrics_handle(struct store *store, const struct config *config, const struct ca *ca,
+bool metrics_handle(struct store *store, const struct config *config, struct fleet *fleet,
                     struct member *member, struct http_request *r)
 {
     bool is_page = str_is(r->path, "/metrics"), is_kafka = str_is(r->path, "/metrics/targets/kafka");
@@ -243,7 +246,7 @@ bool metrics_handle(struct store *store, const struct config *config, const stru
                                   "This request needs a valid bearer token. Create one with `klamm "
                                   "metrics add-token NAME`."));
     } else if (is_page) {
-        reply_metrics(store, config, ca, member, r);
+        reply_metrics(store, config, fleet, member, r);
     } else {
         http_reply_json(r, 200, NULL, discovery_targets(store, is_kafka ? DISCOVERY_JMX : DISCOVERY_NODE));
     }

@@ -10,13 +10,14 @@
 #define KLAMM_CONTROLPLANE_ADMIN_METRICS_H
 
 #include "controlplane/config/config.h"
-#include "controlplane/fleet/security/ca.h"
 #include "controlplane/ha/member.h"
 #include "controlplane/http/http.h"
 #include "controlplane/store/store.h"
 
+struct fleet;
+
 /* Returns false, without answering, for any other request. */
-bool metrics_handle(struct store *store, const struct config *config, const struct ca *ca,
+bool metrics_handle(struct store *store, const struct config *config, struct fleet *fleet,
                     struct member *member, struct http_request *r);
 
 #endif

@@ -7,6 +7,7 @@
 #include "common/clock.h"
 #include "common/map.h"
 #include "controlplane/collect/fallback.h"
+#include "controlplane/collect/replicator_recorder.h"
 #include "controlplane/collect/samples.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/health/checks.h"
@@ -22,6 +23,7 @@ struct metric_intake {
     /* In `minute`: the IDs of the brokers, and the UUIDs of the clusters, whose pages were read. */
     struct map delivered;
     bool has_filled_in;
+    struct replicator_recorder replicators;
 };
 
 static void enter_minute(struct metric_intake *in, int64_t now_ms)
@@ -163,6 +165,7 @@ static void on_tick(evutil_socket_t fd, short what, void *ctx)
     (void)fd;
     (void)what;
     enter_minute(in, now_ms);
+    replicator_recorder_update(&in->replicators, now_ms);
     if (in->has_filled_in || now_ms % METRICS_MINUTE_MS < FALLBACK_FROM_MS)
         return;
     in->has_filled_in = true;
@@ -181,6 +184,7 @@ struct metric_intake *metric_intake_new(struct event_base *base, struct store *s
     struct metric_intake *in = mem_new(struct metric_intake);
 
     *in = (struct metric_intake){ .store = s, .config = config, .history = history };
+    in->replicators = (struct replicator_recorder){ .store = s, .fleet = fleet, .history = history };
     in->timer = event_new(base, -1, EV_PERSIST, on_tick, in);
     event_add(in->timer, &interval);
     fleet_add_route(fleet, METRICS_PATH, handle_request, in);
@@ -192,6 +196,7 @@ struct metric_intake *metric_intake_free(struct metric_intake *in)
     if (!in)
         return NULL;
     event_free(in->timer);
+    replicator_recorder_done(&in->replicators);
     map_done(&in->delivered);
     mem_free(in);
     return NULL;

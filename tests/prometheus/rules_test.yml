@@ -150,3 +150,83 @@ tests:
             exp_annotations:
               summary: "A standby klammd or a member of etcd is unavailable."
               runbook: runbook.md#klammcontrolplanedegraded
+
+  - name: each kind of replicator problem has exactly one alert, and a move to another node has none
+    interval: 1m
+    input_series:
+      - series: klamm_replicator_reporting{replicator="lost"}
+        values: 0x8 1x3
+      - series: klamm_replicator_problems{replicator="lost",code="ProcessError.StatusUnknown"}
+        values: 1x8 stale
+      - series: klamm_replicator_reporting{replicator="moved"}
+        values: 1 1 1 1 0 0 0 1x5
+      - series: klamm_replicator_problems{replicator="dr",code="ConnectivityError.SourceUnreachable"}
+        values: 1x8 stale
+      - series: klamm_replicator_problems{replicator="dr",code="AuthenticationError.Target"}
+        values: 1x8 stale
+      - series: klamm_replicator_problems{replicator="dr",code="ReplicationError.RecordTooLarge"}
+        values: 2x8 stale
+    alert_rule_test:
+      - {eval_time: 4m, alertname: KlammReplicatorNotReporting}
+      - {eval_time: 4m, alertname: KlammReplicatorClusterUnreachable}
+      - {eval_time: 4m, alertname: KlammReplicatorAuthenticationFailing}
+      - {eval_time: 4m, alertname: KlammReplicatorProblem}
+      - eval_time: 6m
+        alertname: KlammReplicatorNotReporting
+        exp_alerts:
+          - exp_labels: {severity: critical, replicator: lost}
+            exp_annotations:
+              summary: "Replicator lost has no running process that reports to klammd."
+              runbook: runbook.md#klammreplicatornotreporting
+      - eval_time: 6m
+        alertname: KlammReplicatorClusterUnreachable
+        exp_alerts:
+          - exp_labels: {severity: critical, replicator: dr, code: ConnectivityError.SourceUnreachable}
+            exp_annotations:
+              summary: "Replicator dr cannot reach a cluster: ConnectivityError.SourceUnreachable."
+              runbook: runbook.md#klammreplicatorclusterunreachable
+      - eval_time: 6m
+        alertname: KlammReplicatorAuthenticationFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, replicator: dr, code: AuthenticationError.Target}
+            exp_annotations:
+              summary: "Replicator dr cannot log in: AuthenticationError.Target."
+              runbook: runbook.md#klammreplicatorauthenticationfailing
+      - eval_time: 6m
+        alertname: KlammReplicatorProblem
+        exp_alerts:
+          - exp_labels: {severity: warning, replicator: dr, code: ReplicationError.RecordTooLarge}
+            exp_annotations:
+              summary: "Replicator dr has the problem ReplicationError.RecordTooLarge."
+              runbook: runbook.md#klammreplicatorproblem
+      - {eval_time: 10m, alertname: KlammReplicatorNotReporting}
+      - {eval_time: 10m, alertname: KlammReplicatorClusterUnreachable}
+      - {eval_time: 10m, alertname: KlammReplicatorAuthenticationFailing}
+      - {eval_time: 10m, alertname: KlammReplicatorProblem}
+
+  - name: a replicator's lag and latency alert after 15 minutes, and clear
+    interval: 1m
+    input_series:
+      - series: klamm_replicator_message_lag{replicator="dr"}
+        values: 250000x20 40x5
+      - series: klamm_replicator_latency_seconds{replicator="dr"}
+        values: 90x20 0.3x5
+    alert_rule_test:
+      - {eval_time: 14m, alertname: KlammReplicatorLagging}
+      - {eval_time: 14m, alertname: KlammReplicatorLatencyHigh}
+      - eval_time: 16m
+        alertname: KlammReplicatorLagging
+        exp_alerts:
+          - exp_labels: {severity: warning, replicator: dr}
+            exp_annotations:
+              summary: "Replicator dr is 250k records behind."
+              runbook: runbook.md#klammreplicatorlagging
+      - eval_time: 16m
+        alertname: KlammReplicatorLatencyHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, replicator: dr}
+            exp_annotations:
+              summary: "Replicator dr copies records 1m 30s late."
+              runbook: runbook.md#klammreplicatorlatencyhigh
+      - {eval_time: 22m, alertname: KlammReplicatorLagging}
+      - {eval_time: 22m, alertname: KlammReplicatorLatencyHigh}
