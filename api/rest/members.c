@@ -4,24 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/rest/member_tables.h"
 #include "api/rest/policy.h"
 #include "common/buf.h"
 
-enum { LIST_MAX = 100, TEXT_MAX = 2048, VOLUME_GIB_MAX = 16384 };
-
-#define TEXT(name_, required_, min_, max_) \
-    { .name = name_, .kind = MEMBER_TEXT, .required = required_, .min = min_, .max = max_ }
-#define ENUM(name_, values_) { .name = name_, .kind = MEMBER_TEXT, .values = values_ }
-#define INTEGER(name_, required_, min_, max_) \
-    { .name = name_, .kind = MEMBER_INTEGER, .required = required_, .min = min_, .max = max_ }
-#define BOOLEAN(name_, required_) { .name = name_, .kind = MEMBER_BOOLEAN, .required = required_ }
-#define OBJECT(name_, required_, members_) \
-    { .name = name_, .kind = MEMBER_OBJECT, .required = required_, .members = members_ }
-#define TEXTS(name_, required_)                                                                    \
-    {                                                                                              \
-        .name = name_, .kind = MEMBER_TEXT_LIST, .required = required_, .max = LIST_MAX            \
-    }
-#define END { .name = NULL }
+enum { TEXT_MAX = 2048, VOLUME_GIB_MAX = 16384 };
 
 static const char *const distributions[] = { "DEFAULT", NULL };
 static const char *const client_brokers[] = { "TLS", "TLS_PLAINTEXT", "PLAINTEXT", NULL };
@@ -81,11 +68,10 @@ static const struct member firehose[] = { TEXT("deliveryStream", false, 0, 0),
                                           BOOLEAN("enabled", true), END };
 static const struct member s3[] = { TEXT("bucket", false, 0, 0), BOOLEAN("enabled", true),
                                     TEXT("prefix", false, 0, 0), END };
-static const struct member logs[] = { OBJECT("cloudWatchLogs", false, cloud_watch),
-                                      OBJECT("firehose", false, firehose), OBJECT("s3", false, s3),
-                                      END };
-static const struct member logging[] = { OBJECT("brokerLogs", true, logs),
-                                         OBJECT("authorizerLogs", false, logs), END };
+const struct member members_logs[] = { OBJECT("cloudWatchLogs", false, cloud_watch),
+                                       OBJECT("firehose", false, firehose), OBJECT("s3", false, s3), END };
+static const struct member logging[] = { OBJECT("brokerLogs", true, members_logs),
+                                         OBJECT("authorizerLogs", false, members_logs), END };
 static const struct member rebalancing[] = { ENUM("status", rebalancings), END };
 
 const struct member members_provisioned[] = {

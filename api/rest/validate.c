@@ -7,6 +7,7 @@
 #include "api/rest/kafka_version.h"
 #include "api/rest/security.h"
 #include "api/rest/storage_mode.h"
+#include "api/rest/validate_logs.h"
 #include "api/rest/validate_throughput.h"
 #include "common/buf.h"
 
@@ -18,8 +19,6 @@ enum {
     BROKERS_MAX = 60,
     SUBNETS_MIN = 2,
     SUBNETS_MAX = 3,
-    BUCKET_NAME_MIN = 3,
-    BUCKET_NAME_MAX = 63,
 };
 
 /* The member at a path of names that ends in NULL; null counts as absent. members_check has seen
@@ -262,7 +261,6 @@ static bool check_network_type(const json_t *group, struct refusal *r)
 
 static bool check_logging(const json_t *in, struct refusal *r)
 {
-    const json_t *cloud_watch = AT(in, "loggingInfo", "brokerLogs", "cloudWatchLogs");
     json_t *others = json_deep_copy(AT(in, "loggingInfo"));
     OWNED_BUF what = { 0 };
     bool is_unsupported;
@@ -275,37 +273,12 @@ static bool check_logging(const json_t *in, struct refusal *r)
         return refuse(r, "loggingInfo",
                       "loggingInfo: %s: this kind of log delivery is not supported by klamm. Only "
                       "brokerLogs.cloudWatchLogs and brokerLogs.s3 are.", buf_text(&what));
-    return !json_is_true(AT(cloud_watch, "enabled")) || json_string_length(AT(cloud_watch, "logGroup")) ||
-           refuse(r, "loggingInfo",
-                  "To use CloudWatch Logs as a destination for broker logs, you must specify a CloudWatch "
-                  "log group. Set loggingInfo.brokerLogs.cloudWatchLogs.logGroup.");
-}
-
-static bool is_bucket_name(const char *name)
-{
-    size_t n = strlen(name);
-
-    return n >= BUCKET_NAME_MIN && n <= BUCKET_NAME_MAX &&
-           !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-")] && !strchr(".-", name[0]) &&
-           !strchr(".-", name[n - 1]) && !strstr(name, "..");
+    return validate_log_group(AT(in, "loggingInfo", "brokerLogs"), &log_members_of_brokers, r);
 }
 
 static bool check_log_bucket(const json_t *in, struct refusal *r)
 {
-    const json_t *s3 = AT(in, "loggingInfo", "brokerLogs", "s3");
-    const char *bucket = json_string_value(AT(s3, "bucket"));
-
-    if (!json_is_true(AT(s3, "enabled")))
-        return true;
-    if (!bucket || !*bucket)
-        return refuse(r, "loggingInfo",
-                      "To use Amazon S3 as a destination for broker logs, you must specify an S3 bucket. Set "
-                      "loggingInfo.brokerLogs.s3.bucket.");
-    return is_bucket_name(bucket) ||
-           refuse(r, "loggingInfo",
-                  "loggingInfo: '%.80s' is not a valid bucket name. It must have %d to %d lowercase letters, "
-                  "digits, hyphens and single periods, and begin and end with a letter or digit.",
-                  bucket, BUCKET_NAME_MIN, BUCKET_NAME_MAX);
+    return validate_log_bucket(AT(in, "loggingInfo", "brokerLogs"), &log_members_of_brokers, r);
 }
 
 /* Each rule is looked at, so that all refusals come at once. */

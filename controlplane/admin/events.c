@@ -3,7 +3,9 @@
 
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/admin/nodes.h"
+#include "controlplane/admin/replicators.h"
 #include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/msk/replicators.h"
 #include "controlplane/store/event.h"
 
 struct listing {
@@ -86,4 +88,15 @@ void rest_klamm_list_node_events(struct call *c)
 
     if (key)
         list_events(c, key);
+}
+
+/* The history of a deleted replicator is kept for a while. */
+void rest_klamm_list_replicator_events(struct call *c)
+{
+    const char *arn = arena_text(c->arena, c->parameters[0]);
+
+    if (rest_is_replicator_arn(arn))
+        list_events(c, arn);
+    if (!call_refused(c) && !json_array_size(json_object_get(c->answer, "events")))
+        (void)rest_find_replicator(c);
 }

@@ -20,6 +20,7 @@
 #include "controlplane/msk/shape.h"
 #include "controlplane/msk/topic_values.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/store/replicator.h"
 
 static const char *zone_of_subnet(void *ctx, const char *id)
 {
@@ -243,6 +244,7 @@ void rest_delete_cluster(struct call *c)
 {
     struct cluster *cluster = call_cluster(c);
     struct str version = call_query(c, "currentVersion", 0);
+    const struct replicator *user = cluster ? store_replicator_using(c->store, cluster->arn) : NULL;
     struct operation *o;
 
     if (!cluster)
@@ -251,6 +253,11 @@ void rest_delete_cluster(struct call *c)
         call_bad(c, "currentVersion",
                  "The version of the cluster isn't current. Check the current version and try "
                  "again.");
+        return;
+    }
+    if (user) {
+        call_bad(c, "clusterArn", "The cluster is used by replicator %s. Delete the replicator first.",
+                 user->name);
         return;
     }
     if (cluster->state != CLUSTER_DELETING) {

@@ -1,12 +1,20 @@
 #include "controlplane/msk/logging.h"
 
 #include "api/objects/remedy.h"
+#include "api/rest/validate_logs.h"
 #include "controlplane/aws/logs/logs.h"
 #include "controlplane/call/allow.h"
 #include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
 
 enum { BUCKET_TEST_MS = 8000 };
+
+struct log_change {
+    const struct log_members *members;
+    const char *group, *old_group;
+    struct log_bucket bucket, old_bucket;
+    const struct node *old_agent; /* one that would have to deliver the logs but cannot, or NULL */
+};
 
 static bool runs_broker_of(const struct node *n, struct cluster *cluster)
 {
@@ -31,19 +39,17 @@ static const struct node *find_old_agent(struct store *s, struct cluster *cluste
     return NULL;
 }
 
-static void check_agents(struct call *c, struct cluster *cluster)
+static void check_agents(struct call *c, const struct node *old)
 {
-    const struct node *old = find_old_agent(c->store, cluster);
-
     if (old)
         call_bad(c, "loggingInfo",
                  "loggingInfo: the agent of node %s is too old to deliver logs. Upgrade klamm-agent there.",
                  old->name);
 }
 
-static void check_group(struct call *c, const json_t *spec, struct cluster *cluster)
+static void check_group(struct call *c, const struct log_change *x)
 {
-    const char *name = log_group_of_spec(spec), *current = cluster ? log_group_of_spec(cluster->spec) : NULL;
+    const char *name = x->group, *current = x->old_group;
     struct deed deed = { .action = "logs:CreateLogDelivery" };
     const json_t *group;
 
@@ -55,12 +61,13 @@ static void check_group(struct call *c, const json_t *spec, struct cluster *clus
     if (!allow(c, &deed))
         return;
     if (!group)
-        call_bad(c, "loggingInfo", "loggingInfo: the log group '%s' does not exist. Create it first.", name);
+        call_bad(c, x->members->parameter, "%s: the log group '%s' does not exist. Create it first.",
+                 x->members->parameter, name);
     else
-        check_agents(c, cluster);
+        check_agents(c, x->old_agent);
 }
 
-static void test_bucket(struct call *c, struct log_bucket b)
+static void test_bucket(struct call *c, struct log_bucket b, const struct log_members *m)
 {
     const struct object_check_result *result = c->object_checked;
     OWNED_MEM char *key = log_bucket_make_test_key(c->config, b);
@@ -69,18 +76,19 @@ static void test_bucket(struct call *c, struct log_bucket b)
     if (!result) {
         c->object_check = (struct object_check_request){ arena_text(c->arena, str_of(b.name)),
                                                          arena_text(c->arena, str_of(key)), BUCKET_TEST_MS };
-        call_refuse(c, 503, "ServiceUnavailableException", "loggingInfo", "The bucket has not been tested.");
+        call_refuse(c, 503, "ServiceUnavailableException", m->parameter, "The bucket has not been tested.");
     } else if (result->error) {
         call_refuse(c, is_transient ? 503 : 400,
-                    is_transient ? "ServiceUnavailableException" : "BadRequestException", "loggingInfo",
-                    "loggingInfo.brokerLogs.s3: klammd cannot write to the bucket '%s': %s. %s", b.name,
-                    result->reason.text, object_find_remedy(result->reason.text));
+                    is_transient ? "ServiceUnavailableException" : "BadRequestException", m->parameter,
+                    "%s.%s.s3: klammd cannot write to the bucket '%s': %s. %s", m->parameter, m->member,
+                    b.name, result->reason.text, object_find_remedy(result->reason.text));
     }
 }
 
-static void check_bucket(struct call *c, const json_t *spec, struct cluster *cluster)
+static void check_bucket(struct call *c, const struct log_change *x)
 {
-    struct log_bucket b = log_bucket_of_spec(spec), old = log_bucket_of_spec(cluster ? cluster->spec : NULL);
+    struct log_bucket b = x->bucket, old = x->old_bucket;
+    const struct log_members *m = x->members;
     struct deed deed = { .action = "logs:CreateLogDelivery" };
     struct why reason;
 
@@ -92,15 +100,36 @@ static void check_bucket(struct call *c, const json_t *spec, struct cluster *clu
     if (!allow(c, &deed))
         return;
     if (log_bucket_check(c->config, b, &reason))
-        call_bad(c, "loggingInfo", "loggingInfo.brokerLogs.s3: %s.", reason.text);
+        call_bad(c, m->parameter, "%s.%s.s3: %s.", m->parameter, m->member, reason.text);
     else
-        check_agents(c, cluster);
+        check_agents(c, x->old_agent);
     if (!call_refused(c))
-        test_bucket(c, b);
+        test_bucket(c, b, m);
 }
 
 void logging_check_destination(struct call *c, const json_t *spec, struct cluster *cluster)
 {
-    check_group(c, spec, cluster);
-    check_bucket(c, spec, cluster);
+    const json_t *old = cluster ? cluster->spec : NULL;
+    struct log_change x = { .members = &log_members_of_brokers,
+                            .group = log_group_of_spec(spec),
+                            .old_group = log_group_of_spec(old),
+                            .bucket = log_bucket_of_spec(spec),
+                            .old_bucket = log_bucket_of_spec(old),
+                            .old_agent = find_old_agent(c->store, cluster) };
+
+    check_group(c, &x);
+    check_bucket(c, &x);
+}
+
+/* Every agent that can run a replicator can also deliver logs. */
+void logging_check_replicator(struct call *c, const json_t *log_delivery, const json_t *old)
+{
+    struct log_change x = { .members = &log_members_of_replicators,
+                            .group = log_group_of_delivery(log_delivery),
+                            .old_group = log_group_of_delivery(old),
+                            .bucket = log_bucket_of_delivery(log_delivery),
+                            .old_bucket = log_bucket_of_delivery(old) };
+
+    check_group(c, &x);
+    check_bucket(c, &x);
 }

@@ -11,5 +11,7 @@
  * The same applies to a new bucket or prefix, which klammd must be able to write to. Until that has been
  * tested, the call is refused provisionally (object_check in call.h). */
 void logging_check_destination(struct call *c, const json_t *spec, struct cluster *cluster);
+/* The same for the new and the old logDelivery of a replicator. Either may be NULL. */
+void logging_check_replicator(struct call *c, const json_t *log_delivery, const json_t *old);
 
 #endif

@@ -1,15 +1,19 @@
-/* TagResource, UntagResource and ListTagsForResource, for clusters and VPC connections. */
+/* TagResource, UntagResource and ListTagsForResource, for clusters, replicators and VPC connections. */
 #include "api/rest/validate.h"
 #include "controlplane/call/documents.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/vpc_connections.h"
+#include "controlplane/store/replicator.h"
 
 /* Returns the tags (borrowed) of the resource in the path, or NULL if the call was refused. */
 static const json_t *tags_of(struct call *c)
 {
     const struct cluster *cluster = store_cluster(c->store, c->parameters[0]);
     const json_t *connection = vpc_connection_find(c, arena_text(c->arena, c->parameters[0]));
+    const struct replicator *replicator = store_replicator(c->store, c->parameters[0]);
 
+    if (replicator)
+        return replicator->tags;
     if (!cluster && !connection)
         call_refuse(c, 404, "NotFoundException", "resourceArn",
                     "The ARN that you supplied doesn't identify an existing resource: %.*s",
@@ -29,8 +33,15 @@ static void set_tags(struct call *c, json_t *tags)
 {
     struct cluster *cluster = store_cluster(c->store, c->parameters[0]);
     const char *arn = arena_text(c->arena, c->parameters[0]);
+    struct replicator *replicator = store_replicator(c->store, c->parameters[0]);
 
     c->status = 204;
+    if (replicator) {
+        store_begin(c->store);
+        store_put_replicator_tags(c->store, replicator, tags);
+        call_commit(c);
+        return;
+    }
     if (!cluster) {
         document_put(c, arn,
                      document_with(document_find(c, arn), json_pack("{s:o}", "tags", tags)));

@@ -67,6 +67,49 @@ MEMBERS(kafka_CreateClusterV2, VALUE("clusterName"), VALUE("tags"),
     OBJECT("provisioned", kafka_ProvisionedRequest), OBJECT("serverless", kafka_ServerlessRequest),);
 MEMBERS(kafka_CreateConfiguration, VALUE("description"), VALUES("kafkaVersions"), VALUE("name"),
     VALUE("serverProperties"),);
+MEMBERS(kafka_AmazonMskCluster, VALUE("mskClusterArn"),);
+MEMBERS(kafka_ApacheKafkaCluster, VALUE("apacheKafkaClusterId"), VALUE("bootstrapBrokerString"),);
+MEMBERS(kafka_KafkaClusterClientVpcConfig, VALUES("securityGroupIds"), VALUES("subnetIds"),);
+MEMBERS(kafka_KafkaClusterSaslScramAuthentication, VALUE("mechanism"), VALUE("secretArn"),);
+MEMBERS(kafka_KafkaClusterMTLSAuthentication, VALUE("secretArn"),);
+MEMBERS(kafka_KafkaClusterOAuthClientCredentials, VALUE("tokenRequestSecretArn"),);
+MEMBERS(kafka_KafkaClusterOAuthIamJwtBearer, VALUE("audience"), VALUE("signingAlgorithm"),
+    VALUE("tokenRequestSecretArn"),);
+MEMBERS(kafka_KafkaClusterSaslOAuthBearerAuthentication, VALUE("tokenEndpointUrl"),
+    OBJECT("clientCredentials", kafka_KafkaClusterOAuthClientCredentials),
+    OBJECT("iamJwtBearer", kafka_KafkaClusterOAuthIamJwtBearer),
+    OBJECT("clientCredentialsAssertion", kafka_KafkaClusterOAuthIamJwtBearer),
+    VALUE("tokenEndpointAuthenticationMethod"), VALUE("scope"), VALUE("tokenEndpointTlsCertificateArn"),);
+MEMBERS(kafka_KafkaClusterClientAuthentication,
+    OBJECT("saslScram", kafka_KafkaClusterSaslScramAuthentication),
+    OBJECT("mTLS", kafka_KafkaClusterMTLSAuthentication),
+    OBJECT("saslOAuthBearer", kafka_KafkaClusterSaslOAuthBearerAuthentication), VALUE("iam"),
+    VALUE("saslOAuthBearer"),);
+MEMBERS(kafka_KafkaClusterEncryptionInTransit, VALUE("encryptionType"), VALUE("rootCaCertificate"),);
+MEMBERS(kafka_KafkaCluster, OBJECT("amazonMskCluster", kafka_AmazonMskCluster),
+    OBJECT("apacheKafkaCluster", kafka_ApacheKafkaCluster),
+    OBJECT("vpcConfig", kafka_KafkaClusterClientVpcConfig),
+    OBJECT("clientAuthentication", kafka_KafkaClusterClientAuthentication),
+    OBJECT("encryptionInTransit", kafka_KafkaClusterEncryptionInTransit),);
+MEMBERS(kafka_ConsumerGroupReplication, VALUES("consumerGroupsToExclude"),
+    VALUES("consumerGroupsToReplicate"), VALUE("detectAndCopyNewConsumerGroups"),
+    VALUE("synchroniseConsumerGroupOffsets"), VALUE("consumerGroupOffsetSyncMode"),);
+MEMBERS(kafka_TopicReplication, VALUE("copyAccessControlListsForTopics"), VALUE("copyTopicConfigurations"),
+    VALUE("detectAndCopyNewTopics"), OBJECT("startingPosition", kafka_PublicAccess),
+    OBJECT("topicNameConfiguration", kafka_PublicAccess), VALUES("topicsToExclude"),
+    VALUES("topicsToReplicate"),);
+MEMBERS(kafka_ReplicationInfo, OBJECT("consumerGroupReplication", kafka_ConsumerGroupReplication),
+    VALUE("sourceKafkaClusterArn"), VALUE("sourceKafkaClusterId"), VALUE("targetCompressionType"),
+    VALUE("targetKafkaClusterArn"), VALUE("targetKafkaClusterId"),
+    OBJECT("topicReplication", kafka_TopicReplication),);
+MEMBERS(kafka_ReplicatorFirehose, VALUE("enabled"), VALUE("deliveryStream"),);
+MEMBERS(kafka_ReplicatorS3, VALUE("enabled"), VALUE("bucket"), VALUE("prefix"),);
+MEMBERS(kafka_ReplicatorLogDelivery, OBJECT("cloudWatchLogs", kafka_CloudWatchLogs),
+    OBJECT("firehose", kafka_ReplicatorFirehose), OBJECT("s3", kafka_ReplicatorS3),);
+MEMBERS(kafka_LogDelivery, OBJECT("replicatorLogDelivery", kafka_ReplicatorLogDelivery),);
+MEMBERS(kafka_CreateReplicator, VALUE("description"), OBJECTS("kafkaClusters", kafka_KafkaCluster),
+    OBJECTS("replicationInfoList", kafka_ReplicationInfo), VALUE("replicatorName"),
+    VALUE("serviceExecutionRoleArn"), VALUE("tags"), OBJECT("logDelivery", kafka_LogDelivery),);
 MEMBERS(kafka_CreateTopic, VALUE("topicName"), VALUE("partitionCount"), VALUE("replicationFactor"),
     VALUE("configs"),);
 MEMBERS(kafka_CreateVpcConnection, VALUE("targetClusterArn"), VALUE("authentication"), VALUE("vpcId"),
@@ -78,6 +121,7 @@ MEMBERS(kafka_GetCompatibleKafkaVersions, QUERY("clusterArn"),);
 MEMBERS(kafka_ListClusters, QUERY("clusterNameFilter"), QUERY("maxResults"), QUERY("nextToken"),);
 MEMBERS(kafka_ListClustersV2, QUERY("clusterNameFilter"), QUERY("clusterTypeFilter"), QUERY("maxResults"),
     QUERY("nextToken"),);
+MEMBERS(kafka_ListReplicators, QUERY("maxResults"), QUERY("nextToken"), QUERY("replicatorNameFilter"),);
 MEMBERS(kafka_ListTopics, QUERY("maxResults"), QUERY("nextToken"), QUERY("topicNameFilter"),);
 MEMBERS(kafka_PutClusterPolicy, VALUE("currentVersion"), VALUE("policy"),);
 MEMBERS(kafka_RebootBroker, VALUES("brokerIds"),);
@@ -101,6 +145,16 @@ MEMBERS(kafka_UpdateConnectivity, OBJECT("connectivityInfo", kafka_ConnectivityI
 MEMBERS(kafka_UpdateMonitoring, VALUE("currentVersion"), VALUE("enhancedMonitoring"),
     OBJECT("openMonitoring", kafka_OpenMonitoringInfo), OBJECT("loggingInfo", kafka_LoggingInfo),);
 MEMBERS(kafka_UpdateRebalancing, VALUE("currentVersion"), OBJECT("rebalancing", kafka_Rebalancing),);
+MEMBERS(kafka_ConsumerGroupReplicationUpdate, VALUES("consumerGroupsToExclude"),
+    VALUES("consumerGroupsToReplicate"), VALUE("detectAndCopyNewConsumerGroups"),
+    VALUE("synchroniseConsumerGroupOffsets"),);
+MEMBERS(kafka_TopicReplicationUpdate, VALUE("copyAccessControlListsForTopics"),
+    VALUE("copyTopicConfigurations"), VALUE("detectAndCopyNewTopics"), VALUES("topicsToExclude"),
+    VALUES("topicsToReplicate"),);
+MEMBERS(kafka_UpdateReplicationInfo, OBJECT("consumerGroupReplication", kafka_ConsumerGroupReplicationUpdate),
+    VALUE("currentVersion"), VALUE("sourceKafkaClusterArn"), VALUE("sourceKafkaClusterId"),
+    VALUE("targetKafkaClusterArn"), VALUE("targetKafkaClusterId"),
+    OBJECT("topicReplication", kafka_TopicReplicationUpdate), OBJECT("logDelivery", kafka_LogDelivery),);
 MEMBERS(kafka_UpdateSecurity, OBJECT("clientAuthentication", kafka_ClientAuthentication),
     VALUE("currentVersion"), OBJECT("encryptionInfo", kafka_EncryptionInfo),);
 MEMBERS(kafka_UpdateStorage, VALUE("currentVersion"),
@@ -110,10 +164,11 @@ MEMBERS(kafka_UpdateTopic, VALUE("configs"), VALUE("partitionCount"),);
 MEMBERS(kafka, OBJECT("BatchAssociateScramSecret", kafka_BatchAssociateScramSecret),
     OBJECT("BatchDisassociateScramSecret", kafka_BatchAssociateScramSecret),
     OBJECT("CreateCluster", kafka_CreateCluster), OBJECT("CreateClusterV2", kafka_CreateClusterV2),
-    OBJECT("CreateConfiguration", kafka_CreateConfiguration), OBJECT("CreateTopic", kafka_CreateTopic),
+    OBJECT("CreateConfiguration", kafka_CreateConfiguration),
+    OBJECT("CreateReplicator", kafka_CreateReplicator), OBJECT("CreateTopic", kafka_CreateTopic),
     OBJECT("CreateVpcConnection", kafka_CreateVpcConnection), OBJECT("DeleteCluster", kafka_DeleteCluster),
     OBJECT("DeleteClusterPolicy", kafka_DeleteClusterPolicy),
-    OBJECT("DeleteConfiguration", kafka_DeleteClusterPolicy),
+    OBJECT("DeleteConfiguration", kafka_DeleteClusterPolicy), OBJECT("DeleteReplicator", kafka_DeleteCluster),
     OBJECT("DeleteTopic", kafka_DeleteClusterPolicy),
     OBJECT("DeleteVpcConnection", kafka_DeleteClusterPolicy),
     OBJECT("DescribeCluster", kafka_DeleteClusterPolicy),
@@ -122,6 +177,7 @@ MEMBERS(kafka, OBJECT("BatchAssociateScramSecret", kafka_BatchAssociateScramSecr
     OBJECT("DescribeClusterV2", kafka_DeleteClusterPolicy),
     OBJECT("DescribeConfiguration", kafka_DeleteClusterPolicy),
     OBJECT("DescribeConfigurationRevision", kafka_DeleteClusterPolicy),
+    OBJECT("DescribeReplicator", kafka_DeleteClusterPolicy),
     OBJECT("DescribeTopic", kafka_DeleteClusterPolicy),
     OBJECT("DescribeTopicPartitions", kafka_DescribeTopicPartitions),
     OBJECT("DescribeVpcConnection", kafka_DeleteClusterPolicy),
@@ -135,7 +191,7 @@ MEMBERS(kafka, OBJECT("BatchAssociateScramSecret", kafka_BatchAssociateScramSecr
     OBJECT("ListConfigurationRevisions", kafka_DescribeTopicPartitions),
     OBJECT("ListConfigurations", kafka_DescribeTopicPartitions),
     OBJECT("ListKafkaVersions", kafka_DescribeTopicPartitions),
-    OBJECT("ListNodes", kafka_DescribeTopicPartitions),
+    OBJECT("ListNodes", kafka_DescribeTopicPartitions), OBJECT("ListReplicators", kafka_ListReplicators),
     OBJECT("ListScramSecrets", kafka_DescribeTopicPartitions),
     OBJECT("ListTagsForResource", kafka_DeleteClusterPolicy), OBJECT("ListTopics", kafka_ListTopics),
     OBJECT("ListVpcConnections", kafka_DescribeTopicPartitions),
@@ -150,6 +206,7 @@ MEMBERS(kafka, OBJECT("BatchAssociateScramSecret", kafka_BatchAssociateScramSecr
     OBJECT("UpdateConfiguration", kafka_UpdateConfiguration),
     OBJECT("UpdateConnectivity", kafka_UpdateConnectivity),
     OBJECT("UpdateMonitoring", kafka_UpdateMonitoring), OBJECT("UpdateRebalancing", kafka_UpdateRebalancing),
+    OBJECT("UpdateReplicationInfo", kafka_UpdateReplicationInfo),
     OBJECT("UpdateSecurity", kafka_UpdateSecurity), OBJECT("UpdateStorage", kafka_UpdateStorage),
     OBJECT("UpdateTopic", kafka_UpdateTopic),);
 

@@ -6,6 +6,7 @@
 #include "controlplane/call/allow.h"
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/msk/vpc_connections.h"
+#include "controlplane/store/replicator.h"
 
 /* The trust policy of a role that does not exist. */
 #define TRUSTS_NOBODY \
@@ -37,12 +38,15 @@ static void use_cluster(const struct cluster *cluster, struct resource *r)
 static void find_kafka_arn(struct call *c, const char *id, struct resource *r)
 {
     const struct cluster *cluster = store_cluster(c->store, str_of(id));
+    const struct replicator *replicator = store_replicator(c->store, str_of(id));
 
     if (!id)
         return;
     r->arn = id;
     use_cluster(cluster, r);
-    if (!cluster)
+    if (replicator)
+        r->tags = replicator->tags;
+    else if (!cluster)
         r->tags = json_object_get(vpc_connection_find(c, id), "tags");
 }
 
@@ -63,7 +67,9 @@ static void find_operation_cluster(struct call *c, const char *id, struct resour
 /* The "*" stands for the UUID, which does not exist yet. */
 static void find_new_kafka(struct call *c, const char *id, struct resource *r)
 {
-    const char *kind = r->type == RESOURCE_NEW_CLUSTER ? "cluster" : "configuration";
+    const char *kind = r->type == RESOURCE_NEW_CLUSTER      ? "cluster"
+                       : r->type == RESOURCE_NEW_REPLICATOR ? "replicator"
+                                                            : "configuration";
 
     r->arn = allow_arn(c, "kafka", arena_printf(c->arena, "%s/%s/*", kind, id ? id : ""));
 }
@@ -137,6 +143,17 @@ static void find_passed_role(struct call *c, const char *id, struct resource *r)
     r->type = RESOURCE_ROLE;
     find_entity(c, id, r);
     r->label = NULL;
+}
+
+/* The role is found by its name, so another path or spelling in the ARN cannot evade a policy. */
+static void find_passed_role_arn(struct call *c, const char *id, struct resource *r)
+{
+    const char *slash = id ? strrchr(id, '/') : NULL;
+
+    if (slash && access_find(c->store, "role", slash + 1))
+        find_passed_role(c, slash + 1, r);
+    else if (id)
+        r->arn = id;
 }
 
 static void find_key_owner(struct call *c, const char *id, struct resource *r)
@@ -350,6 +367,8 @@ static void (*const finders[RESOURCE_TYPES])(struct call *c, const char *id, str
     [RESOURCE_NEW_CONFIGURATION] = find_new_kafka,
     [RESOURCE_CONNECTION] = find_kafka_arn,
     [RESOURCE_NEW_CONNECTION] = find_new_connection,
+    [RESOURCE_REPLICATOR] = find_kafka_arn,
+    [RESOURCE_NEW_REPLICATOR] = find_new_kafka,
     [RESOURCE_CLUSTER_OR_CONNECTION] = find_kafka_arn,
     [RESOURCE_OPERATION_CLUSTER] = find_operation_cluster,
     [RESOURCE_TOPIC] = find_in_cluster,
@@ -360,6 +379,7 @@ static void (*const finders[RESOURCE_TYPES])(struct call *c, const char *id, str
     [RESOURCE_GROUP] = find_entity,
     [RESOURCE_ROLE] = find_entity,
     [RESOURCE_PASSED_ROLE] = find_passed_role,
+    [RESOURCE_PASSED_ROLE_ARN] = find_passed_role_arn,
     [RESOURCE_PROFILE] = find_entity,
     [RESOURCE_POLICY] = find_policy,
     [RESOURCE_NEW_USER] = find_new_entity,

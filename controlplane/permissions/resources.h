@@ -17,7 +17,9 @@ enum resource_type {
     RESOURCE_NEW_CONFIGURATION,
     RESOURCE_CONNECTION,
     RESOURCE_NEW_CONNECTION, /* the cluster's ARN */
-    RESOURCE_CLUSTER_OR_CONNECTION,
+    RESOURCE_REPLICATOR,
+    RESOURCE_NEW_REPLICATOR,
+    RESOURCE_CLUSTER_OR_CONNECTION, /* or a replicator */
     RESOURCE_OPERATION_CLUSTER, /* the ARN of one of the cluster's operations */
     RESOURCE_TOPIC,             /* a name in the path's cluster; without one, all topics */
     RESOURCE_CONSUMER_GROUP,    /* a name in the path's cluster */
@@ -28,6 +30,7 @@ enum resource_type {
     RESOURCE_GROUP,
     RESOURCE_ROLE,
     RESOURCE_PASSED_ROLE,
+    RESOURCE_PASSED_ROLE_ARN,
     RESOURCE_PROFILE,
     RESOURCE_POLICY, /* an ARN */
     RESOURCE_NEW_USER,

@@ -4,6 +4,7 @@
 
 #include "common/log.h"
 #include "controlplane/fleet/foresee.h"
+#include "controlplane/msk/replicator_plan.h"
 
 static bool is_signed(struct str names, const char *name)
 {
@@ -63,6 +64,7 @@ static void answer(struct call *c, struct store *before)
 
     json_decref(c->answer);
     foresee(before, c->store, c->config, c->now_ms, &f);
+    replicator_plan_add(c->fleet, before, c->store, &f);
     c->answer = shape(c, &f);
     if (result)
         json_object_set_new(c->answer, "result", result);

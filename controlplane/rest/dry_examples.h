@@ -7,6 +7,7 @@
 #define ARN_PREFIX "arn:aws:kafka:us-east-1:123456789012:"
 #define CLUSTER ARN_PREFIX "cluster/one/1"
 #define CONFIGURATION ARN_PREFIX "configuration/k/1"
+#define REPLICATOR ARN_PREFIX "replicator/r/1"
 
 struct example {
     const char *name;
@@ -71,6 +72,13 @@ static const struct example examples[] = {
       "Enable it with UpdateConnectivity" },
     { "DeleteVpcConnection", "x", NULL, "", "", "doesn't identify an existing VPC connection" },
     { "RejectClientVpcConnection", NULL, NULL, "", "{\"vpcConnectionArn\": \"x\"}", "has no VPC connection" },
+    { "CreateReplicator", "", NULL, "", "{\"replicatorName\": \"r\"}", "kafkaClusters" },
+    { "UpdateReplicationInfo", REPLICATOR, NULL, "",
+      "{" VERSION ", \"logDelivery\": {\"replicatorLogDelivery\": {}}}", NULL },
+    { "DeleteReplicator", REPLICATOR, NULL, "", "", NULL },
+    { "KlammResolveReplicatorProblems", REPLICATOR, NULL, "", "{\"topic\": \"t\"}", "has not reported" },
+    { "KlammStartReplicatorCutover", REPLICATOR, NULL, "", "", NULL },
+    { "KlammStopReplicatorCutover", REPLICATOR, NULL, "", "", NULL },
     { "UpdateRebalancing", NULL, NULL, "", "{" VERSION ", \"rebalancing\": {\"status\": \"PAUSED\"}}",
       "Express" },
     { "PutClusterPolicy", NULL, NULL, "", "{\"policy\": \"" POLICY "\"}", NULL },

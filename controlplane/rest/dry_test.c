@@ -13,6 +13,7 @@
 #include "controlplane/rest/dry_examples.h"
 #include "controlplane/rest/routes.h"
 #include "controlplane/rest/services.h"
+#include "controlplane/store/replicator.h"
 
 static const int64_t gib = 1 << 30;
 
@@ -68,6 +69,19 @@ static void put_configuration(struct world *w)
     r->created_ms = 1;
     store_put_configuration(w->store, k);
     store_put_configuration_revision(w->store, k, r);
+}
+
+static void put_replicator(struct world *w)
+{
+    struct replicator *r = store_replicator_new(w->store, REPLICATOR, "r");
+
+    store_set_text(&r->role_arn, "role");
+    store_set_text(&r->current_version, "K1");
+    json_object_set_new(r->cutover, "id", json_integer(1));
+    r->state = REPLICATOR_RUNNING;
+    store_begin(w->store);
+    store_put_replicator(w->store, r);
+    stores_commit(w->store);
 }
 
 static void start_cluster(struct world *w)
@@ -206,6 +220,12 @@ static void put_memory(struct world *w, struct buf *b)
 
         buf_printf(b, "%s %lld %lld|", n->name, (long long)n->removed_ms, (long long)n->revision);
     }
+    list_each(node, store_replicators(w->store)) {
+        const struct replicator *r = list_item(node, struct replicator, node);
+
+        buf_printf(b, "%s %d %s|", r->arn, r->state, r->current_version);
+        put_json(b, r->cutover);
+    }
     list_each(node, store_configurations(w->store)) {
         const struct configuration *k = list_item(node, struct configuration, node);
 
@@ -291,6 +311,8 @@ static void prepare(struct world *w, const struct example *e)
 
     if (strcmp(e->name, "KlammCreateConsoleLink") == 0) /* a link is not stored, so test its refusal */
         w->config.data_dir = no_keys;
+    if (e->first && strcmp(e->first, REPLICATOR) == 0)
+        put_replicator(w);
     if (strcmp(e->name, "DeleteClusterPolicy") == 0) {
         call(w, route_find(str_of("PUT"), str_of("/v1/clusters/x/policy"), parameters, &known),
              example_of("PutClusterPolicy"), false, &x);

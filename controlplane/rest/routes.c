@@ -7,9 +7,11 @@
 #include "controlplane/admin/control_plane.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/admin/firewall.h"
+#include "controlplane/admin/replicators.h"
 #include "controlplane/admin/restore.h"
 #include "controlplane/aws/ec2/klamm_groups.h"
 #include "controlplane/msk/msk_handlers.h"
+#include "controlplane/msk/replicators.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/msk/vpc_connections.h"
 
@@ -22,14 +24,14 @@ static const struct route routes[] = {
     { "CreateCluster", "POST", "/v1/clusters", rest_create_cluster },
     { "CreateClusterV2", "POST", "/api/v2/clusters", rest_create_cluster_v2 },
     { "CreateConfiguration", "POST", "/v1/configurations", rest_create_configuration },
-    { "CreateReplicator", "POST", "/replication/v1/replicators", NULL },
+    { "CreateReplicator", "POST", "/replication/v1/replicators", rest_create_replicator },
     { "CreateTopic", "POST", "/v1/clusters/{}/topics", rest_create_topic },
     { "CreateVpcConnection", "POST", "/v1/vpc-connection", rest_create_vpc_connection },
     { "DeleteChannel", "DELETE", "/v1/clusters/{}/channels/{}", NULL },
     { "DeleteCluster", "DELETE", "/v1/clusters/{}", rest_delete_cluster },
     { "DeleteClusterPolicy", "DELETE", "/v1/clusters/{}/policy", rest_delete_cluster_policy },
     { "DeleteConfiguration", "DELETE", "/v1/configurations/{}", rest_delete_configuration },
-    { "DeleteReplicator", "DELETE", "/replication/v1/replicators/{}", NULL },
+    { "DeleteReplicator", "DELETE", "/replication/v1/replicators/{}", rest_delete_replicator },
     { "DeleteTopic", "DELETE", "/v1/clusters/{}/topics/{}", rest_delete_topic },
     { "DeleteVpcConnection", "DELETE", "/v1/vpc-connection/{}", rest_delete_vpc_connection },
     { "DescribeChannel", "GET", "/v1/clusters/{}/channels/{}", NULL },
@@ -40,7 +42,7 @@ static const struct route routes[] = {
     { "DescribeConfiguration", "GET", "/v1/configurations/{}", rest_describe_configuration },
     { "DescribeConfigurationRevision", "GET", "/v1/configurations/{}/revisions/{}",
       rest_describe_configuration_revision },
-    { "DescribeReplicator", "GET", "/replication/v1/replicators/{}", NULL },
+    { "DescribeReplicator", "GET", "/replication/v1/replicators/{}", rest_describe_replicator },
     { "DescribeTopic", "GET", "/v1/clusters/{}/topics/{}", rest_describe_topic },
     { "DescribeTopicPartitions", "GET", "/v1/clusters/{}/topics/{}/partitions",
       rest_describe_topic_partitions },
@@ -61,7 +63,7 @@ static const struct route routes[] = {
     { "ListConfigurations", "GET", "/v1/configurations", rest_list_configurations },
     { "ListKafkaVersions", "GET", "/v1/kafka-versions", rest_list_kafka_versions },
     { "ListNodes", "GET", "/v1/clusters/{}/nodes", rest_list_nodes },
-    { "ListReplicators", "GET", "/replication/v1/replicators", NULL },
+    { "ListReplicators", "GET", "/replication/v1/replicators", rest_list_replicators },
     { "ListScramSecrets", "GET", "/v1/clusters/{}/scram-secrets", rest_list_scram_secrets },
     { "ListTagsForResource", "GET", "/v1/tags/{}", rest_list_tags },
     { "ListTopics", "GET", "/v1/clusters/{}/topics", rest_list_topics },
@@ -83,7 +85,8 @@ static const struct route routes[] = {
     { "UpdateConnectivity", "PUT", "/v1/clusters/{}/connectivity", rest_update_connectivity },
     { "UpdateMonitoring", "PUT", "/v1/clusters/{}/monitoring", rest_update_monitoring },
     { "UpdateRebalancing", "PUT", "/v1/clusters/{}/rebalancing", rest_update_rebalancing },
-    { "UpdateReplicationInfo", "PUT", "/replication/v1/replicators/{}/replication-info", NULL },
+    { "UpdateReplicationInfo", "PUT", "/replication/v1/replicators/{}/replication-info",
+      rest_update_replication_info },
     { "UpdateSecurity", "PATCH", "/v1/clusters/{}/security", rest_update_security },
     { "UpdateStorage", "PUT", "/v1/clusters/{}/storage", rest_update_storage },
     { "UpdateTopic", "PUT", "/v1/clusters/{}/topics/{}", rest_update_topic },
@@ -157,6 +160,17 @@ static const struct route routes[] = {
       rest_klamm_add_security_group_member },
     { "KlammRemoveSecurityGroupMember", "DELETE", "/klamm/v1/security-groups/{}/members",
       rest_klamm_remove_security_group_member },
+    /* docs/guides/replicator.md. */
+    { "KlammDescribeReplicatorStatus", "GET", "/klamm/v1/replicators/{}/status",
+      rest_klamm_describe_replicator_status },
+    { "KlammListReplicatorEvents", "GET", "/klamm/v1/replicators/{}/events",
+      rest_klamm_list_replicator_events },
+    { "KlammResolveReplicatorProblems", "POST", "/klamm/v1/replicators/{}/resolve",
+      rest_klamm_resolve_replicator_problems },
+    { "KlammStartReplicatorCutover", "POST", "/klamm/v1/replicators/{}/cutover",
+      rest_klamm_start_replicator_cutover },
+    { "KlammStopReplicatorCutover", "DELETE", "/klamm/v1/replicators/{}/cutover",
+      rest_klamm_stop_replicator_cutover },
     /* What MSK leaves to Kafka's tools. docs/reference/klamm-api.md. */
     { "KlammListAcls", "GET", "/klamm/v1/clusters/{}/acls", rest_klamm_list_acls },
     { "KlammCreateAcls", "POST", "/klamm/v1/clusters/{}/acls", rest_klamm_create_acls },

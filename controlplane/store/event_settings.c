@@ -38,18 +38,23 @@ static void put_keys(struct buf *b, const json_t *tags)
 }
 
 /* `tags` is taken over. */
-static void tell_tags(struct store *s, const struct cluster *c, const char *type, json_t *tags,
-                      const char *what)
+static void tell_tags(struct store *s, const char *arn, const char *type, json_t *tags, const char *what)
 {
     bool many = json_object_size(tags) > 1;
     OWNED_BUF keys = { 0 };
 
     if (json_object_size(tags)) {
         put_keys(&keys, tags);
-        store_put_event(s, c->arn, type, json_pack("{s:O}", "tags", tags), "Tag%s %s %s %s.",
+        store_put_event(s, arn, type, json_pack("{s:O}", "tags", tags), "Tag%s %s %s %s.",
                         many ? "s" : "", buf_text(&keys), many ? "were" : "was", what);
     }
     json_decref(tags);
+}
+
+void event_tags(struct store *s, const char *arn, const json_t *before, const json_t *now)
+{
+    tell_tags(s, arn, "TAGS_SET", without(now, before, true), "set");
+    tell_tags(s, arn, "TAGS_REMOVED", without(before, now, false), "removed");
 }
 
 /* --- policy --- */
@@ -69,8 +74,7 @@ static void tell_policy(struct store *s, const struct cluster *c)
 
 void event_settings(struct store *s, const struct cluster *c)
 {
-    tell_tags(s, c, "TAGS_SET", without(c->tags, c->told.tags, true), "set");
-    tell_tags(s, c, "TAGS_REMOVED", without(c->told.tags, c->tags, false), "removed");
+    event_tags(s, c->arn, c->told.tags, c->tags);
     tell_policy(s, c);
 }
 

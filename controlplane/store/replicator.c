@@ -46,7 +46,7 @@ struct replicator *store_replicator_using(struct store *s, const char *cluster_a
         for (enum replicator_side side = 0; side < REPLICATOR_SIDES; side++) {
             const char *arn = store_replicator_cluster_arn(r, side);
 
-            if (arn && strcmp(arn, cluster_arn) == 0)
+            if (arn && r->state != REPLICATOR_DELETING && strcmp(arn, cluster_arn) == 0)
                 return r;
         }
     }
@@ -216,6 +216,13 @@ void store_put_replicator(struct store *s, const struct replicator *r)
               "sssssississsssiisss", r->arn, r->name, r->description, r->role_arn, r->current_version,
               (int64_t)r->state, r->state_code, r->state_message, r->created_ms, clusters, flow, log_delivery,
               tags, r->host, r->generation, r->revision, resolutions, cutover, fleet);
+}
+
+void store_put_replicator_tags(struct store *s, struct replicator *r, json_t *tags)
+{
+    event_tags(s, r->arn, r->tags, tags);
+    store_set_json(&r->tags, tags);
+    store_put_replicator(s, r);
 }
 
 void store_touch_replicator(struct store *s, struct replicator *r)

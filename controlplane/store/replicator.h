@@ -1,8 +1,8 @@
 /* replicator - the stored description of each replicator, which copies topics between two clusters.
  *
  * The rules of store.h apply: change a replicator between store_begin and store_commit, and then put it.
- * Its events are kept under its ARN (store_put_event). Only the deletion is recorded here; the code that
- * makes any other change records it. */
+ * Its events are kept under its ARN (store_put_event). Only its tags and its deletion are recorded here; the
+ * code that makes any other change records it. */
 #ifndef KLAMM_CONTROLPLANE_STORE_REPLICATOR_H
 #define KLAMM_CONTROLPLANE_STORE_REPLICATOR_H
 
@@ -50,7 +50,7 @@ struct list *store_replicators(struct store *s);
 struct replicator *store_replicator(struct store *s, struct str arn);
 struct replicator *store_replicator_named(struct store *s, struct str name);
 struct replicator *store_replicator_by_id(struct store *s, struct str id);
-/* The oldest replicator that has the cluster of this installation as one of its sides. */
+/* The oldest replicator that has the cluster as one of its sides and is not being deleted. */
 struct replicator *store_replicator_using(struct store *s, const char *cluster_arn);
 /* The oldest replicator that is placed on the node. */
 struct replicator *store_replicator_on(struct store *s, const char *node);
@@ -59,6 +59,8 @@ struct replicator *store_replicator_on(struct store *s, const char *node);
  * putting it. */
 struct replicator *store_replicator_new(struct store *s, const char *arn, const char *name);
 void store_put_replicator(struct store *s, const struct replicator *r);
+/* Replaces the tags with `tags`, which is taken over, and records the difference as events. */
+void store_put_replicator_tags(struct store *s, struct replicator *r, json_t *tags);
 /* Removes it from disk and memory. Its events stay for EVENT_GONE_MS. */
 void store_remove_replicator(struct store *s, struct replicator *r);
 /* Puts the replicator with a new revision, and its node too if it has one, so that the agent receives the

@@ -66,6 +66,7 @@ void event_node(struct store *s, const struct node *n);
 void event_operation(struct store *s, const struct operation *o);
 void event_cluster_gone(struct store *s, const struct cluster *c);
 void event_settings(struct store *s, const struct cluster *c);
+void event_tags(struct store *s, const char *arn, const json_t *before, const json_t *now);
 void event_scaling(struct store *s, const struct cluster *c);
 void event_configuration_revision(struct store *s, const struct configuration *k,
                                   const struct configuration_revision *r);

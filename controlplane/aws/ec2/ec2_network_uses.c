@@ -1,6 +1,7 @@
-/* The use of VPCs, subnets and security groups by clusters and VPC connections. */
+/* The use of VPCs, subnets and security groups by clusters, replicators and VPC connections. */
 #include "controlplane/aws/ec2/ec2_networks.h"
 #include "controlplane/fleet/security/admission.h"
+#include "controlplane/store/replicator.h"
 #include "controlplane/store/resource_arn.h"
 
 static bool lists_id(const json_t *o, const char *member, const char *id)
@@ -27,6 +28,16 @@ const char *ec2_find_user(struct call *c, const char *id)
 
         if (lists_id(group, "clientSubnets", id) || lists_id(group, "securityGroups", id))
             return arena_printf(c->arena, "cluster %s", cluster->name);
+    }
+    list_each (node, store_replicators(c->store)) {
+        const struct replicator *r = list_item(node, struct replicator, node);
+
+        for (size_t i = 0; i < json_array_size(r->clusters); i++) {
+            const json_t *config = json_object_get(json_array_get(r->clusters, i), "vpcConfig");
+
+            if (lists_id(config, "subnetIds", id) || lists_id(config, "securityGroupIds", id))
+                return arena_printf(c->arena, "replicator %s", r->name);
+        }
     }
     json_object_foreach (store_resources(c->store), key, document) {
         const char *vpc = json_string_value(json_object_get(document, "vpcId"));
@@ -106,4 +117,14 @@ void ec2_prepare_connection(struct call *c, json_t *connection)
                   !is_created);
     if (is_created)
         add_default_group(connection, &vpc);
+}
+
+void ec2_check_vpc_config(struct call *c, const json_t *config)
+{
+    const json_t *subnets = json_object_get(config, "subnetIds");
+    struct vpc vpc = vpcs_of_subnet(c->store, c->config, json_string_value(json_array_get(subnets, 0)));
+
+    check_members(c, "subnetIds", subnets, get_vpc_of_subnet, vpc.id, false);
+    check_members(c, "securityGroupIds", json_object_get(config, "securityGroupIds"), get_vpc_of_group,
+                  vpc.id, false);
 }

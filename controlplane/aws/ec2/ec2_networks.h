@@ -22,8 +22,8 @@ bool ec2_find_named_subnet(struct call *c, struct vpc_subnet *ret);
 void ec2_put_vpc(struct call *c, const char *id);
 void ec2_put_subnet(struct call *c, const char *id);
 
-/* Returns "cluster NAME" or "VPC connection ARN", in the arena, if one uses the VPC, subnet or security
- * group; otherwise NULL. */
+/* Returns "cluster NAME", "replicator NAME" or "VPC connection ARN", in the arena, if one uses the VPC,
+ * subnet or security group; otherwise NULL. */
 const char *ec2_find_user(struct call *c, const char *id);
 
 /* Checks that the subnets and security groups of a new cluster are in one VPC. A cluster without groups in a
@@ -31,6 +31,8 @@ const char *ec2_find_user(struct call *c, const char *id);
 void ec2_prepare_cluster(struct call *c, json_t *spec);
 /* Does the same for the document of a new VPC connection (controlplane/msk/vpc_connections.h). */
 void ec2_prepare_connection(struct call *c, json_t *connection);
+/* Checks that the subnets and security groups of a replicator's vpcConfig exist in one VPC. NULL passes. */
+void ec2_check_vpc_config(struct call *c, const json_t *config);
 
 void ec2_create_vpc(struct call *c);
 void ec2_delete_vpc(struct call *c);

@@ -12,6 +12,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from klammd import ACCOUNT, REGION
 from permissions_table import RESOURCE_KEYS, ROUTES, SERVICE_KEYS
+from replicators import make_request
 from rest_test import active, client, v1
 
 IAM = f"arn:aws:iam::{ACCOUNT}:"
@@ -67,9 +68,12 @@ def create_kafka_resources():
     target = scaling.register_scalable_target(
         ServiceNamespace="kafka", ResourceId=cluster, ScalableDimension="kafka:broker-storage:VolumeSize",
         MinCapacity=1, MaxCapacity=2000, Tags={"owner": "target"})["ScalableTargetARN"]
+    replicator = msk.create_replicator(**make_request("walk", Tags={"owner": "replicator"}))["ReplicatorArn"]
+    replicators = [Resource(replicator, replicator, "replicator")]
     both = [Resource(cluster, cluster, "cluster"), Resource(connection, connection, "connection")]
     return {
-        "CLUSTER": both[:1], "CONNECTION": both[1:], "CLUSTER_OR_CONNECTION": both,
+        "CLUSTER": both[:1], "CONNECTION": both[1:], "CLUSTER_OR_CONNECTION": both + replicators,
+        "REPLICATOR": replicators, "NEW_REPLICATOR": [Resource("new", format_arn("kafka", "replicator/new/*"))],
         "NEW_CLUSTER": [Resource("new", format_arn("kafka", "cluster/new/*"))],
         "CONFIGURATION": [Resource(configuration, configuration)],
         "NEW_CONFIGURATION": [Resource("new", format_arn("kafka", "configuration/new/*"))],
@@ -102,6 +106,7 @@ def create_iam_resources():
         "GROUP": [Resource("WALK", IAM + "group/p/walk", label="group walk")],
         "ROLE": [Resource("WALK", role, "role", "role walk", stored=stored)],
         "PASSED_ROLE": [Resource("WALK", role, "role", keys_of="ROLE")],
+        "PASSED_ROLE_ARN": [Resource(IAM + "role/WALK", role, "role", keys_of="ROLE")],
         "ASSUMED_ROLE": [Resource(role, role, "role")],
         "PROFILE": [Resource("WALK", IAM + "instance-profile/p/walk", "profile", "instance profile walk")],
         "POLICY": [Resource(managed, managed, "policy", f"policy {managed}")],

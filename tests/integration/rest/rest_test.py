@@ -346,7 +346,8 @@ def test_every_other_operation_says_that_it_is_not_available_yet():
             "DeleteClusterPolicy", "UpdateClusterKafkaVersion", "CreateTopic", "UpdateTopic", "DeleteTopic", "DescribeTopic",
             "DescribeTopicPartitions", "ListTopics", "CreateVpcConnection", "DescribeVpcConnection", "DeleteVpcConnection",
             "ListVpcConnections", "ListClientVpcConnections", "RejectClientVpcConnection",
-            "BatchAssociateScramSecret", "BatchDisassociateScramSecret", "ListScramSecrets"}
+            "BatchAssociateScramSecret", "BatchDisassociateScramSecret", "ListScramSecrets",
+            "CreateReplicator", "DescribeReplicator", "ListReplicators", "UpdateReplicationInfo", "DeleteReplicator"}
     assert done <= set(MODEL.operations) and len(MODEL.operations) == 64
     for name, operation in MODEL.operations.items():
         path = operation["http"]["requestUri"]

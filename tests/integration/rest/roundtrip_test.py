@@ -304,6 +304,7 @@ WITHOUT = {
     "TagResource": "none", "RebootBroker": "none", "UpdateBrokerCount": "none", "UpdateBrokerType": "none",
     "UpdateClusterConfiguration": "none", "UpdateRebalancing": "express_cluster_test.py reads it back", "PutClusterPolicy": "a version is a condition",
     "UpdateConfiguration": "with CreateConfiguration", "CreateVpcConnection": "vpc_test.py reads it back",
+    "CreateReplicator": "replicator_test.py reads it back", "UpdateReplicationInfo": "with CreateReplicator",
     "RejectClientVpcConnection": "none", "BatchAssociateScramSecret": "none", "BatchDisassociateScramSecret": "none",
 }
 TESTED = {"CreateCluster", "CreateClusterV2", "CreateConfiguration", "CreateTopic", "UpdateTopic", "UpdateBrokerStorage",

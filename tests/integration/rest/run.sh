@@ -13,7 +13,7 @@ if [ $# = 0 ]; then
     "$python" tests/integration/rest/versions_test.py "$klammd" "$(dirname "$klammd")/klamm" || failed=1
     for of in roundtrip terraform ec2 firewall secrets pca iam permissions conditions sts secret_access scram_secrets \
         security_properties encryption delivery audit kafka defaults operations_page alarms \
-        metric_history cloudwatch_logs s3_logs metric_intake vpcs unsupported; do
+        metric_history cloudwatch_logs s3_logs metric_intake vpcs unsupported replicator; do
         "$python" "tests/integration/rest/${of}_test.py" "$klammd" || failed=1
     done
 fi

@@ -116,7 +116,7 @@ def test_an_answer_to_head_has_no_body() -> None:
 
 
 def test_missing_operations_are_named() -> None:
-    expect(client("kafka").list_replicators, "BadRequestException", "ListReplicators")
+    expect(lambda: client("kafka").list_channels(ClusterArn="x"), "BadRequestException", "ListChannels")
     expect(client("iam").list_saml_providers, "InvalidAction", "IAM operation ListSAMLProviders")
     expect(client("sts").assume_role_with_saml, "InvalidAction", "STS operation AssumeRoleWithSAML")
     expect(client("kms").sign, "UnknownOperationException", "KMS operation Sign")

@@ -1,0 +1,158 @@
+/* CreateReplicator: the checks that need the store, and the new replicator. */
+#include "api/replicator/names.h"
+#include "api/rest/validate_replicator.h"
+#include "api/rest/validate_replicator_side.h"
+#include "common/log.h"
+#include "controlplane/aws/ec2/ec2_networks.h"
+#include "controlplane/aws/iam/iam.h"
+#include "controlplane/call/allow.h"
+#include "controlplane/fleet/act.h"
+#include "controlplane/fleet/replicators/replicators.h"
+#include "controlplane/msk/logging.h"
+#include "controlplane/msk/replicators.h"
+#include "controlplane/store/event.h"
+
+static bool check_role(struct call *c, const char *arn)
+{
+    const char *slash = strrchr(arn, '/');
+    const json_t *role = slash ? access_find(c->store, "role", slash + 1) : NULL;
+
+    if (role && strcmp(entity_arn(c, &entity_role, role), arn) == 0)
+        return true;
+    call_bad(c, "serviceExecutionRoleArn",
+             "serviceExecutionRoleArn: '%s' is not the ARN of an existing IAM role. Create a role that "
+             "trusts kafka.amazonaws.com.",
+             arn);
+    return false;
+}
+
+static const struct cluster *find_usable_cluster(struct call *c, const char *arn)
+{
+    const struct cluster *cluster = store_cluster(c->store, str_of(arn));
+
+    if (!cluster)
+        call_bad(c, "mskClusterArn",
+                 "mskClusterArn: '%s' doesn't identify a cluster of this installation. Specify any other "
+                 "cluster as an apacheKafkaCluster.",
+                 arn);
+    else if (cluster->state == CLUSTER_CREATING || cluster->state == CLUSTER_DELETING ||
+             cluster->state == CLUSTER_FAILED)
+        call_bad(c, "mskClusterArn", "You can't create a replicator for cluster %s in %s state.",
+                 cluster->name, store_cluster_state_name(cluster->state));
+    else
+        return cluster;
+    return NULL;
+}
+
+/* Sets the side's alias. Returns Kafka's cluster id, or NULL if the cluster is refused. */
+static const char *identify_side(struct call *c, json_t *side)
+{
+    const char *arn = replicator_side_get_arn(side);
+    const struct cluster *cluster = arn ? find_usable_cluster(c, arn) : NULL;
+    const char *id = cluster ? cluster->kafka_id : replicator_side_get_kafka_id(side);
+    OWNED_MEM char *alias = id ? replicator_alias(cluster ? cluster->name : NULL, id) : NULL;
+
+    if (alias)
+        json_object_set_new(side, "kafkaClusterAlias", json_string(alias));
+    return id;
+}
+
+static void check_sides(struct call *c, const char *arn, json_t *request)
+{
+    const char *role_arn = text_of(request, "serviceExecutionRoleArn");
+    const char *ids[REPLICATOR_SIDES], *aliases[REPLICATOR_SIDES];
+    bool has_role = check_role(c, role_arn);
+
+    for (size_t i = 0; i < REPLICATOR_SIDES; i++) {
+        json_t *side = json_array_get(json_object_get(request, "kafkaClusters"), i);
+        struct why reason;
+
+        ids[i] = identify_side(c, side);
+        aliases[i] = text_of(side, "kafkaClusterAlias");
+        ec2_check_vpc_config(c, json_object_get(side, "vpcConfig"));
+        if (has_role && ids[i] && replicators_check_cluster(c->fleet, arn, role_arn, side, &reason))
+            call_bad(c, "kafkaClusters", "kafkaClusters[%zu]: %s", i, reason.text);
+    }
+    if (ids[0] && ids[1] && (strcmp(ids[0], ids[1]) == 0 || strcmp(aliases[0], aliases[1]) == 0))
+        call_bad(c, "kafkaClusters", "The source and the target must be different clusters.");
+}
+
+static void check_name_and_quota(struct call *c, const char *name)
+{
+    unsigned count = 0;
+
+    list_each(link, store_replicators(c->store))
+        count++;
+    if (store_replicator_named(c->store, str_of(name)))
+        call_refuse(c, 409, "ConflictException", "replicatorName",
+                    "A replicator with the name %s already exists.", name);
+    else if (count >= REPLICATORS_MAX)
+        call_bad(c, "", "The installation has reached its limit of %d replicators. Delete one first.",
+                 REPLICATORS_MAX);
+}
+
+/* Later than all others, because lists are paged in this order. */
+static int64_t choose_creation_time(struct call *c)
+{
+    const struct list *all = store_replicators(c->store);
+    int64_t last_ms = list_empty(all) ? 0 : list_item(all->prev, struct replicator, node)->created_ms;
+
+    return c->now_ms > last_ms ? c->now_ms : last_ms + 1;
+}
+
+static struct replicator *add_replicator(struct call *c, const char *arn, const json_t *request)
+{
+    int64_t created_ms = choose_creation_time(c);
+    struct replicator *r = store_replicator_new(c->store, arn, text_of(request, "replicatorName"));
+    char version[15];
+
+    act_new_version(version);
+    r->created_ms = created_ms;
+    store_set_text(&r->current_version, version);
+    store_set_text(&r->description, text_of(request, "description"));
+    store_set_text(&r->role_arn, text_of(request, "serviceExecutionRoleArn"));
+    store_set_json(&r->clusters, json_incref(json_object_get(request, "kafkaClusters")));
+    store_set_json(&r->flow, json_incref(json_object_get(request, "flow")));
+    store_set_json(&r->tags, json_incref(json_object_get(request, "tags")));
+    json_object_update(r->log_delivery, json_object_get(request, "logDelivery"));
+    return r;
+}
+
+static void store_new_replicator(struct call *c, const char *arn, const json_t *request, const size_t *indexes)
+{
+    const json_t *clusters = json_object_get(request, "kafkaClusters");
+    const char *source = text_of(json_array_get(clusters, indexes[REPLICATOR_SOURCE]), "kafkaClusterAlias");
+    const char *target = text_of(json_array_get(clusters, indexes[REPLICATOR_TARGET]), "kafkaClusterAlias");
+    json_t *aliases =
+        json_pack("{s:s, s:s}", "sourceKafkaClusterAlias", source, "targetKafkaClusterAlias", target);
+    struct replicator *r;
+
+    store_begin(c->store);
+    r = add_replicator(c, arn, request);
+    json_object_update(r->flow, aliases);
+    store_put_event(c->store, r->arn, "REPLICATOR_CREATED", aliases,
+                    "Replicator %s was created to copy from %s to %s.", r->name, source, target);
+    rest_commit_replicator(c, r);
+    log_event(LOG_INFO, "replicator_create", "name=%s source=%s target=%s", r->name, source, target);
+    c->answer = json_pack("{s:s, s:s, s:s}", "replicatorArn", r->arn, "replicatorName", r->name,
+                          "replicatorState", store_replicator_state_name(r->state));
+}
+
+void rest_create_replicator(struct call *c)
+{
+    struct refusal refusal = { 0 };
+    size_t indexes[REPLICATOR_SIDES] = { 0 };
+    json_auto_t *request = validate_replicator(c->body, indexes, &refusal);
+    const char *name = text_of(request, "replicatorName"), *arn;
+
+    if (!request) {
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+        return;
+    }
+    arn = allow_arn(c, "kafka", arena_printf(c->arena, "replicator/%s/%s", name, rest_new_uuid(c->arena)));
+    check_name_and_quota(c, name);
+    check_sides(c, arn, request);
+    logging_check_replicator(c, json_object_get(request, "logDelivery"), NULL);
+    if (!call_refused(c))
+        store_new_replicator(c, arn, request, indexes);
+}
