@@ -289,7 +289,8 @@ static json_t *make_default_flow(void)
 
 static void check_sync_mode(const json_t *flow, struct refusal *all)
 {
-    const json_t *names = json_object_get(json_object_get(flow, "topicReplication"), "topicNameConfiguration");
+    const json_t *names =
+        json_object_get(json_object_get(flow, "topicReplication"), "topicNameConfiguration");
     const char *mode =
         get_text(json_object_get(flow, "consumerGroupReplication"), "consumerGroupOffsetSyncMode");
 

@@ -26,7 +26,8 @@ static const struct member scram[] = {
     SECRET("secretArn", true),
     END,
 };
-static const struct member iam[] = { SECRET("secretArn", true), TEXT("region", true, 1, REGION_BYTES_MAX), END };
+static const struct member iam[] = { SECRET("secretArn", true), TEXT("region", true, 1, REGION_BYTES_MAX),
+                                     END };
 static const struct member authentication[] = { OBJECT("mTLS", false, mtls),
                                                 OBJECT("saslScram", false, scram),
                                                 OBJECT("iam", false, iam), END };

@@ -10,7 +10,8 @@
 
 static const char example[] =
     "{'replicatorName': 'r', 'serviceExecutionRoleArn': 'role',"
-    " 'kafkaClusters': [{'apacheKafkaCluster': {'apacheKafkaClusterId': 'id', 'bootstrapBrokerString': 'h:1'}},"
+    " 'kafkaClusters': [{'apacheKafkaCluster': {'apacheKafkaClusterId': 'id', 'bootstrapBrokerString': "
+    "'h:1'}},"
     "                   {'amazonMskCluster': {'mskClusterArn': 'arn'}}],"
     " 'replicationInfoList': [{'sourceKafkaClusterArn': 'arn', 'targetKafkaClusterId': 'id',"
     "   'targetCompressionType': 'LZ4', 'topicReplication': {'topicsToReplicate': ['.*']},"
@@ -145,11 +146,12 @@ static void limits_are_exact_and_count_characters(void **state)
     for (size_t more = 0; more < 2; more++) {
         expect_result("replicatorName", repeat_text("a", 128 + more), more ? "128" : NULL);
         expect_result("description", repeat_text("\xc3\xa9", 1024 + more), more ? "1024" : NULL);
-        expect_result(FLOW ".topicReplication.topicsToExclude", json_pack("[o]", repeat_text("a", 249 + more)),
-                      more ? "249" : NULL);
+        expect_result(FLOW ".topicReplication.topicsToExclude",
+                      json_pack("[o]", repeat_text("a", 249 + more)), more ? "249" : NULL);
         expect_result(FLOW ".consumerGroupReplication.consumerGroupsToExclude",
                       json_pack("[o]", repeat_text("\xc3\xa9", 256 + more)), more ? "256" : NULL);
-        expect_result(FLOW ".topicReplication.topicsToReplicate", repeat_item(750 + more), more ? "750" : NULL);
+        expect_result(FLOW ".topicReplication.topicsToReplicate", repeat_item(750 + more),
+                      more ? "750" : NULL);
     }
 }
 

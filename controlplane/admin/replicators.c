@@ -55,8 +55,8 @@ void rest_klamm_describe_replicator_status(struct call *c)
         json_pack("{s:s, s:s, s:s, s:o*, s:s*, s:o*, s:b, s:O*}", "replicatorArn", r->arn, "replicatorName",
                   r->name, "replicatorState", store_replicator_state_name(r->state), "stateInfo",
                   rest_shape_replicator_state_info(r), "node", seen.node, "reportedAt",
-                  seen.reported_ms ? json_time(seen.reported_ms) : NULL, "fresh", seen.is_fresh && seen.status,
-                  "cutoverId", json_object_get(r->cutover, "id")));
+                  seen.reported_ms ? json_time(seen.reported_ms) : NULL, "fresh",
+                  seen.is_fresh && seen.status, "cutoverId", json_object_get(r->cutover, "id")));
 }
 
 static bool is_selected(const json_t *problem, json_t *selector)

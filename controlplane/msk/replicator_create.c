@@ -118,7 +118,8 @@ static struct replicator *add_replicator(struct call *c, const char *arn, const 
     return r;
 }
 
-static void store_new_replicator(struct call *c, const char *arn, const json_t *request, const size_t *indexes)
+static void store_new_replicator(struct call *c, const char *arn, const json_t *request,
+                                 const size_t *indexes)
 {
     const json_t *clusters = json_object_get(request, "kafkaClusters");
     const char *source = text_of(json_array_get(clusters, indexes[REPLICATOR_SOURCE]), "kafkaClusterAlias");

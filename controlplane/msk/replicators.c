@@ -80,11 +80,12 @@ void rest_describe_replicator(struct call *c)
     if (!r)
         return;
     c->answer = shape_replicator(
-        r, json_pack("{s:s*, s:s, s:o, s:[o], s:o, s:o*, s:o*}", "replicatorDescription", r->description,
-                     "serviceExecutionRoleArn", r->role_arn, "kafkaClusters", json_deep_copy(r->clusters),
-                     "replicationInfoList", json_deep_copy(r->flow), "tags", json_deep_copy(r->tags),
-                     "logDelivery", json_object_size(r->log_delivery) ? json_deep_copy(r->log_delivery) : NULL,
-                     "stateInfo", rest_shape_replicator_state_info(r)));
+        r,
+        json_pack("{s:s*, s:s, s:o, s:[o], s:o, s:o*, s:o*}", "replicatorDescription", r->description,
+                  "serviceExecutionRoleArn", r->role_arn, "kafkaClusters", json_deep_copy(r->clusters),
+                  "replicationInfoList", json_deep_copy(r->flow), "tags", json_deep_copy(r->tags),
+                  "logDelivery", json_object_size(r->log_delivery) ? json_deep_copy(r->log_delivery) : NULL,
+                  "stateInfo", rest_shape_replicator_state_info(r)));
 }
 
 static json_t *shape_summary(const struct replicator *r)
