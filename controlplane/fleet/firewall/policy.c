@@ -392,6 +392,14 @@ static bool has_other_members(struct store *s, const struct config *config, cons
             if (strcmp(id, group) == 0)
                 return true;
     }
+    list_each (node, store_replicators(s)) {
+        json_t *groups = list_replicator_groups(s, config, list_item(node, struct replicator, node));
+        bool is_member = has_text(groups, group);
+
+        json_decref(groups);
+        if (is_member)
+            return true;
+    }
     return json_array_size(json_object_get(json_object_get(store_resources(s), group), "members")) > 0;
 }
 

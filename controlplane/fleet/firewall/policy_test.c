@@ -2,6 +2,7 @@
 
 #include "controlplane/fleet/firewall/firewalls.h"
 #include "controlplane/fleet/network/seats.h"
+#include "controlplane/store/replicator.h"
 #include "tests/lib/stores.h"
 
 #define CONNECTION "arn:aws:kafka:us-east-1:1:vpc-connection/1"
@@ -275,9 +276,33 @@ static void a_node_is_enforced_only_after_it_confirms_the_current_policy(void **
     close_world(&w);
 }
 
+static void the_node_of_a_replicator_is_a_member_of_its_groups(void **state)
+{
+    struct replicator *r;
+    struct world w;
+
+    (void)state;
+    open_world(&w);
+    put_resource(&w, "sg-1", "{'rules': {" RULE("1", "tcp", 9094, 9094, "group", "sg-2") ","
+                             RULE("2", "tcp", 9096, 9096, "group", "sg-1") "}}");
+    (void)store_node_new(w.store, "b", "zone");
+    report(&w, "b", "{'node': {'address': '10.0.0.7'}}");
+    r = store_replicator_new(w.store, "arn:replicator/r/1", "r");
+    store_set_json(&r->clusters, load_json("[{'vpcConfig': {'securityGroupIds': ['sg-2']}}, {}]"));
+    assert_sources(&w, 9094, "10.1.0.1/32");
+    store_set_text(&r->host, "b");
+    assert_sources(&w, 9094, "10.0.0.7/32 10.1.0.1/32");
+    assert_sources(&w, 9096, "10.1.0.1/32");
+    assert_true(policy_admits_clients(w.store, &w.config, w.cluster));
+    store_set_json(&r->clusters, load_json("[{'vpcConfig': {'subnetIds': ['subnet-1']}}, {}]"));
+    assert_sources(&w, 9094, "10.1.0.1/32");
+    assert_sources(&w, 9096, "10.0.0.7/32 10.1.0.1/32");
+    close_world(&w);
+}
+
 TEST_MAIN(TEST(only_ingress_rules_for_tcp_and_the_port_count), TEST(host_mode_translates_ports),
           TEST(own_nodes_and_members_of_referenced_groups_pass),
           TEST(clusters_share_a_list_only_if_it_includes_their_nodes),
           TEST(a_vpc_connection_opens_only_its_listener),
-          TEST(loopback_processes_need_no_rules),
+          TEST(loopback_processes_need_no_rules), TEST(the_node_of_a_replicator_is_a_member_of_its_groups),
           TEST(a_node_is_enforced_only_after_it_confirms_the_current_policy))
