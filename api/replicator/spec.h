@@ -1,7 +1,7 @@
 /* spec - the configuration of one klamm-replicator process, as klammd sends it and the process reads it.
  *
  *   {id, name, generation, revision, source: side, target: side, targetCompressionType,
- *    topicReplication, consumerGroupReplication, resolutions: [token], cutover: {id, quietMs}}
+ *    topicReplication, consumerGroupReplication, resolutions: [token], cutover: {id, quietMs}, expectsState}
  *
  *   side  {alias, clusterId, bootstrap: "host:port,...",
  *          tls:  {caPem, certificatePem, privateKeyPem, privateKeyPassword},
@@ -14,6 +14,9 @@
  *
  * `generation` grows each time the replicator is assigned to a node. A process stops for good when it finds
  * that a higher generation has started. `revision` grows with every change of the document.
+ *
+ * `expectsState` (false by default) says that the replicator has run before. An empty state topic is then an
+ * error, because starting over would repeat or skip records.
  *
  * A resolution is the `token` of a problem in the status (status.h). It accepts that problem's loss, and
  * applies to no other. A new `cutover.id` starts a new cutover check. */
@@ -49,7 +52,7 @@ struct replicator_spec {
     const json_t *topics_included, *topics_excluded; /* arrays of expressions; NULL is empty */
     const json_t *groups_included, *groups_excluded;
     bool copies_acls, copies_configs, detects_topics, starts_at_earliest, has_identical_names;
-    bool syncs_groups, detects_groups, has_enhanced_sync;
+    bool syncs_groups, detects_groups, has_enhanced_sync, expects_state;
     const json_t *resolutions; /* may be NULL */
     int64_t cutover_id;        /* 0: none */
     int64_t cutover_quiet_ms;

@@ -10,7 +10,8 @@
  *
  * A key starts with the format version (1) and its kind. The owner and the baseline are JSON:
  *
- *   owner     {generation, sourceClusterId, prefix}; the prefix of the target's topics is "" or "<alias>."
+ *   owner     {generation, sourceClusterId, prefix, slot}: the prefix of the target's topics is "" or
+ *             "<alias>.", and the slot is the suffix of the transactional id
  *   baseline  {included, excluded}: the topic filter, once all that it selected at first has a position */
 #ifndef KLAMM_REPLICATOR_STATE_RECORDS_H
 #define KLAMM_REPLICATOR_STATE_RECORDS_H

@@ -1,0 +1,254 @@
+/* Builds the batches of the open transaction. */
+#include "replicator/copy/copier_internal.h"
+
+enum { TOO_LARGE_RETRY_MS = 60000, STATE_BATCH_BYTES = 256 << 10 };
+
+static struct rebuild begin_rebuild(struct copier *c, struct partition *p)
+{
+    return (struct rebuild){ .memory = &c->memory,
+                             .codec = c->spec->codec,
+                             .message_bytes_max = (size_t)p->topic->message_bytes_max,
+                             .producer_id = c->transaction.producer_id,
+                             .producer_epoch = c->transaction.producer_epoch,
+                             .batches = &p->outputs,
+                             .sequence = p->sequence,
+                             .offset = p->built_offset };
+}
+
+static void end_rebuild(struct copier *c, struct partition *p, struct rebuild *r)
+{
+    rebuild_end(r);
+    if (r->batches_n && !p->outputs_n) {
+        list_push(&c->writing, &p->writing_node);
+        p->waiting_since_ms = c->now_ms;
+    }
+    p->outputs_n += (int32_t)r->batches_n;
+    p->sequence = r->sequence;
+    c->output_bytes += r->bytes;
+}
+
+/* Consumes inputs until one batch is full. After an error, `*ret_last` is the source batch's last offset. */
+static err_t consume_inputs(struct copier *c, struct partition *p, struct rebuild *r, int64_t *ret_last)
+{
+    while (!list_empty(&p->inputs)) {
+        struct input *in = list_item(p->inputs.next, struct input, node);
+        struct kf_batch batch;
+        err_t e;
+
+        if (in->consumed == in->batches.n) {
+            if (in->is_loss) {
+                p->working.lost_offsets += in->next_offset - r->offset;
+                p->working.lost_until = in->next_offset;
+                c->failures++;
+            }
+            r->offset = in->next_offset;
+            p->built_epoch = in->leader_epoch;
+            partition_free_input(c, p, in);
+            continue;
+        }
+        if (rebuild_is_full(r))
+            break;
+        MUST(kf_batch_parse(slice_make(in->batches.p + in->consumed, in->batches.n - in->consumed), &batch) ==
+             ERR_OK);
+        p->built_epoch = batch.leader_epoch;
+        *ret_last = batch.last_offset;
+        e = rebuild_add(r, &batch);
+        if (e)
+            return e;
+        in->consumed += batch.bytes.n;
+    }
+    return ERR_OK;
+}
+
+static void build_partition(struct copier *c, struct partition *p)
+{
+    OWNED_MEM char *origin = NULL, *loop = NULL;
+    struct rebuild r = begin_rebuild(c, p);
+    int64_t last = -1;
+    err_t e;
+
+    if (c->spec->has_identical_names) {
+        origin = mem_printf("%s:%s", c->clusters[SOURCE].id, p->topic->names[SOURCE]);
+        loop = mem_printf("%s:%s", c->clusters[TARGET].id, p->topic->names[TARGET]);
+        r.origin = slice_make(origin, strlen(origin));
+        r.loop = slice_make(loop, strlen(loop));
+    }
+    r.records_max = partition_is_suspect(p) ? p->suspect_records : 0;
+    e = consume_inputs(c, p, &r, &last);
+    end_rebuild(c, p, &r);
+    if (r.offset != p->built_offset)
+        partition_mark_dirty(c, p);
+    p->built_offset = r.offset;
+    p->pending_loop_records += r.loop_records;
+    if (!p->outputs_n) {
+        p->working.open.source_to = p->built_offset;
+        p->working.leader_epoch = p->built_epoch;
+        if (p->built_offset > p->hold.offset)
+            partition_release(p);
+    }
+    if (e == ERR_TOO_LARGE)
+        partition_hold(c, p, PROBLEM_RECORD_TOO_LARGE, r.offset + 1, TOO_LARGE_RETRY_MS,
+                       "the record at offset %lld needs %zu bytes, but max.message.bytes of the target topic "
+                       "is %zu. Raise that limit, or resolve this problem to skip the record.",
+                       (long long)r.offset, r.oversize, r.message_bytes_max);
+    else if (e == ERR_CORRUPT)
+        partition_hold(c, p, PROBLEM_SOURCE_BATCH_UNREADABLE, last + 1, TOO_LARGE_RETRY_MS,
+                       "the source batch at offset %lld is malformed, or decompresses to more than %d MiB. "
+                       "Resolving this problem skips to offset %lld.",
+                       (long long)r.offset, REBUILD_PLAIN_BYTES_MAX >> 20, (long long)last + 1);
+}
+
+/* A transaction cannot end while one of its partitions is offline, so none is added without a connection. */
+static bool can_build(struct copier *c, struct partition *p)
+{
+    struct why reason;
+    err_t e;
+
+    if (p->outputs_n > BATCHES_IN_FLIGHT_MAX || !partition_can_copy(c, p))
+        return false;
+    e = request_connect(c, TARGET, LANE_DATA, &p->leaders[TARGET].broker->endpoint, &reason);
+    if (e && e != ERR_AGAIN) {
+        trouble_note(c, &p->troubles[TARGET], reason.text);
+        c->clusters[TARGET].is_outdated = true;
+        /* Its inputs must not take the memory that the other partitions need. */
+        if (p->inputs.next != p->inputs.prev)
+            partition_drop_inputs(c, p);
+    }
+    return !e;
+}
+
+/* A probe's failure aborts no other partition's records. Probes alternate with ordinary transactions. */
+static bool start_probe(struct copier *c, bool has_other_work)
+{
+    struct transaction *t = &c->transaction;
+
+    if (t->has_begun || (t->was_probe && has_other_work))
+        return false;
+    list_each(node, &c->ready) {
+        struct partition *p = list_item(node, struct partition, ready_node);
+
+        if (!partition_is_suspect(p) || !can_build(c, p))
+            continue;
+        t->probe = p;
+        build_partition(c, p);
+        return true;
+    }
+    return false;
+}
+
+static bool has_ordinary_input(const struct copier *c)
+{
+    list_each(node, &c->ready) {
+        const struct partition *p = list_item(node, struct partition, ready_node);
+
+        if (!partition_is_suspect(p) && !p->troubles[TARGET].since_ms)
+            return true;
+    }
+    return false;
+}
+
+void build_step(struct copier *c)
+{
+    struct list waiting;
+
+    INVARIANT(c->transaction.phase == PHASE_COPY);
+    if (c->transaction.probe || start_probe(c, has_ordinary_input(c)))
+        return;
+    list_init(&waiting);
+    while (!list_empty(&c->ready) && c->output_bytes < OUTPUT_BYTES &&
+           c->transaction.chunks.n < CHUNKS_BYTES_MAX) {
+        struct partition *p = list_item(c->ready.next, struct partition, ready_node);
+        bool is_built = !partition_is_suspect(p) && can_build(c, p);
+
+        if (is_built)
+            build_partition(c, p);
+        if (list_empty(&p->inputs))
+            continue;
+        list_remove(&p->ready_node);
+        list_push(is_built ? &c->ready : &waiting, &p->ready_node);
+    }
+    list_each(node, &waiting) {
+        list_remove(node);
+        list_push(&c->ready, node);
+    }
+}
+
+static struct rebuild begin_state(struct copier *c, struct partition *p)
+{
+    struct rebuild r = begin_rebuild(c, p);
+
+    r.codec = KF_CODEC_NONE;
+    if (r.message_bytes_max > STATE_BATCH_BYTES)
+        r.message_bytes_max = STATE_BATCH_BYTES;
+    return r;
+}
+
+/* Moves the value. */
+static void put_state(struct copier *c, struct rebuild *r, const struct state_key *key, struct buf *value)
+{
+    OWNED_BUF encoded = { 0 };
+
+    state_key_encode(key, &encoded);
+    rebuild_put(r, c->wall_ms, buf_slice(&encoded), buf_slice(value));
+    buf_done(value);
+}
+
+static int append_text(const char *text, size_t n, void *out)
+{
+    buf_put(out, text, n);
+    return 0;
+}
+
+/* Moves the document. */
+static void put_document(struct copier *c, struct rebuild *r, enum state_kind kind, json_t *document)
+{
+    struct buf value = { 0 };
+
+    MUST(json_dump_callback(document, append_text, &value, JSON_COMPACT) == 0);
+    json_decref(document);
+    put_state(c, r, &(struct state_key){ .kind = kind }, &value);
+}
+
+static void build_chunks(struct copier *c)
+{
+    struct partition *p = c->state.topic.partitions[STATE_CHUNKS];
+    const struct full_chunk *full = (const void *)c->transaction.chunks.p;
+    struct rebuild r = begin_state(c, p);
+
+    for (size_t i = 0; i < c->transaction.chunks.n / sizeof(*full); i++) {
+        struct state_key key = { STATE_CHUNK, str_of(full[i].partition->topic->names[SOURCE]),
+                                 full[i].partition->index, full[i].lineage, full[i].chunk.source_from };
+        struct buf value = { 0 };
+
+        chunk_encode(&full[i].chunk, &value);
+        put_state(c, &r, &key, &value);
+    }
+    end_rebuild(c, p, &r);
+    buf_done(&c->transaction.chunks);
+}
+
+void build_state(struct copier *c)
+{
+    struct partition *positions = c->state.topic.partitions[STATE_POSITIONS];
+    struct transaction *t = &c->transaction;
+    struct rebuild r;
+
+    build_chunks(c);
+    r = begin_state(c, positions);
+    /* Every transaction writes to this partition, because its offsets reveal a second writer. */
+    if (list_empty(&c->dirty))
+        put_document(c, &r, STATE_OWNER, recovery_make_owner(c));
+    list_each(node, &c->dirty) {
+        const struct partition *p = list_item(node, struct partition, dirty_node);
+        struct state_key key = { .kind = STATE_POSITION, .topic = str_of(p->topic->names[SOURCE]),
+                                 .partition = p->index };
+        struct buf value = { 0 };
+
+        INVARIANT(p->working.open.source_to == p->built_offset);
+        position_encode(&p->working, &value);
+        put_state(c, &r, &key, &value);
+    }
+    if (t->baseline)
+        put_document(c, &r, STATE_BASELINE, json_incref(t->baseline));
+    end_rebuild(c, positions, &r);
+}

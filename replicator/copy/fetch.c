@@ -1,0 +1,259 @@
+/* Reads committed records from the source. */
+#include "replicator/copy/copier_internal.h"
+#include "replicator/state/committed.h"
+
+enum {
+    /* Shared by the brokers that have a backlog. It limits the throughput to this much per round trip. */
+    FETCH_BYTES = 12 << 20,
+    FETCH_BYTES_MIN = 256 << 10,
+    FETCH_WAIT_MS = 500,
+    /* After a small response, the next fetch waits, so that it carries more records. */
+    PACE_MS = 10,
+    PARTITIONS_PER_MS = 50,
+    BUSY_MS = 1000,
+    INPUT_PIECE_BYTES = 1 << 20,
+    DENIED_RETRY_MS = 5000,
+    UNREADABLE_RETRY_MS = 30000,
+};
+
+void fetch_fail_partition(struct copier *c, struct partition *p, int16_t error, const char *reason)
+{
+    p->reading = NULL;
+    p->read_at_ms = c->now_ms + RETRY_MS;
+    if (error == KF_ERR_TOPIC_AUTHORIZATION_FAILED) {
+        p->read_at_ms = c->now_ms + DENIED_RETRY_MS;
+        if (!p->hold.message)
+            partition_hold(c, p, PROBLEM_SOURCE_AUTHORIZATION, -1, 0,
+                           "the source does not allow Read and Describe on the topic.");
+        return;
+    }
+    if (trouble_has_lasted(c, &p->troubles[SOURCE], PATIENCE_MS))
+        p->read_at_ms = c->now_ms + 10L * RETRY_MS;
+    trouble_note(c, &p->troubles[SOURCE], reason ? reason : kf_error_name(error));
+    c->clusters[SOURCE].is_outdated = true;
+}
+
+void fetch_fail_remaining(struct request *r, const char *failure)
+{
+    for (size_t i = 0; i < r->partitions_n; i++)
+        if (r->partitions[i]->reading == r)
+            fetch_fail_partition(r->copier, r->partitions[i], KF_ERR_NETWORK_EXCEPTION, failure);
+}
+
+static void hold_unreadable(struct copier *c, struct partition *p, err_t e, struct slice bytes)
+{
+    struct kf_batch batch;
+    bool has_range = !kf_batch_parse(bytes, &batch) && batch.last_offset >= p->fetch_offset &&
+                     batch.last_offset < p->end_offset;
+    int64_t last = has_range ? batch.last_offset : p->fetch_offset;
+
+    partition_hold(c, p, PROBLEM_SOURCE_BATCH_UNREADABLE, last + 1, UNREADABLE_RETRY_MS,
+                   "the source batch at offset %lld %s. Resolving this problem skips to offset %lld.",
+                   (long long)p->fetch_offset,
+                   e == ERR_UNSUPPORTED ? "has a message format from before Apache Kafka 0.11" : "is corrupt",
+                   (long long)last + 1);
+}
+
+static void queue_batches(struct copier *c, struct partition *p,
+                          const struct kf_fetch_response_partition_data *data)
+{
+    int64_t next_offset = p->fetch_offset;
+    struct committed_walk walk;
+    struct input *in = NULL;
+    struct kf_batch batch;
+    bool has_data;
+    err_t e;
+
+    committed_begin(&walk, data);
+    while (!(e = committed_next(&walk, &batch, &has_data))) {
+        if (batch.last_offset < next_offset)
+            continue;
+        if (in && has_data && in->batches.n && in->batches.n + batch.bytes.n > in->batches.capacity) {
+            partition_queue_input(c, p, in);
+            in = NULL;
+        }
+        in = in ? in : mem_new(struct input);
+        if (has_data && !in->batches.n) {
+            size_t left = batch.bytes.n + walk.left.n;
+
+            (void)buf_reserve(&in->batches, left < INPUT_PIECE_BYTES ? left : INPUT_PIECE_BYTES);
+        }
+        if (has_data)
+            buf_put(&in->batches, batch.bytes.p, batch.bytes.n);
+        in->next_offset = next_offset = batch.last_offset + 1;
+        in->leader_epoch = batch.leader_epoch;
+    }
+    if (in)
+        partition_queue_input(c, p, in);
+    /* A hold discards the inputs, so it waits until the records before the bad batch are built. */
+    if (e != ERR_AGAIN && list_empty(&p->inputs))
+        hold_unreadable(c, p, e, walk.left);
+    else if (e != ERR_AGAIN)
+        p->read_at_ms = c->now_ms + RETRY_MS;
+    committed_done(&walk);
+}
+
+static void receive_partition(struct copier *c, struct partition *p,
+                              const struct kf_fetch_response_partition_data *data)
+{
+    p->reading = NULL;
+    if (data->error_code == KF_ERR_OFFSET_OUT_OF_RANGE) {
+        p->query = QUERY_EARLIEST;
+        trouble_note(c, &p->troubles[SOURCE], kf_error_name(data->error_code));
+        return;
+    }
+    if (data->error_code) {
+        fetch_fail_partition(c, p, data->error_code, NULL);
+        return;
+    }
+    trouble_clear(&p->troubles[SOURCE]);
+    if (p->hold.problem == PROBLEM_SOURCE_AUTHORIZATION)
+        partition_release(p);
+    p->end_offset = data->last_stable_offset;
+    p->end_known_ms = c->now_ms;
+    c->bytes_in += (int64_t)data->records.n;
+    if (data->records.n && partition_can_copy(c, p))
+        queue_batches(c, p, data);
+}
+
+static void schedule_next_fetch(struct request *r, size_t bytes, const struct partition *last_served)
+{
+    struct copier *c = r->copier;
+    struct broker *b = r->broker;
+
+    if (bytes >= FETCH_BYTES_MIN / 2 && last_served) {
+        b->busy_until_ms = c->now_ms + BUSY_MS;
+        /* The broker fills a response in the order of the request. */
+        for (size_t i = 0; i < c->selected_n; i++)
+            if (c->selected[i] == last_served)
+                b->fetch_from = i + 1;
+    } else if (b->fetch_at_ms <= c->now_ms) {
+        b->fetch_at_ms = c->now_ms + PACE_MS + (int64_t)r->partitions_n / PARTITIONS_PER_MS;
+    }
+}
+
+static void receive_fetch(struct request *r, const void *msg, const char *failure)
+{
+    const struct kf_fetch_response *response = msg;
+    const struct partition *last_served = NULL;
+    struct copier *c = r->copier;
+    size_t bytes = 0;
+
+    r->broker->is_fetching = false;
+    for (int32_t i = 0; response && i < response->responses_n; i++) {
+        const struct kf_fetch_response_fetchable_topic_response *topic = &response->responses[i];
+        const struct topic *t = topic->topic.n ? map_get_str(&c->by_name[SOURCE], topic->topic)
+                                               : map_get(&c->by_source_id, &topic->topic_id, sizeof(struct uuid));
+
+        for (int32_t j = 0; j < topic->partitions_n; j++) {
+            struct partition *p = topic_find_partition(t, topic->partitions[j].partition_index);
+
+            if (!p || p->reading != r)
+                continue;
+            receive_partition(c, p, &topic->partitions[j]);
+            bytes += topic->partitions[j].records.n;
+            last_served = topic->partitions[j].records.n ? p : last_served;
+            if (topic->partitions[j].records.n && p->fetch_offset < p->end_offset)
+                c->behind_until_ms = c->now_ms + 2L * RETRY_MS;
+        }
+    }
+    if (response && response->throttle_time_ms > 0) {
+        /* A throttled fetch is answered without partitions. */
+        c->clusters[SOURCE].throttle_ms += response->throttle_time_ms;
+        r->broker->fetch_at_ms = c->now_ms + response->throttle_time_ms;
+        for (size_t i = 0; i < r->partitions_n; i++)
+            if (r->partitions[i]->reading == r)
+                r->partitions[i]->reading = NULL;
+    }
+    fetch_fail_remaining(r, response ? "the response did not include the partition" : failure);
+    schedule_next_fetch(r, bytes, last_served);
+}
+
+static bool can_fetch(const struct copier *c, const struct partition *p)
+{
+    const struct leader *leader = &p->leaders[SOURCE];
+
+    return !p->reading && !p->query && p->read_at_ms <= c->now_ms && partition_can_copy(c, p) &&
+           (p->checked_epoch == leader->epoch || p->fetch_epoch < 0) &&
+           (list_empty(&p->inputs) || (!partition_is_suspect(p) && !p->troubles[TARGET].since_ms));
+}
+
+static int32_t choose_fetch_bytes(const struct copier *c, const struct broker *b)
+{
+    const struct cluster *source = &c->clusters[SOURCE];
+    int32_t busy = 0;
+
+    for (size_t i = 0; i < source->brokers_n; i++)
+        busy += source->brokers[i]->busy_until_ms > c->now_ms;
+    if (b->busy_until_ms <= c->now_ms || FETCH_BYTES / busy < FETCH_BYTES_MIN)
+        return FETCH_BYTES_MIN;
+    return FETCH_BYTES / busy;
+}
+
+static void send_fetch(struct copier *c, struct request *r, bool is_complete)
+{
+    OWNED_ARENA a = { 0 };
+    struct kf_fetch_request *m = MESSAGE_NEW(&a, kf_fetch_request);
+    struct kf_fetch_request_fetch_partition *entries = arena_array(&a, r->partitions_n, sizeof(*entries));
+    int16_t version_max = 15;
+
+    m->isolation_level = READ_COMMITTED;
+    m->min_bytes = 1;
+    m->max_bytes = choose_fetch_bytes(c, r->broker);
+    m->max_wait_ms = is_complete ? FETCH_WAIT_MS : RETRY_MS;
+    m->rack_id = str_of("");
+    m->topics = arena_array(&a, r->partitions_n, sizeof(*m->topics));
+    for (size_t i = 0; i < r->partitions_n; i++) {
+        struct partition *p = r->partitions[i];
+
+        if (request_starts_topic(r, i))
+            m->topics[m->topics_n++] = (struct kf_fetch_request_fetch_topic){
+                .topic = str_of(p->topic->names[SOURCE]), .topic_id = p->topic->ids[SOURCE],
+                .partitions = &entries[i]
+            };
+        m->topics[m->topics_n - 1].partitions_n++;
+        entries[i] = (struct kf_fetch_request_fetch_partition){
+            .partition = p->index, .current_leader_epoch = p->leaders[SOURCE].epoch,
+            .fetch_offset = p->fetch_offset, .last_fetched_epoch = -1, .log_start_offset = -1,
+            .partition_max_bytes = partition_is_suspect(p) ? FETCH_BYTES_MIN : m->max_bytes,
+            .high_watermark = INT64_MAX
+        };
+        if (uuid_is_zero(&p->topic->ids[SOURCE]))
+            version_max = 12;
+        p->reading = r;
+        p->checked_epoch = p->leaders[SOURCE].epoch;
+    }
+    r->broker->is_fetching = true;
+    request_send(r, SOURCE, LANE_DATA, &r->broker->endpoint, KF_API_FETCH, version_max, m);
+}
+
+void fetch_step(struct copier *c, struct broker *broker)
+{
+    bool is_complete = true;
+    struct request *r;
+    struct why reason;
+    err_t e;
+
+    if (broker->is_fetching || c->input_bytes >= INPUT_BYTES || !copier_is_due(c, broker->fetch_at_ms))
+        return;
+    r = request_new(c, broker, receive_fetch);
+    for (size_t i = 0; i < c->selected_n; i++) {
+        struct partition *p = c->selected[(broker->fetch_from + i) % c->selected_n];
+
+        if (p->leaders[SOURCE].broker != broker)
+            continue;
+        if (can_fetch(c, p))
+            request_add(r, p);
+        else
+            is_complete = false;
+    }
+    e = r->partitions_n ? request_connect(c, SOURCE, LANE_DATA, &broker->endpoint, &reason) : ERR_AGAIN;
+    if (!e) {
+        send_fetch(c, r, is_complete);
+        return;
+    }
+    for (size_t i = 0; i < r->partitions_n && e != ERR_AGAIN; i++)
+        fetch_fail_partition(c, r->partitions[i], KF_ERR_NETWORK_EXCEPTION, reason.text);
+    request_free(r);
+    broker->fetch_at_ms = c->now_ms + PACE_MS;
+}

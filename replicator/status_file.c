@@ -1,0 +1,94 @@
+#include "replicator/status_file.h"
+
+#include "api/replicator/status.h"
+#include "common/fs.h"
+#include "common/log.h"
+#include "common/mem.h"
+
+void status_history_done(struct status_history *h)
+{
+    json_decref(h->problems);
+    h->problems = NULL;
+}
+
+static const char *get_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text ? text : "";
+}
+
+static void add_problem(const struct status_history *h, const json_t *problem, json_t *now, json_t *current,
+                        json_t *list)
+{
+    const json_t *partition = json_object_get(problem, "partition");
+    OWNED_MEM char *identity =
+        mem_printf("%s/%s/%lld/%s", get_text(problem, "code"), get_text(problem, "topic"),
+                   partition ? json_integer_value(partition) : -1, get_text(problem, "group"));
+    const json_t *previous = json_object_get(h->problems, identity);
+    json_t *copy = json_deep_copy(problem);
+
+    json_object_set(copy, "sinceMs", previous ? json_object_get(previous, "sinceMs") : now);
+    if (!previous)
+        log_event(LOG_WARN, "replication_problem", "code=%s message=\"%s\"", get_text(problem, "code"),
+                  get_text(problem, "message"));
+    json_object_set(current, identity, copy);
+    json_array_append_new(list, copy);
+}
+
+/* Lists the most serious of `all`. */
+static json_t *list_problems(struct status_history *h, const json_t *all, json_t *now)
+{
+    json_t *current = json_object(), *list = json_array(), *problem;
+    const char *identity;
+
+    for (int kind = 0; kind < PROBLEM_KINDS; kind++) {
+        const char *code = replicator_problem_code((enum replicator_problem)kind);
+
+        for (size_t i = 0; i < json_array_size(all) && json_array_size(list) < REPLICATOR_PROBLEMS_MAX; i++)
+            if (strcmp(get_text(json_array_get(all, i), "code"), code) == 0)
+                add_problem(h, json_array_get(all, i), now, current, list);
+    }
+    json_object_foreach(h->problems, identity, problem)
+        if (!json_object_get(current, identity))
+            log_event(LOG_INFO, "replication_problem_ended", "code=%s topic=%s", get_text(problem, "code"),
+                      get_text(problem, "topic"));
+    json_decref(h->problems);
+    h->problems = current;
+    return list;
+}
+
+json_t *status_compose(struct status_history *h, struct board *board, const char *config_error)
+{
+    json_t *parts[BOARD_SLOTS], *all = json_array(), *status, *groups;
+
+    for (int slot = 0; slot < BOARD_SLOTS; slot++)
+        parts[slot] = board_read(board, (enum board_slot)slot);
+    status = json_copy(parts[BOARD_COPY]);
+    if (config_error)
+        replicator_problem_add(all, PROBLEM_INVALID_CONFIGURATION,
+                               "The new configuration is ignored, because it is invalid: %s", config_error);
+    for (int slot = 0; slot < BOARD_SLOTS; slot++)
+        if (slot == BOARD_COPY || json_is_true(json_object_get(status, "verified")))
+            json_array_extend(all, json_object_get(parts[slot], "problems"));
+    json_object_del(status, "verified");
+    json_object_set_new(status, "problems", list_problems(h, all, json_object_get(status, "atMs")));
+    json_object_set_new(status, "problemCount", json_integer((json_int_t)json_array_size(all)));
+    groups = json_object_get(parts[BOARD_GROUPS], "groups");
+    json_object_set_new(status, "groups",
+                        groups ? json_incref(groups)
+                               : json_pack("{s:n, s:i, s:n}", "count", "syncFailures", 0, "syncedAtMs"));
+    if (json_object_get(parts[BOARD_GROUPS], "cutover"))
+        json_object_set(status, "cutover", json_object_get(parts[BOARD_GROUPS], "cutover"));
+    for (int slot = 0; slot < BOARD_SLOTS; slot++)
+        json_decref(parts[slot]);
+    json_decref(all);
+    return status;
+}
+
+err_t status_write(const char *path, const json_t *status)
+{
+    OWNED_MEM char *text = json_dumps(status, JSON_COMPACT);
+
+    return text ? fs_put(path, slice_make(text, strlen(text)), 0640) : ERR_NOMEM;
+}
