@@ -158,9 +158,10 @@ $(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/libtest.a $B/libbroker.a $B/libcontrol
 # The simulators: tests/sim/x_sim.c with what they share.
 sim_obj = $(patsubst %.c,$B/%.o,$(filter-out %_sim.c,$(1)))
 SIMS := $(patsubst %.c,$B/%,$(wildcard tests/sim/*_sim.c))
-SIM_SHARED := $(call sim_obj,$(filter-out tests/sim/fleet_% tests/sim/append_%,$(wildcard tests/sim/*.c)))
+SIM_SHARED := $(call sim_obj,$(filter-out tests/sim/fleet_% tests/sim/append_% tests/sim/replicator_%,\
+                $(wildcard tests/sim/*.c)))
 $B/tests/sim/%.o: CFLAGS += -O2
-$(filter-out %/fleet_sim %/append_sim,$(SIMS)): %: %.o $(SIM_SHARED) $B/libbroker.a $(BASE)
+$(filter-out %/fleet_sim %/append_sim %/replicator_sim,$(SIMS)): %: %.o $(SIM_SHARED) $B/libbroker.a $(BASE)
 	$(link)
 
 # Of the control plane and the agents, whose clock and chance are the simulator's.
@@ -178,10 +179,15 @@ $B/tests/sim/append_sim: LDLIBS += $(SIM_FLAGS.append_sim)
 $B/tests/sim/append_sim: %: %.o $(SIM_SHARED.append_sim) $B/libbroker.a $(BASE)
 	$(link)
 
+SIM_SHARED.replicator_sim := $(call sim_obj,$(wildcard tests/sim/replicator_*.c)) $B/tests/sim/sim.o
+SIM_LIBS.replicator_sim := $B/libreplicator.a
+$B/tests/sim/replicator_sim: %: %.o $(SIM_SHARED.replicator_sim) $(SIM_LIBS.replicator_sim) $(BASE)
+	$(link)
+
 sims: $(SIMS)
 
-sim: sims ## SEEDS=1-5000 SIMS_RUN="raft cluster group txn share compaction append tier cut fleet": whole clusters and groups under faults, one life a seed
-	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction append tier cut fleet),$s=$(or $(SEEDS),1-5000))
+sim: sims ## SEEDS=1-5000 SIMS_RUN="raft cluster group txn share compaction append tier cut fleet replicator": whole clusters and groups under faults, one life a seed
+	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction append tier cut fleet replicator),$s=$(or $(SEEDS),1-5000))
 
 # One simulator with one file of the code under test replaced (tests/sim/mutants.sh).
 sim-mutant:

@@ -237,6 +237,7 @@ err_t replicator_spec_decode(const json_t *document, struct replicator_spec *ret
     decode_topics(&root, ret);
     decode_groups(&root, ret);
     ret->resolutions = read_texts(&root, "resolutions", OPTIONAL);
+    ret->expects_state = json_is_true(json_object_get(document, "expectsState"));
     cutover = read_section(&root, "cutover", OPTIONAL);
     ret->cutover_id = read_count(&cutover, "id", REQUIRED, 0);
     ret->cutover_quiet_ms = read_count(&cutover, "quietMs", OPTIONAL, DEFAULT_QUIET_MS);

@@ -190,7 +190,7 @@ struct stored_state {
     int64_t generation;
     json_t *baseline; /* NULL: none */
     struct replicator_filter *baseline_filter;
-    bool is_loaded;
+    bool has_owner, is_loaded;
     char *fault; /* in PHASE_BROKEN */
 };
 

@@ -12,7 +12,7 @@ enum {
 
 static const struct rebuilt *get_output(const struct partition *p, int32_t index)
 {
-    const struct list *node = p->outputs.next;
+    struct list *node = p->outputs.next;
 
     while (index--)
         node = node->next;

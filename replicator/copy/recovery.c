@@ -44,6 +44,7 @@ static bool apply_owner(struct copier *c, const json_t *owner)
     if (!json_is_integer(json_object_get(owner, "generation")) || slot < 0 || slot >= TRANSACTIONAL_IDS)
         return false;
     c->state.generation = json_integer_value(json_object_get(owner, "generation"));
+    c->state.has_owner = true;
     if (!is_same)
         break_state(c, "belongs to a replicator with another source cluster or topic prefix");
     /* Initializing the predecessor's id aborts its open transaction at once. */
@@ -128,7 +129,7 @@ static void finish_reading(struct copier *c)
         transaction_abandon(c);
         t->phase = PHASE_FENCED;
         c->edition++;
-    } else if (!c->state.generation && c->spec->expects_state) {
+    } else if (!c->state.has_owner && c->spec->expects_state) {
         break_state(c, "was deleted, so the positions are lost");
     } else if (t->phase == PHASE_CHECK) {
         t->phase = PHASE_INIT;
@@ -252,7 +253,7 @@ void recovery_step(struct copier *c)
                           topic->is_denied ? NULL : "the state topic does not exist or has no leader");
         return;
     }
-    if (c->state.generation && !uuid_eq(&c->state.topic_id, &topic->ids[TARGET])) {
+    if (c->state.has_owner && !uuid_eq(&c->state.topic_id, &topic->ids[TARGET])) {
         break_state(c, "was deleted, so the positions are lost");
         return;
     }

@@ -301,6 +301,7 @@ static void complete_commit(struct copier *c)
     }
     c->state.offset = c->state.next_write++; /* the marker follows */
     c->state.generation = c->spec->generation;
+    c->state.has_owner = true;
     if (!t->is_claim) {
         trouble_clear(&t->trouble);
         t->is_denied = false;
