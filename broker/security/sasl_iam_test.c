@@ -8,6 +8,7 @@
 #include <openssl/hmac.h>
 
 #include "api/kafka/errors.h"
+#include "api/kafka/msk_iam.h"
 #include "api/rest/sigv4.h"
 #include "common/base64.h"
 #include "common/clock.h"
@@ -482,6 +483,40 @@ static void a_session_has_its_role_less_its_own_policy(void **state)
     stop(&w);
 }
 
+static bool is_client_accepted(struct world *w, const struct msk_iam_key *key)
+{
+    struct sasl_mechanism mechanism = { MSK_IAM_MECHANISM, sasl_iam_token, w->guard, 0 };
+    struct sasl_offer offer = { &mechanism, 1 };
+    struct sasl_session session;
+    struct sasl_answer answer;
+    OWNED_BUF request = { 0 };
+    bool is_accepted;
+
+    msk_iam_put_request(key, "b-1", w->now_ms, &request);
+    sasl_session_init(&session, &offer);
+    session.host = str_of("10.0.0.1");
+    sasl_on_handshake(&session, 1, str_of(MSK_IAM_MECHANISM), w->now_ms, &answer);
+    sasl_on_token(&session, buf_slice(&request), w->now_ms, &answer);
+    is_accepted = answer.proved && msk_iam_is_acceptance(answer.token);
+    sasl_session_done(&session);
+    return is_accepted;
+}
+
+static void klamms_own_client_logs_in_with_a_key_or_a_session(void **state)
+{
+    OWNED_BUF token = { 0 };
+    struct world w;
+
+    (void)state;
+    start(&w, CONNECT);
+    seal_session(&w, NULL, &token);
+    assert_true(is_client_accepted(&w, &(struct msk_iam_key){ "eu-west-1", "AKIA1", "secret", NULL }));
+    assert_false(is_client_accepted(&w, &(struct msk_iam_key){ "eu-west-1", "AKIA1", "wrong", NULL }));
+    assert_true(
+        is_client_accepted(&w, &(struct msk_iam_key){ "eu-west-1", "ASIA1", "temporary", buf_text(&token) }));
+    stop(&w);
+}
+
 static void a_token_of_other_keys_is_refused(void **state)
 {
     OWNED_BUF token = { 0 };
@@ -571,7 +606,8 @@ static void expiry_does_not_revoke_a_login(void **state)
     stop(&w);
 }
 
-TEST_MAIN(TEST(who_signs_with_his_secret_is_let_in), TEST(all_others_are_denied_access),
+TEST_MAIN(TEST(klamms_own_client_logs_in_with_a_key_or_a_session),
+          TEST(who_signs_with_his_secret_is_let_in), TEST(all_others_are_denied_access),
           TEST(a_policy_for_one_topic_is_for_one_topic), TEST(each_operation_asks_its_action),
           TEST(each_address_and_name_has_a_decision_of_its_own),
           TEST(a_decision_lasts_no_longer_than_its_condition),
