@@ -36,7 +36,7 @@ static bool put_der(struct buf *b, const struct buf *file)
 }
 
 /* Certificates alone: a private key that stands in the same file never leaves this machine. */
-static int read_file(const char *path, struct buf *ret)
+int cli_read_certificates(const char *path, struct buf *ret)
 {
     OWNED_BUF file = { 0 };
     OWNED(tls_store) all = NULL;
@@ -57,7 +57,7 @@ static int read_file(const char *path, struct buf *ret)
 static int import_file(struct cli *c, const char *path, json_t **ret)
 {
     OWNED_BUF pem = { 0 };
-    int code = read_file(path, &pem);
+    int code = cli_read_certificates(path, &pem);
     json_t *body;
 
     if (code)

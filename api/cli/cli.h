@@ -81,6 +81,7 @@ extern const struct cli_command cli_console_commands[];
 extern const struct cli_command cli_health_commands[];
 extern const struct cli_command cli_top_commands[];
 extern const struct cli_command cli_prometheus_commands[];
+extern const struct cli_command cli_replicator_commands[];
 extern const struct cli_command cli_dev_commands[];
 extern const struct cli_command cli_failover_commands[];
 
@@ -114,6 +115,18 @@ int cli_update_text(struct cli *c, const char *path, const char *member);
 /* DescribeClusterV2's clusterInfo, the caller's. */
 int cli_describe(struct cli *c, const char *arn, json_t **ret);
 
+/* Returns a new array of the non-empty items of a comma-separated list. */
+json_t *cli_split_list(const char *text);
+/* Collects the --tag options in a new object. Returns an exit code, and sets `*ret` to NULL on failure. */
+int cli_parse_tags(struct cli *c, json_t **ret);
+/* Appends the certificates of a PEM or DER file to `ret` as PEM, without any key. Returns an exit code. */
+int cli_read_certificates(const char *path, struct buf *ret);
+/* Prints one line for each listener in the response of GetBootstrapBrokers. */
+void cli_print_bootstrap(const json_t *answer);
+/* Prints the events at `path`, as --last and --follow ask. Returns an exit code. */
+int cli_show_events(struct cli *c, const char *path);
+extern const struct cli_option cli_event_options[];
+
 static inline bool cli_is_express(const char *instance_type)
 {
     return strncmp(instance_type, "express.", strlen("express.")) == 0;
@@ -131,6 +144,8 @@ bool cli_is_away(err_t e);
  * none; numbers are printed into a static ring of a few texts. */
 const char *cli_text(const json_t *o, const char *path);
 const json_t *cli_at(const json_t *o, const char *path);
+/* Returns a copy with '?' for each control character, which the caller frees. */
+char *cli_copy_printable(const char *text);
 /* As JSON, or as YAML when that was asked for. */
 void cli_print_json(const json_t *o);
 /* On one line, of many. */

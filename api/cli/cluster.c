@@ -52,7 +52,7 @@ static const struct cli_option list_options[] = {
     { NULL, NULL, NULL },
 };
 
-static json_t *split(const char *text)
+json_t *cli_split_list(const char *text)
 {
     json_t *list = json_array();
 
@@ -87,7 +87,7 @@ static int newest_version(struct cli *c, char **ret)
                                     "klammd reports no active Kafka version; see `klamm versions`");
 }
 
-static int tags_of(struct cli *c, json_t **ret)
+int cli_parse_tags(struct cli *c, json_t **ret)
 {
     const char *tag;
 
@@ -97,6 +97,7 @@ static int tags_of(struct cli *c, json_t **ret)
 
         if (!equals || equals == tag) {
             json_decref(*ret);
+            *ret = NULL;
             return cli_fail(CLI_USAGE, "--tag: '%s' must be KEY=VALUE", tag);
         }
         json_object_setn_new(*ret, tag, (size_t)(equals - tag), json_string(equals + 1));
@@ -113,7 +114,7 @@ static int subnets_of(struct cli *c, json_t **ret)
     int code;
 
     if (subnets) {
-        *ret = split(subnets);
+        *ret = cli_split_list(subnets);
         return CLI_OK;
     }
     code = cli_call_pages(c, "/klamm/v1/subnets", "subnets", &all);
@@ -211,7 +212,7 @@ static int request_of(struct cli *c, json_t **ret)
                   args_number(c->args, "volume-gib", 1, 16384, &gib, &reason)))
         code = cli_fail(CLI_USAGE, "%s", reason.text);
     if (!code)
-        code = tags_of(c, &tags);
+        code = cli_parse_tags(c, &tags);
     if (!code && !version)
         code = newest_version(c, &newest);
     if (code) {

@@ -21,7 +21,7 @@ static const struct cli_command *const groups[] = {
     cli_log_commands,
     cli_event_commands,         cli_authority_commands, cli_console_commands,
     cli_ca_rotation_commands,   cli_restore_commands,
-    cli_control_commands,
+    cli_control_commands,       cli_replicator_commands,
     cli_doctor_commands,        cli_health_commands,    cli_shell_commands,
 };
 
@@ -38,6 +38,10 @@ const struct cli_section cli_sections[] = {
       { "topic list", "topic create", "topic describe", "topic inspect", "topic update", "topic delete",
         "topic read", "topic produce" } },
     { "Consumer groups", { "group list", "group describe", "group reset", "group delete" } },
+    { "Replication between clusters",
+      { "replicator create", "replicator list", "replicator describe", "replicator update",
+        "replicator delete", "replicator status", "replicator events", "replicator resolve",
+        "replicator cutover", "replicator secret" } },
     { "Monitoring and troubleshooting",
       { "doctor", "health", "events", "logs", "figures", "top", "storage", "cluster monitor",
         "cluster verify", "console" } },

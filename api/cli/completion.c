@@ -29,7 +29,9 @@ static bool is_first(const struct cli_command *k)
 /* What the shell notes of a command whose arguments can be completed. */
 static const char *takes(const struct cli_command *k)
 {
-    return strncmp(k->arguments, "CLUSTER", 7) == 0 ? "takes=CLUSTER "
+    if (strncmp(k->arguments, "REPLICATOR", 10) == 0)
+        return "takes=replicator ";
+    return strncmp(k->arguments, "CLUSTER", 7) == 0 ? "takes=cluster "
            : strncmp(k->arguments, "FILE", 4) == 0  ? "takes=FILE "
                                                     : "";
 }
@@ -137,7 +139,7 @@ void cli_completion_bash(struct buf *b)
            "        COMPREPLY=($(compgen -f -- \"$cur\"))\n        return\n    fi\n"
            "    if [ \"$takes\" ] && [ \"$COMP_CWORD\" -eq $((at + depth)) ] && [ \"${cur#-}\" = "
            "\"$cur\" ]; then\n"
-           "        words=$(klamm cluster list 2>/dev/null | sed -n '2,$s/ .*//p')\n    fi\n"
+           "        words=$(klamm $takes list 2>/dev/null | sed -n '2,$s/ .*//p')\n    fi\n"
            "    COMPREPLY=($(compgen -W \"$words\" -- \"$cur\"))\n}\ncomplete -F _klamm klamm\n");
 }
 
@@ -223,6 +225,6 @@ void cli_completion_zsh(struct buf *b)
             put_zsh_options(b, k, "    ", k->words);
     buf_printf(b, "    esac\n    [[ $takes == FILE && ${words[CURRENT]} != -* ]] && { _files; return; }\n"
                   "    if [[ -n $takes ]] && (( CURRENT == at + depth )); then\n"
-                  "        clusters=(${(f)\"$(klamm cluster list 2>/dev/null | sed -n '2,$s/ .*//p')\"})\n"
+                  "        clusters=(${(f)\"$(klamm $takes list 2>/dev/null | sed -n '2,$s/ .*//p')\"})\n"
                   "        compadd -a clusters\n    fi\n    _describe word found\n}\n_klamm \"$@\"\n");
 }

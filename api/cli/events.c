@@ -8,7 +8,7 @@
 
 enum { FOLLOW_MS = 200 };
 
-static const struct cli_option events_options[] = {
+const struct cli_option cli_event_options[] = {
     { "follow", NULL, "keep printing new events until interrupted; short form -f" },
     { "last", "N", "show only the last N events (default: all retained events)" },
     { NULL, NULL, NULL },
@@ -16,13 +16,14 @@ static const struct cli_option events_options[] = {
 
 static void print_event(struct cli *c, const json_t *e)
 {
-    const char *advice = cli_text(e, "whatToDo");
+    OWNED_MEM char *message = cli_copy_printable(cli_text(e, "message"));
+    OWNED_MEM char *advice = cli_copy_printable(cli_text(e, "whatToDo"));
 
     if (c->json) {
         cli_print_line(e);
         return;
     }
-    printf("%s  %-18s  %s\n", cli_text(e, "time"), cli_text(e, "type"), cli_text(e, "message"));
+    printf("%s  %-18s  %s\n", cli_text(e, "time"), cli_text(e, "type"), message);
     if (*advice)
         printf("%*s%s\n", 46, "", advice);
 }
@@ -74,30 +75,35 @@ static int go_on(struct cli *c, const char *path, int64_t *last)
     }
 }
 
-static int events(struct cli *c)
+int cli_show_events(struct cli *c, const char *path)
 {
-    const char *name = c->args->positional[0];
-    OWNED_MEM char *arn = NULL, *path = NULL;
     int64_t most = INT64_MAX, last = 0;
     struct why reason;
     int code;
 
     if (args_number(c->args, "last", 0, 1000000, &most, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = strncmp(name, "arn:", 4) == 0 ? CLI_OK : cli_cluster_arn(c, name, &arn);
-    if (code)
-        return code;
-    path = rest_path("/klamm/v1/clusters/%s/events", arn ? arn : name);
     code = print_all(c, path, most, &last);
     if (code || !args_get(c->args, "follow"))
         return code;
     return go_on(c, path, &last);
 }
 
+static int events(struct cli *c)
+{
+    OWNED_MEM char *arn = NULL, *path = NULL;
+    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+
+    if (code)
+        return code;
+    path = rest_path("/klamm/v1/clusters/%s/events", arn);
+    return cli_show_events(c, path);
+}
+
 const struct cli_command cli_event_commands[] = {
     { "events", "CLUSTER", "show a cluster's events, oldest first",
       "The last 1,000 events are retained. To see the events of a recently deleted cluster, specify its ARN. "
       "With -o json or -o yaml, each event is printed on one line.",
-      1, 1, events_options, false, events },
+      1, 1, cli_event_options, false, events },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

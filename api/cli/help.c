@@ -122,6 +122,8 @@ void help_format_command(const struct cli_command *command, struct buf *out)
     }
     if (strstr(command->arguments, "CLUSTER"))
         buf_printf(out, "\nCLUSTER is a cluster name or ARN.\n");
+    if (strstr(command->arguments, "REPLICATOR"))
+        buf_printf(out, "\nREPLICATOR is a replicator name or ARN.\n");
     put_options(out, "Options", command->options);
     if (command->local != CLI_LOCAL)
         put_options(out, "Global options", cli_common_options);

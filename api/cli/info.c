@@ -45,6 +45,13 @@ static int print_kind(const json_t *answer, const char *kind)
         kind);
 }
 
+void cli_print_bootstrap(const json_t *answer)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(bootstrap_kinds); i++)
+        if (*cli_text(answer, bootstrap_kinds[i].member))
+            printf("%-9s  %s\n", bootstrap_kinds[i].kind, cli_text(answer, bootstrap_kinds[i].member));
+}
+
 static int bootstrap(struct cli *c)
 {
     const char *kind = args_get(c->args, "kind");
@@ -64,10 +71,7 @@ static int bootstrap(struct cli *c)
     } else if (c->json) {
         cli_print_json(answer);
     } else {
-        for (unsigned i = 0; i < ARRAY_LEN(bootstrap_kinds); i++)
-            if (*cli_text(answer, bootstrap_kinds[i].member))
-                printf("%-9s  %s\n", bootstrap_kinds[i].kind,
-                       cli_text(answer, bootstrap_kinds[i].member));
+        cli_print_bootstrap(answer);
     }
     json_decref(answer);
     return code;

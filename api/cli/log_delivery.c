@@ -57,7 +57,11 @@ int log_delivery_keep_others(struct cli *c, json_t *request)
 
 json_t *log_delivery_summarize(const json_t *cluster)
 {
-    const json_t *logs = cli_at(cluster, "provisioned.loggingInfo.brokerLogs");
+    return log_delivery_describe(cli_at(cluster, "provisioned.loggingInfo.brokerLogs"));
+}
+
+json_t *log_delivery_describe(const json_t *logs)
+{
     OWNED_BUF text = { 0 };
 
     if (json_is_true(cli_at(logs, "cloudWatchLogs.enabled")))

@@ -20,5 +20,7 @@ int log_delivery_add(const struct cli *c, json_t *request);
 int log_delivery_keep_others(struct cli *c, json_t *request);
 /* The destinations in DescribeClusterV2's clusterInfo as one string, which is empty if there are none. */
 json_t *log_delivery_summarize(const json_t *cluster);
+/* The same for an object of destinations, such as brokerLogs. */
+json_t *log_delivery_describe(const json_t *logs);
 
 #endif

@@ -77,7 +77,7 @@ static const char introduction[] =
     ".B klamm plan\n.I COMMAND\n[ARGUMENT...] [OPTION...]\n"
     ".SH DESCRIPTION\n"
     "klamm is the command\\-line client for klammd, a control plane that implements the Amazon MSK API.\n"
-    "CLUSTER is a cluster name or ARN.\n"
+    "CLUSTER is a cluster name or ARN, and REPLICATOR is a replicator name or ARN.\n"
     ".PP\n"
     "A command that starts a cluster operation shows its progress and waits for it to finish.\n"
     "Use \\-\\-no\\-wait to return immediately.\n"

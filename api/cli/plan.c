@@ -48,8 +48,11 @@ int cli_planned(struct cli *c, json_t *plan)
         cli_print_json(plan);
     } else {
         print_fields(fields, plan);
-        json_array_foreach (json_object_get(plan, "risks"), i, risk)
-            printf("- %s\n", json_string_value(risk));
+        json_array_foreach (json_object_get(plan, "risks"), i, risk) {
+            OWNED_MEM char *text = cli_copy_printable(json_string_value(risk));
+
+            printf("- %s\n", text);
+        }
         print_steps(json_object_get(plan, "steps"));
         if (c->tell && json_object_get(plan, "result"))
             c->tell(c, json_object_get(plan, "result"));

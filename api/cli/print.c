@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "api/cli/cli.h"
+#include "common/printable.h"
 
 const json_t *cli_at(const json_t *o, const char *path)
 {
@@ -34,6 +35,14 @@ const char *cli_text(const json_t *o, const char *path)
     else
         return "";
     return text;
+}
+
+char *cli_copy_printable(const char *text)
+{
+    char *copy = mem_strdup(text);
+
+    printable_copy(str_of(text), strlen(text), copy);
+    return copy;
 }
 
 /* --- YAML: blocks, with JSON's scalars --- */

@@ -1,14 +1,11 @@
 /* klamm user list, add, remove: who logs in by SCRAM, without secrets of Secrets Manager */
 #include <stdio.h>
-#include <termios.h>
-#include <unistd.h>
 
 #include "api/cli/cli.h"
+#include "api/cli/password.h"
 #include "api/cli/print.h"
 #include "common/buf.h"
 #include "common/fs.h"
-
-enum { PASSWORD_BYTES_MAX = 1024 };
 
 static const struct cli_option add_options[] = {
     { "password-file", "FILE",
@@ -42,67 +39,6 @@ static int list(struct cli *c)
     return code ? code : cli_list(c, target, "users", columns);
 }
 
-/* --- passwords: never on the command line, where all processes see them --- */
-
-static void read_line(FILE *from, struct buf *to)
-{
-    int letter;
-
-    while (to->n <= PASSWORD_BYTES_MAX && (letter = getc(from)) != EOF && letter != '\n')
-        buf_put_u8(to, (uint8_t)letter);
-}
-
-/* A terminal does not show what is typed. */
-static void read_input(struct buf *to)
-{
-    struct termios shown, hidden;
-    bool terminal = isatty(STDIN_FILENO) && tcgetattr(STDIN_FILENO, &shown) == 0;
-
-    if (terminal) {
-        hidden = shown;
-        hidden.c_lflag &= ~(tcflag_t)ECHO;
-        fputs("Password: ", stderr);
-        (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
-    }
-    read_line(stdin, to);
-    if (terminal) {
-        (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
-        fputc('\n', stderr);
-    }
-}
-
-/* Without what editors of Windows put around it. */
-static const char *trimmed(struct buf *line)
-{
-    const char *text;
-
-    if (line->n && line->p[line->n - 1] == '\r')
-        line->n--;
-    text = buf_text(line);
-    return text + (strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
-}
-
-static int read_password(struct cli *c, struct buf *line, const char **ret)
-{
-    const char *path = args_get(c->args, "password-file");
-    FILE *file = path ? fopen(path, "re") : NULL;
-
-    if (path && !file)
-        return cli_fail(CLI_USAGE, "%s: %m", path);
-    if (file) {
-        read_line(file, line);
-        (void)fclose(file);
-    } else {
-        read_input(line);
-    }
-    *ret = trimmed(line);
-    if (!**ret)
-        return cli_fail(CLI_USAGE, "there is no password in %s", path ? path : "standard input");
-    return line->n > PASSWORD_BYTES_MAX
-               ? cli_fail(CLI_USAGE, "the password is longer than %d bytes", PASSWORD_BYTES_MAX)
-               : CLI_OK;
-}
-
 /* --- changes --- */
 
 static int change(struct cli *c, const char *method, const char *target, const json_t *body,
@@ -125,7 +61,7 @@ static int add(struct cli *c)
     OWNED_BUF line = { 0 };
     const char *password = "";
     json_t *body = NULL;
-    int code = read_password(c, &line, &password);
+    int code = cli_read_password(c, &line, &password);
 
     if (!code)
         code = path_of(c, &target);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/rest/query_reply.h"
 #include "api/rest/sigv4.h"
 #include "api/rest/unconfirmed.h"
 #include "api/rest/view.h"
@@ -153,10 +154,13 @@ struct question {
     const char *service, *method, *target;
     const char *operation; /* X-Amz-Target of JSON 1.1; NULL: none */
     bool dry;
+    const char *form; /* the body of a query protocol request; NULL: the service uses JSON */
 };
 
 static const char *content_type(const struct question *q)
 {
+    if (q->form)
+        return "application/x-www-form-urlencoded";
     return q->operation ? "application/x-amz-json-1.1" : "application/json";
 }
 
@@ -289,6 +293,8 @@ static err_t refused(const struct answer *a, const json_t *body, struct rest_ref
 
     if (!message)
         message = json_string_value(json_object_get(body, "Message"));
+    if (!type)
+        type = json_string_value(json_object_get(body, "Code"));
     memcpy(reterr->type, a->type, sizeof(reterr->type));
     if (!a->type[0] && type)
         (void)snprintf(reterr->type, sizeof(reterr->type), "%s", type);
@@ -299,17 +305,19 @@ static err_t refused(const struct answer *a, const json_t *body, struct rest_ref
                is_not_found(message) ? ERR_NOT_FOUND : refusal_kind(reterr->status), "%s", message);
 }
 
-static err_t read_answer(const struct rest_client *c, const struct answer *a, json_t **ret,
-                         struct rest_refusal *reterr)
+static err_t read_answer(const struct rest_client *c, const struct question *q, const struct answer *a,
+                         json_t **ret, struct rest_refusal *reterr)
 {
     json_t *body = a->body.n ? json_loadb((char *)a->body.p, a->body.n, 0, NULL) : json_object();
     err_t e = ERR_OK;
 
+    if (!body && q->form)
+        body = query_reply_read(buf_slice(&a->body));
     if (reterr->status < 200 || reterr->status > 299)
         e = refused(a, body, reterr);
     else if (!body)
-        e = why(&reterr->why, ERR_MALFORMED, "the response from %s is not valid JSON",
-                c->endpoint);
+        e = why(&reterr->why, ERR_MALFORMED, "the response from %s is not valid %s", c->endpoint,
+                q->form ? "XML" : "JSON");
     if (!e && ret) {
         *ret = body;
         return ERR_OK;
@@ -335,7 +343,8 @@ static err_t call(struct rest_client *c, const struct question *q, const json_t 
 {
     OWNED_MEM char *url = mem_printf("%s%s", c->endpoint, q->target);
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    struct slice sent = slice_make(text, text ? strlen(text) : 0);
+    const char *content = q->form ? q->form : text;
+    struct slice sent = slice_make(content, content ? strlen(content) : 0);
     struct curl_slist *headers = NULL;
     struct answer a = { .date = -1 };
     CURLcode code;
@@ -351,7 +360,7 @@ static err_t call(struct rest_client *c, const struct question *q, const json_t 
             e = no_answer(c, code, &a, reterr);
         } else {
             curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &reterr->status);
-            e = read_answer(c, &a, ret, reterr);
+            e = read_answer(c, q, &a, ret, reterr);
         }
     }
     if (a.unconfirmed.n && c->warn)
@@ -382,8 +391,9 @@ void rest_client_dry(struct rest_client *c, bool dry)
 err_t rest_client_call(struct rest_client *c, const char *method, const char *target,
                        const json_t *body, json_t **ret, struct rest_refusal *reterr)
 {
-    return call(c, &(struct question){ "kafka", method, target, NULL, c->dry && strcmp(method, "GET") != 0 },
-                body, ret, reterr);
+    bool dry = c->dry && strcmp(method, "GET") != 0;
+
+    return call(c, &(struct question){ "kafka", method, target, NULL, dry, NULL }, body, ret, reterr);
 }
 
 err_t rest_client_scaling(struct rest_client *c, const char *operation, const json_t *body, json_t **ret,
@@ -397,7 +407,23 @@ err_t rest_client_scaling(struct rest_client *c, const char *operation, const js
 err_t rest_client_json(struct rest_client *c, const char *service, const char *target, const json_t *body,
                        json_t **ret, struct rest_refusal *reterr)
 {
-    return call(c, &(struct question){ service, "POST", "/", target, c->dry }, body, ret, reterr);
+    return call(c, &(struct question){ service, "POST", "/", target, c->dry, NULL }, body, ret, reterr);
+}
+
+err_t rest_client_iam(struct rest_client *c, const char *action, json_t *parameters, json_t **ret,
+                      struct rest_refusal *reterr)
+{
+    OWNED_BUF form = { 0 };
+    const char *name;
+    json_t *value;
+
+    buf_printf(&form, "Action=%s&Version=2010-05-08", action);
+    json_object_foreach (parameters, name, value) {
+        buf_printf(&form, "&%s=", name);
+        uri_encode(str_of(json_string_value(value)), false, &form);
+    }
+    return call(c, &(struct question){ "iam", "POST", "/", NULL, c->dry, buf_text(&form) }, NULL, ret,
+                reterr);
 }
 
 /* No printf: what is in `path` already may be data, as in ".../arn%3Aaws%3Akafka.../topics/%s". */

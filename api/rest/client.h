@@ -70,6 +70,10 @@ err_t rest_client_scaling(struct rest_client *c, const char *operation, const js
 err_t rest_client_json(struct rest_client *c, const char *service, const char *target, const json_t *body,
                        json_t **ret, struct rest_refusal *reterr);
 
+/* Calls an IAM action. `parameters` is an object of strings, and `*ret` is as in query_reply.h. */
+err_t rest_client_iam(struct rest_client *c, const char *action, json_t *parameters, json_t **ret,
+                      struct rest_refusal *reterr);
+
 /* `path` with its %s replaced by `segment`, percent-encoded: rest_path("/v1/clusters/%s", arn). All
  * else in it stays as it is, other segments that are encoded already too. The caller frees. */
 char *rest_path(const char *path, const char *segment);

@@ -289,13 +289,18 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammCancelNodeDrain": "node drain",
     "KlammDescribeControlPlane": "control status", "KlammHandOverLeadership": "control handover",
     "KlammDescribeCa": "ca status", "KlammRotateCa": "ca rotate", "KlammRetireCa": "ca retire",
+    "CreateReplicator": "replicator create", "ListReplicators": "replicator list",
+    "DescribeReplicator": "replicator describe", "UpdateReplicationInfo": "replicator update",
+    "DeleteReplicator": "replicator delete", "KlammDescribeReplicatorStatus": "replicator status",
+    "KlammListReplicatorEvents": "replicator events", "KlammResolveReplicatorProblems": "replicator resolve",
+    "KlammStartReplicatorCutover": "replicator cutover", "KlammEndReplicatorCutover": "replicator cutover",
 }
 
 
 def list_commands():
     """The commands in the sections of `klamm --help`, in order."""
     sections = klamm("--help").stdout.split("\nClusters:\n")[1].split("\nGlobal options")[0]
-    return [line[2:20].strip() for line in sections.splitlines() if line.startswith("  ")]
+    return [line[2:21].strip() for line in sections.splitlines() if line.startswith("  ")]
 
 
 def test_the_reference_lists_exactly_the_commands_that_exist():

@@ -1,0 +1,263 @@
+/* klamm replicator cutover */
+#include <poll.h>
+#include <stdio.h>
+
+#include "api/cli/replicator/commands.h"
+#include "api/cli/replicator/lookup.h"
+#include "api/cli/replicator/problems.h"
+#include "common/clock.h"
+
+enum { QUIET_S_MAX = 3600, END_MS = 60000, REPEAT_MS = 5000 };
+
+struct cutover {
+    struct cli *cli;
+    json_t *description;
+    char *path, *status_path;
+    int64_t deadline_ms;
+    json_int_t id;
+    bool is_replaced;
+    json_t *status; /* the latest fresh one that has this check, or NULL */
+    char *phase, *message;
+    int64_t printed_ms;
+};
+
+static volatile sig_atomic_t is_interrupted;
+
+static void note_signal(int number)
+{
+    (void)number;
+    is_interrupted = 1;
+}
+
+/* The first signal ends the check in an orderly way, and a second one ends the program. */
+static void catch_signals(void)
+{
+    struct sigaction action = { .sa_handler = note_signal, .sa_flags = (int)SA_RESETHAND };
+
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    sigaction(SIGHUP, &action, NULL);
+    (void)signal(SIGPIPE, SIG_IGN);
+}
+
+/* A new phase is printed at once. Messages contain changing numbers, so they are printed less often. */
+static void report_progress(struct cutover *k, const char *phase, const char *message)
+{
+    OWNED_MEM char *line = mem_printf("%s%s%s", phase, *message ? ": " : "", message);
+    bool is_same_phase = k->phase && strcmp(k->phase, phase) == 0;
+
+    if (is_same_phase && (strcmp(k->message, line) == 0 || clock_mono_ms() - k->printed_ms < REPEAT_MS))
+        return;
+    mem_free(k->phase);
+    mem_free(k->message);
+    k->phase = mem_strdup(phase);
+    k->message = cli_copy_printable(line);
+    k->printed_ms = clock_mono_ms();
+    fprintf(stderr, "%s\n", k->message);
+}
+
+/* Retries while klammd is unavailable. Returns CLI_TIMEOUT at the deadline or after a signal. */
+static int call_patiently(struct cutover *k, const char *method, const char *path, const json_t *body,
+                          json_t **ret)
+{
+    for (;; (void)poll(NULL, 0, REPLICATOR_POLL_MS)) {
+        struct rest_refusal refusal;
+        err_t e = rest_client_call(k->cli->client, method, path, body, ret, &refusal);
+
+        if (!e)
+            return CLI_OK;
+        if (!lookup_can_retry(e))
+            return cli_fail(cli_exit_of(e), "%s", refusal.why.text);
+        report_progress(k, "waiting for klammd", refusal.why.text);
+        if (is_interrupted || clock_mono_ms() >= k->deadline_ms)
+            return CLI_TIMEOUT;
+    }
+}
+
+static bool is_in_phase(const struct cutover *k, const char *phase)
+{
+    return strcmp(cli_text(k->status, "cutover.phase"), phase) == 0;
+}
+
+/* A stopped partition would otherwise look like a lag that needs more time. */
+static void report_phase(struct cutover *k)
+{
+    const char *code = cli_text(json_array_get(json_object_get(k->status, "problems"), 0), "code");
+    OWNED_BUF message = { 0 };
+
+    buf_put_text(&message, cli_text(k->status, "cutover.message"));
+    if (*code)
+        buf_printf(&message, " The replicator reports %s; see `klamm replicator status %s`.", code,
+                   cli_text(k->description, "replicatorName"));
+    report_progress(k, cli_text(k->status, "cutover.phase"), buf_text(&message));
+}
+
+static int read_progress(struct cutover *k)
+{
+    json_auto_t *status = NULL;
+    int code = call_patiently(k, "GET", k->status_path, NULL, &status);
+
+    json_decref(k->status);
+    k->status = NULL;
+    if (code)
+        return code;
+    k->is_replaced = json_integer_value(json_object_get(status, "cutoverId")) != k->id;
+    if (k->is_replaced)
+        return cli_fail(CLI_REFUSED, "another request has ended or replaced this check");
+    if (strcmp(cli_text(status, "replicatorState"), "DELETING") == 0)
+        return cli_fail(CLI_NOT_FOUND, "the replicator is being deleted");
+    if (!json_is_true(json_object_get(status, "fresh"))) {
+        report_progress(k, "waiting for the replicator", "its node has not reported recently");
+    } else if (json_integer_value(cli_at(status, "cutover.id")) != k->id) {
+        report_progress(k, "waiting for the replicator", "it has not started the check yet");
+    } else {
+        k->status = json_incref(status);
+        report_phase(k);
+    }
+    return CLI_OK;
+}
+
+static int await_verdict(struct cutover *k)
+{
+    for (;; (void)poll(NULL, 0, REPLICATOR_POLL_MS)) {
+        int code = read_progress(k);
+
+        if (code || is_in_phase(k, "READY"))
+            return code;
+        if (is_in_phase(k, "FAILED"))
+            return CLI_REFUSED;
+        if (is_interrupted || clock_mono_ms() >= k->deadline_ms)
+            return CLI_TIMEOUT;
+    }
+}
+
+static void end_check(struct cutover *k)
+{
+    k->deadline_ms = clock_mono_ms() + END_MS;
+    if (call_patiently(k, "DELETE", k->path, NULL, NULL))
+        cli_fail(CLI_OK, "warning: the check was not ended; it does not affect copying, and the next "
+                         "`klamm replicator cutover` replaces it");
+}
+
+/* In the form of GetBootstrapBrokers; NULL if the caller may not read it. */
+static json_t *fetch_bootstrap(struct cli *c, const json_t *target)
+{
+    const char *arn = cli_text(target, "amazonMskCluster.mskClusterArn");
+    OWNED_MEM char *path = rest_path("/v1/clusters/%s/bootstrap-brokers", arn);
+    struct rest_refusal refusal;
+    json_t *answer = NULL;
+
+    if (!*arn)
+        return json_pack("{s:s}", "bootstrapBrokerString",
+                         cli_text(target, "apacheKafkaCluster.bootstrapBrokerString"));
+    return rest_client_call(c->client, "GET", path, NULL, &answer, &refusal) ? NULL : answer;
+}
+
+static void print_ready(const struct cutover *k, const json_t *target, const json_t *bootstrap)
+{
+    const json_t *flow = lookup_flow(k->description), *check = json_object_get(k->status, "cutover");
+    OWNED_MEM char *name = lookup_side_name(target);
+
+    printf("Clients can switch to %s now.\n", name);
+    printf("Verified partitions: %s, consumer groups: %s, records compared: %s.\n\n",
+           cli_text(check, "partitions"), cli_text(check, "groups"), cli_text(check, "recordsCompared"));
+    if (!json_object_get(target, "amazonMskCluster")) {
+        printf("Set bootstrap.servers to %s.\n", name);
+    } else if (bootstrap) {
+        printf("Set bootstrap.servers to the listener that the clients use:\n");
+        cli_print_bootstrap(bootstrap);
+    } else {
+        printf("Set bootstrap.servers to an address from `klamm bootstrap %s`.\n", name);
+    }
+    printf("Consumers must set isolation.level=read_committed.\n");
+    if (strcmp(cli_text(flow, "topicReplication.topicNameConfiguration.type"), "IDENTICAL") != 0)
+        printf("The topics are named %s.TOPIC at the target.\n", cli_text(flow, "sourceKafkaClusterAlias"));
+    if (json_is_false(cli_at(flow, "consumerGroupReplication.synchroniseConsumerGroupOffsets")))
+        printf("Group offsets were not copied, because --sync-offsets is off.\n");
+    if (strcmp(cli_text(flow, "topicReplication.startingPosition.type"), "EARLIEST") != 0)
+        printf("Records older than the replicator were not copied, because it has --start latest.\n");
+}
+
+static void print_obstacles(const json_t *status, const char *replicator)
+{
+    json_auto_t *copy = json_deep_copy(status);
+    const json_t *item;
+    size_t i;
+
+    lookup_make_printable(copy);
+    json_array_foreach (cli_at(copy, "cutover.findings"), i, item)
+        fprintf(stderr, "- %s\n", json_is_string(item) ? json_string_value(item) : "");
+    json_array_foreach (json_object_get(copy, "problems"), i, item) {
+        problem_print(stderr, item);
+        problem_print_remedy(stderr, item, replicator);
+    }
+}
+
+static int report_verdict(const struct cutover *k, int code)
+{
+    const json_t *target = lookup_side(k->description, REPLICATOR_TARGET);
+    json_auto_t *bootstrap = code ? NULL : fetch_bootstrap(k->cli, target);
+    json_auto_t *result = json_pack("{s:s, s:b, s:O*, s:O*}", "replicatorArn",
+                                    cli_text(k->description, "replicatorArn"), "ready", !code, "cutover",
+                                    json_object_get(k->status, "cutover"), "bootstrapBrokers", bootstrap);
+
+    if (k->cli->json)
+        cli_print_json(result);
+    else if (!code)
+        print_ready(k, target, bootstrap);
+    print_obstacles(k->status, cli_text(k->description, "replicatorName"));
+    if (!code)
+        return CLI_OK;
+    if (is_interrupted)
+        return cli_fail(CLI_REFUSED, "interrupted; do not switch the clients");
+    if (code == CLI_TIMEOUT)
+        return cli_fail(code, "timed out; do not switch the clients");
+    return cli_fail(code, "the cutover check failed; do not switch the clients");
+}
+
+static int run_check(struct cutover *k, const json_t *request)
+{
+    json_auto_t *answer = NULL;
+    int code;
+
+    if (k->cli->dry)
+        return cli_call(k->cli, "POST", k->path, request, NULL);
+    catch_signals();
+    code = call_patiently(k, "POST", k->path, request, &answer);
+    if (code)
+        return code == CLI_TIMEOUT ? report_verdict(k, code) : code;
+    k->id = json_integer_value(json_object_get(answer, "id"));
+    code = report_verdict(k, await_verdict(k));
+    (void)fflush(stdout);
+    if (!k->is_replaced && code != CLI_NOT_FOUND)
+        end_check(k);
+    return code;
+}
+
+int cli_replicator_cutover(struct cli *c)
+{
+    struct cutover k = { .cli = c };
+    json_auto_t *request = json_object();
+    int64_t quiet_s = 0;
+    struct why reason;
+    int code = lookup_deadline(c, &k.deadline_ms);
+
+    if (!code && args_number(c->args, "quiet-period", 1, QUIET_S_MAX, &quiet_s, &reason))
+        code = cli_fail(CLI_USAGE, "%s", reason.text);
+    if (!code)
+        code = lookup_description(c, &k.description);
+    if (code)
+        return code;
+    if (quiet_s)
+        json_object_set_new(request, "quietSeconds", json_integer(quiet_s));
+    k.path = lookup_route(k.description, "cutover");
+    k.status_path = lookup_route(k.description, "status");
+    code = run_check(&k, request);
+    json_decref(k.description);
+    json_decref(k.status);
+    mem_free(k.path);
+    mem_free(k.status_path);
+    mem_free(k.phase);
+    mem_free(k.message);
+    return code;
+}

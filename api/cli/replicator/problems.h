@@ -1,0 +1,15 @@
+/* problems - prints the problems of a replicator's status (api/replicator/status.h) for people. */
+#ifndef KLAMM_API_CLI_REPLICATOR_PROBLEMS_H
+#define KLAMM_API_CLI_REPLICATOR_PROBLEMS_H
+
+#include <jansson.h>
+#include <stdio.h>
+
+/* The strings of `problem` must be printable already. */
+
+/* Prints the code, the place and the message, and the loss that resolving it accepts. */
+void problem_print(FILE *to, const json_t *problem);
+/* Prints the command that resolves the problem, or else what to check. */
+void problem_print_remedy(FILE *to, const json_t *problem, const char *replicator);
+
+#endif

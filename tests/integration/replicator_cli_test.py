@@ -1,0 +1,332 @@
+"""`klamm replicator` as an operator uses it, and the commands of docs/guides/replicator.md."""
+import json
+import os
+import pty
+import re
+import signal
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+from guides import Guide
+from harness import PATIENCE, ROOT, Klamm, Parts, long, run, until
+from managed import Managed
+from tls_test import Certificates
+
+PASSWORD = "correct horse"
+ESCAPE = "\x1b[2J\x9b"
+
+
+def expect(k, code, line, *words):
+    """Runs `klamm replicator` without a terminal, and returns all of its output."""
+    done = subprocess.run([k.build / "klamm", "replicator", *line.split(), *words], env=k.env(), cwd=k.dir,
+                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120 * PATIENCE)
+    assert done.returncode == code, done
+    return done.stdout + done.stderr
+
+
+def query(k, *words):
+    return json.loads(k.klamm("replicator", *words, "-o", "json").stdout)
+
+
+def list_roles(k):
+    return [role["RoleName"] for role in k.client("iam").list_roles()["Roles"]]
+
+
+class Background:
+    """A `klamm replicator` command whose standard input is a terminal."""
+
+    def __init__(self, k, line):
+        self.log = k.dir / "command.txt"
+        self.keyboard, terminal = pty.openpty()
+        with open(self.log, "w") as log:
+            self.process = subprocess.Popen([k.build / "klamm", "replicator", *line.split()], env=k.env(),
+                                            stdin=terminal, stdout=log, stderr=log)
+        os.close(terminal)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, *_):
+        self.process.kill()
+        self.process.wait()
+        os.close(self.keyboard)
+        if kind:
+            print(self.log.read_text())
+
+    def wait_for(self, text):
+        until(lambda: text in self.log.read_text(), 30, f"the command prints '{text}'")
+
+    def answer(self, text):
+        self.wait_for("Type yes")
+        os.write(self.keyboard, f"{text}\n".encode())
+
+    def finish(self, code):
+        assert self.process.wait(60 * PATIENCE) == code
+        return self.log.read_text()
+
+
+def check_secrets(k):
+    certificates = Certificates(k.dir)
+    certificates.make("client", "/CN=client")
+    (k.dir / "password.txt").write_bytes(f"\ufeff{PASSWORD}\r\n".encode())
+    (k.dir / "aws").write_text("[old]\naws_access_key_id = AKIAOLD\naws_secret_access_key = old-secret\n")
+    expect(k, 0, "secret user --username alice --password-file password.txt")
+    expect(k, 0, "secret identity --certificate client.crt --private-key client.key")
+    expect(k, 0, "secret key --access-key aws --key-profile old")
+    expect(k, 0, "secret ca --ca client.pem")
+    assert "--replace" in expect(k, 1, "secret user --username bob --password-file password.txt")
+    expect(k, 0, "secret user --replace --username bob --password-file password.txt")
+    expect(k, 0, "secret user --replace --username eve --password-file password.txt --dry-run")
+    expect(k, 5, "secret missing --replace --ca ca.pem")
+    for line in ("", "--username a", "--ca ca.pem --username a", "--ca password.txt", "--certificate client.crt",
+                 "--certificate client.crt --private-key ca.key", "--access-key aws", "--access-key="):
+        expect(k, 2, f"secret wrong {line}")
+    secrets = k.client("secretsmanager")
+    values = {s["Name"]: secrets.get_secret_value(SecretId=s["ARN"])["SecretString"]
+              for s in secrets.list_secrets()["SecretList"]}
+    assert set(values) == {"user", "identity", "key", "ca"} and "PRIVATE KEY" not in values["ca"]
+    assert json.loads(values["user"]) == {"username": "bob", "password": PASSWORD}
+    assert json.loads(values["key"]) == {"accessKeyId": "AKIAOLD", "secretAccessKey": "old-secret"}
+
+
+def check_refusals(k, sides):
+    for code, text, line in (
+            (2, "either --source CLUSTER", ""), (2, "requires --source-id", "--source-brokers a:1"),
+            (2, "requires --source-region", f"{sides} --source-iam key"),
+            (2, "only one of", f"{sides} --target-scram user --target-mtls identity"),
+            (2, "latest or earliest", f"{sides} --start first"), (2, "on or off", f"{sides} --copy-acls no"),
+            (2, "cannot be combined", "--request request.json --start earliest"),
+            (5, "no cluster is named 'a'", "--source a --target b"), (5, "--role", f"{sides} --role missing"),
+            (5, "secret does not exist", f"{sides} --source-scram missing"),
+            (1, "not a valid regular expression", f"{sides} --topics ("),
+            (1, '"username"', f"{sides} --source-scram key"), (0, "nothing was changed", f"{sides} --dry-run")):
+        assert text in expect(k, code, f"create wrong {line}"), line
+    assert not list_roles(k) and not query(k, "list")
+
+
+def options_become_requests_that_the_aws_sdk_reads_back():
+    """Without nodes, no process starts, so nothing connects to the two addresses."""
+    with Parts() as k:
+        k.start_klammd()
+        sides = f"--source-brokers {k.network}.1.1:9096 --source-id AAAAAAAAAAAAAAAAAAAAAQ " \
+                f"--target-brokers {k.network}.1.2:9094 --target-id AAAAAAAAAAAAAAAAAAAAAg"
+        check_secrets(k)
+        check_refusals(k, sides)
+        expect(k, 0, f"create first {sides} --source-scram user --source-mechanism scram-sha-256 --source-ca ca "
+               "--target-mtls identity --topics a{1,2} --topics b --exclude-groups c --copy-acls off --tag team=x "
+               "--start Earliest --topic-names identical --compression zstd --offset-sync enhanced --no-wait")
+        arn = query(k, "list")[0]["replicatorArn"]
+        found = k.client().describe_replicator(ReplicatorArn=arn)
+        flow = found["ReplicationInfoList"][0]
+        assert flow["TopicReplication"] == {
+            "TopicsToReplicate": ["a{1,2}", "b"], "TopicsToExclude": [], "CopyAccessControlListsForTopics": False,
+            "CopyTopicConfigurations": True, "DetectAndCopyNewTopics": True, "StartingPosition": {"Type": "EARLIEST"},
+            "TopicNameConfiguration": {"Type": "IDENTICAL"}}
+        assert flow["ConsumerGroupReplication"]["ConsumerGroupsToExclude"] == ["c"]
+        assert flow["TargetCompressionType"] == "ZSTD" and found["Tags"] == {"team": "x"}
+        text = expect(k, 0, "describe", arn)
+        for line in ("source login +SCRAM SHA256", "target login +mutual TLS", "offset sync +ENHANCED"):
+            assert re.search(f"^{line}", text, re.M), text
+        assert re.search("^lag +unknown$", expect(k, 0, "status first"), re.M)
+        assert "CREATING" in expect(k, 1, "cutover first")
+
+        role, = list_roles(k)
+        assert "replicator first-2" in expect(k, 0, f"create first-2 {sides} --role {role} --dry-run")
+        assert "CREATING" in expect(k, 4, f"create first-2 {sides} --role {role} --timeout 0")
+        expect(k, 5, "describe firs")
+        expect(k, 1, "delete first --current-version K1")
+        assert "kept the role" in expect(k, 0, "delete first")
+        assert "DELETED" in expect(k, 0, "delete first-2") and not list_roles(k)
+        assert "REPLICATOR_CREATED" in expect(k, 0, "events", arn)
+    sources = "".join((ROOT / name).read_text()
+                      for name in ("api/replicator/status.h", "controlplane/fleet/replicators/trouble.h"))
+    page = (ROOT / "docs/guides/replicator-problems.md").read_text()
+    for kind, name in re.findall(r'"(\w+Error)\.(\w+)"', sources):
+        assert f"`{kind}.{name}`" in page or f"| `{name}` |" in page, f"the guide lacks {kind}.{name}"
+
+
+class ScriptedKlammd(Klamm):
+    """Answers each status request with the next of `statuses`, and then repeats the last. A number is an HTTP error."""
+    ARN = "arn:aws:kafka:us-east-1:123456789012:replicator/r/1"
+
+    def __init__(self):
+        super().__init__()
+        (self.dir / "credentials").write_text("[default]\naws_access_key_id = a\naws_secret_access_key = b\n")
+        self.statuses, self.changes = [], []
+        answer = self.answer
+
+        class Handler(BaseHTTPRequestHandler):
+            def respond(self):
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                result = answer(self.command, self.path.rsplit("/", 1)[1], json.loads(body or "{}"))
+                self.send_response(result if isinstance(result, int) else 200)
+                self.end_headers()
+                self.wfile.write(json.dumps({} if isinstance(result, int) else result).encode())
+            do_GET = do_POST = do_DELETE = respond
+
+            def log_message(self, *_):
+                pass
+        self.server = ThreadingHTTPServer(("127.0.0.1", self.port), Handler)
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def __exit__(self, *error):
+        self.server.shutdown()
+        self.server.server_close()
+        super().__exit__(*error)
+
+    def answer(self, method, route, body):
+        if method != "GET":
+            self.changes.append(f"{method} {body}")
+            return {"id": 7, "resolved": [body]}
+        if route == "status":
+            return self.statuses.pop(0) if self.statuses[1:] else self.statuses[0]
+        sides = [{"kafkaClusterAlias": name, "apacheKafkaCluster": {"bootstrapBrokerString": f"{name}:9092"}}
+                 for name in ("west", "east")]
+        return {"replicatorArn": self.ARN, "replicatorName": "r", "kafkaClusters": sides, "replicationInfoList": [
+            {"sourceKafkaClusterAlias": "east", "targetKafkaClusterAlias": "west"}]}
+
+    def play(self, statuses, code, command, options=""):
+        self.statuses, self.changes = list(statuses), []
+        output = expect(self, code, f"{command} {self.ARN} {options}")
+        assert not set(output) & set("\x1b\x9b"), output
+        return output
+
+
+def make_status(phase, checked=7, **members):
+    return {"fresh": True, "cutoverId": 7, **members,
+            "cutover": {"id": checked, "phase": phase, "message": ESCAPE, "findings": [f"a finding{ESCAPE}"]}}
+
+
+@long
+def cutover_succeeds_only_on_a_fresh_verdict_of_its_own_check():
+    with ScriptedKlammd() as k:
+        doubtful = [make_status("READY", checked=6), make_status("READY", fresh=False), 503, 502]
+        for status in doubtful:
+            assert "can switch" not in k.play([status], 4, "cutover", "--timeout 0")
+            assert k.changes == ["POST {}", "DELETE {}"]
+        output = k.play([*doubtful, make_status("VERIFYING"), make_status("READY")], 0, "cutover", "--quiet-period 3")
+        assert "VERIFYING" in output and "bootstrap.servers to west:9092" in output and "east.TOPIC" in output
+        assert k.changes == ["POST {'quietSeconds': 3}", "DELETE {}"]
+        assert "- a finding" in k.play([make_status("FAILED")], 1, "cutover") and k.changes[1:] == ["DELETE {}"]
+        assert "replaced" in k.play([make_status("READY", checked=8, cutoverId=8)], 1, "cutover")
+        assert k.changes == ["POST {}"]
+
+        k.statuses, k.changes = [make_status("WAITING_FOR_LAG")], []
+        with Background(k, f"cutover {k.ARN}") as command:
+            command.wait_for("WAITING_FOR_LAG")
+            command.process.send_signal(signal.SIGINT)
+            assert "do not switch" in command.finish(1) and k.changes[1:] == ["DELETE {}"]
+
+
+@long
+def text_from_clusters_is_safe_and_only_shown_problems_are_resolved():
+    def make_problem(topic, token):
+        return {"code": "ReplicationError.RecordTooLarge", "message": ESCAPE, "topic": topic, "partition": 0,
+                "token": token}
+    with ScriptedKlammd() as k:
+        status = {"fresh": True, "problemCount": 5, "source": {"clusterId": ESCAPE}, "topics": [{"name": ESCAPE}],
+                  "problems": [make_problem("a'; b", "1"), make_problem("t", "2"), {"code": "New.Code"}]}
+        output = k.play([status], 0, "status")
+        assert "--topic 'a'\\''; b' --partition 0" in output and "2 more problems" in output, output
+        assert "No problems" not in k.play([{"fresh": False}], 0, "status")
+        assert "--yes" in k.play([status], 2, "resolve", "--topic t") and not k.changes
+        k.play([status], 1, "resolve", "--topic t --partition 1 --yes")
+        k.play([{**status, "fresh": False}], 1, "resolve", "--topic t --yes")
+        k.play([status], 0, "resolve", "--topic t --yes")
+        assert k.changes == ["POST {'topic': 't', 'token': '2'}"]
+
+
+def produce(k, cluster, topic, *values):
+    for value in values:
+        k.klamm("topic", "produce", cluster, topic, "--partition", "0", "--value", value)
+
+
+def wait_for_values(k, cluster, topic, *expected):
+    def read():
+        done = k.klamm("topic", "read", cluster, topic, "--from", "earliest", "-o", "json", ok=False)
+        return [record["value"] for record in json.loads(done.stdout)["records"]] if not done.returncode else []
+    until(lambda: len(read()) >= len(expected), 30, f"{expected} in {topic} of {cluster}", 0.2)
+    assert read() == list(expected), read()
+
+
+def check_resolution(k):
+    """A record that is too large for the target stops its partition until the operator gives it up."""
+    k.klamm("topic", "update", "standby", "payments", "--config", "max.message.bytes=1000")
+    produce(k, "orders", "payments", os.urandom(2000).hex(), "after")
+    line = until(lambda: re.search("klamm replicator (resolve .*)", expect(k, 0, "status outbound")), 30,
+                 "the status offers a resolution", 0.2)[1]
+    assert "RecordTooLarge" in expect(k, 4, "cutover outbound --quiet-period 1 --timeout 5")
+    assert "loss would be accepted" in expect(k, 0, f"{line} --dry-run")
+    for answer, code in (("no", 1), ("yes", 0)):
+        with Background(k, line) as command:
+            command.answer(answer)
+            assert "never reaches the target" in command.finish(code)
+    wait_for_values(k, "standby", "payments", "one", "two", "three", "after")
+
+
+def check_update(k):
+    before = query(k, "describe", "outbound")
+    expect(k, 0, "update outbound --exclude-groups test-.*")
+    after = query(k, "describe", "outbound")
+    before["replicationInfoList"][0]["consumerGroupReplication"]["consumerGroupsToExclude"] = ["test-.*"]
+    assert after["replicationInfoList"] == before["replicationInfoList"]
+    assert "already has" in expect(k, 0, "update outbound --exclude-groups test-.*")
+    expect(k, 0, "update outbound --exclude-groups=")
+    expect(k, 2, "update outbound")
+    flow = k.aws("describe-replicator", "--replicator-arn", after["replicatorArn"])["ReplicationInfoList"][0]
+    assert flow["TopicReplication"]["TopicsToExclude"] == ["scratch-.*"]
+    assert flow["ConsumerGroupReplication"]["ConsumerGroupsToExclude"] == []
+
+
+def check_cutover_survives_klammd(k):
+    with Background(k, "cutover outbound --quiet-period 5") as command:
+        command.wait_for("WAITING_FOR_PRODUCERS")
+        k.kill("klammd")
+        command.wait_for("waiting for klammd")
+        k.start_klammd()
+        assert "Clients can switch to standby now" in command.finish(0)
+    assert "cutoverId" not in query(k, "status", "outbound")
+
+
+def check_completion(k):
+    script = '. <(klamm completion bash); COMP_WORDS=(klamm replicator status out); COMP_CWORD=3; _klamm; ' \
+             'echo "${COMPREPLY[@]}"'
+    environment = {**k.env(), "PATH": f"{k.build.resolve()}:{os.environ['PATH']}"}
+    assert subprocess.check_output(["bash", "-c", script], env=environment, text=True) == "outbound\n"
+
+
+@long
+def the_guide_for_a_second_site_works():
+    with Managed() as k, Guide("docs/guides/replicator.md", k) as guide:
+        k.create("standby")
+        k.klamm("topic", "create", "orders", "payments", "--partitions", "1")
+        produce(k, "orders", "payments", "one", "two")
+        guide.follow("Keep a second site")
+        wait_for_values(k, "standby", "payments", "one", "two")
+        for heading in ("Watch a replicator", "Fail over"):
+            guide.follow(heading)
+        produce(k, "standby", "payments", "three")
+        guide.follow("Fail back")
+        wait_for_values(k, "orders", "payments", "one", "two", "three")
+        guide.follow("Choose what is copied")
+        for check in (check_update, check_cutover_survives_klammd, check_completion):
+            check(k)
+        expect(k, 0, "delete return")
+        check_resolution(k)
+        expect(k, 0, "delete outbound")
+
+        for cluster in ("orders", "standby"):
+            k.klamm("topic", "create", cluster, "clicks", "--partitions", "1")
+            produce(k, cluster, "clicks", f"at {cluster}")
+        guide.follow("Run two active sites")
+        flow = query(k, "describe", "east-west")["replicationInfoList"][0]
+        wait_for_values(k, "standby", f"{flow['sourceKafkaClusterAlias']}.clicks", "at orders")
+        wait_for_values(k, "orders", f"{flow['targetKafkaClusterAlias']}.clicks", "at standby")
+        guide.follow("Delete a replicator")
+        assert len(list_roles(k)) == 1
+
+
+if __name__ == "__main__":
+    run([options_become_requests_that_the_aws_sdk_reads_back, cutover_succeeds_only_on_a_fresh_verdict_of_its_own_check,
+         text_from_clusters_is_safe_and_only_shown_problems_are_resolved, the_guide_for_a_second_site_works])

@@ -1,0 +1,245 @@
+"""Follows docs/guides/replicator-move.md with running clients: from Apache Kafka to a managed cluster, and back."""
+import json
+import os
+import random
+import re
+import subprocess
+import tempfile
+import threading
+from contextlib import ExitStack
+from pathlib import Path
+
+import nodes
+from confluent_kafka import Consumer
+from confluent_kafka.admin import ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
+from guides import Guide
+from harness import PATIENCE, SEED, long, run, until
+from managed import Managed
+from site_records import Record, Writer
+from sites import Site
+from tls_test import Certificates
+
+TOPIC, PARTITIONS, PASSWORD = "payments", 4, "correct horse"
+COMMON = {"isolation.level": "read_committed", "enable.auto.commit": "false"}
+
+
+class Address:
+    """The part of a site that a Writer needs."""
+
+    def __init__(self, bootstrap):
+        self.bootstrap = bootstrap
+
+    def client_config(self, **config):
+        return {"bootstrap.servers": self.bootstrap, "log_level": 0, **config}
+
+
+class Worker:
+    """Runs `work` in a thread until `stop`, which raises whatever it has raised."""
+
+    def start(self, *arguments):
+        self.stopping, self.failure = threading.Event(), None
+
+        def run_work():
+            try:
+                self.work(*arguments)
+            except Exception as error:
+                self.failure = error
+        self.thread = threading.Thread(target=run_work, daemon=True)
+        self.thread.start()
+
+    def stop(self):
+        self.stopping.set()
+        self.thread.join(60 * PATIENCE)
+        assert not self.thread.is_alive(), "a client did not stop"
+        if self.failure:
+            raise self.failure
+
+
+class Producer(Worker):
+    """Aborts about a third of its transactions."""
+
+    def __init__(self, name):
+        self.name, self.random = name, random.Random(f"{SEED}{name}")
+        self.committed, self.aborted, self.count = [], 0, 0
+
+    def work(self, bootstrap):
+        with Writer(Address(bootstrap), transactional=True, config={"linger.ms": 5}) as writer:
+            while not self.stopping.wait(0.02):
+                numbers = range(self.count, self.count + self.random.randint(1, 40))
+                self.count = numbers.stop
+                records = [(self.random.randrange(PARTITIONS), f"{self.name}-{n}") for n in numbers]
+                writer.write(TOPIC, [Record(value=value.encode(), partition=p) for p, value in records])
+                if self.random.random() < 0.3:
+                    writer.abort()
+                    self.aborted += len(records)
+                else:
+                    writer.commit()
+                    self.committed += records
+
+
+class LibrdkafkaGroup(Worker):
+    def __init__(self, name, protocol, pause_ms):
+        self.name, self.protocol, self.pause_ms, self.records = name, protocol, pause_ms, []
+
+    def make_config(self, bootstrap):
+        # Without a committed offset, a group that has moved would start over, and the test would see repetitions.
+        return {**COMMON, "bootstrap.servers": bootstrap, "group.id": self.name, "group.protocol": self.protocol,
+                "auto.offset.reset": "earliest"}
+
+    def work(self, bootstrap):
+        consumer = Consumer({**self.make_config(bootstrap), "log_level": 0})
+        consumer.subscribe([TOPIC])
+        while not self.stopping.wait(self.pause_ms / 1000):
+            messages = consumer.consume(7 if self.pause_ms else 500, 0.1)
+            assert not any(m.error() for m in messages), [m.error() for m in messages]
+            self.records += [(m.partition(), m.value().decode()) for m in messages]
+            if messages:
+                consumer.commit(asynchronous=False)
+        consumer.close()
+
+
+class JavaGroup(LibrdkafkaGroup):
+    def work(self, bootstrap):
+        config = {**self.make_config(bootstrap), "max.poll.records": 7 if self.pause_ms else 500}
+        argv = [nodes.APACHE, Path(__file__).with_name("GroupReader.java"), TOPIC, str(self.pause_ms),
+                *(f"{name}={value}" for name, value in config.items())]
+        with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              env={**os.environ, "KLAMM_JAVA_OPTS": nodes.JAVA_OPTS}) as process:
+            def ask_to_stop(stopping=self.stopping):
+                stopping.wait()
+                if process.poll() is None:
+                    print(file=process.stdin, flush=True)
+            threading.Thread(target=ask_to_stop, daemon=True).start()
+            other_output = ""
+            for line in process.stdout:
+                if match := re.fullmatch(r"record (\d+) (\S+)\n", line):
+                    self.records.append((int(match[1]), match[2]))
+                else:
+                    other_output += line
+        assert process.returncode == 0, other_output[-3000:]
+
+
+class Clients:
+    """Two groups keep up with the producers. Two fall behind, so they move in the middle of the log."""
+
+    def __init__(self):
+        self.producers = [Producer("a"), Producer("b")]
+        self.groups = [JavaGroup("java-fast", "consumer", 0), JavaGroup("java-slow", "classic", 300),
+                       LibrdkafkaGroup("librdkafka-fast", "classic", 0),
+                       LibrdkafkaGroup("librdkafka-slow", "consumer", 300)]
+        self.running = []
+
+    def start(self, bootstrap):
+        self.running = self.producers + self.groups
+        for client in self.running:
+            client.start(bootstrap)
+
+    def stop(self, clients=None):
+        with ExitStack() as stack:
+            for client in reversed(list(clients or self.running)):
+                self.running.remove(client)
+                stack.callback(client.stop)
+
+    def list_committed(self):
+        return [record for producer in self.producers for record in producer.committed]
+
+    def wait_for(self, condition, what):
+        def evaluate():
+            assert all(client.thread.is_alive() for client in self.running), "a client has failed"
+            return condition()
+        until(evaluate, 60, what, 0.1)
+
+    def wait_for_progress(self):
+        wanted = len(self.list_committed()) + 2000
+        before = [len(group.records) for group in self.groups]
+        self.wait_for(lambda: len(self.list_committed()) >= wanted and
+                      all(len(group.records) >= n + 50 for group, n in zip(self.groups, before, strict=True)),
+                      "every client makes progress")
+
+    def stop_for_cutover(self):
+        self.stop()
+        total = len(self.list_committed())
+        assert all(len(group.records) < total for group in self.groups if group.pause_ms), "no group lags"
+
+    def drain(self, bootstrap):
+        self.stop()
+        total = len(self.list_committed())
+        self.running = list(self.groups)
+        for group in self.groups:
+            group.pause_ms = 0
+            group.start(bootstrap)
+        self.wait_for(lambda: all(len(group.records) >= total for group in self.groups), "every group reads everything")
+        self.stop()
+
+    def check_records(self):
+        """Each group has read each committed record once, in the order of its producer and partition."""
+        def order(records):
+            return sorted(records, key=lambda record: (record[0], record[1].split("-")[0]))
+        expected = order(self.list_committed())
+        for group in self.groups:
+            missed, extra = set(expected) - set(group.records), set(group.records) - set(expected)
+            assert order(group.records) == expected, \
+                f"{group.name}: {len(missed)} missed, {len(extra)} aborted or unknown, " \
+                f"{len(group.records) - len(set(group.records))} repeated"
+
+
+def make_old_cluster(certificates):
+    """Apache Kafka with a SCRAM listener for the replicator. The clients use its plaintext listener."""
+    site = Site("old", engine="apache", listeners={"SECURE": (9096, "SASL_SSL")}, properties={
+        "listener.name.secure.sasl.enabled.mechanisms": "SCRAM-SHA-512",
+        "listener.name.secure.scram-sha-512.sasl.jaas.config":
+            "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users": "User:ANONYMOUS;User:replicator", "ssl.keystore.type": "PEM"})
+    site.extra["ssl.keystore.location"] = certificates.make("broker", "/CN=broker", f"IP:{site.brokers[0].address}")
+    return site
+
+
+def add_user(site):
+    admin = site.make_admin()
+    user = UserScramCredentialUpsertion("replicator", ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4096),
+                                        PASSWORD.encode())
+    admin.alter_user_scram_credentials([user])["replicator"].result(10 * PATIENCE)
+
+
+@long
+def running_groups_move_in_and_back_without_missing_or_repeating_a_record():
+    with ExitStack() as stack:
+        certificates = Certificates(Path(stack.enter_context(tempfile.TemporaryDirectory())))
+        old = stack.enter_context(make_old_cluster(certificates))
+        add_user(old)
+        old.create_topic(TOPIC, PARTITIONS)
+        new = stack.enter_context(Managed())
+        (new.dir / "password.txt").write_text(f"{PASSWORD}\n")
+        (new.dir / "old-ca.pem").write_text(Path(certificates.authority).read_text())
+        guide = stack.enter_context(Guide("docs/guides/replicator-move.md", new, {
+            "old-1.example.com:9096,old-2.example.com:9096": old.bootstrap("SECURE"),
+            "MkU3OEVBNTcwNTJENDM2Qg": old.id}))
+        clients = Clients()
+        stack.callback(clients.stop)
+
+        clients.start(old.bootstrap())
+        clients.wait_for_progress()
+        for heading in ("Prepare the old cluster", "Store the credentials", "Start copying", "Keep a way back"):
+            guide.follow(heading)
+        clients.wait_for_progress()
+        early = new.klamm("replicator", "cutover", "move-in", "--timeout", "5", "-o", "json", ok=False)
+        assert early.returncode == 4 and not json.loads(early.stdout)["ready"], early
+
+        clients.stop_for_cutover()
+        clients.start(re.search(r"^plaintext +(\S+)$", guide.follow("Switch the clients"), re.M)[1])
+        clients.wait_for_progress()
+
+        clients.stop_for_cutover()
+        assert f"bootstrap.servers to {old.bootstrap('SECURE')}" in guide.follow("Go back")
+        clients.start(old.bootstrap())
+        clients.wait_for_progress()
+        clients.drain(old.bootstrap())
+        clients.check_records()
+        guide.follow("Finish")
+        aborted = sum(producer.aborted for producer in clients.producers)
+        return f"{len(clients.list_committed())} committed and {aborted} aborted records, 4 groups"
+
+
+if __name__ == "__main__":
+    run([running_groups_move_in_and_back_without_missing_or_repeating_a_record])
