@@ -28,7 +28,7 @@ static void put_record(struct world *w, struct kf_batch_builder *builder, int64_
 
     for (size_t i = 0; i * sizeof(value[0]) < n; i++)
         value[i] = rng_next(&w->sim.rng);
-    kf_batch_put(builder, offset, key, slice_make(sim_chance(&w->sim, 50) ? NULL : value, n), &header,
+    kf_batch_put(builder, offset, key, slice_make(n % 20 == 1 ? NULL : value, n % 20 == 1 ? 0 : n), &header,
                  sim_chance(&w->sim, 100));
 }
 
