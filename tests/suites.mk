@@ -34,7 +34,7 @@ suite.unit         = scripts/unit.sh $(needs.unit)
 needs.unit         = $(filter $(addprefix $B/,$(or $(UNIT_TESTS),%)),$(TESTS))
 suite.rest         = tests/integration/rest/run.sh
 suite.sim          = nice tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 \
-                        compaction=1-300 append=1-800 tier=1-2000 cut=1-1000 fleet=1-12
+                        compaction=1-300 append=1-800 tier=1-2000 cut=1-1000 fleet=1-12 replicator=1-40
 needs.sim          = sims
 suite.lint         = nice tests/lint/all.sh
 suite.bench-method = python3 -B tests/bench/method_test.py
@@ -79,11 +79,11 @@ suite.packages        = tests/packages/run.sh
 suite.sim-mutants     = tests/sim/mutants.sh $B
 needs.sim-mutants     = all sims
 suite.sim-more        = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
-                            compaction=301-1000 append=801-4000 tier=2001-10000 cut=1001-5000 fleet=13-60
+                            compaction=301-1000 append=801-4000 tier=2001-10000 cut=1001-5000 fleet=13-60 replicator=41-400
 needs.sim-more        = sims
 suite.sim-long        = tests/sim/run.sh $B raft=10001-27000 cluster=10001-15400 group=1001-1530 txn=1001-4800 \
                             share=1001-1600 compaction=1001-3200 append=10001-18000 tier=10001-40000 \
-                            cut=5001-20000 fleet=1001-1080
+                            cut=5001-20000 fleet=1001-1080 replicator=1001-1800
 needs.sim-long        = sims
 suite.terraform       = tests/terraform/run.sh
 suite.terraform-aws   = tests/interop/terraform/run.sh
@@ -117,7 +117,7 @@ suite.systemd           = tests/systemd/run.sh
 suite.sim-soak          = tests/sim/run.sh $B $(call day_seeds,raft,400000) $(call day_seeds,cluster,120000) \
                               $(call day_seeds,group,12000) $(call day_seeds,txn,80000) $(call day_seeds,share,12000) \
                               $(call day_seeds,compaction,80000) $(call day_seeds,append,150000) \
-                              $(call day_seeds,fleet,5000)
+                              $(call day_seeds,fleet,5000) $(call day_seeds,replicator,10000)
 needs.sim-soak          = sims
 suite.faults-soak       = tests/faults/run.sh --faults 300 --kinds process,network,disk --seed $(DAY)
 suite.faults-mixed-soak = tests/faults/run.sh --faults 100 --seed $(DAY) $(MIXED)

@@ -76,6 +76,7 @@ static void resolve_hold(struct copier *c, struct partition *p)
         return;
     }
     p->working.open.source_to = h->resume_offset;
+    p->working.leader_epoch = -1; /* the skipped offsets can have a later one */
     move_position(c, p);
 }
 
