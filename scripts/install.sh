@@ -19,7 +19,7 @@ for directory in bin share/man/man1 share/man/man5 share/man/man8 share/bash-com
     install -d "$to/$directory"
 done
 install -d "$units"
-for program in klamm klammd klamm-agent klamm-broker; do
+for program in klamm klammd klamm-agent klamm-broker klamm-replicator; do
     install -m 755 "$build/$program" "$to/bin/$program"
 done
 for page in docs/man/*; do

@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.." || exit 1
 sysroot=$PWD/build/arm/sysroot
 build=build/arm/debug
 compiler="aarch64-linux-gnu-gcc --sysroot=$sysroot"
-programs="klamm klammd klamm-agent klamm-broker"
+programs="klamm klammd klamm-agent klamm-broker klamm-replicator"
 passed=0
 failed=0
 

@@ -133,7 +133,7 @@ class Unprivileged(Dev):
     def command(self):
         self.build = self.dir / "bin"
         self.build.mkdir()
-        for program in ("klamm", "klammd", "klamm-agent", "klamm-broker"):
+        for program in ("klamm", "klammd", "klamm-agent", "klamm-broker", "klamm-replicator"):
             shutil.copy(BUILD / program, self.build)
         os.chown(self.dir, NOBODY, NOBODY)
         return ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "env", f"LD_PRELOAD={PROBE}",

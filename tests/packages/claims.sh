@@ -42,7 +42,7 @@ older_ones_install() {
     on 'apt-get update -qq; apt-get install -y --no-install-recommends ./older/*.deb'
     installed 0.0.1
     is "755 root:root /etc/klamm" "700 klammd:klammd /var/lib/klammd" "700 root:root /var/lib/klamm-agent"
-    on 'klamm --help; klamm-broker --version; test -s /usr/share/bash-completion/completions/klamm'
+    on 'klamm --help; klamm-broker --version; klamm-replicator --version; test -s /usr/share/bash-completion/completions/klamm'
 }
 
 a_control_plane_and_a_node_are_a_command_each() {
@@ -65,7 +65,7 @@ an_upgrade_keeps_data_and_settings() {
 
 removal_keeps_data_and_settings() {
     on 'apt-get remove -y klammd klamm-agent klamm-broker klamm
-        if command -v klammd klamm-agent klamm-broker klamm; then exit 1; fi
+        if command -v klammd klamm-agent klamm-broker klamm-replicator klamm; then exit 1; fi
         cmp /root/before /etc/klamm/klammd.yaml; grep -x KLAMM_LOG=json /etc/default/klammd
         test -s /var/lib/klammd/klammd.db; test -s /var/lib/klamm-agent/node.json'
 }

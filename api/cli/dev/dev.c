@@ -106,6 +106,7 @@ static struct dev_child *new_child(struct dev *d, const char *name)
 static int find_programs(const struct dev *d)
 {
     static const char *const names[] = { "klammd", "klamm-agent", "klamm-broker" };
+    OWNED_MEM char *replicator = mem_printf("%s/klamm-replicator", d->programs);
 
     for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
         OWNED_MEM char *path = mem_printf("%s/%s", d->programs, names[i]);
@@ -113,6 +114,8 @@ static int find_programs(const struct dev *d)
         if (access(path, X_OK))
             return cli_fail(CLI_USAGE, "%s is missing: build it with make", path);
     }
+    if (access(replicator, X_OK))
+        cli_fail(0, "%s is missing, so replicators cannot run", replicator);
     return CLI_OK;
 }
 

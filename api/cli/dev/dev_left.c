@@ -79,13 +79,14 @@ static bool has_agent(const struct dev *d, const char *broker)
 
 static void find_left(const struct dev *d, const char *kind, struct left *ret)
 {
+    const char *program = strcmp(kind, "/replicator/") == 0 ? "/klamm-replicator " : "/klamm-broker ";
     DIR *all = opendir("/proc");
     OWNED_BUF command = { 0 };
     pid_t pid;
 
     ret->n = 0;
     while (all && ret->n < LEFT_MAX && next_process(all, &pid, &command)) {
-        const char *broker = below_agents(d, buf_text(&command), "/klamm-broker ");
+        const char *broker = below_agents(d, buf_text(&command), program);
         unsigned long long started = broker && strstr(broker, kind) ? dev_start_time(pid) : 0;
 
         if (started && !has_agent(d, broker))
@@ -125,6 +126,7 @@ static void end_left(const struct dev *d, const char *kind, const char *name)
 
 void dev_left_end(const struct dev *d)
 {
+    end_left(d, "/replicator/", "replicator(s)");
     end_left(d, "/broker-", "broker(s)"); /* they hand over to a controller that still runs */
     end_left(d, "/controller-", "controller(s)");
 }

@@ -612,7 +612,7 @@ def usage_of(program, *words):
 
 def test_what_is_installed_works():
     bin_ = installed() + "/bin/"
-    assert sorted(os.listdir(bin_)) == ["klamm", "klamm-agent", "klamm-broker", "klammd"]
+    assert sorted(os.listdir(bin_)) == ["klamm", "klamm-agent", "klamm-broker", "klamm-replicator", "klammd"]
     listed = subprocess.run([bin_ + "klamm", "cluster", "list", "-o", "json"], env=env(), check=True, capture_output=True)
     assert json.loads(listed.stdout) == result("cluster", "list")
     Klammd(bin_ + "klammd").stop()
@@ -630,7 +630,8 @@ def test_what_is_installed_works():
 
 
 def test_the_manual_has_every_option_and_every_key():
-    for name, subcommands in (("klammd", ["init", "backup", "restore", "etcd"]), ("klamm-agent", ["join", "rebalance"]), ("klamm-broker", [])):
+    for name, subcommands in (("klammd", ["init", "backup", "restore", "etcd"]), ("klamm-agent", ["join", "rebalance"]), ("klamm-broker", []),
+                              ("klamm-replicator", [])):
         usage = usage_of(name) + "".join(usage_of(name, word) for word in subcommands)
         page = text_of("man8/%s.8" % name)
         options = set(re.findall(r"--[a-z][a-z-]+", usage)) | {"--help"}
