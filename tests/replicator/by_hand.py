@@ -93,13 +93,14 @@ class Replicator:
         (self.dir / "spec.part").write_text(json.dumps(self.spec))
         (self.dir / "spec.part").replace(self.dir / "spec.json")
 
+    def make_command(self):
+        return [self.program, "--config", self.dir / "spec.json", "--data-dir", self.dir / "data"]
+
     def start(self):
         assert not self.process
         (self.dir / "data/status.json").unlink(missing_ok=True)
         with open(self.dir / "log.txt", "ab") as log:
-            self.process = subprocess.Popen(
-                [self.program, "--config", self.dir / "spec.json", "--data-dir", self.dir / "data"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(self.make_command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def check_alive(self):
         assert self.process.poll() is None, f"the replicator exited with status {self.process.returncode}"

@@ -5,8 +5,10 @@
         writer.write("orders", make_records(10, first=100)); writer.abort()
     wait_for_copy(source, "orders", target, "east.orders")
 """
+import threading
 import time
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
@@ -91,6 +93,45 @@ class Writer:
 def write(site, topic, records, codec="none", config=None):
     with Writer(site, codec=codec, config=config) as writer:
         return writer.write(topic, records)
+
+
+class Stream:
+    """Writes a few records to every partition every 20 ms, from another thread."""
+
+    def __init__(self, site, topic, partitions, first=0):
+        self.site, self.topic, self.partitions, self.first = site, topic, partitions, first
+        self.written, self.stopping, self.pool = [], threading.Event(), ThreadPoolExecutor(1)
+
+    def __enter__(self):
+        self.writing = self.pool.submit(self.write_until_stopped)
+        return self
+
+    def __exit__(self, *_):
+        self.finish()
+
+    def write_until_stopped(self):
+        with Writer(self.site) as writer:
+            while not self.stopping.wait(0.02):
+                records = make_records(3 * self.partitions, self.first + len(self.written), self.partitions)
+                self.written += writer.write(self.topic, records)
+
+    def finish(self):
+        """Returns all records."""
+        self.stopping.set()
+        self.writing.result()
+        self.pool.shutdown()
+        return self.written
+
+    def wait_for_progress(self, replicator, partition=0):
+        """Waits until a record that has not been written yet is committed at the target."""
+        topic = replicator.name_at_target(self.topic)
+        first_new = self.first + len(self.written) + 3 * self.partitions
+
+        def has_new_record():
+            replicator.check_alive()
+            found = replicator.target.find_leader(topic, partition) and read(replicator.target, topic, [partition])
+            return found and int(found[-1].key.removeprefix(b"key-")) >= first_new
+        until(has_new_record, 30, f"a new record in {topic}-{partition}", 0.1)
 
 
 def read(site, topic, partitions=None, isolation="read_committed"):

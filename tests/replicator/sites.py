@@ -49,57 +49,9 @@ class SiteNode(nodes.Node):
         return {**os.environ, "KLAMM_JAVA_OPTS": self.cluster.java_options}
 
 
-class Site(nodes.Cluster):
-    """Several klamm brokers have one separate controller, so that any number of them can stop. Other brokers are
-    also controllers.
-
-    `listeners` adds to PLAINTEXT, as in {"SECURE": (9096, "SASL_SSL")}. In `properties`, "{address}" stands for the
-    address of each node."""
-    node_class = SiteNode
-    java_options = nodes.JAVA_OPTS
-
-    def __init__(self, name="site", brokers=1, engine="klamm", properties=None, listeners=None):
-        assert engine in ENGINES, engine
-        self.name, self.engine, self.listeners = name, engine, listeners or {}
-        self.replicas = min(brokers, 3)
-        in_sync = 2 if brokers >= 3 else 1
-        defaults = {
-            "default.replication.factor": self.replicas, "min.insync.replicas": in_sync, "num.partitions": 1,
-            "offsets.topic.replication.factor": self.replicas, "offsets.topic.num.partitions": 3,
-            "transaction.state.log.replication.factor": self.replicas, "transaction.state.log.min.isr": in_sync,
-            "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
-            "broker.session.timeout.ms": 9000, "replica.lag.time.max.ms": 10000}
-        controllers = ["klamm"] if engine == "klamm" and brokers > 1 else []
-        super().__init__(self, tempfile.mkdtemp(prefix=f"klamm-{name}-"), controllers, [engine] * brokers,
-                         {**defaults, **(properties or {})})
-        subnet = random_subnet()
-        self.address = {node.host: f"{subnet}.{node.id}" for node in self.nodes()}
-
-    def command(self, _host, argv):
-        return argv
-
-    def voters(self):
-        return ",".join(f"{n.id}@{n.address}:{nodes.CONTROLLER_PORT}" for n in self.controllers or self.brokers)
-
-    def bootstrap(self, listener=None):
-        port = self.listeners[listener][0] if listener else nodes.BROKER_PORT
-        return ",".join(f"{broker.address}:{port}" for broker in self.brokers)
-
-    def __enter__(self):
-        try:
-            self.start()
-            self.wait_until_ready()
-        except BaseException:
-            self.__exit__(AssertionError)
-            raise
-        return self
-
-    def __exit__(self, kind, *_):
-        if kind and kind is not SystemExit:
-            print(f"--- site {self.name}\n{self.log_ends(8)}")
-        self.stop()
-        if not os.environ.get("KLAMM_KEEP"):
-            shutil.rmtree(self.dir)
+class KafkaRequests:
+    """Administers a cluster. It needs `name`, `replicas`, `bootstrap()`, and `brokers` with `id`, `address`, `host`
+    and `running()`."""
 
     def running_brokers(self):
         return [broker for broker in self.brokers if broker.running()]
@@ -197,6 +149,66 @@ class Site(nodes.Cluster):
             offsets = [self.query_offset(topic, p) for p in range(self.count_partitions(topic))]
             return None not in offsets and offsets
         return until(query_all, 30, f"the end offsets of {topic} at {self.name}")
+
+    def wait_until_stable(self, topics):
+        """Waits until the topics have no open transaction, so that a reader sees everything that was committed."""
+        def is_stable():
+            return all(self.query_offset(topic, p, committed=True) == end
+                       for topic in topics for p, end in enumerate(self.read_end_offsets(topic)))
+        until(is_stable, 60, f"no transaction is open at {self.name}", 0.05)
+
+
+class Site(nodes.Cluster, KafkaRequests):
+    """Several klamm brokers have one separate controller, so that any number of them can stop. Other brokers are
+    also controllers.
+
+    `listeners` adds to PLAINTEXT, as in {"SECURE": (9096, "SASL_SSL")}. In `properties`, "{address}" stands for the
+    address of each node."""
+    node_class = SiteNode
+    java_options = nodes.JAVA_OPTS
+
+    def __init__(self, name="site", brokers=1, engine="klamm", properties=None, listeners=None):
+        assert engine in ENGINES, engine
+        self.name, self.engine, self.listeners = name, engine, listeners or {}
+        self.replicas = min(brokers, 3)
+        in_sync = 2 if brokers >= 3 else 1
+        defaults = {
+            "default.replication.factor": self.replicas, "min.insync.replicas": in_sync, "num.partitions": 1,
+            "offsets.topic.replication.factor": self.replicas, "offsets.topic.num.partitions": 3,
+            "transaction.state.log.replication.factor": self.replicas, "transaction.state.log.min.isr": in_sync,
+            "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
+            "broker.session.timeout.ms": 9000, "replica.lag.time.max.ms": 10000}
+        controllers = ["klamm"] if engine == "klamm" and brokers > 1 else []
+        super().__init__(self, tempfile.mkdtemp(prefix=f"klamm-{name}-"), controllers, [engine] * brokers,
+                         {**defaults, **(properties or {})})
+        subnet = random_subnet()
+        self.address = {node.host: f"{subnet}.{node.id}" for node in self.nodes()}
+
+    def command(self, _host, argv):
+        return argv
+
+    def voters(self):
+        return ",".join(f"{n.id}@{n.address}:{nodes.CONTROLLER_PORT}" for n in self.controllers or self.brokers)
+
+    def bootstrap(self, listener=None):
+        port = self.listeners[listener][0] if listener else nodes.BROKER_PORT
+        return ",".join(f"{broker.address}:{port}" for broker in self.brokers)
+
+    def __enter__(self):
+        try:
+            self.start()
+            self.wait_until_ready()
+        except BaseException:
+            self.__exit__(AssertionError)
+            raise
+        return self
+
+    def __exit__(self, kind, *_):
+        if kind and kind is not SystemExit:
+            print(f"--- site {self.name}\n{self.log_ends(8)}")
+        self.stop()
+        if not os.environ.get("KLAMM_KEEP"):
+            shutil.rmtree(self.dir)
 
 
 def check_results(results):
