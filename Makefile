@@ -142,6 +142,9 @@ $B/tests/hosts/switch: $(patsubst %.c,$B/%.o,$(wildcard tests/hosts/*.c)) $B/lib
 $B/tests/bench/load: $(patsubst %.c,$B/%.o,$(wildcard tests/bench/load*.c))
 	$(link) -lrdkafka
 
+$(addprefix $B/tests/replicator/tools/,compare traffic): %: %.o $B/tests/replicator/tools/clients.o
+	$(link) -lrdkafka
+
 # The load of benchmark C4: klammd's own store and authority, and thousands of agents.
 $B/tests/bench/fleet_load: $B/tests/bench/fleet_load.o $B/tests/bench/fleet_load_store.o $B/libcontrolplane.a $(BASE)
 	$(link)
@@ -296,4 +299,4 @@ clean:
 -include $(OBJ:.o=.d) $(SIM_SHARED:.o=.d) $(SIM_SHARED.fleet_sim:.o=.d) $(SIM_SHARED.append_sim:.o=.d) \
          $(SIMS:%=%.d) $(FUZZ:%=%.d) $B/tests/fuzz/replay.d \
          $(patsubst %.c,$B/%.d,$(wildcard tests/interop/*/*.c tests/bench/*.c tests/faults/*.c tests/hosts/*.c \
-             tests/objects/*.c tests/etcd/*.c))
+             tests/objects/*.c tests/etcd/*.c tests/replicator/tools/*.c))

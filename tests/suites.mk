@@ -16,16 +16,18 @@ INTEROP      := $(addprefix interop-,codec log metadata clients config tools rep
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
                 threads-all faults-threads power-cuts-threads arm object-stores faults-tiered faults-express \
-                etcd-all faults-etcd replicator-all
-SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy
+                etcd-all faults-etcd replicator-all replicator-kills
+SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy \
+                replicator-soak
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
 # These run with nothing beside them: a starved JVM misses its own timeouts, and speed is measured on an idle machine.
 # packages and systemd relink the programs with the package version, which would break a suite that starts them.
 EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
-                  faults-etcd packages systemd replicator-all
+                  faults-etcd packages systemd replicator-all replicator-kills replicator-soak
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
+replicator_kills = tests/replicator/run.sh campaign.py $(1) && tests/replicator/run.sh campaign.py --engine apache3 $(1)
 HOSTS_TOOLS := $B/tests/hosts/switch $B/tests/bench/load
 
 # make test
@@ -44,6 +46,7 @@ suite.upgrade        = tests/upgrade/run.sh
 suite.etcd           = tests/etcd/run.sh
 needs.etcd           = $B/tests/etcd/journal_contract
 suite.replicator     = tests/replicator/run.sh
+needs.replicator     = $B/tests/replicator/tools/compare
 suite.lint-go        = nice tests/terraform/checks.sh --changed
 suite.lint-new       = tests/lint/new_files_test.py && nice tests/lint/new_files.py
 suite.lint-console   = tests/console/types.sh
@@ -99,6 +102,9 @@ needs.etcd-all        = $(needs.etcd)
 suite.faults-etcd     = tests/hosts/run.sh replicated_test.py
 needs.faults-etcd     = $(HOSTS_TOOLS)
 suite.replicator-all  = tests/replicator/run.sh --full
+needs.replicator-all  = $(needs.replicator)
+suite.replicator-kills = $(call replicator_kills,--records 1000000 --kills 20)
+needs.replicator-kills = $(needs.replicator) $B/tests/replicator/tools/traffic
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
 suite.faults-tiered   = tests/faults/run.sh tiered --faults 60 --seed 7
 suite.faults-express  = tests/faults/run.sh tiered --express --faults 60 --seed 7
@@ -126,4 +132,6 @@ suite.rolls             = KLAMM_FULL=1 tests/interop/security/run.sh
 suite.console-soak      = KLAMM_FULL=1 tests/console/run.sh
 suite.hosts-upgrade     = tests/hosts/run.sh upgrade
 needs.hosts-upgrade     = $(HOSTS_TOOLS)
+suite.replicator-soak   = $(call replicator_kills,--seed $(DAY)) && tests/replicator/run.sh two_way.py
+needs.replicator-soak   = $(needs.replicator-kills)
 suite.copy              = KLAMM_COPY_RECORDS=10000000 KLAMM_COPY_KILLS=120 tests/integration/run.sh copy_job_test.py
