@@ -135,11 +135,13 @@ static bool adopt_process(struct replicator *r)
 
 static err_t spawn_program(struct replicator *r, char *const *join, int *ret_fd, struct why *reterr)
 {
-    OWNED_MEM char *spec = mem_printf("%s/" FOLDER_SPEC, r->dir);
-    OWNED_MEM char *data = mem_printf("%s/" FOLDER_DATA, r->dir);
-    OWNED_MEM char *routes = mem_printf("%s/" FOLDER_ROUTES, r->dir);
-    const char *args[] = { r->o->program, "--config", spec, "--data-dir", data, "--routes", routes, NULL };
     const struct isolation *isolation = &r->o->shared->isolation;
+    /* A confined process starts in its directory, and may not search the parents. */
+    const char *base = isolation->node.drops_privileges ? "." : r->dir;
+    OWNED_MEM char *spec = mem_printf("%s/" FOLDER_SPEC, base);
+    OWNED_MEM char *data = mem_printf("%s/" FOLDER_DATA, base);
+    OWNED_MEM char *routes = mem_printf("%s/" FOLDER_ROUTES, base);
+    const char *args[] = { r->o->program, "--config", spec, "--data-dir", data, "--routes", routes, NULL };
     struct spawn_request request = { .dir = r->dir, .argv = (char *const *)(uintptr_t)args, .join = join };
     struct confinement c = { 0 };
     err_t e = ERR_OK;

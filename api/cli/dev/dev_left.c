@@ -2,6 +2,7 @@
  * there: an agent was killed, or did not get to stop what it ran. */
 #include <arpa/inet.h>
 #include <dirent.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -77,16 +78,29 @@ static bool has_agent(const struct dev *d, const char *broker)
     return found;
 }
 
+/* An isolated replicator has only relative paths in its command line. */
+static const char *find_replicator_path(const struct dev *d, pid_t pid, struct buf *command)
+{
+    OWNED_MEM char *link = mem_printf("/proc/%d/cwd", (int)pid);
+    char directory[PATH_MAX] = "";
+
+    if (strstr(buf_text(command), "/klamm-replicator --config ./") &&
+        readlink(link, directory, sizeof(directory) - 1) > 0)
+        buf_printf(command, " %s/", directory);
+    return below_agents(d, buf_text(command), "/klamm-replicator ");
+}
+
 static void find_left(const struct dev *d, const char *kind, struct left *ret)
 {
-    const char *program = strcmp(kind, "/replicator/") == 0 ? "/klamm-replicator " : "/klamm-broker ";
     DIR *all = opendir("/proc");
     OWNED_BUF command = { 0 };
     pid_t pid;
 
     ret->n = 0;
     while (all && ret->n < LEFT_MAX && next_process(all, &pid, &command)) {
-        const char *broker = below_agents(d, buf_text(&command), program);
+        const char *broker = strcmp(kind, "/replicator/") == 0
+                                 ? find_replicator_path(d, pid, &command)
+                                 : below_agents(d, buf_text(&command), "/klamm-broker ");
         unsigned long long started = broker && strstr(broker, kind) ? dev_start_time(pid) : 0;
 
         if (started && !has_agent(d, broker))
