@@ -155,6 +155,7 @@ $B/tests/bench/rebalance_bench: $B/tests/bench/rebalance_bench.o $B/libagent.a $
 # Fuzz targets with a main that replays the corpus; `make fuzz` looks for more with libFuzzer.
 FUZZ := $(patsubst %.c,$B/%,$(wildcard tests/fuzz/*_fuzz.c))
 $B/tests/fuzz/firewall_fuzz $B/tests/fuzz/metrics_page_fuzz $B/tests/fuzz/log_filter_fuzz: $B/libagent.a
+$B/tests/fuzz/replicator_state_fuzz: $B/libreplicator.a
 $(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/libtest.a $B/libbroker.a $B/libcontrolplane.a $(BASE)
 	$(link) -lcmocka
 

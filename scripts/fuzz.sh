@@ -33,6 +33,8 @@ run() {
         folders="common api broker"
         [ "$name" != metric_math ] || more=$(find controlplane/metrics -name '*.c' ! -name '*_test.c' \
             ! -name db.c ! -name file.c ! -name history.c)
+        [ "$name" != replicator_state ] || more="replicator/copy/rebuild.c replicator/state/records.c
+            replicator/state/runs.c"
         if [ "$name" = replica ]; then # the parsers are instrumented; what they call comes from the usual build
             make -s MODE=debug build/debug/libcontrolplane.a || exit 1
             more="controlplane/config/edit.c controlplane/store/changes.c controlplane/store/tables.c

@@ -129,10 +129,10 @@ static void finish_reading(struct copier *c)
         transaction_abandon(c);
         t->phase = PHASE_FENCED;
         c->edition++;
-    } else if (!c->state.has_owner && c->spec->expects_state) {
-        break_state(c, "was deleted, so the positions are lost");
     } else if (t->phase == PHASE_CHECK) {
         t->phase = PHASE_INIT;
+    } else if (!c->state.has_owner && c->spec->expects_state) {
+        break_state(c, "was deleted, so the positions are lost");
     } else {
         c->clusters[SOURCE].is_outdated |= !c->state.is_loaded;
         c->state.is_loaded = true;
