@@ -67,7 +67,8 @@ static void handle_down(void *ctx, err_t e, const char *reason)
         link->failure = why(&link->reason, e == ERR_AGAIN ? ERR_UNREACHABLE : e, "%s", reason);
     l->transport.failed_logins[link->side] += e == ERR_UNAUTHENTICATED;
     link->was_up = false;
-    link->backoff_ms = link->backoff_ms * 2 < BACKOFF_MS_MAX ? link->backoff_ms * 2 + BACKOFF_MS : BACKOFF_MS_MAX;
+    link->backoff_ms =
+        link->backoff_ms * 2 < BACKOFF_MS_MAX ? link->backoff_ms * 2 + BACKOFF_MS : BACKOFF_MS_MAX;
     link->retry_at_ms = loop_now_ms(l->loop) + link->backoff_ms;
     link->channel = kf_channel_free(link->channel);
     loop_defer(l->loop, l->changed);

@@ -65,8 +65,8 @@ static err_t load_settings(const char *path, struct settings **ret, struct why *
     document = json_loadb(text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     /* The parser's message could quote a secret. */
     if (!document)
-        return why(reterr, ERR_INVALID, "%s is not valid JSON in UTF-8 (line %d, column %d)", path, error.line,
-                   error.column);
+        return why(reterr, ERR_INVALID, "%s is not valid JSON in UTF-8 (line %d, column %d)", path,
+                   error.line, error.column);
     e = settings_new(document, ret, reterr);
     json_decref(document);
     return e;
@@ -291,7 +291,8 @@ int main(int argc, char **argv)
         return 1;
     }
     e = loop_run(r.loop);
-    log_event(LOG_INFO, "replicator_stopped", "committed=%s", copier_has_stopped(r.copier) ? "true" : "false");
+    log_event(LOG_INFO, "replicator_stopped", "committed=%s",
+              copier_has_stopped(r.copier) ? "true" : "false");
     /* The other threads can be blocked in a request, and have nothing to save. */
     _exit(e ? 1 : 0);
 }

@@ -47,4 +47,5 @@ static void a_filter_matches_whole_names_and_exclusions_win(void **state)
 }
 
 TEST_MAIN(TEST(an_alias_is_recognized_whatever_the_cluster_is_called),
-          TEST(only_known_internal_topics_are_left_out), TEST(a_filter_matches_whole_names_and_exclusions_win))
+          TEST(only_known_internal_topics_are_left_out),
+          TEST(a_filter_matches_whole_names_and_exclusions_win))

@@ -166,7 +166,8 @@ void cluster_step(struct copier *c, int side)
     struct why reason;
     err_t e;
 
-    if (cluster->is_refreshing || (cluster->refreshed_ms && !copier_is_due(c, cluster->refreshed_ms + gap_ms)))
+    if (cluster->is_refreshing ||
+        (cluster->refreshed_ms && !copier_is_due(c, cluster->refreshed_ms + gap_ms)))
         return;
     to = cluster_endpoint(c, side);
     e = request_connect(c, side, LANE_CONTROL, to, &reason);

@@ -142,8 +142,9 @@ static void receive_fetch(struct request *r, const void *msg, const char *failur
     r->broker->is_fetching = false;
     for (int32_t i = 0; response && i < response->responses_n; i++) {
         const struct kf_fetch_response_fetchable_topic_response *topic = &response->responses[i];
-        const struct topic *t = topic->topic.n ? map_get_str(&c->by_name[SOURCE], topic->topic)
-                                               : map_get(&c->by_source_id, &topic->topic_id, sizeof(struct uuid));
+        const struct topic *t = topic->topic.n
+                                    ? map_get_str(&c->by_name[SOURCE], topic->topic)
+                                    : map_get(&c->by_source_id, &topic->topic_id, sizeof(struct uuid));
 
         for (int32_t j = 0; j < topic->partitions_n; j++) {
             struct partition *p = topic_find_partition(t, topic->partitions[j].partition_index);

@@ -1,16 +1,14 @@
 /* Changes of a position that no record causes: its start, and the resolutions of its problems. */
 #include "replicator/copy/copier_internal.h"
 
+/* A token depends only on stored state, so it stays valid across restarts. */
 static char *make_token(const struct partition *p, enum replicator_problem problem, int64_t offset)
 {
-    struct uuid_text source = uuid_print(&p->topic->ids[SOURCE]), target = uuid_print(&p->topic->ids[TARGET]);
-
-    return mem_printf("%s:%s:%d:%d:%lld:%.6s%.6s", strchr(replicator_problem_code(problem), '.') + 1,
-                      p->topic->names[SOURCE], p->index, p->working.lineage, (long long)offset, source.text,
-                      target.text);
+    return mem_printf("%s:%s:%d:%d:%lld", strchr(replicator_problem_code(problem), '.') + 1,
+                      p->topic->names[SOURCE], p->index, p->working.lineage, (long long)offset);
 }
 
-/* One token covers the whole topic, and it does not depend on metadata that a restart would lose. */
+/* One token covers the whole topic. */
 static char *make_deletion_token(const struct topic *t)
 {
     for (int32_t i = 0; i < t->partitions_n && t->is_deleted; i++) {

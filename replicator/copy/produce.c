@@ -273,7 +273,8 @@ static void check_progress(struct copier *c)
         if (!p->is_added || !p->troubles[TARGET].since_ms || c->now_ms - p->waiting_since_ms < PATIENCE_MS)
             continue;
         if (p->topic == &c->state.topic) {
-            OWNED_MEM char *reason = mem_printf("cannot write the state topic: %s", p->troubles[TARGET].reason);
+            OWNED_MEM char *reason =
+                mem_printf("cannot write the state topic: %s", p->troubles[TARGET].reason);
 
             transaction_fail(c, reason);
         } else {

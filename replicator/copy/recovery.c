@@ -249,7 +249,8 @@ void recovery_step(struct copier *c)
     if (t->phase == PHASE_CLAIM || t->is_calling || !copier_is_due(c, t->call_at_ms))
         return;
     if (!topic->is_listed[TARGET] || !topic->message_bytes_max || !leader) {
-        transaction_retry(c, topic->is_denied ? KF_ERR_TOPIC_AUTHORIZATION_FAILED : KF_ERR_LEADER_NOT_AVAILABLE,
+        transaction_retry(c,
+                          topic->is_denied ? KF_ERR_TOPIC_AUTHORIZATION_FAILED : KF_ERR_LEADER_NOT_AVAILABLE,
                           topic->is_denied ? NULL : "the state topic does not exist or has no leader");
         return;
     }

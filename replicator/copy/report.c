@@ -63,10 +63,12 @@ static json_t *report_cluster(const struct copier *c, int side, json_t *problems
                                "Authentication with the %s cluster failed: %s", side_names[side],
                                cluster->trouble.reason);
     else if (trouble_has_lasted(c, &cluster->trouble, UNREACHABLE_MS))
-        replicator_problem_add(problems, side == SOURCE ? PROBLEM_SOURCE_UNREACHABLE : PROBLEM_TARGET_UNREACHABLE,
-                               "The %s cluster is unreachable: %s", side_names[side], cluster->trouble.reason);
+        replicator_problem_add(
+            problems, side == SOURCE ? PROBLEM_SOURCE_UNREACHABLE : PROBLEM_TARGET_UNREACHABLE,
+            "The %s cluster is unreachable: %s", side_names[side], cluster->trouble.reason);
     else if (cluster->wrong_id)
-        replicator_problem_add(problems, side == SOURCE ? PROBLEM_SOURCE_CLUSTER_ID : PROBLEM_TARGET_CLUSTER_ID,
+        replicator_problem_add(problems,
+                               side == SOURCE ? PROBLEM_SOURCE_CLUSTER_ID : PROBLEM_TARGET_CLUSTER_ID,
                                "The %s cluster has the id '%s', but '%s' is expected.", side_names[side],
                                cluster->wrong_id, expected ? expected : "any other");
     return json_pack("{s:b, s:o?, s:I, s:I}", "reachable", is_reachable(c, cluster), "clusterId",
@@ -82,16 +84,18 @@ static void report_transactions(const struct copier *c, json_t *problems)
 
     if (c->clusters[SOURCE].is_verified && c->clusters[TARGET].is_verified && !clusters_are_verified(c))
         replicator_problem_add(problems, PROBLEM_INVALID_CONFIGURATION,
-                               "The source and the target have the same cluster id, %s.", c->clusters[SOURCE].id);
+                               "The source and the target have the same cluster id, %s.",
+                               c->clusters[SOURCE].id);
     else if (c->state.fault)
         replicator_problem_add(problems, PROBLEM_STATE_UNUSABLE,
                                "Copying has stopped, because the state topic %s %s. Create a new replicator.",
                                topic, c->state.fault);
     else if (t->is_denied)
-        replicator_problem_add(problems, PROBLEM_TARGET_AUTHORIZATION,
-                               "The target answers %s. It must allow Write and Describe on the transactional id "
-                               "%s, and Read, Write and Describe on the topic %s.",
-                               t->trouble.reason, t->id, topic);
+        replicator_problem_add(
+            problems, PROBLEM_TARGET_AUTHORIZATION,
+            "The target answers %s. It must allow Write and Describe on the transactional id "
+            "%s, and Read, Write and Describe on the topic %s.",
+            t->trouble.reason, t->id, topic);
     else if (trouble_has_lasted(c, &t->trouble, PATIENCE_MS) && !c->clusters[TARGET].trouble.since_ms)
         replicator_problem_add(problems, PROBLEM_TRANSACTIONS_FAILING,
                                "No transaction can be committed at the target: %s.", t->trouble.reason);
@@ -113,11 +117,11 @@ static json_t *report_topics(const struct copier *c, json_t *problems, json_t *t
             positions_describe(c, t->partitions[j], problems);
         total_lag = lag < 0 || total_lag < 0 ? -1 : total_lag + lag;
         max_latency = latency > max_latency ? latency : max_latency;
-        json_array_append_new(topics, json_pack("{s:s, s:s, s:i, s:o, s:o, s:I, s:I}", "name", t->names[SOURCE],
-                                                "targetName", t->names[TARGET], "partitions", t->selected_n,
-                                                "messageLag", encode_figure(lag), "latencyMs",
-                                                encode_figure(latency), "records", (json_int_t)t->records,
-                                                "bytes", (json_int_t)t->bytes));
+        json_array_append_new(topics,
+                              json_pack("{s:s, s:s, s:i, s:o, s:o, s:I, s:I}", "name", t->names[SOURCE],
+                                        "targetName", t->names[TARGET], "partitions", t->selected_n,
+                                        "messageLag", encode_figure(lag), "latencyMs", encode_figure(latency),
+                                        "records", (json_int_t)t->records, "bytes", (json_int_t)t->bytes));
     }
     if (!is_reachable(c, &c->clusters[SOURCE]) || c->transaction.phase == PHASE_FENCED)
         total_lag = -1;

@@ -280,7 +280,8 @@ static bool have_all_started(const struct copier *c, bool allows_problems)
         const struct partition *p = c->selected[i];
 
         if (!p->has_working &&
-            !(allows_problems && (p->hold.message || trouble_has_lasted(c, &p->troubles[SOURCE], PATIENCE_MS))))
+            !(allows_problems &&
+              (p->hold.message || trouble_has_lasted(c, &p->troubles[SOURCE], PATIENCE_MS))))
             return false;
     }
     return c->is_selection_current;

@@ -11,7 +11,8 @@ static void chunks_return_every_run_that_they_accepted(void **state)
     rng_seed(&rng, 1);
     for (int round = 0; round < 500; round++) {
         uint64_t range = (uint64_t)1 << rng_below(&rng, 50);
-        struct chunk chunk = chunk_begin((int64_t)rng_below(&rng, range), (int64_t)rng_below(&rng, range)), read;
+        struct chunk chunk = chunk_begin((int64_t)rng_below(&rng, range), (int64_t)rng_below(&rng, range)),
+                     read;
         struct run runs[CHUNK_BYTES_MAX], run;
         struct chunk_reader reader;
         OWNED_BUF bytes = { 0 };
@@ -41,7 +42,9 @@ static void chunks_return_every_run_that_they_accepted(void **state)
 static void version_1_has_a_fixed_encoding(void **state)
 {
     static const uint8_t key_bytes[] = { 1, 'c', 2, 'a', 'b', 6, 2, 0xd8, 0x04 };
-    static const uint8_t value_bytes[] = { [0] = 1, [16] = 2, [32] = 2, 20, 14, 6, 18, 20, 34, 40, 3, 2, 1, 5 };
+    static const uint8_t value_bytes[] = {
+        [0] = 1, [16] = 2, [32] = 2, 20, 14, 6, 18, 20, 34, 40, 3, 2, 1, 5
+    };
     struct position position = { { { 1 } }, { { 2 } }, 1, 10, 7, 3, 9, chunk_begin(10, 20) };
     struct state_key key = { STATE_CHUNK, STR_LIT("ab"), 3, 1, 300 };
     OWNED_BUF out = { 0 };

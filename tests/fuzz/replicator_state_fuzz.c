@@ -15,7 +15,8 @@ static void check_position(struct slice input)
         return;
     position_encode(&position, &out);
     MUST(position_decode(buf_slice(&out), &again) == ERR_OK);
-    INVARIANT(again.open.source_end == position.open.source_end && again.open.source_end <= again.open.source_to);
+    INVARIANT(again.open.source_end == position.open.source_end &&
+              again.open.source_end <= again.open.source_to);
 }
 
 static void check_rebuilt(const struct rebuilt *rebuilt, size_t limit)

@@ -55,8 +55,8 @@ static int64_t compare_logs(struct world *w, int topic, int partition)
             continue;
         if (has_copy && b->timestamp == a->offset) {
             SIM_CHECK(&w->sim,
-                      slice_eq(a->key, b->key) && slice_eq(a->value, b->value) && !a->value.p == !b->value.p &&
-                          b->headers_n == a->headers_n + w->has_identical_names,
+                      slice_eq(a->key, b->key) && slice_eq(a->value, b->value) &&
+                          !a->value.p == !b->value.p && b->headers_n == a->headers_n + w->has_identical_names,
                       "the copy of %d-%d at %lld differs", topic, partition, (long long)a->offset);
             has_copy = read_committed(&target);
         } else if (a->offset < source.log->start) {

@@ -16,7 +16,8 @@
 
 enum { TRANSACTION_TIMEOUT_MS = 60000 };
 
-#define NEW_ARRAY(a, array, n) ((array) = arena_array((a), (size_t)(n) + 1, sizeof(*(array))), array##_n = (n))
+#define NEW_ARRAY(a, array, n)                                                                               \
+    ((array) = arena_array((a), (size_t)(n) + 1, sizeof(*(array))), array##_n = (n))
 
 void model_init(struct model *m, struct sim *sim, const char *id)
 {
@@ -76,7 +77,8 @@ void model_write_marker(struct model *m, struct model_log *log, int producer, in
     struct kf_batch_builder builder;
     OWNED_BUF bytes = { 0 };
 
-    for (size_t i = log->n; p->open_offset >= 0 && i-- && log->batches[i].batch.base_offset >= p->open_offset;) {
+    for (size_t i = log->n;
+         p->open_offset >= 0 && i-- && log->batches[i].batch.base_offset >= p->open_offset;) {
         struct model_batch *b = &log->batches[i];
 
         if (b->outcome == MODEL_OPEN && b->batch.producer_id == producer) {
@@ -151,7 +153,8 @@ static const void *serve_metadata(struct model *m, struct arena *a)
     r->cluster_id = str_of(m->id);
     NEW_ARRAY(a, r->brokers, MODEL_BROKERS);
     for (int i = 0; i < MODEL_BROKERS; i++)
-        r->brokers[i] = (struct kf_metadata_response_metadata_response_broker){ i, STR_LIT("model"), i + 1, { 0 } };
+        r->brokers[i] =
+            (struct kf_metadata_response_metadata_response_broker){ i, STR_LIT("model"), i + 1, { 0 } };
     NEW_ARRAY(a, r->topics, MODEL_TOPICS - !m->names[MODEL_TOPICS - 1]);
     for (int i = 0; i < r->topics_n; i++) {
         r->topics[i].name = str_of(m->names[i]);
@@ -191,7 +194,8 @@ static void read_log(struct model *m, const struct model_log *log, int64_t offse
     ret->records = slice_make(arena_text(a, str_make(buf_text(&bytes), bytes.n)), bytes.n);
 }
 
-static const void *serve_fetch(struct model *m, int32_t broker, const struct kf_fetch_request *q, struct arena *a)
+static const void *serve_fetch(struct model *m, int32_t broker, const struct kf_fetch_request *q,
+                               struct arena *a)
 {
     struct kf_fetch_response *r = MESSAGE_NEW(a, kf_fetch_response);
 
@@ -230,7 +234,8 @@ static const void *serve_offsets(struct model *m, int32_t broker, const struct k
         NEW_ARRAY(a, r->topics[i].partitions, q->topics[i].partitions_n);
         for (int j = 0; j < q->topics[i].partitions_n; j++) {
             const struct kf_list_offsets_request_list_offsets_partition *asked = &q->topics[i].partitions[j];
-            const struct model_log *log = &m->logs[find_topic(m, q->topics[i].name, NULL)][asked->partition_index];
+            const struct model_log *log =
+                &m->logs[find_topic(m, q->topics[i].name, NULL)][asked->partition_index];
 
             r->topics[i].partitions[j].partition_index = asked->partition_index;
             r->topics[i].partitions[j].error_code = check_leader(log, broker, asked->current_leader_epoch);
@@ -281,7 +286,8 @@ static int16_t check_records(const struct model *m, const struct kf_batch *batch
     return batch->bytes.n > m->message_bytes_max ? KF_ERR_MESSAGE_TOO_LARGE : KF_ERR_NONE;
 }
 
-static int16_t write_batch(struct model *m, int bit, int64_t generation, struct slice bytes, int64_t *ret_offset)
+static int16_t write_batch(struct model *m, int bit, int64_t generation, struct slice bytes,
+                           int64_t *ret_offset)
 {
     struct model_log *log = &m->logs[bit / MODEL_PARTITIONS][bit % MODEL_PARTITIONS];
     const struct model_transaction *t;
@@ -289,7 +295,8 @@ static int16_t write_batch(struct model *m, int bit, int64_t generation, struct 
     struct kf_batch batch;
     int16_t error;
 
-    SIM_CHECK(m->sim, !kf_batch_parse(bytes, &batch) && batch.bytes.n == bytes.n, "a request is not one batch");
+    SIM_CHECK(m->sim, !kf_batch_parse(bytes, &batch) && batch.bytes.n == bytes.n,
+              "a request is not one batch");
     p = &log->producers[batch.producer_id];
     t = &m->transactions[batch.producer_id];
     error = batch.producer_epoch < p->epoch ? KF_ERR_INVALID_PRODUCER_EPOCH : check_records(m, &batch);
@@ -325,8 +332,10 @@ static const void *serve_produce(struct model *m, int32_t broker, int64_t genera
         r->responses[i].name = q->topic_data[i].name;
         NEW_ARRAY(a, r->responses[i].partition_responses, q->topic_data[i].partition_data_n);
         for (int j = 0; j < q->topic_data[i].partition_data_n; j++) {
-            const struct kf_produce_request_partition_produce_data *data = &q->topic_data[i].partition_data[j];
-            struct kf_produce_response_partition_produce_response *answer = &r->responses[i].partition_responses[j];
+            const struct kf_produce_request_partition_produce_data *data =
+                &q->topic_data[i].partition_data[j];
+            struct kf_produce_response_partition_produce_response *answer =
+                &r->responses[i].partition_responses[j];
 
             answer->index = data->index;
             answer->error_code = check_leader(&m->logs[topic][data->index], broker, -1);
@@ -369,8 +378,8 @@ static const void *serve_init(struct model *m, int32_t broker, const struct kf_i
     return r;
 }
 
-static const void *serve_add(struct model *m, int32_t broker, const struct kf_add_partitions_to_txn_request *q,
-                             struct arena *a)
+static const void *serve_add(struct model *m, int32_t broker,
+                             const struct kf_add_partitions_to_txn_request *q, struct arena *a)
 {
     struct kf_add_partitions_to_txn_response *r = MESSAGE_NEW(a, kf_add_partitions_to_txn_response);
     struct model_transaction *t = &m->transactions[q->v3_and_below_producer_id];
@@ -393,13 +402,15 @@ static const void *serve_add(struct model *m, int32_t broker, const struct kf_ad
             result->results_by_partition[j].partition_index = topic->partitions[j];
             result->results_by_partition[j].partition_error_code = error;
             if (!error)
-                t->partitions |= 1U << (find_topic(m, topic->name, NULL) * MODEL_PARTITIONS + topic->partitions[j]);
+                t->partitions |=
+                    1U << (find_topic(m, topic->name, NULL) * MODEL_PARTITIONS + topic->partitions[j]);
         }
     }
     return r;
 }
 
-static const void *serve_end(struct model *m, int32_t broker, const struct kf_end_txn_request *q, struct arena *a)
+static const void *serve_end(struct model *m, int32_t broker, const struct kf_end_txn_request *q,
+                             struct arena *a)
 {
     struct kf_end_txn_response *r = MESSAGE_NEW(a, kf_end_txn_response);
     struct model_transaction *t = &m->transactions[q->producer_id];
@@ -422,8 +433,8 @@ static const void *serve_coordinator(const struct model *m, struct arena *a)
     return r;
 }
 
-const void *model_serve(struct model *m, int32_t broker, int64_t generation, int16_t api_key, const void *request,
-                        struct arena *a)
+const void *model_serve(struct model *m, int32_t broker, int64_t generation, int16_t api_key,
+                        const void *request, struct arena *a)
 {
     switch (api_key) {
     case KF_API_METADATA:

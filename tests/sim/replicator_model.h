@@ -62,7 +62,7 @@ void model_write_marker(struct model *m, struct model_log *log, int producer, in
 /* Writes some pending markers, and aborts the transactions that have timed out. */
 void model_tick(struct model *m);
 /* Returns the response, in `a`. A record without a key is rejected, as by a compacted topic. */
-const void *model_serve(struct model *m, int32_t broker, int64_t generation, int16_t api_key, const void *request,
-                        struct arena *a);
+const void *model_serve(struct model *m, int32_t broker, int64_t generation, int16_t api_key,
+                        const void *request, struct arena *a);
 
 #endif

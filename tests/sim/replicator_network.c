@@ -63,7 +63,8 @@ static void deliver_response(void *ctx, const struct sim_event *ev)
 
         if (!is_broken)
             MUST(kf_decode(schema, c->call.version_max, &in, &a, msg) == ERR_OK);
-        c->call.done(c->call.ctx, is_broken ? ERR_CLOSED : ERR_OK, is_broken ? NULL : msg, c->call.version_max);
+        c->call.done(c->call.ctx, is_broken ? ERR_CLOSED : ERR_OK, is_broken ? NULL : msg,
+                     c->call.version_max);
     }
     buf_done(&c->response);
 }
@@ -123,9 +124,11 @@ static err_t send_call(struct transport *t, const struct link_address *to, const
                            w->sim.now_us + sim_between(&w->sim, 50, is_poll ? 300000 : w->delay_us_max));
     /* A lost call is executed at once, much later or never. */
     if (!c->is_lost || sim_chance(&w->sim, 700))
-        sim_at(&w->sim, at_us + (c->is_lost && sim_chance(&w->sim, 600) ? sim_between(&w->sim, 1, 1000000) : 0),
+        sim_at(&w->sim,
+               at_us + (c->is_lost && sim_chance(&w->sim, 600) ? sim_between(&w->sim, 1, 1000000) : 0),
                (struct sim_event){ .run = deliver_request, .ctx = c });
-    sim_at(&w->sim, schedule_after(&connection->response_us, at_us + sim_between(&w->sim, 50, w->delay_us_max)),
+    sim_at(&w->sim,
+           schedule_after(&connection->response_us, at_us + sim_between(&w->sim, 50, w->delay_us_max)),
            (struct sim_event){ .run = deliver_response, .ctx = c });
     return ERR_OK;
 }

@@ -21,7 +21,8 @@ static struct model_log *pick_log(struct world *w, int side, int topics)
 static void put_record(struct world *w, struct kf_batch_builder *builder, int64_t offset, const char *topic)
 {
     OWNED_MEM char *origin = mem_printf("target:%s", topic);
-    struct kf_record_header header = { STR_LIT(REPLICATOR_ORIGIN_HEADER), slice_make(origin, strlen(origin)) };
+    struct kf_record_header header = { STR_LIT(REPLICATOR_ORIGIN_HEADER),
+                                       slice_make(origin, strlen(origin)) };
     uint64_t value[MESSAGE_BYTES_MAX / 4];
     size_t n = sim_chance(&w->sim, 1) ? sizeof(value) : (size_t)sim_between(&w->sim, 0, 100);
     struct slice key = sim_chance(&w->sim, 1) ? slice_make(NULL, 0) : slice_make(&offset, sizeof(offset));
@@ -89,7 +90,8 @@ static void inject_fault(struct world *w)
         log->leader = -1;
         sim_after(&w->sim, lasting_us, (struct sim_event){ .run = end_outage, .ctx = w, .object = log });
     } else if (kind == 7) {
-        w->unreachable_until_us[side][sim_between(&w->sim, 0, MODEL_BROKERS - 1)] = w->sim.now_us + lasting_us;
+        w->unreachable_until_us[side][sim_between(&w->sim, 0, MODEL_BROKERS - 1)] =
+            w->sim.now_us + lasting_us;
     } else if (side == REPLICATOR_SOURCE && log->n) {
         log->start = sim_between(&w->sim, log->start, log->end);
     }
@@ -148,8 +150,9 @@ static void wait_for_copies(struct world *w, const struct model_log *offline)
         bool is_complete = offline || is_at_rest(w);
 
         for (int i = 0; i < WORLD_TOPICS * MODEL_PARTITIONS && is_complete; i++)
-            is_complete = offline == &w->clusters[REPLICATOR_TARGET].logs[i / MODEL_PARTITIONS][i % MODEL_PARTITIONS] ||
-                          check_partition(w, i / MODEL_PARTITIONS, i % MODEL_PARTITIONS);
+            is_complete =
+                offline == &w->clusters[REPLICATOR_TARGET].logs[i / MODEL_PARTITIONS][i % MODEL_PARTITIONS] ||
+                check_partition(w, i / MODEL_PARTITIONS, i % MODEL_PARTITIONS);
         if (is_complete)
             return;
         SIM_CHECK(&w->sim, sim_ms(&w->sim) < until_ms, "copying does not finish%s",
@@ -165,7 +168,8 @@ static void close_source_transactions(struct world *w)
 
     for (int i = 0; i < WORLD_TOPICS * MODEL_PARTITIONS; i++)
         for (int producer = 0; producer < SOURCE_PRODUCERS; producer++)
-            model_write_marker(source, &source->logs[i / MODEL_PARTITIONS][i % MODEL_PARTITIONS], producer, 0, true);
+            model_write_marker(source, &source->logs[i / MODEL_PARTITIONS][i % MODEL_PARTITIONS], producer, 0,
+                               true);
 }
 
 static void create_world(struct world *w)
@@ -187,8 +191,9 @@ static void create_world(struct world *w)
     target->error_per_mille = (int)sim_between(&w->sim, 0, 60);
     w->limits = json_object();
     for (int i = 0; i < MODEL_TOPICS; i++)
-        json_object_set_new(w->limits, target->names[i],
-                            json_pack("{s:i}", "maxMessageBytes", i < WORLD_TOPICS ? limit : MESSAGE_BYTES_MAX));
+        json_object_set_new(
+            w->limits, target->names[i],
+            json_pack("{s:i}", "maxMessageBytes", i < WORLD_TOPICS ? limit : MESSAGE_BYTES_MAX));
     w->spec = json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:s, s:s}, s:s, s:{s:[s], s:{s:s}, s:{s:s}}}", "id", "r",
                         "name", "r", "source", "alias", "s", "bootstrap", "model:1", "target", "alias", "t",
                         "bootstrap", "model:2", "targetCompressionType",
@@ -206,7 +211,8 @@ static void destroy_world(struct world *w)
     while (sim_next(&w->sim))
         continue;
     for (int i = 0; i < WORLD_TOPICS * MODEL_PARTITIONS; i++) {
-        const struct model_log *log = &w->clusters[REPLICATOR_TARGET].logs[i / MODEL_PARTITIONS][i % MODEL_PARTITIONS];
+        const struct model_log *log =
+            &w->clusters[REPLICATOR_TARGET].logs[i / MODEL_PARTITIONS][i % MODEL_PARTITIONS];
 
         for (size_t j = 0; j < log->n; j++) {
             totals.batches += log->batches[j].outcome == MODEL_COMMITTED;
