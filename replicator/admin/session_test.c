@@ -66,6 +66,7 @@ struct broker {
     struct connection connections[CONNECTIONS_MAX];
     atomic_int connections_n;
     atomic_bool has_seen_name; /* by SNI */
+    atomic_bool requires_login;
     _Atomic int16_t coordinator_error;
     uint16_t port, advertised_port;
 };
@@ -114,6 +115,8 @@ static bool answer_request(const struct connection *c, SSL *tls)
         return false;
     body = cursor_over(slice_make(in + 4, (size_t)n - 4));
     assert_ok(kf_header_decode(&body, &h, &api));
+    if (c->broker->requires_login && h.api_key == KF_API_METADATA)
+        return false;
     put_response(c->broker, &h, &out);
     return (tls ? SSL_write(tls, out.p, (int)out.n) : write(c->fd, out.p, out.n)) > 0;
 }
@@ -303,6 +306,8 @@ static void another_cluster_and_a_refused_login_have_their_own_errors(void **sta
         "missing.test:1,one.test", &b,
         json_pack("{s{ss ss ss}}", "sasl", "mechanism", "SCRAM-SHA-512", "username", "u", "password", "p"),
         ERR_UNAUTHENTICATED, "rejected SASL mechanism SCRAM-SHA-512");
+    b.requires_login = true;
+    check_once("one.test", &b, NULL, ERR_CLOSED, "it may require SASL");
     stop_broker(&b);
 }
 

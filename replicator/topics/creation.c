@@ -93,6 +93,11 @@ static bool may_be_caused_by_a_setting(int16_t error)
            error == KF_ERR_POLICY_VIOLATION;
 }
 
+static bool needs_other_factor(const struct batch *b, const struct order *o)
+{
+    return o->error == KF_ERR_INVALID_REPLICATION_FACTOR && b->replicas != DEFAULT_REPLICAS;
+}
+
 static void finish_order(const struct batch *b, struct order *o)
 {
     struct synced_topic *topic = o->topic;
@@ -143,7 +148,6 @@ static bool probe_order(struct batch *b, struct order *o)
 {
     struct topic_config config;
 
-    o->was_probed = true;
     if (!probe_replicas(b, o))
         return false;
     config = get_config(b, o);
@@ -179,8 +183,7 @@ static struct order *attempt_orders(struct batch *b, bool may_probe)
         if (o->is_finished)
             continue;
         read_result(response, o);
-        if ((o->error == KF_ERR_INVALID_REPLICATION_FACTOR && b->replicas != DEFAULT_REPLICAS) ||
-            (may_be_caused_by_a_setting(o->error) && may_probe && !o->was_probed))
+        if (needs_other_factor(b, o) || (may_be_caused_by_a_setting(o->error) && may_probe && !o->was_probed))
             first = first ? first : o;
         else
             finish_order(b, o);
@@ -195,11 +198,15 @@ static void run_batch(struct batch *b)
 
     b->replicas = PREFERRED_REPLICAS;
     while (!topic_table_is_stopping(b->table) && (o = attempt_orders(b, clock_mono_ms() < probe_until_ms))) {
-        if (o->error == KF_ERR_INVALID_REPLICATION_FACTOR)
-            b->replicas =
-                (int16_t)(b->replicas > b->table->target_brokers ? b->replicas - 1 : DEFAULT_REPLICAS);
-        else if (!probe_order(b, o))
+        /* A refused setting hides a refused factor until the probe leaves the setting out. */
+        if (!needs_other_factor(b, o) && probe_order(b, o))
+            o->was_probed = true;
+        else if (!needs_other_factor(b, o))
             finish_order(b, o);
+        else if (b->replicas > b->table->target_brokers)
+            b->replicas--;
+        else
+            b->replicas = DEFAULT_REPLICAS;
     }
 }
 

@@ -19,6 +19,19 @@ static void record_existence(struct synced_topic *topic,
         problem_clear(&topic->problems[STEP_CREATION]);
 }
 
+static void report_hidden_topic(struct synced_topic *topic)
+{
+    if (!topic->has_synced_acls) {
+        topic_report_denial(topic, STEP_CREATION, REPLICATOR_TARGET, "Describe");
+        return;
+    }
+    problem_set(
+        &topic->problems[STEP_CREATION], PROBLEM_TARGET_AUTHORIZATION, topic->name,
+        "The target cluster denies the operation Describe on topic %s. Once a topic has an ACL, even a "
+        "copied one, the replicator needs an ACL of its own.",
+        topic->target_name);
+}
+
 static void record_metadata(const struct topic_table *t, struct synced_topic *topic,
                             const struct kf_metadata_response_metadata_response_topic *m)
 {
@@ -30,7 +43,7 @@ static void record_metadata(const struct topic_table *t, struct synced_topic *to
             topic_forget_target(topic);
         topic->presence = PRESENCE_MISSING;
     } else if (m->error_code == KF_ERR_TOPIC_AUTHORIZATION_FAILED) {
-        topic_report_denial(topic, STEP_CREATION, REPLICATOR_TARGET, "Describe");
+        report_hidden_topic(topic);
     } else if (topic_is_overdue(t, topic)) {
         problem_set(&topic->problems[STEP_CREATION],
                     topic->name ? PROBLEM_TOPIC_CREATION : PROBLEM_STATE_UNUSABLE, topic->name,
