@@ -11,6 +11,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from harness import ROOT, ZONES, cluster_request, kill_and_wait, processes_of, run, state_of, until
 from managed import Managed
+from replicator_agent_test import Replicated
 from managed_objects import CAPACITY
 from object_stores import use_directory
 from server import SHIPPED, Prometheus
@@ -93,9 +94,10 @@ class WatchedExpress(Watched):
 
 
 def list_queries(are_tiered):
-    """The panels for tiered storage are the last row."""
-    start = next(i for i, panel in enumerate(DASHBOARD["panels"]) if panel["title"] == "Tiered storage and Express")
-    panels = DASHBOARD["panels"][start:] if are_tiered else DASHBOARD["panels"][:start]
+    """The last two rows are those for tiered storage and for replicators."""
+    titles = [panel["title"] for panel in DASHBOARD["panels"]]
+    start, end = titles.index("Tiered storage and Express"), titles.index("Replicators (all clusters)")
+    panels = DASHBOARD["panels"][start:end] if are_tiered else DASHBOARD["panels"][:start]
     return [target["expr"].replace("$cluster", "orders").replace("$__rate_interval", "1m")
             for panel in panels for target in panel.get("targets", [])]
 
@@ -107,6 +109,18 @@ def every_query_for_tiered_storage_returns_data():
         parts.produce("events", 1000)
         for query in list_queries(True):
             until(lambda query=query: prometheus.query(query), 30, f"data for {query}", 0.5)
+
+
+def every_query_for_replicators_returns_data_and_silence_alerts():
+    panels = DASHBOARD["panels"][[p["title"] for p in DASHBOARD["panels"]].index("Replicators (all clusters)"):]
+    with Replicated() as parts:
+        prometheus = Prometheus(parts)
+        parts.copy_records(100)
+        for query in [target["expr"].replace("$__rate_interval", "1m")
+                      for panel in panels for target in panel.get("targets", [])]:
+            until(lambda query=query: prometheus.query(query), 30, f"data for {query}", 0.5)
+        parts.kill(parts.replicator_agent())
+        prometheus.wait_firing("KlammReplicatorNotReporting", replicator="dr")
 
 
 def every_dashboard_query_returns_data():
@@ -239,5 +253,6 @@ if __name__ == "__main__":
          a_dead_broker_lost_nodes_and_a_lost_klammd_alert_and_clear,
          a_filling_disk_and_a_damaged_replica_alert_and_clear, a_stuck_consumer_alerts_and_clears,
          every_dashboard_query_returns_data, every_query_for_tiered_storage_returns_data,
+         every_query_for_replicators_returns_data_and_silence_alerts,
          promtool_accepts_the_files_and_every_alert_has_a_runbook_entry],
         together=2)
