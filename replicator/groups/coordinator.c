@@ -134,7 +134,9 @@ static err_t fetch_one_group(struct session *s, struct group_offsets *g, bool re
 static err_t fetch_many_groups(struct session *s, struct group_offsets **groups, size_t n,
                                bool requires_stable, struct arena *a, struct why *reterr)
 {
-    struct kf_offset_fetch_request request = { .groups_n = (int32_t)n, .require_stable = requires_stable };
+    struct kf_offset_fetch_request request = { .group_id = STR_LIT(""),
+                                               .groups_n = (int32_t)n,
+                                               .require_stable = requires_stable };
     const struct kf_offset_fetch_response *r;
     err_t e;
 
