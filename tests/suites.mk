@@ -70,6 +70,7 @@ $(foreach s,$(INTEROP),$(eval suite.$s = tests/interop/$(s:interop-%=%)/run.sh))
 $(foreach s,$(INTEROP),$(eval needs.$s = $(patsubst %.c,$B/%,$(wildcard tests/interop/$(s:interop-%=%)/*.c))))
 suite.integration-all = tests/integration/run.sh --full && \
                           KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/delivery_test.py $B/klammd && \
+                          KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/replicator_test.py $B/klammd && \
                           KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/serverless_test.py $B/klammd $B/klamm && \
                           KLAMM_FULL=1 "$$(tests/integration/venv.sh)" tests/integration/rest/encryption_test.py $B/klammd
 suite.upgrade-all     = tests/upgrade/run.sh --all

@@ -10,7 +10,7 @@
 #include "common/mem.h"
 
 #define FILTER(name_, required_) \
-    { .name = name_, .kind = MEMBER_TEXT_LIST, .required = required_, .max = REPLICATOR_TOPICS_MAX }
+    { .name = (name_), .kind = MEMBER_TEXT_LIST, .required = (required_), .max = REPLICATOR_TOPICS_MAX }
 #define SIDE_NAMES                                                                       \
     TEXT("sourceKafkaClusterArn", false, 0, 0), TEXT("sourceKafkaClusterId", false, 0, 0), \
     TEXT("targetKafkaClusterArn", false, 0, 0), TEXT("targetKafkaClusterId", false, 0, 0)

@@ -177,6 +177,19 @@ def a_running_installation_converts_hands_over_and_reverts_without_restarting_a_
         assert sorted(pids_of(parts.dir, "klamm-broker")) == brokers
 
 
+def make_replicator_request(iam):
+    trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "kafka.amazonaws.com"}}
+    role = iam.create_role(RoleName="copy", AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17",
+                                                                                 "Statement": [trust]}))
+    sides = [{"ApacheKafkaCluster": {"ApacheKafkaClusterId": name, "BootstrapBrokerString": "broker.invalid:9092"}}
+             for name in ("old", "new")]
+    flow = {"SourceKafkaClusterId": "old", "TargetKafkaClusterId": "new", "TargetCompressionType": "NONE",
+            "TopicReplication": {"TopicsToReplicate": ["t"]},
+            "ConsumerGroupReplication": {"ConsumerGroupsToReplicate": []}}
+    return {"ReplicatorName": "once", "ServiceExecutionRoleArn": role["Role"]["Arn"], "KafkaClusters": sides,
+            "ReplicationInfoList": [flow]}
+
+
 def a_retry_gets_the_first_result_from_the_next_leader():
     def call_twice(service, call):
         results = []
@@ -192,6 +205,9 @@ def a_retry_gets_the_first_result_from_the_next_leader():
         parts.sdk(FIRST, "iam").create_user(UserName="alice")
         call_twice("iam", lambda iam: iam.create_access_key(UserName="alice"))
         call_twice("kafka", lambda kafka: kafka.create_configuration(Name="once", ServerProperties=b"num.partitions=2"))
+        request = make_replicator_request(parts.sdk(FIRST, "iam"))
+        call_twice("kafka", lambda kafka: kafka.create_replicator(**request))
+        assert len(parts.sdk(FIRST).list_replicators()["Replicators"]) == 1
         assert len(parts.sdk(FIRST, "iam").list_access_keys(UserName="alice")["AccessKeyMetadata"]) == 1
         assert refusal(create_configuration, parts.sdk(FIRST), "once")[0] == 409  # another call is no retry
 

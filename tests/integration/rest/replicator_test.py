@@ -1,8 +1,11 @@
 """The API of replicators, with simulated agents.
 
-    replicator_test.py KLAMMD [TEST...]"""
+    replicator_test.py KLAMMD [TEST...]
+
+The tests marked @long run only with KLAMM_FULL=1, or when they are named."""
 import functools
 import json
+import os
 import re
 import sys
 import urllib.parse
@@ -13,6 +16,8 @@ import rest_test
 from klammd import ACCOUNT, REGION, Klammd, run_tests, wait_until
 from replicators import ReplicatorAgent, create_role, make_external, make_managed, make_policy, make_request
 from rest_test import active, client, gone, raw, refused, v1
+
+from harness import long  # isort: skip (klammd.py sets the import path)
 
 BAD = "BadRequestException"
 PASSWORD = "never-shown-anywhere"
@@ -32,8 +37,8 @@ def create_cluster(name):
 def create_secret(name, value, is_readable=True):
     arn = client("secretsmanager").create_secret(Name=name, SecretString=value)["ARN"]
     if is_readable:
-        client("iam").put_role_policy(RoleName=create_role().split("/")[-1], PolicyName=name, PolicyDocument=make_policy(
-            {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": arn}))
+        policy = make_policy({"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": arn})
+        client("iam").put_role_policy(RoleName=create_role().split("/")[-1], PolicyName=name, PolicyDocument=policy)
     return arn
 
 
@@ -134,12 +139,12 @@ def test_a_description_has_the_request_with_defaults_and_aliases():
     assert [find_spec("described")[side]["alias"] for side in ("source", "target")] == [east, west]
 
     summary, = msk().list_replicators(ReplicatorNameFilter="described")["Replicators"]
-    assert summary["KafkaClustersSummary"] == [{"AmazonMskCluster": side["AmazonMskCluster"], "KafkaClusterAlias": alias}
-                                               for side, alias in ((target, west), (source, east))]
+    assert summary["KafkaClustersSummary"] == [
+        {"AmazonMskCluster": side["AmazonMskCluster"], "KafkaClusterAlias": alias}
+        for side, alias in ((target, west), (source, east))]
     assert summary["ReplicationInfoSummaryList"] == [{"SourceKafkaClusterAlias": east, "TargetKafkaClusterAlias": west}]
     assert (summary["CurrentVersion"], summary["CreationTime"]) == (d["CurrentVersion"], d["CreationTime"])
-    delete(arn)
-    refused(msk().describe_replicator, "NotFoundException", "replicator", ReplicatorArn=arn)
+    refused(msk().describe_replicator, "NotFoundException", "replicator", ReplicatorArn=arn + "0")
     refused(msk().describe_replicator, BAD, "not a replicator ARN", ReplicatorArn=create_cluster("east"))
 
 
@@ -169,7 +174,6 @@ def test_an_update_replaces_one_object_and_keeps_what_cannot_change():
     refused(msk().delete_replicator, BAD, "isn't current", **stale)
     changes = [e["changed"] for e in list_events(arn) if e["type"] == "REPLICATOR_UPDATED"]
     assert changes == [["topicReplication"], ["consumerGroupReplication"]], changes
-    delete(arn)
 
 
 def test_a_replicator_that_does_not_run_can_only_be_deleted():
@@ -185,9 +189,10 @@ def test_a_replicator_that_does_not_run_can_only_be_deleted():
 
 
 def test_a_request_is_checked_against_the_installation():
-    east, arn = create_cluster("east"), start("taken")
+    east = create_cluster("east")
+    start("taken", source=make_managed(east))
     refused(msk().create_replicator, "ConflictException", "taken", **make_request("taken"))
-    east_id = find_kafka_id(east)
+    east_id = find_spec("taken")["source"]["clusterId"]
     for words, members in (
             (["different clusters"], {"source": make_external(east_id), "target": make_managed(east)}),
             (["different clusters"], {"source": make_managed(east), "target": make_managed(east)}),
@@ -200,15 +205,7 @@ def test_a_request_is_checked_against_the_installation():
                 "name": "-a", "source": make_external("old", "broker.invalid"), "topics": {"TopicsToExclude": ["["]},
                 "groups": {"ConsumerGroupOffsetSyncMode": "ENHANCED"}, "Tags": {"aws:a": "b"}})):
         refused(msk().create_replicator, BAD, *words, **make_request(**{"name": "refused", **members}))
-    assert list_names() == ["taken"]
-    delete(arn)
-
-
-def find_kafka_id(cluster):
-    arn = start("probe", source=make_managed(cluster))
-    kafka_id = find_spec("probe")["source"]["clusterId"]
-    delete(arn)
-    return kafka_id
+    assert "refused" not in list_names()
 
 
 def test_secrets_are_checked_and_never_shown():
@@ -225,7 +222,6 @@ def test_secrets_are_checked_and_never_shown():
     shown = [describe(arn), list_events(arn), call_own("GET", arn, "status"), rest_test.K.log(),
              Path(rest_test.K.path("audit.jsonl")).read_text()]
     assert PASSWORD not in str(shown)
-    delete(arn)
 
 
 def test_authentication_methods_outside_the_model():
@@ -246,7 +242,6 @@ def test_authentication_methods_outside_the_model():
     assert status == 200, answer
     sasl = wait_until("a spec", lambda: find_spec("iam"))["source"]["sasl"]
     assert (sasl["mechanism"], sasl["region"], sasl["accessKeyId"]) == ("AWS_MSK_IAM", "eu-west-1", "AKID"), sasl
-    delete(answer["replicatorArn"])
 
 
 def test_log_destinations_are_checked_as_for_brokers():
@@ -258,23 +253,25 @@ def test_log_destinations_are_checked_as_for_brokers():
                        ("replicatorLogDelivery.cloudWatchLogs.logGroup", deliver(CloudWatchLogs={"Enabled": True})),
                        ("'replicators' does not exist", deliver(CloudWatchLogs=group)),
                        ("not a valid bucket name", deliver(S3={"Enabled": True, "Bucket": "A"})),
-                       ("object_store", deliver(S3={"Enabled": True, "Bucket": "logs"}))):
+                       ("replicatorLogDelivery.s3", deliver(S3={"Enabled": True, "Bucket": "logs", "Prefix": "../"}))):
         refused(msk().create_replicator, BAD, word, **make_request("logged", **logs))
     client("logs").create_log_group(logGroupName="replicators")
-    logs = deliver(CloudWatchLogs=group, Firehose={"Enabled": False})
+    Path(rest_test.K.path("objects/logs")).mkdir()
+    logs = deliver(CloudWatchLogs=group, Firehose={"Enabled": False}, S3={"Enabled": True, "Bucket": "logs"})
     arn = start("logged", **logs)
     assert describe(arn)["LogDelivery"] == logs["LogDelivery"]
     refused(update, BAD, "'other' does not exist", arn=arn, **deliver(CloudWatchLogs={**group, "LogGroup": "other"}))
     off = deliver(CloudWatchLogs={"Enabled": False})
     update(arn, **off)
     assert wait_for_state(arn, "RUNNING")["LogDelivery"] == off["LogDelivery"]
-    delete(arn)
 
 
+@long
 def test_a_cluster_and_a_security_group_in_use_cannot_be_deleted():
     cluster, ec2 = create_cluster("used"), client("ec2")
     group = ec2.create_security_group(GroupName="used", Description="d")["GroupId"]
-    arn = start("user", target=make_managed(cluster, VpcConfig={"SubnetIds": ["subnet-a"], "SecurityGroupIds": [group]}))
+    vpc = {"SubnetIds": ["subnet-a"], "SecurityGroupIds": [group]}
+    arn = start("user", target=make_managed(cluster, VpcConfig=vpc))
     refused(msk().delete_cluster, BAD, "replicator user", ClusterArn=cluster)
     refused(ec2.delete_security_group, "DependencyViolation", "replicator user", GroupId=group)
     delete(arn)
@@ -293,6 +290,7 @@ def test_tags_and_events_survive_a_restart_and_events_a_deletion():
     assert msk().list_tags_for_resource(ResourceArn=arn)["Tags"] == describe(arn)["Tags"] == {"b": "2", "c": "3"}
     assert describe(arn)["CurrentVersion"] == version
     delete(arn)
+    refused(msk().describe_replicator, "NotFoundException", ReplicatorArn=arn)
     events = list_events(arn)
     assert [e["type"] for e in events if "by" in e] == ["REPLICATOR_CREATED", "TAGS_SET", "TAGS_REMOVED",
                                                         "REPLICATOR_DELETING"], events
@@ -313,7 +311,6 @@ def test_a_stale_status_has_no_figures():
     status = call_own("GET", arn, "status")[1]
     assert status["fresh"] is False and not {"totals", "problems", "state"} & set(status), status
     assert "has not reported" in call_own("POST", arn, "resolve", {"topic": "t"})[1]["message"]
-    delete(arn)
 
 
 def test_only_the_selected_problems_are_resolved():
@@ -348,7 +345,6 @@ def test_only_the_selected_problems_are_resolved():
     assert len(resolve(topic="t")[1]["resolved"]) == 2
     expect_tokens("b", "c")
     assert [e["type"] for e in list_events(arn)].count("REPLICATOR_LOSS_ACCEPTED") == 3
-    delete(arn)
 
 
 def test_a_cutover_shows_only_the_result_of_the_latest_check():
@@ -365,13 +361,13 @@ def test_a_cutover_shows_only_the_result_of_the_latest_check():
     assert second > first and status["cutoverId"] == second and "cutover" not in status, status
     assert [call_own("DELETE", arn, "cutover") for _ in range(2)] == [(200, {"id": second}), (200, {})]
     wait_until("no check", lambda: "cutover" not in find_spec("moving"))
-    delete(arn)
 
 
 def test_dry_runs_change_nothing():
     dry = make_dry_client()
     plan = dry.create_replicator(**make_request("planned"))
-    assert plan["steps"] == [{"action": "launch", "process": "replicator", "id": "planned"}] and not list_names(), plan
+    assert plan["steps"] == [{"action": "launch", "process": "replicator", "id": "planned"}], plan
+    assert "planned" not in list_names()
     arn = start("planned")
     refused(dry.create_replicator, "ConflictException", **make_request("planned"))
     before, events = describe(arn), list_events(arn)
@@ -383,26 +379,40 @@ def test_dry_runs_change_nothing():
     dry.tag_resource(ResourceArn=arn, Tags={"a": "b"})
     assert {**describe(arn), "ResponseMetadata": None} == {**before, "ResponseMetadata": None}
     assert list_events(arn) == events
-    delete(arn)
 
 
-def test_lists_are_paged_and_filtered_and_the_number_is_limited():
-    names = [f"{'odd' if n % 2 else 'even'}-{n}" for n in range(100)]
-    for name in names:
-        msk().create_replicator(**make_request(name))
-    refused(msk().create_replicator, BAD, "limit of 100", **make_request("more"))
-    first = msk().list_replicators(MaxResults=3, ReplicatorNameFilter="odd")
-    assert [r["ReplicatorName"] for r in first["Replicators"]] == names[1:6:2]
-    delete(first["Replicators"][-1]["ReplicatorArn"])
-    assert list_names(NextToken=first["NextToken"], ReplicatorNameFilter="odd") == names[7::2]
-    assert not list_names(ReplicatorNameFilter="dd")
+def test_lists_are_paged_and_filtered():
+    names = ["paged-c", "other-paged", "paged-b", "paged-a"]
+    arns = [msk().create_replicator(**make_request(name))["ReplicatorArn"] for name in names]
+    first = msk().list_replicators(MaxResults=2, ReplicatorNameFilter="paged")
+    assert [r["ReplicatorName"] for r in first["Replicators"]] == ["paged-c", "paged-b"]
+    delete(arns.pop(2))
+    assert list_names(NextToken=first["NextToken"], ReplicatorNameFilter="paged") == ["paged-a"]
     refused(msk().list_replicators, BAD, "nextToken", NextToken="x")
 
 
+@long
+def test_the_number_of_replicators_is_limited():
+    arns = [msk().create_replicator(**make_request(f"r{n}"))["ReplicatorArn"]
+            for n in range(100 - len(list_names()))]
+    refused(msk().create_replicator, BAD, "limit of 100", **make_request("more"))
+    delete(arns[0])
+    msk().create_replicator(**make_request("more"))
+
+
 def main():
+    is_full = sys.argv[2:] or "KLAMM_FULL" in os.environ
+    left = [] if is_full else [name for name, test in globals().items()
+                               if name.startswith("test_") and hasattr(test, "is_long")]
+    for name in left:
+        print(f"left to KLAMM_FULL=1: {name}")
     klammd.Agent = functools.partial(ReplicatorAgent, STATUSES)
     rest_test.K = Klammd(sys.argv[1])
-    return run_tests(rest_test.K, globals(), sys.argv[2:], rest_test.violations)
+    Path(rest_test.K.path("objects")).mkdir()
+    with Path(rest_test.K.path("klammd.yaml")).open("a") as config:  # klammd restarts when the agents are added
+        config.write(f"object_store:\n  endpoint: file://{rest_test.K.path('objects')}\n")
+    tests = {name: test for name, test in globals().items() if name not in left}
+    return run_tests(rest_test.K, tests, sys.argv[2:], rest_test.violations)
 
 
 if __name__ == "__main__":
