@@ -218,6 +218,7 @@ bool cutover_check_verify(struct cutover_check *c, const struct round *r, struct
 
     c->interruption = (struct why){ "" };
     topology_list_offsets(t, REPLICATOR_TARGET, OFFSET_STABLE);
+    topology_list_offsets(t, REPLICATOR_TARGET, OFFSET_END);
     e = verify_clusters(r, problems, &result, &c->interruption);
     json_decref(problems);
     if (e)

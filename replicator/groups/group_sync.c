@@ -158,6 +158,13 @@ static void load_settings(struct group_sync *s)
     cutover_check_follow(&s->cutover, &s->settings->spec);
 }
 
+static int64_t choose_pause_ms(const struct replicator_spec *spec)
+{
+    if (spec->cutover_id)
+        return CUTOVER_ROUND_MS;
+    return spec->syncs_groups ? ROUND_MS : PRUNE_MS;
+}
+
 void group_sync_run(struct board *board, const char *data_dir)
 {
     struct group_sync s = { .board = board, .data_dir = data_dir };
@@ -171,7 +178,7 @@ void group_sync_run(struct board *board, const char *data_dir)
 
         load_settings(&s);
         post_status(&s);
-        pause_ms = s.settings->spec.cutover_id ? CUTOVER_ROUND_MS : ROUND_MS;
+        pause_ms = choose_pause_ms(&s.settings->spec);
         if (json_is_true(json_object_get(copy, "verified"))) {
             pause_ms = run_round(&s, copy) ? 0 : pause_ms;
         } else {

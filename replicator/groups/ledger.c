@@ -13,6 +13,11 @@ enum {
     OBSOLETE_CHUNKS_MAX = 1024,
 };
 
+struct kept_position {
+    struct position position;
+    int64_t timestamp;
+};
+
 static void forget_contents(struct ledger *l)
 {
     struct slice key;
@@ -82,9 +87,10 @@ static struct partition_address get_address(const struct ledger *l, int32_t part
     return (struct partition_address){ l->session, str_of(l->topic), partition, l->leaders[partition] };
 }
 
-static err_t apply_position(struct ledger *l, struct slice key, struct slice value)
+static err_t apply_position(struct ledger *l, struct slice key, struct slice value, int64_t timestamp)
 {
-    struct position *kept = map_get(&l->positions, key.p, key.n), read;
+    struct kept_position *kept = map_get(&l->positions, key.p, key.n);
+    struct position read;
 
     if (!value.p) {
         mem_free(map_remove(&l->positions, key.p, key.n));
@@ -93,10 +99,10 @@ static err_t apply_position(struct ledger *l, struct slice key, struct slice val
     if (position_decode(value, &read))
         return ERR_CORRUPT;
     if (!kept) {
-        kept = mem_new(struct position);
+        kept = mem_new(struct kept_position);
         map_set(&l->positions, key.p, key.n, kept);
     }
-    *kept = read;
+    *kept = (struct kept_position){ read, timestamp };
     return ERR_OK;
 }
 
@@ -117,7 +123,8 @@ static err_t apply_chunk(struct ledger *l, const struct state_key *key, struct s
     return chunk_cache_put(l->cache, key, value.p ? &chunk : NULL);
 }
 
-static err_t apply_record(struct ledger *l, int32_t partition, struct slice key, struct slice value)
+static err_t apply_record(struct ledger *l, int32_t partition, struct slice key, struct slice value,
+                          int64_t timestamp)
 {
     struct state_key decoded;
     err_t e;
@@ -130,7 +137,7 @@ static err_t apply_record(struct ledger *l, int32_t partition, struct slice key,
     if (partition == STATE_CHUNKS)
         return decoded.kind == STATE_CHUNK ? apply_chunk(l, &decoded, value) : ERR_CORRUPT;
     if (decoded.kind == STATE_POSITION)
-        return apply_position(l, key, value);
+        return apply_position(l, key, value, timestamp);
     return decoded.kind == STATE_OWNER ? apply_owner(l, value) : ERR_OK;
 }
 
@@ -143,9 +150,7 @@ static err_t apply_batch(struct ledger *l, int32_t partition, const struct kf_ba
 
     while (!e && !(e = kf_records_next(&records, &record)))
         if (record.offset >= l->offsets[partition])
-            e = apply_record(l, partition, record.key, record.value);
-    if (partition == STATE_POSITIONS)
-        l->active_ms = batch->max_timestamp;
+            e = apply_record(l, partition, record.key, record.value, record.timestamp);
     return e == ERR_OUT_OF_RANGE ? ERR_OK : e;
 }
 
@@ -253,6 +258,11 @@ bool ledger_get_mapping(struct ledger *l, struct str topic, int32_t partition, s
     return ret->position != NULL;
 }
 
+int64_t ledger_get_position_ms(const struct mapping *m)
+{
+    return ((const struct kept_position *)m->position)->timestamp;
+}
+
 err_t ledger_append(struct ledger *l, int32_t partition, const struct record_list *records,
                     struct why *reterr)
 {
@@ -262,7 +272,7 @@ err_t ledger_append(struct ledger *l, int32_t partition, const struct record_lis
     err_t e = partition_append(&address, records, reterr);
 
     while (!e && record_list_next(&in, &key, &value)) {
-        e = apply_record(l, partition, key, value);
+        e = apply_record(l, partition, key, value, 0);
         if (e)
             (void)why(reterr, e, "cannot update the cache of %s: %s", l->topic, err_text(e));
     }

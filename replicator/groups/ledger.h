@@ -14,7 +14,6 @@ struct ledger {
     int64_t offsets[STATE_PARTITIONS]; /* the next to read */
     bool is_behind;                    /* the last refresh made progress, but ran out of time */
     json_t *owner;                     /* NULL before its record */
-    int64_t active_ms;                 /* the timestamp of the last record in partition 0 */
     struct map positions;
     struct notes notes;
     struct chunk_cache *cache;
@@ -36,6 +35,8 @@ err_t ledger_refresh(struct ledger *l, int32_t partitions, struct why *reterr);
 
 /* Returns false if the partition has no position. `ret` is valid until the next locate or refresh. */
 bool ledger_get_mapping(struct ledger *l, struct str topic, int32_t partition, struct mapping *ret);
+/* The timestamp of the position's record. */
+int64_t ledger_get_position_ms(const struct mapping *m);
 /* Writes records to STATE_CHUNKS or STATE_GROUPS, and applies them. */
 err_t ledger_append(struct ledger *l, int32_t partition, const struct record_list *records,
                     struct why *reterr);

@@ -26,28 +26,34 @@ static bool should_replace_own(const struct note *note, const struct offset_fact
     return note->metadata_crc != f->metadata_crc || f->now_ms - note->written_ms >= OFFSET_REFRESH_MS;
 }
 
-static bool should_commit(const struct note *note, const struct offset_facts *f)
+static enum overwrite_action choose_commit(const struct note *note, const struct offset_facts *f)
 {
     if (f->has_consumers)
-        return false;
+        return OVERWRITE_NOTHING;
     if (note_explains(note, f->target))
-        return should_replace_own(note, f);
+        return should_replace_own(note, f) ? OVERWRITE_COMMIT : OVERWRITE_NOTHING;
     if (!translation_is_usable(f->translation))
-        return false;
-    /* A consumer's offset is only advanced, and only by new progress at the source. */
-    return f->target < 0 || (f->translation.offset > f->target && has_source_changed(note, f));
+        return OVERWRITE_NOTHING;
+    if (f->target < 0)
+        return OVERWRITE_COMMIT;
+    /* Another's offset is only advanced, and only by new progress at the source. */
+    if (f->translation.offset <= f->target || !has_source_changed(note, f))
+        return OVERWRITE_NOTHING;
+    /* A group that has moved can have unread records that only the target has. */
+    return note && note->written >= 0 && !f->is_two_way ? OVERWRITE_CONFLICT : OVERWRITE_COMMIT;
 }
 
 enum overwrite_action overwrite_decide(const struct note *note, const struct offset_facts *f,
                                        struct note *ret)
 {
     struct translation t = f->translation;
+    enum overwrite_action action = choose_commit(note, f);
     bool is_changed = false;
 
-    if (should_commit(note, f)) {
+    if (action == OVERWRITE_COMMIT)
         *ret = (struct note){ t.offset, f->target, f->now_ms, f->source, f->metadata_crc, false };
-        return OVERWRITE_COMMIT;
-    }
+    if (action != OVERWRITE_NOTHING)
+        return action;
     *ret = note ? *note : (struct note){ .written = -1, .replaced = -1 };
     if (ret->replaced >= 0 && (ret->is_confirmed || f->target != ret->replaced)) {
         ret->replaced = -1;

@@ -21,6 +21,7 @@ struct offset_facts {
     int64_t source;
     uint32_t metadata_crc; /* at the source */
     struct translation translation;
+    bool is_two_way; /* the translation also skips no record that was written at the target */
     int64_t target; /* -1: none */
     uint32_t target_metadata_crc;
     bool has_consumers; /* at the target */
@@ -31,6 +32,7 @@ enum overwrite_action {
     OVERWRITE_NOTHING,
     OVERWRITE_NOTE,   /* store the new note */
     OVERWRITE_COMMIT, /* store the new note, and then commit its `written` */
+    OVERWRITE_CONFLICT, /* consumers have committed on both sides, and the source is further */
 };
 
 /* `note` is NULL if there is none. */

@@ -8,7 +8,7 @@ struct group {
     struct notes notes;
     struct offset_facts facts;
     bool commits_fail;
-    int commits, records;
+    int commits, conflicts, records;
 };
 
 #define GROUP(name)                                                                                          \
@@ -40,7 +40,8 @@ static int64_t sync_as(struct group *g, int64_t source, int64_t translated, enum
     g->facts.source = source;
     g->facts.translation = (struct translation){ translated, accuracy };
     action = overwrite_decide(notes_find(&g->notes, key), &g->facts, &next);
-    if (action == OVERWRITE_NOTHING)
+    g->conflicts += action == OVERWRITE_CONFLICT;
+    if (action == OVERWRITE_NOTHING || action == OVERWRITE_CONFLICT)
         return g->facts.target;
     notes_put_note(&records, key, &next);
     apply_records(&g->notes, &records);
@@ -104,6 +105,11 @@ static void progress_and_rewinds_at_the_target_stay(void **state)
     assert_int_equal(sync_exactly(&g, 5), 1050);
     assert_int_equal(sync_exactly(&g, 30), 1050);
     g.facts.target = 1001;
+    assert_int_equal(sync_exactly(&g, 30), 1001);
+    assert_int_equal(g.conflicts, 0);
+    assert_int_equal(sync_exactly(&g, 60), 1001);
+    assert_int_equal(g.conflicts, 1);
+    g.facts.is_two_way = true;
     assert_int_equal(sync_exactly(&g, 30), 1001);
     assert_int_equal(sync_exactly(&g, 60), 1060);
 }

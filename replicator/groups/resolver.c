@@ -8,7 +8,7 @@ enum {
     FETCHES_PER_ROUND = 64,
     SCAN_ROUNDS_MAX = 256,
     STALLED_MS = 1500,           /* a running opposite replicator moves sooner, and saves us the scan */
-    DELETED_MS = 60 * 60 * 1000, /* after this silence, an opposite replicator counts as deleted */
+    DELETED_MS = 60 * 60 * 1000, /* a position that is behind for so long belongs to a deleted replicator */
 };
 
 enum scan_kind { SCAN_BEFORE_START, SCAN_AFTER_OPPOSITE, SCAN_EPOCH_END };
@@ -18,6 +18,7 @@ struct scan {
     int64_t at;
     bool is_finished;          /* such a record is at `at` */
     int64_t position, seen_ms; /* the opposite position, and since when it has had this value */
+    int64_t first_copy_ms;     /* the timestamp of the first record that the scan has passed; 0: none */
     uint64_t round;
 };
 
@@ -108,24 +109,24 @@ err_t resolver_get_runs(const struct resolver *r, const struct replicated_partit
     return ERR_OK;
 }
 
-/* Advances the scan towards `until`, over at most `copies` records that came from the other side. */
+/* Advances the scan towards `until`. It ends at any record unless it `passes_copies`. */
 static err_t advance_scan(struct resolver *r, const struct replicated_partition *p, enum replicator_side side,
-                          int64_t until, int64_t *copies, struct scan *scan, struct why *reterr)
+                          int64_t until, bool passes_copies, struct scan *scan, struct why *reterr)
 {
     OWNED_READER reader = { .address = topology_get_address(r->topology, p, side),
                             .peer_cluster_id = r->cluster_ids[REPLICATOR_SIDES - 1 - side],
                             .fetches_left = &r->fetches_left };
+    int64_t now_ms = clock_wall_ms();
 
-    while (!scan->is_finished) {
+    for (; !scan->is_finished; scan->at += !scan->is_finished) {
         struct digest found;
         err_t e = digest_reader_find_record(&reader, &scan->at, until, &found, reterr);
 
         if (e)
             return e == ERR_NOT_FOUND ? ERR_OK : e;
-        if (found.is_from_peer && --*copies < 0)
-            break;
-        scan->is_finished = !found.is_from_peer;
-        scan->at += found.is_from_peer;
+        scan->is_finished = !found.is_from_peer || !passes_copies;
+        if (!scan->first_copy_ms)
+            scan->first_copy_ms = found.timestamp > 0 && found.timestamp < now_ms ? found.timestamp : now_ms;
     }
     return ERR_OK;
 }
@@ -137,14 +138,12 @@ static err_t check_before_start(struct resolver *r, const struct replicated_part
 {
     int64_t first_offset = d->forward.position->first_offset;
     struct scan *scan = get_scan(r, SCAN_BEFORE_START, &d->forward, ret->source);
-    int64_t copies = d->reverse_n ? INT64_MAX : 0;
     struct translation at_start;
     err_t e;
 
     if (scan->at < 0)
         scan->at = ret->source;
-    e = advance_scan(r, p, REPLICATOR_SOURCE, first_offset, &copies, scan, reterr);
-    scan->is_finished |= copies < 0;
+    e = advance_scan(r, p, REPLICATOR_SOURCE, first_offset, d->reverse_n > 0, scan, reterr);
     if (e || scan->is_finished)
         return e;
     e = translate_offset(d, first_offset, &at_start);
@@ -153,14 +152,21 @@ static err_t check_before_start(struct resolver *r, const struct replicated_part
     return e;
 }
 
-static const struct ledger *find_latest_opposite(const struct directions *d)
+static const struct mapping *find_furthest_opposite(const struct directions *d)
 {
-    const struct ledger *latest = d->reverse[0].ctx;
+    const struct mapping *m = d->reverse;
 
-    for (size_t i = 1; i < d->reverse_n; i++)
-        if (((const struct ledger *)d->reverse[i].ctx)->active_ms > latest->active_ms)
-            latest = d->reverse[i].ctx;
-    return latest;
+    while (m->position->open.source_to != directions_get_opposite_position(d))
+        m++;
+    return m;
+}
+
+static bool is_opposite_deleted(const struct mapping *opposite, const struct scan *scan)
+{
+    int64_t limit_ms = clock_wall_ms() - DELETED_MS;
+
+    return !scan->is_finished && scan->first_copy_ms && scan->first_copy_ms < limit_ms &&
+           ledger_get_position_ms(opposite) < limit_ms;
 }
 
 /* An opposite replicator that has stopped does not move over our copies, so we do. Returns its state topic
@@ -168,21 +174,21 @@ static const struct ledger *find_latest_opposite(const struct directions *d)
 static const char *pass_own_copies(struct resolver *r, const struct replicated_partition *p,
                                    struct directions *d)
 {
-    const struct ledger *opposite = find_latest_opposite(d);
+    const struct mapping *opposite = find_furthest_opposite(d);
     struct scan *scan = get_scan(r, SCAN_AFTER_OPPOSITE, &d->forward, 0);
-    int64_t from = directions_get_opposite_position(d), now_ms = clock_mono_ms();
-    int64_t copies = opposite->active_ms < clock_wall_ms() - DELETED_MS ? 0 : INT64_MAX;
+    int64_t position = opposite->position->open.source_to, now_ms = clock_mono_ms();
 
-    if (from < d->target_start)
-        from = d->target_start;
-    if (scan->at < from || scan->position != from)
-        *scan = (struct scan){ .at = from, .position = from, .seen_ms = now_ms, .round = r->round };
+    if (scan->at < 0 || scan->position != position)
+        *scan = (struct scan){ .at = position, .position = position, .seen_ms = now_ms, .round = r->round };
+    if (scan->at < d->target_start) {
+        scan->at = d->target_start;
+        scan->is_finished = false;
+    }
     /* After an error, the offset stays where it is safe. */
-    if (now_ms - scan->seen_ms >= STALLED_MS)
-        (void)advance_scan(r, p, REPLICATOR_TARGET, d->forward.position->open.target_end, &copies, scan,
-                           NULL);
-    d->uncopied_from = copies < 0 ? OPPOSITE_DELETED : scan->at;
-    return scan->is_finished ? opposite->topic : NULL;
+    if (now_ms - scan->seen_ms >= STALLED_MS && !is_opposite_deleted(opposite, scan))
+        (void)advance_scan(r, p, REPLICATOR_TARGET, d->forward.position->open.target_end, true, scan, NULL);
+    d->uncopied_from = is_opposite_deleted(opposite, scan) ? OPPOSITE_DELETED : scan->at;
+    return scan->is_finished ? ((const struct ledger *)opposite->ctx)->topic : NULL;
 }
 
 /* After a truncation, a consumer continues where the epoch of its offset now ends. */
@@ -223,7 +229,8 @@ err_t resolver_translate(struct resolver *r, const struct replicated_partition *
         return e;
     if (d->forward.position->lineage && leader_epoch >= 0 && leader_epoch < d->forward.position->leader_epoch)
         e = undo_truncation(r, p, &d->forward, leader_epoch, &offset, reterr);
-    *ret = (struct resolution){ .source = offset > d->source_start ? offset : d->source_start };
+    *ret = (struct resolution){ .source = offset > d->source_start ? offset : d->source_start,
+                                .is_two_way = d->reverse_n > 0 };
     if (!e)
         e = translate_source(p, d, ret, reterr);
     if (!e && d->reverse_n &&

@@ -25,7 +25,8 @@ struct partition_runs {
 
 struct resolution {
     struct translation translation;
-    int64_t source; /* where the group continues at the source */
+    int64_t source;  /* where the group continues at the source */
+    bool is_two_way; /* an opposite replicator's runs were considered */
     /* For TRANSLATION_HELD: the record at the offset has not been copied back, and the opposite position has
      * stopped. This is that replicator's state topic; otherwise NULL. */
     const char *stalled_topic;

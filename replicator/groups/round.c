@@ -111,9 +111,9 @@ static void report_accuracy(struct round *r, struct visit *v, const struct place
 
     if (found->translation.accuracy == TRANSLATION_UNCOPIED) {
         (void)why(&text, ERR_INVALID,
-                  "it has yet to read records of %.*s-%d from offset %lld that were not copied. Let it catch "
-                  "up at the source, or exclude it",
-                  PARTITION_ARG(p), (long long)found->source);
+                  "its offset %lld in %.*s-%d precedes the offset where copying started. Let it catch up at "
+                  "the source, or exclude it",
+                  (long long)found->source, PARTITION_ARG(p));
         report_problem(r, v, p, text.text);
     } else if (found->stalled_topic) {
         (void)why(&text, ERR_INVALID,
@@ -149,19 +149,29 @@ static void decide_offset(struct round *r, struct visit *v, const struct committ
         group_offsets_find(v->target, p->topic->names[REPLICATOR_TARGET], p->index);
     const struct listed_group *listed = group_list_find(&r->lists[REPLICATOR_TARGET], v->group->name);
     enum overwrite_action action;
+    struct offset_facts facts;
     struct note next;
 
     at->target = target ? target->offset : -1;
     /* The error is UNSTABLE_OFFSET_COMMIT: a transaction at the target is committing this offset. */
     at->has_consumers = (listed && listed->has_members) || (target && target->error_code);
-    action = overwrite_decide(
-        note,
-        &(struct offset_facts){ source->offset, hash_metadata(source), at->resolution.translation, at->target,
-                                hash_metadata(target), at->has_consumers, clock_wall_ms() },
-        &next);
+    facts = (struct offset_facts){ .source = source->offset,
+                                   .metadata_crc = hash_metadata(source),
+                                   .translation = at->resolution.translation,
+                                   .is_two_way = at->resolution.is_two_way,
+                                   .target = at->target,
+                                   .target_metadata_crc = hash_metadata(target),
+                                   .has_consumers = at->has_consumers,
+                                   .now_ms = clock_wall_ms() };
+    action = overwrite_decide(note, &facts, &next);
     at->has_moved = note && note->written >= 0 && action != OVERWRITE_COMMIT &&
                     (at->target >= 0 ? !note_explains(note, at->target) : target && target->error_code);
-    if (action == OVERWRITE_NOTHING)
+    if (action == OVERWRITE_CONFLICT)
+        report_problem(
+            r, v, p,
+            "its consumers have committed on both sides. If it still belongs to the source, delete "
+            "its offsets at the target; otherwise exclude it");
+    if (action == OVERWRITE_NOTHING || action == OVERWRITE_CONFLICT)
         return;
     if (!note && known->offsets.n >= NOTES_MAX) {
         report_problem(r, v, NULL,
@@ -230,9 +240,9 @@ static void prepare_visit(struct round *r, struct visit *v)
     if (v->source->error || !reads_replicated_topic(r, v->source))
         return;
     r->groups++;
-    if (listed && (listed->kind == GROUP_SHARE || listed->kind == GROUP_OTHER)) {
+    if (listed && listed->kind == GROUP_SHARE) {
         report_problem(r, v, NULL,
-                       "the target has a group of another type with this name. Delete that group");
+                       "the target has a share group with this name. Delete that group");
     } else if (listed) {
         v->target->coordinator = listed->coordinator;
     } else {

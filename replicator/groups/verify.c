@@ -80,7 +80,7 @@ static err_t begin_comparison(const struct round *r, const struct replicated_par
     c->target_end = p->sides[REPLICATOR_TARGET].offsets[OFFSET_STABLE];
     if (!round_may_continue(r))
         return why(reterr, ERR_STALE, "this process is stopping");
-    if (c->target_end < 0)
+    if (c->target_end < 0 || p->sides[REPLICATOR_TARGET].offsets[OFFSET_END] < 0)
         return why(reterr, ERR_AGAIN, "%.*s-%d is unavailable at the target", PARTITION_ARG(p));
     return resolver_get_runs(resolver, p, &c->runs, reterr);
 }
@@ -111,12 +111,14 @@ static err_t compare_record(struct comparison *c, const struct digest *original,
                                      "target topic's retention, and copy the topic again", (long long)offset);
         return ERR_OK;
     }
-    if (offset >= c->target_end) {
-        why_set_first(ret_fault, "its copy at offset %lld is beyond the target's readable end, %lld. End any "
-                                 "open transaction there, or else copy the topic again",
-                      (long long)offset, (long long)c->target_end);
+    if (offset >= c->partition->sides[REPLICATOR_TARGET].offsets[OFFSET_END]) {
+        why_set_first(ret_fault, "the target's log ends before its copy at offset %lld. Copy the topic again",
+                      (long long)offset);
         return ERR_OK;
     }
+    if (offset >= c->target_end)
+        return why(reterr, ERR_AGAIN, "the copy of %.*s-%d has an open transaction from offset %lld",
+                   PARTITION_ARG(c->partition), (long long)c->target_end);
     at = offset;
     e = digest_reader_find(&c->target, &at, offset + 1, &copy, reterr);
     if (e)

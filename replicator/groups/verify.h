@@ -10,7 +10,7 @@ struct verification {
     int64_t records_uncopied; /* in the samples; an operator has accepted their loss */
 };
 
-/* `r` is a final round whose topology has the source's end offsets and the target's stable offsets.
+/* `r` is a final round whose topology has the stable and end offsets of both sides.
  * `problems` are those of all threads. After an error, `ret` is not set. */
 err_t verify_clusters(const struct round *r, const json_t *problems, struct verification *ret,
                       struct why *reterr);
