@@ -21,6 +21,8 @@ static void add_text(json_t *node)
     json_array_foreach (json_object_get(node, "processes"), i, p)
         buf_printf(&text, "%s%s %s of %s", i ? ", " : "", cli_text(p, "kind"), cli_text(p, "id"),
                    cli_text(p, "clusterName"));
+    json_array_foreach (json_object_get(node, "replicators"), i, p)
+        buf_printf(&text, "%sreplicator %s", text.n ? ", " : "", cli_text(p, "replicatorName"));
     json_array_foreach (json_object_get(node, "unknownProcesses"), i, p) {
         const char *slash = strchr(cli_text(p, "id"), '/');
 
