@@ -138,13 +138,14 @@ static bool has_processes(struct store *s, const struct node *n)
 
     while (p && p->seen == SEEN_GONE)
         p = p->next_on_host;
-    return p || store_replicator_on(s, n->name);
+    return p;
 }
 
 /* A node that is unreachable stays so when klammd stalls; any other node gets a new timeout. */
 static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
 {
     bool has_stalled = now_ms - m->ticked_ms > STALL_MS;
+    bool watches_all = !list_empty(store_replicators(m->store)); /* a replicator can move to any node */
 
     list_each (node, store_nodes(m->store)) {
         struct node *n = list_item(node, struct node, node);
@@ -154,7 +155,7 @@ static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
             n->expected_ms = now_ms;
         if (is_held || !is_in_slice(m, n->name))
             continue;
-        if (!has_processes(m->store, n))
+        if (!watches_all && !has_processes(m->store, n))
             n->expected_ms = now_ms;
         else if (!n->reported_ms || n->has_hung_up || now_ms - n->reported_ms >= LIVENESS_PROBE_MS)
             fleet_answer_poll(n);

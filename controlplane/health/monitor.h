@@ -2,7 +2,8 @@
  *
  * If a node with processes has not reported for LIVENESS_PROBE_MS, the monitor answers its poll. An agent of
  * any release then reports and polls again, while a frozen or cut-off node is left without an open poll.
- * Time during which klammd could not receive reports does not count against a node.
+ * Time during which klammd could not receive reports does not count against a node. While replicators exist,
+ * nodes without processes are watched too.
  *
  * A large installation is visited in slices that are spread over the second. Otherwise the assessments and
  * the burst of reports would delay API calls.

@@ -485,7 +485,7 @@ def an_outage_of_klammd_changes_nothing():
         journal = k.dir / "klammd/klammd.db-wal"
 
         def check_idle(seconds):
-            """An absence can only be observed for a time. It exceeds the delay of a move."""
+            """That nothing changes can only be observed for a time."""
             k.wait_for("RUNNING")
             time.sleep(seconds)
             assert (k.read_stored_revision(), k.list_processes()) == (before, processes)
@@ -496,16 +496,28 @@ def an_outage_of_klammd_changes_nothing():
         written = journal.stat().st_mtime_ns
         check_idle(5)
         assert journal.stat().st_mtime_ns == written, "klammd writes to its database while nothing changes"
-
-        # All agents fall silent, as if klammd were cut off. The replicator's node returns last.
-        for zone in ZONES:
-            k.children[f"agent-{zone}"].send_signal(signal.SIGSTOP)
-        time.sleep(20)
-        for zone in "acb":
-            k.children[f"agent-{zone}"].send_signal(signal.SIGCONT)
-            time.sleep(2)
-        check_idle(2)
         k.copy_more()
+
+
+@long
+def a_replicator_stays_when_klammd_itself_is_paused_or_cut_off():
+    with Installation() as k:
+        k.start().create_clusters()
+        k.start_copying()
+        for name in "idle-1", "idle-2", "idle-3", "idle-4":
+            k.start_agent("b", name)
+            until(lambda name=name: k.find_node(name).get("state") == "CONNECTED", 20, f"{name} has joined", 0.1)
+        agents = sorted(set(k.children) - {"klammd"}, key=lambda name: name == "agent-b")  # the replicator's is last
+        for paused in ["klammd"], agents:
+            for name in paused:
+                k.children[name].send_signal(signal.SIGSTOP)
+            time.sleep(20)  # longer than the delay of a move
+            for name in paused:
+                k.children[name].send_signal(signal.SIGCONT)
+                time.sleep(0.5)
+            k.wait_for("RUNNING")
+            k.copy_more()
+            assert "MOVED" not in k.list_events(), paused
 
 
 @long
@@ -548,4 +560,5 @@ if __name__ == "__main__":
          a_replicator_follows_security_updates_and_a_new_ca, brokers_are_reached_by_names_that_the_node_cannot_resolve,
          a_replicator_moves_off_a_lost_node, a_paused_predecessor_cannot_write,
          a_replicator_leaves_a_node_that_is_drained_or_in_maintenance, an_outage_of_klammd_changes_nothing,
-         a_restored_klammd_issues_a_higher_generation, a_process_that_keeps_crashing_is_reported], together=2)
+         a_replicator_stays_when_klammd_itself_is_paused_or_cut_off, a_restored_klammd_issues_a_higher_generation,
+         a_process_that_keeps_crashing_is_reported], together=2)

@@ -7,8 +7,11 @@
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/placement/replicator_placement.h"
 
-/* A node that has been silent for longer says nothing about klammd's own network any more. */
-enum { RECENT_SILENCE_MS = 300000 };
+enum {
+    RECENT_SILENCE_MS = 300000, /* a longer silence says nothing about klammd's own network */
+    CHECK_MS = 900,
+    STALL_MS = 4000, /* between two checks: klammd was paused, and has not read the reports yet */
+};
 
 struct host_agent {
     bool runs_replicators;
@@ -77,8 +80,12 @@ int64_t hosts_measure_silence(const struct hosts *h, const char *name, int64_t n
 
 void hosts_check_contact(struct hosts *h, int64_t now_ms)
 {
+    int64_t elapsed_ms = now_ms - h->checked_ms;
     unsigned reachable = 0, silent = 0;
 
+    if (elapsed_ms < CHECK_MS)
+        return;
+    h->checked_ms = now_ms;
     list_each(link, store_nodes(h->store)) {
         const struct node *n = list_item(link, struct node, node);
 
@@ -87,7 +94,7 @@ void hosts_check_contact(struct hosts *h, int64_t now_ms)
         else if (!n->removed_ms && now_ms - n->silent_since_ms < RECENT_SILENCE_MS)
             silent += !node_state_in_maintenance(h->store, n->name);
     }
-    if (lifecycle_is_cut_off(reachable, silent))
+    if (elapsed_ms > STALL_MS || lifecycle_is_cut_off(reachable, silent))
         h->cut_off_ms = now_ms;
 }
 

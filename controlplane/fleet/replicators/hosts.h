@@ -12,6 +12,7 @@ struct hosts {
     const struct config *config;
     struct map agents;  /* by node name: what the agent said in its last poll */
     int64_t cut_off_ms; /* when klammd last seemed to be cut off; initially, its start */
+    int64_t checked_ms;
 };
 
 void hosts_done(struct hosts *h);
@@ -24,7 +25,7 @@ bool hosts_has_received(const struct hosts *h, const char *name, int64_t revisio
 enum lifecycle_host hosts_classify(const struct hosts *h, const char *name);
 /* For how long the node has not reported while klammd was able to receive reports. */
 int64_t hosts_measure_silence(const struct hosts *h, const char *name, int64_t now_ms);
-/* Updates `cut_off_ms`. Call it about once a second. */
+/* Updates `cut_off_ms`. Call it before each decision, and at least once a second. */
 void hosts_check_contact(struct hosts *h, int64_t now_ms);
 
 /* Chooses a node other than the replicator's present one. The name is borrowed from the store. Errors are

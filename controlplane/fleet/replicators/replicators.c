@@ -56,8 +56,8 @@ static void advance_all(evutil_socket_t fd, short what, void *ctx)
     struct list *replicators = store_replicators(runner->fleet->store);
 
     (void)fd;
-    if (what & EV_TIMEOUT)
-        hosts_check_contact(&runner->context.hosts, clock_mono_ms());
+    (void)what;
+    hosts_check_contact(&runner->context.hosts, clock_mono_ms());
     list_each(link, replicators)
         advance_replicator(runner, list_item(link, struct replicator, node));
     if (!list_empty(replicators) && !evtimer_pending(runner->timer, NULL))

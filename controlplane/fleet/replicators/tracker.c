@@ -275,7 +275,7 @@ static struct lifecycle_view make_view(const struct step *p)
         .silent_ms = silent_ms < assigned_ms ? silent_ms : assigned_ms,
         .in_touch_ms = p->now_ms - hosts->cut_off_ms,
         .failing_ms = measure_since(process->failing_since_ms, p->now_ms),
-        .troubled_ms = measure_since(p->t->troubled_since_ms, p->now_ms),
+        .troubled_ms = p->r->state_code ? measure_since(p->t->troubled_since_ms, p->now_ms) : 0,
         .is_superseded = is_superseded,
         .is_stopped = process->is_reported && !process->is_listed &&
                       hosts_has_received(hosts, p->r->host, p->r->revision),
@@ -408,7 +408,7 @@ err_t tracker_advance(struct tracker *t, const struct tracker_context *c, struct
 
     *ret = TRACKER_UNCHANGED;
     if (store_trouble(p.store)) {
-        if (is_active(r))
+        if (is_active(r) && r->host)
             set_state_info(&p, get_fresh_status(&p), false);
         return ERR_OK;
     }
