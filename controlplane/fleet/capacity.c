@@ -4,11 +4,11 @@
 #include "api/rest/validate_throughput.h"
 #include "common/map.h"
 #include "controlplane/fleet/encryption/status.h"
+#include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/network/reach.h"
 #include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/nodes/node_state.h"
-#include "controlplane/store/replicator.h"
 
 static const int64_t gib = 1 << 30;
 
@@ -35,11 +35,6 @@ struct placement_amount capacity_of_broker(const struct cluster *c)
 struct placement_amount capacity_of_controller(void)
 {
     return (struct placement_amount){ .storage_bytes = gib };
-}
-
-struct placement_amount capacity_of_replicator(void)
-{
-    return (struct placement_amount){ .memory_bytes = gib / 2 };
 }
 
 int64_t capacity_estimate_copy(const struct process *p)
@@ -114,13 +109,7 @@ struct placement_node *capacity_nodes(struct store *s, const struct config *conf
                 take(host, p, other == c);
         }
     }
-    list_each(node, store_replicators(s)) {
-        const char *name = list_item(node, struct replicator, node)->host;
-        struct placement_node *host = name ? map_get_str(&by_name, str_of(name)) : NULL;
-
-        if (host)
-            host->taken.memory_bytes += capacity_of_replicator().memory_bytes;
-    }
+    capacity_reserve_replicators(s, &by_name);
     map_done(&by_name);
     *ret_n = n;
     return nodes;

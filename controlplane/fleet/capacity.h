@@ -13,8 +13,6 @@ const char *capacity_instance_type(const struct cluster *c);
  * metadata log; of vCPUs and memory it takes what brokers leave, as at MSK, where controllers are free. */
 struct placement_amount capacity_of_broker(const struct cluster *c);
 struct placement_amount capacity_of_controller(void);
-/* A replicator reserves only memory. */
-struct placement_amount capacity_of_replicator(void);
 /* Estimates what another broker copies to take over all replicas of `p`. For an Express broker, that leaves
  * out compacted topics beyond EXPRESS_TAIL_BYTES per replica, since klammd does not know their size. */
 int64_t capacity_estimate_copy(const struct process *p);

@@ -338,7 +338,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
         verification_restore(s, list_item(node, struct cluster, node), f->since_ms);
     f->wake = event_new(base, -1, 0, reconcile_all, f);
     f->later = evtimer_new(base, reconcile_all, f);
-    f->replicators = replicator_runner_new(f);
+    f->replicators = replicator_runner_new(f, fleet_wake, fleet_stop_broken);
     fleet_wake(f);
     return f;
 }

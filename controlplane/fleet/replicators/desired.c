@@ -4,7 +4,7 @@
 #include "api/agent/replicators.h"
 #include "common/base64.h"
 #include "common/tls/store_cipher.h"
-#include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/replicators/client.h"
 
 enum { CPUS = 2, CLOCK_TOLERANCE_MS = 60000 };
@@ -137,7 +137,7 @@ json_t *desired_encode(const struct desired *d, const struct replicator *r)
     json_object_set_new(spec, "generation", json_integer(r->generation));
     json_object_set_new(spec, "revision", json_integer(r->revision));
     item = wanted_replicator_encode(&(struct wanted_replicator){
-        .id = r->id, .spec = spec, .cpus = CPUS, .memory_bytes = capacity_of_replicator().memory_bytes,
+        .id = r->id, .spec = spec, .cpus = CPUS, .memory_bytes = REPLICATOR_MEMORY_BYTES,
         .routes = d->routes });
     json_decref(spec);
     return item;

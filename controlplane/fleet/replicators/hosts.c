@@ -2,6 +2,7 @@
 
 #include "api/agent/replicators.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/nodes/asking.h"
 #include "controlplane/fleet/nodes/node_state.h"
@@ -155,7 +156,7 @@ err_t hosts_choose(const struct hosts *h, const struct replicator *r, const char
             .replicators = count_replicators(h->store, nodes[i].name),
             .free_bytes = nodes[i].has.memory_bytes - nodes[i].taken.memory_bytes,
         };
-    e = replicator_placement_choose(candidates, n, capacity_of_replicator().memory_bytes, &chosen, reterr);
+    e = replicator_placement_choose(candidates, n, REPLICATOR_MEMORY_BYTES, &chosen, reterr);
     if (!e)
         *ret = candidates[chosen].name;
     return e;

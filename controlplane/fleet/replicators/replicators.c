@@ -10,6 +10,8 @@
 
 struct replicator_runner {
     struct fleet *fleet;
+    void (*wake_fleet)(struct fleet *f);
+    void (*stop)(const struct why *reason);
     struct tracker_context context;
     struct map trackers; /* by replicator ID */
     struct event *timer; /* pending while there are replicators */
@@ -42,11 +44,11 @@ static void advance_replicator(struct replicator_runner *runner, struct replicat
     struct why reason;
 
     if (tracker_advance(t, &runner->context, r, clock_mono_ms(), &result, &reason))
-        fleet_stop_broken(&reason);
+        runner->stop(&reason);
     if (result == TRACKER_REMOVED)
         (void)tracker_free(map_remove(&runner->trackers, id, strlen(id)));
     if (result != TRACKER_UNCHANGED)
-        fleet_wake(runner->fleet);
+        runner->wake_fleet(runner->fleet);
 }
 
 static void advance_all(evutil_socket_t fd, short what, void *ctx)
@@ -64,11 +66,12 @@ static void advance_all(evutil_socket_t fd, short what, void *ctx)
         event_add(runner->timer, &interval);
 }
 
-struct replicator_runner *replicator_runner_new(struct fleet *f)
+struct replicator_runner *replicator_runner_new(struct fleet *f, void (*wake)(struct fleet *f),
+                                                void (*stop)(const struct why *reason))
 {
     struct replicator_runner *runner = mem_new(struct replicator_runner);
 
-    runner->fleet = f;
+    *runner = (struct replicator_runner){ .fleet = f, .wake_fleet = wake, .stop = stop };
     runner->context = (struct tracker_context){
         .hosts = { .store = f->store, .config = f->config, .cut_off_ms = f->since_ms },
         .seal_key = f->seal,
@@ -182,7 +185,7 @@ void replicators_notify_change(struct fleet *f, const struct replicator *r)
 {
     find_tracker(f->replicators, r)->is_outdated = true;
     event_active(f->replicators->wake, 0, 0);
-    fleet_wake(f);
+    f->replicators->wake_fleet(f);
 }
 
 err_t replicators_check_cluster(struct fleet *f, const char *arn, const char *role_arn, const json_t *cluster,

@@ -10,8 +10,9 @@
 struct fleet;
 struct replicator_runner;
 
-/* `f` is kept. */
-struct replicator_runner *replicator_runner_new(struct fleet *f);
+/* `f` is kept. `wake` is called after each commit, and `stop`, which must not return, if one fails. */
+struct replicator_runner *replicator_runner_new(struct fleet *f, void (*wake)(struct fleet *f),
+                                                void (*stop)(const struct why *reason));
 /* NULL is fine; returns NULL. */
 struct replicator_runner *replicator_runner_free(struct replicator_runner *runner);
 

@@ -169,27 +169,25 @@ static void describe_unknown_status(const struct step *p, struct trouble *ret)
 static struct trouble find_trouble(const struct step *p, const json_t *status)
 {
     const struct tracker *t = p->t;
-    struct trouble found = { 0 }, printable = { 0 };
+    struct trouble found = t->no_node, printable = { 0 };
 
     if (t->desired.trouble.code) {
         found.code = t->desired.trouble.code;
         (void)why(&found.why, ERR_AGAIN, "Replication is stopped. %s", t->desired.trouble.why.text);
-    } else if (!p->r->host) {
-        found = t->no_node;
     } else if (is_node_reporting(p->store, p->r, p->now_ms) &&
                process_view_is_crashing(&t->process, p->now_ms)) {
         found.code = TROUBLE_CRASHING;
         (void)why(&found.why, ERR_AGAIN, "The process %s on node %s%s%s",
                   t->process.failing_since_ms ? "does not start" : "keeps exiting", p->r->host,
                   *t->process.reason ? ": " : ".", t->process.reason);
-    } else if (!status) {
+    } else if (!status && p->r->host) {
         describe_unknown_status(p, &found);
     } else if (has_state(status, "FENCED")) {
         found.code = TROUBLE_FENCED;
         (void)why(&found.why, ERR_AGAIN, "A process of a newer generation has used the target. klammd is "
                   "restarting replication with a new generation.");
-    } else if (!json_array_size(json_object_get(status, "problems"))) {
-        found = t->no_node;
+    } else if (json_array_size(json_object_get(status, "problems"))) {
+        found.code = NULL; /* a problem of the process matters more than a delayed move */
     }
     printable.code = found.code;
     (void)printable_copy(str_of(found.why.text), sizeof(found.why.text) - 1, printable.why.text);

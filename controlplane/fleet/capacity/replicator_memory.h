@@ -1,0 +1,13 @@
+/* replicator_memory - the memory that replicators reserve on their nodes. They reserve nothing else. */
+#ifndef KLAMM_CONTROLPLANE_FLEET_CAPACITY_REPLICATOR_MEMORY_H
+#define KLAMM_CONTROLPLANE_FLEET_CAPACITY_REPLICATOR_MEMORY_H
+
+#include "common/map.h"
+#include "controlplane/store/store.h"
+
+enum { REPLICATOR_MEMORY_BYTES = 512 << 20 };
+
+/* Adds each placed replicator to `taken` of its node. `nodes` maps names to struct placement_node. */
+void capacity_reserve_replicators(struct store *s, const struct map *nodes);
+
+#endif
