@@ -2,7 +2,7 @@
 #include "api/doctor/finding.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/call/new_policy.h"
-#include "controlplane/store/access_binding.h"
+#include "controlplane/store/trust/access_binding.h"
 
 enum { POLICIES_LISTED_MAX = 200 };
 

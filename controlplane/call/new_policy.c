@@ -3,7 +3,7 @@
 #include "api/iam/document.h"
 #include "api/iam/pattern.h"
 #include "controlplane/store/access.h"
-#include "controlplane/store/access_binding.h"
+#include "controlplane/store/trust/access_binding.h"
 
 enum { ACCOUNT_DIGITS = 12 };
 enum { ARN_PREFIX, ARN_PARTITION, ARN_SERVICE, ARN_REGION, ARN_ACCOUNT, ARN_RESOURCE };

@@ -10,7 +10,7 @@
  * klamm cannot evaluate (iam_policy_check_keys), or has an invalid principal.
  *
  * The result is `text` itself, unless a principal is the unique ID of an existing user or role. Then it is a
- * copy in the call's arena that has the ARN instead; see controlplane/store/access_binding.h. */
+ * copy in the call's arena that has the ARN instead; see controlplane/store/trust/access_binding.h. */
 const char *new_policy_accept(struct call *c, const char *text, enum iam_policy_kind kind,
                               struct why *reterr);
 

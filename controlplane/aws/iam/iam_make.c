@@ -2,7 +2,7 @@
 #include "controlplane/aws/iam/iam_members.h"
 
 #include "common/log.h"
-#include "controlplane/store/access_binding.h"
+#include "controlplane/store/trust/access_binding.h"
 
 enum { SESSION_LEAST = 3600, SESSION_MOST = 43200, TRUST_MOST = 2048, DESCRIPTION_MOST = 1000 };
 

@@ -7,7 +7,7 @@
  * klammd's own key seals an authority's (controlplane/store/seal.h), which leaves klammd by no
  * call. An authority may have no key: its certificate was brought (pca_brought.c), and others sign.
  * No revocation list is published and there is no OCSP: klammd sends revocations to the brokers
- * (controlplane/store/authority_trust.h). Permissions are stored, but their only principal, ACM, does not
+ * (store/trust/authority_trust.h). Permissions are stored, but their only principal, ACM, does not
  * exist here. Only CAs from earlier releases have the member `standard`.
  *
  *   authority   type ROOT|SUBORDINATE, state, before (that of a deletion), created, changed,
@@ -23,7 +23,7 @@
 #include "controlplane/aws/pca/pca_x509.h"
 #include "controlplane/call/documents.h"
 #include "controlplane/store/authority.h"
-#include "controlplane/store/authority_trust.h"
+#include "controlplane/store/trust/authority_trust.h"
 #include "controlplane/store/certificate.h"
 
 extern const struct target_service pca_service;

@@ -11,7 +11,7 @@
 #include "controlplane/fleet/security/book.h"
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/security/token_keys.h"
-#include "controlplane/store/authority_trust.h"
+#include "controlplane/store/trust/authority_trust.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/resource_arn.h"
 #include "controlplane/store/scram_users.h"

@@ -8,8 +8,8 @@
  *
  * Resource policies are the trust policies of roles, the policies of clusters, and the member "policy" of
  * any document in store_resources() (secrets, KMS keys and certificate authorities). */
-#ifndef KLAMM_CONTROLPLANE_STORE_ACCESS_BINDING_H
-#define KLAMM_CONTROLPLANE_STORE_ACCESS_BINDING_H
+#ifndef KLAMM_CONTROLPLANE_STORE_TRUST_ACCESS_BINDING_H
+#define KLAMM_CONTROLPLANE_STORE_TRUST_ACCESS_BINDING_H
 
 #include "controlplane/store/store.h"
 

@@ -10,8 +10,8 @@
  * Brokers trust the file as a whole and do not verify CRL signatures (common/tls/tls_revoked.h). The CRLs
  * are therefore signed with a fixed key that is no secret. That needs no CA key, and the same state always
  * gives the same text. */
-#ifndef KLAMM_CONTROLPLANE_STORE_AUTHORITY_TRUST_H
-#define KLAMM_CONTROLPLANE_STORE_AUTHORITY_TRUST_H
+#ifndef KLAMM_CONTROLPLANE_STORE_TRUST_AUTHORITY_TRUST_H
+#define KLAMM_CONTROLPLANE_STORE_TRUST_AUTHORITY_TRUST_H
 
 #include "common/buf.h"
 #include "controlplane/store/store.h"

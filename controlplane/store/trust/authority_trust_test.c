@@ -1,4 +1,4 @@
-#include "controlplane/store/authority_trust.h"
+#include "controlplane/store/trust/authority_trust.h"
 
 #include <openssl/x509v3.h>
 

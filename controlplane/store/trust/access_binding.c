@@ -1,4 +1,4 @@
-#include "controlplane/store/access_binding.h"
+#include "controlplane/store/trust/access_binding.h"
 
 #include "common/log.h"
 #include "controlplane/store/access.h"
