@@ -25,6 +25,9 @@ class Guide:
         return self
 
     def __exit__(self, kind, *_):
+        for shell in self.reader.shells.values():
+            if kind and shell.process.poll() is None:
+                shell.interrupt()
         self.reader.close()
         assert kind or not self.unread, f"the test did not run {sorted(self.unread)}"
 

@@ -237,6 +237,12 @@ def text_from_clusters_is_safe_and_only_shown_problems_are_resolved():
         assert k.changes == ["POST {'topic': 't', 'token': '2'}"]
 
 
+class Installation(Managed):
+    def prepare(self):
+        with open(self.dir / "klammd.yaml", "a") as config:
+            config.write("produce_records: true\nread_records: true\n")
+
+
 def produce(k, cluster, topic, *values):
     for value in values:
         k.klamm("topic", "produce", cluster, topic, "--partition", "0", "--value", value)
@@ -298,7 +304,7 @@ def check_completion(k):
 
 @long
 def the_guide_for_a_second_site_works():
-    with Managed() as k, Guide("docs/guides/replicator.md", k) as guide:
+    with Installation() as k, Guide("docs/guides/replicator.md", k) as guide:
         k.create("standby")
         k.klamm("topic", "create", "orders", "payments", "--partitions", "1")
         produce(k, "orders", "payments", "one", "two")
