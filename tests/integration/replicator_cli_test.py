@@ -9,7 +9,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from guides import Guide
-from harness import PATIENCE, ROOT, Klamm, Parts, long, run, until
+from harness import PATIENCE, ROOT, Klamm, Parts, cluster_request, long, run, until
 from managed import Managed
 from tls_test import Certificates
 
@@ -333,6 +333,58 @@ def the_guide_for_a_second_site_works():
         assert len(list_roles(k)) == 1
 
 
+def check_external_login(k):
+    """`orders` plays an external cluster, as Amazon MSK would be: with IAM, and with a wrong cluster ID."""
+    cluster_id = query(k, "status", "own")["source"]["clusterId"]
+    brokers = k.klamm("bootstrap", "orders", "--kind", "iam").stdout.strip()
+    expect(k, 0, "secret ca --ca klammd/pki/ca.crt")
+    (k.dir / "wrong").write_text("[default]\naws_access_key_id = AKIATEST\naws_secret_access_key = wrong\n")
+    expect(k, 0, "secret key --access-key wrong")
+    options = f"--target standby --source-brokers {brokers} --source-iam key --source-region us-east-1 " \
+              "--source-ca ca --start earliest"
+    with Background(k, f"create external {options} --source-id {cluster_id}") as command:
+        command.wait_for("Authentication with the source cluster failed")
+        assert "--replace" in expect(k, 0, "status external")
+        expect(k, 0, "secret key --replace --access-key credentials")
+        command.finish(0)
+    alias = query(k, "describe", "external")["replicationInfoList"][0]["sourceKafkaClusterAlias"]
+    wait_for_values(k, "standby", f"{alias}.payments", "one")
+    output = expect(k, 1, f"create mistaken {options} --source-id AAAAAAAAAAAAAAAAAAAAAQ")
+    assert "SourceApacheClusterIdInvalid" in output and cluster_id in output, output
+    expect(k, 0, "delete mistaken")
+
+
+class SecuredInstallation(Installation):
+    def create(self, name):
+        request = {**cluster_request(name), "ClientAuthentication": {"Sasl": {"Iam": {"Enabled": True}}},
+                   "EncryptionInfo": {"EncryptionInTransit": {"ClientBroker": "TLS", "InCluster": True}}}
+        self.client().create_cluster(**request)
+        self.klamm("wait", name)
+        return self.klamm("bootstrap", name, "--kind", "iam").stdout.strip()
+
+
+@long
+def the_generated_role_allows_everything_that_a_replicator_does():
+    with SecuredInstallation() as k:
+        k.create("standby")
+        k.klamm("topic", "create", "orders", "payments", "--partitions", "1")
+        k.klamm("acl", "add", "orders", "--principal", "alice", "--operation", "READ", "--topic", "payments")
+        produce(k, "orders", "payments", "one")
+        k.klamm("group", "reset", "orders", "billing", "--topic", "payments", "--to", "latest")
+        expect(k, 0, "create own --source orders --target standby --start earliest --topic-names identical")
+        wait_for_values(k, "standby", "payments", "one")
+        k.klamm("topic", "update", "orders", "payments", "--partitions", "2")
+        k.klamm("topic", "update", "orders", "payments", "--config", "retention.ms=987654321")
+        until(lambda: "987654321" in k.klamm("topic", "describe", "standby", "payments").stdout, 60,
+              "the configuration is copied", 0.5)
+        result = query(k, "cutover", "own", "--quiet-period", "1")
+        assert result["cutover"]["partitions"] == 2 and result["cutover"]["groups"] == 1, result
+        assert "alice" in k.klamm("acl", "list", "standby").stdout
+        assert "payments" in k.klamm("group", "describe", "standby", "billing").stdout
+        check_external_login(k)
+
+
 if __name__ == "__main__":
     run([options_become_requests_that_the_aws_sdk_reads_back, cutover_succeeds_only_on_a_fresh_verdict_of_its_own_check,
-         text_from_clusters_is_safe_and_only_shown_problems_are_resolved, the_guide_for_a_second_site_works])
+         text_from_clusters_is_safe_and_only_shown_problems_are_resolved, the_guide_for_a_second_site_works,
+         the_generated_role_allows_everything_that_a_replicator_does])
