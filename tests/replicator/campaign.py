@@ -25,7 +25,7 @@ COMPACTION = {"cleanup.policy": "compact", "segment.ms": 5000, "min.cleanable.di
 SOURCE_CONFIGS = {**dict.fromkeys(EXACT_TOPICS), "compacted": COMPACTION, "compacted-source": COMPACTION}
 TARGET_CONFIGS = {**SOURCE_CONFIGS, "compacted-source": None}
 APACHE_PROPERTIES = {"broker.session.timeout.ms": 3000, "log.cleaner.backoff.ms": 2000,
-                     "log.cleaner.dedupe.buffer.size": 8 << 20}
+                     "log.cleaner.dedupe.buffer.size": 8 << 20, "initial.broker.registration.timeout.ms": 600_000}
 SHARES = {"node": 0.06, "apache broker": 0.14, "klamm broker": 0.24}  # the other kills hit a replicator
 BROKER_ERRORS = (OSError, AssertionError, IndexError, struct.error)  # of a request to a broker that is restarting
 
@@ -100,13 +100,16 @@ class Direction:
         """Returns the numbers of records that the producers committed and aborted."""
         committed, aborted = map(int, self.traffic.communicate(timeout=120 * PATIENCE)[0].split())
         self.source.wait_until_stable([self.locate_original(kind)[1] for kind in SOURCE_CONFIGS])
-        ended_ms = time.time() * 1000
+        ended_ms, status = time.time() * 1000, {}
 
         def is_idle():
-            status = self.installation.read_status(self.arn)
+            status.update(self.installation.read_status(self.arn))
             return status["fresh"] and status["atMs"] > ended_ms and status["totals"]["messageLag"] == 0 and \
                 not status["problems"]
-        until(is_idle, 60, f"{self.name} has no lag and no problem", 0.2)
+        try:
+            until(is_idle, 60, f"{self.name} has no lag and no problem", 0.2)
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {status}") from None
         return committed, aborted
 
     def verify(self):
