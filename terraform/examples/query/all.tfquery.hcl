@@ -30,3 +30,9 @@ list "klamm_scram_user" "all" {
   include_resource = true
   config { cluster = var.cluster }
 }
+
+list "klamm_replicator" "all" {
+  provider         = klamm
+  include_resource = true
+  config { name_prefix = var.cluster }
+}

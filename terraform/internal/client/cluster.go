@@ -135,17 +135,20 @@ type Rebalancing struct {
 
 // Logging has the destinations of the broker logs.
 type Logging struct {
-	Broker struct {
-		CloudWatch struct {
-			Enabled bool   `json:"enabled"`
-			Group   string `json:"logGroup,omitempty"`
-		} `json:"cloudWatchLogs"`
-		S3 struct {
-			Enabled bool   `json:"enabled"`
-			Bucket  string `json:"bucket,omitempty"`
-			Prefix  string `json:"prefix,omitempty"`
-		} `json:"s3"`
-	} `json:"brokerLogs"`
+	Broker LogDestinations `json:"brokerLogs"`
+}
+
+// LogDestinations says where logs are delivered.
+type LogDestinations struct {
+	CloudWatch struct {
+		Enabled bool   `json:"enabled"`
+		Group   string `json:"logGroup,omitempty"`
+	} `json:"cloudWatchLogs"`
+	S3 struct {
+		Enabled bool   `json:"enabled"`
+		Bucket  string `json:"bucket,omitempty"`
+		Prefix  string `json:"prefix,omitempty"`
+	} `json:"s3"`
 }
 
 // Provisioned is the part of a cluster that has brokers.

@@ -18,19 +18,26 @@ import (
 	"terraform-provider-klamm/internal/client"
 )
 
-// createWith calls a resource's Create against a fake klammd. Attributes that are computed and not given are unknown.
-func createWith(t *testing.T, r resource.Resource, given map[string]any, klammd http.HandlerFunc) *resource.CreateResponse {
+// configureWith connects a resource to a fake klammd until the test ends.
+func configureWith(t *testing.T, r resource.Resource, klammd http.HandlerFunc) *session {
 	t.Helper()
-	ctx := t.Context()
 	server := httptest.NewServer(klammd)
-	defer server.Close()
+	t.Cleanup(server.Close)
 	c, err := client.New(client.Config{Endpoint: server.URL, Region: "us-east-1",
 		Keys: func() (client.Keys, error) { return client.Keys{AccessKey: "a", SecretKey: "b"}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &session{Client: c, tags: types.MapValueMust(types.StringType, nil)}
-	r.(resource.ResourceWithConfigure).Configure(ctx, resource.ConfigureRequest{ProviderData: s}, nil)
+	r.(resource.ResourceWithConfigure).Configure(t.Context(), resource.ConfigureRequest{ProviderData: s}, nil)
+	return s
+}
+
+// createWith calls a resource's Create against a fake klammd. Attributes that are computed and not given are unknown.
+func createWith(t *testing.T, r resource.Resource, given map[string]any, klammd http.HandlerFunc) *resource.CreateResponse {
+	t.Helper()
+	ctx := t.Context()
+	configureWith(t, r, klammd)
 	var described resource.SchemaResponse
 	r.Schema(ctx, resource.SchemaRequest{}, &described)
 	kind, values := described.Schema.Type().TerraformType(ctx), map[string]tftypes.Value{}

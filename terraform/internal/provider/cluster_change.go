@@ -4,11 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-klamm/internal/client"
 )
@@ -128,7 +126,7 @@ func rollOf(ctx context.Context, p *client.Provisioned, m *clusterModel, diags *
 
 // change brings the cluster to what the model says, by one call after the other.
 func (r *clusterResource) change(ctx context.Context, now *client.Cluster, m *clusterModel, diags *diag.Diagnostics) error {
-	if err := r.tag(ctx, now, m.Tags, diags); err != nil {
+	if err := r.api.updateTags(ctx, now.ARN, now.Tags, m.Tags, diags); err != nil {
 		return err
 	}
 	for last := ""; ; {
@@ -151,22 +149,4 @@ func (r *clusterResource) change(ctx context.Context, now *client.Cluster, m *cl
 			return err
 		}
 	}
-}
-
-// tag sets the tags and removes those that are not wanted any more.
-func (r *clusterResource) tag(ctx context.Context, now *client.Cluster, wanted types.Map, diags *diag.Diagnostics) error {
-	tags := textMap(ctx, r.api.allTags(wanted), diags)
-	set, gone := map[string]string{}, []string{}
-	for name, value := range tags {
-		if before, there := now.Tags[name]; !there || before != value {
-			set[name] = value
-		}
-	}
-	for name := range now.Tags {
-		if _, there := tags[name]; !there {
-			gone = append(gone, name)
-		}
-	}
-	slices.Sort(gone)
-	return r.api.Tag(ctx, now.ARN, set, gone)
 }

@@ -25,20 +25,20 @@ type loggingModel struct {
 var loggingTypes = map[string]attr.Type{"log_group": types.StringType, "s3_bucket": types.StringType,
 	"s3_prefix": types.StringType}
 
-func loggingAttribute() schema.Attribute {
-	// An empty string is read back as null, which would be a change in every plan.
-	optional := func(description string, checks ...validator.String) schema.StringAttribute {
-		return schema.StringAttribute{Optional: true, MarkdownDescription: description,
-			Validators: append(checks, stringvalidator.LengthAtLeast(1))}
-	}
+// optionalString refuses an empty string. It would be read back as null, which would be a change in every plan.
+func optionalString(description string, checks ...validator.String) schema.StringAttribute {
+	return schema.StringAttribute{Optional: true, MarkdownDescription: description,
+		Validators: append(checks, stringvalidator.LengthAtLeast(1))}
+}
+
+func loggingAttribute(description string) schema.Attribute {
 	return schema.SingleNestedAttribute{Optional: true, Computed: true,
-		MarkdownDescription: "Destinations of the broker logs. Changing them does not restart brokers. Set it to `{}` to " +
-			"stop delivery. If omitted, the current settings are kept.",
-		PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
+		MarkdownDescription: description + " Set it to `{}` to stop delivery. If omitted, the current settings are kept.",
+		PlanModifiers:       []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 		Attributes: map[string]schema.Attribute{
-			"log_group": optional("Name of an existing CloudWatch Logs group."),
-			"s3_bucket": optional("Name of an existing bucket of klammd's object store."),
-			"s3_prefix": optional("Key prefix of the log objects. Requires `s3_bucket`.",
+			"log_group": optionalString("Name of an existing CloudWatch Logs group."),
+			"s3_bucket": optionalString("Name of an existing bucket of klammd's object store."),
+			"s3_prefix": optionalString("Key prefix of the log objects. Requires `s3_bucket`.",
 				stringvalidator.AlsoRequires(path.MatchRelative().AtParent().AtName("s3_bucket"))),
 		}}
 }

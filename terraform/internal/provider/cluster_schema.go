@@ -126,14 +126,14 @@ func naming(description string, checks ...validator.String) schema.StringAttribu
 }
 
 // timeoutsAttribute adds descriptions to the library's attribute, which has no option for its own description.
-func timeoutsAttribute(ctx context.Context) schema.Attribute {
+func timeoutsAttribute(ctx context.Context, subject string, update time.Duration) schema.Attribute {
 	describe := func(event string, limit time.Duration) string {
-		return fmt.Sprintf("Maximum time to wait for the cluster to be %s, such as `30m` or `2h45m`. Default: %.0f minutes.",
-			event, limit.Minutes())
+		return fmt.Sprintf("Maximum time to wait for the %s to be %s, such as `30m` or `2h45m`. Default: %.0f minutes.",
+			subject, event, limit.Minutes())
 	}
 	attribute := timeouts.Attributes(ctx, timeouts.Opts{
 		Create: true, CreateDescription: describe("created", createTimeout),
-		Update: true, UpdateDescription: describe("updated", updateTimeout),
+		Update: true, UpdateDescription: describe("updated", update),
 		Delete: true, DeleteDescription: describe("deleted", deleteTimeout) +
 			" Apply a new value before you run `terraform destroy`.",
 	}).(schema.SingleNestedAttribute)
@@ -188,7 +188,7 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 			"causes a rolling restart and cannot be undone. Omit it for Express brokers.", stringvalidator.OneOf("LOCAL", "TIERED")),
 		"rebalancing": kept("Automatic rebalancing of Express brokers: `ACTIVE` or `PAUSED`. Default: `ACTIVE`. Null for "+
 			"other brokers.", stringvalidator.OneOf("ACTIVE", "PAUSED")),
-		"logging":        loggingAttribute(),
+		"logging":        loggingAttribute("Destinations of the broker logs. Changing them does not restart brokers."),
 		"authentication": authenticationAttribute(),
 		"encryption":     encryptionAttribute(),
 		"configuration": schema.SingleNestedAttribute{Optional: true, Computed: true,
@@ -207,7 +207,7 @@ func clusterAttributes(ctx context.Context) map[string]schema.Attribute {
 			MarkdownDescription: "All tags of the cluster, including the provider's `default_tags`."},
 		"deletion_protection": yes("If true, Terraform refuses to delete the cluster. Set it to false and apply before you "+
 			"run `terraform destroy`. Default: true.", true),
-		"timeouts": timeoutsAttribute(ctx),
+		"timeouts": timeoutsAttribute(ctx, "cluster", updateTimeout),
 		"state":    told("State of the cluster. `ACTIVE` means that it is running and no operation is in progress."),
 		"current_version": told("Version of the cluster's settings. It changes with every update, including updates made " +
 			"outside Terraform."),

@@ -89,9 +89,9 @@ func (p *klamm) Schema(_ context.Context, _ provider.SchemaRequest, resp *provid
 				"as a dry run. Invalid changes then fail during `apply` instead of `plan`."},
 		},
 		Blocks: map[string]schema.Block{"default_tags": schema.SingleNestedBlock{
-			MarkdownDescription: "Tags applied to every cluster, like `default_tags` in the hashicorp/aws provider.",
+			MarkdownDescription: "Tags applied to every cluster and replicator, like `default_tags` in the hashicorp/aws provider.",
 			Attributes: map[string]schema.Attribute{"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType,
-				MarkdownDescription: "The default tags. A tag with the same key in a cluster's `tags` takes precedence."}},
+				MarkdownDescription: "The default tags. A tag with the same key in a resource's `tags` takes precedence."}},
 		}},
 	}
 }
@@ -159,7 +159,7 @@ func keysOf(m *providerModel) func() (client.Keys, error) {
 func (p *klamm) Resources(context.Context) []func() resource.Resource {
 	return []func() resource.Resource{
 		newCluster, newTopic, newConfiguration, newClusterPolicy, newStorageAutoscaling,
-		newACL, newSCRAMUser, newQuota, newVPCConnection, newCertificateAuthority,
+		newACL, newSCRAMUser, newQuota, newVPCConnection, newCertificateAuthority, newReplicator,
 	}
 }
 
@@ -174,7 +174,7 @@ func (p *klamm) EphemeralResources(context.Context) []func() ephemeral.Ephemeral
 }
 
 func (p *klamm) ListResources(context.Context) []func() list.ListResource {
-	return []func() list.ListResource{listClusters, listConfigurations, listTopics, listACLs, listSCRAMUsers}
+	return []func() list.ListResource{listClusters, listConfigurations, listTopics, listACLs, listSCRAMUsers, listReplicators}
 }
 
 func (p *klamm) Functions(context.Context) []func() function.Function {

@@ -1,7 +1,11 @@
 package provider
 
 import (
+	"context"
+	"slices"
+
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
@@ -43,4 +47,22 @@ func (s *session) ownTags(all map[string]string, before types.Map) types.Map {
 		}
 	}
 	return mapOf(own, before)
+}
+
+// updateTags changes the tags of a resource from `current` to `wanted` plus the default tags.
+func (s *session) updateTags(ctx context.Context, arn string, current map[string]string, wanted types.Map, diags *diag.Diagnostics) error {
+	tags := textMap(ctx, s.allTags(wanted), diags)
+	set, gone := map[string]string{}, []string{}
+	for name, value := range tags {
+		if before, there := current[name]; !there || before != value {
+			set[name] = value
+		}
+	}
+	for name := range current {
+		if _, there := tags[name]; !there {
+			gone = append(gone, name)
+		}
+	}
+	slices.Sort(gone)
+	return s.Tag(ctx, arn, set, gone)
 }
