@@ -22,10 +22,13 @@ resource "klamm_cluster" "site" {
 resource "klamm_replicator" "standby" {
   name                       = "primary-to-standby"
   service_execution_role_arn = var.role_arn
-  source                     = { cluster_arn = klamm_cluster.site["primary"].arn }
-  target                     = { cluster_arn = klamm_cluster.site["standby"].arn }
   compression                = "ZSTD"
 
+  source = { cluster_arn = klamm_cluster.site["primary"].arn }
+  target = {
+    cluster_arn = klamm_cluster.site["standby"].arn
+    vpc         = { subnet_ids = klamm_cluster.site["standby"].subnet_ids }
+  }
   topics = {
     include           = [".*"]
     exclude           = ["scratch\\..*"]

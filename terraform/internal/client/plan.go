@@ -17,7 +17,7 @@ type Plan struct {
 type Step struct {
 	Action  string `json:"action"`
 	Process string `json:"process"`
-	ID      int64  `json:"id"`
+	ID      any    `json:"id"` // a number, or the name of a replicator
 }
 
 // Try asks for the plan of a call of MSK's or klamm's API, which changes nothing.

@@ -255,8 +255,8 @@ func brokersOf(plans []*client.Plan, action string) string {
 	var ids []int64
 	for _, p := range plans {
 		for _, s := range p.Steps {
-			if s.Action == action && s.Process == "broker" && !slices.Contains(ids, s.ID) {
-				ids = append(ids, s.ID)
+			if id, _ := s.ID.(float64); s.Action == action && s.Process == "broker" && !slices.Contains(ids, int64(id)) {
+				ids = append(ids, int64(id))
 			}
 		}
 	}

@@ -112,7 +112,8 @@ func (r *replicatorResource) applyChanges(ctx context.Context, m *replicatorMode
 	if err != nil || requestReplicationUpdate(ctx, now, m, diags) == nil {
 		return err
 	}
-	if now, err = r.awaitRunning(ctx, arn); err != nil {
+	// klammd accepts an update during another one, which can correct an update that cannot finish.
+	if now, err = r.api.AwaitReplicator(ctx, arn, "CREATING"); err != nil {
 		return err
 	}
 	if in := requestReplicationUpdate(ctx, now, m, diags); in != nil && !diags.HasError() {
@@ -154,10 +155,8 @@ func (r *replicatorResource) Delete(ctx context.Context, req resource.DeleteRequ
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	arn := m.ID.ValueString()
-	now, err := r.api.DescribeReplicator(waiting, arn)
-	if err == nil && now.State != "DELETING" {
-		err = r.api.Do(waiting, "DELETE", client.Path(client.ReplicatorPath, arn), nil, nil)
-	}
+	var now *client.Replicator
+	err := r.api.Do(waiting, "DELETE", client.Path(client.ReplicatorPath, arn), nil, nil)
 	if err == nil {
 		now, err = r.api.AwaitReplicator(waiting, arn, "DELETING")
 	}

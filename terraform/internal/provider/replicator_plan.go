@@ -138,7 +138,7 @@ func (r *replicatorResource) planChange(ctx context.Context, m, was *replicatorM
 		return
 	}
 	now, err := r.api.DescribeReplicator(ctx, was.ID.ValueString())
-	if failed(&resp.Diagnostics, err, "Cannot read replicator %s", was.Name.ValueString()) || now.State != "RUNNING" {
+	if failed(&resp.Diagnostics, err, "Cannot read replicator %s", was.Name.ValueString()) || now.State == "CREATING" {
 		return
 	}
 	if in := requestReplicationUpdate(ctx, now, m, &resp.Diagnostics); in != nil {

@@ -114,9 +114,10 @@ func sideAttribute(description string) schema.Attribute {
 					"secret_arn": requiredString("ARN of a secret with `accessKeyId`, `secretAccessKey` and optionally `sessionToken`."),
 					"region":     requiredString("Region of the external cluster."),
 				}, "cluster_arn"),
-			"vpc": option("The `vpcConfig` of the MSK API.", map[string]schema.Attribute{
+			"vpc": option("Network of the replicator. Set it if security groups are enforced: the replicator's node then "+
+				"joins the groups. klamm prefers a node in a zone of the target's subnets.", map[string]schema.Attribute{
 				"subnet_ids":         requiredSet("IDs of subnets."),
-				"security_group_ids": optionalSet("IDs of security groups."),
+				"security_group_ids": optionalSet("IDs of security groups. Default: the default group of the subnets' VPC."),
 			}),
 		}}
 }
