@@ -8,20 +8,13 @@ import { accessOf, exposureNote } from "./exposure.js";
 import { isExpress } from "./express.js";
 import { LEGACY_VERSION_HINT, versionLabel } from "./format.js";
 import { quoted, value } from "./text.js";
-import { facts, field, say, select } from "./ui.js";
+import { checkbox, choices, facts, field, say, select } from "./ui.js";
 
 const DEFAULT_KEY = "alias/aws/kafka", DEFAULT_TYPE = "kafka.m7g.large";
 /** @type {[string, string][]} */
 const TRANSPORTS = [["TLS", "TLS only"], ["TLS_PLAINTEXT", "TLS and plaintext"], ["PLAINTEXT", "Plaintext only"]];
 /** @type {[string, string][]} */
 const LEVELS = [["DEFAULT", "Basic"], ["PER_BROKER", "Per broker"], ["PER_TOPIC_PER_BROKER", "Per topic and broker"], ["PER_TOPIC_PER_PARTITION", "Per topic and partition"]];
-
-/** @param {string} name @param {string} id @param {import("./dom.js").Child} text @param {string} hint @param {boolean} [checked] */
-const checkbox = (name, id, text, hint, checked) =>
-  h("label.check", null, h("input", { type: "checkbox", name, value: id, checked }), h("span", null, text, hint && h("small.hint", null, ` ${hint}`)));
-
-/** @param {string} title @param {...import("./dom.js").Child} children */
-const choices = (title, ...children) => h("fieldset.stack.tight", null, h("legend", null, title), ...children);
 
 /** All items of a KMS list operation. @param {string} operation @param {string} member */
 async function listKms(operation, member) {

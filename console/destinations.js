@@ -7,7 +7,7 @@ import { quoted, value } from "./text.js";
 import { card, facts, field } from "./ui.js";
 
 /** @param {any} [loggingInfo] */
-function readDestinations(loggingInfo) {
+export function readDestinations(loggingInfo) {
   const { cloudWatchLogs: logs, s3 } = loggingInfo?.brokerLogs || {};
   return { group: logs?.enabled ? logs.logGroup : "", bucket: s3?.enabled ? s3.bucket : "", prefix: (s3?.enabled && s3.prefix) || "" };
 }

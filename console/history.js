@@ -17,7 +17,7 @@ import { setQuery } from "./query.js";
  * @typedef {{
  *   name: string, metric: string, namespace?: string, dimensions?: Record<string, string>, stat?: string, each?: string[], sum?: boolean,
  * } | {name: string, queries: any[]}} Line
- *     The namespace defaults to AWS/Kafka and the statistic to Average; "Cluster Name" is always a dimension. `each` lists
+ *     The namespace defaults to AWS/Kafka and the statistic to Average; on a cluster's screen, "Cluster Name" is a dimension. `each` lists
  *     further dimensions whose values are searched for. Each match is one series, named by `name` with "{}" replaced by those
  *     values, unless `sum` adds them up. `queries` are passed to GetMetricData as they are, with IDs that are unique on the screen.
  * @typedef {{
@@ -40,14 +40,14 @@ function rangeOf(ctx) {
 /** @param {Context} ctx */
 const rangeMs = (ctx) => RANGES[rangeOf(ctx)][0] * MINUTE_MS;
 
-/** @param {Context} ctx */
-const ageOf = (ctx) => serverTime() - Date.parse(ctx.cluster?.creationTime);
+/** The age of the screen's cluster or replicator. @param {Context} ctx */
+const ageOf = (ctx) => serverTime() - Date.parse((ctx.cluster || ctx.ui.replicator)?.creationTime);
 
 /** Unless the user chose a range, a new cluster gets a shorter one, which its few points can fill. @param {Context} ctx */
 const isShortened = (ctx) => !ctx.query.has("range") && ageOf(ctx) < rangeMs(ctx);
 
 /** @param {Context} ctx */
-export const rangePicker = (ctx) => h("div.row", { key: "range" }, isShortened(ctx) && h("span.small.quiet", null, "Since the cluster was created"),
+export const rangePicker = (ctx) => h("div.row", { key: "range" }, isShortened(ctx) && h("span.small.quiet", null, `Since the ${ctx.cluster ? "cluster" : "replicator"} was created`),
   h("div.segments", { role: "group", "aria-label": "Time range", key: "segments" }, Object.keys(RANGES).map((name) =>
     h("button", { type: "button", "aria-pressed": String(name === rangeOf(ctx) && !isShortened(ctx)), onclick: () => setQuery({ range: name }) }, name))));
 
@@ -67,7 +67,7 @@ const isUnbounded = (line) => "each" in line && line.each?.some((name) => name !
 function queriesOf(line, id, cluster, period) {
   if ("queries" in line) return line.queries;
   const { metric, namespace = "AWS/Kafka", stat = "Average", each } = line;
-  const dimensions = Object.entries({ "Cluster Name": cluster, ...line.dimensions });
+  const dimensions = Object.entries({ ...(cluster && { "Cluster Name": cluster }), ...line.dimensions });
   if (!each) return [{ Id: id, MetricStat: { Metric: { Namespace: namespace, MetricName: metric, Dimensions: dimensions.map(([Name, Value]) => ({ Name, Value })) }, Period: period, Stat: stat } }];
   const schema = [namespace, ...dimensions.map(([name]) => name), ...each].map(searchTerm).join(",");
   const terms = [`MetricName=${searchTerm(metric)}`, ...dimensions.map(([name, value]) => `${searchTerm(name)}=${searchTerm(value)}`)];

@@ -241,7 +241,7 @@ function top() {
       h("button.plain", { type: "button", title: state.caller, onclick: signOutEverywhere }, "Sign out")));
 }
 
-const readsOnly = () => state.permissions && ![...state.permissions].some((o) => /^(Klamm)?(Create(?!ConsoleLink)|Update|Delete|Reboot|Rebalance|Verify|Put)/.test(o));
+const readsOnly = () => state.permissions && ![...state.permissions].some((o) => /^(Klamm)?(Create(?!ConsoleLink)|Update|Delete|Reboot|Rebalance|Verify|Put|Resolve|(Start|End)ReplicatorCutover)/.test(o));
 
 function content() {
   const { screen, ctx } = state;

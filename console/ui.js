@@ -19,7 +19,7 @@ export const note = (tone, ...children) => h("div.note", { class: tone, role: to
 
 /** How a state of MSK's looks. @param {string} state */
 export function stateTone(state) {
-  if (/^(ACTIVE|COMPLETE|UPDATE_COMPLETE|running|CONNECTED|done)$/.test(state)) return "good";
+  if (/^(ACTIVE|RUNNING|COMPLETE|UPDATE_COMPLETE|running|CONNECTED|done)$/.test(state)) return "good";
   if (/FAILED|failed|REMOVED/.test(state)) return "bad";
   if (/AWAY|stopped|HEALING|gone|CORDONED|DRAINED|^(IN_)?MAINTENANCE/.test(state)) return "warn";
   return "busy";
@@ -108,6 +108,13 @@ export const field = (label, props, hint) =>
 /** @param {string} label @param {Record<string, any>} props of the select @param {[string, string][]} options value and text @param {string} [initial] @param {string} [hint] */
 export const select = (label, props, options, initial, hint) =>
   h("label.field", null, h("span", null, label), h("select", props, options.map(([id, text]) => h("option", { key: id, value: id, selected: id === initial || undefined }, text))), hint && h("small", null, hint));
+
+/** @param {string} name @param {string} id @param {Child} text @param {string} hint @param {boolean} [checked] */
+export const checkbox = (name, id, text, hint, checked) =>
+  h("label.check", null, h("input", { type: "checkbox", name, value: id, checked }), h("span", null, text, hint && h("small.hint", null, ` ${hint}`)));
+
+/** @param {string} title @param {...Child} children */
+export const choices = (title, ...children) => h("fieldset.stack.tight", null, h("legend", null, title), ...children);
 
 /** A refusal in place of what could not be shown. @param {any} e */
 export const refused = (e) => note(e.forbidden ? "" : "bad", e.forbidden ? "You do not have permission to view this. " : "", e.message);

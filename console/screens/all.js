@@ -15,6 +15,8 @@ import { metrics } from "./metrics.js";
 import { nodes } from "./nodes.js";
 import { operations } from "./operations.js";
 import { overview } from "./overview.js";
+import { replicator } from "./replicator.js";
+import { replicators } from "./replicators.js";
 import { security } from "./security.js";
 import { settings } from "./settings.js";
 import { storage } from "./storage.js";
@@ -29,7 +31,8 @@ const lost = { title: () => "Not found", calls: 1, load: async () => ({}), view:
 /** With a label: in the list at the side. Names that end with "/" take one more word. */
 export const screens = {
   /** @type {Record<string, import("../main.js").Screen>} */
-  global: { overview, alarms: { ...alarms, label: "All alarms" }, "alarms/": alarm, nodes, configurations, "configurations/": configuration, lost },
+  global: { overview, alarms: { ...alarms, label: "All alarms" }, "alarms/": alarm, nodes, configurations, "configurations/": configuration,
+    replicators, "replicators/": replicator, lost },
   /** @type {Record<string, import("../main.js").Screen>} */
   cluster: { summary, metrics, topics, "topics/": topic, groups, "groups/": group, top, alarms, "alarms/": alarm, logs,
     brokers, storage, security, settings, operations, balance, events },

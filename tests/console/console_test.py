@@ -233,7 +233,8 @@ SCREENS = {"overview": "#/", "nodes": "#/nodes", "configurations": "#/configurat
            "topics": "#/clusters/dev/topics", "topic": "#/clusters/dev/topics/odd", "groups": "#/clusters/dev/groups", "group": "#/clusters/dev/groups/readers",
            "brokers": "#/clusters/dev/brokers", "storage": "#/clusters/dev/storage", "security": "#/clusters/dev/security", "settings": "#/clusters/dev/settings",
            "operations": "#/clusters/dev/operations", "balance": "#/clusters/dev/balance", "events": "#/clusters/dev/events",
-           "metrics": "#/clusters/dev/metrics", "top": "#/clusters/dev/top", "alarms": "#/clusters/dev/alarms", "logs": "#/clusters/dev/logs"}
+           "metrics": "#/clusters/dev/metrics", "top": "#/clusters/dev/top", "alarms": "#/clusters/dev/alarms", "logs": "#/clusters/dev/logs",
+           "replicators": "#/replicators"}
 
 
 def show(page: Page, name: str) -> None:

@@ -1,6 +1,7 @@
 """Helpers for browser tests: signed-in pages, forms, and the check that every screen must pass."""
 import json
 import os
+import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -74,3 +75,17 @@ def check_appearance(page: Page, name: str) -> None:
             faults = accessible.faults(page)
         assert not faults, (name, theme, width, faults)
     page.size(1280, 900)
+
+
+def confirm(page: Page, verb: str) -> list[str]:
+    """Previews and confirms the open dialog. Returns the equivalent command."""
+    page.click("dialog button", "Preview changes")
+    page.says("Equivalent command:")
+    command = shlex.split(page.value("[...document.querySelectorAll('dialog code')].pop().innerText"))
+    page.click("dialog button", verb)
+    page.until("!document.querySelector('dialog[open]')")
+    return command
+
+
+def list_buttons(page: Page) -> list[str]:
+    return page.value("[...document.querySelectorAll('main button')].map((b) => b.innerText)")

@@ -1,13 +1,12 @@
 """Tiered storage, Express brokers and log delivery, in Chromium against `klamm dev`."""
-import shlex
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 
-from browser import Browser, Page
+from browser import Browser
 from harness import Dev, run, until
-from pages import check_appearance, choose, make_link, open_console
+from pages import check_appearance, choose, confirm, list_buttons, make_link, open_console
 
 DEV: Dev
 BROWSER: Browser
@@ -19,20 +18,6 @@ def wait_settings(name: str, is_ready=lambda provisioned: True) -> dict:
         is_active = found and found[0]["State"] == "ACTIVE"
         return found[0]["Provisioned"] if is_active and is_ready(found[0]["Provisioned"]) else None
     return until(read_settings, 120, f"{name} is active with the new settings", 0.2)
-
-
-def confirm(page: Page, verb: str) -> list[str]:
-    """Previews and confirms the open dialog. Returns the equivalent command."""
-    page.click("dialog button", "Preview changes")
-    page.says("Equivalent command:")
-    command = shlex.split(page.value("[...document.querySelectorAll('dialog code')].pop().innerText"))
-    page.click("dialog button", verb)
-    page.until("!document.querySelector('dialog[open]')")
-    return command
-
-
-def list_buttons(page: Page) -> list[str]:
-    return page.value("[...document.querySelectorAll('main button')].map((b) => b.innerText)")
 
 
 def an_express_cluster_has_no_volume_controls() -> None:
