@@ -2,7 +2,7 @@
 # Terraform and OpenTofu with the real hashicorp/aws provider against klammd. After each apply or import, the plan must
 # be empty. Closes with `N passed, N failed`.
 #
-#   tests/interop/terraform/run.sh [PROGRAM...]      apply, authority, failover, monitoring, own_vpc, secured, storage
+#   tests/interop/terraform/run.sh [PROGRAM...]  apply, authority, failover, monitoring, own_vpc, replicator, secured, storage
 #
 # KLAMM_BUILD chooses klamm's programs (default build/debug), and KLAMM_TERRAFORM the tools (default "terraform tofu").
 # micromamba installs both tools and the provider from conda-forge, 1.5 GB in all.
@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.."
 packages="terraform=1.15.5 opentofu=1.11.5 terraform-provider-aws=6.46.0"
 prefix=$PWD/build/terraform-aws
 klammd=${KLAMM_BUILD:-$PWD/build/debug}/klammd
-[ $# != 0 ] || set -- apply authority failover monitoring own_vpc secured storage
+[ $# != 0 ] || set -- apply authority failover monitoring own_vpc replicator secured storage
 
 fail_setup() { # MESSAGE
     printf 'FAIL  setup\n%s\n0 passed, 1 failed\n' "$1"
