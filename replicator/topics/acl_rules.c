@@ -18,7 +18,7 @@ translate_acl(struct str topic, const struct kf_describe_acls_response_acl_descr
         .resource_pattern_type = TOPIC_ACL_LITERAL,
         .principal = acl->principal,
         .host = acl->host,
-        .operation = allows_all ? (int8_t)TOPIC_ACL_READ : acl->operation,
+        .operation = (int8_t)(allows_all ? TOPIC_ACL_READ : acl->operation),
         .permission_type = acl->permission_type,
     };
 }

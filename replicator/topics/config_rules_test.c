@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/invariant.h"
 #include "common/mem.h"
 #include "common/rng.h"
 #include "tests/lib/test.h"
@@ -146,8 +147,9 @@ static struct topic_setting *find_item(const struct topic_config *c, const char 
 {
     size_t i = 0;
 
-    while (strcmp(c->items[i].name, name) != 0)
-        assert_true(++i < c->n);
+    while (i < c->n && strcmp(c->items[i].name, name) != 0)
+        i++;
+    INVARIANT(i < c->n);
     return &c->items[i];
 }
 
