@@ -185,7 +185,7 @@ void rest_klamm_start_replicator_cutover(struct call *c)
     c->answer = json_pack("{s:I}", "id", id);
 }
 
-void rest_klamm_stop_replicator_cutover(struct call *c)
+void rest_klamm_end_replicator_cutover(struct call *c)
 {
     struct replicator *r = rest_find_replicator(c);
 

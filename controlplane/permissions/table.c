@@ -199,7 +199,7 @@ static const struct permission kafka[] = {
     ROW("KlammListReplicatorEvents", ON(REPLICATOR, PATH(0))),
     ROW("KlammResolveReplicatorProblems", ON(REPLICATOR, PATH(0))),
     ROW("KlammStartReplicatorCutover", ON(REPLICATOR, PATH(0))),
-    ROW("KlammStopReplicatorCutover", ON(REPLICATOR, PATH(0))),
+    ROW("KlammEndReplicatorCutover", ON(REPLICATOR, PATH(0))),
     ROW("KlammListSecurityGroups"),
     ROW("KlammListSecurityGroups", ACTION("ec2:DescribeSecurityGroups")),
     ROW("KlammAllowIngress", ON(SECURITY_GROUP, PATH(0))),

@@ -78,7 +78,7 @@ static const struct example examples[] = {
     { "DeleteReplicator", REPLICATOR, NULL, "", "", NULL },
     { "KlammResolveReplicatorProblems", REPLICATOR, NULL, "", "{\"topic\": \"t\"}", "has not reported" },
     { "KlammStartReplicatorCutover", REPLICATOR, NULL, "", "", NULL },
-    { "KlammStopReplicatorCutover", REPLICATOR, NULL, "", "", NULL },
+    { "KlammEndReplicatorCutover", REPLICATOR, NULL, "", "", NULL },
     { "UpdateRebalancing", NULL, NULL, "", "{" VERSION ", \"rebalancing\": {\"status\": \"PAUSED\"}}",
       "Express" },
     { "PutClusterPolicy", NULL, NULL, "", "{\"policy\": \"" POLICY "\"}", NULL },

@@ -169,8 +169,8 @@ static const struct route routes[] = {
       rest_klamm_resolve_replicator_problems },
     { "KlammStartReplicatorCutover", "POST", "/klamm/v1/replicators/{}/cutover",
       rest_klamm_start_replicator_cutover },
-    { "KlammStopReplicatorCutover", "DELETE", "/klamm/v1/replicators/{}/cutover",
-      rest_klamm_stop_replicator_cutover },
+    { "KlammEndReplicatorCutover", "DELETE", "/klamm/v1/replicators/{}/cutover",
+      rest_klamm_end_replicator_cutover },
     /* What MSK leaves to Kafka's tools. docs/reference/klamm-api.md. */
     { "KlammListAcls", "GET", "/klamm/v1/clusters/{}/acls", rest_klamm_list_acls },
     { "KlammCreateAcls", "POST", "/klamm/v1/clusters/{}/acls", rest_klamm_create_acls },
