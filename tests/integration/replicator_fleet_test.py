@@ -545,7 +545,7 @@ def a_process_that_keeps_crashing_is_reported():
         k.start_copying()
         killed = set()
         for _ in range(3):
-            fresh = until(lambda: set(k.list_processes()) - killed, 30, "the process is running")
+            fresh = until(lambda old=killed: set(k.list_processes()) - old, 30, "the process is running")
             kill9(fresh)
             killed |= fresh
         k.wait_for("RUNNING", "ProcessError.Crashing", "on node agent-b")
