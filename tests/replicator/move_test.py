@@ -11,11 +11,11 @@ from pathlib import Path
 
 import nodes
 from confluent_kafka import Consumer
-from confluent_kafka.admin import ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
+from confluent_kafka import admin as kafka_admin
 from guides import Guide
 from harness import PATIENCE, SEED, long, run, until
 from managed import Managed
-from site_records import Record, Writer
+from site_records import Record, Writer, make_records, write
 from sites import Site
 from tls_test import Certificates
 
@@ -190,16 +190,36 @@ def make_old_cluster(certificates):
         "listener.name.secure.scram-sha-512.sasl.jaas.config":
             "org.apache.kafka.common.security.scram.ScramLoginModule required;",
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "super.users": "User:ANONYMOUS;User:replicator", "ssl.keystore.type": "PEM"})
+        "super.users": "User:ANONYMOUS", "ssl.keystore.type": "PEM"})
     site.extra["ssl.keystore.location"] = certificates.make("broker", "/CN=broker", f"IP:{site.brokers[0].address}")
     return site
 
 
 def add_user(site):
     admin = site.make_admin()
-    user = UserScramCredentialUpsertion("replicator", ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4096),
-                                        PASSWORD.encode())
+    mechanism = kafka_admin.ScramCredentialInfo(kafka_admin.ScramMechanism.SCRAM_SHA_512, 4096)
+    user = kafka_admin.UserScramCredentialUpsertion("replicator", mechanism, PASSWORD.encode())
     admin.alter_user_scram_credentials([user])["replicator"].result(10 * PATIENCE)
+
+
+def grant_acls(site, guide, column):
+    """Gives the user exactly the ACLs in one column of the guide's table."""
+    kinds, patterns = kafka_admin.ResourceType, kafka_admin.ResourcePatternType
+    resources = {"Topic": (kinds.TOPIC, "*", patterns.LITERAL), "Group": (kinds.GROUP, "*", patterns.LITERAL),
+                 "Cluster": (kinds.BROKER, "kafka-cluster", patterns.LITERAL),
+                 "Transactional ID": (kinds.TRANSACTIONAL_ID, "klamm-replicator-", patterns.PREFIXED)}
+    acls = []
+    for title, resource in resources.items():
+        cells = re.search(rf"^\| {title} .*", guide.text, re.M)[0].split("|")
+        acls += [kafka_admin.AclBinding(*resource, "User:replicator", "*", name.replace("Configs", "_Configs"), "allow")
+                 for name in re.findall(r"`(\w+)`", cells[column])]
+    admin = site.make_admin()
+    for result in admin.create_acls(acls).values():
+        result.result(10 * PATIENCE)
+
+
+def read_status(installation, name):
+    return json.loads(installation.klamm("replicator", "status", name, "-o", "json").stdout)
 
 
 @long
@@ -220,8 +240,14 @@ def running_groups_move_in_and_back_without_missing_or_repeating_a_record():
 
         clients.start(old.bootstrap())
         clients.wait_for_progress()
-        for heading in ("Prepare the old cluster", "Store the credentials", "Start copying", "Keep a way back"):
+        grant_acls(old, guide, column=2)
+        for heading in ("Prepare the old cluster", "Store the credentials", "Start copying"):
             guide.follow(heading)
+        until(lambda: read_status(new, "move-in").get("groups", {}).get("count") == len(clients.groups), 30,
+              "the permissions of a source are enough to synchronize all groups", 0.2)
+        assert not read_status(new, "move-in")["problems"]
+        grant_acls(old, guide, column=3)
+        guide.follow("Keep a way back")
         clients.wait_for_progress()
         early = new.klamm("replicator", "cutover", "move-in", "--timeout", "5", "-o", "json", ok=False)
         assert early.returncode == 4 and not json.loads(early.stdout)["ready"], early
@@ -241,5 +267,52 @@ def running_groups_move_in_and_back_without_missing_or_repeating_a_record():
         return f"{len(clients.list_committed())} committed and {aborted} aborted records, 4 groups"
 
 
+def read_group_offset(installation):
+    done = installation.klamm("group", "describe", "orders", "billing", ok=False)
+    found = re.search(rf"^{TOPIC} +0 +(\d+)", done.stdout, re.M)
+    return int(found[1]) if found else -1
+
+
+def consume(address, count):
+    """Reads as the group `billing` up to the record with the number `count` - 1, and returns the numbers."""
+    group = LibrdkafkaGroup("billing", "classic", 0)
+    group.start(address.bootstrap)
+    try:
+        until(lambda: f"value-{count - 1}" in (value for _, value in group.records), 60, f"record {count - 1}")
+    finally:
+        group.stop()
+    return [int(value.split("-")[1]) for _, value in group.records]
+
+
+@long
+def a_lost_site_returns_with_records_that_were_not_copied():
+    """The sections "Fail over" and "Fail back" of docs/guides/replicator.md, without a cutover before the failover."""
+    with Site("primary") as primary, Managed() as k:
+        east, west = Address(primary.bootstrap()), Address(k.bootstrap)
+        primary.create_topic(TOPIC)
+        for name, own, other in (("outbound", "target", "source"), ("return", "source", "target")):
+            k.klamm("replicator", "create", name, f"--{own}", "orders", f"--{other}-brokers", east.bootstrap,
+                    f"--{other}-id", primary.id, "--start", "earliest", "--topic-names", "identical",
+                    "--offset-sync", "enhanced")
+        write(east, TOPIC, make_records(10))
+        assert consume(east, 10) == list(range(10))
+        until(lambda: read_group_offset(k) >= 10, 10, "the group's offset is at the target", 0.2)
+
+        k.klamm("replicator", "update", "outbound", "--exclude-topics", TOPIC)
+        write(east, TOPIC, make_records(5, first=10))
+        primary.brokers[0].kill()
+        k.klamm("replicator", "update", "outbound", "--exclude-topics", "")
+        write(west, TOPIC, make_records(5, first=15))
+        assert consume(west, 20) == list(range(15, 20))
+
+        primary.brokers[0].start()
+        primary.wait_until_ready()
+        assert consume(west, 15) == list(range(10, 15))
+        write(west, TOPIC, make_records(5, first=20))
+        k.klamm("replicator", "cutover", "return", "--quiet-period", "2", "--timeout", str(int(60 * PATIENCE)))
+        assert consume(east, 25) == list(range(20, 25))
+
+
 if __name__ == "__main__":
-    run([running_groups_move_in_and_back_without_missing_or_repeating_a_record])
+    run([running_groups_move_in_and_back_without_missing_or_repeating_a_record,
+         a_lost_site_returns_with_records_that_were_not_copied])

@@ -19,9 +19,7 @@ static const struct {
     const char *type, *suffix;
     const char *actions[REPLICATOR_SIDES];
 } grants[] = {
-    { "cluster",
-      "",
-      { "Connect,DescribeCluster", "Connect,DescribeCluster,AlterCluster,WriteDataIdempotently" } },
+    { "cluster", "", { "Connect,DescribeCluster", "Connect,DescribeCluster,AlterCluster" } },
     { "topic",
       "/*",
       { "DescribeTopic,ReadData,DescribeTopicDynamicConfiguration",
@@ -62,7 +60,7 @@ static void allow_secret(json_t *statements, const char *arn)
 
     if (!*arn)
         return;
-    allow_actions(statements, "secretsmanager", "GetSecretValue,DescribeSecret", json_string(arn));
+    allow_actions(statements, "secretsmanager", "GetSecretValue", json_string(arn));
     decrypt = allow_actions(statements, "kms", "Decrypt", json_string("*"));
     json_object_set_new(decrypt, "Condition",
                         json_pack("{s:{s:s}}", "StringEquals", "kms:EncryptionContext:SecretARN", arn));
