@@ -98,10 +98,23 @@ class LibrdkafkaGroup(Worker):
         consumer.close()
 
 
+def compile_reader(directory):
+    """Returns the class path."""
+    jars = subprocess.check_output([nodes.APACHE], text=True).strip()
+    subprocess.run([nodes.APACHE, "com.sun.tools.javac.Main", "-proc:none", "-d", directory,
+                    Path(__file__).with_name("GroupReader.java")], check=True,
+                   env={**os.environ, "KLAMM_JAVA_OPTS": nodes.JAVA_OPTS})
+    return f"{jars}/*:{directory}"
+
+
 class JavaGroup(LibrdkafkaGroup):
+    def __init__(self, class_path, *arguments):
+        super().__init__(*arguments)
+        self.class_path = class_path
+
     def work(self, bootstrap):
         config = {**self.make_config(bootstrap), "max.poll.records": 7 if self.pause_ms else 500}
-        argv = [nodes.APACHE, Path(__file__).with_name("GroupReader.java"), TOPIC, str(self.pause_ms),
+        argv = [nodes.APACHE, "-cp", self.class_path, "GroupReader", TOPIC, str(self.pause_ms),
                 *(f"{name}={value}" for name, value in config.items())]
         with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               env={**os.environ, "KLAMM_JAVA_OPTS": nodes.JAVA_OPTS}) as process:
@@ -122,9 +135,10 @@ class JavaGroup(LibrdkafkaGroup):
 class Clients:
     """Two groups keep up with the producers. Two fall behind, so they move in the middle of the log."""
 
-    def __init__(self):
+    def __init__(self, class_path):
         self.producers = [Producer("a"), Producer("b")]
-        self.groups = [JavaGroup("java-fast", "consumer", 0), JavaGroup("java-slow", "classic", 300),
+        self.groups = [JavaGroup(class_path, "java-fast", "consumer", 0),
+                       JavaGroup(class_path, "java-slow", "classic", 300),
                        LibrdkafkaGroup("librdkafka-fast", "classic", 0),
                        LibrdkafkaGroup("librdkafka-slow", "consumer", 300)]
         self.running = []
@@ -235,7 +249,7 @@ def running_groups_move_in_and_back_without_missing_or_repeating_a_record():
         guide = stack.enter_context(Guide("docs/guides/replicator-move.md", new, {
             "old-1.example.com:9096,old-2.example.com:9096": old.bootstrap("SECURE"),
             "MkU3OEVBNTcwNTJENDM2Qg": old.id}))
-        clients = Clients()
+        clients = Clients(compile_reader(certificates.dir))
         stack.callback(clients.stop)
 
         clients.start(old.bootstrap())
