@@ -26,7 +26,8 @@ from sites import LATEST, VERSIONS
 
 PARTITIONS, SOURCE_BATCH_BYTES, ROUND_TRIP_MS = 12, 128 << 10, 50
 REMOTE_HOSTS = {"no delay": None, "source remote": SOURCE, "target remote": TARGET}
-MAX_WARM_UP_FACTOR = 2
+# The warm-up gives up after this multiple of its least duration, and at least this many rounds.
+WARM_UP_LIMIT_FACTOR, WARM_UP_LIMIT_ROUNDS = 2, 6
 CPU_TARGET, MEMORY_TARGET, THROUGHPUT_TARGET = 0.25, 0.1, 1.0
 
 
@@ -124,7 +125,7 @@ class Bench:
             spent, recent = sum(r.seconds for r in rounds), rounds[-method.WARM_UP_WINDOWS:]
             if len(recent) == method.WARM_UP_WINDOWS and spent >= seconds:
                 is_steady = method.is_steady([r.cpu_per_gb for r in recent])
-                if is_steady or spent >= MAX_WARM_UP_FACTOR * max(seconds, 10):
+                if is_steady or (spent >= WARM_UP_LIMIT_FACTOR * seconds and len(rounds) >= WARM_UP_LIMIT_ROUNDS):
                     return is_steady
 
 

@@ -2,6 +2,7 @@
 import contextlib
 import ctypes
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -115,6 +116,9 @@ class MirrorMaker:
         self.processes.check_running()
 
     def check_total(self, records: int) -> None:
-        """Transaction markers also take offsets."""
-        offsets = sum(self.target.read_end_offsets(f"source.{self.topic}"))
+        """Transaction markers also take offsets, so with exactly-once the last records may still be arriving."""
+        previous = None
+        while (offsets := sum(self.target.read_end_offsets(f"source.{self.topic}"))) != previous and self.exactly_once:
+            previous = offsets
+            time.sleep(1)
         assert offsets >= records if self.exactly_once else offsets == records, f"{offsets} of {records} records"
