@@ -2,7 +2,7 @@
 
 One pair of replicators uses identical names and another uses prefixes. Both sites write to the same busy topics all the
 time, and one replicator is killed at each checkpoint. Each site must end with every record once. Idle topics must not
-grow at any checkpoint, and no topic at all may grow once the writers have stopped."""
+grow at any checkpoint. Once the writers have stopped, only the replicators' heartbeats may be written."""
 import argparse
 import contextlib
 import sys
@@ -15,6 +15,7 @@ from sites import ENGINES, Site
 
 PARTITIONS, CHECKPOINTS, IDLE_RECORDS = 2, 10, 100
 NUMBERS_PER_SITE = 10**9
+HEARTBEAT_SECONDS, HEARTBEAT_OFFSETS = 30, 2  # an idle replicator commits one record to its state topic
 ENHANCED = {"consumerGroupReplication": {"consumerGroupOffsetSyncMode": "ENHANCED"}}
 
 
@@ -26,6 +27,19 @@ def read_sizes(sites, suffix=""):
 def check_unchanged(before, after):
     grown = {place: (before.get(place), ends) for place, ends in after.items() if ends != before.get(place)}
     assert not grown, f"these topics have grown: {grown}"
+
+
+def check_only_heartbeats(sites, seconds):
+    began, before = time.monotonic(), read_sizes(sites)
+    time.sleep(seconds)
+    after = read_sizes(sites)
+    allowed = HEARTBEAT_OFFSETS * (1 + (time.monotonic() - began) // HEARTBEAT_SECONDS)
+    for place in list(after):
+        if place[1].startswith("__klamm_replicator_"):
+            assert sum(after[place]) - sum(before[place]) <= allowed, (place, before[place], after[place])
+        if place[1].startswith(("__klamm_replicator_", "__transaction_state")):
+            del after[place]
+    check_unchanged(before, after)
 
 
 def check_contents(sites, kind, written):
@@ -94,10 +108,7 @@ def opposite_replicators_do_not_loop():
 
         check_contents(sites, "busy", busy)
         wait_until_settled(sites, replicators)
-        time.sleep(15)  # a replicator may store its last position later
-        sizes = read_sizes(sites)
-        time.sleep(max(10, interval / 2))
-        check_unchanged(sizes, read_sizes(sites))
+        check_only_heartbeats(sites, max(10, interval / 2))
         check_contents(sites, "busy", busy)
         check_contents(sites, "idle", idle)
         for site in sites:
