@@ -83,6 +83,7 @@ static void dial(struct link *link, const struct link_address *to)
                                     .security = settings->sides[to->side].security,
                                     .client_id = "klamm-replicator",
                                     .connect_timeout_ms = CONNECT_MS,
+                                    .frees_buffers = true,
                                     .up = handle_up,
                                     .down = handle_down,
                                     .ctx = link };

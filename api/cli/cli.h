@@ -125,6 +125,9 @@ int cli_read_certificates(const char *path, struct buf *ret);
 void cli_print_bootstrap(const json_t *answer);
 /* Prints the events at `path`, as --last and --follow ask. Returns an exit code. */
 int cli_show_events(struct cli *c, const char *path);
+/* Prints the log of one of the "clusters" or "replicators", as cli_log_options specify. */
+extern const struct cli_option cli_log_options[];
+int cli_show_logs(struct cli *c, const char *collection, int (*find_arn)(struct cli *, char **));
 extern const struct cli_option cli_event_options[];
 
 static inline bool cli_is_express(const char *instance_type)

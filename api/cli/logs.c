@@ -9,14 +9,20 @@
 
 enum { FOLLOW_MS = 500, DEFAULT_LAST = 100, LAST_MAX = 100000, PAGE_EVENTS = 2000 };
 
+#define FOLLOW_OPTION { "follow", NULL, "keep printing new lines until interrupted; short form -f" }
+#define RANGE_OPTIONS                                                                                        \
+    { "since", "TIME",                                                                                       \
+      "start at an age such as 30s, 15m, 2h or 1d, or at a time such as 2026-12-24T18:00:00Z" },             \
+    { "last", "N", "show only the last N lines (default: 100, or all lines with --since)" },                 \
+    { "filter", "PATTERN", "CloudWatch Logs filter pattern, such as ERROR or '?WARN ?ERROR'" }
+
+const struct cli_option cli_log_options[] = { FOLLOW_OPTION, RANGE_OPTIONS, { NULL, NULL, NULL } };
+
 static const struct cli_option logs_options[] = {
-    { "follow", NULL, "keep printing new lines until interrupted; short form -f" },
+    FOLLOW_OPTION,
     { "broker", "ID", "show only this broker; can be repeated" },
     { "controller", "ID", "show only this controller; can be repeated" },
-    { "since", "TIME",
-      "start at an age such as 30s, 15m, 2h or 1d, or at a time such as 2026-12-24T18:00:00Z" },
-    { "last", "N", "show only the last N lines (default: 100, or all lines with --since)" },
-    { "filter", "PATTERN", "CloudWatch Logs filter pattern, such as ERROR or '?WARN ?ERROR'" },
+    RANGE_OPTIONS,
     { NULL, NULL, NULL },
 };
 
@@ -81,21 +87,22 @@ static int add_processes(const struct args *args, const char *kind, char **targe
     return CLI_OK;
 }
 
-static int build_target(struct reader *r)
+static int build_target(struct reader *r, const char *collection, int (*find_arn)(struct cli *, char **))
 {
     const struct args *args = r->cli->args;
     const char *since = args_get(args, "since");
     int64_t start_ms = since ? parse_since(since, clock_wall_ms()) : 0;
     OWNED_MEM char *arn = NULL;
+    OWNED_MEM char *path = mem_printf("/klamm/v1/%s/%%s/logs", collection);
     int code;
 
     if (start_ms < 0)
         return cli_fail(CLI_USAGE, "--since: '%s' must be an age such as 15m or a time such as "
                                    "2026-12-24T18:00:00Z", since);
-    code = cli_cluster_arn(r->cli, args->positional[0], &arn);
+    code = find_arn(r->cli, &arn);
     if (code)
         return code;
-    r->target = rest_path("/klamm/v1/clusters/%s/logs", arn);
+    r->target = rest_path(path, arn);
     if (since)
         add_number(&r->target, "startTime", start_ms);
     if (args_get(args, "filter"))
@@ -208,7 +215,7 @@ static int follow_logs(struct reader *r)
     }
 }
 
-static int show_logs(struct cli *c)
+int cli_show_logs(struct cli *c, const char *collection, int (*find_arn)(struct cli *, char **))
 {
     struct reader r = { .cli = c };
     int64_t last = args_get(c->args, "since") ? -1 : DEFAULT_LAST;
@@ -217,7 +224,7 @@ static int show_logs(struct cli *c)
 
     if (args_number(c->args, "last", 0, LAST_MAX, &last, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = build_target(&r);
+    code = build_target(&r, collection, find_arn);
     if (!code)
         code = print_stored(&r, last);
     if (!code && args_get(c->args, "follow"))
@@ -226,6 +233,16 @@ static int show_logs(struct cli *c)
     mem_free(r.follow_token);
     json_decref(r.warnings);
     return code;
+}
+
+static int find_cluster_arn(struct cli *c, char **ret)
+{
+    return cli_cluster_arn(c, c->args->positional[0], ret);
+}
+
+static int show_logs(struct cli *c)
+{
+    return cli_show_logs(c, "clusters", find_cluster_arn);
 }
 
 const struct cli_command cli_log_commands[] = {

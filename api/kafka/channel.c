@@ -267,6 +267,12 @@ static void lend_if_heavy(struct kf_channel *c)
     buf_done(&c->in);
 }
 
+static void free_empty_buffer(const struct kf_channel *c, struct buf *b)
+{
+    if (c->o.frees_buffers && !b->n && b->capacity > 2UL * READ_STEP)
+        buf_done(b);
+}
+
 static void send_out(struct loop_task *t)
 {
     struct kf_channel *c = container_of(t, struct kf_channel, flush);
@@ -290,6 +296,7 @@ static void send_out(struct loop_task *t)
     }
     buf_consume(&c->out.bytes, c->out.sent);
     c->out.sent = 0;
+    free_empty_buffer(c, &c->out.bytes);
     lend_if_heavy(c);
     if (!c->stream)
         want(c, e ? EPOLLIN | EPOLLOUT : EPOLLIN);
@@ -562,6 +569,7 @@ static bool receive(struct kf_channel *c)
     if (!cut_frames(c, buf_slice(&c->in), &n))
         return false;
     buf_consume(&c->in, n);
+    free_empty_buffer(c, &c->in);
     arm(c);
     return true;
 }

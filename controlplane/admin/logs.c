@@ -1,12 +1,14 @@
-/* KlammReadLogs: the logs of a cluster's brokers and controllers, whether or not it has a log group. */
+/* The logs of a cluster's brokers and controllers, or of a replicator, whether or not it has a log group. */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/admin/replicators.h"
 #include "controlplane/aws/logs/read.h"
 #include "controlplane/logs/group.h"
 #include "controlplane/logs/service.h"
+#include "controlplane/msk/replicators.h"
 
 enum { DEFAULT_LIMIT = 100, PROCESSES_MAX = 100, POLL_PAUSE_MS = 3000 };
 
@@ -83,6 +85,17 @@ static bool is_disconnected(const struct node *n)
            (n->session || n->has_hung_up || clock_mono_ms() - n->silent_since_ms > POLL_PAUSE_MS);
 }
 
+/* `n` may be NULL. */
+static void warn_of_agent(const struct node *n, const char *process, json_t *ret)
+{
+    if (n && is_disconnected(n))
+        json_array_append_new(ret, json_sprintf("Recent lines of %s may be missing: the agent of node %s "
+                                                "is not connected.", process, n->name));
+    else if (n && n->heard && !n->sends_logs)
+        json_array_append_new(ret, json_sprintf("The lines of %s are missing: the agent of node %s is too "
+                                                "old to send logs.", process, n->name));
+}
+
 static void warn_of_agents(struct call *c, struct cluster *cluster, const struct log_query *q, json_t *ret)
 {
     list_each(link, &cluster->processes) {
@@ -93,52 +106,33 @@ static void warn_of_agents(struct call *c, struct cluster *cluster, const struct
 
         for (size_t i = 0; i < q->names_n; i++)
             is_selected |= strcmp(q->names[i], name) == 0;
-        if (!is_selected || !n)
-            continue;
-        if (is_disconnected(n))
-            json_array_append_new(ret, json_sprintf("Recent lines of %s may be missing: the agent of node %s "
-                                                    "is not connected.", name, n->name));
-        else if (n->heard && !n->sends_logs)
-            json_array_append_new(ret,
-                                  json_sprintf("The lines of %s are missing: the agent of node %s is too "
-                                               "old to send logs.",
-                                               name, n->name));
+        if (is_selected)
+            warn_of_agent(n, name, ret);
     }
 }
 
-static json_t *list_warnings(struct call *c, struct cluster *cluster, const struct log_query *q,
-                             const struct log_page *page)
+static void warn_of_storage(struct call *c, const struct log_query *q, const struct log_page *page,
+                            json_t *warnings)
 {
-    const char *group = log_group_of_spec(cluster->spec),
-               *failure = log_service_status(c->logs)->failure.text;
+    const char *failure = log_service_status(c->logs)->failure.text;
     bool reads_from_start = q->cursor.direction == LOG_FORWARD ||
                             (q->cursor.direction == LOG_BACKWARD && !page->has_more);
-    json_t *warnings = json_array();
 
-    warn_of_agents(c, cluster, q, warnings);
     if (*failure)
         json_array_append_new(warnings, json_sprintf("New lines cannot be stored: %s.", failure));
     for (size_t i = 0; i < page->streams_n && reads_from_start; i++)
         if (page->streams[i].evicted_ms >= q->start_ms)
             json_array_append_new(warnings, json_sprintf("Older lines of %s were deleted because logs.db "
                                                          "reached its size limit.", page->streams[i].name));
-    if (group && !log_group_find(c->store, c->config, group))
-        json_array_append_new(warnings, json_sprintf("Broker logs are not delivered to the log group %s, "
-                                                     "because it does not exist.", group));
-    return warnings;
 }
 
-/* A listing leaves out the events that arrive after its first page. Following begins with exactly those. */
-static void finish(struct call *c, const struct log_query *q, const struct log_page *page)
+/* A listing leaves out the events that arrive after its first page. Following begins with exactly those.
+ * Moves `warnings`. */
+static void answer_page(struct call *c, const struct log_page *page, json_t *warnings)
 {
-    struct cluster *cluster = call_cluster(c);
     struct log_cursor next = page->next, follow = page->next;
     json_t *events;
 
-    for (size_t i = 0; cluster && i < q->names_n; i++)
-        check_process(c, cluster, page, q->names[i]);
-    if (!cluster || call_refused(c))
-        return;
     if (next.direction != LOG_ARRIVAL) {
         if (!next.end_id)
             next.end_id = page->end_id;
@@ -157,26 +151,77 @@ static void finish(struct call *c, const struct log_query *q, const struct log_p
     }
     c->answer =
         json_pack("{s:o, s:s, s:o}", "events", events, "followToken", log_cursor_print(c->arena, &follow),
-                  "warnings", list_warnings(c, cluster, q, page));
+                  "warnings", warnings);
     if (page->has_more)
         json_object_set_new(c->answer, "nextToken", json_string(log_cursor_print(c->arena, &next)));
+}
+
+static void finish_cluster(struct call *c, const struct log_query *q, const struct log_page *page)
+{
+    struct cluster *cluster = call_cluster(c);
+    const char *group;
+    json_t *warnings;
+
+    for (size_t i = 0; cluster && i < q->names_n; i++)
+        check_process(c, cluster, page, q->names[i]);
+    if (!cluster || call_refused(c))
+        return;
+    warnings = json_array();
+    warn_of_agents(c, cluster, q, warnings);
+    warn_of_storage(c, q, page, warnings);
+    group = log_group_of_spec(cluster->spec);
+    if (group && !log_group_find(c->store, c->config, group))
+        json_array_append_new(warnings, json_sprintf("Broker logs are not delivered to the log group %s, "
+                                                     "because it does not exist.", group));
+    answer_page(c, page, warnings);
+}
+
+static void finish_replicator(struct call *c, const struct log_query *q, const struct log_page *page)
+{
+    const struct replicator *r = rest_find_replicator(c);
+    json_t *warnings;
+
+    if (!r)
+        return;
+    warnings = json_array();
+    warn_of_agent(r->host ? store_node(c->store, str_of(r->host)) : NULL, r->name, warnings);
+    warn_of_storage(c, q, page, warnings);
+    answer_page(c, page, warnings);
+}
+
+static struct log_query read_query(struct call *c, const char *sink)
+{
+    struct log_query q = { .sink = arena_printf(c->arena, "%s", sink) };
+    struct why reason;
+
+    q.start_ms = read_number(c, "startTime", 0, INT64_MAX, 0);
+    q.end_ms = read_number(c, "endTime", q.start_ms, INT64_MAX, INT64_MAX);
+    q.limit = (size_t)read_number(c, "limit", 1, LOG_PAGE_EVENTS_MAX, DEFAULT_LIMIT);
+    q.cursor = read_cursor(c);
+    if (log_filter_parse(c->arena, call_query(c, "filterPattern", 0), &q.filter, &reason))
+        call_bad(c, "filterPattern", "filterPattern: %s.", reason.text);
+    return q;
 }
 
 void rest_klamm_read_logs(struct call *c)
 {
     const struct cluster *cluster = call_cluster(c);
-    struct log_query q = { 0 };
-    struct why reason;
+    struct log_query q;
 
     if (!cluster)
         return;
-    q.sink = arena_printf(c->arena, "%s", cluster->uuid);
-    q.start_ms = read_number(c, "startTime", 0, INT64_MAX, 0);
-    q.end_ms = read_number(c, "endTime", q.start_ms, INT64_MAX, INT64_MAX);
-    q.limit = (size_t)read_number(c, "limit", 1, LOG_PAGE_EVENTS_MAX, DEFAULT_LIMIT);
-    q.cursor = read_cursor(c);
+    q = read_query(c, cluster->uuid);
     read_processes(c, &q);
-    if (log_filter_parse(c->arena, call_query(c, "filterPattern", 0), &q.filter, &reason))
-        call_bad(c, "filterPattern", "filterPattern: %s.", reason.text);
-    logs_read(c, &q, finish);
+    logs_read(c, &q, finish_cluster);
+}
+
+void rest_klamm_read_replicator_logs(struct call *c)
+{
+    const struct replicator *r = rest_find_replicator(c);
+    struct log_query q;
+
+    if (!r)
+        return;
+    q = read_query(c, r->id);
+    logs_read(c, &q, finish_replicator);
 }

@@ -6,6 +6,7 @@
 
 void rest_klamm_describe_replicator_status(struct call *c);
 void rest_klamm_list_replicator_events(struct call *c);
+void rest_klamm_read_replicator_logs(struct call *c);
 void rest_klamm_resolve_replicator_problems(struct call *c);
 void rest_klamm_start_replicator_cutover(struct call *c);
 void rest_klamm_end_replicator_cutover(struct call *c);

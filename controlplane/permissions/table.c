@@ -197,6 +197,7 @@ static const struct permission kafka[] = {
     ROW("KlammDescribeFirewall", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeReplicatorStatus", ON(REPLICATOR, PATH(0))),
     ROW("KlammListReplicatorEvents", ON(REPLICATOR, PATH(0))),
+    ROW("KlammReadReplicatorLogs", ON(REPLICATOR, PATH(0))),
     ROW("KlammResolveReplicatorProblems", ON(REPLICATOR, PATH(0))),
     ROW("KlammStartReplicatorCutover", ON(REPLICATOR, PATH(0))),
     ROW("KlammEndReplicatorCutover", ON(REPLICATOR, PATH(0))),

@@ -165,6 +165,7 @@ static const struct route routes[] = {
       rest_klamm_describe_replicator_status },
     { "KlammListReplicatorEvents", "GET", "/klamm/v1/replicators/{}/events",
       rest_klamm_list_replicator_events },
+    { "KlammReadReplicatorLogs", "GET", "/klamm/v1/replicators/{}/logs", rest_klamm_read_replicator_logs },
     { "KlammResolveReplicatorProblems", "POST", "/klamm/v1/replicators/{}/resolve",
       rest_klamm_resolve_replicator_problems },
     { "KlammStartReplicatorCutover", "POST", "/klamm/v1/replicators/{}/cutover",

@@ -118,6 +118,11 @@ static int show_events(struct cli *c)
     return cli_show_events(c, path);
 }
 
+static int show_logs(struct cli *c)
+{
+    return cli_show_logs(c, "replicators", lookup_arn);
+}
+
 const struct cli_command cli_replicator_commands[] = {
     { "replicator create", "NAME", "copy topics and group offsets to another cluster",
       "Calls CreateReplicator, waits until the replicator is RUNNING, and prints its ARN. Each side is a "
@@ -145,6 +150,8 @@ const struct cli_command cli_replicator_commands[] = {
       "To see the events of a recently deleted replicator, specify its ARN. With -o json or -o yaml, each "
       "event is printed on one line.",
       1, 1, cli_event_options, CLI_CALLS, show_events },
+    { "replicator logs", "REPLICATOR", "show a replicator's log", "Lines are kept for up to 15 days.", 1, 1,
+      cli_log_options, CLI_CALLS, show_logs },
     { "replicator resolve", "REPLICATOR", "accept a loss of records so that copying continues",
       "Lists the topic's problems that need a decision, says what each resolution loses, and asks for "
       "confirmation. A resolution cannot be undone, and applies only to the listed problems.",

@@ -68,6 +68,8 @@ static json_t *build_settings(const struct replicator *r)
 
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         json_object_set_new(spec, members[i], json_deep_copy(json_object_get(r->flow, members[i])));
+    if (r->state != REPLICATOR_CREATING)
+        json_object_set_new(spec, "expectsState", json_true());
     if (json_object_size(r->cutover))
         json_object_set_new(spec, "cutover", json_deep_copy(r->cutover));
     return spec;

@@ -367,6 +367,7 @@ static void set_running(struct step *p)
     record_event(p, "REPLICATOR_RUNNING", NULL,
                  json_string(p->r->state == REPLICATOR_CREATING ? "The replicator is running."
                                                                 : "The new settings are in effect."));
+    p->t->is_outdated |= p->r->state == REPLICATOR_CREATING; /* the spec gains expectsState */
     p->r->state = REPLICATOR_RUNNING;
 }
 
