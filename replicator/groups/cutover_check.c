@@ -124,7 +124,9 @@ static void observe_commits(struct cutover_check *c, const struct round *r, stru
     for (size_t i = 0; i < r->placements.n / sizeof(*placements); i++) {
         const struct placement *at = &placements[i];
         uint64_t part = hash_offset(at->partition, at->committed);
-        uint64_t target = at->has_moved ? UINT64_MAX - 1 : (uint64_t)at->target;
+        int64_t expected = at->resolution.translation.offset;
+        /* Consumers that keep committing at the target must not prevent a verdict. */
+        int target = at->has_moved ? 2 : (at->target > expected) - (at->target < expected);
 
         o->fingerprint +=
             map_hash(map_hash(part, &target, sizeof(target)), at->group->name.p, at->group->name.n);
@@ -238,6 +240,9 @@ static void write_message(const struct cutover_check *c, const struct replicator
         buf_put_text(out, "Clients can switch to the target.");
         if (!spec->syncs_groups)
             buf_put_text(out, " Consumer group offsets are not synchronized by this replicator.");
+        if (v->moved.text[0])
+            buf_printf(out, " Groups that have committed at the target keep their offsets there, such as %s.",
+                       v->moved.text);
         if (v->records_uncopied)
             buf_put_text(out, " Some of the source's last records were skipped when a problem was resolved.");
     } else if (c->state.phase == CUTOVER_FAILED) {

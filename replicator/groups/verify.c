@@ -68,6 +68,7 @@ static err_t begin_comparison(const struct round *r, const struct replicated_par
                               struct comparison *c, struct why *reterr)
 {
     const struct resolver *resolver = r->resolver;
+    err_t e;
 
     c->partition = p;
     c->source =
@@ -78,11 +79,12 @@ static err_t begin_comparison(const struct round *r, const struct replicated_par
                                 .peer_cluster_id = resolver->cluster_ids[REPLICATOR_SOURCE] };
     c->source_end = p->sides[REPLICATOR_SOURCE].offsets[OFFSET_END];
     c->target_end = p->sides[REPLICATOR_TARGET].offsets[OFFSET_STABLE];
-    if (!round_may_continue(r))
+    e = resolver_get_runs(resolver, p, &c->runs, reterr);
+    if (!e && !round_may_continue(r))
         return why(reterr, ERR_STALE, "this process is stopping");
-    if (c->target_end < 0 || p->sides[REPLICATOR_TARGET].offsets[OFFSET_END] < 0)
+    if (!e && (c->target_end < 0 || p->sides[REPLICATOR_TARGET].offsets[OFFSET_END] < 0))
         return why(reterr, ERR_AGAIN, "%.*s-%d is unavailable at the target", PARTITION_ARG(p));
-    return resolver_get_runs(resolver, p, &c->runs, reterr);
+    return e;
 }
 
 static void end_comparison(struct comparison *c)
@@ -241,7 +243,9 @@ err_t verify_clusters(const struct round *r, const json_t *problems, struct veri
     for (const struct replicated_partition *p = NULL; !e && (p = topology_next(t, p));)
         e = compare_partition(r, p, NULL, &v, reterr);
     for (size_t i = 0; !e && i < r->placements.n / sizeof(*placements); i++)
-        if (!placements[i].has_moved)
+        if (placements[i].has_moved)
+            why_set_first(&v.moved, "%.*s", STR_ARG(placements[i].group->name));
+        else
             e = compare_partition(r, placements[i].partition, &placements[i], &v, reterr);
     if (e)
         json_decref(v.findings);

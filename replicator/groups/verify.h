@@ -8,6 +8,7 @@ struct verification {
     json_t *findings; /* the first of `findings_n` */
     int64_t findings_n, records_compared;
     int64_t records_uncopied; /* in the samples; an operator has accepted their loss */
+    struct why moved;         /* the name of a group that was left out because it has moved */
 };
 
 /* `r` is a final round whose topology has the stable and end offsets of both sides.

@@ -1,5 +1,6 @@
 """The cutover check of klamm-replicator."""
 import contextlib
+import itertools
 
 from by_hand import IDENTICAL, Replicator
 from harness import long, run, until
@@ -58,7 +59,7 @@ def check_phases(**engines):
         assert consume(target, "readers", "t", 2) == [22, 23]
 
         replicator.update(ask_cutover(2, 3000))
-        wait_for_phase(replicator, "READY")
+        wait_for_phase(replicator, "READY", "keep their offsets there, such as readers")
         write(source, "t", make_records(1, 25))
         wait_for_phase(replicator, "WAITING_FOR_PRODUCERS", "3 s", "topic t")
         wait_for_phase(replicator, "READY")
@@ -109,6 +110,21 @@ def fails_until_a_topic_and_a_group_are_put_right():
             source.delete_topic("forgotten")
             wait_for_phase(replicator, "READY")
             assert read_offset(target, "early", "t") == 9
+
+
+@long
+def reaches_a_verdict_while_an_unknown_group_commits_at_the_target():
+    def commit_and_check(status):
+        commit(target, "g", "t", next(offsets) % 10 + 10)
+        return status["cutover"]["phase"] == "FAILED"
+    offsets = itertools.count()
+    with run_sites() as (source, target):
+        write(source, "t", make_records(20))
+        commit(source, "g", "t", 5)
+        commit(target, "g", target.create_topic("t"), 10)
+        with Replicator(source, target, IDENTICAL, ask_cutover()) as replicator:
+            replicator.wait_for(lambda status: "cutover" in status and commit_and_check(status), "a verdict")
+            wait_for_phase(replicator, "FAILED", "Group g would skip")
 
 
 @long
@@ -189,6 +205,7 @@ if __name__ == "__main__":
         waits_for_each_obstacle_and_withdraws_ready,
         names_the_partition_that_lags,
         fails_until_a_topic_and_a_group_are_put_right,
+        reaches_a_verdict_while_an_unknown_group_commits_at_the_target,
         fails_if_the_target_differs_or_has_lost_records,
         fails_until_a_loss_is_resolved,
         tolerates_compaction_at_the_target,
