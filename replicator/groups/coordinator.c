@@ -152,7 +152,7 @@ static err_t fetch_many_groups(struct session *s, struct group_offsets **groups,
 
         COLLECT_OFFSETS(&r->groups[k], &items)
         for (size_t i = 0; i < n; i++)
-            if (str_eq(groups[i]->group, r->groups[k].group_id))
+            if (str_cmp(groups[i]->group, r->groups[k].group_id) == 0)
                 set_offsets(groups[i], r->groups[k].error_code, &items, a);
     }
     return e;
@@ -217,7 +217,7 @@ static const struct kf_offset_commit_request *build_commit(const struct group_of
     for (size_t i = 0; i < g->n; i++) {
         const struct committed_offset *item = &g->items[i];
 
-        if (!i || !str_eq(item->topic, g->items[i - 1].topic)) {
+        if (!i || str_cmp(item->topic, g->items[i - 1].topic) != 0) {
             r->topics[r->topics_n].name = item->topic;
             r->topics[r->topics_n++].partitions = &partitions[i];
         }

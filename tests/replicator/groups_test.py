@@ -27,8 +27,8 @@ CHUNKS, NOTES = 1, 2  # partitions of the state topic
 
 
 @contextlib.contextmanager
-def run_sites(source="klamm", target="klamm", **options):
-    with Site("east", engine=source, **options) as east, Site("west", engine=target) as west:
+def run_sites(source="klamm", target="klamm"):
+    with Site("east", engine=source) as east, Site("west", engine=target) as west:
         east.create_topic("t")
         yield east, west
 
@@ -74,12 +74,11 @@ def translates_every_offset_among_transactions():
 
 @long
 def translates_every_offset_of_a_compacted_topic():
-    with run_sites(properties={"log.cleaner.backoff.ms": 50}) as (source, target):
-        source.configure_topic("t", {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0, "segment.ms": 1})
-        write(source, "t", [Record(b"%d" % (i * i % 41), b"%d" % i, timestamp=i + 1) for i in range(60)])
-        write(source, "t", make_records(1))
+    with Site("east", properties={"log.cleaner.backoff.ms": 50}) as source, Site("west") as target:
+        source.create_topic("t", config={"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0, "segment.ms": 1})
+        write(source, "t", [Record(b"%d" % (i * i % 41), b"%d" % i) for i in range(60)])
+        write(source, "t", [Record(b"last", b"")])
         until(lambda: len(read(source, "t")) == 22, 30, "the topic is compacted", 0.1)
-        source.configure_topic("t", {"cleanup.policy": "delete", "retention.ms": -1})
         with Replicator(source, target) as replicator:
             check_every_offset(replicator)
 
@@ -319,6 +318,28 @@ def names_share_groups_and_synchronizes_the_others():
         replicator.wait_for_no_problem()
 
 
+def join_and_leave_streams_group(site):
+    join = {"rebalance_timeout_ms": 60_000, "active_tasks": [], "standby_tasks": [], "warmup_tasks": [],
+            "process_id": "p", "client_tags": [],
+            "topology": {"subtopologies": [{"subtopology_id": "0", "source_topics": ["t"]}]}}
+    for message in (join, {"member_epoch": -1}):
+        call_coordinator(site, "app", "StreamsGroupHeartbeat", {"member_id": "m", **message}, 0,
+                         lambda response: [response["error_code"]])
+
+
+@long
+def synchronizes_a_streams_group():
+    with run_sites() as (source, target), Replicator(source, target, IDENTICAL) as replicator:
+        write(source, "t", make_records(10))
+        join_and_leave_streams_group(source)
+        commit(source, "app", "t", 3)
+        wait_for_offset(replicator, "app", "t", 3)
+        join_and_leave_streams_group(target)
+        assert read_offset(target, "app", "t") == 3
+        commit(source, "app", "t", 6)
+        wait_for_offset(replicator, "app", "t", 6)
+
+
 @contextlib.contextmanager
 def run_both_ways(*changes, **engines):
     with run_sites(**engines) as (east, west), Replicator(east, west, IDENTICAL, *changes) as forward, \
@@ -523,6 +544,7 @@ if __name__ == "__main__":
         an_offset_beyond_a_truncation_continues_at_the_divergence,
         a_fenced_process_commits_nothing,
         names_share_groups_and_synchronizes_the_others,
+        synchronizes_a_streams_group,
         enhanced_lets_a_group_move_back_and_forth,
         enhanced_skips_nothing_with_producers_on_both_sides,
         legacy_skips_nothing_and_translates_nothing_back,
