@@ -74,11 +74,14 @@ def translates_every_offset_among_transactions():
 
 @long
 def translates_every_offset_of_a_compacted_topic():
+    def is_compacted():
+        write(source, "t", [Record(b"roll-%d" % source.query_offset("t"), b"")])
+        keys = [record.key for record in read(source, "t")]
+        return len(keys) == len(set(keys))
     with Site("east", properties={"log.cleaner.backoff.ms": 50}) as source, Site("west") as target:
         source.create_topic("t", config={"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0, "segment.ms": 1})
         write(source, "t", [Record(b"%d" % (i * i % 41), b"%d" % i) for i in range(60)])
-        write(source, "t", [Record(b"last", b"")])
-        until(lambda: len(read(source, "t")) == 22, 30, "the topic is compacted", 0.1)
+        until(is_compacted, 30, "the topic is compacted", 0.1)
         with Replicator(source, target) as replicator:
             check_every_offset(replicator)
 
