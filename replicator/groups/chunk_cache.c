@@ -1,6 +1,7 @@
 #include "replicator/groups/chunk_cache.h"
 
 #include <sqlite3.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "common/crc32c.h"
@@ -74,9 +75,30 @@ static void delete_file(const struct chunk_cache *c)
     (void)unlink(c->path);
 }
 
+static int keep_path(sqlite3_vfs *vfs, const char *path, int size, char *ret)
+{
+    (void)vfs;
+    return snprintf(ret, (size_t)size, "%s", path) < size ? SQLITE_OK : SQLITE_CANTOPEN;
+}
+
+/* SQLite makes paths absolute, but a confined process cannot search the parents of its working directory. */
+static const char *register_relative_vfs(void)
+{
+    static sqlite3_vfs vfs;
+
+    if (!vfs.zName) {
+        vfs = *sqlite3_vfs_find(NULL);
+        vfs.zName = "relative";
+        vfs.xFullPathname = keep_path;
+        (void)sqlite3_vfs_register(&vfs, 0);
+    }
+    return vfs.zName;
+}
+
 static err_t open_file(struct chunk_cache *c)
 {
-    err_t e = check_result(c, sqlite3_open(c->path, &c->sql));
+    err_t e = check_result(c, sqlite3_open_v2(c->path, &c->sql, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+                                              register_relative_vfs()));
 
     if (!e)
         e = check_result(c, sqlite3_exec(c->sql, schema, NULL, NULL, NULL));
