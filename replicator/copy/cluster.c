@@ -93,13 +93,16 @@ static void fail_refresh(struct copier *c, struct cluster *cluster, err_t e, con
     cluster->candidate++;
 }
 
-static void receive_metadata(struct copier *c, int side, const struct kf_metadata_response *m,
+static void receive_metadata(const struct request *r, int side, const struct kf_metadata_response *m,
                              const char *failure)
 {
+    struct copier *c = r->copier;
     struct cluster *cluster = &c->clusters[side];
     int64_t partitions = 0;
 
     cluster->is_refreshing = false;
+    if (r->error == ERR_CLOSED && !cluster->id && !c->spec->clusters[side].mechanism)
+        failure = "the broker closed the connection at the first request; it may require SASL";
     if (!m || m->brokers_n <= 0) {
         fail_refresh(c, cluster, ERR_UNREACHABLE, m ? "the cluster lists no brokers" : failure);
         return;
@@ -123,12 +126,12 @@ static void receive_metadata(struct copier *c, int side, const struct kf_metadat
 
 static void receive_source(struct request *r, const void *msg, const char *failure)
 {
-    receive_metadata(r->copier, SOURCE, msg, failure);
+    receive_metadata(r, SOURCE, msg, failure);
 }
 
 static void receive_target(struct request *r, const void *msg, const char *failure)
 {
-    receive_metadata(r->copier, TARGET, msg, failure);
+    receive_metadata(r, TARGET, msg, failure);
 }
 
 const struct endpoint *cluster_endpoint(const struct copier *c, int side)

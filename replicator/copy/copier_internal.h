@@ -225,6 +225,7 @@ struct request {
     void (*handle)(struct request *r, const void *msg, const char *failure);
     struct broker *broker;
     uint64_t life;
+    err_t error;
     enum query query;
     size_t partitions_n;
     struct partition **partitions;

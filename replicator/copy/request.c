@@ -69,8 +69,11 @@ static void finish_request(struct request *r, const void *msg, const char *failu
 
 static void receive_response(void *ctx, err_t e, const void *msg, int16_t version)
 {
+    struct request *r = ctx;
+
     (void)version;
-    finish_request(ctx, e ? NULL : msg, err_text(e));
+    r->error = e;
+    finish_request(r, e ? NULL : msg, err_text(e));
 }
 
 void request_send(struct request *r, int side, enum lane lane, const struct endpoint *to, int16_t api_key,

@@ -553,6 +553,24 @@ def a_process_that_keeps_crashing_is_reported():
         assert "PROBLEM" in k.list_events()
 
 
+@long
+def a_lost_state_topic_is_reported_after_a_restart():
+    with Installation() as k:
+        k.start().create_clusters()
+        k.start_copying()
+        [folder], [pid] = k.list_folders(), k.list_processes()
+        until(lambda: json.loads((folder / "files/spec.json").read_text()).get("expectsState"), 20,
+              "the spec says that the replicator has run")
+        os.kill(pid, signal.SIGSTOP)
+        admin, topic = AdminClient(k.configure_client(k.target)), f"__klamm_replicator_{folder.parent.name}"
+        admin.delete_topics([topic])[topic].result(TIMEOUT)
+        kill9([pid])
+        k.wait_for("RUNNING", "ReplicationError.StateTopicUnusable", "was deleted")
+        k.check_copies()
+        until(lambda: "StateTopicUnusable" in k.klamm("replicator", "logs", "copy", "--filter", "WARN").stdout, 20,
+              "the problem is in the log", 0.2)
+
+
 if __name__ == "__main__":
     run([a_replicator_is_created_updated_and_deleted, the_policies_of_the_role_apply_at_the_brokers,
          a_scram_secret_is_read_as_the_role_and_can_be_rotated,
@@ -561,4 +579,4 @@ if __name__ == "__main__":
          a_replicator_moves_off_a_lost_node, a_paused_predecessor_cannot_write,
          a_replicator_leaves_a_node_that_is_drained_or_in_maintenance, an_outage_of_klammd_changes_nothing,
          a_replicator_stays_when_klammd_itself_is_paused_or_cut_off, a_restored_klammd_issues_a_higher_generation,
-         a_process_that_keeps_crashing_is_reported], together=2)
+         a_process_that_keeps_crashing_is_reported, a_lost_state_topic_is_reported_after_a_restart], together=2)

@@ -358,6 +358,9 @@ def check_wrong_password(side):
             assert status[side]["authErrors"] > 0, status
             check_failed_start(replicator, code, {side: {"sasl": {"password": "right-password"}}})
             assert "-password" not in f"{status} {replicator.read_log()}"
+        with Replicator(source, target, {side: {"bootstrap": login["bootstrap"]}}) as replicator:
+            problem = replicator.wait_for_problem(f"ConnectivityError.{side.title()}Unreachable")
+            assert "may require SASL" in problem["message"], problem
 
 
 def wrong_source_password():
