@@ -18,6 +18,7 @@ from harness import PATIENCE, SEED, kill_and_wait, run_one, until
 from managed_site import Installation, read_pid
 from sites import Site
 
+STARTED = time.monotonic()
 PARTITIONS = 4
 EXACT_TOPICS = ("plain", "transactions", "ledger")
 COMPACTION = {"cleanup.policy": "compact", "segment.ms": 5000, "min.cleanable.dirty.ratio": 0.01}
@@ -26,8 +27,12 @@ SOURCE_CONFIGS = {**dict.fromkeys(EXACT_TOPICS), "compacted": COMPACTION, "compa
 TARGET_CONFIGS = {**SOURCE_CONFIGS, "compacted-source": None}
 APACHE_PROPERTIES = {"broker.session.timeout.ms": 3000, "log.cleaner.backoff.ms": 2000,
                      "log.cleaner.dedupe.buffer.size": 8 << 20, "initial.broker.registration.timeout.ms": 600_000}
-SHARES = {"node": 0.06, "apache broker": 0.14, "klamm broker": 0.24}  # the other kills hit a replicator
+SHARES = {"node": 0.05, "apache broker": 0.12, "klamm broker": 0.24}  # the other kills hit a replicator
 BROKER_ERRORS = (OSError, AssertionError, IndexError, struct.error)  # of a request to a broker that is restarting
+
+
+def report(text):
+    print(f"{time.monotonic() - STARTED:5.0f} s  {text}", flush=True)
 
 
 def plan_kills(count, generator):
@@ -94,7 +99,7 @@ class Direction:
     def wait_for_progress(self, before):
         """Every partition of the copy must grow by more than a transaction marker."""
         until(lambda: all(now > then + 1 for now, then in zip(self.measure_copy(), before, strict=True)), 60,
-              f"{self.name} copies records", 0.03)
+              f"{self.name} copies records", 0.05)
 
     def wait_until_copied(self):
         """Returns the numbers of records that the producers committed and aborted."""
@@ -114,6 +119,7 @@ class Direction:
 
     def verify(self):
         committed, aborted = self.wait_until_copied()
+        report(f"{self.name} has no lag")
         counts = {kind: compare("equal", PARTITIONS, self.locate_original(kind), self.locate_copy(kind), 30)[0]
                   for kind in EXACT_TOPICS}
         assert sum(counts.values()) >= committed >= options.records and aborted, (counts, committed, aborted)
@@ -136,15 +142,16 @@ class Campaign:
                       "PREFIXED_WITH_SOURCE_CLUSTER_ALIAS"),
             Direction(stack, self.installation, "outbound", self.klamm, self.apache, "LZ4", "IDENTICAL")]
 
+    def wait_for_progress(self):
+        for direction, offsets in [(direction, direction.measure_copy()) for direction in self.directions]:
+            direction.wait_for_progress(offsets)
+
     def start_burst(self, goal):
         """Returns while both replicators are copying it."""
-        for direction in self.directions:
-            direction.wait_for_progress(direction.measure_copy())
-        before = [direction.measure_copy() for direction in self.directions]
+        self.wait_for_progress()  # this can be just the abort of a killed replicator's transaction
         for direction in self.directions:
             direction.set_goal(goal)
-        for direction, offsets in zip(self.directions, before, strict=True):
-            direction.wait_for_progress(offsets)
+        self.wait_for_progress()
         time.sleep(self.generator.uniform(0, 0.15))
 
     def kill_replicator(self):
@@ -178,15 +185,17 @@ class Campaign:
         actions = {"replicator": (self.kill_replicator, None), "node": (self.kill_node, self.klamm),
                    "klamm broker": (self.kill_klamm_broker, self.klamm),
                    "apache broker": (self.kill_apache_broker, self.apache)}
-        kills, began = plan_kills(options.kills, self.generator), time.monotonic()
+        kills = plan_kills(options.kills, self.generator)
+        report("both replicators are running")
         for number, kind in enumerate(kills, 1):
             kill, site = actions[kind]
             if site:
                 wait_until_in_sync(site)
             self.start_burst(options.records * number // len(kills))
-            print(f"{time.monotonic() - began:5.0f} s  kill {number}: {kind}, {kill()}", flush=True)
+            report(f"kill {number}: {kind}, {kill()}")
         for site in (self.apache, self.klamm):
             wait_until_in_sync(site)
+        report("all replicas are in sync")
         return collections.Counter(kills)
 
 
@@ -195,7 +204,8 @@ def the_targets_equal_their_sources():
         campaign = Campaign(stack)
         kills = campaign.run_kills()
         with ThreadPoolExecutor(2) as pool:
-            print(*pool.map(Direction.verify, campaign.directions), sep="\n")
+            for summary in pool.map(Direction.verify, campaign.directions):
+                report(summary)
     return f"seed {options.seed}; kills: {', '.join(f'{kind} {count}' for kind, count in sorted(kills.items()))}"
 
 

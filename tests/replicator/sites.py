@@ -90,8 +90,8 @@ class KafkaRequests:
 
     def find_leader(self, topic, partition):
         """Returns None if the partition has no leader that is running."""
-        partitions = self.list_topics().get(topic, ())
-        leader = partitions[partition]["leader_id"] if partition < len(partitions) else -1
+        response = self.call("Metadata", {"topics": [{"name": topic}], "allow_auto_topic_creation": False})
+        leader = {p["partition_index"]: p["leader_id"] for p in response["topics"][0]["partitions"]}.get(partition)
         return next((broker for broker in self.running_brokers() if broker.id == leader), None)
 
     def wait_for_topic(self, topic, partitions=1):
