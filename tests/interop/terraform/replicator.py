@@ -26,6 +26,15 @@ def check_copying(dev: Dev, replicator: dict) -> None:
           f"the record is in {copy}", 0.5)
 
 
+def check_refused_description(terraform: Terraform) -> None:
+    try:
+        terraform.apply(3)
+    except AssertionError as error:
+        assert "can be changed" in " ".join(str(error).split()), error
+    else:
+        raise AssertionError("a change of the description was accepted")
+
+
 def main() -> None:
     Dev.build = Path(sys.argv[1]).resolve().parent
     with Dev() as dev, tempfile.TemporaryDirectory(prefix="klamm-tf-") as directory:
@@ -42,6 +51,7 @@ def main() -> None:
             updated = describe_replicator(dev)
             assert updated["ReplicatorArn"] == created["ReplicatorArn"], "an update replaced the replicator"
             assert updated["CurrentVersion"] != created["CurrentVersion"] and "StateInfo" not in updated, updated
+            check_refused_description(terraform)
             terraform.forget()
             terraform.apply(2)
             assert describe_replicator(dev)["CurrentVersion"] == updated["CurrentVersion"], "the import changed it"

@@ -1,5 +1,5 @@
 # A replicator between two clusters with IAM authentication. `step` 1 changes the topic filter and the tags in place,
-# and `step` 2 the group filter.
+# and `step` 2 the group filter. `step` 3 changes the description, which the API refuses.
 terraform {
   required_providers {
     aws = { source = "hashicorp/aws" }
@@ -61,7 +61,7 @@ resource "aws_iam_role_policy" "replicator" {
 
 resource "aws_msk_replicator" "standby" {
   replicator_name            = "primary-to-standby"
-  description                = "Keeps a second site"
+  description                = var.step > 2 ? "Changed" : "Keeps a second site"
   service_execution_role_arn = aws_iam_role.replicator.arn
   tags                       = var.step > 0 ? { stage = "live" } : { stage = "test", team = "shop" }
   depends_on                 = [aws_iam_role_policy.replicator]
