@@ -40,8 +40,8 @@ export function cutoverCard(ctx, r, status, mayEnd) {
   const isReady = c.phase === "READY", hasFailed = c.phase === "FAILED";
   return card("Cutover", h("div.stack", null,
     h("div.row", { role: "status" }, badge(isReady ? "good" : hasFailed ? "bad" : status.fresh ? "busy" : "", words(c.phase).toLowerCase()),
-      isReady && h("strong", null, "Clients can switch to the target."), hasFailed && h("strong", null, "Do not switch clients.")),
-    (isReady || hasFailed) && c.message && note(hasFailed ? "bad" : "", c.message),
+      isReady && h("strong.wrap", null, c.message || "Clients can switch to the target."), hasFailed && h("strong", null, "Do not switch clients.")),
+    hasFailed && c.message && note("bad", c.message),
     c.findings?.length > 0 && h("ul.small.wrap", null, c.findings.map((/** @type {string} */ text) => h("li", null, text))),
     listPhases(c),
     (isReady || hasFailed) && facts([["Partitions", printKnown(c.partitions)], ["Consumer groups", printKnown(c.groups)], ["Records compared", printKnown(c.recordsCompared)]])),

@@ -49,7 +49,7 @@ export const listFilterOptions = (flow, before) => GROUPS.flatMap(({ member, lis
   ...switches.filter(([name]) => flow[member][name] !== (before ? before[member][name] : true)).map(([name, , option]) => `--${option} ${flow[member][name] ? "on" : "off"}`)]);
 
 /** @param {[string, import("../dom.js").Child][]} rows those without a value are left out */
-export const settingsList = (rows) => h("dl.list", null, rows.filter(([, text]) => text).map(([name, text]) => [h("dt", null, name), h("dd", null, text)]));
+export const settingsList = (rows) => h("dl.list.settings", null, rows.filter(([, text]) => text).map(([name, text]) => [h("dt", null, name), h("dd", null, text)]));
 
 /** @param {any} r @param {any} members */
 const requestUpdate = (r, members) => ({ method: "PUT", target: target(`${REPLICATORS}/{}/replication-info`, [r.replicatorArn]),

@@ -28,8 +28,8 @@ function resolveProblem(ctx, r, p) {
   const command = `klamm replicator resolve ${r.replicatorName} --topic=${quoted(p.topic)}${p.partition === undefined ? "" : ` --partition ${p.partition}`} --code ${p.code}`;
   begin({ title: "Resolve a problem", verb: "Accept the loss", danger: true, planless: true,
     fields: () => [h("p.wrap", null, h("strong", null, p.code), `: ${locateProblem(p)}`), h("p.wrap", null, p.message),
-      note("warn", LOSSES.get(p.code) || "The records that this problem affects may never reach the target.", " You cannot undo this."),
-      h("label.check", null, h("input", { type: "checkbox", name: "accepted", required: true }), h("span", null, "I accept this loss.")),
+      note("warn", LOSSES.get(p.code) || "The records that this problem affects may never reach the target."),
+      h("label.check", null, h("input", { type: "checkbox", name: "accepted", required: true }), h("span", null, "I accept this loss, which cannot be undone.")),
       h("p.hint.wrap", null, "Equivalent command: ", h("code", null, command))],
     wish: () => ({ method: "POST", target: replicatorRoute(r.replicatorArn, "resolve"), body: { topic: p.topic, partition: p.partition, code: p.code, token: p.token } }), done: ctx.reload });
 }

@@ -72,7 +72,7 @@ function deleteReplicator(r) {
     command: () => `klamm replicator delete ${r.replicatorName}`, done: () => { location.hash = "#/replicators"; } });
 }
 
-/** A latency is null if nothing was copied in the last minute. @param {any} part the totals or a topic */
+/** A latency is null if nothing was copied recently. @param {any} part the totals or a topic */
 const printLatency = (part) => (part?.latencyMs === null ? "nothing copied" : printKnown(part?.latencyMs, duration));
 
 /** @param {any} r @param {any} status */
@@ -81,7 +81,7 @@ function statusCard(r, status) {
   const stale = !status.fresh && r.replicatorState !== "DELETING" && (status.failure ||
     ["The replicator's current status is unknown. ", ...(status.reportedAt ? ["Its process last reported ", when(status.reportedAt), "."] : ["Its process has not reported yet."])]);
   return card("Status", h("div.stack", null, stale && note(status.reportedAt ? "warn" : "", stale),
-    facts([["Lag", printKnown(totals?.messageLag, (n) => many(n, "record"))], ["Highest latency", printLatency(totals), totals && "in the last minute"],
+    facts([["Lag", printKnown(totals?.messageLag, (n) => many(n, "record"))], ["Highest latency", printLatency(totals), totals && "last 30 to 60 s"],
       ["Copied", printKnown(totals?.records, (n) => `${many(n, "record")}, ${bytes(totals.bytes)}`), started], ["Topics", printKnown(status.topicCount)],
       ["Consumer groups", printKnown(groups?.count), groups?.syncedAtMs > 0 && ["synchronized ", when(new Date(groups.syncedAtMs).toISOString())]],
       ["Node", status.node ? h("a", { href: "#/nodes" }, status.node) : status.failure ? "unknown" : "none"]])), { key: "status" });
