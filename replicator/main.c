@@ -51,25 +51,30 @@ static int print_usage(FILE *to)
     return to == stdout ? 0 : 2;
 }
 
-static err_t load_settings(const char *path, struct settings **ret, struct why *reterr)
+/* Returns NULL after a failure. */
+static struct settings *load_settings(const char *path, struct why *reterr)
 {
+    struct settings *settings = NULL;
     OWNED_BUF bytes = { 0 };
     err_t e = fs_read_all(fs_posix(), path, REPLICATOR_SPEC_BYTES_MAX, &bytes);
     json_error_t error;
     json_t *document;
     struct str text;
 
-    if (e)
-        return why(reterr, e, "cannot read %s: %s", path, fs_error_text(e));
+    if (e) {
+        (void)why(reterr, e, "cannot read %s: %s", path, fs_error_text(e));
+        return NULL;
+    }
     text = utf8_trim(str_make(buf_text(&bytes), bytes.n));
     document = json_loadb(text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     /* The parser's message could quote a secret. */
     if (!document)
-        return why(reterr, ERR_INVALID, "%s is not valid JSON in UTF-8 (line %d, column %d)", path,
-                   error.line, error.column);
-    e = settings_new(document, ret, reterr);
+        e = why(reterr, ERR_INVALID, "%s is not valid JSON in UTF-8 (line %d, column %d)", path, error.line,
+                error.column);
+    else
+        e = settings_new(document, &settings, reterr);
     json_decref(document);
-    return e;
+    return e ? NULL : settings;
 }
 
 static void wake_copier(void *ctx)
@@ -109,15 +114,17 @@ static bool needs_new_copier(const struct replicator_spec *a, const struct repli
 
 static void reload_settings(struct replicator *r)
 {
-    struct settings *current = board_get_settings(r->board), *next = NULL;
+    struct settings *current = board_get_settings(r->board);
     struct why reason = { "" };
-    err_t e = load_settings(r->config_path, &next, &reason);
+    struct settings *next = load_settings(r->config_path, &reason);
 
-    if (!e && !is_same_flow(&current->spec, &next->spec))
-        e = why(&reason, ERR_INVALID, "the id and the names of the target topics cannot change");
+    if (next && !is_same_flow(&current->spec, &next->spec)) {
+        (void)why(&reason, ERR_INVALID, "the id and the names of the target topics cannot change");
+        next = settings_free(next);
+    }
     mem_free(r->config_error);
-    r->config_error = e ? mem_strdup(reason.text) : NULL;
-    if (!e) {
+    r->config_error = next ? NULL : mem_strdup(reason.text);
+    if (next) {
         board_set_settings(r->board, settings_ref(next));
         if (needs_new_copier(&current->spec, &next->spec))
             start_copier(r, next);
@@ -217,14 +224,14 @@ static void start_thread(struct replicator *r, void *(*run)(void *), const char 
 
 static err_t start(struct replicator *r, struct why *reterr)
 {
-    struct settings *settings = NULL;
+    struct settings *settings;
     sigset_t stops;
     err_t e;
 
     (void)fs_changed(r->config_path, &r->config_seen);
-    e = load_settings(r->config_path, &settings, reterr);
-    if (e)
-        return e;
+    settings = load_settings(r->config_path, reterr);
+    if (!settings)
+        return ERR_INVALID;
     r->board = board_new(settings);
     e = fs_exists(r->data_dir) ? ERR_OK : fs_mkdirs(fs_posix(), r->data_dir, 0750);
     if (e)

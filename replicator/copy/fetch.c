@@ -182,10 +182,10 @@ static bool can_fetch(const struct copier *c, const struct partition *p)
 static int32_t choose_fetch_bytes(const struct copier *c, const struct broker *b)
 {
     const struct cluster *source = &c->clusters[SOURCE];
-    int32_t busy = 0;
+    int32_t busy = 1;
 
     for (size_t i = 0; i < source->brokers_n; i++)
-        busy += source->brokers[i]->busy_until_ms > c->now_ms;
+        busy += source->brokers[i] != b && source->brokers[i]->busy_until_ms > c->now_ms;
     if (b->busy_until_ms <= c->now_ms || FETCH_BYTES / busy < FETCH_BYTES_MIN)
         return FETCH_BYTES_MIN;
     return FETCH_BYTES / busy;

@@ -299,7 +299,9 @@ static int16_t write_batch(struct model *m, int bit, int64_t generation, struct 
               "a request is not one batch");
     p = &log->producers[batch.producer_id];
     t = &m->transactions[batch.producer_id];
-    error = batch.producer_epoch < p->epoch ? KF_ERR_INVALID_PRODUCER_EPOCH : check_records(m, &batch);
+    if (batch.producer_epoch < p->epoch)
+        return KF_ERR_INVALID_PRODUCER_EPOCH;
+    error = check_records(m, &batch);
     if (error)
         return error;
     for (int i = 0; batch.producer_epoch == p->epoch && i < MODEL_WINDOW && i < p->written; i++)
