@@ -118,11 +118,11 @@ class Bench:
         return result
 
     def warm_up(self, program: HostedReplicator | MirrorMaker, seconds: float) -> bool:
-        """Returns whether the cost became steady. Only the time spent copying counts."""
+        """Returns whether the cost became steady. The first round includes the start, so its time is ignored."""
         rounds: list[Round] = []
         while True:
             rounds.append(self.run_round(program))
-            spent, recent = sum(r.seconds for r in rounds), rounds[-method.WARM_UP_WINDOWS:]
+            spent, recent = sum(r.seconds for r in rounds[1:]), rounds[-method.WARM_UP_WINDOWS:]
             if len(recent) == method.WARM_UP_WINDOWS and spent >= seconds:
                 is_steady = method.is_steady([r.cpu_per_gb for r in recent])
                 if is_steady or (spent >= WARM_UP_LIMIT_FACTOR * seconds and len(rounds) >= WARM_UP_LIMIT_ROUNDS):
