@@ -81,7 +81,7 @@ function statusCard(r, status) {
   const stale = !status.fresh && r.replicatorState !== "DELETING" && (status.failure ||
     ["The replicator's current status is unknown. ", ...(status.reportedAt ? ["Its process last reported ", when(status.reportedAt), "."] : ["Its process has not reported yet."])]);
   return card("Status", h("div.stack", null, stale && note(status.reportedAt ? "warn" : "", stale),
-    facts([["Lag", printKnown(totals?.messageLag, (n) => many(n, "record"))], ["Highest latency", printLatency(totals), totals && "last 30 to 60 s"],
+    facts([["Lag", printKnown(totals?.messageLag, (n) => many(n, "record"))], ["Highest latency", printLatency(totals), totals && "last minute"],
       ["Copied", printKnown(totals?.records, (n) => `${many(n, "record")}, ${bytes(totals.bytes)}`), started], ["Topics", printKnown(status.topicCount)],
       ["Consumer groups", printKnown(groups?.count), groups?.syncedAtMs > 0 && ["synchronized ", when(new Date(groups.syncedAtMs).toISOString())]],
       ["Node", status.node ? h("a", { href: "#/nodes" }, status.node) : status.failure ? "unknown" : "none"]])), { key: "status" });

@@ -123,9 +123,11 @@ struct partition {
     int64_t pending_records, pending_bytes, pending_loop_records, oldest_timestamp;
 };
 
-/* The largest latency of the current and the previous half minute; -1: none. */
+/* The largest latency in each five seconds of the last minute. The zero struct has none. */
 struct latency {
-    int64_t period, max_ms[2];
+    struct {
+        int64_t until_ms, max_ms;
+    } periods[12];
 };
 
 struct topic {

@@ -14,7 +14,6 @@ struct topic *topic_get(struct copier *c, struct str source_name)
     t->names[SOURCE] = mem_strndup(source_name.p, source_name.n);
     t->names[TARGET] = replicator_target_topic(c->spec, source_name);
     t->number = c->topics_n;
-    t->latency = (struct latency){ .max_ms = { -1, -1 } };
     for (int side = 0; side < REPLICATOR_SIDES; side++)
         map_set(&c->by_name[side], t->names[side], strlen(t->names[side]), t);
     c->topics = (struct topic **)mem_resize_array((void *)c->topics, c->topics_n + 1, sizeof(struct topic *));

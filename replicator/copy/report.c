@@ -1,27 +1,31 @@
 /* The copier's part of the status. */
 #include "replicator/copy/copier_internal.h"
 
-enum { LATENCY_PERIOD_MS = 30000, UNREACHABLE_MS = 3000 };
+enum { LATENCY_PERIOD_MS = 5000, UNREACHABLE_MS = 3000 };
 
 static const char *const side_names[] = { "source", "target" };
 
 void latency_note(struct latency *l, int64_t now_ms, int64_t ms)
 {
-    int64_t period = now_ms / LATENCY_PERIOD_MS;
+    int64_t period = now_ms / LATENCY_PERIOD_MS, n = ARRAY_LEN(l->periods);
+    int64_t until_ms = (period + n) * LATENCY_PERIOD_MS, *max_ms = &l->periods[period % n].max_ms;
 
-    if (period != l->period)
-        *l = (struct latency){ period, { -1, period == l->period + 1 ? l->max_ms[0] : -1 } };
-    if (ms > l->max_ms[0] || l->max_ms[0] < 0)
-        l->max_ms[0] = ms > 0 ? ms : 0;
+    if (l->periods[period % n].until_ms != until_ms)
+        *max_ms = 0;
+    l->periods[period % n].until_ms = until_ms;
+    if (ms > *max_ms)
+        *max_ms = ms;
 }
 
+/* Returns -1 if nothing was copied. */
 static int64_t read_latency(const struct latency *l, int64_t now_ms)
 {
-    int64_t age = now_ms / LATENCY_PERIOD_MS - l->period;
+    int64_t max_ms = -1;
 
-    if (age > 1)
-        return -1;
-    return age || l->max_ms[0] > l->max_ms[1] ? l->max_ms[0] : l->max_ms[1];
+    for (size_t i = 0; i < ARRAY_LEN(l->periods); i++)
+        if (l->periods[i].until_ms > now_ms && l->periods[i].max_ms > max_ms)
+            max_ms = l->periods[i].max_ms;
+    return max_ms;
 }
 
 /* Returns -1 if the lag is unknown. */
