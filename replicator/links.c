@@ -118,14 +118,23 @@ static err_t call_link(struct transport *t, const struct link_address *to, const
     return kf_channel_call(link->channel, call, reterr);
 }
 
+static bool take_input(struct transport *t, const struct link_address *to, const uint8_t *inside,
+                       struct buf *ret)
+{
+    struct link *link = get_link(container_of(t, struct links, transport), to);
+
+    return link->channel && kf_channel_take_input(link->channel, inside, ret);
+}
+
 struct links *links_new(struct loop *loop, struct board *board, struct loop_task *changed)
 {
     struct links *l = mem_new(struct links);
 
-    *l = (struct links){ .transport = { .connect = connect_link, .call = call_link },
-                         .loop = loop,
-                         .board = board,
-                         .changed = changed };
+    *l =
+        (struct links){ .transport = { .connect = connect_link, .call = call_link, .take_input = take_input },
+                        .loop = loop,
+                        .board = board,
+                        .changed = changed };
     list_init(&l->all);
     return l;
 }

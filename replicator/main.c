@@ -20,7 +20,13 @@
 #include "replicator/status_file.h"
 #include "replicator/topics/topic_sync.h"
 
-enum { TICK_MS = 100, STATUS_MS = 1000, STOP_MS = 5000, HEAP_KEPT_BYTES = 32 << 20 };
+enum {
+    TICK_MS = 100,
+    STATUS_MS = 1000,
+    STOP_MS = 5000,
+    HEAP_BLOCK_BYTES_MAX = 16 << 20,
+    HEAP_KEPT_BYTES = 64 << 20
+};
 
 struct replicator {
     const char *config_path, *data_dir;
@@ -290,7 +296,7 @@ int main(int argc, char **argv)
     (void)log_format_from_environment();
     (void)signal(SIGPIPE, SIG_IGN);
     /* Batches are large and short-lived. Mapping each one would cost more than copying it. */
-    (void)mallopt(M_MMAP_THRESHOLD, 4 << 20);
+    (void)mallopt(M_MMAP_THRESHOLD, HEAP_BLOCK_BYTES_MAX);
     (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT_BYTES);
     json_object_seed(0);
     if (start(&r, &reason)) {

@@ -269,7 +269,7 @@ static void lend_if_heavy(struct kf_channel *c)
 
 static void free_empty_buffer(const struct kf_channel *c, struct buf *b)
 {
-    if (c->o.frees_buffers && !b->n && b->capacity > 2UL * READ_STEP)
+    if (c->o.frees_buffers && list_empty(&c->calls) && !b->n && b->capacity > 2UL * READ_STEP)
         buf_done(b);
 }
 
@@ -294,9 +294,11 @@ static void send_out(struct loop_task *t)
             fail(c, e, "cannot send the request");
         return;
     }
-    buf_consume(&c->out.bytes, c->out.sent);
-    c->out.sent = 0;
-    free_empty_buffer(c, &c->out.bytes);
+    /* Moving a long rest after each partial write would take quadratic time. */
+    if (c->out.sent >= c->out.bytes.n - c->out.sent || c->o.streams) {
+        buf_consume(&c->out.bytes, c->out.sent);
+        c->out.sent = 0;
+    }
     lend_if_heavy(c);
     if (!c->stream)
         want(c, e ? EPOLLIN | EPOLLOUT : EPOLLIN);
@@ -568,8 +570,10 @@ static bool receive(struct kf_channel *c)
     }
     if (!cut_frames(c, buf_slice(&c->in), &n))
         return false;
-    buf_consume(&c->in, n);
+    if (c->in.n)
+        buf_consume(&c->in, n);
     free_empty_buffer(c, &c->in);
+    free_empty_buffer(c, &c->out.bytes);
     arm(c);
     return true;
 }
@@ -752,6 +756,15 @@ err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct w
 struct stream_input *kf_channel_shared_input(const struct kf_channel *c)
 {
     return c->shared;
+}
+
+bool kf_channel_take_input(struct kf_channel *c, const uint8_t *inside, struct buf *ret)
+{
+    if (c->in.n < 4 || c->in.n - 4 != be32_get(c->in.p) || (uintptr_t)inside - (uintptr_t)c->in.p >= c->in.n)
+        return false;
+    *ret = c->in;
+    c->in = (struct buf){ 0 };
+    return true;
 }
 
 void kf_channel_cancel(struct kf_channel *c, const void *ctx)

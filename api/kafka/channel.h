@@ -65,6 +65,9 @@ err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct w
 /* Within `done`: the buffer that holds the response if a network thread has read it, or else NULL. A
  * reference (common/threads/stream.h) keeps the bytes that the message points to. */
 struct stream_input *kf_channel_shared_input(const struct kf_channel *c);
+/* Within `done`: moves the buffer that holds the response to the caller, so that the message's bytes outlive
+ * the call. Returns false if the buffer holds anything else, or `inside` is not in it. */
+bool kf_channel_take_input(struct kf_channel *c, const uint8_t *inside, struct buf *ret);
 /* Calls of `ctx` still open end without `done`. */
 void kf_channel_cancel(struct kf_channel *c, const void *ctx);
 

@@ -35,7 +35,7 @@ static err_t consume_inputs(struct copier *c, struct partition *p, struct rebuil
         struct kf_batch batch;
         err_t e;
 
-        if (in->consumed == in->batches.n) {
+        if (!in->batches.n) {
             if (in->is_loss) {
                 p->working.lost_offsets += in->next_offset - r->offset;
                 p->working.lost_until = in->next_offset;
@@ -48,14 +48,13 @@ static err_t consume_inputs(struct copier *c, struct partition *p, struct rebuil
         }
         if (rebuild_is_full(r))
             break;
-        MUST(kf_batch_parse(slice_make(in->batches.p + in->consumed, in->batches.n - in->consumed), &batch) ==
-             ERR_OK);
+        MUST(kf_batch_parse(in->batches, &batch) == ERR_OK);
         p->built_epoch = batch.leader_epoch;
         *ret_last = batch.last_offset;
         e = rebuild_add(r, &batch);
         if (e)
             return e;
-        in->consumed += batch.bytes.n;
+        in->batches = slice_make(in->batches.p + batch.bytes.n, in->batches.n - batch.bytes.n);
     }
     return ERR_OK;
 }
@@ -111,8 +110,8 @@ static bool can_build(struct copier *c, struct partition *p)
         trouble_note(c, &p->troubles[TARGET], reason.text);
         c->clusters[TARGET].is_outdated = true;
         /* Its inputs must not take the memory that the other partitions need. */
-        if (p->inputs.next != p->inputs.prev)
-            partition_drop_inputs(c, p);
+        partition_drop_inputs(c, p);
+        p->read_at_ms = c->now_ms + 5L * RETRY_MS;
     }
     return !e;
 }

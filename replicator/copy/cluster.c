@@ -13,8 +13,10 @@ static struct broker *find_broker(const struct cluster *cluster, int32_t id)
 
 static void update_brokers(struct cluster *cluster, const struct kf_metadata_response *m)
 {
-    for (size_t i = 0; i < cluster->brokers_n; i++)
+    for (size_t i = 0; i < cluster->brokers_n; i++) {
         cluster->brokers[i]->is_listed = false;
+        cluster->brokers[i]->next_fetcher = 0;
+    }
     for (int32_t i = 0; i < m->brokers_n; i++) {
         struct broker *b = find_broker(cluster, m->brokers[i].node_id);
 

@@ -32,19 +32,27 @@ enum {
     CHUNKS_BYTES_MAX = 1 << 20, /* in one transaction */
     /* No fetch starts while the inputs exceed the first, and no batch is built while the outputs exceed the
      * second. */
-    INPUT_BYTES = 8 << 20,
-    OUTPUT_BYTES = 8 << 20,
+    INPUT_BYTES = 12 << 20,
+    OUTPUT_BYTES = 12 << 20,
     /* Brokers recognize a repeat of a producer's last five batches. */
     BATCHES_IN_FLIGHT_MAX = 5,
+};
+
+/* One fetch at a time. While one of a broker's fetchers waits for a round trip, the others receive. */
+struct fetcher {
+    bool is_fetching;
+    int64_t fetch_at_ms, busy_until_ms;
+    size_t fetch_from; /* the index of the partition that the next fetch lists first */
 };
 
 struct broker {
     int32_t id;
     struct endpoint endpoint;
-    bool is_listed, is_fetching, is_querying;
-    int64_t fetch_at_ms, query_at_ms, produce_at_ms, busy_until_ms;
-    size_t fetch_from; /* the index of the partition that the next fetch lists first */
-    int produces;      /* requests in flight */
+    bool is_listed, is_querying;
+    int64_t query_at_ms, produce_at_ms;
+    struct fetcher fetchers[FETCHERS];
+    int next_fetcher;
+    int produces; /* requests in flight */
 };
 
 /* A failure that has lasted since some time. */
@@ -69,11 +77,17 @@ struct leader {
     int32_t epoch, in_sync_n;
 };
 
+/* The memory of a Fetch response, which its inputs share. */
+struct fetched {
+    struct buf bytes;
+    size_t references;
+};
+
 /* Data batches from the source, followed by offsets without data up to `next_offset`. */
 struct input {
     struct list node;
-    struct buf batches;
-    size_t consumed;
+    struct fetched *fetched; /* NULL if it never had batches */
+    struct slice batches;    /* those that have not been built */
     int64_t next_offset;
     int32_t leader_epoch;
     bool is_loss; /* the source has deleted the offsets before `next_offset` */
@@ -103,6 +117,7 @@ struct partition {
     int64_t start_offset;   /* for a partition without a position; -1: not known yet */
 
     const struct request *reading; /* the source request that includes it */
+    int fetcher;                   /* while its broker has a backlog */
     enum query query;              /* needed after an OFFSET_OUT_OF_RANGE */
     int64_t fetch_offset, built_offset, read_at_ms;
     int32_t fetch_epoch, built_epoch;
@@ -172,6 +187,7 @@ struct transaction {
     json_t *baseline; /* written by this transaction; NULL: none */
     struct partition *probe;
     int64_t call_at_ms, began_ms, next_ms, heartbeat_ms, blocked_since_ms, backoff_ms;
+    int64_t state_ms, commit_ms; /* when the last commit began, and how long it took */
     struct buf chunks; /* struct full_chunk */
     struct trouble trouble;
     bool is_denied;
@@ -226,6 +242,8 @@ struct request {
     struct copier *copier;
     void (*handle)(struct request *r, const void *msg, const char *failure);
     struct broker *broker;
+    struct fetcher *fetcher;
+    struct fetched *fetched; /* while its response is being handled */
     uint64_t life;
     err_t error;
     enum query query;
@@ -279,6 +297,8 @@ void topic_done(struct copier *c, struct topic *t);
 struct partition *topic_get_partition(struct topic *t, int32_t index);
 /* NULL if the topic or the partition is unknown. */
 struct partition *topic_find_partition(const struct topic *t, int32_t index);
+/* Drops a reference. NULL is fine. */
+void fetched_release(struct copier *c, struct fetched *f);
 void partition_queue_input(struct copier *c, struct partition *p, struct input *in);
 void partition_free_input(struct copier *c, struct partition *p, struct input *in);
 /* Discards what has been fetched but not built. */

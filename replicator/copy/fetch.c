@@ -3,15 +3,15 @@
 #include "replicator/state/committed.h"
 
 enum {
-    /* Shared by the brokers that have a backlog. It limits the throughput to this much per round trip. */
-    FETCH_BYTES = 12 << 20,
+    /* Shared by the fetchers that have a backlog. It limits the throughput to this much per round trip. */
+    FETCH_BYTES = 24 << 20,
+    FETCH_BYTES_MAX = 8 << 20,
     FETCH_BYTES_MIN = 256 << 10,
     FETCH_WAIT_MS = 500,
     /* After a small response, the next fetch waits, so that it carries more records. */
     PACE_MS = 10,
     PARTITIONS_PER_MS = 50,
     BUSY_MS = 1000,
-    INPUT_PIECE_BYTES = 1 << 20,
     DENIED_RETRY_MS = 5000,
     UNREADABLE_RETRY_MS = 30000,
 };
@@ -54,32 +54,58 @@ static void hold_unreadable(struct copier *c, struct partition *p, err_t e, stru
                    (long long)last + 1);
 }
 
-static void queue_batches(struct copier *c, struct partition *p,
-                          const struct kf_fetch_response_partition_data *data)
+/* Returns a reference to memory that holds `records`, and points `records` into it. Copying them would be a
+ * fifth of the copier's work, so it takes the connection's buffer if it can. */
+static struct fetched *keep_records(struct request *r, struct slice *records)
 {
+    struct link_address from = { REPLICATOR_SOURCE,
+                                 (enum lane)(LANE_DATA + (r->fetcher - r->broker->fetchers)),
+                                 r->broker->endpoint.host, r->broker->endpoint.port };
+    struct transport *transport = r->copier->o.transport;
+    struct fetched *f = r->fetched;
+
+    if (!f) {
+        f = mem_new(struct fetched);
+        if (transport->take_input(transport, &from, records->p, &f->bytes)) {
+            r->fetched = f;
+            f->references++;
+        } else {
+            buf_put(&f->bytes, records->p, records->n);
+            *records = buf_slice(&f->bytes);
+        }
+        r->copier->input_bytes += f->bytes.capacity;
+    }
+    f->references++;
+    return f;
+}
+
+static void queue_batches(struct request *r, struct partition *p,
+                          struct kf_fetch_response_partition_data data)
+{
+    struct fetched *fetched = keep_records(r, &data.records);
     int64_t next_offset = p->fetch_offset;
+    struct copier *c = r->copier;
     struct committed_walk walk;
     struct input *in = NULL;
     struct kf_batch batch;
     bool has_data;
     err_t e;
 
-    committed_begin(&walk, data);
+    committed_begin(&walk, &data);
     while (!(e = committed_next(&walk, &batch, &has_data))) {
         if (batch.last_offset < next_offset)
             continue;
-        if (in && has_data && in->batches.n && in->batches.n + batch.bytes.n > in->batches.capacity) {
+        if (in && has_data && in->batches.n && in->batches.p + in->batches.n != batch.bytes.p) {
             partition_queue_input(c, p, in);
             in = NULL;
         }
         in = in ? in : mem_new(struct input);
         if (has_data && !in->batches.n) {
-            size_t left = batch.bytes.n + walk.left.n;
-
-            (void)buf_reserve(&in->batches, left < INPUT_PIECE_BYTES ? left : INPUT_PIECE_BYTES);
+            in->batches.p = batch.bytes.p;
+            in->fetched = fetched;
+            fetched->references++;
         }
-        if (has_data)
-            buf_put(&in->batches, batch.bytes.p, batch.bytes.n);
+        in->batches.n += has_data ? batch.bytes.n : 0;
         in->next_offset = next_offset = batch.last_offset + 1;
         in->leader_epoch = batch.leader_epoch;
     }
@@ -91,11 +117,14 @@ static void queue_batches(struct copier *c, struct partition *p,
     else if (e != ERR_AGAIN)
         p->read_at_ms = c->now_ms + RETRY_MS;
     committed_done(&walk);
+    fetched_release(c, fetched);
 }
 
-static void receive_partition(struct copier *c, struct partition *p,
+static void receive_partition(struct request *r, struct partition *p,
                               const struct kf_fetch_response_partition_data *data)
 {
+    struct copier *c = r->copier;
+
     p->reading = NULL;
     if (data->error_code == KF_ERR_OFFSET_OUT_OF_RANGE) {
         p->query = QUERY_EARLIEST;
@@ -113,22 +142,22 @@ static void receive_partition(struct copier *c, struct partition *p,
     p->end_known_ms = c->now_ms;
     c->bytes_in += (int64_t)data->records.n;
     if (data->records.n && partition_can_copy(c, p))
-        queue_batches(c, p, data);
+        queue_batches(r, p, *data);
 }
 
 static void schedule_next_fetch(struct request *r, size_t bytes, const struct partition *last_served)
 {
     struct copier *c = r->copier;
-    struct broker *b = r->broker;
+    struct fetcher *f = r->fetcher;
 
     if (bytes >= FETCH_BYTES_MIN / 2 && last_served) {
-        b->busy_until_ms = c->now_ms + BUSY_MS;
+        f->busy_until_ms = c->now_ms + BUSY_MS;
         /* The broker fills a response in the order of the request. */
         for (size_t i = 0; i < c->selected_n; i++)
             if (c->selected[i] == last_served)
-                b->fetch_from = i + 1;
-    } else if (b->fetch_at_ms <= c->now_ms) {
-        b->fetch_at_ms = c->now_ms + PACE_MS + (int64_t)r->partitions_n / PARTITIONS_PER_MS;
+                f->fetch_from = i + 1;
+    } else if (f->fetch_at_ms <= c->now_ms) {
+        f->fetch_at_ms = c->now_ms + PACE_MS + (int64_t)r->partitions_n / PARTITIONS_PER_MS;
     }
 }
 
@@ -139,7 +168,7 @@ static void receive_fetch(struct request *r, const void *msg, const char *failur
     struct copier *c = r->copier;
     size_t bytes = 0;
 
-    r->broker->is_fetching = false;
+    r->fetcher->is_fetching = false;
     for (int32_t i = 0; response && i < response->responses_n; i++) {
         const struct kf_fetch_response_fetchable_topic_response *topic = &response->responses[i];
         const struct topic *t = topic->topic.n
@@ -151,7 +180,7 @@ static void receive_fetch(struct request *r, const void *msg, const char *failur
 
             if (!p || p->reading != r)
                 continue;
-            receive_partition(c, p, &topic->partitions[j]);
+            receive_partition(r, p, &topic->partitions[j]);
             bytes += topic->partitions[j].records.n;
             last_served = topic->partitions[j].records.n ? p : last_served;
             if (topic->partitions[j].records.n && p->fetch_offset < p->end_offset)
@@ -161,13 +190,14 @@ static void receive_fetch(struct request *r, const void *msg, const char *failur
     if (response && response->throttle_time_ms > 0) {
         /* A throttled fetch is answered without partitions. */
         c->clusters[SOURCE].throttle_ms += response->throttle_time_ms;
-        r->broker->fetch_at_ms = c->now_ms + response->throttle_time_ms;
+        r->fetcher->fetch_at_ms = c->now_ms + response->throttle_time_ms;
         for (size_t i = 0; i < r->partitions_n; i++)
             if (r->partitions[i]->reading == r)
                 r->partitions[i]->reading = NULL;
     }
     fetch_fail_remaining(r, response ? "the response did not include the partition" : failure);
     schedule_next_fetch(r, bytes, last_served);
+    fetched_release(c, r->fetched);
 }
 
 static bool can_fetch(const struct copier *c, const struct partition *p)
@@ -179,19 +209,28 @@ static bool can_fetch(const struct copier *c, const struct partition *p)
            (list_empty(&p->inputs) || (!partition_is_suspect(p) && !p->troubles[TARGET].since_ms));
 }
 
-static int32_t choose_fetch_bytes(const struct copier *c, const struct broker *b)
+static int32_t count_busy_fetchers(const struct copier *c, const struct broker *b)
 {
-    const struct cluster *source = &c->clusters[SOURCE];
-    int32_t busy = 1;
+    int32_t busy = 0;
 
-    for (size_t i = 0; i < source->brokers_n; i++)
-        busy += source->brokers[i] != b && source->brokers[i]->busy_until_ms > c->now_ms;
-    if (b->busy_until_ms <= c->now_ms || FETCH_BYTES / busy < FETCH_BYTES_MIN)
-        return FETCH_BYTES_MIN;
-    return FETCH_BYTES / busy;
+    for (int i = 0; i < FETCHERS; i++)
+        busy += b->fetchers[i].busy_until_ms > c->now_ms;
+    return busy;
 }
 
-static void send_fetch(struct copier *c, struct request *r, bool is_complete)
+static int32_t choose_fetch_bytes(const struct copier *c, const struct fetcher *f)
+{
+    const struct cluster *source = &c->clusters[SOURCE];
+    int32_t busy = 0;
+
+    for (size_t i = 0; i < source->brokers_n; i++)
+        busy += count_busy_fetchers(c, source->brokers[i]);
+    if (!busy || f->busy_until_ms <= c->now_ms || FETCH_BYTES / busy < FETCH_BYTES_MIN)
+        return FETCH_BYTES_MIN;
+    return FETCH_BYTES / busy < FETCH_BYTES_MAX ? FETCH_BYTES / busy : FETCH_BYTES_MAX;
+}
+
+static void send_fetch(struct copier *c, struct request *r, enum lane lane, bool is_complete)
 {
     OWNED_ARENA a = { 0 };
     struct kf_fetch_request *m = MESSAGE_NEW(&a, kf_fetch_request);
@@ -200,7 +239,7 @@ static void send_fetch(struct copier *c, struct request *r, bool is_complete)
 
     m->isolation_level = READ_COMMITTED;
     m->min_bytes = 1;
-    m->max_bytes = choose_fetch_bytes(c, r->broker);
+    m->max_bytes = choose_fetch_bytes(c, r->fetcher);
     m->max_wait_ms = is_complete ? FETCH_WAIT_MS : RETRY_MS;
     m->rack_id = str_of("");
     m->topics = arena_array(&a, r->partitions_n, sizeof(*m->topics));
@@ -224,37 +263,48 @@ static void send_fetch(struct copier *c, struct request *r, bool is_complete)
         p->reading = r;
         p->checked_epoch = p->leaders[SOURCE].epoch;
     }
-    r->broker->is_fetching = true;
-    request_send(r, SOURCE, LANE_DATA, &r->broker->endpoint, KF_API_FETCH, version_max, m);
+    r->fetcher->is_fetching = true;
+    request_send(r, SOURCE, lane, &r->broker->endpoint, KF_API_FETCH, version_max, m);
 }
 
-void fetch_step(struct copier *c, struct broker *broker)
+static void step_fetcher(struct copier *c, struct broker *broker, int index, bool has_backlog)
 {
-    bool is_complete = true;
+    enum lane lane = (enum lane)(LANE_DATA + index);
+    struct fetcher *f = &broker->fetchers[index];
+    bool is_complete = !has_backlog;
     struct request *r;
     struct why reason;
     err_t e;
 
-    if (broker->is_fetching || c->input_bytes >= INPUT_BYTES || !copier_is_due(c, broker->fetch_at_ms))
+    if (f->is_fetching || c->input_bytes >= INPUT_BYTES || !copier_is_due(c, f->fetch_at_ms))
         return;
     r = request_new(c, broker, receive_fetch);
+    r->fetcher = f;
     for (size_t i = 0; i < c->selected_n; i++) {
-        struct partition *p = c->selected[(broker->fetch_from + i) % c->selected_n];
+        struct partition *p = c->selected[(f->fetch_from + i) % c->selected_n];
 
-        if (p->leaders[SOURCE].broker != broker)
+        if (p->leaders[SOURCE].broker != broker || (has_backlog && p->fetcher != index))
             continue;
         if (can_fetch(c, p))
             request_add(r, p);
         else
             is_complete = false;
     }
-    e = r->partitions_n ? request_connect(c, SOURCE, LANE_DATA, &broker->endpoint, &reason) : ERR_AGAIN;
+    e = r->partitions_n ? request_connect(c, SOURCE, lane, &broker->endpoint, &reason) : ERR_AGAIN;
     if (!e) {
-        send_fetch(c, r, is_complete);
+        send_fetch(c, r, lane, is_complete);
         return;
     }
     for (size_t i = 0; i < r->partitions_n && e != ERR_AGAIN; i++)
         fetch_fail_partition(c, r->partitions[i], KF_ERR_NETWORK_EXCEPTION, reason.text);
     request_free(r);
-    broker->fetch_at_ms = c->now_ms + PACE_MS;
+    f->fetch_at_ms = c->now_ms + PACE_MS;
+}
+
+void fetch_step(struct copier *c, struct broker *broker)
+{
+    bool has_backlog = count_busy_fetchers(c, broker) > 0;
+
+    for (int i = 0; i < (has_backlog ? FETCHERS : 1); i++)
+        step_fetcher(c, broker, i, has_backlog);
 }

@@ -77,21 +77,30 @@ struct partition *topic_find_partition(const struct topic *t, int32_t index)
     return t && index >= 0 && index < t->partitions_n ? t->partitions[index] : NULL;
 }
 
+void fetched_release(struct copier *c, struct fetched *f)
+{
+    if (!f || --f->references)
+        return;
+    c->input_bytes -= f->bytes.capacity;
+    buf_done(&f->bytes);
+    mem_free(f);
+}
+
 void partition_queue_input(struct copier *c, struct partition *p, struct input *in)
 {
     if (list_empty(&p->inputs))
         list_push(&c->ready, &p->ready_node);
     list_push(&p->inputs, &in->node);
-    c->input_bytes += sizeof(*in) + in->batches.capacity;
+    c->input_bytes += sizeof(*in);
     p->fetch_offset = in->next_offset;
     p->fetch_epoch = in->leader_epoch;
 }
 
 void partition_free_input(struct copier *c, struct partition *p, struct input *in)
 {
-    c->input_bytes -= sizeof(*in) + in->batches.capacity;
+    c->input_bytes -= sizeof(*in);
     list_remove(&in->node);
-    buf_done(&in->batches);
+    fetched_release(c, in->fetched);
     mem_free(in);
     if (list_empty(&p->inputs))
         list_remove(&p->ready_node);

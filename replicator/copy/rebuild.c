@@ -39,6 +39,7 @@ static void open_batch(struct rebuild *r)
 {
     buf_clear(&r->memory->batch);
     buf_clear(&r->memory->runs);
+    (void)buf_reserve(&r->memory->batch, REBUILD_BATCH_BYTES + RECORD_FRAME_BYTES_MAX);
     kf_batch_begin(&r->builder, &r->memory->batch, 0, -1, (int16_t)(r->codec | KF_ATTR_TRANSACTIONAL));
     kf_batch_producer(&r->builder, r->producer_id, r->producer_epoch, r->sequence);
     r->oldest_timestamp = INT64_MAX;
@@ -61,8 +62,7 @@ static bool close_batch(struct rebuild *r)
         return false;
     }
     batch = mem_new(struct rebuilt);
-    *batch = (struct rebuilt){ .bytes = slice_keep(buf_slice(&m->batch)),
-                               .runs_n = m->runs.n / sizeof(struct run),
+    *batch = (struct rebuilt){ .runs_n = m->runs.n / sizeof(struct run),
                                .count = count,
                                .sequence = r->sequence,
                                .oldest_timestamp = r->oldest_timestamp };
@@ -72,6 +72,12 @@ static bool close_batch(struct rebuild *r)
     r->sequence = (int32_t)(((int64_t)r->sequence + count) & INT32_MAX);
     r->batches_n++;
     r->bytes += m->batch.n + m->runs.n;
+    if (m->batch.n >= REBUILD_BATCH_BYTES / 4 * 3) {
+        batch->bytes = buf_slice(&m->batch);
+        m->batch = (struct buf){ 0 };
+    } else {
+        batch->bytes = slice_keep(buf_slice(&m->batch));
+    }
     return true;
 }
 

@@ -106,8 +106,12 @@ static bool select_topic(struct copier *c, const struct candidate *candidate, si
     map_set(&c->by_source_id, &t->ids[SOURCE], sizeof(struct uuid), t);
     c->selected = (struct partition **)mem_resize_array((void *)c->selected, c->selected_n + (size_t)n,
                                                         sizeof(struct partition *));
-    for (int32_t i = 0; i < n; i++)
+    for (int32_t i = 0; i < n; i++) {
+        struct broker *leader = t->partitions[i]->leaders[SOURCE].broker;
+
+        t->partitions[i]->fetcher = leader ? leader->next_fetcher++ % FETCHERS : 0;
         c->selected[c->selected_n++] = t->partitions[i];
+    }
     return true;
 }
 

@@ -10,6 +10,8 @@ enum {
     COMMIT_GAP_MS = 100,
     /* With a backlog, longer transactions hide the round trips of a commit. */
     BACKLOG_MS = 1000,
+    BACKLOG_MS_MAX = 3000,
+    BACKLOG_PER_COMMIT = 20,
     HEARTBEAT_MS = 30000,
     SWEEP_MS = 100,
     CONCURRENT_RETRY_MS = 5,
@@ -307,6 +309,7 @@ static void complete_commit(struct copier *c)
         trouble_clear(&t->trouble);
         t->is_denied = false;
         t->backoff_ms = 0;
+        t->commit_ms = c->now_ms - t->state_ms;
     }
     t->heartbeat_ms = c->now_ms + (t->is_claim ? 10 * RETRY_MS : HEARTBEAT_MS);
     end_transaction(t);
@@ -359,10 +362,13 @@ static bool is_commit_due(struct copier *c)
 {
     const struct transaction *t = &c->transaction;
     bool has_backlog = c->input_bytes >= INPUT_BYTES / 4 || c->behind_until_ms > c->now_ms;
+    int64_t backlog_ms = BACKLOG_MS + BACKLOG_PER_COMMIT * t->commit_ms;
 
+    if (backlog_ms > BACKLOG_MS_MAX)
+        backlog_ms = BACKLOG_MS_MAX;
     if (c->is_stopping || t->probe || t->chunks.n >= CHUNKS_BYTES_MAX)
         return true;
-    return copier_is_due(c, has_backlog ? t->began_ms + BACKLOG_MS : t->next_ms);
+    return copier_is_due(c, has_backlog ? t->began_ms + backlog_ms : t->next_ms);
 }
 
 static void copy_records(struct copier *c)
@@ -399,6 +405,7 @@ static void write_state(struct copier *c)
         t->next_ms = c->now_ms + BACKLOG_MS;
     if (!selection_has_baseline(c) && have_all_started(c, false))
         t->baseline = selection_make_baseline(c);
+    t->state_ms = c->now_ms;
     build_state(c);
     t->phase = PHASE_STATE;
 }

@@ -5,8 +5,10 @@
 #include "api/kafka/channel.h"
 #include "api/replicator/spec.h"
 
-/* Brokers answer in order, so fetches and produce requests, which can wait, have their own connection. */
-enum lane { LANE_CONTROL, LANE_DATA };
+/* Brokers answer in order, so fetches and produce requests, which can wait, have their own connection. A
+ * backlog is fetched over several, starting with LANE_DATA. */
+enum { FETCHERS = 3 };
+enum lane { LANE_CONTROL, LANE_DATA, LANES = LANE_DATA + FETCHERS };
 
 struct link_address {
     enum replicator_side side;
@@ -22,6 +24,9 @@ struct transport {
     /* As kf_channel_call, after `connect` has succeeded. If it returns ERR_OK, `done` is called later. */
     err_t (*call)(struct transport *t, const struct link_address *to, const struct kf_call *call,
                   struct why *reterr);
+    /* As kf_channel_take_input, while a response from `to` is being handled. */
+    bool (*take_input)(struct transport *t, const struct link_address *to, const uint8_t *inside,
+                       struct buf *ret);
     int64_t failed_logins[REPLICATOR_SIDES];
 };
 

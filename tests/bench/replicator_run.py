@@ -191,6 +191,8 @@ def main() -> int:
         for name, remote in REMOTE_HOSTS.items():
             print(name, file=sys.stderr)
             bench.place_remotely(remote)
+            for program in bench.programs if remote else ():
+                bench.run_round(program)  # TCP adapts to the new round trip
             for pair in range(1, options.pairs + 1):
                 rounds = {program: bench.run_round(program) for program in order_engines(pair, bench.programs)}
                 for program, result in rounds.items():

@@ -63,6 +63,7 @@ static void deliver_response(void *ctx, const struct sim_event *ev)
 
         if (!is_broken)
             MUST(kf_decode(schema, c->call.version_max, &in, &a, msg) == ERR_OK);
+        c->process->response = &c->response;
         c->call.done(c->call.ctx, is_broken ? ERR_CLOSED : ERR_OK, is_broken ? NULL : msg,
                      c->call.version_max);
     }
@@ -133,6 +134,20 @@ static err_t send_call(struct transport *t, const struct link_address *to, const
     return ERR_OK;
 }
 
+static bool take_response(struct transport *t, const struct link_address *to, const uint8_t *inside,
+                          struct buf *ret)
+{
+    struct process *p = container_of(t, struct process, transport);
+
+    (void)to;
+    (void)inside;
+    if (p->incarnation % 4 == 0)
+        return false;
+    *ret = *p->response;
+    *p->response = (struct buf){ 0 };
+    return true;
+}
+
 static struct settings *make_settings(const struct process *p)
 {
     json_t *spec = json_deep_copy(p->world->spec);
@@ -158,7 +173,8 @@ void process_start(struct process *p, int64_t generation)
 
     process_kill(p);
     p->generation = generation;
-    p->transport = (struct transport){ .connect = connect_process, .call = send_call };
+    p->transport =
+        (struct transport){ .connect = connect_process, .call = send_call, .take_input = take_response };
     settings = make_settings(p);
     p->copier = copier_new(&(struct copier_options){ &p->transport, settings, wake_process, p });
     settings_free(settings);

@@ -18,7 +18,8 @@ struct process {
     struct copier *copier; /* NULL: not running */
     int64_t generation, paused_until_us, step_us;
     uint32_t incarnation;
-    struct connection connections[REPLICATOR_SIDES][2][MODEL_BROKERS];
+    struct buf *response; /* the one being delivered */
+    struct connection connections[REPLICATOR_SIDES][LANES][MODEL_BROKERS];
 };
 
 struct world {
