@@ -1,7 +1,7 @@
 # The test suites, included by the Makefile. CONTRIBUTING.md says which to run for a change.
 #
 #   suite.NAME   its command; it ends with `N passed, N failed` and must contain no single quote
-#   needs.NAME   make targets to build first, in addition to the four programs
+#   needs.NAME   make targets to build first, in addition to the five programs
 #
 # Suites start in the order listed, two at a time, so the longest come first, and suites that wait alternate with
 # suites that compute. Linters and simulators have no deadlines, so they run with `nice` and use the processor time

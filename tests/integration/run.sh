@@ -54,9 +54,7 @@ if [ $# = 0 ]; then
         express_restore_test.py express_cache_test.py cli_storage_test.py express_cluster_test.py \
         managed_objects_test.py managed_restore_test.py object_store_health_test.py tmpfs_recovery_test.py \
         request_metrics_test.py logs_test.py record_search_test.py metric_collection_test.py live_alarm_test.py \
-        replicator_agent_test.py replicator_metrics_test.py \
-        replicator_cli_test.py \
-        replicator_fleet_test.py |
+        replicator_agent_test.py replicator_metrics_test.py replicator_cli_test.py replicator_fleet_test.py |
         xargs -P 3 -n 1 ./run.sh --one "$out" || bad=1
     # shellcheck disable=SC2046 # names without blanks; these are of the machine as a whole, or of time
     set -- $(wanted quotas_test.py volumes_test.py encrypted_volumes_test.py backing_test.py limits_test.py hang_test.py)
