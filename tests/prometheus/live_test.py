@@ -11,9 +11,9 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from harness import ROOT, ZONES, cluster_request, kill_and_wait, processes_of, run, state_of, until
 from managed import Managed
-from replicator_agent_test import Replicated
 from managed_objects import CAPACITY
 from object_stores import use_directory
+from replicator_agent_test import Replicated
 from server import SHIPPED, Prometheus
 
 HERE = Path(__file__).parent
