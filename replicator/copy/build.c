@@ -154,7 +154,8 @@ void build_step(struct copier *c)
     if (c->transaction.probe || start_probe(c, has_ordinary_input(c)))
         return;
     list_init(&waiting);
-    while (!list_empty(&c->ready) && c->output_bytes < OUTPUT_BYTES &&
+    while (!list_empty(&c->ready) &&
+           (c->output_bytes < c->output_window || c->output_bytes < WINDOW_BYTES_MIN) &&
            c->transaction.chunks.n < CHUNKS_BYTES_MAX) {
         struct partition *p = list_item(c->ready.next, struct partition, ready_node);
         bool is_built = !partition_is_suspect(p) && can_build(c, p);

@@ -34,6 +34,7 @@ enum {
      * second. */
     INPUT_BYTES = 12 << 20,
     OUTPUT_BYTES = 12 << 20,
+    WINDOW_BYTES_MIN = 256 << 10,
     /* Brokers recognize a repeat of a producer's last five batches. */
     BATCHES_IN_FLIGHT_MAX = 5,
 };
@@ -42,6 +43,7 @@ enum {
 struct fetcher {
     bool is_fetching;
     int64_t fetch_at_ms, busy_until_ms;
+    size_t window;     /* see request_adapt_window */
     size_t fetch_from; /* the index of the partition that the next fetch lists first */
 };
 
@@ -229,7 +231,7 @@ struct copier {
     json_t *selection_problems;
 
     struct list ready, writing, dirty, requests;
-    size_t input_bytes, output_bytes;
+    size_t input_bytes, output_bytes, output_window;
     struct rebuild_memory memory;
     struct transaction transaction;
     struct stored_state state;
@@ -246,6 +248,8 @@ struct request {
     struct fetched *fetched; /* while its response is being handled */
     uint64_t life;
     err_t error;
+    int64_t sent_ms;
+    size_t bytes; /* of its records */
     enum query query;
     size_t partitions_n;
     struct partition **partitions;
@@ -266,6 +270,9 @@ void request_add(struct request *r, struct partition *p);
 bool request_starts_topic(const struct request *r, size_t i);
 /* Sorts the partitions by topic. */
 void request_sort(struct request *r);
+/* Adapts a limit on the bytes in flight to the duration of `r`, so that neither a slow link nor a quota
+ * makes requests and transactions time out. The limit starts at 0, and stays at most `max`. */
+void request_adapt_window(const struct request *r, bool is_throttled, size_t max, size_t *window);
 void request_free(struct request *r);
 err_t request_connect(struct copier *c, int side, enum lane lane, const struct endpoint *to,
                       struct why *reterr);

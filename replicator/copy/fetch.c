@@ -6,7 +6,6 @@ enum {
     /* Shared by the fetchers that have a backlog. It limits the throughput to this much per round trip. */
     FETCH_BYTES = 24 << 20,
     FETCH_BYTES_MAX = 8 << 20,
-    FETCH_BYTES_MIN = 256 << 10,
     FETCH_WAIT_MS = 500,
     /* After a small response, the next fetch waits, so that it carries more records. */
     PACE_MS = 10,
@@ -145,12 +144,12 @@ static void receive_partition(struct request *r, struct partition *p,
         queue_batches(r, p, *data);
 }
 
-static void schedule_next_fetch(struct request *r, size_t bytes, const struct partition *last_served)
+static void schedule_next_fetch(struct request *r, const struct partition *last_served)
 {
     struct copier *c = r->copier;
     struct fetcher *f = r->fetcher;
 
-    if (bytes >= FETCH_BYTES_MIN / 2 && last_served) {
+    if (r->bytes >= WINDOW_BYTES_MIN / 2 && last_served) {
         f->busy_until_ms = c->now_ms + BUSY_MS;
         /* The broker fills a response in the order of the request. */
         for (size_t i = 0; i < c->selected_n; i++)
@@ -166,7 +165,6 @@ static void receive_fetch(struct request *r, const void *msg, const char *failur
     const struct kf_fetch_response *response = msg;
     const struct partition *last_served = NULL;
     struct copier *c = r->copier;
-    size_t bytes = 0;
 
     r->fetcher->is_fetching = false;
     for (int32_t i = 0; response && i < response->responses_n; i++) {
@@ -181,7 +179,7 @@ static void receive_fetch(struct request *r, const void *msg, const char *failur
             if (!p || p->reading != r)
                 continue;
             receive_partition(r, p, &topic->partitions[j]);
-            bytes += topic->partitions[j].records.n;
+            r->bytes += topic->partitions[j].records.n;
             last_served = topic->partitions[j].records.n ? p : last_served;
             if (topic->partitions[j].records.n && p->fetch_offset < p->end_offset)
                 c->behind_until_ms = c->now_ms + 2L * RETRY_MS;
@@ -196,7 +194,8 @@ static void receive_fetch(struct request *r, const void *msg, const char *failur
                 r->partitions[i]->reading = NULL;
     }
     fetch_fail_remaining(r, response ? "the response did not include the partition" : failure);
-    schedule_next_fetch(r, bytes, last_served);
+    request_adapt_window(r, response && response->throttle_time_ms > 0, FETCH_BYTES_MAX, &r->fetcher->window);
+    schedule_next_fetch(r, last_served);
     fetched_release(c, r->fetched);
 }
 
@@ -221,13 +220,14 @@ static int32_t count_busy_fetchers(const struct copier *c, const struct broker *
 static int32_t choose_fetch_bytes(const struct copier *c, const struct fetcher *f)
 {
     const struct cluster *source = &c->clusters[SOURCE];
-    int32_t busy = 0;
+    int32_t busy = 0, bytes;
 
     for (size_t i = 0; i < source->brokers_n; i++)
         busy += count_busy_fetchers(c, source->brokers[i]);
-    if (!busy || f->busy_until_ms <= c->now_ms || FETCH_BYTES / busy < FETCH_BYTES_MIN)
-        return FETCH_BYTES_MIN;
-    return FETCH_BYTES / busy < FETCH_BYTES_MAX ? FETCH_BYTES / busy : FETCH_BYTES_MAX;
+    if (!busy || f->busy_until_ms <= c->now_ms)
+        return WINDOW_BYTES_MIN;
+    bytes = FETCH_BYTES / busy < (int32_t)f->window ? FETCH_BYTES / busy : (int32_t)f->window;
+    return bytes > WINDOW_BYTES_MIN ? bytes : WINDOW_BYTES_MIN;
 }
 
 static void send_fetch(struct copier *c, struct request *r, enum lane lane, bool is_complete)
@@ -255,7 +255,7 @@ static void send_fetch(struct copier *c, struct request *r, enum lane lane, bool
         entries[i] = (struct kf_fetch_request_fetch_partition){
             .partition = p->index, .current_leader_epoch = p->leaders[SOURCE].epoch,
             .fetch_offset = p->fetch_offset, .last_fetched_epoch = -1, .log_start_offset = -1,
-            .partition_max_bytes = partition_is_suspect(p) ? FETCH_BYTES_MIN : m->max_bytes,
+            .partition_max_bytes = partition_is_suspect(p) ? WINDOW_BYTES_MIN : m->max_bytes,
             .high_watermark = INT64_MAX
         };
         if (uuid_is_zero(&p->topic->ids[SOURCE]))

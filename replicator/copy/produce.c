@@ -158,6 +158,7 @@ static void receive_produce(struct request *r, const void *msg, const char *fail
     struct copier *c = r->copier;
 
     r->broker->produces--;
+    request_adapt_window(r, response && response->throttle_time_ms > 0, OUTPUT_BYTES, &c->output_window);
     if (r->life != c->transaction.life)
         return;
     for (size_t i = 0; i < r->partitions_n; i++) {
@@ -236,17 +237,16 @@ static bool produce_to_broker(struct copier *c, struct broker *b)
 {
     struct request *r = NULL;
     struct why reason;
-    size_t bytes = 0;
     err_t e;
 
     list_each(node, &c->writing) {
         struct partition *p = list_item(node, struct partition, writing_node);
 
-        if (bytes >= REQUEST_BYTES || !can_send(c, p, b))
+        if ((r && r->bytes >= REQUEST_BYTES) || !can_send(c, p, b))
             continue;
         r = r ? r : request_new(c, b, receive_produce);
         request_add(r, p);
-        bytes += get_output(p, p->in_flight)->bytes.n;
+        r->bytes += get_output(p, p->in_flight)->bytes.n;
     }
     if (!r)
         return false;

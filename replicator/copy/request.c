@@ -2,12 +2,15 @@
 
 #include "replicator/copy/copier_internal.h"
 
+enum { FAST_MS = 1000, SLOW_MS = 2500 };
+
 struct request *request_new(struct copier *c, struct broker *broker,
                             void (*handle)(struct request *, const void *, const char *))
 {
     struct request *r = mem_new(struct request);
 
     *r = (struct request){ .copier = c, .handle = handle, .broker = broker, .life = c->transaction.life };
+    r->sent_ms = c->now_ms;
     list_push(&c->requests, &r->node);
     return r;
 }
@@ -39,6 +42,18 @@ static int compare_partitions(const void *left, const void *right)
 void request_sort(struct request *r)
 {
     qsort((void *)r->partitions, r->partitions_n, sizeof(struct partition *), compare_partitions);
+}
+
+void request_adapt_window(const struct request *r, bool is_throttled, size_t max, size_t *window)
+{
+    int64_t ms = r->copier->now_ms - r->sent_ms;
+
+    if (r->error == ERR_TIMEOUT)
+        *window = 0;
+    else if (is_throttled || ms > SLOW_MS)
+        *window /= 2;
+    else if (ms < FAST_MS && !r->error)
+        *window = *window + r->bytes < max ? *window + r->bytes : max;
 }
 
 void request_free(struct request *r)

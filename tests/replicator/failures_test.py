@@ -459,6 +459,21 @@ def a_huge_compressed_record_stops_only_its_partition():
             assert replicator.read_peak_memory() < 2 * MEMORY_LIMIT
 
 
+@long
+def a_quota_slows_copying_without_aborts():
+    """The backlog needs longer than a request may take."""
+    with run_sites() as (source, target):
+        quota = {"entity": [{"entity_type": "client-id", "entity_name": "klamm-replicator"}],
+                 "ops": [{"key": "producer_byte_rate", "value": 300_000.0, "remove": False}]}
+        response = target.call("AlterClientQuotas", {"entries": [quota], "validate_only": False}, version=1)
+        assert response["entries"][0]["error_code"] == 0, response
+        written = write(source, source.create_topic("t", 8), make_records(1600, partitions=8, size=10_000))
+        with Replicator(source, target) as replicator:
+            status = replicator.wait_for(lambda s: s["totals"]["records"] == len(written) and s, "all is copied", 120)
+            assert status["target"]["throttleMs"] > 0 and status["totals"]["failures"] == 0, status
+            check_same(written, read(target, replicator.name_at_target("t"), isolation="read_uncommitted"))
+
+
 def a_deleted_state_topic_does_not_cause_duplicates():
     with run_sites() as (source, target):
         write(source, source.create_topic("t"), make_records(10))
@@ -518,6 +533,7 @@ if __name__ == "__main__":
         wrong_target_cluster_id,
         wrong_source_password,
         wrong_target_password,
+        a_quota_slows_copying_without_aborts,
         source_silent,
         target_silent,
         memory_is_bounded_with_a_large_backlog,
