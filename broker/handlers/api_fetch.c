@@ -28,6 +28,8 @@ enum {
     READS_MAX = 2000,   /* partitions that one response has records of; the others come first in the next */
     /* A fetch that goes back to waiting rests 1 ms for so much work, about 20 times as long as it took. */
     REST_RESULTS = 200, REST_READS = 20,
+    /* Reads vary in cost, so after this many the rest is also a multiple of the time that they took. */
+    TIMED_READS = 200, REST_FACTOR = 10,
     PAUSE_MS = 2,       /* between two long steps of a request, so that other clients get a whole turn */
 };
 
@@ -586,6 +588,8 @@ static void look(struct fetch *f)
         return;
     }
     f->rest_ms = loop_now_ms(f->b->loop) + f->results_n / REST_RESULTS + f->reads / REST_READS;
+    if (f->reads >= TIMED_READS)
+        f->rest_ms += REST_FACTOR * (clock_mono_ms() - loop_now_ms(f->b->loop));
     request_set_local_wait(f->r, is_loading(f));
     release(f);
     request_end_work(f->r);
