@@ -80,6 +80,7 @@ def a_large_waiting_fetch_costs_little_while_records_arrive():
         before, began = cpu_seconds(c.broker(1)), time.monotonic()
         for _ in range(300):
             assert produce(writer, "t", [0], batch)[0]["error_code"] == 0
+            time.sleep(0.005)  # spans several evaluations of the fetch, even on a fast machine
         used, passed = cpu_seconds(c.broker(1)) - before, time.monotonic() - began
         assert used < 0.1 + passed / 4, f"{used:.2f} s of CPU in {passed:.2f} s"
         return f"{used:.2f} s of CPU in {passed:.2f} s"
