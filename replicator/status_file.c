@@ -1,5 +1,6 @@
 #include "replicator/status_file.h"
 
+#include "api/agent/fields.h"
 #include "api/replicator/status.h"
 #include "common/fs.h"
 #include "common/log.h"
@@ -11,27 +12,20 @@ void status_history_done(struct status_history *h)
     h->problems = NULL;
 }
 
-static const char *get_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text ? text : "";
-}
-
 static void add_problem(const struct status_history *h, const json_t *problem, json_t *now, json_t *current,
                         json_t *list)
 {
     const json_t *partition = json_object_get(problem, "partition");
     OWNED_MEM char *identity =
-        mem_printf("%s/%s/%lld/%s", get_text(problem, "code"), get_text(problem, "topic"),
-                   partition ? json_integer_value(partition) : -1, get_text(problem, "group"));
+        mem_printf("%s/%s/%lld/%s", field_text(problem, "code"), field_text(problem, "topic"),
+                   partition ? json_integer_value(partition) : -1, field_text(problem, "group"));
     const json_t *previous = json_object_get(h->problems, identity);
     json_t *copy = json_deep_copy(problem);
 
     json_object_set(copy, "sinceMs", previous ? json_object_get(previous, "sinceMs") : now);
     if (!previous)
-        log_event(LOG_WARN, "replication_problem", "code=%s message=\"%s\"", get_text(problem, "code"),
-                  get_text(problem, "message"));
+        log_event(LOG_WARN, "replication_problem", "code=%s message=\"%s\"", field_text(problem, "code"),
+                  field_text(problem, "message"));
     json_object_set(current, identity, copy);
     json_array_append_new(list, copy);
 }
@@ -46,13 +40,13 @@ static json_t *list_problems(struct status_history *h, const json_t *all, json_t
         const char *code = replicator_problem_code((enum replicator_problem)kind);
 
         for (size_t i = 0; i < json_array_size(all) && json_array_size(list) < REPLICATOR_PROBLEMS_MAX; i++)
-            if (strcmp(get_text(json_array_get(all, i), "code"), code) == 0)
+            if (strcmp(field_text(json_array_get(all, i), "code"), code) == 0)
                 add_problem(h, json_array_get(all, i), now, current, list);
     }
     json_object_foreach(h->problems, identity, problem)
         if (!json_object_get(current, identity))
-            log_event(LOG_INFO, "replication_problem_ended", "code=%s topic=%s", get_text(problem, "code"),
-                      get_text(problem, "topic"));
+            log_event(LOG_INFO, "replication_problem_ended", "code=%s topic=%s", field_text(problem, "code"),
+                      field_text(problem, "topic"));
     json_decref(h->problems);
     h->problems = current;
     return list;

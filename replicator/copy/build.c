@@ -193,18 +193,14 @@ static void put_state(struct copier *c, struct rebuild *r, const struct state_ke
     buf_done(value);
 }
 
-static int append_text(const char *text, size_t n, void *out)
-{
-    buf_put(out, text, n);
-    return 0;
-}
-
 /* Moves the document. */
 static void put_document(struct copier *c, struct rebuild *r, enum state_kind kind, json_t *document)
 {
+    OWNED_MEM char *text = json_dumps(document, JSON_COMPACT);
     struct buf value = { 0 };
 
-    MUST(json_dump_callback(document, append_text, &value, JSON_COMPACT) == 0);
+    INVARIANT(text);
+    buf_put_text(&value, text);
     json_decref(document);
     put_state(c, r, &(struct state_key){ .kind = kind }, &value);
 }
