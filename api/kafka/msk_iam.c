@@ -8,6 +8,7 @@
 #include "api/iam/signing.h"
 #include "api/rest/sigv4.h"
 #include "common/arena.h"
+#include "common/invariant.h"
 #include "common/mem.h"
 
 #define PAYLOAD_VERSION "2020_10_22"
@@ -77,16 +78,11 @@ static void add_member(json_t *payload, const char *name, const char *value)
         (void)json_object_set_new(payload, lower, json_string(value));
 }
 
-static int append_chunk(const char *p, size_t n, void *out)
-{
-    buf_put(out, p, n);
-    return 0;
-}
-
 static void put_payload(const struct request *r, const struct msk_iam_key *key, struct buf *out)
 {
     json_t *payload = json_object();
     OWNED_BUF signature = { 0 };
+    OWNED_MEM char *text = NULL;
 
     put_signature(r, key, &signature);
     add_member(payload, "version", PAYLOAD_VERSION);
@@ -95,7 +91,9 @@ static void put_payload(const struct request *r, const struct msk_iam_key *key, 
     for (size_t i = 0; i < r->parameters_n; i++)
         add_member(payload, r->parameters[i].name, r->parameters[i].value);
     add_member(payload, "x-amz-signature", buf_text(&signature));
-    (void)json_dump_callback(payload, append_chunk, out, JSON_COMPACT);
+    text = json_dumps(payload, JSON_COMPACT);
+    MUST(text != NULL);
+    buf_put(out, text, strlen(text));
     json_decref(payload);
 }
 

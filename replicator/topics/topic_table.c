@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "api/agent/fields.h"
 #include "api/kafka/errors.h"
 #include "common/clock.h"
 #include "common/invariant.h"
@@ -100,13 +101,6 @@ void topic_table_done(struct topic_table *t)
     problem_clear(&t->acl_problem);
 }
 
-static const char *get_text(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
-
 static void replace_topics(struct topic_table *t, const json_t *list)
 {
     struct map previous = { 0 };
@@ -120,12 +114,12 @@ static void replace_topics(struct topic_table *t, const json_t *list)
                                                          sizeof(struct synced_topic *));
     for (size_t i = 0; i < t->topics_n; i++) {
         const json_t *item = json_array_get(list, i);
-        const char *target_name = get_text(item, "targetName");
+        const char *target_name = field_text(item, "targetName");
         struct synced_topic *topic = map_remove(&previous, target_name, strlen(target_name));
 
         if (!topic) {
             topic = mem_new(struct synced_topic);
-            topic->name = mem_strdup(get_text(item, "name"));
+            topic->name = mem_strdup(field_text(item, "name"));
             topic->target_name = mem_strdup(target_name);
         }
         topic->wanted_partitions = (int32_t)json_integer_value(json_object_get(item, "partitions"));
@@ -162,7 +156,7 @@ bool topic_table_refresh(struct topic_table *t)
     t->is_source_reachable = !json_is_false(json_object_get(source, "reachable"));
     t->context = (struct config_context){
         .has_identical_names = t->settings->spec.has_identical_names,
-        .yields = strcmp(get_text(source, "clusterId"), get_text(target, "clusterId")) > 0,
+        .yields = strcmp(field_text(source, "clusterId"), field_text(target, "clusterId")) > 0,
         .now_ms = clock_mono_ms(),
     };
     json_decref(copy);
