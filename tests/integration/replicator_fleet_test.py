@@ -80,7 +80,7 @@ class Installation(Restorable):
 
     # --- the replicator ---
 
-    def create_replicator(self, source=None, target=None):
+    def create_replicator(self, source=None, target=None, topic="orders"):
         def describe_side(arn, members):
             if "ApacheKafkaCluster" in members:
                 return members
@@ -92,7 +92,7 @@ class Installation(Restorable):
         self.arn = self.client().create_replicator(
             ReplicatorName="copy", ServiceExecutionRoleArn=self.role, KafkaClusters=sides, ReplicationInfoList=[{
                 **origin, "TargetKafkaClusterArn": self.target, "TargetCompressionType": "LZ4",
-                "TopicReplication": {"TopicsToReplicate": ["orders"], "StartingPosition": {"Type": "EARLIEST"},
+                "TopicReplication": {"TopicsToReplicate": [topic], "StartingPosition": {"Type": "EARLIEST"},
                                      "TopicNameConfiguration": {"Type": "IDENTICAL"}},
                 "ConsumerGroupReplication": {"ConsumerGroupsToReplicate": [".*"]}}])["ReplicatorArn"]
 
@@ -539,6 +539,30 @@ def a_restored_klammd_issues_a_higher_generation():
 
 
 @long
+def a_restore_returns_to_the_replicators_of_the_backup():
+    with Installation() as k:
+        k.start().create_clusters()
+        k.start_copying()
+        backup, deleted = k.backup(), k.arn
+        k.copy_more()
+        k.delete_replicator()
+        k.create_replicator(topic="unused")
+        k.wait_for("RUNNING")
+        created = k.arn.rsplit("/", 1)[1]
+        assert [folder.parent.name for folder in k.list_folders()] == [created]
+        k.lose_klammd()
+        k.restore(backup)
+        k.start_klammd()
+        k.wait_for("GONE")
+        until(lambda: created not in [folder.parent.name for folder in k.list_folders()], 20,
+              "the replicator that the backup lacks is removed")
+        k.arn = deleted
+        k.wait_for("RUNNING")
+        k.copy_more()
+        assert len(k.list_processes()) == 1
+
+
+@long
 def a_process_that_keeps_crashing_is_reported():
     with Installation() as k:
         k.start().create_clusters()
@@ -579,4 +603,5 @@ if __name__ == "__main__":
          a_replicator_moves_off_a_lost_node, a_paused_predecessor_cannot_write,
          a_replicator_leaves_a_node_that_is_drained_or_in_maintenance, an_outage_of_klammd_changes_nothing,
          a_replicator_stays_when_klammd_itself_is_paused_or_cut_off, a_restored_klammd_issues_a_higher_generation,
-         a_process_that_keeps_crashing_is_reported, a_lost_state_topic_is_reported_after_a_restart], together=2)
+         a_restore_returns_to_the_replicators_of_the_backup, a_process_that_keeps_crashing_is_reported,
+         a_lost_state_topic_is_reported_after_a_restart], together=2)
