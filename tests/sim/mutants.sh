@@ -365,11 +365,13 @@ mutant copy-includes-aborted replicator_sim 100 replicator/state/committed.c 's/
 mutant copy-ignores-successor replicator_sim 100 $copy/recovery.c 's/c->state.generation > c->spec->generation/false/'
 mutant copy-skips-the-load replicator_sim 1000 $copy/recovery.c 's/PHASE_LOAD ? c->state.claim_offset/PHASE_LOAD ? 0/'
 mutant copy-ignores-second-writer replicator_sim 3000 $copy/produce.c 's/base != c->state.next_write/false/'
-mutant copy-trusts-later-batches replicator_sim 1000 $copy/produce.c 's/^            if (!p->must_resend)/            if (true)/'
+# The check of the target's offsets would abort the faulty transaction, so this mutant removes that check too.
+mutant copy-trusts-later-batches replicator_sim 100 $copy/produce.c \
+    's/^            if (!p->must_resend)/            if (true)/; s/base < p->working.open.target_end/false/'
 mutant copy-keeps-a-repeated-epoch replicator_sim 1000 $copy/transaction.c 's/^    if (is_end_repeated)/    if (false)/'
 mutant copy-hides-a-loss replicator_sim 100 $copy/build.c 's/if (in->is_loss)/if (false)/'
 mutant copy-has-one-transactional-id replicator_sim 100 $copy/recovery.c 's/(t->slot + 1) % TRANSACTIONAL_IDS/t->slot/'
-mutant copy-keeps-a-skipped-epoch replicator_sim 1000 $copy/positions.c '/the skipped offsets can have/d'
+mutant copy-keeps-a-skipped-epoch replicator_sim 790/2000 $copy/positions.c '/the skipped offsets can have/d'
 
 wait
 found=0
