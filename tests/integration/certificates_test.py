@@ -7,7 +7,7 @@ import shutil
 import ssl
 import time
 
-from harness import SEED, Parts, run, until
+from harness import SEED, Parts, copy_live_directory, run, until
 
 LIFETIME_S = 10
 LIVES = int(os.environ.get("KLAMM_KILLS", "8")) / 6  # of certificates, in the test that kills
@@ -19,7 +19,7 @@ class Peer:
     def __init__(self, parts, name, copy):
         identity = parts.dir / f"agents/{name}/identity"
         self.files = parts.dir / copy
-        shutil.copytree(identity, self.files)
+        copy_live_directory(identity, self.files)
         self.installation = (parts.dir / f"agents/{name}/installation").read_text().strip()
         self.port = parts.port + 2
         self.connection = None

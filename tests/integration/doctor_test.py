@@ -10,7 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from harness import Parts, broker_pids, check_speed, kill_and_wait, run, until
+from harness import Parts, broker_pids, check_speed, copy_live_directory, kill_and_wait, run, until
 
 SECONDS_MAX = 10  # whatever hangs
 HERE = Path(__file__).parent
@@ -190,7 +190,7 @@ def disks_that_take_nothing_are_named() -> None:
         full = p.dir / "full"
         full.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", full], check=True)
-        shutil.copytree(p.dir / "agents/agent-c", full / "agent-c")
+        copy_live_directory(p.dir / "agents/agent-c", full / "agent-c")
         (full / "more").write_bytes(bytes((1 << 20) - 32768 - sum(f.stat().st_size for f in (full / "agent-c").rglob("*"))))
         expect(p.doctor("--host", "--data-dir", full / "agent-c"), "error disk node agent-c: ", "full", "cannot store records")
         subprocess.run(["mount", "-o", "remount,ro", full], check=True)

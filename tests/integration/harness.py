@@ -51,6 +51,11 @@ def until(condition, seconds=30, what="", every=0.02):
         time.sleep(every)
 
 
+def copy_live_directory(source, target):
+    """Copies a running program's directory. Its temporary files are left out, because they can vanish meanwhile."""
+    return shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.tmp"))
+
+
 speed_notice = threading.Lock()  # acquired once, by the call that prints the notice
 
 

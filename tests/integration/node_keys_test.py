@@ -1,13 +1,12 @@
 """Each node has its own keys for the cluster's internal CA, and they are revoked when the node leaves."""
 import hashlib
-import shutil
 import socket
 import ssl
 import struct
 import subprocess
 
 from certificates_test import Peer
-from harness import Parts, long, run, state_of, until
+from harness import Parts, copy_live_directory, long, run, state_of, until
 from nodes_test import lose, may_remove
 from secured_test import active, request, tls, ways
 from service_test import Traffic
@@ -79,7 +78,7 @@ def every_key_of_a_removed_node_is_refused():
         arn, _ = active(parts, **request("keys"))
         host = next(b for b in ways(parts, arn)["Tls"].split(",") if b.startswith(f"{parts.network}.1.")).split(":")[0]
         first_keys = keys_on(parts, "agent-b")
-        stolen = shutil.copytree(files_on(parts, "agent-b", "broker-*")[0], parts.dir / "stolen")
+        stolen = copy_live_directory(files_on(parts, "agent-b", "broker-*")[0], parts.dir / "stolen")
         parts.klamm("ca", "rotate", "--timeout", "150")  # renews the brokers' keys
         keys = first_keys | keys_on(parts, "agent-b")
         assert len(keys) == 3, "a controller's key, and a broker's key before and after the renewal"

@@ -695,8 +695,11 @@ def test_events_tell_each_thing_once_though_klammd_is_killed():
     begun = types(events("e"))
     assert begun["CLUSTER_CREATED"] == begun["CLUSTER_ACTIVE"] == begun["OPERATION_ENDED"] == 1, begun
     assert begun["BROKER_LAUNCHED"] == begun["BROKER_RUNNING"] == begun["CONTROLLER_RUNNING"] == 3, begun
-    follower = subprocess.Popen([KLAMM, "events", "e", "-f", "--last", "0"], env=env(), stdout=subprocess.PIPE, text=True)
-    last = events("e")[-1]["number"]
+    assert klamm("events", "e", "--last", "0").stdout == ""
+    follower = subprocess.Popen(["timeout", "240", KLAMM, "events", "e", "-f", "--last", "1"], env=env(),
+                                stdout=subprocess.PIPE, text=True)
+    first = follower.stdout.readline()  # from here on, it prints every new event
+    last = max(e["number"] for e in events("e") if e["message"] in first)
     operation = klamm("cluster", "reboot", "e", "1", "2", "3", "--no-wait").stdout.strip()
     rng = random.Random(SEED)
     for _ in range(4):
