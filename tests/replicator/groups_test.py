@@ -456,7 +456,8 @@ def fails_back_after_the_opposite_replicator_was_deleted():
 
 @long
 def ignores_an_opposite_position_that_has_been_behind_for_an_hour():
-    """The record that would hold the group is too far away for the first scan."""
+    """The record that would hold the group is too far away for the first scan, which makes 64 fetches. Each copy before
+    it takes one, because two do not fit in a batch."""
     with run_sites() as (east, west):
         write(east, "t", make_records(1))
         with Replicator(east, west, IDENTICAL, ENHANCED) as forward:
@@ -465,7 +466,7 @@ def ignores_an_opposite_position_that_has_been_behind_for_an_hour():
         write(west, name_state_topic(forward), [record._replace(timestamp=record.timestamp - TWO_HOURS_MS)
                                                 for record in state])
         write(west, "t", [record._replace(timestamp=record.timestamp - TWO_HOURS_MS)
-                          for record in make_records(120, 1, size=500_000)])
+                          for record in make_records(120, 1, size=600_000)])
         with Replicator(west, east, IDENTICAL, ENHANCED) as back:
             until(lambda: east.query_offset("t", committed=True) > 121, 30, "the records are copied")
             write(east, "t", make_records(1, 999))
