@@ -510,8 +510,7 @@ static void readers_find_the_new_segments_while_their_files_get_their_names(void
     w.fs = &step.fs;
     start(&w);
     fill(&w, 200);
-    while (!sem_trywait(&step.steps))
-        ;
+    sem_init(&step.steps, 0, 0);
     log_set_flusher(w.l, flusher);
     assert_ok(clean(&w, &r));
     for (; !log_clean_settled(w.l); steps++) {

@@ -145,7 +145,9 @@ class Agent(threading.Thread):
         self.start()
 
     def call(self, path, body):
-        c = http.client.HTTPSConnection(self.klammd.host, self.klammd.agents_port, context=self.tls, timeout=60)
+        """The agent's own thread keeps its connection, as a real agent does, because handshakes are slow."""
+        is_own = threading.current_thread() is self
+        c = self.connection if is_own else self.connect()
         try:
             c.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})
             r = c.getresponse()
@@ -153,7 +155,11 @@ class Agent(threading.Thread):
             assert r.status == 200, "%s: %d %s" % (path, r.status, text)
             return json.loads(text)
         finally:
-            c.close()
+            if not is_own:
+                c.close()
+
+    def connect(self):
+        return http.client.HTTPSConnection(self.klammd.host, self.klammd.agents_port, context=self.tls, timeout=60)
 
     def report(self):
         """`used` has bytes by the id of a process: how full its volume is."""
@@ -178,7 +184,7 @@ class Agent(threading.Thread):
         self.call("/agent/v1/report", {"processes": seen, "answers": answers, "rebalances": moves})
 
     def run(self):
-        revision = 0
+        revision, self.connection = 0, self.connect()
         while not self.stopped:
             try:
                 wanted = self.call("/agent/v1/poll", {"revision": revision, **self.says})
@@ -187,6 +193,7 @@ class Agent(threading.Thread):
                 self.rebalances = wanted.get("rebalances", [])
                 self.report()
             except (OSError, http.client.HTTPException):
+                self.connection.close()
                 revision = 0  # klammd is being restarted: what was said may be lost, say it anew
                 time.sleep(0.05)
 
