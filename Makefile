@@ -3,6 +3,9 @@
 # Modes live side by side: `make MODE=debug|asan|tsan|rel`. Every area becomes one
 # static library, every main.c one program, every x_test.c one test program.
 
+# Trying the built-in rules on thousands of files would take seconds in every run.
+MAKEFLAGS += --no-builtin-rules
+
 MODE ?= debug
 V    ?= 0
 SAY   = $(if $(filter 0,$(V)),true,echo)
@@ -58,8 +61,9 @@ $B/%.o: %.c
 	@$(SAY) CC $<
 	@$(CC) $(KLAMM_CFLAGS) -MMD -MP -c -o $@ $<
 
-# Optimizing a unit test takes longer than it saves.
-$B/%_test.o: KLAMM_CFLAGS += $(if $(filter debug asan,$(MODE)),-O0 $(WITHOUT_FLOW_WARNINGS))
+# Optimizing a unit test takes longer than it saves, unless the test runs a model.
+is_model_test = $(filter %_random_test.o %_model_test.o %/sim_test.o,$@)
+$B/%_test.o: KLAMM_CFLAGS += $(if $(filter debug asan,$(MODE)),$(if $(is_model_test),-Og,-O0) $(WITHOUT_FLOW_WARNINGS))
 
 # The web console's files, in klammd.
 CONSOLE := $(filter-out %.json,$(sort $(wildcard console/*.* console/*/*.*)))
@@ -253,7 +257,8 @@ test: ## SUITES= UNIT_TESTS=broker/log/%: install missing packages, build, and r
 
 check: ## SUITES=: the longer checks that CI runs after make test (linters, sanitizers, faults, upgrades)
 	@scripts/deps.sh check
-	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(CHECK_SUITES))"
+	@$(if $(SUITES),,$(MAKE) --no-print-directory suites SUITES="$(CHECK_FIRST)" WHILE_IDLE=sanitized)
+	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(CHECK_LAST))"
 
 slow: ## SUITES="terraform hosts": the suites that CI does not run (CONTRIBUTING.md)
 	@scripts/deps.sh interop

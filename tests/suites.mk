@@ -9,8 +9,10 @@
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
 TEST_SUITES  := integration rest unit sim lint bench-method
-CHECK_SUITES := upgrade lint-go etcd replicator faults lint-new docs unit-asan power-cuts power-model lint-console fuzz \
-                  threads mixed-cluster recorded-tools
+# The first suites of make check often wait, so the ASan programs of the last ones are built meanwhile.
+CHECK_FIRST  := upgrade etcd replicator faults docs lint-new power-cuts power-model lint-console lint-go
+CHECK_LAST   := unit-asan threads fuzz mixed-cluster recorded-tools
+CHECK_SUITES := $(CHECK_FIRST) $(CHECK_LAST)
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
                   records security sasl iam acls share tls quorum properties tiered)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
