@@ -185,7 +185,8 @@ def klamm_dev_stops_a_replicator_whose_agent_was_killed():
         until(lambda: state_of(kafka, target) == "ACTIVE", 40, "the target is active")
         create_replicator(dev, "dr", dev.arn, target)
         [orphan] = pids_of(dev.dir, "klamm-replicator")
-        kill_and_wait([dev.process.pid, *pids_of(dev.dir, "klamm-agent")], 10)
+        dev.process.send_signal(signal.SIGSTOP)  # its exit would make the agents stop the replicator
+        kill_and_wait([*pids_of(dev.dir, "klamm-agent"), dev.process.pid], 10)
         dev.start()
         assert "found 1 replicator(s) running without an agent" in dev.output.read_text()
         assert orphan not in until(lambda: pids_of(dev.dir, "klamm-replicator"), 20, "it is launched again")

@@ -29,9 +29,9 @@ from confluent_kafka.admin import (
     ResourcePatternType,
     ResourceType,
 )
-from harness import PATIENCE, ROOT, ZONES, cluster_request, kill9, long, pids_of, run, state_of, until
+from harness import PATIENCE, ROOT, ZONES, cluster_request, kill9, kill_and_wait, long, pids_of, run, state_of, until
 from network_test import at
-from nodes_test import lose, may_remove
+from nodes_test import may_remove
 from secured_test import administrator, changed, new_authority, new_client, request, scram, signed, tls, ways
 
 REFERENCE = (ROOT / "docs/reference/replicator-permissions.md").read_text()
@@ -74,6 +74,12 @@ class Installation(Restorable):
         for name in names:
             self.start_agent(name[-1], name)
             until(lambda name=name: self.find_node(name).get("state") == "CONNECTED", 20, f"{name} has joined", 0.1)
+
+    def lose_node(self, name):
+        """Kills a spare node's agent and its replicator."""
+        self.kill(name)
+        [process] = self.list_processes(name)
+        kill_and_wait([process], 10)
 
     def find_node(self, name):
         return next((n for n in json.loads(self.klamm("node", "list", "-o", "json").stdout) if n["name"] == name), {})
@@ -402,7 +408,7 @@ def a_replicator_moves_off_a_lost_node():
         k.start_copying()
         first = k.wait_for_node("spare-b")
         began = time.monotonic()
-        lose(k, "spare-b")
+        k.lose_node("spare-b")
         k.wait_for("RUNNING", "ProcessError.StatusUnknown", "node spare-b is not reporting")
         assert not k.get("status")["fresh"]
         k.write()
@@ -413,14 +419,14 @@ def a_replicator_moves_off_a_lost_node():
         until(lambda: not k.list_folders("spare-b"), 20, "the old directory is removed")
 
         k.klamm("node", "cordon", "spare-b")
-        lose(k, "spare-a")
+        k.lose_node("spare-a")
         until(lambda: may_remove(k, "spare-a"), 30, "spare-a can be removed", 0.2)
         k.klamm("node", "remove", "spare-a")
         k.wait_for("RUNNING", "PlacementError.NoSuitableNode", "is cordoned")
         k.klamm("node", "uncordon", "spare-b")
         k.copy_more()
 
-        lose(k, "spare-b")
+        k.lose_node("spare-b")
         k.client().delete_replicator(ReplicatorArn=k.arn)
         assert k.describe()["ReplicatorState"] == "DELETING"
         k.wait_for("GONE")
@@ -480,6 +486,8 @@ def an_outage_of_klammd_changes_nothing():
         k.start().create_clusters(request("east", **IAM))
         k.put_policy(k.make_kafka_policy())
         k.start_copying()
+        until(lambda: "expectsState" in (k.list_folders()[0] / "replicator.json").read_text(), 20,
+              "the revision that follows the creation has reached the agent")
         before, processes = k.read_stored_revision(), k.list_processes()
         source = k.configure_client(k.source)
         journal = k.dir / "klammd/klammd.db-wal"
