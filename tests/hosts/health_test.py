@@ -47,8 +47,8 @@ def a_host_that_is_cut_off_is_critical_and_named(cluster: Cluster) -> str:
     assert f"on node {node}" in health["sentences"][0], health
     until(lambda: events(cluster, "PARTITIONS_")[before[1]:], 30, "the event is recorded", 0.5)
     heal(cluster)
-    assert [(e["type"], e["node"]) for e in events(cluster, "NODE_")[before[0]:]] == [
-        ("NODE_LOST", node), ("NODE_BACK", node)]
+    found = events(cluster, "NODE_")[before[0]:]
+    assert [(e["type"], e["node"]) for e in found] == [("NODE_LOST", node), ("NODE_BACK", node)], found
     assert [e["type"] for e in events(cluster, "PARTITIONS_")[before[1]:]] == [
         "PARTITIONS_OFFLINE", "PARTITIONS_ONLINE"]
     return f"detected after {took:.1f} s"
