@@ -93,7 +93,7 @@ static void put_payload(const struct request *r, const struct msk_iam_key *key, 
     add_member(payload, "x-amz-signature", buf_text(&signature));
     text = json_dumps(payload, JSON_COMPACT);
     MUST(text != NULL);
-    buf_put(out, text, strlen(text));
+    buf_put_text(out, text);
     json_decref(payload);
 }
 
