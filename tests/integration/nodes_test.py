@@ -63,7 +63,7 @@ def a_node_where_nothing_happens_has_one_connection_to_klammd():
 
 
 def processes_below(parts, node):
-    return [pid for pid, line in processes_of(parts.dir).items() if f"/agents/{node}/" in line]
+    return list(processes_of(parts.dir / "agents" / node))
 
 
 def lose(parts, node):

@@ -29,9 +29,9 @@ from confluent_kafka.admin import (
     ResourcePatternType,
     ResourceType,
 )
-from harness import PATIENCE, ROOT, ZONES, cluster_request, kill9, kill_and_wait, long, pids_of, run, state_of, until
+from harness import PATIENCE, ROOT, ZONES, cluster_request, kill9, long, pids_of, run, state_of, until
 from network_test import at
-from nodes_test import may_remove
+from nodes_test import lose, may_remove
 from secured_test import administrator, changed, new_authority, new_client, request, scram, signed, tls, ways
 
 REFERENCE = (ROOT / "docs/reference/replicator-permissions.md").read_text()
@@ -74,12 +74,6 @@ class Installation(Restorable):
         for name in names:
             self.start_agent(name[-1], name)
             until(lambda name=name: self.find_node(name).get("state") == "CONNECTED", 20, f"{name} has joined", 0.1)
-
-    def lose_node(self, name):
-        """Kills a spare node's agent and its replicator."""
-        self.kill(name)
-        [process] = self.list_processes(name)
-        kill_and_wait([process], 10)
 
     def find_node(self, name):
         return next((n for n in json.loads(self.klamm("node", "list", "-o", "json").stdout) if n["name"] == name), {})
@@ -408,7 +402,8 @@ def a_replicator_moves_off_a_lost_node():
         k.start_copying()
         first = k.wait_for_node("spare-b")
         began = time.monotonic()
-        k.lose_node("spare-b")
+        lose(k, "spare-b")
+        assert not k.list_processes()
         k.wait_for("RUNNING", "ProcessError.StatusUnknown", "node spare-b is not reporting")
         assert not k.get("status")["fresh"]
         k.write()
@@ -419,14 +414,14 @@ def a_replicator_moves_off_a_lost_node():
         until(lambda: not k.list_folders("spare-b"), 20, "the old directory is removed")
 
         k.klamm("node", "cordon", "spare-b")
-        k.lose_node("spare-a")
+        lose(k, "spare-a")
         until(lambda: may_remove(k, "spare-a"), 30, "spare-a can be removed", 0.2)
         k.klamm("node", "remove", "spare-a")
         k.wait_for("RUNNING", "PlacementError.NoSuitableNode", "is cordoned")
         k.klamm("node", "uncordon", "spare-b")
         k.copy_more()
 
-        k.lose_node("spare-b")
+        lose(k, "spare-b")
         k.client().delete_replicator(ReplicatorArn=k.arn)
         assert k.describe()["ReplicatorState"] == "DELETING"
         k.wait_for("GONE")
