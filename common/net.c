@@ -24,6 +24,13 @@ int net_listen(const struct addrinfo *a, int backlog)
     return -1;
 }
 
+void net_set_reset_on_close(int fd, bool resets)
+{
+    struct linger linger = { .l_onoff = resets };
+
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
+
 uint16_t net_port(int fd)
 {
     struct sockaddr_storage a;

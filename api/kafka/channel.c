@@ -1,8 +1,10 @@
 #include "api/kafka/channel.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -10,11 +12,12 @@
 #include "api/kafka/errors.h"
 #include "api/kafka/fields.h"
 #include "api/kafka/frame.h"
-#include "api/kafka/msg/api_versions.h"
+#include "api/kafka/negotiate.h"
 #include "api/kafka/sasl_client_iam.h"
 #include "common/invariant.h"
 #include "common/limits.h"
 #include "common/log.h"
+#include "common/net.h"
 #include "common/threads/streams.h"
 #include "common/tls/tls.h"
 
@@ -109,6 +112,8 @@ static void close_fd(struct kf_channel *c)
     c->tls = tls_free(c->tls);
     loop_timer_clear(c->o.loop, &c->over);
     loop_timer_clear(c->o.loop, &c->trust_timer);
+    if (list_empty(&c->calls))
+        net_set_reset_on_close(c->watch.fd, false);
     close(c->watch.fd);
     c->watch.fd = -1;
     loop_timer_clear(c->o.loop, &c->timer);
@@ -614,6 +619,7 @@ static void on_connected(struct kf_channel *c)
         return;
     }
     c->dialled = true;
+    net_set_reset_on_close(c->watch.fd, true);
     loop_timer_set(c->o.loop, &c->timer, c->connect_deadline_ms);
     if (c->tls)
         greet(c);
@@ -719,22 +725,9 @@ const void *kf_channel_node(const struct kf_channel *c)
 
 int16_t kf_channel_version(const struct kf_channel *c, int16_t api_key, int16_t max)
 {
-    const struct kf_api *api = kf_api(api_key);
-
-    if (!c->up || !api)
+    if (!c->up)
         return -1;
-    if (max < 0 || max > api->max)
-        max = api->max;
-    for (int32_t i = 0; i < c->node.api_keys_n; i++) {
-        const struct kf_api_versions_response_api_version *v = &c->node.api_keys[i];
-
-        if (v->api_key != api_key)
-            continue;
-        if (v->max_version < max)
-            max = v->max_version;
-        return max >= api->min && max >= v->min_version ? max : -1;
-    }
-    return -1;
+    return kf_negotiate_version(&c->node, api_key, max);
 }
 
 err_t kf_channel_call(struct kf_channel *c, const struct kf_call *call, struct why *reterr)
@@ -765,6 +758,28 @@ bool kf_channel_take_input(struct kf_channel *c, const uint8_t *inside, struct b
     *ret = c->in;
     c->in = (struct buf){ 0 };
     return true;
+}
+
+void kf_channel_shorten_timeout(struct kf_channel *c, const void *ctx, int64_t timeout_ms)
+{
+    int64_t deadline_ms = loop_now_ms(c->o.loop) + timeout_ms;
+
+    if (!c->up)
+        return;
+    list_each(node, &c->calls) {
+        struct call *call = list_item(node, struct call, node);
+
+        if (call->ctx == ctx && call->done && (!call->deadline_ms || deadline_ms < call->deadline_ms))
+            call->deadline_ms = deadline_ms;
+    }
+    arm(c);
+}
+
+bool kf_channel_has_undelivered(const struct kf_channel *c)
+{
+    int unacknowledged = 0;
+
+    return c->up && (output_left(&c->out) || ioctl(c->watch.fd, SIOCOUTQ, &unacknowledged) || unacknowledged);
 }
 
 void kf_channel_cancel(struct kf_channel *c, const void *ctx)

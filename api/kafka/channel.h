@@ -6,7 +6,10 @@
  * then carries pipelined calls, whose answers come in order. When anything fails all
  * open calls end with the error, `down` is called once, and the channel does nothing
  * any more: the owner frees it and dials anew when it thinks fit. Owned by one loop;
- * no callback runs from within a function called by the owner. */
+ * no callback runs from within a function called by the owner.
+ *
+ * A connection that ends with unanswered calls, or with its process, is reset, so the kernel never delivers
+ * their bytes later. A request that has already reached the node may still be processed. */
 #ifndef KLAMM_API_KAFKA_CHANNEL_H
 #define KLAMM_API_KAFKA_CHANNEL_H
 
@@ -68,7 +71,11 @@ struct stream_input *kf_channel_shared_input(const struct kf_channel *c);
 /* Within `done`: moves the buffer that holds the response to the caller, so that the message's bytes outlive
  * the call. Returns false if the buffer holds anything else, or `inside` is not in it. */
 bool kf_channel_take_input(struct kf_channel *c, const uint8_t *inside, struct buf *ret);
-/* Calls of `ctx` still open end without `done`. */
+/* The open calls of `ctx` time out in `timeout_ms` at the latest, even if they are cancelled afterwards. */
+void kf_channel_shorten_timeout(struct kf_channel *c, const void *ctx, int64_t timeout_ms);
+/* Whether some bytes of the requests are not known to have reached the node's host. */
+bool kf_channel_has_undelivered(const struct kf_channel *c);
+/* Calls of `ctx` still open end without `done`. Their requests are still sent. */
 void kf_channel_cancel(struct kf_channel *c, const void *ctx);
 
 #endif
