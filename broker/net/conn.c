@@ -223,6 +223,7 @@ void conn_destroy(struct conn *c)
     close(c->watch.fd);
     list_remove(&c->node);
     list_remove(&c->review);
+    list_remove(&c->sender.node);
     l->conns_n--;
     conn_limits_count(l, c->peer, c->peer_n, -1);
     reservation_release(c->memory, c);
@@ -600,6 +601,7 @@ struct conn *conn_new(struct listener *l, int fd, const uint8_t *peer, uint8_t p
     memcpy(c->peer, peer, peer_n);
     list_init(&c->node);
     list_init(&c->ends);
+    list_init(&c->sender.node);
     c->memory = conn_limits_memory(l);
     reservation_init(&c->reservation);
     c->backlog.of = conn_limits_backlog(l);

@@ -92,6 +92,13 @@ struct conn_loan {
     bool has_input_ended; /* behind `newest` */
 };
 
+/* See conn_abandoned.c. */
+struct conn_sender {
+    struct list node; /* of l->senders, or empty */
+    uint64_t id_hash;
+    bool has_closed_predecessors;
+};
+
 struct conn {
     struct loop_watch watch;
     struct loop_task turn; /* end of turn: flush, go on reading, or die */
@@ -147,6 +154,7 @@ struct conn {
     bool tls_more;         /* `tls` holds bytes of which the socket says nothing */
     enum login_method login_method;
     struct conn_timing timing;
+    struct conn_sender sender;
 };
 
 /* Passes over all connections of a listener, which close the revoked ones. Passes are numbered from 1. */
@@ -168,6 +176,7 @@ struct listener {
     uint16_t port;
     struct list conns;
     uint32_t conns_n;
+    struct list senders; /* conn.sender.node, oldest first */
     struct loop_timer idle;
     struct loop_timer retry_accept; /* nobody is accepted while it is armed */
     struct list limited;            /* of o.limits */
@@ -207,6 +216,10 @@ void conn_request_over(struct request *r);
 void conn_start_request(struct conn *c, struct slice frame);
 /* What the connection may send now; little until it is admitted. */
 size_t conn_frame_bytes_max(const struct conn *c);
+
+/* conn_abandoned.c */
+/* Call before each request's handler. Returns false if the sender has given the request up. */
+bool conn_check_sender(struct conn *c, const struct request *r, bool is_admitted);
 
 /* conn_out.c */
 size_t conn_out_left(const struct conn *c); /* with what is held */

@@ -100,6 +100,10 @@ void conn_start_request(struct conn *c, struct slice frame)
     }
     request_log(r);
     handle = handler_of(c, r);
+    if (!conn_check_sender(c, r, handle == c->l->o.handle)) {
+        request_close(r, "the sender closed the connection before the request was handled");
+        return;
+    }
     s->chargeable = handle == c->l->o.handle;
     if (!c->raw)
         conn_timing_start(c, s);

@@ -310,6 +310,7 @@ err_t listener_new(const struct listener_options *o, struct listener **ret, stru
     l->o.name = l->name;
     l->load = loop_load(o->loop);
     list_init(&l->conns);
+    list_init(&l->senders);
     list_init(&l->limited);
     conn_review_init(l);
     l->rate_most = INT32_MAX;

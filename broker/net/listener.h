@@ -140,6 +140,9 @@ err_t listener_confirm(struct listener *l, uint64_t round);
  * so the client can safely repeat them.
  * Does nothing on a privileged listener. */
 void listener_ask_to_reconnect(struct listener *l);
+/* Returns a client ID, which the caller frees, for a sender that uses one connection to a node at a time.
+ * When that sender reconnects, the node's listener drops the requests of its older connections. */
+char *listener_make_sender_id(int32_t node_id, const char *purpose);
 uint16_t listener_port(const struct listener *l);
 uint32_t listener_connections(const struct listener *l);
 
