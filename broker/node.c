@@ -459,19 +459,19 @@ enum { FORWARDED_AT_ONCE = 4 }; /* a controller serves a connection's requests o
 static err_t start_broker(struct node *n, struct why *reterr)
 {
     struct broker *b = &n->b;
-    char client_id[32];
+    OWNED_MEM char *link_id = listener_make_sender_id(b->config->node_id, "controller");
+    OWNED_MEM char *forwarding_id = listener_make_sender_id(b->config->node_id, "forwarding");
     uint64_t seed;
     err_t e;
 
     rng_system(&seed, sizeof(seed));
-    snprintf(client_id, sizeof(client_id), "broker-%d", b->config->node_id);
     b->incarnation = uuid_random();
     releasing_init(b);
     b->batch_checks = batch_checks_new(b->loop);
     start_counters(b);
-    b->link = link_new(b->loop, client_id);
+    b->link = link_new(b->loop, link_id);
     link_secure(b->link, b->to_controllers);
-    b->forwarding = link_new(b->loop, client_id);
+    b->forwarding = link_new(b->loop, forwarding_id);
     link_secure(b->forwarding, b->to_controllers);
     link_set_window(b->forwarding, FORWARDED_AT_ONCE);
     b->leading = leading_new(b);

@@ -351,8 +351,7 @@ struct director *director_new(struct backup *k)
     struct director *d = mem_new(struct director);
 
     d->k = k;
-    d->peers = txn_peers_new(k->b);
-    txn_peers_set_client_id(d->peers, "klamm-backup");
+    d->peers = txn_peers_new(k->b, "klamm-backup");
     d->timer.fire = check_duty;
     d->resend.fire = resend_step;
     loop_timer_in(k->b->loop, &d->timer, RETRY_MS_MIN);

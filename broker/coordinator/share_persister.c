@@ -10,7 +10,7 @@
 #include "broker/coordinator/internal_topics.h"
 #include "broker/coordinator/txn_internal.h"
 
-enum { CALL_MS_MAX = 10000, PAUSE_MS_MAX = 1000 };
+enum { PAUSE_MS_MAX = 1000 };
 
 static void finish(struct share_persist *p)
 {
@@ -226,14 +226,35 @@ static void answered_there(struct txn_peer_call *c, err_t e, const void *answer)
     conclude(p);
 }
 
-static void ask_there(struct share_persist *p, int32_t leader)
+/* The key's partition of the state topic, or NULL if that topic does not exist. */
+static const struct partition_state *find_state_partition(const struct share_persist *p)
 {
+    const struct topic_state *topic = image_topic(p->b->image, str_of(SHARE_STATE_TOPIC));
+    OWNED_ARENA a = { 0 };
+
+    if (!topic)
+        return NULL;
+    return &topic->partitions[coordinator_partition(share_key_text(&p->ask.key, &a), topic->partitions_n)];
+}
+
+static bool has_coordinator_changed(struct txn_peer_call *c)
+{
+    const struct share_persist *p = container_of(c, struct share_persist, call);
+    const struct partition_state *state = find_state_partition(p);
+
+    return !state || state->leader_epoch != p->coordinator_epoch;
+}
+
+static void ask_there(struct share_persist *p, const struct partition_state *state)
+{
+    p->coordinator_epoch = state->leader_epoch;
     p->call = (struct txn_peer_call){ .api_key = kinds[p->ask.kind].api_key,
                                       .message = kinds[p->ask.kind].request(p),
-                                      .timeout_ms = CALL_MS_MAX,
-                                      .done = answered_there };
+                                      .timeout_ms = TXN_PEERS_TIMEOUT_MS,
+                                      .done = answered_there,
+                                      .is_misdirected = has_coordinator_changed };
     list_init(&p->call.node);
-    txn_peers_send(p->b->transactions->peers, leader, &p->call);
+    txn_peers_send(p->b->transactions->share_peers, state->leader, &p->call);
 }
 
 /* ---- routing ---- */
@@ -241,22 +262,17 @@ static void ask_there(struct share_persist *p, int32_t leader)
 static void route(struct loop_timer *t)
 {
     struct share_persist *p = container_of(t, struct share_persist, again);
-    const struct topic_state *topic = image_topic(p->b->image, str_of(SHARE_STATE_TOPIC));
-    OWNED_ARENA a = { 0 };
-    int32_t leader;
+    const struct partition_state *state = find_state_partition(p);
 
-    if (!topic) {
+    if (!state) {
         internal_topic_create(p->b, SHARE_STATE_TOPIC);
         fail(p, KF_ERR_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    leader = topic->partitions[coordinator_partition(share_key_text(&p->ask.key, &a),
-                                                     topic->partitions_n)]
-                 .leader;
-    if (leader == p->b->config->node_id)
+    if (state->leader == p->b->config->node_id)
         share_coordinator_ask(p->b, &p->ask);
-    else if (leader >= 0)
-        ask_there(p, leader);
+    else if (state->leader >= 0)
+        ask_there(p, state);
     else
         fail(p, KF_ERR_COORDINATOR_NOT_AVAILABLE);
 }

@@ -4,7 +4,8 @@
  * partition of __share_group_state, which is created when it is not there. A coordinator that has
  * moved, is loading or cannot be reached is asked again after a pause, up to PERSIST_TRIES times;
  * then the question fails with COORDINATOR_NOT_AVAILABLE. A retry of a write does no harm: the
- * leader of a share partition has one under way at a time.
+ * leader of a share partition has one under way at a time, and the coordinator drops an abandoned copy
+ * (txn_peers_new_ordered).
  *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_COORDINATOR_SHARE_PERSISTER_H
@@ -28,6 +29,7 @@ struct share_persist {
     struct loop_timer again;
     struct arena arena;        /* the request under way */
     int tries;
+    int32_t coordinator_epoch; /* of the broker that `call` goes to */
 };
 
 void share_persist_begin(struct broker *b, struct share_persist *p);

@@ -209,6 +209,7 @@ void transactions_stop(struct broker *b, struct partition *p, int16_t error)
 void transactions_metadata(struct broker *b)
 {
     txn_markers_metadata(b->transactions->markers);
+    txn_peers_review(b->transactions->share_peers);
 }
 
 /* --- the coordinator --- */
@@ -228,7 +229,8 @@ struct transactions *transactions_new(struct broker *b)
     x->expiry.fire = forget_all_unused;
     ask_times_init(&x->waiting, b->loop, TXN_WAIT_MS, txn_ask_over);
     shards_init(&x->shards, b, &txn_shards);
-    x->peers = txn_peers_new(b);
+    x->peers = txn_peers_new(b, "klamm-transactions");
+    x->share_peers = txn_peers_new_ordered(b, "share-state");
     x->markers = txn_markers_new(x);
     return x;
 }
@@ -241,6 +243,7 @@ struct transactions *transactions_free(struct transactions *x)
     ask_times_done(&x->waiting);
     x->markers = txn_markers_free(x->markers);
     x->peers = txn_peers_free(x->peers);
+    x->share_peers = txn_peers_free(x->share_peers);
     loop_timer_clear(x->b->loop, &x->timeouts);
     loop_timer_clear(x->b->loop, &x->expiry);
     mem_free(x);

@@ -11,7 +11,8 @@ struct txn_markers;
 
 struct transactions {
     struct broker *b;
-    struct txn_peers *peers;
+    struct txn_peers *peers;       /* for reads, and for requests that an epoch fences */
+    struct txn_peers *share_peers; /* for the share persister */
     struct txn_markers *markers;
     struct shards shards;
     struct ask_times waiting;   /* for completions */

@@ -7,7 +7,6 @@
 #include "common/log.h"
 
 enum {
-    CALL_MS_MAX = 5000,
     RETRY_MS = 50,
     ROUTES_PER_TURN = 1000,
     REQUEST_MARKERS_MAX = 1000, /* partitions in one request */
@@ -27,6 +26,7 @@ struct txn_marker {
     struct txn_markers *m;
     const char *topic;     /* the core's own: lives as long as the partition is led */
     int32_t index;
+    int32_t leader_epoch;  /* when it was last routed */
     int16_t error;         /* on `answered` */
     struct txn_marker_write write;
 };
@@ -53,6 +53,7 @@ struct marker_request {
 
 struct txn_markers {
     struct transactions *x;
+    struct txn_peers *connections;
     struct list peers;
     struct list to_route;  /* where the leader is is to be looked up */
     struct list parked;    /* the same, after a pause */
@@ -142,6 +143,30 @@ static void settle(struct loop_task *t)
 }
 
 /* --- to another broker --- */
+
+/* NULL if the partition no longer exists. */
+static const struct partition_state *find_partition(const struct txn_marker *k)
+{
+    const struct topic_state *t = image_topic(k->m->x->b->image, str_of(k->topic));
+
+    return t && k->index >= 0 && k->index < t->partitions_n ? &t->partitions[k->index] : NULL;
+}
+
+static bool has_leader_changed(const struct txn_marker *k)
+{
+    const struct partition_state *state = find_partition(k);
+
+    return !state || state->leader_epoch != k->leader_epoch;
+}
+
+/* A marker is redirected only after its request has ended, because the former leader may lead again. */
+static bool is_request_misdirected(struct txn_peer_call *c)
+{
+    list_each(node, &container_of(c, struct marker_request, call)->markers)
+        if (has_leader_changed(list_item(node, struct txn_marker, node)))
+            return true;
+    return false;
+}
 
 static void request_free(struct marker_request *q)
 {
@@ -237,7 +262,8 @@ static struct marker_request *make_request(struct marker_peer *p)
         last = k;
     }
     q->call = (struct txn_peer_call){ .api_key = KF_API_WRITE_TXN_MARKERS, .message = &q->message,
-                                      .timeout_ms = CALL_MS_MAX, .done = answered };
+                                      .timeout_ms = TXN_PEERS_TIMEOUT_MS, .done = answered,
+                                      .is_misdirected = is_request_misdirected };
     return q;
 }
 
@@ -250,7 +276,7 @@ static void send_queue(struct loop_task *t)
 
         list_push(&p->open, &q->node);
         p->open_n++;
-        txn_peers_send(p->m->x->peers, p->broker_id, &q->call);
+        txn_peers_send(p->m->connections, p->broker_id, &q->call);
     }
 }
 
@@ -293,15 +319,16 @@ static void write_here(struct txn_marker *k)
 static void route(struct txn_marker *k)
 {
     struct broker *b = k->m->x->b;
-    const struct topic_state *t = image_topic(b->image, str_of(k->topic));
+    const struct partition_state *state = find_partition(k);
     struct marker_peer *p;
     int32_t leader;
 
-    if (!t || k->index < 0 || k->index >= t->partitions_n) {
+    if (!state) {
         answer(k, KF_ERR_NONE); /* gone, with what the transaction wrote there */
         return;
     }
-    leader = t->partitions[k->index].leader;
+    leader = state->leader;
+    k->leader_epoch = state->leader_epoch;
     if (leader < 0) {
         park(k);
     } else if (leader == b->config->node_id) {
@@ -342,6 +369,14 @@ static void retry_due(struct loop_timer *t)
 
 void txn_markers_metadata(struct txn_markers *m)
 {
+    txn_peers_review(m->connections);
+    list_each(peer_node, &m->peers)
+        list_each(node, &list_item(peer_node, struct marker_peer, node)->queue) {
+            struct txn_marker *k = list_item(node, struct txn_marker, node);
+
+            if (has_leader_changed(k))
+                move(k, &m->parked);
+        }
     if (!list_empty(&m->parked))
         route_parked(m);
 }
@@ -379,6 +414,7 @@ struct txn_markers *txn_markers_new(struct transactions *x)
     struct txn_markers *m = mem_new(struct txn_markers);
 
     m->x = x;
+    m->connections = txn_peers_new_ordered(x->b, "txn-marker");
     m->route.run = route_all;
     m->settle.run = settle;
     m->retry.fire = retry_due;
@@ -407,6 +443,7 @@ struct txn_markers *txn_markers_free(struct txn_markers *m)
     INVARIANT(list_empty(&m->to_route) && list_empty(&m->parked) && list_empty(&m->answered));
     list_each(node, &m->peers)
         peer_free(list_item(node, struct marker_peer, node));
+    txn_peers_free(m->connections);
     loop_undefer(loop_of(m), &m->route);
     loop_undefer(loop_of(m), &m->settle);
     loop_timer_clear(loop_of(m), &m->retry);

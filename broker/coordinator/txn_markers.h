@@ -6,6 +6,9 @@
  *                    -> topic gone: done
  *   retriable error, no leader, no connection: again after a pause, to whoever leads then
  *
+ * Before transaction version 2, a producer keeps its epoch from one transaction to the next, so a late copy
+ * of a marker would end the wrong transaction. Markers therefore use ordered connections (txn_peers.h).
+ *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_COORDINATOR_TXN_MARKERS_H
 #define KLAMM_BROKER_COORDINATOR_TXN_MARKERS_H
@@ -23,7 +26,7 @@ struct txn_markers *txn_markers_free(struct txn_markers *m);
 void txn_markers_send(struct txn_work *w);
 /* None of its markers calls back any more. */
 void txn_markers_cancel(struct txn_work *w);
-/* Leaders may have moved: those that wait for one look again now. */
+/* Leaders may have moved: redirects the markers that wait for a leader, or for a former leader. */
 void txn_markers_metadata(struct txn_markers *m);
 
 #endif

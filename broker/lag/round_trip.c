@@ -53,8 +53,7 @@ struct lag_trip *lag_trip_new(struct broker *b, void (*done)(void *ctx), void *c
     struct lag_trip *t = mem_new(struct lag_trip);
 
     t->b = b;
-    t->peers = txn_peers_new(b);
-    txn_peers_set_client_id(t->peers, "klamm-lag");
+    t->peers = txn_peers_new(b, "klamm-lag");
     t->done = done;
     t->ctx = ctx;
     return t;

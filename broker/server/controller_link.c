@@ -4,7 +4,7 @@
 #include "api/kafka/msg/api_versions.h"
 #include "common/log.h"
 
-enum { BACKOFF_MS_MIN = 20, BACKOFF_MS_MAX = 1000 };
+enum { BACKOFF_MS_MIN = 20, BACKOFF_MS_MAX = 1000, CANCELLED_MS_MAX = 1000 };
 
 struct link_request {
     struct list node;
@@ -247,6 +247,10 @@ struct link_request *link_send(struct controller_link *l, const struct link_call
 
 void link_cancel(struct controller_link *l, struct link_request *q)
 {
+    /* The client may repeat a forwarded request through another broker, and this copy must not follow it. A
+     * controller that is merely slow keeps its connection, because a reset repeats the other calls. */
+    if (q->sent && l->channel && kf_channel_has_undelivered(l->channel))
+        kf_channel_shorten_timeout(l->channel, q, CANCELLED_MS_MAX);
     if (l->window && q->sent) {
         q->cancelled = true;
         return;

@@ -37,7 +37,7 @@ struct controller_link *link_free(struct controller_link *l);
 void link_leader(struct controller_link *l, const char *host, uint16_t port);
 /* Never calls `done` from within. */
 struct link_request *link_send(struct controller_link *l, const struct link_call *c);
-/* `done` is not called any more. */
+/* `done` is not called any more. If the request is held up in the network, the connection is reset. */
 void link_cancel(struct controller_link *l, struct link_request *q);
 
 /* Narrows [*min, *max] to what the controller serves; false when nothing is left. As long

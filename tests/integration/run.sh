@@ -48,7 +48,7 @@ if [ $# = 0 ]; then
         sasl_test.py iam_test.py join_test.py doctor_test.py vpc_test.py network_test.py txn_test.py \
         aborted_test.py exactly_once_test.py copy_job_test.py compaction_test.py monitoring_test.py moving_test.py \
         rebalance_test.py deposed_test.py overload_test.py scaling_test.py service_test.py tls_test.py \
-        stale_metadata_test.py first_batch_test.py discovery_test.py lag_test.py serverless_test.py \
+        stale_metadata_test.py late_request_test.py first_batch_test.py discovery_test.py lag_test.py serverless_test.py \
         vpc_networks_test.py legacy_version_test.py region_test.py topic_values_test.py format_test.py \
         tls_stores_test.py check_config_test.py threads_test.py tiered_test.py tiered_limits_test.py \
         express_restore_test.py express_cache_test.py cli_storage_test.py express_cluster_test.py \
