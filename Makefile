@@ -125,6 +125,7 @@ $B/replicator/%_test: $B/replicator/%_test.o $B/libtest.a $B/libreplicator.a $(B
 # These assert that a timer has not fired yet (tests/lib/stall_free_clock.c).
 STALL_FREE_TESTS := broker/net/conn_limits_test broker/handlers/produce_fetch_test controlplane/http/guard_test
 $(addprefix $B/,$(STALL_FREE_TESTS)): LDLIBS += -Wl,--wrap=clock_mono_ms -Wl,--wrap=clock_mono_ns
+$B/broker/net/request_memory_test: LDLIBS += -Wl,--wrap=clock_mono_ns
 
 # Tools of the interop suites: one C file each.
 $B/tests/interop/%: $B/tests/interop/%.o $B/libtest.a $B/libbroker.a $(BASE)

@@ -42,6 +42,12 @@ void backlog_init(struct backlog *b, struct loop *loop);
 /* `queued_bytes` is queued.max.request.bytes; without it, the limit is an eighth of the machine's memory. */
 void backlog_set_limit(struct backlog *b, int64_t queued_bytes);
 
+/* Whether responses should avoid memory where they can, so that slow readers do not reach the limit. */
+static inline bool backlog_is_tight(const struct backlog *b)
+{
+    return b && b->used > b->limit / 2;
+}
+
 /* Counts what `c` holds now. May close other connections. */
 void backlog_update(struct conn *c);
 /* `c` ends. */

@@ -376,7 +376,7 @@ static void cut_frames(struct conn *c)
         if (n > c->loan.usage.largest_frame_n)
             c->loan.usage.largest_frame_n = n;
         listener_touch(c->l, c);
-        c->reservation.begun_ms = c->reservation.started_ms = c->active_ms;
+        c->reservation.progress_ms = c->reservation.started_ms = c->active_ms;
         conn_start_request(c, slice_make(frame, n - SIZE_BYTES));
         if (c->request)
             count_arena(c, c->request);
@@ -477,7 +477,7 @@ static void read_some(struct conn *c)
         }
         c->in_n += (size_t)n;
         listener_count(c->l, LISTENER_BYTES_IN, (uint64_t)n);
-        c->reservation.read_ms = loop_now_ms(c->l->o.loop);
+        reservation_note_received(&c->reservation, (size_t)n, loop_now_ms(c->l->o.loop));
         streams_note_traffic(c->l->o.streams, &c->loan.usage, (size_t)n);
         cut_frames(c);
         acknowledge_part(c);
@@ -553,6 +553,7 @@ static void end_of_turn(struct loop_task *t)
     conn_meter_sample(c, true);
     if (c->loan.stream)
         return;
+    drop_empty_buffer(c); /* a peer that reads its response slowly must not hold the request's memory */
     release_unused_memory(c);
     c->eof |= c->loan.has_input_ended && !is_full(c);
     if (c->blocked)

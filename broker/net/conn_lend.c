@@ -100,7 +100,7 @@ void conn_take_back(struct conn *c)
     }
     c->loan.wants_recall = false;
     c->tls_more = c->tls && tls_has_more(c->tls);
-    c->reservation.begun_ms = c->reservation.read_ms = loop_now_ms(c->l->o.loop);
+    c->reservation.progress_ms = loop_now_ms(c->l->o.loop);
     c->watch.events = EPOLLIN | EPOLLRDHUP;
     if (loop_watch(c->l->o.loop, &c->watch))
         conn_close(c, "cannot monitor the connection");

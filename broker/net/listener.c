@@ -101,6 +101,14 @@ void listener_touch(struct listener *l, struct conn *c)
         loop_timer_set(l->o.loop, &l->idle, clock_after_ms(c->active_ms, l->o.idle_ms_max));
 }
 
+/* A parked request is not idleness, and neither is a request or a response that takes long to transfer. */
+static bool is_in_use(const struct conn *c, int64_t since_ms)
+{
+    return c->oldest || reservation_waits(&c->reservation) ||
+           (c->in && c->reservation.progress_ms > since_ms) ||
+           (conn_out_left(c) && c->backlog.progress_ms > since_ms);
+}
+
 /* The oldest connection decides when to look again; no one there, no timer. */
 static void idle_check(struct loop_timer *t)
 {
@@ -114,8 +122,8 @@ static void idle_check(struct loop_timer *t)
             loop_timer_set(l->o.loop, t, clock_after_ms(c->active_ms, l->o.idle_ms_max));
             return;
         }
-        if (c->oldest)
-            listener_touch(l, c); /* a parked request is not idleness */
+        if (is_in_use(c, limit))
+            listener_touch(l, c);
         else
             conn_close(c, "idle");
     }

@@ -7,27 +7,44 @@
 
 enum { EVICT_EVERY_MS = 250, LOG_AGAIN_MS = 60000 };
 
-static size_t large_part(size_t n)
+static enum frame_class classify_frame(size_t n)
 {
-    return n > REQUEST_LARGE_BYTES ? n : 0;
+    if (n > REQUEST_LARGE_BYTES)
+        return FRAME_LARGE;
+    return n > REQUEST_MEDIUM_BYTES ? FRAME_MEDIUM : FRAME_SMALL;
 }
 
+static size_t sum_used(const struct request_memory *m)
+{
+    return m->used[FRAME_LARGE] + m->used[FRAME_MEDIUM] + m->used[FRAME_SMALL];
+}
+
+/* M2: each class, together with the larger ones, has a ceiling. */
 static bool fits(const struct request_memory *m, const struct reservation *r, size_t n)
 {
-    size_t other_large = m->by_large - large_part(r->bytes);
+    static const size_t sixteenths[FRAME_CLASSES] = { 12, 15, 16 };
+    enum frame_class wanted = classify_frame(n), held = classify_frame(r->bytes);
+    size_t sum = 0;
 
-    if (m->used - r->bytes + n > m->budget)
-        return false;
-    return !large_part(n) || !other_large || other_large + n <= m->budget / 4 * 3;
+    for (enum frame_class k = FRAME_LARGE; k < FRAME_CLASSES; k++) {
+        size_t ceiling = m->budget / 16 * sixteenths[k];
+
+        sum += m->used[k] + (k == wanted ? n : 0) - (k == held ? r->bytes : 0);
+        if (sum > ceiling && k >= wanted)
+            return false;
+        if (sum > ceiling)
+            sum = ceiling;
+    }
+    return true;
 }
 
 static void resize(struct request_memory *m, struct reservation *r, size_t n)
 {
-    INVARIANT(!reservation_waits(r) && r->bytes <= m->used);
-    m->used = m->used - r->bytes + n;
-    m->by_large = m->by_large - large_part(r->bytes) + large_part(n);
+    INVARIANT(!reservation_waits(r) && r->bytes <= m->used[classify_frame(r->bytes)]);
+    m->used[classify_frame(r->bytes)] -= r->bytes;
+    m->used[classify_frame(n)] += n;
     r->bytes = n;
-    r->begun_ms = r->read_ms = loop_now_ms(m->loop);
+    r->progress_ms = loop_now_ms(m->loop);
     list_remove(&r->holder);
     if (n)
         list_push(&m->holders, &r->holder);
@@ -36,28 +53,22 @@ static void resize(struct request_memory *m, struct reservation *r, size_t n)
 static void stop_waiting(struct request_memory *m, struct reservation *r)
 {
     if (reservation_waits(r))
-        m->by_waiting -= r->bytes;
+        m->by_waiting[classify_frame(r->bytes)] -= r->bytes;
     list_remove(&r->waiter);
 }
 
-/* Within each of the two sizes nobody overtakes. */
 static void grant(struct loop_task *t)
 {
     struct request_memory *m = container_of(t, struct request_memory, grant);
-    bool large_waits = false;
+    bool is_blocked[FRAME_CLASSES] = { false };
 
     list_each (node, &m->waiting) {
         struct reservation *r = list_item(node, struct reservation, waiter);
-        bool large = large_part(r->wanted) != 0;
+        enum frame_class k = classify_frame(r->wanted);
 
-        if (large && large_waits)
+        is_blocked[k] = is_blocked[k] || (!fits(m, r, r->wanted) && m->used[k] > m->by_waiting[k]);
+        if (is_blocked[k])
             continue;
-        if (!fits(m, r, r->wanted) && m->used > m->by_waiting) {
-            if (!large)
-                return;
-            large_waits = true;
-            continue;
-        }
         stop_waiting(m, r);
         resize(m, r, r->wanted);
         conn_wake(container_of(r, struct conn, reservation));
@@ -68,13 +79,21 @@ static void grant(struct loop_task *t)
 static bool is_parked_long(const struct conn *c, int64_t now_ms)
 {
     return c->request && c->request->r.api_key != KF_API_PRODUCE &&
-           now_ms - c->reservation.started_ms >= REQUEST_SILENT_MS;
+           now_ms - c->reservation.started_ms >= REQUEST_PARKED_MS;
+}
+
+/* A connection is not read while its responses are backed up, so reading them is progress too. */
+static bool is_stalled(const struct conn *c, int64_t now_ms)
+{
+    return now_ms - c->reservation.progress_ms >= REQUEST_STALLED_MS &&
+           now_ms - c->backlog.progress_ms >= REQUEST_STALLED_MS;
 }
 
 static void evict(struct loop_timer *t)
 {
     struct request_memory *m = container_of(t, struct request_memory, evict);
     int64_t now_ms = loop_now_ms(m->loop);
+    bool is_late = now_ms - t->at_ms > REQUEST_STALLED_MS / 2; /* the broker itself was paused */
     size_t parked = 0;
 
     if (list_empty(&m->waiting))
@@ -96,11 +115,12 @@ static void evict(struct loop_timer *t)
         }
         parked += is_parked ? r->bytes : 0;
         if (conn_is_paused_by_broker(c) || c->effects_n)
-            r->begun_ms = r->read_ms = now_ms;
-        else if (now_ms - r->read_ms >= REQUEST_SILENT_MS || now_ms - r->begun_ms >= REQUEST_SLOW_MS)
+            r->progress_ms = now_ms;
+        else if (!is_late && is_stalled(c, now_ms))
             conn_close(c, "closed to free memory: the client stopped sending in the middle of a request, and "
                           "other requests need its memory");
     }
+    loop_defer(m->loop, &m->grant); /* a connection that moved to another class may have made room */
     loop_timer_in(m->loop, t, EVICT_EVERY_MS);
 }
 
@@ -113,7 +133,7 @@ void request_memory_init(struct request_memory *m, struct loop *loop)
 
 void request_memory_done(struct request_memory *m)
 {
-    INVARIANT(!m->used && list_empty(&m->waiting));
+    INVARIANT(!sum_used(m) && list_empty(&m->waiting));
     loop_undefer(m->loop, &m->grant);
     loop_timer_clear(m->loop, &m->evict);
 }
@@ -139,7 +159,7 @@ bool reservation_try(struct request_memory *m, struct conn *c, size_t n)
 
 bool reservation_try_optional(struct request_memory *m, struct conn *c, size_t n)
 {
-    if (m && (!list_empty(&m->waiting) || m->used - c->reservation.bytes + n > m->budget / 2))
+    if (m && (!list_empty(&m->waiting) || sum_used(m) - c->reservation.bytes + n > m->budget / 2))
         return false;
     return reservation_try(m, c, n);
 }
@@ -151,7 +171,7 @@ void reservation_await(struct request_memory *m, struct conn *c, size_t n)
 
     INVARIANT(!reservation_waits(r));
     r->wanted = n;
-    m->by_waiting += r->bytes;
+    m->by_waiting[classify_frame(r->bytes)] += r->bytes;
     list_push(&m->waiting, &r->waiter);
     loop_defer(m->loop, &m->grant);
     if (!m->evict.slot)

@@ -118,9 +118,9 @@ def dial(cluster):
     return connection
 
 
-def unread_responses_do_not_exhaust_memory():
-    """Each response has 12 MB, which is in memory because its ranges are small. The limit is 256 MiB."""
-    partitions, clients = 200, 60
+def slow_consumers_are_not_evicted():
+    """Each response has 12 MB in ranges that are small enough to be copied to memory. The limit is 256 MiB."""
+    partitions, clients = 200, 40
     with Cluster(BUDGET, brokers=("klamm",)) as c, ExitStack() as held:
         c.topic("t", partitions, replicas=[[1]] * partitions)
         producer = Producer({"bootstrap.servers": c.bootstrap(), "acks": 1, "log_level": 0})
@@ -132,12 +132,29 @@ def unread_responses_do_not_exhaust_memory():
             "replica_id": -1, "max_bytes": 50 * MIB, "session_epoch": -1,
             "topics": [{"topic": "t", "partitions": wanted}]})
         before = peak_mib(c.broker(1))
+        readers = [held.enter_context(dial(c)) for _ in range(clients)]
+        for reader in readers:
+            reader.socket.sendall(frame)
+            assert reader.socket.recv(1, socket.MSG_PEEK), "the response has begun"
+        assert len({hash(bytes(reader.exchange(b""))) for reader in readers}) == 1
+        assert "connection_evicted" not in log_text(c.broker(1))
+        grown = peak_mib(c.broker(1)) - before
+        assert grown < 256, grown
+
+
+def unread_responses_do_not_exhaust_memory():
+    """Each response repeats 12 MB of topic names. The limit is 256 MiB."""
+    clients = 60
+    frame = Codec("Metadata", 9).encode_request({"topics": [{"name": f"{i}".ljust(32000, "x")} for i in range(375)]})
+    with Cluster({**LONG, "queued.max.request.bytes": 100 * MIB}, brokers=("klamm",)) as c, ExitStack() as held:
+        c.topic("t", replicas=[[1]])
+        before = peak_mib(c.broker(1))
         for _ in range(clients):
             idle = held.enter_context(dial(c))
             idle.socket.sendall(frame)
             assert idle.socket.recv(1), "the response has begun"
         with dial(c) as reader:
-            assert len(reader.exchange(frame)) > partitions * 60000
+            assert len(reader.exchange(frame)) > 375 * 32000
         assert "connection_evicted" in log_text(c.broker(1))
         grown = peak_mib(c.broker(1)) - before
         assert grown < 400, grown
@@ -197,6 +214,6 @@ def abandoned_forwarded_requests_do_not_pile_up():
 
 
 if __name__ == "__main__":
-    run([unread_responses_do_not_exhaust_memory, parked_requests_do_not_starve_producers,
-         decoded_requests_that_wait_are_counted, abandoned_forwarded_requests_do_not_pile_up,
-         large_changes_are_bounded])
+    run([slow_consumers_are_not_evicted, unread_responses_do_not_exhaust_memory,
+         parked_requests_do_not_starve_producers, decoded_requests_that_wait_are_counted,
+         abandoned_forwarded_requests_do_not_pile_up, large_changes_are_bounded])

@@ -2,7 +2,7 @@
 import socket
 import struct
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -43,11 +43,13 @@ def unfinished_requests_stay_within_the_budget():
             broker = c.broker(1)
             c.topic("t", replicas=[[1]])
             before = peak_mib(broker)
-            for _ in range(count):
-                pool.submit(send_unfinished, held.enter_context(dial(c)), size)
+            connections = [held.enter_context(dial(c)) for _ in range(count)]
+            sending = {pool.submit(send_unfinished, connection, size): connection for connection in connections}
             until(lambda b=broker: "requests_wait" in log_text(b), WHOLE_SECONDS, "the budget is used up")
+            assert not write(c, "t", 1, 100000)
+            for sent in as_completed(sending):
+                sending[sent].close()
             assert not write(c, "t", 10, 500000)
-            pool.shutdown()
             assert peak_mib(broker) - before < 64, (size, before, peak_mib(broker))
 
 
