@@ -157,15 +157,24 @@ static struct refusal check_filter(const struct kf_describe_acls_request *f)
 struct stored_acl {
     struct uuid id;
     struct acl acl;
-    struct stored_acl *next, *same_name, *same_principal; /* all in the image's order */
+    const filter_out *compared_for; /* the last filter that it was compared with */
     bool gone;
+};
+
+/* The texts that a filter specifies. */
+enum { BY_NAME = 1, BY_PRINCIPAL = 2, BY_HOST = 4, INDEXES = 8 };
+
+struct chain {
+    struct stored_acl *acl;
+    struct chain *next; /* in the image's order */
 };
 
 /* The image's ACLs, and which of them go. */
 struct going {
-    struct stored_acl *first, **matches; /* the latter of the current filter */
+    struct stored_acl *all, **matches; /* the latter of the current filter */
+    size_t all_n, matches_n;
     bool indexed;
-    struct map by_name, by_principal; /* the first of each chain */
+    struct map indexes[INDEXES]; /* hash of the texts -> struct chain; each is built on its first use */
     size_t told, told_bytes, comparisons; /* of all filters */
 };
 
@@ -173,29 +182,44 @@ static struct going read_all(const struct call *k, bool indexed)
 {
     struct going g = { .indexed = indexed };
     struct kf_access_control_entry_record r;
-    struct stored_acl *v;
     struct slice record;
     size_t at = 0, n = 0;
 
     while (image_record_next(k->c->image, RECORD_ACCESS_CONTROL_ENTRY, &at, &record))
         n++;
-    v = arena_array(k->a, n + 1, sizeof(*v));
+    g.all = arena_array(k->a, n + 1, sizeof(*g.all));
     g.matches = arena_array(k->a, n + 1, sizeof(struct stored_acl *));
-    for (at = 0, n = 0; image_record_next(k->c->image, RECORD_ACCESS_CONTROL_ENTRY, &at, &record); n++) {
+    for (at = 0; image_record_next(k->c->image, RECORD_ACCESS_CONTROL_ENTRY, &at, &record);) {
         record_read(record, k->a, &r);
-        v[n] = (struct stored_acl){ .id = r.id, .acl = acl_of(&r) };
-    }
-    while (n > 0) {
-        struct stored_acl *s = &v[--n];
-
-        s->next = g.first;
-        g.first = s;
-        if (!indexed)
-            continue;
-        s->same_name = map_set(&g.by_name, s->acl.resource_name.p, s->acl.resource_name.n, s);
-        s->same_principal = map_set(&g.by_principal, s->acl.principal.p, s->acl.principal.n, s);
+        g.all[g.all_n++] = (struct stored_acl){ .id = r.id, .acl = acl_of(&r) };
     }
     return g;
+}
+
+static uint64_t hash_texts(unsigned by, struct str name, struct str principal, struct str host)
+{
+    uint64_t hash = by & BY_NAME ? map_hash(0, name.p, name.n) : 0;
+
+    hash = by & BY_PRINCIPAL ? map_hash(hash, principal.p, principal.n) : hash;
+    return by & BY_HOST ? map_hash(hash, host.p, host.n) : hash;
+}
+
+static const struct map *get_index(const struct call *k, struct going *g, unsigned by)
+{
+    struct map *index = &g->indexes[by];
+    struct chain *links;
+
+    if (index->n || !g->all_n)
+        return index;
+    links = arena_array(k->a, g->all_n, sizeof(*links));
+    for (size_t n = g->all_n; n-- > 0;) {
+        const struct acl *acl = &g->all[n].acl;
+        uint64_t hash = hash_texts(by, acl->resource_name, acl->principal, acl->host);
+
+        links[n].acl = &g->all[n];
+        links[n].next = map_set(index, &hash, sizeof(hash), &links[n]);
+    }
+    return index;
 }
 
 /* The texts lie in the record, which goes before the answer does. */
@@ -212,33 +236,51 @@ static void put_match(const struct call *k, const struct acl *acl, filter_out *o
     };
 }
 
-/* Fills g->matches; returns their number. */
-static size_t find_matches(const struct kf_describe_acls_request *f, struct going *g)
+/* Adds the matches among the ACLs that agree with the filter in the texts `by`, with `name` as its name. */
+static void search_index(const struct call *k, const struct kf_describe_acls_request *f, struct going *g,
+                         const filter_out *out, unsigned by, struct str name)
 {
-    bool by_name = g->indexed && f->resource_name_filter.p && f->pattern_type_filter != ACL_PATTERN_MATCH;
-    bool by_principal = g->indexed && f->principal_filter.p;
     size_t bytes = f->resource_name_filter.n + f->principal_filter.n + f->host_filter.n;
-    struct stored_acl *s = by_name        ? map_get_str(&g->by_name, f->resource_name_filter)
-                           : by_principal ? map_get_str(&g->by_principal, f->principal_filter)
-                                          : g->first;
-    size_t n = 0;
+    size_t cost = 1 + bytes / COMPARISON_BYTES;
+    uint64_t hash = hash_texts(by, name, f->principal_filter, f->host_filter);
 
-    for (; s; s = by_name ? s->same_name : by_principal ? s->same_principal : s->next) {
-        g->comparisons += 1 + bytes / COMPARISON_BYTES;
-        if (!acl_is_wanted(f, &s->acl))
-            continue;
-        g->matches[n++] = s;
-        g->told_bytes += s->acl.resource_name.n + s->acl.principal.n + s->acl.host.n;
+    g->comparisons += cost;
+    for (const struct chain *c = map_get(get_index(k, g, by), &hash, sizeof(hash)); c; c = c->next) {
+        struct stored_acl *s = c->acl;
+
+        g->comparisons += cost;
+        if (s->compared_for != out && acl_is_wanted(f, &s->acl)) {
+            g->matches[g->matches_n++] = s;
+            g->told_bytes += s->acl.resource_name.n + s->acl.principal.n + s->acl.host.n;
+        }
+        s->compared_for = out;
     }
-    g->told += n;
-    return n;
+}
+
+/* Fills g->matches; returns their number. */
+static size_t find_matches(const struct call *k, const struct kf_describe_acls_request *f, struct going *g,
+                           const filter_out *out)
+{
+    struct str name = f->resource_name_filter;
+    unsigned by = (name.p ? BY_NAME : 0u) | (f->principal_filter.p ? BY_PRINCIPAL : 0u) |
+                  (f->host_filter.p ? BY_HOST : 0u);
+
+    g->matches_n = 0;
+    search_index(k, f, g, out, g->indexed ? by : 0, name);
+    if (g->indexed && name.p && f->pattern_type_filter == ACL_PATTERN_MATCH) {
+        search_index(k, f, g, out, by, str_of("*"));
+        for (size_t n = 1; n < name.n && g->comparisons <= COMPARISONS_MAX; n++)
+            search_index(k, f, g, out, by, str_make(name.p, n));
+    }
+    g->told += g->matches_n;
+    return g->matches_n;
 }
 
 /* What two filters name is told twice and goes once. */
 static struct refusal take_away(struct call *k, const struct kf_describe_acls_request *f, struct going *g,
                                 filter_out *out)
 {
-    size_t wanted = find_matches(f, g);
+    size_t wanted = find_matches(k, f, g, out);
     bool too_many = g->told > TOLD_MAX;
 
     if (!too_many && (g->comparisons > COMPARISONS_MAX || g->told_bytes > TOLD_BYTES_MAX))
@@ -278,8 +320,8 @@ static struct refusal delete_all(struct call *k, const struct kf_delete_acls_req
         else
             all = take_away(k, &f, &g, &res->filter_results[n]);
     }
-    map_done(&g.by_name);
-    map_done(&g.by_principal);
+    for (size_t by = 0; by < INDEXES; by++)
+        map_done(&g.indexes[by]);
     if (all.error)
         records_cut(k->out, before);
     return all;

@@ -7,6 +7,7 @@
 #include "api/kafka/msg/delete_acls.h"
 #include "api/kafka/msg/user_scram_credential_record.h"
 #include "broker/metadata/describe.h"
+#include "common/mem.h"
 #include "tests/lib/test.h"
 #include "tests/lib/world.h"
 
@@ -289,7 +290,76 @@ static void acls_are_made_once_and_deleted_by_filter(void **state)
     world_close(&w);
 }
 
-TEST_MAIN(TEST(limits_are_set_changed_and_taken_away), TEST(a_limit_that_makes_no_sense_is_refused),
+typedef struct kf_delete_acls_request_delete_acls_filter acl_filter;
+enum { DELETIONS_MAX = 10000 };
+
+/* The ACLs differ only in one text: 0 is the resource name, 1 the principal and 2 the host. */
+static void delete_each_by_its_own_filter(int differing, int8_t pattern_type)
+{
+    OWNED_ARENA a = { 0 };
+    struct kf_create_acls_request_acl_creation *acls = arena_array(&a, DELETIONS_MAX, sizeof(*acls));
+    acl_filter *filters = arena_array(&a, DELETIONS_MAX, sizeof(*filters));
+    const struct kf_delete_acls_response *res;
+    struct world w;
+
+    for (int i = 0; i < DELETIONS_MAX; i++) {
+        struct str texts[] = { STR_LIT("orders"), STR_LIT("User:app"), STR_LIT("*") };
+
+        texts[differing] = str_of(arena_printf(&a, "User:%d", i));
+        acls[i] = (__typeof__(*acls)){ ACL_TOPIC, texts[0], ACL_LITERAL, texts[1], texts[2], ACL_READ,
+                                       ACL_ALLOW };
+        filters[i] = (acl_filter){ ACL_TOPIC, texts[0], pattern_type, texts[1], texts[2], ACL_READ,
+                                   ACL_ALLOW };
+    }
+    world_open(&w, true);
+    w.core.authorizes = true;
+    (void)world_decide(&w, KF_API_CREATE_ACLS, &(struct kf_create_acls_request){ acls, DELETIONS_MAX });
+    res = world_decide(&w, KF_API_DELETE_ACLS, &(struct kf_delete_acls_request){ filters, DELETIONS_MAX });
+    for (int i = 0; i < DELETIONS_MAX; i++)
+        assert_int_equal(res->filter_results[i].matching_acls_n, 1);
+    assert_int_equal(described_acls(&w), 0);
+    world_close(&w);
+}
+
+static void ten_thousand_acls_are_deleted_by_a_filter_each(void **state)
+{
+    (void)state;
+    for (int differing = 0; differing < 3; differing++)
+        delete_each_by_its_own_filter(differing, ACL_LITERAL);
+    delete_each_by_its_own_filter(0, ACL_PATTERN_MATCH);
+}
+
+static void indexed_match_filters_find_wildcards_and_prefixes_once(void **state)
+{
+    static const char *const names[] = { "orders", "order", "*x", "other", "o" };
+    static const int expected[] = { 3, 2, 1, 1, 1 };
+    struct kf_create_acls_request_acl_creation prefixed = {
+        ACL_TOPIC, STR_LIT("ord"), ACL_PREFIXED, STR_LIT("User:x"), STR_LIT("*"), ACL_READ, ACL_ALLOW,
+    };
+    const struct kf_delete_acls_response *res;
+    acl_filter filters[ARRAY_LEN(names)];
+    struct world w;
+
+    (void)state;
+    world_open(&w, true);
+    w.core.authorizes = true;
+    assert_int_equal(make(&w, ACL_TOPIC, "orders", "User:x"), 0);
+    assert_int_equal(make(&w, ACL_TOPIC, "*", "User:x"), 0);
+    assert_int_equal(make(&w, ACL_TOPIC, "or", "User:x"), 0);
+    (void)world_decide(&w, KF_API_CREATE_ACLS, &(struct kf_create_acls_request){ &prefixed, 1 });
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        filters[i] = (acl_filter){ ACL_TOPIC, str_of(names[i]), ACL_PATTERN_MATCH, .operation = ACL_ANY,
+                                   .permission_type = ACL_PERMISSION_ANY };
+    res = world_decide(&w, KF_API_DELETE_ACLS, &(struct kf_delete_acls_request){ filters, ARRAY_LEN(names) });
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        assert_int_equal(res->filter_results[i].matching_acls_n, expected[i]);
+    assert_int_equal(described_acls(&w), 1);
+    world_close(&w);
+}
+
+TEST_MAIN(TEST(ten_thousand_acls_are_deleted_by_a_filter_each),
+          TEST(indexed_match_filters_find_wildcards_and_prefixes_once),
+          TEST(limits_are_set_changed_and_taken_away), TEST(a_limit_that_makes_no_sense_is_refused),
           TEST(a_credential_is_what_rfc_7677_says), TEST(users_are_told_once_and_altered_once),
           TEST(scram_needs_its_metadata_version), TEST(without_an_authorizer_no_acl_is_taken),
           TEST(acls_are_made_once_and_deleted_by_filter))

@@ -78,7 +78,7 @@ def list_cases():
         ("long names", "CreateAcls", {"creations": [{**ACL, "resource_name": name} for name in long_names]},
          {POLICY_VIOLATION}),
         ("filters that scan", "DeleteAcls",
-         {"filters": [{**ACL_FILTER, "resource_name_filter": None, "host_filter": "none"}] * 10000},
+         {"filters": [{**ACL_FILTER, "resource_name_filter": None, "resource_type_filter": 3}] * 10000},
          {POLICY_VIOLATION}),
         ("filters by name", "DeleteAcls",
          {"filters": [{**ACL_FILTER, "resource_name_filter": f"other{i}"} for i in range(5000)]}, set()),
