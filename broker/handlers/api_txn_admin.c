@@ -11,8 +11,6 @@
 #include "common/clock.h"
 #include "common/regex/regex.h"
 
-enum { PATTERN_BYTES_MAX = 4096 };
-
 typedef struct kf_describe_transactions_response_transaction_state described;
 typedef struct kf_describe_transactions_response_topic_data topic_out;
 typedef struct kf_list_transactions_response_transaction_state listed;
@@ -160,7 +158,7 @@ static bool read_pattern(struct list_filter *f)
     struct str p = f->q->transactional_id_pattern;
     struct why reason;
 
-    return !p.n || (p.n <= PATTERN_BYTES_MAX && !regex_new(p, &f->pattern, &reason));
+    return !p.n || !regex_new(p, &f->pattern, &reason);
 }
 
 static int compare_producer_ids(const void *a, const void *b)

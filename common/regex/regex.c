@@ -33,9 +33,9 @@ bool regex_fault(struct str pattern, struct why *ret)
     return fault;
 }
 
-/* Places in the program, each once: `at[place]` says where in `list` it would be. */
+/* Places in the program, each once. */
 struct threads {
-    int32_t *list, *at;
+    int32_t *list;
     int32_t n;
 };
 
@@ -43,6 +43,8 @@ struct run {
     const struct regex *r;
     struct str text;
     int32_t *stack;
+    uint32_t *visits; /* for each place, the last `step` that reached it */
+    uint32_t step;    /* 1 and the number of characters that have been read */
     size_t work;
 };
 
@@ -78,11 +80,6 @@ static bool holds(enum regex_op op, struct str s, size_t i)
     return false;
 }
 
-static bool seen(const struct threads *t, int32_t place)
-{
-    return t->at[place] < t->n && t->list[t->at[place]] == place;
-}
-
 /* All that is reached from `place` without reading; splits go over the stack. */
 static void follow_jumps(struct run *run, struct threads *t, int32_t place, size_t i)
 {
@@ -95,9 +92,9 @@ static void follow_jumps(struct run *run, struct threads *t, int32_t place, size
         INVARIANT(depth <= 2 * run->r->n + 1);
         place = run->stack[--depth];
         INVARIANT(place >= 0 && place < run->r->n);
-        if (seen(t, place))
+        if (run->visits[place] == run->step)
             continue;
-        t->at[place] = t->n;
+        run->visits[place] = run->step;
         t->list[t->n++] = place;
         c = &run->r->code[place];
         if (c->op == REGEX_JUMP || c->op == REGEX_SPLIT)
@@ -128,26 +125,27 @@ static bool run_all(struct run *run, struct threads *now, struct threads *next)
         if (run->work > REGEX_WORK_MAX)
             return false;
         next->n = 0;
+        run->step++;
         for (int32_t k = 0; k < now->n; k++)
             if (accepts(&r->code[now->list[k]], character))
                 follow_jumps(run, next, now->list[k] + 1, i);
         now = next;
         next = swapped;
     }
-    return seen(now, r->n - 1);
+    return run->visits[r->n - 1] == run->step;
 }
 
 /* Every place is on the stack at most twice: each is expanded once and pushes two. */
 bool regex_matches_bounded(const struct regex *r, struct str text, size_t *work)
 {
-    enum { SETUP_WORK = 16, PLACES_PER_WORK = 4 };
+    enum { SETUP_WORK = 16, PLACES_PER_WORK = 24 };
     size_t n = (size_t)r->n;
-    int32_t *memory = mem_zero((4 * n + 2 * n + 2) * sizeof(*memory));
-    struct threads a = { memory, memory + n, 0 }, b = { memory + 2 * n, memory + 3 * n, 0 };
-    struct run run = { r, text, memory + 4 * n, SETUP_WORK + n / PLACES_PER_WORK };
+    OWNED_MEM int32_t *memory = mem_resize_array(NULL, 4 * n + 2, sizeof(*memory));
+    OWNED_MEM uint32_t *visits = mem_zero(n * sizeof(*visits));
+    struct threads a = { memory, 0 }, b = { memory + n, 0 };
+    struct run run = { r, text, memory + 2 * n, visits, 1, SETUP_WORK + n / PLACES_PER_WORK };
     bool matches = run_all(&run, &a, &b);
 
-    mem_free(memory);
     *work += run.work;
     return matches;
 }

@@ -13,6 +13,10 @@
 #include "common/err.h"
 #include "common/slice.h"
 
+/* Instructions of a program. A pattern needs at most two for each byte, except in x{n,m}, so the longest
+ * string of the Kafka protocol fits. */
+enum { REGEX_PROGRAM_MAX = 65536 };
+
 struct regex;
 
 /* ERR_INVALID with `reterr` when it is no expression, or a larger one than is allowed. */
@@ -22,7 +26,7 @@ struct regex *regex_free(struct regex *r);
 bool regex_matches(const struct regex *r, struct str text);
 /* The same, and adds its cost to `*work`, in units of a few nanoseconds. Gives up, returning false, when one
  * match costs more than REGEX_WORK_MAX; no topic name does. */
-enum { REGEX_WORK_MAX = 20000 * 256 };
+enum { REGEX_WORK_MAX = REGEX_PROGRAM_MAX * 256 };
 bool regex_matches_bounded(const struct regex *r, struct str text, size_t *work);
 
 /* True when `pattern` is no expression; `ret` says why. */

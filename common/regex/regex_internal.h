@@ -4,7 +4,7 @@
 
 #include "common/regex/regex.h"
 
-enum { REGEX_PROGRAM_MAX = 20000, REGEX_DEPTH_MAX = 250 };
+enum { REGEX_DEPTH_MAX = 250 };
 
 /* Of the 128 ASCII characters. */
 struct regex_set {

@@ -7,6 +7,8 @@
 #include "common/utf8.h"
 
 enum { REPEAT_MAX = 1000, NAMES_MAX = 64, NO_LIMIT = -1, NOTHING = -1 };
+/* Bounds the time for code that is discarded by x{0}, or moved once for each enclosing group. */
+enum { COMPILE_WORK_MAX = 16 * REGEX_PROGRAM_MAX, MOVES_PER_WORK = 8 };
 
 /* RE2/J's words. */
 #define BAD_RANGE "invalid character class range"
@@ -33,6 +35,8 @@ struct parser {
     int depth;
     struct str names[NAMES_MAX];
     int names_n;
+    size_t work;
+    bool has_no_posix_end; /* the rest of the pattern has no :] */
 };
 
 static void fail_parse(struct parser *p, const char *fault)
@@ -78,7 +82,7 @@ static struct regex_code *emit(struct parser *p, enum regex_op op)
     static struct regex_code nowhere;
     struct regex *r = p->r;
 
-    if (r->n >= REGEX_PROGRAM_MAX) {
+    if (r->n >= REGEX_PROGRAM_MAX || ++p->work > COMPILE_WORK_MAX) {
         fail_parse(p, TOO_LARGE);
         return &nowhere;
     }
@@ -96,6 +100,7 @@ static void insert(struct parser *p, int32_t place, enum regex_op op, int32_t to
     if (p->fault)
         return;
     INVARIANT(place >= 0 && place < p->r->n);
+    p->work += (size_t)(p->r->n - place) / MOVES_PER_WORK;
     memmove(&p->r->code[place + 1], &p->r->code[place],
             (size_t)(p->r->n - 1 - place) * sizeof(*p->r->code));
     p->r->code[place] = (struct regex_code){ .op = op, .to = to };
@@ -349,11 +354,12 @@ static bool parse_posix(struct parser *p, struct regex_set *ret)
     struct regex_set s = { { 0 } };
     size_t n = 0;
 
-    if (!looks_at(p, "[:"))
+    if (!looks_at(p, "[:") || p->has_no_posix_end)
         return false;
     while (from + n + 1 < p->s.p + p->s.n && !(from[n] == ':' && from[n + 1] == ']'))
         n++;
-    if (from + n + 1 >= p->s.p + p->s.n)
+    p->has_no_posix_end = from + n + 1 >= p->s.p + p->s.n;
+    if (p->has_no_posix_end)
         return false; /* no end: it is text */
     if (!regex_posix_class(str_make(from, n), &s))
         fail_parse(p, BAD_RANGE);

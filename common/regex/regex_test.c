@@ -1,5 +1,6 @@
 #include "common/regex/regex.h"
 
+#include "common/buf.h"
 #include "common/mem.h"
 #include "tests/lib/test.h"
 
@@ -189,6 +190,37 @@ static void the_work_for_a_long_text_is_bounded(void **state)
     assert_in_range(work, REGEX_WORK_MAX, REGEX_WORK_MAX + 20000);
 }
 
-TEST_MAIN(TEST(expressions_mean_what_they_mean_to_re2j), TEST(evil_expressions_take_no_longer),
+static void a_list_of_names_may_fill_a_kafka_string(void **state)
+{
+    OWNED_BUF list = { 0 };
+    size_t work = 0;
+
+    (void)state;
+    for (int i = 0; i < 1000; i++)
+        buf_printf(&list, "%sprod\\.payments\\.ledger-%04d\\.v1", i ? "|" : "", i);
+    assert_in_range(list.n, 30000, INT16_MAX);
+    assert_true(matches(buf_text(&list), "prod.payments.ledger-0999.v1", &work));
+    assert_false(matches(buf_text(&list), "prod.payments.ledger-1000.v1", &work));
+    assert_in_range(work, 0, 100000);
+    buf_clear(&list);
+    while (list.n < INT16_MAX) /* the most instructions for each byte */
+        buf_put_u8(&list, '|');
+    assert_true(matches(buf_text(&list), "", &work));
+}
+
+static void the_work_of_compiling_is_bounded(void **state)
+{
+    OWNED_BUF discarded = { 0 };
+    struct why why;
+
+    (void)state;
+    for (int i = 0; i < 1000; i++)
+        buf_put_text(&discarded, "((a{1000}){60}){0}");
+    assert_true(regex_fault(str_of(buf_text(&discarded)), &why));
+    assert_string_equal(why.text, "expression too large");
+}
+
+TEST_MAIN(TEST(a_list_of_names_may_fill_a_kafka_string), TEST(the_work_of_compiling_is_bounded),
+          TEST(expressions_mean_what_they_mean_to_re2j), TEST(evil_expressions_take_no_longer),
           TEST(depth_is_bounded), TEST(characters_outside_ascii_match_literals_and_negated_sets),
           TEST(the_work_for_a_long_text_is_bounded))
