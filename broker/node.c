@@ -386,6 +386,8 @@ static err_t start_listeners(struct broker *b, struct why *reterr)
         struct listener_options o = {
             .loop = b->loop, .name = l->name, .host = l->host, .port = l->port,
             .privileged = strcmp(l->name, c->inter_broker_listener) == 0,
+            .is_management = config_is_managed(c) && strcmp(l->name, c->inter_broker_listener) == 0 &&
+                             strcmp(l->name, "PLAINTEXT") != 0, /* old clusters share it with clients */
             .request_bytes_max = (size_t)config_int(c, "socket.request.max.bytes"),
             .idle_ms_max = config_int(c, "connections.max.idle.ms"),
             .connections_max = (uint32_t)config_int(c, "max.connections"), .limits = b->conn_limits,

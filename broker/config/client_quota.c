@@ -1,5 +1,6 @@
 #include "broker/config/client_quota.h"
 
+#include "api/config/config_managed.h"
 #include "broker/security/iam_guard.h"
 #include "common/buf.h"
 #include "common/mem.h"
@@ -65,9 +66,10 @@ struct str quota_user_name(struct str principal_type, struct str principal_name)
     return str_is(principal_type, IAM_PRINCIPAL_TYPE) ? iam_principal_arn(principal_name) : principal_name;
 }
 
-struct quota_match quota_find_match(quota_lookup_fn lookup, const void *ctx, enum quota_kind kind,
-                                    struct str user, struct str client)
+struct quota_match quota_find_match(const struct client_quotas *q, quota_lookup_fn lookup, const void *ctx,
+                                    enum quota_kind kind, struct str user, struct str client)
 {
+    bool skips_defaults = q->is_managed && str_is(user, CONFIG_MANAGED_PRINCIPAL);
     const struct quota_part u = { true, user }, c = { true, client }, other = { false, { 0 } };
     const struct {
         const struct quota_part *user, *client;
@@ -75,7 +77,8 @@ struct quota_match quota_find_match(quota_lookup_fn lookup, const void *ctx, enu
                   { &other, NULL }, { NULL, &c }, { NULL, &other } };
 
     for (size_t i = 0; i < ARRAY_LEN(order); i++) {
-        double v = lookup(ctx, kind, order[i].user, order[i].client);
+        bool is_default = order[i].user == &other || order[i].client == &other;
+        double v = is_default && skips_defaults ? -1 : lookup(ctx, kind, order[i].user, order[i].client);
 
         if (v >= 0)
             return (struct quota_match){ user, client, v, order[i].user, order[i].client };
@@ -86,7 +89,7 @@ struct quota_match quota_find_match(quota_lookup_fn lookup, const void *ctx, enu
 static struct quota_match find_limit(const struct client_quotas *q, enum quota_kind kind, struct str user,
                                      struct str client)
 {
-    return q->limited[kind] ? quota_find_match(limit_at, q, kind, user, client)
+    return q->limited[kind] ? quota_find_match(q, limit_at, q, kind, user, client)
                             : (struct quota_match){ .per_s = -1 };
 }
 

@@ -44,6 +44,7 @@ struct client_quotas {
     bool limited[QUOTA_KINDS]; /* some entity has a limit of this kind */
     struct map rates;  /* by kind and who counts as one; those that are quiet go now and then */
     int64_t swept_ms;
+    bool is_managed; /* set by the owner: default quotas do not apply to CONFIG_MANAGED_PRINCIPAL */
 };
 
 /* quota.window.num and quota.window.size.seconds. `samples` is cut to [1, CLIENT_QUOTA_SAMPLES_MAX]. */
@@ -94,8 +95,8 @@ struct quota_match {
 /* The limit of exactly this entity; < 0: none. */
 typedef double (*quota_lookup_fn)(const void *ctx, enum quota_kind kind, const struct quota_part *user,
                                   const struct quota_part *client);
-struct quota_match quota_find_match(quota_lookup_fn lookup, const void *ctx, enum quota_kind kind,
-                                    struct str user, struct str client);
+struct quota_match quota_find_match(const struct client_quotas *q, quota_lookup_fn lookup, const void *ctx,
+                                    enum quota_kind kind, struct str user, struct str client);
 /* As client_quotas_record, under `m` alone. */
 int64_t client_quotas_charge(struct client_quotas *q, enum quota_kind kind, const struct quota_match *m,
                              int64_t amount, int64_t now_ms);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "api/config/config_managed.h"
 #include "api/config/config_rules.h"
 #include "broker/config/config_jaas.h"
 #include "broker/config/config_providers.h"
@@ -90,6 +91,11 @@ bool config_bool(const struct config *c, const char *name)
 
     MUST(text && config_parse_bool(text, &v));
     return v;
+}
+
+bool config_is_managed(const struct config *c)
+{
+    return config_get(c, CONFIG_MANAGED_DIRECTORY) != NULL;
 }
 
 /* Of the authorizer: Kafka declares no such properties, so DescribeConfigs hides their values. */

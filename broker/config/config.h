@@ -95,6 +95,8 @@ const char *config_stated(const struct config *c, const char *name);
 const char *config_text(const struct config *c, const char *name);
 int64_t config_int(const struct config *c, const char *name);
 bool config_bool(const struct config *c, const char *name);
+/* Whether klamm-agent runs this node. */
+bool config_is_managed(const struct config *c);
 /* A period in seconds that may be made milliseconds and added to a time: what nobody lives to see is
  * cut to 146 million years. */
 static inline int64_t config_age(int64_t v)

@@ -342,7 +342,7 @@ err_t config_load_sasl(struct config *c, config_warning_fn warn, struct why *ret
     struct why reason = { "" };
     err_t e;
 
-    if (!uses_sasl(c) || config_get(c, "klamm.managed.directory"))
+    if (!uses_sasl(c) || config_is_managed(c))
         return config_check_sasl(c, reterr);
     c->needs_jaas_file = config_check_sasl(c, NULL) != ERR_OK;
     e = config_jaas_read(&c->jaas_file, &reason);

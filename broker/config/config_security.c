@@ -138,7 +138,7 @@ static err_t check_property(const struct config *c, const struct property *p, co
  * klamm.managed.directory. */
 static bool is_run_by_agent(const struct config *c)
 {
-    return config_get(c, "klamm.managed.directory") || config_get(c, "klamm.monitoring.file");
+    return config_is_managed(c) || config_get(c, "klamm.monitoring.file");
 }
 
 static err_t check_authorizer(const struct config *c, config_warning_fn warn, struct why *reterr)

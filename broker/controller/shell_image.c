@@ -1,6 +1,7 @@
 /* The log into the image: what is committed on a follower, all of it on a leader. */
 #include "broker/controller/shell_internal.h"
 
+#include "broker/config/config.h"
 #include "common/log.h"
 
 static bool is_voter(const struct controller *c)
@@ -199,6 +200,7 @@ void controller_new_core(struct controller *c)
     c->core.authorizes = c->o.authorizer;
     client_quotas_init(&c->core.quotas, (unsigned)core_config_int(&c->core, "quota.window.num", 11),
                        core_config_int(&c->core, "quota.window.size.seconds", 1) * 1000);
+    c->core.quotas.is_managed = c->o.node && config_is_managed(c->o.node);
 }
 
 static err_t load_snapshot(struct controller *c, struct why *reterr)

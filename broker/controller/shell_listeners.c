@@ -69,6 +69,7 @@ static err_t open_one(struct controller *c, struct own_listener *own, struct why
         .port = own->o.port,
         .controller = true,
         .privileged = true,
+        .is_management = c->o.node && config_is_managed(c->o.node),
         .request_bytes_max = c->o.request_bytes_max,
         .idle_ms_max = 600000,
         .connections_max = c->o.connections_max,

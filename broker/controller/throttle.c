@@ -1,6 +1,7 @@
 #include "broker/controller/throttle.h"
 
 #include "api/kafka/msg/client_quota_record.h"
+#include "broker/metadata/topic_name.h"
 
 enum { WINDOWS_DEFAULT = 11 };
 
@@ -36,8 +37,8 @@ static double look_up_limit(const void *ctx, enum quota_kind kind, const struct 
 
 static struct quota_match match_caller(const struct call *k, enum quota_kind kind)
 {
-    return k->who ? quota_find_match(look_up_limit, k, kind, quota_user_name(k->who->type, k->who->name),
-                                     k->who->client_id)
+    return k->who ? quota_find_match(&k->c->quotas, look_up_limit, k, kind,
+                                     quota_user_name(k->who->type, k->who->name), k->who->client_id)
                   : (struct quota_match){ .per_s = -1 };
 }
 
@@ -69,6 +70,13 @@ struct refusal mutation_quota_charge(struct mutation_quota *q, int32_t partition
     if (q->strict)
         (void)take_tokens(q, partitions);
     return (struct refusal){ 0 };
+}
+
+struct refusal mutation_quota_charge_creation(struct mutation_quota *q, struct str topic, int32_t partitions)
+{
+    bool is_exempt = topic_is_internal(topic) && q->k->who && !q->k->who->forwarded;
+
+    return is_exempt ? (struct refusal){ 0 } : mutation_quota_charge(q, partitions);
 }
 
 int32_t throttle_charge_time(struct call *k, int64_t ns)

@@ -21,6 +21,9 @@ struct mutation_quota {
 struct mutation_quota mutation_quota_begin(struct call *k, int16_t strict_since);
 /* Charges the creation or deletion of `partitions`, unless it is refused with THROTTLING_QUOTA_EXCEEDED. */
 struct refusal mutation_quota_charge(struct mutation_quota *q, int32_t partitions);
+/* The same for a new topic. An internal topic is free unless a client's request was forwarded: brokers create
+ * it by a direct request, and no group or transaction works without it. */
+struct refusal mutation_quota_charge_creation(struct mutation_quota *q, struct str topic, int32_t partitions);
 
 /* Charges `ns` of the controller's thread to the caller; returns the throttle time in milliseconds. */
 int32_t throttle_charge_time(struct call *k, int64_t ns);

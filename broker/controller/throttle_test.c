@@ -103,6 +103,46 @@ static void new_and_deleted_partitions_count(void **state)
     world_close(&w);
 }
 
+static void brokers_create_internal_topics_despite_a_default_quota(void **state)
+{
+    struct caller client = alice;
+    struct world w;
+
+    (void)state;
+    open_world(&w);
+    set_quota(&w, "user", NULL, "controller_mutation_rate", 1);
+    w.who = &bob;
+    expect_creation(&w, STRICT, false, "__consumer_offsets", 50, 0, 0);
+    expect_creation(&w, STRICT, false, "a", 12, 0, 0);
+    expect_creation(&w, STRICT, false, "b", 1, THROTTLED, 1000);
+    expect_creation(&w, STRICT, false, "__transaction_state", 50, 0, 0);
+    client.forwarded = true;
+    w.who = &client;
+    expect_creation(&w, PERMISSIVE, false, "__share_group_state", 50, 0, 14000);
+    world_close(&w);
+}
+
+static void only_named_quotas_apply_to_the_principal_of_a_managed_cluster(void **state)
+{
+    const struct caller agent = { STR_LIT("User"), STR_LIT("__klamm"), .client_id = STR_LIT("klamm-agent") },
+                        impostor = { STR_LIT("User"), STR_LIT("bob"), .client_id = STR_LIT("klamm-agent") };
+    struct world w;
+
+    (void)state;
+    open_world(&w);
+    set_quota(&w, "user", NULL, "controller_mutation_rate", 1);
+    set_quota(&w, "client-id", NULL, "controller_mutation_rate", 1);
+    w.who = &agent;
+    expect_creation(&w, PERMISSIVE, false, "standalone", 12, 0, 1000);
+    w.core.quotas.is_managed = true;
+    expect_creation(&w, PERMISSIVE, false, "managed", 100, 0, 0);
+    set_quota(&w, "user", "__klamm", "controller_mutation_rate", 1);
+    expect_creation(&w, STRICT, false, "named", 1, THROTTLED, 1000);
+    w.who = &impostor;
+    expect_creation(&w, PERMISSIVE, false, "other", 12, 0, 1000);
+    world_close(&w);
+}
+
 static const char *configure_windows(void *ctx, const char *name)
 {
     (void)ctx;
@@ -139,6 +179,8 @@ static void request_time_is_throttled_for_one_sample_at_most(void **state)
     world_close(&w);
 }
 
-TEST_MAIN(TEST(strict_clients_are_refused_while_in_debt),
+TEST_MAIN(TEST(brokers_create_internal_topics_despite_a_default_quota),
+          TEST(only_named_quotas_apply_to_the_principal_of_a_managed_cluster),
+          TEST(strict_clients_are_refused_while_in_debt),
           TEST(old_clients_are_only_delayed_and_the_bucket_has_a_top), TEST(new_and_deleted_partitions_count),
           TEST(the_windows_set_the_burst), TEST(request_time_is_throttled_for_one_sample_at_most))

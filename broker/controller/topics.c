@@ -411,7 +411,7 @@ static void create_topic(struct creating *x, const struct kf_create_topics_reque
     int before = x->k->out->n;
 
     if (!f.error && !r->validate_only)
-        f = mutation_quota_charge(&x->quota, partitions);
+        f = mutation_quota_charge_creation(&x->quota, t->name, partitions);
     ret->name = t->name;
     ret->num_partitions = ret->replication_factor = -1;
     ret->configs_n = 0;

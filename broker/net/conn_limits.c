@@ -86,7 +86,7 @@ static struct conn *idlest_client(const struct conn_limits *c)
     list_each(node, &c->listeners) {
         const struct listener *l = list_item(node, struct listener, limited);
 
-        if (is_exempt(l))
+        if (is_exempt(l) || l->o.is_management)
             continue;
         list_each(at, &l->conns) {
             struct conn *one = list_item(at, struct conn, node);
@@ -135,6 +135,8 @@ const char *conn_limits_full(const struct listener *l, uint32_t *ret_limit)
 {
     const struct conn_limits *c = l->o.limits;
 
+    if (l->o.is_management)
+        return NULL;
     *ret_limit = l->o.connections_max;
     if (listener_connections(l) >= l->o.connections_max)
         return "max.connections";
@@ -153,7 +155,9 @@ int64_t conn_limits_came(struct listener *l, int64_t now_ms)
         return 0;
     if (is_exempt(l))
         shed(c);
-    else
+    if (l->o.is_management)
+        return 0;
+    if (!is_exempt(l))
         all_ms = accept_rate_note(&c->rate, now_ms, c->rate_most);
     own_ms = accept_rate_note(&l->rate, now_ms, l->rate_most);
     return own_ms > all_ms ? own_ms : all_ms;
@@ -196,7 +200,7 @@ bool conn_limits_refuse(const struct listener *l, const uint8_t *peer, uint8_t n
     const struct conn_limits *c = l->o.limits;
 
     *ret_limit = c ? most_of(c, peer, n) : UINT32_MAX;
-    return c && connections_of(c, peer, n) >= *ret_limit;
+    return c && !l->o.is_management && connections_of(c, peer, n) >= *ret_limit;
 }
 
 bool conn_limits_hold(struct listener *l, int fd, const uint8_t *peer, uint8_t n)
@@ -209,7 +213,7 @@ void conn_limits_count(struct listener *l, const uint8_t *peer, uint8_t n, int c
     struct conn_limits *c = l->o.limits;
     uintptr_t now;
 
-    if (!c)
+    if (!c || l->o.is_management)
         return;
     now = connections_of(c, peer, n) + (uintptr_t)change;
     if (now)

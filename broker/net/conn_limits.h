@@ -14,6 +14,8 @@
  *   the file limit                  a client is closed rather than given a descriptor from the last quarter,
  *                                   which is reserved for logs and peers
  *
+ * No limit on the number or rate of connections applies to a management listener (listener.h).
+ *
  * On the loop of its listeners. */
 #ifndef KLAMM_BROKER_NET_CONN_LIMITS_H
 #define KLAMM_BROKER_NET_CONN_LIMITS_H

@@ -34,6 +34,7 @@ static struct listener *open_listener(struct node *n, const char *name, bool pri
     struct listener_options o = { .loop = n->loop, .name = name, .host = "127.0.0.1",
                                   .request_bytes_max = 1 << 20, .idle_ms_max = 600000,
                                   .connections_max = INT32_MAX, .limits = n->limits,
+                                  .is_management = strcmp(name, "REPLICATION") == 0,
                                   .privileged = privileged, .handle = handle };
     struct listener *l;
     struct why why;
@@ -221,7 +222,23 @@ static void who_comes_too_fast_is_closed_in_its_time(void **state)
     close_node(&n);
 }
 
-TEST_MAIN(TEST(who_comes_too_fast_is_closed_in_its_time),
+static void a_management_listener_has_no_limits(void **state)
+{
+    struct node n;
+
+    (void)state;
+    open_node(&n, "");
+    listener_free(n.brokers);
+    n.brokers = open_listener(&n, "REPLICATION", true);
+    apply(&n, "max.connections=25\nmax.connections.per.ip=2\nmax.connection.creation.rate=1\n");
+    dial(&n, n.brokers, 20);
+    assert_int_equal(listener_connections(n.brokers), 20);
+    dial(&n, n.clients, 3);
+    assert_int_equal(listener_connections(n.clients), 2);
+    close_node(&n);
+}
+
+TEST_MAIN(TEST(a_management_listener_has_no_limits), TEST(who_comes_too_fast_is_closed_in_its_time),
           TEST(clients_wait_and_brokers_come_in_their_place), TEST(clients_go_when_fewer_may_be_there),
           TEST(a_listener_has_a_limit_of_its_own), TEST(an_address_has_only_so_many),
           TEST(new_connections_come_only_so_fast))

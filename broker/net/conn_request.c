@@ -1,5 +1,6 @@
 #include "broker/net/conn_request.h"
 
+#include "api/config/config_managed.h"
 #include "api/kafka/frame.h"
 #include "broker/net/conn.h"
 #include "broker/net/request_log.h"
@@ -67,6 +68,15 @@ static request_fn handler_of(const struct conn *c, const struct request *r)
     return c->admitted_until_ms && loop_now_ms(o->loop) > c->admitted_until_ms ? NULL : o->handle;
 }
 
+static struct str get_principal_name(const struct conn *c)
+{
+    if (c->principal_name)
+        return str_of(c->principal_name);
+    if (c->l->o.is_management && !c->l->o.controller)
+        return (struct str)STR_LIT(CONFIG_MANAGED_PRINCIPAL);
+    return (struct str)STR_LIT("ANONYMOUS");
+}
+
 void conn_start_request(struct conn *c, struct slice frame)
 {
     struct request_slot *s = listener_take_request(c->l);
@@ -79,7 +89,7 @@ void conn_start_request(struct conn *c, struct slice frame)
         .listener_name = c->l->name, .privileged = c->l->o.privileged,
         .peer_address_n = c->peer_n,
         .principal_type = STR_LIT("User"),
-        .principal_name = c->principal_name ? str_of(c->principal_name) : (struct str)STR_LIT("ANONYMOUS"),
+        .principal_name = get_principal_name(c),
         .by_token = c->by_token,
         .session = &c->session,
     };

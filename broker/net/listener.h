@@ -95,6 +95,9 @@ struct listener_options {
     uint16_t port;             /* 0: the kernel picks (tests) */
     bool controller;           /* which APIs are valid here (api_keys.h) */
     bool privileged;
+    /* Only the nodes and agents of a managed cluster connect here, so no limit on connections applies. On a
+     * broker, a peer that does not authenticate is CONFIG_MANAGED_PRINCIPAL. */
+    bool is_management;
     size_t request_bytes_max;  /* socket.request.max.bytes */
     int64_t idle_ms_max;       /* connections.max.idle.ms */
     uint32_t connections_max;  /* who comes then waits until another has gone */

@@ -45,6 +45,7 @@ void broker_quotas_init(struct broker *b)
 {
     client_quotas_init(&b->quotas, (unsigned)config_int(b->config, "quota.window.num"),
                        config_int(b->config, "quota.window.size.seconds") * 1000);
+    b->quotas.is_managed = config_is_managed(b->config);
     b->request_meter.charge = charge_request;
 }
 

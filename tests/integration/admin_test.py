@@ -19,7 +19,8 @@ from confluent_kafka.admin import (
     ResourcePatternType,
     ResourceType,
 )
-from harness import PATIENCE, Parts, run, until
+from harness import PATIENCE, Parts, cluster_request, run, until
+from messages import Connection
 from secured_test import active, enters, request, scram, tls, ways
 
 
@@ -299,6 +300,33 @@ def records_are_shown_to_whom_they_may_be() -> None:
         assert refused(parts, arn, "GET", "topics/t/records", maxResults=51)[0] == 400
 
 
+def default_quotas_limit_clients_but_not_management_calls() -> None:
+    with Parts() as parts:
+        with (parts.dir / "klammd.yaml").open("a") as settings:
+            settings.write("read_records: true\n")
+        parts.start()
+        arn, _ = active(parts, **cluster_request("defaults"))
+        kafka = parts.client()
+        bootstrap = kafka.get_bootstrap_brokers(ClusterArn=arn)["BootstrapBrokerString"]
+        rates = {"controller_mutation_rate": 0.01, "consumer_byte_rate": 1}
+        for entity in ({"user": "<default>"}, {"clientId": "<default>"}):
+            call(parts, arn, "PUT", "quotas", {"entity": entity, "quotas": rates})
+        host, port = bootstrap.split(",")[0].split(":")
+        with Connection(host, int(port)) as client:
+            topics = [{"name": name, "num_partitions": 5, "replication_factor": 1} for name in ("a", "b")]
+            created = client.call("CreateTopics", {"topics": topics, "timeout_ms": 30000})
+            assert [topic["error_code"] for topic in created["topics"]] == [0, 89], created
+
+        for name in "t", "u":
+            kafka.create_topic(ClusterArn=arn, TopicName=name, PartitionCount=2, ReplicationFactor=3)
+        config = {"bootstrap.servers": bootstrap, "log_level": 0}
+        transactions(config, "t")  # needs __transaction_state
+        for _ in range(2):
+            found = call(parts, arn, "GET", "topics/t/records", partition=0, offset=0)["records"]
+            assert [record["value"] for record in found] == ["kept"], found
+        kafka.delete_topic(ClusterArn=arn, TopicName="u")
+
+
 def transactions(config: dict, topic: str) -> None:
     """One that is aborted, and one that is not."""
     producer = Producer({**config, "transactional.id": "x"})
@@ -314,4 +342,4 @@ if __name__ == "__main__":
     run([acls_are_on_every_broker_when_the_call_returns, a_user_gets_in_at_every_broker_when_the_call_returns,
          a_cluster_without_an_authorizer_says_so, quotas_are_set_listed_and_removed,
          groups_are_listed_described_reset_and_deleted, more_than_a_thousand_groups_come_in_pages,
-         records_are_shown_to_whom_they_may_be])
+         records_are_shown_to_whom_they_may_be, default_quotas_limit_clients_but_not_management_calls])
