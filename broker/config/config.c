@@ -247,8 +247,8 @@ static err_t read_all(struct config *c, const struct properties *p, config_warni
 
 struct build_options {
     config_warning_fn warn;
-    bool incomplete; /* security properties are missing, so the rest of them cannot be checked */
-    bool for_format, reads_jaas_file;
+    bool for_format; /* security properties may be incomplete, so they are not checked together */
+    bool reads_jaas_file;
     const struct config *running; /* lends its JAAS file; may be NULL */
 };
 
@@ -259,16 +259,15 @@ static err_t build_config(struct properties *p, const struct build_options *o, s
     err_t e;
 
     c->values = properties_new();
-    c->for_format = o->for_format;
     if (o->running) {
         c->jaas_file = o->running->jaas_file;
         c->needs_jaas_file = o->running->needs_jaas_file;
         c->borrows_jaas_file = true;
     }
     e = read_all(c, p, o->warn, reterr);
-    if (!e && !o->incomplete)
+    if (!e && !o->for_format)
         e = o->reads_jaas_file ? config_load_sasl(c, o->warn, reterr) : config_check_sasl(c, reterr);
-    if (!e && !o->incomplete)
+    if (!e && !o->for_format)
         e = config_check_security(c, o->warn, reterr);
     if (e)
         return e;
@@ -317,7 +316,7 @@ static err_t resolve_and_build(struct properties *p, config_warning_fn warn, boo
 {
     OWNED(properties) provided = properties_new();
     struct build_options o = { .warn = warn, .for_format = for_format, .reads_jaas_file = !for_format };
-    err_t e = config_providers_resolve(p, provided, for_format ? &o.incomplete : NULL, reterr);
+    err_t e = config_providers_resolve(p, provided, for_format, reterr);
 
     if (!e)
         e = check_provided(p, provided, reterr);

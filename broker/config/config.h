@@ -59,7 +59,6 @@ struct config {
     struct jaas_file *jaas_file; /* NULL if none is in use (config_jaas.h) */
     bool borrows_jaas_file;
     bool needs_jaas_file; /* the SASL properties are incomplete without it */
-    bool for_format;      /* JAAS entries may be missing, because the JAAS file is not read */
 };
 
 /* A line for the log about a property that is accepted but not obeyed. */
@@ -75,8 +74,8 @@ err_t config_new_changed(const struct config *running, struct properties *p, str
  * (config_providers.h), and reads the JAAS file that the environment names. `p` must hold nothing that a
  * client has sent. */
 err_t config_load(struct properties *p, config_warning_fn warn, struct config **ret, struct why *reterr);
-/* The same, but secrets need not be available: storage is often formatted in a separate step, such as an init
- * container. No node may run with the result. */
+/* The same, but secrets and security settings need not be complete: storage is often formatted in a separate
+ * step, such as an init container. No node may run with the result. */
 err_t config_load_for_format(struct properties *p, struct config **ret, struct why *reterr);
 /* NULL is fine. Always returns NULL. */
 struct config *config_free(struct config *c);

@@ -36,7 +36,7 @@ struct provider_class {
 struct resolver {
     struct arena arena;
     struct map providers; /* by name */
-    bool *incomplete;     /* see config_providers_resolve */
+    bool may_omit;        /* see config_providers_resolve */
 };
 
 static err_t set_allowlist(struct provider *p, const char *value, struct arena *a, struct why *reterr)
@@ -272,9 +272,8 @@ static err_t resolve_all(struct resolver *r, struct properties *p, struct proper
         if (config_is_provider_property(name))
             continue;
         e = resolve_value(r, name, text, &value, reterr);
-        if (e == ERR_NOT_FOUND && r->incomplete && may_be_omitted(name)) {
+        if (e == ERR_NOT_FOUND && r->may_omit && may_be_omitted(name)) {
             properties_set(omitted, name, "");
-            *r->incomplete = true;
             continue;
         }
         if (e)
@@ -289,7 +288,7 @@ static err_t resolve_all(struct resolver *r, struct properties *p, struct proper
     return ERR_OK;
 }
 
-err_t config_providers_resolve(struct properties *p, struct properties *originals, bool *ret_incomplete,
+err_t config_providers_resolve(struct properties *p, struct properties *originals, bool may_omit,
                                struct why *reterr)
 {
     struct resolver r = { 0 };
@@ -299,7 +298,7 @@ err_t config_providers_resolve(struct properties *p, struct properties *original
     struct str name;
     err_t e = ERR_OK;
 
-    r.incomplete = ret_incomplete;
+    r.may_omit = may_omit;
     while (!e && config_next_item(&at, &name))
         e = add_provider(&r, p, name, reterr);
     if (!e)

@@ -20,9 +20,9 @@
  * Fails if a provider is unsupported or misconfigured, if it cannot resolve a placeholder, or if a password
  * names a provider that is not configured. The message never contains a resolved value or a password.
  *
- * With `ret_incomplete`, a security property or an unknown one whose value is not available is removed from
- * `p` instead, and `*ret_incomplete` is set. No process may run with the result. */
-err_t config_providers_resolve(struct properties *p, struct properties *originals, bool *ret_incomplete,
+ * With `may_omit`, a security property or an unknown one whose value is not available is removed from
+ * `p` instead. No process may run with the result. */
+err_t config_providers_resolve(struct properties *p, struct properties *originals, bool may_omit,
                                struct why *reterr);
 
 /* Whether `name` is config.providers or configures one of the providers. */

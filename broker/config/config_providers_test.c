@@ -92,7 +92,7 @@ static void check_case(size_t i, const char *dir)
     for (const char *at = cases[i].properties; *at; at++)
         buf_put(&text, *at == '@' ? dir : at, *at == '@' ? strlen(dir) : 1);
     assert_ok(properties_parse(str_of(buf_text(&text)), &p, NULL));
-    e = config_providers_resolve(p, originals, NULL, &reason);
+    e = config_providers_resolve(p, originals, false, &reason);
     if (cases[i].error ? !e || !strstr(reason.text, cases[i].error) || strstr(reason.text, "hunter2") : e)
         fail_msg("case %zu: '%s'", i, reason.text);
     if (cases[i].value)

@@ -80,7 +80,7 @@ static err_t read_jaas_section(const struct config *c, const char *listener, str
     OWNED_MEM char *missing = describe_missing_section(c);
     err_t e = config_jaas_find(c->jaas_file, listener, name, &m->jaas, reterr);
 
-    if (e || m->jaas || m->kind != CONFIG_SASL_PLAIN || c->for_format)
+    if (e || m->jaas || m->kind != CONFIG_SASL_PLAIN)
         return e;
     return why(reterr, ERR_INVALID,
                "listener %s: SASL/PLAIN requires a list of users, "
@@ -291,12 +291,8 @@ static err_t check_login(const struct config *c, const char *listener, enum secu
 {
     OWNED(jaas) j = NULL;
     struct config_login ignored;
-    const char *mechanism = config_text(c, key);
 
     if (!listener || !is_asked(p))
-        return ERR_OK;
-    if (c->for_format && sasl_client_knows(mechanism) &&
-        !own(c, listener, mechanism, "sasl.jaas.config", NULL))
         return ERR_OK;
     return config_sasl_login(c, listener, key, &ignored, &j, reterr);
 }

@@ -19,7 +19,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         INVARIANT(punctuation == strlen("${:}") || punctuation == strlen("${::}"));
     }
     properties_set(p, "sasl.jaas.config", text);
-    INVARIANT((config_providers_resolve(p, originals, NULL, NULL) != ERR_OK) == config_has_placeholder(text));
+    INVARIANT((config_providers_resolve(p, originals, false, NULL) != ERR_OK) ==
+              config_has_placeholder(text));
     INVARIANT(!properties_n(originals));
     return 0;
 }

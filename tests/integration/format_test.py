@@ -1,4 +1,4 @@
-"""`klamm-broker format --add-scram`."""
+"""`klamm-broker format`: --add-scram, and settings that are needed only at startup."""
 import base64
 import hashlib
 import subprocess
@@ -77,6 +77,26 @@ def a_bad_user_formats_nothing_and_reveals_no_password():
         assert not (node.dir / "data/meta.properties").exists()
 
 
+def security_settings_can_be_added_after_formatting():
+    """Apache Kafka's StorageTool formats all of these."""
+    plain = {"sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN"}
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+    key = "listener.name.client.plain.sasl.jaas.config"
+    complete = {**plain, key: f'{module} username="a" password="b" user_a="b";',
+                "allow.everyone.if.no.acl.found": "true"}
+    for settings in ({}, plain, {**plain, key: "@JAAS@"}, {**plain, key: f"{module};"},
+                     {**complete, "allow.everyone.if.no.acl.found": "false"}):
+        node = Standalone(["CLIENT"], {"inter.broker.listener.name": "CLIENT", **settings})
+        with node.temporary:
+            formatted = node.format()
+            assert formatted.returncode == 0, formatted
+            assert node.execute(node.file).returncode == 1, settings
+            with node.file.open("a") as file:
+                file.writelines(f"{name}={value}\n" for name, value in complete.items())
+            assert node.execute("check-config", node.file).returncode == 0, settings
+
+
 if __name__ == "__main__":
     run([formatted_users_can_log_in, a_separate_metadata_directory_gets_the_users,
-         each_server_starts_on_what_the_other_formatted, a_bad_user_formats_nothing_and_reveals_no_password])
+         each_server_starts_on_what_the_other_formatted, a_bad_user_formats_nothing_and_reveals_no_password,
+         security_settings_can_be_added_after_formatting])
