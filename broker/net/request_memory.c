@@ -89,11 +89,21 @@ static bool is_stalled(const struct conn *c, int64_t now_ms)
            now_ms - c->backlog.progress_ms >= REQUEST_STALLED_MS;
 }
 
+/* A large frame is served once the other large ones have gone (M1), so it has no claim on smaller ones. */
+static bool is_awaited_by_smaller_frames(const struct request_memory *m)
+{
+    list_each (node, &m->waiting)
+        if (classify_frame(list_item(node, struct reservation, waiter)->wanted) != FRAME_LARGE)
+            return true;
+    return false;
+}
+
 static void evict(struct loop_timer *t)
 {
     struct request_memory *m = container_of(t, struct request_memory, evict);
     int64_t now_ms = loop_now_ms(m->loop);
     bool is_late = now_ms - t->at_ms > REQUEST_STALLED_MS / 2; /* the broker itself was paused */
+    bool claims_all = is_awaited_by_smaller_frames(m);
     size_t parked = 0;
 
     if (list_empty(&m->waiting))
@@ -101,7 +111,7 @@ static void evict(struct loop_timer *t)
     list_each (node, &m->holders) {
         struct reservation *r = list_item(node, struct reservation, holder);
         struct conn *c = container_of(r, struct conn, reservation);
-        bool is_parked = is_parked_long(c, now_ms);
+        bool is_parked = is_parked_long(c, now_ms) && (claims_all || classify_frame(r->bytes) == FRAME_LARGE);
 
         if (c->loan.stream) { /* its read-ahead is optional */
             c->loan.wants_recall = true;

@@ -35,12 +35,23 @@ struct node {
     struct listener *listener;
     struct peer peers[PEERS_MAX];
     int peers_n, served;
+    bool parks; /* requests are not answered */
 };
+
+static void forget_request(struct request *r)
+{
+    (void)r;
+}
 
 static void count_request(struct request *r)
 {
-    ((struct node *)r->ctx)->served++;
-    request_done(r);
+    struct node *n = r->ctx;
+
+    n->served++;
+    if (n->parks)
+        r->cancelled = forget_request;
+    else
+        request_done(r);
 }
 
 static void open_node(struct node *n)
@@ -229,7 +240,28 @@ static void smaller_frames_do_not_starve_the_largest(void **state)
     close_node(&n);
 }
 
-TEST_MAIN(TEST(a_frame_that_keeps_arriving_has_no_deadline),
+static void parked_requests_are_not_closed_for_a_frame_that_waits_for_slow_uploads(void **state)
+{
+    struct peer *slow;
+    struct node n;
+
+    (void)state;
+    open_node(&n);
+    n.parks = true;
+    slow = begin_frame(&n, (size_t)4 * MIB);
+    for (int i = 0; i < 3; i++)
+        finish_frame(&n, begin_frame(&n, MIB));
+    assert_true(is_waiting(begin_frame(&n, (size_t)4 * MIB)));
+    trickle(&n, slow, KIB, 2 * REQUEST_PARKED_MS / 1000);
+    assert_int_equal(listener_connections(n.listener), 5);
+    assert_true(is_waiting(begin_frame(&n, MIB)));
+    advance_clock(&n, 1000);
+    assert_int_equal(listener_connections(n.listener), 5); /* one more, and one has been closed */
+    close_node(&n);
+}
+
+TEST_MAIN(TEST(parked_requests_are_not_closed_for_a_frame_that_waits_for_slow_uploads),
+          TEST(a_frame_that_keeps_arriving_has_no_deadline),
           TEST(a_peer_without_progress_is_closed_for_one_that_waits),
           TEST(a_pause_of_the_broker_does_not_count_against_a_peer),
           TEST(smaller_frames_pass_larger_ones_that_fill_the_budget),
