@@ -8,6 +8,11 @@ enum {
     REST_BODY_BYTES_MAX = 1048576,
     TOPIC_NAME_MAX = 249,
     BATCH_BYTES_MAX = 1048588,         /* message.max.bytes default */
+    PRODUCED_PLAIN_BYTES_MAX = 256 << 20, /* the records of a producer's batch, decompressed */
+    /* The same for every reader of a log. Compaction can lengthen the timestamp delta of each record. */
+    STORED_PLAIN_BYTES_MAX = 2 * PRODUCED_PLAIN_BYTES_MAX,
+    /* A Fetch response. Its first batch is complete, and a topic may store it uncompressed. */
+    FETCH_RESPONSE_BYTES_MAX = PRODUCED_PLAIN_BYTES_MAX + REQUEST_BYTES_MAX,
     SEGMENT_BYTES_MIN = 1048576,       /* segment.bytes minimum of Kafka 4.x */
     METADATA_BATCH_BYTES_MAX = 8 * 1024 * 1024,
     HEARTBEAT_MS = 300,                /* broker.heartbeat.interval.ms of klammd's clusters */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/invariant.h"
+#include "common/limits.h"
 #include "common/map.h"
 
 enum { CONNECT_MS = 5000, BACKOFF_MS = 50, BACKOFF_MS_MAX = 1000, IDLE_MS = 300000, KEY_BYTES = 320 };
@@ -82,6 +83,7 @@ static void dial(struct link *link, const struct link_address *to)
                                     .port = to->port,
                                     .security = settings->sides[to->side].security,
                                     .client_id = "klamm-replicator",
+                                    .response_bytes_max = FETCH_RESPONSE_BYTES_MAX,
                                     .connect_timeout_ms = CONNECT_MS,
                                     .frees_buffers = true,
                                     .up = handle_up,

@@ -7,11 +7,11 @@
 #include "api/kafka/batch.h"
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/fetch.h"
+#include "common/limits.h"
 
 enum {
     FETCH_MAX = 12,             /* the last version that names topics */
     FETCH_BYTES = 1 << 20,      /* a first batch that is larger comes whole */
-    BATCH_BYTES_MAX = 64 << 20, /* unpacked */
     PARTS_MAX = 50,             /* of a topic that is read as a whole */
     COMMITTED = 1,
     JSON_DEPTH_MAX = 2000,
@@ -75,7 +75,7 @@ static bool time_in(const fetched *f, int64_t offset, int64_t *ret_ms)
     struct kf_batch b;
 
     while (next_batch(&left, &b)) {
-        if (b.last_offset < offset || kf_records_open(&b, &scratch, BATCH_BYTES_MAX, &records))
+        if (b.last_offset < offset || kf_records_open(&b, &scratch, STORED_PLAIN_BYTES_MAX, &records))
             continue;
         while (!kf_records_next(&records, &r))
             if (r.offset >= offset) {
@@ -191,7 +191,7 @@ static bool take_batch(struct look *l, const struct kf_batch *b)
     OWNED_BUF scratch = { 0 };
     struct kf_records records;
     struct kf_record r;
-    err_t e = kf_records_open(b, &scratch, BATCH_BYTES_MAX, &records);
+    err_t e = kf_records_open(b, &scratch, STORED_PLAIN_BYTES_MAX, &records);
 
     if (e)
         return work_fail(l->w, "CORRUPT_MESSAGE", "cannot read the record batch at offset %lld: %s",

@@ -3,10 +3,10 @@
 #include <pthread.h>
 
 #include "api/kafka/errors.h"
+#include "common/limits.h"
 #include "common/mem.h"
 
 enum {
-    BATCH_BYTES_MAX = 64 << 20, /* decompressed */
     WINDOW_BYTES_MAX = 4 << 20,
     WINDOW_FACTOR = 4,
 };
@@ -65,8 +65,9 @@ static void read_batch(struct pass *p, const struct kf_batch *b)
     OWNED_BUF scratch = { 0 };
     struct kf_records records;
     struct kf_record r;
-    err_t e = kf_batch_crc_ok(b) ? kf_records_open(b, &scratch, BATCH_BYTES_MAX, &records) : ERR_CORRUPT;
-    size_t decompressed = e == ERR_TOO_LARGE ? BATCH_BYTES_MAX : scratch.n;
+    err_t e =
+        kf_batch_crc_ok(b) ? kf_records_open(b, &scratch, STORED_PLAIN_BYTES_MAX, &records) : ERR_CORRUPT;
+    size_t decompressed = e == ERR_TOO_LARGE ? STORED_PLAIN_BYTES_MAX : scratch.n;
 
     p->bytes += decompressed;
     p->scan->read_bytes += decompressed;
@@ -88,7 +89,7 @@ static void read_batch(struct pass *p, const struct kf_batch *b)
         p->at = b->last_offset + 1;
 }
 
-/* A small batch can expand to BATCH_BYTES_MAX, so concurrent searches take turns. This also limits them to
+/* A small batch can expand enormously, so concurrent searches take turns. This also limits them to
  * one of the cores that the agent shares with the brokers. */
 static void read_batch_exclusively(struct pass *p, const struct kf_batch *b)
 {

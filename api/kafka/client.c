@@ -7,6 +7,7 @@
 #include "api/kafka/msg/fetch.h"
 #include "api/kafka/msg/metadata.h"
 #include "api/kafka/msg/produce.h"
+#include "common/limits.h"
 
 struct kf_client {
     struct loop *loop;
@@ -66,6 +67,7 @@ err_t kf_client_new_secure(const char *host, uint16_t port, const struct kf_secu
     struct kf_channel_options o = {
         .host = host, .port = port, .client_id = "klamm", .connect_timeout_ms = timeout_ms,
         .security = security, .up = on_up, .down = on_down, .ctx = c,
+        .response_bytes_max = FETCH_RESPONSE_BYTES_MAX,
     };
     err_t e;
 

@@ -19,6 +19,7 @@ enum {
 struct check {
     const struct client_batch_place *at;
     struct client_batch *b;
+    size_t plain_bytes; /* client_batch_check_up_to */
     struct record_walk walk;
     struct slice records; /* unpacked */
     struct buf unpacked;
@@ -193,10 +194,10 @@ static bool unpack(struct check *c)
 {
     struct slice s = c->b->bytes;
     const struct head *h = &c->b->head;
-    size_t limit = c->at->inline_bytes;
+    size_t limit = c->plain_bytes;
     err_t e = kf_decompress_some((enum kf_codec)(h->attributes & HEAD_ATTR_CODEC),
                                  slice_make(s.p + HEAD_BYTES, s.n - HEAD_BYTES),
-                                 limit ? limit : REQUEST_BYTES_MAX, &c->unpacked);
+                                 limit ? limit : PRODUCED_PLAIN_BYTES_MAX, &c->unpacked);
 
     if (e == ERR_TOO_LARGE && limit)
         return give_up(c->b);
@@ -208,7 +209,7 @@ static bool unpack(struct check *c)
     if (c->walk.fault == RECORD_BROKEN || c->walk.fault == RECORD_BAD_LENGTH)
         return refuse_fault(c->b, c->walk.fault);
     return e == ERR_TOO_LARGE
-               ? refuse_batch(c->b, KF_ERR_MESSAGE_TOO_LARGE, "The batch is too large after decompression")
+               ? refuse_batch(c->b, KF_ERR_MESSAGE_TOO_LARGE, "The batch decompresses to more than 256 MiB")
                : refuse_batch(c->b, KF_ERR_UNKNOWN_SERVER_ERROR,
                               "The records could not be decompressed");
 }
@@ -286,16 +287,22 @@ static bool settle_batch(struct check *c)
            refuse_batch(b, KF_ERR_RECORD_LIST_TOO_LARGE, "The batch is larger than segment.bytes");
 }
 
-struct client_batch client_batch_check(struct slice records, const struct client_batch_place *at)
+struct client_batch client_batch_check_up_to(struct slice records, const struct client_batch_place *at,
+                                             size_t plain_bytes)
 {
     struct client_batch b = { .error = 0 };
-    struct check c = { .at = at, .b = &b };
+    struct check c = { .at = at, .b = &b, .plain_bytes = plain_bytes };
     bool fine = check_frame(&c, records) && check_bytes(&c) && check_head(&c) &&
                 check_records(&c) && settle_batch(&c);
 
     INVARIANT(fine == !b.error);
     buf_done(&c.unpacked);
     return b;
+}
+
+struct client_batch client_batch_check(struct slice records, const struct client_batch_place *at)
+{
+    return client_batch_check_up_to(records, at, at->inline_bytes);
 }
 
 void client_batch_done(struct client_batch *b)

@@ -6,7 +6,7 @@
  * records say.
  *
  * Records are read in place, while the checksum has them in cache; compressed ones are unpacked, at
- * most REQUEST_BYTES_MAX of them. A batch is written anew only when the topic has a codec of its own
+ * most PRODUCED_PLAIN_BYTES_MAX of them. A batch is written anew only when the topic has a codec of its own
  * (compression.type), or when offsets within it do not rise by one.
  *
  * Other answers than Apache Kafka's, on purpose:
@@ -15,7 +15,7 @@
  *   - a producer id needs an epoch
  *   - a compressed record whose own length is wrong is refused: no consumer reads it
  *   - LZ4 frames with a wrong content checksum or size are refused: librdkafka does not read them
- *   - what unpacks to more than REQUEST_BYTES_MAX is MESSAGE_TOO_LARGE: Java's producer splits it
+ *   - what unpacks to more than PRODUCED_PLAIN_BYTES_MAX is MESSAGE_TOO_LARGE: Java's producer splits it
  *   - of damaged compressed bytes INVALID_RECORD or UNKNOWN_SERVER_ERROR may be said where Apache says
  *     the other: it depends on how much has been unpacked when the damage is met
  * tests/interop/records compares the two. */
@@ -53,11 +53,14 @@ struct client_batch {
     record_error *records; /* those at fault, when it is only some */
     int32_t records_n;
     struct buf anew;
-    bool too_costly;      /* for `inline_bytes`: `error` says nothing about the batch, which is unchanged */
+    bool too_costly;      /* `error` says nothing about the batch, which is unchanged */
 };
 
 /* `records` is the field of the request (p NULL is null); its header is patched in place. */
 struct client_batch client_batch_check(struct slice records, const struct client_batch_place *at);
+/* The same, but a batch that decompresses to more than `plain_bytes` is too costly; 0: no such limit. */
+struct client_batch client_batch_check_up_to(struct slice records, const struct client_batch_place *at,
+                                             size_t plain_bytes);
 /* The part of the check that grows with the batch and needs no topic. Returns false unless `records` is one
  * uncompressed batch whose checksum and records are sound, and that can be stored as it is. */
 bool client_batch_summarize(struct slice records, struct record_walk *ret);

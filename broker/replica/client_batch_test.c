@@ -5,7 +5,7 @@
 #include "broker/replica/client_batch.h"
 #include "common/mem.h"
 
-enum { NOW = 1000000000, LARGE = 100 * 1000 * 1000 };
+enum { NOW = 1000000000, LARGE = 129 << 20 };
 
 struct sent {
     struct buf bytes;

@@ -1,8 +1,13 @@
 #include "broker/server/batch_checks.h"
 
+#include <pthread.h>
+
 #include "common/threads/jobs.h"
 
-enum { CHECK_COST = 16 * 1024 * 1024 }; /* enough to be worth a thread and a report of its own */
+enum {
+    CHECK_COST = 16 * 1024 * 1024, /* enough to be worth a thread and a report of its own */
+    CONCURRENT_PLAIN_BYTES_MAX = 64 * 1024 * 1024,
+};
 
 struct batch_checks {
     struct jobs *jobs;
@@ -22,9 +27,16 @@ struct batch_check {
 
 static void run(struct job *j)
 {
+    static pthread_mutex_t largest_check = PTHREAD_MUTEX_INITIALIZER;
     struct batch_check *c = container_of(j, struct batch_check, job);
 
+    c->result = client_batch_check_up_to(buf_slice(&c->records), &c->at, CONCURRENT_PLAIN_BYTES_MAX);
+    if (!c->result.too_costly)
+        return;
+    client_batch_done(&c->result);
+    pthread_mutex_lock(&largest_check);
     c->result = client_batch_check(buf_slice(&c->records), &c->at);
+    pthread_mutex_unlock(&largest_check);
 }
 
 static void ended(struct job *j)

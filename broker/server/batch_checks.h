@@ -1,7 +1,8 @@
 /* batch_checks - runs client_batch_check on other threads for batches that would occupy the reactor too long.
  *
  * Checks start in the order of arrival, a limited number at a time, which bounds the memory for decompressed
- * records. They have threads of their own, so that they do not delay writes.
+ * records. Batches that decompress to more than 64 MiB take turns.
+ * Checks have threads of their own, so that they do not delay writes.
  * A check works on its own copies, so its request and its topic may go away meanwhile.
  *
  * Owned by the reactor. */

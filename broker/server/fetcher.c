@@ -240,6 +240,7 @@ static void dial(struct fetcher_peer *p)
     struct kf_channel_options o = {
         .loop = p->all->b->loop,
         .client_id = "klamm-fetcher",
+        .response_bytes_max = INT32_MAX, /* a follower must accept every batch that its leader has stored */
         .security = p->all->b->to_brokers,
         .streams = p->all->b->threads.streams,
         .up = came_up,

@@ -1,6 +1,8 @@
 /* Builds the batches of the open transaction. */
 #include "replicator/copy/copier_internal.h"
 
+#include "common/limits.h"
+
 enum { TOO_LARGE_RETRY_MS = 60000, STATE_BATCH_BYTES = 256 << 10 };
 
 static struct rebuild begin_rebuild(struct copier *c, struct partition *p)
@@ -94,7 +96,7 @@ static void build_partition(struct copier *c, struct partition *p)
         partition_hold(c, p, PROBLEM_SOURCE_BATCH_UNREADABLE, last + 1, TOO_LARGE_RETRY_MS,
                        "the source batch at offset %lld is malformed, or decompresses to more than %d MiB. "
                        "Resolving this problem skips to offset %lld.",
-                       (long long)r.offset, REBUILD_PLAIN_BYTES_MAX >> 20, (long long)last + 1);
+                       (long long)r.offset, PRODUCED_PLAIN_BYTES_MAX >> 20, (long long)last + 1);
 }
 
 /* A transaction cannot end while one of its partitions is offline, so none is added without a connection. */

@@ -2,6 +2,7 @@
 
 #include "api/replicator/names.h"
 #include "common/invariant.h"
+#include "common/limits.h"
 #include "common/mem.h"
 
 enum {
@@ -73,6 +74,8 @@ static bool close_batch(struct rebuild *r)
     r->batches_n++;
     r->bytes += m->batch.n + m->runs.n;
     if (m->batch.n >= REBUILD_BATCH_BYTES / 4 * 3) {
+        if (m->batch.capacity > KEPT_BYTES_MAX) /* it held a large record before compression */
+            m->batch.p = mem_resize(m->batch.p, m->batch.n);
         batch->bytes = buf_slice(&m->batch);
         m->batch = (struct buf){ 0 };
     } else {
@@ -182,8 +185,10 @@ static err_t add_record(struct rebuild *r, const struct kf_record *record)
         r->offset++;
         return ERR_OK;
     }
-    if (r->records_max && r->records == r->records_max)
+    if ((r->records_max && r->records == r->records_max) || r->bytes >= REBUILD_OUTPUT_BYTES_MAX)
         return ERR_AGAIN;
+    if (record->key.n + record->value.n + cursor_left(&record->headers) > PRODUCED_PLAIN_BYTES_MAX)
+        return ERR_CORRUPT; /* there is no memory for a copy */
     make_room(r, record);
     write_record(r, record, r->origin);
     add_to_runs(r, record->offset);
@@ -201,7 +206,7 @@ err_t rebuild_add(struct rebuild *r, const struct kf_batch *source)
     struct kf_record record;
     err_t e;
 
-    if (kf_records_open(source, &r->memory->plain, REBUILD_PLAIN_BYTES_MAX, &records))
+    if (kf_records_open(source, &r->memory->plain, STORED_PLAIN_BYTES_MAX, &records))
         return ERR_CORRUPT;
     r->last_added = cursor_left(&records.c) + (size_t)source->count * (r->origin.n ? r->origin.n + 10 : 2);
     while (!(e = kf_records_next(&records, &record))) {

@@ -9,7 +9,7 @@
 #include "common/list.h"
 #include "replicator/state/runs.h"
 
-enum { REBUILD_BATCH_BYTES = 1 << 20, REBUILD_PLAIN_BYTES_MAX = 64 << 20 };
+enum { REBUILD_BATCH_BYTES = 1 << 20, REBUILD_OUTPUT_BYTES_MAX = 32 << 20 };
 
 struct rebuilt {
     struct list node;
@@ -53,9 +53,9 @@ struct rebuild {
 };
 
 /* Adds the records of a source batch. After an error, `offset` is the first record that was not added:
- *   ERR_AGAIN      `records_max` is reached
+ *   ERR_AGAIN      `records_max` or REBUILD_OUTPUT_BYTES_MAX is reached
  *   ERR_TOO_LARGE  the record does not fit in a batch of `message_bytes_max`
- *   ERR_CORRUPT    the batch is malformed, or decompresses to more than REBUILD_PLAIN_BYTES_MAX */
+ *   ERR_CORRUPT    the batch is malformed, or it or the record exceeds what a broker stores (limits.h) */
 err_t rebuild_add(struct rebuild *r, const struct kf_batch *source);
 /* Adds a record that has no source offset. It must be small. */
 void rebuild_put(struct rebuild *r, int64_t timestamp, struct slice key, struct slice value);

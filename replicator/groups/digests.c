@@ -1,8 +1,10 @@
 #include "replicator/groups/digests.h"
 
+#include "common/limits.h"
+
 #include <xxhash.h>
 
-enum { FETCH_BYTES = 512 << 10, UNPACKED_BYTES_MAX = 128 << 20, WINDOW_BYTES_MAX = 4 << 20 };
+enum { FETCH_BYTES = 512 << 10, WINDOW_BYTES_MAX = 4 << 20 };
 
 void digest_reader_done(struct digest_reader *r)
 {
@@ -48,7 +50,8 @@ static err_t add_batch(struct digest_reader *r, const struct kf_batch *batch, bo
     OWNED_BUF scratch = { 0 };
     struct kf_records records;
     struct kf_record record;
-    err_t e = has_data ? kf_records_open(batch, &scratch, UNPACKED_BYTES_MAX, &records) : ERR_OUT_OF_RANGE;
+    err_t e =
+        has_data ? kf_records_open(batch, &scratch, STORED_PLAIN_BYTES_MAX, &records) : ERR_OUT_OF_RANGE;
 
     while (!e && !(e = kf_records_next(&records, &record))) {
         if (record.offset < r->window_to)

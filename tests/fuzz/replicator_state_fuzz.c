@@ -1,6 +1,7 @@
 /* Any bytes as a record of a replicator's state topic, and as a batch from its source. Every batch that is
  * rebuilt must be valid, fit the limit, and have runs that cover its records. */
 #include "common/invariant.h"
+#include "common/limits.h"
 #include "replicator/copy/rebuild.h"
 #include "replicator/state/records.h"
 
@@ -28,7 +29,7 @@ static void check_rebuilt(const struct rebuilt *rebuilt, size_t limit)
     int64_t covered = 0;
 
     MUST(!kf_batch_parse(rebuilt->bytes, &batch) && kf_batch_crc_ok(&batch) && batch.bytes.n <= limit);
-    MUST(kf_records_open(&batch, &scratch, REBUILD_PLAIN_BYTES_MAX, &records) == ERR_OK);
+    MUST(kf_records_open(&batch, &scratch, STORED_PLAIN_BYTES_MAX, &records) == ERR_OK);
     for (size_t i = 0; i < rebuilt->runs_n; i++)
         for (int64_t j = 0; j < rebuilt->runs[i].length; j++, covered++)
             MUST(!kf_records_next(&records, &record) && record.offset == rebuilt->runs[i].target + j);

@@ -244,6 +244,14 @@ def large_records_make_bounded_responses() -> None:
 
 
 @long
+def a_batch_of_120_mib_is_searched() -> None:
+    create("packed", 1)
+    write("packed", [{"value": b"x" * (120 << 20) + b"needle"}],
+          **{"compression.type": "zstd", "message.max.bytes": 200 << 20})
+    assert texts(search_all("packed", {}, filter={"value": "needle"}, maxBytes=3)) == ["xxx"]
+
+
+@long
 def an_unanswered_produce_request_warns_that_it_may_take_effect() -> None:
     create("late", 1)
     agents = [child for name, child in K.children.items() if name.startswith("agent-")]
@@ -289,5 +297,5 @@ if __name__ == "__main__":
         run([a_search_seeks_filters_and_continues, a_produced_record_reaches_consumers_but_not_the_audit_log,
              nobody_produces_until_klammd_yaml_allows_it, following_survives_transactions_new_partitions_and_deletion,
              the_cli_follows_across_a_restart_of_klammd, large_records_make_bounded_responses,
-             an_unanswered_produce_request_warns_that_it_may_take_effect,
+             a_batch_of_120_mib_is_searched, an_unanswered_produce_request_warns_that_it_may_take_effect,
              a_lost_broker_makes_figures_unknown_and_following_continues])

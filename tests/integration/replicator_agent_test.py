@@ -119,7 +119,7 @@ def a_replicator_is_isolated_like_a_broker():
             assert all(str(pid_of(folder)) in (group / "cgroup.procs").read_text().split() for group in groups)
             limits = [path.read_text() for group in groups for name in ("memory.max", "memory.limit_in_bytes")
                       for path in group.glob(name)]
-            assert limits == [f"{512 << 20}\n"], limits
+            assert limits == [f"{1 << 30}\n"], limits
 
         own = [("read", name) for name in ("files/spec.json", "/etc/hosts", "/etc/nsswitch.conf",
                                            "/etc/ssl/certs/ca-certificates.crt")] + [("write", "data/scratch")]

@@ -43,7 +43,7 @@ if [ $# = 0 ]; then
         dev_test.py operations_test.py secured_test.py nodes_test.py backup_test.py certificates_test.py failover_test.py \
         groups_test.py crash_test.py config_test.py replication_test.py damage_test.py power_test.py \
         largest_request_test.py damage_matrix_test.py repair_test.py open_files_test.py verify_test.py \
-        produce_fetch_limits_test.py request_quotas_test.py controller_limits_test.py list_offsets_test.py \
+        large_batch_test.py produce_fetch_limits_test.py request_quotas_test.py controller_limits_test.py list_offsets_test.py \
         credentials_test.py internal_topics_test.py share_test.py acls_test.py delegation_tokens_test.py admin_test.py \
         sasl_test.py iam_test.py join_test.py doctor_test.py vpc_test.py network_test.py txn_test.py \
         aborted_test.py exactly_once_test.py copy_job_test.py compaction_test.py monitoring_test.py moving_test.py \

@@ -449,6 +449,20 @@ def copies_from_and_to_apache_kafka_3():
     check_both_directions("apache3")
 
 
+@long
+def copies_the_largest_batches_that_a_broker_accepts():
+    mib = 1 << 20
+    config = {"message.max.bytes": 300 * mib, "batch.size": 300 * mib, "linger.ms": 2000}
+    for codec, sizes in ("NONE", [mib // 2] * 500), ("ZSTD", [250 * mib]):
+        with Site("east") as source, Site("west") as target:
+            source.create_topic("t")
+            with Writer(source, codec="zstd", config=config) as writer:
+                writer.write("t", [Record(b"%d" % i, bytes(size)) for i, size in enumerate(sizes)])
+            with Replicator(source, target, {"targetCompressionType": codec}) as replicator:
+                assert len(replicator.wait_for_copy("t", seconds=120)) == len(sizes)
+                assert replicator.read_peak_memory() < 640 * mib, replicator.read_peak_memory()
+
+
 if __name__ == "__main__":
     run([
         a_ring_with_identical_names_does_not_loop,
@@ -472,6 +486,7 @@ if __name__ == "__main__":
         earliest_starts_at_the_log_start,
         identical_names_add_the_origin_header,
         reports_what_it_has_copied,
+        copies_the_largest_batches_that_a_broker_accepts,
         copies_from_and_to_apache_kafka_4,
         copies_from_and_to_apache_kafka_3,
     ], together=6)

@@ -5,7 +5,11 @@
 #include "common/map.h"
 #include "controlplane/store/store.h"
 
-enum { REPLICATOR_MEMORY_BYTES = 512 << 20 };
+enum {
+    REPLICATOR_MEMORY_BYTES = 512 << 20,
+    /* The limit of its cgroup. It needs more than its reservation only while it copies a very large batch. */
+    REPLICATOR_PEAK_BYTES = 1 << 30,
+};
 
 /* Adds each placed replicator to `taken` of its node. `nodes` maps names to struct placement_node. */
 void capacity_reserve_replicators(struct store *s, const struct map *nodes);

@@ -139,7 +139,7 @@ json_t *desired_encode(const struct desired *d, const struct replicator *r)
     json_object_set_new(spec, "generation", json_integer(r->generation));
     json_object_set_new(spec, "revision", json_integer(r->revision));
     item = wanted_replicator_encode(&(struct wanted_replicator){
-        .id = r->id, .spec = spec, .cpus = CPUS, .memory_bytes = REPLICATOR_MEMORY_BYTES,
+        .id = r->id, .spec = spec, .cpus = CPUS, .memory_bytes = REPLICATOR_PEAK_BYTES,
         .routes = d->routes });
     json_decref(spec);
     return item;
