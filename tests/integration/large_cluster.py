@@ -42,7 +42,7 @@ PROPERTIES = {
         for bound in ("", "max.")
     },
 }
-COSTLY_REGEX = "(.?){1000}" * 9 + "!"
+COSTLY_REGEX = "(.?){1000}" * 32 + "!"
 ACL = {
     "resource_type": 2,
     "resource_name": "acl",
