@@ -492,9 +492,9 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->share_sessions = share_sessions_new(b);
     b->metadata_offset = -1;
     read_static_properties(b);
-    fetch_sessions_init(
-        &b->sessions, (unsigned)config_int(b->config, "max.incremental.fetch.session.cache.slots"),
-        seed);
+    fetch_sessions_init(&b->sessions,
+                        (unsigned)config_int(b->config, "max.incremental.fetch.session.cache.slots"), seed);
+    refusals_init(&b->refusals, seed);
     leadership_configure(b);
     producer_ids_init(b);
     broker_quotas_init(b);
@@ -591,6 +591,7 @@ static void stop_broker(struct broker *b)
     b->forwarding = link_free(b->forwarding);
     threads_stop(&b->threads);
     replicas_done(&b->replicas);
+    refusals_done(&b->refusals);
     map_done(&b->changed_topics);
     map_done(&b->wished_topics);
     map_done(&b->warned_configs);

@@ -160,7 +160,7 @@ static struct append_result append(struct group_shard *sh, const struct group_ou
     put_batch(sh, out, wall_ms);
     MUST(head_parse(sh->s.batch.p, &head));
     return append_with_ticket(sh->g->b, sh->s.p, sh->s.batch.p, sh->s.batch.n, &head, true, wall_ms,
-                              out->ticket);
+                              out->ticket, NULL);
 }
 
 static void write_records(struct group_shard *sh, const struct group_context *c,

@@ -35,6 +35,7 @@ struct produce_wait {
     struct produce *produce;
     struct produce_wait *next;
     partition_out *out;
+    struct batch_arrival arrival;
 };
 
 /* A batch in an append queue. */
@@ -57,6 +58,31 @@ static void fail(struct produce *p, partition_out *out, int16_t error, const cha
     p->failed = true;
 }
 
+/* Without acks, a client would not learn of a refusal and resend the batch. */
+static struct batch_arrival describe_arrival(struct produce *p, const topic_in *topic, const partition_in *in)
+{
+    struct head h;
+
+    if (!p->q->acks || in->records.n < HEAD_BYTES || !head_parse(in->records.p, &h) || h.producer_id < 0 ||
+        h.base_sequence < 0)
+        return (struct batch_arrival){ 0 };
+    return (struct batch_arrival){
+        .producer_id = h.producer_id, .epoch = h.producer_epoch, .sequence = h.base_sequence,
+        .topic = p->r->api_version >= IDS_SINCE ? map_hash(0, &topic->topic_id, sizeof(topic->topic_id))
+                                                : map_hash(0, topic->name.p, topic->name.n),
+        .partition = in->index, .connection = (uintptr_t)p->r->conn,
+        .number = refusals_number_arrival(&p->b->refusals),
+    };
+}
+
+/* A client that may not write must not use up the table. */
+static void note_outcome(struct produce *p, const struct batch_arrival *arrival, const partition_out *out)
+{
+    if (out->error_code && out->error_code != KF_ERR_TOPIC_AUTHORIZATION_FAILED &&
+        out->error_code != KF_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        refusals_note(&p->b->refusals, arrival, loop_now_ms(p->b->loop));
+}
+
 static void end_waiting(struct produce *p)
 {
     loop_timer_clear(p->b->loop, &p->timer);
@@ -77,6 +103,7 @@ static void replicated(struct append_wait *w, int16_t error)
     struct produce_wait *pw = container_of(w, struct produce_wait, wait);
 
     pw->out->error_code = error;
+    note_outcome(pw->produce, &pw->arrival, pw->out);
     if (--pw->produce->waiting == 0 && pw->produce->appended)
         reply(pw->produce);
 }
@@ -85,9 +112,12 @@ static void timed_out(struct loop_timer *t)
 {
     struct produce *p = container_of(t, struct produce, timer);
 
-    for (struct produce_wait *w = p->waits; w; w = w->next)
-        if (!list_empty(&w->wait.by_partition))
-            w->out->error_code = KF_ERR_REQUEST_TIMED_OUT;
+    for (struct produce_wait *w = p->waits; w; w = w->next) {
+        if (list_empty(&w->wait.by_partition))
+            continue;
+        w->out->error_code = KF_ERR_REQUEST_TIMED_OUT;
+        note_outcome(p, &w->arrival, w->out);
+    }
     reply(p);
 }
 
@@ -105,7 +135,7 @@ static void peer_gone(struct request *r)
 
 /* For this broker's own log alone without `all`. */
 static void wait_for_replicas(struct produce *p, struct partition *part, int64_t required, bool all,
-                              partition_out *out)
+                              const struct batch_arrival *arrival, partition_out *out)
 {
     struct produce_wait *w = arena_new(p->r->arena, struct produce_wait);
 
@@ -114,6 +144,7 @@ static void wait_for_replicas(struct produce *p, struct partition *part, int64_t
     if (all ? !append_wait_begin(part, &w->wait, required, replicated)
             : !settle_wait_begin(part, &w->wait, required, replicated))
         return;
+    w->arrival = *arrival;
     w->next = p->waits;
     p->waits = w;
     p->waiting++;
@@ -127,7 +158,7 @@ static uint64_t find_ticket_value(const struct produce *p, const partition_in *i
 }
 
 static void take_result(struct produce *p, struct partition *part, const struct append_result *at,
-                        partition_out *out)
+                        const struct batch_arrival *arrival, partition_out *out)
 {
     if (at->error) {
         fail(p, out, at->error, at->message);
@@ -137,7 +168,7 @@ static void take_result(struct produce *p, struct partition *part, const struct 
     out->log_append_time_ms = at->log_append_time_ms;
     out->log_start_offset = log_start_offset(part->log);
     if (p->q->acks)
-        wait_for_replicas(p, part, at->last_offset + 1, p->q->acks == ACKS_ALL, out);
+        wait_for_replicas(p, part, at->last_offset + 1, p->q->acks == ACKS_ALL, arrival, out);
 }
 
 /* The errors of `batch` may belong to a check, which ends before the request. */
@@ -183,8 +214,8 @@ static void append_checked(struct produce *p, struct partition *part, const part
     if (!admit_batch(p, part, in, batch, out))
         return;
     at = append_with_ticket(p->b, part, (uint8_t *)(uintptr_t)batch.bytes.p, batch.bytes.n, &batch.head,
-                            p->q->acks == ACKS_ALL, p->now_ms, find_ticket_value(p, in));
-    take_result(p, part, &at, out);
+                            p->q->acks == ACKS_ALL, p->now_ms, find_ticket_value(p, in), &p->arrival);
+    take_result(p, part, &at, &p->arrival, out);
 }
 
 static struct client_batch_place describe_place(const struct produce *p, const struct partition *part)
@@ -283,6 +314,7 @@ static void end_queued(struct produce_batch *batch)
 {
     struct produce *p = batch->produce;
 
+    note_outcome(p, &batch->client.arrival, batch->out);
     hint_leader(p, batch->topic, batch->out);
     p->thread_ns += batch->client.work_ns;
     if (--p->queued_n == 0 && p->awaits_queued)
@@ -309,7 +341,7 @@ static void complete_queued(struct append_client *c, struct partition *part, con
 {
     struct produce_batch *batch = container_of(c, struct produce_batch, client);
 
-    take_result(batch->produce, part, at, batch->out);
+    take_result(batch->produce, part, at, &c->arrival, batch->out);
     end_queued(batch);
 }
 
@@ -329,7 +361,7 @@ static void queue_batch(struct produce *p, struct partition *part, const partiti
 
     *batch = (struct produce_batch){
         .client = { .admit = admit_queued, .done = complete_queued, .wants_all = p->q->acks == ACKS_ALL,
-                    .records_named = &p->records_named },
+                    .arrival = p->arrival, .records_named = &p->records_named },
         .produce = p, .next = p->queued, .in = in, .topic = &p->m->responses[p->topic_at], .out = out,
     };
     p->queued = batch;
@@ -401,6 +433,7 @@ static bool produce_topic(struct produce *p, const topic_in *in, topic_out *out)
         }
         kf_init(&kf_produce_response_partition_produce_response_schema, part);
         part->index = data->index;
+        p->arrival = describe_arrival(p, in, data);
         if (refused)
             fail(p, part, refusal_of(p), NULL);
         else if (p->q->acks < -1 || p->q->acks > 1)
@@ -408,6 +441,7 @@ static bool produce_topic(struct produce *p, const topic_in *in, topic_out *out)
         else if (!produce_partition(p, t, in, data, part))
             return false;
         p->check = batch_check_free(p->check);
+        note_outcome(p, &p->arrival, part);
         hint_leader(p, out, part);
     }
     return true;

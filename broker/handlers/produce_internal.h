@@ -54,6 +54,7 @@ struct produce {
     bool failed;
     int32_t records_named;          /* in the response, as invalid */
     int32_t topic_at, partition_at; /* the next batch to append */
+    struct batch_arrival arrival;   /* of that batch */
     struct batch_check *check;      /* of that batch, on another thread; NULL: none */
     struct produce_batch *queued;   /* the batches that went to append queues */
     int32_t queued_n;               /* those that have no result yet */

@@ -270,6 +270,7 @@ unsigned leader_begin(struct leader *l, const struct partition_state *s, int64_t
     forget_all(l);
     assign(l, s->replicas, s->replicas_n);
     l->leader_epoch = s->leader_epoch;
+    l->began_ms = c->now_ms;
     l->epoch_start = end;
     l->end = end;
     l->own = own;

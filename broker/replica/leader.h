@@ -54,6 +54,7 @@ struct leader {
     int32_t self;
     int32_t leader_epoch, partition_epoch;
     int8_t recovery;                  /* as committed; 1: elected uncleanly, not told yet */
+    int64_t began_ms;                 /* when this leader epoch began here */
     int64_t epoch_start;              /* end of the log when it became leader */
     int64_t end, own;                 /* end of the log; what of it counts (durable mode: flushed) */
     int64_t high_watermark;

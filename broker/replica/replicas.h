@@ -77,7 +77,6 @@ struct partition {
     bool producers_ready; /* `producers` says all that the log says */
     bool producers_files; /* so do its files: all were written or looked at since the log was opened */
     struct producer_state producers;
-    int64_t first_batch_due_ms;        /* until then, the empty log accepts only sequence 0; 0: not set */
     struct producers_reader *reader;   /* reads them while the loop goes on (broker/server/producers.h) */
     struct producers_reading *reading; /* while it does */
     struct list subscribers; /* fetch_partition.by_partition: who fetches here */

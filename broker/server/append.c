@@ -57,27 +57,22 @@ static int16_t append_error(err_t e)
     return KF_ERR_UNKNOWN_SERVER_ERROR;
 }
 
-/* A producer's first batch is refused if it arrives before this broker has applied the new partition. If its
- * second batch were then appended, the first could never be, and librdkafka reports it as delivered
- * (KAFKA-15591). The wait is limited because a producer keeps its sequence when its topic is recreated. */
-static bool awaits_first_batch(struct broker *b, struct partition *p, const struct producer_batch *batch)
+static bool overtakes_first_batch(struct broker *b, const struct partition *p, const struct batch_arrival *a)
 {
-    enum { FIRST_BATCH_WAIT_MS = 3000 };
+    int64_t elected_ms = p->leader_epoch > 0 ? p->leader->began_ms : 0;
+    struct producer_view known;
 
-    if (batch->first_sequence <= 0 || log_end_offset(p->log) > 0)
-        return false;
-    if (!p->first_batch_due_ms)
-        p->first_batch_due_ms = loop_now_ms(b->loop) + FIRST_BATCH_WAIT_MS;
-    return loop_now_ms(b->loop) < p->first_batch_due_ms;
+    return a && !producer_state_find(&p->producers, a->producer_id, &known) &&
+           !refusals_admit_start(&b->refusals, a, elected_ms, loop_now_ms(b->loop));
 }
 
 /* True when the batch is to be appended; else `ret` says what became of it. */
 static bool check_producer(struct broker *b, struct partition *p,
                            const struct producer_batch *batch, uint64_t ticket,
-                           struct append_result *ret)
+                           const struct batch_arrival *arrival, struct append_result *ret)
 {
+    enum producer_verdict verdict;
     struct producer_batch old;
-
     err_t e = producers_ready(p);
 
     if (e) {
@@ -85,14 +80,18 @@ static bool check_producer(struct broker *b, struct partition *p,
         *ret = append_refuse(KF_ERR_KAFKA_STORAGE_ERROR, "The partition's producer state cannot be read");
         return false;
     }
-    switch (producer_decide(&p->producers, batch, b->verifies_txns, ticket, &old)) {
-    case PRODUCER_APPEND:
-        if (!awaits_first_batch(b, p, batch))
-            return true;
-        /* Clients retry after this error. OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal in librdkafka. */
+    verdict = producer_decide(&p->producers, batch, b->verifies_txns, ticket, &old);
+    /* Clients retry after this error. OUT_OF_ORDER_SEQUENCE_NUMBER makes librdkafka abort its transaction. */
+    if ((verdict == PRODUCER_APPEND || verdict == PRODUCER_OUT_OF_ORDER) &&
+        overtakes_first_batch(b, p, arrival)) {
         *ret = append_refuse(KF_ERR_NOT_LEADER_OR_FOLLOWER,
-                             "The new partition awaits the producer's first batch");
+                             "The partition has no state for this producer, which must resend from its "
+                             "oldest unacknowledged batch");
         return false;
+    }
+    switch (verdict) {
+    case PRODUCER_APPEND:
+        return true;
     case PRODUCER_DUPLICATE:
         *ret = (struct append_result){
             .base_offset = old.base_offset, .last_offset = old.last_offset, .duplicate = true,
@@ -157,7 +156,7 @@ struct append_result append_record(struct broker *b, struct partition *p, const 
 }
 
 bool append_decide(struct broker *b, struct partition *p, const struct head *head, bool all, uint64_t ticket,
-                   struct append_result *ret)
+                   const struct batch_arrival *arrival, struct append_result *ret)
 {
     struct producer_batch batch = producers_batch_of(head);
     int16_t short_of = all ? append_all_error(p) : KF_ERR_NONE;
@@ -169,26 +168,26 @@ bool append_decide(struct broker *b, struct partition *p, const struct head *hea
     else if (e)
         *ret = not_appended(b, p, e);
     else
-        return batch.producer_id < 0 || check_producer(b, p, &batch, ticket, ret);
+        return batch.producer_id < 0 || check_producer(b, p, &batch, ticket, arrival, ret);
     return false;
 }
 
 struct append_result append_batch(struct broker *b, struct partition *p, uint8_t *bytes, size_t n,
                                   const struct head *head, bool all, int64_t now_ms)
 {
-    return append_with_ticket(b, p, bytes, n, head, all, now_ms, 0);
+    return append_with_ticket(b, p, bytes, n, head, all, now_ms, 0, NULL);
 }
 
 struct append_result append_with_ticket(struct broker *b, struct partition *p, uint8_t *bytes,
                                         size_t n, const struct head *head, bool all, int64_t now_ms,
-                                        uint64_t ticket)
+                                        uint64_t ticket, const struct batch_arrival *arrival)
 {
     struct append_result ret;
     struct log_appended at;
     err_t e;
 
     partition_finish_write(p);
-    if (!append_decide(b, p, head, all, ticket, &ret))
+    if (!append_decide(b, p, head, all, ticket, arrival, &ret))
         return ret;
     e = log_append_leader(p->log, bytes, n, p->leader_epoch, now_ms, &at);
     ret = append_record(b, p, head, &at, e);

@@ -7,6 +7,7 @@
 
 #include "broker/log/log.h"
 #include "broker/replica/client_batch.h"
+#include "broker/replica/refusals.h"
 #include "broker/replica/replicas.h"
 
 struct broker;
@@ -27,15 +28,16 @@ struct append_result {
 struct append_result append_batch(struct broker *b, struct partition *p, uint8_t *bytes, size_t n,
                                   const struct head *head, bool all, int64_t now_ms);
 /* The same for a batch that begins its transaction here, verified with the coordinator: `ticket` is
- * producer_verify's (broker/replica/producer_state.h), 0 for none. */
+ * producer_verify's (broker/replica/producer_state.h), 0 for none. `arrival` identifies a client's batch,
+ * and is NULL for a coordinator's. The caller passes it to refusals_note if the batch fails. */
 struct append_result append_with_ticket(struct broker *b, struct partition *p, uint8_t *bytes,
                                         size_t n, const struct head *head, bool all, int64_t now_ms,
-                                        uint64_t ticket);
+                                        uint64_t ticket, const struct batch_arrival *arrival);
 
 /* The steps of append_with_ticket around the write, for append_queue.h. */
 /* Returns true if the batch is to be written. Otherwise `ret` is its result. */
 bool append_decide(struct broker *b, struct partition *p, const struct head *head, bool all, uint64_t ticket,
-                   struct append_result *ret);
+                   const struct batch_arrival *arrival, struct append_result *ret);
 /* The write has ended with `e`: updates the producer state and the metrics. `at` is valid unless `e`. */
 struct append_result append_record(struct broker *b, struct partition *p, const struct head *head,
                                    const struct log_appended *at, err_t e);

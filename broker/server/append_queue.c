@@ -262,11 +262,10 @@ static bool exceeds_limits(const struct append_queue *q, int64_t size)
     return size > config->max_message_bytes || size > config->segment_bytes;
 }
 
-/* A batch that needs a roll, or that the log would refuse after a change of its limits, is written alone. So
- * is the first one of a log, on which the decision about other producers' batches depends. */
+/* A batch that needs a roll, or that the log would refuse after a change of its limits, is written alone. */
 static bool joins_group(const struct append_queue *q, const struct head *h)
 {
-    if (q->group_n == GROUP_MAX || q->group_bytes + h->size > GROUP_BYTES_MAX || !log_end_offset(q->p->log) ||
+    if (q->group_n == GROUP_MAX || q->group_bytes + h->size > GROUP_BYTES_MAX ||
         exceeds_limits(q, h->size) || exceeds_limits(q, (int64_t)q->batches[0].n) ||
         q->group_bytes + h->size > log_segment_room(q->p->log))
         return false;
@@ -290,7 +289,7 @@ static void decide_append(struct append_queue *q, struct queued_append *a)
     }
     a->client = c;
     c->queued = a;
-    if (!append_decide(q->b, q->p, &batch->head, c->wants_all, ticket, &result)) {
+    if (!append_decide(q->b, q->p, &batch->head, c->wants_all, ticket, &c->arrival, &result)) {
         complete_append(q, a, &result);
         return;
     }

@@ -27,7 +27,7 @@ struct queued_append;
 
 /* How long a batch waits for its log. */
 enum {
-    APPEND_BLOCKED_MS = 200,    /* while the log is being created or truncated; then the batch is refused */
+    APPEND_BLOCKED_MS = 2000,   /* while the log is being created, truncated or read in; then it is refused */
     APPEND_ROLL_WAIT_MS = 2000, /* for the next segment's file; then the active segment grows */
 };
 
@@ -43,6 +43,7 @@ struct append_client {
     /* `p` may have lost its log if `result` has an error. */
     void (*done)(struct append_client *c, struct partition *p, const struct append_result *result);
     bool wants_all;  /* acks=all */
+    struct batch_arrival arrival;
     const int32_t *records_named; /* the current value of client_batch_place.records_named */
     int64_t work_ns; /* set before each call: the time that threads have spent on the batch */
     struct queued_append *queued; /* NULL once the last call has begun */

@@ -16,6 +16,7 @@
 #include "broker/replica/fetch_session.h"
 #include "broker/config/client_quota.h"
 #include "broker/net/listener.h"
+#include "broker/replica/refusals.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/throttle.h"
 #include "api/kafka/api_keys.h"
@@ -131,6 +132,7 @@ struct broker {
     struct backup *backup;      /* NULL unless this is an Express broker */
     struct replicas replicas;
     struct fetch_sessions sessions;
+    struct refusals refusals;
     struct throttle throttle_out, throttle_in; /* of replication: as leader, as follower */
     int32_t fetch_bytes_max;    /* fetch.max.bytes */
     bool rack_aware;            /* replica.selector.class: consumers are sent to their rack */

@@ -52,6 +52,7 @@ struct attempt {
     int32_t leader_epoch;
     int64_t faults_before; /* append_world.faults when it was admitted */
     bool was_logged;
+    bool is_first; /* the partition had no state for its producer when it was admitted */
 };
 
 /* A batch that has been read from the log. */
@@ -72,11 +73,12 @@ struct sending_producer {
     int16_t epoch;
     int32_t next_sequence;
     bool has_failed;
+    uintptr_t connection;
 };
 
 struct append_totals {
     int64_t acknowledged, duplicates, refused, abandoned, recovered;
-    int64_t writes, forced_writes, follower_writes, faults, crashes, truncations;
+    int64_t writes, forced_writes, follower_writes, faults, crashes, truncations, late_starts;
 };
 
 struct append_world {
@@ -155,5 +157,7 @@ void check_log(void);
 /* Reads at `offset` and compares the result with what was read before. Returns the next offset. */
 int64_t check_read(int64_t offset, size_t max_bytes);
 void check_whole_log(void);
+/* For a first batch that has been acknowledged. */
+void check_first_batch(const struct attempt *a);
 
 #endif

@@ -82,6 +82,33 @@ static void check_sequence(const struct logged_batch *b)
           b->attempt, h->base_sequence, expected);
 }
 
+static bool has_failed(const struct attempt *a)
+{
+    return a->state == ATTEMPT_REFUSED || a->state == ATTEMPT_IN_DOUBT;
+}
+
+void check_first_batch(const struct attempt *a)
+{
+    int index = (int)(a - world.attempts);
+    bool is_previous = true, is_resent = false;
+
+    if (!a->sequence)
+        return;
+    for (int i = index - 1; i >= 0; i--) {
+        const struct attempt *old = &world.attempts[i];
+
+        if (old->source != SOURCE_CLIENT || old->producer != a->producer || old->epoch != a->epoch)
+            continue;
+        CHECK(!is_previous || !has_failed(old) || old->sequence >= a->sequence,
+              "batch %d has overtaken the refused batch %d", index, i);
+        is_previous = false;
+        is_resent |= has_failed(old) && old->sequence >= a->sequence;
+    }
+    CHECK(is_resent || !world.p.leader_epoch || clock_mono_ms() - world.leader.began_ms >= REFUSAL_UNKNOWN_MS,
+          "batch %d starts at sequence %d, but is not a retry", index, a->sequence);
+    append_totals.late_starts++;
+}
+
 static void check_producer(int id)
 {
     const struct logged_producer *p = &world.producers[id];

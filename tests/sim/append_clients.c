@@ -110,6 +110,7 @@ static void refuse_attempt(struct attempt *a, int error)
     bool is_in_doubt = error == KF_ERR_KAFKA_STORAGE_ERROR && log_broken(world.p.log) && has_met_fault(a);
 
     TRACE("batch %d is refused with error %d", get_index(a), error);
+    refusals_note(&world.broker.refusals, &a->client.arrival, clock_mono_ms());
     end_attempt(a, is_in_doubt ? ATTEMPT_IN_DOUBT : ATTEMPT_REFUSED);
     append_totals.refused++;
 }
@@ -127,8 +128,7 @@ static bool is_justified(const struct attempt *a, int16_t error)
     case KF_ERR_NOT_ENOUGH_REPLICAS:
         return a->client.wants_all && world.leader.committed_n < world.leader.min_isr;
     case KF_ERR_NOT_LEADER_OR_FOLLOWER:
-        return (world.is_stopping && a->state == ATTEMPT_SENT) ||
-               (a->sequence > 0 && !log_end_offset(world.p.log));
+        return (world.is_stopping && a->state == ATTEMPT_SENT) || (a->sequence > 0 && a->is_first);
     case KF_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER:
     case KF_ERR_INVALID_PRODUCER_EPOCH:
         return a->producer != NO_PRODUCER;
@@ -154,6 +154,8 @@ static void take_result(struct append_client *c, struct partition *p, const stru
     CHECK(a->state == ATTEMPT_ADMITTED, "batch %d succeeds in state %d", get_index(a), a->state);
     CHECK(r->last_offset - r->base_offset + 1 == a->count, "batch %d gets a wrong range", get_index(a));
     if (!r->duplicate) {
+        if (a->is_first)
+            check_first_batch(a);
         acknowledge_attempt(a, r->base_offset);
         return;
     }
@@ -184,6 +186,8 @@ static bool admit_batch(struct append_client *c, struct partition *p, const stru
     a->state = ATTEMPT_ADMITTED;
     a->size = checked->head.size;
     a->faults_before = world.faults;
+    a->is_first = a->producer != NO_PRODUCER && !producers_ready(p) &&
+                  !producer_state_find(&p->producers, a->producer, &(struct producer_view){ 0 });
     *ret_ticket = a->ticket;
     return true;
 }
@@ -206,8 +210,9 @@ static void append_inline(struct attempt *a, struct slice records)
 
     if (admit_batch(&a->client, &world.p, &checked, &ticket)) {
         uint8_t *bytes = (uint8_t *)(uintptr_t)checked.bytes.p;
-        struct append_result r = append_with_ticket(&world.broker, &world.p, bytes, checked.bytes.n,
-                                                    &checked.head, a->client.wants_all, at.now_ms, ticket);
+        struct append_result r =
+            append_with_ticket(&world.broker, &world.p, bytes, checked.bytes.n, &checked.head,
+                               a->client.wants_all, at.now_ms, ticket, &a->client.arrival);
 
         take_result(&a->client, &world.p, &r);
     }
@@ -271,13 +276,25 @@ static void verify_transaction(struct attempt *a)
         a->ticket = producer_verify(&world.p.producers, &b, false, clock_wall_ms());
 }
 
+static void describe_arrival(struct attempt *a)
+{
+    struct sending_producer *sender = &world.senders[a->producer];
+
+    sender->connection += draw_chance(100);
+    a->client.arrival = (struct batch_arrival){ .producer_id = a->producer, .epoch = a->epoch,
+                                                .sequence = a->sequence, .connection = sender->connection,
+                                                .number = refusals_number_arrival(&world.broker.refusals) };
+}
+
 static void send_from(int producer)
 {
     struct attempt *a = create_attempt(SOURCE_CLIENT, producer);
     OWNED_BUF bytes = { 0 };
 
-    if (producer != NO_PRODUCER)
+    if (producer != NO_PRODUCER) {
         choose_sequence(a);
+        describe_arrival(a);
+    }
     if (producer >= FIRST_TRANSACTIONAL)
         verify_transaction(a);
     if (draw_chance(40))

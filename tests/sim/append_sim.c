@@ -173,6 +173,7 @@ static void become_leader(void)
 {
     partition_finish_write(&world.p);
     world.p.leader = &world.leader;
+    world.leader.began_ms = clock_mono_ms();
     world.p.leader_epoch++;
     TRACE("leads in epoch %d", world.p.leader_epoch);
     CHECK(!log_assign_epoch(world.p.log, world.p.leader_epoch) || world.files.failed ||
@@ -365,6 +366,7 @@ static void create_world(uint64_t seed, bool verbose)
     list_init(&world.p.blocked);
     CHECK(!loop_new(&world.broker.loop), "the loop cannot be created");
     world.broker.batch_checks = batch_checks_new(world.broker.loop);
+    refusals_init(&world.broker.refusals, seed);
     world.broker.verifies_txns = true;
     world.broker.threads.are_forced = draw_chance(700);
     world.value_bytes_max = value_bytes[draw_between(world.broker.threads.are_forced ? 0 : 2, 3)];
@@ -389,6 +391,7 @@ static uint64_t run_seed(uint64_t seed, bool verbose)
     restart_process();
     CHECK(!log_close(world.p.log, false), "the log does not close");
     producer_state_done(&world.p.producers);
+    refusals_done(&world.broker.refusals);
     batch_checks_free(world.broker.batch_checks);
     loop_free(world.broker.loop);
     fault_fs_done(&world.files);
@@ -404,6 +407,7 @@ static void print_totals(void)
            "%lld found by recovery\n",
            (long long)t->acknowledged, (long long)t->duplicates, (long long)t->refused,
            (long long)t->abandoned, (long long)t->recovered);
+    printf("  %lld producers without state started above sequence 0\n", (long long)t->late_starts);
     printf("  %lld writes on threads (%lld of followers, %lld finished by the reactor), %lld faults, "
            "%lld crashes, %lld truncations\n",
            (long long)t->writes, (long long)t->follower_writes, (long long)t->forced_writes,

@@ -327,6 +327,9 @@ log_append=broker/log/append.c
 mutant marker-during-a-write append_sim 1000 broker/server/append.c \
     '/^struct append_result append_marker/,/^}/s/partition_finish_write(p);//'
 mutant overtaken-batch-reopens-its-transaction append_sim 1000 broker/server/append.c 's/b->verifies_txns/false/'
+mutant first-batch-is-overtaken append_sim 1000 broker/server/append.c 's/return a \&\& !producer_state_find/return false \&\& !producer_state_find/'
+mutant any-batch-counts-as-a-retry append_sim 1000 broker/replica/refusals.c \
+    '/^static bool is_resent/,/^}/s/a->sequence/0/'
 mutant checked-batch-overtakes append_sim 1000 $append_queue \
     '/^static void end_check/,/^}/s/schedule_advance(a->queue);/list_remove(\&a->node); list_push(a->queue->appends.next, \&a->node); &/'
 mutant one-producer-twice-in-a-write append_sim 1000 $append_queue \
