@@ -67,13 +67,13 @@ static err_t write_row(const struct journal *j, struct record_writer *w, int64_t
     return record_put(w, name, stamp, encoded, stamp > 0, NULL, reterr);
 }
 
-static void put_checkpoint(struct etcd_txn *t, const struct control_head *head)
+static void put_checkpoint(struct etcd_txn *t, int64_t dataset, int64_t sequence, int64_t log_bytes)
 {
-    OWNED_MEM char *key = name_key(head->position.dataset, "checkpoint");
+    OWNED_MEM char *key = name_key(dataset, "checkpoint");
 
     etcd_put_json(t, key,
-                  json_pack("{s:I, s:I}", "sequence", (json_int_t)head->position.sequence, "logBytes",
-                            (json_int_t)head->log_bytes),
+                  json_pack("{s:I, s:I}", "sequence", (json_int_t)sequence, "logBytes",
+                            (json_int_t)log_bytes),
                   0);
 }
 
@@ -144,7 +144,7 @@ err_t journal_import(struct journal *j, const struct control *c, struct tables *
     if (e)
         return e;
     memcpy(head.installation, j->installation, sizeof(head.installation));
-    put_checkpoint(&w.txn, &head);
+    put_checkpoint(&w.txn, head.position.dataset, head.position.sequence, head.log_bytes);
     control_put_head(&w.txn, &head);
     delete_other_datasets(&w.txn, i.dataset);
     etcd_delete_prefix(&w.txn, CONTROL_MEMBERS);
@@ -341,6 +341,29 @@ static err_t collect_changes(void *ctx, struct slice changes, struct why *reterr
     return cursor_bad(&c) ? why(reterr, ERR_MALFORMED, "a list of changes is truncated") : ERR_OK;
 }
 
+/* Gives the checkpoint's key a new revision, and reads it into `known`. A delayed request of a failed attempt
+ * then fails its condition, instead of replacing this attempt's rows with older ones. */
+static err_t fence_earlier_attempts(struct journal *j, const struct control_head *head,
+                                    struct journal_checkpoint *known, struct why *reterr)
+{
+    OWNED_MEM char *key = name_key(head->position.dataset, "checkpoint");
+    OWNED_ETCD_TXN t = etcd_txn_begin(j->etcd);
+    OWNED_ETCD_RESULT result = { 0 };
+    int64_t before = known->modified;
+    err_t e;
+
+    etcd_require_created(&t, CONTROL_LEADER, head->fence);
+    etcd_require_modified(&t, key, before);
+    put_checkpoint(&t, head->position.dataset, known->sequence, known->log_bytes);
+    e = etcd_commit(j->etcd, &t, clock_mono_ms() + RECORD_TIMEOUT_MS, &result, reterr);
+    /* A repeated request fails its condition if the first one was applied, so only the revision counts. */
+    if (!e)
+        e = read_checkpoint(j, head->position.dataset, 0, known, reterr);
+    if (!e && known->modified == before)
+        e = why(reterr, ERR_NOT_LEADER, "this klammd is no longer the leader");
+    return e;
+}
+
 /* The conditions keep a delayed request from overwriting the rows of a later checkpoint. The commits since
  * the previous checkpoint stay in the log, for standbys that lag. */
 static err_t write_checkpoint(struct journal *j, const struct control_head *head,
@@ -370,7 +393,7 @@ static err_t write_checkpoint(struct journal *j, const struct control_head *head
         e = record_make_room(&w, 2, 0, reterr);
     if (e)
         return e;
-    put_checkpoint(&w.txn, head);
+    put_checkpoint(&w.txn, dataset, sequence, head->log_bytes);
     etcd_delete(&w.txn, oldest, kept);
     return record_flush(&w, reterr);
 }
@@ -386,7 +409,9 @@ err_t journal_checkpoint(struct journal *j, const struct control_head *head, boo
     if (!is_forced && commits < JOURNAL_CHECKPOINT_COMMITS &&
         head->log_bytes - known->log_bytes < JOURNAL_CHECKPOINT_BYTES)
         return ERR_OK;
-    e = write_checkpoint(j, head, known, reterr);
+    e = fence_earlier_attempts(j, head, known, reterr);
+    if (!e && known->sequence < head->position.sequence)
+        e = write_checkpoint(j, head, known, reterr);
     known->modified = 0;
     return e;
 }

@@ -180,6 +180,39 @@ static void a_deposed_leader_writes_nothing(void **state)
     assert_catches_up(w, "standby");
 }
 
+/* The conditions of a checkpoint's requests include this revision. */
+static int64_t read_checkpoint_revision(const struct world *w)
+{
+    OWNED_MEM char *key = mem_printf("data/%016llx/checkpoint", (unsigned long long)w->head.position.dataset);
+    OWNED_ETCD_RESULT found = { 0 };
+
+    assert_ok(etcd_read(w->journal.etcd, &(struct etcd_range){ .prefix = key }, clock_mono_ms() + CALL_MS,
+                        &found, NULL));
+    assert_int_equal(found.n, 1);
+    return found.entries[0].modified;
+}
+
+/* The attempts fail before they write a row, because the log lacks the head's commit. */
+static void each_attempt_at_a_checkpoint_fences_the_earlier_ones(void **state)
+{
+    struct world *w = *state;
+    struct control_head ahead;
+
+    assert_ok(put_rows(w, 2, 10));
+    ahead = w->head;
+    ahead.position.sequence++;
+    for (int attempt = 0; attempt < 2; attempt++) {
+        int64_t before = read_checkpoint_revision(w);
+
+        assert_int_equal(journal_checkpoint(&w->journal, &ahead, true, &w->checkpoint, NULL),
+                         ERR_OUT_OF_RANGE);
+        assert_true(read_checkpoint_revision(w) > before);
+    }
+    assert_catches_up(w, "after failed attempts");
+    take_checkpoint(w);
+    assert_catches_up(w, "after the checkpoint");
+}
+
 /* Replaces the first piece of every row, as a checkpoint that began at `stamp` and was interrupted. */
 static void tear_rows(struct world *w, int64_t stamp)
 {
@@ -218,4 +251,5 @@ static void a_torn_row_is_accepted_only_if_the_log_replaces_it(void **state)
 
 TEST_MAIN(WITH_LEADER(commits_exceed_the_limits_of_a_transaction),
           WITH_LEADER(a_deposed_leader_writes_nothing),
+          WITH_LEADER(each_attempt_at_a_checkpoint_fences_the_earlier_ones),
           WITH_LEADER(a_torn_row_is_accepted_only_if_the_log_replaces_it))
