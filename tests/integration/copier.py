@@ -1,9 +1,11 @@
 """Consume, transform, produce, exactly once: a thread of a test, or a process to be killed.
 
-    copier.py copy BOOTSTRAP NAME JOURNAL SEED KEY=VALUE...   until it is killed; JOURNAL gets a line a transaction
+    copier.py copy BOOTSTRAP NAME JOURNAL SEED KEY=VALUE...   until it is killed; see Journaling for JOURNAL
     copier.py feed BOOTSTRAP RECORDS SECONDS PARTITIONS       writes `in`, spread over that time
 
 A record of `in` is its number in its partition; `out` has the same in the same places, transformed."""
+import json
+import os
 import random
 import sys
 import threading
@@ -14,11 +16,26 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 GROUP = "copy"
 AGAIN = (KafkaError._TIMED_OUT, KafkaError._STATE, KafkaError._FENCED, KafkaError.NOT_COORDINATOR,
          KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS)
+# A consumer reports these when records or offsets are lost or damaged. Other errors can follow from a kill.
+DATA_ERRORS = (KafkaError._AUTO_OFFSET_RESET, KafkaError._NO_OFFSET, KafkaError._LOG_TRUNCATION, KafkaError._BAD_MSG,
+               KafkaError._BAD_COMPRESSION, KafkaError.OFFSET_OUT_OF_RANGE, KafkaError.INVALID_MSG)
 QUIET = {"log_level": 0, "retry.backoff.ms": 20, "reconnect.backoff.max.ms": 500}
 
 
 def transform(value):
     return value + b" copied"
+
+
+def find_ranges(batch):
+    """Returns {partition: [[first offset, last offset], ...]}, with more than one range after a gap or a repetition."""
+    ranges = {}
+    for m in batch:
+        found = ranges.setdefault(m.partition(), [])
+        if found and found[-1][1] + 1 == m.offset():
+            found[-1][1] += 1
+        else:
+            found.append([m.offset(), m.offset()])
+    return ranges
 
 
 class Undo(Exception):
@@ -62,6 +79,7 @@ class Copier(threading.Thread):
     def again(self, e):
         """Another instance, or a coordinator that stayed away too long: from the beginning."""
         error = e.args[0]
+        self.note("restart", error=str(error))
         assert error.fatal() or error.retriable() or error.txn_requires_abort() or error.code() in AGAIN, \
             (self.name, error)
 
@@ -77,24 +95,34 @@ class Copier(threading.Thread):
         self.producer.init_transactions(30)
         self.consumer = Consumer({"bootstrap.servers": self.bootstrap, "group.id": GROUP,
                                   "isolation.level": "read_committed", "auto.offset.reset": "earliest",
-                                  "enable.auto.commit": False, "fetch.wait.max.ms": 100,
+                                  "enable.auto.commit": False, "check.crcs": True, "fetch.wait.max.ms": 100,
                                   "max.poll.interval.ms": 60000, **QUIET, **self.config})
-        self.consumer.subscribe(["in"])
+        self.consumer.subscribe(["in"], on_assign=self.note_partitions("assigned"), on_revoke=self.note_partitions("revoked"),
+                                on_lost=self.note_partitions("lost"))
         for _ in range(self.lives or 1 << 30):
             if self.stop:
                 return
             self.moved = time.monotonic()
-            batch = [m for m in self.consumer.consume(self.rng.randrange(1, self.most), 0.3) if not m.error()]
+            batch = self.read_batch()
             if batch:
                 self.copy(batch)
 
+    def read_batch(self):
+        messages = self.consumer.consume(self.rng.randrange(1, self.most), 0.3)
+        for m in messages:
+            if m.error():
+                self.note("consumer error", partition=m.partition(), error=str(m.error()))
+                assert m.error().code() not in DATA_ERRORS, (self.name, m.partition(), m.error())
+        return [m for m in messages if not m.error()]
+
     def copy(self, batch):
         try:
+            positions = self.consumer.position(self.consumer.assignment())
+            self.note("batch", ranges=find_ranges(batch), offsets={p.partition: p.offset for p in positions if p.offset >= 0})
             self.producer.begin_transaction()
             for m in batch:
                 self.producer.produce("out", transform(m.value()), partition=m.partition())
-            self.producer.send_offsets_to_transaction(self.consumer.position(self.consumer.assignment()),
-                                                      self.consumer.consumer_group_metadata(), 20)
+            self.producer.send_offsets_to_transaction(positions, self.consumer.consumer_group_metadata(), 20)
             if self.rng.random() < self.aborts:
                 raise Undo
             self.settle(self.producer.commit_transaction)
@@ -104,6 +132,7 @@ class Copier(threading.Thread):
         except KafkaException as e:
             if not e.args[0].txn_requires_abort():
                 raise
+            self.note("producer error", error=str(e.args[0]))
             self.undo()
 
     def settle(self, call):
@@ -120,22 +149,37 @@ class Copier(threading.Thread):
         self.settle(self.producer.abort_transaction)
         self.ended(False)
         for p in self.consumer.committed(self.consumer.assignment(), 20):
+            if p.error:
+                raise KafkaException(p.error)
+            assert p.offset >= 0 or self.config.get("auto.offset.reset") != "error", f"{self.name}: {p} has no offset"
+            self.note("seek", partition=p.partition, offset=p.offset)
             self.consumer.seek(TopicPartition(p.topic, p.partition, max(p.offset, 0)))
 
     def ended(self, committed):
         self.committed += committed
         self.aborted += not committed
+        self.note("committed" if committed else "aborted")
+
+    def note(self, event, **details):
+        """For subclasses that record what happens."""
+
+    def note_partitions(self, event):
+        return lambda _, partitions: self.note(event, partitions=[p.partition for p in partitions])
 
 
 class Journaling(Copier):
-    """Says in a file how each transaction ended, as its own end may come at any moment."""
+    """Appends a line of JSON to a file for each event, because the process can be killed at any moment.
+
+    A "batch" has the ranges that a transaction copies and the offsets that it commits. It is followed by "committed" or
+    "aborted" unless the outcome is unknown."""
 
     def __init__(self, journal, *args, **kwargs):
         super().__init__(*args, **kwargs)
         self.journal = open(journal, "a", buffering=1)
 
-    def ended(self, committed):
-        self.journal.write("committed\n" if committed else "aborted\n")
+    def note(self, event, **details):
+        entry = {"time": round(time.time(), 3), "copier": self.name, "pid": os.getpid(), "event": event, **details}
+        self.journal.write(json.dumps(entry) + "\n")
 
 
 def feed(bootstrap, records, seconds, partitions):

@@ -4,19 +4,20 @@ input, transformed, every record once and in order.
     tests/integration/run.sh copy_job_test.py     the short form, in make test
     KLAMM_COPY_RECORDS=10000000 KLAMM_COPY_KILLS=120 tests/integration/run.sh copy_job_test.py
                                                   the long one, seven minutes; KLAMM_SEED repeats a run"""
+import json
 import os
 import random
 import subprocess
 import sys
-import threading
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
-from copier import GROUP, QUIET, transform
-from harness import SEED, long, run, until
+from copier import DATA_ERRORS, GROUP, QUIET, transform
+from harness import PATIENCE, SEED, long, run, until
 from replication_test import Cluster, bounce
 from txn_test import SMALL
 
@@ -51,13 +52,22 @@ class Process:
         return True
 
 
+def commit_first_offsets(cluster):
+    """The copiers then need no offset reset, which would hide a lost offset."""
+    c = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": GROUP, "enable.auto.commit": False, **QUIET})
+    offsets = [TopicPartition("in", i, 0) for i in range(PARTITIONS)]
+    c.committed(offsets, 30 * PATIENCE)  # waits for the coordinator
+    assert not any(p.error for p in c.commit(offsets=offsets, asynchronous=False))
+    c.close()
+
+
 def copiers(cluster):
     """Static members and others, of either protocol: a rebalance each time one dies, or none."""
     rng = random.Random(SEED)
     protocol = rng.choice((("group.protocol=consumer",), ("group.protocol=classic", "session.timeout.ms=2000")))
     static = rng.random() < 0.5
     return [Process(cluster.dir, f"copier-{i}", "copy", cluster.bootstrap(), f"copier-{i}", cluster.dir / "journal.txt", SEED,
-                    *protocol, *([f"group.instance.id=i{i}"] if static else [])) for i in range(COPIERS)]
+                    "auto.offset.reset=error", *protocol, *([f"group.instance.id=i{i}"] if static else [])) for i in range(COPIERS)]
 
 
 class Killer:
@@ -91,6 +101,44 @@ def copied(cluster):
         c.close()
 
 
+def read_journal(cluster):
+    """Returns the copiers' events. Each batch gets its `outcome`: committed, aborted or unknown."""
+    events, batches = [json.loads(line) for line in (cluster.dir / "journal.txt").read_text().splitlines()], {}
+    for e in events:
+        if e["event"] == "batch":
+            e["outcome"], batches[e["pid"]] = "unknown", e
+        elif e["event"] in ("committed", "aborted"):
+            batches[e["pid"]]["outcome"] = e["event"]
+    return events
+
+
+def explain(events, partition, number):
+    """Describes, from the journal, the transactions that copied a record and its predecessor."""
+    def has_copied(e, n):
+        return any(first <= n <= last for first, last in e.get("ranges", {}).get(str(partition), ()))
+    outcomes = Counter(e["outcome"] for e in events if has_copied(e, number))
+    near = [e["time"] for e in events if has_copied(e, number - 1) or has_copied(e, number)] or [events[-1]["time"]]
+    lines = [json.dumps(e) for e in events if has_copied(e, number - 1) or has_copied(e, number) or
+             (e["event"] not in ("batch", "committed", "aborted") and any(abs(e["time"] - t) < 5 for t in near))]
+    return "\n".join([f"transactions with record {number} of partition {partition}: {dict(outcomes)}", *lines])
+
+
+def find_copier_faults(events):
+    """Committed batches whose offsets do not match their records. The consumer is at fault there, not the transaction."""
+    return [f"the offsets of a batch do not match its records: {json.dumps(e)}"
+            for e in events if e.get("outcome") == "committed" and
+            any(len(ranges) != 1 or e["offsets"].get(p) != ranges[0][1] + 1 for p, ranges in e["ranges"].items())]
+
+
+def read_values(consumer, count, seconds):
+    messages = consumer.consume(count, seconds)
+    for m in messages:
+        if m.error():
+            assert m.error().code() not in DATA_ERRORS, f"{m.topic()}-{m.partition()}: {m.error()}"
+            print(f"reading {m.topic()}-{m.partition()}: {m.error()}")
+    return [m.value() for m in messages if not m.error()]
+
+
 def numbers(cluster, topic, partition, seconds):
     """Batches of values of a partition, up to EACH of them, and then for a moment whatever there is too much."""
     c = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": "check", "isolation.level": "read_committed",
@@ -98,15 +146,16 @@ def numbers(cluster, topic, partition, seconds):
     c.assign([TopicPartition(topic, partition, 0)])
     n, deadline = 0, time.monotonic() + seconds
     while n < EACH and time.monotonic() < deadline:
-        batch = [m.value() for m in c.consume(10000, 0.5) if not m.error()]
+        batch = read_values(c, 10000, 0.5)
         n += len(batch)
         yield batch
-    yield [m.value() for m in c.consume(10, 1) if not m.error()]
+    yield read_values(c, 10, 1)
     c.close()
 
 
-def check(cluster, topic, value, failures):
-    """Every number once, in order, and no more."""
+def check(cluster, topic, value, events):
+    """Every number once, in order, and no more. Returns the first failure of each partition."""
+    failures = []
     for partition in range(PARTITIONS):
         n = 0
         for batch in numbers(cluster, topic, partition, 60 + EACH / 5000):
@@ -114,21 +163,21 @@ def check(cluster, topic, value, failures):
             if batch != want:
                 at = next((i for i, (a, b) in enumerate(zip(batch, want)) if a != b), len(want))
                 failures.append(f"{topic}-{partition} at {n + at}: {batch[at:at + 4]}, not {want[at:at + 4]}")
-                return
+                failures += [explain(events, partition, i) for i in sorted({n + at, int(batch[at].split()[0])})]
+                break
             n += len(batch)
-        if n != EACH:
-            failures.append(f"{topic}-{partition}: {n} of {EACH}")
+        else:
+            if n != EACH:
+                failures += [f"{topic}-{partition}: {n} of {EACH}", explain(events, partition, n)]
+    return failures
 
 
-def check_all(cluster):
-    failures = []
-    checks = [threading.Thread(target=check, args=(cluster, topic, value, failures)) for topic, value in
-              (("in", lambda i: b"%d" % i), ("out", lambda i: transform(b"%d" % i)))]
-    for t in checks:
-        t.start()
-    for t in checks:
-        t.join()
-    assert not failures, failures
+def check_all(cluster, events):
+    with ThreadPoolExecutor() as pool:
+        checks = [pool.submit(check, cluster, topic, value, events) for topic, value in
+                  (("in", lambda i: b"%d" % i), ("out", lambda i: transform(b"%d" % i)))]
+    failures = [failure for done in checks for failure in done.result()]
+    assert not failures, "\n".join([*failures, *find_copier_faults(events), f"KLAMM_SEED={SEED}"])
 
 
 @long
@@ -136,6 +185,7 @@ def a_job_copies_exactly_once_though_it_and_its_cluster_are_killed():
     with Cluster(SETTINGS, ("klamm",) * 3) as c:
         for name in ("in", "out"):
             c.topic(name, PARTITIONS, {"min.insync.replicas": "2"})
+        commit_first_offsets(c)
         feeder = Process(c.dir, "feeder", "feed", c.bootstrap(), EACH * PARTITIONS, KILLS * SECONDS_A_KILL, PARTITIONS)
         job = copiers(c)
         killer = Killer(c, job)
@@ -144,13 +194,16 @@ def a_job_copies_exactly_once_though_it_and_its_cluster_are_killed():
             until(lambda: feeder.healthy() and all(p.healthy() for p in job) and copied(c) == EACH * PARTITIONS,
                   60 + RECORDS / 5000, f"{RECORDS} records are copied", 0.1)
         except AssertionError as e:
-            raise AssertionError(f"{e} ({copied(c)} copied, {killer.killed}, KLAMM_SEED={SEED})") from e
+            last = "\n".join((c.dir / "journal.txt").read_text().splitlines()[-40:])
+            raise AssertionError(f"{e} ({copied(c)} copied, {killer.killed}, KLAMM_SEED={SEED})\n{last}") from e
         finally:
             for p in (feeder, *job):
                 p.kill()
-        check_all(c)
-        ends = Counter((c.dir / "journal.txt").read_text().split())
-        return (f"{EACH * PARTITIONS} records, {ends['committed']} transactions committed, {ends['aborted']} aborted; killed: "
+        events = read_journal(c)
+        check_all(c, events)
+        ends = Counter(e["event"] for e in events)
+        return (f"{EACH * PARTITIONS} records, {ends['committed']} transactions committed, {ends['aborted']} aborted, "
+                f"{ends['consumer error']} consumer errors; killed: "
                 f"{', '.join(f'{n} {kind}s' for kind, n in sorted(killer.killed.items()))}; KLAMM_SEED={SEED}")
 
 
