@@ -11,6 +11,7 @@
 #include "common/buf.h"
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/net_curl.h"
 
 enum { POLL_MS = 1000 };
 
@@ -91,8 +92,7 @@ static int on_socket(void *ctx, curl_socket_t fd, curlsocktype purpose)
     const int questions = 2;
     int failed = setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &questions, sizeof(questions));
 
-    (void)ctx, (void)purpose;
-    return failed ? CURL_SOCKOPT_ERROR : CURL_SOCKOPT_OK;
+    return failed ? CURL_SOCKOPT_ERROR : net_prepare_curl_socket(ctx, fd, purpose);
 }
 
 static void set_up(CURL *h, const struct http_call *c, const char *body, struct curl_slist *headers,

@@ -277,6 +277,17 @@ static void a_silent_server_times_out(void **state)
     assert_int_equal(object_store_count(store).failures[OBJECT_PUT], S3_ATTEMPTS_MAX);
 }
 
+/* The server has seen the first connection end before it answers on the second. */
+static void an_abandoned_attempt_resets_its_connection(void **state)
+{
+    (void)state;
+    options.timeout_ms = 500;
+    reopen_store("http://127.0.0.1", scripted_http_port(server));
+    SCRIPT({ .fault = SCRIPTED_HANG }, STORED);
+    assert_object_ok(put_hello(&reason));
+    assert_true(scripted_http_count_resets(server) > 0);
+}
+
 static void a_trickling_server_times_out(void **state)
 {
     (void)state;
@@ -390,6 +401,7 @@ TEST_MAIN(S3_TEST(requests_are_signed_and_share_a_connection),
           S3_TEST(permanent_failures_name_their_cause), S3_TEST(a_broken_range_is_read_again),
           S3_TEST(another_range_is_never_accepted), S3_TEST(responses_are_bounded),
           S3_TEST(a_silent_server_times_out), S3_TEST(a_trickling_server_times_out),
+          S3_TEST(an_abandoned_attempt_resets_its_connection),
           S3_TEST(an_interrupt_ends_a_transfer), S3_TEST(an_interrupt_ends_the_backoff),
           S3_TEST(a_closed_port_is_unreachable), S3_TEST(tls_failures_name_their_cause),
           S3_TEST(a_listing_follows_pages_and_filters_names), S3_TEST(a_listing_that_loops_fails),

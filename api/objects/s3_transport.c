@@ -13,6 +13,7 @@
 #include "common/fs.h"
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/net_curl.h"
 #include "common/printable.h"
 
 enum {
@@ -212,6 +213,7 @@ static bool set_options(const struct s3_transport *t, CURL *easy, struct transfe
              set(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) ||
              set(easy, CURLOPT_PROXY, "") || set(easy, CURLOPT_FOLLOWLOCATION, 0L) ||
              set(easy, CURLOPT_NOSIGNAL, 1L) || set(easy, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES) ||
+             set(easy, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket) ||
              set(easy, CURLOPT_FRESH_CONNECT, (long)r->needs_new_connection) ||
              set(easy, CURLOPT_ERRORBUFFER, x->curl_error) ||
              set(easy, CURLOPT_HEADERFUNCTION, receive_header) || set(easy, CURLOPT_HEADERDATA, x) ||

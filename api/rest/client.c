@@ -11,6 +11,7 @@
 #include "common/base64.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/net_curl.h"
 #include "common/rng.h"
 
 struct rest_client {
@@ -219,6 +220,7 @@ static void set_request(struct rest_client *c, const char *method, const char *u
     curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(h, CURLOPT_PROXY, "");
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(h, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket);
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)c->timeout_ms);
     curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, method);
     curl_easy_setopt(h, CURLOPT_HTTPHEADER, headers);

@@ -7,6 +7,7 @@
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/net_curl.h"
 
 enum {
     FIRST_ATTEMPT_MS = 500, /* short, so that a frozen member costs only a part of the lease */
@@ -56,6 +57,7 @@ struct etcd *etcd_new(const struct etcd_config *config)
     /* A member that has no leader then refuses at once, instead of waiting for one. */
     e->quorum_headers = curl_slist_append(list_headers(), "Grpc-Metadata-Hasleader: true");
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(h, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket);
     curl_easy_setopt(h, CURLOPT_PROXY, "");
     curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(h, CURLOPT_MAXCONNECTS, (long)ETCD_ENDPOINTS_MAX);

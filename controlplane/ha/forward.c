@@ -5,6 +5,7 @@
 
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/net_curl.h"
 
 #define ORIGIN_HEADER "X-Klamm-Forwarded"
 
@@ -131,6 +132,7 @@ struct forward *forward_start(struct forwarder *f, struct http_request *r, const
     set_request(w);
     curl_easy_setopt(h, CURLOPT_PRIVATE, w);
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(h, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket);
     curl_easy_setopt(h, CURLOPT_PROXY, "");
     curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(h, CURLOPT_HTTP_CONTENT_DECODING, 0L);

@@ -16,6 +16,7 @@ enum { REPLIES_MAX = 16, SOCKETS_MAX = 64, READ_BYTES = 64 << 10, TRICKLE_MS = 1
 enum { STOP, LISTENER, FIRST_CLIENT };
 
 struct scripted_http {
+    _Atomic size_t resets_n;
     pthread_t thread;
     uint16_t port;
     int stop_fd;
@@ -131,6 +132,7 @@ static void *run_server(void *arg)
             continue;
         for (size_t i = h->sockets_n - 1; i >= FIRST_CLIENT; i--)
             if (h->sockets[i].revents && !serve_request(h, h->sockets[i].fd)) {
+                h->resets_n += (h->sockets[i].revents & POLLERR) != 0;
                 close(h->sockets[i].fd);
                 h->sockets[i] = h->sockets[--h->sockets_n];
             }
@@ -168,6 +170,11 @@ void scripted_http_stop(struct scripted_http *h)
     pthread_mutex_destroy(&h->lock);
     mem_free(h->requests);
     mem_free(h);
+}
+
+size_t scripted_http_count_resets(struct scripted_http *h)
+{
+    return h->resets_n;
 }
 
 uint16_t scripted_http_port(const struct scripted_http *h)

@@ -33,6 +33,7 @@ void scripted_http_set(struct scripted_http *h, const struct scripted_reply *rep
 
 size_t scripted_http_count_requests(struct scripted_http *h);
 size_t scripted_http_count_connections(struct scripted_http *h);
+size_t scripted_http_count_resets(struct scripted_http *h); /* connections that clients have reset */
 /* The head and the body of a request, borrowed until the next script. */
 const char *scripted_http_get_request(struct scripted_http *h, size_t index);
 
