@@ -8,7 +8,7 @@
 # that the other suite leaves while it waits.
 
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
-TEST_SUITES  := integration rest unit sim lint bench-method
+TEST_SUITES  := integration rest unit sim lint bench-method swarm-checker
 # The first suites of make check often wait, so the ASan programs of the last ones are built meanwhile.
 CHECK_FIRST  := upgrade etcd replicator faults docs lint-new power-cuts power-model lint-console lint-go
 CHECK_LAST   := unit-asan threads fuzz mixed-cluster recorded-tools
@@ -17,16 +17,16 @@ INTEROP      := $(addprefix interop-,codec log metadata clients config tools rep
                   records security sasl iam acls share tls quorum properties tiered)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
-                threads-all faults-threads power-cuts-threads arm object-stores faults-tiered faults-express \
+                threads-all faults-threads power-cuts-threads arm object-stores swarm \
                 etcd-all faults-etcd replicator-all replicator-kills
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy \
-                replicator-soak
+                replicator-soak swarm-soak
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
 # These run with nothing beside them: a starved JVM misses its own timeouts, and speed is measured on an idle machine.
 # packages and systemd relink the programs with the package version, which would break a suite that starts them.
 EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
-                  faults-etcd packages systemd replicator-all replicator-kills replicator-soak
+                  faults-etcd packages systemd replicator-all replicator-kills replicator-soak swarm swarm-soak
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 replicator_kills = tests/replicator/run.sh campaign.py $(1) && tests/replicator/run.sh campaign.py --engine apache3 $(1)
@@ -42,6 +42,7 @@ suite.sim          = nice tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-
 needs.sim          = sims
 suite.lint         = nice tests/lint/all.sh
 suite.bench-method = python3 -B tests/bench/method_test.py
+suite.swarm-checker = python3 -B tests/swarm/violations_test.py && python3 -B tests/swarm/plan_test.py
 
 # make check
 suite.upgrade        = tests/upgrade/run.sh
@@ -109,8 +110,8 @@ needs.replicator-all  = $(needs.replicator)
 suite.replicator-kills = $(call replicator_kills,--records 1000000 --kills 20)
 needs.replicator-kills = $(needs.replicator) $B/tests/replicator/tools/traffic
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
-suite.faults-tiered   = tests/faults/run.sh tiered --faults 60 --seed 7
-suite.faults-express  = tests/faults/run.sh tiered --express --faults 60 --seed 7
+suite.swarm           = tests/swarm/run.sh 1-30
+needs.swarm           = $B/tests/hosts/switch
 suite.migrate         = tests/faults/run.sh migrate --seed 7
 
 # With threads forced on. Each suite fails unless the brokers' logs show that the threads were used.
@@ -130,6 +131,8 @@ suite.sim-soak          = tests/sim/run.sh $B $(call day_seeds,raft,400000) $(ca
 needs.sim-soak          = sims
 suite.faults-soak       = tests/faults/run.sh --faults 300 --kinds process,network,disk --seed $(DAY)
 suite.faults-mixed-soak = tests/faults/run.sh --faults 100 --seed $(DAY) $(MIXED)
+suite.swarm-soak        = tests/swarm/run.sh $(DAY)- --minutes 120
+needs.swarm-soak        = $(needs.swarm)
 suite.power-cuts-soak   = tests/faults/run.sh power --cuts 200 --seed $(DAY)
 suite.rolls             = KLAMM_FULL=1 tests/interop/security/run.sh
 suite.console-soak      = KLAMM_FULL=1 tests/console/run.sh

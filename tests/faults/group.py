@@ -25,8 +25,6 @@ PASSING = ("_TRANSPORT", "_ALL_BROKERS_DOWN", "_TIMED_OUT", "_WAIT_COORD", "_NO_
            "GROUP_ID_NOT_FOUND",  # of a deposed coordinator that has never heard of the group
            "NOT_ENOUGH_REPLICAS", "KAFKA_STORAGE_ERROR", "OFFSET_NOT_AVAILABLE", "UNKNOWN_LEADER_EPOCH",
            "FENCED_LEADER_EPOCH", "REPLICA_NOT_AVAILABLE", "_MAX_POLL_EXCEEDED")
-# A fetch of remote records fails with this error while the object store is down.
-STORE_ERRORS = ("UNKNOWN",) if "KLAMM_STORE_FAULTS" in os.environ else ()
 
 
 class Group:
@@ -41,7 +39,7 @@ class Group:
         self.consumer.subscribe([topic], on_assign=self.on_assign)
 
     def on_error(self, error):
-        if error.name() not in PASSING + STORE_ERRORS:
+        if error.name() not in PASSING:
             self.wrong.append(f"the group: {error}")
 
     def on_assign(self, _, __):

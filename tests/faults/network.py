@@ -67,9 +67,9 @@ class Network:
         self.inside(target, "nft", f"add rule inet cuts arriving ip saddr {self.address[source]} drop")
         self.cuts += 1
 
-    def isolate(self, host, arriving=True, leaving=True, but=()):
+    def isolate(self, host, arriving=True, leaving=True):
         for other in self.address:
-            if other == host or other in but:
+            if other == host:
                 continue
             if arriving:
                 self.cut(other, host)

@@ -4,7 +4,6 @@
 #   tests/faults/run.sh [ARGUMENTS of faults.py]
 #   tests/faults/run.sh migrate [ARGUMENTS of migrate.py]
 #   tests/faults/run.sh power [ARGUMENTS of power_cuts.py]
-#   tests/faults/run.sh tiered [ARGUMENTS of tiered_faults.py]
 #   tests/faults/run.sh disk          the claims about the disk that power_cuts.py uses
 set -eu
 cd "$(dirname "$0")"
@@ -12,7 +11,6 @@ script=faults.py
 case ${1:-} in
 migrate) script=migrate.py ;;
 power) script=power_cuts.py ;;
-tiered) script=tiered_faults.py ;;
 disk) script=power/disk_test.py ;;
 esac
 [ $script = faults.py ] || shift

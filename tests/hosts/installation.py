@@ -27,6 +27,7 @@ class Installation:
         self.lab, self.later, self.others = lab, later, others
         self.control, self.client = lab["klammd"], lab["client"]
         self.environment: dict[str, str] = {}
+        self.agent_variables = {"KLAMM_AGENT": NODE}
         for host in lab.hosts.values():
             install(host, build)
 
@@ -67,7 +68,7 @@ class Installation:
             self.klamm("firewall", "allow", "sg-1", "--from", f"{NETWORK}.0.0/16", "--ports", "all")
 
     def join(self, host: Host) -> None:
-        host.write("/etc/default/klamm-agent", f'KLAMM_AGENT="{NODE}"\n')
+        host.write("/etc/default/klamm-agent", "".join(f'{k}="{v}"\n' for k, v in self.agent_variables.items()))
         host.run("klamm-agent", "join", self.klamm("node", "token").strip(), "--zone", str(host.zone), "--no-start")
         service.start(host, "klamm-agent")
 

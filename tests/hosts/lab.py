@@ -21,6 +21,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -28,6 +29,8 @@ from typing import IO, Self, TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("KLAMM_BUILD", ROOT / "build/debug"))
+# A release's directory has only its programs.
+SWITCH = next((path for path in [BUILD / "tests/hosts/switch"] if path.exists()), ROOT / "build/debug/tests/hosts/switch")
 DISKS = Path(os.environ.get("KLAMM_LABS", ROOT / "build/labs"))
 PATIENCE = float(os.environ.get("KLAMM_PATIENCE", "5"))
 NETWORK = "10.77"
@@ -71,14 +74,16 @@ class Switch:
     """switch.c as a process: a command, an answer."""
 
     def __init__(self, seed: int) -> None:
-        self.process = subprocess.Popen([BUILD / "tests/hosts/switch", str(seed)], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen([SWITCH, str(seed)], stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE, text=True, start_new_session=True)
+        self.lock = threading.Lock()
 
     def ask(self, *words: str) -> str:
         assert self.process.stdin and self.process.stdout
-        self.process.stdin.write(" ".join(words) + "\n")
-        self.process.stdin.flush()
-        answer = self.process.stdout.readline().strip()
+        with self.lock:
+            self.process.stdin.write(" ".join(words) + "\n")
+            self.process.stdin.flush()
+            answer = self.process.stdout.readline().strip()
         if not answer.startswith("ok"):
             raise RuntimeError(f"switch: {' '.join(words)}: {answer or 'it has ended'}")
         return answer
@@ -95,6 +100,8 @@ class Host:
     def __init__(self, lab: "Lab", name: str, address: str) -> None:
         self.lab, self.name, self.address, self.zone = lab, name, address, zone_of(name)
         self.dir = lab.dir / name
+        # Others know it by this one: a machine keeps its card.
+        self.card = "02:00:" + ":".join(f"{int(part):02x}" for part in address.split("."))
         self.first: subprocess.Popen[str] | None = None
         for part in ("disk/etc", "work", "root"):
             (self.dir / part).mkdir(parents=True)
@@ -115,9 +122,7 @@ class Host:
         self.pid = int(children)
         self.lab.switch.ask("plug", self.name, f"/proc/{self.pid}/ns/net")
         self.run("ip", "address", "add", f"{self.address}/16", "dev", "eth0")
-        # Others know it by this one: a machine keeps its card.
-        card = "02:00:" + ":".join(f"{int(part):02x}" for part in self.address.split("."))
-        self.run("ip", "link", "set", "eth0", "address", card, "up")
+        self.run("ip", "link", "set", "eth0", "address", self.card, "up")
 
     def off(self) -> None:
         """As when its power goes: nobody hears another word of it, and all its processes are dead."""
@@ -146,8 +151,9 @@ class Host:
         """Runs on. What it says is in `log` of log(), unless `stdout` is a pipe. A signal for it must be sent
         within the host, as by pkill: the process that is returned only waits for it."""
         with self.open_log(log or Path(str(argv[0])).name) as out:
+            # The kernel shares the processors among sessions. Each broker has its own, and would starve the others.
             return subprocess.Popen(self.inside(argv), env={**ENVIRONMENT, **(env or {})}, stdin=stdin,
-                                    stdout=stdout or out, stderr=out, text=True)
+                                    stdout=stdout or out, stderr=out, text=True, start_new_session=True)
 
     def runs(self, program: str) -> bool:
         return self.run("pgrep", "-x", program, ok=False).returncode == 0

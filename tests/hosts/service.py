@@ -41,7 +41,8 @@ def command_of(host: Host, name: str) -> list[str]:
 
 def start(host: Host, name: str) -> subprocess.Popen[str]:
     """As `systemctl start`. Its log is log(name)."""
-    return host.start("sh", "-c", SUPERVISOR, f"unit-{name}", *command_of(host, name), log=name)
+    variables = variables_of(host, [value for key, value in settings_of(host, name) if key == "EnvironmentFile"])
+    return host.start("sh", "-c", SUPERVISOR, f"unit-{name}", *command_of(host, name), log=name, env=variables)
 
 
 def stop(host: Host, name: str) -> None:

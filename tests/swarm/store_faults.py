@@ -1,0 +1,135 @@
+"""Faults of the object store, and of brokers during their requests to it."""
+import queue
+import re
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+
+from campaign import Campaign
+from deployment import Process
+from plan import NoEffect, Row, Step
+from process_faults import keep_paused, keep_stopped
+from workload import MAIN_TOPIC
+
+STORE_USERS = ("tiering", "express", "enable-tiering")
+REQUESTS = {"upload": re.compile(r"PUT \S+\.segment "), "marker": re.compile(r"PUT \S+\.start "),
+            "deletion": re.compile(r"POST \S+\?delete|DELETE ")}
+trap_lock = threading.Lock()
+
+
+@contextmanager
+def expect_requests(run: Campaign) -> Iterator[None]:
+    before = run.proxy.requests
+    yield
+    if run.proxy.requests == before:
+        raise NoEffect("the store got no request")
+
+
+@contextmanager
+def hold_request(run: Campaign, kind: str, seconds: float,
+                 cause: Callable[[], None] = lambda: None) -> Iterator[Process]:
+    """Yields the broker that sends the next request of this kind. The request reaches the store after the block."""
+    caught: queue.Queue[str] = queue.Queue()
+    first, released = threading.Lock(), threading.Event()
+
+    def observe_request(address: str, line: str) -> None:
+        if REQUESTS[kind].match(line) and first.acquire(blocking=False):
+            caught.put(address)
+            released.wait()
+    with trap_lock:
+        run.proxy.observer = observe_request
+        try:
+            cause()
+            try:
+                address = caught.get(timeout=seconds)
+            except queue.Empty:
+                raise NoEffect(f"no broker sent a request for the next {kind}") from None
+            # If the host has several brokers, this can be another one.
+            brokers = [broker for broker in run.klamm.list_processes("broker") if broker.host.address == address]
+            if not brokers:
+                raise NoEffect(f"the {kind} did not come from a broker")
+            yield brokers[0]
+        finally:
+            run.proxy.observer = lambda address, line: None
+            released.set()
+
+
+@contextmanager
+def interrupt_request(run: Campaign, step: Step, pauses: bool) -> Iterator[str]:
+    """The request arrives late, possibly when another broker leads."""
+    kind = step.rng.choice(list(REQUESTS) if "retention" in run.plan else ["upload"])
+    with hold_request(run, kind, 15) as broker, keep_paused(broker) if pauses else keep_stopped(broker, "KILL"):
+        yield f"{'SIGSTOP' if pauses else 'SIGKILL'} to {broker} during its {kind}"
+
+
+@contextmanager
+def stop_store(run: Campaign, step: Step) -> Iterator[str]:
+    """Requests that time out while the store hangs still take effect afterwards."""
+    hangs = step.rng.random() < 0.5
+    (run.proxy.hang if hangs else run.proxy.refuse)()
+    yield "the store hangs" if hangs else "the store closes all connections"
+    run.proxy.forward()
+
+
+@contextmanager
+def slow_store(run: Campaign, step: Step) -> Iterator[str]:
+    with expect_requests(run):
+        run.proxy.delay = step.rng.choice((0.1, 0.5, 1.5))
+        yield f"the store delays each request by {run.proxy.delay} s"
+        run.proxy.delay = 0
+
+
+@contextmanager
+def fail_requests(run: Campaign, step: Step, codes: tuple[str, ...]) -> Iterator[str]:
+    code, share = step.rng.choice(codes), step.rng.choice((0.3, 0.7, 1))
+    with expect_requests(run):
+        run.store.choose_error = lambda: code if step.rng.random() < share else None
+        yield f"the store answers {share:.0%} of the requests with {code}"
+        run.store.choose_error = lambda: None
+
+
+def damage_data(data: bytes, damage: str, position: float) -> bytes | None:
+    at = int(len(data) * position)
+    return {"missing": None, "truncated": data[:at],
+            "altered": data[:at] + bytes([data[at] ^ 0x55]) + data[at + 1:]}[damage]
+
+
+def list_main_objects(run: Campaign) -> list[str]:
+    paths = [path for broker in run.klamm.list_processes("broker")
+             for path in broker.data.glob(f"{MAIN_TOPIC}-?/partition.metadata")]
+    folder = f"/topics/{paths[0].read_text().split()[-1]}."
+    return sorted(key for key in list(run.store.objects) if folder in key and key.endswith(".segment"))
+
+
+@contextmanager
+def damage_objects(run: Campaign, step: Step) -> Iterator[str]:
+    """An object can be the only copy. Readers must get errors instead of a gap, until an operator restores it."""
+    damage, objects = step.rng.choice(("missing", "truncated", "altered")), run.store.objects
+    deadline = time.monotonic() + 10
+    while not (keys := list_main_objects(run)) and time.monotonic() < deadline:
+        time.sleep(0.2)
+    saved = {key: data for key in keys[step.rng.randrange(2)::2] if (data := objects.get(key))}
+    if not saved:
+        raise NoEffect("the store had no object")
+    for key, data in saved.items():
+        if (damaged := damage_data(data, damage, step.rng.random())) is None:
+            objects.pop(key, None)
+        else:
+            objects[key] = damaged
+    yield f"{len(saved)} objects are {damage}"
+    objects.update(saved)
+
+
+STORE_FAULTS = [
+    Row("store-down", 0.25, stop_store, needs=STORE_USERS, seconds=(1, 8)),
+    Row("slow-store", 0.15, slow_store, needs=STORE_USERS, seconds=(3, 8)),
+    Row("throttled-store", 0.2, partial(fail_requests, codes=("SlowDown",)), needs=STORE_USERS, seconds=(3, 8)),
+    Row("store-errors", 0.12, partial(fail_requests, codes=("InternalError", "SignatureDoesNotMatch")),
+        needs=STORE_USERS, seconds=(2, 6)),
+    Row("kill-in-request", 0.25, partial(interrupt_request, pauses=False), needs=STORE_USERS, seconds=(0, 4),
+        repeats=2),
+    Row("pause-in-request", 0.2, partial(interrupt_request, pauses=True), needs=STORE_USERS, seconds=(2, 6)),
+    Row("damaged-objects", 0.15, damage_objects, needs=STORE_USERS, seconds=(3, 8)),
+]
