@@ -2,6 +2,7 @@
 #include "broker/backup/backup_internal.h"
 
 #include "broker/log/aborted.h"
+#include "broker/log/trust.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
@@ -21,6 +22,7 @@ struct pack_job {
     struct pack_ref ref;
     struct pack_extent extents[PACK_EXTENTS];
     struct log_span spans[PACK_EXTENTS];
+    struct batch_order orders[PACK_EXTENTS];
     uint32_t extents_n;
     size_t batch_bytes;
     struct buf contents;
@@ -60,7 +62,9 @@ static err_t read_extent(struct pack_job *j, uint32_t i)
     if (!log_span_valid(span))
         return ERR_STALE;
     j->contents.n += span->n;
-    return e == ERR_OUT_OF_RANGE || (!e && !remote_verify_batches(p, span->n)) ? ERR_CORRUPT : e;
+    if (e)
+        return e == ERR_OUT_OF_RANGE ? ERR_CORRUPT : e;
+    return remote_verify_batches(p, span->n, j->orders[i]) ? ERR_OK : ERR_CORRUPT;
 }
 
 static void store_pack(struct job *job)
@@ -145,12 +149,12 @@ static void end_round(struct packer *p)
     backup_unpin(b, p->positions, p->positions_n);
 }
 
-static void report_source(struct broker *b, const struct pack_extent *x, err_t e)
+static void report_source(struct broker *b, const struct pack_extent *x, int64_t offset, err_t e)
 {
     struct partition *p = topic_partition(replicas_topic_by_id(&b->replicas, &x->topic_id), x->partition);
 
     if (e != ERR_STALE && p && p->log)
-        tier_report_read_error(b, p, x->base, e);
+        tier_report_read_error(b, p, offset, e);
 }
 
 static void end_pack(struct job *job)
@@ -165,7 +169,8 @@ static void end_pack(struct job *job)
     }
     if (!p->k->is_stopping) {
         if (j->failed_extent >= 0)
-            report_source(p->k->b, &j->extents[j->failed_extent], j->result);
+            report_source(p->k->b, &j->extents[j->failed_extent], j->orders[j->failed_extent].next,
+                          j->result);
         loop_timer_in(p->k->b->loop, &p->turn, 0);
     }
     free_job(j);
@@ -254,9 +259,10 @@ static void follow_log_start(struct pack_position *x, int64_t start)
         x->stable = x->floor;
 }
 
-static err_t read_span(struct log *l, struct pack_extent *x, size_t room, struct log_span *ret)
+static err_t read_span(struct log *l, struct pack_extent *x, size_t room, struct log_span *ret,
+                       struct batch_order *ret_order)
 {
-    err_t e = log_read_unchecked(l, x->base, room, x->end, ret);
+    err_t e = log_read_for_copy(l, x->base, room, x->end, ret, ret_order);
 
     if (!e && ret->n)
         x->end = log_span_upper(l, ret, x->end);
@@ -275,13 +281,15 @@ static err_t add_extent(struct packer *p, struct log *l, const struct pack_posit
     do {
         *x = (struct pack_extent){ position->topic_id, position->partition, 0, p->offset, position->end };
         preload_look(&p->absent);
-        e = read_span(l, x, PACK_BYTES - j->batch_bytes, span);
+        e = read_span(l, x, PACK_BYTES - j->batch_bytes, span, &j->orders[j->extents_n]);
         is_final = preload_looked(p->k->b->preload, &p->absent, &e);
         if (e || !is_final)
             log_span_done(span);
     } while (!is_final);
     if (e && e != ERR_BUSY)
-        report_source(p->k->b, x, e);
+        report_source(p->k->b, x, x->base, e);
+    if (e == ERR_BUSY && !p->absent.job) /* the segment waits for its repair */
+        return ERR_CORRUPT;
     if (e)
         return e;
     p->absent.misses = 0;

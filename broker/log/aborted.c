@@ -73,7 +73,7 @@ bool log_has_aborted(struct log *l, int64_t offset)
 
     for (uint32_t i = log_floor(l, offset); i < l->segments_n; i++)
         if (l->segments[i]->aborted.chores || l->segments[i]->trust.has_transactions ||
-            index_bytes(l->segments[i], &size) || size)
+            l->segments[i]->trust.has_open_transaction || index_bytes(l->segments[i], &size) || size)
             return true;
     return false;
 }

@@ -5,6 +5,7 @@
 #include "broker/log/aborted.h"
 #include "broker/log/clean_internal.h"
 #include "broker/log/names.h"
+#include "broker/log/trust.h"
 #include "common/clock.h"
 #include "common/fs_memory.h"
 #include "common/invariant.h"
@@ -335,6 +336,10 @@ err_t log_clean_end(struct log *l, struct clean *c, err_t run, struct clean_resu
         e = ERR_STALE;
     if (!e)
         e = put_in_place(l, c, ret);
+    if (run == ERR_CORRUPT && l) {
+        log_doubt(l, c->reading, c->reading + 1);
+        (void)log_require_scrub(l, c->reading, c->reading + 1);
+    }
     if (e && e != ERR_IO) /* of a broken log nothing is removed: a start looks at it */
         clean_remove_outputs(c);
     clean_free(c);

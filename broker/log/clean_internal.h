@@ -40,6 +40,7 @@ struct clean {
     struct clean_group *groups;
     uint32_t groups_n;
     int64_t read_bytes, written_bytes;
+    int64_t reading;                  /* the base offset of the source that was opened last */
 };
 
 void clean_free_groups(struct clean *c);

@@ -7,6 +7,7 @@
 #include "broker/log/clean_txn.h"
 #include "broker/log/clean_write.h"
 #include "broker/log/names.h"
+#include "broker/log/trust.h"
 #include "common/fs.h"
 
 enum {
@@ -26,6 +27,7 @@ struct reader {
     int64_t pos, size;   /* of the batch that is next, and of the file */
     struct buf buf;
     int64_t buf_pos;
+    struct batch_order order;
 };
 
 static bool stopped(const struct clean *c)
@@ -43,7 +45,8 @@ static err_t reader_open(struct reader *r, struct clean *c, const struct clean_s
 {
     struct path p = path_of(c->dir, s->base, FILE_LOG, FILE_LIVE);
 
-    *r = (struct reader){ .c = c, .fd = -1, .size = s->size };
+    c->reading = s->base;
+    *r = (struct reader){ .c = c, .fd = -1, .size = s->size, .order = { s->base, s->next, true, true } };
     return fs_open(c->fs, p.text, O_RDONLY, 0, &r->fd);
 }
 
@@ -94,7 +97,7 @@ static err_t reader_next(struct reader *r, struct kf_batch *ret)
         e = fill(r, HEAD_BYTES);
     if (e)
         return e;
-    if (!head_parse(r->buf.p + (r->pos - r->buf_pos), &h))
+    if (!head_parse(r->buf.p + (r->pos - r->buf_pos), &h) || !batch_order_accept(&r->order, &h))
         return ERR_CORRUPT;
     if ((int64_t)there(r) < h.size)
         e = fill(r, (size_t)h.size);

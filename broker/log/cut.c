@@ -13,6 +13,8 @@ static void lower_to(struct log *l, int64_t end)
         PUBLISH(l->high_watermark, end);
     if (l->uploaded > end)
         l->uploaded = end;
+    if (l->awaited_end > end)
+        l->awaited_end = 0;
     if (l->unsynced_start > end)
         PUBLISH(l->unsynced_start, end);
     log_flush_cut(l, end);

@@ -17,9 +17,10 @@ bool log_is_evictable(const struct log *l);
 uint32_t log_count_segments(const struct log *l);
 struct log_segment_facts log_inspect_segment(const struct log *l, uint32_t i);
 
-/* Removes the oldest segment if it is uploaded. If it is sealed but not uploaded, log_awaits_upload becomes
- * true instead. */
+/* Removes the oldest segment if it is uploaded. */
 err_t log_evict_oldest(struct log *l, int64_t now_ms);
+/* Extends log_find_awaited_end to the end of the sealed segment that has `successors` after it. */
+void log_await_segment(struct log *l, uint32_t successors);
 /* Whether another thread has yet to create, rename or remove some of its files. */
 bool log_has_chores(const struct log *l);
 /* Seals the active segment. ERR_BUSY: the next file is being created; call again later. */

@@ -100,6 +100,7 @@ struct log_open {
     int64_t recovery_point;   /* from recovery-point-offset-checkpoint, 0 when absent */
     int64_t log_start;        /* from log-start-offset-checkpoint, or -1 */
     int64_t high_watermark;   /* from replication-offset-checkpoint, 0 when absent */
+    bool marks_lost_head;     /* see log_recovered.lost_head_end */
     bool metadata_log;        /* scan everything on open, never roll by itself in log_retain;
                                * `clean` is false then: Kafka knows no shortcut for this log */
     /* Appends answer ERR_NO_SPACE while *no_space is set; kept; NULL: never. The metadata
@@ -122,6 +123,9 @@ struct log_recovered {
     int64_t trusted;    /* below, the files beside the batches are believed: after a crash the begin
                          * of the recovery point's segment, else the log's end; never behind the begin
                          * of a segment without an offset index */
+    /* Not 0: the segments below it are missing although nothing has deleted them. An empty one takes their
+     * place, so that the log start does not advance and make the other replicas delete these records. */
+    int64_t lost_head_end;
 };
 
 /* Opens or creates; recovers (cuts a torn tail, rebuilds indexes) as needed.

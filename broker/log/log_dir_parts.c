@@ -187,6 +187,7 @@ static err_t open_part(struct log_dir *d, struct part *p, const struct uuid *top
                           .clean = p->clean,
                           .rebooted = p->unrecovered && __atomic_load_n(&d->rebooted, __ATOMIC_RELAXED),
                           .repair = repair,
+                          .marks_lost_head = true,
                           .recovery_point = p->recovery_point,
                           .log_start = p->log_start,
                           .high_watermark = p->high_watermark,

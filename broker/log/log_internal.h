@@ -41,7 +41,7 @@ struct log {
     int64_t start, end, recovery_point, high_watermark, bytes; /* PUBLISH, OBSERVE */
     int64_t remote_start;       /* log_start_offset of a tiered log, at most `start`; otherwise -1 */
     int64_t uploaded;           /* log_set_uploaded */
-    bool awaits_upload;
+    int64_t awaited_end;        /* log_find_awaited_end */
 
     void *owner;
     void (*rolled)(struct log *l, int64_t base);

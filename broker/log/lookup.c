@@ -119,7 +119,7 @@ static err_t load_segment(struct log *l, struct segment *seg, int *work)
 
     *work += loaded && seg->trust.health != SEGMENT_UNCHECKED ? 1 : SEGMENT_LOAD_WORK;
     e = trust_check_outline(l, seg);
-    if (seg->trust.health == SEGMENT_SUSPECT)
+    if (seg->trust.health == SEGMENT_SUSPECT || (e == ERR_BUSY && seg->trust.urgent))
         return ERR_STALE;
     if (!e)
         e = segment_load(seg);

@@ -179,13 +179,19 @@ err_t log_read(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_of
     return e || offset >= limit_offset || offset == l->end ? e : trust_check_span(l, offset, ret);
 }
 
-err_t log_read_unchecked(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_offset,
-                         struct log_span *ret)
+err_t log_read_for_copy(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_offset,
+                        struct log_span *ret, struct batch_order *ret_order)
 {
+    err_t e;
+
     *ret = (struct log_span){ .fd = -1 };
     if (offset < l->start || offset > l->end)
         return ERR_OUT_OF_RANGE;
-    return read_span(l, offset, max_bytes, limit_offset, true, ret);
+    INVARIANT(offset < limit_offset);
+    e = read_span(l, offset, max_bytes, limit_offset, true, ret);
+    if (e == ERR_CORRUPT)
+        return log_suspect(l, offset);
+    return e ? e : trust_check_copy(l, offset, limit_offset, ret, ret_order);
 }
 
 int64_t log_kept_offset(const struct log *l)

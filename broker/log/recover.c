@@ -650,10 +650,53 @@ static err_t check_not_foreign(struct recovery *r)
                       r->l->dir, (long long)s->base, (long long)h.base);
 }
 
+/* Retention updates the epochs after it has renamed the files, so a crash can leave them behind. */
+static bool has_retired_segment(const char *names)
+{
+    enum file_kind kind;
+    enum file_state state;
+    int64_t base;
+
+    for (const char *s = names; *s; s += strlen(s) + 1) /* sorted */
+        if (file_name_parse(s, &base, &kind, &state) && kind == FILE_LOG)
+            return state == FILE_DELETED;
+    return false;
+}
+
+/* The epochs and the checkpoint must both say that the log begins earlier. The start of a log that is
+ * or was tiered does not depend on its segments. */
+static err_t mark_lost_head(struct recovery *r)
+{
+    struct log *l = r->l;
+    int64_t start = r->epochs_start > r->o->log_start ? r->epochs_start : r->o->log_start;
+    int64_t end = l->segments[0]->base;
+    struct segment *s;
+    err_t e;
+
+    if (!r->o->marks_lost_head || log_is_tiered(l) || r->epochs_start < 0 || start >= end ||
+        end - start > INT32_MAX || fs_exists(path_in(l->dir, LOG_REMOTE_FILE).text))
+        return ERR_OK;
+    s = segment_new(l->fs, l->dir, start, clock_wall_ms());
+    e = segment_create(s->fs, s->dir, start, &s->fd);
+    if (e) {
+        segment_unref(s);
+        return why(r->reterr, e, "%s: cannot create a segment: %s", l->dir, fs_error_text(e));
+    }
+    log_push_segment(l, s);
+    memmove(l->segments + 1, l->segments, (l->segments_n - 1) * sizeof(*l->segments));
+    l->segments[0] = s;
+    s->next = l->recovered.lost_head_end = end;
+    s->index_loaded = l->names_dirty = true;
+    e = segment_seal(s);
+    segment_close_files(s);
+    return e;
+}
+
 static err_t open_existing(struct recovery *r, char **names)
 {
     struct log *l = r->l;
     OWNED_BUF epochs_text = { 0 };
+    bool was_retiring = !r->o->clean && has_retired_segment(*names);
     err_t e;
 
     e = log_tidy(l, names, r->reterr);
@@ -671,6 +714,8 @@ static err_t open_existing(struct recovery *r, char **names)
         e = check_end(r);
     if (!e)
         e = check_not_foreign(r);
+    if (!e && !was_retiring)
+        e = mark_lost_head(r);
     if (e)
         return e;
     set_offsets(r);

@@ -67,8 +67,8 @@ err_t log_load_remote_start(struct log *l, int64_t checkpoint)
 
 void log_reset_remote(struct log *l)
 {
-    l->uploaded = 0;
-    l->awaits_upload = l->has_remote_file = false;
+    l->uploaded = l->awaited_end = 0;
+    l->has_remote_file = false;
     PUBLISH(l->remote_start, -1);
     epochs_truncate_start(&l->epochs, l->start);
     if (log_is_tiered(l) && log_set_remote_start(l, l->start))
@@ -95,9 +95,11 @@ void log_set_uploaded(struct log *l, int64_t offset)
     l->uploaded = offset;
 }
 
-bool log_awaits_upload(const struct log *l)
+int64_t log_find_awaited_end(const struct log *l)
 {
-    return l->awaits_upload && l->segments_n > 1 && l->segments[1]->base > l->uploaded;
+    int64_t end = l->awaited_end;
+
+    return !l->config.remote_copy_disabled && end > l->uploaded && end > l->start ? end : 0;
 }
 
 int64_t log_find_segment_base(const struct log *l, int64_t offset)

@@ -30,19 +30,16 @@ int64_t log_limit_promise(const struct log *l, int64_t offset);
 /* Valid until the log changes. */
 const struct epochs *log_epochs(const struct log *l);
 
-/* All local records below `offset` are in the object store. Not stored; a truncation lowers it. */
+/* All local records below `offset` are confirmed to be in the object store. Not stored; a truncation lowers
+ * it. */
 void log_set_uploaded(struct log *l, int64_t offset);
-/* Whether the last log_retain kept a segment only because it is not uploaded. */
-bool log_awaits_upload(const struct log *l);
+/* The end of the segments that retention or eviction keeps only because they are not confirmed, or 0. */
+int64_t log_find_awaited_end(const struct log *l);
 
 /* The base offset of the segment that contains `offset`. All segments below it are sealed. */
 int64_t log_find_segment_base(const struct log *l, int64_t offset);
 /* The size of the sealed segments that have records at or above `offset`, and their number. */
 int64_t log_sum_sealed_bytes(const struct log *l, int64_t offset, int64_t *ret_segments);
-/* As log_read with `at_least_one`, for a reader on another thread that verifies the batches itself: the span
- * need not be in memory. */
-err_t log_read_unchecked(struct log *l, int64_t offset, size_t max_bytes, int64_t limit_offset,
-                         struct log_span *ret);
 
 /* Adds the entries of `older` that precede the log's first epoch. */
 err_t log_restore_epochs(struct log *l, const struct epochs *older);

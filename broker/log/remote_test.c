@@ -87,14 +87,14 @@ static void local_retention_waits_for_the_upload(void **state)
 
     drop_uploaded(l, RECORDS - 1);
     assert_offsets(l, 0, 0, END);
-    assert_true(log_awaits_upload(l));
+    assert_int_equal(log_find_awaited_end(l), 30);
     drop_uploaded(l, 25);
     assert_offsets(l, 0, 20, END);
-    assert_true(log_awaits_upload(l));
+    assert_int_equal(log_find_awaited_end(l), 30);
     assert_int_equal(log_read(l, 19, 1, END, true, &span), ERR_OUT_OF_RANGE);
     drop_uploaded(l, 30);
     assert_offsets(l, 0, 30, END);
-    assert_false(log_awaits_upload(l));
+    assert_int_equal(log_find_awaited_end(l), 0);
     assert_epochs_kept(l);
 }
 

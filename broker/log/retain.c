@@ -48,11 +48,11 @@ static bool due_by_time(const struct log *l, struct segment *s, int64_t now_ms)
     return t <= now_ms && now_ms - t > limit;
 }
 
-static bool due_by_size(const struct log *l, const struct segment *s)
+static bool due_by_size(const struct log *l, const struct segment *s, int64_t bytes)
 {
     int64_t limit = choose_limit(l, l->config.retention_bytes, l->config.local_retention_bytes);
 
-    return limit >= 0 && l->bytes - limit >= s->size;
+    return limit >= 0 && bytes - limit >= s->size;
 }
 
 /* A damaged time index can make a segment look old. */
@@ -61,20 +61,38 @@ static bool has_expired(struct log *l, struct segment *s, int64_t now_ms)
     return due_by_time(l, s, now_ms) && !trust_check_outline(l, s);
 }
 
-/* The oldest segment may go; the active one only when it holds something. */
-static bool oldest_due(struct log *l, int64_t now_ms, int64_t high_watermark)
+/* Whether segment `i` may go if it and its successors have `bytes`; the active one only if it has records. */
+static bool is_due(struct log *l, uint32_t i, int64_t bytes, int64_t now_ms, int64_t high_watermark)
 {
-    struct segment *s = l->segments[0];
-    int64_t upper = l->segments_n > 1 ? l->segments[1]->base : l->end;
+    struct segment *s = l->segments[i];
+    bool is_sealed = i + 1 < l->segments_n;
+    int64_t upper = is_sealed ? l->segments[i + 1]->base : l->end;
 
     INVARIANT(s->base <= upper);
-    if (segment_empty(s) && l->segments_n == 1)
+    if (segment_empty(s) && !is_sealed)
         return false;
     if (high_watermark < upper)
         return false;
-    return (l->segments_n > 1 && upper <= l->start) || due_by_size(l, s) || has_expired(l, s, now_ms);
+    return (is_sealed && upper <= l->start) || due_by_size(l, s, bytes) || has_expired(l, s, now_ms);
 }
 
+static int64_t find_due_end(struct log *l, int64_t now_ms, int64_t high_watermark)
+{
+    int64_t bytes = l->bytes;
+    uint32_t i = 0;
+
+    while (i + 1 < l->segments_n && is_due(l, i, bytes, now_ms, high_watermark))
+        bytes -= l->segments[i++]->size;
+    return l->segments[i]->base;
+}
+
+static void await_offset(struct log *l, int64_t offset)
+{
+    if (l->awaited_end < offset)
+        l->awaited_end = offset;
+}
+
+/* ERR_AGAIN if the segment is not uploaded. */
 static err_t drop_oldest(struct log *l, int64_t now_ms)
 {
     int64_t upper;
@@ -85,9 +103,8 @@ static err_t drop_oldest(struct log *l, int64_t now_ms)
     if (e)
         return e;
     upper = l->segments[1]->base;
-    l->awaits_upload = is_uploading(l) && upper > l->uploaded && upper > l->start;
-    if (l->awaits_upload)
-        return ERR_OK;
+    if (is_uploading(l) && upper > l->uploaded && upper > l->start)
+        return ERR_AGAIN;
     /* The file's generation tells a later start whether the dropped records are still in the store. */
     if (is_uploading(l) && !l->has_remote_file)
         e = log_set_remote_start(l, l->remote_start);
@@ -130,10 +147,14 @@ struct log_segment_facts log_inspect_segment(const struct log *l, uint32_t i)
 
 err_t log_evict_oldest(struct log *l, int64_t now_ms)
 {
-    if (!log_is_evictable(l))
-        return ERR_OK;
-    l->awaits_upload = !log_inspect_segment(l, 0).is_uploaded;
-    return l->awaits_upload ? ERR_OK : drop_oldest(l, now_ms);
+    return log_is_evictable(l) && log_inspect_segment(l, 0).is_uploaded ? drop_oldest(l, now_ms) : ERR_OK;
+}
+
+void log_await_segment(struct log *l, uint32_t successors)
+{
+    INVARIANT(successors > 0);
+    if (successors < l->segments_n)
+        await_offset(l, l->segments[l->segments_n - successors]->base);
 }
 
 bool log_has_chores(const struct log *l)
@@ -199,11 +220,12 @@ err_t log_retain(struct log *l, int64_t now_ms, int64_t high_watermark, int64_t 
         return ERR_IO;
     if (!l->metadata_log && log_roll_due(l, 0, l->end, -1, now_ms))
         e = log_roll(l, l->end, now_ms);
-    l->awaits_upload = false;
-    while (!e && !l->awaits_upload && oldest_due(l, now_ms, high_watermark))
+    while (!e && is_due(l, 0, l->bytes, now_ms, high_watermark))
         e = drop_oldest(l, now_ms);
+    if (e == ERR_AGAIN)
+        await_offset(l, find_due_end(l, now_ms, high_watermark));
     waits = e == ERR_BUSY;
-    if (waits)
+    if (waits || e == ERR_AGAIN)
         e = ERR_OK;
     *ret_freed = before - l->bytes;
     if (l->start != start && !is_uploading(l)) {

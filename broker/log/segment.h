@@ -42,7 +42,10 @@ struct segment_trust {
     bool has_transactions;              /* a verified batch was transactional */
     bool has_open_transaction;          /* at its end, since `open_since`; known after a scrub */
     bool lacks_tail;                    /* its last records are missing */
+    bool has_gaps;                      /* a scrub has found its gaps to be those of an earlier compaction */
     bool differs;                       /* from another replica */
+    bool compares_all;                  /* its next scrub compares every batch with a peer */
+    bool is_vouched;                    /* in its last scrub, peers had every batch */
     bool reported;                      /* its repair has failed */
     uint8_t attempts;                   /* to compare it with a peer */
     int64_t bytes, end;                 /* the position and the offset below which `health` applies */

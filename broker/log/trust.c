@@ -4,6 +4,15 @@
 
 enum { VERIFY_BYTES = 1024 * 1024 }; /* bounds the work of one read; its first batch may be larger */
 
+static err_t request_scrub(struct log *l, struct segment *s)
+{
+    if (!s->trust.urgent) {
+        s->trust.urgent = true;
+        l->wants_scrub(l->wants_scrub_arg, l);
+    }
+    return ERR_BUSY;
+}
+
 void log_distrust(struct log *l, void (*wants_scrub)(void *arg, struct log *l), void *arg)
 {
     l->wants_scrub = wants_scrub;
@@ -15,15 +24,14 @@ void log_distrust(struct log *l, void (*wants_scrub)(void *arg, struct log *l), 
             s->trust = (struct segment_trust){ .health = SEGMENT_UNCHECKED, .bytes = s->size,
                                                .end = s->next };
     }
+    if (log_is_lost_head(l, l->segments[0]))
+        (void)request_scrub(l, l->segments[0]);
 }
 
-static err_t request_scrub(struct log *l, struct segment *s)
+bool log_is_lost_head(const struct log *l, const struct segment *s)
 {
-    if (!s->trust.urgent) {
-        s->trust.urgent = true;
-        l->wants_scrub(l->wants_scrub_arg, l);
-    }
-    return ERR_BUSY;
+    return s == l->segments[0] && segment_empty(s) && s->next > s->base &&
+           s->next == l->recovered.lost_head_end;
 }
 
 static err_t suspect_segment(struct log *l, struct segment *s)
@@ -80,7 +88,45 @@ struct segment *log_find_urgent(const struct log *l)
     return NULL;
 }
 
-/* Walks from the last offset index entry to the end of the file. */
+err_t log_require_scrub(struct log *l, int64_t from, int64_t to)
+{
+    for (uint32_t i = log_floor(l, from); i < l->segments_n && l->segments[i]->base < to; i++) {
+        struct segment *s = l->segments[i];
+
+        if (s->trust.health == SEGMENT_DAMAGED)
+            return ERR_CORRUPT;
+        if (s->trust.health != SEGMENT_GOOD)
+            return s->trust.health == SEGMENT_SUSPECT ? ERR_BUSY : request_scrub(l, s);
+    }
+    return ERR_OK;
+}
+
+void log_doubt(struct log *l, int64_t from, int64_t to)
+{
+    for (uint32_t i = log_floor(l, from); l->wants_scrub && i < l->segments_n; i++) {
+        struct segment *s = l->segments[i];
+
+        if (s->next == s->base)
+            continue;
+        if (s->trust.health == SEGMENT_GOOD)
+            s->trust.health = SEGMENT_PLAUSIBLE;
+        s->trust.bytes = s->size;
+        s->trust.end = s->next;
+        s->trust.compares_all = s->base < to;
+        s->trust.has_transactions |= s->base < to;
+    }
+}
+
+bool log_is_vouched(const struct log *l, int64_t from, int64_t to)
+{
+    for (uint32_t i = log_floor(l, from); i < l->segments_n && l->segments[i]->base < to; i++)
+        if (!l->segments[i]->trust.is_vouched)
+            return false;
+    return true;
+}
+
+/* Walks from the last offset index entry to the end of the file. ERR_AGAIN if a compacted segment ends early:
+ * klamm's compaction never causes that, but Apache Kafka's does. */
 static err_t check_last_batches(const struct log *l, struct segment *s)
 {
     uint8_t buffer[SCAN_STACK_BYTES];
@@ -101,7 +147,7 @@ static err_t check_last_batches(const struct log *l, struct segment *s)
     }
     if (e != ERR_AGAIN)
         return e;
-    return next == s->next || l->config.compact ? ERR_OK : ERR_CORRUPT;
+    return next == s->next ? ERR_OK : l->config.compact ? ERR_AGAIN : ERR_CORRUPT;
 }
 
 /* Timestamps differ between topics and over time, so this entry also identifies the file. */
@@ -135,6 +181,8 @@ err_t trust_check_outline(struct log *l, struct segment *s)
         e = check_last_time_entry(s);
     if (e == ERR_CORRUPT || e == ERR_OUT_OF_RANGE)
         return suspect_segment(l, s);
+    if (e == ERR_AGAIN)
+        return request_scrub(l, s);
     if (!e)
         s->trust.health = SEGMENT_PLAUSIBLE;
     return e;
@@ -155,8 +203,8 @@ static err_t verify_batches(const struct log *l, struct segment *s, int64_t offs
                             int64_t *ret_end)
 {
     OWNED_MEM uint8_t *buffer = mem_resize(NULL, SCAN_HEAP_BYTES);
-    bool allows_gaps = l->config.compact || s->trust.health == SEGMENT_DAMAGED;
-    int64_t next = -1;
+    struct batch_order order = { offset, s->next, l->config.compact || s->trust.health == SEGMENT_DAMAGED,
+                                 false };
     struct scan scan;
     struct head h;
     err_t e = ERR_OK;
@@ -164,14 +212,10 @@ static err_t verify_batches(const struct log *l, struct segment *s, int64_t offs
     scan_init(&scan, s->fs, s->fd, span->position, span->position + (int64_t)span->n, buffer,
               SCAN_HEAP_BYTES);
     while (!e && scan.pos - span->position < VERIFY_BYTES && !(e = scan_next(&scan, &h))) {
-        if (h.base < next || h.last >= s->next || (!allows_gaps && h.base > (next < 0 ? offset : next)))
-            e = ERR_CORRUPT;
-        else
-            e = scan_check_crc(&scan, &h);
+        e = batch_order_accept(&order, &h) ? scan_check_crc(&scan, &h) : ERR_CORRUPT;
         if (e)
             break;
         s->trust.has_transactions |= (h.attributes & HEAD_ATTR_TRANSACTIONAL) != 0;
-        next = h.last + 1;
         scan_skip(&scan, &h);
     }
     *ret_end = scan.pos;
@@ -200,7 +244,7 @@ static err_t verify_span(struct log *l, int64_t offset, struct log_span *span)
 }
 
 /* A read passes over segments that lack its offset, which is how a truncated file loses records. */
-err_t trust_check_span(struct log *l, int64_t offset, struct log_span *span)
+static err_t check_segments_up_to(struct log *l, int64_t offset, const struct segment *last)
 {
     err_t e = ERR_OK;
 
@@ -209,16 +253,49 @@ err_t trust_check_span(struct log *l, int64_t offset, struct log_span *span)
 
         if (offset < s->trust.end)
             e = trust_check_outline(l, s);
-        if (s == span->ref || !span->n)
+        if (s == last)
             break;
         if (!e && s->trust.lacks_tail)
             e = ERR_CORRUPT;
     }
+    return e;
+}
+
+err_t trust_check_span(struct log *l, int64_t offset, struct log_span *span)
+{
+    err_t e = check_segments_up_to(l, offset, span->n ? span->ref : l->segments[log_floor(l, offset)]);
+
     if (!e && span->n)
         e = verify_span(l, offset, span);
     if (e)
         log_span_done(span);
     return e;
+}
+
+err_t trust_check_copy(struct log *l, int64_t offset, int64_t limit, struct log_span *span,
+                       struct batch_order *ret_order)
+{
+    const struct segment *s = span->n ? span->ref : l->segments[log_floor(l, limit - 1)];
+    err_t e = check_segments_up_to(l, offset, s);
+
+    if (!e && !span->n && s->trust.lacks_tail)
+        e = ERR_CORRUPT;
+    if (e)
+        log_span_done(span);
+    *ret_order = (struct batch_order){ .next = offset > s->base ? offset : s->base,
+                                       .end = limit < s->next ? limit : s->next,
+                                       .allows_gaps = l->config.compact || s->trust.has_gaps };
+    return e;
+}
+
+bool log_knows_transactions(const struct log_span *span)
+{
+    return !span->n || span->position >= span->ref->trust.bytes || span->ref->trust.has_transactions;
+}
+
+void log_note_transactions(struct log *l, int64_t offset)
+{
+    l->segments[log_floor(l, offset)]->trust.has_transactions = true;
 }
 
 /* The marker of a transaction, and so its index entry, may be in any later segment. */
@@ -227,7 +304,7 @@ err_t trust_check_aborted(struct log *l, int64_t offset, int64_t upper)
     uint32_t i = log_floor(l, upper - 1 > offset ? upper - 1 : offset);
     const struct segment_trust *first = &l->segments[i]->trust;
 
-    if (!first->has_transactions || offset >= first->end)
+    if (!first->has_open_transaction && (!first->has_transactions || offset >= first->end))
         return ERR_OK;
     for (; i < l->segments_n; i++) {
         struct segment *s = l->segments[i];

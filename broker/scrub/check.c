@@ -14,6 +14,7 @@ struct check {
     bool has_dispute;
     int64_t gap;           /* the first offset that is absent although no bytes are invalid; -1 if none */
     int64_t gap_end;
+    bool was_compacted;    /* a batch has lost records */
 };
 
 static void describe(struct check *c, const char *problem, int64_t offset)
@@ -66,6 +67,7 @@ static void compare_batch(struct check *c, const struct head *h)
     }
     c->found->compared_bytes += h->size;
     c->has_dispute = compare_heads(h, &remote) == DIFFERENT;
+    c->found->has_unmatched |= compare_heads(h, &remote) == UNKNOWN;
     c->disputed = *h;
 }
 
@@ -94,17 +96,43 @@ static void settle_dispute(struct check *c)
     describe(c, "the records differ from those on other replicas", c->disputed.base);
 }
 
-/* A topic that was once compacted has gaps, so a gap is damage only if an index or a peer shows it to be. */
+/* ERR_OUT_OF_RANGE if the peer has no records between the offsets. */
+static err_t find_peer_records(struct check *c, unsigned peer, int64_t from, int64_t to)
+{
+    struct head h;
+    err_t e;
+
+    for (; from < to; from = h.last + 1) {
+        e = read_eligible(c, peer, from, 0, &h);
+        if (e || (h.base < to && (h.count || !c->job->compacted)))
+            return e;
+    }
+    return ERR_OUT_OF_RANGE;
+}
+
+/* A topic that was once compacted has gaps, so a gap is harmless if a peer has it too. If no peer can say so,
+ * it counts as damage until one does. A sole replica can only look for other signs of compaction. */
 static bool is_gap_damage(struct check *c, int64_t from, int64_t to, bool is_tail)
 {
-    struct head remote;
+    const struct scrub_job *job = c->job;
+    bool is_shared = false;
 
     if (is_tail && c->audit.contradicts)
         return true;
-    for (unsigned i = 0; !c->job->compacted && i < scrub_peers_count(c->job->peers); i++)
-        if (!read_eligible(c, i, from, 0, &remote) && remote.base < to)
+    if (from < job->log_start)
+        from = job->log_start;
+    if (from >= to || (job->compacted && !(is_tail && job->keeps_last_batch)))
+        return false;
+    for (unsigned i = 0; i < scrub_peers_count(job->peers); i++) {
+        err_t e = find_peer_records(c, i, from, to);
+
+        if (!e)
             return true;
-    return false;
+        is_shared |= e == ERR_OUT_OF_RANGE;
+    }
+    if (job->is_replicated)
+        return !is_shared && from < job->high_watermark;
+    return is_tail && job->segment.size && !job->compacted && c->gap < 0 && !c->was_compacted;
 }
 
 static void check_batch(struct check *c, const struct scrub_batch *b, int64_t expected, int64_t skipped)
@@ -120,6 +148,7 @@ static void check_batch(struct check *c, const struct scrub_batch *b, int64_t ex
         c->gap = expected;
         c->gap_end = h->base;
     }
+    c->was_compacted |= !is_untouched(h);
     if (h->epoch >= 0 && listed_epoch >= 0 && listed_epoch != h->epoch)
         c->found->bad_epochs = true;
     if (c->job->compares_all || expected == c->job->segment.base || (is_new_epoch && c->found->bad_epochs))
@@ -146,6 +175,7 @@ static void conclude(struct check *c, int64_t end, int64_t skipped)
     }
     if (c->has_dispute)
         settle_dispute(c);
+    found->has_gaps = c->gap >= 0;
     found->contradicted = c->audit.contradicts;
     found->bad_indexes = c->audit.problem != NULL;
     if (found->bad_indexes)

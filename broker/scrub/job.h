@@ -20,9 +20,11 @@ struct scrub_findings {
     bool bad_indexes;
     bool bad_epochs;       /* leader-epoch-checkpoint disagrees with the batches */
     bool lacks_tail;       /* the file ends before the segment's last offset */
+    bool has_gaps;         /* offsets are absent between its batches */
     bool contradicted;     /* an index entry describes a batch that is not there */
     int64_t compared_bytes;
     int64_t uncompared_bytes; /* with `compares_all`: no peer supplied them */
+    bool has_unmatched;    /* a peer had no batch, or a compacted one, in place of a compared batch */
     int64_t open_since;    /* first offset of the oldest transaction that is open at the end, or -1 */
     struct epochs epochs;  /* as the batches have them */
     struct why reason;
@@ -42,6 +44,7 @@ struct scrub_job {
     int32_t leader_epoch;
     int32_t index_interval;
     bool compacted, is_replicated;
+    bool keeps_last_batch;    /* of a compacted log: compaction cannot have removed the segment's end */
     bool checks_aborted;      /* false while the transaction index may be incomplete for good reason */
     bool compares_all;        /* every batch is compared with a peer, not only the first and the last */
     /* Called with the bytes just read, and may sleep. False cancels the job. */

@@ -1,6 +1,7 @@
 #include "broker/scrub/peers.h"
 
 #include "api/kafka/client.h"
+#include "api/kafka/errors.h"
 #include "api/kafka/msg/fetch.h"
 #include "common/arena.h"
 #include "common/clock.h"
@@ -116,7 +117,7 @@ static struct link *connect_peer(struct scrub_links *links, const struct peer *p
     return link;
 }
 
-static void fetch_batches(struct scrub_peers *peers, struct peer *peer, int64_t offset, int32_t bytes)
+static err_t fetch_batches(struct scrub_peers *peers, struct peer *peer, int64_t offset, int32_t bytes)
 {
     struct link *link = connect_peer(peers->links, peer);
     struct kf_fetch_request_fetch_partition partition;
@@ -124,12 +125,13 @@ static void fetch_batches(struct scrub_peers *peers, struct peer *peer, int64_t 
     const struct kf_fetch_response *response;
     struct kf_fetch_request request;
     const void *answer;
+    int16_t error;
 
     arena_clear(&peer->arena);
     peer->batches = slice_make(NULL, 0);
     peer->from = offset;
     if (!link->client)
-        return;
+        return ERR_UNREACHABLE;
     kf_init(&kf_fetch_request_fetch_partition_schema, &partition);
     kf_init(&kf_fetch_request_fetch_topic_schema, &topic);
     kf_init(&kf_fetch_request_schema, &request);
@@ -145,12 +147,16 @@ static void fetch_batches(struct scrub_peers *peers, struct peer *peer, int64_t 
     if (kf_client_call(link->client, KF_API_FETCH, FETCH_VERSION_MAX, &request, &peer->arena, &answer,
                        NULL)) {
         link->client = kf_client_free(link->client);
-        return;
+        return ERR_UNREACHABLE;
     }
     response = answer;
-    if (!response->error_code && response->responses_n == 1 && response->responses[0].partitions_n == 1 &&
-        !response->responses[0].partitions[0].error_code)
-        peer->batches = response->responses[0].partitions[0].records;
+    if (response->error_code || response->responses_n != 1 || response->responses[0].partitions_n != 1)
+        return ERR_UNREACHABLE;
+    error = response->responses[0].partitions[0].error_code;
+    if (error)
+        return error == KF_ERR_OFFSET_OUT_OF_RANGE ? ERR_OUT_OF_RANGE : ERR_UNREACHABLE;
+    peer->batches = response->responses[0].partitions[0].records;
+    return ERR_OK;
 }
 
 static bool find_buffered(struct peer *peer, int64_t offset, struct head *ret)
@@ -173,9 +179,10 @@ err_t scrub_peer_read(struct scrub_peers *peers, unsigned i, int64_t offset, int
     struct peer *peer = &peers->all[i];
 
     if (!find_buffered(peer, offset, ret)) {
-        fetch_batches(peers, peer, offset, ahead_bytes);
-        if (!find_buffered(peer, offset, ret))
-            return ERR_UNREACHABLE;
+        err_t e = fetch_batches(peers, peer, offset, ahead_bytes);
+
+        if (e || !find_buffered(peer, offset, ret))
+            return e ? e : ERR_UNREACHABLE;
     }
     *ret_bytes = peer->batches.p;
     return ERR_OK;

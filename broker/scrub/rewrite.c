@@ -42,19 +42,36 @@ static err_t write_batch(struct rewrite *w, const struct head *h, const uint8_t 
 }
 
 /* A replica that is not eligible may have diverged, which its leader epochs show. */
-static err_t read_remote(struct rewrite *w, struct head *ret, const uint8_t **ret_bytes)
+static bool read_peer(struct rewrite *w, unsigned peer, int64_t offset, struct head *ret,
+                      const uint8_t **ret_bytes)
 {
     struct scrub_peers *peers = w->job->peers;
+
+    return !scrub_peer_read(peers, peer, offset, FETCH_AHEAD_BYTES, ret, ret_bytes) &&
+           (scrub_peer_is_eligible(peers, peer) || ret->epoch == epochs_of(&w->job->epochs, ret->last));
+}
+
+/* A peer's gap is copied only if no other peer fills it. */
+static err_t read_remote(struct rewrite *w, struct head *ret, const uint8_t **ret_bytes)
+{
     int64_t offset = w->writer.next > w->job->log_start ? w->writer.next : w->job->log_start;
-    unsigned n = scrub_peers_count(peers);
+    unsigned n = scrub_peers_count(w->job->peers), first = w->peer;
+    bool has_batch = false;
 
     if (offset >= w->job->high_watermark)
         return ERR_CONFLICT;
-    for (unsigned tries = 0; tries < n; tries++, w->peer = (w->peer + 1) % n)
-        if (!scrub_peer_read(peers, w->peer, offset, FETCH_AHEAD_BYTES, ret, ret_bytes) &&
-            (scrub_peer_is_eligible(peers, w->peer) || ret->epoch == epochs_of(&w->job->epochs, ret->last)))
-            return ERR_OK;
-    return ERR_UNREACHABLE;
+    for (unsigned i = 0; i < n && !(has_batch && (w->job->compacted || ret->base <= offset)); i++) {
+        const uint8_t *bytes;
+        struct head h;
+
+        if (!read_peer(w, (first + i) % n, offset, &h, &bytes) || (has_batch && h.base >= ret->base))
+            continue;
+        has_batch = true;
+        *ret = h;
+        *ret_bytes = bytes;
+        w->peer = (first + i) % n;
+    }
+    return has_batch ? ERR_OK : ERR_UNREACHABLE;
 }
 
 /* ERR_AGAIN if the peer has nothing more for this segment. */

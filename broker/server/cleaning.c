@@ -20,7 +20,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 
-enum { FIRST_LOOK_MS = 2000, PACE_SLICE_MS = 50, GIVE_WAY_MS = 50 };
+enum { FIRST_LOOK_MS = 2000, PACE_SLICE_MS = 50, GIVE_WAY_MS = 50, SCRUB_POLL_MS = 100 };
 
 struct cleaning {
     struct broker *b;
@@ -33,6 +33,7 @@ struct cleaning {
     struct clean_result result; /* while */
     bool settles;              /* the log's files follow it */
     bool busy, stop;           /* stop: atomic, log_clean_run looks at it */
+    bool awaits_scrub;         /* of the log that is to be cleaned next */
     int64_t begun_ms;
     double bytes_per_second;   /* of the job under way */
     const struct log_dir *dir; /* where it lies */
@@ -224,7 +225,12 @@ static bool begin(struct cleaning *c)
     struct candidate best;
     struct clean *job;
 
+    c->awaits_scrub = false;
     if (!dirtiest(c, &best))
+        return false;
+    /* Compaction rewrites the segments and their indexes, which would hide any damage for good. */
+    c->awaits_scrub = log_require_scrub(best.p->log, 0, best.state.limit) != ERR_OK;
+    if (c->awaits_scrub)
         return false;
     o.producers = producers = cleaning_producers(best.p, &o.producers_n);
     o.keys_hint = best.kept->keys;
@@ -249,7 +255,8 @@ static void look(struct loop_timer *t)
     struct config_levels l = config_levels(c->b->config, c->b->image);
 
     if (!c->busy && !begin(c))
-        loop_timer_in(c->b->loop, t, broker_config_int(&l, "log.cleaner.backoff.ms"));
+        loop_timer_in(c->b->loop, t,
+                      c->awaits_scrub ? SCRUB_POLL_MS : broker_config_int(&l, "log.cleaner.backoff.ms"));
 }
 
 /* --- what came of it --- */

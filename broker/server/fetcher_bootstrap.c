@@ -104,12 +104,22 @@ static void end_bootstrap(struct job *j)
     mem_free(s);
 }
 
+/* Local records that the store may lack are kept in a stray directory. */
+static bool may_discard_log(struct tier_partition *t)
+{
+    err_t e = tier_prepare_discard(t);
+
+    if (e == ERR_CONFLICT)
+        (void)directories_replace(t->all->b, t->p, DAMAGE_FOREIGN, 0);
+    return !e;
+}
+
 void bootstrap_begin(struct fetcher_partition *f, int64_t last_offset, int32_t epoch)
 {
     struct tier_partition *t = f->partition->tier;
     struct bootstrap *s;
 
-    if (!t || last_offset < log_end_offset(f->partition->log)) {
+    if (!t || last_offset < log_end_offset(f->partition->log) || !may_discard_log(t)) {
         partition_sleep(f);
         return;
     }

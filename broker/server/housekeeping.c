@@ -5,6 +5,7 @@
 #include "broker/log/preload.h"
 #include "broker/server/broker.h"
 #include "broker/server/directories.h"
+#include "broker/server/tiering.h"
 #include "broker/server/tiering_evict.h"
 #include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
@@ -233,6 +234,7 @@ static void retain(struct housekeeping *h, struct partition *p, int64_t now)
     directories_suspect(h->b, p, e);
     if (log_start_offset(p->log) != start)
         partition_touched(p);
+    tiering_note_retention(p);
     if (freed) {
         house_checkpoint(h);
         house_sweep(h);
@@ -267,6 +269,17 @@ static void retain_all(struct housekeeping *h)
     while ((p = replicas_next(&h->b->replicas, &at)))
         if (p->log && p->retained != h->round && is_in_memory(h, p, now))
             retain(h, p, now);
+}
+
+void house_retain(struct housekeeping *h, struct partition *p)
+{
+    int64_t now = age_now_ms(&h->b->age);
+
+    if (!h->cold) /* the first round has not begun */
+        return;
+    p->retained = h->round - 1;
+    if (is_in_memory(h, p, now))
+        retain(h, p, now);
 }
 
 static void cold_loaded(struct preload_wait *w)

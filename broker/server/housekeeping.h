@@ -12,6 +12,7 @@
 
 struct broker;
 struct housekeeping;
+struct partition;
 
 /* `open_again` tries to open what was left unopened (house_unopened). */
 struct housekeeping *house_new(struct broker *b, void (*open_again)(struct broker *b));
@@ -26,6 +27,8 @@ void house_refused(struct housekeeping *h, err_t e);
 void house_unopened(struct housekeeping *h);
 /* Or because the name of its directory was taken, which is free now: tried again at once. */
 void house_name_free(struct housekeeping *h);
+/* Applies retention to one replica now, instead of in the next round. */
+void house_retain(struct housekeeping *h, struct partition *p);
 /* Files wait for deletion. */
 void house_sweep(struct housekeeping *h);
 /* The background thread writes checkpoints now. */

@@ -102,6 +102,8 @@ int16_t remote_read(struct partition *p, struct remote_read *r, struct arena *a)
     r->batches = r->aborted = slice_make(NULL, 0);
     while (e == ERR_AGAIN && r->offset < log_local_start_offset(p->log))
         e = read_object(p->tier, r, a);
+    if (e == ERR_NOT_FOUND && p->tier->core.wants_all && !p->tier->backoff[LANE_LIST].pause_ms)
+        e = ERR_BUSY; /* the listing may find a replacement */
     r->is_pending = e == ERR_BUSY;
     return tier_map_error(e == ERR_BUSY || e == ERR_AGAIN ? ERR_OK : e);
 }

@@ -1,5 +1,6 @@
 #include "broker/server/scrub_task.h"
 
+#include "broker/log/trust.h"
 #include "broker/server/broker.h"
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
@@ -48,6 +49,13 @@ static void add_peers(struct scrub_job *job, const struct broker *b, const struc
         }
 }
 
+/* Only Apache Kafka's compaction removes a segment's last batch, and it never runs in a managed cluster. */
+static bool keeps_last_batch(struct broker *b, struct partition *p, const struct segment *s)
+{
+    return config_text(b->config, "klamm.managed.directory") || log_is_lost_head(p->log, s) ||
+           s->next >= cleaned_of(b->cleaned, p)->first_dirty;
+}
+
 err_t scrub_task_begin(struct scrub_task *t, struct broker *b, struct partition *p, struct segment *s,
                        struct scrub_links *links)
 {
@@ -65,6 +73,8 @@ err_t scrub_task_begin(struct scrub_task *t, struct broker *b, struct partition 
         .log_start = log_local_start_offset(p->log),
         .index_interval = p->topic->config.index_interval_bytes,
         .compacted = p->topic->config.compact, .checks_aborted = !producers,
+        .compares_all = s->trust.compares_all,
+        .keeps_last_batch = p->topic->config.compact && keeps_last_batch(b, p, s),
     };
     add_peers(&t->job, b, p);
     return ERR_OK;
@@ -92,6 +102,7 @@ static void set_health(struct partition *p, struct segment *s, const struct scru
         .health = health, .bytes = is_good ? 0 : s->size, .end = is_good ? 0 : s->next,
         .open_since = found->open_since, .has_open_transaction = found->open_since >= 0,
         .lacks_tail = !is_good && found->lacks_tail, .differs = found->differs,
+        .has_gaps = is_good && found->has_gaps,
         .attempts = is_good ? 0 : s->trust.attempts, .reported = !is_good && s->trust.reported,
     };
     partition_touched(p); /* fetches may be waiting */
@@ -119,6 +130,20 @@ static enum scrub_outcome keep_damaged(struct scrub_task *t, struct broker *b, s
     return t->job.is_replicated || !found->bad_records ? SCRUB_NEEDS_RETRY : SCRUB_DONE;
 }
 
+static enum scrub_outcome give_up_head(struct scrub_task *t, struct broker *b, struct partition *p)
+{
+    const struct segment_facts *lost = &t->job.segment;
+
+    replica_status_event(b, p, REPLICA_DAMAGED,
+                         "the segments with the offsets %lld to %lld are missing, and no other replica has "
+                         "them; the log now starts after them",
+                         (long long)lost->base, (long long)lost->next - 1);
+    set_health(p, t->segment, &t->job.findings, SEGMENT_GOOD);
+    directories_suspect(b, p, log_raise_start(p->log, lost->next));
+    house_checkpoint(b->house);
+    return SCRUB_DONE;
+}
+
 enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, err_t e)
 {
     struct scrub_findings *found = &t->job.findings;
@@ -134,6 +159,8 @@ enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, er
             return SCRUB_DONE;
         return keep_damaged(t, b, p, e);
     }
+    if (!found->bad_records && log_is_lost_head(p->log, s))
+        return give_up_head(t, b, p);
     /* Rebuilding the indexes would erase the only local sign that the batches are another log's. */
     if (found->contradicted && !found->compared_bytes && !found->bad_records && t->job.is_replicated &&
         s->trust.attempts++ < PEER_ATTEMPTS) {
@@ -149,6 +176,8 @@ enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, er
         replica_status_event(b, p, REPLICA_DIFFERS, "%s", found->reason.text);
     found->differs |= s->trust.differs && !t->job.compares_all; /* a sample does not refute it */
     set_health(p, s, found, SEGMENT_GOOD);
+    s->trust.is_vouched = t->job.compares_all && found->compared_bytes && !found->uncompared_bytes &&
+                          !found->has_unmatched && !found->differs;
     if (!found->bad_epochs || found->differs)
         return SCRUB_DONE;
     correct_epochs(t, b, p);

@@ -207,7 +207,7 @@ static void start_check(struct scrubbing *s, struct partition *p, struct segment
     int64_t rate = in_pass ? pass_rate(s) : segment->trust.reported ? VERIFY_BYTES_PER_SECOND : 0;
 
     if (!scrub_task_begin(&s->task, s->b, p, segment, s->links)) {
-        s->task.job.compares_all = in_pass && s->progress.verifying;
+        s->task.job.compares_all |= in_pass && s->progress.verifying;
         if (!scrub_worker_start(s->worker, scrub_check, &s->task.job, rate)) {
             s->phase = CHECKING;
             s->task_in_pass = in_pass;

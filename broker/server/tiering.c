@@ -235,6 +235,12 @@ void tiering_forget(struct partition *p)
         tier_free_partition(t);
 }
 
+void tiering_note_retention(struct partition *p)
+{
+    if (p->tier && p->log && log_find_awaited_end(p->log))
+        tier_schedule(p->tier, 0);
+}
+
 void tiering_note_removal(struct broker *b)
 {
     if (b->tiering)

@@ -24,6 +24,8 @@ void tiering_configure(struct broker *b);
 void tiering_update(struct broker *b, struct partition *p);
 /* The replica is about to be deleted. Its objects stay. */
 void tiering_forget(struct partition *p);
+/* After log_retain, which may have kept segments that are not confirmed yet. */
+void tiering_note_retention(struct partition *p);
 /* A topic may have been deleted, or may have disabled tiering. */
 void tiering_note_removal(struct broker *b);
 

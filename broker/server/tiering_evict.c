@@ -61,17 +61,18 @@ static bool perform_act(struct broker *b, const struct eviction_segment *s, bool
     if (s->act == EVICTION_KEEP || !p->log || !p->tier) /* an earlier error may have closed it */
         return false;
     now_ms = age_now_ms(&b->age);
-    if (s->act == EVICTION_AWAIT && log_inspect_segment(p->log, 0).is_uploaded)
-        return false;
-    e = s->act == EVICTION_ROLL ? log_seal_active(p->log, now_ms) : log_evict_oldest(p->log, now_ms);
-    if (s->act == EVICTION_AWAIT && may_list) {
-        tier_note_tick(&p->tier->core);
+    if (s->act == EVICTION_AWAIT) {
+        log_await_segment(p->log, s->successors);
+        if (may_list)
+            tier_note_tick(&p->tier->core);
         tier_schedule(p->tier, 0);
+        return false;
     }
+    e = s->act == EVICTION_ROLL ? log_seal_active(p->log, now_ms) : log_evict_oldest(p->log, now_ms);
     if (e && e != ERR_BUSY)
         log_event(LOG_ERROR, "eviction_failed", "log=%s error=%s", log_path(p->log), err_name(e));
     directories_suspect(b, p, e);
-    return s->act != EVICTION_AWAIT;
+    return true;
 }
 
 static bool evict_from(struct broker *b, struct log_dir *dir, struct eviction_round round)

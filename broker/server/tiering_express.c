@@ -68,13 +68,18 @@ bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u)
     return false;
 }
 
-/* Only objects of several seconds ago count, so that a follower is not sent ahead again while it restarts. */
+/* Only objects of several seconds ago count, so that a follower is not sent ahead again while it restarts. It
+ * compares its own records with the store before it discards them, so skipping fewer would save nothing. */
 static bool is_far_behind(const struct tier_partition *t, int64_t offset)
 {
-    struct lineage l = tier_make_lineage(t->p->log);
-    int64_t left = SKIPPED_OBJECTS_MIN * t->all->upload_bytes, end;
+    const struct log *log = t->p->log;
+    struct lineage l = tier_make_lineage(log);
+    int64_t segments, end, left = log_sum_sealed_bytes(log, log_local_start_offset(log), &segments) -
+                                  log_sum_sealed_bytes(log, offset, &segments);
     const struct remote_segment *s;
 
+    if (left < SKIPPED_OBJECTS_MIN * t->all->upload_bytes)
+        left = SKIPPED_OBJECTS_MIN * t->all->upload_bytes;
     while (left > 0 && offset < t->uploaded_before[1] &&
            (s = catalog_find(&t->core.catalog, l, offset, &end))) {
         left -= s->record_bytes;

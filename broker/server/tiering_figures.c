@@ -43,7 +43,7 @@ static void add_partition(struct tier_partition *t, struct upload_figures *f)
     const struct log *l = t->p->log;
     int64_t uploaded, held, segments;
 
-    f->failing += t->backoff[LANE_LIST].pause_ms > 0 || t->backoff[LANE_UPLOAD].pause_ms > 0;
+    f->failing += tier_is_failing(t);
     if (!l)
         return;
     if (t->p->leads)
@@ -55,7 +55,7 @@ static void add_partition(struct tier_partition *t, struct upload_figures *f)
         add_express_tail(t, uploaded, f);
     else if (t->p->leads)
         f->lag_bytes += log_sum_sealed_bytes(l, uploaded, &segments);
-    held = sum_bytes_from(l, tier_find_released(t));
+    held = t->backoff[LANE_CONFIRM].pause_ms ? log_size_bytes(l) : sum_bytes_from(l, tier_find_released(t));
     f->held_bytes += held;
     if (!t->is_copy)
         f->releasable_bytes += log_size_bytes(l) - held;

@@ -23,7 +23,7 @@ struct tier_backoff {
 };
 
 /* Each kind of task backs off on its own, so that a missing permission for one does not stop the others. */
-enum tier_lane { LANE_LIST, LANE_UPLOAD, LANE_DELETE, TIER_LANES };
+enum tier_lane { LANE_LIST, LANE_UPLOAD, LANE_DELETE, LANE_CONFIRM, TIER_LANES };
 
 struct tiering {
     struct broker *b;
@@ -40,7 +40,7 @@ struct tiering {
     int64_t interval_ms, fetch_wait_ms, search_timeout_ms;
     struct remote_cache *cache;
     struct tier_sweep *sweep;
-    struct why upload_failure; /* of the last listing or upload that has failed */
+    struct why upload_failure; /* of the last listing, upload or comparison that has failed */
     /* Express only. */
     bool is_express;
     struct loop_timer scan;
@@ -65,6 +65,13 @@ struct tier_backup {
     int64_t restorable_start, restorable_stable; /* as in copy_view */
 };
 
+/* A disagreement between an object and the local records. */
+struct tier_dispute {
+    int64_t from, to;   /* the range that the scrub reviews; empty if there is none */
+    int64_t doubted_ms; /* when it was last asked to */
+    bool is_kept;       /* this replica cannot settle the dispute */
+};
+
 /* partition.tier: one generation of a tiered replica. */
 struct tier_partition {
     struct tiering *all;
@@ -81,6 +88,8 @@ struct tier_partition {
     int64_t uploaded_before[2]; /* Express: two older values, the second of 5 to 10 seconds ago */
     int64_t tail_since_ms;      /* Express: when records began to wait for an upload; 0: none do */
     int64_t tail_end;           /* Express: the records below it were too few to upload */
+    int64_t discard_end;        /* a follower is to restart its log, and discards the records below it */
+    struct tier_dispute dispute;
     bool is_busy;            /* a task is running */
     bool is_history_pending; /* after a listing, until the core has checked for lost leader epochs */
     int64_t missing_offset;  /* the last one that was logged */
@@ -98,6 +107,7 @@ struct tier_task {
     struct job job;
     struct tier_partition *t;
     enum tier_lane lane;
+    enum tier_pool pool;
     err_t result;
     struct why why;
 };
@@ -118,6 +128,13 @@ static inline bool tier_is_damage(err_t e)
     return e == ERR_CORRUPT || e == ERR_NOT_FOUND;
 }
 
+/* Whether a failure keeps records on the local disk. */
+static inline bool tier_is_failing(const struct tier_partition *t)
+{
+    return t->backoff[LANE_LIST].pause_ms || t->backoff[LANE_UPLOAD].pause_ms ||
+           t->backoff[LANE_CONFIRM].pause_ms;
+}
+
 static inline void tier_count(const struct tier_partition *t, enum traffic_kind kind, uint64_t n)
 {
     traffic_add(&t->p->topic->traffic, &t->all->b->traffic, kind, n);
@@ -134,6 +151,8 @@ void tier_begin_task(struct tier_partition *t, enum tier_pool pool, struct tier_
 /* First in a task's `done`. Logs a failure and backs off. False if the partition is forgotten or has no log;
  * task->t must not be used then. */
 bool tier_end_task(struct tier_task *task);
+/* The upload pool also compares and repairs. True if the partition has to wait for a free thread. */
+bool tier_await_thread(struct tier_partition *t);
 /* Records were waiting for the store; their readers look again. */
 void tier_wake_readers(struct partition *p);
 /* Bytes that exceeded the old rate count against the new one. */
@@ -152,9 +171,11 @@ int16_t tier_map_error(err_t e);
 /* --- tiering_step.c --- */
 
 void tier_step(struct tier_partition *t);
+/* The partition has a log. */
+struct tier_view tier_make_view(struct tier_partition *t);
 /* The offset below which the local records are known to be uploaded. The partition has a log. */
 int64_t tier_update_uploaded(struct tier_partition *t);
-/* The offset below which local records may be deleted or compacted. */
+/* The offset below which local records may be compacted, or deleted once they are confirmed. */
 int64_t tier_find_released(const struct tier_partition *t);
 /* False in a restored cluster until it has stored a restore point, so that the restore can be repeated. */
 bool tier_may_change_store(const struct tiering *all);
@@ -170,9 +191,19 @@ bool tier_should_skip(struct tier_partition *t, int64_t offset, int32_t last_epo
 
 /* --- tiering_upload.c --- */
 
-void tier_begin_upload(struct tier_partition *t, const struct remote_segment *range);
+/* TIER_UPLOAD or TIER_REPAIR. */
+void tier_begin_upload(struct tier_partition *t, const struct tier_action *action);
 /* Reports a failed read of the local log, so that the replica is checked and repaired. */
 void tier_report_read_error(struct broker *b, struct partition *p, int64_t offset, err_t e);
+
+/* --- tiering_confirm.c --- */
+
+void tier_begin_confirmation(struct tier_partition *t, const struct remote_segment *range);
+/* Tells the log which records it may delete. */
+void tier_release_records(struct tier_partition *t);
+/* Before a follower restarts its log: OK once its stable records are confirmed, ERR_BUSY until then, and
+ * ERR_CONFLICT if they cannot be. */
+err_t tier_prepare_discard(struct tier_partition *t);
 
 /* --- tiering_sweep.c --- */
 

@@ -80,9 +80,9 @@ static int64_t count_failing(const struct tiering *all)
     int64_t n = 0;
 
     list_each(node, &all->partitions) {
-        const struct tier_backoff *b = list_item(node, struct tier_partition, node)->backoff;
+        const struct tier_partition *t = list_item(node, struct tier_partition, node);
 
-        n += b[LANE_LIST].pause_ms || b[LANE_UPLOAD].pause_ms || b[LANE_DELETE].pause_ms;
+        n += tier_is_failing(t) || t->backoff[LANE_DELETE].pause_ms;
     }
     return n;
 }
@@ -122,7 +122,8 @@ void tiering_metrics(const struct broker *b, struct metrics *m)
     if (!all)
         return;
     metrics_single(m, "klamm_remote_failing_partitions", "gauge",
-                   "Replicas whose last listing, upload or deletion has failed", (double)count_failing(all));
+                   "Replicas whose last listing, upload, comparison or deletion has failed",
+                   (double)count_failing(all));
     metrics_single(m, "klamm_remote_cache_bytes", "gauge", "Memory that holds remote records for consumers",
                    (double)remote_cache_count_bytes(all->cache));
     put_requests(all, m);

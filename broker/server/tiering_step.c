@@ -1,4 +1,4 @@
-/* Asks the core for a partition's next action, and performs all actions but uploads. */
+/* Asks the core for a partition's next action, and performs all actions but uploads and comparisons. */
 #include "broker/server/tiering_internal.h"
 
 #include "broker/config/tiering_config.h"
@@ -56,6 +56,8 @@ static void apply_action(struct tier_partition *t, struct action_task *a)
         restore_history(t, a);
     } else if (a->action.act == TIER_MARK_START) {
         tier_note_stored(&t->core, &a->action.segment);
+    } else if (a->action.act == TIER_DISCARD) {
+        tier_note_discarded(&t->core);
     } else {
         tier_note_deleted(&t->core, &a->objects);
     }
@@ -99,6 +101,10 @@ static void begin_action(struct tier_partition *t, const struct tier_view *v,
 
     a->task.job = (struct job){ .run = run_action, .done = end_action };
     a->task.lane = action->act == TIER_LIST || action->act == TIER_LOAD_HISTORY ? LANE_LIST : LANE_DELETE;
+    if (action->act == TIER_DISCARD)
+        a->task.lane = LANE_CONFIRM;
+    for (size_t i = 0; action->act == TIER_DISCARD && i < t->core.rejected.n; i++)
+        catalog_push(&a->objects, &t->core.rejected.v[i]);
     a->action = *action;
     a->leader_epoch = v->leader_epoch;
     if (action->act == TIER_DELETE && t->is_copy)
@@ -141,27 +147,45 @@ static int64_t round_to_uploadable(const struct tier_partition *t, int64_t offse
     return t->all->is_express ? offset : log_find_segment_base(t->p->log, offset);
 }
 
-/* The producer state is loaded only if records are waiting. */
-static int64_t find_sealed_end(struct tier_partition *t, int64_t uploaded)
+/* 0 while it is unknown. */
+static int64_t find_stable_end(struct tier_partition *t)
 {
-    struct partition *p = t->p;
-    int64_t stable = partition_high_watermark(p);
-    err_t e = round_to_uploadable(t, stable) > uploaded ? producers_last_stable(p, &stable) : ERR_OK;
+    int64_t stable;
+    err_t e = producers_last_stable(t->p, &stable);
 
     if (e == ERR_BUSY)
         tier_schedule(t, PRODUCERS_RETRY_MS);
-    return e ? 0 : round_to_uploadable(t, stable);
+    return e ? 0 : stable;
 }
 
-static struct tier_view make_view(struct tier_partition *t, int64_t uploaded)
+/* The producer state is loaded only if records are waiting. */
+static int64_t find_sealed_end(struct tier_partition *t)
+{
+    int64_t end = round_to_uploadable(t, partition_high_watermark(t->p));
+
+    if (end <= t->uploaded)
+        return end;
+    end = find_stable_end(t);
+    return end ? round_to_uploadable(t, end) : 0;
+}
+
+static int64_t find_awaited_end(const struct tier_partition *t)
+{
+    const struct log *l = t->p->log;
+    int64_t end = t->is_copy ? log_find_segment_base(l, log_end_offset(l)) : log_find_awaited_end(l);
+
+    if (t->is_copy)
+        return log_config(l)->compact && t->uploaded < end ? end : 0;
+    return end > t->discard_end ? end : t->discard_end;
+}
+
+struct tier_view tier_make_view(struct tier_partition *t)
 {
     struct broker *b = t->all->b;
     struct partition *p = t->p;
     const struct log_config *c = log_config(p->log);
     bool leads = p->leads && p->leader, may_change = leads && tier_may_change_store(t->all);
-    bool awaits_copy = c->compact && uploaded < log_find_segment_base(p->log, log_end_offset(p->log));
-
-    return (struct tier_view){
+    struct tier_view v = {
         .leads = leads,
         .leader_epoch = p->leader_epoch,
         .lineage = tier_make_lineage(p->log),
@@ -169,10 +193,12 @@ static struct tier_view make_view(struct tier_partition *t, int64_t uploaded)
         .local_start = log_local_start_offset(p->log),
         .high_watermark = partition_high_watermark(p),
         .local_bytes = log_size_bytes(p->log),
-        .sealed_end = leads && !c->remote_copy_disabled ? find_sealed_end(t, uploaded) : 0,
+        .sealed_end = leads && !c->remote_copy_disabled ? find_sealed_end(t) : 0,
         .is_confirmed = leads && leadership_of(b, p) == LEADERSHIP_CONFIRMED,
         .agreed_start = leads ? deletion_low_watermark(b, p) : -1,
-        .awaits_upload = t->is_copy ? awaits_copy : log_awaits_upload(p->log),
+        .awaited_end = find_awaited_end(t),
+        .may_confirm = !is_backing_off(t, LANE_CONFIRM),
+        .may_repair = tier_may_change_store(t->all),
         .may_upload = may_change && !c->remote_copy_disabled && !is_backing_off(t, LANE_UPLOAD),
         .may_delete = may_change && !is_backing_off(t, LANE_DELETE),
         .retention_ms = c->delete_ ? c->retention_ms : -1,
@@ -180,6 +206,10 @@ static struct tier_view make_view(struct tier_partition *t, int64_t uploaded)
         .wall_ms = age_now_ms(&b->age),
         .now_ms = tier_now_ms(t->all),
     };
+
+    if (!t->is_copy && tier_has_unconfirmed(&t->core, &v, v.awaited_end))
+        v.stable_end = find_stable_end(t);
+    return v;
 }
 
 /* Only a success ends a failure, so it must be forgotten when the task is no longer attempted. */
@@ -191,6 +221,10 @@ static void forget_failures(struct tier_partition *t, const struct tier_view *v,
         t->backoff[LANE_UPLOAD] = (struct tier_backoff){ 0 };
     if (next == TIER_IDLE)
         t->backoff[LANE_LIST] = (struct tier_backoff){ 0 };
+    if (!tier_has_unconfirmed(&t->core, v, v->awaited_end) || (v->may_confirm && next == TIER_IDLE)) {
+        t->backoff[LANE_CONFIRM] = (struct tier_backoff){ 0 };
+        t->dispute = (struct tier_dispute){ 0 };
+    }
 }
 
 int64_t tier_update_uploaded(struct tier_partition *t)
@@ -226,8 +260,8 @@ void tier_step(struct tier_partition *t)
         return;
     (void)tier_update_uploaded(t);
     if (!t->is_copy)
-        log_set_uploaded(l, tier_find_released(t));
-    v = make_view(t, t->uploaded);
+        tier_release_records(t);
+    v = tier_make_view(t);
     more = make_copy_view(t);
     action = t->is_copy ? copy_decide(&t->copy, &t->core, &v, &more) : tier_decide(&t->core, &v);
     forget_failures(t, &v, action.act);
@@ -242,7 +276,13 @@ void tier_step(struct tier_partition *t)
         raise_start(t, action.offset);
         break;
     case TIER_UPLOAD:
-        tier_begin_upload(t, &action.segment);
+    case TIER_REPAIR:
+        tier_begin_upload(t, &action);
+        if (action.act == TIER_UPLOAD && t->core.has_deferred && !t->is_busy)
+            tier_schedule(t, 0);
+        break;
+    case TIER_CONFIRM:
+        tier_begin_confirmation(t, &action.segment);
         break;
     case TIER_LIST:
     case TIER_LOAD_HISTORY:
@@ -251,6 +291,7 @@ void tier_step(struct tier_partition *t)
         break;
     case TIER_MARK_START:
     case TIER_DELETE:
+    case TIER_DISCARD:
         begin_action(t, &v, &action);
         break;
     }

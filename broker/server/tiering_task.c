@@ -39,17 +39,28 @@ void tier_submit_job(struct tiering *all, enum tier_pool pool, struct job *j)
     job_submit(all->pools[pool], j);
 }
 
+bool tier_await_thread(struct tier_partition *t)
+{
+    if (t->all->uploads_n < t->all->uploads_max)
+        return false;
+    list_remove(&t->queued);
+    list_push(&t->all->waiting, &t->queued);
+    return true;
+}
+
 void tier_begin_task(struct tier_partition *t, enum tier_pool pool, struct tier_task *task)
 {
     task->t = t;
+    task->pool = pool;
     t->is_busy = true;
+    t->all->uploads_n += pool == POOL_UPLOAD;
     tier_submit_job(t->all, pool, &task->job);
 }
 
 /* Logs the first failure of a series, and the success that ends it. */
 static void note_result(const struct tier_task *task)
 {
-    static const char *const names[TIER_LANES] = { "list", "upload", "delete" };
+    static const char *const names[TIER_LANES] = { "list", "upload", "delete", "confirm" };
     struct tier_partition *t = task->t;
     const struct config *config = t->all->b->config;
     struct tier_backoff *b = &t->backoff[task->lane];
@@ -79,6 +90,9 @@ bool tier_end_task(struct tier_task *task)
     struct tier_partition *t = task->t;
 
     t->is_busy = false;
+    t->all->uploads_n -= task->pool == POOL_UPLOAD;
+    if (task->pool == POOL_UPLOAD && !list_empty(&t->all->waiting))
+        loop_timer_in(t->all->b->loop, &t->all->turn, 0);
     if (!t->p) {
         tier_free_partition(t);
         return false;

@@ -1,10 +1,11 @@
-/* Uploads one range of a leader's log. */
+/* Uploads one range of a log: as the leader, or to replace an object. */
 #include "broker/server/tiering_internal.h"
 
 #include "broker/config/topic_config.h"
 #include "broker/log/aborted.h"
 #include "broker/log/trust.h"
 #include "broker/server/directories.h"
+#include "broker/server/replica_status.h"
 #include "common/log.h"
 #include "common/rng.h"
 
@@ -60,11 +61,15 @@ static void apply_upload(struct tier_partition *t, struct upload_task *u)
 {
     const struct remote_segment *s = &u->upload.segment;
 
+    if (u->upload.has_transactions && u->upload.may_lack_aborted) {
+        log_note_transactions(t->p->log, u->upload.order.next);
+        return;
+    }
     tier_count(t, TRAFFIC_REMOTE_COPIES, 1);
     if (u->task.result) {
         tier_count(t, TRAFFIC_REMOTE_COPIES_FAILED, 1);
         if (u->upload.has_source_failed)
-            tier_report_read_error(t->all->b, t->p, s->base, u->task.result);
+            tier_report_read_error(t->all->b, t->p, u->upload.order.next, u->task.result);
         return;
     }
     if (u->lost_producers.text[0])
@@ -72,6 +77,10 @@ static void apply_upload(struct tier_partition *t, struct upload_task *u)
                   t->p->index, u->lost_producers.text);
     log_event(LOG_DEBUG, "remote_segment_uploaded", "topic=%s partition=%d key=%s", t->p->topic->name,
               t->p->index, remote_print_key(&t->place.folder, s).text);
+    if (u->task.lane == LANE_CONFIRM || s->base < t->core.expected_end)
+        replica_status_event(t->all->b, t->p, REPLICA_REPAIRED,
+                             "no intact object held the offsets %lld to %lld, so they were uploaded again",
+                             (long long)s->base, (long long)s->end - 1);
     tier_count(t, TRAFFIC_REMOTE_COPY_BYTES, s->record_bytes);
     tier_note_stored(&t->core, s);
     t->tail_since_ms = 0;
@@ -89,11 +98,7 @@ static void end_upload(struct job *j)
 {
     struct upload_task *u = container_of(j, struct upload_task, task.job);
     struct tier_partition *t = u->task.t;
-    struct tiering *all = t->all;
 
-    all->uploads_n--;
-    if (!list_empty(&all->waiting))
-        loop_timer_in(all->b->loop, &all->turn, 0);
     if (tier_end_task(&u->task))
         apply_upload(t, u);
     free_upload(u);
@@ -101,8 +106,9 @@ static void end_upload(struct job *j)
 
 static err_t read_range(struct log *l, struct remote_upload *u)
 {
-    err_t e = log_read_unchecked(l, u->segment.base, REMOTE_OBJECT_BYTES, u->segment.end, &u->span);
+    err_t e = log_read_for_copy(l, u->segment.base, REMOTE_OBJECT_BYTES, u->segment.end, &u->span, &u->order);
 
+    u->may_lack_aborted = !u->is_copy && !log_knows_transactions(&u->span);
     buf_clear(&u->aborted);
     if (!e && u->span.n && !u->is_copy && log_has_aborted(l, u->segment.base))
         e = log_aborted(l, u->segment.base, log_span_upper(l, &u->span, u->segment.end), &u->aborted);
@@ -135,15 +141,12 @@ static bool await_turn(struct tier_partition *t)
         tier_schedule(t, wait_ms < THROTTLE_RETRY_MS_MAX ? (int64_t)wait_ms : THROTTLE_RETRY_MS_MAX);
         return true;
     }
-    if (all->uploads_n < all->uploads_max)
-        return false;
-    list_remove(&t->queued);
-    list_push(&all->waiting, &t->queued);
-    return true;
+    return tier_await_thread(t);
 }
 
-void tier_begin_upload(struct tier_partition *t, const struct remote_segment *range)
+void tier_begin_upload(struct tier_partition *t, const struct tier_action *action)
 {
+    const struct remote_segment *range = &action->segment;
     struct broker *b = t->all->b;
     struct config_levels levels = config_levels(b->config, b->image);
     struct upload_task *u;
@@ -167,7 +170,7 @@ void tier_begin_upload(struct tier_partition *t, const struct remote_segment *ra
         return;
     }
     t->absent.misses = 0;
-    if (!tier_is_upload_due(t, &u->upload)) {
+    if (action->act == TIER_UPLOAD && !tier_is_upload_due(t, &u->upload)) {
         free_upload(u);
         return;
     }
@@ -178,8 +181,8 @@ void tier_begin_upload(struct tier_partition *t, const struct remote_segment *ra
     }
     u->upload.now_ms = age_now_ms(&b->age);
     u->upload.producer_expiration_ms = broker_config_int(&levels, "producer.id.expiration.ms");
-    u->task = (struct tier_task){ .job = { .run = run_upload, .done = end_upload }, .lane = LANE_UPLOAD };
-    t->all->uploads_n++;
+    u->task = (struct tier_task){ .job = { .run = run_upload, .done = end_upload },
+                                  .lane = action->act == TIER_UPLOAD ? LANE_UPLOAD : LANE_CONFIRM };
     tier_charge_quota(t->all, &t->all->copy_quota, (int64_t)u->upload.span.n);
     tier_begin_task(t, POOL_UPLOAD, &u->task);
 }

@@ -166,6 +166,13 @@ const struct remote_segment *catalog_find_next(const struct catalog *c, struct l
     return catalog_find(c, l, first, ret_end);
 }
 
+void catalog_collect(const struct catalog *c, int64_t from, int64_t to, int32_t epoch, struct catalog *ret)
+{
+    for (size_t i = skip_ended(c, from); i < c->n && c->v[i].end - c->widest < to; i++)
+        if (c->v[i].base < to && c->v[i].epoch == epoch && !remote_is_marker(&c->v[i]))
+            catalog_push(ret, &c->v[i]);
+}
+
 int64_t catalog_find_gap(const struct catalog *c, struct lineage l, int64_t from)
 {
     int64_t end;

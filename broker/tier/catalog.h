@@ -46,6 +46,8 @@ const struct remote_segment *catalog_find(const struct catalog *c, struct lineag
 /* The same, but skips a gap. `offset` is advanced to where the result becomes valid. */
 const struct remote_segment *catalog_find_next(const struct catalog *c, struct lineage l, int64_t *offset,
                                                int64_t *ret_end);
+/* Appends the objects with `epoch` that overlap the offsets from `from` to `to`. */
+void catalog_collect(const struct catalog *c, int64_t from, int64_t to, int32_t epoch, struct catalog *ret);
 /* The first offset at or above `from` at which no object is valid. */
 int64_t catalog_find_gap(const struct catalog *c, struct lineage l, int64_t from);
 

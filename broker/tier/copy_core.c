@@ -125,7 +125,7 @@ struct tier_action copy_decide(struct copy_core *c, struct tier_core *objects, c
     int64_t uploaded;
 
     if (!v->leads)
-        return objects->is_poll_due && v->awaits_upload ? list : idle;
+        return objects->is_poll_due && v->awaited_end ? list : idle;
     if (!tier_is_current(objects, v->leader_epoch) || v->now_ms - objects->listed_ms >= TIER_RELIST_MS)
         return list;
     if (v->may_delete && has_replaced(c, &objects->catalog, v, more))

@@ -114,13 +114,13 @@ bool remote_parse_block(struct slice bytes, struct remote_block *ret)
     return ret->batches.n > 0;
 }
 
-bool remote_verify_batches(const uint8_t *p, size_t n)
+bool remote_verify_batches(const uint8_t *p, size_t n, struct batch_order order)
 {
     struct head h;
 
     for (size_t at = 0; at < n; at += (size_t)h.size)
         if (n - at < HEAD_BYTES || !head_parse(p + at, &h) || (size_t)h.size > n - at ||
-            !head_crc_ok(&h, p + at))
+            !batch_order_accept(&order, &h) || !head_crc_ok(&h, p + at))
             return false;
     return true;
 }

@@ -11,6 +11,7 @@
 #define KLAMM_BROKER_TIER_REMOTE_FORMAT_H
 
 #include "broker/log/epochs.h"
+#include "broker/log/trust.h"
 #include "broker/tier/remote_name.h"
 #include "broker/tier/section.h"
 
@@ -42,6 +43,7 @@ struct remote_index {
     struct remote_block_entry *blocks;
     uint32_t blocks_n;
     int64_t state_position;
+    bool may_need_other_key; /* it could not be loaded, and damage is not the only explanation */
 };
 
 /* Sections are numbered in the order of the object. */
@@ -74,8 +76,8 @@ struct remote_block {
 /* The batches follow. */
 void remote_put_block_prefix(struct slice aborted, struct buf *out);
 bool remote_parse_block(struct slice bytes, struct remote_block *ret);
-/* Whether p[0..n) consists of whole batches with correct checksums. */
-bool remote_verify_batches(const uint8_t *p, size_t n);
+/* Whether p[0..n) consists of whole batches in this order, with correct checksums. */
+bool remote_verify_batches(const uint8_t *p, size_t n, struct batch_order order);
 /* Whole batches from the first that ends at or above `offset`: none that begins at or above `limit`, and at
  * most `max_bytes` unless `at_least_one`. `ret_end` is the offset after them, or `offset`. */
 struct slice remote_cut_batches(struct slice batches, int64_t offset, int64_t limit, size_t max_bytes,

@@ -1,4 +1,4 @@
-/* remote_io - reads, writes, lists and deletes the objects of one partition.
+/* remote_io - reads, writes, compares, lists and deletes the objects of one partition.
  *
  * Every function blocks, and runs on any thread. Errors are those of object_store.h. In addition, a read
  * returns ERR_CORRUPT if an object fails a check, and ERR_UNSUPPORTED if it needs another release or key. */
@@ -8,8 +8,8 @@
 #include "api/objects/object_store.h"
 #include "broker/log/log.h"
 #include "broker/replica/producer_state.h"
-#include "broker/tier/catalog.h"
 #include "broker/tier/remote_format.h"
+#include "broker/tier/tier_core.h"
 
 /* The pointers are borrowed. */
 struct remote_place {
@@ -58,6 +58,10 @@ void remote_state_done(struct remote_state *s);
 err_t remote_load_state(const struct remote_place *at, const struct remote_segment *s, int64_t offset,
                         struct remote_state *ret, struct why *reterr);
 
+/* Reads the state only to verify it. It is the last part, so this also shows that the object is whole. */
+err_t remote_check_state(const struct remote_place *at, const struct remote_segment *s,
+                         const struct remote_index *x, struct why *reterr);
+
 struct remote_match {
     int64_t offset, timestamp; /* -1: no record matches */
 };
@@ -73,16 +77,39 @@ struct remote_upload {
      * span's last batch if there is one. */
     struct remote_segment segment;
     struct log_span span;  /* at most REMOTE_OBJECT_BYTES, or one batch */
+    struct batch_order order;
     struct buf aborted;    /* log_aborted for the span */
     /* In: the log's epochs, and the producers at segment.base. Out: the producers at segment.end, which are
      * undefined after an error. */
     struct remote_state state;
     int64_t now_ms, producer_expiration_ms;
     bool is_copy;           /* as in copy_core.h; needs neither `aborted` nor `state` */
+    bool may_lack_aborted;  /* see log_knows_transactions */
+    bool has_transactions;  /* out */
     bool has_source_failed; /* out: the error is that of the local file */
 };
 
-/* Verifies the batches and stores the object. ERR_STALE if the span was truncated meanwhile. */
+/* Verifies the batches and stores the object. ERR_STALE if the span was truncated meanwhile, or if it has
+ * transactions and `may_lack_aborted` is set. */
 err_t remote_upload(const struct remote_place *at, struct remote_upload *u, struct why *reterr);
+
+/* --- remote_compare.c --- */
+
+enum { LOCAL_SPANS_MAX = 8 };
+
+/* A replica's own records from `from` to `to`. The spans may extend beyond that range. */
+struct local_records {
+    int64_t from, to;
+    struct log_span spans[LOCAL_SPANS_MAX];
+    unsigned spans_n;
+    struct buf aborted; /* log_aborted for the range */
+    bool is_incomplete; /* a segment could not be read */
+};
+
+/* Compares `s` with the local records where they overlap. If the summary in its name agrees, that takes two
+ * small reads; otherwise the blocks are read. Damage and differences are findings, which `reterr` describes.
+ * ERR_UNSUPPORTED if the object may need another key, ERR_STALE if a span was truncated meanwhile. */
+err_t remote_compare(const struct remote_place *at, const struct remote_segment *s,
+                     const struct local_records *local, struct tier_findings *ret, struct why *reterr);
 
 #endif

@@ -48,7 +48,7 @@ static struct remote_upload prepare_upload(const struct fixture *f)
 {
     struct remote_upload u = { .segment = { .end = END, .epoch = EPOCH, .writer_epoch = EPOCH, .nonce = 1 } };
 
-    assert_ok(log_read_unchecked(f->log, 0, REMOTE_OBJECT_BYTES, END, &u.span));
+    assert_ok(log_read_for_copy(f->log, 0, REMOTE_OBJECT_BYTES, END, &u.span, &u.order));
     txn_entry_put(&u.aborted, &(struct aborted_txn){ 7, 1, 5, 6 });
     epochs_prepend(&u.state.epochs, log_epochs(f->log), END);
     return u;
@@ -288,6 +288,165 @@ static void a_bad_source_is_not_uploaded(void **state)
     close_fixture(&f);
 }
 
+/* --- comparisons --- */
+
+enum { LARGE_VALUE = REMOTE_BLOCK_BYTES / 5, PRODUCER = 7 };
+
+/* Replaces the log with one that lacks batch `omitted`. Batch 1 is transactional. */
+static void rebuild_log(struct fixture *f, size_t value_bytes, int64_t omitted)
+{
+    assert_ok(log_truncate(f->log, 0));
+    buf_clear(&f->batches);
+    for (int64_t i = 0; i < BATCHES; i++) {
+        size_t at = f->batches.n;
+        uint8_t *p;
+
+        if (i == omitted)
+            continue;
+        test_batch_put(&f->batches, &(struct test_batch){ i * RECORDS, RECORDS, EPOCH, (i + 1) * BATCH_MS,
+                                                          value_bytes, (uint64_t)i });
+        if (i != 1)
+            continue;
+        p = f->batches.p + at;
+        be16_put(p + BATCH_AT_ATTRIBUTES, HEAD_ATTR_TRANSACTIONAL);
+        be64_put(p + BATCH_AT_PRODUCER_ID, PRODUCER);
+        be32_put(p + BATCH_AT_CRC, crc32c(0, p + HEAD_CRC_FROM, f->batches.n - at - HEAD_CRC_FROM));
+    }
+    assert_ok(log_append_as_is(f->log, f->batches.p, f->batches.n));
+}
+
+static void upload_log(struct fixture *f)
+{
+    struct remote_upload u = prepare_upload(f);
+
+    u.order.allows_gaps = true;
+    assert_ok(finish_upload(f, &u));
+}
+
+/* `first_aborted` is where the local transaction index says that the aborted transaction begins. */
+static err_t compare_log(struct fixture *f, int64_t from, int64_t first_aborted, struct tier_findings *ret)
+{
+    struct local_records local = { .from = from, .to = END, .spans_n = 1 };
+    err_t e;
+
+    assert_ok(log_read_kept(f->log, from, INT32_MAX, &local.spans[0]));
+    txn_entry_put(&local.aborted, &(struct aborted_txn){ PRODUCER, first_aborted, 5, 0 });
+    e = remote_compare(&f->at, &f->s, &local, ret, &f->why);
+    log_span_done(&local.spans[0]);
+    buf_done(&local.aborted);
+    return e;
+}
+
+static enum tier_verdict judge_log(struct fixture *f, int64_t from, int64_t first_aborted)
+{
+    struct tier_findings found;
+
+    assert_ok(compare_log(f, from, first_aborted, &found));
+    return tier_judge(&found, TIER_LOCAL_SOUND);
+}
+
+static uint64_t count_reads(const struct fixture *f)
+{
+    return object_store_count(f->at.store).requests[OBJECT_GET];
+}
+
+static void an_agreeing_summary_saves_the_download(void **state)
+{
+    struct fixture f;
+
+    (void)state;
+    open_fixture(&f, key, SMALL_VALUE);
+    rebuild_log(&f, LARGE_VALUE, -1);
+    upload_log(&f);
+    assert_int_equal(judge_log(&f, 0, 1), TIER_ACCEPT);
+    assert_int_equal(judge_log(&f, 0, 2), TIER_ACCEPT); /* another entry with the same effect */
+    assert_int_equal(count_reads(&f), 2 * 2);
+    assert_int_equal(judge_log(&f, 2 * RECORDS, 1), TIER_ACCEPT);
+    assert_int_equal(count_reads(&f), 2 * 2 + 2 + 2); /* a part of an object has no summary */
+    close_fixture(&f);
+}
+
+static void differences_are_found_and_judged(void **state)
+{
+    const size_t sizes[] = { SMALL_VALUE, LARGE_VALUE };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
+        struct tier_findings found;
+        struct fixture f;
+
+        open_fixture(&f, NULL, SMALL_VALUE);
+        rebuild_log(&f, sizes[i], -1);
+        upload_log(&f);
+        assert_int_equal(judge_log(&f, 0, 5), TIER_REPLACE); /* locally, batch 1 is committed */
+        rebuild_log(&f, sizes[i], 2);
+        assert_int_equal(judge_log(&f, 0, 1), TIER_ACCEPT); /* the object has more */
+        upload_log(&f);
+        rebuild_log(&f, sizes[i], -1);
+        assert_int_equal(judge_log(&f, 0, 1), TIER_REPLACE);
+        assert_non_null(strstr(f.why.text, "lacks this replica's records at offset 4"));
+        rebuild_log(&f, sizes[i], 3);
+        assert_ok(compare_log(&f, 0, 1, &found));
+        assert_int_equal(tier_judge(&found, TIER_UNREVIEWED), TIER_REVIEW);
+        assert_int_equal(tier_judge(&found, TIER_LOCAL_SOUND), TIER_KEEP); /* each has records of its own */
+        assert_int_equal(tier_judge(&found, TIER_LOCAL_DAMAGED), TIER_KEEP);
+        assert_int_equal(tier_judge(&found, TIER_LOCAL_VOUCHED), TIER_REPLACE);
+        close_fixture(&f);
+    }
+}
+
+/* Another key looks like damage to the index, and must not make a replica replace the object. */
+static void damage_is_a_finding_unless_the_key_may_be_wrong(void **state)
+{
+    (void)state;
+    for (size_t k = 0; k < ARRAY_LEN(keys); k++) {
+        OWNED_MEM uint8_t *bytes = NULL;
+        struct tier_findings found;
+        struct fixture f;
+
+        open_uploaded(&f, keys[k], SMALL_VALUE);
+        bytes = read_object(&f);
+        for (size_t at = REMOTE_HEADER_BYTES; at < f.s.object_bytes; at += SECTION_TAG_BYTES) {
+            bytes[at] ^= 1;
+            write_object(&f, bytes, f.s.object_bytes);
+            if (keys[k] && at < remote_head_bytes(1))
+                assert_int_equal(compare_log(&f, 0, 1, &found), ERR_UNSUPPORTED);
+            else
+                assert_int_equal(judge_log(&f, 0, 1), TIER_REPLACE);
+            bytes[at] ^= 1;
+        }
+        write_object(&f, bytes, f.s.object_bytes - 1);
+        assert_int_equal(judge_log(&f, 0, 1), TIER_REPLACE);
+        write_object(&f, bytes, f.s.object_bytes);
+        f.at.data_key = other_key;
+        assert_int_equal(compare_log(&f, 0, 1, &found), ERR_UNSUPPORTED);
+        close_fixture(&f);
+    }
+}
+
+static void gaps_and_unverified_transactions_are_not_uploaded(void **state)
+{
+    struct remote_upload u;
+    struct fixture f;
+
+    (void)state;
+    open_fixture(&f, NULL, SMALL_VALUE);
+    rebuild_log(&f, SMALL_VALUE, 2);
+    u = prepare_upload(&f);
+    assert_int_equal(finish_upload(&f, &u), ERR_CORRUPT);
+    assert_true(u.has_source_failed);
+    rebuild_log(&f, SMALL_VALUE, -1);
+    u = prepare_upload(&f);
+    u.may_lack_aborted = true;
+    assert_int_equal(finish_upload(&f, &u), ERR_STALE);
+    assert_true(u.has_transactions);
+    assert_int_equal(count_objects(&f, -1), 0);
+    close_fixture(&f);
+}
+
 TEST_MAIN(TEST(an_upload_can_be_listed_read_and_deleted), TEST(a_large_upload_has_several_blocks),
           TEST(damage_in_any_part_is_detected), TEST(a_truncated_object_is_corrupt),
-          TEST(an_object_is_bound_to_its_name_and_key), TEST(a_bad_source_is_not_uploaded))
+          TEST(an_object_is_bound_to_its_name_and_key), TEST(a_bad_source_is_not_uploaded),
+          TEST(an_agreeing_summary_saves_the_download), TEST(differences_are_found_and_judged),
+          TEST(damage_is_a_finding_unless_the_key_may_be_wrong),
+          TEST(gaps_and_unverified_transactions_are_not_uploaded))

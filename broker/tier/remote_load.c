@@ -73,6 +73,7 @@ static err_t open_index(const struct reader *r, uint8_t *p, size_t n, struct rem
         return report_corrupt(r, "it is truncated");
     index_n = (size_t)h.blocks_n * REMOTE_ENTRY_BYTES;
     e = open_section(r, REMOTE_SECTION_INDEX, p + REMOTE_HEADER_BYTES, index_n);
+    ret->may_need_other_key = e && h.is_encrypted;
     if (!e && !remote_parse_index(slice_make(p + REMOTE_HEADER_BYTES, index_n), r->segment, ret))
         e = report_corrupt(r, "its index does not match its name or size");
     return e;
@@ -177,6 +178,17 @@ static err_t read_state(const struct reader *r, const struct remote_index *x, st
     if (!e && (!remote_parse_state(slice_make(p, n), &ret->epochs, &producers) ||
                producer_snapshot_decode(&ret->producers, producers)))
         e = report_corrupt(r, "its state is malformed");
+    return e;
+}
+
+err_t remote_check_state(const struct remote_place *at, const struct remote_segment *s,
+                         const struct remote_index *x, struct why *reterr)
+{
+    struct reader r = make_reader(at, s, reterr);
+    struct remote_state state = { 0 };
+    err_t e = read_state(&r, x, &state);
+
+    remote_state_done(&state);
     return e;
 }
 

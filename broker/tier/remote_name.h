@@ -14,7 +14,7 @@
 struct remote_segment {
     int64_t base, end;
     int64_t max_timestamp; /* the upload time if no batch has a timestamp */
-    uint64_t nonce;        /* distinguishes attempts */
+    uint64_t nonce;        /* the upper half distinguishes attempts; the lower half is in summary.h */
     uint32_t record_bytes;
     uint32_t object_bytes; /* not part of the name */
     int32_t epoch;         /* of the records; -1 if they have none */

@@ -6,11 +6,13 @@
 #include "broker/replica/producer_batch.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
+#include "broker/tier/summary.h"
 #include "common/invariant.h"
 
 struct source_block {
     int64_t position; /* of its batches in the file */
     size_t n;
+    struct batch_order order;
     struct buf prefix;
 };
 
@@ -21,6 +23,7 @@ struct writer {
     struct remote_block_entry entries[REMOTE_BLOCKS_MAX];
     struct source_block sources[REMOTE_BLOCKS_MAX];
     struct remote_index index;
+    struct summary summary;
     struct buf head, state; /* sealed */
     struct buf block;       /* sealed: the one with `block_number` */
     uint32_t block_number;
@@ -48,13 +51,15 @@ static err_t apply_batch(struct producer_state *producers, struct scan *scan, co
     return ERR_OK;
 }
 
-static void add_batch(struct writer *w, int64_t position, const struct head *h)
+/* `order` is the one that the batch has passed. */
+static void add_batch(struct writer *w, int64_t position, const struct head *h, struct batch_order order)
 {
     uint32_t n = w->index.blocks_n;
 
     if (!n || w->sources[n - 1].n + (size_t)h->size > REMOTE_BLOCK_BYTES) {
         INVARIANT(n < REMOTE_BLOCKS_MAX); /* any two neighbors exceed REMOTE_BLOCK_BYTES */
         w->sources[n].position = position;
+        w->sources[n].order = order;
         w->entries[n].max_timestamp = -1;
         w->index.blocks_n = ++n;
     }
@@ -62,6 +67,7 @@ static void add_batch(struct writer *w, int64_t position, const struct head *h)
     w->entries[n - 1].end = h->last + 1;
     if (w->entries[n - 1].max_timestamp < h->max_timestamp)
         w->entries[n - 1].max_timestamp = h->max_timestamp;
+    summary_add(&w->summary, h);
 }
 
 /* A batch's checksum covers neither its base offset nor its epoch, so they are checked here. */
@@ -69,7 +75,7 @@ static err_t scan_span(struct writer *w)
 {
     struct remote_upload *u = w->u;
     OWNED_MEM uint8_t *memory = mem_resize(NULL, SCAN_HEAP_BYTES);
-    int64_t next = 0;
+    struct batch_order order = u->order;
     struct scan scan;
     struct head h;
     err_t e;
@@ -77,14 +83,16 @@ static err_t scan_span(struct writer *w)
     scan_init(&scan, fs_posix(), u->span.fd, u->span.position, u->span.position + (int64_t)u->span.n, memory,
               SCAN_HEAP_BYTES);
     while (!(e = scan_next(&scan, &h))) {
-        if (h.base < next || h.last < u->segment.base || h.last >= u->segment.end ||
-            h.epoch > u->segment.epoch || (!u->is_copy && h.epoch >= 0 && h.epoch != u->segment.epoch))
+        struct batch_order before = order;
+
+        if (!batch_order_accept(&order, &h) || h.epoch > u->segment.epoch ||
+            (!u->is_copy && h.epoch >= 0 && h.epoch != u->segment.epoch))
             return ERR_CORRUPT;
+        u->has_transactions |= (h.attributes & HEAD_ATTR_TRANSACTIONAL) != 0;
         e = u->is_copy ? ERR_OK : apply_batch(&u->state.producers, &scan, &h);
         if (e)
             return e;
-        add_batch(w, scan.pos, &h);
-        next = h.last + 1;
+        add_batch(w, scan.pos, &h, before);
         scan_skip(&scan, &h);
     }
     return e == ERR_AGAIN ? ERR_OK : e;
@@ -110,6 +118,7 @@ static void complete_index(struct writer *w)
     if (!w->u->is_copy)
         s->max_timestamp = max_timestamp < 0 ? w->u->now_ms : max_timestamp;
     s->record_bytes = (uint32_t)w->u->span.n;
+    summary_put_in_name(&w->summary, s);
     remote_place_blocks(&w->index);
     w->key = remote_print_key(&w->at->folder, s);
 }
@@ -161,7 +170,7 @@ static err_t build_block(struct writer *w, uint32_t number)
     buf_put(&w->block, from->prefix.p, from->prefix.n);
     batches = buf_reserve(&w->block, from->n + SECTION_TAG_BYTES);
     e = fs_pread(fs_posix(), w->u->span.fd, batches, from->n, from->position);
-    e = check_source(w->u, !e && !remote_verify_batches(batches, from->n) ? ERR_CORRUPT : e);
+    e = check_source(w->u, !e && !remote_verify_batches(batches, from->n, from->order) ? ERR_CORRUPT : e);
     w->block.n += from->n;
     w->block_number = number;
     if (!e)
@@ -213,6 +222,8 @@ static err_t store_object(struct writer *w, struct why *reterr)
     struct object_source source = { .read = read_object, .arg = w };
     err_t e = w->u->span.n ? check_source(w->u, scan_span(w)) : ERR_OK;
 
+    if (!e && w->u->has_transactions && w->u->may_lack_aborted)
+        return ERR_STALE;
     if (!e) {
         complete_index(w);
         e = build_head_and_state(w);
@@ -234,7 +245,9 @@ err_t remote_upload(const struct remote_place *at, struct remote_upload *u, stru
     w->at = at;
     w->u = u;
     w->index.blocks = w->entries;
+    summary_init(&w->summary, buf_slice(&u->aborted));
     e = store_object(w, reterr);
+    summary_done(&w->summary);
     if (u->has_source_failed)
         (void)why(reterr, e, "cannot read the local segment at offset %lld: %s", (long long)u->segment.base,
                   err_text(e));

@@ -7,9 +7,15 @@ static int64_t choose_lower(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
+static int64_t choose_higher(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
 void tier_core_done(struct tier_core *c)
 {
     catalog_done(&c->catalog);
+    catalog_done(&c->rejected);
     *c = (struct tier_core){ 0 };
 }
 
@@ -22,6 +28,8 @@ void tier_note_listed(struct tier_core *c, int64_t after, struct catalog *listed
                       int64_t now_ms)
 {
     catalog_replace(&c->catalog, after, listed);
+    catalog_remove(&c->catalog, &c->rejected);
+    c->is_gap_listed = true;
     c->is_poll_due = false;
     c->uploaded = 0;
     if (after != TIER_LIST_ALL)
@@ -214,6 +222,146 @@ static struct tier_action review_log(const struct tier_core *c, const struct tie
     return v->may_delete ? decide_deletion(c, v) : idle;
 }
 
+/* --- confirmation --- */
+
+void tier_collect_overlapping(const struct tier_core *c, const struct remote_segment *range,
+                              struct catalog *ret)
+{
+    catalog_collect(&c->catalog, range->base, range->end, range->epoch, ret);
+}
+
+/* A replica must not overrule an object that has other records unless a second replica agrees. */
+enum tier_verdict tier_judge(const struct tier_findings *found, enum tier_review review)
+{
+    bool may_hold_more = found->object_exceeds || (found->is_damaged && found->local_has_gaps);
+
+    if (!found->is_damaged && !found->object_lacks)
+        return TIER_ACCEPT;
+    if (review == TIER_UNREVIEWED)
+        return TIER_REVIEW;
+    if (review == TIER_LOCAL_DAMAGED)
+        return found->is_damaged || found->object_has_gaps ? TIER_KEEP : TIER_ACCEPT;
+    return !may_hold_more || review == TIER_LOCAL_VOUCHED ? TIER_REPLACE : TIER_KEEP;
+}
+
+void tier_note_confirmed(struct tier_core *c, const struct remote_segment *range)
+{
+    c->confirmed = range->end;
+    c->confirmed_epoch = range->epoch;
+}
+
+void tier_note_missing(struct tier_core *c, const struct remote_segment *s)
+{
+    struct remote_segment gone = *s;
+
+    catalog_remove(&c->catalog, &(struct catalog){ .v = &gone, .n = 1 });
+    c->expected_end = choose_higher(c->expected_end, s->end);
+    c->confirmed = c->uploaded = c->gap = 0;
+}
+
+static bool has_whole_range(const struct tier_view *v, const struct remote_segment *s)
+{
+    int64_t first = choose_higher(s->base, v->start), end;
+
+    return v->local_start <= first && first < s->end && s->end <= v->high_watermark &&
+           epochs_find(v->lineage.epochs, first, &end) == s->epoch && s->end <= end;
+}
+
+bool tier_reject(struct tier_core *c, const struct tier_view *v, const struct remote_segment *s)
+{
+    if (!has_whole_range(v, s) || s->base < c->replaced_end || c->rejected.n == TIER_REJECTED_MAX)
+        return false;
+    catalog_insert(&c->rejected, s);
+    tier_note_missing(c, s);
+    return true;
+}
+
+static int64_t find_rejected_end(const struct tier_core *c)
+{
+    return c->rejected.n ? c->rejected.v[c->rejected.n - 1].end : 0;
+}
+
+void tier_note_discarded(struct tier_core *c)
+{
+    c->replaced_end = find_rejected_end(c);
+    catalog_done(&c->rejected);
+}
+
+/* After a truncation or a restart of the log, this replica may no longer be able to replace them. */
+static void review_rejected(struct tier_core *c, const struct tier_view *v)
+{
+    for (size_t i = 0; i < c->rejected.n; i++) {
+        if (has_whole_range(v, &c->rejected.v[i]))
+            continue;
+        catalog_done(&c->rejected);
+        c->confirmed = 0;
+        c->wants_all = true;
+    }
+}
+
+static int64_t find_compared_end(const struct tier_core *c, struct lineage l, int64_t local_start)
+{
+    bool applies = c->confirmed <= l.end && epochs_of(l.epochs, c->confirmed - 1) == c->confirmed_epoch;
+
+    return applies ? choose_higher(c->confirmed, local_start) : local_start;
+}
+
+/* Other replicas may still read a rejected object, so the local records stay until it is deleted. */
+int64_t tier_find_confirmed(const struct tier_core *c, struct lineage l, int64_t local_start)
+{
+    return c->rejected.n ? local_start : find_compared_end(c, l, local_start);
+}
+
+static int64_t find_next_to_compare(const struct tier_core *c, const struct tier_view *v)
+{
+    return choose_higher(find_compared_end(c, v->lineage, v->local_start), find_marked_start(c, v));
+}
+
+bool tier_has_unconfirmed(const struct tier_core *c, const struct tier_view *v, int64_t end)
+{
+    return c->rejected.n || (end > v->local_start && find_next_to_compare(c, v) < end);
+}
+
+/* A listing can miss an object that is being stored, so a gap counts only if a second one has it too. */
+static struct tier_action decide_repair(struct tier_core *c, const struct tier_view *v, int64_t gap)
+{
+    struct remote_segment s = { .base = gap, .writer_epoch = v->leader_epoch };
+    int64_t next = gap, end;
+
+    if (!catalog_find_next(&c->catalog, v->lineage, &next, &end))
+        next = c->expected_end;
+    if (next <= gap || !v->may_repair)
+        return idle;
+    if (c->gap != gap + 1)
+        c->is_gap_listed = false;
+    c->gap = gap + 1;
+    if (!c->is_gap_listed)
+        return (struct tier_action){ .act = TIER_LIST, .offset = gap };
+    s.epoch = epochs_find(v->lineage.epochs, gap, &s.end);
+    s.end = choose_lower(choose_lower(s.end, next), v->stable_end);
+    return s.epoch <= v->leader_epoch ? (struct tier_action){ TIER_REPAIR, 0, s } : idle;
+}
+
+static struct tier_action decide_confirmation(struct tier_core *c, const struct tier_view *v)
+{
+    int64_t goal = choose_higher(v->awaited_end, find_rejected_end(c)), from, end;
+    const struct remote_segment *s;
+
+    if (!v->may_confirm || !tier_has_unconfirmed(c, v, goal))
+        return idle;
+    from = find_next_to_compare(c, v);
+    if (c->rejected.n && from >= find_rejected_end(c))
+        return v->may_repair ? (struct tier_action){ .act = TIER_DISCARD } : idle;
+    if (from >= v->stable_end)
+        return idle;
+    s = catalog_find(&c->catalog, v->lineage, from, &end);
+    if (!s)
+        return decide_repair(c, v, from);
+    return (struct tier_action){
+        TIER_CONFIRM, 0, { .base = from, .end = choose_lower(end, v->stable_end), .epoch = s->epoch }
+    };
+}
+
 /* --- the next action --- */
 
 static struct tier_action decide_upload(struct tier_core *c, const struct tier_view *v)
@@ -224,6 +372,26 @@ static struct tier_action decide_upload(struct tier_core *c, const struct tier_v
     s.epoch = epochs_find(v->lineage.epochs, s.base, &s.end);
     s.end = choose_lower(s.end, v->sealed_end);
     return s.base < s.end ? (struct tier_action){ TIER_UPLOAD, 0, s } : idle;
+}
+
+static struct tier_action alternate_work(struct tier_core *c, const struct tier_view *v)
+{
+    struct tier_action confirmation = decide_confirmation(c, v);
+    struct tier_action upload = v->may_upload ? decide_upload(c, v) : idle;
+    bool uploads = upload.act != TIER_IDLE && (confirmation.act == TIER_IDLE || c->is_upload_next);
+
+    c->has_deferred = uploads && confirmation.act != TIER_IDLE;
+    c->is_upload_next = !uploads;
+    return uploads ? upload : confirmation;
+}
+
+static struct tier_action decide_for_follower(struct tier_core *c, const struct tier_view *v)
+{
+    int64_t uploaded = tier_find_uploaded(c, v->lineage, v->local_start);
+
+    if (c->is_poll_due && v->awaited_end > uploaded)
+        return (struct tier_action){ .act = TIER_LIST, .offset = uploaded };
+    return decide_confirmation(c, v);
 }
 
 static bool needs_whole_listing(const struct tier_core *c, const struct tier_view *v)
@@ -240,19 +408,17 @@ struct tier_action tier_decide(struct tier_core *c, const struct tier_view *v)
     const struct remote_segment *ancestor;
     struct tier_action a;
 
+    review_rejected(c, v);
     if (needs_whole_listing(c, v))
         return (struct tier_action){ .act = TIER_LIST, .offset = TIER_LIST_ALL };
     ancestor = lacks_history(v) ? find_ancestor(c, v) : NULL;
     if (ancestor)
         return (struct tier_action){ TIER_LOAD_HISTORY, find_history_start(v), *ancestor };
-    if (!v->leads && c->is_poll_due && v->awaits_upload)
-        return (struct tier_action){ .act = TIER_LIST,
-                                     .offset = tier_find_uploaded(c, v->lineage, v->local_start) };
     if (!v->leads)
-        return idle;
+        return decide_for_follower(c, v);
     a = c->is_review_due ? review_log(c, v) : idle;
     if (a.act != TIER_IDLE)
         return a;
     c->is_review_due = false;
-    return v->may_upload ? decide_upload(c, v) : idle;
+    return alternate_work(c, v);
 }

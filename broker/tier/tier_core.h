@@ -9,7 +9,12 @@
  *       unless a start marker covers it
  *   T2  a leader deletes only objects below a start marker that it has stored, and it stores a marker only
  *       for a log start that every live replica has adopted
- *   T3  a leader never deletes an object that a later leader wrote */
+ *   T3  retention never deletes an object that a later leader wrote
+ *   T4  a replica releases local records only after comparing them with every valid object that it knows
+ *
+ * A replica that finds an object deficient *rejects* it: the object leaves its catalog, the replica uploads
+ * the range again, compares the new objects, and only then deletes the rejected one. Followers do this too,
+ * because the leader may be the replica that lacks the records. */
 #ifndef KLAMM_BROKER_TIER_TIER_CORE_H
 #define KLAMM_BROKER_TIER_TIER_CORE_H
 
@@ -18,6 +23,7 @@
 enum {
     TIER_LIST_ALL = -1,
     TIER_DELETE_MAX = 1000,           /* objects per action */
+    TIER_REJECTED_MAX = 8,
     TIER_RELIST_MS = 6 * 3600 * 1000, /* finds objects whose upload completed after it was given up */
 };
 
@@ -31,7 +37,10 @@ struct tier_view {
     int64_t sealed_end;   /* leader: the records below it are to be uploaded, and in no open transaction */
     bool is_confirmed;    /* leader: it has no reason to believe that it was deposed */
     int64_t agreed_start; /* leader: the log start of all live replicas, or -1 if one is unknown */
-    bool awaits_upload;   /* follower: local retention waits for a segment to be uploaded */
+    int64_t awaited_end;  /* the records below it are to be deleted locally, or compacted; 0: none */
+    int64_t stable_end;   /* the last stable offset; only needed while tier_has_unconfirmed */
+    bool may_confirm;     /* false while comparisons and repairs are backing off */
+    bool may_repair;      /* false while the store must not be changed */
     bool may_upload;      /* false while uploads are disabled, throttled or backing off */
     bool may_delete;      /* false while deletions are backing off */
     int64_t retention_ms, retention_bytes; /* negative: unlimited */
@@ -49,6 +58,15 @@ struct tier_core {
     bool is_poll_due, is_review_due;
     int64_t history_start; /* where the log's epochs began at the last TIER_LOAD_HISTORY, */
     int history_attempts;  /* and how many objects have failed to extend them */
+    int64_t confirmed;       /* the local records below it agree with the objects, */
+    int32_t confirmed_epoch; /* provided that the last of them still has this epoch */
+    int64_t expected_end;    /* the records below it were uploaded once, so a gap there is a loss */
+    struct catalog rejected;
+    int64_t replaced_end;    /* a range is replaced only once, so that two replicas cannot take turns */
+    int64_t gap;             /* the last one that was found, plus 1, */
+    bool is_gap_listed;      /* and whether a listing has followed */
+    bool is_upload_next;     /* a leader alternates, so that neither kind of work starves */
+    bool has_deferred;       /* the last action was an upload, although there is something to confirm */
 };
 
 enum tier_act {
@@ -59,6 +77,27 @@ enum tier_act {
     TIER_MARK_START,   /* store the marker `segment` */
     TIER_DELETE,       /* the objects of tier_collect_expired */
     TIER_UPLOAD,       /* `segment`, or a prefix of it; only its offsets and epochs are set */
+    TIER_CONFIRM,      /* compare the local records in the range of `segment` with tier_collect_overlapping */
+    TIER_REPAIR,       /* as TIER_UPLOAD, for records that no intact object holds any more */
+    TIER_DISCARD,      /* delete the rejected objects */
+};
+
+/* What the comparison of an object with the local records has found. The zero struct is agreement. */
+struct tier_findings {
+    bool is_damaged;     /* a part of the object is unreadable */
+    bool object_lacks;   /* a local batch is not in it, or has another transaction outcome there */
+    bool object_exceeds; /* it has a batch that the local log lacks */
+    bool object_has_gaps, local_has_gaps;
+};
+
+/* The result of a scrub of the local records since the object was first found to disagree. */
+enum tier_review { TIER_UNREVIEWED, TIER_LOCAL_DAMAGED, TIER_LOCAL_SOUND, TIER_LOCAL_VOUCHED };
+
+enum tier_verdict {
+    TIER_ACCEPT,  /* deleting the local records loses nothing */
+    TIER_REVIEW,  /* scrub the local records, and compare again */
+    TIER_REPLACE, /* call tier_reject */
+    TIER_KEEP,    /* keep both copies, and report it */
 };
 
 struct tier_action {
@@ -74,14 +113,33 @@ struct tier_action tier_decide(struct tier_core *c, const struct tier_view *v);
 /* After TIER_DELETE, with the same view. */
 void tier_collect_expired(const struct tier_core *c, const struct tier_view *v, struct catalog *ret);
 
+/* After TIER_CONFIRM: every object that a reader could choose within `range`. */
+void tier_collect_overlapping(const struct tier_core *c, const struct remote_segment *range,
+                              struct catalog *ret);
+enum tier_verdict tier_judge(const struct tier_findings *found, enum tier_review review);
+
 /* `leader_epoch` is that of the view in which the listing began. Empties `listed`. */
 void tier_note_listed(struct tier_core *c, int64_t after, struct catalog *listed, int32_t leader_epoch,
                       int64_t now_ms);
 /* After TIER_LOAD_HISTORY, also if the object is missing or damaged. `offset` is the action's. */
 void tier_note_history(struct tier_core *c, int64_t offset);
-/* After TIER_UPLOAD and TIER_MARK_START. */
+/* After TIER_UPLOAD, TIER_REPAIR and TIER_MARK_START. */
 void tier_note_stored(struct tier_core *c, const struct remote_segment *s);
 void tier_note_deleted(struct tier_core *c, const struct catalog *gone);
+
+/* After TIER_CONFIRM, if all objects were accepted. `range` may end earlier than the action's. */
+void tier_note_confirmed(struct tier_core *c, const struct remote_segment *range);
+/* After TIER_CONFIRM, if `s` does not exist. */
+void tier_note_missing(struct tier_core *c, const struct remote_segment *s);
+/* False if this replica lacks some of the object's range, so that it cannot replace the object. */
+bool tier_reject(struct tier_core *c, const struct tier_view *v, const struct remote_segment *s);
+/* After TIER_DISCARD. */
+void tier_note_discarded(struct tier_core *c);
+
+/* The offset below which local records may be deleted, as far as T4 is concerned. */
+int64_t tier_find_confirmed(const struct tier_core *c, struct lineage l, int64_t local_start);
+/* Whether records below `end` are still to be compared, or a replacement is unfinished. */
+bool tier_has_unconfirmed(const struct tier_core *c, const struct tier_view *v, int64_t end);
 
 /* Whether a leader's catalog has everything that earlier leaders had stored when it was elected. */
 bool tier_is_current(const struct tier_core *c, int32_t leader_epoch);

@@ -359,6 +359,8 @@ mutant tier-marks-without-agreement tier_sim 2000 $tier 's/choose_lower(v->start
 mutant tier-deletes-without-a-marker tier_sim 2000 $tier 's/marked = find_own_marker(c, v)/marked = v->start + 0 * find_own_marker(c, v)/'
 mutant tier-deletes-for-later-leaders tier_sim 2000 $tier 's/s->writer_epoch <= v->leader_epoch \&\& !is_current_marker/!is_current_marker/'
 mutant tier-ignores-markers tier_sim 2000 $tier 's/start = find_marked_start(c, v)/start = 0 * find_marked_start(c, v)/'
+mutant tier-releases-unconfirmed tier_sim 2000 $tier 's/return c->rejected.n ? local_start : find_compared_end(c, l, local_start)/return l.end + 0 * find_compared_end(c, l, local_start)/'
+mutant tier-never-repairs tier_sim 2000 $tier 's/if (next <= gap || !v->may_repair)/if (next <= gap || v->may_repair)/'
 mutant tier-never-lists-again tier_sim 2000 $tier 's/ || v->now_ms - c->listed_ms >= TIER_RELIST_MS//'
 mutant tier-tries-one-ancestor tier_sim 16165/40000 $tier 's/attempts > (s != NULL)/attempts/'
 mutant tier-guesses-a-lost-epoch tier_sim 40000 $tier 's/return start < local_start \&\& epoch >= 0/return start < local_start \&\& epoch < -1/'

@@ -23,6 +23,7 @@ struct object {
     struct remote_segment name;
     struct epochs history;
     int64_t added_us, removed_us; /* INT64_MAX until it happens */
+    bool is_damaged;              /* it is listed, but does not count as a copy */
 };
 
 struct task {
@@ -51,6 +52,8 @@ struct replica {
     int64_t bootstrap_start, bootstrap_end;
     int32_t bootstrap_epoch;
     struct tier_core core;
+    int64_t discard_end;
+    bool is_reviewed, is_kept; /* as in tier_dispute */
     struct task task; /* TIER_IDLE: none */
 };
 
@@ -66,11 +69,12 @@ struct world {
     int objects_n, deletions_n;
     int64_t outage_until_us;
     /* The seed's choices. Rates are per mille. */
-    bool is_unclean, loses_epochs, is_calm;
+    bool is_unclean, loses_epochs, loses_objects, is_calm;
     int failure_rate, fault_rate, learn_rate, roll_rate;
     int64_t retention_ms, retention_bytes, local_retention_bytes, wall_ms;
     /* The truth. */
     int16_t copies[EPOCHS][OFFSETS]; /* stored objects with this record */
+    bool is_spoiled[OFFSETS];        /* nobody notices that before the local records are due */
     int64_t written_ms[EPOCHS][OFFSETS];
     int64_t marked[EPOCHS]; /* the highest marker that this epoch's leader has stored */
     int8_t committed_ids[OFFSETS];
@@ -109,6 +113,8 @@ bool store_has_object(const struct world *w, const struct object *o);
 struct object *store_find_object(struct world *w, const struct remote_segment *s);
 bool store_has_marker(const struct world *w, int64_t offset, int32_t epoch);
 void store_check_covers(struct world *w, const struct replica *r);
+/* Damages or removes an object, if that leaves all of its records recoverable. */
+void store_spoil_object(struct world *w, struct object *o);
 bool store_fails_request(struct world *w);
 void store_list_objects(struct world *w, int64_t after, int64_t begun_us, struct catalog *ret);
 void store_send_changes(struct world *w, const struct task *t, bool has_failed);

@@ -12,7 +12,7 @@
 #include "tests/sim/tier.h"
 
 static struct {
-    long long uploads, deletions, reads, bootstraps, histories, deep_truncations;
+    long long uploads, deletions, reads, bootstraps, histories, deep_truncations, repairs, discards;
 } totals;
 
 /* --- the log, as in broker/log --- */
@@ -85,6 +85,11 @@ static int64_t find_due_end(const struct world *w, const struct replica *r)
     return end <= r->high_watermark && r->end - end >= w->local_retention_bytes ? end : -1;
 }
 
+static int64_t find_awaited_end(const struct world *w, const struct replica *r)
+{
+    return choose_higher(find_due_end(w, r) > r->uploaded ? find_due_end(w, r) : 0, r->discard_end);
+}
+
 static void apply_local_retention(struct world *w, struct replica *r)
 {
     for (int64_t end; (end = find_due_end(w, r)) >= 0 && end <= r->uploaded;)
@@ -119,7 +124,10 @@ static struct tier_view make_view(struct world *w, const struct replica *r)
         .sealed_end = r->leads ? find_segment_base(r, r->high_watermark) : 0,
         .is_confirmed = is_confirmed,
         .agreed_start = r->leads ? find_agreed_start(r) : -1,
-        .awaits_upload = find_due_end(w, r) > r->uploaded,
+        .awaited_end = find_awaited_end(w, r),
+        .stable_end = r->high_watermark,
+        .may_confirm = w->is_calm || sim_chance(&w->sim, 900),
+        .may_repair = true,
         .may_upload = w->is_calm || sim_chance(&w->sim, 900),
         .may_delete = w->is_calm || sim_chance(&w->sim, 900),
         .retention_ms = w->retention_ms,
@@ -150,8 +158,9 @@ static void check_task(struct world *w, const struct replica *r)
 {
     const struct task *t = &r->task;
     const struct remote_segment *s = &t->action.segment;
+    bool uploads = t->action.act == TIER_UPLOAD || t->action.act == TIER_REPAIR;
 
-    for (size_t i = 0; i < t->objects.n; i++) {
+    for (size_t i = 0; t->action.act == TIER_DELETE && i < t->objects.n; i++) {
         CHECK(w, t->objects.v[i].end <= w->marked[r->epoch],
               "T2: a deletion is not below the leader's marker");
         CHECK(w, t->objects.v[i].writer_epoch <= r->epoch, "T3: a later leader's object is deleted");
@@ -159,7 +168,7 @@ static void check_task(struct world *w, const struct replica *r)
     for (int i = 0; t->action.act == TIER_MARK_START && i < REPLICAS; i++)
         CHECK(w, !has_member(r->live, i) || w->replicas[i].highest_start >= s->end,
               "T2: replica %d has not adopted the marked start", i);
-    for (int64_t at = s->base; t->action.act == TIER_UPLOAD && at < s->end; at++)
+    for (int64_t at = s->base; uploads && at < s->end; at++)
         CHECK(w, at >= r->local_start && at < r->high_watermark && r->ids[at] == s->epoch,
               "offset %lld is uploaded, but is not a committed local record of the epoch", (long long)at);
 }
@@ -172,7 +181,8 @@ static void prepare_object(struct world *w, struct replica *r)
     CHECK(w, w->objects_n++ < OBJECTS, "too many objects were written");
     *o = (struct object){ .added_us = INT64_MAX, .removed_us = INT64_MAX };
     if (!remote_is_marker(s)) {
-        s->end = choose_lower(s->end, find_segment_end(r, s->base));
+        if (find_segment_end(r, s->base) >= 0)
+            s->end = choose_lower(s->end, find_segment_end(r, s->base));
         if (sim_chance(&w->sim, 100))
             s->end = sim_between(&w->sim, s->base + 1, s->end);
         s->max_timestamp = w->written_ms[s->epoch][s->end - 1];
@@ -185,6 +195,28 @@ static void prepare_object(struct world *w, struct replica *r)
     r->task.written = o;
 }
 
+/* As in broker/server/tiering_confirm.c. */
+static void apply_confirmation(struct world *w, struct replica *r, const struct task *t)
+{
+    struct tier_view v = make_view(w, r);
+
+    for (size_t i = 0; i < t->objects.n; i++) {
+        const struct remote_segment *s = &t->objects.v[i];
+        const struct object *o = store_find_object(w, s);
+        struct tier_findings found = { .is_damaged = o && o->is_damaged };
+        enum tier_verdict verdict = tier_judge(&found, r->is_reviewed ? TIER_LOCAL_SOUND : TIER_UNREVIEWED);
+
+        if (!o)
+            tier_note_missing(&r->core, s);
+        r->is_reviewed |= verdict == TIER_REVIEW;
+        r->is_kept = verdict == TIER_REPLACE && !tier_reject(&r->core, &v, s);
+        if (!o || verdict != TIER_ACCEPT)
+            return;
+    }
+    r->is_reviewed = false;
+    tier_note_confirmed(&r->core, &t->action.segment);
+}
+
 static void apply_task(struct world *w, struct replica *r, struct task *t)
 {
     const struct object *o;
@@ -195,6 +227,11 @@ static void apply_task(struct world *w, struct replica *r, struct task *t)
         r->is_history_pending = true;
     } else if (t->action.act == TIER_DELETE) {
         tier_note_deleted(&r->core, &t->objects);
+    } else if (t->action.act == TIER_CONFIRM) {
+        apply_confirmation(w, r, t);
+    } else if (t->action.act == TIER_DISCARD) {
+        tier_note_discarded(&r->core);
+        totals.discards++;
     } else if (t->written) {
         tier_note_stored(&r->core, &t->action.segment);
     } else if (t->leader_epoch == r->epoch) {
@@ -241,13 +278,14 @@ static int64_t choose_latency_us(struct world *w)
 static void step_replica(struct world *w, struct replica *r)
 {
     static const char *const names[] = { "idles", "lists", "loads history", "raises", "marks", "deletes",
-                                         "uploads" };
+                                         "uploads", "confirms", "repairs", "discards" };
     struct tier_action a;
     struct tier_view v;
 
     if (r->task.action.act != TIER_IDLE)
         return;
-    r->uploaded = tier_find_uploaded(&r->core, make_lineage(r), r->local_start);
+    r->uploaded = choose_lower(tier_find_uploaded(&r->core, make_lineage(r), r->local_start),
+                               tier_find_confirmed(&r->core, make_lineage(r), r->local_start));
     v = make_view(w, r);
     if (v.is_confirmed)
         w->agreed_start = choose_higher(w->agreed_start, v.agreed_start);
@@ -256,8 +294,9 @@ static void step_replica(struct world *w, struct replica *r)
     if (a.act == TIER_IDLE)
         return;
     TRACE(w, r, names[a.act], a.offset + a.segment.base, a.segment.end);
-    sim_mix(&w->sim, (uint64_t)(a.act + 8 * (a.offset + a.segment.end)));
-    CHECK(w, r->leads || a.act == TIER_LIST || a.act == TIER_LOAD_HISTORY, "a follower acts as a leader");
+    sim_mix(&w->sim, (uint64_t)(a.act + 16 * (a.offset + a.segment.end)));
+    CHECK(w, r->leads || a.act == TIER_LIST || a.act == TIER_LOAD_HISTORY || a.act >= TIER_CONFIRM,
+          "a follower acts as a leader");
     if (a.act == TIER_RAISE_START) {
         check_raise(w, r, a.offset);
         raise_start(r, a.offset);
@@ -266,8 +305,13 @@ static void step_replica(struct world *w, struct replica *r)
     r->task = (struct task){ .action = a, .leader_epoch = r->epoch, .begun_us = w->sim.now_us };
     if (a.act == TIER_DELETE)
         tier_collect_expired(&r->core, &v, &r->task.objects);
+    if (a.act == TIER_CONFIRM)
+        tier_collect_overlapping(&r->core, &a.segment, &r->task.objects);
+    for (size_t i = 0; a.act == TIER_DISCARD && i < r->core.rejected.n; i++)
+        catalog_push(&r->task.objects, &r->core.rejected.v[i]);
     check_task(w, r);
-    if (a.act == TIER_UPLOAD || a.act == TIER_MARK_START)
+    totals.repairs += a.act == TIER_REPAIR;
+    if (a.act == TIER_UPLOAD || a.act == TIER_REPAIR || a.act == TIER_MARK_START)
         prepare_object(w, r);
     sim_after(&w->sim, choose_latency_us(w),
               (struct sim_event){ .run = end_task, .ctx = w, .node = r->id, .incarnation = r->incarnation });
@@ -336,7 +380,13 @@ static void end_bootstrap(void *ctx, const struct sim_event *ev)
 
 static void begin_bootstrap(struct world *w, struct replica *r, struct replica *l)
 {
+    struct tier_view v = make_view(w, r);
+
     if (!tier_is_current(&l->core, l->epoch))
+        return;
+    r->discard_end = r->high_watermark; /* as in tier_prepare_discard */
+    r->core.expected_end = choose_higher(r->core.expected_end, r->discard_end);
+    if (tier_has_unconfirmed(&r->core, &v, r->discard_end) && !r->is_kept)
         return;
     r->is_bootstrapping = true;
     r->bootstrap_start = l->start;
@@ -473,7 +523,8 @@ static void crash_replica(struct world *w, struct replica *r)
     clear_task(r);
     tier_core_done(&r->core);
     r->is_up = r->leads = r->is_bootstrapping = false;
-    r->uploaded = 0;
+    r->uploaded = r->discard_end = 0;
+    r->is_reviewed = r->is_kept = false;
     r->incarnation++;
     fence_replica(w, r->id);
     TRACE(w, r, "crashes", 0, 0);
@@ -526,6 +577,8 @@ static void run_event(struct world *w)
 
     if (!w->is_calm && w->epoch < EPOCHS - 4 && sim_chance(&w->sim, w->fault_rate))
         inject_fault(w, r);
+    if (!w->is_calm && w->loses_objects && w->objects_n && sim_chance(&w->sim, 30))
+        store_spoil_object(w, &w->objects[w->objects_n - 1]);
     if (w->leader < 0)
         elect_leader(w, r->id);
     if (w->is_calm || sim_chance(&w->sim, has_member(w->live, r->id) ? w->learn_rate : 15))
@@ -556,7 +609,8 @@ static void check_settled(struct world *w)
 
     check_has_committed(w, l);
     for (int64_t at = l->start; at < sealed_end; at++)
-        CHECK(w, w->copies[l->ids[at]][at], "sealed offset %lld is not uploaded", (long long)at);
+        CHECK(w, w->copies[l->ids[at]][at] || (at >= l->local_start && w->is_spoiled[at]),
+              "sealed offset %lld is not uploaded", (long long)at);
     CHECK(w, !first || !is_old(w, first->max_timestamp), "retention by time has left an expired object");
     for (const struct object *o = w->objects; o < w->objects + w->objects_n; o++)
         CHECK(w, !store_has_object(w, o) || remote_is_marker(&o->name) || o->name.end > l->start,
@@ -578,6 +632,7 @@ static void init_world(struct world *w, uint64_t seed, bool verbose)
     w->is_unclean = seed % 3 == 0;
     /* After an unclean election, lost epochs can only be guessed (find_ancestor). */
     w->loses_epochs = seed % 3 == 1;
+    w->loses_objects = seed % 3 == 2;
     w->failure_rate = (int)sim_between(s, 0, 300);
     w->fault_rate = (int)sim_between(s, 3, 40);
     w->learn_rate = (int)sim_between(s, 30, 400);
@@ -622,9 +677,9 @@ static uint64_t run_seed(uint64_t seed, bool verbose)
 static void print_totals(void)
 {
     printf("  %lld uploads, %lld deletions, %lld records read, %lld bootstraps, %lld histories loaded, "
-           "%lld truncations below the local start\n",
+           "%lld truncations below the local start, %lld repairs, %lld discards\n",
            totals.uploads, totals.deletions, totals.reads, totals.bootstraps, totals.histories,
-           totals.deep_truncations);
+           totals.deep_truncations, totals.repairs, totals.discards);
 }
 
 int main(int argc, char **argv)

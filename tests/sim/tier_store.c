@@ -59,11 +59,29 @@ static void remove_object(void *ctx, const struct sim_event *ev)
     if (!o)
         return;
     o->removed_us = w->sim.now_us;
-    for (int64_t at = o->name.base; at < o->name.end; at++)
+    for (int64_t at = o->name.base; !o->is_damaged && at < o->name.end; at++)
         w->copies[o->name.epoch][at]--;
     w->deletions_n++;
     for (int i = 0; i < REPLICAS; i++)
         store_check_covers(w, &w->replicas[i]);
+}
+
+/* Every replica must still have to compare the object: nothing protects one that a replica relies on. */
+void store_spoil_object(struct world *w, struct object *o)
+{
+    if (!store_has_object(w, o) || o->is_damaged || remote_is_marker(&o->name))
+        return;
+    for (const struct replica *r = w->replicas; r < w->replicas + REPLICAS; r++)
+        if (r->local_start > o->name.base || r->core.confirmed > o->name.base || r->uploaded > o->name.base ||
+            r->high_watermark < o->name.end || r->is_bootstrapping || r->task.action.act == TIER_DISCARD)
+            return;
+    for (int64_t at = o->name.base; at < o->name.end; at++) {
+        w->copies[o->name.epoch][at]--;
+        w->is_spoiled[at] = true;
+    }
+    o->is_damaged = true;
+    if (sim_chance(&w->sim, 300))
+        o->removed_us = w->sim.now_us;
 }
 
 bool store_fails_request(struct world *w)
@@ -98,7 +116,7 @@ void store_send_changes(struct world *w, const struct task *t, bool has_failed)
 {
     if (t->written)
         change_store(w, has_failed, (struct sim_event){ .run = add_object, .object = t->written });
-    for (size_t i = 0; i < t->objects.n; i++) {
+    for (size_t i = 0; t->action.act != TIER_CONFIRM && i < t->objects.n; i++) {
         struct object *o = store_find_object(w, &t->objects.v[i]);
 
         if (o)

@@ -1,0 +1,246 @@
+/* Compares local records with their objects before the replica deletes them (T4 in tier_core.h). */
+#include "broker/server/tiering_internal.h"
+
+#include "broker/log/aborted.h"
+#include "broker/log/evict.h"
+#include "broker/log/restore.h"
+#include "broker/log/trust.h"
+#include "broker/server/housekeeping.h"
+#include "broker/server/producers.h"
+#include "broker/server/replica_status.h"
+
+enum {
+    BUSY_RETRY_MS = 200,
+    KEPT_PAUSE_FACTOR = 50, /* an unsettled dispute spends at most 2 % of the time on downloads */
+    REVIEW_AGAIN_MS = 10 * 60 * 1000, /* a peer may have been down during the last review */
+};
+
+struct confirm_task {
+    struct tier_task task;
+    struct remote_segment range;
+    struct local_records local;
+    struct catalog objects;
+    enum tier_review review;
+    int64_t begun_ms;
+    /* The first object that is not accepted, if `task.result` is an error. */
+    struct remote_segment refused;
+    enum tier_verdict verdict;
+};
+
+static void run_confirmation(struct job *j)
+{
+    struct confirm_task *c = container_of(j, struct confirm_task, task.job);
+
+    for (size_t i = 0; !c->task.result && i < c->objects.n; i++) {
+        struct tier_findings found;
+
+        c->refused = c->objects.v[i];
+        c->task.result = remote_compare(&c->task.t->place, &c->refused, &c->local, &found, &c->task.why);
+        if (c->task.result) {
+            c->verdict = c->task.result == ERR_UNSUPPORTED ? TIER_KEEP : TIER_ACCEPT;
+            return;
+        }
+        c->verdict = tier_judge(&found, c->review);
+        c->task.result = c->verdict == TIER_ACCEPT ? ERR_OK : ERR_CONFLICT;
+    }
+}
+
+static void release_local(struct local_records *local)
+{
+    while (local->spans_n)
+        log_span_done(&local->spans[--local->spans_n]);
+    buf_done(&local->aborted);
+}
+
+static void free_confirmation(struct confirm_task *c)
+{
+    release_local(&c->local);
+    catalog_done(&c->objects);
+    mem_free(c);
+}
+
+void tier_release_records(struct tier_partition *t)
+{
+    struct log *l = t->p->log;
+    int64_t confirmed = tier_find_confirmed(&t->core, tier_make_lineage(l), log_local_start_offset(l));
+    int64_t released = tier_find_released(t);
+    bool had_to_wait = !log_inspect_segment(l, 0).is_uploaded && log_find_awaited_end(l);
+
+    log_set_uploaded(l, confirmed < released ? confirmed : released);
+    if (had_to_wait && log_inspect_segment(l, 0).is_uploaded)
+        house_retain(t->all->b->house, t->p);
+}
+
+static void request_review(struct tier_partition *t)
+{
+    t->dispute.doubted_ms = tier_now_ms(t->all);
+    log_doubt(t->p->log, t->dispute.from, t->dispute.to);
+}
+
+static void keep_both(struct tier_partition *t, const struct confirm_task *c)
+{
+    int64_t now_ms = tier_now_ms(t->all), until_ms = now_ms + KEPT_PAUSE_FACTOR * (now_ms - c->begun_ms);
+
+    if (!t->dispute.is_kept)
+        replica_status_event(t->all->b, t->p, REPLICA_DIFFERS,
+                             "%s; this replica cannot replace the object, and keeps its local records",
+                             c->task.why.text);
+    t->dispute.is_kept = true;
+    if (c->task.result != ERR_CONFLICT)
+        return;
+    if (t->backoff[LANE_CONFIRM].until_ms < until_ms)
+        t->backoff[LANE_CONFIRM].until_ms = until_ms;
+    if (now_ms - t->dispute.doubted_ms > REVIEW_AGAIN_MS)
+        request_review(t);
+}
+
+static void open_dispute(struct tier_partition *t, const struct confirm_task *c)
+{
+    t->dispute = (struct tier_dispute){ .from = c->range.base, .to = c->range.end };
+    request_review(t);
+    replica_status_event(t->all->b, t->p, REPLICA_DIFFERS, "%s", c->task.why.text);
+}
+
+static void apply_verdict(struct tier_partition *t, const struct confirm_task *c)
+{
+    struct tier_view v = tier_make_view(t);
+
+    if (c->verdict == TIER_REVIEW)
+        open_dispute(t, c);
+    else if (c->verdict == TIER_REPLACE && tier_reject(&t->core, &v, &c->refused))
+        t->dispute = (struct tier_dispute){ 0 };
+    else
+        keep_both(t, c);
+}
+
+static void end_confirmation(struct job *j)
+{
+    struct confirm_task *c = container_of(j, struct confirm_task, task.job);
+    struct tier_partition *t = c->task.t;
+    bool is_missing = c->task.result == ERR_NOT_FOUND;
+
+    /* At first it is no failure: the object may have expired or been replaced, which a listing shows. */
+    if (is_missing && t->core.expected_end < c->refused.end)
+        c->task.result = ERR_STALE;
+    if (tier_end_task(&c->task)) {
+        if (is_missing)
+            tier_note_missing(&t->core, &c->refused);
+        if (!c->task.result)
+            tier_note_confirmed(&t->core, &c->range);
+        if (is_missing || !c->task.result)
+            t->dispute = (struct tier_dispute){ 0 };
+        else if (c->verdict != TIER_ACCEPT)
+            apply_verdict(t, c);
+    }
+    free_confirmation(c);
+}
+
+/* Reads without checks, because the comparison is the check. Shortens a range of too many segments. */
+static err_t read_local(struct log *l, struct local_records *local)
+{
+    int64_t at = local->from;
+
+    while (at < local->to && local->spans_n < LOCAL_SPANS_MAX) {
+        struct log_span *span = &local->spans[local->spans_n];
+        const struct segment *s = log_find_segment(l, at);
+        err_t e = s ? log_read_kept(l, at, INT32_MAX, span) : ERR_STALE;
+        int64_t end;
+
+        local->is_incomplete |= e == ERR_CORRUPT;
+        if (e && e != ERR_CORRUPT)
+            return e;
+        if (!e && span->n) {
+            local->spans_n++;
+            s = span->ref;
+        }
+        end = s->next < local->to ? s->next : local->to;
+        e = log_has_aborted(l, at) ? log_aborted(l, at, end, &local->aborted) : ERR_OK;
+        if (e)
+            return e;
+        at = end;
+    }
+    local->to = at;
+    return ERR_OK;
+}
+
+/* ERR_BUSY while the scrub is at work. */
+static err_t await_review(struct tier_partition *t, struct confirm_task *c)
+{
+    const struct tier_dispute *d = &t->dispute;
+    err_t e;
+
+    if (c->range.base < d->from || c->range.base >= d->to)
+        return ERR_OK;
+    if (c->range.end > d->to)
+        c->range.end = d->to;
+    e = log_require_scrub(t->p->log, d->from, d->to);
+    if (e == ERR_BUSY)
+        return e;
+    c->review = e ? TIER_LOCAL_DAMAGED
+                  : log_is_vouched(t->p->log, d->from, d->to) ? TIER_LOCAL_VOUCHED : TIER_LOCAL_SOUND;
+    return ERR_OK;
+}
+
+static err_t read_present(struct tier_partition *t, struct confirm_task *c)
+{
+    err_t e;
+
+    do {
+        release_local(&c->local);
+        c->local = (struct local_records){ .from = c->range.base, .to = c->range.end };
+        preload_look(&t->absent);
+        e = read_local(t->p->log, &c->local);
+    } while (!preload_looked(t->all->b->preload, &t->absent, &e));
+    c->range.end = c->local.to;
+    return e;
+}
+
+void tier_begin_confirmation(struct tier_partition *t, const struct remote_segment *range)
+{
+    struct confirm_task *c;
+    err_t e;
+
+    if (tier_await_thread(t))
+        return;
+    c = mem_new(struct confirm_task);
+    c->range = *range;
+    e = await_review(t, c);
+    if (!e)
+        e = read_present(t, c);
+    if (e) {
+        free_confirmation(c);
+        if (e == ERR_BUSY || e == ERR_NOMEM)
+            tier_schedule(t, BUSY_RETRY_MS);
+        else
+            tier_report_read_error(t->all->b, t->p, range->base, e);
+        return;
+    }
+    t->absent.misses = 0;
+    tier_collect_overlapping(&t->core, &c->range, &c->objects);
+    c->begun_ms = tier_now_ms(t->all);
+    c->task = (struct tier_task){ .job = { .run = run_confirmation, .done = end_confirmation },
+                                  .lane = LANE_CONFIRM };
+    tier_begin_task(t, POOL_UPLOAD, &c->task);
+}
+
+err_t tier_prepare_discard(struct tier_partition *t)
+{
+    const struct log *l = t->p->log;
+    struct tier_view v;
+    int64_t stable;
+    err_t e;
+
+    if (log_end_offset(l) == log_local_start_offset(l))
+        return ERR_OK;
+    e = producers_last_stable(t->p, &stable);
+    if (e)
+        return e == ERR_CORRUPT ? ERR_CONFLICT : ERR_BUSY;
+    t->discard_end = stable;
+    if (t->core.expected_end < stable)
+        t->core.expected_end = stable;
+    v = tier_make_view(t);
+    if (!tier_has_unconfirmed(&t->core, &v, stable))
+        return ERR_OK;
+    tier_schedule(t, 0);
+    return t->dispute.is_kept || log_has_damage(l) ? ERR_CONFLICT : ERR_BUSY;
+}

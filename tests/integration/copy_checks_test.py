@@ -1,0 +1,262 @@
+"""Damage must not spread when a log is uploaded, compacted or deleted locally. Each case has its own topic."""
+import itertools
+import os
+import time
+
+from confluent_kafka import Producer
+from damage_matrix_test import (
+    SEGMENT_MS,
+    VICTIM,
+    check_records,
+    create_topics,
+    make_victim_lead,
+    read_status,
+    wait_in_sync,
+    write_round,
+)
+from harness import long, run, until
+from replication_test import WHOLE_SECONDS
+from tiered import EARLIEST, EARLIEST_LOCAL, TieredCluster
+
+SEGMENTS = 4
+NUMBERS = itertools.count(3)
+# The background scrub would find the damage first, which on a full disk takes days.
+SETTINGS = {"klamm.scrub.bytes.per.second": 0, "log.cleaner.backoff.ms": 100,
+            "log.message.timestamp.after.max.ms": 10**12}
+
+
+def find_segment(directory, position):
+    return sorted(directory.glob("*.log"))[position]
+
+
+def remove_segment(directory, position):
+    for path in directory.glob(f"{find_segment(directory, position).stem}.*"):
+        path.unlink()
+
+
+def flip_byte(path, position):
+    data = bytearray(path.read_bytes())
+    data[position] ^= 0x20
+    path.write_bytes(data)
+
+
+SEGMENT_DAMAGES = {
+    "emptied": lambda d: os.truncate(find_segment(d, 1), 0),
+    "removed": lambda d: remove_segment(d, 1),
+    "first-removed": lambda d: remove_segment(d, 0),
+    "flipped": lambda d: flip_byte(find_segment(d, 1), 100),
+    "aborts-removed": lambda d: find_segment(d, 1).with_suffix(".txnindex").unlink(),
+}
+OBJECT_DAMAGES = {
+    "removed": lambda path: path.unlink(),
+    "emptied": lambda path: os.truncate(path, 0),
+    "truncated": lambda path: os.truncate(path, path.stat().st_size - 1),
+    "flipped": lambda path: flip_byte(path, path.stat().st_size // 2),
+}
+
+
+def count_segments(cluster, topics):
+    return min(len(list((node.dir / f"data/{topic}-0").glob("*.log")))
+               for node in cluster.brokers for topic in topics if (node.dir / f"data/{topic}-0").exists())
+
+
+def write_until(cluster, topics, segments, write):
+    """A log rolls some time after it is due. Each call of `write` gets a higher number."""
+    def has_rolled():
+        write(next(NUMBERS))
+        return count_segments(cluster, topics) >= segments
+    until(has_rolled, WHOLE_SECONDS, f"every replica has {segments} segments")
+
+
+def fill(cluster, topics, config=None):
+    committed = {}
+    create_topics(cluster, topics, config)
+    write_until(cluster, topics, SEGMENTS, lambda number: write_round(cluster, topics, number, committed))
+    check_records(cluster, committed)
+    return committed
+
+
+def restart_victim(cluster, damages):
+    """`damages` maps topics to functions of the replica's directory."""
+    victim = cluster.broker(VICTIM)
+    assert victim.terminate()
+    for topic, damage in damages.items():
+        damage(victim.dir / f"data/{topic}-0")
+    victim.start()
+    until(lambda: read_status(victim), WHOLE_SECONDS, "the victim has opened its logs", 0.05)
+
+
+def damage_leader(cluster, damages):
+    restart_victim(cluster, damages)
+    wait_in_sync(cluster, list(damages))
+    make_victim_lead(cluster, list(damages))
+
+
+def find_objects(cluster, topic):
+    metadata = (cluster.broker(VICTIM).dir / f"data/{topic}-0/partition.metadata").read_text()
+    return [path for path in cluster.objects() if path.parent.parent.name.startswith(metadata.split()[-1])]
+
+
+def delete_local_records(cluster, topics):
+    for topic in topics:
+        cluster.alter(topic, {"remote.storage.enable": "true", "local.retention.bytes": "1"})
+    for topic in topics:
+        cluster.wait_tiered(topic)
+
+
+def read_events(node):
+    return (read_status(node) or {"events": []})["events"]
+
+
+def list_events(cluster, topic):
+    return [e for node in cluster.brokers for e in read_events(node) if e["topic"] == topic]
+
+
+def a_damaged_leader_uploads_only_repaired_segments():
+    with TieredCluster(SETTINGS) as cluster:
+        committed = fill(cluster, list(SEGMENT_DAMAGES))
+        damage_leader(cluster, SEGMENT_DAMAGES)
+        delete_local_records(cluster, SEGMENT_DAMAGES)
+        check_records(cluster, committed)
+        for topic in SEGMENT_DAMAGES:
+            until(lambda t=topic: list_events(cluster, t), WHOLE_SECONDS, f"the repair of {topic} is reported", 0.1)
+            assert [e["kind"] for e in list_events(cluster, topic)] == ["replica_repaired"], list_events(cluster, topic)
+
+
+def a_lost_transaction_index_is_noticed_from_an_earlier_segment():
+    """The aborted records are in one segment, and their marker is in the next."""
+    def write(number):
+        for topic in topics:
+            producer.produce(topic, b"aborted", timestamp=int(time.time() * 1000) + number * 2 * SEGMENT_MS)
+        assert producer.flush(WHOLE_SECONDS) == 0
+
+    topics = ["local", "tiered"]
+    with TieredCluster(SETTINGS) as cluster:
+        create_topics(cluster, topics)
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "long", "log_level": 0})
+        producer.init_transactions(WHOLE_SECONDS)
+        producer.begin_transaction()
+        write(0)
+        write_until(cluster, topics, 2, lambda _: write(1))
+        producer.abort_transaction(WHOLE_SECONDS)
+        committed = {}
+        write_until(cluster, topics, 3, lambda number: write_round(cluster, topics, number, committed))
+        check_records(cluster, committed)
+        damage_leader(cluster, dict.fromkeys(committed, SEGMENT_DAMAGES["aborts-removed"]))
+        delete_local_records(cluster, ["tiered"])
+        check_records(cluster, committed)
+
+
+def a_damaged_replica_is_repaired_before_it_is_compacted():
+    def write(number):
+        for topic, values in committed.items():
+            values.append(b"%d" % number * 100)
+            producer.produce(topic, values[-1], b"%d" % number, timestamp=10**12 + 2 * number * SEGMENT_MS)
+        assert producer.flush(WHOLE_SECONDS) == 0
+
+    def is_repaired(topic):
+        return any(e["kind"] == "replica_repaired" for e in list_events(cluster, topic))
+
+    with TieredCluster(SETTINGS) as cluster:
+        committed = {topic: [] for topic in ("emptied", "removed", "first-removed", "flipped")}
+        create_topics(cluster, committed, {"cleanup.policy": "compact", "min.compaction.lag.ms": str(10**15)})
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
+        write_until(cluster, committed, SEGMENTS, write)
+        check_records(cluster, committed)
+        restart_victim(cluster, {topic: SEGMENT_DAMAGES[topic] for topic in committed})
+        wait_in_sync(cluster, list(committed))
+        for topic in committed:
+            cluster.alter(topic, {"min.compaction.lag.ms": "0"})
+        until(lambda: all(map(is_repaired, committed)), WHOLE_SECONDS, "the cleaner finds the damage", 0.1)
+        wait_in_sync(cluster, list(committed))
+        make_victim_lead(cluster, list(committed))
+        check_records(cluster, committed)
+
+
+def a_sole_replica_reports_its_lost_segments():
+    with TieredCluster(SETTINGS) as cluster:
+        topics = ["first-removed", "removed"]
+        for topic in topics:
+            cluster.topic(topic, replicas=[[VICTIM]], config={"segment.ms": str(SEGMENT_MS)})
+        write_until(cluster, topics, SEGMENTS, lambda number: write_round(cluster, topics, number, {}))
+        victim = cluster.broker(VICTIM)
+        kept = int(find_segment(victim.dir / "data/first-removed-0", 1).stem)
+        lost = int(find_segment(victim.dir / "data/removed-0", 1).stem)
+        restart_victim(cluster, {topic: SEGMENT_DAMAGES[topic] for topic in topics})
+        until(lambda: cluster.fetch(victim, "removed", lost)["error_code"] == 2, WHOLE_SECONDS, "CORRUPT_MESSAGE", 0.1)
+        until(lambda: all(list_events(cluster, t) for t in topics), WHOLE_SECONDS, "events", 0.1)
+        assert "the log now starts after them" in list_events(cluster, "first-removed")[0]["message"]
+        assert cluster.offset("first-removed", EARLIEST) == kept
+
+
+def a_bad_object_is_replaced_before_local_records_are_deleted():
+    with TieredCluster(SETTINGS) as cluster:
+        committed = fill(cluster, list(OBJECT_DAMAGES), {"remote.storage.enable": "true"})
+        damaged = []
+        for topic, damage in OBJECT_DAMAGES.items():
+            until(lambda t=topic: len(find_objects(cluster, t)) >= 2, WHOLE_SECONDS, "the uploads", 0.05)
+            damaged.append(find_objects(cluster, topic)[1])
+            damage(damaged[-1])
+        delete_local_records(cluster, OBJECT_DAMAGES)
+        check_records(cluster, committed)
+        assert not [path for path in damaged if path.exists()]
+        for topic in OBJECT_DAMAGES:
+            until(lambda t=topic: any("uploaded again" in e["message"] for e in list_events(cluster, t)), WHOLE_SECONDS,
+                  f"the replacement in {topic} is reported", 0.1)
+
+
+@long
+def a_follower_replaces_an_object_that_only_it_can():
+    """It is down while the others delete their records, and has to restart its log when it returns."""
+    with TieredCluster(SETTINGS) as cluster:
+        committed = fill(cluster, ["removed", "flipped"], {"remote.storage.enable": "true"})
+        follower = cluster.broker(3)
+        assert follower.terminate()
+        ends = {topic: cluster.offset(topic, -1) for topic in committed}
+        delete_local_records(cluster, committed)
+
+        def is_behind():
+            write_round(cluster, list(committed), next(NUMBERS), committed)
+            return all(cluster.offset(topic, EARLIEST_LOCAL) > end for topic, end in ends.items())
+        until(is_behind, WHOLE_SECONDS, "the leader has deleted all that the follower has")
+        damaged = {topic: int(find_objects(cluster, topic)[1].name.split("_")[1]) for topic in committed}
+        for topic in committed:
+            OBJECT_DAMAGES[topic](find_objects(cluster, topic)[1])
+        follower.start()
+        wait_in_sync(cluster, list(committed))
+        delete_local_records(cluster, committed)
+        assert (follower.dir / "log.txt").read_text().count("replica_bootstrapped") == len(committed)
+        for topic in committed:  # a broker that has found a gap lists the objects again within seconds
+            until(lambda t=topic: not cluster.fetch(cluster.leader(t), t, damaged[t])["error_code"], WHOLE_SECONDS,
+                  f"the leader of {topic} finds the replacement", 0.1)
+        check_records(cluster, committed)
+
+
+def replicas_keep_records_that_they_cannot_decrypt():
+    def count_kept(node):
+        return sum("keeps its local records" in e["message"] for e in read_events(node))
+
+    cluster = TieredCluster(SETTINGS)
+    for node in cluster.brokers:
+        key = cluster.store / f".{node.id}.key"
+        key.write_text(("22" if node.id == VICTIM else "11") * 32)
+        key.chmod(0o600)
+        node.properties = lambda common=node.properties, key=key: {**common(), "klamm.remote.key.file": key}
+    with cluster:
+        committed = fill(cluster, ["keys"], {"remote.storage.enable": "true"})
+        cluster.alter("keys", {"local.retention.bytes": "1"})
+        until(lambda: all(map(count_kept, cluster.brokers[1:])), WHOLE_SECONDS, "the followers report the key", 0.1)
+        until(lambda: len(list((cluster.broker(VICTIM).dir / "data/keys-0").glob("*.log"))) == 1, WHOLE_SECONDS,
+              "the leader deletes its records", 0.1)
+        objects = cluster.objects()
+        assert cluster.broker(VICTIM).terminate()
+        check_records(cluster, committed)
+        assert set(objects) <= set(cluster.objects())
+        assert [count_kept(node) for node in cluster.brokers[1:]] == [1, 1]
+
+
+if __name__ == "__main__":
+    run([a_damaged_leader_uploads_only_repaired_segments, a_lost_transaction_index_is_noticed_from_an_earlier_segment,
+         a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
+         a_bad_object_is_replaced_before_local_records_are_deleted, a_follower_replaces_an_object_that_only_it_can,
+         replicas_keep_records_that_they_cannot_decrypt])
