@@ -42,7 +42,7 @@ static err_t find_record(struct fs *fs, const struct log_span *at, size_t limit,
 
 void time_search_batch(struct time_search *s)
 {
-    s->batch_result = find_record(s->batch.ref->fs, &s->batch, REQUEST_BYTES_MAX, s);
+    s->batch_result = find_record(s->batch.ref->fs, &s->batch, STORED_PLAIN_BYTES_MAX, s);
 }
 
 void time_search_done(struct time_search *s)

@@ -230,7 +230,7 @@ static err_t search_batches(struct slice batches, int64_t from, int64_t timestam
         if (b.max_timestamp < timestamp)
             continue;
         buf_clear(&scratch);
-        e = kf_records_open(&b, &scratch, REQUEST_BYTES_MAX, &records);
+        e = kf_records_open(&b, &scratch, STORED_PLAIN_BYTES_MAX, &records);
         while (!e && !(e = kf_records_next(&records, &record)))
             if (record.timestamp >= timestamp && record.offset >= from) {
                 *ret = (struct remote_match){ record.offset, record.timestamp };

@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from compaction_test import QUICK, TOPIC
 from confluent_kafka import Consumer, Producer, TopicPartition
 from harness import long, run, until
+from list_offsets_test import connect, list_offsets
 from overload_test import peak_mib
 from replication_test import LONG, WHOLE_SECONDS, Cluster
 
@@ -49,6 +50,8 @@ def check_codecs(codecs):
             c.topic(codec, config=ROOMY, replicas=[[1]])
             assert not produce_batch(c, codec, codec), codec
             assert read_first(c, codec) == (0, 40 * MIB), codec
+            with connect(c) as connection:
+                assert list_offsets(connection, (codec, [0], FIRST_MS + 2)) == [(0, 2, FIRST_MS + 2)], codec
 
 
 def a_batch_of_120_mib_is_stored():

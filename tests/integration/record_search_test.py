@@ -249,6 +249,7 @@ def a_batch_of_120_mib_is_searched() -> None:
     write("packed", [{"value": b"x" * (120 << 20) + b"needle"}],
           **{"compression.type": "zstd", "message.max.bytes": 200 << 20})
     assert texts(search_all("packed", {}, filter={"value": "needle"}, maxBytes=3)) == ["xxx"]
+    assert len(call(K, ARN, "GET", "topics/packed/records", partition=0, offset=0)["records"]) == 1
 
 
 @long
