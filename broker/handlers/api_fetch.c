@@ -290,6 +290,8 @@ static bool read_remote(struct fetch *f, const struct fetch_partition *p, size_t
                              .at_least_one = !f->bytes };
     int64_t due_ms = f->begun_ms + remote_read_wait_ms(f->b);
 
+    if (f->bytes && request_has_tight_memory(f->r)) /* they stay in memory until the client has read them */
+        return true;
     ret->error = remote_read(p->partition, &q, f->committed ? f->r->arena : NULL);
     ret->remote = q.batches;
     ret->aborted = q.aborted;

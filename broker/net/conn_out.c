@@ -212,13 +212,18 @@ static void add_span(struct conn *c, const struct log_span *s)
                                                      .version = s->cut });
 }
 
+bool request_has_tight_memory(const struct request *r)
+{
+    return backlog_is_tight(r->conn->backlog.of);
+}
+
 /* Small ranges are cheaper copied into the reply than sent by a call of their own; an answer
  * that is held (rare: a fetch behind a waiting produce) takes copies of all. A network thread makes the
  * copies of a lent connection. Nothing is copied by choice while slow readers hold much memory. */
 static err_t put_span(struct request *r, struct buf *b, struct log_span *s, size_t *spans_bytes)
 {
     bool defers_copy = r->conn->loan.stream && r->conn->out.ranges_n < DEFERRED_COPIES_MAX;
-    bool prefers_copy = s->n <= OUTPUT_COPY_MAX && !defers_copy && !backlog_is_tight(r->conn->backlog.of);
+    bool prefers_copy = s->n <= OUTPUT_COPY_MAX && !defers_copy && !request_has_tight_memory(r);
     err_t e = ERR_OK;
 
     if (!s->n) {

@@ -213,5 +213,7 @@ void request_reply_raw(struct request *r, struct buf *body, struct log_span *spa
 /* The same, but where borrowed[i] is not empty, it is copied in place of spans[i], which is empty. */
 void request_reply_mixed(struct request *r, struct buf *body, struct log_span *spans,
                          const struct slice *borrowed, const size_t *at, unsigned spans_n);
+/* Whether unsent responses hold so much memory that further ones should use as little as they can. */
+bool request_has_tight_memory(const struct request *r);
 
 #endif

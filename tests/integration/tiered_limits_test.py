@@ -1,9 +1,13 @@
 """Tiered storage under quotas, during an outage of the store, and while a replica moves between log directories."""
+import socket
 import time
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
+from confluent_kafka import Producer
+from controller_limits_test import dial
 from exposition import answers, scrape
 from harness import long, run, until
+from messages import Codec
 from moving_test import DIRS, RATE, alter, copied, is_in, other, place
 from replication_test import set_on_brokers
 from share_test import SMALL, Member, earliest
@@ -62,6 +66,32 @@ def remote_reads_keep_to_the_fetch_quota():
         assert size > 8 * MIB
         check_rate(size, seconds, 2 * MIB)
         return f"{size / MIB:.1f} MiB in {seconds:.1f} s"
+
+
+@long
+def slow_consumers_of_remote_records_are_not_evicted():
+    """Unrestricted, each response would keep about 30 MiB in memory. The limit is 256 MiB."""
+    partitions, clients = 30, 20
+    with TieredCluster({"queued.max.request.bytes": 100 * MIB}) as c, ExitStack() as held:
+        broker = c.broker(1)
+        c.topic("t", partitions, config=TIERED, replicas=[[1]] * partitions)
+        producer = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0})
+        for i in range(2 * partitions):
+            producer.produce("t", bytes(900000), partition=i % partitions)
+        assert producer.flush(60) == 0
+        until(lambda: not list(broker.dir.glob(f"*/t-*/{0:020}.log")), 60, "the first records are only remote")
+        wanted = [{"partition": i, "partition_max_bytes": MIB} for i in range(partitions)]
+        frame = Codec("Fetch", 11).encode_request({
+            "replica_id": -1, "max_bytes": 50 * MIB, "session_epoch": -1,
+            "topics": [{"topic": "t", "partitions": wanted}]})
+        with dial(c) as reader:
+            until(lambda: len(reader.exchange(frame)) > partitions * 900000, 60, "all records are in the cache")
+        readers = [held.enter_context(dial(c)) for _ in range(clients)]
+        for reader in readers:
+            reader.socket.sendall(frame)
+            assert reader.socket.recv(1, socket.MSG_PEEK), "the response has begun"
+        assert "connection_evicted" not in (broker.dir / "log.txt").read_text()
+        assert all(len(reader.exchange(b"")) > 900000 for reader in readers)
 
 
 def exhausted_quotas_spare_local_records_and_can_be_raised():
@@ -174,6 +204,7 @@ def failing_partitions_return_to_zero_when_their_work_is_no_longer_needed():
 if __name__ == "__main__":
     run([uploads_keep_to_the_copy_quota,
          remote_reads_keep_to_the_fetch_quota,
+         slow_consumers_of_remote_records_are_not_evicted,
          exhausted_quotas_spare_local_records_and_can_be_raised,
          a_share_group_waits_for_the_store_and_skips_nothing,
          tiering_can_be_enabled_while_a_replica_moves_between_directories,
