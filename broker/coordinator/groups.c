@@ -15,7 +15,7 @@
 #include "common/invariant.h"
 #include "common/log.h"
 
-enum { TIMERS_PER_TURN = 64, TIMERS_MS_PER_TURN = 5, DOUBT_MS = 30000 };
+enum { TIMERS_PER_TURN = 64, TIMERS_MS_PER_TURN = 5, DOUBT_MS = 30000, HOLD_MS = 100, HOLDS_MAX = 100 };
 
 /* Tells the core when an assignment is in the log for good. */
 struct commit_note {
@@ -540,6 +540,13 @@ void groups_configured(struct broker *b, const struct config_levels *l)
         read_intervals(l, &b->coordinator->config);
 }
 
+static void ask_again(struct ask_time *t)
+{
+    struct group_ask *a = container_of(t, struct group_ask, by_time);
+
+    groups_ask(a->coordinator->b, a);
+}
+
 struct coordinator *coordinator_new(struct broker *b)
 {
     struct coordinator *g = mem_new(struct coordinator);
@@ -556,6 +563,7 @@ struct coordinator *coordinator_new(struct broker *b)
         g->codec = 0;
     ask_times_init(&g->waiting, b->loop, config_int(b->config, "offsets.commit.timeout.ms"),
                    timed_out);
+    ask_times_init(&g->held, b->loop, HOLD_MS, ask_again);
     shards_init(&g->shards, b, &group_shards);
     return g;
 }
@@ -573,6 +581,7 @@ struct coordinator *coordinator_free(struct coordinator *g)
         mem_free(value);
     map_done(&g->refused_topics);
     ask_times_done(&g->waiting);
+    ask_times_done(&g->held);
     mem_free(g);
     return NULL;
 }
@@ -589,18 +598,28 @@ static bool streams_enabled(const struct broker *b)
     return b->coordinator->config.streams_enabled && image_feature(b->image, "streams.version") >= 1;
 }
 
-/* Others may coordinate, and have taken commits of which this one has not heard (0013): a member is told that
- * offsets may still change, and asks again, and when that lasts to look for another coordinator. */
+/* Another coordinator may have accepted commits that this one lacks (0013). librdkafka does not repeat an
+ * OffsetFetch after NOT_COORDINATOR, so a member is first told that its offsets may still change. */
 static int16_t doubt(const struct broker *b, const struct shard *s, struct group_call *call)
 {
-    enum leadership leadership = leadership_of(b, s->p);
+    enum leadership leadership = leadership_for_clients(b, s->p);
 
     if (call->api != GROUP_OFFSET_FETCH)
-        return leadership == LEADERSHIP_DOUBTED ? KF_ERR_NOT_COORDINATOR : KF_ERR_NONE;
+        return leadership >= LEADERSHIP_DOUBTED ? KF_ERR_NOT_COORDINATOR : KF_ERR_NONE;
     if (leadership == LEADERSHIP_CONFIRMED)
         return KF_ERR_NONE;
-    call->doubtful = call->stable && life_was_in_session(b, DOUBT_MS);
+    call->doubtful = call->stable && (leadership < LEADERSHIP_ABANDONED || life_was_in_session(b, DOUBT_MS));
     return call->doubtful ? KF_ERR_NONE : KF_ERR_NOT_COORDINATOR;
+}
+
+/* An OffsetFetch without RequireStable has no error that every client retries, so it waits while the
+ * followers may still confirm this broker. */
+static bool should_hold(const struct broker *b, const struct shard *s, const struct group_ask *a)
+{
+    enum leadership leadership = leadership_for_clients(b, s->p);
+
+    return a->call.api == GROUP_OFFSET_FETCH && !a->call.stable && a->holds < HOLDS_MAX &&
+           leadership != LEADERSHIP_CONFIRMED && leadership != LEADERSHIP_ABANDONED;
 }
 
 static bool api_enabled(const struct broker *b, const struct group_call *call)
@@ -640,12 +659,17 @@ void groups_ask(struct broker *b, struct group_ask *a)
                         ? KF_ERR_UNSUPPORTED_VERSION
                         : shards_find(&b->coordinator->shards, a->call.group_id, &s);
 
-    if (!error)
-        error = doubt(b, s, &a->call);
     a->coordinator = b->coordinator;
     list_init(&a->wait.by_partition);
     list_init(&a->by_time.node);
     list_init(&a->call.node);
+    if (!error && should_hold(b, s, a)) {
+        a->holds++;
+        ask_times_begin(&b->coordinator->held, &a->by_time);
+        return;
+    }
+    if (!error)
+        error = doubt(b, s, &a->call);
     if (error) {
         group_call_error(&a->call, error);
         a->done(a);

@@ -51,6 +51,7 @@ struct group_ask {
     struct coordinator *coordinator;
     struct append_wait wait;
     struct ask_time by_time;
+    int holds;          /* how often it has waited for evidence of leadership */
     void (*done)(struct group_ask *a); /* call.response is there; called once */
     void *ctx;                         /* of whoever asks */
 };

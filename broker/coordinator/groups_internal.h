@@ -13,6 +13,7 @@ struct coordinator {
     int16_t codec;               /* offsets.topic.compression.codec */
     struct shards shards;
     struct ask_times waiting;    /* for the high watermark */
+    struct ask_times held;       /* for evidence of leadership */
     struct share_jobs share_jobs;
     struct map refused_topics; /* of Streams applications: name -> refused_topic (api_streams_group.c) */
 };

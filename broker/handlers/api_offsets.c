@@ -104,10 +104,10 @@ static err_t find_visible(struct partition *p, const struct reader *by, int64_t 
 }
 
 /* A new leader's high watermark is behind until the followers have fetched: what the one before
- * has shown is not to be denied (KIP-207). Nor is what a successor may have committed (0013). */
-static bool lags(const struct broker *b, const struct partition *p, const struct reader *by)
+ * has shown is not to be denied (KIP-207). */
+static bool lags(const struct partition *p, const struct reader *by)
 {
-    return by->replica == CONSUMER && !leadership_knows_end(b, p);
+    return by->replica == CONSUMER && partition_high_watermark(p) < p->leader->epoch_start;
 }
 
 static int16_t await_remote(const struct broker *b, struct lookup *l)
@@ -189,6 +189,9 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
     int64_t visible;
     err_t e;
 
+    /* A successor may have moved both ends of the log (0013). */
+    if (by->replica == CONSUMER && leadership_for_clients(b, p) != LEADERSHIP_CONFIRMED)
+        return KF_ERR_OFFSET_NOT_AVAILABLE;
     e = find_visible(p, by, &visible);
     if (e == ERR_BUSY) {
         producers_await(p, by->unknown);
@@ -198,7 +201,7 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
         return directories_read_error(b, p, log_local_start_offset(p->log), e);
     switch (timestamp) {
     case LATEST:
-        if (lags(b, p, by))
+        if (lags(p, by))
             return KF_ERR_OFFSET_NOT_AVAILABLE;
         out->offset = visible;
         out->leader_epoch = by->replica == DEBUGGING ? log_last_epoch(p->log) : p->leader_epoch;
@@ -225,7 +228,7 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
     if (out->offset >= visible)
         out->offset = -1;
     /* The first record after a time stays the first; the latest timestamp and "none" depend on the end. */
-    if ((out->offset < 0 || timestamp == MAX_TIMESTAMP) && lags(b, p, by))
+    if ((out->offset < 0 || timestamp == MAX_TIMESTAMP) && lags(p, by))
         return KF_ERR_OFFSET_NOT_AVAILABLE;
     return KF_ERR_NONE;
 }

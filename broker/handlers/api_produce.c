@@ -157,11 +157,29 @@ static uint64_t find_ticket_value(const struct produce *p, const partition_in *i
     return t ? t->ticket : 0;
 }
 
+/* Without acks, a refusal would only lose the batch. */
+static int16_t find_leader_error(const struct produce *p, const struct partition *part)
+{
+    if (p->q->acks == ACKS_ALL)
+        return leadership_replicated_error(p->b, part);
+    return (int16_t)(p->q->acks ? leadership_error(p->b, part) : partition_error(p->b, part));
+}
+
+/* Only a success is evidence of leadership. An error may come from state that a successor has changed. */
+static int16_t choose_error(const struct produce *p, const struct partition *part, int16_t error)
+{
+    if (part->leader && leadership_for_clients(p->b, part) >= LEADERSHIP_DOUBTED)
+        return KF_ERR_NOT_LEADER_OR_FOLLOWER;
+    return error;
+}
+
 static void take_result(struct produce *p, struct partition *part, const struct append_result *at,
                         const struct batch_arrival *arrival, partition_out *out)
 {
     if (at->error) {
-        fail(p, out, at->error, at->message);
+        int16_t error = choose_error(p, part, at->error);
+
+        fail(p, out, error, error == at->error ? at->message : NULL);
         return;
     }
     out->base_offset = at->base_offset;
@@ -326,7 +344,7 @@ static bool admit_queued(struct append_client *c, struct partition *part, const 
 {
     struct produce_batch *batch = container_of(c, struct produce_batch, client);
     struct produce *p = batch->produce;
-    int16_t error = (int16_t)(p->q->acks ? leadership_error(p->b, part) : partition_error(p->b, part));
+    int16_t error = find_leader_error(p, part);
 
     *ret_ticket = find_ticket_value(p, batch->in);
     if (error)
@@ -380,10 +398,10 @@ static bool produce_partition(struct produce *p, const struct topic *t, const to
 
     if (!error && topic_is_internal(str_of(t->name)) && !str_is(p->r->client_id, "__admin_client"))
         error = KF_ERR_INVALID_TOPIC_EXCEPTION;
-    if (!error && p->q->acks) /* without acks a refusal would only lose the batch */
-        error = leadership_error(p->b, part);
-    if (!error && p->q->acks == ACKS_ALL)
-        error = append_all_error(part);
+    if (!error)
+        error = find_leader_error(p, part);
+    if (!error && p->q->acks == ACKS_ALL && append_all_error(part))
+        error = choose_error(p, part, append_all_error(part));
     if (p->txn_error == KF_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         error = p->txn_error; /* of the whole request */
     if (error || !part) {

@@ -336,8 +336,12 @@ static bool is_old_incarnation(const struct leader_replica *r, const struct lead
 }
 
 static void learn(const struct leader *l, struct leader_replica *r, const struct leader_fetch *f,
-                  int64_t now_ms)
+                  const struct leader_context *c)
 {
+    int64_t now_ms = c->now_ms;
+
+    if (!r->steady_ms || now_ms - r->fetched_ms > c->fetch_gap_ms)
+        r->steady_ms = now_ms;
     if (f->offset >= l->end)
         r->caught_up_ms = now_ms;
     else if (f->offset >= r->fetched_end && r->fetched_ms > r->caught_up_ms)
@@ -359,7 +363,7 @@ bool leader_fetched(struct leader *l, const struct leader_fetch *f, const struct
     if (!r || r->id == l->self || is_old_incarnation(r, f, c))
         return false;
     INVARIANT(f->offset >= 0 && f->offset <= l->end);
-    learn(l, r, f, c->now_ms);
+    learn(l, r, f, c);
     *ret_effects = raise_high_watermark(l, c);
     if (!r->maximal && may_propose(l, c))
         *ret_effects |= propose_joins(l, c);

@@ -38,6 +38,7 @@ struct leader_replica {
                                * LEADER_EPOCH_NONE when it has not fetched from this leader */
     int64_t fetched_ms;       /* its last fetch, and */
     int64_t fetched_end;      /* this leader's end at that time */
+    int64_t steady_ms;        /* since then, no two of its fetches were more than fetch_gap_ms apart */
     int64_t caught_up_ms;     /* it had all that was there at this time; 0: never */
     bool committed, maximal;  /* member of the ISR */
     bool dropped;             /* it was one, and has not fetched since */
@@ -74,6 +75,7 @@ struct leader_context {
     int64_t now_ms;      /* monotonic, > 0 */
     int64_t lag_ms_max;  /* replica.lag.time.max.ms */
     const struct image *image; /* brokers: fenced, shutting down, epochs */
+    int64_t fetch_gap_ms; /* the longest time between two fetches of a healthy follower */
 };
 
 enum leader_effect {

@@ -586,6 +586,24 @@ static void an_unclean_leader_says_that_it_has_recovered(void **state)
     done(w);
 }
 
+static void a_gap_between_fetches_ends_their_steady_run(void **state)
+{
+    struct world v = world(ISR(1, 2)), *w = settle(&v);
+    int64_t first_ms = w->c.now_ms;
+
+    (void)state;
+    w->c.fetch_gap_ms = 100;
+    (void)begin(w);
+    for (int i = 0; i < 3; i++, w->c.now_ms += 100) {
+        (void)fetch(w, 2, 100);
+        assert_int_equal(leader_replica(w->l, 2)->steady_ms, first_ms);
+    }
+    w->c.now_ms++;
+    (void)fetch(w, 2, 100);
+    assert_int_equal(leader_replica(w->l, 2)->steady_ms, w->c.now_ms);
+    done(w);
+}
+
 static void a_new_epoch_forgets_what_the_followers_had(void **state)
 {
     struct world v = world(ISR(1, 2)), *w = settle(&v);
@@ -695,6 +713,7 @@ TEST_MAIN(TEST(the_high_watermark_is_what_every_in_sync_replica_has), TEST(the_h
           TEST(an_answer_to_another_epoch_and_an_old_image_change_nothing),
           TEST(the_low_watermark_is_what_the_live_replicas_have_let_go_of),
           TEST(an_unclean_leader_says_that_it_has_recovered),
+          TEST(a_gap_between_fetches_ends_their_steady_run),
           TEST(a_new_epoch_forgets_what_the_followers_had), TEST(an_added_replica_joins_like_any_other),
           TEST(a_replica_that_is_being_added_does_not_raise_the_minimum_isr),
           TEST(a_proposal_with_whom_the_assignment_has_dropped_stands_in_nobodys_way))

@@ -18,19 +18,29 @@ enum leadership {
     LEADERSHIP_CONFIRMED,
     /* All of them have fetched recently, but possibly before an election. */
     LEADERSHIP_UNCONFIRMED,
-    /* One of them has stopped fetching. */
+    /* One of them has not fetched recently. */
     LEADERSHIP_DOUBTED,
+    /* One of them has not fetched for several seconds. */
+    LEADERSHIP_ABANDONED,
 };
 
 /* Once, after fetch_sessions_init. */
 void leadership_configure(struct broker *b);
-/* `p` has a leader on this broker. Takes constant time while the session is valid. */
+/* `p` has a leader on this broker. Takes constant time while the session is valid. Also counts the replicas
+ * that only an unclean election can choose, as a change to an object store requires. */
 enum leadership leadership_of(const struct broker *b, const struct partition *p);
-/* partition_error, or NOT_LEADER_OR_FOLLOWER for LEADERSHIP_DOUBTED. */
+/* The same, but counts only the ISR and the ELR. A topic that enables unclean elections has chosen
+ * availability, so a replica that is out of sync must not stop its clients. */
+enum leadership leadership_for_clients(const struct broker *b, const struct partition *p);
+/* partition_error, or NOT_LEADER_OR_FOLLOWER if leadership_for_clients is LEADERSHIP_DOUBTED or worse. */
 int16_t leadership_error(const struct broker *b, const struct partition *p);
+/* The same for a write that waits for the whole ISR, whose success is evidence of leadership. It is refused
+ * only for LEADERSHIP_ABANDONED, so that its client looks for another leader instead of timing out. */
+int16_t leadership_replicated_error(const struct broker *b, const struct partition *p);
 /* Whether every committed record of `p` is in this broker's log, as leader or as follower. */
 bool leadership_has_committed(const struct broker *b, const struct partition *p);
-/* Whether the high watermark of `p`, which has a leader on this broker, is the latest that any client saw. */
+/* Whether the high watermark of `p`, which has a leader on this broker, is the latest that any client saw,
+ * even after an unclean election. */
 bool leadership_knows_end(const struct broker *b, const struct partition *p);
 
 #endif

@@ -37,7 +37,7 @@ struct leading {
 static struct leader_context context(const struct leading *g)
 {
     return (struct leader_context){ .now_ms = loop_now_ms(g->b->loop), .lag_ms_max = g->lag_ms_max,
-                                    .image = g->b->image };
+                                    .image = g->b->image, .fetch_gap_ms = g->b->sessions.follower_gap_ms };
 }
 
 /* Watched while something may come of it; whoever is settled leaves with the next tick. */

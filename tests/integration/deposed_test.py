@@ -8,12 +8,15 @@ import time
 from contextlib import suppress
 
 import raw
+from batches import make_batch
 from confluent_kafka import Consumer, Producer, TopicPartition
 from harness import PATIENCE, run, until
+from messages import Connection
 from nodes import BROKER_PORT, CONTROLLER_PORT, Node
 from replication_test import WHOLE_SECONDS, Cluster, write
 
 NONE, OUT_OF_RANGE, NOT_LEADER, LOADING, NOT_COORDINATOR, UNKNOWN_MEMBER, NOT_AVAILABLE = 0, 1, 6, 14, 16, 25, 78
+TIMED_OUT = 7
 LATEST, EARLIEST = -1, -2
 TOPIC = "t"
 FETCH_KEY = struct.pack(">h", 1)
@@ -113,6 +116,25 @@ class Asker:
         """A leader refuses the empty batch; the error shows whether this broker considers itself one."""
         return self.about_partition(0, 7, struct.pack(">hhi", -1, 1, 1000), bytes(4), skip=0).take("h")
 
+    def call(self, api, message, version):
+        with Connection(self.address, BROKER_PORT) as connection:
+            return connection.call(api, message, version)
+
+    def produce_to_isr(self, timeout_ms, sequence=None):
+        batch = make_batch([b"value"], producer=None if sequence is None else (7, sequence))
+        data = [{"name": TOPIC, "partition_data": [{"index": 0, "records": batch}]}]
+        answer = self.call("Produce", {"acks": -1, "timeout_ms": timeout_ms, "topic_data": data}, 9)
+        return answer["responses"][0]["partition_responses"][0]["error_code"]
+
+    def commit(self, group):
+        topic = {"name": TOPIC, "partitions": [{"partition_index": 0, "committed_offset": 1}]}
+        asked = {"group_id": group, "generation_id_or_member_epoch": -1, "topics": [topic]}
+        return self.call("OffsetCommit", asked, 6)["topics"][0]["partitions"][0]["error_code"]
+
+    def fetch_offset(self, group):
+        asked = {"group_id": group, "topics": [{"name": TOPIC, "partition_indexes": [0]}]}
+        return self.call("OffsetFetch", asked, 7)["error_code"]
+
     def heartbeat(self, group):
         return self.ask(12, 1, raw.text(group) + struct.pack(">i", 1) + raw.text("member"), 4).take("h")
 
@@ -157,16 +179,18 @@ def a_deposed_broker_gives_no_stale_answer():
         assert not write(c, TOPIC, 50, **{"bootstrap.servers": f"{new.address}:{BROKER_PORT}"})
 
         def doubts():
-            errors = old.offset(LATEST)[0], old.offset(moment)[0], old.fetch(75)
-            assert errors == (NOT_AVAILABLE,) * 3, errors
+            errors = [old.offset(timestamp)[0] for timestamp in (LATEST, EARLIEST, 0, moment)] + [old.fetch(75)]
+            assert errors == [NOT_AVAILABLE] * 5, errors
             assert old.delete_records(75, 0)[0] == old.delete_records(-1, 0)[0] == NOT_LEADER
-            assert old.offset(0) == old.offset(EARLIEST) == (NONE, 0) and old.fetch(10) == NONE
+            assert old.fetch(10) == NONE
             return (old.produce_nothing(), old.heartbeat(group), old.end_txn(txn), old.list_groups()) == \
                 (NOT_LEADER, NOT_COORDINATOR, NOT_COORDINATOR, LOADING)
         until(doubts, WHOLE_SECONDS, "the leader and the coordinators redirect clients", 0.05)
         for _ in range(30):  # beyond the time after which followers could confirm it
             assert doubts()
             time.sleep(0.1)
+        assert old.fetch_offset(group) == NOT_COORDINATOR
+        until(lambda: old.produce_to_isr(1) == NOT_LEADER, WHOLE_SECONDS, "the leader redirects acks=all", 0.2)
 
 
 def fetches_from_before_the_election_confirm_no_leader():
@@ -209,7 +233,9 @@ def leaders_and_coordinators_serve_while_only_the_controller_is_down():
     with Cluster(CONFIG) as c:
         leader, group, _ = prepare(c)
         c.controllers[0].kill()
-        time.sleep(2)  # the session ends
+        for _ in range(20):  # the session ends; librdkafka would not retry a refusal
+            assert leader.fetch_offset(group) == NONE
+            time.sleep(0.1)
 
         def serves():
             return (leader.offset(LATEST), leader.fetch(75), leader.heartbeat(group), leader.list_groups()) == \
@@ -219,6 +245,56 @@ def leaders_and_coordinators_serve_while_only_the_controller_is_down():
         c.broker(3).kill()  # for all that the leader knows, it has been elected
         until(lambda: leader.offset(LATEST)[0] == NOT_AVAILABLE, WHOLE_SECONDS, "the leader doubts", 0.1)
         assert leader.fetch(10) == NONE
+
+
+def a_replica_that_is_out_of_sync_stops_no_client():
+    """Only an unclean election could choose it."""
+    with Cluster({**CONFIG, "unclean.leader.election.enable": "true"}) as c:
+        leader, group, _ = prepare(c)
+        assert c.broker(3).terminate()
+        until(lambda: len(leader.call("Metadata", {"topics": []}, 9)["brokers"]) == 2, WHOLE_SECONDS,
+              "broker 3 is fenced")
+        c.controllers[0].kill()
+        time.sleep(2)  # the session ends
+
+        def serves():
+            return leader.offset(LATEST) == (NONE, 50) and leader.commit(group) == NONE
+        until(serves, WHOLE_SECONDS, "broker 2 confirms the leader", 0.1)
+        assert not write(c, TOPIC, 10)
+
+
+def a_write_to_the_whole_isr_waits_for_a_slow_follower():
+    """A round proves nothing if the machine was so slow that the leader gave up on the follower."""
+    with Cluster(CONFIG) as c:
+        c.topic(TOPIC, replicas=[[1, 2, 3]])
+        leader = Asker(c, c.broker(1))
+        until(lambda: leader.produce_to_isr(30000, 0) == NONE, WHOLE_SECONDS, "the first write")
+        c.controllers[0].kill()
+        time.sleep(2)  # the session ends
+
+        def waits_while_doubted():
+            c.broker(3).signal(signal.SIGSTOP)
+            until(lambda: leader.produce_nothing() == NOT_LEADER, WHOLE_SECONDS, "the leader doubts")
+            errors = leader.produce_to_isr(1, sequence=9), leader.produce_to_isr(1)
+            c.broker(3).signal(signal.SIGCONT)
+            until(lambda: leader.produce_to_isr(30000) == NONE, WHOLE_SECONDS, "the follower has returned")
+            assert errors[0] == NOT_LEADER and errors[1] in (TIMED_OUT, NOT_LEADER), errors
+            return errors[1] == TIMED_OUT
+        until(waits_while_doubted, 10, "a write is appended while the leader doubts")
+
+
+def a_new_consumer_starts_without_controllers_and_fetch_sessions():
+    properties = {"max.incremental.fetch.session.cache.slots": 0, "group.initial.rebalance.delay.ms": 0}
+    with Cluster({**CONFIG, **properties}) as c:
+        prepare(c)
+        c.controllers[0].kill()
+        time.sleep(2)  # the session ends
+        consumer = Consumer({"bootstrap.servers": c.bootstrap(), "group.id": "new", "auto.offset.reset": "earliest",
+                             "log_level": 0})
+        consumer.subscribe([TOPIC])
+        messages = until(lambda: consumer.consume(1, 0.1), WHOLE_SECONDS, "the first record")
+        assert not messages[0].error() and messages[0].offset() == 0, messages[0].error()
+        consumer.close()
 
 
 def delete_records_without_a_timeout_waits_only_for_the_leader():
@@ -234,4 +310,6 @@ if __name__ == "__main__":
     run([a_deposed_broker_gives_no_stale_answer, fetches_from_before_the_election_confirm_no_leader,
          a_returning_leader_that_is_behind_resets_no_consumer,
          leaders_and_coordinators_serve_while_only_the_controller_is_down,
-         delete_records_without_a_timeout_waits_only_for_the_leader])
+         a_replica_that_is_out_of_sync_stops_no_client, a_write_to_the_whole_isr_waits_for_a_slow_follower,
+         a_new_consumer_starts_without_controllers_and_fetch_sessions,
+         delete_records_without_a_timeout_waits_only_for_the_leader], together=3)
