@@ -52,7 +52,7 @@ static void add_peers(struct scrub_job *job, const struct broker *b, const struc
 /* Only Apache Kafka's compaction removes a segment's last batch, and it never runs in a managed cluster. */
 static bool keeps_last_batch(struct broker *b, struct partition *p, const struct segment *s)
 {
-    return config_text(b->config, "klamm.managed.directory") || log_is_lost_head(p->log, s) ||
+    return config_is_managed(b->config) || log_is_lost_head(p->log, s) ||
            s->next >= cleaned_of(b->cleaned, p)->first_dirty;
 }
 
