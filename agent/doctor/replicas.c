@@ -19,9 +19,9 @@ static const struct problem_kind kinds[] = {
       "kept." },
     { "offline", "offline",
       "The broker's log gives the reason. Check the broker's disk, then restart the broker." },
-    { "differs", "different from another replica",
-      "klamm cannot decide which copy is correct, because no majority of the replicas agrees. Compare the "
-      "segments named in the broker's log." },
+    { "differs", "different from another copy",
+      "klamm cannot decide which copy is correct, because no majority of the replicas agrees, or it cannot "
+      "replace an object in the store. Compare the segments or objects named in the broker's log." },
 };
 
 static void report_kind(struct look *l, const json_t *status, const struct problem_kind *kind,

@@ -34,7 +34,7 @@ const char *replica_problem_name(enum replica_problem kind)
 
 const char *replica_problem_phrase(enum replica_problem kind)
 {
-    return kind == PROBLEM_DIFFERS ? "different from another replica" : replica_problem_name(kind);
+    return kind == PROBLEM_DIFFERS ? "different from another copy" : replica_problem_name(kind);
 }
 
 static json_t *copy_example(json_t *example)

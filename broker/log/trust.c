@@ -31,7 +31,7 @@ void log_distrust(struct log *l, void (*wants_scrub)(void *arg, struct log *l), 
 bool log_is_lost_head(const struct log *l, const struct segment *s)
 {
     return s == l->segments[0] && segment_empty(s) && s->next > s->base &&
-           s->next == l->recovered.lost_head_end;
+           (!l->config.compact || s->next == l->recovered.lost_head_end);
 }
 
 static err_t suspect_segment(struct log *l, struct segment *s)
@@ -40,7 +40,8 @@ static err_t suspect_segment(struct log *l, struct segment *s)
         return ERR_CORRUPT;
     if (s->trust.health == SEGMENT_SUSPECT)
         return ERR_BUSY;
-    s->trust = (struct segment_trust){ .health = SEGMENT_SUSPECT, .bytes = s->size, .end = s->next };
+    s->trust = (struct segment_trust){ .health = SEGMENT_SUSPECT, .bytes = s->size, .end = s->next,
+                                       .has_gaps = s->trust.has_gaps };
     return request_scrub(l, s);
 }
 
@@ -188,11 +189,11 @@ err_t trust_check_outline(struct log *l, struct segment *s)
     return e;
 }
 
-err_t log_check_outlines(struct log *l)
+err_t log_check_outlines(struct log *l, int64_t from, int64_t to)
 {
     err_t e = ERR_OK;
 
-    for (uint32_t i = 0; !e && i + 1 < l->segments_n; i++)
+    for (uint32_t i = log_floor(l, from); !e && i + 1 < l->segments_n && l->segments[i]->base < to; i++)
         e = trust_check_outline(l, l->segments[i]);
     return e;
 }
@@ -315,6 +316,8 @@ err_t trust_check_aborted(struct log *l, int64_t offset, int64_t upper)
             return request_scrub(l, s);
         if (!s->trust.has_open_transaction || s->trust.open_since >= upper)
             break;
+        if (s->trust.lacks_tail) /* the marker may be among the lost records */
+            return ERR_CORRUPT;
     }
     return ERR_OK;
 }

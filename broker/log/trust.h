@@ -22,7 +22,7 @@
 /* Starts checking. `wants_scrub` is called when a reader waits for a segment; see log_find_urgent. */
 void log_distrust(struct log *l, void (*wants_scrub)(void *arg, struct log *l), void *arg);
 
-/* Whether `s` is the empty segment of log_recovered.lost_head_end. */
+/* Whether `s` is an empty first segment that stands for lost ones (log_recovered.lost_head_end). */
 bool log_is_lost_head(const struct log *l, const struct segment *s);
 
 /* A reader found an error at `offset`. Returns ERR_BUSY if the scrub will look at it, else ERR_CORRUPT. */
@@ -36,8 +36,8 @@ bool log_differs_from_peers(const struct log *l);
 void log_retry_damaged(struct log *l);
 /* The first segment that a reader waits for, or NULL. */
 struct segment *log_find_urgent(const struct log *l);
-/* Checks the outline of every sealed segment, before compaction rewrites them. */
-err_t log_check_outlines(struct log *l);
+/* Checks the outlines of the sealed segments with records from `from` to `to`. */
+err_t log_check_outlines(struct log *l, int64_t from, int64_t to);
 
 /* ERR_BUSY until the scrub has checked all segments with records from `from` to `to`, which it is asked to do
  * one at a time. ERR_CORRUPT if one of them is damaged. */
@@ -85,7 +85,8 @@ err_t trust_check_span(struct log *l, int64_t offset, struct log_span *span);
 /* The same for log_read_for_copy. */
 err_t trust_check_copy(struct log *l, int64_t offset, int64_t limit, struct log_span *span,
                        struct batch_order *ret_order);
-/* ERR_BUSY while the transaction indexes that a read of [offset, upper) depends on are unverified. */
+/* ERR_BUSY while the transaction indexes that a read of [offset, upper) depends on are unverified.
+ * ERR_CORRUPT if the outcome of one of its transactions is lost. */
 err_t trust_check_aborted(struct log *l, int64_t offset, int64_t upper);
 
 #endif

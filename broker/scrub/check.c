@@ -12,9 +12,9 @@ struct check {
     unsigned peer;         /* compared with first; the number of peers when none answers any more */
     struct head disputed;  /* the first batch that a peer has differently */
     bool has_dispute;
-    int64_t gap;           /* the first offset that is absent although no bytes are invalid; -1 if none */
+    int64_t gap;           /* the last gap between valid batches; -1 if none */
     int64_t gap_end;
-    bool was_compacted;    /* a batch has lost records */
+    bool was_compacted;    /* a batch has lost records, or there are several gaps */
 };
 
 static void describe(struct check *c, const char *problem, int64_t offset)
@@ -22,6 +22,13 @@ static void describe(struct check *c, const char *problem, int64_t offset)
     if (!c->found->reason.text[0])
         (void)why(&c->found->reason, ERR_CORRUPT, "segment %lld, offset %lld: %s",
                   (long long)c->job->segment.base, (long long)offset, problem);
+}
+
+static void describe_gap(struct check *c, int64_t from, int64_t to)
+{
+    if (!c->found->reason.text[0])
+        (void)why(&c->found->reason, ERR_CORRUPT, "the records at the offsets %lld to %lld are missing",
+                  (long long)from, (long long)to - 1);
 }
 
 /* Compaction removes records from a batch and sets its delete horizon, but keeps its offsets. */
@@ -104,24 +111,28 @@ static err_t find_peer_records(struct check *c, unsigned peer, int64_t from, int
 
     for (; from < to; from = h.last + 1) {
         e = read_eligible(c, peer, from, 0, &h);
-        if (e || (h.base < to && (h.count || !c->job->compacted)))
+        if (e || (h.base < to && h.count))
             return e;
     }
     return ERR_OUT_OF_RANGE;
 }
 
-/* A topic that was once compacted has gaps, so a gap is harmless if a peer has it too. If no peer can say so,
- * it counts as damage until one does. A sole replica can only look for other signs of compaction. */
+/* A topic that was once compacted has gaps, so a gap is harmless if a peer has it too. A missing end is what
+ * a lost file looks like, so it counts as damage until a peer says so, or on a sole replica unless there are
+ * other signs of compaction. */
 static bool is_gap_damage(struct check *c, int64_t from, int64_t to, bool is_tail)
 {
     const struct scrub_job *job = c->job;
+    bool may_be_compaction = job->compacted ? !(is_tail && job->keeps_last_batch)
+                                            : !is_tail && c->was_compacted;
+    unsigned damaged_n = 1;
     bool is_shared = false;
 
     if (is_tail && c->audit.contradicts)
         return true;
     if (from < job->log_start)
         from = job->log_start;
-    if (from >= to || (job->compacted && !(is_tail && job->keeps_last_batch)))
+    if (from >= to || may_be_compaction)
         return false;
     for (unsigned i = 0; i < scrub_peers_count(job->peers); i++) {
         err_t e = find_peer_records(c, i, from, to);
@@ -129,10 +140,13 @@ static bool is_gap_damage(struct check *c, int64_t from, int64_t to, bool is_tai
         if (!e)
             return true;
         is_shared |= e == ERR_OUT_OF_RANGE;
+        damaged_n += e == ERR_CORRUPT;
     }
+    if (!is_tail || (job->is_lost_head && damaged_n >= job->replicas_n))
+        return false;
     if (job->is_replicated)
         return !is_shared && from < job->high_watermark;
-    return is_tail && job->segment.size && !job->compacted && c->gap < 0 && !c->was_compacted;
+    return job->segment.size && !job->compacted && c->gap < 0 && !c->was_compacted;
 }
 
 static void check_batch(struct check *c, const struct scrub_batch *b, int64_t expected, int64_t skipped)
@@ -144,7 +158,8 @@ static void check_batch(struct check *c, const struct scrub_batch *b, int64_t ex
     if (skipped) {
         c->found->bad_records = true;
         describe(c, "a batch is corrupt", expected);
-    } else if (h->base > expected && c->gap < 0) {
+    } else if (h->base > expected) {
+        c->was_compacted |= c->gap >= 0;
         c->gap = expected;
         c->gap_end = h->base;
     }
@@ -167,11 +182,14 @@ static void conclude(struct check *c, int64_t end, int64_t skipped)
     found->lacks_tail = end < segment->next && (skipped || is_gap_damage(c, end, segment->next, true));
     if (skipped || found->lacks_tail) {
         found->bad_records = true;
-        describe(c, skipped ? "a batch is corrupt" : "the end of the segment is missing", end);
+        if (skipped)
+            describe(c, "a batch is corrupt", end);
+        else
+            describe_gap(c, end, segment->next);
     }
     if (!found->bad_records && c->gap >= 0 && is_gap_damage(c, c->gap, c->gap_end, false)) {
         found->bad_records = true;
-        describe(c, "records are missing", c->gap);
+        describe_gap(c, c->gap, c->gap_end);
     }
     if (c->has_dispute)
         settle_dispute(c);

@@ -43,7 +43,9 @@ struct scrub_job {
     int64_t log_start, high_watermark; /* peers are asked only between them */
     int32_t leader_epoch;
     int32_t index_interval;
+    unsigned replicas_n;
     bool compacted, is_replicated;
+    bool is_lost_head;        /* log_is_lost_head */
     bool keeps_last_batch;    /* of a compacted log: compaction cannot have removed the segment's end */
     bool checks_aborted;      /* false while the transaction index may be incomplete for good reason */
     bool compares_all;        /* every batch is compared with a peer, not only the first and the last */

@@ -153,6 +153,8 @@ static err_t fetch_batches(struct scrub_peers *peers, struct peer *peer, int64_t
     if (response->error_code || response->responses_n != 1 || response->responses[0].partitions_n != 1)
         return ERR_UNREACHABLE;
     error = response->responses[0].partitions[0].error_code;
+    if (error == KF_ERR_CORRUPT_MESSAGE)
+        return ERR_CORRUPT;
     if (error)
         return error == KF_ERR_OFFSET_OUT_OF_RANGE ? ERR_OUT_OF_RANGE : ERR_UNREACHABLE;
     peer->batches = response->responses[0].partitions[0].records;

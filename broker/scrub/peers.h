@@ -30,7 +30,8 @@ bool scrub_peer_is_eligible(const struct scrub_peers *peers, unsigned i);
 
 /* The first batch of peer `i` whose last offset is at least `offset`, with a valid checksum. `ret_bytes` is
  * valid until the next read from that peer. `ahead_bytes` are requested for the reads that follow.
- * ERR_OUT_OF_RANGE if `offset` is outside the peer's log, ERR_UNREACHABLE if it cannot supply it now. */
+ * ERR_OUT_OF_RANGE if `offset` is outside the peer's log, ERR_CORRUPT if the peer reports it as damaged, and
+ * ERR_UNREACHABLE if the peer cannot supply it now. */
 err_t scrub_peer_read(struct scrub_peers *peers, unsigned i, int64_t offset, int32_t ahead_bytes,
                       struct head *ret, const uint8_t **ret_bytes);
 

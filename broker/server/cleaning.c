@@ -119,7 +119,7 @@ static err_t look_at_times(struct cleaning *c, struct partition *p, int64_t firs
 
     do {
         preload_look(&c->absent);
-        e = log_check_outlines(p->log);
+        e = log_check_outlines(p->log, 0, INT64_MAX);
         if (!e)
             e = log_clean_look(p->log, first_dirty, stable);
     } while (!preload_looked(c->b->preload, &c->absent, &e));

@@ -6,6 +6,7 @@
 #include "broker/metadata/record.h"
 #include "broker/server/broker.h"
 #include "broker/server/directories_internal.h"
+#include "common/log.h"
 
 struct broker_dir *directories_find(struct broker *b, const struct log_dir *dir)
 {
@@ -44,6 +45,8 @@ void directories_suspect(struct broker *b, const struct partition *p, err_t e)
 {
     struct broker_dir *d = p->log && storage_failed(p->log, e) ? directories_find(b, p->dir) : NULL;
 
+    if (d && !d->failing)
+        log_event(LOG_ERROR, "log_failed", "log=%s error=%s", log_path(p->log), err_name(e));
     directories_fail(b, d);
 }
 

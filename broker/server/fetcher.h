@@ -31,6 +31,8 @@ struct fetchers *fetchers_free(struct fetchers *f);
 void fetcher_follow(struct broker *b, struct partition *p);
 /* A durable topic (klamm.durable.acks): what `p` has is flushed now, or need not be any more. */
 void fetcher_flushed(struct partition *p);
+/* Asks the leader how far `p` is uploaded, and passes any answer to tiering_note_uploaded. */
+void fetcher_ask_uploaded(struct partition *p);
 /* Idempotent; before a log is closed, deleted or led. */
 void fetcher_stop(struct broker *b, struct partition *p);
 /* num.replica.fetchers may have changed. */

@@ -81,6 +81,10 @@ static void apply_bootstrap(struct bootstrap *s)
     tier_count(p->tier, TRAFFIC_REMOTE_BOOTSTRAPS, 1);
     if (!e)
         e = restart_replica(s);
+    if (e == ERR_BUSY && !s->result) { /* the log's files are still being created or truncated */
+        partition_sleep(f);
+        return;
+    }
     if (e && e != f->bootstrap_error)
         log_event(LOG_ERROR, "replica_bootstrap_failed", "topic=%s partition=%d error=%s reason=\"%s\"",
                   p->topic->name, p->index, err_name(e), s->why.text);

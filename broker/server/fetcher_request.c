@@ -1,6 +1,7 @@
 #include "broker/server/fetcher_internal.h"
 
 #include "api/kafka/msg/list_offsets.h"
+#include "broker/server/tiering.h"
 #include "common/log.h"
 
 enum { OPEN_MAX = 2, REPLICA_STATE_SINCE = 15 };
@@ -185,7 +186,8 @@ static void take_uploaded(void *ctx, err_t e, const void *msg, int16_t version)
     take_offset(ctx, e, msg, FETCHER_UPLOADED);
 }
 
-void partition_ask(struct fetcher_partition *f, int64_t timestamp)
+/* `call` has `done` and `ctx`. */
+static err_t send_list_offsets(struct fetcher_partition *f, int64_t timestamp, struct kf_call call)
 {
     struct fetchers *all = f->peer->all;
     struct kf_list_offsets_request_list_offsets_partition p = {
@@ -196,17 +198,51 @@ void partition_ask(struct fetcher_partition *f, int64_t timestamp)
                                                             .partitions = &p, .partitions_n = 1 };
     struct kf_list_offsets_request q = { .replica_id = all->b->config->node_id, .topics = &t,
                                          .topics_n = 1 };
+    struct why reason;
+
+    call.api_key = KF_API_LIST_OFFSETS;
+    call.version_max = -1;
+    call.msg = &q;
+    call.timeout_ms = all->call_ms_max;
+    return f->peer->channel ? kf_channel_call(f->peer->channel, &call, &reason) : ERR_UNREACHABLE;
+}
+
+/* The partition is looked up again, because the call outlives a change of its role. */
+static void pass_on_uploaded(void *ctx, err_t e, const void *msg, int16_t version)
+{
+    const struct kf_list_offsets_response *m = msg;
+    const struct kf_list_offsets_response_list_offsets_partition_response *answer = e ? NULL : listed(m);
+    struct broker *b = ctx;
+    struct partition *p;
+
+    (void)version;
+    if (!answer || answer->error_code || answer->offset < 0 || answer->offset == INT64_MAX)
+        return;
+    p = topic_partition(replicas_topic(&b->replicas, m->topics[0].name), answer->partition_index);
+    if (p)
+        tiering_note_uploaded(p, answer->offset + 1);
+}
+
+void fetcher_ask_uploaded(struct partition *p)
+{
+    struct fetcher_partition *f = p->fetched;
+
+    if (f && f->peer->channel && kf_channel_is_up(f->peer->channel))
+        (void)send_list_offsets(f, FETCHER_UPLOADED,
+                                (struct kf_call){ .done = pass_on_uploaded, .ctx = f->peer->all->b });
+}
+
+void partition_ask(struct fetcher_partition *f, int64_t timestamp)
+{
     struct kf_call call = {
-        .api_key = KF_API_LIST_OFFSETS, .version_max = -1, .msg = &q, .timeout_ms = all->call_ms_max,
         .done = timestamp == FETCHER_LATEST     ? latest_is
                 : timestamp == FETCHER_EARLIEST ? earliest_is
                                                 : take_uploaded,
         .ctx = f,
     };
-    struct why reason;
 
     partition_leave(f);
-    if (!f->peer->channel || kf_channel_call(f->peer->channel, &call, &reason))
+    if (send_list_offsets(f, timestamp, call))
         partition_sleep(f);
     else
         f->state = FETCHER_ASKING;

@@ -28,7 +28,7 @@ struct entry {
     struct remote_cache *cache;
     struct list node; /* in one of the cache's lists, unless it is loading */
     struct entry_key key;
-    int64_t bytes, used_ms;
+    int64_t bytes, used_ms, loaded_ms;
     /* The load's own copies. */
     struct remote_place place;
     struct remote_segment segment;
@@ -167,6 +167,7 @@ static void end_load(struct job *j)
 
     e->outcome.read_ahead = e->visible.read_ahead;
     e->visible = e->outcome;
+    e->loaded_ms = tier_now_ms(c->all);
     if (e->visible.result == ERR_BUSY) /* the store's own meaning */
         e->visible.result = ERR_UNREACHABLE;
     if (e->visible.result) {
@@ -215,6 +216,11 @@ struct remote_cached *remote_cache_get(struct tier_partition *t, const struct re
     struct remote_cache *c = t->all->cache;
     struct entry *e = map_get(&c->entries, &key, sizeof(key));
 
+    /* However busy the entry is, a load must show in time that another replica has replaced the object. */
+    if (e && !e->visible.result && !is_read_ahead && tier_now_ms(c->all) - e->loaded_ms >= EXPIRY_MS) {
+        evict_entry(c, e);
+        e = NULL;
+    }
     if (e && !e->visible.result && !is_read_ahead)
         touch_entry(e, &c->in_use);
     if (e && e->visible.result && e->visible.result != ERR_BUSY &&

@@ -10,6 +10,7 @@
 #include "broker/server/broker.h"
 #include "broker/server/monitor_walk.h"
 #include "broker/server/scrubbing.h"
+#include "broker/server/tiering.h"
 #include "common/log.h"
 #include "common/metrics/metrics.h"
 
@@ -34,7 +35,9 @@ static const char *find_problem(const struct partition *p)
         return NULL;
     if (!p->log)
         return p->damaged ? "damaged" : "offline";
-    return log_has_damage(p->log) ? "damaged" : log_differs_from_peers(p->log) ? "differs" : NULL;
+    if (log_has_damage(p->log))
+        return "damaged";
+    return log_differs_from_peers(p->log) || tiering_differs_from_store(p) ? "differs" : NULL;
 }
 
 /* Returns whether there are any. */

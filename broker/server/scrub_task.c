@@ -36,7 +36,8 @@ static void add_peers(struct scrub_job *job, const struct broker *b, const struc
 {
     const struct partition_state *s = image_partition(b->image, str_of(p->topic->name), p->index);
 
-    job->is_replicated = s && s->replicas_n > 1;
+    job->replicas_n = s ? (unsigned)s->replicas_n : 1;
+    job->is_replicated = job->replicas_n > 1;
     for (int round = 0; s && round < 2; round++)
         for (int32_t i = 0; i < s->replicas_n; i++) {
             int32_t id = s->replicas[i];
@@ -73,7 +74,7 @@ err_t scrub_task_begin(struct scrub_task *t, struct broker *b, struct partition 
         .log_start = log_local_start_offset(p->log),
         .index_interval = p->topic->config.index_interval_bytes,
         .compacted = p->topic->config.compact, .checks_aborted = !producers,
-        .compares_all = s->trust.compares_all,
+        .compares_all = s->trust.compares_all, .is_lost_head = log_is_lost_head(p->log, s),
         .keeps_last_batch = p->topic->config.compact && keeps_last_batch(b, p, s),
     };
     add_peers(&t->job, b, p);
@@ -144,6 +145,15 @@ static enum scrub_outcome give_up_head(struct scrub_task *t, struct broker *b, s
     return SCRUB_DONE;
 }
 
+/* A reader has seen an error that the scrub has not, unless it was a gap that is now known to be harmless. */
+static bool is_still_suspect(const struct scrub_task *t)
+{
+    const struct segment_trust *trust = &t->segment->trust;
+    bool is_explained = t->job.findings.has_gaps && !t->job.compacted && !trust->has_gaps;
+
+    return trust->health == SEGMENT_SUSPECT && !is_explained;
+}
+
 enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, err_t e)
 {
     struct scrub_findings *found = &t->job.findings;
@@ -159,7 +169,7 @@ enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, er
             return SCRUB_DONE;
         return keep_damaged(t, b, p, e);
     }
-    if (!found->bad_records && log_is_lost_head(p->log, s))
+    if (!found->bad_records && t->job.is_lost_head)
         return give_up_head(t, b, p);
     /* Rebuilding the indexes would erase the only local sign that the batches are another log's. */
     if (found->contradicted && !found->compared_bytes && !found->bad_records && t->job.is_replicated &&
@@ -167,7 +177,7 @@ enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, er
         set_health(p, s, found, SEGMENT_SUSPECT);
         return SCRUB_NEEDS_RETRY;
     }
-    if (found->bad_records || found->foreign || found->bad_indexes || s->trust.health == SEGMENT_SUSPECT) {
+    if (found->bad_records || found->foreign || found->bad_indexes || is_still_suspect(t)) {
         set_health(p, s, found, s->trust.health == SEGMENT_DAMAGED && !found->foreign ? SEGMENT_DAMAGED
                                                                                       : SEGMENT_SUSPECT);
         return SCRUB_NEEDS_REWRITE;

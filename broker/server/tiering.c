@@ -39,6 +39,7 @@ static void run_tick(struct loop_timer *timer)
         struct tier_partition *t = list_item(node, struct tier_partition, node);
 
         tier_note_tick(&t->core);
+        tier_check_progress(t);
         tier_schedule(t, 0);
     }
     loop_timer_in(all->b->loop, timer, all->interval_ms);

@@ -32,6 +32,10 @@ void tiering_note_removal(struct broker *b);
 /* The offset after the last uploaded record of a tiered partition that this broker leads. False while that is
  * unknown. */
 bool tiering_find_uploaded(struct partition *p, int64_t *ret);
+/* The leader has reported that offset to a follower. */
+void tiering_note_uploaded(struct partition *p, int64_t end);
+/* Whether the replica keeps records because an object disagrees with them and cannot be replaced. */
+bool tiering_differs_from_store(const struct partition *p);
 /* Whether a follower with an empty log is to skip all that is uploaded. */
 bool tiering_skips_uploaded(const struct broker *b);
 /* Whether a follower that fetches at `offset`, with `last_epoch` below it, must restart its log after the

@@ -5,12 +5,14 @@
 #include "broker/log/evict.h"
 #include "broker/log/restore.h"
 #include "broker/log/trust.h"
+#include "broker/server/fetcher.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"
 #include "broker/server/replica_status.h"
 
 enum {
     BUSY_RETRY_MS = 200,
+    STALLED_TICKS = 4,
     KEPT_PAUSE_FACTOR = 50, /* an unsettled dispute spends at most 2 % of the time on downloads */
     REVIEW_AGAIN_MS = 10 * 60 * 1000, /* a peer may have been down during the last review */
 };
@@ -98,19 +100,21 @@ static void open_dispute(struct tier_partition *t, const struct confirm_task *c)
 {
     t->dispute = (struct tier_dispute){ .from = c->range.base, .to = c->range.end };
     request_review(t);
-    replica_status_event(t->all->b, t->p, REPLICA_DIFFERS, "%s", c->task.why.text);
 }
 
 static void apply_verdict(struct tier_partition *t, const struct confirm_task *c)
 {
     struct tier_view v = tier_make_view(t);
 
-    if (c->verdict == TIER_REVIEW)
+    if (c->verdict == TIER_REVIEW) {
         open_dispute(t, c);
-    else if (c->verdict == TIER_REPLACE && tier_reject(&t->core, &v, &c->refused))
+    } else if (c->verdict == TIER_REPLACE && tier_reject(&t->core, &v, &c->refused)) {
         t->dispute = (struct tier_dispute){ 0 };
-    else
+        replica_status_event(t->all->b, t->p, REPLICA_DIFFERS, "%s; this replica is replacing the object",
+                             c->task.why.text);
+    } else {
         keep_both(t, c);
+    }
 }
 
 static void end_confirmation(struct job *j)
@@ -119,12 +123,15 @@ static void end_confirmation(struct job *j)
     struct tier_partition *t = c->task.t;
     bool is_missing = c->task.result == ERR_NOT_FOUND;
 
-    /* At first it is no failure: the object may have expired or been replaced, which a listing shows. */
-    if (is_missing && t->core.expected_end < c->refused.end)
+    /* Nothing has failed yet while a listing, the scrub or a replacement can still settle the matter. */
+    if ((is_missing && t->missing_nonce != c->refused.nonce) || c->verdict == TIER_REVIEW ||
+        (c->verdict == TIER_REPLACE && !t->dispute.is_kept))
         c->task.result = ERR_STALE;
     if (tier_end_task(&c->task)) {
-        if (is_missing)
+        if (is_missing) {
             tier_note_missing(&t->core, &c->refused);
+            t->missing_nonce = c->refused.nonce;
+        }
         if (!c->task.result)
             tier_note_confirmed(&t->core, &c->range);
         if (is_missing || !c->task.result)
@@ -135,17 +142,21 @@ static void end_confirmation(struct job *j)
     free_confirmation(c);
 }
 
-/* Reads without checks, because the comparison is the check. Shortens a range of too many segments. */
+/* The comparison checks the batches. A gap is repaired first, because the object may have been uploaded with
+ * it. Shortens a range of too many segments. */
 static err_t read_local(struct log *l, struct local_records *local)
 {
     int64_t at = local->from;
+    err_t e = log_check_outlines(l, at, local->to);
 
+    if (e)
+        return e;
     while (at < local->to && local->spans_n < LOCAL_SPANS_MAX) {
         struct log_span *span = &local->spans[local->spans_n];
         const struct segment *s = log_find_segment(l, at);
-        err_t e = s ? log_read_kept(l, at, INT32_MAX, span) : ERR_STALE;
         int64_t end;
 
+        e = s ? log_read_kept(l, at, INT32_MAX, span) : ERR_STALE;
         local->is_incomplete |= e == ERR_CORRUPT;
         if (e && e != ERR_CORRUPT)
             return e;
@@ -155,7 +166,8 @@ static err_t read_local(struct log *l, struct local_records *local)
         }
         end = s->next < local->to ? s->next : local->to;
         e = log_has_aborted(l, at) ? log_aborted(l, at, end, &local->aborted) : ERR_OK;
-        if (e)
+        local->is_incomplete |= e == ERR_CORRUPT;
+        if (e && e != ERR_CORRUPT)
             return e;
         at = end;
     }
@@ -223,6 +235,29 @@ void tier_begin_confirmation(struct tier_partition *t, const struct remote_segme
     tier_begin_task(t, POOL_UPLOAD, &c->task);
 }
 
+bool tiering_differs_from_store(const struct partition *p)
+{
+    return p->tier && p->tier->dispute.is_kept;
+}
+
+void tier_check_progress(struct tier_partition *t)
+{
+    bool waits = !t->is_copy && !t->p->leads && t->p->log && log_find_awaited_end(t->p->log) > t->uploaded;
+
+    t->waited_ticks = waits && t->uploaded == t->waited_at ? t->waited_ticks + 1 : 0;
+    t->waited_at = t->uploaded;
+    if (t->waited_ticks && t->waited_ticks % STALLED_TICKS == 0)
+        fetcher_ask_uploaded(t->p);
+}
+
+void tiering_note_uploaded(struct partition *p, int64_t end)
+{
+    if (!p->tier)
+        return;
+    tier_expect_objects(&p->tier->core, end);
+    tier_schedule(p->tier, 0);
+}
+
 err_t tier_prepare_discard(struct tier_partition *t)
 {
     const struct log *l = t->p->log;
@@ -236,8 +271,7 @@ err_t tier_prepare_discard(struct tier_partition *t)
     if (e)
         return e == ERR_CORRUPT ? ERR_CONFLICT : ERR_BUSY;
     t->discard_end = stable;
-    if (t->core.expected_end < stable)
-        t->core.expected_end = stable;
+    tier_expect_objects(&t->core, stable);
     v = tier_make_view(t);
     if (!tier_has_unconfirmed(&t->core, &v, stable))
         return ERR_OK;

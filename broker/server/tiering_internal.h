@@ -90,6 +90,9 @@ struct tier_partition {
     int64_t tail_end;           /* Express: the records below it were too few to upload */
     int64_t discard_end;        /* a follower is to restart its log, and discards the records below it */
     struct tier_dispute dispute;
+    uint64_t missing_nonce;     /* of the last object that a comparison did not find */
+    int64_t waited_at;          /* a follower has waited at this uploaded end */
+    unsigned waited_ticks;      /* for so long */
     bool is_busy;            /* a task is running */
     bool is_history_pending; /* after a listing, until the core has checked for lost leader epochs */
     int64_t missing_offset;  /* the last one that was logged */
@@ -201,6 +204,8 @@ void tier_report_read_error(struct broker *b, struct partition *p, int64_t offse
 void tier_begin_confirmation(struct tier_partition *t, const struct remote_segment *range);
 /* Tells the log which records it may delete. */
 void tier_release_records(struct tier_partition *t);
+/* Once per tick. A follower that has long waited for an upload asks the leader whether it has happened. */
+void tier_check_progress(struct tier_partition *t);
 /* Before a follower restarts its log: OK once its stable records are confirmed, ERR_BUSY until then, and
  * ERR_CONFLICT if they cannot be. */
 err_t tier_prepare_discard(struct tier_partition *t);

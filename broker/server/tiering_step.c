@@ -6,6 +6,7 @@
 #include "broker/server/housekeeping.h"
 #include "broker/server/leadership.h"
 #include "broker/server/producers.h"
+#include "broker/server/replica_status.h"
 #include "broker/server/waits.h"
 #include "common/log.h"
 
@@ -58,6 +59,8 @@ static void apply_action(struct tier_partition *t, struct action_task *a)
         tier_note_stored(&t->core, &a->action.segment);
     } else if (a->action.act == TIER_DISCARD) {
         tier_note_discarded(&t->core);
+        replica_status_event(t->all->b, t->p, REPLICA_REPAIRED, "the object %s was replaced",
+                             remote_print_key(&t->place.folder, &a->objects.v[0]).text);
     } else {
         tier_note_deleted(&t->core, &a->objects);
     }

@@ -77,9 +77,9 @@ static void apply_upload(struct tier_partition *t, struct upload_task *u)
                   t->p->index, u->lost_producers.text);
     log_event(LOG_DEBUG, "remote_segment_uploaded", "topic=%s partition=%d key=%s", t->p->topic->name,
               t->p->index, remote_print_key(&t->place.folder, s).text);
-    if (u->task.lane == LANE_CONFIRM || s->base < t->core.expected_end)
+    if (!t->core.rejected.n && (u->task.lane == LANE_CONFIRM || s->base < t->core.expected_end))
         replica_status_event(t->all->b, t->p, REPLICA_REPAIRED,
-                             "no intact object held the offsets %lld to %lld, so they were uploaded again",
+                             "no object held the offsets %lld to %lld, so they were uploaded again",
                              (long long)s->base, (long long)s->end - 1);
     tier_count(t, TRAFFIC_REMOTE_COPY_BYTES, s->record_bytes);
     tier_note_stored(&t->core, s);

@@ -250,12 +250,20 @@ void tier_note_confirmed(struct tier_core *c, const struct remote_segment *range
     c->confirmed_epoch = range->epoch;
 }
 
+void tier_expect_objects(struct tier_core *c, int64_t end)
+{
+    if (end <= c->expected_end)
+        return;
+    c->expected_end = end;
+    c->gap = 0;
+}
+
 void tier_note_missing(struct tier_core *c, const struct remote_segment *s)
 {
     struct remote_segment gone = *s;
 
     catalog_remove(&c->catalog, &(struct catalog){ .v = &gone, .n = 1 });
-    c->expected_end = choose_higher(c->expected_end, s->end);
+    tier_expect_objects(c, s->end);
     c->confirmed = c->uploaded = c->gap = 0;
 }
 

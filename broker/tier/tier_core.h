@@ -131,6 +131,8 @@ void tier_note_deleted(struct tier_core *c, const struct catalog *gone);
 void tier_note_confirmed(struct tier_core *c, const struct remote_segment *range);
 /* After TIER_CONFIRM, if `s` does not exist. */
 void tier_note_missing(struct tier_core *c, const struct remote_segment *s);
+/* The leader has uploaded the records below `end`, so a gap that the next listing shows there is a loss. */
+void tier_expect_objects(struct tier_core *c, int64_t end);
 /* False if this replica lacks some of the object's range, so that it cannot replace the object. */
 bool tier_reject(struct tier_core *c, const struct tier_view *v, const struct remote_segment *s);
 /* After TIER_DISCARD. */

@@ -11,6 +11,7 @@ from damage_matrix_test import (
     create_topics,
     make_victim_lead,
     read_status,
+    verify,
     wait_in_sync,
     write_round,
 )
@@ -18,11 +19,16 @@ from harness import long, run, until
 from replication_test import WHOLE_SECONDS
 from tiered import EARLIEST, EARLIEST_LOCAL, TieredCluster
 
-SEGMENTS = 4
-NUMBERS = itertools.count(3)
+SEGMENTS, CORRUPT_MESSAGE = 4, 2
+NUMBERS = itertools.count()
 # The background scrub would find the damage first, which on a full disk takes days.
 SETTINGS = {"klamm.scrub.bytes.per.second": 0, "log.cleaner.backoff.ms": 100,
             "log.message.timestamp.after.max.ms": 10**12}
+
+
+def find_time(number):
+    """For compacted topics, whose records must not be in the future."""
+    return 10**12 + 2 * number * SEGMENT_MS
 
 
 def find_segment(directory, position):
@@ -112,6 +118,10 @@ def list_events(cluster, topic):
     return [e for node in cluster.brokers for e in read_events(node) if e["topic"] == topic]
 
 
+def is_repaired(cluster, topic):
+    return any(e["kind"] == "replica_repaired" for e in list_events(cluster, topic))
+
+
 def a_damaged_leader_uploads_only_repaired_segments():
     with TieredCluster(SETTINGS) as cluster:
         committed = fill(cluster, list(SEGMENT_DAMAGES))
@@ -123,25 +133,29 @@ def a_damaged_leader_uploads_only_repaired_segments():
             assert [e["kind"] for e in list_events(cluster, topic)] == ["replica_repaired"], list_events(cluster, topic)
 
 
-def a_lost_transaction_index_is_noticed_from_an_earlier_segment():
-    """The aborted records are in one segment, and their marker is in the next."""
+def write_spanning_abort(cluster, topics):
+    """The first segment has aborted records, and the second has their marker. Returns the committed values."""
     def write(number):
         for topic in topics:
             producer.produce(topic, b"aborted", timestamp=int(time.time() * 1000) + number * 2 * SEGMENT_MS)
         assert producer.flush(WHOLE_SECONDS) == 0
 
-    topics = ["local", "tiered"]
+    create_topics(cluster, topics)
+    producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "long", "log_level": 0})
+    producer.init_transactions(WHOLE_SECONDS)
+    producer.begin_transaction()
+    write(0)
+    write_until(cluster, topics, 2, lambda _: write(1))
+    producer.abort_transaction(WHOLE_SECONDS)
+    committed = {}
+    write_until(cluster, topics, 3, lambda number: write_round(cluster, topics, number + 3, committed))
+    check_records(cluster, committed)
+    return committed
+
+
+def a_lost_transaction_index_is_noticed_from_an_earlier_segment():
     with TieredCluster(SETTINGS) as cluster:
-        create_topics(cluster, topics)
-        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "long", "log_level": 0})
-        producer.init_transactions(WHOLE_SECONDS)
-        producer.begin_transaction()
-        write(0)
-        write_until(cluster, topics, 2, lambda _: write(1))
-        producer.abort_transaction(WHOLE_SECONDS)
-        committed = {}
-        write_until(cluster, topics, 3, lambda number: write_round(cluster, topics, number, committed))
-        check_records(cluster, committed)
+        committed = write_spanning_abort(cluster, ["local", "tiered"])
         damage_leader(cluster, dict.fromkeys(committed, SEGMENT_DAMAGES["aborts-removed"]))
         delete_local_records(cluster, ["tiered"])
         check_records(cluster, committed)
@@ -151,11 +165,8 @@ def a_damaged_replica_is_repaired_before_it_is_compacted():
     def write(number):
         for topic, values in committed.items():
             values.append(b"%d" % number * 100)
-            producer.produce(topic, values[-1], b"%d" % number, timestamp=10**12 + 2 * number * SEGMENT_MS)
+            producer.produce(topic, values[-1], b"%d" % number, timestamp=find_time(number))
         assert producer.flush(WHOLE_SECONDS) == 0
-
-    def is_repaired(topic):
-        return any(e["kind"] == "replica_repaired" for e in list_events(cluster, topic))
 
     with TieredCluster(SETTINGS) as cluster:
         committed = {topic: [] for topic in ("emptied", "removed", "first-removed", "flipped")}
@@ -167,7 +178,7 @@ def a_damaged_replica_is_repaired_before_it_is_compacted():
         wait_in_sync(cluster, list(committed))
         for topic in committed:
             cluster.alter(topic, {"min.compaction.lag.ms": "0"})
-        until(lambda: all(map(is_repaired, committed)), WHOLE_SECONDS, "the cleaner finds the damage", 0.1)
+        until(lambda: all(is_repaired(cluster, t) for t in committed), WHOLE_SECONDS, "the cleaner finds the damage", 0.1)
         wait_in_sync(cluster, list(committed))
         make_victim_lead(cluster, list(committed))
         check_records(cluster, committed)
@@ -183,7 +194,8 @@ def a_sole_replica_reports_its_lost_segments():
         kept = int(find_segment(victim.dir / "data/first-removed-0", 1).stem)
         lost = int(find_segment(victim.dir / "data/removed-0", 1).stem)
         restart_victim(cluster, {topic: SEGMENT_DAMAGES[topic] for topic in topics})
-        until(lambda: cluster.fetch(victim, "removed", lost)["error_code"] == 2, WHOLE_SECONDS, "CORRUPT_MESSAGE", 0.1)
+        until(lambda: cluster.fetch(victim, "removed", lost)["error_code"] == CORRUPT_MESSAGE, WHOLE_SECONDS,
+              "the read fails", 0.1)
         until(lambda: all(list_events(cluster, t) for t in topics), WHOLE_SECONDS, "events", 0.1)
         assert "the log now starts after them" in list_events(cluster, "first-removed")[0]["message"]
         assert cluster.offset("first-removed", EARLIEST) == kept
@@ -201,8 +213,7 @@ def a_bad_object_is_replaced_before_local_records_are_deleted():
         check_records(cluster, committed)
         assert not [path for path in damaged if path.exists()]
         for topic in OBJECT_DAMAGES:
-            until(lambda t=topic: any("uploaded again" in e["message"] for e in list_events(cluster, t)), WHOLE_SECONDS,
-                  f"the replacement in {topic} is reported", 0.1)
+            until(lambda t=topic: is_repaired(cluster, t), WHOLE_SECONDS, f"the replacement in {topic} is reported", 0.1)
 
 
 @long
@@ -248,6 +259,8 @@ def replicas_keep_records_that_they_cannot_decrypt():
         until(lambda: all(map(count_kept, cluster.brokers[1:])), WHOLE_SECONDS, "the followers report the key", 0.1)
         until(lambda: len(list((cluster.broker(VICTIM).dir / "data/keys-0").glob("*.log"))) == 1, WHOLE_SECONDS,
               "the leader deletes its records", 0.1)
+        until(lambda: all(read_status(node)["problemCounts"]["differs"] for node in cluster.brokers[1:]), WHOLE_SECONDS,
+              "a verification would fail", 0.1)
         objects = cluster.objects()
         assert cluster.broker(VICTIM).terminate()
         check_records(cluster, committed)
@@ -255,8 +268,71 @@ def replicas_keep_records_that_they_cannot_decrypt():
         assert [count_kept(node) for node in cluster.brokers[1:]] == [1, 1]
 
 
+def followers_upload_what_the_leader_has_put_into_another_store():
+    cluster = TieredCluster(SETTINGS)
+    victim, other = cluster.broker(VICTIM), cluster.store / "other"
+    other.mkdir()
+    victim.properties = lambda common=victim.properties: {**common(), "klamm.remote.endpoint": f"file://{other}"}
+    with cluster:
+        committed = fill(cluster, ["stores"])
+        delete_local_records(cluster, committed)
+        assert victim.terminate()
+        check_records(cluster, committed)
+        assert is_repaired(cluster, "stores")
+
+
+@long
+def a_loss_on_all_replicas_is_reported_and_exposes_no_aborted_record():
+    with TieredCluster(SETTINGS) as cluster:
+        fill(cluster, ["head"])
+        write_spanning_abort(cluster, ["marker"])
+        kept = max(int(find_segment(node.dir / "data/head-0", 1).stem) for node in cluster.brokers)
+        for node in cluster.brokers:
+            assert node.terminate()
+        for node in cluster.brokers:
+            while int(find_segment(node.dir / "data/head-0", 0).stem) < kept:
+                remove_segment(node.dir / "data/head-0", 0)
+            remove_segment(node.dir / "data/marker-0", 1)
+            node.start()
+        wait_in_sync(cluster, ["head", "marker"])
+        until(lambda: cluster.offset("head", EARLIEST) >= kept, WHOLE_SECONDS, "the log starts after the loss", 0.1)
+
+        def is_refused():
+            result = cluster.fetch(cluster.leader("marker"), "marker", 0, isolation_level=1)
+            assert not result["records"], "records are served although their marker is lost"
+            return result["error_code"] == CORRUPT_MESSAGE
+        until(is_refused, WHOLE_SECONDS, "the read fails", 0.1)
+
+
+@long
+def a_topic_that_is_no_longer_compacted_is_not_damaged():
+    def write(number):
+        for i in range(6):
+            producer.produce("once", b"v", b"%d" % (number * 10 + i if i % 2 else 0), timestamp=find_time(number))
+            assert producer.flush(WHOLE_SECONDS) == 0
+
+    with TieredCluster(SETTINGS) as cluster:
+        create_topics(cluster, ["once"], {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"})
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
+        write_until(cluster, ["once"], 2, write)
+        until(lambda: all("log_cleaned" in (node.dir / "log.txt").read_text() for node in cluster.brokers),
+              WHOLE_SECONDS, "every replica is compacted", 0.1)
+        cluster.alter("once", {"cleanup.policy": "delete", "retention.ms": "-1"})
+        for node in cluster.brokers:
+            assert node.terminate()
+        for node in cluster.brokers:
+            node.start()
+        wait_in_sync(cluster, ["once"])
+        end = cluster.offset("once", -1)
+        for node in cluster.brokers:
+            cluster.read_batches(node, "once", 0, end)
+            assert not verify(node)["events"]
+
+
 if __name__ == "__main__":
     run([a_damaged_leader_uploads_only_repaired_segments, a_lost_transaction_index_is_noticed_from_an_earlier_segment,
          a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
          a_bad_object_is_replaced_before_local_records_are_deleted, a_follower_replaces_an_object_that_only_it_can,
-         replicas_keep_records_that_they_cannot_decrypt])
+         replicas_keep_records_that_they_cannot_decrypt, followers_upload_what_the_leader_has_put_into_another_store,
+         a_loss_on_all_replicas_is_reported_and_exposes_no_aborted_record,
+         a_topic_that_is_no_longer_compacted_is_not_damaged])

@@ -59,10 +59,10 @@ class TieredCluster(Cluster):
     def offset(self, topic: str, timestamp: int) -> int:
         return int(self.list_offset(topic, timestamp)["offset"])
 
-    def fetch(self, node: Node, topic: str, offset: int) -> Any:
+    def fetch(self, node: Node, topic: str, offset: int, isolation_level: int = 0) -> Any:
         partitions = [{"partition": 0, "current_leader_epoch": -1, "fetch_offset": offset, "partition_max_bytes": MIB}]
         request = {"replica_id": -1, "max_wait_ms": 50, "min_bytes": 1, "max_bytes": MIB, "session_epoch": -1,
-                   "topics": [{"topic": topic, "partitions": partitions}]}
+                   "isolation_level": isolation_level, "topics": [{"topic": topic, "partitions": partitions}]}
         return self.call(node, "Fetch", request, 11)["responses"][0]["partitions"][0]
 
     def read_batches(self, node: Node, topic: str, offset: int, end: int) -> bytes:

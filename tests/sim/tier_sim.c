@@ -385,7 +385,7 @@ static void begin_bootstrap(struct world *w, struct replica *r, struct replica *
     if (!tier_is_current(&l->core, l->epoch))
         return;
     r->discard_end = r->high_watermark; /* as in tier_prepare_discard */
-    r->core.expected_end = choose_higher(r->core.expected_end, r->discard_end);
+    tier_expect_objects(&r->core, r->discard_end);
     if (tier_has_unconfirmed(&r->core, &v, r->discard_end) && !r->is_kept)
         return;
     r->is_bootstrapping = true;

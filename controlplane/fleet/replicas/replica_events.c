@@ -18,7 +18,7 @@ struct event_kind {
 
 static const struct event_kind kinds[] = {
     { "replica_damaged", "REPLICA_DAMAGED", "is damaged", true },
-    { "replica_differs", "REPLICA_DIFFERS", "differs from another replica", true },
+    { "replica_differs", "REPLICA_DIFFERS", "differs from another copy", true },
     { "replica_repaired", "REPLICA_REPAIRED", "was repaired", false },
 };
 

@@ -31,7 +31,7 @@ static void the_result_is_ok_only_if_every_broker_has_compared_everything(void *
 
     (void)state;
     expect_result(finished, 0, "ok", "Checked 2.0 KiB and made 1 repair. All replicas are intact.");
-    expect_result(finished, 2, "problems", "2 replicas are different from another replica.");
+    expect_result(finished, 2, "problems", "2 replicas are different from another copy.");
     expect_result((struct verify_progress){ .state = VERIFY_RUNNING }, 0, "running", "1 of 2 brokers");
     expect_result((struct verify_progress){ .state = VERIFY_UNKNOWN }, 0, "unknown", "1 broker is unknown");
     expect_result((struct verify_progress){ .state = VERIFY_FINISHED, .bytes_uncompared = 5 }, 0, "unknown",
