@@ -32,7 +32,7 @@ CLONE_NEWNET = 0x40000000
 WARM_UP_SECONDS = 5
 JAVA_ROLES = ("steady", "short-lived", "transactions", "classic-group", "consumer-group")
 # The agent logs a signal as 128 plus its number. Faults send only SIGKILL and SIGTERM.
-CRASH = re.compile(r".*(?:invariant broken|Sanitizer|_exited .* code=(?:132|134|135|136|139|159)\b).*")
+CRASH = re.compile(r"(?:invariant broken|Sanitizer|_exited .* code=(?:132|134|135|136|139|159)\b).*")
 
 
 class Stalled(Exception):
@@ -310,7 +310,10 @@ class Campaign:
 
     def verify_replicas(self) -> None:
         """Repairs any damage that no reader has met. Afterwards nothing may be wrong, and health must say so."""
-        self.klamm.klamm("cluster", "verify", CLUSTER, "--timeout", str(RECOVERY_SECONDS))
+        result = self.klamm.query("cluster", "verify", CLUSTER, "--timeout", str(RECOVERY_SECONDS))
+        # A replica cannot be compared with one that retention has just shortened.
+        is_overtaken = "retention" in self.plan and result["state"] == "unknown" and result["bytesUncompared"]
+        assert result["state"] == "ok" or is_overtaken, f"the verification found problems: {result}"
         now = time.monotonic()
         wait_for(lambda: any(e["severity"] == "OK" and e["t"] > now for e in self.history.select("health")),
                  "health is OK again")

@@ -14,10 +14,12 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import ExitStack
 from dataclasses import dataclass
+from multiprocessing.connection import Connection
 from pathlib import Path
+from typing import Any
 
 sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("hosts", "objects", "etcd")]
 from campaign import Campaign, Tools
@@ -38,6 +40,7 @@ RELEASE = "5ec4b18f"
 PROGRAMS = ("klamm", "klammd", "klamm-agent", "klamm-broker", "klamm-replicator")
 LIBRARIES = ("swarm/preload.c", "integration/slow_disk.c", "integration/wall_clock.c")
 RESULTS = ROOT / "build/swarm"
+SEED_SECONDS_MAX = 1200
 # An item that has no effect in so many seeds, and has one in none, is broken.
 INEFFECTIVE_SEEDS_MAX = 5
 
@@ -109,19 +112,38 @@ def read_output(*command: str | Path) -> str:
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
+def send_result(connection: Connection, *arguments: Any) -> None:
+    connection.send(run_seed(*arguments))
+
+
+def run_seed_process(plan: Plan, tools: Tools, keeps: bool) -> Result:
+    """The lab ends with this process, however that ends."""
+    context = multiprocessing.get_context("spawn")
+    receiver, sender = context.Pipe(duplex=False)
+    process = context.Process(target=send_result, args=(sender, plan, tools, keeps), daemon=True)
+    process.start()
+    sender.close()
+    try:
+        return receiver.recv() if receiver.poll(SEED_SECONDS_MAX) else Result(plan.seed, ["it did not end"], {})
+    except EOFError:
+        return Result(plan.seed, ["its process failed"], {})
+    finally:
+        process.kill()
+        process.join()
+
+
 def run_plans(plans: Iterator[Plan], args: argparse.Namespace) -> list[Result]:
     deadline = time.monotonic() + 60 * (args.minutes or float("inf"))
     RESULTS.mkdir(parents=True, exist_ok=True)
     futures: list[Future[Result]] = []
-    with tempfile.TemporaryDirectory(prefix="tools-", dir=RESULTS) as directory, \
-            ProcessPoolExecutor(args.jobs, multiprocessing.get_context("spawn"), max_tasks_per_child=1) as pool:
+    with tempfile.TemporaryDirectory(prefix="tools-", dir=RESULTS) as directory, ThreadPoolExecutor(args.jobs) as pool:
         toolbox = Toolbox(Path(directory))
         for plan in plans:
             if len(running := [future for future in futures if not future.done()]) >= args.jobs:
                 wait(running, return_when=FIRST_COMPLETED)
             if time.monotonic() > deadline:
                 break
-            futures.append(pool.submit(run_seed, plan, toolbox.prepare(plan), args.keep))
+            futures.append(pool.submit(run_seed_process, plan, toolbox.prepare(plan), args.keep))
         return [future.result() for future in futures]
 
 

@@ -21,12 +21,21 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Message, Producer, ShareConsumer, TopicPartition
+from confluent_kafka import (
+    OFFSET_BEGINNING,
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Message,
+    Producer,
+    ShareConsumer,
+    TopicPartition,
+)
 from history import append_event
 
 MAIN_TOPIC, IDLE_TOPIC, COMPACTED_TOPIC, EXPIRING_TOPIC = "events", "idle", "state", "expiring"
 KEYS = 10
-CALL_SECONDS = 200
+CALL_SECONDS, TRANSACTION_SECONDS = 200, 25
 RETRIES = {"reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 500, "retry.backoff.ms": 50,
            "retry.backoff.max.ms": 500, "topic.metadata.refresh.interval.ms": 3000, "log_level": 0,
            "socket.connection.setup.timeout.ms": 4000}
@@ -81,7 +90,7 @@ class Writer(logging.Handler):
         logger.addHandler(self)
         codec = client.rng.choice(("none", "none", "lz4", "zstd", "gzip"))
         is_transactional = "transactional.id" in properties  # its log goes to standard error, for diagnosis
-        mode = {"debug": "eos,broker"} if is_transactional else {"message.timeout.ms": 0, "logger": logger}
+        mode = {} if is_transactional else {"message.timeout.ms": 0, "logger": logger}
         self.producer = Producer({**RETRIES, **client.connection, "enable.idempotence": True, "linger.ms": 2,
                                   "compression.type": codec, "debug": "eos", "log_level": 7, **mode, **properties})
 
@@ -106,6 +115,12 @@ class Writer(logging.Handler):
 
     def flush(self) -> None:
         assert not self.producer.flush(CALL_SECONDS), f"records of {self.name} were never acknowledged"
+
+    def discard(self) -> None:
+        """Ending a producer can take long."""
+        self.producer.purge()
+        self.producer.flush(1)
+        del self.producer
 
 
 def write_steadily(client: Client) -> None:
@@ -134,57 +149,50 @@ def write_briefly(client: Client) -> None:
         writer.flush()
 
 
-def repeat_call(call: Callable[[float], Any]) -> None:
-    """Follows librdkafka's protocol for retriable errors of transactions."""
-    while True:
-        try:
-            call(CALL_SECONDS)
-            return
-        except KafkaException as e:
-            if not e.args[0].retriable():
-                raise
+def perform_transaction(writer: Writer, group: Consumer, number: int) -> None:
+    client, producer, rng = writer.client, writer.producer, writer.client.rng
+    txn, commits = f"{client.name}/{number}", rng.random() < 0.6
+    producer.begin_transaction()
+    for _ in range(rng.randint(1, 4)):
+        writer.send(*rng.choice(client.list_partitions(MAIN_TOPIC, COMPACTED_TOPIC)), txn)
+        writer.send(*rng.choice(client.list_partitions(MAIN_TOPIC)), txn)
+        time.sleep(rng.uniform(0, 0.1))
+    producer.send_offsets_to_transaction([TopicPartition(MAIN_TOPIC, 0, number)], group.consumer_group_metadata(),
+                                         TRANSACTION_SECONDS)
+    if producer.flush(TRANSACTION_SECONDS):
+        raise KafkaException(KafkaError(KafkaError._TIMED_OUT))
+    time.sleep(rng.choice((0, 0.3, 1, 2)))
+    if commits:
+        record_event("commit", client=client.name, txn=txn, number=number)
+    (producer.commit_transaction if commits else producer.abort_transaction)(TRANSACTION_SECONDS)
+    record_event("committed" if commits else "aborted", client=client.name, txn=txn)
 
 
 def write_transactions(client: Client) -> None:
-    """The timeouts outlast every fault. If librdkafka abandons a request, that request can arrive during the next
-    transaction, and no broker can tell (KAFKA-17754)."""
+    """After any error, a new producer takes over with a new epoch. librdkafka is not safe in the old one: a request
+    that it has abandoned can arrive during the next transaction (KAFKA-17754), it uses the sequences of batches in
+    flight again, and it can wait forever for a broker that has left the metadata."""
     properties = {"transactional.id": client.name, "transaction.timeout.ms": 300_000, "socket.timeout.ms": 120_000,
                   "request.timeout.ms": 100_000}
     group = Consumer({**CONSUMER, **client.connection, "group.id": client.name})
-    writer, rng = None, client.rng
-    for number in itertools.count(1):
-        if client.stopping.is_set():
-            break
-        if not writer:
-            writer = Writer(client, f"{client.name}.{number}", properties)
-            producer = writer.producer
-            repeat_call(producer.init_transactions)
-        txn, commits = f"{client.name}/{number}", rng.random() < 0.6
-        producer.begin_transaction()
+    numbers = itertools.count(1)
+    for generation in itertools.count():
+        writer = Writer(client, f"{client.name}.{generation}", properties)
         try:
-            for _ in range(rng.randint(1, 4)):
-                writer.send(*rng.choice(client.list_partitions(MAIN_TOPIC, COMPACTED_TOPIC)), txn)
-                writer.send(*rng.choice(client.list_partitions(MAIN_TOPIC)), txn)
-                time.sleep(rng.uniform(0, 0.1))
-            repeat_call(partial(producer.send_offsets_to_transaction, [TopicPartition(MAIN_TOPIC, 0, number)],
-                                group.consumer_group_metadata()))
-            writer.flush()
-            time.sleep(rng.choice((0, 0.3, 1, 2)))
-            if commits:
-                record_event("commit", client=client.name, txn=txn, number=number)
-                repeat_call(producer.commit_transaction)
+            writer.producer.init_transactions(TRANSACTION_SECONDS)
+            while not client.stopping.is_set():
+                perform_transaction(writer, group, next(numbers))
+                if client.rng.random() < 0.5:
+                    read_offset(client, group, 1)
+            break
         except KafkaException as e:
-            if not e.args[0].txn_requires_abort():
+            # A late request of a predecessor can fence this producer.
+            if e.args[0].fatal() and not (generation and e.args[0].name() == "_FENCED"):
                 raise
             client.note_error(e)
-            # If it aborts with batches in flight, librdkafka can use their sequences again in the same epoch.
-            commits, writer = False, None
-        if not commits:
-            repeat_call(producer.abort_transaction)
-        record_event("committed" if commits else "aborted", client=client.name, txn=txn)
-        if rng.random() < 0.5:
-            read_offset(client, group, 1)
-    assert read_offset(client, group, CALL_SECONDS), "the group's offset cannot be read"
+        threading.Thread(target=writer.discard).start()
+    while not read_offset(client, Consumer({**CONSUMER, **client.connection, "group.id": client.name}), 10):
+        time.sleep(1)
 
 
 def read_offset(client: Client, group: Consumer, seconds: float) -> bool:
