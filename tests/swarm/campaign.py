@@ -348,11 +348,14 @@ class Campaign:
         is_warm = time.monotonic() + WARM_UP_SECONDS
         self.await_recovery("the start", self.list_clients())
         time.sleep(max(0, is_warm - time.monotonic()))
+        self.topic_ids = {path.parent.name.removesuffix("-0"): path.read_text().split()[-1]
+                          for path in self.klamm.list_processes("broker")[0].data.glob("*-0/partition.metadata")}
         self.perform_rounds("first")
         self.start_clients(late)
         self.perform_rounds("any")
         self.await_recovery("the last fault", self.list_clients())
-        if self.is_tiered:
+        # A transaction marker from a clock that was ahead keeps its segment from rolling, as in Apache Kafka.
+        if self.is_tiered and "wrong-clock" not in self.plan:
             self.await_uploads()
         self.stop_writers()
         records = self.scan_topics("final")

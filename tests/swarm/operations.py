@@ -155,8 +155,7 @@ def restore_cluster(run: Campaign, _: Step) -> str:
 def delete_topics(run: Campaign, _: Step) -> str:
     """Kills the broker that deletes the objects. Another broker, or its next run, must finish the work."""
     topics = [topic for topic, config in run.setup.topics.items() if "cleanup.policy" not in config]
-    ids = {path.read_text().split()[-1] for broker in run.klamm.list_processes("broker") for topic in topics
-           for path in broker.data.glob(f"{topic}-*/partition.metadata")}
+    ids = [run.topic_ids[topic] for topic in topics]
 
     def list_keys() -> list[str]:
         return [key for key in list(run.store.objects) if any(f"/topics/{topic}." in key for topic in ids)]

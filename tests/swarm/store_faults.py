@@ -16,6 +16,7 @@ from workload import MAIN_TOPIC
 STORE_USERS = ("tiering", "express", "enable-tiering")
 REQUESTS = {"upload": re.compile(r"PUT \S+\.segment "), "marker": re.compile(r"PUT \S+\.start "),
             "deletion": re.compile(r"POST \S+\?delete|DELETE ")}
+DAMAGES = ("missing", "truncated", "altered")
 trap_lock = threading.Lock()
 
 
@@ -96,19 +97,16 @@ def damage_data(data: bytes, damage: str, position: float) -> bytes | None:
             "altered": data[:at] + bytes([data[at] ^ 0x55]) + data[at + 1:]}[damage]
 
 
-def list_main_objects(run: Campaign) -> list[str]:
-    paths = [path for broker in run.klamm.list_processes("broker")
-             for path in broker.data.glob(f"{MAIN_TOPIC}-?/partition.metadata")]
-    folder = f"/topics/{paths[0].read_text().split()[-1]}."
-    return sorted(key for key in list(run.store.objects) if folder in key and key.endswith(".segment"))
+def match_main_objects(run: Campaign) -> re.Pattern[str]:
+    return re.compile(rf"/topics/{run.topic_ids[MAIN_TOPIC]}\..*\.segment$")
 
 
 @contextmanager
 def damage_objects(run: Campaign, step: Step) -> Iterator[str]:
     """An object can be the only copy. Readers must get errors instead of a gap, until an operator restores it."""
-    damage, objects = step.rng.choice(("missing", "truncated", "altered")), run.store.objects
+    damage, objects = step.rng.choice(DAMAGES), run.store.objects
     deadline = time.monotonic() + 10
-    while not (keys := list_main_objects(run)) and time.monotonic() < deadline:
+    while not (keys := sorted(filter(match_main_objects(run).search, list(objects)))) and time.monotonic() < deadline:
         time.sleep(0.2)
     saved = {key: data for key in keys[step.rng.randrange(2)::2] if (data := objects.get(key))}
     if not saved:
@@ -122,6 +120,23 @@ def damage_objects(run: Campaign, step: Step) -> Iterator[str]:
     objects.update(saved)
 
 
+@contextmanager
+def damage_uploads(run: Campaign, step: Step) -> Iterator[str]:
+    """The store confirms objects that it has not stored intact. The replicas still have the records."""
+    damage, pattern, keys = step.rng.choice(DAMAGES), match_main_objects(run), []
+
+    def alter_upload(key: str, data: bytes) -> bytes | None:
+        if not pattern.search(key) or step.rng.random() < 0.5:
+            return data
+        keys.append(key)
+        return damage_data(data, damage, step.rng.random())
+    run.store.alter_upload = alter_upload
+    yield f"half of the new objects of {MAIN_TOPIC} are {damage}"
+    run.store.alter_upload = lambda key, data: data
+    if not keys:
+        raise NoEffect("no object was uploaded")
+
+
 STORE_FAULTS = [
     Row("store-down", 0.25, stop_store, needs=STORE_USERS, seconds=(1, 8)),
     Row("slow-store", 0.15, slow_store, needs=STORE_USERS, seconds=(3, 8)),
@@ -132,4 +147,5 @@ STORE_FAULTS = [
         repeats=2),
     Row("pause-in-request", 0.2, partial(interrupt_request, pauses=True), needs=STORE_USERS, seconds=(2, 6)),
     Row("damaged-objects", 0.15, damage_objects, needs=STORE_USERS, seconds=(3, 8)),
+    Row("damaged-uploads", 0.15, damage_uploads, needs=STORE_USERS, seconds=(3, 6), alone=True),
 ]

@@ -8,8 +8,10 @@ which then records the event `stopped`. The end of the input ends the process. W
 import itertools
 import json
 import logging
+import multiprocessing
 import os
 import random
+import signal
 import sys
 import threading
 import time
@@ -19,23 +21,15 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
+from multiprocessing.synchronize import Event
 from typing import Any
 
-from confluent_kafka import (
-    OFFSET_BEGINNING,
-    Consumer,
-    KafkaError,
-    KafkaException,
-    Message,
-    Producer,
-    ShareConsumer,
-    TopicPartition,
-)
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Message, Producer, ShareConsumer, TopicPartition
 from history import append_event
 
 MAIN_TOPIC, IDLE_TOPIC, COMPACTED_TOPIC, EXPIRING_TOPIC = "events", "idle", "state", "expiring"
 KEYS = 10
-CALL_SECONDS, TRANSACTION_SECONDS = 200, 25
+CALL_SECONDS, TRANSACTION_SECONDS = 200, 22
 RETRIES = {"reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 500, "retry.backoff.ms": 50,
            "retry.backoff.max.ms": 500, "topic.metadata.refresh.interval.ms": 3000, "log_level": 0,
            "socket.connection.setup.timeout.ms": 4000}
@@ -58,7 +52,7 @@ def identify(message: Message) -> list[Any]:
 
 
 class Client:
-    def __init__(self, name: str, settings: dict[str, Any], stopping: threading.Event) -> None:
+    def __init__(self, name: str, settings: dict[str, Any], stopping: Event) -> None:
         self.name, self.stopping = name, stopping
         self.topics: dict[str, int] = settings["topics"]
         self.connection: dict[str, Any] = {**settings["connection"], "client.id": name}
@@ -78,6 +72,20 @@ class Client:
             elif message.error().name() != "_PARTITION_EOF":
                 self.note_error(f"{message.topic()}-{message.partition()}: {message.error()}")
         return records
+
+
+def run_guarded(function: Callable[..., None], client: Client, *arguments: Any) -> None:
+    try:
+        function(client, *arguments)
+    except Exception as e:
+        traceback.print_exc()
+        record_event("failure", what=f"{client.name} ended: {e!r}")
+
+
+def run_process(function: Callable[..., None], client: Client, *arguments: Any) -> None:
+    process = multiprocessing.Process(target=run_guarded, args=(function, client, *arguments))
+    process.start()
+    process.join()
 
 
 class Writer(logging.Handler):
@@ -116,12 +124,6 @@ class Writer(logging.Handler):
     def flush(self) -> None:
         assert not self.producer.flush(CALL_SECONDS), f"records of {self.name} were never acknowledged"
 
-    def discard(self) -> None:
-        """Ending a producer can take long."""
-        self.producer.purge()
-        self.producer.flush(1)
-        del self.producer
-
 
 def write_steadily(client: Client) -> None:
     writer = Writer(client, client.name, {**IMPATIENT, "request.timeout.ms": 4000})
@@ -158,41 +160,52 @@ def perform_transaction(writer: Writer, group: Consumer, number: int) -> None:
         writer.send(*rng.choice(client.list_partitions(MAIN_TOPIC)), txn)
         time.sleep(rng.uniform(0, 0.1))
     producer.send_offsets_to_transaction([TopicPartition(MAIN_TOPIC, 0, number)], group.consumer_group_metadata(),
-                                         TRANSACTION_SECONDS)
-    if producer.flush(TRANSACTION_SECONDS):
-        raise KafkaException(KafkaError(KafkaError._TIMED_OUT))
+                                         CALL_SECONDS)
+    writer.flush()
     time.sleep(rng.choice((0, 0.3, 1, 2)))
     if commits:
         record_event("commit", client=client.name, txn=txn, number=number)
-    (producer.commit_transaction if commits else producer.abort_transaction)(TRANSACTION_SECONDS)
+    (producer.commit_transaction if commits else producer.abort_transaction)(CALL_SECONDS)
     record_event("committed" if commits else "aborted", client=client.name, txn=txn)
+
+
+def run_transactional_producer(client: Client, generation: int, finished: Event) -> None:
+    """SIGALRM ends the process if a call hangs."""
+    client.rng.seed(f"{client.rng.random()} {generation}")
+    writer = Writer(client, f"{client.name}.{generation}", {
+        "transactional.id": client.name, "transaction.timeout.ms": 300_000, "socket.timeout.ms": 120_000,
+        "request.timeout.ms": 100_000})
+    group = Consumer({**CONSUMER, **client.connection, "group.id": client.name})
+    try:
+        signal.alarm(TRANSACTION_SECONDS)
+        writer.producer.init_transactions(CALL_SECONDS)
+        for number in itertools.count(generation * 100_000 + 1):
+            signal.alarm(TRANSACTION_SECONDS)
+            if client.stopping.is_set():
+                break
+            perform_transaction(writer, group, number)
+            if client.rng.random() < 0.5:
+                read_offset(client, group, 1)
+        if read_offset(client, group, CALL_SECONDS):
+            finished.set()
+    except KafkaException as e:
+        # A late request of a predecessor can fence this producer.
+        if e.args[0].fatal() and not (generation and e.args[0].name() == "_FENCED"):
+            raise
+        client.note_error(e)
+    os._exit(0)
 
 
 def write_transactions(client: Client) -> None:
     """After any error, a new producer takes over with a new epoch. librdkafka is not safe in the old one: a request
     that it has abandoned can arrive during the next transaction (KAFKA-17754), it uses the sequences of batches in
     flight again, and it can wait forever for a broker that has left the metadata."""
-    properties = {"transactional.id": client.name, "transaction.timeout.ms": 300_000, "socket.timeout.ms": 120_000,
-                  "request.timeout.ms": 100_000}
-    group = Consumer({**CONSUMER, **client.connection, "group.id": client.name})
-    numbers = itertools.count(1)
+    finished = multiprocessing.Event()
     for generation in itertools.count():
-        writer = Writer(client, f"{client.name}.{generation}", properties)
-        try:
-            writer.producer.init_transactions(TRANSACTION_SECONDS)
-            while not client.stopping.is_set():
-                perform_transaction(writer, group, next(numbers))
-                if client.rng.random() < 0.5:
-                    read_offset(client, group, 1)
-            break
-        except KafkaException as e:
-            # A late request of a predecessor can fence this producer.
-            if e.args[0].fatal() and not (generation and e.args[0].name() == "_FENCED"):
-                raise
-            client.note_error(e)
-        threading.Thread(target=writer.discard).start()
-    while not read_offset(client, Consumer({**CONSUMER, **client.connection, "group.id": client.name}), 10):
-        time.sleep(1)
+        run_process(run_transactional_producer, client, generation, finished)
+        if finished.is_set():
+            return
+        time.sleep(0.5)
 
 
 def read_offset(client: Client, group: Consumer, seconds: float) -> bool:
@@ -248,7 +261,7 @@ class Prober:
                 state.noted = record_event("unreadable", topic=topic, partition=index, since=state.since)
         # The cluster is to blame only if a new client cannot read either.
         if any(now > max(state.since, self.connected) + 6 for state in self.passes.values()):
-            close_consumer(self.consumer, 0)
+            threading.Thread(target=self.consumer.close).start()  # it can wait for a broker that has gone
             self.connect()
 
     def read_records(self) -> None:
@@ -280,18 +293,18 @@ def read_partitions(client: Client, rereads: bool) -> None:
         prober.note_silence(time.monotonic())
 
 
-def close_consumer(consumer: Consumer, seconds: float) -> None:
-    """librdkafka can wait indefinitely for a broker that has gone."""
-    thread = threading.Thread(target=consumer.close)
-    thread.start()
-    thread.join(seconds)
-
-
 def join_group(client: Client, protocol: str) -> None:
-    """Members come and go, so that partitions move and resume at the committed offsets."""
+    """Members come and go, so that partitions move and resume at the committed offsets. Each is a process, because
+    librdkafka can hang while it closes."""
     group = client.name.rpartition(".")[0]
-    timers = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500} if protocol == "classic" else {}
     record_event("subscribed", group=group, topic=MAIN_TOPIC)
+    while True:
+        run_process(run_member, client, group, protocol, client.rng.randint(5, 25))
+
+
+def run_member(client: Client, group: str, protocol: str, seconds: int) -> None:
+    signal.alarm(seconds + 10)
+    timers = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500} if protocol == "classic" else {}
     assigned: dict[int, float] = {}
     starts: dict[int, int | None] = {}
     polled: list[Message] = []
@@ -311,18 +324,17 @@ def join_group(client: Client, protocol: str) -> None:
         for partition in partitions:
             assigned[partition.partition], starts[partition.partition] = time.monotonic(), None
 
-    while True:
-        consumer = Consumer({**CONSUMER, **client.connection, **timers, "group.id": group, "group.protocol": protocol,
-                             "auto.offset.reset": "earliest", "log_level": 7, "debug": "consumer,topic"})
-        consumer.subscribe([MAIN_TOPIC], on_assign=note_assignment)
-        ends = time.monotonic() + client.rng.uniform(5, 25)
-        while time.monotonic() < ends:
-            # A batch from consume() could span a rebalance.
-            while (message := consumer.poll(0)) is not None:
-                polled.append(message)
-            commit_offsets(client, consumer, group, note_reads())
-            time.sleep(0.4)
-        close_consumer(consumer, 10)
+    consumer = Consumer({**CONSUMER, **client.connection, **timers, "group.id": group, "group.protocol": protocol,
+                         "auto.offset.reset": "earliest", "log_level": 7, "debug": "consumer,topic"})
+    consumer.subscribe([MAIN_TOPIC], on_assign=note_assignment)
+    ends = time.monotonic() + seconds
+    while time.monotonic() < ends:
+        # A batch from consume() could span a rebalance.
+        while (message := consumer.poll(0)) is not None:
+            polled.append(message)
+        commit_offsets(client, consumer, group, note_reads())
+        time.sleep(0.4)
+    consumer.close()
 
 
 def commit_offsets(client: Client, consumer: Consumer, group: str, offsets: dict[int, int]) -> None:
@@ -359,7 +371,7 @@ def join_share_group(client: Client) -> None:
         time.sleep(0.4)
 
 
-# The function and the number of threads of each role.
+# The function and the number of clients of each role.
 ROLES: dict[str, tuple[Callable[[Client], None], int]] = {
     "steady": (write_steadily, 1),
     "short-lived": (write_briefly, 3),
@@ -373,26 +385,25 @@ ROLES: dict[str, tuple[Callable[[Client], None], int]] = {
 
 
 def run_client(function: Callable[[Client], None], client: Client) -> None:
-    try:
-        function(client)
-    except Exception as e:
-        traceback.print_exc()
-        record_event("failure", what=f"{client.name} ended: {e!r}")
+    run_guarded(function, client)
     record_event("stopped", client=client.name)
 
 
 def main() -> None:
-    settings, stopping = json.loads(sys.argv[1]), threading.Event()
+    """Each client is a process, so that one which hangs with the interpreter's lock does not stop the others."""
+    multiprocessing.set_start_method("fork")
+    os.setpgid(0, 0)
+    settings, stopping = json.loads(sys.argv[1]), multiprocessing.Event()
     for command in map(str.strip, sys.stdin):
         if command == "stop":
             stopping.set()
             continue
-        function, threads = ROLES[command]
-        for number in range(threads):
+        function, count = ROLES[command]
+        for number in range(count):
             client = Client(f"{command}.{number}", settings, stopping)
             record_event("started", client=client.name, role=command)
-            threading.Thread(target=run_client, args=(function, client)).start()
-    os._exit(0)
+            multiprocessing.Process(target=run_client, args=(function, client)).start()
+    os.killpg(os.getpid(), signal.SIGKILL)
 
 
 if __name__ == "__main__":
