@@ -33,6 +33,9 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public class Workload {
     static final String TOPIC = "events";
     static final int CALL_MS = 200_000;
+    // With more than one, batches for a new leader can overtake those that wait at the old one. Their retries then fail
+    // forever, because a broker remembers only five batches. Only short-lived producers take that risk.
+    static final String IN_FLIGHT = "max.in.flight.requests.per.connection";
     static final FileOutputStream HISTORY = new FileOutputStream(FileDescriptor.out);
     static final Map<String, Object> CONNECTION = new HashMap<>(Map.of("metadata.max.age.ms", 3000,
         "reconnect.backoff.max.ms", 500, "request.timeout.ms", 5000, "socket.connection.setup.timeout.ms", 4000,
@@ -92,7 +95,7 @@ public class Workload {
     KafkaProducer<String, String> createProducer(Map<String, Object> properties) {
         var all = new HashMap<>(CONNECTION);
         all.putAll(Map.of("delivery.timeout.ms", CALL_MS, "max.block.ms", CALL_MS, "buffer.memory", 4 << 20,
-            "compression.type", random.nextBoolean() ? "none" : "gzip"));
+            IN_FLIGHT, 1, "compression.type", random.nextBoolean() ? "none" : "gzip"));
         all.putAll(properties);
         return new KafkaProducer<>(all, new StringSerializer(), new StringSerializer());
     }
@@ -111,7 +114,7 @@ public class Workload {
         producer.send(new ProducerRecord<>(TOPIC, partition, name, makeValue(id)), (metadata, error) -> {
             if (error == null) {
                 recordEvent("ack", "client", name, "id", id, "offset", metadata.hasOffset() ? metadata.offset() : null);
-            } else if (txn == null) {
+            } else if (txn == null && !error.getMessage().contains("closed forcefully")) {
                 recordEvent("failure", "what", id + " was not delivered: " + error);
             }
         });
@@ -119,14 +122,14 @@ public class Workload {
 
     void write(boolean isShortLived) throws InterruptedException {
         for (int number = 0; !stopping; number++) {
-            try (var producer = createProducer(Map.of("batch.size", isShortLived ? 200 : 16384))) {
-                for (int i = 0; !stopping && (!isShortLived || i < 8); i++) {
-                    for (int partition = 0; partition < partitions; partition++) {
-                        send(producer, name + "." + number, partition, null);
-                    }
-                    Thread.sleep(isShortLived ? random.nextInt(50) : 250);
+            var producer = createProducer(isShortLived ? Map.of("batch.size", 200, IN_FLIGHT, 5) : Map.of());
+            for (int i = 0; !stopping && (!isShortLived || i < 8); i++) {
+                for (int partition = 0; partition < partitions; partition++) {
+                    send(producer, name + "." + number, partition, null);
                 }
+                Thread.sleep(isShortLived ? random.nextInt(50) : 250);
             }
+            producer.close(Duration.ofMillis(isShortLived ? 15_000 : CALL_MS));
             Thread.sleep(1500);
         }
     }

@@ -19,7 +19,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, ElectionType, KafkaExcep
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 from control_plane import MEMBERS, ControlPlane
 from deployment import CLUSTER, Deployment, Setup, wait_for
-from features import COPY_CLUSTER, PARTITIONS, TIERED, WRITERS, make_setup
+from features import COPY_CLUSTER, TIERED, WRITERS, count_partitions, make_setup
 from history import History
 from lab import ROOT, Host, Lab
 from memory_store import MemoryStore
@@ -36,7 +36,7 @@ CRASH = re.compile(r"(?:invariant broken|Sanitizer|_exited .* code=(?:132|134|13
 
 
 class Stalled(Exception):
-    """The cluster has not recovered. The checker reports the details."""
+    """The cluster has not recovered, or a client has failed. The checker reports the details."""
 
 
 @dataclass(frozen=True)
@@ -119,8 +119,8 @@ class Campaign:
         for name, config in self.setup.topics.items():
             is_compacted, retention = "cleanup.policy" in config, config.get("retention.ms", -1)
             tiered = TIERED if self.is_tiered and not is_compacted else {}
-            topics.append(NewTopic(name, PARTITIONS, 3, config={**config, **tiered}))
-            self.history.add("topic", topic=name, partitions=PARTITIONS, compacted=is_compacted,
+            topics.append(NewTopic(name, count_partitions(name), 3, config={**config, **tiered}))
+            self.history.add("topic", topic=name, partitions=count_partitions(name), compacted=is_compacted,
                              retention=retention / 1000 if retention > 0 else None, idle=name == IDLE_TOPIC)
         for future in self.admin.create_topics(topics, request_timeout=RECOVERY_SECONDS).values():
             future.result()
@@ -147,12 +147,12 @@ class Campaign:
 
     def start_workloads(self) -> None:
         bootstrap = {"bootstrap.servers": self.connection["bootstrap.servers"]}
-        settings = {"seed": self.plan.seed, "topics": dict.fromkeys(self.setup.topics, PARTITIONS),
+        settings = {"seed": self.plan.seed, "topics": {name: count_partitions(name) for name in self.setup.topics},
                     "connection": {**bootstrap, **self.setup.librdkafka}}
         commands = {"librdkafka": [sys.executable, "-B", ROOT / "tests/swarm/workload.py", json.dumps(settings)]}
         if "java" in self.plan:
             commands["java"] = [self.tools.java, "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
-                                self.tools.class_path, "Workload", self.plan.seed, PARTITIONS,
+                                self.tools.class_path, "Workload", self.plan.seed, count_partitions(MAIN_TOPIC),
                                 *(f"{name}={value}" for name, value in {**bootstrap, **self.setup.java}.items())]
         for name, command in commands.items():
             self.workloads[name] = self.lab["client"].start(*command, log=name, stdin=subprocess.PIPE,
@@ -192,10 +192,12 @@ class Campaign:
                    for p in topic.partitions.values())
 
     def await_recovery(self, step: str, clients: list[str]) -> None:
+        if self.history.select("failure"):
+            raise Stalled
         healed, first = {"step": step, "clients": clients}, len(self.history.read())
         healed["t"] = self.history.add("healed", **healed)
         while stalls := find_stalls(self.history.select("topic") + self.history.read(first), healed):
-            if time.monotonic() > healed["t"] + RECOVERY_SECONDS or self.history.select("failure"):
+            if time.monotonic() > healed["t"] + RECOVERY_SECONDS:
                 raise Stalled
             # Metadata can be stale until writes succeed again.
             if stalls == ["all replicas in sync"] and self.is_in_sync() and all(
@@ -251,7 +253,7 @@ class Campaign:
     def read_topics(self, connection: dict[str, str], topics: list[str]) -> list[dict[str, Any]]:
         """Returns the fields of a scan event for each partition."""
         scans = {(topic, index): {"topic": topic, "partition": index, "start": None, "records": [], "complete": False}
-                 for topic in topics for index in range(PARTITIONS)}
+                 for topic in topics for index in range(count_partitions(topic))}
         consumer = Consumer({**READER, **connection, "fetch.min.bytes": 1})
         consumer.assign([TopicPartition(*key, OFFSET_BEGINNING) for key in scans])
         deadline = time.monotonic() + RECOVERY_SECONDS
@@ -282,7 +284,8 @@ class Campaign:
 
     def read_offsets(self, group: str) -> dict[int, int]:
         consumer = Consumer({**READER, **self.connection, "group.id": group})
-        found = consumer.committed([TopicPartition(MAIN_TOPIC, i) for i in range(PARTITIONS)], RECOVERY_SECONDS)
+        partitions = [TopicPartition(MAIN_TOPIC, index) for index in range(count_partitions(MAIN_TOPIC))]
+        found = consumer.committed(partitions, RECOVERY_SECONDS)
         consumer.close()
         return {result.partition: result.offset for result in found}
 
@@ -311,8 +314,9 @@ class Campaign:
     def verify_replicas(self) -> None:
         """Repairs any damage that no reader has met. Afterwards nothing may be wrong, and health must say so."""
         result = self.klamm.query("cluster", "verify", CLUSTER, "--timeout", str(RECOVERY_SECONDS))
-        # A replica cannot be compared with one that retention has just shortened.
-        is_overtaken = "retention" in self.plan and result["state"] == "unknown" and result["bytesUncompared"]
+        # Replicas expire and compact their records independently, and those records cannot be compared.
+        is_overtaken = (("retention" in self.plan or "compaction" in self.plan) and result["state"] == "unknown"
+                        and result["bytesUncompared"] and not result["unknownBrokers"])
         assert result["state"] == "ok" or is_overtaken, f"the verification found problems: {result}"
         now = time.monotonic()
         wait_for(lambda: any(e["severity"] == "OK" and e["t"] > now for e in self.history.select("health")),

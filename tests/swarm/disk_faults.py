@@ -94,7 +94,7 @@ def damage_files(run: Campaign, step: Step, suffixes: tuple[str, ...]) -> Iterat
     """Damages a file of one closed segment in each partition, while the broker is stopped."""
     broker, damaged = find_victim(run), []
     with keep_stopped(broker, step.rng.choice(("TERM", "TERM", "KILL"))):
-        for folder in sorted(path for topic in run.setup.topics for path in broker.data.glob(f"{topic}-?")):
+        for folder in sorted(path for topic in run.setup.topics for path in broker.data.glob(f"{topic}-*[0-9]")):
             rng = random.Random(step.rng.random())
             files = [file for segment in sorted(folder.glob("*.log"))[:-1] for suffix in suffixes
                      if (file := segment.with_suffix(suffix)).exists() and file.stat().st_size]
@@ -121,7 +121,7 @@ def empty_volume(run: Campaign, step: Step) -> Iterator[str]:
 
 
 DISK_FAULTS = [
-    Row("slow-disk", 0.15, slow_disk, seconds=(4, 10)),
+    Row("slow-disk", 0.25, slow_disk, seconds=(4, 10)),
     Row("full-disk", 0.12, fill_disk, seconds=(1, 6)),
     # Another fault could leave the damaged replica as the only one with the newest records.
     Row("damaged-segment", 0.35, partial(damage_files, suffixes=(".log",)), alone=True),

@@ -12,12 +12,15 @@ from workload import COMPACTED_TOPIC, EXPIRING_TOPIC, IDLE_TOPIC, MAIN_TOPIC
 if TYPE_CHECKING:
     from campaign import Campaign
 
-PARTITIONS = 3
 COPY_CLUSTER = "standby"
 WRITERS = ("steady", "short-lived", "transactions")
 # The jitter makes the replicas roll at different offsets.
 SMALL_SEGMENTS = {"segment.ms": 2000, "segment.jitter.ms": 1000}
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": 2000}
+
+
+def count_partitions(topic: str) -> int:
+    return 12 if topic == IDLE_TOPIC else 3
 
 
 def enable_express(setup: Setup) -> None:

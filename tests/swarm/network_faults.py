@@ -96,7 +96,7 @@ def delay_packets(run: Campaign, step: Step) -> Iterator[str]:
 NETWORK_FAULTS = [
     Row("isolate", 0.2, isolate_node, seconds=(1, 10), repeats=2),
     Row("cut-hosts", 0.1, cut_hosts, seconds=(1, 12)),
-    Row("cut-brokers", 0.3, cut_brokers, seconds=(3, 12), repeats=2),
+    Row("cut-brokers", 0.3, cut_brokers, seconds=(5, 12), repeats=2),
     Row("cut-controllers", 0.1, cut_controllers, seconds=(0.5, 4), repeats=2),
     Row("lossy-link", 0.08, lose_packets, seconds=(3, 8)),
     Row("delay", 0.2, delay_packets, seconds=(3, 8)),

@@ -61,6 +61,10 @@ class Client:
     def list_partitions(self, *topics: str) -> list[tuple[str, int]]:
         return [(topic, index) for topic in topics for index in range(self.topics.get(topic, 0))]
 
+    def list_busy_partitions(self) -> list[tuple[str, int]]:
+        """The idle topic is left alone, so that its brokers close its files."""
+        return self.list_partitions(*(topic for topic in self.topics if topic != IDLE_TOPIC))
+
     def note_error(self, error: Any) -> None:
         record_event("error", client=self.name, error=str(error))
 
@@ -127,7 +131,7 @@ class Writer(logging.Handler):
 
 def write_steadily(client: Client) -> None:
     writer = Writer(client, client.name, {**IMPATIENT, "request.timeout.ms": 4000})
-    partitions = client.list_partitions(*(topic for topic in client.topics if topic != IDLE_TOPIC))
+    partitions = client.list_busy_partitions()
     while not client.stopping.wait(0.25):
         if len(writer.producer) < 2000:
             for partition in partitions:
@@ -142,9 +146,11 @@ def write_briefly(client: Client) -> None:
         if client.stopping.wait(client.rng.uniform(0, 0.6)):
             return
         writer = Writer(client, f"{client.name}.{number}", {"batch.num.messages": client.rng.choice((1, 2, 5))})
-        topic, pause = IDLE_TOPIC if client.rng.random() < 0.03 else MAIN_TOPIC, client.rng.choice((0, 0.03, 0.15))
+        partitions = [*client.rng.sample(client.list_partitions(MAIN_TOPIC), 2),
+                      client.rng.choice(client.list_partitions(IDLE_TOPIC))]
+        pause = client.rng.choice((0, 0.03, 0.15))
         for _ in range(client.rng.randint(3, 6)):
-            for partition in client.list_partitions(topic):
+            for partition in partitions:
                 writer.send(*partition)
             time.sleep(pause)
             writer.producer.poll(0)
@@ -162,7 +168,7 @@ def perform_transaction(writer: Writer, group: Consumer, number: int) -> None:
     producer.send_offsets_to_transaction([TopicPartition(MAIN_TOPIC, 0, number)], group.consumer_group_metadata(),
                                          CALL_SECONDS)
     writer.flush()
-    time.sleep(rng.choice((0, 0.3, 1, 2)))
+    time.sleep(rng.choice((0, 0.5, 1, 2, 3)))
     if commits:
         record_event("commit", client=client.name, txn=txn, number=number)
     (producer.commit_transaction if commits else producer.abort_transaction)(CALL_SECONDS)
@@ -234,7 +240,7 @@ class Prober:
 
     def __init__(self, client: Client, rereads: bool) -> None:
         self.client, self.rereads = client, rereads
-        self.highest = dict.fromkeys(client.list_partitions(*client.topics), 0)
+        self.highest = dict.fromkeys(client.list_busy_partitions(), 0)
         self.due = dict.fromkeys(self.highest, 0.0)
         self.passes: dict[tuple[str, int], Pass] = {}
         self.connect()
@@ -375,7 +381,7 @@ def join_share_group(client: Client) -> None:
 ROLES: dict[str, tuple[Callable[[Client], None], int]] = {
     "steady": (write_steadily, 1),
     "short-lived": (write_briefly, 3),
-    "transactions": (write_transactions, 3),
+    "transactions": (write_transactions, 4),
     "follower": (partial(read_partitions, rereads=False), 1),
     "rereader": (partial(read_partitions, rereads=True), 1),
     "classic-group": (partial(join_group, protocol="classic"), 2),
