@@ -5,8 +5,6 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
-import org.apache.logging.log4j.Level;
-import org.apache.logging.log4j.core.config.Configurator;
 
 /** Runs the commands of producers_interop.py with the Java producer. The argument is the bootstrap server. */
 public class Writer {
@@ -50,7 +48,6 @@ public class Writer {
     }
 
     public static void main(String[] args) throws Exception {
-        Configurator.setLevel("org.apache.kafka", Level.ERROR); // each retry is a warning
         var in = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = in.readLine()) != null;) {
             String[] words = line.split(" ");

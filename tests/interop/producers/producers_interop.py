@@ -27,7 +27,6 @@ RELAY_PORT, RECORDS = 9192, 6
 TOPIC_RESOURCE, BROKER_RESOURCE = 2, 4
 PROPERTIES = {**LONG, "min.insync.replicas": 1, "auto.leader.rebalance.enable": "false",
               "producer.id.expiration.check.interval.ms": 50,
-              "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
               "transaction.state.log.num.partitions": 1, "offsets.topic.replication.factor": 1}
 # What happens to successive transmissions of the first batch.
 FAULTS = {"none": [], "new leader": [], "refused": ["refuse"], "refused twice": ["refuse", "refuse"],
@@ -120,6 +119,13 @@ class RelayedCluster(Cluster):
         until(lambda: self.describe_producers(topic)["error_code"], WHOLE_SECONDS, f"{topic} is deleted")
         self.create_topic(topic, has_election)
 
+    def wait_for_markers(self, transactional_id):
+        """A commit returns before they are written, and a late one would give the partition state again."""
+        def is_complete():
+            answer = self.call("DescribeTransactions", {"transactional_ids": [transactional_id]})
+            return answer["transaction_states"][0]["transaction_state"] == "CompleteCommit"
+        until(is_complete, WHOLE_SECONDS, "the transaction is complete")
+
     def expire_producers(self, topic):
         self.set_property(BROKER_RESOURCE, "", "producer.id.expiration.ms", 1)
         until(lambda: not self.describe_producers(topic)["active_producers"], WHOLE_SECONDS, "the producer expires")
@@ -198,6 +204,8 @@ def run_scenario(cluster, client, topic, state, fault, retries, is_transactional
     if state != "new":
         earlier = list(range(RECORDS))
         assert client.send(0, RECORDS) == earlier
+        if is_transactional:
+            cluster.wait_for_markers(topic)
     if state == "expired":
         cluster.expire_producers(topic)
     if state == "recreated":
@@ -217,7 +225,7 @@ def check_client(start_client, states=("new", "expired", "recreated")):
     scenarios += [(state, "new leader", 1, False) for state in states if state != "recreated"]
     failures = []
     with RelayedCluster() as c:
-        until(lambda: c.brokers_up() == 3, WHOLE_SECONDS, "all brokers are up", 0.1)
+        c.topic("__transaction_state", config={"cleanup.policy": "compact"}, replicas=[[1]])
         assert c.broker(3).terminate()
         client = start_client(c.relayed)
         try:
