@@ -27,7 +27,7 @@ def evict_files(broker: Process) -> None:
 @contextmanager
 def slow_disk(run: Campaign, step: Step) -> Iterator[str]:
     """The page cache is under pressure too, so that reads reach the disk."""
-    broker, ms = run.klamm.find_process("broker", step.zones[0]), step.rng.choice((30, 100, 400))
+    broker, ms = run.klamm.find_process("broker", step.zones[0]), step.rng.choice((50, 150, 400))
     ending = threading.Event()
 
     def evict_repeatedly() -> None:
@@ -121,7 +121,7 @@ def empty_volume(run: Campaign, step: Step) -> Iterator[str]:
 
 
 DISK_FAULTS = [
-    Row("slow-disk", 0.25, slow_disk, seconds=(4, 10)),
+    Row("slow-disk", 0.25, slow_disk, seconds=(6, 12)),
     Row("full-disk", 0.12, fill_disk, seconds=(1, 6)),
     # Another fault could leave the damaged replica as the only one with the newest records.
     Row("damaged-segment", 0.35, partial(damage_files, suffixes=(".log",)), alone=True),

@@ -73,7 +73,8 @@ SETUPS = {
 
 
 def make_setup(plan: Plan) -> Setup:
-    setup = Setup(topics={MAIN_TOPIC: SMALL_SEGMENTS, IDLE_TOPIC: {}})
+    # A broker closes the files of an idle log only when they are flushed.
+    setup = Setup(topics={MAIN_TOPIC: SMALL_SEGMENTS, IDLE_TOPIC: {"flush.ms": 100}})
     for name, apply in SETUPS.items():
         if name in plan:
             apply(setup)

@@ -177,9 +177,12 @@ def main() -> int:
     for option, name, text in (("--with", "forced", "every seed has"), ("--without", "excluded", "no seed has")):
         parser.add_argument(option, dest=name, type=lambda names: names.split(","), action="extend", default=[],
                             metavar="ITEM,...", help=f"items that {text}")
+    parser.add_argument("--only", action="store_true", help="exclude every item that --with does not name")
     parser.add_argument("--plan", action="store_true", help="print the plans without running them")
     parser.add_argument("--keep", action="store_true", help="keep the files of seeds that pass too")
     args = parser.parse_args()
+    if args.only:
+        args.excluded += [row.name for rows in TABLES.values() for row in rows if row.name not in args.forced]
     try:
         make_plan(0, TABLES, args.forced, args.excluded)
     except ValueError as e:

@@ -19,6 +19,7 @@ import traceback
 import zlib
 from collections import defaultdict
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from multiprocessing.synchronize import Event
@@ -125,6 +126,13 @@ class Writer(logging.Handler):
         record_event("send", client=client, id=record, topic=topic, partition=partition, key=key, txn=txn)
         self.producer.produce(topic, make_value(record), key, partition, on_delivery=note_delivery)
 
+    def await_readiness(self, topic: str) -> None:
+        with suppress(KafkaException):
+            self.producer.list_topics(topic, timeout=2)
+        deadline = time.monotonic() + 2
+        while not self.epochs and time.monotonic() < deadline:
+            self.producer.poll(0.05)
+
     def flush(self) -> None:
         assert not self.producer.flush(CALL_SECONDS), f"records of {self.name} were never acknowledged"
 
@@ -143,14 +151,14 @@ def write_steadily(client: Client) -> None:
 def write_briefly(client: Client) -> None:
     """Each producer sends a few small batches without waiting for their acknowledgements, and ends."""
     for number in itertools.count():
-        if client.stopping.wait(client.rng.uniform(0, 0.6)):
+        if client.stopping.wait(client.rng.uniform(0, 0.3)):
             return
         writer = Writer(client, f"{client.name}.{number}", {"batch.num.messages": client.rng.choice((1, 2, 5))})
-        partitions = [*client.rng.sample(client.list_partitions(MAIN_TOPIC), 2),
-                      client.rng.choice(client.list_partitions(IDLE_TOPIC))]
-        pause = client.rng.choice((0, 0.03, 0.15))
-        for _ in range(client.rng.randint(3, 6)):
-            for partition in partitions:
+        topic, pause = IDLE_TOPIC if client.rng.random() < 0.2 else MAIN_TOPIC, client.rng.choice((0.01, 0.03, 0.1))
+        if client.rng.random() < 0.8:  # otherwise the records are queued until it is ready, and leave in a burst
+            writer.await_readiness(topic)
+        for _ in range(client.rng.randint(3, 5)):
+            for partition in client.list_partitions(topic):
                 writer.send(*partition)
             time.sleep(pause)
             writer.producer.poll(0)
