@@ -10,7 +10,7 @@
 # make test and make check are the CI gate: fixed seeds, no assertion about speed, no retries.
 TEST_SUITES  := integration rest unit sim lint bench-method swarm-checker
 # The first suites of make check often wait, so the ASan programs of the last ones are built meanwhile.
-CHECK_FIRST  := upgrade etcd replicator faults docs lint-new power-cuts power-model lint-console lint-go
+CHECK_FIRST  := upgrade etcd replicator faults swarm-quick docs lint-new power-cuts power-model lint-console lint-go
 CHECK_LAST   := unit-asan threads fuzz mixed-cluster recorded-tools
 CHECK_SUITES := $(CHECK_FIRST) $(CHECK_LAST)
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
@@ -58,6 +58,9 @@ needs.unit-asan      = sanitized
 suite.fuzz           = scripts/fuzz.sh replay build/asan
 needs.fuzz           = sanitized
 suite.faults         = tests/faults/run.sh --faults 20 --kinds process,network,disk --seed 7
+# Damaged segments before tiering is enabled, and Express with cuts. The excluded items need a JVM, a release or etcd.
+suite.swarm-quick    = tests/swarm/run.sh 274,271 --without java,upgrade,standbys
+needs.swarm-quick    = $B/tests/hosts/switch
 suite.power-cuts     = tests/faults/run.sh power --cuts 15 --seed 7
 suite.power-model    = tests/faults/run.sh disk
 suite.threads        = tests/threads/run.py build/tsan $(THREAD_TESTS)
@@ -111,7 +114,7 @@ suite.replicator-kills = $(call replicator_kills,--records 1000000 --kills 20)
 needs.replicator-kills = $(needs.replicator) $B/tests/replicator/tools/traffic
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
 suite.swarm           = tests/swarm/run.sh 1-30
-needs.swarm           = $B/tests/hosts/switch
+needs.swarm           = $(needs.swarm-quick)
 suite.migrate         = tests/faults/run.sh migrate --seed 7
 
 # With threads forced on. Each suite fails unless the brokers' logs show that the threads were used.

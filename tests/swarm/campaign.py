@@ -256,10 +256,13 @@ class Campaign:
                  for topic in topics for index in range(count_partitions(topic))}
         consumer = Consumer({**READER, **connection, "fetch.min.bytes": 1})
         consumer.assign([TopicPartition(*key, OFFSET_BEGINNING) for key in scans])
+        answered = dict.fromkeys(scans, time.monotonic())
         deadline = time.monotonic() + RECOVERY_SECONDS
         while not all(scan["complete"] for scan in scans.values()) and time.monotonic() < deadline:
             for message in consumer.consume(1000, 0.1):
                 key, error = (message.topic(), message.partition()), message.error()
+                if not error or error.name() == "_PARTITION_EOF":
+                    answered[key] = time.monotonic()
                 if not error:
                     scans[key]["records"].append(identify(message))
                 elif error.name() == "_PARTITION_EOF":
@@ -272,6 +275,9 @@ class Campaign:
                     consumer.incremental_assign([TopicPartition(*key, OFFSET_BEGINNING)])
                 else:
                     self.history.add("error", client="scan", error=f"{key}: {error}")
+        for (topic, index), scan in scans.items():
+            if not scan["complete"] and connection is self.connection:
+                self.history.add("unreadable", topic=topic, partition=index, since=answered[topic, index])
         consumer.close()
         return list(scans.values())
 

@@ -69,7 +69,9 @@ def cut_brokers(run: Campaign, step: Step) -> Iterator[str]:
 @contextmanager
 def cut_controllers(run: Campaign, step: Step) -> Iterator[str]:
     host = find_host(run, step.zones[0])
-    addresses = ", ".join(controller.address for controller in run.klamm.list_processes("controller"))
+    addresses = ", ".join({process.address for process in run.klamm.list_processes("controller") if process.find_pid()})
+    if not addresses:
+        raise NoEffect("no controller was running")
     with drop_packets([(host, f"ip saddr {{ {addresses} }}")]):
         yield f"no response of a controller reaches {host.name}"
 

@@ -338,6 +338,7 @@ def run_member(client: Client, group: str, protocol: str, seconds: int) -> None:
         for partition in partitions:
             assigned[partition.partition], starts[partition.partition] = time.monotonic(), None
 
+    # The log explains a reset of the position.
     consumer = Consumer({**CONSUMER, **client.connection, **timers, "group.id": group, "group.protocol": protocol,
                          "auto.offset.reset": "earliest", "log_level": 7, "debug": "consumer,topic"})
     consumer.subscribe([MAIN_TOPIC], on_assign=note_assignment)
