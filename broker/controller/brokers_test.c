@@ -103,6 +103,30 @@ static void a_replica_in_a_lost_directory_neither_leads_nor_is_in_sync(void **st
     }
 }
 
+/* The leader must forget the follower's earlier fetches, even if the follower was not in the ISR yet. */
+static void losing_a_follower_raises_the_leader_epoch(void **state)
+{
+    struct world w;
+
+    (void)state;
+    for (int was_in_sync = 0; was_in_sync < 2; was_in_sync++) {
+        int32_t epoch;
+
+        world_open(&w, true);
+        world_brokers(&w, 3);
+        assert_int_equal(world_assign(&w, "r", IDS(1, 2)), 0);
+        if (!was_in_sync)
+            assert_int_equal(world_isr(&w, "r", 0, IDS(1)), 0);
+        epoch = r0(&w)->leader_epoch;
+        assert_int_equal(world_place(&w, 2, "r", 0, directory_lost), 0);
+        assert_int_equal(r0(&w)->leader, 1);
+        assert_int_equal(r0(&w)->leader_epoch, epoch + 1);
+        assert_int_equal(world_place(&w, 2, "r", 0, world_dir(2, 1)), 0);
+        assert_int_equal(r0(&w)->leader_epoch, epoch + 1);
+        world_close(&w);
+    }
+}
+
 static void nobody_is_fenced_for_time_that_the_controller_slept(void **state)
 {
     struct world w;
@@ -188,4 +212,5 @@ TEST_MAIN(TEST(brokers_have_time_to_find_a_new_controller),
           TEST(nobody_is_fenced_for_time_that_the_controller_slept),
           TEST(an_unregistered_broker_that_returns_is_not_believed_to_have_its_data),
           TEST(a_broker_whose_directories_are_all_cordoned_gets_no_new_replica),
-          TEST(a_replica_in_a_lost_directory_neither_leads_nor_is_in_sync))
+          TEST(a_replica_in_a_lost_directory_neither_leads_nor_is_in_sync),
+          TEST(losing_a_follower_raises_the_leader_epoch))

@@ -356,6 +356,16 @@ static void fill_assignment(struct draft *d, struct kf_partition_change_record *
     INVARIANT(r->replicas_n < 0 || r->directories_n == r->replicas_n); /* they lie side by side */
 }
 
+/* A lost replica may return with an empty log and the same broker epoch. Only a new leader epoch keeps the
+ * leader from readmitting it to the ISR on the strength of its earlier fetches. */
+static bool loses_replica(const struct draft *d)
+{
+    for (int32_t i = 0; d->p->leader != LEADER_NONE && i < d->p->replicas_n; i++)
+        if (is_lost_after(d, d->p->replicas[i]) && !partition_replica_is_lost(d->p, d->p->replicas[i]))
+            return true;
+    return false;
+}
+
 static void fill(struct draft *d, struct kf_partition_change_record *r)
 {
     const struct partition_state *p = d->p;
@@ -366,7 +376,7 @@ static void fill(struct draft *d, struct kf_partition_change_record *r)
     if (d->leader != p->leader)
         r->leader = d->leader;
     /* A replica that is dropped must not be fetched for; before 3.6-IV0 a smaller ISR counts too. */
-    else if (!all_in(replicas, d->replicas) ||
+    else if (!all_in(replicas, d->replicas) || loses_replica(d) ||
              (!all_in(isr, d->isr) && core_level(d->k->c) < LEVEL_QUIET_SHRINK))
         r->leader = p->leader;
     if (!same_ids(d->isr, isr)) {

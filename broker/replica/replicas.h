@@ -49,6 +49,7 @@ struct partition {
     int64_t damaged_from; /* the damage was found by a read of this offset, or later */
     bool repairing;       /* another thread cuts it at the damage (broker/server/repairing.h) */
     bool unreadable;      /* the same, found while it is open: closed at the end of the turn */
+    bool was_serving;     /* it was closed for that reason, so a leader may still count on its log */
     bool unopened;        /* for want of space: tried again when there is some */
     struct log_dir *dir;
     int64_t flushed;      /* its recovery point when the last flush ended */

@@ -82,6 +82,7 @@ static void close_unreadable(struct broker *b)
     while ((p = replicas_next(&b->replicas, &at))) {
         if (p->unreadable && p->log) {
             partition_finish_write(p);
+            p->was_serving = true;
             p->extent = (struct log_extent){ log_end_offset(p->log),
                                              log_epoch_of(p->log, log_end_offset(p->log) - 1) };
             directories_tell_damaged(b, p, "damaged records cannot be repaired in place");

@@ -36,6 +36,9 @@ bool repairing_is_allowed(const struct broker *b, const struct partition *p, con
     struct config_levels levels = config_levels(b->config, b->image);
     int32_t id = b->config->node_id;
 
+    /* The leader may be adding the replica to the ISR just now. The controller's answer rules that out. */
+    if (p->was_serving && !partition_replica_is_lost(s, id))
+        return false;
     if (s->leader >= 0 && s->leader != id && !ids_has(s->isr, s->isr_n, id) && !ids_has(s->elr, s->elr_n, id))
         return true;
     /* A sole replica has no follower that would truncate, and these repairs destroy no record. */
@@ -85,7 +88,7 @@ static void is_repaired(struct repair *r, struct partition *p)
             r->b, p, REPLICA_REPAIRED, "%s, and the missing records are being fetched from the leader",
             r->damage == DAMAGE_FOREIGN ? "the replica's directory was renamed and replaced with an empty one"
                                         : "the log was truncated to remove the damaged records");
-    p->damaged = false;
+    p->damaged = p->was_serving = false;
     p->unopened = true;
     house_unopened(r->b->house);
     house_name_free(r->b->house);
