@@ -74,11 +74,18 @@ void copy_note_stored(struct copy_core *c, const struct remote_segment *s)
     }
 }
 
-/* Both limits keep the cost of rewriting proportional to what was uploaded since the last rewrite. */
-static bool is_bloated(const struct copy_core *c, const struct catalog *objects, const struct tier_view *v)
+/* Both limits keep the cost of rewriting proportional to what was uploaded since the last rewrite. A longer
+ * history can leave objects above `uploaded`, which no rewrite would remove. */
+static bool is_bloated(const struct copy_core *c, const struct catalog *objects, const struct tier_view *v,
+                       int64_t uploaded)
 {
-    return objects->record_bytes > 2 * v->local_bytes + SLACK_BYTES ||
-           objects->n > 2 * c->settled_n + (size_t)(v->local_bytes / SLACK_BYTES) + SLACK_OBJECTS;
+    int64_t bytes = 0;
+    size_t n = 0;
+
+    while (n < objects->n && objects->v[n].end <= uploaded)
+        bytes += objects->v[n++].record_bytes;
+    return bytes > 2 * v->local_bytes + SLACK_BYTES ||
+           n > 2 * c->settled_n + (size_t)(v->local_bytes / SLACK_BYTES) + SLACK_OBJECTS;
 }
 
 /* Whether the next piece of a rewrite is to be uploaded. */
@@ -92,7 +99,7 @@ static bool advance_pass(struct copy_core *c, const struct catalog *objects, con
     if (compactable > more->restorable_stable)
         return false;
     if (c->pass_end >= c->pass_goal && more->restorable_start == v->start && v->start < uploaded &&
-        is_bloated(c, objects, v))
+        is_bloated(c, objects, v, uploaded))
         *c = (struct copy_core){ c->sequence, c->sequence + 1, v->start, uploaded, 0 };
     return c->pass_end < c->pass_goal;
 }
