@@ -431,6 +431,8 @@ static err_t recover_segment(struct recovery *r, uint32_t i, int64_t trusted)
         e = cut_after(r, i, &scanned);
     else if (!last)
         e = segment_seal(s);
+    if (!cut && !last) /* as after a clean start, so that a missing end is checked before it is used */
+        s->next = r->l->segments[i + 1]->base;
     find_room(s, last);
     segment_close_files(s);
     return e;

@@ -142,7 +142,7 @@ static bool is_gap_damage(struct check *c, int64_t from, int64_t to, bool is_tai
         is_shared |= e == ERR_OUT_OF_RANGE;
         damaged_n += e == ERR_CORRUPT;
     }
-    if (!is_tail || (job->is_lost_head && damaged_n >= job->replicas_n))
+    if (!is_tail || !job->keeps_last_batch || (job->is_lost_head && damaged_n >= job->replicas_n))
         return false;
     if (job->is_replicated)
         return !is_shared && from < job->high_watermark;

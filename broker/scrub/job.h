@@ -46,7 +46,7 @@ struct scrub_job {
     unsigned replicas_n;
     bool compacted, is_replicated;
     bool is_lost_head;        /* log_is_lost_head */
-    bool keeps_last_batch;    /* of a compacted log: compaction cannot have removed the segment's end */
+    bool keeps_last_batch;    /* compaction cannot have removed the segment's end */
     bool checks_aborted;      /* false while the transaction index may be incomplete for good reason */
     bool compares_all;        /* every batch is compared with a peer, not only the first and the last */
     /* Called with the bytes just read, and may sleep. False cancels the job. */

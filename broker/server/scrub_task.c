@@ -75,7 +75,7 @@ err_t scrub_task_begin(struct scrub_task *t, struct broker *b, struct partition 
         .index_interval = p->topic->config.index_interval_bytes,
         .compacted = p->topic->config.compact, .checks_aborted = !producers,
         .compares_all = s->trust.compares_all, .is_lost_head = log_is_lost_head(p->log, s),
-        .keeps_last_batch = p->topic->config.compact && keeps_last_batch(b, p, s),
+        .keeps_last_batch = keeps_last_batch(b, p, s),
     };
     add_peers(&t->job, b, p);
     return ERR_OK;

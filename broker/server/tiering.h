@@ -34,7 +34,7 @@ void tiering_note_removal(struct broker *b);
 bool tiering_find_uploaded(struct partition *p, int64_t *ret);
 /* The leader has reported that offset to a follower. */
 void tiering_note_uploaded(struct partition *p, int64_t end);
-/* Whether the replica keeps records because an object disagrees with them and cannot be replaced. */
+/* Whether the replica keeps records because an object disagrees with them and is not replaced yet. */
 bool tiering_differs_from_store(const struct partition *p);
 /* Whether a follower with an empty log is to skip all that is uploaded. */
 bool tiering_skips_uploaded(const struct broker *b);

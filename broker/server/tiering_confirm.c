@@ -237,7 +237,7 @@ void tier_begin_confirmation(struct tier_partition *t, const struct remote_segme
 
 bool tiering_differs_from_store(const struct partition *p)
 {
-    return p->tier && p->tier->dispute.is_kept;
+    return p->tier && (p->tier->dispute.is_kept || p->tier->core.rejected.n);
 }
 
 void tier_check_progress(struct tier_partition *t)

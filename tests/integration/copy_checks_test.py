@@ -133,6 +133,18 @@ def a_damaged_leader_uploads_only_repaired_segments():
             assert [e["kind"] for e in list_events(cluster, topic)] == ["replica_repaired"], list_events(cluster, topic)
 
 
+def a_segment_that_recovery_finds_short_is_repaired():
+    """Recovery scans a segment without an index, and must not take its end for granted."""
+    def empty_segment(directory):
+        find_segment(directory, 1).with_suffix(".index").unlink()
+        os.truncate(find_segment(directory, 1), 0)
+
+    with TieredCluster(SETTINGS) as cluster:
+        committed = fill(cluster, ["short"])
+        damage_leader(cluster, {"short": empty_segment})
+        check_records(cluster, committed)
+
+
 def write_spanning_abort(cluster, topics):
     """The first segment has aborted records, and the second has their marker. Returns the committed values."""
     def write(number):
@@ -331,6 +343,7 @@ def a_topic_that_is_no_longer_compacted_is_not_damaged():
 
 if __name__ == "__main__":
     run([a_damaged_leader_uploads_only_repaired_segments, a_lost_transaction_index_is_noticed_from_an_earlier_segment,
+         a_segment_that_recovery_finds_short_is_repaired,
          a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
          a_bad_object_is_replaced_before_local_records_are_deleted, a_follower_replaces_an_object_that_only_it_can,
          replicas_keep_records_that_they_cannot_decrypt, followers_upload_what_the_leader_has_put_into_another_store,
