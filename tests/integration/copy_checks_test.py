@@ -190,7 +190,8 @@ def a_damaged_replica_is_repaired_before_it_is_compacted():
         wait_in_sync(cluster, list(committed))
         for topic in committed:
             cluster.alter(topic, {"min.compaction.lag.ms": "0"})
-        until(lambda: all(is_repaired(cluster, t) for t in committed), WHOLE_SECONDS, "the cleaner finds the damage", 0.1)
+        until(lambda: all(is_repaired(cluster, t) for t in committed), WHOLE_SECONDS,
+              "the cleaner finds the damage", 0.1)
         wait_in_sync(cluster, list(committed))
         make_victim_lead(cluster, list(committed))
         check_records(cluster, committed)
@@ -225,7 +226,8 @@ def a_bad_object_is_replaced_before_local_records_are_deleted():
         check_records(cluster, committed)
         assert not [path for path in damaged if path.exists()]
         for topic in OBJECT_DAMAGES:
-            until(lambda t=topic: is_repaired(cluster, t), WHOLE_SECONDS, f"the replacement in {topic} is reported", 0.1)
+            until(lambda t=topic: is_repaired(cluster, t), WHOLE_SECONDS,
+                  f"the replacement in {topic} is reported", 0.1)
 
 
 @long
