@@ -39,7 +39,7 @@ class Setup:
         "log.initial.task.delay.ms": 500, "log.retention.check.interval.ms": 500, "log.segment.delete.delay.ms": 500,
         "log.cleaner.backoff.ms": 1000, "replica.lag.time.max.ms": 10000, "remote.log.manager.task.interval.ms": 500,
         "remote.log.manager.task.retry.backoff.ms": 100, "remote.log.manager.task.retry.backoff.max.ms": 1000,
-        "klamm.remote.timeout.ms": 2000, "offsets.topic.num.partitions": 6, "transaction.state.log.num.partitions": 6,
+        "klamm.remote.timeout.ms": 3000, "offsets.topic.num.partitions": 6, "transaction.state.log.num.partitions": 6,
         "group.initial.rebalance.delay.ms": 0, "group.consumer.min.session.timeout.ms": 6000,
         "group.consumer.session.timeout.ms": 6000, "group.consumer.min.heartbeat.interval.ms": 500,
         "group.consumer.heartbeat.interval.ms": 500, "KLAMM_SLOW_DISK": f"{PRELOADS}/slow-syncs",

@@ -8,6 +8,7 @@ import itertools
 import multiprocessing
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -113,6 +114,7 @@ def read_output(*command: str | Path) -> str:
 
 
 def send_result(connection: Connection, *arguments: Any) -> None:
+    os.setsid()  # the object store runs here, and needs its own share of the processors (see Host.start)
     connection.send(run_seed(*arguments))
 
 
@@ -132,12 +134,19 @@ def run_seed_process(plan: Plan, tools: Tools, keeps: bool) -> Result:
         process.join()
 
 
+def kill_seeds() -> None:
+    for process in multiprocessing.active_children():
+        process.kill()
+
+
 def run_plans(plans: Iterator[Plan], args: argparse.Namespace) -> list[Result]:
     deadline = time.monotonic() + 60 * (args.minutes or float("inf"))
     RESULTS.mkdir(parents=True, exist_ok=True)
     futures: list[Future[Result]] = []
-    with tempfile.TemporaryDirectory(prefix="tools-", dir=RESULTS) as directory, ThreadPoolExecutor(args.jobs) as pool:
-        toolbox = Toolbox(Path(directory))
+    with ExitStack() as stack:
+        toolbox = Toolbox(Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tools-", dir=RESULTS))))
+        pool = stack.enter_context(ThreadPoolExecutor(args.jobs))
+        stack.callback(kill_seeds)
         for plan in plans:
             if len(running := [future for future in futures if not future.done()]) >= args.jobs:
                 wait(running, return_when=FIRST_COMPLETED)
@@ -195,6 +204,7 @@ def main() -> int:
     if os.geteuid() or not shutil.which("nft"):
         print("swarm needs root and nftables: scripts/deps.sh check installs the tools\n0 passed, 1 failed")
         return 1
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     return 1 if report_results(run_plans(plans, args)) else 0
 
 
