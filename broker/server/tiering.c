@@ -253,6 +253,12 @@ bool tiering_find_uploaded(struct partition *p, int64_t *ret)
     if (!p->tier || !tier_is_current(&p->tier->core, p->leader_epoch))
         return false;
     *ret = tier_update_uploaded(p->tier);
+    if (p->tier->dispute.is_kept) { /* a new replica must not rely on the disputed object */
+        int64_t confirmed = tier_find_confirmed(&p->tier->core, tier_make_lineage(p->log),
+                                                log_local_start_offset(p->log));
+
+        *ret = confirmed < *ret ? confirmed : *ret;
+    }
     return true;
 }
 

@@ -12,6 +12,7 @@
 
 enum {
     BUSY_RETRY_MS = 200,
+    REPLACE_PAUSE_MS = 100,
     STALLED_TICKS = 4,
     KEPT_PAUSE_FACTOR = 50, /* an unsettled dispute spends at most 2 % of the time on downloads */
     REVIEW_AGAIN_MS = 10 * 60 * 1000, /* a peer may have been down during the last review */
@@ -109,6 +110,9 @@ static void apply_verdict(struct tier_partition *t, const struct confirm_task *c
     if (c->verdict == TIER_REVIEW) {
         open_dispute(t, c);
     } else if (c->verdict == TIER_REPLACE && tier_reject(&t->core, &v, &c->refused)) {
+        int64_t retries = (int64_t)t->core.rejected.n - 1; /* a store can damage every upload */
+
+        t->backoff[LANE_CONFIRM].until_ms = tier_now_ms(t->all) + REPLACE_PAUSE_MS * retries * retries;
         t->dispute = (struct tier_dispute){ 0 };
         replica_status_event(t->all->b, t->p, REPLICA_DIFFERS, "%s; this replica is replacing the object",
                              c->task.why.text);
@@ -123,9 +127,9 @@ static void end_confirmation(struct job *j)
     struct tier_partition *t = c->task.t;
     bool is_missing = c->task.result == ERR_NOT_FOUND;
 
-    /* Nothing has failed yet while a listing, the scrub or a replacement can still settle the matter. */
+    /* Nothing has failed yet while a listing, the scrub or a first replacement can settle the matter. */
     if ((is_missing && t->missing_nonce != c->refused.nonce) || c->verdict == TIER_REVIEW ||
-        (c->verdict == TIER_REPLACE && !t->dispute.is_kept))
+        (c->verdict == TIER_REPLACE && !t->dispute.is_kept && !t->core.rejected.n))
         c->task.result = ERR_STALE;
     if (tier_end_task(&c->task)) {
         if (is_missing) {

@@ -277,7 +277,7 @@ static bool has_whole_range(const struct tier_view *v, const struct remote_segme
 
 bool tier_reject(struct tier_core *c, const struct tier_view *v, const struct remote_segment *s)
 {
-    if (!has_whole_range(v, s) || s->base < c->replaced_end || c->rejected.n == TIER_REJECTED_MAX)
+    if (!has_whole_range(v, s) || c->rejected.n == TIER_DELETE_MAX)
         return false;
     catalog_insert(&c->rejected, s);
     tier_note_missing(c, s);
@@ -291,7 +291,6 @@ static int64_t find_rejected_end(const struct tier_core *c)
 
 void tier_note_discarded(struct tier_core *c)
 {
-    c->replaced_end = find_rejected_end(c);
     catalog_done(&c->rejected);
 }
 

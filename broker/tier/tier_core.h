@@ -23,7 +23,6 @@
 enum {
     TIER_LIST_ALL = -1,
     TIER_DELETE_MAX = 1000,           /* objects per action */
-    TIER_REJECTED_MAX = 8,
     TIER_RELIST_MS = 6 * 3600 * 1000, /* finds objects whose upload completed after it was given up */
 };
 
@@ -62,7 +61,6 @@ struct tier_core {
     int32_t confirmed_epoch; /* provided that the last of them still has this epoch */
     int64_t expected_end;    /* the records below it were uploaded once, so a gap there is a loss */
     struct catalog rejected;
-    int64_t replaced_end;    /* a range is replaced only once, so that two replicas cannot take turns */
     int64_t gap;             /* the last one that was found, plus 1, */
     bool is_gap_listed;      /* and whether a listing has followed */
     bool is_upload_next;     /* a leader alternates, so that neither kind of work starves */
