@@ -14,7 +14,7 @@ CHECK_FIRST  := upgrade etcd replicator faults swarm-quick docs lint-new power-c
 CHECK_LAST   := unit-asan threads fuzz mixed-cluster recorded-tools
 CHECK_SUITES := $(CHECK_FIRST) $(CHECK_LAST)
 INTEROP      := $(addprefix interop-,codec log metadata clients config tools replication applications groups txn \
-                  records security sasl iam acls share tls quorum properties tiered)
+                  records security sasl iam acls share tls quorum properties tiered producers outages)
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
                 threads-all faults-threads power-cuts-threads arm object-stores swarm \
