@@ -78,7 +78,7 @@ static err_t read_remote(struct rewrite *w, struct head *ret, const uint8_t **re
 static err_t copy_remote(struct rewrite *w)
 {
     const struct head *local = &w->local.head;
-    const uint8_t *bytes;
+    const uint8_t *bytes = NULL;
     struct head h;
     err_t e = read_remote(w, &h, &bytes);
 
