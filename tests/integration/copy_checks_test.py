@@ -104,10 +104,19 @@ def find_objects(cluster, topic):
 
 
 def delete_local_records(cluster, topics):
+    """A follower may have rolled later than the leader, so its last closed segment is not uploaded in full."""
+    def list_bases(node, topic):
+        return sorted(int(path.stem) for path in (node.dir / f"data/{topic}-0").glob("*.log"))
+
+    def is_deleted(topic):
+        uploaded = list_bases(cluster.leader(topic), topic)[-1]
+        running = [node for node in cluster.brokers if node.running()]
+        return all(base > uploaded for node in running for base in list_bases(node, topic)[1:])
+
     for topic in topics:
         cluster.alter(topic, {"remote.storage.enable": "true", "local.retention.bytes": "1"})
     for topic in topics:
-        cluster.wait_tiered(topic)
+        until(lambda t=topic: is_deleted(t), WHOLE_SECONDS, f"the uploaded segments of {topic} are deleted", 0.05)
 
 
 def read_events(node):
