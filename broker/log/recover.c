@@ -698,7 +698,8 @@ static err_t open_existing(struct recovery *r, char **names)
 {
     struct log *l = r->l;
     OWNED_BUF epochs_text = { 0 };
-    bool was_retiring = !r->o->clean && has_retired_segment(*names);
+    /* The cleaner leaves such files too, but only retention deletes a first segment without replacing it. */
+    bool was_retiring = !r->o->clean && l->config.delete_ && has_retired_segment(*names);
     err_t e;
 
     e = log_tidy(l, names, r->reterr);

@@ -206,6 +206,30 @@ def a_damaged_replica_is_repaired_before_it_is_compacted():
         check_records(cluster, committed)
 
 
+def a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment():
+    """The cleaner renames the segments that it replaces to .deleted, as retention does."""
+    def write(number):
+        committed["state"].append(b"%d" % number * 100)
+        producer.produce("state", committed["state"][-1], b"%d" % number, timestamp=find_time(number))
+        assert producer.flush(WHOLE_SECONDS) == 0
+
+    with TieredCluster(SETTINGS) as cluster:
+        committed = {"state": []}
+        create_topics(cluster, committed, {"cleanup.policy": "compact", "min.compaction.lag.ms": str(10**15)})
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
+        write_until(cluster, committed, SEGMENTS, write)
+        victim = cluster.broker(VICTIM)
+        victim.kill()
+        first = find_segment(victim.dir / "data/state-0", 0)
+        remove_segment(first.parent, 0)
+        first.with_suffix(".log.deleted").touch()
+        victim.start()
+        until(lambda: is_repaired(cluster, "state"), WHOLE_SECONDS, "the repair is reported", 0.1)
+        wait_in_sync(cluster, ["state"])
+        make_victim_lead(cluster, ["state"])
+        check_records(cluster, committed)
+
+
 def a_sole_replica_reports_its_lost_segments():
     with TieredCluster(SETTINGS) as cluster:
         topics = ["first-removed", "removed"]
@@ -354,7 +378,7 @@ def a_topic_that_is_no_longer_compacted_is_not_damaged():
 
 if __name__ == "__main__":
     run([a_damaged_leader_uploads_only_repaired_segments, a_lost_transaction_index_is_noticed_from_an_earlier_segment,
-         a_segment_that_recovery_finds_short_is_repaired,
+         a_segment_that_recovery_finds_short_is_repaired, a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment,
          a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
          a_bad_object_is_replaced_before_local_records_are_deleted, a_follower_replaces_an_object_that_only_it_can,
          replicas_keep_records_that_they_cannot_decrypt, followers_upload_what_the_leader_has_put_into_another_store,
