@@ -6,7 +6,7 @@
  * records say.
  *
  * Records are read in place, while the checksum has them in cache; compressed ones are unpacked, at
- * most PRODUCED_PLAIN_BYTES_MAX of them. A batch is written anew only when the topic has a codec of its own
+ * most PRODUCED_PLAIN_BYTES_MAX of them. A batch is rewritten only when the topic has a codec of its own
  * (compression.type), or when offsets within it do not rise by one.
  *
  * Other answers than Apache Kafka's, on purpose:
