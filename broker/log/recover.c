@@ -652,22 +652,26 @@ static err_t check_not_foreign(struct recovery *r)
                       r->l->dir, (long long)s->base, (long long)h.base);
 }
 
-/* Retention updates the epochs after it has renamed the files, so a crash can leave them behind. */
-static bool has_retired_segment(const char *names)
+/* The base offset of the last deleted segment before the first live one, or -1. */
+static int64_t find_retired(const char *names)
 {
     enum file_kind kind;
     enum file_state state;
-    int64_t base;
+    int64_t base, retired = -1;
 
-    for (const char *s = names; *s; s += strlen(s) + 1) /* sorted */
-        if (file_name_parse(s, &base, &kind, &state) && kind == FILE_LOG)
-            return state == FILE_DELETED;
-    return false;
+    for (const char *s = names; *s; s += strlen(s) + 1) { /* sorted */
+        if (!file_name_parse(s, &base, &kind, &state) || kind != FILE_LOG)
+            continue;
+        if (state != FILE_DELETED)
+            break;
+        retired = base;
+    }
+    return retired;
 }
 
 /* The epochs and the checkpoint must both say that the log begins earlier. The start of a log that is
  * or was tiered does not depend on its segments. */
-static err_t mark_lost_head(struct recovery *r)
+static err_t mark_lost_head(struct recovery *r, int64_t retired)
 {
     struct log *l = r->l;
     int64_t start = r->epochs_start > r->o->log_start ? r->epochs_start : r->o->log_start;
@@ -676,7 +680,7 @@ static err_t mark_lost_head(struct recovery *r)
     err_t e;
 
     if (!r->o->marks_lost_head || log_is_tiered(l) || r->epochs_start < 0 || start >= end ||
-        end - start > INT32_MAX || fs_exists(path_in(l->dir, LOG_REMOTE_FILE).text))
+        retired >= start || end - start > INT32_MAX || fs_exists(path_in(l->dir, LOG_REMOTE_FILE).text))
         return ERR_OK;
     s = segment_new(l->fs, l->dir, start, clock_wall_ms());
     e = segment_create(s->fs, s->dir, start, &s->fd);
@@ -698,8 +702,9 @@ static err_t open_existing(struct recovery *r, char **names)
 {
     struct log *l = r->l;
     OWNED_BUF epochs_text = { 0 };
-    /* The cleaner leaves such files too, but only retention deletes a first segment without replacing it. */
-    bool was_retiring = !r->o->clean && l->config.delete_ && has_retired_segment(*names);
+    /* The epochs can be outdated after a crash on a full disk, or of an earlier release. In a compacted log,
+     * deleted files prove nothing, because the cleaner leaves them too. */
+    int64_t retired = r->o->clean || l->config.compact ? -1 : find_retired(*names);
     err_t e;
 
     e = log_tidy(l, names, r->reterr);
@@ -717,8 +722,8 @@ static err_t open_existing(struct recovery *r, char **names)
         e = check_end(r);
     if (!e)
         e = check_not_foreign(r);
-    if (!e && !was_retiring)
-        e = mark_lost_head(r);
+    if (!e)
+        e = mark_lost_head(r, retired);
     if (e)
         return e;
     set_offsets(r);

@@ -1,6 +1,7 @@
 /* What a start makes of offsets that are missing between two segments. */
 #include "tests/lib/test.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 #include "broker/log/head.h"
@@ -167,5 +168,48 @@ static void a_followers_segments_have_no_hole_between_them(void **state)
     assert_int_equal(end_after(&o), offset + 1);
 }
 
+static void retire_segment(const char *dir, int64_t base)
+{
+    assert_int_equal(rename(segment_file(dir, base, FILE_LOG).text,
+                            path_of(dir, base, FILE_LOG, FILE_DELETED).text), 0);
+}
+
+static int64_t find_lost_head_end(const struct log_open *o)
+{
+    struct log *l = opened(o);
+    int64_t end = log_recovered(l)->lost_head_end;
+
+    assert_ok(log_close(l, false));
+    assert_ok(fs_remove_tree(fs_posix(), o->dir));
+    return end;
+}
+
+static void a_deleted_file_explains_only_what_retention_may_have_removed(void **state)
+{
+    OWNED_MEM char *top = test_dir();
+    OWNED_MEM char *dir = mem_printf("%s/t-0", top);
+
+    (void)state;
+    for (int compact = 0; compact < 2; compact++) {
+        struct log_open o = options(dir, compact);
+        struct log *l;
+
+        o.config.delete_ = o.marks_lost_head = true;
+        fill(&o);
+        retire_segment(dir, 0);
+        assert_int_equal(find_lost_head_end(&o), compact ? EACH : 0);
+
+        fill(&o);
+        l = opened(&o);
+        assert_ok(log_raise_start(l, EACH));
+        assert_ok(log_close(l, false));
+        assert_ok(fs_replace(fs_posix(), path_of(dir, 0, FILE_LOG, FILE_DELETED).text, slice_make("", 0),
+                             0644));
+        assert_int_equal(unlink(segment_file(dir, EACH, FILE_LOG).text), 0);
+        assert_int_equal(find_lost_head_end(&o), 2 * EACH);
+    }
+}
+
 TEST_MAIN(TEST(a_log_ends_at_its_first_hole), TEST(a_hole_below_the_recovery_point_stays),
-          TEST(what_apache_left_out_stays_for_good), TEST(a_followers_segments_have_no_hole_between_them))
+          TEST(what_apache_left_out_stays_for_good), TEST(a_followers_segments_have_no_hole_between_them),
+          TEST(a_deleted_file_explains_only_what_retention_may_have_removed))

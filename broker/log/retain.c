@@ -92,6 +92,28 @@ static void await_offset(struct log *l, int64_t offset)
         l->awaited_end = offset;
 }
 
+static void raise_start(struct log *l, int64_t offset)
+{
+    if (l->start < offset)
+        PUBLISH(l->start, offset);
+    if (l->recovery_point < l->start)
+        PUBLISH(l->recovery_point, l->start);
+    if (l->high_watermark < l->start)
+        PUBLISH(l->high_watermark, l->start);
+}
+
+/* Recovery takes a segment for lost if it is missing while the stored epochs still cover it. A full disk must
+ * not prevent the deletion. */
+static err_t announce_start(struct log *l, int64_t offset)
+{
+    err_t e;
+
+    raise_start(l, offset);
+    epochs_truncate_start(&l->epochs, l->start);
+    e = log_store_epochs(l);
+    return err_is_shortage(e) ? ERR_OK : e;
+}
+
 /* ERR_AGAIN if the segment is not uploaded. */
 static err_t drop_oldest(struct log *l, int64_t now_ms)
 {
@@ -108,18 +130,15 @@ static err_t drop_oldest(struct log *l, int64_t now_ms)
     /* The file's generation tells a later start whether the dropped records are still in the store. */
     if (is_uploading(l) && !l->has_remote_file)
         e = log_set_remote_start(l, l->remote_start);
+    if (!log_is_tiered(l) && !l->metadata_log)
+        e = announce_start(l, upper);
     if (!e)
         e = log_drop_segment(l, 0);
     if (e)
         return e;
     if (log_is_tiered(l) && l->recovery_point < upper)
         PUBLISH(l->unsynced_start, upper);
-    if (l->start < l->segments[0]->base)
-        PUBLISH(l->start, l->segments[0]->base);
-    if (l->recovery_point < l->start)
-        PUBLISH(l->recovery_point, l->start);
-    if (l->high_watermark < l->start)
-        PUBLISH(l->high_watermark, l->start);
+    raise_start(l, upper);
     return ERR_OK;
 }
 
