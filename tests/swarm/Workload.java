@@ -46,6 +46,7 @@ public class Workload {
     final String name;
     final Random random;
     long sequence;
+    boolean hasPendingRead;
 
     /** A value that is already in JSON. */
     record Json(String text) {}
@@ -176,7 +177,13 @@ public class Workload {
     }
 
     void readOffset(KafkaConsumer<String, String> group, TopicPartition source, int ms) {
+        // After a timeout, the client keeps its request and gives the old answer to the next call.
+        if (hasPendingRead) {
+            group.committed(Set.of(source), Duration.ofMillis(ms));
+        }
+        hasPendingRead = true;
         OffsetAndMetadata found = group.committed(Set.of(source), Duration.ofMillis(ms)).get(source);
+        hasPendingRead = false;
         recordEvent("offset", "client", name, "number", found == null ? -1 : found.offset());
     }
 
