@@ -124,8 +124,10 @@ static int16_t look_up_uploaded(struct broker *b, struct partition *p, int64_t t
 
     if (!p->tier || !p->leads || !log_is_tiered(p->log))
         return KF_ERR_NONE;
-    if (!tiering_find_uploaded(p, &uploaded)) /* a follower retries, and must not block its connection */
-        return by->replica >= 0 ? KF_ERR_OFFSET_NOT_AVAILABLE : await_remote(b, by->lookup);
+    if (by->replica >= 0 && !tiering_find_restart(p, &uploaded))
+        return KF_ERR_OFFSET_NOT_AVAILABLE; /* a follower retries, and must not block its connection */
+    if (by->replica < 0 && !tiering_find_uploaded(p, &uploaded))
+        return await_remote(b, by->lookup);
     offset = timestamp == LATEST_TIERED ? uploaded - 1 : uploaded;
     if (offset < log_start_offset(p->log) || (by->replica == CONSUMER && offset >= visible))
         return KF_ERR_NONE;

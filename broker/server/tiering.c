@@ -198,6 +198,7 @@ static void note_role(struct tier_partition *t, int32_t led_epoch)
     t->led_epoch = led_epoch;
     t->all->role_changes_n++;
     t->uploaded = t->uploaded_before[0] = t->uploaded_before[1] = t->tail_since_ms = t->tail_end = 0;
+    t->restart = (struct tier_restart){ 0 };
     t->copy = (struct copy_core){ 0 };
     t->backup = (struct tier_backup){ .restorable_start = -1, .restorable_stable = -1 };
 }
@@ -253,12 +254,6 @@ bool tiering_find_uploaded(struct partition *p, int64_t *ret)
     if (!p->tier || !tier_is_current(&p->tier->core, p->leader_epoch))
         return false;
     *ret = tier_update_uploaded(p->tier);
-    if (p->tier->dispute.is_kept) { /* a new replica must not rely on the disputed object */
-        int64_t confirmed = tier_find_confirmed(&p->tier->core, tier_make_lineage(p->log),
-                                                log_local_start_offset(p->log));
-
-        *ret = confirmed < *ret ? confirmed : *ret;
-    }
     return true;
 }
 
@@ -269,7 +264,7 @@ bool tiering_skips_uploaded(const struct broker *b)
 
 bool tiering_must_bootstrap(const struct broker *b, struct partition *p, int64_t offset, int32_t last_epoch)
 {
-    int64_t uploaded;
+    int64_t end;
 
     if (!p->tier || p->tier->is_copy)
         return false;
@@ -277,8 +272,8 @@ bool tiering_must_bootstrap(const struct broker *b, struct partition *p, int64_t
         return true;
     if (b->tiering->is_express)
         return tier_should_skip(p->tier, offset, last_epoch);
-    return last_epoch < 0 && tiering_skips_uploaded(b) && tiering_find_uploaded(p, &uploaded) &&
-           offset < uploaded;
+    return last_epoch < 0 && tiering_skips_uploaded(b) && tiering_find_uploaded(p, &end) && offset < end &&
+           (!tiering_find_restart(p, &end) || offset < end);
 }
 
 bool tiering_awaits_epoch(const struct partition *p, int32_t epoch)

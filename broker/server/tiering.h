@@ -32,6 +32,9 @@ void tiering_note_removal(struct broker *b);
 /* The offset after the last uploaded record of a tiered partition that this broker leads. False while that is
  * unknown. */
 bool tiering_find_uploaded(struct partition *p, int64_t *ret);
+/* The offset at which a follower may restart its log, and so rely on the objects for all earlier records. A
+ * call starts the check of those objects. False until it has ended; the follower is to ask again. */
+bool tiering_find_restart(struct partition *p, int64_t *ret);
 /* The leader has reported that offset to a follower. */
 void tiering_note_uploaded(struct partition *p, int64_t end);
 /* Whether the replica keeps records because an object disagrees with them and is not replaced yet. */

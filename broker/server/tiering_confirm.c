@@ -16,6 +16,8 @@ enum {
     STALLED_TICKS = 4,
     KEPT_PAUSE_FACTOR = 50, /* an unsettled dispute spends at most 2 % of the time on downloads */
     REVIEW_AGAIN_MS = 10 * 60 * 1000, /* a peer may have been down during the last review */
+    RESTART_WAIT_MS = 30 * 1000,      /* a follower then replicates what is not confirmed */
+    RESTART_VALID_MS = 10 * 1000,     /* followers that ask together share one check */
 };
 
 struct confirm_task {
@@ -62,14 +64,20 @@ static void free_confirmation(struct confirm_task *c)
     mem_free(c);
 }
 
+static int64_t limit_to_confirmed(const struct tier_partition *t, int64_t offset)
+{
+    const struct log *l = t->p->log;
+    int64_t confirmed = tier_find_confirmed(&t->core, tier_make_lineage(l), log_local_start_offset(l));
+
+    return confirmed < offset ? confirmed : offset;
+}
+
 void tier_release_records(struct tier_partition *t)
 {
     struct log *l = t->p->log;
-    int64_t confirmed = tier_find_confirmed(&t->core, tier_make_lineage(l), log_local_start_offset(l));
-    int64_t released = tier_find_released(t);
     bool had_to_wait = !log_inspect_segment(l, 0).is_uploaded && log_find_awaited_end(l);
 
-    log_set_uploaded(l, confirmed < released ? confirmed : released);
+    log_set_uploaded(l, limit_to_confirmed(t, tier_find_released(t)));
     if (had_to_wait && log_inspect_segment(l, 0).is_uploaded)
         house_retain(t->all->b->house, t->p);
 }
@@ -252,6 +260,33 @@ void tier_check_progress(struct tier_partition *t)
     t->waited_at = t->uploaded;
     if (t->waited_ticks && t->waited_ticks % STALLED_TICKS == 0)
         fetcher_ask_uploaded(t->p);
+}
+
+/* A reassignment may delete every replica that has the skipped records. An Express leader only lists their
+ * objects again, because comparing its whole cache would make scaling take minutes. */
+bool tiering_find_restart(struct partition *p, int64_t *ret)
+{
+    struct tier_partition *t = p->tier;
+    struct tier_restart *r;
+    int64_t now_ms;
+    bool is_checked;
+
+    if (!tiering_find_uploaded(p, ret))
+        return false;
+    r = &t->restart;
+    now_ms = tier_now_ms(t->all);
+    if (!r->asked_ms || (r->answered_ms && now_ms - r->answered_ms > RESTART_VALID_MS)) {
+        *r = (struct tier_restart){ .asked_ms = now_ms, .end = t->all->is_express ? 0 : *ret };
+        tier_expect_objects(&t->core, *ret);
+        t->core.wants_all |= t->all->is_express;
+        tier_schedule(t, 0);
+    }
+    if (!t->all->is_express || t->dispute.is_kept)
+        *ret = limit_to_confirmed(t, *ret);
+    is_checked = t->all->is_express ? !t->core.wants_all : *ret >= r->end;
+    if (!r->answered_ms && (is_checked || t->dispute.is_kept || now_ms - r->asked_ms > RESTART_WAIT_MS))
+        r->answered_ms = now_ms;
+    return r->answered_ms != 0;
 }
 
 void tiering_note_uploaded(struct partition *p, int64_t end)

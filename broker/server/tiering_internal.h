@@ -72,6 +72,12 @@ struct tier_dispute {
     bool is_kept;       /* this replica cannot settle the dispute */
 };
 
+/* A leader's check of the objects that a follower is about to rely on. */
+struct tier_restart {
+    int64_t asked_ms, answered_ms; /* 0: not yet */
+    int64_t end;                   /* the records below it are to be confirmed */
+};
+
 /* partition.tier: one generation of a tiered replica. */
 struct tier_partition {
     struct tiering *all;
@@ -89,6 +95,7 @@ struct tier_partition {
     int64_t tail_since_ms;      /* Express: when records began to wait for an upload; 0: none do */
     int64_t tail_end;           /* Express: the records below it were too few to upload */
     int64_t discard_end;        /* a follower is to restart its log, and discards the records below it */
+    struct tier_restart restart;
     struct tier_dispute dispute;
     uint64_t missing_nonce;     /* of the last object that a comparison did not find */
     int64_t waited_at;          /* a follower has waited at this uploaded end */

@@ -179,6 +179,8 @@ static int64_t find_awaited_end(const struct tier_partition *t)
 
     if (t->is_copy)
         return log_config(l)->compact && t->uploaded < end ? end : 0;
+    if (end < t->restart.end)
+        end = t->restart.end;
     return end > t->discard_end ? end : t->discard_end;
 }
 

@@ -1,8 +1,10 @@
 """Damage must not spread when a log is uploaded, compacted or deleted locally. Each case has its own topic."""
 import itertools
 import os
+import shutil
 import time
 
+import raw
 from confluent_kafka import Producer
 from damage_matrix_test import (
     SEGMENT_MS,
@@ -15,7 +17,9 @@ from damage_matrix_test import (
     wait_in_sync,
     write_round,
 )
+from express import ExpressCluster
 from harness import long, run, until
+from nodes import BROKER_PORT
 from replication_test import WHOLE_SECONDS
 from tiered import EARLIEST, EARLIEST_LOCAL, TieredCluster
 
@@ -215,7 +219,8 @@ def a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment():
 
     with TieredCluster(SETTINGS) as cluster:
         committed = {"state": []}
-        create_topics(cluster, committed, {"cleanup.policy": "compact", "min.compaction.lag.ms": str(10**15)})
+        create_topics(cluster, committed, {"cleanup.policy": "compact,delete", "retention.ms": "-1",
+                                           "min.compaction.lag.ms": str(10**15)})
         producer = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
         write_until(cluster, committed, SEGMENTS, write)
         victim = cluster.broker(VICTIM)
@@ -261,6 +266,43 @@ def a_bad_object_is_replaced_before_local_records_are_deleted():
         for topic in OBJECT_DAMAGES:
             until(lambda t=topic: is_repaired(cluster, t), WHOLE_SECONDS,
                   f"the replacement in {topic} is reported", 0.1)
+
+
+def a_bad_object_is_replaced_before_a_reassignment_deletes_the_records():
+    topics, committed = list(OBJECT_DAMAGES), {}
+    with TieredCluster({**SETTINGS, "follower.fetch.last.tiered.offset.enable": "true"}) as cluster:
+        for topic in topics:
+            cluster.topic(topic, replicas=[[VICTIM]],
+                          config={"segment.ms": str(SEGMENT_MS), "remote.storage.enable": "true"})
+        write_until(cluster, topics, SEGMENTS, lambda number: write_round(cluster, topics, number, committed))
+        for topic, damage in OBJECT_DAMAGES.items():
+            until(lambda t=topic: len(find_objects(cluster, t)) >= 3, WHOLE_SECONDS, "the uploads", 0.05)
+            damage(find_objects(cluster, topic)[1])
+            assert raw.reassign(cluster.net.address[cluster.broker(VICTIM).host], BROKER_PORT, topic, 0, [3]) == 0
+        for topic in topics:
+            until(lambda t=topic: cluster.leader(t).id == 3, WHOLE_SECONDS, f"{topic} has moved", 0.1)
+            assert cluster.offset(topic, EARLIEST_LOCAL) > 0
+        check_records(cluster, committed)
+
+
+def an_express_leader_uploads_a_missing_object_before_a_follower_skips_it():
+    with ExpressCluster({**SETTINGS, "klamm.express.upload.ms": 100}) as cluster:
+        cluster.topic("cache", replicas=[[1, 2, 3]])
+        committed, follower = {}, cluster.broker(3)
+
+        def has_objects():
+            write_round(cluster, ["cache"], next(NUMBERS), committed)
+            return len(find_objects(cluster, "cache")) >= 3
+        until(has_objects, WHOLE_SECONDS, "the uploads", 0.1)
+        assert follower.terminate()
+        until(lambda: len(cluster.admin().list_topics("cache").topics["cache"].partitions[0].isrs) == 2,
+              WHOLE_SECONDS, "the follower has left the ISR", 0.1)
+        find_objects(cluster, "cache")[1].unlink()
+        shutil.rmtree(follower.dir / "data/cache-0")
+        follower.start()
+        until(lambda: is_repaired(cluster, "cache"), WHOLE_SECONDS, "the upload is reported", 0.1)
+        wait_in_sync(cluster, ["cache"])
+        check_records(cluster, committed)
 
 
 @long
@@ -381,6 +423,8 @@ if __name__ == "__main__":
          a_segment_that_recovery_finds_short_is_repaired, a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment,
          a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
          a_bad_object_is_replaced_before_local_records_are_deleted, a_follower_replaces_an_object_that_only_it_can,
+         a_bad_object_is_replaced_before_a_reassignment_deletes_the_records,
+         an_express_leader_uploads_a_missing_object_before_a_follower_skips_it,
          replicas_keep_records_that_they_cannot_decrypt, followers_upload_what_the_leader_has_put_into_another_store,
          a_loss_on_all_replicas_is_reported_and_exposes_no_aborted_record,
          a_topic_that_is_no_longer_compacted_is_not_damaged])
