@@ -10,6 +10,7 @@ closes with `N passed, N failed`.
 """
 import concurrent.futures
 import errno
+import glob
 import json
 import os
 import random
@@ -195,7 +196,9 @@ def kill_and_wait(pids, seconds):
 
 def process_dirs(directory):
     """Directories of brokers and controllers below a klamm's agents."""
-    return sorted(p for p in Path(directory).glob("agents/*/processes/*/*"))
+    # Unlike Path.glob, this tolerates a directory that an agent removes during the walk.
+    found = glob.glob("agents/*/processes/*/*", root_dir=directory, include_hidden=True)
+    return sorted(Path(directory) / p for p in found)
 
 
 def mounts_of(directory):
