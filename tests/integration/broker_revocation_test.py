@@ -165,8 +165,9 @@ class ManagedTlsCluster(TlsCluster):
     """Mutual TLS on the controller's listener and on CLIENT, which has a truststore of its own."""
 
     def __init__(self) -> None:
+        # The broker's session must outlast a revocation of the controller's key.
         super().__init__({"listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:PLAINTEXT,CLIENT:SSL",
-                          "ssl.client.auth": "required"})
+                          "ssl.client.auth": "required", "broker.session.timeout.ms": 120_000})
 
     def stores(self, node: Node) -> dict[str, object]:
         clients = node.dir / "files/clients.pem"

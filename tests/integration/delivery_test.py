@@ -13,9 +13,10 @@ from urllib.parse import urlencode
 from backup_test import Restorable, connected
 from botocore.exceptions import BotoCoreError
 from harness import Parts, check_speed, long, run, until
+from logins import Connection, tls_context
 from managed import Managed
 from managed_security_test import SCRAM, add_user, logs_in, users
-from secured_test import active, allow, enters, request, signed, ways
+from secured_test import active, allow, request, ways
 
 BOTH = {"Sasl": {"Iam": {"Enabled": True}, "Scram": {"Enabled": True}}}
 
@@ -31,9 +32,16 @@ def unconfirmed(response):
 
 
 def admits(parts, arn, key):
-    """The verdict of each broker, by its ID."""
-    addresses = sorted(ways(parts, arn)["SaslIam"].split(","))
-    return [enters(signed(parts, address, key)) for address in addresses]
+    """The verdict of each broker, by its ID. A Kafka client would also report the refusals of the other brokers."""
+    def is_admitted(address):
+        host, port = address.split(":")
+        connection = Connection((host, int(port)), tls_context(parts.dir / "klammd/pki/ca.crt"))
+        with connection.socket:
+            try:
+                return bool(connection.login_iam(key))
+            except PermissionError:
+                return False
+    return [is_admitted(address) for address in sorted(ways(parts, arn)["SaslIam"].split(","))]
 
 
 def delete_key(iam, key):
