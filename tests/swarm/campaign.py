@@ -111,6 +111,9 @@ class Campaign:
     def connect(self, name: str, arn: str) -> None:
         self.klamm.use_cluster(name, arn)
         self.connection = self.klamm.make_connection(name)
+        self.reconnect()
+
+    def reconnect(self) -> None:
         self.admin = AdminClient({**RETRIES, **self.connection})
         wait_for(self.is_in_sync, "the brokers accept the campaign's client")
 

@@ -165,6 +165,7 @@ def delete_topics(run: Campaign, _: Step) -> str:
             future.result()
     if not (before := len(list_keys())):
         raise NoEffect("the topics had no objects")
+    run.reconnect()  # an idle connection to a host that has rebooted fails at its next use
     with hold_request(run, "deletion", RECOVERY_SECONDS, request_deletion) as broker:
         broker.send_signal("KILL")
     wait_for(lambda: not list_keys(), "the objects of the deleted topics are gone")
