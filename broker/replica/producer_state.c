@@ -169,6 +169,9 @@ static bool fits_ticket(const struct ticket *t, const struct producer *p,
 {
     if (!t || b->first_sequence < 0)
         return true;
+    /* The last batch decides. The ticket may have been drawn for a late copy of an old batch. */
+    if (p && p->batches_n && p->epoch == b->epoch)
+        return true;
     if (t->bumps && b->first_sequence && !(p && p->batches_n))
         return false;
     return b->first_sequence <= t->lowest_sequence;

@@ -250,6 +250,26 @@ static void a_transaction_begins_with_a_ticket_alone(void **state)
     producer_state_done(&s);
 }
 
+static void a_late_copy_of_an_old_batch_does_not_block_the_next_transaction(void **state)
+{
+    struct producer_batch late = in_txn(7, 0, 0, 1), next = in_txn(7, 0, PRODUCER_BATCHES + 1, 1), old;
+    struct producer_batch early = in_txn(7, 0, PRODUCER_BATCHES + 2, 1);
+    struct producer_state s = { 0 };
+    struct producer_txn t;
+    uint64_t ticket;
+
+    (void)state;
+    for (int i = 0; i <= PRODUCER_BATCHES; i++)
+        append(&s, in_txn(7, 0, i, 1), i, 1);
+    assert_true(end(&s, marker(7, 0, true), PRODUCER_BATCHES + 1, &t));
+    ticket = producer_verify(&s, &late, false, 0);
+    assert_int_equal(producer_decide(&s, &late, true, ticket, &old), PRODUCER_OUT_OF_ORDER);
+    ticket = producer_verify(&s, &next, false, 0);
+    assert_int_equal(producer_decide(&s, &early, true, ticket, &old), PRODUCER_OUT_OF_ORDER);
+    assert_int_equal(producer_decide(&s, &next, true, ticket, &old), PRODUCER_APPEND);
+    producer_state_done(&s);
+}
+
 static void a_producer_that_bumps_epochs_begins_at_zero(void **state)
 {
     struct producer_batch late = in_txn(7, 4, 5, 1), old;
@@ -428,6 +448,7 @@ TEST_MAIN(TEST(sequences_must_follow_without_a_gap),
           TEST(open_transactions_hold_the_last_stable_offset),
           TEST(a_long_transaction_keeps_nothing_of_the_others),
           TEST(a_transaction_begins_with_a_ticket_alone),
+          TEST(a_late_copy_of_an_old_batch_does_not_block_the_next_transaction),
           TEST(a_producer_that_bumps_epochs_begins_at_zero), TEST(markers_are_fenced_by_epochs),
           TEST(a_snapshot_keeps_open_transactions), TEST(who_is_in_a_transaction_is_not_forgotten),
           TEST(a_coordinators_batches_have_no_sequence), TEST(what_another_knew_is_moved_whole),
