@@ -163,6 +163,7 @@ def write_briefly(client: Client) -> None:
             time.sleep(pause)
             writer.producer.poll(0)
         writer.flush()
+        del writer.producer  # its logger refers to the writer, so it would stay connected until a collection
 
 
 def perform_transaction(writer: Writer, group: Consumer, number: int) -> None:
