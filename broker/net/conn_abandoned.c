@@ -1,4 +1,4 @@
-/* Keeps an internal request from taking effect after its sender has given it up and sent it again.
+/* Keeps a request from taking effect after its sender has given it up and sent it again.
  *
  * The sender resets a connection that it abandons, but the request may already be in this host's buffers, and
  * the reset may be lost. A request is therefore dropped if its connection has closed, and a sender's newer
@@ -9,10 +9,13 @@
 #include "broker/net/conn.h"
 #include "common/map.h"
 
-/* The requests between nodes whose late copy could undo a later request, because no epoch fences it. */
+/* The requests whose late copy could undo a later request, because no epoch fences it. The first two come
+ * from producers, and would end their next transaction or fence their successor. */
 static bool is_order_sensitive(int16_t api_key)
 {
     switch (api_key) {
+    case KF_API_END_TXN:
+    case KF_API_INIT_PRODUCER_ID:
     case KF_API_WRITE_TXN_MARKERS:
     case KF_API_INITIALIZE_SHARE_GROUP_STATE:
     case KF_API_WRITE_SHARE_GROUP_STATE:

@@ -1,10 +1,13 @@
-"""A request between brokers that its sender has given up does not take effect later."""
+"""A request that its sender has given up does not take effect later."""
+import signal
 import socket
 import struct
 import threading
 import time
 from contextlib import suppress
+from pathlib import Path
 
+import messages
 import raw
 from confluent_kafka import Consumer, TopicPartition
 from harness import PATIENCE, check_speed, long, run, until
@@ -164,6 +167,30 @@ def a_late_abort_marker_does_not_tear_the_next_transaction():
         job.commit_and_check()
 
 
+def a_producers_abandoned_requests_do_not_end_its_next_transaction():
+    with RelayedCluster() as c:
+        job, coordinator = Job(c), c.broker(1)
+        job.begin(b"first", 2)
+        address = c.net.address[coordinator.host], BROKER_PORT
+        with messages.Connection(*address) as connection:
+            [state] = connection.call("DescribeTransactions", {"transactional_ids": ["job"]})["transaction_states"]
+        identity = {key: state[key] for key in ("transactional_id", "producer_id", "producer_epoch")}
+        late = {"EndTxn": {**identity, "committed": False},
+                "InitProducerId": {"transactional_id": "job", "transaction_timeout_ms": 60000}}
+        for api, request in late.items():
+            with messages.Connection(*address) as connection:
+                connection.call("ApiVersions", {}, 0)
+                coordinator.signal(signal.SIGSTOP)  # so that the request and the close arrive together
+                until(lambda: Path(f"/proc/{coordinator.process.pid}/stat").read_text().split()[2] == "T", 10,
+                      "the broker is stopped")
+                connection.socket.sendall(messages.Codec(api, 1).encode_request(request))
+                connection.socket.shutdown(socket.SHUT_WR)
+                coordinator.signal(signal.SIGCONT)
+                with suppress(ConnectionError):
+                    connection.file.read()
+        job.commit_and_check()
+
+
 def a_marker_follows_a_new_leader_before_its_timeout():
     with RelayedCluster() as c:
         job = Job(c)
@@ -241,5 +268,6 @@ def a_share_state_write_follows_a_new_coordinator_before_its_timeout():
 
 if __name__ == "__main__":
     run([a_late_abort_marker_does_not_tear_the_next_transaction, a_marker_follows_a_new_leader_before_its_timeout,
+         a_producers_abandoned_requests_do_not_end_its_next_transaction,
          the_coordinator_waits_30_seconds_for_a_marker, a_late_share_state_write_does_not_undo_acknowledgements,
          a_share_state_write_follows_a_new_coordinator_before_its_timeout], together=2)
