@@ -41,6 +41,7 @@ struct segment_trust {
     bool urgent;                        /* waits for the scrub */
     bool has_transactions;              /* a verified batch was transactional */
     bool has_open_transaction;          /* at its end, since `open_since`; known after a scrub */
+    bool lacks_snapshot;                /* so transactions without a batch in it may be open too */
     bool lacks_tail;                    /* its last records are missing */
     bool has_gaps;                      /* a scrub has found its gaps to be those of an earlier compaction */
     bool differs;                       /* from another replica */

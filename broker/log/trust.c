@@ -309,12 +309,13 @@ err_t trust_check_aborted(struct log *l, int64_t offset, int64_t upper)
         return ERR_OK;
     for (; i < l->segments_n; i++) {
         struct segment *s = l->segments[i];
+        bool may_pass_through = s->trust.lacks_snapshot && &s->trust != first;
 
         if (s->trust.health == SEGMENT_SUSPECT)
             return ERR_BUSY;
         if (s->trust.health == SEGMENT_UNCHECKED || s->trust.health == SEGMENT_PLAUSIBLE)
             return request_scrub(l, s);
-        if (!s->trust.has_open_transaction || s->trust.open_since >= upper)
+        if (!may_pass_through && (!s->trust.has_open_transaction || s->trust.open_since >= upper))
             break;
         if (s->trust.lacks_tail) /* the marker may be among the lost records */
             return ERR_CORRUPT;

@@ -15,31 +15,37 @@ static void report(struct audit *a, const char *problem, bool contradicts)
     a->contradicts |= contradicts;
 }
 
-static err_t read_file(struct audit *a, enum file_kind kind, struct buf *ret)
+static err_t note_error(struct audit *a, err_t e)
 {
-    struct path path = path_of(a->job->dir, a->job->segment.base, kind, FILE_LIVE);
-    err_t e = fs_read_all(fs_posix(), path.text, FILE_BYTES_MAX, ret);
+    if (e == ERR_NOMEM || e == ERR_CLOSED)
+        a->error = e;
+    return e;
+}
 
-    a->lacks_resources |= e == ERR_NOMEM;
+static err_t read_file(struct audit *a, int64_t base, enum file_kind kind, struct buf *ret)
+{
+    struct path path = path_of(a->job->dir, base, kind, FILE_LIVE);
+    err_t e = note_error(a, fs_read_all(fs_posix(), path.text, FILE_BYTES_MAX, ret));
+
     if (e)
         buf_clear(ret);
     return e;
 }
 
 /* Only the open transactions matter here. */
-static bool load_open_transactions(struct audit *a)
+static bool load_open_transactions(struct audit *a, int64_t base, struct producer_state *ret)
 {
     struct producer_state all = { 0 };
     OWNED_BUF file = { 0 };
     struct producer_view view;
-    bool is_valid = !read_file(a, FILE_SNAPSHOT, &file) &&
+    bool is_valid = !read_file(a, base, FILE_SNAPSHOT, &file) &&
                     !producer_snapshot_decode(&all, buf_slice(&file));
 
     for (size_t at = 0; is_valid && producer_state_next(&all, &at, &view);)
-        is_valid = view.last_offset < a->job->segment.base && view.txn_first_offset < a->job->segment.base;
+        is_valid = view.last_offset < base && view.txn_first_offset < base;
     for (size_t at = 0; is_valid && producer_state_next(&all, &at, &view);)
         if (view.txn_first_offset >= 0)
-            (void)producer_state_add(&a->producers, &view);
+            (void)producer_state_add(ret, &view);
     producer_state_done(&all);
     return is_valid;
 }
@@ -47,10 +53,10 @@ static bool load_open_transactions(struct audit *a)
 err_t audit_load(struct audit *a, const struct scrub_job *job)
 {
     *a = (struct audit){ .job = job, .max_timestamp = -1, .last_time_entry = -1 };
-    (void)read_file(a, FILE_INDEX, &a->offsets);
-    (void)read_file(a, FILE_TIMEINDEX, &a->times);
-    (void)read_file(a, FILE_TXNINDEX, &a->aborted_file);
-    a->knows_producers = !job->segment.base || load_open_transactions(a);
+    (void)read_file(a, job->segment.base, FILE_INDEX, &a->offsets);
+    (void)read_file(a, job->segment.base, FILE_TIMEINDEX, &a->times);
+    (void)read_file(a, job->segment.base, FILE_TXNINDEX, &a->aborted_file);
+    a->knows_producers = !job->segment.base || load_open_transactions(a, job->segment.base, &a->producers);
     a->producers.next_offset = job->segment.base;
     if (job->segment.indexes_pending) /* an entry may be half written */
         a->aborted_file.n -= a->aborted_file.n % TXN_ENTRY;
@@ -58,7 +64,7 @@ err_t audit_load(struct audit *a, const struct scrub_job *job)
         report(a, "the transaction index is corrupt", false);
         buf_clear(&a->aborted_file);
     }
-    return a->lacks_resources ? ERR_NOMEM : ERR_OK;
+    return a->error;
 }
 
 void audit_done(struct audit *a)
@@ -73,6 +79,92 @@ void audit_done(struct audit *a)
     buf_done(&a->aborted_file);
     buf_done(&a->aborted);
     producer_state_done(&a->producers);
+    producer_state_done(&a->earlier);
+}
+
+static bool parse_marker(const struct scrub_batch *b, struct producer_marker *ret)
+{
+    return head_is_marker(&b->head) && txn_marker_parse(slice_make(b->bytes, (size_t)b->head.size), ret);
+}
+
+static void apply_records(struct producer_state *s, const struct head *h)
+{
+    if ((h->attributes & HEAD_ATTR_TRANSACTIONAL) && !(h->attributes & HEAD_ATTR_CONTROL) && h->count)
+        producer_apply(s, &(struct producer_batch){
+            .producer_id = h->producer_id, .epoch = h->producer_epoch, .first_sequence = -1,
+            .last_sequence = -1,
+            .base_offset = h->base, .last_offset = h->last, .transactional = true,
+        });
+}
+
+/* Unreadable batches may have held markers, so the transactions before them are forgotten. */
+static void replay_segment(struct audit *a, int64_t base, int64_t next)
+{
+    struct scrub_job job = *a->job;
+    struct producer_marker marker;
+    struct scrub_reader reader;
+    struct scrub_batch b;
+    struct producer_txn txn;
+    err_t e;
+
+    job.segment = (struct segment_facts){ .base = base, .next = next,
+                                          .size = fs_size(path_of(job.dir, base, FILE_LOG, FILE_LIVE).text) };
+    e = scrub_reader_open(&reader, &job);
+    while (!e && !(e = scrub_reader_next(&reader, &b))) {
+        if (reader.skipped)
+            producer_state_done(&a->earlier);
+        if (parse_marker(&b, &marker)) {
+            (void)producer_marker_apply(&a->earlier, &marker, &txn);
+            (void)producer_state_last_stable(&a->earlier, marker.offset + 1);
+        }
+        apply_records(&a->earlier, &b.head);
+    }
+    if (note_error(a, e) != ERR_AGAIN || reader.skipped || (!job.compacted && reader.next_offset < next))
+        producer_state_done(&a->earlier);
+    scrub_reader_close(&reader);
+}
+
+/* Reads the segments since the last valid snapshot. A crash or a truncation leaves segments without one. */
+static void load_earlier(struct audit *a)
+{
+    OWNED_MEM char *names = NULL;
+    OWNED_MEM int64_t *bases = NULL;
+    enum file_state state;
+    enum file_kind kind;
+    size_t n = 0, first;
+    int64_t base;
+
+    a->has_earlier = true;
+    if (note_error(a, fs_list(a->job->dir, &names)))
+        return;
+    for (const char *s = names; *s; s += strlen(s) + 1)
+        n++;
+    bases = mem_resize_array(NULL, n + 1, sizeof(*bases));
+    n = 0;
+    for (const char *s = names; *s; s += strlen(s) + 1) /* sorted */
+        if (file_name_parse(s, &base, &kind, &state) && kind == FILE_LOG && state == FILE_LIVE &&
+            base < a->job->segment.base)
+            bases[n++] = base;
+    bases[n] = a->job->segment.base;
+    for (first = n; first > 0;)
+        if (load_open_transactions(a, bases[--first], &a->earlier))
+            break;
+    for (size_t i = first; !a->error && i < n; i++)
+        replay_segment(a, bases[i], bases[i + 1]);
+}
+
+/* Whether the marker ends a transaction that began before this segment, which has no snapshot. */
+static bool find_earlier_start(struct audit *a, const struct producer_marker *marker, struct producer_txn *ret)
+{
+    struct producer_view view;
+
+    if (!a->has_earlier)
+        load_earlier(a);
+    if (!producer_state_find(&a->earlier, marker->producer_id, &view) || view.txn_first_offset < 0)
+        return false;
+    *ret = (struct producer_txn){ .producer_id = marker->producer_id, .first_offset = view.txn_first_offset,
+                                  .last_offset = marker->offset };
+    return true;
 }
 
 /* An entry may name a later batch than the one at its position: Apache Kafka 3 indexes whole appends. */
@@ -164,6 +256,8 @@ static void audit_marker(struct audit *a, const struct producer_marker *marker)
                     (!has_data || agrees_with_data(a, &stored, &txn));
 
     (void)producer_state_last_stable(&a->producers, marker->offset + 1); /* frees ended transactions */
+    if (!is_valid && !marker->commit && previous_marker < 0 && !a->knows_producers)
+        has_data |= find_earlier_start(a, marker, &txn);
     if (a->job->checks_aborted && !is_valid && (is_stored || (has_data && !marker->commit)))
         report(a, "the transaction index does not match the transaction markers", false);
     if (is_valid) {
@@ -178,17 +272,11 @@ static void audit_marker(struct audit *a, const struct producer_marker *marker)
 
 static void audit_transaction(struct audit *a, const struct scrub_batch *b)
 {
-    const struct head *h = &b->head;
     struct producer_marker marker;
 
-    if (head_is_marker(h) && txn_marker_parse(slice_make(b->bytes, (size_t)h->size), &marker))
+    if (parse_marker(b, &marker))
         audit_marker(a, &marker);
-    else if ((h->attributes & HEAD_ATTR_TRANSACTIONAL) && !(h->attributes & HEAD_ATTR_CONTROL) && h->count)
-        producer_apply(&a->producers, &(struct producer_batch){
-            .producer_id = h->producer_id, .epoch = h->producer_epoch, .first_sequence = -1,
-            .last_sequence = -1,
-            .base_offset = h->base, .last_offset = h->last, .transactional = true,
-        });
+    apply_records(&a->producers, &b->head);
 }
 
 void audit_batch(struct audit *a, const struct scrub_batch *b)

@@ -1,6 +1,7 @@
 /* audit - compares the index files of a segment with its batches, and derives its aborted transactions.
  *
- * Batches are passed in order. Pure, apart from audit_load. */
+ * Batches are passed in order. Pure, apart from audit_load and the search for an aborted transaction
+ * that began before a segment without a producer snapshot. */
 #ifndef KLAMM_BROKER_SCRUB_AUDIT_H
 #define KLAMM_BROKER_SCRUB_AUDIT_H
 
@@ -17,9 +18,11 @@ struct audit {
     struct producer_state producers;
     struct map last_markers;          /* int64_t by producer id: the offset of its last marker */
     bool knows_producers;             /* a snapshot gave their state at the segment's base */
+    struct producer_state earlier;    /* else the transactions that are open there, once they are needed */
+    bool has_earlier;
     struct buf aborted;               /* what the transaction index should hold */
     const char *problem;              /* the first one; NULL if none */
-    bool lacks_resources;             /* a file was not read for want of memory or descriptors */
+    err_t error;                      /* ERR_NOMEM or ERR_CLOSED if a file could not be read */
     bool contradicts;                 /* an entry describes a batch that is not there */
 };
 

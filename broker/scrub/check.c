@@ -179,6 +179,7 @@ static void conclude(struct check *c, int64_t end, int64_t skipped)
 
     audit_finish(&c->audit);
     found->open_since = audit_open_since(&c->audit);
+    found->lacks_snapshot = !c->audit.knows_producers;
     found->lacks_tail = end < segment->next && (skipped || is_gap_damage(c, end, segment->next, true));
     if (skipped || found->lacks_tail) {
         found->bad_records = true;
@@ -219,6 +220,8 @@ err_t scrub_check(struct scrub_job *job)
         if (expected <= job->high_watermark)
             last = batch.head;
     }
+    if (c.audit.error)
+        e = c.audit.error;
     if (e == ERR_AGAIN) {
         if (last.base > job->segment.base && !job->compares_all)
             compare_batch(&c, &last);

@@ -26,6 +26,7 @@ struct scrub_findings {
     int64_t uncompared_bytes; /* with `compares_all`: no peer supplied them */
     bool has_unmatched;    /* a peer had no batch, or a compacted one, in place of a compared batch */
     int64_t open_since;    /* first offset of the oldest transaction that is open at the end, or -1 */
+    bool lacks_snapshot;   /* so `open_since` misses the transactions without a batch in this segment */
     struct epochs epochs;  /* as the batches have them */
     struct why reason;
 };

@@ -152,7 +152,7 @@ err_t scrub_rewrite(struct scrub_job *job)
     while (!e)
         e = copy_next(&w);
     if (e == ERR_AGAIN)
-        e = finish_files(&w);
+        e = w.audit.error ? w.audit.error : finish_files(&w);
     clean_writer_done(&w.writer, !e);
     audit_done(&w.audit);
     scrub_reader_close(&w.reader);

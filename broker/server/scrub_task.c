@@ -103,7 +103,7 @@ static void set_health(struct partition *p, struct segment *s, const struct scru
         .health = health, .bytes = is_good ? 0 : s->size, .end = is_good ? 0 : s->next,
         .open_since = found->open_since, .has_open_transaction = found->open_since >= 0,
         .lacks_tail = !is_good && found->lacks_tail, .differs = found->differs,
-        .has_gaps = is_good && found->has_gaps,
+        .has_gaps = is_good && found->has_gaps, .lacks_snapshot = found->lacks_snapshot,
         .attempts = is_good ? 0 : s->trust.attempts, .reported = !is_good && s->trust.reported,
     };
     partition_touched(p); /* fetches may be waiting */

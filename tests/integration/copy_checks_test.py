@@ -186,6 +186,39 @@ def a_lost_transaction_index_is_noticed_from_an_earlier_segment():
         check_records(cluster, committed)
 
 
+def an_abort_is_recovered_without_producer_snapshots():
+    """Only the first segment has aborted records. The marker is at least two segments later."""
+    def write(number):
+        for topic, values in committed.items():
+            values.append(b"%d" % number)
+            plain.produce(topic, values[-1], timestamp=int(time.time() * 1000) + number * 2 * SEGMENT_MS)
+        assert plain.flush(WHOLE_SECONDS) == 0
+
+    def remove_with_marker(directory, suffix):
+        [index] = directory.glob("*.txnindex")
+        for snapshot in sorted(directory.glob("*.snapshot"))[:-1]:
+            snapshot.unlink()
+        index.with_suffix(suffix).unlink()
+
+    with TieredCluster(SETTINGS) as cluster:
+        committed = {"index": [], "segment": []}
+        create_topics(cluster, committed)
+        plain = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "long", "log_level": 0})
+        producer.init_transactions(WHOLE_SECONDS)
+        producer.begin_transaction()
+        for topic in committed:
+            producer.produce(topic, b"aborted")
+        assert producer.flush(WHOLE_SECONDS) == 0
+        write_until(cluster, committed, 3, write)
+        producer.abort_transaction(WHOLE_SECONDS)
+        check_records(cluster, committed)
+        write_until(cluster, committed, count_segments(cluster, committed) + 3, write)
+        damage_leader(cluster, {"index": lambda d: remove_with_marker(d, ".txnindex"),
+                                "segment": lambda d: remove_with_marker(d, ".log")})
+        check_records(cluster, committed)
+
+
 def a_damaged_replica_is_repaired_before_it_is_compacted():
     def write(number):
         for topic, values in committed.items():
@@ -420,6 +453,7 @@ def a_topic_that_is_no_longer_compacted_is_not_damaged():
 
 if __name__ == "__main__":
     run([a_damaged_leader_uploads_only_repaired_segments, a_lost_transaction_index_is_noticed_from_an_earlier_segment,
+         an_abort_is_recovered_without_producer_snapshots,
          a_segment_that_recovery_finds_short_is_repaired, a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment,
          a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
          a_bad_object_is_replaced_before_local_records_are_deleted, a_follower_replaces_an_object_that_only_it_can,
