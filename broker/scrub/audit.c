@@ -154,7 +154,8 @@ static void load_earlier(struct audit *a)
 }
 
 /* Whether the marker ends a transaction that began before this segment, which has no snapshot. */
-static bool find_earlier_start(struct audit *a, const struct producer_marker *marker, struct producer_txn *ret)
+static bool find_earlier_start(struct audit *a, const struct producer_marker *marker,
+                               struct producer_txn *ret)
 {
     struct producer_view view;
 
