@@ -77,6 +77,8 @@ struct partition {
     bool throttled_out, throttled_in; /* replication throttles name it (throttling.h) */
     bool producers_ready; /* `producers` says all that the log says */
     bool producers_files; /* so do its files: all were written or looked at since the log was opened */
+    bool has_replayed;    /* `producers` was read from the log's batches, */
+    int64_t replayed_from; /* at the earliest from this offset */
     struct producer_state producers;
     struct producers_reader *reader;   /* reads them while the loop goes on (broker/server/producers.h) */
     struct producers_reading *reading; /* while it does */

@@ -80,6 +80,7 @@ void producers_opened(struct partition *p)
 
     producer_state_done(&p->producers); /* a replica that was here before has left its own */
     log_set_rolled(p->log, rolled);
+    p->has_replayed = false;
     p->producers_ready = has_no_records ||
                          (end == log_recovered(p->log)->trusted && !producers_load_present(p, end));
     p->producers_files = p->producers_ready;
@@ -146,8 +147,10 @@ void producers_replace(struct partition *p, struct producer_state *state)
     p->producers_ready = !p->reading; /* a reading starts over, and finds the snapshot */
 }
 
-void producers_distrust(struct partition *p)
+void producers_note_repair(struct partition *p, int64_t end)
 {
+    if (!p->has_replayed || p->replayed_from >= end)
+        return;
     producers_moved(p);
     not_noted(p);
 }

@@ -51,8 +51,8 @@ void producers_followed(struct partition *p, const uint8_t *bytes, size_t n);
 void producers_truncated(struct partition *p);
 /* The log was restarted with a snapshot of `state`, which is moved. */
 void producers_replace(struct partition *p, struct producer_state *state);
-/* Batches that were read after a crash have been replaced: the state is read again. */
-void producers_distrust(struct partition *p);
+/* Batches below `end` were fetched from peers. If the state was read without them, it is read again. */
+void producers_note_repair(struct partition *p, int64_t end);
 /* Writes <log end>.snapshot beside the segments; for a clean close. */
 err_t producers_save(const struct partition *p);
 

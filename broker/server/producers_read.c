@@ -6,6 +6,7 @@
 #include "broker/log/names.h"
 #include "broker/log/preload.h"
 #include "broker/log/scan.h"
+#include "broker/log/segment.h"
 #include "broker/log/trust.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
@@ -143,13 +144,23 @@ err_t producers_load_present(struct partition *p, int64_t offset)
     return e;
 }
 
+/* Snapshots that were written after a replay share its errors. */
+static int64_t find_trusted(const struct partition *p)
+{
+    int64_t trusted = log_recovered(p->log)->trusted, kept = log_kept_offset(p->log);
+
+    if (p->has_replayed && p->replayed_from < trusted)
+        trusted = p->replayed_from;
+    return p->has_replayed && trusted < kept ? kept : trusted;
+}
+
 /* The newest snapshot that parses and that what lies beside it can be trusted with; none of
  * them: from the log's start. After a truncation it matters that it is the newest: compaction leaves
  * the last batch of a producer, which may be one that was cut off. */
 static err_t load_newest(struct partition *p, const char *names)
 {
     int64_t end = log_end_offset(p->log);
-    int64_t trusted = p->producers_files ? end : log_recovered(p->log)->trusted;
+    int64_t trusted = p->producers_files ? end : find_trusted(p);
     int64_t offset = (trusted < end ? trusted : end) + 1;
 
     while ((offset = newest_below(p, names, offset)) >= 0) {
@@ -208,6 +219,9 @@ static err_t read_some(struct partition *p, size_t bytes)
     e = log_read_kept(p->log, p->producers.next_offset, bytes, &span);
     if (e || !span.n)
         return e; /* only compacted offsets are left */
+    /* A segment has ended early, and may have lost markers. The scrub waits for this reading. */
+    if (span.ref->base > p->producers.next_offset)
+        (void)log_require_scrub(p->log, p->producers.next_offset, span.ref->base);
     e = scan_span(p, &span);
     log_span_done(&span);
     return e ? e : ERR_AGAIN;
@@ -232,7 +246,12 @@ static err_t begin(struct partition *p, char **names)
     e = load_newest(p, *names);
     if (!e)
         e = drop_newer(p);
-    return e ? e : log_forget_aborted(p->log, p->producers.next_offset);
+    if (e)
+        return e;
+    if (!p->has_replayed || p->producers.next_offset < p->replayed_from)
+        p->replayed_from = p->producers.next_offset;
+    p->has_replayed = true;
+    return log_forget_aborted(p->log, p->producers.next_offset);
 }
 
 static err_t end(struct partition *p, err_t e)

@@ -228,8 +228,8 @@ static enum scrub_outcome swap_in(struct scrub_task *t, struct broker *b, struct
     set_health(p, fresh, found, SEGMENT_GOOD);
     if (found->bad_epochs)
         correct_epochs(t, b, p);
-    if (found->foreign && fresh->base >= log_recovered(p->log)->trusted)
-        producers_distrust(p);
+    if (t->job.output.fetched_bytes)
+        producers_note_repair(p, fresh->next);
     if (p->topic->config.compact)
         cleaned_of(b->cleaned, p)->damaged = false;
     house_sweep(b->house);

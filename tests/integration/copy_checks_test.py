@@ -194,14 +194,15 @@ def an_abort_is_recovered_without_producer_snapshots():
             plain.produce(topic, values[-1], timestamp=int(time.time() * 1000) + number * 2 * SEGMENT_MS)
         assert plain.flush(WHOLE_SECONDS) == 0
 
-    def remove_with_marker(directory, suffix):
+    def remove_with_marker(directory, suffix, kept):
+        """Unless the last snapshot is kept, the broker reads its producers from the damaged log."""
         [index] = directory.glob("*.txnindex")
-        for snapshot in sorted(directory.glob("*.snapshot"))[:-1]:
+        for snapshot in sorted(directory.glob("*.snapshot"), reverse=True)[kept:]:
             snapshot.unlink()
         index.with_suffix(suffix).unlink()
 
     with TieredCluster(SETTINGS) as cluster:
-        committed = {"index": [], "segment": []}
+        committed = {"index": [], "segment": [], "producers": []}
         create_topics(cluster, committed)
         plain = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
         producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "long", "log_level": 0})
@@ -214,8 +215,9 @@ def an_abort_is_recovered_without_producer_snapshots():
         producer.abort_transaction(WHOLE_SECONDS)
         check_records(cluster, committed)
         write_until(cluster, committed, count_segments(cluster, committed) + 3, write)
-        damage_leader(cluster, {"index": lambda d: remove_with_marker(d, ".txnindex"),
-                                "segment": lambda d: remove_with_marker(d, ".log")})
+        damage_leader(cluster, {"index": lambda d: remove_with_marker(d, ".txnindex", 1),
+                                "segment": lambda d: remove_with_marker(d, ".log", 1),
+                                "producers": lambda d: remove_with_marker(d, ".log", 0)})
         check_records(cluster, committed)
 
 
