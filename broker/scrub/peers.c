@@ -117,21 +117,33 @@ static struct link *connect_peer(struct scrub_links *links, const struct peer *p
     return link;
 }
 
+static err_t call_peer(struct scrub_links *links, struct peer *peer, const struct kf_fetch_request *request,
+                       const void **ret)
+{
+    struct link *link = connect_peer(links, peer);
+    err_t e;
+
+    if (!link->client)
+        return ERR_UNREACHABLE;
+    e = kf_client_call(link->client, KF_API_FETCH, FETCH_VERSION_MAX, request, &peer->arena, ret, NULL);
+    if (e)
+        link->client = kf_client_free(link->client);
+    return e;
+}
+
 static err_t fetch_batches(struct scrub_peers *peers, struct peer *peer, int64_t offset, int32_t bytes)
 {
-    struct link *link = connect_peer(peers->links, peer);
     struct kf_fetch_request_fetch_partition partition;
     struct kf_fetch_request_fetch_topic topic;
     const struct kf_fetch_response *response;
     struct kf_fetch_request request;
     const void *answer;
     int16_t error;
+    err_t e;
 
     arena_clear(&peer->arena);
     peer->batches = slice_make(NULL, 0);
     peer->from = offset;
-    if (!link->client)
-        return ERR_UNREACHABLE;
     kf_init(&kf_fetch_request_fetch_partition_schema, &partition);
     kf_init(&kf_fetch_request_fetch_topic_schema, &topic);
     kf_init(&kf_fetch_request_schema, &request);
@@ -144,11 +156,11 @@ static err_t fetch_batches(struct scrub_peers *peers, struct peer *peer, int64_t
     request.topics = &topic;
     request.topics_n = topic.partitions_n = request.min_bytes = 1;
     request.max_wait_ms = FETCH_WAIT_MS;
-    if (kf_client_call(link->client, KF_API_FETCH, FETCH_VERSION_MAX, &request, &peer->arena, &answer,
-                       NULL)) {
-        link->client = kf_client_free(link->client);
+    e = call_peer(peers->links, peer, &request, &answer);
+    if (e && e != ERR_TIMEOUT) /* the peer may have restarted since the connection was last used */
+        e = call_peer(peers->links, peer, &request, &answer);
+    if (e)
         return ERR_UNREACHABLE;
-    }
     response = answer;
     if (response->error_code || response->responses_n != 1 || response->responses[0].partitions_n != 1)
         return ERR_UNREACHABLE;
