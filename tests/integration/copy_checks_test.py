@@ -270,6 +270,33 @@ def a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment():
         check_records(cluster, committed)
 
 
+@long
+def a_verification_reaches_a_peer_that_has_restarted_during_the_scrub():
+    """The scrub keeps its connections until a pass has ended."""
+    def write(number):
+        producer.produce("pair", b"value", timestamp=int(time.time() * 1000) + number * 2 * SEGMENT_MS)
+        assert producer.flush(WHOLE_SECONDS) == 0
+
+    def count_in_sync():
+        return len(raw.partitions(cluster.net.address[victim.host], BROKER_PORT)["pair", 0].isr)
+
+    with TieredCluster(SETTINGS) as cluster:
+        victim, peer = cluster.broker(VICTIM), cluster.broker(2)
+        cluster.topic("pair", replicas=[[VICTIM, 2]], config={"segment.ms": str(SEGMENT_MS)})
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
+        write_until(cluster, ["pair"], 20, write)
+        first_bytes = find_segment(victim.dir / "data/pair-0", 0).stat().st_size
+        cluster.alter(str(VICTIM), {"klamm.scrub.bytes.per.second": "100000"}, "broker")
+        until(lambda: (status := read_status(victim)) and status["scrub"]["bytesDone"] > first_bytes, WHOLE_SECONDS,
+              "the first segment is compared", 0.05)
+        cluster.alter(str(VICTIM), {"klamm.scrub.bytes.per.second": "1"}, "broker")
+        assert peer.terminate()
+        until(lambda: count_in_sync() == 1, WHOLE_SECONDS, "the peer has left the ISR", 0.1)
+        peer.start()
+        until(lambda: count_in_sync() == 2, WHOLE_SECONDS, "the peer is in sync", 0.1)
+        assert verify(victim)["scrub"]["bytesUncompared"] == 0
+
+
 def a_sole_replica_reports_its_lost_segments():
     with TieredCluster(SETTINGS) as cluster:
         topics = ["first-removed", "removed"]
@@ -456,6 +483,7 @@ def a_topic_that_is_no_longer_compacted_is_not_damaged():
 if __name__ == "__main__":
     run([a_damaged_leader_uploads_only_repaired_segments, a_lost_transaction_index_is_noticed_from_an_earlier_segment,
          an_abort_is_recovered_without_producer_snapshots,
+         a_verification_reaches_a_peer_that_has_restarted_during_the_scrub,
          a_segment_that_recovery_finds_short_is_repaired, a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment,
          a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
          a_bad_object_is_replaced_before_local_records_are_deleted, a_follower_replaces_an_object_that_only_it_can,
