@@ -113,6 +113,7 @@ static err_t find_peer_records(struct check *c, unsigned peer, int64_t from, int
         e = read_eligible(c, peer, from, 0, &h);
         if (e || (h.base < to && h.count))
             return e;
+        c->found->is_gap_compacted = true;
     }
     return ERR_OUT_OF_RANGE;
 }

@@ -21,6 +21,7 @@ struct scrub_findings {
     bool bad_epochs;       /* leader-epoch-checkpoint disagrees with the batches */
     bool lacks_tail;       /* the file ends before the segment's last offset */
     bool has_gaps;         /* offsets are absent between its batches */
+    bool is_gap_compacted; /* a peer's log covers absent offsets, but has no records there */
     bool contradicted;     /* an index entry describes a batch that is not there */
     int64_t compared_bytes;
     int64_t uncompared_bytes; /* with `compares_all`: no peer supplied them */

@@ -169,7 +169,8 @@ enum scrub_outcome scrub_task_checked(struct scrub_task *t, struct broker *b, er
             return SCRUB_DONE;
         return keep_damaged(t, b, p, e);
     }
-    if (!found->bad_records && t->job.is_lost_head)
+    /* A higher log start would reset the position of consumers, which compaction must not do. */
+    if (!found->bad_records && t->job.is_lost_head && !found->is_gap_compacted)
         return give_up_head(t, b, p);
     /* Rebuilding the indexes would erase the only local sign that the batches are another log's. */
     if (found->contradicted && !found->compared_bytes && !found->bad_records && t->job.is_replicated &&

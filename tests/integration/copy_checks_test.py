@@ -270,6 +270,35 @@ def a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment():
         check_records(cluster, committed)
 
 
+def a_lost_first_segment_that_peers_have_compacted_keeps_the_log_start():
+    def write(number):
+        producer.produce("state", b"%d" % number, b"key", timestamp=find_time(number))
+        assert producer.flush(WHOLE_SECONDS) == 0
+
+    def is_compacted(node):
+        write(next(NUMBERS))
+        return int.from_bytes(cluster.fetch(node, "state", 0)["records"][:8], "big") >= lost_end
+
+    with TieredCluster(SETTINGS) as cluster:
+        create_topics(cluster, ["state"], {"cleanup.policy": "compact", "min.compaction.lag.ms": str(10**15),
+                                           "min.cleanable.dirty.ratio": "0"})
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "log_level": 0})
+        write_until(cluster, ["state"], SEGMENTS, write)
+        victim = cluster.broker(VICTIM)
+        assert victim.terminate()
+        remove_segment(victim.dir / "data/state-0", 0)
+        lost_end = int(find_segment(victim.dir / "data/state-0", 0).stem)
+        cluster.alter("state", {"min.compaction.lag.ms": "0"})
+        for node in cluster.brokers[1:]:
+            until(lambda n=node: is_compacted(n), WHOLE_SECONDS, "the peers have compacted the lost records", 0.1)
+        victim.start()
+        wait_in_sync(cluster, ["state"])
+        assert not verify(victim)["events"]
+        make_victim_lead(cluster, ["state"])
+        assert cluster.offset("state", EARLIEST) == 0
+        assert cluster.read_batches(victim, "state", 0, cluster.offset("state", -1))
+
+
 @long
 def a_verification_reaches_a_peer_that_has_restarted_during_the_scrub():
     """The scrub keeps its connections until a pass has ended."""
@@ -483,6 +512,7 @@ def a_topic_that_is_no_longer_compacted_is_not_damaged():
 if __name__ == "__main__":
     run([a_damaged_leader_uploads_only_repaired_segments, a_lost_transaction_index_is_noticed_from_an_earlier_segment,
          an_abort_is_recovered_without_producer_snapshots,
+         a_lost_first_segment_that_peers_have_compacted_keeps_the_log_start,
          a_verification_reaches_a_peer_that_has_restarted_during_the_scrub,
          a_segment_that_recovery_finds_short_is_repaired, a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment,
          a_damaged_replica_is_repaired_before_it_is_compacted, a_sole_replica_reports_its_lost_segments,
