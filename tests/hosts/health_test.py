@@ -45,7 +45,8 @@ def a_host_that_is_cut_off_is_critical_and_named(cluster: Cluster) -> str:
     health = wait_for_health(cluster, "1 partition is offline (single-")
     assert (health["severity"], health["brokersRunning"]) == ("CRITICAL", 2), health
     assert f"on node {node}" in health["sentences"][0], health
-    until(lambda: events(cluster, "PARTITIONS_")[before[1]:], 30, "the event is recorded", 0.5)
+    until(lambda: events(cluster, "NODE_")[before[0]:] and events(cluster, "PARTITIONS_")[before[1]:], 30,
+          "both events are recorded", 0.5)
     heal(cluster)
     found = events(cluster, "NODE_")[before[0]:]
     assert [(e["type"], e["node"]) for e in found] == [("NODE_LOST", node), ("NODE_BACK", node)], found
