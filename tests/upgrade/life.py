@@ -100,9 +100,10 @@ def use_rest(dev):
     made = client.create_configuration(Name="kept", KafkaVersions=["4.3.0"], ServerProperties=PROPERTIES)
     client.update_configuration(Arn=made["Arn"], ServerProperties=PROPERTIES + b"num.partitions=2\n")
     client.tag_resource(ResourceArn=dev.arn, Tags={"team": "castle", "empty": ""})
-    dev.klamm("cluster", "autoscale", "dev", "--target", "60", "--max-gib", "2000")
     dev.klamm("cluster", "configure", "dev", "kept")
     dev.klamm("cluster", "grow", "dev", "--volume-gib", "200")
+    # The policy must not act: a volume's usage depends on the free space of this machine's disk.
+    dev.klamm("cluster", "autoscale", "dev", "--target", "60", "--max-gib", "200")
     return made["Arn"]
 
 
