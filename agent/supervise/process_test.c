@@ -132,6 +132,19 @@ static void until_state(struct bench *b, const char *state)
     } while (!there);
 }
 
+/* A thread that still reads the broker's status file returns its memory through the loop. */
+static void await_threads(struct loop *loop)
+{
+    time_t deadline = time(NULL) + DEADLINE_S;
+    struct stat st;
+
+    do {
+        assert_true(time(NULL) < deadline);
+        assert_int_equal(stat("/proc/self/task", &st), 0);
+        assert_ok(loop_turn(loop, 1));
+    } while (st.st_nlink > 3); /* two links, and one for each thread */
+}
+
 static void end(struct bench *b)
 {
     struct wanted_process w = wish(100, true);
@@ -141,6 +154,7 @@ static void end(struct bench *b)
     until_state(b, "gone");
     assert_int_equal(pid_now(b), 0);
     b->p = process_free(b->p);
+    await_threads(b->o.loop);
     loop_free(b->o.loop);
     mem_free(b->program);
     mem_free(b->dir);
