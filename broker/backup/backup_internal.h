@@ -4,7 +4,7 @@
 
 #include "broker/backup/backup.h"
 #include "broker/backup/cut.h"
-#include "broker/backup/point_io.h"
+#include "broker/point/point_io.h"
 #include "broker/server/tiering_internal.h"
 
 enum {

@@ -21,7 +21,7 @@
 #ifndef KLAMM_BROKER_BACKUP_CUT_H
 #define KLAMM_BROKER_BACKUP_CUT_H
 
-#include "broker/backup/point_format.h"
+#include "broker/point/point_format.h"
 
 /* The values of both enums are on the wire. */
 enum cut_step {

@@ -7,7 +7,6 @@
 
 #include "broker/config/tiering_config.h"
 #include "broker/tier/data_key.h"
-#include "common/cursor.h"
 
 static err_t open_store(struct restore *r, struct why *reterr)
 {
@@ -29,9 +28,7 @@ static err_t open_store(struct restore *r, struct why *reterr)
 static err_t load_point(struct restore *r, const char *text, int64_t *ret_outdated, struct why *reterr)
 {
     const char *slash = strchr(text, '/');
-    struct point_name wanted = { 0 };
-    OWNED_BUF memory = { 0 };
-    struct slice contents;
+    struct point_name wanted = { 0 }, newest;
     int64_t bytes;
     err_t e;
 
@@ -39,43 +36,21 @@ static err_t load_point(struct restore *r, const char *text, int64_t *ret_outdat
         (slash && !point_parse_name(str_of(slash + 1), &wanted)))
         return why(reterr, ERR_INVALID, "--restore %s: the value must have the form STORE_ID[/NAME.point]",
                    text);
-    e = point_find_newest(&r->place, &r->name, &bytes, reterr);
+    e = point_find_newest(&r->place, &newest, &bytes, reterr);
     if (e)
         return e;
-    if (!r->name.number || (slash && point_is_newer(&wanted, &r->name)))
+    if (!newest.number || (slash && point_is_newer(&wanted, &newest)))
         return why(reterr, ERR_NOT_FOUND, "the object store has no restore point %s", text);
-    *ret_outdated = slash && point_is_newer(&r->name, &wanted) ? wanted.number : 0;
-    e = point_load(&r->place, &r->name, bytes, &memory, &contents, reterr);
-    if (!e && !point_parse(contents, &r->arena, &r->point))
-        e = why(reterr, ERR_CORRUPT, "the restore point %s is malformed", text);
-    return e;
-}
-
-static err_t load_metadata(struct restore *r, struct why *reterr)
-{
-    OWNED_BUF memory = { 0 };
-    struct slice contents = { 0 };
-    err_t e = point_load_pack(&r->place, &r->point.metadata, &memory, &contents, reterr);
-    struct cursor c = cursor_over(contents);
-
-    r->image = image_new();
-    for (int64_t offset = 0; !e && cursor_left(&c); offset++) {
-        size_t n = cursor_be32(&c);
-        const uint8_t *p = cursor_take(&c, n);
-
-        if (cursor_bad(&c))
-            return why(reterr, ERR_CORRUPT, "the metadata of the restore point is malformed");
-        e = image_apply(r->image, offset, slice_make(p, n), NULL, NULL, reterr);
-    }
-    return e;
+    *ret_outdated = slash && point_is_newer(&newest, &wanted) ? wanted.number : 0;
+    return point_open(&r->place, &newest, bytes, &r->reader, reterr);
 }
 
 static err_t explain_outdated(const struct restore *r, int64_t number, struct why *reterr)
 {
-    if (tiering_find_restored_point(r->image) == number)
+    if (tiering_find_restored_point(r->reader->image) == number)
         return why(reterr, ERR_EXISTS, "a cluster has already been restored from this point");
     return why(reterr, ERR_CONFLICT, "only the newest restore point can be restored, which is %s",
-               point_print_key(&r->place.store_id, &r->name).text);
+               point_print_key(&r->place.store_id, &r->reader->name).text);
 }
 
 static bool is_planned(const struct restore *r)
@@ -97,17 +72,15 @@ err_t restore_open(const struct config *config, const char *point, const char *b
     e = open_store(r, reterr);
     if (!e)
         e = load_point(r, point, &outdated, reterr);
-    if (!e)
-        e = load_metadata(r, reterr);
     if (!e && outdated)
         e = explain_outdated(r, outdated, reterr);
     if (!e)
-        e = restore_make_plan(r->image, brokers, &r->arena, &r->plan, reterr);
+        e = restore_make_plan(r->reader->image, brokers, &r->arena, &r->plan, reterr);
     if (!e && config->broker && !is_planned(r))
         e = why(reterr, ERR_INVALID, "--restore-brokers does not name this broker, %d", config->node_id);
     if (!e)
-        e = restore_emit_records(r->image, &r->plan, r->name.number, r->point.metadata_offset,
-                                 pack_put_record, &r->records);
+        e = restore_emit_records(r->reader->image, &r->plan, r->reader->name.number,
+                                 r->reader->point.metadata_offset, pack_put_record, &r->records);
     *ret = e ? restore_free(r) : r;
     return e;
 }
@@ -118,7 +91,7 @@ struct restore *restore_free(struct restore *r)
         return NULL;
     object_store_free(r->place.store);
     OPENSSL_cleanse(r->key, sizeof(r->key));
-    image_free(r->image);
+    point_close(r->reader);
     buf_done(&r->records);
     arena_done(&r->arena);
     mem_free(r);
@@ -127,19 +100,19 @@ struct restore *restore_free(struct restore *r)
 
 void restore_print_point(const struct restore *r)
 {
-    time_t seconds = (time_t)(r->name.time_ms / 1000);
+    time_t seconds = (time_t)(r->reader->name.time_ms / 1000);
     char text[32] = "an unknown time";
     struct tm parts;
 
     if (gmtime_r(&seconds, &parts))
         (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts);
     printf("Restoring the cluster as of %s from %s.\n", text,
-           point_print_key(&r->place.store_id, &r->name).text);
+           point_print_key(&r->place.store_id, &r->reader->name).text);
 }
 
 int16_t restore_get_metadata_version(const struct restore *r)
 {
-    return image_feature(r->image, "metadata.version");
+    return image_feature(r->reader->image, "metadata.version");
 }
 
 struct slice restore_get_records(const struct restore *r)

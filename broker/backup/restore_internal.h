@@ -2,20 +2,17 @@
 #ifndef KLAMM_BROKER_BACKUP_RESTORE_INTERNAL_H
 #define KLAMM_BROKER_BACKUP_RESTORE_INTERNAL_H
 
-#include "broker/backup/point_io.h"
 #include "broker/backup/restore.h"
 #include "broker/backup/restore_plan.h"
 #include "broker/log/log_dir.h"
-#include "broker/tier/section.h"
+#include "broker/point/point_reader.h"
 
 struct restore {
     const struct config *config;
     struct arena arena;
     uint8_t key[SECTION_KEY_BYTES];
     struct point_place place;
-    struct point_name name;
-    struct point point;
-    struct image *image; /* of the old cluster */
+    struct point_reader *reader;
     struct restore_plan plan;
     struct buf records;
 };
@@ -25,8 +22,7 @@ struct restored_log {
     const struct restore_partition *planned;
     struct log_config config;
     struct pack_position position;
-    uint32_t source; /* the index in point.packs of the pack with its position */
-    bool has_position;
+    const struct point_partition *stored;
     struct log_dir *dir;
     struct log *log;
     int64_t next;      /* the records below it have been written */

@@ -2,12 +2,9 @@
 #include "broker/backup/restore_internal.h"
 
 #include "api/kafka/batch.h"
-#include "broker/config/tiering_config.h"
 #include "broker/log/remote.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replica/producer_snapshot.h"
-#include "broker/tier/copy_core.h"
-#include "broker/tier/remote_io.h"
 #include "broker/txn/txn.h"
 #include "common/clock.h"
 #include "common/limits.h"
@@ -17,12 +14,6 @@ enum { APPEND_BYTES = 1 << 20 };
 static err_t report_log(const struct restored_log *l, err_t e, struct why *reterr)
 {
     return e ? why(reterr, e, "cannot write %s: %s", log_path(l->log), err_text(e)) : ERR_OK;
-}
-
-static err_t report_missing(const struct restored_log *l, int64_t offset, struct why *reterr)
-{
-    return why(reterr, ERR_NOT_FOUND, "no object holds offset %lld of partition %s-%d", (long long)offset,
-               l->planned->topic->name, l->planned->index);
 }
 
 /* Skips records that it does not understand, as the coordinator does. */
@@ -117,59 +108,38 @@ static err_t append_object(struct restored_log *l, const struct remote_place *at
     return e;
 }
 
-static err_t download_copy(struct restored_log *l, const struct remote_place *at, struct why *reterr)
+/* The records stay in the store. The last object supplies the epochs and the producers, as it does for a new
+ * replica. */
+static err_t adopt_objects(struct restored_log *l, struct point_objects *o, struct why *reterr)
 {
-    struct catalog objects = { 0 };
-    err_t e = remote_list(at, l->next, &objects, reterr);
+    struct log_history history = { .start = o->start, .epochs = &o->state.epochs };
+    OWNED_BUF producers = { 0 };
 
-    while (!e && l->next < l->position.floor) {
-        int64_t end;
-        const struct remote_segment *s = copy_find_newest(&objects, l->next, &end);
-
-        e = s ? append_object(l, at, s, end < l->position.floor ? end : l->position.floor, reterr)
-              : report_missing(l, l->next, reterr);
-    }
-    catalog_done(&objects);
-    return e;
+    producer_snapshot_encode(&o->state.producers, &producers);
+    history.producers = buf_slice(&producers);
+    l->position.start = o->start;
+    l->next = l->position.floor;
+    return report_log(l, log_restart_remote(l->log, l->next, &history), reterr);
 }
 
-/* The records stay in the store. The last object supplies the epochs and the producers, as it does for a new
- * replica. A start marker above it shows that the old cluster has since deleted the records as expired. */
-static err_t adopt_objects(struct restored_log *l, const struct remote_place *at, struct why *reterr)
+static err_t load_objects(const struct restore *r, struct restored_log *l, struct why *reterr)
 {
-    struct pack_position *x = &l->position;
-    struct remote_state state = { 0 };
-    struct catalog objects = { 0 };
-    OWNED_BUF producers = { 0 };
-    err_t e = remote_list(at, x->floor - 1, &objects, reterr);
-    const struct remote_segment *s = catalog_find_epoch(&objects, x->floor - 1, x->floor_epoch);
+    struct point_objects o;
+    err_t e = point_select_objects(r->reader, l->stored, &o, reterr);
 
-    if (!e && s)
-        e = remote_load_state(at, s, x->floor, &state, reterr);
-    else if (!e && objects.markers_n)
-        x->start = x->floor;
-    else if (!e)
-        e = report_missing(l, x->floor - 1, reterr);
-    if (!e) {
-        struct log_history history = { .start = x->start, .epochs = &state.epochs };
-
-        producer_snapshot_encode(&state.producers, &producers);
-        history.producers = buf_slice(&producers);
-        e = report_log(l, log_restart_remote(l->log, x->floor, &history), reterr);
-    }
-    l->next = x->floor;
-    remote_state_done(&state);
-    catalog_done(&objects);
+    if (!e && o.damage.text[0])
+        e = why(reterr, ERR_CORRUPT, "%s", o.damage.text);
+    if (!e && l->stored->is_tiered)
+        e = adopt_objects(l, &o, reterr);
+    for (size_t i = 0; !e && !l->stored->is_tiered && i < o.pieces_n; i++)
+        e = append_object(l, &o.place, &o.pieces[i].object, o.pieces[i].to, reterr);
+    point_objects_done(&o);
     return e;
 }
 
 err_t restore_begin_log(const struct restore *r, struct restored_log *l, struct why *reterr)
 {
     const struct topic_state *t = l->planned->topic;
-    int64_t generation = tiering_find_generation(r->image, str_of(t->name));
-    struct remote_place at = { r->place.store, r->place.data_key,
-                               remote_partition_folder(&r->place.store_id, &t->id, generation,
-                                                       l->planned->index) };
     err_t e = log_dir_open_partition(l->dir, str_of(t->name), l->planned->index, &t->id, &l->config, true,
                                      &l->log, reterr);
 
@@ -181,7 +151,7 @@ err_t restore_begin_log(const struct restore *r, struct restored_log *l, struct 
     if (l->next)
         e = report_log(l, log_restart_at(l->log, l->next), reterr);
     if (!e && l->next < l->position.floor)
-        e = log_is_tiered(l->log) ? adopt_objects(l, &at, reterr) : download_copy(l, &at, reterr);
+        e = load_objects(r, l, reterr);
     log_close_files(l->log);
     return e;
 }
@@ -207,7 +177,7 @@ static err_t append_own_batch(struct restored_log *l, int64_t offset, int32_t ep
 static err_t fence_producers(const struct restore *r, struct restored_log *l)
 {
     struct txn_context c = { .now_ms = clock_wall_ms(),
-                             .version = image_feature(r->image, "transaction.version") };
+                             .version = image_feature(r->reader->image, "transaction.version") };
     const struct txn *t;
     err_t e = ERR_OK;
 
@@ -225,7 +195,7 @@ err_t restore_end_log(const struct restore *r, struct restored_log *l, struct wh
     err_t e = ERR_OK;
 
     if (l->next < x->end)
-        return report_missing(l, l->next, reterr);
+        return point_explain_gap(r->reader, l->stored, l->next, reterr);
     if (log_end_offset(l->log) < x->end) /* compaction has removed the last batch */
         e = append_own_batch(l, x->end - 1, x->stable < x->end ? l->planned->epoch : x->leader_epoch, NULL);
     if (!e && l->txns)

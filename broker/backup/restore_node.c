@@ -117,7 +117,7 @@ void restore_finish(const struct restore *r)
 static void choose_logs(struct download *d)
 {
     struct restore *r = d->r;
-    struct config_levels levels = config_levels(r->config, r->image);
+    struct config_levels levels = config_levels(r->config, r->reader->image);
 
     d->logs = arena_array(&r->arena, r->plan.partitions_n + 1, sizeof(*d->logs));
     for (size_t i = 0; i < r->plan.partitions_n; i++) {
@@ -182,96 +182,33 @@ static err_t run_for_logs(struct download *d,
 
 /* --- packs --- */
 
-struct loaded_pack {
-    struct buf memory;
-    struct arena arena;
-    struct pack pack;
-};
-
-static void release_pack(struct loaded_pack *p)
-{
-    buf_done(&p->memory);
-    arena_done(&p->arena);
-}
-
-static err_t load_pack(const struct restore *r, const struct pack_ref *ref, struct loaded_pack *ret,
-                       struct why *reterr)
-{
-    struct slice contents;
-    err_t e = point_load_pack(&r->place, ref, &ret->memory, &contents, reterr);
-
-    arena_clear(&ret->arena);
-    if (!e && !pack_parse(contents, &ret->arena, &ret->pack))
-        e = why(reterr, ERR_CORRUPT, "the object %s is malformed",
-                pack_print_key(&r->place.store_id, ref).text);
-    return e;
-}
-
 static err_t load_positions(struct download *d, struct why *reterr)
 {
-    struct loaded_pack last = { 0 };
-    err_t e = ERR_OK;
+    err_t e = point_load_positions(d->r->reader, reterr);
 
-    for (uint32_t source = 0; !e && source < d->r->point.packs_n; source++) {
-        e = load_pack(d->r, &d->r->point.packs[source], &last, reterr);
-        for (uint32_t i = 0; !e && i < last.pack.positions_n; i++) {
-            const struct pack_position *x = &last.pack.positions[i];
-            struct restored_log *l = find_log(d, &x->topic_id, x->partition);
-
-            if (!l || x->leader_epoch != l->planned->epoch - RESTORE_EPOCH_MARGIN)
-                continue;
-            l->position = *x;
-            l->source = source;
-            l->has_position = true;
-        }
+    for (struct restored_log *l = d->logs; !e && l < d->logs + d->logs_n; l++) {
+        l->stored = point_find_partition(d->r->reader, &l->planned->topic->id, l->planned->index);
+        l->position = l->stored->position;
+        if (!l->stored->source)
+            e = point_explain_gap(d->r->reader, l->stored, 0, reterr);
     }
-    release_pack(&last);
-    for (const struct restored_log *l = d->logs; !e && l < d->logs + d->logs_n; l++)
-        if (!l->has_position)
-            e = why(reterr, ERR_CORRUPT, "the restore point lacks partition %s-%d", l->planned->topic->name,
-                    l->planned->index);
     return e;
 }
 
-static err_t append_pack(struct download *d, uint32_t source, struct loaded_pack *p, struct why *reterr)
+static err_t append_extent(void *ctx, struct point_partition *p, const struct pack_extent *x,
+                           uint8_t *batches, struct why *reterr)
 {
-    uint8_t *batches = p->memory.p + (p->pack.batches.p - p->memory.p);
-    err_t e = ERR_OK;
+    struct restored_log *l = find_log(ctx, &p->topic->id, p->index);
 
-    for (uint32_t i = 0; !e && i < p->pack.extents_n; i++) {
-        const struct pack_extent *x = &p->pack.extents[i];
-        struct restored_log *l = find_log(d, &x->topic_id, x->partition);
-
-        if (l && l->source == source)
-            e = restore_append_extent(l, x, batches, reterr);
-        batches += x->bytes;
-    }
-    return e;
+    return l ? restore_append_extent(l, x, batches, reterr) : ERR_OK;
 }
 
-static bool needs_source(const struct download *d, uint32_t source)
+static bool needs_source(const struct download *d, const struct point_source *source)
 {
     for (const struct restored_log *l = d->logs; l < d->logs + d->logs_n; l++)
-        if (l->source == source && l->next < l->position.end)
+        if (l->stored->source == source && l->next < l->position.end)
             return true;
     return false;
-}
-
-static err_t append_source(struct download *d, uint32_t source, struct why *reterr)
-{
-    struct loaded_pack last = { 0 }, earlier = { 0 };
-    err_t e = load_pack(d->r, &d->r->point.packs[source], &last, reterr);
-
-    for (uint32_t i = 0; !e && i < last.pack.earlier_n; i++) {
-        e = load_pack(d->r, &last.pack.earlier[i], &earlier, reterr);
-        if (!e)
-            e = append_pack(d, source, &earlier, reterr);
-    }
-    if (!e)
-        e = append_pack(d, source, &last, reterr);
-    release_pack(&last);
-    release_pack(&earlier);
-    return e;
 }
 
 err_t restore_logs(struct restore *r, struct why *reterr)
@@ -284,8 +221,9 @@ err_t restore_logs(struct restore *r, struct why *reterr)
         e = load_positions(&d, reterr);
     if (!e)
         e = run_for_logs(&d, restore_begin_log, reterr);
-    for (uint32_t source = 0; !e && source < r->point.packs_n; source++)
-        e = needs_source(&d, source) ? append_source(&d, source, reterr) : ERR_OK;
+    for (uint32_t i = 0; !e && i < r->reader->point.packs_n; i++)
+        if (needs_source(&d, &r->reader->sources[i]))
+            e = point_visit_extents(r->reader, &r->reader->sources[i], append_extent, &d, reterr);
     if (!e)
         e = run_for_logs(&d, restore_end_log, reterr);
     e = close_directories(&d, e, reterr);

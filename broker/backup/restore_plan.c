@@ -8,7 +8,7 @@
 #include "api/kafka/msg/register_broker_record.h"
 #include "api/kafka/msg/topic_record.h"
 #include "api/kafka/resource.h"
-#include "broker/backup/point_format.h"
+#include "broker/point/point_format.h"
 #include "broker/config/tiering_config.h"
 #include "broker/metadata/record.h"
 #include "common/invariant.h"

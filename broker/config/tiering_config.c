@@ -1,7 +1,5 @@
 #include "broker/config/tiering_config.h"
 
-#include "api/kafka/resource.h"
-
 static bool has_endpoint(const struct config *c)
 {
     const char *endpoint = config_text(c, "klamm.remote.endpoint");
@@ -41,44 +39,4 @@ err_t tiering_check_config(const struct config *c, struct why *reterr)
     if (object_store_check(&o, &reason))
         return why(reterr, ERR_INVALID, "invalid klamm.remote.* property: %s", reason.text);
     return ERR_OK;
-}
-
-static int64_t find_number(const struct image *i, struct str topic, const char *key)
-{
-    const char *text = image_config(i, RESOURCE_TOPIC, topic, key);
-    int64_t number;
-
-    return text && config_parse_int64(text, &number) && number > 0 ? number : 0;
-}
-
-int64_t tiering_find_generation(const struct image *i, struct str topic)
-{
-    return find_number(i, topic, TIERING_GENERATION);
-}
-
-int64_t tiering_find_generation_base(const struct image *i)
-{
-    return find_number(i, str_of(TIERING_STORE_ID_TOPIC), TIERING_GENERATION_BASE);
-}
-
-int64_t tiering_find_restored_point(const struct image *i)
-{
-    return find_number(i, str_of(TIERING_STORE_ID_TOPIC), TIERING_RESTORED_POINT);
-}
-
-bool tiering_has_topics(const struct image *i)
-{
-    const char *topic;
-
-    for (size_t at = 0; (topic = image_config_resource_next(i, RESOURCE_TOPIC, &at));)
-        if (tiering_find_generation(i, str_of(topic)))
-            return true;
-    return false;
-}
-
-bool tiering_find_store_id(const struct image *i, struct uuid *ret)
-{
-    const char *text = image_config(i, RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC), TIERING_STORE_ID);
-
-    return text && uuid_parse(str_of(text), ret);
 }

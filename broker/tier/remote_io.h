@@ -62,6 +62,10 @@ err_t remote_load_state(const struct remote_place *at, const struct remote_segme
 err_t remote_check_state(const struct remote_place *at, const struct remote_segment *s,
                          const struct remote_index *x, struct why *reterr);
 
+/* Verifies the index and the state, and with `reads_blocks` also every block. */
+err_t remote_verify(const struct remote_place *at, const struct remote_segment *s, bool reads_blocks,
+                    struct why *reterr);
+
 struct remote_match {
     int64_t offset, timestamp; /* -1: no record matches */
 };

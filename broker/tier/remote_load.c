@@ -192,6 +192,24 @@ err_t remote_check_state(const struct remote_place *at, const struct remote_segm
     return e;
 }
 
+err_t remote_verify(const struct remote_place *at, const struct remote_segment *s, bool reads_blocks,
+                    struct why *reterr)
+{
+    struct remote_index x;
+    err_t e = remote_load_index(at, s, &x, reterr);
+
+    for (uint32_t i = 0; !e && reads_blocks && i < x.blocks_n; i++) {
+        struct loaded_block b;
+
+        e = remote_load_block(at, s, i, &x.blocks[i], &b, reterr);
+        mem_free(b.memory);
+    }
+    if (!e)
+        e = remote_check_state(at, s, &x, reterr);
+    remote_index_done(&x);
+    return e;
+}
+
 err_t remote_load_state(const struct remote_place *at, const struct remote_segment *s, int64_t offset,
                         struct remote_state *ret, struct why *reterr)
 {

@@ -1,6 +1,6 @@
 /* Any bytes as a restore point, as a pack, and as the name of either. Whatever a parser accepts must be
  * written back as the same bytes. */
-#include "broker/backup/point_format.h"
+#include "broker/point/point_format.h"
 #include "common/invariant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

@@ -1,11 +1,11 @@
 /* point_io - writes, reads, lists and deletes restore points and packs.
  *
  * Every function blocks, and runs on any thread. Errors are as in broker/tier/remote_io.h. */
-#ifndef KLAMM_BROKER_BACKUP_POINT_IO_H
-#define KLAMM_BROKER_BACKUP_POINT_IO_H
+#ifndef KLAMM_BROKER_POINT_POINT_IO_H
+#define KLAMM_BROKER_POINT_POINT_IO_H
 
 #include "api/objects/object_store.h"
-#include "broker/backup/point_format.h"
+#include "broker/point/point_format.h"
 
 /* The pointers are borrowed. */
 struct point_place {

@@ -1,4 +1,4 @@
-#include "broker/backup/point_format.h"
+#include "broker/point/point_format.h"
 
 #include "broker/tier/remote_text.h"
 #include "common/cursor.h"

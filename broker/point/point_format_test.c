@@ -1,6 +1,6 @@
 #include "tests/lib/test.h"
 
-#include "broker/backup/point_format.h"
+#include "broker/point/point_format.h"
 #include "common/mem.h"
 
 static const struct uuid id = { { 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2 } };

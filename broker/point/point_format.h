@@ -8,8 +8,8 @@
  * pack also has the *position* of each partition that it leads.
  *
  * The parsers return false if the bytes are malformed. Their results lie in the arena and in the bytes. */
-#ifndef KLAMM_BROKER_BACKUP_POINT_FORMAT_H
-#define KLAMM_BROKER_BACKUP_POINT_FORMAT_H
+#ifndef KLAMM_BROKER_POINT_POINT_FORMAT_H
+#define KLAMM_BROKER_POINT_POINT_FORMAT_H
 
 #include "broker/tier/remote_name.h"
 #include "common/arena.h"

@@ -1,4 +1,4 @@
-#include "broker/backup/point_io.h"
+#include "broker/point/point_io.h"
 
 #include "broker/tier/section.h"
 #include "common/mem.h"
