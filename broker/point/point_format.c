@@ -200,12 +200,12 @@ static struct remote_key print_pack(const char *folder, const struct pack_ref *r
     return k;
 }
 
-static struct remote_key print_point(const char *folder, const struct point_name *name)
+static struct remote_key print_point(const char *folder, const struct point_name *name, const char *kind)
 {
     struct remote_key k;
 
-    REMOTE_PRINT(k, "%s%020lld_%lld_%016llx.point", folder, (long long)name->number, (long long)name->time_ms,
-                 (unsigned long long)name->nonce);
+    REMOTE_PRINT(k, "%s%020lld_%lld_%016llx.%s", folder, (long long)name->number, (long long)name->time_ms,
+                 (unsigned long long)name->nonce, kind);
     return k;
 }
 
@@ -216,7 +216,12 @@ struct remote_key pack_print_key(const struct uuid *store_id, const struct pack_
 
 struct remote_key point_print_key(const struct uuid *store_id, const struct point_name *name)
 {
-    return print_point(point_print_folder(store_id).text, name);
+    return print_point(point_print_folder(store_id).text, name, "point");
+}
+
+struct remote_key point_print_keep_key(const struct uuid *store_id, const struct point_name *name)
+{
+    return print_point(point_print_folder(store_id).text, name, "keep");
 }
 
 bool pack_parse_name(struct str name, struct pack_ref *ret)
@@ -230,7 +235,7 @@ bool pack_parse_name(struct str name, struct pack_ref *ret)
     return ret->number > 0 && str_is(name, print_pack("", ret).text);
 }
 
-bool point_parse_name(struct str name, struct point_name *ret)
+static bool parse_point(struct str name, const char *kind, struct point_name *ret)
 {
     char text[REMOTE_NAME_BYTES_MAX], *at = text;
 
@@ -240,7 +245,17 @@ bool point_parse_name(struct str name, struct point_name *ret)
     ret->time_ms = remote_read_field(&at);
     ret->nonce = strtoull(at, NULL, 16);
     return ret->number > 0 && ret->number <= number_max && ret->time_ms >= 0 &&
-           str_is(name, print_point("", ret).text);
+           str_is(name, print_point("", ret, kind).text);
+}
+
+bool point_parse_name(struct str name, struct point_name *ret)
+{
+    return parse_point(name, "point", ret);
+}
+
+bool point_parse_keep_name(struct str name, struct point_name *ret)
+{
+    return parse_point(name, "keep", ret);
 }
 
 bool point_is_newer(const struct point_name *a, const struct point_name *b)

@@ -78,6 +78,9 @@ bool pack_parse_name(struct str name, struct pack_ref *ret);
 struct remote_key point_print_folder(const struct uuid *store_id);
 struct remote_key point_print_key(const struct uuid *store_id, const struct point_name *name);
 bool point_parse_name(struct str name, struct point_name *ret);
+/* A point belongs to the history while its *keep marker* exists. */
+struct remote_key point_print_keep_key(const struct uuid *store_id, const struct point_name *name);
+bool point_parse_keep_name(struct str name, struct point_name *ret);
 /* The order of the names. */
 bool point_is_newer(const struct point_name *a, const struct point_name *b);
 

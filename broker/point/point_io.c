@@ -1,5 +1,7 @@
 #include "broker/point/point_io.h"
 
+#include <stdlib.h>
+
 #include "broker/tier/section.h"
 #include "common/mem.h"
 
@@ -120,6 +122,50 @@ err_t point_find_newest(const struct point_place *at, struct point_name *ret, in
     *ret = newest.name;
     *ret_object_bytes = newest.bytes;
     return e;
+}
+
+/* A keep marker is an entry with `is_kept` and without a size. */
+static bool add_entry(void *arg, struct str name, int64_t bytes)
+{
+    struct point_entry x = { .bytes = bytes };
+
+    x.is_kept = point_parse_keep_name(name, &x.name);
+    if (bytes >= 0 && (x.is_kept || point_parse_name(name, &x.name)))
+        buf_put(arg, &x, sizeof(x));
+    return true;
+}
+
+/* Newest first, and a keep marker after its point. */
+static int compare_entries(const void *left, const void *right)
+{
+    const struct point_entry *a = left, *b = right;
+    int order = point_is_newer(&b->name, &a->name) - point_is_newer(&a->name, &b->name);
+
+    return order ? order : a->is_kept - b->is_kept;
+}
+
+err_t point_list(const struct point_place *at, struct point_entry **ret, size_t *ret_n, struct why *reterr)
+{
+    struct remote_key folder = point_print_folder(&at->store_id);
+    OWNED_BUF found = { 0 };
+    err_t e = object_list(at->store, &(struct object_listing){ folder.text, NULL, add_entry, &found },
+                          reterr);
+    size_t n = e ? 0 : found.n / sizeof(**ret);
+    struct point_entry *v = *ret = mem_resize_array(NULL, n + 1, sizeof(*v));
+
+    *ret_n = 0;
+    if (!n)
+        return e;
+    memcpy(v, found.p, found.n);
+    qsort(v, n, sizeof(*v), compare_entries);
+    for (size_t i = 0; i < n; i++) {
+        if (v[i].is_kept)
+            continue;
+        v[i].is_kept = i + 1 < n && !point_is_newer(&v[i].name, &v[i + 1].name);
+        if (v[i].is_kept || !*ret_n)
+            v[(*ret_n)++] = v[i];
+    }
+    return ERR_OK;
 }
 
 struct older {

@@ -23,10 +23,19 @@ err_t point_store(const struct point_place *at, const struct point_name *name, s
 /* The contents lie in `memory`, which is cleared first. */
 err_t point_load_pack(const struct point_place *at, const struct pack_ref *ref, struct buf *memory,
                       struct slice *ret, struct why *reterr);
-/* `object_bytes` is from point_find_newest. */
+/* `object_bytes` is from a listing. */
 err_t point_load(const struct point_place *at, const struct point_name *name, int64_t object_bytes,
                  struct buf *memory, struct slice *ret, struct why *reterr);
 
+struct point_entry {
+    struct point_name name;
+    int64_t bytes; /* of the object, for point_open */
+    bool is_kept;  /* it belongs to the history; only the newest point can lack this */
+};
+
+/* The points that can be restored, newest first: the newest one, and those of the history. One listing.
+ * The caller frees `ret` with mem_free. After an error there are none. */
+err_t point_list(const struct point_place *at, struct point_entry **ret, size_t *ret_n, struct why *reterr);
 /* The number is 0 if there is no point. */
 err_t point_find_newest(const struct point_place *at, struct point_name *ret, int64_t *ret_object_bytes,
                         struct why *reterr);
