@@ -19,7 +19,6 @@ enum {
     READ_MS = 1000,
     VERIFYING_READ_MS = 200,
     IDLE_WAIT_MS = 1000,
-    EVENTS_MAX = 100,
     STATUS_BYTES_MAX = 1 << 20,
     PROC_STATUS_BYTES_MAX = 65536,
 };
@@ -86,7 +85,7 @@ static bool collect_events(struct replica_watch *w)
         if (json_object_set(event, "incarnation", json_object_get(w->status, "incarnation")) ||
             is_not_after(event, w->newest))
             continue;
-        if (json_array_size(w->events) == EVENTS_MAX)
+        if (json_array_size(w->events) == REPLICA_EVENTS_KEPT)
             json_array_remove(w->events, 0);
         json_array_append_new(w->events, json_deep_copy(event));
         json_decref(w->newest);

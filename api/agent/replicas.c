@@ -25,21 +25,35 @@ static const struct {
     { "repairsBefore", offsetof(struct verify_progress, repairs_before) },
 };
 
+static const struct {
+    const char *name, *noun, *phrase;
+} kinds[PROBLEM_KINDS] = {
+    [PROBLEM_DAMAGED] = { "damaged", "replica", "damaged" },
+    [PROBLEM_OFFLINE] = { "offline", "replica", "offline" },
+    [PROBLEM_DIFFERS] = { "differs", "replica", "different from another copy" },
+    [PROBLEM_RECOVERING] = { "recovering", "partition", "unavailable until recovered from the object store" },
+    [PROBLEM_RESTORING] = { "restoring", "partition", "being restored from the object store" },
+    [PROBLEM_OBJECTS] = { "objects", "stored object", "missing or damaged" },
+};
+
 const char *replica_problem_name(enum replica_problem kind)
 {
-    static const char *const names[PROBLEM_KINDS] = { "damaged", "offline", "differs" };
+    return kinds[kind].name;
+}
 
-    return names[kind];
+const char *replica_problem_noun(enum replica_problem kind)
+{
+    return kinds[kind].noun;
 }
 
 const char *replica_problem_phrase(enum replica_problem kind)
 {
-    return kind == PROBLEM_DIFFERS ? "different from another copy" : replica_problem_name(kind);
+    return kinds[kind].phrase;
 }
 
 static json_t *copy_example(json_t *example)
 {
-    const char *topic, *kind;
+    const char *topic, *kind, *reason = json_string_value(json_object_get(example, "reason"));
     int partition;
 
     if (json_unpack(example, "{ss si ss}", "topic", &topic, "partition", &partition, "kind", &kind) ||
@@ -47,7 +61,8 @@ static json_t *copy_example(json_t *example)
         return NULL;
     for (int i = 0; i < PROBLEM_KINDS; i++)
         if (strcmp(kind, replica_problem_name(i)) == 0)
-            return json_pack("{ss si ss}", "topic", topic, "partition", partition, "kind", kind);
+            return json_pack("{ss si ss ss*}", "topic", topic, "partition", partition, "kind", kind, "reason",
+                             reason && strlen(reason) <= REPLICA_REASON_MAX ? reason : NULL);
     return NULL;
 }
 
@@ -58,6 +73,8 @@ json_t *replica_problems_new(const json_t *counts, const json_t *examples)
     for (int i = 0; i < PROBLEM_KINDS; i++) {
         int64_t count;
 
+        if (i > PROBLEM_DIFFERS && !json_object_get(counts, replica_problem_name(i)))
+            continue;
         if (field_number(counts, replica_problem_name(i), 0, AGENT_REPLICAS_MAX, &count, NULL)) {
             json_decref(problems);
             return NULL;

@@ -2,8 +2,10 @@
  *
  * Each process in a report may have these members:
  *
- *   problems        {damaged, offline, differs, replicas: [{topic, partition, kind}]}: three counts and up to
- *                   REPLICA_EXAMPLES_MAX examples; absent if the running broker has written no status
+ *   problems        {KIND: count, replicas: [{topic, partition, kind, reason}]}: a count for each
+ *                   replica_problem, and up to REPLICA_EXAMPLES_MAX examples. Older releases send only the
+ *                   first three counts. `reason` is optional. The topic is empty if a problem concerns no
+ *                   partition. Absent if the running broker has written no status.
  *   replicaEvents   [{incarnation, number, timeMs, kind, topic, partition, message}], oldest first
  *   verification    a verify_progress: the newest verification that the agent was asked for
  *   down            true if the broker has failed and is not serving again yet; `reason` says why
@@ -25,12 +27,22 @@
 
 enum {
     REPLICA_EXAMPLES_MAX = 10,
+    REPLICA_REASON_MAX = 400,
+    REPLICA_EVENTS_KEPT = 300,       /* by a broker, and by its agent */
     REPLICA_EVENTS_PER_REPORT = 200, /* of all processes together */
     VERIFY_REASON_BYTES = 200,
     VERIFY_INCARNATION_BYTES = 40,
 };
 
-enum replica_problem { PROBLEM_DAMAGED, PROBLEM_OFFLINE, PROBLEM_DIFFERS, PROBLEM_KINDS };
+enum replica_problem {
+    PROBLEM_DAMAGED,
+    PROBLEM_OFFLINE,
+    PROBLEM_DIFFERS,
+    PROBLEM_RECOVERING, /* the partition is unavailable until its records have been read from the store */
+    PROBLEM_RESTORING,  /* the same, for a requested restore that is making progress */
+    PROBLEM_OBJECTS,    /* counts objects in the store that are missing or damaged, not replicas */
+    PROBLEM_KINDS
+};
 
 enum verify_state { VERIFY_WAITING, VERIFY_RUNNING, VERIFY_FINISHED, VERIFY_UNKNOWN };
 
@@ -46,9 +58,10 @@ struct verify_progress {
     json_t *problems; /* of VERIFY_FINISHED; owned */
 };
 
-/* "damaged", "offline" or "differs". */
+/* "damaged", "offline", "differs", "recovering", "restoring" or "objects". */
 const char *replica_problem_name(enum replica_problem kind);
-/* The same for a sentence: "1 replica is ...". */
+/* For a sentence: "1 NOUN is PHRASE". */
+const char *replica_problem_noun(enum replica_problem kind);
 const char *replica_problem_phrase(enum replica_problem kind);
 /* A new `problems` object from untrusted counts by kind and examples. NULL if a count is invalid. */
 json_t *replica_problems_new(const json_t *counts, const json_t *examples);

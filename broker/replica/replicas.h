@@ -51,6 +51,10 @@ struct partition {
     bool unreadable;      /* the same, found while it is open: closed at the end of the turn */
     bool was_serving;     /* it was closed for that reason, so a leader may still count on its log */
     bool unopened;        /* for want of space: tried again when there is some */
+    /* Why it waits for its records from the object store, or NULL; borrowed. Call replica_status_changed
+     * after setting or clearing it. */
+    const char *recovery_reason;
+    bool is_restoring; /* that wait is a requested restore, and it is making progress */
     struct log_dir *dir;
     int64_t flushed;      /* its recovery point when the last flush ended */
     int32_t leader_id, leader_epoch, partition_epoch;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "api/agent/replicas.h"
 #include "broker/log/trust.h"
 #include "broker/server/broker.h"
 #include "broker/server/monitor_walk.h"
@@ -27,42 +28,62 @@ struct replica_status {
     err_t result;
 };
 
-static const char *const problem_kinds[] = { "damaged", "offline", "differs" };
-
-static const char *find_problem(const struct partition *p)
+/* PROBLEM_KINDS if there is none. */
+static enum replica_problem find_problem(const struct partition *p)
 {
+    if (p->recovery_reason)
+        return p->is_restoring ? PROBLEM_RESTORING : PROBLEM_RECOVERING;
     if (!partition_is_hosted(p))
-        return NULL;
+        return PROBLEM_KINDS;
     if (!p->log)
-        return p->damaged ? "damaged" : "offline";
+        return p->damaged ? PROBLEM_DAMAGED : PROBLEM_OFFLINE;
     if (log_has_damage(p->log))
-        return "damaged";
-    return log_differs_from_peers(p->log) || tiering_differs_from_store(p) ? "differs" : NULL;
+        return PROBLEM_DAMAGED;
+    return log_differs_from_peers(p->log) || tiering_differs_from_store(p) ? PROBLEM_DIFFERS : PROBLEM_KINDS;
+}
+
+struct problem_list {
+    json_t *examples;
+    json_int_t count, counts[PROBLEM_KINDS];
+};
+
+/* An agent passes on only the first few, so the first example of each kind goes to the front. */
+static void add_problem(struct problem_list *l, enum replica_problem kind, const struct partition *p,
+                        const char *reason)
+{
+    bool is_first = l->counts[kind]++ == 0;
+    json_t *example;
+
+    if (l->count++ >= LIST_MAX && !is_first)
+        return;
+    example = json_pack("{ss si ss so*}", "topic", p ? p->topic->name : "", "partition", p ? p->index : -1,
+                        "kind", replica_problem_name(kind), "reason",
+                        reason ? json_sprintf("%.*s", REPLICA_REASON_MAX, reason) : NULL);
+    json_array_insert_new(l->examples, is_first ? 0 : json_array_size(l->examples), example);
+    if (json_array_size(l->examples) > LIST_MAX)
+        json_array_remove(l->examples, LIST_MAX);
 }
 
 /* Returns whether there are any. */
 static bool add_problems(json_t *status, const struct broker *b)
 {
     struct replicas_walk walk = { 0 };
-    json_t *problems = json_array(), *by_kind = json_object();
-    json_int_t count = 0, counts[ARRAY_LEN(problem_kinds)] = { 0 };
+    struct problem_list l = { .examples = json_array() };
+    json_t *by_kind = json_object();
     const struct partition *p;
 
     while ((p = replicas_next(&b->replicas, &walk))) {
-        const char *kind = find_problem(p);
+        enum replica_problem kind = find_problem(p);
 
-        for (size_t i = 0; kind && i < ARRAY_LEN(problem_kinds); i++)
-            counts[i] += strcmp(kind, problem_kinds[i]) == 0;
-        if (kind && count++ < LIST_MAX)
-            json_array_append_new(problems, json_pack("{ss si ss}", "topic", p->topic->name, "partition",
-                                                      p->index, "kind", kind));
+        if (kind != PROBLEM_KINDS)
+            add_problem(&l, kind, p, p->recovery_reason);
     }
-    for (size_t i = 0; i < ARRAY_LEN(problem_kinds); i++)
-        json_object_set_new(by_kind, problem_kinds[i], json_integer(counts[i]));
-    json_object_set_new(status, "problems", problems);
-    json_object_set_new(status, "problemCount", json_integer(count));
+    for (int i = 0; i < PROBLEM_KINDS; i++)
+        json_object_set_new(by_kind, replica_problem_name(i), json_integer(l.counts[i]));
+    json_object_set_new(status, "problems", l.examples);
+    json_object_set_new(status, "problemCount", json_integer(l.count));
     json_object_set_new(status, "problemCounts", by_kind);
-    return count > 0;
+    return l.count > 0;
 }
 
 static json_t *encode_progress(const struct scrub_progress *p)
@@ -157,7 +178,21 @@ void replica_status_changed(struct broker *b)
 void replica_status_event(struct broker *b, const struct partition *p, enum replica_event kind,
                           const char *format, ...)
 {
-    static const char *const names[] = { "replica_damaged", "replica_differs", "replica_repaired" };
+    static const struct {
+        const char *name;
+        enum log_level level;
+    } kinds[] = {
+        [REPLICA_DAMAGED] = { "replica_damaged", LOG_ERROR },
+        [REPLICA_DIFFERS] = { "replica_differs", LOG_ERROR },
+        [REPLICA_REPAIRED] = { "replica_repaired", LOG_WARN },
+        [REPLICA_RECOVERED] = { "partition_recovered", LOG_WARN },
+        [REPLICA_RESTORED] = { "partition_restored", LOG_INFO },
+        [REPLICA_RECOVERY_FAILED] = { "partition_recovery_failed", LOG_ERROR },
+        [REPLICA_VOLUME_EMPTY] = { "volume_empty", LOG_WARN },
+        [REPLICA_POINT_REGRESSED] = { "restore_point_regressed", LOG_ERROR },
+        [REPLICA_OBJECT_LOST] = { "object_lost", LOG_ERROR },
+        [REPLICA_OBJECT_REPAIRED] = { "object_repaired", LOG_WARN },
+    };
     struct replica_status *s = b->replica_status;
     char message[MESSAGE_BYTES];
     va_list arguments;
@@ -165,18 +200,20 @@ void replica_status_event(struct broker *b, const struct partition *p, enum repl
     va_start(arguments, format);
     (void)vsnprintf(message, sizeof(message), format, arguments);
     va_end(arguments);
-    log_event(kind == REPLICA_REPAIRED ? LOG_WARN : LOG_ERROR, names[kind],
-              "topic=%s partition=%d reason=\"%s\"",
-              p->topic->name, p->index, message);
+    if (p)
+        log_event(kinds[kind].level, kinds[kind].name, "topic=%s partition=%d reason=\"%s\"", p->topic->name,
+                  p->index, message);
+    else
+        log_event(kinds[kind].level, kinds[kind].name, "reason=\"%s\"", message);
     if (!s)
         return;
-    s->repair_count += kind == REPLICA_REPAIRED;
-    if (json_array_size(s->events) == LIST_MAX)
+    s->repair_count += kind == REPLICA_REPAIRED || kind == REPLICA_OBJECT_REPAIRED;
+    if (json_array_size(s->events) == REPLICA_EVENTS_KEPT)
         json_array_remove(s->events, 0);
     json_array_append_new(s->events, json_pack("{sI sI ss ss si ss}", "number", (json_int_t)++s->event_count,
-                                               "timeMs", (json_int_t)clock_wall_ms(), "kind", names[kind],
-                                               "topic",
-                                               p->topic->name, "partition", p->index, "message", message));
+                                               "timeMs", (json_int_t)clock_wall_ms(), "kind",
+                                               kinds[kind].name, "topic", p ? p->topic->name : "",
+                                               "partition", p ? p->index : -1, "message", message));
     replica_status_changed(b);
 }
 
@@ -187,14 +224,15 @@ static void put_problem_counts(const struct broker *b, struct metrics *m)
     const struct partition *p;
 
     while ((p = monitor_next_partition(&walk))) {
-        const char *kind = find_problem(p);
+        enum replica_problem kind = find_problem(p);
 
-        for (size_t i = 0; kind && i < ARRAY_LEN(problem_kinds); i++)
-            counts[i] += strcmp(kind, problem_kinds[i]) == 0;
+        if (kind != PROBLEM_KINDS)
+            counts[kind]++;
     }
     metrics_family(m, "klamm_replicas_with_problems", "gauge", "Replicas with a known problem");
-    for (size_t i = 0; i < ARRAY_LEN(problem_kinds); i++)
-        metrics_sample(m, &(struct metric_label){ "kind", str_of(problem_kinds[i]) }, 1, (double)counts[i]);
+    for (int i = 0; i < PROBLEM_OBJECTS; i++)
+        metrics_sample(m, &(struct metric_label){ "kind", str_of(replica_problem_name(i)) }, 1,
+                       (double)counts[i]);
 }
 
 void replica_status_metrics(const struct broker *b, struct metrics *m)

@@ -66,22 +66,27 @@ static const json_t *find_example(const struct process *p, enum replica_problem 
 
 static void report_problem(struct health *h, const struct process *p, enum replica_problem kind)
 {
-    static const char *const codes[PROBLEM_KINDS] = { [PROBLEM_DAMAGED] = "ReplicasDamaged",
-                                                      [PROBLEM_OFFLINE] = "ReplicasOffline",
-                                                      [PROBLEM_DIFFERS] = "ReplicasDiffer" };
+    static const char *const codes[PROBLEM_KINDS] = {
+        [PROBLEM_DAMAGED] = "ReplicasDamaged",       [PROBLEM_OFFLINE] = "ReplicasOffline",
+        [PROBLEM_DIFFERS] = "ReplicasDiffer",        [PROBLEM_RECOVERING] = "PartitionsRecovering",
+        [PROBLEM_RESTORING] = "PartitionsRestoring", [PROBLEM_OBJECTS] = "ObjectsLost",
+    };
     int64_t n = replica_problems_count(p->problems, kind);
     const json_t *example = find_example(p, kind);
+    const char *reason = health_cause_text(example, "reason");
     OWNED_BUF name = { 0 };
 
     if (!n)
         return;
-    if (example)
+    if (*health_cause_text(example, "topic"))
         buf_printf(&name, " (%s%s-%lld)", n > 1 ? "such as " : "", health_cause_text(example, "topic"),
                    (long long)json_integer_value(json_object_get(example, "partition")));
     h->problems[kind] += n;
-    health_add(h, HEALTH_CRITICAL, codes[kind], p->host, "%lld replica%s on broker %d %s %s%s.", (long long)n,
-               n == 1 ? "" : "s", p->node_id, n == 1 ? "is" : "are", replica_problem_phrase(kind),
-               buf_text(&name));
+    health_add(h, kind == PROBLEM_RESTORING ? HEALTH_BUSY : HEALTH_CRITICAL, codes[kind], p->host,
+               "%lld %s%s %s broker %d %s %s%s%s%s.", (long long)n, replica_problem_noun(kind),
+               n == 1 ? "" : "s", kind == PROBLEM_OBJECTS ? "checked by" : "on", p->node_id,
+               n == 1 ? "is" : "are", replica_problem_phrase(kind), buf_text(&name), *reason ? ": " : "",
+               reason);
 }
 
 /* A managed broker has one log directory, and exits when that fails. The agent gives the reason. */

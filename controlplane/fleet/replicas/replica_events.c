@@ -11,15 +11,25 @@ enum { HOUR_MS = 3600 * 1000 };
 #define OMITTED "REPLICA_EVENTS_OMITTED"
 #define STOPPED "STORAGE_WRITES_STOPPED"
 
+enum event_group { GROUP_REPLICAS, GROUP_PARTITIONS, GROUP_OBJECTS, GROUP_BROKER, GROUPS };
+
 struct event_kind {
-    const char *name, *type, *verb;
+    const char *name, *type, *verb; /* without a verb, the broker's message stands alone */
     bool is_problem;
+    enum event_group group;
 };
 
 static const struct event_kind kinds[] = {
-    { "replica_damaged", "REPLICA_DAMAGED", "is damaged", true },
-    { "replica_differs", "REPLICA_DIFFERS", "differs from another copy", true },
-    { "replica_repaired", "REPLICA_REPAIRED", "was repaired", false },
+    { "replica_damaged", "REPLICA_DAMAGED", "is damaged", true, GROUP_REPLICAS },
+    { "replica_differs", "REPLICA_DIFFERS", "differs from another copy", true, GROUP_REPLICAS },
+    { "replica_repaired", "REPLICA_REPAIRED", "was repaired", false, GROUP_REPLICAS },
+    { "partition_recovered", "PARTITION_RECOVERED", NULL, false, GROUP_PARTITIONS },
+    { "partition_restored", "PARTITION_RESTORED", NULL, false, GROUP_PARTITIONS },
+    { "partition_recovery_failed", "PARTITION_RECOVERY_FAILED", NULL, true, GROUP_REPLICAS },
+    { "volume_empty", "VOLUME_EMPTY", NULL, false, GROUP_BROKER },
+    { "restore_point_regressed", "RESTORE_POINT_REGRESSED", NULL, true, GROUP_BROKER },
+    { "object_lost", "OBJECT_LOST", NULL, true, GROUP_OBJECTS },
+    { "object_repaired", "OBJECT_REPAIRED", NULL, false, GROUP_OBJECTS },
 };
 
 struct broker_event {
@@ -35,7 +45,7 @@ struct history {
     int64_t now_ms;
     json_t *numbers;  /* the highest event number by incarnation */
     json_t *messages; /* the last message by replica */
-    int recent_count;
+    int recent_counts[GROUPS];
     bool has_omitted, are_writes_stopped;
 };
 
@@ -72,52 +82,66 @@ static void read_history(void *ctx, const struct event *stored)
 {
     struct history *h = ctx;
     bool is_recent = h->now_ms - stored->at_ms < HOUR_MS;
-    struct broker_event e;
+    struct broker_event e = { .topic = "", .partition = -1 };
 
     if (json_integer_value(json_object_get(stored->detail, "id")) != h->broker)
         return;
     h->are_writes_stopped = strcmp(stored->type, STOPPED) == 0;
     h->has_omitted |= is_recent && strcmp(stored->type, OMITTED) == 0;
-    if (json_unpack(stored->detail, "{ss sI ss si}", "incarnation", &e.incarnation, "brokerEventNumber",
+    if (json_unpack(stored->detail, "{ss sI s?s s?i}", "incarnation", &e.incarnation, "brokerEventNumber",
                     &e.number, "topicName", &e.topic, "partition", &e.partition))
         return;
     remember_event(h, &e, stored->message);
-    h->recent_count += is_recent;
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+        h->recent_counts[kinds[i].group] += is_recent && strcmp(stored->type, kinds[i].type) == 0;
 }
 
 static void record_omission(struct store *s, const struct process *p, struct history *h)
 {
     if (!h->has_omitted)
         store_put_event(s, p->cluster->arn, OMITTED, describe_broker(p),
-                        "Broker %d reported more than %d replica damage and repair events within an hour, so "
+                        "Broker %d reported too many damage, repair or recovery events within an hour, so "
                         "some are omitted here. For the full list, see the broker's log on node %s.",
-                        p->node_id, REPLICA_EVENTS_PER_HOUR, p->host);
+                        p->node_id, p->host);
     h->has_omitted = true;
+}
+
+static char *format_message(const struct process *p, const struct broker_event *e)
+{
+    if (!*e->topic)
+        return mem_printf("Broker %d: %s.", p->node_id, e->message);
+    if (!e->kind->verb)
+        return mem_printf("Partition %s-%d on broker %d: %s.", e->topic, e->partition, p->node_id,
+                          e->message);
+    return mem_printf("Replica %s-%d on broker %d %s: %s.", e->topic, e->partition, p->node_id, e->kind->verb,
+                      e->message);
 }
 
 static void record_event(struct store *s, const struct process *p, const struct broker_event *e,
                          struct history *h)
 {
     OWNED_MEM char *replica = mem_printf("%s-%d", e->topic, e->partition);
-    OWNED_MEM char *message = mem_printf("Replica %s on broker %d %s: %s.", replica, p->node_id,
-                                         e->kind->verb, e->message);
+    OWNED_MEM char *message = format_message(p, e);
+    int limit = e->kind->group == GROUP_PARTITIONS ? PARTITION_EVENTS_PER_HOUR : REPLICA_EVENTS_PER_HOUR;
     const char *last = json_string_value(json_object_get(h->messages, replica));
     json_t *detail;
 
     if (e->number <= json_integer_value(json_object_get(h->numbers, e->incarnation)) ||
         (e->kind->is_problem && last && strcmp(last, message) == 0))
         return;
-    if (h->recent_count >= REPLICA_EVENTS_PER_HOUR) {
+    if (h->recent_counts[e->kind->group] >= limit) {
         record_omission(s, p, h);
         return;
     }
     detail = describe_broker(p);
-    json_object_update_new(detail, json_pack("{ss si ss sI}", "topicName", e->topic, "partition",
-                                             e->partition, "incarnation", e->incarnation,
-                                             "brokerEventNumber", e->number));
+    if (*e->topic)
+        json_object_update_new(detail,
+                               json_pack("{ss si}", "topicName", e->topic, "partition", e->partition));
+    json_object_update_new(
+        detail, json_pack("{ss sI}", "incarnation", e->incarnation, "brokerEventNumber", e->number));
     store_put_event(s, p->cluster->arn, e->kind->type, detail, "%s", message);
     remember_event(h, e, message);
-    h->recent_count++;
+    h->recent_counts[e->kind->group]++;
 }
 
 /* An agent repeats its events until a poll acknowledges them. */
@@ -146,7 +170,7 @@ void replica_events_record(struct store *s, struct process *p, const json_t *eve
         return;
     h.numbers = json_object();
     h.messages = json_object();
-    store_events_of_type(s, p->cluster->arn, "REPLICA_", read_history, &h);
+    store_events_of_type(s, p->cluster->arn, "", read_history, &h);
     for (size_t i = first; i < json_array_size(events) && i < REPLICA_EVENTS_PER_REPORT; i++) {
         struct broker_event e;
 

@@ -31,8 +31,10 @@ static void forget_as_after_restart(struct fixture *f)
 static void report_event(struct fixture *f, const char *incarnation, int number, const char *kind,
                          int64_t later_ms)
 {
+    bool has_partition = strcmp(kind, "volume_empty") != 0;
     json_t *events = json_pack("[{ss si ss ss si ss}]", "incarnation", incarnation, "number", number, "kind",
-                               kind, "topic", "t", "partition", 0, "message", "m");
+                               kind, "topic", has_partition ? "t" : "", "partition", has_partition ? 0 : -1,
+                               "message", "m");
 
     store_begin(f->s);
     replica_events_record(f->s, f->p, events, clock_wall_ms() + later_ms);
@@ -99,6 +101,24 @@ static void a_flood_of_events_is_cut_off_for_an_hour(void **state)
     store_free(f.s);
 }
 
+static void a_flood_of_repairs_hides_neither_a_recovery_nor_an_empty_volume(void **state)
+{
+    struct fixture f = set_up();
+
+    (void)state;
+    for (int number = 1; number <= REPLICA_EVENTS_PER_HOUR; number++)
+        report_event(&f, "first", number, "replica_repaired", 0);
+    report_event(&f, "first", 100, "partition_recovered", 0);
+    report_event(&f, "first", 101, "volume_empty", 0);
+    forget_as_after_restart(&f);
+    report_event(&f, "first", 101, "volume_empty", 0);
+    assert_int_equal(count_events(&f, "PARTITION_RECOVERED"), 1);
+    assert_int_equal(count_events(&f, "VOLUME_EMPTY"), 1);
+    report_event(&f, "second", 1, "volume_empty", 0);
+    assert_int_equal(count_events(&f, "VOLUME_EMPTY"), 2);
+    store_free(f.s);
+}
+
 static void stopped_writes_are_recorded_once_across_restarts(void **state)
 {
     static const bool reports[] = { false, true, true, false, false };
@@ -119,4 +139,5 @@ static void stopped_writes_are_recorded_once_across_restarts(void **state)
 TEST_MAIN(TEST(an_event_is_recorded_once_across_restarts),
           TEST(the_same_damage_is_recorded_again_only_after_a_repair),
           TEST(a_flood_of_events_is_cut_off_for_an_hour),
+          TEST(a_flood_of_repairs_hides_neither_a_recovery_nor_an_empty_volume),
           TEST(stopped_writes_are_recorded_once_across_restarts))

@@ -4,8 +4,10 @@
 #include "common/buf.h"
 #include "common/mem.h"
 
-static const char *const count_names[PROBLEM_KINDS] = { "damagedReplicas", "offlineReplicas",
-                                                        "differingReplicas" };
+static const char *const count_names[PROBLEM_KINDS] = {
+    "damagedReplicas",      "offlineReplicas",     "differingReplicas",
+    "recoveringPartitions", "restoringPartitions", "lostObjects",
+};
 
 struct totals {
     int64_t bytes_done, bytes_total, bytes_uncompared, repairs, problems[PROBLEM_KINDS];
@@ -14,7 +16,10 @@ struct totals {
 
 static bool has_problems(const struct totals *t)
 {
-    return t->problems[PROBLEM_DAMAGED] || t->problems[PROBLEM_OFFLINE] || t->problems[PROBLEM_DIFFERS];
+    for (int i = 0; i < PROBLEM_KINDS; i++)
+        if (t->problems[i])
+            return true;
+    return false;
 }
 
 static const char *judge_totals(const struct totals *t)
@@ -102,7 +107,7 @@ static void write_message(const struct totals *t, size_t broker_count, struct bu
     buf_printf(ret, " and made %lld repair%s.", (long long)t->repairs, choose_plural(t->repairs));
     for (int i = 0; i < PROBLEM_KINDS; i++)
         if (t->problems[i])
-            buf_printf(ret, " %lld replica%s %s.", (long long)t->problems[i],
+            buf_printf(ret, " %lld %s%s %s.", (long long)t->problems[i], replica_problem_noun(i),
                        t->problems[i] == 1 ? " is" : "s are", replica_problem_phrase(i));
     if (t->unknown_count)
         buf_printf(ret, " The state of %d broker%s is unknown.", t->unknown_count,
