@@ -14,6 +14,12 @@ enum { OBJECT_DELETE_KEYS_MAX = 1000 };
 struct object_backend {
     err_t (*put)(struct object_store *s, const char *key, const struct object_source *from,
                  struct why *reterr);
+    /* Like `put`, but ERR_EXISTS instead of replacing an object, if the store can detect that. */
+    err_t (*put_new)(struct object_store *s, const char *key, const struct object_source *from,
+                     struct why *reterr);
+    /* ERR_UNSUPPORTED if the data must pass through `get` and `put`. */
+    err_t (*copy)(struct object_store *s, const char *from_key, const char *to_key, int64_t bytes,
+                  struct why *reterr);
     err_t (*get)(struct object_store *s, const char *key, int64_t position, uint8_t *p, size_t n,
                  struct why *reterr);
     /* May also visit names that are invalid, or that do not sort after `l->after`. */
@@ -41,7 +47,8 @@ static inline err_t object_check_interrupt(const struct object_store *s, struct 
 static inline err_t object_count_attempt(struct object_store *s, enum object_operation operation, err_t e)
 {
     atomic_fetch_add(&s->requests[operation], 1);
-    if (e && e != ERR_NOT_FOUND && e != ERR_OUT_OF_RANGE && e != ERR_CLOSED)
+    if (e && e != ERR_NOT_FOUND && e != ERR_OUT_OF_RANGE && e != ERR_EXISTS && e != ERR_UNSUPPORTED &&
+        e != ERR_CLOSED)
         atomic_fetch_add(&s->failures[operation], 1);
     return e;
 }

@@ -15,6 +15,7 @@
 
 enum {
     COPY_BYTES = 256 << 10,
+    KERNEL_COPY_BYTES = 64 << 20, /* between two checks for an interrupt */
     ABANDONED_AFTER_S = 3600,
     CREATE_ATTEMPTS_MAX = 1000,
     FILE_MODE = 0660,
@@ -208,7 +209,38 @@ static err_t copy_source(const struct object_store *s, const struct object_sourc
         if (fs_pwrite(fs_posix(), fd, chunk, n, at))
             return report_errno("writing the file", reterr);
     }
-    return fsync(fd) < 0 ? report_errno("flushing the file", reterr) : ERR_OK;
+    return ERR_OK;
+}
+
+/* The file system can share the blocks, or copy them on its server. */
+static err_t copy_file(const struct object_store *s, int from_fd, int64_t bytes, int fd, struct why *reterr)
+{
+    while (bytes) {
+        size_t wanted = bytes < KERNEL_COPY_BYTES ? (size_t)bytes : KERNEL_COPY_BYTES;
+        ssize_t n = copy_file_range(from_fd, NULL, fd, NULL, wanted, 0);
+
+        if (n == 0 || (n < 0 && (errno == EXDEV || errno == EINVAL || errno == ENOSYS || errno == ENOTSUP)))
+            return why(reterr, ERR_UNSUPPORTED, "the file system cannot copy the file");
+        if (n < 0 && errno != EINTR)
+            return report_errno("copying the file", reterr);
+        if (object_check_interrupt(s, reterr))
+            return ERR_CLOSED;
+        bytes -= n < 0 ? 0 : n;
+    }
+    return ERR_OK;
+}
+
+/* NFS lacks RENAME_NOREPLACE, and some other file systems lack hard links. */
+static err_t rename_exclusively(int root, const char *temporary, const char *path, struct why *reterr)
+{
+    if (renameat2(root, temporary, root, path, RENAME_NOREPLACE) == 0)
+        return ERR_OK;
+    if ((errno == EINVAL || errno == ENOSYS) && linkat(root, temporary, root, path, 0) == 0) {
+        (void)unlinkat(root, temporary, 0);
+        return ERR_OK;
+    }
+    return errno == EEXIST ? why(reterr, ERR_EXISTS, "the object already exists")
+                           : report_errno("renaming the file", reterr);
 }
 
 static char *make_temporary_path(const char *folder)
@@ -219,8 +251,15 @@ static char *make_temporary_path(const char *folder)
     return mem_printf("%s" DIRECTORY_TEMPORARY_PREFIX "%016" PRIx64 "%016" PRIx64, folder, id[0], id[1]);
 }
 
+struct file_write {
+    const struct object_source *from; /* NULL: the first `bytes` bytes of `from_fd` */
+    int from_fd;
+    int64_t bytes;
+    bool is_exclusive;
+};
+
 static err_t write_file(const struct directory_store *d, int root, const char *key,
-                        const struct object_source *from, struct why *reterr)
+                        const struct file_write *w, struct why *reterr)
 {
     OWNED_MEM char *folder = make_folder_path(d, key);
     OWNED_MEM char *temporary = make_temporary_path(folder);
@@ -229,10 +268,15 @@ static err_t write_file(const struct directory_store *d, int root, const char *k
     err_t e = create_temporary(root, folder, temporary, &fd, reterr);
 
     if (!e)
-        e = copy_source(&d->store, from, fd, reterr);
+        e = w->from ? copy_source(&d->store, w->from, fd, reterr)
+                    : copy_file(&d->store, w->from_fd, w->bytes, fd, reterr);
+    if (!e && fsync(fd) < 0)
+        e = report_errno("flushing the file", reterr);
     if (fs_close(fs_posix(), fd) && !e)
         e = report_errno("closing the file", reterr);
-    if (!e && renameat(root, temporary, root, path) < 0)
+    if (!e && w->is_exclusive)
+        e = rename_exclusively(root, temporary, path, reterr);
+    else if (!e && renameat(root, temporary, root, path) < 0)
         e = report_errno("renaming the file", reterr);
     if (!e)
         return sync_ancestors(root, folder, reterr);
@@ -241,13 +285,37 @@ static err_t write_file(const struct directory_store *d, int root, const char *k
     return e;
 }
 
-static err_t put_object(struct object_store *s, const char *key, const struct object_source *from,
-                        struct why *reterr)
+static err_t write_object(struct object_store *s, const char *key, const struct file_write *w,
+                          struct why *reterr)
 {
     OWNED_DESCRIPTOR root = -1;
     err_t e = open_root(get_directory(s), &root, reterr);
 
-    return object_count_attempt(s, OBJECT_PUT, e ? e : write_file(get_directory(s), root, key, from, reterr));
+    return object_count_attempt(s, OBJECT_PUT, e ? e : write_file(get_directory(s), root, key, w, reterr));
+}
+
+static err_t put_object(struct object_store *s, const char *key, const struct object_source *from,
+                        struct why *reterr)
+{
+    return write_object(s, key, &(struct file_write){ .from = from }, reterr);
+}
+
+static err_t put_new_object(struct object_store *s, const char *key, const struct object_source *from,
+                            struct why *reterr)
+{
+    return write_object(s, key, &(struct file_write){ .from = from, .is_exclusive = true }, reterr);
+}
+
+static err_t copy_object(struct object_store *s, const char *from_key, const char *to_key, int64_t bytes,
+                         struct why *reterr)
+{
+    const struct directory_store *d = get_directory(s);
+    OWNED_MEM char *path = mem_printf("%s/%s%s", d->root, d->base, from_key);
+    OWNED_DESCRIPTOR fd = open(fs_local(path), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    if (fd < 0) /* the fallback reports the cause */
+        return why(reterr, ERR_UNSUPPORTED, "the file cannot be opened");
+    return write_object(s, to_key, &(struct file_write){ .from_fd = fd, .bytes = bytes }, reterr);
 }
 
 static err_t read_file(int root, const char *path, int64_t position, uint8_t *p, size_t n, struct why *reterr)
@@ -372,6 +440,8 @@ struct object_store *directory_store_new(const struct object_settings *settings)
 {
     static const struct object_backend backend = {
         .put = put_object,
+        .put_new = put_new_object,
+        .copy = copy_object,
         .get = get_object,
         .list = list_objects,
         .remove = delete_objects,

@@ -87,6 +87,27 @@ static void a_name_is_either_an_object_or_a_folder(void **state)
     object_store_free(s);
 }
 
+static err_t let_rival_write(void *arg, int64_t position, uint8_t *p, size_t n)
+{
+    (void)position;
+    memset(p, 'x', n);
+    return object_put_bytes(arg, "a/b", slice_of_text("rival"), NULL);
+}
+
+static void a_new_object_loses_to_a_concurrent_writer(void **state)
+{
+    OWNED_MEM char *root = test_dir();
+    struct object_store *s = open_store(root);
+    struct object_source from = { .n = 1, .read = let_rival_write, .arg = s };
+
+    (void)state;
+    assert_object_result(ERR_EXISTS, "already exists", object_put_new(s, "a/b", &from, &reason));
+    assert_listing(s, "a/", NULL, "b:5");
+    delete_key(s, "a/b");
+    assert_false(has_path(root, "a"));
+    object_store_free(s);
+}
+
 static err_t kill_writer(void *arg, int64_t position, uint8_t *p, size_t n)
 {
     (void)arg;
@@ -211,6 +232,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_missing_root_is_unreachable),
         TEST(empty_folders_vanish),
+        TEST(a_new_object_loses_to_a_concurrent_writer),
         TEST(a_name_is_either_an_object_or_a_folder),
         TEST(a_listing_removes_old_temporary_files),
         TEST(the_last_deletion_removes_old_temporary_files),

@@ -7,11 +7,15 @@
 #include "api/objects/key.h"
 #include "api/objects/options.h"
 #include "api/objects/s3.h"
+#include "common/mem.h"
 #include "common/printable.h"
 
 #define OBJECT_BYTES_MAX (INT64_C(5) << 30)
 
-enum { QUOTED_KEY_MAX = 160 }; /* leaves room for the cause in a message */
+enum {
+    QUOTED_KEY_MAX = 160, /* leaves room for the cause in a message */
+    COPY_WINDOW_BYTES = 8 << 20,
+};
 
 err_t object_store_check(const struct object_store_options *o, struct why *reterr)
 {
@@ -81,18 +85,23 @@ static err_t check_key(struct str key, struct why *reterr)
                OBJECT_KEY_MAX, OBJECT_DEPTH_MAX, OBJECT_SEGMENT_MAX);
 }
 
+static err_t check_write(const struct object_store *s, const char *key, int64_t bytes, struct why *reterr)
+{
+    if (check_key(str_of(key), reterr))
+        return ERR_INVALID;
+    if (bytes < 0)
+        return why(reterr, ERR_INVALID, "the size is negative");
+    if (bytes > OBJECT_BYTES_MAX)
+        return why(reterr, ERR_TOO_LARGE, "%" PRId64 " bytes exceed the limit of 5 GiB", bytes);
+    return object_check_interrupt(s, reterr);
+}
+
 err_t object_put(struct object_store *s, const char *key, const struct object_source *from,
                  struct why *reterr)
 {
     struct why cause;
-    err_t e = check_key(str_of(key), &cause);
+    err_t e = check_write(s, key, from->n, &cause);
 
-    if (!e && from->n < 0)
-        e = why(&cause, ERR_INVALID, "the size is negative");
-    if (!e && from->n > OBJECT_BYTES_MAX)
-        e = why(&cause, ERR_TOO_LARGE, "%" PRId64 " bytes exceed the limit of 5 GiB", from->n);
-    if (!e)
-        e = object_check_interrupt(s, &cause);
     if (!e)
         e = s->backend->put(s, key, from, &cause);
     return report_result(e, "write object", key, &cause, reterr);
@@ -103,6 +112,105 @@ err_t object_put_bytes(struct object_store *s, const char *key, struct slice byt
     struct object_source from = object_make_source(&bytes);
 
     return object_put(s, key, &from, reterr);
+}
+
+/* Succeeds if the object exists and has at least `bytes` bytes. */
+static err_t check_size(struct object_store *s, const char *key, int64_t bytes, struct why *reterr)
+{
+    uint8_t last;
+    err_t e = s->backend->get(s, key, bytes ? bytes - 1 : 0, &last, 1, reterr);
+
+    return e == ERR_OUT_OF_RANGE && !bytes ? ERR_OK : e;
+}
+
+/* A store that ignores If-None-Match cannot be recognized without losing an object, so every call looks
+ * first. */
+static err_t create_object(struct object_store *s, const char *key, const struct object_source *from,
+                           struct why *reterr)
+{
+    err_t e = check_size(s, key, 0, reterr);
+
+    if (e == ERR_NOT_FOUND)
+        return s->backend->put_new(s, key, from, reterr);
+    return e ? e : why(reterr, ERR_EXISTS, "the object already exists");
+}
+
+err_t object_put_new(struct object_store *s, const char *key, const struct object_source *from,
+                     struct why *reterr)
+{
+    struct why cause;
+    err_t e = check_write(s, key, from->n, &cause);
+
+    if (!e)
+        e = create_object(s, key, from, &cause);
+    return report_result(e, "create object", key, &cause, reterr);
+}
+
+err_t object_put_new_bytes(struct object_store *s, const char *key, struct slice bytes, struct why *reterr)
+{
+    struct object_source from = object_make_source(&bytes);
+
+    return object_put_new(s, key, &from, reterr);
+}
+
+/* Reads an object in large requests, whatever sizes a put asks for. */
+struct window {
+    struct object_store *store;
+    const char *key;
+    int64_t bytes, start, end;
+    uint8_t *p;
+    err_t error;
+    struct why cause;
+};
+
+static err_t read_window(void *arg, int64_t position, uint8_t *p, size_t n)
+{
+    struct window *w = arg;
+
+    for (size_t part; n; position += (int64_t)part, p += part, n -= part) {
+        if (position < w->start || position >= w->end) {
+            w->start = position;
+            w->end = w->bytes - position < COPY_WINDOW_BYTES ? w->bytes : position + COPY_WINDOW_BYTES;
+            w->error = w->store->backend->get(w->store, w->key, position, w->p, (size_t)(w->end - position),
+                                              &w->cause);
+        }
+        if (w->error)
+            return w->error;
+        part = (size_t)(w->end - position) < n ? (size_t)(w->end - position) : n;
+        memcpy(p, w->p + (position - w->start), part);
+    }
+    return ERR_OK;
+}
+
+static err_t copy_through_memory(struct object_store *s, const char *from_key, const char *to_key,
+                                 int64_t bytes, struct why *reterr)
+{
+    OWNED_MEM uint8_t *p = mem_resize(NULL, COPY_WINDOW_BYTES);
+    struct window w = { .store = s, .key = from_key, .bytes = bytes, .p = p };
+    struct object_source from = { .n = bytes, .read = read_window, .arg = &w };
+    err_t e = s->backend->put(s, to_key, &from, reterr);
+
+    return w.error ? why(reterr, w.error, "%s", w.cause.text) : e;
+}
+
+err_t object_copy(struct object_store *s, const char *from_key, const char *to_key, int64_t bytes,
+                  struct why *reterr)
+{
+    struct why cause;
+    err_t e = check_write(s, to_key, bytes, &cause);
+
+    if (e)
+        return report_result(e, "write object", to_key, &cause, reterr);
+    e = check_key(str_of(from_key), &cause);
+    if (!e && strcmp(from_key, to_key) == 0)
+        e = why(&cause, ERR_INVALID, "the source and the destination are the same");
+    if (!e)
+        e = check_size(s, from_key, bytes, &cause);
+    if (!e)
+        e = s->backend->copy(s, from_key, to_key, bytes, &cause);
+    if (e == ERR_UNSUPPORTED)
+        e = copy_through_memory(s, from_key, to_key, bytes, &cause);
+    return report_result(e, "copy object", from_key, &cause, reterr);
 }
 
 err_t object_get(struct object_store *s, const char *key, int64_t position, uint8_t *p, size_t n,

@@ -8,8 +8,9 @@
  *
  * Requests go only to the endpoint. Proxy variables and redirects are ignored. A directory has no deadlines.
  *
- * Each request has a deadline and a bounded number of attempts. A failed call fills `reterr` with the
- * operation, the key and the cause, never with a secret, and returns:
+ * Each attempt has a deadline. A request that fails with a transient error, such as SlowDown, another 5xx
+ * status, a timeout or a refused connection, is attempted four times, or for `retry_ms` if that is longer.
+ * A failed call fills `reterr` with the operation, the key and the cause, never with a secret, and returns:
  *
  *   ERR_NOT_FOUND        the object does not exist (a missing bucket or directory is ERR_UNREACHABLE)
  *   ERR_OUT_OF_RANGE     the object is shorter than the requested range
@@ -49,6 +50,7 @@ struct object_store_options {
     const char *ca_file;          /* default: the system's certificate authorities */
     bool virtual_hosted;          /* BUCKET.HOST/KEY instead of HOST/BUCKET/KEY */
     int64_t timeout_ms;           /* for one attempt to make progress; 0: 10 s */
+    int64_t retry_ms;             /* for one request to outlast transient errors; a directory has none */
 };
 
 /* Checks the options without any I/O. ERR_INVALID: `reterr` names the option. */
@@ -75,6 +77,24 @@ err_t object_put(struct object_store *s, const char *key, const struct object_so
                  struct why *reterr);
 err_t object_put_bytes(struct object_store *s, const char *key, struct slice bytes, struct why *reterr);
 
+/* Like object_put, but ERR_EXISTS if the key exists. It makes one GET request more.
+ *
+ * Of several concurrent calls, at most one creates the object, provided that the store honors If-None-Match,
+ * as Amazon S3, MinIO and a directory do. On a store that rejects or ignores that header, an object that
+ * existed before the call is still never replaced, but concurrent calls can all succeed.
+ *
+ * ERR_EXISTS does not prove that another writer came first: a retry can find the object of an earlier attempt
+ * whose response was lost. A caller that needs to know writes unique contents, and reads the object back. */
+err_t object_put_new(struct object_store *s, const char *key, const struct object_source *from,
+                     struct why *reterr);
+err_t object_put_new_bytes(struct object_store *s, const char *key, struct slice bytes, struct why *reterr);
+
+/* Copies an object of `bytes` bytes to another key, and replaces any object there. The store does the work if
+ * it can; otherwise the data passes through an 8 MiB buffer. ERR_NOT_FOUND if the source does not exist, and
+ * ERR_OUT_OF_RANGE if it is shorter. If it is longer, the copy has at least its first `bytes` bytes. */
+err_t object_copy(struct object_store *s, const char *from_key, const char *to_key, int64_t bytes,
+                  struct why *reterr);
+
 /* Reads exactly `n` bytes, which is not 0, from `position`. The caller verifies their integrity. */
 err_t object_get(struct object_store *s, const char *key, int64_t position, uint8_t *p, size_t n,
                  struct why *reterr);
@@ -98,8 +118,8 @@ err_t object_delete(struct object_store *s, const char *const *keys, size_t n, s
 
 enum object_operation { OBJECT_PUT, OBJECT_GET, OBJECT_LIST, OBJECT_DELETE, OBJECT_OPERATIONS };
 
-/* Each attempt counts as a request, as it does on a provider's bill. ERR_NOT_FOUND, ERR_OUT_OF_RANGE and
- * ERR_CLOSED do not count as failures. */
+/* Each attempt counts as a request, as it does on a provider's bill, and a copy counts as a put.
+ * ERR_NOT_FOUND, ERR_OUT_OF_RANGE, ERR_EXISTS and ERR_CLOSED do not count as failures. */
 struct object_store_counts {
     uint64_t requests[OBJECT_OPERATIONS], failures[OBJECT_OPERATIONS];
 };

@@ -114,6 +114,7 @@ err_t object_parse_options(const struct object_store_options *o, struct object_s
         .ca_file = get_nonempty(o->ca_file),
         .virtual_hosted = o->virtual_hosted,
         .timeout_ms = o->timeout_ms ? o->timeout_ms : DEFAULT_TIMEOUT_MS,
+        .retry_ms = o->retry_ms,
     };
     err_t e = parse_endpoint(o->endpoint ? o->endpoint : "", &s, reterr);
 
@@ -131,7 +132,7 @@ err_t object_parse_options(const struct object_store_options *o, struct object_s
     if (strlen(s.region) > REGION_MAX || s.region[strspn(s.region, LOWER UPPER DIGITS "_-")])
         return why(reterr, ERR_INVALID, "region: must have at most %d characters from [A-Za-z0-9_-]",
                    REGION_MAX);
-    if (s.timeout_ms < 0)
+    if (s.timeout_ms < 0 || s.retry_ms < 0)
         return why(reterr, ERR_INVALID, "timeout: must not be negative");
     if (s.timeout_ms > TIMEOUT_MS_MAX)
         s.timeout_ms = TIMEOUT_MS_MAX;

@@ -14,7 +14,7 @@ struct object_settings {
     const char *region;
     const char *credentials_file, *ca_file; /* NULL: the default */
     bool virtual_hosted;
-    int64_t timeout_ms;
+    int64_t timeout_ms, retry_ms;
 };
 
 /* ERR_INVALID: `reterr` begins with the name of the option. */

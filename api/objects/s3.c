@@ -3,10 +3,14 @@
 #include "api/objects/key.h"
 #include "api/objects/s3_request.h"
 #include "api/rest/sigv4.h"
+#include "common/clock.h"
 #include "common/mem.h"
 
 /* S3 returns empty pages while it skips delete markers, but not without end. */
 enum { EMPTY_PAGES_MAX = 10000 };
+
+/* A refused call is tried again after this time, because the refusal may have been a passing fault. */
+enum { FALLBACK_MS = 10 * 60 * 1000 };
 
 static struct s3_store *get_s3(struct object_store *s)
 {
@@ -17,6 +21,36 @@ static err_t put_object(struct object_store *s, const char *key, const struct ob
                         struct why *reterr)
 {
     struct s3_request request = { .action = S3_PUT, .key = key, .body = from };
+
+    return s3_perform_request(get_s3(s), &request, NULL, reterr);
+}
+
+static err_t put_new_object(struct object_store *store, const char *key, const struct object_source *from,
+                            struct why *reterr)
+{
+    struct s3_store *s = get_s3(store);
+    struct s3_request request = { .action = S3_PUT_NEW, .key = key, .body = from };
+    err_t e;
+
+    if (clock_mono_ms() < atomic_load(&s->lacks_put_new_until_ms))
+        return put_object(store, key, from, reterr);
+    e = s3_perform_request(s, &request, NULL, reterr);
+    if (e != ERR_UNSUPPORTED)
+        return e;
+    e = put_object(store, key, from, reterr);
+    if (!e)
+        atomic_store(&s->lacks_put_new_until_ms, clock_mono_ms() + FALLBACK_MS);
+    return e;
+}
+
+static err_t copy_object(struct object_store *s, const char *from_key, const char *to_key, int64_t bytes,
+                         struct why *reterr)
+{
+    struct slice nothing = slice_make("", 0);
+    struct object_source body = object_make_source(&nothing); /* for Content-Length: 0 */
+    struct s3_request request = {
+        .action = S3_COPY, .key = to_key, .body = &body, .source_key = from_key, .source_bytes = bytes
+    };
 
     return s3_perform_request(get_s3(s), &request, NULL, reterr);
 }
@@ -130,22 +164,30 @@ static err_t delete_batch(struct s3_store *s, const char *const *keys, size_t n,
     return s3_perform_request(s, &request, NULL, reterr);
 }
 
+static err_t delete_each(struct s3_store *s, const char *const *keys, size_t n, struct why *reterr)
+{
+    err_t e = ERR_OK;
+
+    for (size_t i = 0; !e && i < n; i++)
+        e = s3_perform_request(s, &(struct s3_request){ .action = S3_DELETE_ONE, .key = keys[i] }, NULL,
+                               reterr);
+    return e;
+}
+
 static err_t delete_objects(struct object_store *store, const char *const *keys, size_t n, struct why *reterr)
 {
     struct s3_store *s = get_s3(store);
-    err_t e = atomic_load(&s->lacks_batch_delete) ? ERR_UNSUPPORTED : delete_batch(s, keys, n, reterr);
+    err_t e;
 
+    if (clock_mono_ms() < atomic_load(&s->lacks_batch_delete_until_ms))
+        return delete_each(s, keys, n, reterr);
+    e = delete_batch(s, keys, n, reterr);
     if (e != ERR_UNSUPPORTED)
         return e;
-    atomic_store(&s->lacks_batch_delete, true);
-    for (size_t i = 0; i < n; i++) {
-        struct s3_request request = { .action = S3_DELETE_ONE, .key = keys[i] };
-
-        e = s3_perform_request(s, &request, NULL, reterr);
-        if (e)
-            return e;
-    }
-    return ERR_OK;
+    e = delete_each(s, keys, n, reterr);
+    if (!e)
+        atomic_store(&s->lacks_batch_delete_until_ms, clock_mono_ms() + FALLBACK_MS);
+    return e;
 }
 
 static void wake_calls(struct object_store *s)
@@ -160,6 +202,7 @@ static void destroy_store(struct object_store *store)
     s3_transport_free(s->transport);
     mem_free(s->host);
     mem_free(s->bucket_path);
+    mem_free(s->bucket);
     mem_free(s->prefix);
     mem_free(s->region);
     mem_free(s->credentials_file);
@@ -170,6 +213,8 @@ err_t s3_store_new(const struct object_settings *settings, struct object_store *
 {
     static const struct object_backend backend = {
         .put = put_object,
+        .put_new = put_new_object,
+        .copy = copy_object,
         .get = get_object,
         .list = list_objects,
         .remove = delete_objects,
@@ -193,6 +238,8 @@ err_t s3_store_new(const struct object_settings *settings, struct object_store *
         s->host = mem_printf("%.*s", STR_ARG(settings->authority));
         s->bucket_path = mem_printf("/%.*s", STR_ARG(settings->bucket));
     }
+    s->bucket = mem_strndup(settings->bucket.p, settings->bucket.n);
+    s->retry_ms = settings->retry_ms;
     s->prefix = mem_printf("%.*s%s", STR_ARG(settings->prefix), settings->prefix.n ? "/" : "");
     s->region = mem_strdup(settings->region);
     s->credentials_file = settings->credentials_file ? mem_strdup(settings->credentials_file) : NULL;

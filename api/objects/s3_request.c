@@ -10,7 +10,7 @@
 #include "common/clock.h"
 #include "common/rng.h"
 
-enum { DIGEST_CHUNK_BYTES = 256 << 10, FIRST_BACKOFF_MS = 100, HEADERS_MAX = 7 };
+enum { DIGEST_CHUNK_BYTES = 256 << 10, FIRST_BACKOFF_MS = 100, BACKOFF_DOUBLINGS_MAX = 5, HEADERS_MAX = 10 };
 
 static const struct {
     const char *method;
@@ -21,6 +21,8 @@ static const struct {
     [S3_LIST] = { "GET", OBJECT_LIST },
     [S3_DELETE_MANY] = { "POST", OBJECT_DELETE },
     [S3_DELETE_ONE] = { "DELETE", OBJECT_DELETE },
+    [S3_PUT_NEW] = { "PUT", OBJECT_PUT },
+    [S3_COPY] = { "PUT", OBJECT_PUT },
 };
 
 /* The parts of a request that every attempt shares. */
@@ -96,6 +98,7 @@ static err_t sign_request(const struct call *call, const struct credentials *c, 
 {
     const struct s3_request *request = call->request;
     OWNED_BUF authorization = { 0 };
+    OWNED_MEM char *source = NULL;
     char timestamp[17], range[64];
     struct sigv4_header headers[HEADERS_MAX];
     struct sigv4_request r = {
@@ -113,8 +116,13 @@ static err_t sign_request(const struct call *call, const struct credentials *c, 
     if (c->session_token)
         headers[r.headers_n++] =
             (struct sigv4_header){ STR_LIT("X-Amz-Security-Token"), str_of(c->session_token) };
-    if (request->body) {
-        const char *type = request->action == S3_PUT ? "application/octet-stream" : "application/xml";
+    if (request->action == S3_PUT_NEW)
+        headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("If-None-Match"), STR_LIT("*") };
+    if (request->action == S3_COPY) {
+        source = mem_printf("/%s/%s%s", call->store->bucket, call->store->prefix, request->source_key);
+        headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("X-Amz-Copy-Source"), str_of(source) };
+    } else if (request->body) {
+        const char *type = request->key ? "application/octet-stream" : "application/xml";
 
         headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("Content-MD5"), str_of(call->md5) };
         headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("Content-Type"), str_of(type) };
@@ -147,7 +155,7 @@ static struct s3_verdict make_attempt(const struct call *call, bool is_retry, st
     if (!verdict.error) {
         /* A new connection can reach a healthier server behind the same name. */
         struct s3_http_request http = { actions[request->action].method, call->url, buf_slice(&headers),
-                                        request->body, is_retry };
+                                        request->body, is_retry, request->source_bytes };
 
         verdict = s3_transport_send(call->store->transport, &http, &response, reterr);
     }
@@ -159,7 +167,8 @@ static struct s3_verdict make_attempt(const struct call *call, bool is_retry, st
 
 static int choose_backoff_ms(int attempt)
 {
-    int half = (FIRST_BACKOFF_MS << (attempt - 1)) / 2;
+    int doublings = attempt <= BACKOFF_DOUBLINGS_MAX ? attempt - 1 : BACKOFF_DOUBLINGS_MAX;
+    int half = (FIRST_BACKOFF_MS << doublings) / 2;
     uint16_t jitter;
 
     rng_system(&jitter, sizeof(jitter));
@@ -169,6 +178,7 @@ static int choose_backoff_ms(int attempt)
 static err_t repeat_attempts(const struct call *call, struct s3_document *ret, struct why *reterr)
 {
     struct s3_store *s = call->store;
+    int64_t start_ms = clock_mono_ms();
 
     for (int attempt = 1; !object_check_interrupt(&s->store, reterr); attempt++) {
         OWNED_S3_DOCUMENT document = { 0 };
@@ -184,7 +194,7 @@ static err_t repeat_attempts(const struct call *call, struct s3_document *ret, s
             return ERR_OK;
         if (!verdict.is_transient)
             return why(reterr, verdict.error, "%s", cause.text);
-        if (attempt == S3_ATTEMPTS_MAX)
+        if (attempt >= S3_ATTEMPTS_MAX && clock_mono_ms() - start_ms >= s->retry_ms)
             return why(reterr, verdict.error, "%s; gave up after %d attempts", cause.text, attempt);
         s3_transport_pause(s->transport, choose_backoff_ms(attempt));
     }

@@ -5,7 +5,7 @@
 #include "api/objects/backend.h"
 #include "api/objects/s3_transport.h"
 
-enum { S3_ATTEMPTS_MAX = 4 };
+enum { S3_ATTEMPTS_MAX = 4 }; /* unless `retry_ms` allows more */
 
 struct s3_store {
     struct object_store store;
@@ -13,10 +13,13 @@ struct s3_store {
     bool tls;
     char *host;        /* HOST[:PORT], after the bucket if it is virtual-hosted */
     char *bucket_path; /* "/BUCKET", or "" if it is virtual-hosted */
+    char *bucket;
     char *prefix;      /* "", or with a final '/' */
     char *region;
     char *credentials_file; /* NULL: the default search */
-    atomic_bool lacks_batch_delete;
+    int64_t retry_ms;
+    /* Until these monotonic times, the server is assumed to lack a call. */
+    _Atomic int64_t lacks_batch_delete_until_ms, lacks_put_new_until_ms;
 };
 
 struct s3_request {
@@ -25,6 +28,8 @@ struct s3_request {
     const char *query;                /* encoded; NULL: none */
     const struct object_source *body; /* NULL: none */
     struct s3_range range;
+    const char *source_key; /* for S3_COPY, without the prefix */
+    int64_t source_bytes;
 };
 
 /* After success, the caller releases `ret`, which can be NULL. Errors: see s3_judge_response. */

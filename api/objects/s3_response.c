@@ -31,6 +31,7 @@ static void parse_status_line(struct s3_response *r, struct str text)
     status = s3_take_number(&text);
     r->status = status >= 100 && status <= 999 ? (int)status : 0;
     r->has_etag = r->has_content_range = false;
+    r->content_length = -1;
     r->region[0] = '\0';
 }
 
@@ -49,6 +50,13 @@ static bool parse_content_range(struct s3_response *r, struct str text)
     return r->total < 0 ? str_is(text, "*") : !text.n && r->total > r->last;
 }
 
+static int64_t parse_content_length(struct str text)
+{
+    int64_t bytes = s3_take_number(&text);
+
+    return text.n ? -1 : bytes;
+}
+
 bool s3_response_add_header(struct s3_response *r, struct str line)
 {
     r->header_bytes += line.n;
@@ -62,6 +70,8 @@ bool s3_response_add_header(struct s3_response *r, struct str line)
         parse_status_line(r, line);
     else if (take_prefix(&line, "Content-Range:"))
         r->has_content_range = parse_content_range(r, utf8_trim(line));
+    else if (take_prefix(&line, "Content-Length:"))
+        r->content_length = parse_content_length(utf8_trim(line));
     else if (take_prefix(&line, "ETag:"))
         r->has_etag = true;
     else if (take_prefix(&line, "x-amz-bucket-region:"))
@@ -69,8 +79,22 @@ bool s3_response_add_header(struct s3_response *r, struct str line)
     return true;
 }
 
+/* RFC 9110 lets a server ignore Range. Some do if the range covers the object. Any web server can answer 200,
+ * but only a store adds an ETag. */
+static bool is_whole_object(const struct s3_response *r)
+{
+    return r->status == 200 && r->has_etag && !r->has_content_range && r->range.position == 0;
+}
+
+static bool has_object_data(const struct s3_response *r)
+{
+    return r->status == 206 || (r->status == 200 && r->has_content_range) || is_whole_object(r);
+}
+
 static bool is_requested_range(const struct s3_response *r)
 {
+    if (is_whole_object(r))
+        return r->content_length < 0 || (uint64_t)r->content_length == r->range.n;
     return r->has_content_range && r->first == r->range.position &&
            (uint64_t)(r->last - r->first) + 1 == r->range.n;
 }
@@ -81,7 +105,7 @@ bool s3_response_add_body(struct s3_response *r, struct slice bytes)
 
     if (!bytes.n)
         return true;
-    if (r->action == S3_GET && r->status == 206) {
+    if (r->action == S3_GET && has_object_data(r)) {
         r->is_refused |= !is_requested_range(r) || bytes.n > r->range.n - r->received;
         if (!r->is_refused) {
             memcpy(r->range.p + r->received, bytes.p, bytes.n);
@@ -135,6 +159,7 @@ static const struct known_error known_errors[] = {
     { "InternalError", { ERR_IO, true }, NULL },
     { "RequestTimeout", { ERR_TIMEOUT, true }, NULL },
     { "OperationAborted", { ERR_BUSY, true }, NULL },
+    { "ConditionalRequestConflict", { ERR_BUSY, true }, NULL },
     { "ServiceUnavailable", { ERR_BUSY, true }, NULL },
     { "SlowDown", { ERR_BUSY, true }, NULL },
 };
@@ -171,6 +196,19 @@ static struct known_error classify_status(int status)
     }
 }
 
+/* Stores and gateways refuse a call that they lack with many codes: InvalidArgument, InvalidRequest,
+ * MalformedXML, MethodNotAllowed, or none. `code` is not one of the known errors. */
+static bool may_lack_call(const struct s3_response *r, const char *code, struct s3_verdict verdict)
+{
+    if (r->action != S3_DELETE_MANY && r->action != S3_PUT_NEW && r->action != S3_COPY)
+        return false;
+    if (r->status == 501 || strcmp(code, "NotImplemented") == 0)
+        return true;
+    if (r->action == S3_PUT_NEW)
+        return r->status == 400;
+    return r->status / 100 == 4 && r->status != 401 && !verdict.is_transient;
+}
+
 static struct known_error classify_error(const struct s3_response *r, const char *code)
 {
     struct known_error found = classify_status(r->status);
@@ -178,12 +216,15 @@ static struct known_error classify_error(const struct s3_response *r, const char
     for (size_t i = 0; i < ARRAY_LEN(known_errors); i++)
         if (strcmp(code, known_errors[i].code) == 0)
             found = known_errors[i];
-    if (r->action == S3_DELETE_MANY && r->status != 200 &&
-        (r->status == 405 || r->status == 501 || strcmp(code, "NotImplemented") == 0))
+    if (r->action == S3_PUT_NEW && r->status == 412)
+        found = (struct known_error){ .verdict = { ERR_EXISTS, false }, .text = "the object already exists" };
+    else if (r->action == S3_PUT_NEW && r->status == 409) /* a concurrent write has not finished */
+        found.verdict = (struct s3_verdict){ ERR_BUSY, true };
+    else if (!found.code && may_lack_call(r, code, found.verdict))
         found.verdict = (struct s3_verdict){ ERR_UNSUPPORTED, false };
     else if (r->action == S3_DELETE_ONE && found.verdict.error == ERR_NOT_FOUND)
         found.verdict.error = ERR_OK;
-    else if (r->action != S3_GET &&
+    else if (r->action != S3_GET && r->action != S3_COPY &&
              (found.verdict.error == ERR_NOT_FOUND || found.verdict.error == ERR_OUT_OF_RANGE))
         found.verdict.error = ERR_IO;
     return found;
@@ -211,16 +252,20 @@ static struct s3_verdict judge_error(const struct s3_response *r, const struct s
 
 static struct s3_verdict judge_range(const struct s3_response *r, struct why *reterr)
 {
-    if (r->status != 206)
+    int64_t total = is_whole_object(r) ? r->content_length : r->total;
+    bool is_rest = is_whole_object(r) ? total >= 0
+                                      : r->has_content_range && r->first == r->range.position &&
+                                            total - 1 == r->last;
+
+    if (!has_object_data(r) || (is_whole_object(r) && total > (int64_t)r->range.n))
         return (struct s3_verdict){
             why(reterr, ERR_IO, "the server ignored the Range header (HTTP %d)", r->status), true
         };
     if (is_requested_range(r) && r->received == r->range.n && !r->is_refused)
         return (struct s3_verdict){ ERR_OK, false };
-    if (r->has_content_range && r->first == r->range.position && r->total - 1 == r->last &&
-        (uint64_t)(r->total - r->first) < r->range.n)
+    if (is_rest && (uint64_t)(total - r->range.position) < r->range.n)
         return (struct s3_verdict){
-            why(reterr, ERR_OUT_OF_RANGE, "the object has only %" PRId64 " bytes", r->total), false
+            why(reterr, ERR_OUT_OF_RANGE, "the object has only %" PRId64 " bytes", total), false
         };
     return (struct s3_verdict){
         why(reterr, ERR_IO, "the response's %s does not match the requested range",
@@ -232,8 +277,11 @@ static struct s3_verdict judge_range(const struct s3_response *r, struct why *re
 static bool is_expected_result(const struct s3_response *r, const struct s3_document *d)
 {
     switch (r->action) {
-    case S3_PUT: /* any web server can answer 200, but only a store adds an ETag */
+    case S3_PUT:
+    case S3_PUT_NEW: /* any web server can answer 200, but only a store adds an ETag */
         return r->status == 200 && r->has_etag && d->type == S3_DOCUMENT_NONE;
+    case S3_COPY:
+        return r->status == 200 && d->type == S3_DOCUMENT_COPY;
     case S3_LIST:
         return r->status == 200 && d->type == S3_DOCUMENT_LISTING;
     case S3_DELETE_MANY:
@@ -261,6 +309,9 @@ struct s3_verdict s3_judge_response(const struct s3_response *r, struct s3_docum
         return (struct s3_verdict){ why(reterr, ERR_IO, "the response is too large"), true };
     if (is_parsed && is_expected_result(r, ret))
         return (struct s3_verdict){ ERR_OK, false };
+    /* The server may have ignored the query or the source, so nothing shows that the work was done. */
+    if (is_parsed && ret->type == S3_DOCUMENT_NONE && (r->action == S3_DELETE_MANY || r->action == S3_COPY))
+        return (struct s3_verdict){ why(reterr, ERR_UNSUPPORTED, "the response has no result"), false };
     return (struct s3_verdict){
         why(reterr, ERR_IO, "the response is not valid for S3 (HTTP %d); check the endpoint", r->status), true
     };

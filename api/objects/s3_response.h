@@ -4,7 +4,7 @@
 
 #include "api/objects/s3_xml.h"
 
-enum s3_action { S3_PUT, S3_GET, S3_LIST, S3_DELETE_MANY, S3_DELETE_ONE };
+enum s3_action { S3_PUT, S3_GET, S3_LIST, S3_DELETE_MANY, S3_DELETE_ONE, S3_PUT_NEW, S3_COPY };
 
 /* The destination of a ranged GET. */
 struct s3_range {
@@ -21,6 +21,7 @@ struct s3_response {
     int status;
     bool has_etag, has_content_range;
     int64_t first, last, total; /* from Content-Range; `total` is -1 if unknown */
+    int64_t content_length;     /* -1 if unknown */
     char region[64];
     size_t header_bytes;
     size_t received; /* bytes written to `range` */
@@ -39,7 +40,8 @@ struct s3_verdict {
 };
 
 /* Judges a response that is complete or refused. Fills `ret`, which the caller releases. The error is one of
- * those in object_store.h, or ERR_UNSUPPORTED if the server lacks S3_DELETE_MANY. */
+ * those in object_store.h, or ERR_UNSUPPORTED if the server may lack S3_DELETE_MANY, S3_PUT_NEW or S3_COPY.
+ * A simpler request then either succeeds or shows the real cause. */
 struct s3_verdict s3_judge_response(const struct s3_response *r, struct s3_document *ret, struct why *reterr);
 
 #endif

@@ -12,6 +12,9 @@
 #define FAILURE(http_status, code) { .status = (http_status), .body = ERROR_XML(code) }
 #define STORED { .status = 200, .headers = "ETag: \"e\"\r\n" }
 #define RANGE(range, text) { .status = 206, .headers = "Content-Range: bytes " range "\r\n", .body = (text) }
+#define WHOLE(text) { .status = 200, .headers = "ETag: e\r\n", .body = (text) }
+#define ABSENT FAILURE(404, "NoSuchKey")
+#define COPIED { .status = 200, .body = "<CopyObjectResult><ETag>e</ETag></CopyObjectResult>" }
 #define OBJECT(key) "<Contents><Key>" key "</Key><Size>7</Size></Contents>"
 #define FOLDER(key) "<CommonPrefixes><Prefix>" key "</Prefix></CommonPrefixes>"
 #define LISTING_XML(body) "<ListBucketResult>" body "</ListBucketResult>"
@@ -27,6 +30,7 @@
     } while (0)
 #define assert_requests(n) assert_int_equal(scripted_http_count_requests(server), (n))
 #define assert_sent(index, part) assert_non_null(strstr(scripted_http_get_request(server, (index)), (part)))
+#define assert_not_sent(index, part) assert_null(strstr(scripted_http_get_request(server, (index)), (part)))
 
 /* Only a hang reaches the long timeout. It exceeds the limit of the whole test program. */
 enum { LONG_TIMEOUT_MS = 600000, SHORT_TIMEOUT_MS = 50 };
@@ -391,6 +395,112 @@ static void single_deletions_replace_a_missing_batch_call(void **state)
     assert_sent(0, "DELETE /bucket/p/a/1 HTTP");
 }
 
+static void single_deletions_follow_any_refusal_of_the_batch_call(void **state)
+{
+    static const struct scripted_reply refusals[] = {
+        FAILURE(400, "InvalidArgument"), FAILURE(400, "InvalidRequest"), FAILURE(400, "MalformedXML"),
+        { .status = 403 }, { .status = 404 }, { .status = 405 }, { .status = 413 }, { .status = 200 },
+        DELETED(ERROR_XML("NotImplemented")),
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(refusals); i++) {
+        reopen_store("http://127.0.0.1", scripted_http_port(server));
+        SCRIPT(refusals[i], { .status = 204 });
+        assert_object_ok(delete_pair(&reason));
+        assert_sent(2, "DELETE /bucket/p/a/2 HTTP");
+    }
+}
+
+static void a_refusal_of_both_deletions_keeps_the_batch_call(void **state)
+{
+    (void)state;
+    SCRIPT({ .status = 403 }, { .status = 403 }, FAILURE(400, "ExpiredToken"));
+    assert_object_result(ERR_FORBIDDEN, "HTTP 403", delete_pair(&reason));
+    assert_object_result(ERR_UNAUTHENTICATED, "expired", delete_pair(&reason));
+    assert_sent(2, "POST ");
+    assert_requests(3);
+}
+
+static void a_whole_object_can_arrive_with_status_200(void **state)
+{
+    (void)state;
+    SCRIPT(WHOLE("01234"), { .status = 200, .body = "html" }, WHOLE("0123"));
+    assert_object_ok(object_get(store, "a/b", 0, got, sizeof(got), &reason));
+    assert_memory_equal(got, "0123", 4);
+    assert_requests(3);
+    SCRIPT(WHOLE("012"));
+    assert_object_result(ERR_OUT_OF_RANGE, "only 3", object_get(store, "a/b", 0, got, sizeof(got), &reason));
+    SCRIPT(WHOLE("0123"), { .status = 200, .headers = "Content-Range: bytes 2-5/9\r\n", .body = "2345" });
+    assert_object_ok(get_range(&reason));
+    assert_memory_equal(got, "2345", 4);
+}
+
+static void a_long_retry_outlasts_an_outage(void **state)
+{
+    (void)state;
+    options.retry_ms = LONG_TIMEOUT_MS;
+    reopen_store("http://127.0.0.1", scripted_http_port(server));
+    SCRIPT(FAILURE(503, "SlowDown"), { .status = 502 }, { .status = 504 }, { .status = 500 },
+           FAILURE(403, "AccessDenied"));
+    assert_object_result(ERR_FORBIDDEN, "AccessDenied", put_hello(&reason));
+    assert_requests(S3_ATTEMPTS_MAX + 1);
+}
+
+static err_t put_new_hello(struct why *reterr)
+{
+    return object_put_new_bytes(store, "a/b", slice_of_text("hello"), reterr);
+}
+
+static void a_new_object_is_written_conditionally(void **state)
+{
+    (void)state;
+    SCRIPT(ABSENT, FAILURE(409, "ConditionalRequestConflict"), FAILURE(412, "PreconditionFailed"));
+    assert_object_result(ERR_EXISTS, "already exists", put_new_hello(&reason));
+    assert_sent(2, "\r\nIf-None-Match: *\r\n");
+    SCRIPT(RANGE("0-0/9", "0"), STORED); /* this store would ignore the condition */
+    assert_object_result(ERR_EXISTS, "already exists", put_new_hello(&reason));
+    assert_requests(1);
+}
+
+static void a_plain_put_replaces_a_rejected_condition(void **state)
+{
+    (void)state;
+    SCRIPT(ABSENT, FAILURE(400, "InvalidArgument"), FAILURE(400, "InvalidArgument"));
+    assert_object_result(ERR_IO, "InvalidArgument", put_new_hello(&reason));
+    SCRIPT(ABSENT, FAILURE(501, "NotImplemented"), STORED, ABSENT, STORED);
+    assert_object_ok(put_new_hello(&reason));
+    assert_object_ok(put_new_hello(&reason));
+    assert_sent(1, "If-None-Match");
+    assert_not_sent(2, "If-None-Match");
+    assert_not_sent(4, "If-None-Match");
+}
+
+static void a_copy_can_fail_inside_a_200(void **state)
+{
+    (void)state;
+    SCRIPT(RANGE("4-4/5", "o"), FAILURE(200, "InternalError"), COPIED);
+    assert_object_ok(object_copy(store, "a/b", "c", 5, &reason));
+    assert_sent(2, "PUT /bucket/p/c HTTP");
+    assert_sent(2, "\r\nX-Amz-Copy-Source: /bucket/p/a/b\r\n");
+    assert_sent(2, "\r\nContent-Length: 0\r\n");
+    assert_requests(3);
+}
+
+static void a_download_replaces_a_missing_copy_call(void **state)
+{
+    static const struct scripted_reply refusals[] = { FAILURE(501, "NotImplemented"), STORED };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(refusals); i++) {
+        SCRIPT(RANGE("4-4/5", "o"), refusals[i], RANGE("0-4/5", "hello"), STORED);
+        assert_object_ok(object_copy(store, "a/b", "c", 5, &reason));
+        assert_sent(3, "\r\n\r\nhello");
+    }
+    SCRIPT(RANGE("4-4/5", "o"), refusals[0], ABSENT);
+    assert_object_result(ERR_NOT_FOUND, "does not exist", object_copy(store, "a/b", "c", 5, &reason));
+}
+
 #define S3_TEST(name) cmocka_unit_test_setup_teardown(name, start_server, stop_server)
 
 TEST_MAIN(S3_TEST(requests_are_signed_and_share_a_connection),
@@ -406,4 +516,9 @@ TEST_MAIN(S3_TEST(requests_are_signed_and_share_a_connection),
           S3_TEST(a_closed_port_is_unreachable), S3_TEST(tls_failures_name_their_cause),
           S3_TEST(a_listing_follows_pages_and_filters_names), S3_TEST(a_listing_that_loops_fails),
           S3_TEST(a_failed_listing_is_not_an_empty_folder), S3_TEST(a_deletion_can_fail_inside_a_200),
-          S3_TEST(single_deletions_replace_a_missing_batch_call))
+          S3_TEST(single_deletions_replace_a_missing_batch_call),
+          S3_TEST(single_deletions_follow_any_refusal_of_the_batch_call),
+          S3_TEST(a_refusal_of_both_deletions_keeps_the_batch_call),
+          S3_TEST(a_whole_object_can_arrive_with_status_200), S3_TEST(a_long_retry_outlasts_an_outage),
+          S3_TEST(a_new_object_is_written_conditionally), S3_TEST(a_plain_put_replaces_a_rejected_condition),
+          S3_TEST(a_copy_can_fail_inside_a_200), S3_TEST(a_download_replaces_a_missing_copy_call))

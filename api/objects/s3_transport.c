@@ -24,6 +24,8 @@ enum {
     /* An attempt may last this many timeouts, plus one for each BYTES_PER_TIMEOUT that it transfers. */
     TIMEOUTS_PER_ATTEMPT = 3,
     BYTES_PER_TIMEOUT = 2 << 20,
+    /* A server may be silent for one more timeout while it copies this much. */
+    COPIED_BYTES_PER_TIMEOUT = 32 << 20,
 };
 
 /* The multi handle owns the socket, and can wait for an interrupt together with it. */
@@ -257,7 +259,9 @@ static struct s3_verdict judge_transfer(const struct s3_transport *t, const stru
 static struct s3_verdict run_transfer(const struct s3_transport *t, CURLM *multi, struct transfer *x)
 {
     int64_t bytes = x->request->body ? x->request->body->n : (int64_t)x->response->range.n;
-    int64_t limit_ms = t->timeout_ms * (TIMEOUTS_PER_ATTEMPT + bytes / BYTES_PER_TIMEOUT);
+    int64_t copied = x->request->copied_bytes;
+    int64_t limit_ms = t->timeout_ms * (TIMEOUTS_PER_ATTEMPT + (bytes + copied) / BYTES_PER_TIMEOUT);
+    int64_t silence_ms = t->timeout_ms * (1 + copied / COPIED_BYTES_PER_TIMEOUT);
     int64_t end_ms = clock_mono_ms() + limit_ms;
 
     x->progress_ms = clock_mono_ms();
@@ -273,10 +277,10 @@ static struct s3_verdict run_transfer(const struct s3_transport *t, CURLM *multi
         if (message && message->msg == CURLMSG_DONE)
             return judge_transfer(t, x, message->data.result);
         now_ms = clock_mono_ms();
-        stall_ms = x->progress_ms + t->timeout_ms;
+        stall_ms = x->progress_ms + silence_ms;
         if (now_ms >= stall_ms)
             return (struct s3_verdict){
-                why(x->reterr, ERR_TIMEOUT, "the server was silent for %" PRId64 " ms", t->timeout_ms), true
+                why(x->reterr, ERR_TIMEOUT, "the server was silent for %" PRId64 " ms", silence_ms), true
             };
         if (now_ms >= end_ms)
             return (struct s3_verdict){

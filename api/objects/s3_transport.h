@@ -12,6 +12,7 @@ struct s3_http_request {
     struct slice headers;             /* "Name: value" lines, each followed by a NUL */
     const struct object_source *body; /* NULL: none */
     bool needs_new_connection;
+    int64_t copied_bytes; /* that the server copies before it responds */
 };
 
 /* ERR_UNSUPPORTED without libcurl, ERR_NOMEM without a free file descriptor. */

@@ -56,6 +56,8 @@ static enum s3_document_type find_type(const char *root)
         return S3_DOCUMENT_ERROR;
     if (strcmp(root, "ListBucketResult") == 0)
         return S3_DOCUMENT_LISTING;
+    if (strcmp(root, "CopyObjectResult") == 0)
+        return S3_DOCUMENT_COPY;
     return strcmp(root, "DeleteResult") == 0 ? S3_DOCUMENT_DELETION : S3_DOCUMENT_OTHER;
 }
 

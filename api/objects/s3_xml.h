@@ -14,6 +14,7 @@ enum s3_document_type {
     S3_DOCUMENT_ERROR,
     S3_DOCUMENT_LISTING,
     S3_DOCUMENT_DELETION,
+    S3_DOCUMENT_COPY,
     S3_DOCUMENT_OTHER,
 };
 

@@ -121,6 +121,34 @@ static void a_second_put_replaces_the_object(void **state)
     assert_memory_equal(p, xml, sizeof(p));
 }
 
+static void a_new_object_never_replaces_another(void **state)
+{
+    assert_object_ok(object_put_new_bytes(*state, "a/1", slice_of_text("first"), &reason));
+    assert_object_ok(object_put_new_bytes(*state, "a/2", slice_of_text(""), &reason));
+    assert_object_result(ERR_EXISTS, "a/1", object_put_new_bytes(*state, "a/1", slice_of_text("x"), &reason));
+    assert_object_result(ERR_EXISTS, "a/2", object_put_new_bytes(*state, "a/2", slice_of_text("x"), &reason));
+    assert_listing(*state, "a/", NULL, "1:5 2:0");
+    assert_int_equal(object_store_count(*state).failures[OBJECT_PUT], 0);
+}
+
+static void a_copy_has_the_contents_of_its_source(void **state)
+{
+    uint8_t p[5];
+
+    put_text(*state, "a/1", "first");
+    put_text(*state, "a/2", "");
+    put_text(*state, "b/1", "replaced");
+    assert_object_ok(object_copy(*state, "a/1", "b/1", 5, &reason));
+    assert_object_ok(object_copy(*state, "a/2", "b/2", 0, &reason));
+    assert_object_result(ERR_NOT_FOUND, "copy object 'a/3'", object_copy(*state, "a/3", "b/3", 5, &reason));
+    assert_object_result(ERR_OUT_OF_RANGE, "a/1", object_copy(*state, "a/1", "b/4", 6, &reason));
+    assert_object_result(ERR_INVALID, "the same", object_copy(*state, "a/1", "a/1", 5, &reason));
+    assert_int_equal(object_store_count(*state).requests[OBJECT_GET], 4); /* no data was downloaded */
+    assert_listing(*state, "b/", NULL, "1:5 2:0");
+    assert_object_ok(object_get(*state, "b/1", 0, p, sizeof(p), &reason));
+    assert_memory_equal(p, "first", sizeof(p));
+}
+
 static void the_longest_key_works(void **state)
 {
     OWNED_MEM char *key = mem_printf("%0255d/%0254d/k", 1, 2);
@@ -310,6 +338,8 @@ int object_checks_run(const struct object_store_options *options)
         CHECK(an_absent_object_is_not_found),
         CHECK(an_object_can_be_empty),
         CHECK(a_second_put_replaces_the_object),
+        CHECK(a_new_object_never_replaces_another),
+        CHECK(a_copy_has_the_contents_of_its_source),
         CHECK(the_longest_key_works),
         CHECK(a_large_object_is_streamed),
         CHECK(a_failed_source_leaves_no_object),

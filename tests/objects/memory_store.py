@@ -5,6 +5,7 @@
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Self
 from urllib.parse import parse_qsl, unquote, urlsplit
@@ -12,7 +13,8 @@ from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 PAGE_ENTRIES = 100
-STATUS = {"SignatureDoesNotMatch": 403, "NoSuchKey": 404, "InvalidRange": 416, "InternalError": 500, "SlowDown": 503}
+STATUS = {"SignatureDoesNotMatch": 403, "NoSuchKey": 404, "PreconditionFailed": 412, "InvalidRange": 416,
+          "InternalError": 500, "SlowDown": 503}
 Response = tuple[int, bytes, dict[str, str]]
 
 
@@ -39,7 +41,7 @@ class Handler(BaseHTTPRequestHandler):
             raise ConnectionResetError
         url = urlsplit(self.path)
         status, data, headers = self.server.execute(self.command, unquote(url.path)[1:].partition("/")[2],
-                                                    dict(parse_qsl(url.query)), self.headers.get("Range"), body)
+                                                    dict(parse_qsl(url.query)), self.headers, body)
         self.send_response(status)
         for name, value in {**headers, "Content-Length": str(len(data))}.items():
             self.send_header(name, value)
@@ -69,21 +71,31 @@ class MemoryStore(ThreadingHTTPServer):
         self.shutdown()
         self.socket.close()
 
-    def execute(self, method: str, key: str, query: dict[str, str], span: str | None, body: bytes) -> Response:
+    def execute(self, method: str, key: str, query: dict[str, str], headers: Message, body: bytes) -> Response:
         if code := self.choose_error():
             return make_error(code)
         if method == "GET":
-            return self.read_object(key, span) if key else self.list_page(query)
+            return self.read_object(key, headers.get("Range")) if key else self.list_page(query)
         if method == "PUT":
-            if (data := self.alter_upload(key, body)) is not None:
-                self.objects[key] = data
-            return 200, b"", {"ETag": '"0"'}
+            return self.write_object(key, headers, body)
         if method == "DELETE":
             self.objects.pop(key, None)
             return 204, b"", {}
         for element in ElementTree.fromstring(body).iterfind("{*}Object/{*}Key"):
             self.objects.pop(element.text or "", None)
         return 200, b"<DeleteResult/>", {}
+
+    def write_object(self, key: str, headers: Message, body: bytes) -> Response:
+        source = headers.get("X-Amz-Copy-Source")
+        data = self.objects.get(source[1:].partition("/")[2]) if source else body
+        if data is None:
+            return make_error("NoSuchKey")
+        if (data := self.alter_upload(key, data)) is not None:
+            if "If-None-Match" not in headers:
+                self.objects[key] = data
+            elif key in self.objects or self.objects.setdefault(key, data) is not data:
+                return make_error("PreconditionFailed")
+        return 200, b"<CopyObjectResult/>" if source else b"", {"ETag": '"0"'}
 
     def read_object(self, key: str, span: str | None) -> Response:
         data = self.objects.get(key)
