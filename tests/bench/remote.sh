@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds the broker in release mode and measures tiered storage on MinIO. See --help and remote.py.
-#   tests/bench/remote.sh catch-up|start|requests|latency [--express] [--quick] [OPTION...]
+#   tests/bench/remote.sh catch-up|read-cpu|start|requests|latency [--express] [--quick] [OPTION...]
 # KLAMM_BUILD selects a directory with a broker that is already built.
 set -eu
 cd "$(dirname "$0")/../.."

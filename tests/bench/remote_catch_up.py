@@ -8,6 +8,7 @@ import socket
 import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from functools import partial
 from queue import Empty, SimpleQueue
 
@@ -152,7 +153,9 @@ def check_delay(cluster, delay_ms):
     assert time.monotonic() - began >= delay_ms / 1000, "the broker's requests are not delayed"
 
 
-def measure_catch_up(args):
+@contextmanager
+def store_records(args):
+    """Yields MinIO, the cluster, the bytes of the records, their end offsets, and the sizes of their objects."""
     assert args.mib >= 1.5 * CACHE_MIB, "the records must not fit in the broker's cache"
     properties = {"remote.log.manager.task.interval.ms": 50, "klamm.remote.cache.bytes": CACHE_MIB * MIB}
     with object_servers.run_minio() as server, \
@@ -165,6 +168,23 @@ def measure_catch_up(args):
         sizes = {key: n for key, n in server.list_objects().items() if topic_id in key and key.endswith(".segment")}
         print(f"{size / MIB:.0f} MiB in {args.partitions} partition(s) and {len(sizes)} objects, "
               f"with a median size of {statistics.median(sizes.values()) / MIB:.1f} MiB", flush=True)
+        yield server, cluster, size, ends, sizes
+
+
+def measure_read_cpu(args):
+    """Unlike the rates, this figure hardly depends on other load, so a short run is enough."""
+    with store_records(args) as (_, cluster, size, ends, _):
+        readers = {"minimal consumer": partial(consume_records, cluster.host, TOPIC, ends),
+                   "librdkafka consumer": partial(consume_with_librdkafka, cluster, ends, size)}
+        print(f"CPU s/GB of the broker: median (range) of {args.pairs} runs after a warm-up")
+        for name, read in readers.items():
+            runs = [time_reader(read, size, [cluster.brokers[0].process.pid])[-1] for _ in range(args.pairs + 1)]
+            median, low, high = method.compute_spread(runs[1:])
+            print(f"  {name:22}{median:.2f} ({low:.2f}-{high:.2f})", flush=True)
+
+
+def measure_catch_up(args):
+    with store_records(args) as (server, cluster, size, ends, sizes):
         consume = partial(consume_records, cluster.host, TOPIC, ends)
         for delay_ms in DELAYS_MS:
             cluster.set_delay(delay_ms)
