@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <strings.h>
 
+#include "common/bulk_copy.h"
 #include "common/mem.h"
 #include "common/printable.h"
 #include "common/utf8.h"
@@ -108,7 +109,7 @@ bool s3_response_add_body(struct s3_response *r, struct slice bytes)
     if (r->action == S3_GET && has_object_data(r)) {
         r->is_refused |= !is_requested_range(r) || bytes.n > r->range.n - r->received;
         if (!r->is_refused) {
-            memcpy(r->range.p + r->received, bytes.p, bytes.n);
+            bulk_copy(r->range.p + r->received, bytes.p, bytes.n);
             r->received += bytes.n;
         }
     } else {

@@ -13,6 +13,9 @@ enum {
     EXPIRY_MS = 60000,
     ENTRY_BYTES = 1024,
     READER_NICE = 10,
+    REUSED_BYTES_MIN = 512 << 10, /* the allocator reuses smaller buffers by itself */
+    REUSED_STEP_BYTES = 128 << 10,
+    SPARES_MAX = 32,
 };
 
 struct entry_key {
@@ -22,6 +25,11 @@ struct entry_key {
     int32_t partition, number;
 };
 
+struct buffer {
+    uint8_t *p;
+    size_t n;
+};
+
 struct entry {
     struct remote_cached visible;
     struct job job;
@@ -29,6 +37,7 @@ struct entry {
     struct list node; /* in one of the cache's lists, unless it is loading */
     struct entry_key key;
     int64_t bytes, used_ms, loaded_ms;
+    struct buffer memory; /* of a block */
     /* The load's own copies. */
     struct remote_place place;
     struct remote_segment segment;
@@ -45,8 +54,46 @@ struct remote_cache {
     struct list retired;          /* evicted in this turn, and possibly still referenced */
     struct loop_timer reap, expiry;
     int64_t bytes, limit;
+    struct buffer spares[SPARES_MAX]; /* the oldest first */
+    unsigned spares_n;
+    int64_t spare_bytes;
     int64_t quiet_until_ms[ERR_AGAIN + 1]; /* limits the logging of each kind of failure */
 };
+
+static uint8_t *remove_spare(struct remote_cache *c, unsigned i)
+{
+    uint8_t *p = c->spares[i].p;
+
+    c->spare_bytes -= (int64_t)c->spares[i].n;
+    memmove(&c->spares[i], &c->spares[i + 1], (--c->spares_n - i) * sizeof(*c->spares));
+    return p;
+}
+
+static void trim_spares(struct remote_cache *c, int64_t limit)
+{
+    while (c->spares_n == SPARES_MAX || (c->spares_n && c->bytes + c->spare_bytes > limit))
+        mem_free(remove_spare(c, 0));
+}
+
+static void add_spare(struct remote_cache *c, struct buffer b)
+{
+    if (!b.p || b.n < REUSED_BYTES_MIN) {
+        mem_free(b.p);
+        return;
+    }
+    c->spares[c->spares_n++] = b;
+    c->spare_bytes += (int64_t)b.n;
+    trim_spares(c, c->bytes ? c->limit : 0); /* an empty cache has no expiry timer to free them */
+}
+
+/* NULL if there is none of this size. */
+static uint8_t *take_spare(struct remote_cache *c, size_t n)
+{
+    for (unsigned i = c->spares_n; i > 0; i--)
+        if (c->spares[i - 1].n == n)
+            return remove_spare(c, i - 1);
+    return NULL;
+}
 
 static void reap_entries(struct loop_timer *timer)
 {
@@ -56,7 +103,7 @@ static void reap_entries(struct loop_timer *timer)
         struct entry *e = list_item(node, struct entry, node);
 
         remote_index_done(&e->visible.index);
-        mem_free(e->visible.loaded.memory);
+        add_spare(c, e->memory);
         mem_free(e);
     }
     list_init(&c->retired);
@@ -89,6 +136,7 @@ static void expire_entries(struct loop_timer *timer)
 
     evict_older(c, &c->consumed, 0, IDLE_MS);
     evict_older(c, &c->in_use, 0, EXPIRY_MS);
+    trim_spares(c, 0);
     if (c->bytes)
         loop_timer_in(c->all->b->loop, timer, IDLE_MS);
 }
@@ -121,6 +169,18 @@ static void lower_priority(const struct remote_cache *c)
     is_lowered = true;
 }
 
+static err_t load_block(struct entry *e, struct remote_block *ret)
+{
+    if (!e->memory.p)
+        e->memory.p = mem_try(e->memory.n);
+    if (!e->memory.p)
+        return why(&e->why, ERR_NOMEM, "not enough memory to read %zu bytes", e->memory.n);
+    if (remote_is_small(&e->segment))
+        return remote_read_small(&e->place, &e->segment, e->memory.p, ret, &e->why);
+    return remote_read_block(&e->place, &e->segment, (uint32_t)e->key.number, &e->block, e->memory.p, ret,
+                             &e->why);
+}
+
 static void run_load(struct job *j)
 {
     struct entry *e = container_of(j, struct entry, job);
@@ -129,11 +189,8 @@ static void run_load(struct job *j)
     lower_priority(e->cache);
     if (e->key.number == REMOTE_PART_INDEX)
         out->result = remote_load_index(&e->place, &e->segment, &out->index, &e->why);
-    else if (remote_is_small(&e->segment))
-        out->result = remote_load_small(&e->place, &e->segment, &out->loaded, &e->why);
     else
-        out->result = remote_load_block(&e->place, &e->segment, (uint32_t)e->key.number, &e->block,
-                                        &out->loaded, &e->why);
+        out->result = load_block(e, &out->block);
 }
 
 static void report_load(struct entry *e, struct tier_partition *t)
@@ -143,7 +200,7 @@ static void report_load(struct entry *e, struct tier_partition *t)
 
     tier_count(t, TRAFFIC_REMOTE_FETCHES, 1);
     if (!result) {
-        tier_count(t, TRAFFIC_REMOTE_FETCH_BYTES, e->visible.loaded.block.batches.n);
+        tier_count(t, TRAFFIC_REMOTE_FETCH_BYTES, e->visible.block.batches.n);
         return;
     }
     tier_count(t, TRAFFIC_REMOTE_FETCHES_FAILED, 1);
@@ -173,6 +230,8 @@ static void end_load(struct job *j)
     if (e->visible.result) {
         c->bytes -= e->bytes - ENTRY_BYTES;
         e->bytes = ENTRY_BYTES;
+        add_spare(c, e->memory);
+        e->memory.p = NULL;
     }
     touch_entry(e, e->visible.result ? &c->consumed : &c->in_use);
     if (!p || !p->tier)
@@ -181,12 +240,25 @@ static void end_load(struct job *j)
     tier_wake_readers(p);
 }
 
-static int64_t estimate_bytes(const struct remote_part *part)
+static size_t count_read_bytes(const struct remote_part *part)
 {
     if (part->number == REMOTE_PART_INDEX)
-        return ENTRY_BYTES + REMOTE_HEAD_BYTES_MAX;
-    return ENTRY_BYTES + (int64_t)(remote_is_small(part->segment) ? part->segment->object_bytes
-                                                                  : part->entry.bytes);
+        return REMOTE_HEAD_BYTES_MAX;
+    return remote_is_small(part->segment) ? part->segment->object_bytes
+                                          : (size_t)part->entry.bytes + SECTION_TAG_BYTES;
+}
+
+/* Rounding lets blocks of similar sizes share their buffers. */
+static size_t size_buffer(const struct remote_part *part)
+{
+    size_t n = count_read_bytes(part);
+
+    return n < REUSED_BYTES_MIN ? n : (n + REUSED_STEP_BYTES - 1) / REUSED_STEP_BYTES * REUSED_STEP_BYTES;
+}
+
+static int64_t estimate_bytes(const struct remote_part *part)
+{
+    return ENTRY_BYTES + (int64_t)size_buffer(part);
 }
 
 static struct entry *begin_load(struct tier_partition *t, const struct remote_part *part,
@@ -201,9 +273,11 @@ static struct entry *begin_load(struct tier_partition *t, const struct remote_pa
     list_init(&e->node);
     (void)map_set(&c->entries, key, sizeof(*key), e);
     c->bytes += e->bytes;
+    e->memory = (struct buffer){ take_spare(c, size_buffer(part)), size_buffer(part) };
+    trim_spares(c, c->limit);
     if (!c->expiry.slot)
         loop_timer_in(c->all->b->loop, &c->expiry, IDLE_MS);
-    tier_charge_quota(t->all, &t->all->fetch_quota, e->bytes - ENTRY_BYTES);
+    tier_charge_quota(t->all, &t->all->fetch_quota, (int64_t)count_read_bytes(part));
     tier_submit_job(t->all, POOL_READ, &e->job);
     return e;
 }
@@ -259,6 +333,7 @@ void remote_cache_free(struct remote_cache *c)
     evict_older(c, &c->consumed, 0, 0);
     evict_older(c, &c->in_use, 0, 0);
     reap_entries(&c->reap);
+    trim_spares(c, 0);
     loop_timer_clear(c->all->b->loop, &c->reap);
     loop_timer_clear(c->all->b->loop, &c->expiry);
     map_done(&c->entries);
@@ -272,5 +347,5 @@ void remote_cache_set_limit(struct remote_cache *c, int64_t bytes)
 
 int64_t remote_cache_count_bytes(const struct remote_cache *c)
 {
-    return c->bytes;
+    return c->bytes + c->spare_bytes;
 }

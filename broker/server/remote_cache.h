@@ -5,6 +5,9 @@
  * evict each other's records. A load that finds no room does not begin, and its reader asks again later. An
  * entry larger than the limit is loaded when the cache is otherwise empty.
  *
+ * The memory of evicted blocks serves later loads, because a page fault costs more than filling the page.
+ * Such spare memory also stays within the limit.
+ *
  * Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_REMOTE_CACHE_H
 #define KLAMM_BROKER_SERVER_REMOTE_CACHE_H
@@ -27,7 +30,7 @@ struct remote_part {
 struct remote_cached {
     err_t result; /* ERR_BUSY while it is loading */
     struct remote_index index;
-    struct loaded_block loaded;
+    struct remote_block block;
     unsigned read_ahead; /* for the reader: 0 at first */
 };
 

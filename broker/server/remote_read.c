@@ -81,7 +81,7 @@ static err_t read_object(struct tier_partition *t, struct remote_read *r, struct
         read_ahead(t, &at);
     if (e || (at.block && at.block->result))
         return e ? e : at.block->result;
-    block = at.block ? &at.block->loaded.block : NULL;
+    block = at.block ? &at.block->block : NULL;
     if (!block || !remote_cut_batches(block->batches, r->offset, at.end, 0, true, &end).n) {
         r->offset = at.end;
         return ERR_AGAIN;

@@ -36,11 +36,16 @@ struct loaded_block {
     struct remote_block block;
 };
 
-/* Whether remote_load_small reads `s` with one request. */
+/* Whether remote_read_small reads `s` with one request. */
 bool remote_is_small(const struct remote_segment *s);
-/* The only block of such an object. It has no batches if the object has none. */
-err_t remote_load_small(const struct remote_place *at, const struct remote_segment *s,
-                        struct loaded_block *ret, struct why *reterr);
+/* Reads the only block of such an object into `memory`, which has room for the object. The block has no
+ * batches if the object has none. */
+err_t remote_read_small(const struct remote_place *at, const struct remote_segment *s, uint8_t *memory,
+                        struct remote_block *ret, struct why *reterr);
+/* As remote_load_block, but into `memory`, which has room for the block and its tag. */
+err_t remote_read_block(const struct remote_place *at, const struct remote_segment *s, uint32_t number,
+                        const struct remote_block_entry *entry, uint8_t *memory, struct remote_block *ret,
+                        struct why *reterr);
 err_t remote_load_index(const struct remote_place *at, const struct remote_segment *s,
                         struct remote_index *ret, struct why *reterr);
 err_t remote_load_block(const struct remote_place *at, const struct remote_segment *s, uint32_t number,

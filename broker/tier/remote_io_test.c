@@ -87,12 +87,12 @@ static size_t count_objects(struct fixture *f, int64_t after)
 
 static err_t load_small(struct fixture *f)
 {
-    struct loaded_block b;
-    err_t e = remote_load_small(&f->at, &f->s, &b, &f->why);
+    OWNED_MEM uint8_t *memory = mem_zero(f->s.object_bytes);
+    struct remote_block b;
+    err_t e = remote_read_small(&f->at, &f->s, memory, &b, &f->why);
 
     if (!e)
-        assert_true(slice_eq(b.block.batches, buf_slice(&f->batches)));
-    mem_free(b.memory);
+        assert_true(slice_eq(b.batches, buf_slice(&f->batches)));
     return e;
 }
 

@@ -24,23 +24,30 @@ static err_t report_corrupt(const struct reader *r, const char *problem)
     return why(r->reterr, ERR_CORRUPT, "the object %s is corrupt: %s", r->key.text, problem);
 }
 
+static err_t fill_range(const struct reader *r, int64_t position, size_t n, uint8_t *to)
+{
+    err_t e;
+
+    if (!n)
+        return report_corrupt(r, "it is empty");
+    e = object_get(r->at->store, r->key.text, position, to, n, r->reterr);
+    return e == ERR_OUT_OF_RANGE ? report_corrupt(r, "it is truncated") : e;
+}
+
 /* `*ret` is new memory, or NULL after an error. */
 static err_t read_range(const struct reader *r, int64_t position, size_t n, uint8_t **ret)
 {
     err_t e;
 
-    *ret = NULL;
-    if (!n)
-        return report_corrupt(r, "it is empty");
-    *ret = mem_try(n);
+    *ret = mem_try(n ? n : 1);
     if (!*ret)
         return why(r->reterr, ERR_NOMEM, "not enough memory to read %zu bytes of %s", n, r->key.text);
-    e = object_get(r->at->store, r->key.text, position, *ret, n, r->reterr);
+    e = fill_range(r, position, n, *ret);
     if (!e)
         return ERR_OK;
     mem_free(*ret);
     *ret = NULL;
-    return e == ERR_OUT_OF_RANGE ? report_corrupt(r, "it is truncated") : e;
+    return e;
 }
 
 static err_t open_section(const struct reader *r, uint32_t number, uint8_t *p, size_t n)
@@ -103,23 +110,32 @@ bool remote_is_small(const struct remote_segment *s)
     return s->record_bytes <= REMOTE_BLOCK_BYTES && s->object_bytes <= SMALL_OBJECT_BYTES;
 }
 
-err_t remote_load_small(const struct remote_place *at, const struct remote_segment *s,
-                        struct loaded_block *ret, struct why *reterr)
+err_t remote_read_small(const struct remote_place *at, const struct remote_segment *s, uint8_t *memory,
+                        struct remote_block *ret, struct why *reterr)
 {
     struct reader r = make_reader(at, s, reterr);
     struct remote_index x = { 0 };
-    err_t e;
+    err_t e = fill_range(&r, 0, s->object_bytes, memory);
 
-    *ret = (struct loaded_block){ 0 };
-    e = read_range(&r, 0, s->object_bytes, &ret->memory);
+    *ret = (struct remote_block){ 0 };
     if (!e)
-        e = open_index(&r, ret->memory, s->object_bytes, &x);
+        e = open_index(&r, memory, s->object_bytes, &x);
     if (!e && x.blocks_n > 1)
         e = report_corrupt(&r, "it has too many blocks");
     if (!e && x.blocks_n)
-        e = open_block(&r, 0, ret->memory + x.blocks[0].position, x.blocks[0].bytes, &ret->block);
+        e = open_block(&r, 0, memory + x.blocks[0].position, x.blocks[0].bytes, ret);
     remote_index_done(&x);
-    return discard_on_error(ret, e);
+    return e;
+}
+
+err_t remote_read_block(const struct remote_place *at, const struct remote_segment *s, uint32_t number,
+                        const struct remote_block_entry *entry, uint8_t *memory, struct remote_block *ret,
+                        struct why *reterr)
+{
+    struct reader r = make_reader(at, s, reterr);
+    err_t e = fill_range(&r, entry->position, (size_t)entry->bytes + SECTION_TAG_BYTES, memory);
+
+    return e ? e : open_block(&r, number, memory, entry->bytes, ret);
 }
 
 err_t remote_load_index(const struct remote_place *at, const struct remote_segment *s,

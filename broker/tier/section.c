@@ -6,6 +6,9 @@
 #include <openssl/hmac.h>
 #include <string.h>
 #include <xxhash.h>
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h> /* selects the widest vector instructions at run time */
+#endif
 
 #include "common/endian.h"
 
