@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "broker/log/remote.h"
+#include "common/clock.h"
 #include "tests/lib/batches.h"
 
 /* Each segment has one batch, and the number of the segment is its epoch. */
@@ -67,6 +68,14 @@ static void drop_uploaded(struct log *l, int64_t uploaded)
     assert_ok(log_retain(l, NOW_MS, log_high_watermark(l), &freed));
 }
 
+static void retain_at(struct log *l, int64_t now_ms)
+{
+    int64_t freed;
+
+    log_set_high_watermark(l, log_end_offset(l) - 1);
+    assert_ok(log_retain(l, now_ms, log_high_watermark(l), &freed));
+}
+
 #define assert_offsets(l, start, local_start, end)                                                           \
     do {                                                                                                     \
         assert_int_equal(log_start_offset(l), start);                                                        \
@@ -96,6 +105,41 @@ static void local_retention_waits_for_the_upload(void **state)
     assert_offsets(l, 0, 30, END);
     assert_int_equal(log_find_awaited_end(l), 0);
     assert_epochs_kept(l);
+}
+
+static void remote_records_expire_first_when_uploads_are_disabled(void **state)
+{
+    struct fixture *f = *state;
+
+    drop_uploaded(f->log, 20);
+    f->open.config.remote_copy_disabled = true;
+    f->open.config.retention_ms = 1;
+    reopen_log(f, true);
+    retain_at(f->log, 2LL * NOW_MS);
+    assert_offsets(f->log, 0, 20, END);
+    assert_ok(log_raise_start(f->log, 20));
+    retain_at(f->log, 2LL * NOW_MS);
+    assert_offsets(f->log, 30, 30, END);
+}
+
+static void a_future_timestamp_does_not_keep_an_uploaded_segment(void **state)
+{
+    enum { HOUR_MS = 3600 * 1000 };
+    struct fixture *f = *state;
+    int64_t now_ms = clock_wall_ms();
+    OWNED_BUF b = { 0 };
+
+    f->open.config.local_retention_bytes = -1;
+    f->open.config.local_retention_ms = f->open.config.retention_ms = HOUR_MS;
+    reopen_log(f, true);
+    test_batch_put(&b, &(struct test_batch){ END, RECORDS, SEGMENTS, 2 * now_ms, VALUE_BYTES, 0 });
+    assert_ok(log_append_as_is(f->log, b.p, b.n));
+    append_batch(f->log, SEGMENTS);
+    log_set_uploaded(f->log, END + RECORDS);
+    retain_at(f->log, now_ms);
+    assert_offsets(f->log, 0, END, END + 2 * RECORDS);
+    retain_at(f->log, now_ms + 2LL * HOUR_MS);
+    assert_offsets(f->log, 0, END + RECORDS, END + 2 * RECORDS);
 }
 
 static void the_start_and_the_epochs_survive_a_restart(void **state)
@@ -231,6 +275,8 @@ static void a_jump_of_the_local_start_is_checkpointed_after_a_flush(void **state
 #define LOG_TEST(name) cmocka_unit_test_setup_teardown(name, open_fixture, close_fixture)
 
 TEST_MAIN(LOG_TEST(local_retention_waits_for_the_upload),
+          LOG_TEST(remote_records_expire_first_when_uploads_are_disabled),
+          LOG_TEST(a_future_timestamp_does_not_keep_an_uploaded_segment),
           LOG_TEST(the_start_and_the_epochs_survive_a_restart),
           LOG_TEST(a_lost_start_falls_back_to_the_checkpoint),
           LOG_TEST(a_new_generation_has_no_remote_records),

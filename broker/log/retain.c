@@ -9,8 +9,8 @@
 #include "common/fs.h"
 #include "common/invariant.h"
 
-/* The largest record timestamp, or when there is none the file's own time. */
-static int64_t segment_time(struct segment *s)
+/* The largest record timestamp, or the file's own time if there is none or it exceeds `latest`. */
+static int64_t segment_time(struct segment *s, int64_t latest)
 {
     struct path p;
     struct stat st;
@@ -18,7 +18,7 @@ static int64_t segment_time(struct segment *s)
 
     if (e == ERR_NOMEM)
         return INT64_MAX;
-    if (!e && s->max_timestamp >= 0)
+    if (!e && s->max_timestamp >= 0 && s->max_timestamp <= latest)
         return s->max_timestamp;
     p = path_of(s->dir, s->base, FILE_LOG, FILE_LIVE);
     return stat(fs_local(p.text), &st) ? INT64_MAX : (int64_t)st.st_mtime * 1000;
@@ -44,7 +44,11 @@ static bool due_by_time(const struct log *l, struct segment *s, int64_t now_ms)
 
     if (limit < 0)
         return false;
-    t = segment_time(s);
+    /* Without uploads, a deletion moves the log start. The older remote records must expire first. */
+    if (!is_uploading(l) && log_start_offset(l) < l->start)
+        return false;
+    /* A timestamp in the future delays the expiry of the records, but not the removal of a local copy. */
+    t = segment_time(s, is_uploading(l) ? now_ms : INT64_MAX);
     return t <= now_ms && now_ms - t > limit;
 }
 
