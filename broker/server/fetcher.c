@@ -194,6 +194,10 @@ void peer_restart_session(struct fetcher_peer *p)
         list_remove(&f->missed);
         off_changed(f);
         partition_in_session(f, false);
+        if (bootstrap_is_asking(f)) {
+            bootstrap_cancel(f);
+            f->state = FETCHER_ACTIVE;
+        }
         if (f->state == FETCHER_ACTIVE || f->state == FETCHER_ASKING)
             partition_fetch(f);
     }

@@ -103,6 +103,8 @@ void fetchers_note_load(struct fetchers *all);
 /* fetcher_request.c */
 void peer_send(struct fetcher_peer *p);
 void partition_ask(struct fetcher_partition *f, int64_t timestamp);
+/* ListOffsets for the partition. `call` has `done` and `ctx`. */
+err_t partition_list_offsets(struct fetcher_partition *f, int64_t timestamp, struct kf_call call);
 
 /* fetcher_answer.c: kf_done_fn of Fetch, ctx is the peer. */
 void peer_answered(void *ctx, err_t e, const void *msg, int16_t version);
@@ -110,7 +112,10 @@ void peer_answered(void *ctx, err_t e, const void *msg, int16_t version);
 /* fetcher_bootstrap.c: the leader's last uploaded record has this offset and epoch. */
 void bootstrap_begin(struct fetcher_partition *f, int64_t last_offset, int32_t epoch);
 void bootstrap_cancel(struct fetcher_partition *f);
+/* Whether it waits for a response from the leader. */
+bool bootstrap_is_asking(const struct fetcher_partition *f);
 
-enum { FETCHER_LATEST = -1, FETCHER_EARLIEST = -2, FETCHER_UPLOADED = -5 }; /* ListOffsets timestamps */
+/* ListOffsets timestamps */
+enum { FETCHER_LATEST = -1, FETCHER_EARLIEST = -2, FETCHER_EARLIEST_LOCAL = -4, FETCHER_UPLOADED = -5 };
 
 #endif

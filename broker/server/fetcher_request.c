@@ -186,8 +186,7 @@ static void take_uploaded(void *ctx, err_t e, const void *msg, int16_t version)
     take_offset(ctx, e, msg, FETCHER_UPLOADED);
 }
 
-/* `call` has `done` and `ctx`. */
-static err_t send_list_offsets(struct fetcher_partition *f, int64_t timestamp, struct kf_call call)
+err_t partition_list_offsets(struct fetcher_partition *f, int64_t timestamp, struct kf_call call)
 {
     struct fetchers *all = f->peer->all;
     struct kf_list_offsets_request_list_offsets_partition p = {
@@ -228,8 +227,8 @@ void fetcher_ask_uploaded(struct partition *p)
     struct fetcher_partition *f = p->fetched;
 
     if (f && f->peer->channel && kf_channel_is_up(f->peer->channel))
-        (void)send_list_offsets(f, FETCHER_UPLOADED,
-                                (struct kf_call){ .done = pass_on_uploaded, .ctx = f->peer->all->b });
+        (void)partition_list_offsets(f, FETCHER_UPLOADED,
+                                     (struct kf_call){ .done = pass_on_uploaded, .ctx = f->peer->all->b });
 }
 
 void partition_ask(struct fetcher_partition *f, int64_t timestamp)
@@ -242,7 +241,7 @@ void partition_ask(struct fetcher_partition *f, int64_t timestamp)
     };
 
     partition_leave(f);
-    if (send_list_offsets(f, timestamp, call))
+    if (partition_list_offsets(f, timestamp, call))
         partition_sleep(f);
     else
         f->state = FETCHER_ASKING;

@@ -263,13 +263,13 @@ void tier_check_progress(struct tier_partition *t)
 }
 
 /* A reassignment may delete every replica that has the skipped records. An Express leader only lists their
- * objects again, because comparing its whole cache would make scaling take minutes. */
+ * objects again unless the last one is damaged, because comparing its whole cache can take minutes. */
 bool tiering_find_restart(struct partition *p, int64_t *ret)
 {
     struct tier_partition *t = p->tier;
     struct tier_restart *r;
     int64_t now_ms;
-    bool is_checked;
+    bool compares, is_checked;
 
     if (!tiering_find_uploaded(p, ret))
         return false;
@@ -279,11 +279,13 @@ bool tiering_find_restart(struct partition *p, int64_t *ret)
         *r = (struct tier_restart){ .asked_ms = now_ms, .end = t->all->is_express ? 0 : *ret };
         tier_expect_objects(&t->core, *ret);
         t->core.wants_all |= t->all->is_express;
+        tier_verify_restart(t, *ret);
         tier_schedule(t, 0);
     }
-    if (!t->all->is_express || t->dispute.is_kept)
+    compares = !t->all->is_express || r->has_damage;
+    if (compares || t->dispute.is_kept)
         *ret = limit_to_confirmed(t, *ret);
-    is_checked = t->all->is_express ? !t->core.wants_all : *ret >= r->end;
+    is_checked = compares ? *ret >= r->end : !t->core.wants_all;
     if (!r->answered_ms && (is_checked || t->dispute.is_kept || now_ms - r->asked_ms > RESTART_WAIT_MS))
         r->answered_ms = now_ms;
     return r->answered_ms != 0;

@@ -92,7 +92,7 @@ static bool is_far_behind(const struct tier_partition *t, int64_t offset)
  * unless there is little to replicate. */
 bool tier_should_skip(struct tier_partition *t, int64_t offset, int32_t last_epoch)
 {
-    if (tier_is_failing(t))
+    if (tier_is_failing(t) || tier_has_failed_restart(t, offset))
         return false;
     if (last_epoch >= 0)
         return is_far_behind(t, offset);

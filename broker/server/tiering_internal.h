@@ -76,6 +76,7 @@ struct tier_dispute {
 struct tier_restart {
     int64_t asked_ms, answered_ms; /* 0: not yet */
     int64_t end;                   /* the records below it are to be confirmed */
+    bool has_damage;               /* the last of these objects is unreadable */
 };
 
 /* partition.tier: one generation of a tiered replica. */
@@ -216,6 +217,14 @@ void tier_check_progress(struct tier_partition *t);
 /* Before a follower restarts its log: OK once its stable records are confirmed, ERR_BUSY until then, and
  * ERR_CONFLICT if they cannot be. */
 err_t tier_prepare_discard(struct tier_partition *t);
+
+/* --- remote_restart.c --- */
+
+/* Reads the state of the object that ends at `end`, as the follower will. If that fails, and the leader has
+ * the records, t->restart waits until they are confirmed, which replaces the object. */
+void tier_verify_restart(struct tier_partition *t, int64_t end);
+/* Whether a follower at `offset` must replicate because that wait has ended without a replacement. */
+bool tier_has_failed_restart(const struct tier_partition *t, int64_t offset);
 
 /* --- tiering_sweep.c --- */
 
