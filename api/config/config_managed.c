@@ -7,6 +7,22 @@
 
 enum { USER_BYTES_MAX = 1024, REPLACEMENT_CHARACTER = 0xfffd };
 
+/* MSK's read-only properties, as far as a configuration can contain them, and those that would contradict
+ * the replication factor or the upload schedule of an Express cluster. */
+static const char *const express_read_only[] = {
+    "default.replication.factor",
+    "min.insync.replicas",
+    "num.io.threads",
+    "num.network.threads",
+    "offsets.topic.replication.factor",
+    "remote.log.manager.copy.max.bytes.per.second",
+    "remote.log.manager.task.interval.ms",
+    "replica.fetch.response.max.bytes",
+    "transaction.state.log.min.isr",
+    "transaction.state.log.replication.factor",
+    "unclean.leader.election.enable",
+};
+
 static bool starts_with(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0;
@@ -51,6 +67,14 @@ bool config_managed_owns(const char *name)
             return true;
     return starts_with(name, "klamm.") &&
            (ends_with(name, ".file") || ends_with(name, ".directory"));
+}
+
+bool config_managed_is_fixed_on_express(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(express_read_only); i++)
+        if (strcmp(name, express_read_only[i]) == 0)
+            return true;
+    return false;
 }
 
 const char *config_managed_user_problem(struct str name)

@@ -26,6 +26,9 @@
  * do not. */
 bool config_managed_owns(const char *name);
 
+/* Whether neither a cluster configuration nor a Kafka client may change this property of Express brokers. */
+bool config_managed_is_fixed_on_express(const char *name);
+
 /* Returns why a Kafka client may not create a SCRAM user of this name, or NULL if it may. Besides klamm's own
  * principal, that applies to names that `klamm user remove` could not express. */
 const char *config_managed_user_problem(struct str name);

@@ -2,27 +2,11 @@
 
 #include <string.h>
 
+#include "api/config/config_managed.h"
 #include "api/rest/instances.h"
 #include "api/rest/members.h"
-#include "common/mem.h"
 
 enum { VOLUME_GIB_DEFAULT = 1000 };
-
-/* MSK's read-only properties, as far as a configuration can contain them, and those that would contradict
- * the replication factor or the upload schedule of an Express cluster. */
-static const char *const express_read_only[] = {
-    "default.replication.factor",
-    "min.insync.replicas",
-    "num.io.threads",
-    "num.network.threads",
-    "offsets.topic.replication.factor",
-    "remote.log.manager.copy.max.bytes.per.second",
-    "remote.log.manager.task.interval.ms",
-    "replica.fetch.response.max.bytes",
-    "transaction.state.log.min.isr",
-    "transaction.state.log.replication.factor",
-    "unclean.leader.election.enable",
-};
 
 static bool is_text(const json_t *value, const char *text)
 {
@@ -147,10 +131,9 @@ static bool check_property(const json_t *spec, const char *name, struct refusal 
         return refuse(r, "configurationInfo",
                       "configurationInfo: the property %s requires a cluster with the storage mode TIERED.",
                       name);
-    for (size_t i = 0; spec_is_express(spec) && i < ARRAY_LEN(express_read_only); i++)
-        if (strcmp(name, express_read_only[i]) == 0)
-            return refuse(r, "configurationInfo",
-                          "configurationInfo: the property %s is read-only on Express brokers.", name);
+    if (spec_is_express(spec) && config_managed_is_fixed_on_express(name))
+        return refuse(r, "configurationInfo",
+                      "configurationInfo: the property %s is read-only on Express brokers.", name);
     return true;
 }
 

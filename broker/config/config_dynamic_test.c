@@ -204,7 +204,32 @@ static void values_are_shown_as_kafka_prints_them(void **state)
     arena_done(&a);
 }
 
+static void a_tiered_topic_does_not_inherit_compaction(void **state)
+{
+    enum { TOPIC = 2, BROKER = 4 };
+    struct config_entry places[CONFIG_CHAIN_MAX];
+    struct log_config c;
+    struct node n;
+
+    (void)state;
+    open_node(&n, "log.cleanup.policy=compact\n");
+    record(&n, TOPIC, "t", "remote.storage.enable", "true");
+    record(&n, TOPIC, "t", "klamm.remote.generation", "1");
+    record(&n, BROKER, "1", "log.cleanup.policy", "delete,compact");
+    for (int has_record = 1; has_record >= 0; has_record--) {
+        c = topic_log_config(&n.l, str_of("t"));
+        assert_true(c.remote_generation && c.delete_ && !c.compact);
+        assert_int_equal(topic_config_places(&n.l, str_of("t"), config_topic_key("cleanup.policy"), &n.a,
+                                             places, ARRAY_LEN(places)),
+                         1);
+        assert_string_equal(places[0].value, "delete");
+        assert_true(topic_log_config(&n.l, str_of("local")).compact);
+        record(&n, BROKER, "1", "log.cleanup.policy", NULL);
+    }
+    close_node(&n);
+}
+
 TEST_MAIN(TEST(only_what_can_change_at_run_time_may),
           TEST(pools_of_threads_double_or_halve_at_most), TEST(lists_are_edited_from_what_is_there),
           TEST(the_strongest_record_is_in_force_and_a_bad_one_is_none),
-          TEST(values_are_shown_as_kafka_prints_them))
+          TEST(values_are_shown_as_kafka_prints_them), TEST(a_tiered_topic_does_not_inherit_compaction))

@@ -134,12 +134,14 @@ unsigned topic_config_places(const struct config_levels *l, struct str topic,
                              unsigned most)
 {
     const char *own = image_config(l->image, RESOURCE_TOPIC, topic, k->name);
-    unsigned n = 0;
+    unsigned n = 0, end;
 
     if (own)
         ret[n++] = (struct config_entry){ k->name, own, SOURCE_TOPIC, 1 };
-    if (k->synonyms)
-        n += broker_config_places(l, first_synonym(k, a), ret + n, most - n);
+    end = n + (k->synonyms ? broker_config_places(l, first_synonym(k, a), ret + n, most - n) : 0);
+    for (unsigned i = n; i < end; i++)
+        if (topic_config_inherits(l, topic, k, ret[i].value))
+            ret[n++] = ret[i];
     return n;
 }
 

@@ -66,6 +66,17 @@ static const char *split_synonym(struct str s, struct arena *a, int64_t *ret_fac
     return arena_text(a, str_make(s.p, star ? (size_t)(star - s.p) : s.n));
 }
 
+bool topic_config_inherits(const struct config_levels *l, struct str topic, const struct config_key *k,
+                           const char *value)
+{
+    const char *tiered;
+
+    if (!value || strcmp(k->name, "cleanup.policy") != 0 || !config_list_has(value, "compact"))
+        return true;
+    tiered = image_config(l->image, RESOURCE_TOPIC, topic, "remote.storage.enable");
+    return !tiered || strcmp(tiered, "true") != 0;
+}
+
 unsigned topic_config_chain(const struct config_levels *l, struct str topic,
                             const struct config_key *k, struct arena *a, struct config_entry *ret,
                             unsigned most)
@@ -89,7 +100,7 @@ unsigned topic_config_chain(const struct config_levels *l, struct str topic,
             /* Of brokers any number below 0 means without end, of topics -1 alone. */
             if (value && k->low == -1 && config_parse_int64(value, &v) && v < 0)
                 value = "-1";
-            if (value)
+            if (value && topic_config_inherits(l, topic, k, value))
                 ret[n++] = (struct config_entry){ name, value, levels[i], factor };
         }
     }
@@ -194,7 +205,7 @@ static void read_tiering(const struct config_levels *l, struct str topic, struct
         c->remote_generation = 0;
         return;
     }
-    c->compact = false; /* only a changed broker default can ask for it */
+    c->compact = false; /* even if a controller of another implementation has accepted it */
     c->remote_copy_disabled = strcmp(effective(l, topic, "remote.log.copy.disable", a), "true") == 0;
     c->local_retention_ms =
         resolve_local_limit(number(l, topic, "local.retention.ms", a), c->retention_ms, c->delete_);

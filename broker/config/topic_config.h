@@ -48,6 +48,11 @@ const char *config_at_level(const struct config_levels *l, enum config_source so
 /* Whether a record of one broker (`per_broker`) or of the cluster may give `name` this value. */
 bool config_dynamic_valid(const char *name, const char *value, bool per_broker);
 
+/* Whether a value of the brokers applies to the topic. A tiered topic skips a cleanup policy with compaction,
+ * because a default can change in ways that no controller can refuse, such as in server.properties. */
+bool topic_config_inherits(const struct config_levels *l, struct str topic, const struct config_key *k,
+                           const char *value);
+
 /* All that says something about a topic's key, read, strongest first; at least the default.
  * Names live in `a`. */
 unsigned topic_config_chain(const struct config_levels *l, struct str topic,

@@ -3,6 +3,7 @@
 
 #include "api/kafka/msg/elect_leaders.h"
 #include "broker/config/config.h"
+#include "broker/controller/express_rules.h"
 #include "common/invariant.h"
 
 enum {
@@ -38,6 +39,8 @@ static int32_t first_registered(const struct call *k, const struct partition_sta
 static void elect_one(struct call *k, int8_t type, const struct topic_state *t, int32_t id, result *ret)
 {
     const struct partition_state *p = core_partition(t, id);
+    struct refusal f = type != 0 && p && p->leader < 0 ? express_check_unclean_election(k)
+                                                       : (struct refusal){ 0 };
 
     ret->partition_id = id;
     if (!p) {
@@ -49,6 +52,9 @@ static void elect_one(struct call *k, int8_t type, const struct topic_state *t, 
     } else if (type == 0 ? p->leader == p->replicas[0] : p->leader >= 0) {
         ret->error_code = KF_ERR_ELECTION_NOT_NEEDED;
         ret->error_message = str_of("Leader election not needed for topic partition.");
+    } else if (f.error) {
+        ret->error_code = f.error;
+        ret->error_message = str_of(f.message);
     } else if (!change_put(k,
                            &(struct change){ .topic = t,
                                              .partition = id,

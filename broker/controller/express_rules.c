@@ -1,5 +1,6 @@
 #include "broker/controller/express_rules.h"
 
+#include "api/config/config_managed.h"
 #include "api/kafka/msg/broker_registration.h"
 #include "api/kafka/msg/create_topics.h"
 #include "broker/config/express_config.h"
@@ -8,6 +9,8 @@
 #include "broker/metadata/topic_name.h"
 
 #define TIERED_KEY "remote.storage.enable"
+#define MIN_ISR_KEY "min.insync.replicas"
+#define UNCLEAN_KEY "unclean.leader.election.enable"
 
 static struct refusal refuse_config(const char *message)
 {
@@ -19,11 +22,6 @@ static bool is_true(const char *text)
     bool flag;
 
     return text && config_parse_bool(text, &flag) && flag;
-}
-
-static bool is_compacted(const struct call *k, const struct config_set *s)
-{
-    return config_list_has(tiered_find_value(k, s, "cleanup.policy"), "compact");
 }
 
 void express_complete_topic(const struct call *k, struct kf_create_topics_request_creatable_topic *t)
@@ -38,7 +36,8 @@ void express_complete_topic(const struct call *k, struct kf_create_topics_reques
     own = config_set_of(k->c->image, k->a, RESOURCE_TOPIC, str_of(""), t->configs_n);
     for (int32_t i = 0; i < t->configs_n; i++)
         config_set_put(&own, t->configs[i].name, t->configs[i].value);
-    if (topic_is_internal(t->name) || is_compacted(k, &own) || config_set_get(&own, TIERED_KEY))
+    if (topic_is_internal(t->name) || tiered_is_compacted(k, t->name, &own) ||
+        config_set_get(&own, TIERED_KEY))
         return;
     configs = arena_array(k->a, (size_t)t->configs_n + 1, sizeof(*configs));
     for (int32_t i = 0; i < t->configs_n; i++)
@@ -53,9 +52,9 @@ static const char *check_durability(const struct call *k, const char *name, cons
 {
     int64_t n;
 
-    if (strcmp(name, "min.insync.replicas") == 0 && !(config_parse_int64(value, &n) && n == EXPRESS_MIN_ISR))
+    if (strcmp(name, MIN_ISR_KEY) == 0 && !(config_parse_int64(value, &n) && n == EXPRESS_MIN_ISR))
         return core_text(k, "min.insync.replicas must be %d on Express brokers.", EXPRESS_MIN_ISR);
-    if (strcmp(name, "unclean.leader.election.enable") == 0 && is_true(value))
+    if (strcmp(name, UNCLEAN_KEY) == 0 && is_true(value))
         return "unclean.leader.election.enable must be false on Express brokers.";
     return NULL;
 }
@@ -64,12 +63,12 @@ static const char *check_mode(const struct call *k, struct str topic, const stru
 {
     bool exists = image_topic(k->c->image, topic) != NULL;
     bool is_tiered = exists ? is_true(image_config(k->c->image, RESOURCE_TOPIC, topic, TIERED_KEY))
-                            : !topic_is_internal(topic) && !is_compacted(k, after);
+                            : !topic_is_internal(topic) && !tiered_is_compacted(k, topic, after);
     bool enables = is_true(config_set_get(after, TIERED_KEY));
 
     if (is_tiered && !enables)
         return TIERED_KEY " must be true: Express brokers tier every topic that is not created as compacted.";
-    if (is_tiered && is_compacted(k, after))
+    if (is_tiered && tiered_is_compacted(k, topic, after))
         return "cleanup.policy cannot include compact, because this topic is tiered. On Express brokers, a "
                "compacted topic must be created with that policy.";
     if (!is_tiered && enables)
@@ -112,36 +111,55 @@ struct refusal express_check_topic(const struct call *k, struct str topic, const
     return refuse_config(message ? message : check_mode(k, topic, after));
 }
 
-static const char *check_default_policy(const struct call *k)
+/* The rules also hold while a controller without klamm.express is active. */
+static bool has_express_rules(const struct call *k)
 {
-    const struct topic_state *t;
+    const struct broker_registration *b;
 
-    for (size_t at = 0; (t = image_topic_next(k->c->image, &at));)
-        if (is_true(image_config(k->c->image, RESOURCE_TOPIC, str_of(t->name), TIERED_KEY)) &&
-            !image_config(k->c->image, RESOURCE_TOPIC, str_of(t->name), "cleanup.policy"))
-            return core_text(k,
-                             "log.cleanup.policy cannot include compact, because the tiered topic %s would "
-                             "inherit it. Set cleanup.policy=delete on that topic first.",
-                             t->name);
-    return NULL;
+    for (size_t at = 0; (b = image_broker_next(k->c->image, &at));)
+        if (is_express_broker(b))
+            return true;
+    return tiered_is_express(k);
+}
+
+static const char *check_managed(const struct call *k, const char *name)
+{
+    const struct config_key *key = config_broker_key_of(name, NULL);
+
+    if (!key || !core_config_text(k->c, CONFIG_MANAGED_DIRECTORY) ||
+        !config_managed_is_fixed_on_express(key->name))
+        return NULL;
+    return core_text(k, "%s is read-only on Express brokers.", key->name);
 }
 
 struct refusal express_check_broker_config(const struct call *k, const char *name, const char *value)
 {
-    if (!tiered_is_express(k))
+    bool is_durability = strcmp(name, MIN_ISR_KEY) == 0 || strcmp(name, UNCLEAN_KEY) == 0;
+
+    if (!has_express_rules(k))
         return refuse_config(NULL);
-    if (strcmp(name, "log.cleanup.policy") == 0 && config_list_has(value, "compact"))
-        return refuse_config(check_default_policy(k));
-    return refuse_config(check_durability(k, name, value));
+    return refuse_config(is_durability ? check_durability(k, name, value) : check_managed(k, name));
 }
 
 struct refusal express_check_replicas(const struct call *k, int32_t n)
 {
-    if (n == EXPRESS_REPLICAS || !tiered_is_express(k))
+    if (n == EXPRESS_REPLICAS || !has_express_rules(k))
         return (struct refusal){ 0 };
     return (struct refusal){ KF_ERR_INVALID_REPLICA_ASSIGNMENT,
                              core_text(k, "A partition on Express brokers must have %d replicas, not %d.",
                                        EXPRESS_REPLICAS, n) };
+}
+
+struct refusal express_check_unclean_election(const struct call *k)
+{
+    if (!has_express_rules(k))
+        return (struct refusal){ 0 };
+    return (struct refusal){
+        KF_ERR_POLICY_VIOLATION,
+        "Express brokers do not allow an unclean leader election, because it can drop acknowledged records. "
+        "Start a broker that has an eligible replica. If those brokers are lost for good, replace them with "
+        "empty brokers; the partition then recovers automatically."
+    };
 }
 
 /* Such a topic was created by a standard cluster, and would never be backed up. */

@@ -20,8 +20,10 @@ void express_complete_topic(const struct call *k, struct kf_create_topics_reques
 struct refusal express_check_topic(const struct call *k, struct str topic, const struct config_set *after);
 /* A new value of a dynamic broker property. */
 struct refusal express_check_broker_config(const struct call *k, const char *name, const char *value);
-/* The length of a manual assignment. */
+/* The length of a manual assignment, or of the one that a cancellation would restore. */
 struct refusal express_check_replicas(const struct call *k, int32_t n);
+/* ElectLeaders for a partition without a leader. The controller holds every safe election by itself. */
+struct refusal express_check_unclean_election(const struct call *k);
 
 /* False if the broker and the cluster are not of the same kind. */
 bool express_admits_broker(const struct call *k, const struct kf_broker_registration_request *r);

@@ -1,3 +1,4 @@
+#include "api/config/config_managed.h"
 #include "api/kafka/msg/alter_configs.h"
 #include "api/kafka/msg/broker_registration.h"
 #include "api/kafka/msg/config_record.h"
@@ -114,8 +115,6 @@ static void the_mode_and_generation_never_change(void **state)
     refuse_change(&w, "t", "remote.log.copy.disable", OP_SET, "true");
     refuse_change(&w, "t", "cleanup.policy", OP_APPEND, "compact");
     refuse_change(&w, "t", TIERING_GENERATION, OP_DELETE, NULL);
-    assert_int_equal(world_configure(&w, RESOURCE_BROKER, "", "log.cleanup.policy", OP_SET, "compact"),
-                     KF_ERR_INVALID_CONFIG);
     assert_int_equal(replace_configs(&w, "t", TIERED_KEY, "false"), KF_ERR_INVALID_CONFIG);
     assert_int_equal(replace_configs(&w, "t", "cleanup.policy", "delete"), 0);
     assert_int_equal(world_configure(&w, RESOURCE_BROKER, "", "log.cleanup.policy", OP_SET, "compact"), 0);
@@ -190,6 +189,77 @@ static void durability_cannot_be_changed(void **state)
     world_close(&w);
 }
 
+static void an_unclean_election_is_refused(void **state)
+{
+    static const int32_t ids[] = { 1, 2, 3 };
+    enum { UNCLEAN = 1 };
+    struct world w;
+
+    (void)state;
+    open_express(&w);
+    assert_int_equal(world_assign(&w, "t", ids, 3), 0);
+    assert_int_equal(world_elect(&w, UNCLEAN, "t", 0), KF_ERR_ELECTION_NOT_NEEDED);
+    assert_int_equal(world_isr(&w, "t", 0, ids, 2), 0);
+    (void)world_beat(&w, 1, true, false);
+    (void)world_beat(&w, 2, true, false);
+    assert_int_equal(world_elect(&w, UNCLEAN, "t", 0), KF_ERR_POLICY_VIOLATION);
+    assert_int_equal(w.applied, 0);
+    w.core.config = NULL; /* a misconfigured controller takes over */
+    assert_int_equal(world_elect(&w, UNCLEAN, "t", 0), KF_ERR_POLICY_VIOLATION);
+    assert_int_equal(
+        world_configure(&w, RESOURCE_BROKER, "", "unclean.leader.election.enable", OP_SET, "true"),
+        KF_ERR_INVALID_CONFIG);
+    assert_int_equal(world_move(&w, "t", 0, ids, 2), KF_ERR_INVALID_REPLICA_ASSIGNMENT);
+    (void)world_beat(&w, 2, false, false);
+    assert_int_equal(image_topic(w.image, str_of("t"))->partitions[0].leader, 2);
+    world_close(&w);
+}
+
+static void a_cancellation_leaves_three_replicas(void **state)
+{
+    static const int32_t first[] = { 1, 2, 3 }, second[] = { 4, 5, 1 }, third[] = { 1, 2, 5 };
+    static const int32_t isr[] = { 1, 4 };
+    struct world w;
+
+    (void)state;
+    open_express(&w);
+    assert_int_equal(register_broker(&w, 5, HAS_STORE | IS_EXPRESS), 0);
+    assert_int_equal(world_assign(&w, "t", first, 3), 0);
+    assert_int_equal(world_move(&w, "t", 0, second, 3), 0);
+    assert_int_equal(world_isr(&w, "t", 0, isr, 2), 0);
+    (void)world_beat(&w, 1, true, false);
+    assert_int_equal(world_move(&w, "t", 0, third, 3), 0); /* keeps broker 4, which alone is in sync */
+    assert_int_equal(world_move(&w, "t", 0, NULL, -1), KF_ERR_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(world_move(&w, "t", 0, first, 3), 0);
+    world_close(&w);
+}
+
+static const char *read_managed_property(void *ctx, const char *name)
+{
+    return strcmp(name, CONFIG_MANAGED_DIRECTORY) == 0 ? "/managed" : read_express_property(ctx, name);
+}
+
+static void clients_cannot_set_what_a_cluster_configuration_cannot(void **state)
+{
+    static const char *const keys[] = { "remote.log.manager.copy.max.bytes.per.second", "num.io.threads",
+                                        "listener.name.client.num.network.threads" };
+    struct world w;
+
+    (void)state;
+    open_express(&w);
+    for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+        w.core.config = read_express_property;
+        assert_int_equal(world_configure(&w, RESOURCE_BROKER, "1", keys[i], OP_SET, "8"), 0);
+        w.core.config = read_managed_property;
+        assert_int_equal(world_configure(&w, RESOURCE_BROKER, "1", keys[i], OP_SET, "4"),
+                         KF_ERR_INVALID_CONFIG);
+        assert_int_equal(world_configure(&w, RESOURCE_BROKER, "1", keys[i], OP_DELETE, NULL), 0);
+    }
+    assert_int_equal(world_configure(&w, RESOURCE_BROKER, "", "min.insync.replicas", OP_SET, "2"), 0);
+    assert_int_equal(world_configure(&w, RESOURCE_BROKER, "", "log.retention.ms", OP_SET, "2"), 0);
+    world_close(&w);
+}
+
 static void brokers_join_only_their_kind_of_cluster(void **state)
 {
     struct world w;
@@ -238,4 +308,6 @@ static void generations_start_at_a_fixed_base(void **state)
 
 TEST_MAIN(TEST(every_topic_gets_a_generation), TEST(the_mode_and_generation_never_change),
           TEST(partitions_have_three_replicas), TEST(durability_cannot_be_changed),
+          TEST(an_unclean_election_is_refused), TEST(a_cancellation_leaves_three_replicas),
+          TEST(clients_cannot_set_what_a_cluster_configuration_cannot),
           TEST(brokers_join_only_their_kind_of_cluster), TEST(generations_start_at_a_fixed_base))

@@ -124,11 +124,14 @@ static int32_t any_original(const struct moving *m)
 static struct refusal cancel(struct moving *m)
 {
     bool unclean = !keeps_data(m->p, &m->original);
+    struct refusal f = express_check_replicas(m->k, m->original.n);
     struct assignment to;
 
     if (!under_way(m->p))
         return (struct refusal){ KF_ERR_NO_REASSIGNMENT_IN_PROGRESS,
                                  "No partition reassignment is in progress." };
+    if (f.error) /* an earlier change of the target has kept the only in-sync replica in addition */
+        return (struct refusal){ f.error, core_text(m->k, "%s Reassign it instead.", f.message) };
     if (unclean) {
         if (!change_unclean_enabled(m->k->c, str_of(m->t->name)))
             return (struct refusal){

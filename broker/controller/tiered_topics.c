@@ -22,7 +22,8 @@ bool tiered_is_express(const struct call *k)
     return core_config_bool(k->c, "klamm.express", false);
 }
 
-const char *tiered_find_value(const struct call *k, const struct config_set *s, const char *name)
+static const char *find_value(const struct call *k, struct str topic, const struct config_set *s,
+                              const char *name)
 {
     const struct config_key *key = config_topic_key(name);
     struct config_entry chain[CONFIG_CHAIN_MAX];
@@ -32,15 +33,21 @@ const char *tiered_find_value(const struct call *k, const struct config_set *s, 
     if (own || !k->c->node)
         return own ? own : key->value;
     levels = config_levels(k->c->node, k->c->image);
-    MUST(topic_config_chain(&levels, str_of(""), key, k->a, chain, ARRAY_LEN(chain)));
-    return config_entry_text(&chain[0], k->a);
+    MUST(topic_config_chain(&levels, topic, key, k->a, chain, ARRAY_LEN(chain)));
+    /* `s` replaces the topic's stored values. */
+    return config_entry_text(&chain[chain[0].source == SOURCE_TOPIC], k->a);
+}
+
+bool tiered_is_compacted(const struct call *k, struct str topic, const struct config_set *s)
+{
+    return config_list_has(find_value(k, topic, s, "cleanup.policy"), "compact");
 }
 
 static int64_t find_number(const struct call *k, const struct config_set *s, const char *name)
 {
     int64_t v = 0;
 
-    MUST(config_parse_int64(tiered_find_value(k, s, name), &v));
+    MUST(config_parse_int64(find_value(k, str_of(""), s, name), &v));
     return v;
 }
 
@@ -95,7 +102,7 @@ static const char *check_tiered(const struct call *k, struct str topic, const st
 
     if (!message && topic_is_internal(topic))
         message = "Internal topics cannot use tiered storage.";
-    if (!message && config_list_has(tiered_find_value(k, s, "cleanup.policy"), "compact"))
+    if (!message && tiered_is_compacted(k, topic, s))
         message = "Tiered storage requires cleanup.policy to be delete or empty.";
     if (!message)
         message = check_local_limit(k, s, "retention.bytes", "local.retention.bytes");

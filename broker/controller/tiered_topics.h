@@ -9,8 +9,8 @@
 struct kf_broker_registration_request;
 
 bool tiered_is_express(const struct call *k);
-/* The topic's value in `s`, or else the one that it inherits from this node's properties. */
-const char *tiered_find_value(const struct call *k, const struct config_set *s, const char *name);
+/* Whether the topic's policy in `s`, or else the one that it inherits on this node, includes compaction. */
+bool tiered_is_compacted(const struct call *k, struct str topic, const struct config_set *s);
 
 /* `after` is the topic's complete configuration, and has passed config_set_refusal. The topic need not exist
  * yet. */

@@ -1,4 +1,5 @@
 /* Another number of replicas for a topic: klamm's own call, for MSK has none. docs/reference/klamm-api.md. */
+#include "api/rest/storage_mode.h"
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/rebalance.h"
@@ -83,6 +84,9 @@ void rest_klamm_set_replicas(struct call *c)
              json_integer_value(replicas) > INT16_MAX)
         call_bad(c, "replicationFactor", "replicationFactor: must be an integer from 1 to %d.",
                  INT16_MAX);
+    else if (cluster && spec_is_express(cluster->spec) && json_integer_value(replicas) != EXPRESS_ZONES)
+        call_bad(c, "replicationFactor", "replicationFactor: must be %d on Express brokers.",
+                 EXPRESS_ZONES);
     if (!with)
         with = json_object();
     json_object_set(with, "replicas", replicas);

@@ -76,6 +76,7 @@ def check_update_rules(c: StoreCluster) -> None:
     refused(kafka.update_rebalancing, BAD, "rebalancing.status", **at, Rebalancing={})
     refused(kafka.update_cluster_configuration, BAD, "unclean.leader.election.enable is read-only", **at,
             ConfigurationInfo=create_configuration(c, "unclean", "unclean.leader.election.enable=true"))
+    assert "must be 3 on Express" in c.parts.klamm("topic", "update", "ops", "t", "--replicas", "2", ok=False).stderr
     refused(c.parts.client("application-autoscaling").register_scalable_target, "ValidationException", "Express",
             ServiceNamespace="kafka", ResourceId=c.arn, ScalableDimension="kafka:broker-storage:VolumeSize",
             MinCapacity=1, MaxCapacity=100)
