@@ -16,7 +16,7 @@
 enum { FEATURES_MAX = 16, VOTERS_MAX = 64 };
 
 struct format {
-    const char *cluster_id, *config_path, *initial, *release, *point, *brokers;
+    const char *cluster_id, *config_path, *initial, *release, *point, *brokers, *topics;
     struct restore *restore;
     bool standalone, no_initial, ignore_formatted;
     struct format_feature features[FEATURES_MAX];
@@ -59,6 +59,7 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
         { "add-scram", required_argument, NULL, 'S' },
         { "restore", required_argument, NULL, 'R' },
         { "restore-brokers", required_argument, NULL, 'B' },
+        { "restore-topics", required_argument, NULL, 'T' },
         { NULL, 0, NULL, 0 },
     };
     err_t e = ERR_OK;
@@ -77,6 +78,7 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
         case 'f': e = add_feature(f, optarg, reterr); break;
         case 'R': f->point = optarg; break;
         case 'B': f->brokers = optarg; break;
+        case 'T': f->topics = optarg; break;
         case 'g': f->ignore_formatted = true; break;
         case 'S': e = format_scram_parse(str_of(optarg), &f->arena, &f->users[f->users_n++], reterr); break;
         default:
@@ -100,6 +102,8 @@ static err_t check_options(struct format *f, struct why *reterr)
                    "--standalone, --initial-controllers and --no-initial-controllers are mutually exclusive");
     if (!f->point != !f->brokers)
         return why(reterr, ERR_INVALID, "--restore and --restore-brokers must be used together");
+    if (f->topics && !f->point)
+        return why(reterr, ERR_INVALID, "--restore-topics requires --restore");
     if (f->point && f->features_n)
         return why(reterr, ERR_INVALID, "--feature cannot be used with --restore");
     f->metadata_version = f->release ? release_metadata_version(f->release) : METADATA_VERSION_LATEST;
@@ -273,12 +277,14 @@ static err_t format_dir(const struct format *f, unsigned i, struct why *reterr)
 /* A formatted directory shows that the logs were complete, or that the node has run since. */
 static err_t restore_node(struct format *f, const bool *formatted, struct why *reterr)
 {
+    struct restore_request q = { .point = f->point, .brokers = f->brokers, .topics = f->topics,
+                                 .cluster_id = f->cluster_id };
     err_t e;
 
     for (unsigned i = 0; i < f->config->log_dirs_n; i++)
         if (formatted[i])
             return ERR_OK;
-    e = restore_open(f->config, f->point, f->brokers, &f->restore, reterr);
+    e = restore_open(f->config, &q, &f->restore, reterr);
     if (e == ERR_EXISTS) {
         printf("Nothing to restore: %s. This node will join it empty.\n", reterr->text);
         return ERR_OK;

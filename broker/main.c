@@ -26,7 +26,8 @@ static int usage(FILE *to)
           "                    --initial-controllers LIST | --no-initial-controllers]\n"
           "                    [--release-version VERSION] [--feature NAME=LEVEL]...\n"
           "                    [--add-scram CREDENTIAL]... [--ignore-formatted]\n"
-          "                    [--restore STORE_ID[/POINT] --restore-brokers ID[:RACK],...]\n"
+          "                    [--restore STORE_ID[/POINT] --restore-brokers ID[:RACK],...\n"
+          "                     [--restore-topics NAME,...]]\n"
           "       klamm-broker check-config FILE...\n"
           "       klamm-broker random-uuid\n"
           "       klamm-broker --version\n",

@@ -177,6 +177,9 @@ const struct config_key config_broker_keys[] = {
     /* klamm only: Express brokers (broker/config/tiering_config.h). */
     K("klamm.express", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     K("klamm.express.backup.interval.ms", INT, CLUSTER_WIDE, 100, MAX, INTERNAL | USED, "10000", NULL, NULL)
+    K("klamm.express.history.interval.ms", LONG, CLUSTER_WIDE, 100, MAX, INTERNAL | USED,
+      "3600000", NULL, NULL)
+    K("klamm.express.history.retention.ms", LONG, CLUSTER_WIDE, 0, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.express.upload.bytes", INT, CLUSTER_WIDE, 1, 268435456, INTERNAL | USED, "8388608", NULL, NULL)
     K("klamm.express.upload.ms", INT, CLUSTER_WIDE, 100, MAX, INTERNAL | USED, "900000", NULL, NULL)
     /* Not of Kafka: who may log in by AWS_MSK_IAM, and their policies (api/iam/book.h). */

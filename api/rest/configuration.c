@@ -26,6 +26,8 @@ static const char *const allowed[] = {
     "group.initial.rebalance.delay.ms",
     "group.max.session.timeout.ms",
     "group.min.session.timeout.ms",
+    "klamm.express.history.interval.ms",
+    "klamm.express.history.retention.ms",
     "log.cleaner.delete.retention.ms",
     "log.cleaner.min.cleanable.ratio",
     "log.cleanup.policy",

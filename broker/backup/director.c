@@ -2,9 +2,12 @@
  * ones. */
 #include "broker/backup/backup_internal.h"
 
+#include "broker/backup/keeper.h"
+#include "broker/config/express_config.h"
 #include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "broker/coordinator/txn_peers.h"
+#include "broker/server/replica_status.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/rng.h"
@@ -32,8 +35,10 @@ struct director {
     struct cut_director core;
     struct txn_peers *peers;
     struct loop_timer timer, resend;
-    struct point_place place;
-    bool has_listed;
+    struct keeper keeper;
+    struct tier_permit permit;
+    bool has_listed; /* for the next round */
+    bool is_history_paused;
     unsigned failures_n; /* in a row */
     int64_t begun_ms, poll_ms, cleaned_number;
     /* This round. */
@@ -42,6 +47,8 @@ struct director {
     unsigned calls_n, unanswered_n;
     struct point_name name;
     struct point point;
+    uint64_t digest, stored_digest; /* of the leaders: in this round, and in the last point that it stored */
+    struct regression regression;
     /* The metadata: `snapshot` is empty if the pack `metadata` has been stored. */
     struct pack_ref metadata;
     uint64_t metadata_edition;
@@ -49,8 +56,6 @@ struct director {
     /* The request to the store. */
     struct job job;
     err_t result, cleanup_result;
-    bool has_rival;        /* the cleanup has found a newer point than its own */
-    int64_t newest_offset; /* the metadata offset of the point that the listing has found */
     struct why why;
 };
 
@@ -84,14 +89,8 @@ static void schedule_round(struct director *d, const char *failure, int32_t brok
 static void delete_older(struct job *j)
 {
     struct director *d = container_of(j, struct director, job);
-    struct point_name newest;
-    int64_t bytes;
 
-    d->result = point_find_newest(&d->place, &newest, &bytes, &d->why);
-    d->has_rival = !d->result && point_is_newer(&newest, &d->name);
-    if (!d->result && !d->has_rival)
-        d->result =
-            point_delete_older(&d->place, d->core.kept_point_number, d->core.kept_pack_number, &d->why);
+    d->result = keeper_clean(&d->keeper, d->core.kept_point_number, d->core.kept_pack_number, &d->why);
 }
 
 static void end_cleanup(struct job *j)
@@ -104,7 +103,6 @@ static void end_cleanup(struct job *j)
         log_event(LOG_ERROR, "restore_cleanup_failed", "error=%s reason=\"%s\"", err_name(d->result),
                   d->why.text);
     d->cleanup_result = d->result;
-    d->has_listed = !d->has_rival;
     d->cleaned_number = d->core.kept_point_number;
     schedule_round(d, NULL, -1);
 }
@@ -112,7 +110,6 @@ static void end_cleanup(struct job *j)
 static void end_round(struct director *d)
 {
     if (d->core.status) {
-        d->has_listed = d->core.status != CUT_STORE_FAILED;
         schedule_round(d, d->result ? d->why.text : cut_describe_status(d->core.status),
                        d->core.failed_broker);
     } else if (d->core.kept_point_number >= d->cleaned_number + CLEANUP_POINTS) {
@@ -123,15 +120,39 @@ static void end_round(struct director *d)
     }
 }
 
+/* A partition's end can move back only when its leader changes. */
+static bool may_regress(const struct director *d)
+{
+    return d->digest != d->stored_digest || keeper_get_newest(&d->keeper).nonce != d->keeper.own.nonce;
+}
+
 static void store_point(struct job *j)
 {
     struct director *d = container_of(j, struct director, job);
+    const struct point_place *at = &d->keeper.place;
     OWNED_BUF contents = { 0 };
 
-    d->result = d->snapshot.n ? point_store_pack(&d->place, &d->metadata, &d->snapshot, &d->why) : ERR_OK;
+    d->regression = (struct regression){ 0 };
+    d->result = tier_permit_write(&d->permit, &d->why);
+    if (!d->result && may_regress(d))
+        d->result = keeper_compare(&d->keeper, &d->point, &d->regression, &d->why);
+    if (!d->result && d->snapshot.n)
+        d->result = point_store_pack(at, &d->metadata, &d->snapshot, &d->why);
     point_put(&d->point, &contents);
     if (!d->result)
-        d->result = point_store(&d->place, &d->name, &contents, &d->why);
+        d->result = point_store(at, &d->name, &contents, &d->why);
+}
+
+static void report_regression(const struct director *d)
+{
+    const struct regression *r = &d->regression;
+    struct point_name previous = keeper_get_newest(&d->keeper);
+    struct remote_key key = point_print_key(&d->keeper.place.store_id, &previous);
+
+    replica_status_event(d->k->b, NULL, REPLICA_POINT_REGRESSED,
+                         "%s (affected partitions: %zu); the earlier restore point %s %s", r->first.text,
+                         r->partitions_n, strrchr(key.text, '/') + 1,
+                         r->is_kept ? "is kept" : "cannot be kept until all brokers are upgraded");
 }
 
 static void end_point(struct job *j)
@@ -142,9 +163,14 @@ static void end_point(struct job *j)
         return;
     if (d->result && d->snapshot.n)
         d->metadata = (struct pack_ref){ 0 };
-    if (!d->result)
+    if (d->regression.partitions_n && (d->regression.is_kept || !d->result))
+        report_regression(d);
+    if (!d->result) {
         d->k->b->tiering->restorable_offset =
             d->point.metadata_offset - tiering_find_generation_base(d->k->b->image);
+        d->stored_digest = d->digest;
+        keeper_note_stored(&d->keeper, &d->name);
+    }
     buf_done(&d->snapshot);
     cut_note_point(&d->core, !d->result, d->name.time_ms);
     loop_timer_in(d->k->b->loop, &d->resend, 0);
@@ -159,6 +185,24 @@ static void begin_point(struct director *d)
             d->point.packs[d->point.packs_n++] = d->calls[i].pack;
     d->job = (struct job){ .run = store_point, .done = end_point };
     backup_submit_job(d->k, &d->job);
+}
+
+static void claim_folder(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+
+    d->result = keeper_claim(&d->keeper, &d->why);
+}
+
+static void end_claim(struct job *j)
+{
+    struct director *d = container_of(j, struct director, job);
+
+    if (d->k->is_stopping)
+        return;
+    if (d->result)
+        cut_note_point(&d->core, false, 0);
+    loop_timer_in(d->k->b->loop, &d->resend, 0);
 }
 
 /* --- the members --- */
@@ -180,7 +224,13 @@ static void note_reply(struct call *c, const struct cut_reply *r)
     case CUT_WAIT:
         break;
     case CUT_SEND:
-        send_step(d);
+        /* Not before all partitions have leaders, so that a restore that fails changes nothing. */
+        if (d->core.request.step == CUT_HOLD && keeper_must_claim(&d->keeper)) {
+            d->job = (struct job){ .run = claim_folder, .done = end_claim };
+            backup_submit_job(d->k, &d->job);
+        } else {
+            send_step(d);
+        }
         break;
     case CUT_POLL:
         loop_timer_in(d->k->b->loop, &d->resend, d->poll_ms);
@@ -276,37 +326,27 @@ static void begin_round(struct director *d)
     arena_clear(&d->arena);
     rng_system(&round, sizeof(round));
     d->name = (struct point_name){ d->core.request.newest_number + 1, clock_wall_ms(), round };
+    d->has_listed = false;
     d->poll_ms = POLL_MS_MIN;
     d->result = ERR_OK;
     choose_members(d);
     capture_metadata(d);
-    cut_begin_round(&d->core, round | 1, d->calls_n, sum_leaders(d->k->b->image), d->metadata.number);
+    d->digest = sum_leaders(d->k->b->image);
+    cut_begin_round(&d->core, round | 1, d->calls_n, d->digest, d->metadata.number);
     send_step(d);
 }
 
-static void find_newest(struct job *j)
+static void inspect_store(struct job *j)
 {
     struct director *d = container_of(j, struct director, job);
-    OWNED_BUF memory = { 0 };
-    OWNED_ARENA a = { 0 };
-    struct slice contents;
-    struct point point;
-    int64_t bytes;
 
-    d->newest_offset = 0;
-    d->result = point_find_newest(&d->place, &d->name, &bytes, &d->why);
-    if (d->result || !d->name.number)
-        return;
-    d->result = point_load(&d->place, &d->name, bytes, &memory, &contents, &d->why);
-    if (!d->result && point_parse(contents, &a, &point))
-        d->newest_offset = point.metadata_offset;
-    if (d->result == ERR_CORRUPT) /* a new point must be able to replace it */
-        d->result = ERR_OK;
+    d->result = keeper_inspect(&d->keeper, &d->why);
 }
 
-static void end_listing(struct job *j)
+static void end_inspection(struct job *j)
 {
     struct director *d = container_of(j, struct director, job);
+    struct point_name newest = keeper_get_newest(&d->keeper);
 
     if (d->k->is_stopping)
         return;
@@ -314,14 +354,55 @@ static void end_listing(struct job *j)
         schedule_round(d, d->why.text, -1);
         return;
     }
-    /* Without points, this cluster deletes none of the objects that its successor has taken over. */
-    if (d->newest_offset > find_metadata_offset(d->k->b) + POINT_OFFSET_MARGIN / 2) {
-        schedule_round(d, "another cluster has been restored from this cluster's objects; stop this one", -1);
-        return;
-    }
     d->has_listed = true;
-    cut_learn_point(&d->core, d->name.number, d->name.time_ms);
+    cut_learn_point(&d->core, newest.number, newest.time_ms);
+    cut_learn_point(&d->core, d->keeper.point_base, newest.time_ms);
     loop_timer_in(d->k->b->loop, &d->timer, 0);
+}
+
+static bool spares_kept_points(const struct broker_registration *r)
+{
+    for (int32_t i = 0; i < r->features_n; i++)
+        if (strcmp(r->features[i].name, EXPRESS_FEATURE) == 0)
+            return r->features[i].max >= EXPRESS_VERSION_HISTORY;
+    return false;
+}
+
+static struct schedule read_schedule(const struct broker *b)
+{
+    struct config_levels levels = config_levels(b->config, b->image);
+    struct schedule s = { .retention_ms = -1, .round_ms = find_interval_ms(b),
+                          .interval_ms = broker_config_int(&levels, "klamm.express.history.interval.ms") };
+
+    if (broker_config_value(&levels, "klamm.express.history.retention.ms"))
+        s.retention_ms = broker_config_int(&levels, "klamm.express.history.retention.ms");
+    else if (tiering_find_number(b->image, TIERING_HISTORY_DEFAULT))
+        s.retention_ms = SCHEDULE_DEFAULT_RETENTION_MS;
+    return s;
+}
+
+static void begin_inspection(struct director *d)
+{
+    const struct broker *b = d->k->b;
+    const struct broker_registration *r;
+    struct keeper *k = &d->keeper;
+
+    d->begun_ms = loop_now_ms(b->loop);
+    d->permit = tier_make_permit(b->tiering);
+    k->owner = d->permit.owner;
+    k->schedule = read_schedule(b);
+    k->metadata_offset = find_metadata_offset(b);
+    k->point_base = tiering_find_number(b->image, TIERING_POINT_BASE);
+    k->is_restored_partly = tiering_find_number(b->image, TIERING_RESTORED_PARTLY) != 0;
+    for (size_t at = 0; (r = image_broker_next(b->image, &at)) && spares_kept_points(r);)
+        ;
+    k->may_keep = !r;
+    if (r && k->schedule.retention_ms > 0 && !d->is_history_paused)
+        log_event(LOG_WARN, "restore_history_paused", "broker=%d reason=\"%s\"", r->id,
+                  "the broker runs an earlier release; upgrade or unregister it");
+    d->is_history_paused = r && k->schedule.retention_ms > 0;
+    d->job = (struct job){ .run = inspect_store, .done = end_inspection };
+    backup_submit_job(d->k, &d->job);
 }
 
 static void check_duty(struct loop_timer *timer)
@@ -330,8 +411,7 @@ static void check_duty(struct loop_timer *timer)
     struct broker *b = d->k->b;
     int64_t interval_ms = find_interval_ms(b);
 
-    d->begun_ms = loop_now_ms(b->loop);
-    if (!tier_is_first_broker(b) || !backup_find_place(d->k, &d->place)) {
+    if (!tier_is_first_broker(b) || !backup_find_place(d->k, &d->keeper.place)) {
         d->has_listed = false;
         d->failures_n = 0;
         b->tiering->restore_failure = (struct why){ "" };
@@ -339,8 +419,7 @@ static void check_duty(struct loop_timer *timer)
     } else if (image_in_transaction(b->image)) {
         loop_timer_in(b->loop, timer, RETRY_MS_MIN);
     } else if (!d->has_listed) {
-        d->job = (struct job){ .run = find_newest, .done = end_listing };
-        backup_submit_job(d->k, &d->job);
+        begin_inspection(d);
     } else {
         begin_round(d);
     }
@@ -365,5 +444,6 @@ void director_free(struct director *d)
     loop_timer_clear(d->k->b->loop, &d->resend);
     arena_done(&d->arena);
     buf_done(&d->snapshot);
+    keeper_done(&d->keeper);
     mem_free(d);
 }

@@ -9,10 +9,16 @@
 
 struct restore;
 
-/* `point` is STORE_ID/NAME, or STORE_ID for the newest point; only that one can be restored. `brokers` is as
- * for restore_make_plan. `config` is kept. ERR_EXISTS: the other nodes have completed the restore, and the
- * new cluster has stored a point of its own. */
-err_t restore_open(const struct config *config, const char *point, const char *brokers, struct restore **ret,
+/* The strings must outlast the restore. */
+struct restore_request {
+    const char *point;            /* STORE_ID/NAME as in point_list, or STORE_ID for the newest point */
+    const char *brokers, *topics; /* as in restore_source */
+    const char *cluster_id;       /* of the new cluster */
+};
+
+/* `config` is kept. ERR_EXISTS: the other nodes have completed the restore, and the new cluster has taken the
+ * folder over. */
+err_t restore_open(const struct config *config, const struct restore_request *q, struct restore **ret,
                    struct why *reterr);
 /* Accepts NULL, and returns NULL. */
 struct restore *restore_free(struct restore *r);

@@ -11,6 +11,7 @@
 #include "broker/point/point_format.h"
 #include "broker/config/tiering_config.h"
 #include "broker/metadata/record.h"
+#include "broker/metadata/topic_name.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -127,27 +128,80 @@ static void place_partitions(struct restore_plan *plan, struct arena *a)
     }
 }
 
-err_t restore_make_plan(const struct image *image, const char *brokers, struct arena *a,
-                        struct restore_plan *ret, struct why *reterr)
+static err_t check_topics(const struct restore_source *s, struct why *reterr)
+{
+    const char *text = s->topics;
+    struct str name;
+    size_t n = 0;
+
+    for (; config_next_item(&text, &name); n++)
+        if (!image_topic(s->image, name))
+            return why(reterr, ERR_INVALID, "--restore-topics: the restore point has no topic \"%.*s\"",
+                       STR_ARG(name));
+    return n ? ERR_OK : why(reterr, ERR_INVALID, "--restore-topics must name at least one topic");
+}
+
+static bool is_selected(const struct restore_source *s, struct str topic)
+{
+    const char *text = s->topics;
+    struct str name;
+
+    while (text && config_next_item(&text, &name))
+        if (!str_cmp(name, topic))
+            return true;
+    return !s->topics || topic_is_internal(topic) || str_is(topic, TIERING_STORE_ID_TOPIC);
+}
+
+/* Every cluster between the point's and the new one has added one margin. */
+static int64_t count_eras(const struct restore_source *s)
+{
+    return s->era - s->metadata_offset / POINT_OFFSET_MARGIN;
+}
+
+static err_t add_margins(struct restore_partition *p, int64_t n, struct why *reterr)
+{
+    int64_t epoch = p->epoch + n * RESTORE_EPOCH_MARGIN;
+
+    if (!p->topic->partitions[p->index].directories || p->epoch < 0 ||
+        epoch > INT32_MAX - RESTORE_EPOCH_MARGIN)
+        return why(reterr, ERR_CORRUPT, "partition %s-%d has no usable leader epoch", p->topic->name,
+                   p->index);
+    p->epoch = (int32_t)epoch;
+    return ERR_OK;
+}
+
+err_t restore_exceed_epoch(struct restore_partition *p, int32_t epoch, struct why *reterr)
+{
+    int64_t lacking = (int64_t)epoch + RESTORE_EPOCH_MARGIN * 3 / 4 - p->epoch;
+
+    return lacking > 0 ? add_margins(p, lacking / RESTORE_EPOCH_MARGIN + 1, reterr) : ERR_OK;
+}
+
+err_t restore_make_plan(const struct restore_source *source, struct arena *a, struct restore_plan *ret,
+                        struct why *reterr)
 {
     const struct topic_state *t;
-    err_t e = parse_brokers(brokers, a, ret, reterr);
+    err_t e = parse_brokers(source->brokers, a, ret, reterr);
 
-    if (e)
-        return e;
-    ret->partitions = arena_array(a, image_partitions_n(image), sizeof(*ret->partitions));
-    for (size_t at = 0; (t = image_topic_next(image, &at));) {
-        for (int32_t i = 0; i < t->partitions_n; i++) {
-            int32_t epoch = t->partitions[i].leader_epoch;
+    INVARIANT(count_eras(source) > 0);
+    if (!e && source->topics)
+        e = check_topics(source, reterr);
+    ret->source = *source;
+    ret->partitions = arena_array(a, image_partitions_n(source->image), sizeof(*ret->partitions));
+    for (size_t at = 0; !e && (t = image_topic_next(source->image, &at));) {
+        bool is_wanted = is_selected(source, str_of(t->name));
 
-            if (!t->partitions[i].directories || epoch < 0 || epoch > INT32_MAX - 2 * RESTORE_EPOCH_MARGIN)
-                return why(reterr, ERR_CORRUPT, "partition %s-%d has no usable leader epoch", t->name, i);
-            ret->partitions[ret->partitions_n++] =
-                (struct restore_partition){ .topic = t, .index = i, .epoch = epoch + RESTORE_EPOCH_MARGIN };
+        ret->is_partial |= !is_wanted;
+        for (int32_t i = 0; !e && is_wanted && i < t->partitions_n; i++) {
+            struct restore_partition *p = &ret->partitions[ret->partitions_n++];
+
+            *p = (struct restore_partition){ .topic = t, .index = i, .epoch = t->partitions[i].leader_epoch };
+            e = add_margins(p, count_eras(source), reterr);
         }
     }
-    place_partitions(ret, a);
-    return ERR_OK;
+    if (!e)
+        place_partitions(ret, a);
+    return e;
 }
 
 /* --- the records --- */
@@ -171,7 +225,8 @@ static err_t emit_record(const struct emitter *o, enum metadata_record type, int
 static err_t emit_broker(const struct emitter *o, const struct restore_broker *b)
 {
     struct kf_register_broker_record_broker_feature features[] = { { str_of(TIERING_FEATURE), 0, 1 },
-                                                                   { str_of(EXPRESS_FEATURE), 0, 1 } };
+                                                                   { str_of(EXPRESS_FEATURE), 0,
+                                                                     EXPRESS_VERSION_HISTORY } };
     struct kf_register_broker_record r;
 
     kf_init(&kf_register_broker_record_schema, &r);
@@ -210,25 +265,59 @@ static err_t emit_topic(struct emitter *o, struct slice record)
 {
     struct kf_topic_record topic;
     OWNED_ARENA a = { 0 };
-    err_t e = o->emit(o->ctx, record);
+    err_t e;
 
     record_read(record, &a, &topic);
+    e = is_selected(&o->plan->source, topic.name) ? o->emit(o->ctx, record) : ERR_OK;
     while (!e && o->next < o->plan->partitions_n &&
            uuid_eq(&o->plan->partitions[o->next].topic->id, &topic.topic_id))
         e = emit_partition(o, &o->plan->partitions[o->next++]);
     return e;
 }
 
-/* Whether a value concerns the old cluster's brokers, or a reassignment among them. */
-static bool is_obsolete_config(struct slice record)
+static err_t emit_number(const struct emitter *o, struct str topic, const char *key, int64_t value)
+{
+    OWNED_MEM char *text = mem_printf("%lld", (long long)value);
+
+    return emit_record(o, RECORD_CONFIG, 0,
+                       &(struct kf_config_record){ RESOURCE_TOPIC, topic, str_of(key), str_of(text) });
+}
+
+static int64_t find_generation_base(const struct restore_source *s)
+{
+    return s->metadata_offset + count_eras(s) * POINT_OFFSET_MARGIN;
+}
+
+/* Whether a value concerns the old cluster itself, its brokers, or a reassignment among them. */
+static bool is_obsolete_config(const struct kf_config_record *r)
+{
+    return (r->resource_type == RESOURCE_BROKER && r->resource_name.n) || str_is(r->name, TIERING_OWNER_ID) ||
+           str_is(r->name, TIERING_RESTORED_PARTLY) ||
+           str_is(r->name, "leader.replication.throttled.replicas") ||
+           str_is(r->name, "follower.replication.throttled.replicas");
+}
+
+static bool is_tiered(const struct image *image, struct str topic)
+{
+    const char *text = image_config(image, RESOURCE_TOPIC, topic, "remote.storage.enable");
+    bool flag;
+
+    return text && config_parse_bool(text, &flag) && flag;
+}
+
+/* A copy begins in a new folder, because the old one can reflect compaction after the point. */
+static err_t emit_config(const struct emitter *o, struct slice record)
 {
     struct kf_config_record r;
     OWNED_ARENA a = { 0 };
 
     record_read(record, &a, &r);
-    return (r.resource_type == RESOURCE_BROKER && r.resource_name.n) ||
-           str_is(r.name, "leader.replication.throttled.replicas") ||
-           str_is(r.name, "follower.replication.throttled.replicas");
+    if (is_obsolete_config(&r) ||
+        (r.resource_type == RESOURCE_TOPIC && !is_selected(&o->plan->source, r.resource_name)))
+        return ERR_OK;
+    if (str_is(r.name, TIERING_GENERATION) && !is_tiered(o->image, r.resource_name))
+        return emit_number(o, r.resource_name, TIERING_GENERATION, find_generation_base(&o->plan->source));
+    return o->emit(o->ctx, record);
 }
 
 static err_t filter_record(void *ctx, struct slice record)
@@ -242,35 +331,40 @@ static err_t filter_record(void *ctx, struct slice record)
     MUST(!record_open(&c, &type, &version, &reason));
     if (type == RECORD_TOPIC)
         return emit_topic(o, record);
+    if (type == RECORD_CONFIG)
+        return emit_config(o, record);
     if (type == RECORD_REGISTER_BROKER || type == RECORD_REGISTER_CONTROLLER || type == RECORD_PARTITION ||
-        type == RECORD_PARTITION_CHANGE || type == RECORD_PRODUCER_IDS ||
-        (type == RECORD_CONFIG && is_obsolete_config(record)))
+        type == RECORD_PARTITION_CHANGE || type == RECORD_PRODUCER_IDS)
         return ERR_OK;
     return o->emit(o->ctx, record);
 }
 
-static err_t emit_number(const struct emitter *o, const char *key, int64_t value)
+static err_t emit_era(const struct emitter *o)
 {
-    OWNED_MEM char *text = mem_printf("%lld", (long long)value);
+    const struct restore_source *s = &o->plan->source;
+    struct str topic = str_of(TIERING_STORE_ID_TOPIC);
+    err_t e = emit_number(o, topic, TIERING_GENERATION_BASE, find_generation_base(s));
 
-    return emit_record(o, RECORD_CONFIG, 0,
-                       &(struct kf_config_record){ RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC),
-                                                   str_of(key), str_of(text) });
+    if (!e)
+        e = emit_number(o, topic, TIERING_POINT_BASE, s->era * POINT_NUMBER_MARGIN);
+    if (!e && o->plan->is_partial)
+        e = emit_number(o, topic, TIERING_RESTORED_PARTLY, 1);
+    return e ? e : emit_number(o, topic, TIERING_RESTORED_POINT, s->number);
 }
 
-err_t restore_emit_records(const struct image *image, const struct restore_plan *plan, int64_t number,
-                           int64_t metadata_offset, err_t (*emit)(void *ctx, struct slice record), void *ctx)
+err_t restore_emit_records(const struct restore_plan *plan, err_t (*emit)(void *ctx, struct slice record),
+                           void *ctx)
 {
-    struct emitter o = { image, plan, 0, emit, ctx };
-    /* The old cluster may have assigned producer IDs and generations after the point. */
-    struct kf_producer_ids_record ids = { -1, -1, image_next_producer_id(image) + POINT_OFFSET_MARGIN };
-    err_t e = image_snapshot(image, filter_record, &o);
+    struct emitter o = { plan->source.image, plan, 0, emit, ctx };
+    /* Earlier clusters may have assigned producer IDs after the point. */
+    struct kf_producer_ids_record ids = {
+        -1, -1, image_next_producer_id(o.image) + count_eras(&plan->source) * POINT_OFFSET_MARGIN
+    };
+    err_t e = image_snapshot(o.image, filter_record, &o);
 
     for (size_t i = 0; !e && i < plan->brokers_n; i++)
         e = emit_broker(&o, &plan->brokers[i]);
     if (!e)
         e = emit_record(&o, RECORD_PRODUCER_IDS, 0, &ids);
-    if (!e)
-        e = emit_number(&o, TIERING_GENERATION_BASE, metadata_offset + POINT_OFFSET_MARGIN);
-    return e ? e : emit_number(&o, TIERING_RESTORED_POINT, number);
+    return e ? e : emit_era(&o);
 }

@@ -19,6 +19,10 @@
 #define TIERING_STORE_ID "klamm.remote.store.id"
 #define TIERING_GENERATION_BASE "klamm.remote.generation.base" /* set by a restore */
 #define TIERING_RESTORED_POINT "klamm.remote.restored.point"   /* the same: the point's number */
+#define TIERING_RESTORED_PARTLY "klamm.remote.restored.partly" /* the same: 1 if it left records out */
+#define TIERING_POINT_BASE "klamm.remote.point.base"           /* the same: own points have higher numbers */
+#define TIERING_OWNER_ID "klamm.remote.owner.id"               /* drawn once a restored cluster runs */
+#define TIERING_HISTORY_DEFAULT "klamm.remote.history.default" /* 1: the history is on by default */
 #define TIERING_STORE_ID_TOPIC "__cluster_metadata" /* no client can create or alter this topic */
 #define TIERING_FEATURE "klamm.tiered.storage"      /* registered by a broker that has an object store */
 
@@ -40,6 +44,9 @@ int64_t tiering_find_generation(const struct image *i, struct str topic);
 /* Both are 0 unless the cluster was restored from the store. */
 int64_t tiering_find_generation_base(const struct image *i);
 int64_t tiering_find_restored_point(const struct image *i);
+/* One of the numbers on TIERING_STORE_ID_TOPIC, or 0. */
+int64_t tiering_find_number(const struct image *i, const char *key);
+bool tiering_find_owner_id(const struct image *i, struct uuid *ret);
 bool tiering_has_topics(const struct image *i);
 /* False if no topic has been tiered yet. */
 bool tiering_find_store_id(const struct image *i, struct uuid *ret);

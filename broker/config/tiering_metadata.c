@@ -26,6 +26,11 @@ int64_t tiering_find_restored_point(const struct image *i)
     return find_number(i, str_of(TIERING_STORE_ID_TOPIC), TIERING_RESTORED_POINT);
 }
 
+int64_t tiering_find_number(const struct image *i, const char *key)
+{
+    return find_number(i, str_of(TIERING_STORE_ID_TOPIC), key);
+}
+
 bool tiering_has_topics(const struct image *i)
 {
     const char *topic;
@@ -36,9 +41,19 @@ bool tiering_has_topics(const struct image *i)
     return false;
 }
 
-bool tiering_find_store_id(const struct image *i, struct uuid *ret)
+static bool find_id(const struct image *i, const char *key, struct uuid *ret)
 {
-    const char *text = image_config(i, RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC), TIERING_STORE_ID);
+    const char *text = image_config(i, RESOURCE_TOPIC, str_of(TIERING_STORE_ID_TOPIC), key);
 
     return text && uuid_parse(str_of(text), ret);
+}
+
+bool tiering_find_store_id(const struct image *i, struct uuid *ret)
+{
+    return find_id(i, TIERING_STORE_ID, ret);
+}
+
+bool tiering_find_owner_id(const struct image *i, struct uuid *ret)
+{
+    return find_id(i, TIERING_OWNER_ID, ret);
 }

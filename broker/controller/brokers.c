@@ -212,6 +212,7 @@ void decide_broker_registration(struct call *k, const void *request, void *respo
                      again && b->in_controlled_shutdown);
     if (tiered_is_express(k)) /* ACLs and users are backed up even before the first topic */
         tiered_put_store_id(k);
+    tiered_put_owner_id(k);
     x = core_contact(k->c, r->broker_id);
     if (!again) /* what was lost before a clean stop is still lost */
         x->unclean = (b && unclean) || ((!b || x->unclean) && last_of_some_isr(k, r->broker_id));

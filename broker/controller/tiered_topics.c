@@ -141,7 +141,7 @@ int tiered_count_records(const struct call *k, struct str topic, const struct co
 
     if (enables == (tiering_find_generation(k->c->image, topic) != 0))
         return 0;
-    return enables && needs_store_id(k) ? 2 : 1;
+    return enables && needs_store_id(k) ? 2 + tiered_is_express(k) : 1;
 }
 
 static void put_config(struct call *k, struct str topic, const char *key, const char *value)
@@ -158,7 +158,19 @@ void tiered_put_store_id(struct call *k)
         return;
     id = core_new_id(k->c);
     put_config(k, str_of(TIERING_STORE_ID_TOPIC), TIERING_STORE_ID, uuid_print(&id).text);
+    if (tiered_is_express(k))
+        put_config(k, str_of(TIERING_STORE_ID_TOPIC), TIERING_HISTORY_DEFAULT, "1");
     k->has_put_store_id = true;
+}
+
+void tiered_put_owner_id(struct call *k)
+{
+    struct uuid id;
+
+    if (!tiering_find_number(k->c->image, TIERING_POINT_BASE) || tiering_find_owner_id(k->c->image, &id))
+        return;
+    id = core_new_id(k->c);
+    put_config(k, str_of(TIERING_STORE_ID_TOPIC), TIERING_OWNER_ID, uuid_print(&id).text);
 }
 
 void tiered_put_records(struct call *k, struct str topic, const struct config_set *after)

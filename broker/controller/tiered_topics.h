@@ -21,6 +21,8 @@ int tiered_count_records(const struct call *k, struct str topic, const struct co
 void tiered_put_records(struct call *k, struct str topic, const struct config_set *after);
 /* Does nothing if the cluster has a store ID. */
 void tiered_put_store_id(struct call *k);
+/* Does nothing unless the cluster was restored, and has no owner ID yet. */
+void tiered_put_owner_id(struct call *k);
 
 /* False if the cluster has tiered topics, and the broker cannot serve them. */
 bool tiered_admits_broker(const struct call *k, const struct kf_broker_registration_request *r);

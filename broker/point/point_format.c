@@ -3,7 +3,7 @@
 #include "broker/tier/remote_text.h"
 #include "common/cursor.h"
 
-enum { REF_BYTES = 24, POSITION_BYTES = 60, EXTENT_BYTES = 40 };
+enum { REF_BYTES = 24, POSITION_BYTES = 60, EXTENT_BYTES = 40, RANGE_BYTES = 48 };
 
 /* Leaves room for the margins that a restore adds. */
 static const int64_t number_max = INT64_MAX / 2;
@@ -62,6 +62,24 @@ void point_put(const struct point *p, struct buf *out)
     buf_put_be64(out, (uint64_t)p->metadata_offset);
     put_ref(&p->metadata, out);
     put_refs(p->packs, p->packs_n, out);
+}
+
+void point_put_keep(const struct point_keep *k, struct buf *out)
+{
+    buf_put_be64(out, (uint64_t)k->kept_ms);
+    buf_put_u8(out, k->is_scheduled);
+    put_refs(k->packs, k->packs_n, out);
+    buf_put_be32(out, k->ranges_n);
+    for (uint32_t i = 0; i < k->ranges_n; i++) {
+        const struct keep_range *x = &k->ranges[i];
+
+        buf_put(out, x->topic_id.b, sizeof(x->topic_id.b));
+        buf_put_be32(out, (uint32_t)x->partition);
+        buf_put_be32(out, (uint32_t)x->leader_epoch);
+        buf_put_be64(out, (uint64_t)x->generation);
+        buf_put_be64(out, (uint64_t)x->start);
+        buf_put_be64(out, (uint64_t)x->floor);
+    }
 }
 
 /* --- parsing --- */
@@ -171,6 +189,27 @@ bool point_parse(struct slice bytes, struct arena *a, struct point *ret)
     return !cursor_bad(&c) && !cursor_left(&c);
 }
 
+bool point_parse_keep(struct slice bytes, struct arena *a, struct point_keep *ret)
+{
+    struct cursor c = cursor_over(bytes);
+
+    ret->kept_ms = read_number(&c);
+    ret->is_scheduled = cursor_u8(&c) != 0;
+    ret->packs = read_refs(&c, a, &ret->packs_n);
+    ret->ranges_n = read_count(&c, RANGE_BYTES);
+    ret->ranges = arena_array(a, ret->ranges_n, sizeof(*ret->ranges));
+    for (uint32_t i = 0; i < ret->ranges_n; i++) {
+        struct keep_range *x = &ret->ranges[i];
+
+        read_partition(&c, &x->topic_id, &x->partition);
+        x->leader_epoch = (int32_t)cursor_be32(&c);
+        x->generation = read_number(&c);
+        x->start = read_number(&c);
+        x->floor = read_number(&c);
+    }
+    return !cursor_bad(&c) && !cursor_left(&c);
+}
+
 /* --- names --- */
 
 static struct remote_key print_folder(const struct uuid *store_id, const char *name)
@@ -256,6 +295,29 @@ bool point_parse_name(struct str name, struct point_name *ret)
 bool point_parse_keep_name(struct str name, struct point_name *ret)
 {
     return parse_point(name, "keep", ret);
+}
+
+static struct remote_key print_fence(const char *folder, int64_t era)
+{
+    struct remote_key k;
+
+    REMOTE_PRINT(k, "%sera_%lld.fence", folder, (long long)era);
+    return k;
+}
+
+struct remote_key point_print_fence_key(const struct uuid *store_id, int64_t era)
+{
+    return print_fence(point_print_folder(store_id).text, era);
+}
+
+bool point_parse_fence_name(struct str name, int64_t *ret_era)
+{
+    char text[REMOTE_NAME_BYTES_MAX], *at = text + strlen("era_");
+
+    if (name.n <= strlen("era_") || !remote_copy_name(name, text))
+        return false;
+    *ret_era = remote_read_field(&at);
+    return *ret_era > 0 && *ret_era <= INT32_MAX && str_is(name, print_fence("", *ret_era).text);
 }
 
 bool point_is_newer(const struct point_name *a, const struct point_name *b)

@@ -11,6 +11,7 @@
 #ifndef KLAMM_BROKER_POINT_POINT_FORMAT_H
 #define KLAMM_BROKER_POINT_POINT_FORMAT_H
 
+#include "broker/tier/pin.h"
 #include "broker/tier/remote_name.h"
 #include "common/arena.h"
 #include "common/buf.h"
@@ -47,8 +48,10 @@ struct pack {
     struct slice batches; /* of all extents, in their order */
 };
 
-/* A restore adds this to the metadata offset, and to the next producer ID. */
+/* Each restore begins a new *era* of the folder. A cluster that was never restored has the era 0. For each
+ * era, metadata offsets and producer IDs rise by the first value, and point numbers by the second. */
 #define POINT_OFFSET_MARGIN (INT64_C(1) << 32)
+#define POINT_NUMBER_MARGIN COPY_POINTS_MAX
 
 struct point {
     int64_t metadata_offset; /* including the base of generations */
@@ -62,6 +65,22 @@ struct point_name {
     uint64_t nonce;
 };
 
+/* The segment objects that a kept point needs of one partition. */
+struct keep_range {
+    struct uuid topic_id;
+    int32_t partition, leader_epoch;
+    int64_t generation, start, floor;
+};
+
+/* The contents of a keep marker. */
+struct point_keep {
+    int64_t kept_ms;
+    bool is_scheduled;      /* otherwise it was kept because later points lack some of its records */
+    struct pack_ref *packs; /* all that the point needs */
+    struct keep_range *ranges;
+    uint32_t packs_n, ranges_n;
+};
+
 /* Everything but the batches, which follow. */
 void pack_put_index(const struct pack *p, struct buf *out);
 bool pack_parse(struct slice bytes, struct arena *a, struct pack *ret);
@@ -69,6 +88,8 @@ bool pack_parse(struct slice bytes, struct arena *a, struct pack *ret);
 err_t pack_put_record(void *out, struct slice record);
 void point_put(const struct point *p, struct buf *out);
 bool point_parse(struct slice bytes, struct arena *a, struct point *ret);
+void point_put_keep(const struct point_keep *k, struct buf *out);
+bool point_parse_keep(struct slice bytes, struct arena *a, struct point_keep *ret);
 
 struct remote_key pack_print_folder(const struct uuid *store_id);
 struct remote_key pack_print_key(const struct uuid *store_id, const struct pack_ref *ref);
@@ -81,6 +102,8 @@ bool point_parse_name(struct str name, struct point_name *ret);
 /* A point belongs to the history while its *keep marker* exists. */
 struct remote_key point_print_keep_key(const struct uuid *store_id, const struct point_name *name);
 bool point_parse_keep_name(struct str name, struct point_name *ret);
+struct remote_key point_print_fence_key(const struct uuid *store_id, int64_t era);
+bool point_parse_fence_name(struct str name, int64_t *ret_era);
 /* The order of the names. */
 bool point_is_newer(const struct point_name *a, const struct point_name *b);
 

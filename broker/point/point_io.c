@@ -1,6 +1,7 @@
 #include "broker/point/point_io.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "broker/tier/section.h"
 #include "common/mem.h"
@@ -94,44 +95,58 @@ err_t point_load(const struct point_place *at, const struct point_name *name, in
                        object_bytes - SECTION_TAG_BYTES - TRAILER_BYTES, memory, ret, reterr);
 }
 
+err_t point_store_keep(const struct point_place *at, const struct point_name *name, struct buf *contents,
+                       struct why *reterr)
+{
+    return store_object(at, point_print_keep_key(&at->store_id, name).text, contents, reterr);
+}
+
+err_t point_load_keep(const struct point_place *at, const struct point_entry *x, struct buf *memory,
+                      struct slice *ret, struct why *reterr)
+{
+    return load_object(at, point_print_keep_key(&at->store_id, &x->name).text,
+                       x->keep_bytes - SECTION_TAG_BYTES - TRAILER_BYTES, memory, ret, reterr);
+}
+
+err_t point_find_keep(const struct point_place *at, const struct point_name *name, bool *ret_exists,
+                      struct why *reterr)
+{
+    uint8_t first;
+    err_t e = object_get(at->store, point_print_keep_key(&at->store_id, name).text, 0, &first, 1, reterr);
+
+    *ret_exists = !e || e == ERR_OUT_OF_RANGE;
+    return *ret_exists || e == ERR_NOT_FOUND ? ERR_OK : e;
+}
+
+err_t point_delete_keep(const struct point_place *at, const struct point_name *name, struct why *reterr)
+{
+    struct remote_key key = point_print_keep_key(&at->store_id, name);
+
+    return object_delete(at->store, (const char *[]){ key.text }, 1, reterr);
+}
+
 /* --- listings --- */
 
-struct newest {
-    struct point_name name;
-    int64_t bytes;
+struct scan {
+    struct point_listing *listing;
+    struct buf found; /* struct point_entry; one with `is_kept` stands for a keep marker */
 };
 
-static bool keep_newest(void *arg, struct str name, int64_t bytes)
-{
-    struct newest *newest = arg;
-    struct point_name found;
-
-    if (bytes >= 0 && point_parse_name(name, &found) && point_is_newer(&found, &newest->name))
-        *newest = (struct newest){ found, bytes };
-    return true;
-}
-
-err_t point_find_newest(const struct point_place *at, struct point_name *ret, int64_t *ret_object_bytes,
-                        struct why *reterr)
-{
-    struct remote_key folder = point_print_folder(&at->store_id);
-    struct newest newest = { 0 };
-    err_t e = object_list(at->store, &(struct object_listing){ folder.text, NULL, keep_newest, &newest },
-                          reterr);
-
-    *ret = newest.name;
-    *ret_object_bytes = newest.bytes;
-    return e;
-}
-
-/* A keep marker is an entry with `is_kept` and without a size. */
 static bool add_entry(void *arg, struct str name, int64_t bytes)
 {
+    struct scan *s = arg;
     struct point_entry x = { .bytes = bytes };
+    int64_t era;
 
+    if (bytes < 0)
+        return true;
     x.is_kept = point_parse_keep_name(name, &x.name);
-    if (bytes >= 0 && (x.is_kept || point_parse_name(name, &x.name)))
-        buf_put(arg, &x, sizeof(x));
+    if (x.is_kept || point_parse_name(name, &x.name)) {
+        buf_put(&s->found, &x, sizeof(x));
+    } else if (point_parse_fence_name(name, &era) && era > s->listing->fence_era) {
+        s->listing->fence_era = era;
+        s->listing->fence_bytes = bytes;
+    }
     return true;
 }
 
@@ -144,33 +159,73 @@ static int compare_entries(const void *left, const void *right)
     return order ? order : a->is_kept - b->is_kept;
 }
 
-err_t point_list(const struct point_place *at, struct point_entry **ret, size_t *ret_n, struct why *reterr)
+static void select_restorable(struct point_listing *l, struct slice found)
 {
-    struct remote_key folder = point_print_folder(&at->store_id);
-    OWNED_BUF found = { 0 };
-    err_t e = object_list(at->store, &(struct object_listing){ folder.text, NULL, add_entry, &found },
-                          reterr);
-    size_t n = e ? 0 : found.n / sizeof(**ret);
-    struct point_entry *v = *ret = mem_resize_array(NULL, n + 1, sizeof(*v));
+    size_t n = found.n / sizeof(*l->v);
+    struct point_entry *v = l->v = mem_resize_array(NULL, n, sizeof(*v));
 
-    *ret_n = 0;
-    if (!n)
-        return e;
     memcpy(v, found.p, found.n);
     qsort(v, n, sizeof(*v), compare_entries);
     for (size_t i = 0; i < n; i++) {
         if (v[i].is_kept)
             continue;
-        v[i].is_kept = i + 1 < n && !point_is_newer(&v[i].name, &v[i + 1].name);
-        if (v[i].is_kept || !*ret_n)
-            v[(*ret_n)++] = v[i];
+        if (i + 1 < n && !point_is_newer(&v[i].name, &v[i + 1].name)) {
+            v[i].is_kept = true;
+            v[i].keep_bytes = v[i + 1].bytes;
+            l->kept_digest += XXH64(&v[i].name, sizeof(v[i].name), 0);
+        }
+        if (v[i].is_kept || !l->n)
+            v[l->n++] = v[i];
     }
-    return ERR_OK;
+}
+
+void point_listing_done(struct point_listing *l)
+{
+    mem_free(l->v);
+    *l = (struct point_listing){ 0 };
+}
+
+err_t point_scan(const struct point_place *at, struct point_listing *ret, struct why *reterr)
+{
+    struct remote_key folder = point_print_folder(&at->store_id);
+    struct scan s = { .listing = ret };
+    err_t e;
+
+    point_listing_done(ret);
+    e = object_list(at->store, &(struct object_listing){ folder.text, NULL, add_entry, &s }, reterr);
+    if (e)
+        point_listing_done(ret);
+    else if (s.found.n)
+        select_restorable(ret, buf_slice(&s.found));
+    buf_done(&s.found);
+    return e;
+}
+
+err_t point_list(const struct point_place *at, struct point_entry **ret, size_t *ret_n, struct why *reterr)
+{
+    struct point_listing l = { 0 };
+    err_t e = point_scan(at, &l, reterr);
+
+    *ret = l.v;
+    *ret_n = l.n;
+    return e;
+}
+
+err_t point_find_newest(const struct point_place *at, struct point_name *ret, int64_t *ret_object_bytes,
+                        struct why *reterr)
+{
+    struct point_listing l = { 0 };
+    err_t e = point_scan(at, &l, reterr);
+
+    *ret = l.n ? l.v[0].name : (struct point_name){ 0 };
+    *ret_object_bytes = l.n ? l.v[0].bytes : 0;
+    point_listing_done(&l);
+    return e;
 }
 
 struct older {
     const struct point_place *at;
-    int64_t number;
+    const struct point_cleanup *c;
     struct buf keys; /* struct remote_key */
 };
 
@@ -178,9 +233,12 @@ static bool add_older_point(void *arg, struct str name, int64_t bytes)
 {
     struct older *o = arg;
     struct point_name found;
+    bool is_marker = point_parse_keep_name(name, &found);
 
-    if (bytes >= 0 && point_parse_name(name, &found) && found.number < o->number) {
-        struct remote_key key = point_print_key(&o->at->store_id, &found);
+    if (bytes >= 0 && (is_marker || point_parse_name(name, &found)) && found.number < o->c->point_number &&
+        !o->c->spares_point(o->c->ctx, &found)) {
+        struct remote_key key = is_marker ? point_print_keep_key(&o->at->store_id, &found)
+                                          : point_print_key(&o->at->store_id, &found);
 
         buf_put(&o->keys, &key, sizeof(key));
     }
@@ -192,7 +250,8 @@ static bool add_older_pack(void *arg, struct str name, int64_t bytes)
     struct older *o = arg;
     struct pack_ref found;
 
-    if (bytes >= 0 && pack_parse_name(name, &found) && found.number < o->number) {
+    if (bytes >= 0 && pack_parse_name(name, &found) && found.number < o->c->pack_number &&
+        !o->c->spares_pack(o->c->ctx, &found)) {
         struct remote_key key = pack_print_key(&o->at->store_id, &found);
 
         buf_put(&o->keys, &key, sizeof(key));
@@ -210,17 +269,16 @@ static err_t delete_keys(const struct point_place *at, const struct buf *keys, s
     return n ? object_delete(at->store, texts, n, reterr) : ERR_OK;
 }
 
-err_t point_delete_older(const struct point_place *at, int64_t point_number, int64_t pack_number,
-                         struct why *reterr)
+err_t point_delete_older(const struct point_place *at, const struct point_cleanup *c, struct why *reterr)
 {
     struct remote_key points = point_print_folder(&at->store_id), packs = pack_print_folder(&at->store_id);
-    struct older o = { .at = at, .number = point_number };
+    OWNED_MEM char *after = mem_printf("%020lld", (long long)c->first_pack_number);
+    struct older o = { .at = at, .c = c };
     err_t e = object_list(at->store, &(struct object_listing){ points.text, NULL, add_older_point, &o },
                           reterr);
 
-    o.number = pack_number;
     if (!e)
-        e = object_list(at->store, &(struct object_listing){ packs.text, NULL, add_older_pack, &o }, reterr);
+        e = object_list(at->store, &(struct object_listing){ packs.text, after, add_older_pack, &o }, reterr);
     if (!e)
         e = delete_keys(at, &o.keys, reterr);
     buf_done(&o.keys);

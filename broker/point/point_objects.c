@@ -73,7 +73,8 @@ static err_t load_lineage(struct point_objects *o, const struct pack_position *x
     return ERR_OK;
 }
 
-/* Retention and DeleteRecords can have deleted objects since the point. A marker precedes that. */
+/* Retention and DeleteRecords can have deleted objects since a point that is not kept. A marker precedes
+ * that. */
 static int64_t apply_markers(const struct catalog *objects, const struct pack_position *x)
 {
     int64_t start = x->start;
@@ -89,10 +90,9 @@ static err_t select_tiered(struct point_objects *o, const struct point_partition
                            const struct catalog *objects, struct why *reterr)
 {
     struct lineage l = { &o->state.epochs, 0 };
-    int64_t at, end;
+    int64_t at = o->start, end;
     err_t e;
 
-    at = o->start = apply_markers(objects, &p->position);
     e = load_lineage(o, &p->position, objects, &l.end, reterr);
     while (!e && at < p->position.floor) {
         int64_t from = at;
@@ -106,6 +106,17 @@ static err_t select_tiered(struct point_objects *o, const struct point_partition
         at = end;
     }
     return e;
+}
+
+static void drop_later_objects(struct catalog *objects, int64_t number, const struct pack_position *x)
+{
+    struct tier_pin pin = { number, x->start, x->floor, x->leader_epoch };
+    struct catalog earlier = { 0 };
+
+    for (size_t i = 0; i < objects->n; i++)
+        if (pin_admits_copy(&pin, &objects->v[i]))
+            catalog_push(&earlier, &objects->v[i]);
+    catalog_replace(objects, -1, &earlier);
 }
 
 err_t point_select_objects(const struct point_reader *r, const struct point_partition *p,
@@ -123,6 +134,10 @@ err_t point_select_objects(const struct point_reader *r, const struct point_part
     if (ret->start == p->position.floor)
         return ERR_OK;
     e = remote_list(&ret->place, ret->start, &objects, reterr);
+    if (p->is_tiered && !r->is_kept)
+        ret->start = apply_markers(&objects, &p->position);
+    if (!p->is_tiered && r->is_kept)
+        drop_later_objects(&objects, r->name.number, &p->position);
     if (!e && p->is_tiered)
         e = select_tiered(ret, p, &objects, reterr);
     else if (!e)

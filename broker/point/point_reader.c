@@ -61,6 +61,8 @@ err_t point_open(const struct point_place *at, const struct point_name *name, in
     r->name = *name;
     e = load_point(r, object_bytes, reterr);
     if (!e)
+        e = point_find_keep(at, name, &r->is_kept, reterr);
+    if (!e)
         e = load_metadata(r, reterr);
     *ret = e ? point_close(r) : r;
     if (e)

@@ -30,6 +30,7 @@ struct point_partition {
 struct point_reader {
     struct point_place place;
     struct point_name name;
+    bool is_kept; /* it belongs to the history, so later deletions and rewrites do not apply to it */
     struct point point;
     struct image *image;
     struct point_partition *partitions; /* in the image's order */

@@ -142,7 +142,8 @@ static void put_features(struct broker *b, struct kf_broker_registration_request
     if (b->tiering)
         q->features[q->features_n++] = (__typeof__(*q->features)){ str_of(TIERING_FEATURE), 0, 1 };
     if (tiering_is_express(b->config))
-        q->features[q->features_n++] = (__typeof__(*q->features)){ str_of(EXPRESS_FEATURE), 0, 1 };
+        q->features[q->features_n++] =
+            (__typeof__(*q->features)){ str_of(EXPRESS_FEATURE), 0, EXPRESS_VERSION_HISTORY };
 }
 
 /* The run before this one as all directories know it; none when something in one of them may be lost. To

@@ -42,6 +42,7 @@ static void run_tick(struct loop_timer *timer)
         tier_check_progress(t);
         tier_schedule(t, 0);
     }
+    tier_review_history(all);
     loop_timer_in(all->b->loop, timer, all->interval_ms);
 }
 
@@ -88,6 +89,7 @@ err_t tiering_start(struct broker *b, struct why *reterr)
     all->interval_ms = config_age(config_int(b->config, "remote.log.manager.task.interval.ms"));
     all->cache = remote_cache_new(all);
     all->sweep = tier_sweep_new(all);
+    all->guard = tier_guard_new(all);
     loop_timer_in(b->loop, &all->tick, all->interval_ms);
     all->upload_ms = config_int(b->config, "klamm.express.upload.ms");
     if (all->is_express)
@@ -110,6 +112,7 @@ void tiering_stop(struct broker *b)
         jobs_free(all->pools[i]);
     remote_cache_free(all->cache);
     tier_sweep_free(all->sweep);
+    tier_guard_free(all->guard);
     loop_timer_clear(b->loop, &all->tick);
     loop_timer_clear(b->loop, &all->turn);
     loop_timer_clear(b->loop, &all->scan);

@@ -4,6 +4,8 @@
 
 #include "broker/log/preload.h"
 #include "broker/log/remote.h"
+#include "broker/point/point_fence.h"
+#include "broker/point/point_history.h"
 #include "broker/server/broker.h"
 #include "broker/server/tiering.h"
 #include "broker/tier/copy_core.h"
@@ -43,6 +45,7 @@ struct tiering {
     struct why upload_failure; /* of the last listing, upload or comparison that has failed */
     /* Express only. */
     bool is_express;
+    struct tier_guard *guard;
     struct loop_timer scan;
     unsigned scans_n;
     int64_t upload_bytes, upload_ms;
@@ -62,7 +65,7 @@ struct tier_backup {
     int64_t packed_end;    /* packs hold the records from the uploaded end to here */
     int64_t oldest_number; /* of those packs */
     int64_t mark_number, mark_offset; /* a later pack, and where its records begin; number 0: none */
-    int64_t restorable_start, restorable_stable; /* as in copy_view */
+    int64_t restorable_start, restorable_stable; /* as in tier_view and copy_view */
 };
 
 /* A disagreement between an object and the local records. */
@@ -79,6 +82,17 @@ struct tier_restart {
     bool has_damage;               /* the last of these objects is unreadable */
 };
 
+/* A leader in a restored cluster checks its objects once the old cluster can no longer delete them. */
+enum tier_takeover { TAKEOVER_NONE, TAKEOVER_AWAITS_POINT, TAKEOVER_AWAITS_LISTING };
+
+/* What a job needs to check that it may still change the store. */
+struct tier_permit {
+    struct tier_guard *guard; /* NULL: it always may */
+    struct point_place place;
+    struct point_owner owner;
+    uint64_t kept_digest; /* of the history that the job's decision has respected */
+};
+
 /* partition.tier: one generation of a tiered replica. */
 struct tier_partition {
     struct tiering *all;
@@ -90,6 +104,10 @@ struct tier_partition {
     bool is_copy; /* the topic is backed up, not tiered */
     struct copy_core copy;
     struct tier_backup backup;
+    struct tier_pin *pins; /* of the kept points with `pins_digest` */
+    size_t pins_n;
+    uint64_t pins_digest;
+    enum tier_takeover takeover;
     int32_t led_epoch;          /* -1 unless it leads */
     int64_t uploaded;           /* the last result of tier_update_uploaded */
     int64_t uploaded_before[2]; /* Express: two older values, the second of 5 to 10 seconds ago */
@@ -119,6 +137,7 @@ struct tier_task {
     struct tier_partition *t;
     enum tier_lane lane;
     enum tier_pool pool;
+    struct tier_permit permit;
     err_t result;
     struct why why;
 };
@@ -188,7 +207,7 @@ struct tier_view tier_make_view(struct tier_partition *t);
 int64_t tier_update_uploaded(struct tier_partition *t);
 /* The offset below which local records may be compacted, or deleted once they are confirmed. */
 int64_t tier_find_released(const struct tier_partition *t);
-/* False in a restored cluster until it has stored a restore point, so that the restore can be repeated. */
+/* False in a restored cluster until it has taken the folder over, and has stored a restore point. */
 bool tier_may_change_store(const struct tiering *all);
 
 /* --- tiering_express.c --- */
@@ -199,6 +218,27 @@ void tier_note_restorable(struct tiering *all, int64_t number, int64_t time_ms);
 bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u);
 /* Whether a follower had better skip the uploaded records than replicate them. As tiering_must_bootstrap. */
 bool tier_should_skip(struct tier_partition *t, int64_t offset, int32_t last_epoch);
+
+/* --- tiering_guard.c: the fence and the kept points of an Express cluster --- */
+
+/* NULL unless this is an Express broker. */
+struct tier_guard *tier_guard_new(struct tiering *all);
+/* After the pools. Accepts NULL. */
+void tier_guard_free(struct tier_guard *g);
+/* Once per tick, to find the points that have expired. */
+void tier_review_history(struct tiering *all);
+/* After tier_permit_deletion has returned ERR_STALE. */
+void tier_reload_history(struct tiering *all);
+/* NULL from then until it is loaded. Nothing may be deleted meanwhile. */
+const struct point_history *tier_get_history(const struct tiering *all);
+void tier_update_pins(struct tier_partition *t);
+struct tier_permit tier_make_permit(const struct tiering *all);
+/* Both block, and return ERR_CONFLICT if the folder belongs to another cluster. The first relies on a check
+ * of the last seconds. The second always asks the store, and returns ERR_STALE if other points are kept. */
+err_t tier_permit_write(const struct tier_permit *p, struct why *reterr);
+err_t tier_permit_deletion(const struct tier_permit *p, struct why *reterr);
+/* Before each decision for a tiered partition. */
+void tier_check_takeover(struct tier_partition *t);
 
 /* --- tiering_upload.c --- */
 

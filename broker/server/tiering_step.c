@@ -26,6 +26,12 @@ static void run_action(struct job *j)
     const struct remote_place *at = &a->task.t->place;
     const struct remote_segment *s = &a->action.segment;
 
+    if (a->action.act == TIER_MARK_START)
+        a->task.result = tier_permit_write(&a->task.permit, &a->task.why);
+    if (a->action.act == TIER_DELETE || a->action.act == TIER_DISCARD)
+        a->task.result = tier_permit_deletion(&a->task.permit, &a->task.why);
+    if (a->task.result)
+        return;
     if (a->action.act == TIER_LIST)
         a->task.result = remote_list(at, a->action.offset, &a->objects, &a->task.why);
     else if (a->action.act == TIER_LOAD_HISTORY)
@@ -70,8 +76,11 @@ static void end_action(struct job *j)
 {
     struct action_task *a = container_of(j, struct action_task, task.job);
     struct tier_partition *t = a->task.t;
+    bool is_outdated = a->task.result == ERR_STALE && a->task.lane != LANE_LIST;
 
-    if (tier_end_task(&a->task)) {
+    if (is_outdated && t->p)
+        tier_reload_history(t->all);
+    if (tier_end_task(&a->task) && !is_outdated) {
         if (a->action.act == TIER_DELETE)
             tier_count(t, TRAFFIC_REMOTE_DELETES, a->objects.n);
         if (a->task.result && a->task.lane == LANE_DELETE)
@@ -92,8 +101,8 @@ static struct copy_view make_copy_view(const struct tier_partition *t)
 {
     const struct log *l = t->p->log;
 
-    return (struct copy_view){ log_find_segment_base(l, log_end_offset(l)), t->backup.restorable_start,
-                               t->backup.restorable_stable };
+    return (struct copy_view){ log_find_segment_base(l, log_end_offset(l)), t->backup.restorable_stable,
+                               t->all->restorable_number };
 }
 
 static void begin_action(struct tier_partition *t, const struct tier_view *v,
@@ -190,6 +199,7 @@ struct tier_view tier_make_view(struct tier_partition *t)
     struct partition *p = t->p;
     const struct log_config *c = log_config(p->log);
     bool leads = p->leads && p->leader, may_change = leads && tier_may_change_store(t->all);
+    bool knows_history = tier_get_history(t->all) != NULL;
     struct tier_view v = {
         .leads = leads,
         .leader_epoch = p->leader_epoch,
@@ -203,15 +213,20 @@ struct tier_view tier_make_view(struct tier_partition *t)
         .agreed_start = leads ? deletion_low_watermark(b, p) : -1,
         .awaited_end = find_awaited_end(t),
         .may_confirm = !is_backing_off(t, LANE_CONFIRM),
-        .may_repair = tier_may_change_store(t->all),
+        .may_repair = knows_history && tier_may_change_store(t->all),
         .may_upload = may_change && !c->remote_copy_disabled && !is_backing_off(t, LANE_UPLOAD),
-        .may_delete = may_change && !is_backing_off(t, LANE_DELETE),
+        .may_delete = knows_history && may_change && !is_backing_off(t, LANE_DELETE),
         .retention_ms = c->delete_ ? c->retention_ms : -1,
         .retention_bytes = c->delete_ ? c->retention_bytes : -1,
         .wall_ms = age_now_ms(&b->age),
         .now_ms = tier_now_ms(t->all),
+        .has_points = t->all->is_express,
+        .restorable_start = leads ? t->backup.restorable_start : -1,
     };
 
+    tier_update_pins(t);
+    v.pins = t->pins;
+    v.pins_n = t->pins_n;
     if (!t->is_copy && tier_has_unconfirmed(&t->core, &v, v.awaited_end))
         v.stable_end = find_stable_end(t);
     return v;
@@ -251,7 +266,8 @@ bool tier_may_change_store(const struct tiering *all)
 {
     int64_t source = all->is_express ? tiering_find_restored_point(all->b->image) : 0;
 
-    return !source || all->restorable_number > source;
+    return !source || (all->restorable_number > source &&
+                       all->restorable_number > tiering_find_number(all->b->image, TIERING_POINT_BASE));
 }
 
 void tier_step(struct tier_partition *t)
@@ -264,8 +280,10 @@ void tier_step(struct tier_partition *t)
     if (t->is_busy || !l || log_broken(l) || log_is_tiered(l) == t->is_copy)
         return;
     (void)tier_update_uploaded(t);
-    if (!t->is_copy)
+    if (!t->is_copy) {
         tier_release_records(t);
+        tier_check_takeover(t);
+    }
     v = tier_make_view(t);
     more = make_copy_view(t);
     action = t->is_copy ? copy_decide(&t->copy, &t->core, &v, &more) : tier_decide(&t->core, &v);

@@ -27,6 +27,7 @@ struct tier_sweep {
     int64_t next_ms;
     int64_t dead_offset; /* of the metadata by which `folders` are dead */
     struct remote_key root;
+    struct tier_permit permit;
     struct buf folders; /* struct topic_folder: all that were listed, then the dead ones */
     int64_t deleted_n;
     err_t result;
@@ -60,7 +61,9 @@ static void delete_folders(struct job *j)
 
         memcpy(&f, s->folders.p + at, sizeof(f));
         place.folder = remote_topic_folder(&s->root, &f.id, f.generation);
-        s->result = remote_delete_topic(&place, &s->deleted_n, &s->why);
+        s->result = tier_permit_deletion(&s->permit, &s->why);
+        if (!s->result)
+            s->result = remote_delete_topic(&place, &s->deleted_n, &s->why);
     }
 }
 
@@ -73,6 +76,10 @@ static void end_sweep(struct job *j)
     buf_done(&s->folders);
     if (s->all->is_stopping)
         return;
+    if (s->result == ERR_STALE) { /* the new history begins another sweep */
+        s->result = ERR_OK;
+        tier_reload_history(s->all);
+    }
     if (s->result && !s->has_failed)
         log_event(LOG_ERROR, "remote_sweep_failed", "error=%s reason=\"%s\"", err_name(s->result),
                   s->why.text);
@@ -95,12 +102,33 @@ static bool is_dead(const struct image *image, const struct topic_folder *f)
     return !t || tiering_find_generation(image, str_of(t->name)) != f->generation;
 }
 
-/* A restore point needs the objects of all topics that existed in it. */
+static void select_folders(struct tier_sweep *s, const struct point_history *history)
+{
+    struct topic_folder f;
+    size_t kept = 0;
+
+    for (size_t at = 0; at < s->folders.n; at += sizeof(f)) {
+        memcpy(&f, s->folders.p + at, sizeof(f));
+        if (!is_dead(s->all->b->image, &f) || point_history_needs_topic(history, &f.id, f.generation))
+            continue;
+        memcpy(s->folders.p + kept, &f, sizeof(f));
+        kept += sizeof(f);
+    }
+    s->folders.n = kept;
+}
+
+/* A restore point needs the objects of all topics that existed in it. Once a point without them is stored,
+ * no further point with them can be kept. */
 static void begin_deletion(struct tier_sweep *s)
 {
-    if (s->all->is_express && (s->all->restorable_offset < s->dead_offset || !tier_may_change_store(s->all)))
+    const struct point_history *history = tier_get_history(s->all);
+
+    if (!history || image_in_transaction(s->all->b->image) || !tier_may_change_store(s->all) ||
+        (s->all->is_express && s->all->restorable_offset < s->dead_offset))
         return;
+    select_folders(s, history);
     s->awaits_point = false;
+    s->permit = tier_make_permit(s->all);
     s->job = (struct job){ .run = delete_folders, .done = end_sweep };
     tier_submit_job(s->all, POOL_LEADER, &s->job);
 }
@@ -108,18 +136,11 @@ static void begin_deletion(struct tier_sweep *s)
 static void select_dead(struct job *j)
 {
     struct tier_sweep *s = container_of(j, struct tier_sweep, job);
-    struct topic_folder f;
-    size_t kept = 0;
+    const struct point_history *history = tier_get_history(s->all);
 
-    for (size_t at = 0; !s->result && !s->all->is_stopping && at < s->folders.n; at += sizeof(f)) {
-        memcpy(&f, s->folders.p + at, sizeof(f));
-        if (!is_dead(s->all->b->image, &f))
-            continue;
-        memcpy(s->folders.p + kept, &f, sizeof(f));
-        kept += sizeof(f);
-    }
-    s->folders.n = kept;
-    if (!kept) {
+    if (!s->result && !s->all->is_stopping)
+        select_folders(s, history ? history : &(struct point_history){ 0 });
+    if (s->result || s->all->is_stopping || !s->folders.n) {
         end_sweep(j);
         return;
     }

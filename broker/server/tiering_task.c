@@ -30,6 +30,7 @@ void tier_free_partition(struct tier_partition *t)
 {
     tier_core_done(&t->core);
     producer_state_done(&t->producers);
+    mem_free(t->pins);
     mem_free(t);
 }
 
@@ -52,6 +53,7 @@ void tier_begin_task(struct tier_partition *t, enum tier_pool pool, struct tier_
 {
     task->t = t;
     task->pool = pool;
+    task->permit = tier_make_permit(t->all);
     t->is_busy = true;
     t->all->uploads_n += pool == POOL_UPLOAD;
     tier_submit_job(t->all, pool, &task->job);

@@ -38,7 +38,9 @@ static void run_upload(struct job *j)
 {
     struct upload_task *u = container_of(j, struct upload_task, task.job);
 
-    u->task.result = u->needs_predecessor ? load_producers(u) : ERR_OK;
+    u->task.result = tier_permit_write(&u->task.permit, &u->task.why);
+    if (!u->task.result && u->needs_predecessor)
+        u->task.result = load_producers(u);
     if (!u->task.result)
         u->task.result = remote_upload(&u->task.t->place, &u->upload, &u->task.why);
 }

@@ -54,36 +54,112 @@ const struct remote_segment *copy_find_newest(const struct catalog *objects, int
     return best;
 }
 
+/* --- deletion --- */
+
+static bool is_at_least(const struct remote_segment *s, const struct remote_segment *other)
+{
+    return !other || !is_newer(other, s->writer_epoch, s->max_timestamp);
+}
+
+/* How far the pin's objects cover its offsets from `start`, without those that are older than `oldest`. */
+static int64_t find_covered_end(const struct catalog *objects, const struct tier_pin *pin,
+                                const struct remote_segment *oldest, int64_t start)
+{
+    int64_t before;
+
+    do {
+        before = start;
+        for (const struct remote_segment *s = objects->v; s < objects->v + objects->n; s++)
+            if (s->base <= start && start < s->end && pin_admits_copy(pin, s) && is_at_least(s, oldest))
+                start = s->end;
+    } while (start > before);
+    return start;
+}
+
+/* The oldest object that a kept point uses. NULL if it has a gap, so that any object may help. */
+static const struct remote_segment *find_oldest_used(const struct catalog *objects,
+                                                     const struct tier_pin *pin)
+{
+    const struct remote_segment *oldest = NULL;
+
+    for (int64_t at = pin->start; at < pin->floor; at = find_covered_end(objects, pin, oldest, at)) {
+        oldest = NULL;
+        for (const struct remote_segment *s = objects->v; s < objects->v + objects->n; s++)
+            if (s->base <= at && at < s->end && pin_admits_copy(pin, s) && is_at_least(s, oldest))
+                oldest = s;
+        if (!oldest)
+            break;
+    }
+    return oldest;
+}
+
+static void drop_pinned(const struct catalog *objects, const struct tier_pin *pin, struct catalog *candidates)
+{
+    const struct remote_segment *oldest = find_oldest_used(objects, pin);
+    struct catalog others = { 0 };
+
+    for (size_t i = 0; i < candidates->n; i++)
+        if (!pin_admits_copy(pin, &candidates->v[i]) || !is_at_least(&candidates->v[i], oldest))
+            catalog_push(&others, &candidates->v[i]);
+    catalog_replace(candidates, -1, &others);
+}
+
+/* Until a point follows the rewrite, the newest one can be kept with the replaced objects. */
+static bool precedes_point(const struct copy_core *c, const struct copy_view *more)
+{
+    return !c->piece_sequence || c->piece_sequence < pin_find_sequence(more->point_number);
+}
+
+static bool is_replaced(const struct copy_core *c, const struct tier_view *v, const struct remote_segment *s)
+{
+    return s->end <= c->pass_end && !is_newer(s, v->leader_epoch, c->pass_sequence - 1);
+}
+
 void copy_collect_replaced(const struct copy_core *c, const struct catalog *objects,
                            const struct tier_view *v, const struct copy_view *more, struct catalog *ret)
 {
-    for (size_t i = 0; i < objects->n && ret->n < TIER_DELETE_MAX; i++) {
-        const struct remote_segment *s = &objects->v[i];
-        bool is_replaced = s->end <= c->pass_end && !is_newer(s, v->leader_epoch, c->pass_sequence - 1);
+    struct catalog found = { 0 };
 
-        if (s->writer_epoch <= v->leader_epoch && (s->end <= more->restorable_start || is_replaced))
-            catalog_push(ret, s);
+    for (size_t i = 0; i < objects->n; i++) {
+        const struct remote_segment *s = &objects->v[i];
+
+        if (s->writer_epoch <= v->leader_epoch &&
+            (s->end <= v->restorable_start || (is_replaced(c, v, s) && precedes_point(c, more))))
+            catalog_push(&found, s);
     }
+    for (size_t i = 0; found.n && i < v->pins_n; i++)
+        drop_pinned(objects, &v->pins[i], &found);
+    for (size_t i = 0; i < found.n && i < TIER_DELETE_MAX; i++)
+        catalog_push(ret, &found.v[i]);
+    catalog_done(&found);
 }
+
+/* --- uploads --- */
 
 void copy_note_stored(struct copy_core *c, const struct remote_segment *s)
 {
     if (c->pass_end < c->pass_goal && s->base == c->pass_end && s->max_timestamp >= c->pass_sequence) {
         c->pass_end = s->end;
+        c->piece_sequence = s->max_timestamp;
         c->settled_n++;
     }
 }
 
 /* Both limits keep the cost of rewriting proportional to what was uploaded since the last rewrite. A longer
- * history can leave objects above `uploaded`, which no rewrite would remove. */
+ * history can leave objects above `uploaded`, which no rewrite would remove. Neither would it remove those
+ * that only kept points need. */
 static bool is_bloated(const struct copy_core *c, const struct catalog *objects, const struct tier_view *v,
                        int64_t uploaded)
 {
     int64_t bytes = 0;
     size_t n = 0;
 
-    while (n < objects->n && objects->v[n].end <= uploaded)
-        bytes += objects->v[n++].record_bytes;
+    for (size_t i = 0; i < objects->n && objects->v[i].end <= uploaded; i++) {
+        if (objects->v[i].end <= v->start || is_replaced(c, v, &objects->v[i]))
+            continue;
+        bytes += objects->v[i].record_bytes;
+        n++;
+    }
     return bytes > 2 * v->local_bytes + SLACK_BYTES ||
            n > 2 * c->settled_n + (size_t)(v->local_bytes / SLACK_BYTES) + SLACK_OBJECTS;
 }
@@ -98,9 +174,10 @@ static bool advance_pass(struct copy_core *c, const struct catalog *objects, con
         c->pass_goal = c->pass_end;
     if (compactable > more->restorable_stable)
         return false;
-    if (c->pass_end >= c->pass_goal && more->restorable_start == v->start && v->start < uploaded &&
-        is_bloated(c, objects, v, uploaded))
-        *c = (struct copy_core){ c->sequence, c->sequence + 1, v->start, uploaded, 0 };
+    if (c->pass_end >= c->pass_goal && v->restorable_start == v->start && v->start < uploaded &&
+        precedes_point(c, more) && is_bloated(c, objects, v, uploaded))
+        *c = (struct copy_core){ .sequence = c->sequence, .pass_sequence = c->sequence + 1,
+                                 .pass_end = v->start, .pass_goal = uploaded };
     return c->pass_end < c->pass_goal;
 }
 
@@ -139,6 +216,8 @@ struct tier_action copy_decide(struct copy_core *c, struct tier_core *objects, c
         return (struct tier_action){ .act = TIER_DELETE };
     if (!v->may_upload)
         return idle;
+    if (c->sequence < pin_find_sequence(more->point_number))
+        c->sequence = pin_find_sequence(more->point_number);
     uploaded = copy_find_uploaded(&objects->catalog, v->lineage, v->start);
     if (v->may_delete && advance_pass(c, &objects->catalog, v, more, uploaded))
         return make_upload(c, v, c->pass_end, c->pass_goal);

@@ -14,7 +14,8 @@
  * Invariants (copy_core_test.c):
  *   C1  the objects cover the log from the start of the newest restore point to the uploaded end
  *   C2  the objects that the newest restore point uses reflect no compaction of records beyond it
- *   C3  a record that a tombstone has deleted is not in the copy without that tombstone */
+ *   C3  a record that a tombstone has deleted is not in the copy without that tombstone
+ *   C4  the objects that a kept point admits (pin.h) cover it, and C2 and C3 hold for them */
 #ifndef KLAMM_BROKER_TIER_COPY_CORE_H
 #define KLAMM_BROKER_TIER_COPY_CORE_H
 
@@ -23,8 +24,8 @@
 /* Supplements a tier_view. */
 struct copy_view {
     int64_t active_base; /* of the active segment, which is never compacted */
-    /* The log start and last stable offset in the newest restore point. -1 until this leader is in one. */
-    int64_t restorable_start, restorable_stable;
+    int64_t restorable_stable; /* the last stable offset in the point of tier_view.restorable_start, or -1 */
+    int64_t point_number;      /* of the newest restore point that the broker knows */
 };
 
 /* The zero struct is that of a new leader. */
@@ -32,6 +33,7 @@ struct copy_core {
     int64_t sequence;      /* of the last upload that was begun */
     int64_t pass_sequence; /* the first of the current or last rewrite; 0: there was none */
     int64_t pass_end, pass_goal;
+    int64_t piece_sequence; /* of the last object that a rewrite has stored; 0: none */
     size_t settled_n; /* the objects that the last rewrite has stored */
 };
 

@@ -1,12 +1,19 @@
 /* A leader writes, compacts and copies a log while uploads fail and leaders change. After every event, the
- * newest restore point must yield the values that the log had at its end. A record is 64 KiB. */
+ * newest restore point and the kept ones must yield the values that the log had at their ends. A record is
+ * 64 KiB. */
 #include "tests/lib/test.h"
 
 #include "broker/tier/copy_core.h"
 #include "common/mem.h"
 #include "common/rng.h"
 
-enum { OFFSETS = 500, KEYS = 6, OBJECTS = 4000, RECORD_BYTES = 64 << 10, SEEDS = 150 };
+enum { OFFSETS = 500, KEYS = 6, OBJECTS = 4000, RECORD_BYTES = 64 << 10, SEEDS = 150, KEPT = 3 };
+
+struct point {
+    struct tier_pin pin;
+    int64_t end;
+    bool packed[OFFSETS];
+};
 
 struct world {
     struct rng rng;
@@ -21,8 +28,10 @@ struct world {
     bool contents[OBJECTS][OFFSETS]; /* by nonce */
     uint64_t objects_n;
     struct copy_view point_view;
-    int64_t point_start, point_floor, point_end;
-    bool packed[OFFSETS];
+    int64_t restorable_start;
+    struct point newest, kept[KEPT];
+    struct tier_pin pins[KEPT];
+    size_t kept_n;
 };
 
 static int64_t rewrites_n;
@@ -35,7 +44,8 @@ static int64_t choose(struct world *w, int64_t n)
 static struct tier_view make_view(const struct world *w)
 {
     struct tier_view v = { .leads = true, .leader_epoch = w->epoch, .lineage = { &w->epochs, w->end },
-                           .start = w->start, .sealed_end = w->end, .may_upload = true, .may_delete = true };
+                           .start = w->start, .sealed_end = w->end, .may_upload = true, .may_delete = true,
+                           .restorable_start = w->restorable_start, .pins = w->pins, .pins_n = w->kept_n };
 
     for (int64_t at = w->start; at < w->end; at++)
         v.local_bytes += w->is_present[at] ? RECORD_BYTES : 0;
@@ -109,27 +119,63 @@ static void store_point(struct world *w)
 {
     if (!tier_is_current(&w->known, w->epoch))
         return;
-    w->point_start = w->point_view.restorable_start = w->start;
-    w->point_end = w->point_view.restorable_stable = w->end;
-    w->point_floor = find_uploaded(w);
-    memcpy(w->packed, w->is_present, sizeof(w->packed));
+    w->restorable_start = w->start;
+    w->newest.pin = (struct tier_pin){ ++w->point_view.point_number, w->start, find_uploaded(w), w->epoch };
+    w->newest.end = w->point_view.restorable_stable = w->end;
+    memcpy(w->newest.packed, w->is_present, sizeof(w->is_present));
 }
 
-static void check_point(const struct world *w)
+/* At any time while it is the newest. Another point may expire. */
+static void keep_point(struct world *w)
+{
+    size_t i = w->kept_n < KEPT ? w->kept_n++ : (size_t)choose(w, KEPT);
+
+    w->kept[i] = w->newest;
+    w->pins[i] = w->newest.pin;
+}
+
+static void check_point(const struct world *w, const struct point *p, bool is_kept)
 {
     int64_t expected[KEYS] = { 0 }, found[KEYS] = { 0 }, end = 0;
     const struct remote_segment *s = NULL;
+    struct catalog objects = { 0 };
 
-    for (int64_t at = w->point_start; at < w->point_end; at++) {
+    for (size_t i = 0; i < w->store.n; i++)
+        if (!is_kept || pin_admits_copy(&p->pin, &w->store.v[i]))
+            catalog_push(&objects, &w->store.v[i]);
+    for (int64_t at = p->pin.start; at < p->end; at++) {
         int64_t value = w->is_tombstone[at] ? 0 : at + 1;
 
-        if (at < w->point_floor && at >= end)
-            assert_non_null(s = copy_find_newest(&w->store, at, &end));
+        if (at < p->pin.floor && at >= end)
+            assert_non_null(s = copy_find_newest(&objects, at, &end));
         expected[w->keys[at]] = value;
-        if (at < w->point_floor ? s && w->contents[s->nonce][at] : w->packed[at])
+        if (at < p->pin.floor ? s && w->contents[s->nonce][at] : p->packed[at])
             found[w->keys[at]] = value;
     }
     assert_memory_equal(found, expected, sizeof(found));
+    catalog_done(&objects);
+}
+
+static void check_points(const struct world *w)
+{
+    check_point(w, &w->newest, false);
+    for (size_t i = 0; i < w->kept_n; i++)
+        check_point(w, &w->kept[i], true);
+}
+
+static void become_leader(struct world *w)
+{
+    epochs_assign(&w->epochs, w->epoch, w->end);
+    w->core = (struct copy_core){ 0 };
+    w->restorable_start = w->point_view.restorable_stable = -1;
+}
+
+static void settle_copy(struct world *w)
+{
+    do {
+        store_point(w);
+    } while (step_core(w) != TIER_IDLE || w->newest.pin.floor < w->end);
+    check_points(w);
 }
 
 static void run_event(struct world *w)
@@ -146,35 +192,34 @@ static void run_event(struct world *w)
         compact_log(w);
     } else if (kind < 62) {
         store_point(w);
+    } else if (kind < 64) {
+        keep_point(w);
     } else if (kind < 98) {
         (void)step_core(w);
     } else if (kind == 98) {
-        epochs_assign(&w->epochs, ++w->epoch, w->end);
-        w->core = (struct copy_core){ 0 };
-        w->point_view = (struct copy_view){ 0, -1, -1 };
+        w->epoch++;
+        become_leader(w);
     } else if (!choose(w, 4)) {
         w->start += choose(w, w->end - w->start + 1) / 4;
     }
 }
 
-static void the_newest_point_can_always_be_restored_and_the_copy_stays_small(void **state)
+static void every_point_can_always_be_restored_and_the_copy_stays_small(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         OWNED_MEM struct world *w = mem_new(struct world);
 
         rng_seed(&w->rng, seed);
-        epochs_assign(&w->epochs, 0, 0);
-        w->point_view = (struct copy_view){ 0, -1, -1 };
+        become_leader(w);
         while (w->end < OFFSETS) {
             run_event(w);
-            check_point(w);
+            check_points(w);
         }
         w->known.is_complete = false;
-        do {
-            store_point(w);
-        } while (step_core(w) != TIER_IDLE || w->point_floor < w->end);
-        check_point(w);
+        settle_copy(w);
+        w->kept_n = 0;
+        settle_copy(w);
         assert_true(w->known.catalog.record_bytes <= 2 * make_view(w).local_bytes + (1 << 20));
         epochs_done(&w->epochs);
         catalog_done(&w->store);
@@ -205,5 +250,5 @@ static void objects_of_a_replaced_history_are_neither_counted_nor_restored(void 
     epochs_done(&epochs);
 }
 
-TEST_MAIN(TEST(the_newest_point_can_always_be_restored_and_the_copy_stays_small),
+TEST_MAIN(TEST(every_point_can_always_be_restored_and_the_copy_stays_small),
           TEST(objects_of_a_replaced_history_are_neither_counted_nor_restored))

@@ -121,6 +121,12 @@ static int64_t apply_marker(const struct remote_segment *marker, struct lineage 
     return start;
 }
 
+/* Nor does it apply in a cluster that was restored from its writer's, possibly from an earlier point. */
+static bool is_own_cluster(const struct remote_segment *marker, int32_t leader_epoch)
+{
+    return (int64_t)leader_epoch - marker->writer_epoch < TIER_RESTORE_EPOCHS / 2;
+}
+
 static int64_t find_marked_start(const struct tier_core *c, const struct tier_view *v)
 {
     int64_t start = 0;
@@ -130,7 +136,8 @@ static int64_t find_marked_start(const struct tier_core *c, const struct tier_vi
         if (!remote_is_marker(s))
             continue;
         left--;
-        if (s->writer_epoch <= v->leader_epoch && apply_marker(s, v->lineage) > start)
+        if (s->writer_epoch <= v->leader_epoch && is_own_cluster(s, v->leader_epoch) &&
+            apply_marker(s, v->lineage) > start)
             start = apply_marker(s, v->lineage);
     }
     return start;
@@ -170,6 +177,19 @@ static int64_t apply_retention(const struct tier_core *c, const struct tier_view
 
 /* --- deletion --- */
 
+static bool is_pinned(const struct tier_view *v, const struct remote_segment *s)
+{
+    for (size_t i = 0; i < v->pins_n; i++)
+        if (pin_overlaps(&v->pins[i], s))
+            return true;
+    return false;
+}
+
+static bool is_needed(const struct tier_view *v, const struct remote_segment *s)
+{
+    return v->has_points && !remote_is_marker(s) && (s->end > v->restorable_start || is_pinned(v, s));
+}
+
 /* The highest marker of this leader, or 0. */
 static int64_t find_own_marker(const struct tier_core *c, const struct tier_view *v)
 {
@@ -189,7 +209,7 @@ void tier_collect_expired(const struct tier_core *c, const struct tier_view *v, 
         const struct remote_segment *s = &c->catalog.v[i];
         bool is_current_marker = s->base == marked && s->writer_epoch == v->leader_epoch;
 
-        if (s->writer_epoch <= v->leader_epoch && !is_current_marker)
+        if (s->writer_epoch <= v->leader_epoch && !is_current_marker && !is_needed(v, s))
             catalog_push(ret, s);
     }
 }
@@ -205,6 +225,8 @@ static struct tier_action decide_deletion(const struct tier_core *c, const struc
     catalog_done(&expired);
     if (has_expired)
         return (struct tier_action){ .act = TIER_DELETE };
+    if (start <= find_own_marker(c, v))
+        return idle;
     for (size_t i = 0; i < c->catalog.n && c->catalog.v[i].end <= start; i++)
         if (!remote_is_marker(&c->catalog.v[i]) && c->catalog.v[i].writer_epoch <= v->leader_epoch)
             return (struct tier_action){ TIER_MARK_START, 0, remote_make_marker(start, v->leader_epoch) };
@@ -267,10 +289,13 @@ void tier_note_missing(struct tier_core *c, const struct remote_segment *s)
     c->confirmed = c->uploaded = c->gap = 0;
 }
 
+/* A replacement begins at the log start, but a kept point can need the records below it. */
 static bool has_whole_range(const struct tier_view *v, const struct remote_segment *s)
 {
     int64_t first = choose_higher(s->base, v->start), end;
 
+    if (is_pinned(v, &(struct remote_segment){ .base = s->base, .end = first, .epoch = s->epoch }))
+        return false;
     return v->local_start <= first && first < s->end && s->end <= v->high_watermark &&
            epochs_find(v->lineage.epochs, first, &end) == s->epoch && s->end <= end;
 }

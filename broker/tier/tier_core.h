@@ -11,6 +11,7 @@
  *       for a log start that every live replica has adopted
  *   T3  retention never deletes an object that a later leader wrote
  *   T4  a replica releases local records only after comparing them with every valid object that it knows
+ *   T5  retention deletes no object that the newest restore point or a kept one needs
  *
  * A replica that finds an object deficient *rejects* it: the object leaves its catalog, the replica uploads
  * the range again, compares the new objects, and only then deletes the rejected one. Followers do this too,
@@ -19,11 +20,13 @@
 #define KLAMM_BROKER_TIER_TIER_CORE_H
 
 #include "broker/tier/catalog.h"
+#include "broker/tier/pin.h"
 
 enum {
     TIER_LIST_ALL = -1,
     TIER_DELETE_MAX = 1000,           /* objects per action */
     TIER_RELIST_MS = 6 * 3600 * 1000, /* finds objects whose upload completed after it was given up */
+    TIER_RESTORE_EPOCHS = 100000,     /* a restore raises the leader epochs by a multiple of this */
 };
 
 /* The replica at the moment of a decision. */
@@ -44,6 +47,11 @@ struct tier_view {
     bool may_delete;      /* false while deletions are backing off */
     int64_t retention_ms, retention_bytes; /* negative: unlimited */
     int64_t wall_ms, now_ms;
+    /* Express only. The newest restore point can still be kept, so it counts as well. */
+    bool has_points;
+    int64_t restorable_start;    /* the log start in that point; -1 until this leader is in one */
+    const struct tier_pin *pins; /* of the kept points */
+    size_t pins_n;
 };
 
 /* The zero struct knows nothing. */

@@ -24,7 +24,11 @@ class ExpressCluster(TieredCluster):
 
     def stored(self, folder: str) -> list[Path]:
         """The objects in `points` or `packs`, oldest first."""
-        return sorted(self.store.glob(f"v1/*/{folder}/[0-9]*"))
+        return sorted(self.store.glob(f"v1/*/{folder}/[0-9]*.{folder[:-1]}"))
+
+    def kept(self) -> list[Path]:
+        """The points of the history, oldest first."""
+        return [p.with_suffix(".point") for p in sorted(self.store.glob("v1/*/points/*.keep"))]
 
     def wait_point(self) -> None:
         """Waits for a restore point that has everything that was committed before the call."""
@@ -38,19 +42,20 @@ class ExpressCluster(TieredCluster):
             shutil.rmtree(node.dir)
         self.id = new_cluster_id()
 
-    def format_restored(self, node: Node, point: str | None = None) -> subprocess.CompletedProcess[str]:
+    def format_restored(self, node: Node, point: str | None = None,
+                        options: tuple[str, ...] = ()) -> subprocess.CompletedProcess[str]:
         node.dir.mkdir(parents=True, exist_ok=True)
         config = node.dir / "server.properties"
         config.write_text("".join(f"{k}={v}\n" for k, v in node.properties().items()))
         point = point or next(self.store.glob("v1/*")).name
         brokers = ",".join(f"{b.id}:zone-{b.id % 3}" for b in self.brokers)
         return subprocess.run([BUILD / "klamm-broker", "format", "--cluster-id", self.id, "--config", config,
-                               "--restore", point, "--restore-brokers", brokers],
+                               "--restore", point, "--restore-brokers", brokers, *options],
                               capture_output=True, text=True, check=False)
 
-    def restore(self, *topics: str) -> None:
+    def restore(self, *topics: str, point: Path | None = None, options: tuple[str, ...] = ()) -> None:
         for node in self.nodes():
-            done = self.format_restored(node)
+            done = self.format_restored(node, point and f"{point.parts[-3]}/{point.name}", options)
             assert done.returncode == 0, f"{node.host}: {done.stdout}{done.stderr}"
         self.ensure_running()
         for topic in topics:

@@ -239,7 +239,8 @@ def an_old_cluster_that_returns_leaves_the_points_of_its_successor_alone():
 
 def the_copy_of_a_compacted_topic_shrinks_and_old_points_are_deleted():
     config = {**COMPACTED, "segment.bytes": str(MIB), "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "0"}
-    with ExpressCluster({"log.cleaner.backoff.ms": 50, "klamm.express.upload.bytes": 200_000}) as c:
+    with ExpressCluster({"log.cleaner.backoff.ms": 50, "klamm.express.upload.bytes": 200_000,
+                         "klamm.express.history.retention.ms": 0}) as c:
         c.topic("t", config=config)
         producer = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **SMALL_BATCHES})
         rng, expected = random.Random(SEED), {}
