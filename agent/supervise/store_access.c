@@ -31,6 +31,11 @@ static void add_server_properties(const json_t *objects, json_t *to)
     json_object_set(to, "klamm.remote.bucket", json_object_get(objects, "bucket"));
     json_object_set(to, "klamm.remote.prefix", json_object_get(objects, "prefix"));
     json_object_set(to, "klamm.remote.region", json_object_get(objects, "region"));
+    json_object_set(to, "klamm.remote.proxy", json_object_get(objects, "proxy"));
+    json_object_set(to, "klamm.remote.server.side.encryption",
+                    json_object_get(objects, "serverSideEncryption"));
+    json_object_set(to, "klamm.remote.kms.key.id", json_object_get(objects, "kmsKeyId"));
+    json_object_set(to, "klamm.remote.storage.class", json_object_get(objects, "storageClass"));
     json_object_set_new(to, "klamm.remote.credentials.file",
                         json_string(WANTED_FILES_HERE "/" STORE_CREDENTIALS_FILE));
     if (json_object_get(objects, "ca"))
@@ -65,6 +70,10 @@ struct object_store_options store_access_get_options(const struct wanted_process
         .prefix = field_text(w->objects, "prefix"),
         .region = field_text(w->objects, "region"),
         .virtual_hosted = json_is_true(json_object_get(w->objects, "virtualHosted")),
+        .proxy = field_text(w->objects, "proxy"),
+        .encryption = field_text(w->objects, "serverSideEncryption"),
+        .kms_key_id = field_text(w->objects, "kmsKeyId"),
+        .storage_class = field_text(w->objects, "storageClass"),
     };
 }
 

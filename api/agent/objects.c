@@ -15,7 +15,8 @@ static bool has_control_character(const char *text)
 
 err_t wanted_objects_check(const json_t *objects, struct why *reterr)
 {
-    static const char *const lines[] = { "endpoint", "bucket",       "prefix",
+    static const char *const lines[] = { "proxy",    "serverSideEncryption", "kmsKeyId", "storageClass",
+                                         "endpoint", "bucket",       "prefix",
                                          "region",   "restorePoint", "restoreBrokers" };
 
     if (objects && (!*field_text(objects, "endpoint") || !*field_text(objects, "prefix")))

@@ -1,7 +1,9 @@
 /* objects - what klammd tells an agent about the object store (see messages.h).
  *
  *   poll             objectStore: true                   absent: an older agent, which gets no such process
+ *                    objectStoreS3Options: true          absent: nor one with a member of the second line
  *   wanted process   objectStore: {endpoint, bucket, prefix, region, virtualHosted, encrypted,
+ *                                  proxy, serverSideEncryption, kmsKeyId, storageClass,
  *                                  credentials, ca, restorePoint, restoreBrokers}    absent: it has no store
  *   poll response    objectKeys: [{id, keyId, key}]      as `keys` in encryption.h
  *                    superseded: [cluster UUID]          their processes are stopped, and stay stopped
@@ -23,6 +25,7 @@
 enum { OBJECTS_KEY_BYTES = 32 };
 
 #define OBJECTS_KEY_ID "objects"
+#define OBJECTS_S3_OPTIONS "objectStoreS3Options"
 /* The reason that a process reports while it downloads a restore point. */
 #define OBJECTS_RESTORING "restoring from the object store"
 

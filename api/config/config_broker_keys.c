@@ -206,8 +206,12 @@ const struct config_key config_broker_keys[] = {
     K("klamm.remote.credentials.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.endpoint", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.key.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.kms.key.id", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.prefix", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.proxy", PASSWORD, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.region", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, "us-east-1", NULL, NULL)
+    K("klamm.remote.server.side.encryption", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
+    K("klamm.remote.storage.class", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.timeout.ms", INT, READ_ONLY, 1, MAX, INTERNAL | USED, "10000", NULL, NULL)
     K("klamm.remote.virtual.hosted", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     /* Not of Kafka: a file that says where nodes are really dialled (api/kafka/routes.h). */

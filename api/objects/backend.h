@@ -26,6 +26,8 @@ struct object_backend {
     err_t (*list)(struct object_store *s, const struct object_listing *l, struct why *reterr);
     /* From 1 to OBJECT_DELETE_KEYS_MAX keys. */
     err_t (*remove)(struct object_store *s, const char *const *keys, size_t n, struct why *reterr);
+    /* NULL if the store needs no credentials. */
+    err_t (*get_credentials)(struct object_store *s, struct credentials **ret, struct why *reterr);
     /* Wakes the calls that are waiting. NULL if calls never wait. */
     void (*wake)(struct object_store *s);
     void (*destroy)(struct object_store *s);
@@ -35,6 +37,7 @@ struct object_backend {
 struct object_store {
     const struct object_backend *backend;
     atomic_bool interrupted;
+    atomic_bool ignores_encryption; /* the response to the last put did not confirm the requested one */
     _Atomic uint64_t requests[OBJECT_OPERATIONS], failures[OBJECT_OPERATIONS];
 };
 
@@ -72,7 +75,7 @@ static inline err_t object_read_slice(void *arg, int64_t position, uint8_t *p, s
 /* The source borrows `bytes`. */
 static inline struct object_source object_make_source(struct slice *bytes)
 {
-    return (struct object_source){ (int64_t)bytes->n, object_read_slice, bytes };
+    return (struct object_source){ .n = (int64_t)bytes->n, .read = object_read_slice, .arg = bytes };
 }
 
 #endif

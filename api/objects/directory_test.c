@@ -126,7 +126,7 @@ static char *abandon_put(struct object_store *s, const char *root)
     int status;
 
     if (!child)
-        _exit(object_put(s, "a/killed", &(struct object_source){ 1, kill_writer, NULL }, NULL));
+        _exit(object_put(s, "a/killed", &(struct object_source){ .n = 1, .read = kill_writer }, NULL));
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFSIGNALED(status));
     assert_ok(fs_list(folder, &names));
@@ -189,7 +189,8 @@ static void an_interrupted_put_leaves_nothing(void **state)
     struct object_store *s = open_store(root);
 
     (void)state;
-    assert_int_equal(object_put(s, "a/b", &(struct object_source){ 1 << 30, interrupt_writer, s }, NULL),
+    assert_int_equal(object_put(s, "a/b", &(struct object_source){ 1 << 30, interrupt_writer, s, false },
+                                NULL),
                      ERR_CLOSED);
     assert_false(has_path(root, "a"));
     object_store_free(s);

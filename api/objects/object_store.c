@@ -50,6 +50,15 @@ struct object_store *object_store_free(struct object_store *s)
     return NULL;
 }
 
+err_t object_store_get_credentials(struct object_store *s, struct credentials **ret, struct why *reterr)
+{
+    struct why cause;
+    err_t e = s->backend->get_credentials ? s->backend->get_credentials(s, ret, &cause)
+                                          : why(&cause, ERR_UNSUPPORTED, "a directory has no credentials");
+
+    return e ? why(reterr, e, "%s", cause.text) : ERR_OK;
+}
+
 struct object_store_counts object_store_count(const struct object_store *s)
 {
     struct object_store_counts counts;
@@ -187,7 +196,8 @@ static err_t copy_through_memory(struct object_store *s, const char *from_key, c
 {
     OWNED_MEM uint8_t *p = mem_resize(NULL, COPY_WINDOW_BYTES);
     struct window w = { .store = s, .key = from_key, .bytes = bytes, .p = p };
-    struct object_source from = { .n = bytes, .read = read_window, .arg = &w };
+    struct object_source from = { .n = bytes, .read = read_window, .arg = &w,
+                                  .uses_storage_class = bytes >= OBJECT_STORAGE_CLASS_BYTES_MIN };
     err_t e = s->backend->put(s, to_key, &from, reterr);
 
     return w.error ? why(reterr, w.error, "%s", w.cause.text) : e;

@@ -6,7 +6,8 @@
  * [A-Za-z0-9._-] and does not begin with '.'. Keys are relative to the store's prefix. Any other key gives
  * ERR_INVALID. Do not use one name for both an object and a folder: not every store can hold both.
  *
- * Requests go only to the endpoint. Proxy variables and redirects are ignored. A directory has no deadlines.
+ * Requests go only to the endpoint, the configured proxy and the source of temporary credentials. Proxy
+ * variables and redirects are ignored. A directory has no deadlines.
  *
  * Each attempt has a deadline. A request that fails with a transient error, such as SlowDown, another 5xx
  * status, a timeout or a refused connection, is attempted four times, or for `retry_ms` if that is longer.
@@ -31,8 +32,12 @@
 #include "common/err.h"
 #include "common/slice.h"
 
-enum { OBJECT_KEY_MAX = 512 };
+enum {
+    OBJECT_KEY_MAX = 512,
+    OBJECT_STORAGE_CLASS_BYTES_MIN = 128 << 10, /* colder classes bill a smaller object as this large */
+};
 
+struct credentials;
 struct object_store;
 
 #define OBJECT_DIRECTORY_SCHEME "file://"
@@ -46,11 +51,16 @@ struct object_store_options {
     const char *bucket;           /* required, except for a directory */
     const char *prefix;           /* key segments that precede every key; default: none */
     const char *region;           /* default: us-east-1 */
-    const char *credentials_file; /* default: the search of credentials_find; read for each request */
+    const char *credentials_file; /* read for each request; default: credentials_find, then temporary ones */
     const char *ca_file;          /* default: the system's certificate authorities */
     bool virtual_hosted;          /* BUCKET.HOST/KEY instead of HOST/BUCKET/KEY */
     int64_t timeout_ms;           /* for one attempt to make progress; 0: 10 s */
     int64_t retry_ms;             /* for one request to outlast transient errors; a directory has none */
+    bool temporary_credentials;   /* only those of credential_source.h; excludes `credentials_file` */
+    const char *proxy;            /* http://[USER:PASSWORD@]HOST:PORT; default: none */
+    const char *encryption;       /* by the server: AES256, aws:kms or aws:kms:dsse; default: the bucket's */
+    const char *kms_key_id;       /* for aws:kms and aws:kms:dsse; default: the server's */
+    const char *storage_class;    /* see object_source and object_copy; default: the bucket's */
 };
 
 /* Checks the options without any I/O. ERR_INVALID: `reterr` names the option. */
@@ -63,12 +73,18 @@ void object_store_interrupt(struct object_store *s);
 /* No call may be running. Accepts NULL, and returns NULL. */
 struct object_store *object_store_free(struct object_store *s);
 
+/* Returns the credentials that would sign the next request, which the caller frees. It refreshes temporary
+ * ones if that is due, with one attempt, and fails while `temporary_credentials` cannot be refreshed, even if
+ * requests still use older ones. ERR_UNSUPPORTED for a directory. */
+err_t object_store_get_credentials(struct object_store *s, struct credentials **ret, struct why *reterr);
+
 /* Supplies an object's bytes. `read` fills p[0..n) from `position`, and may be asked for a range more than
  * once. Its error ends the put, which returns that error. */
 struct object_source {
     int64_t n;
     err_t (*read)(void *arg, int64_t position, uint8_t *p, size_t n);
     void *arg;
+    bool uses_storage_class; /* for an object that is large and long-lived enough to be cheaper in it */
 };
 
 /* The object appears whole and durable, or not at all. The server verifies a checksum. One call needs less
@@ -91,7 +107,8 @@ err_t object_put_new_bytes(struct object_store *s, const char *key, struct slice
 
 /* Copies an object of `bytes` bytes to another key, and replaces any object there. The store does the work if
  * it can; otherwise the data passes through an 8 MiB buffer. ERR_NOT_FOUND if the source does not exist, and
- * ERR_OUT_OF_RANGE if it is shorter. If it is longer, the copy has at least its first `bytes` bytes. */
+ * ERR_OUT_OF_RANGE if it is shorter. If it is longer, the copy has at least its first `bytes` bytes.
+ * A copy of at least OBJECT_STORAGE_CLASS_BYTES_MIN gets the configured storage class. */
 err_t object_copy(struct object_store *s, const char *from_key, const char *to_key, int64_t bytes,
                   struct why *reterr);
 

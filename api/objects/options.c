@@ -1,6 +1,7 @@
 #include "api/objects/options.h"
 
 #include <limits.h>
+#include <strings.h>
 
 #include "api/objects/key.h"
 #include "common/mem.h"
@@ -16,6 +17,8 @@ enum {
     HOST_MAX = 253,
     BUCKET_MAX = 63,
     REGION_MAX = 63,
+    STORAGE_CLASS_MAX = 63,
+    KMS_KEY_ID_MAX = 2048,
     PREFIX_MAX = 1024 - 1 - OBJECT_KEY_MAX, /* S3 limits a whole key to 1,024 bytes */
 };
 
@@ -67,6 +70,15 @@ const char *object_find_directory(const char *endpoint)
     return endpoint ? skip_scheme(endpoint, OBJECT_DIRECTORY_SCHEME) : NULL;
 }
 
+struct str object_find_url_host(const char *url)
+{
+    const char *secure = skip_scheme(url, "https://"), *host = secure ? secure : skip_scheme(url, "http://");
+    size_t n = host ? measure_host(host) : 0;
+    const char *rest = n ? host + n + measure_port(host + n) : NULL;
+
+    return rest && (!*rest || *rest == '/') ? str_make(host, n) : str_of("");
+}
+
 /* The messages do not quote the endpoint, because a mistaken one can contain a password. */
 static err_t parse_endpoint(const char *endpoint, struct object_settings *s, struct why *reterr)
 {
@@ -103,6 +115,81 @@ static err_t check_bucket(const struct object_settings *s, struct why *reterr)
     return ERR_OK;
 }
 
+/* The message does not quote the URL, which can contain a password. */
+static err_t parse_proxy(const char *url, struct object_settings *s, struct why *reterr)
+{
+    const char *login = skip_scheme(url, "http://"), *at = login ? strchr(login, '@') : NULL;
+    const char *host = at ? at + 1 : login;
+    size_t host_n = host ? measure_host(host) : 0, port_n = host_n ? measure_port(host + host_n) : 0;
+    size_t n = host_n + port_n;
+
+    if (!port_n || (host[n] && strcmp(host + n, "/") != 0) ||
+        (at && login + strspn(login, LOWER UPPER DIGITS "-._~%!$&'()*+,;=:") != at))
+        return why(reterr, ERR_INVALID,
+                   "proxy: must be http://[USER:PASSWORD@]HOST:PORT, with special characters in the user "
+                   "name and the password percent-encoded");
+    s->proxy = str_make(host, n);
+    if (at)
+        s->proxy_login = str_make(login, (size_t)(at - login));
+    return ERR_OK;
+}
+
+static bool is_made_of(const char *text, const char *characters, size_t max)
+{
+    return strlen(text) <= max && !text[strspn(text, characters)];
+}
+
+static err_t check_encryption(const struct object_settings *s, struct why *reterr)
+{
+    struct str algorithm = str_of(s->encryption ? s->encryption : "AES256");
+    bool uses_kms = str_is(algorithm, "aws:kms") || str_is(algorithm, "aws:kms:dsse");
+
+    if (!uses_kms && !str_is(algorithm, "AES256"))
+        return why(reterr, ERR_INVALID, "server_side_encryption: must be AES256, aws:kms or aws:kms:dsse");
+    if (s->kms_key_id && !uses_kms)
+        return why(reterr, ERR_INVALID, "kms_key_id: requires the server-side encryption aws:kms");
+    if (s->kms_key_id && !is_made_of(s->kms_key_id, LOWER UPPER DIGITS ":/._-", KMS_KEY_ID_MAX))
+        return why(reterr, ERR_INVALID, "kms_key_id: must be the ID, the alias or the ARN of a key");
+    return ERR_OK;
+}
+
+/* Servers define classes of their own, so only the known archive classes are refused. */
+static err_t check_storage_class(const char *name, struct why *reterr)
+{
+    if (!is_made_of(name, LOWER UPPER DIGITS "_-", STORAGE_CLASS_MAX))
+        return why(reterr, ERR_INVALID, "storage_class: must have at most %d characters from [A-Za-z0-9_-]",
+                   STORAGE_CLASS_MAX);
+    if (strcasecmp(name, "GLACIER") == 0 || strcasestr(name, "ARCHIVE"))
+        return why(reterr, ERR_INVALID,
+                   "storage_class: objects in %s cannot be read at once; choose a class such as STANDARD_IA "
+                   "or GLACIER_IR",
+                   name);
+    return ERR_OK;
+}
+
+static err_t parse_server_options(const struct object_store_options *o, struct object_settings *s,
+                                  struct why *reterr)
+{
+    const struct {
+        const char *name;
+        bool is_set;
+    } options[] = {
+        { "server_side_encryption", s->encryption != NULL },
+        { "storage_class", s->storage_class != NULL },
+        { "proxy", get_nonempty(o->proxy) != NULL },
+        { "temporary_credentials", s->temporary_credentials },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(options); i++)
+        if (s->directory.p && options[i].is_set)
+            return why(reterr, ERR_INVALID, "%s: does not apply to a directory", options[i].name);
+    if (s->temporary_credentials && s->credentials_file)
+        return why(reterr, ERR_INVALID, "temporary_credentials: cannot be combined with a credentials file");
+    if (check_encryption(s, reterr) || (s->storage_class && check_storage_class(s->storage_class, reterr)))
+        return ERR_INVALID;
+    return get_nonempty(o->proxy) ? parse_proxy(o->proxy, s, reterr) : ERR_OK;
+}
+
 err_t object_parse_options(const struct object_store_options *o, struct object_settings *ret,
                            struct why *reterr)
 {
@@ -115,11 +202,17 @@ err_t object_parse_options(const struct object_store_options *o, struct object_s
         .virtual_hosted = o->virtual_hosted,
         .timeout_ms = o->timeout_ms ? o->timeout_ms : DEFAULT_TIMEOUT_MS,
         .retry_ms = o->retry_ms,
+        .temporary_credentials = o->temporary_credentials,
+        .encryption = get_nonempty(o->encryption),
+        .kms_key_id = get_nonempty(o->kms_key_id),
+        .storage_class = get_nonempty(o->storage_class),
     };
     err_t e = parse_endpoint(o->endpoint ? o->endpoint : "", &s, reterr);
 
     if (!e)
         e = check_bucket(&s, reterr);
+    if (!e)
+        e = parse_server_options(o, &s, reterr);
     if (e)
         return e;
     if (s.prefix.n > 1 && s.prefix.p[s.prefix.n - 1] == '/')
@@ -129,7 +222,7 @@ err_t object_parse_options(const struct object_store_options *o, struct object_s
                    "prefix: must have at most %d characters, in at most %d segments of [A-Za-z0-9._-] that "
                    "are separated by '/' and do not begin with '.'",
                    PREFIX_MAX, OBJECT_DEPTH_MAX);
-    if (strlen(s.region) > REGION_MAX || s.region[strspn(s.region, LOWER UPPER DIGITS "_-")])
+    if (!is_made_of(s.region, LOWER UPPER DIGITS "_-", REGION_MAX))
         return why(reterr, ERR_INVALID, "region: must have at most %d characters from [A-Za-z0-9_-]",
                    REGION_MAX);
     if (s.timeout_ms < 0 || s.retry_ms < 0)

@@ -13,12 +13,17 @@ struct object_settings {
     struct str prefix;    /* without a final '/'; can be empty */
     const char *region;
     const char *credentials_file, *ca_file; /* NULL: the default */
-    bool virtual_hosted;
+    bool virtual_hosted, temporary_credentials;
+    const char *encryption, *kms_key_id, *storage_class; /* NULL: the default */
+    struct str proxy, proxy_login;                       /* HOST:PORT and USER:PASSWORD; null: none */
     int64_t timeout_ms, retry_ms;
 };
 
 /* ERR_INVALID: `reterr` begins with the name of the option. */
 err_t object_parse_options(const struct object_store_options *o, struct object_settings *ret,
                            struct why *reterr);
+
+/* Returns the host of http[s]://HOST[:PORT][/PATH], with any brackets, or an empty string for other text. */
+struct str object_find_url_host(const char *url);
 
 #endif

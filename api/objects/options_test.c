@@ -8,7 +8,7 @@
 
 static void empty_options_select_the_defaults(void **state)
 {
-    struct object_store_options o = { "https://s3.example/", "b", "", "", "", "", false, 0 };
+    struct object_store_options o = { "https://s3.example/", "b", "", "", "", "", .proxy = "", "", "", "" };
     struct object_settings s;
 
     (void)state;
@@ -75,5 +75,39 @@ static void the_message_names_the_invalid_option(void **state)
     assert_refused("timeout", .endpoint = "http://h", .bucket = "b", .timeout_ms = -1);
 }
 
-TEST_MAIN(TEST(empty_options_select_the_defaults), TEST(an_endpoint_has_only_a_host_and_a_port),
+#define SERVER .endpoint = "http://h", .bucket = "b"
+
+static void invalid_server_options_are_refused(void **state)
+{
+    static const char *const proxies[] = {
+        "p:1", "https://p:1", "socks5://p:1", "http://p", "http://p:1/x", "http://u:hunter2@", "http://@@p:1",
+        "http://u:hunter2/@p:1", "http://u:hunter2\n@p:1",
+    };
+    static const char *const classes[] = { "GLACIER", "glacier", "DEEP_ARCHIVE", "ColdArchive", "A B" };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(proxies); i++) {
+        struct why text;
+
+        assert_refused("proxy", SERVER, .proxy = proxies[i]);
+        (void)object_store_check(&(struct object_store_options){ SERVER, .proxy = proxies[i] }, &text);
+        assert_null(strstr(text.text, "hunter2"));
+    }
+    for (size_t i = 0; i < ARRAY_LEN(classes); i++)
+        assert_refused("storage_class", SERVER, .storage_class = classes[i]);
+    assert_ok(object_store_check(&(struct object_store_options){ SERVER, .storage_class = "GLACIER_IR",
+                                                                 .proxy = "http://u:p%40@[::1]:1/" },
+                                 NULL));
+    assert_refused("server_side_encryption", SERVER, .encryption = "aes256");
+    assert_refused("kms_key_id", SERVER, .kms_key_id = "k");
+    assert_refused("kms_key_id", SERVER, .encryption = "AES256", .kms_key_id = "k");
+    assert_refused("kms_key_id", SERVER, .encryption = "aws:kms", .kms_key_id = "k\r\nX: y");
+    assert_refused("temporary_credentials", SERVER, .temporary_credentials = true, .credentials_file = "f");
+    assert_refused("server_side_encryption", .endpoint = "file:///d", .encryption = "AES256");
+    assert_refused("storage_class", .endpoint = "file:///d", .storage_class = "STANDARD");
+    assert_refused("proxy", .endpoint = "file:///d", .proxy = "http://p:1");
+}
+
+TEST_MAIN(TEST(invalid_server_options_are_refused),
+          TEST(empty_options_select_the_defaults), TEST(an_endpoint_has_only_a_host_and_a_port),
           TEST(a_password_in_the_endpoint_is_not_quoted), TEST(the_message_names_the_invalid_option))

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "api/objects/backend.h"
 #include "common/clock.h"
 #include "common/rng.h"
 
@@ -54,6 +55,15 @@ static err_t read_and_list(struct object_store *s, struct probe *p, struct why *
     return e;
 }
 
+static err_t write_object(struct object_store *s, const char *name, struct why *reterr)
+{
+    struct slice content = slice_make(name, strlen(name));
+    struct object_source from = object_make_source(&content);
+
+    from.uses_storage_class = true;
+    return object_put(s, name, &from, reterr);
+}
+
 err_t object_probe(struct object_store *s, struct why *reterr)
 {
     struct probe p = { .names_n = 1 };
@@ -64,10 +74,12 @@ err_t object_probe(struct object_store *s, struct why *reterr)
     rng_system(&suffix, sizeof(suffix));
     print_name(p.names[0], clock_wall_ms(), suffix);
     print_name(p.abandoned_before, clock_wall_ms() - ABANDONED_MS, 0);
-    e = object_put_bytes(s, p.names[0], slice_make(p.names[0], strlen(p.names[0])), reterr);
+    e = write_object(s, p.names[0], reterr);
     if (e)
         return e;
     e = read_and_list(s, &p, reterr);
+    if (!e && atomic_load(&s->ignores_encryption))
+        e = why(reterr, ERR_IO, "put %s: the store did not confirm server-side encryption", p.names[0]);
     for (size_t i = 0; i < p.names_n; i++)
         keys[i] = p.names[i];
     deleted = object_delete(s, keys, p.names_n, e ? NULL : reterr);

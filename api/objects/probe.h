@@ -1,4 +1,5 @@
-/* probe - tests whether a store accepts, returns, lists and deletes an object.
+/* probe - tests whether a store accepts, returns, lists and deletes an object, with the configured storage
+ * class and server-side encryption.
  *
  * The object is "klamm-probe-TIME-RANDOM", directly below the store's prefix. A probe also deletes the
  * objects that interrupted probes have left there. It blocks, like every call of a store. */

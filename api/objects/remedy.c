@@ -8,6 +8,19 @@
 static const struct {
     const char *phrases[6], *remedy;
 } remedies[] = {
+    { { "the proxy" },
+      "Check object_store.proxy in klammd.yaml, and that the proxy accepts that machine and the endpoint." },
+    { { "temporary credentials" },
+      "Check the web identity token and the role's trust policy, or the container endpoint, that the AWS_* "
+      "variables in klammd's environment name." },
+    { { "session token has expired" },
+      "Renew the credentials file that object_store names in klammd.yaml. With temporary_credentials, check "
+      "klammd's log, and that the node's agent reaches klammd." },
+    { { " KMS", "server-side encryption", "server side encryption" },
+      "Check that the store supports object_store.server_side_encryption in klammd.yaml, and that the access "
+      "key has kms:GenerateDataKey and kms:Decrypt on an enabled KMS key." },
+    { { "storage class" }, "Set object_store.storage_class in klammd.yaml to a class that the store has." },
+    { { "is archived" }, "Restore the object in the store, and remove the bucket's rule that archives it." },
     { { "resolve host" },
       "Check the host name of object_store.endpoint in klammd.yaml, and the DNS settings of that machine." },
     { { "TLS certificate", "CA file" },

@@ -1,7 +1,7 @@
 #include "api/objects/s3.h"
 
 #include "api/objects/key.h"
-#include "api/objects/s3_request.h"
+#include "api/objects/s3_credentials.h"
 #include "api/rest/sigv4.h"
 #include "common/clock.h"
 #include "common/mem.h"
@@ -52,6 +52,7 @@ static err_t copy_object(struct object_store *s, const char *from_key, const cha
         .action = S3_COPY, .key = to_key, .body = &body, .source_key = from_key, .source_bytes = bytes
     };
 
+    body.uses_storage_class = bytes >= OBJECT_STORAGE_CLASS_BYTES_MIN;
     return s3_perform_request(get_s3(s), &request, NULL, reterr);
 }
 
@@ -190,6 +191,17 @@ static err_t delete_objects(struct object_store *store, const char *const *keys,
     return e;
 }
 
+static err_t get_credentials(struct object_store *s, struct credentials **ret, struct why *reterr)
+{
+    struct credentials *c = NULL;
+    err_t e = s3_credentials_load(get_s3(s), &c, reterr).error;
+
+    if (!e && get_s3(s)->temporary_credentials)
+        e = s3_credentials_check_refresh(reterr);
+    *ret = e ? credentials_free(c) : c;
+    return e;
+}
+
 static void wake_calls(struct object_store *s)
 {
     s3_transport_interrupt(get_s3(s)->transport);
@@ -206,7 +218,15 @@ static void destroy_store(struct object_store *store)
     mem_free(s->prefix);
     mem_free(s->region);
     mem_free(s->credentials_file);
+    mem_free(s->encryption);
+    mem_free(s->kms_key_id);
+    mem_free(s->storage_class);
     mem_free(s);
+}
+
+static char *copy_option(const char *text)
+{
+    return text ? mem_strdup(text) : NULL;
 }
 
 err_t s3_store_new(const struct object_settings *settings, struct object_store **ret, struct why *reterr)
@@ -218,6 +238,7 @@ err_t s3_store_new(const struct object_settings *settings, struct object_store *
         .get = get_object,
         .list = list_objects,
         .remove = delete_objects,
+        .get_credentials = get_credentials,
         .wake = wake_calls,
         .destroy = destroy_store,
     };
@@ -242,7 +263,11 @@ err_t s3_store_new(const struct object_settings *settings, struct object_store *
     s->retry_ms = settings->retry_ms;
     s->prefix = mem_printf("%.*s%s", STR_ARG(settings->prefix), settings->prefix.n ? "/" : "");
     s->region = mem_strdup(settings->region);
-    s->credentials_file = settings->credentials_file ? mem_strdup(settings->credentials_file) : NULL;
+    s->credentials_file = copy_option(settings->credentials_file);
+    s->temporary_credentials = settings->temporary_credentials;
+    s->encryption = copy_option(settings->encryption);
+    s->kms_key_id = copy_option(settings->kms_key_id);
+    s->storage_class = copy_option(settings->storage_class);
     *ret = &s->store;
     return ERR_OK;
 }

@@ -4,13 +4,13 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
-#include "api/rest/credentials.h"
+#include "api/objects/s3_credentials.h"
 #include "api/rest/sigv4.h"
 #include "common/base64.h"
 #include "common/clock.h"
 #include "common/rng.h"
 
-enum { DIGEST_CHUNK_BYTES = 256 << 10, FIRST_BACKOFF_MS = 100, BACKOFF_DOUBLINGS_MAX = 5, HEADERS_MAX = 10 };
+enum { DIGEST_CHUNK_BYTES = 256 << 10, FIRST_BACKOFF_MS = 100, BACKOFF_DOUBLINGS_MAX = 5, HEADERS_MAX = 12 };
 
 static const struct {
     const char *method;
@@ -32,7 +32,8 @@ struct call {
     const char *path, *url, *md5;
 };
 
-/* Appends the value of Content-MD5, the only checksum that every server verifies. */
+/* Appends the value of Content-MD5, the only checksum that every server verifies. The ETag is never
+ * compared with it, because that of an encrypted object is not its MD5. */
 static err_t compute_md5(const struct s3_store *s, const struct object_source *from, struct buf *ret,
                          struct why *reterr)
 {
@@ -60,36 +61,33 @@ static err_t compute_md5(const struct s3_store *s, const struct object_source *f
     return e;
 }
 
-static bool is_header_safe(const char *text)
-{
-    for (; text && *text; text++)
-        if ((unsigned char)*text <= ' ' || (unsigned char)*text > '~')
-            return false;
-    return true;
-}
-
-/* Reading the file costs little next to a request, and a rotated key takes effect at once. */
-static err_t load_credentials(const struct s3_store *s, struct credentials **ret, struct why *reterr)
-{
-    struct why cause = { "" };
-    err_t e = credentials_find(s->credentials_file, NULL, ret, &cause);
-
-    if (e == ERR_NOT_FOUND && !s->credentials_file)
-        return why(reterr, ERR_UNAUTHENTICATED,
-                   "no credentials found: configure a credentials file, or set AWS_ACCESS_KEY_ID and "
-                   "AWS_SECRET_ACCESS_KEY");
-    if (e)
-        return why(reterr, e == ERR_NOMEM ? ERR_BUSY : ERR_UNAUTHENTICATED, "%s", cause.text);
-    if (!is_header_safe((*ret)->access_key) || !is_header_safe((*ret)->session_token))
-        return why(reterr, ERR_UNAUTHENTICATED,
-                   "the access key ID or the session token contains a space or an invalid character");
-    return ERR_OK;
-}
-
 static void put_header_line(struct buf *lines, struct str name, struct str value)
 {
     buf_printf(lines, "%.*s: %.*s", STR_ARG(name), STR_ARG(value));
     buf_put_u8(lines, 0);
+}
+
+static bool is_write(const struct s3_request *request)
+{
+    return request->action == S3_PUT || request->action == S3_PUT_NEW || request->action == S3_COPY;
+}
+
+/* A copy inherits neither the encryption nor the class of its source. Returns the number of headers. */
+static unsigned add_write_headers(const struct s3_store *s, const struct s3_request *request,
+                                  struct sigv4_header *ret)
+{
+    const char *const headers[][2] = {
+        { "If-None-Match", request->action == S3_PUT_NEW ? "*" : NULL },
+        { "X-Amz-Server-Side-Encryption", s->encryption },
+        { "X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", s->kms_key_id },
+        { "X-Amz-Storage-Class", request->body->uses_storage_class ? s->storage_class : NULL },
+    };
+    unsigned n = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(headers); i++)
+        if (headers[i][1])
+            ret[n++] = (struct sigv4_header){ str_of(headers[i][0]), str_of(headers[i][1]) };
+    return n;
 }
 
 /* sigv4_sign escapes the path twice, which S3 does not. Valid keys have nothing to escape. */
@@ -116,8 +114,8 @@ static err_t sign_request(const struct call *call, const struct credentials *c, 
     if (c->session_token)
         headers[r.headers_n++] =
             (struct sigv4_header){ STR_LIT("X-Amz-Security-Token"), str_of(c->session_token) };
-    if (request->action == S3_PUT_NEW)
-        headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("If-None-Match"), STR_LIT("*") };
+    if (request->body && is_write(request))
+        r.headers_n += add_write_headers(call->store, request, headers + r.headers_n);
     if (request->action == S3_COPY) {
         source = mem_printf("/%s/%s%s", call->store->bucket, call->store->prefix, request->source_key);
         headers[r.headers_n++] = (struct sigv4_header){ STR_LIT("X-Amz-Copy-Source"), str_of(source) };
@@ -148,19 +146,24 @@ static struct s3_verdict make_attempt(const struct call *call, bool is_retry, st
     struct s3_response response = { .action = request->action, .range = request->range };
     OWNED(credentials) credentials = NULL;
     OWNED_BUF headers = { 0 };
-    struct s3_verdict verdict = { load_credentials(call->store, &credentials, reterr), false };
+    struct s3_verdict verdict = s3_credentials_load(call->store, &credentials, reterr);
 
     if (!verdict.error)
         verdict.error = sign_request(call, credentials, &headers, reterr);
     if (!verdict.error) {
         /* A new connection can reach a healthier server behind the same name. */
         struct s3_http_request http = { actions[request->action].method, call->url, buf_slice(&headers),
-                                        request->body, is_retry, request->source_bytes };
+                                        request->body, is_retry, request->source_bytes, false };
 
         verdict = s3_transport_send(call->store->transport, &http, &response, reterr);
     }
     if (!verdict.error)
         verdict = s3_judge_response(&response, ret, reterr);
+    if (verdict.error == ERR_UNAUTHENTICATED && credentials)
+        s3_credentials_reject(credentials);
+    if (!verdict.error && is_write(request))
+        atomic_store(&call->store->store.ignores_encryption,
+                     call->store->encryption && !response.is_encrypted);
     s3_response_done(&response);
     return verdict;
 }

@@ -17,6 +17,8 @@ struct s3_store {
     char *prefix;      /* "", or with a final '/' */
     char *region;
     char *credentials_file; /* NULL: the default search */
+    bool temporary_credentials;
+    char *encryption, *kms_key_id, *storage_class; /* NULL: the default */
     int64_t retry_ms;
     /* Until these monotonic times, the server is assumed to lack a call. */
     _Atomic int64_t lacks_batch_delete_until_ms, lacks_put_new_until_ms;

@@ -31,7 +31,7 @@ static void parse_status_line(struct s3_response *r, struct str text)
     text = utf8_trim(text);
     status = s3_take_number(&text);
     r->status = status >= 100 && status <= 999 ? (int)status : 0;
-    r->has_etag = r->has_content_range = false;
+    r->has_etag = r->has_content_range = r->is_encrypted = false;
     r->content_length = -1;
     r->region[0] = '\0';
 }
@@ -75,6 +75,8 @@ bool s3_response_add_header(struct s3_response *r, struct str line)
         r->content_length = parse_content_length(utf8_trim(line));
     else if (take_prefix(&line, "ETag:"))
         r->has_etag = true;
+    else if (take_prefix(&line, "x-amz-server-side-encryption:"))
+        r->is_encrypted = true;
     else if (take_prefix(&line, "x-amz-bucket-region:"))
         printable_copy(utf8_trim(line), sizeof(r->region) - 1, r->region);
     return true;
@@ -152,6 +154,10 @@ static const struct known_error known_errors[] = {
     { "IllegalLocationConstraintException", { ERR_UNREACHABLE, false }, WRONG_REGION },
     { "InvalidRegion", { ERR_UNREACHABLE, false }, WRONG_REGION },
     { "AccessDenied", { ERR_FORBIDDEN, false }, NULL },
+    { "InvalidObjectState", { ERR_FORBIDDEN, false }, "the object is archived, and must be restored first" },
+    { "InvalidStorageClass", { ERR_IO, false }, "the server does not have the configured storage class" },
+    { "KMS.ThrottlingException", { ERR_BUSY, true }, NULL },
+    { "ThrottlingException", { ERR_BUSY, true }, NULL },
     { "QuotaExceeded", { ERR_NO_SPACE, false }, NULL },
     { "XMinioAdminBucketQuotaExceeded", { ERR_NO_SPACE, false }, NULL },
     { "EntityTooLarge", { ERR_TOO_LARGE, false }, NULL },
@@ -179,6 +185,9 @@ static struct known_error classify_status(int status)
     case 404: /* without NoSuchKey, this can come from a proxy, and proves nothing about the object */
         return (struct known_error){ .verdict = { ERR_UNREACHABLE, false },
                                      .text = "the bucket was not found; check the endpoint and the bucket" };
+    case 407:
+        return (struct known_error){ .verdict = { ERR_UNREACHABLE, false },
+                                     .text = "the proxy requires a valid user name and password" };
     case 408:
     case 504:
         return (struct known_error){ .verdict = { ERR_TIMEOUT, true } };
@@ -207,7 +216,7 @@ static bool may_lack_call(const struct s3_response *r, const char *code, struct 
         return true;
     if (r->action == S3_PUT_NEW)
         return r->status == 400;
-    return r->status / 100 == 4 && r->status != 401 && !verdict.is_transient;
+    return r->status / 100 == 4 && r->status != 401 && r->status != 407 && !verdict.is_transient;
 }
 
 static struct known_error classify_error(const struct s3_response *r, const char *code)
@@ -290,6 +299,7 @@ static bool is_expected_result(const struct s3_response *r, const struct s3_docu
     case S3_DELETE_ONE:
         return (r->status == 200 || r->status == 204) && d->type == S3_DOCUMENT_NONE;
     case S3_GET:
+    case S3_CREDENTIALS:
         break;
     }
     return false;

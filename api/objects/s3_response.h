@@ -4,7 +4,8 @@
 
 #include "api/objects/s3_xml.h"
 
-enum s3_action { S3_PUT, S3_GET, S3_LIST, S3_DELETE_MANY, S3_DELETE_ONE, S3_PUT_NEW, S3_COPY };
+enum s3_action { S3_PUT, S3_GET, S3_LIST, S3_DELETE_MANY, S3_DELETE_ONE, S3_PUT_NEW, S3_COPY,
+                 S3_CREDENTIALS /* only collected; see credential_source.h */ };
 
 /* The destination of a ranged GET. */
 struct s3_range {
@@ -19,7 +20,7 @@ struct s3_response {
     struct s3_range range;
 
     int status;
-    bool has_etag, has_content_range;
+    bool has_etag, has_content_range, is_encrypted;
     int64_t first, last, total; /* from Content-Range; `total` is -1 if unknown */
     int64_t content_length;     /* -1 if unknown */
     char region[64];

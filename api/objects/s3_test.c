@@ -2,6 +2,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "api/objects/probe.h"
+#include "api/objects/remedy.h"
 #include "api/objects/s3_request.h"
 #include "common/fs.h"
 #include "common/net.h"
@@ -62,6 +64,8 @@ static int start_server(void **state)
     static const char *const variables[] = {
         "KLAMM_CREDENTIALS_FILE", "AWS_ACCESS_KEY_ID", "AWS_SHARED_CREDENTIALS_FILE",
         "AWS_CONFIG_FILE",        "AWS_PROFILE",       "AWS_DEFAULT_PROFILE",
+        "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI",
     };
     OWNED_MEM char *home = test_dir();
 
@@ -501,6 +505,60 @@ static void a_download_replaces_a_missing_copy_call(void **state)
     assert_object_result(ERR_NOT_FOUND, "does not exist", object_copy(store, "a/b", "c", 5, &reason));
 }
 
+static void writes_carry_the_encryption_and_large_copies_the_class(void **state)
+{
+    (void)state;
+    options.encryption = "aws:kms";
+    options.kms_key_id = "alias/k";
+    options.storage_class = "STANDARD_IA";
+    reopen_store("http://127.0.0.1", scripted_http_port(server));
+    SCRIPT(STORED, ABSENT, STORED, RANGE("131071-131071/131072", "x"), COPIED, DELETED(""));
+    assert_object_ok(put_hello(&reason));
+    assert_object_ok(put_new_hello(&reason));
+    assert_object_ok(object_copy(store, "a/b", "c", OBJECT_STORAGE_CLASS_BYTES_MIN, &reason));
+    assert_object_ok(delete_pair(&reason));
+    for (size_t i = 0; i < 6; i += 2) {
+        assert_sent(i, "\r\nX-Amz-Server-Side-Encryption: aws:kms\r\n");
+        assert_sent(i, "\r\nX-Amz-Server-Side-Encryption-Aws-Kms-Key-Id: alias/k\r\n");
+        assert_sent(i, ";x-amz-server-side-encryption;");
+        assert_not_sent(i + 1, "Encryption"); /* S3 refuses the header in other requests */
+    }
+    assert_not_sent(0, "Storage-Class");
+    assert_sent(4, "\r\nX-Amz-Storage-Class: STANDARD_IA\r\n");
+    SCRIPT(FAILURE(400, "InvalidStorageClass"));
+    assert_object_result(ERR_IO, "storage class", object_probe(store, &reason));
+    assert_sent(0, "\r\nX-Amz-Storage-Class: STANDARD_IA\r\n");
+}
+
+static void only_the_configured_proxy_is_used(void **state)
+{
+    OWNED_MEM char *proxy = mem_printf("http://user:p%%40ss@127.0.0.1:%u", scripted_http_port(server));
+    struct why cause;
+
+    (void)state;
+    assert_int_equal(setenv("http_proxy", proxy, 1), 0);
+    assert_int_equal(setenv("no_proxy", "", 1), 0);
+    SCRIPT(STORED);
+    assert_object_ok(put_hello(&reason));
+    assert_sent(0, "PUT /bucket/");
+    assert_int_equal(unsetenv("http_proxy"), 0);
+    assert_int_equal(setenv("no_proxy", "*", 1), 0);
+    options.proxy = proxy;
+    reopen_store("http://127.0.0.1", scripted_http_port(server));
+    assert_object_ok(put_hello(&reason));
+    assert_sent(1, "PUT http://127.0.0.1:");
+    assert_sent(1, "\r\nProxy-Authorization: Basic dXNlcjpwQHNz\r\n");
+    reopen_store("https://127.0.0.1", scripted_http_port(server));
+    SCRIPT({ .status = 407 });
+    assert_object_result(ERR_UNREACHABLE, "the proxy requires", put_hello(&reason));
+    assert_sent(0, "CONNECT 127.0.0.1:");
+    assert_requests(1);
+    SCRIPT({ .status = 403 });
+    assert_int_equal(put_hello(&cause), ERR_UNREACHABLE);
+    assert_non_null(strstr(object_find_remedy(cause.text), "object_store.proxy"));
+    assert_null(strstr(cause.text, "user:"));
+}
+
 #define S3_TEST(name) cmocka_unit_test_setup_teardown(name, start_server, stop_server)
 
 TEST_MAIN(S3_TEST(requests_are_signed_and_share_a_connection),
@@ -521,4 +579,6 @@ TEST_MAIN(S3_TEST(requests_are_signed_and_share_a_connection),
           S3_TEST(a_refusal_of_both_deletions_keeps_the_batch_call),
           S3_TEST(a_whole_object_can_arrive_with_status_200), S3_TEST(a_long_retry_outlasts_an_outage),
           S3_TEST(a_new_object_is_written_conditionally), S3_TEST(a_plain_put_replaces_a_rejected_condition),
+          S3_TEST(writes_carry_the_encryption_and_large_copies_the_class),
+          S3_TEST(only_the_configured_proxy_is_used),
           S3_TEST(a_copy_can_fail_inside_a_200), S3_TEST(a_download_replaces_a_missing_copy_call))

@@ -37,6 +37,7 @@ struct connection {
 struct s3_transport {
     const struct libcurl *curl;
     char *ca_file;
+    char *proxy, *proxy_login; /* apart, so that no message of libcurl can quote the password */
     int64_t timeout_ms;
     int interrupt_fd; /* never read, so it stays readable */
     pthread_mutex_t lock;
@@ -68,6 +69,8 @@ err_t s3_transport_new(const struct object_settings *settings, struct s3_transpo
     t = mem_new(struct s3_transport);
     t->curl = curl;
     t->ca_file = settings->ca_file ? mem_strdup(settings->ca_file) : NULL;
+    t->proxy = settings->proxy.p ? mem_printf("http://%.*s", STR_ARG(settings->proxy)) : NULL;
+    t->proxy_login = settings->proxy_login.p ? mem_printf("%.*s", STR_ARG(settings->proxy_login)) : NULL;
     t->timeout_ms = settings->timeout_ms;
     t->interrupt_fd = fd;
     pthread_mutex_init(&t->lock, NULL);
@@ -90,6 +93,8 @@ void s3_transport_free(struct s3_transport *t)
     pthread_mutex_destroy(&t->lock);
     close(t->interrupt_fd);
     mem_free(t->ca_file);
+    mem_free(t->proxy);
+    mem_free(t->proxy_login);
     mem_free(t);
 }
 
@@ -190,6 +195,22 @@ static struct curl_slist *build_headers(const struct libcurl *curl, const struct
     return list;
 }
 
+static bool uses_proxy(const struct s3_transport *t, const struct s3_http_request *r)
+{
+    return t->proxy && !r->bypasses_proxy;
+}
+
+/* The empty strings keep libcurl from reading the proxy variables. */
+static bool set_proxy(const struct s3_transport *t, CURL *easy, const struct s3_http_request *r)
+{
+    __typeof__(t->curl->easy_setopt) set = t->curl->easy_setopt;
+
+    if (!uses_proxy(t, r))
+        return !set(easy, CURLOPT_PROXY, "");
+    return !(set(easy, CURLOPT_PROXY, t->proxy) || set(easy, CURLOPT_NOPROXY, "") ||
+             (t->proxy_login && set(easy, CURLOPT_PROXYUSERPWD, t->proxy_login)));
+}
+
 static bool set_options(const struct s3_transport *t, CURL *easy, struct transfer *x,
                         struct curl_slist *headers)
 {
@@ -213,7 +234,7 @@ static bool set_options(const struct s3_transport *t, CURL *easy, struct transfe
              set(easy, CURLOPT_HTTPHEADER, headers) || set(easy, CURLOPT_USERAGENT, "klamm") ||
              set(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) ||
              set(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) ||
-             set(easy, CURLOPT_PROXY, "") || set(easy, CURLOPT_FOLLOWLOCATION, 0L) ||
+             !set_proxy(t, easy, r) || set(easy, CURLOPT_FOLLOWLOCATION, 0L) ||
              set(easy, CURLOPT_NOSIGNAL, 1L) || set(easy, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES) ||
              set(easy, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket) ||
              set(easy, CURLOPT_FRESH_CONNECT, (long)r->needs_new_connection) ||
@@ -230,12 +251,14 @@ static struct s3_verdict report_client_failure(struct why *reterr)
 static struct s3_verdict judge_transfer(const struct s3_transport *t, const struct transfer *x, CURLcode code)
 {
     struct s3_verdict verdict = { ERR_UNREACHABLE, true };
-    const char *problem = "the connection failed";
+    const char *problem =
+        uses_proxy(t, x->request) ? "the connection through the proxy failed" : "the connection failed";
     char detail[CURL_ERROR_SIZE];
 
     if (x->source_error)
         return (struct s3_verdict){ x->source_error, false };
-    if (code == CURLE_OK || x->response->is_refused)
+    /* libcurl reports a refused CONNECT as a failure of the transfer. */
+    if (code == CURLE_OK || x->response->is_refused || x->response->status == 407)
         return (struct s3_verdict){ ERR_OK, false };
     if (code == CURLE_OUT_OF_MEMORY)
         return report_client_failure(x->reterr);

@@ -13,6 +13,7 @@ struct s3_http_request {
     const struct object_source *body; /* NULL: none */
     bool needs_new_connection;
     int64_t copied_bytes; /* that the server copies before it responds */
+    bool bypasses_proxy;
 };
 
 /* ERR_UNSUPPORTED without libcurl, ERR_NOMEM without a free file descriptor. */

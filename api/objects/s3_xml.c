@@ -58,6 +58,8 @@ static enum s3_document_type find_type(const char *root)
         return S3_DOCUMENT_LISTING;
     if (strcmp(root, "CopyObjectResult") == 0)
         return S3_DOCUMENT_COPY;
+    if (strcmp(root, "AssumeRoleWithWebIdentityResponse") == 0 || strcmp(root, "ErrorResponse") == 0)
+        return S3_DOCUMENT_STS;
     return strcmp(root, "DeleteResult") == 0 ? S3_DOCUMENT_DELETION : S3_DOCUMENT_OTHER;
 }
 
@@ -153,6 +155,21 @@ static bool close_listing_element(struct parser *p, const char *path, struct str
     return true;
 }
 
+/* Returns false if the element is invalid. */
+static bool close_sts_element(struct s3_document *d, const char *path, struct str text)
+{
+    static const char parent[] = "/AssumeRoleWithWebIdentityResult/Credentials/";
+    static const char *const names[S3_KEY_FIELDS] = { "AccessKeyId", "SecretAccessKey", "SessionToken",
+                                                      "Expiration" };
+
+    if (strncmp(path, "/Error/", strlen("/Error/")) == 0)
+        set_error_field(&d->error, path + strlen("/Error"), text);
+    for (int i = 0; i < S3_KEY_FIELDS; i++)
+        if (strncmp(path, parent, strlen(parent)) == 0 && strcmp(path + strlen(parent), names[i]) == 0)
+            return text.n <= TEXT_BYTES_MAX && replace_text(&d->key_fields[i], utf8_trim(text));
+    return true;
+}
+
 static void close_element(void *arg, const char *name)
 {
     struct parser *p = arg;
@@ -166,7 +183,8 @@ static void close_element(void *arg, const char *name)
         set_error_field(&p->document->error, path, text);
     else if (p->document->type == S3_DOCUMENT_DELETION)
         close_deletion_element(p, path, text);
-    else if (p->document->type == S3_DOCUMENT_LISTING && !close_listing_element(p, path, text))
+    else if ((p->document->type == S3_DOCUMENT_LISTING && !close_listing_element(p, path, text)) ||
+             (p->document->type == S3_DOCUMENT_STS && !close_sts_element(p->document, path, text)))
         reject_document(p);
     p->path.n = (size_t)(strrchr(path, '/') - path);
     buf_clear(&p->text);
@@ -217,6 +235,8 @@ void s3_document_done(struct s3_document *d)
 {
     for (size_t i = 0; i < d->entries_n; i++)
         mem_free(d->entries[i].key);
+    for (int i = 0; i < S3_KEY_FIELDS; i++)
+        mem_free(d->key_fields[i]);
     mem_free(d->entries);
     mem_free(d->next_token);
     *d = (struct s3_document){ 0 };

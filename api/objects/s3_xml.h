@@ -1,4 +1,4 @@
-/* s3_xml - parses the XML documents that an S3 server returns. No I/O.
+/* s3_xml - parses the XML documents that an S3 server or STS returns. No I/O.
  *
  * A document with a DTD is refused, so no entity is ever defined. Unknown elements are ignored. */
 #ifndef KLAMM_API_OBJECTS_S3_XML_H
@@ -15,6 +15,7 @@ enum s3_document_type {
     S3_DOCUMENT_LISTING,
     S3_DOCUMENT_DELETION,
     S3_DOCUMENT_COPY,
+    S3_DOCUMENT_STS,
     S3_DOCUMENT_OTHER,
 };
 
@@ -28,6 +29,8 @@ struct s3_entry {
     int64_t bytes; /* -1 for a common prefix */
 };
 
+enum s3_key_field { S3_KEY_ID, S3_KEY_SECRET, S3_KEY_TOKEN, S3_KEY_EXPIRY, S3_KEY_FIELDS };
+
 struct s3_document {
     enum s3_document_type type;
     /* An error document, or the first key of a deletion that failed for a reason other than its absence. */
@@ -36,6 +39,7 @@ struct s3_document {
     struct s3_entry *entries;
     size_t entries_n;
     char *next_token; /* NULL on the last page of a listing */
+    char *key_fields[S3_KEY_FIELDS]; /* the credentials from STS; NULL: absent */
 };
 
 /* Fills `ret`, which the caller releases. After ERR_MALFORMED, it is empty. */

@@ -156,18 +156,13 @@ static err_t from_environment(struct credentials **ret, struct why *reterr)
     const char *key = environment("AWS_ACCESS_KEY_ID"),
                *secret = environment("AWS_SECRET_ACCESS_KEY");
     const char *token = either("AWS_SECURITY_TOKEN", "AWS_SESSION_TOKEN");
-    struct credentials *c;
 
     if (!key)
         return ERR_NOT_FOUND;
     if (!secret)
         return why(reterr, ERR_INVALID,
                    "AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not; set both or neither");
-    c = mem_new(struct credentials);
-    c->access_key = mem_strdup(key);
-    c->secret = mem_strdup(secret);
-    c->session_token = token ? mem_strdup(token) : NULL;
-    *ret = c;
+    *ret = credentials_new(key, secret, token);
     return ERR_OK;
 }
 
@@ -221,6 +216,16 @@ err_t credentials_find(const char *file, const char *profile, struct credentials
                    "AWS_SECRET_ACCESS_KEY, or create %s",
                    path);
     return e;
+}
+
+struct credentials *credentials_new(const char *access_key, const char *secret, const char *session_token)
+{
+    struct credentials *c = mem_new(struct credentials);
+
+    c->access_key = mem_strdup(access_key);
+    c->secret = mem_strdup(secret);
+    c->session_token = session_token ? mem_strdup(session_token) : NULL;
+    return c;
 }
 
 static void wipe(char *text)

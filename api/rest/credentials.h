@@ -30,6 +30,9 @@ err_t credentials_find(const char *file, const char *profile, struct credentials
 /* Section `profile` of a file's text. ERR_NOT_FOUND, ERR_MALFORMED with the line's number. */
 err_t credentials_parse(struct str text, const char *profile, struct credentials **ret, struct why *reterr);
 
+/* Copies the strings. `session_token` can be NULL. */
+struct credentials *credentials_new(const char *access_key, const char *secret, const char *session_token);
+
 /* NULL is fine; the secret is wiped. */
 struct credentials *credentials_free(struct credentials *c);
 DEFINE_OWNED(credentials)

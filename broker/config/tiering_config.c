@@ -23,6 +23,10 @@ struct object_store_options tiering_read_options(const struct config *c)
         .ca_file = config_text(c, "klamm.remote.ca.file"),
         .virtual_hosted = config_bool(c, "klamm.remote.virtual.hosted"),
         .timeout_ms = config_int(c, "klamm.remote.timeout.ms"),
+        .proxy = config_text(c, "klamm.remote.proxy"),
+        .encryption = config_text(c, "klamm.remote.server.side.encryption"),
+        .kms_key_id = config_text(c, "klamm.remote.kms.key.id"),
+        .storage_class = config_text(c, "klamm.remote.storage.class"),
     };
 }
 

@@ -234,6 +234,7 @@ static err_t store_object(struct writer *w, struct why *reterr)
     if (source.n > UINT32_MAX)
         return why(reterr, ERR_TOO_LARGE, "the object %s would exceed 4 GiB", w->key.text);
     w->u->segment.object_bytes = (uint32_t)source.n;
+    source.uses_storage_class = source.n >= OBJECT_STORAGE_CLASS_BYTES_MIN;
     return object_put(w->at->store, w->key.text, &source, reterr);
 }
 

@@ -14,7 +14,9 @@ static char **find_text_setting(struct objects_config *c, const char *key)
         { "endpoint", &c->endpoint },     { "bucket", &c->bucket },
         { "prefix", &c->prefix },         { "region", &c->region },
         { "ca_file", &c->ca_file },       { "credentials_file", &c->credentials_file },
-        { "moved_from", &c->moved_from },
+        { "moved_from", &c->moved_from }, { "server_side_encryption", &c->encryption },
+        { "kms_key_id", &c->kms_key_id }, { "storage_class", &c->storage_class },
+        { "proxy", &c->proxy },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(settings); i++)
@@ -23,17 +25,23 @@ static char **find_text_setting(struct objects_config *c, const char *key)
     return NULL;
 }
 
+static err_t read_flag(const char *key, const char *text, bool *ret, struct why *reterr)
+{
+    *ret = text && strcmp(text, "true") == 0;
+    if (!*ret && (!text || strcmp(text, "false") != 0))
+        return why(reterr, ERR_INVALID, "object_store.%s: must be true or false", key);
+    return ERR_OK;
+}
+
 static err_t read_setting(struct objects_config *c, const char *key, const char *text,
                           const char *config_path, struct why *reterr)
 {
     char **member = find_text_setting(c, key);
 
-    if (strcmp(key, "virtual_hosted") == 0) {
-        c->virtual_hosted = text && strcmp(text, "true") == 0;
-        if (!c->virtual_hosted && (!text || strcmp(text, "false") != 0))
-            return why(reterr, ERR_INVALID, "object_store.virtual_hosted: must be true or false");
-        return ERR_OK;
-    }
+    if (strcmp(key, "virtual_hosted") == 0)
+        return read_flag(key, text, &c->virtual_hosted, reterr);
+    if (strcmp(key, "temporary_credentials") == 0)
+        return read_flag(key, text, &c->temporary_credentials, reterr);
     if (!member)
         return why(reterr, ERR_INVALID, "object_store.%s: unknown setting", key);
     if (!text || !*text)
@@ -53,7 +61,7 @@ static void trim_final_slash(char *text)
         text[n - 1] = '\0';
 }
 
-/* Brokers get an explicit key, because they do not share klammd's environment. */
+/* The source of the credentials is explicit, because klammd hands them to every broker. */
 static err_t check_settings(const struct objects_config *c, struct why *reterr)
 {
     const struct object_store_options options = objects_config_get_options(c);
@@ -62,8 +70,10 @@ static err_t check_settings(const struct objects_config *c, struct why *reterr)
 
     if (object_store_check(&options, &reason))
         return why(reterr, ERR_INVALID, "object_store.%s", reason.text);
-    if (!is_directory && !c->credentials_file)
-        return why(reterr, ERR_INVALID, "object_store.credentials_file: required for an S3 endpoint");
+    if (!is_directory && !c->credentials_file && !c->temporary_credentials)
+        return why(reterr, ERR_INVALID,
+                   "object_store.credentials_file: required for an S3 endpoint, unless temporary_credentials "
+                   "is true");
     if (is_directory && (c->credentials_file || c->region || c->virtual_hosted))
         return why(reterr, ERR_INVALID,
                    "object_store: credentials_file, region and virtual_hosted do not apply to a directory");
@@ -103,6 +113,10 @@ void objects_config_done(struct objects_config *c)
     mem_free(c->credentials_file);
     mem_free(c->ca_file);
     mem_free(c->moved_from);
+    mem_free(c->proxy);
+    mem_free(c->encryption);
+    mem_free(c->kms_key_id);
+    mem_free(c->storage_class);
     *c = (struct objects_config){ 0 };
 }
 
@@ -116,6 +130,11 @@ struct object_store_options objects_config_get_options(const struct objects_conf
         .credentials_file = c->credentials_file,
         .ca_file = c->ca_file,
         .virtual_hosted = c->virtual_hosted,
+        .temporary_credentials = c->temporary_credentials,
+        .proxy = c->proxy,
+        .encryption = c->encryption,
+        .kms_key_id = c->kms_key_id,
+        .storage_class = c->storage_class,
     };
 }
 

@@ -11,7 +11,8 @@ struct objects_config {
     char *endpoint; /* NULL: there is no object store */
     char *bucket, *prefix, *region, *credentials_file, *ca_file;
     char *moved_from; /* a former location, as objects_config_format_location prints it */
-    bool virtual_hosted;
+    char *proxy, *encryption, *kms_key_id, *storage_class;
+    bool virtual_hosted, temporary_credentials;
 };
 
 /* `section` may be NULL. Call objects_config_done even after a failure. */

@@ -42,6 +42,10 @@ static void a_wrong_setting_is_refused_by_name(void **state)
         { "{\"endpoint\": \"file:///d\", \"ca_file\": \"f\"}", "object_store.ca_file" },
         { "{\"endpoint\": \"file:///d\", \"virtual_hosted\": \"yes\"}", "object_store.virtual_hosted" },
         { "{\"endpoint\": \"http://s3.test\"}", "object_store.bucket" },
+        { "{\"endpoint\": \"file:///d\", \"proxy\": \"http://p:1\"}", "object_store.proxy" },
+        { "{\"endpoint\": \"file:///d\", \"kms_key_id\": \"k\"}", "object_store.kms_key_id" },
+        { "{\"endpoint\": \"file:///d\", \"storage_class\": \"A\"}", "object_store.storage_class" },
+        { "{\"endpoint\": \"file:///d\", \"temporary_credentials\": \"true\"}", "object_store.temporary" },
         { "{\"endpoint\": \"http://s3.test\", \"bucket\": \"b\"}", "object_store.credentials_file" },
     };
 

@@ -176,7 +176,7 @@ static void a_large_object_is_streamed(void **state)
 {
     enum { BYTES = (9 << 20) + 17, FROM = 1000003 };
     int64_t budget = INT64_MAX;
-    struct object_source from = { BYTES, read_pattern, &budget };
+    struct object_source from = { .n = BYTES, .read = read_pattern, .arg = &budget };
     OWNED_MEM uint8_t *expected = mem_zero(BYTES);
     OWNED_MEM uint8_t *actual = mem_zero(BYTES);
 
@@ -191,7 +191,7 @@ static void a_failed_source_leaves_no_object(void **state)
 {
     enum { BYTES = 3 << 20 };
     int64_t budget = INT64_MAX;
-    struct object_source from = { BYTES, read_pattern, &budget };
+    struct object_source from = { .n = BYTES, .read = read_pattern, .arg = &budget };
 
     assert_object_ok(object_put(*state, "a/whole", &from, &reason));
     /* The source now fails on the last read that a put needs. */

@@ -26,10 +26,14 @@ static bool needs_store(struct store *s, const struct process *p, const json_t *
 }
 
 /* Returns NULL if the process can have its store. */
-static const char *find_obstacle(const json_t *poll, const json_t *claim)
+static const char *find_obstacle(const struct objects_config *config, const json_t *poll, const json_t *claim)
 {
     if (!json_is_true(json_object_get(poll, "objectStore")))
         return "the node's agent is too old for the object store; upgrade it";
+    if ((config->proxy || config->encryption || config->storage_class) &&
+        !json_is_true(json_object_get(poll, OBJECTS_S3_OPTIONS)))
+        return "the node's agent is too old for object_store.proxy, server_side_encryption and "
+               "storage_class; upgrade it";
     if (!claim)
         return "waiting for klammd to create the data key of the object store";
     return folder_is_usable(claim_get_phase(claim)) ? NULL
@@ -49,9 +53,9 @@ static json_t *list_brokers(const struct cluster *c)
     return json_string(buf_text(&text));
 }
 
-static void add_file(json_t *to, const char *member, const char *path, const struct store_file *f)
+static void add_file(json_t *to, const char *member, bool is_used, const struct store_file *f)
 {
-    if (path)
+    if (is_used)
         json_object_set_new(to, member, f->text ? json_incref(f->text) : json_string(""));
 }
 
@@ -65,8 +69,12 @@ static json_t *describe_store(const struct object_keeper *k, const struct cluste
                           config->bucket, "prefix", prefix, "region", config->region, "virtualHosted",
                           config->virtual_hosted, "encrypted", json_object_get(claim, "key") != NULL);
 
-    add_file(o, "credentials", config->credentials_file, &k->files.credentials);
-    add_file(o, "ca", config->ca_file, &k->files.ca);
+    json_object_update_new(o, json_pack("{s:s*, s:s*, s:s*, s:s*}", "proxy", config->proxy,
+                                        "serverSideEncryption", config->encryption, "kmsKeyId",
+                                        config->kms_key_id, "storageClass", config->storage_class));
+    add_file(o, "credentials", config->credentials_file || config->temporary_credentials,
+             &k->files.credentials);
+    add_file(o, "ca", config->ca_file != NULL, &k->files.ca);
     if (point) {
         json_object_set_new(o, "restorePoint",
                             json_sprintf("%s/%s", field_text(point, "storeId"), field_text(point, "name")));
@@ -101,7 +109,7 @@ static bool complete_process(const struct object_keeper *k, const struct node *n
         json_object_set_new(wanted, "stopped", json_true());
     if (!needs_store(k->o.store, p, claim))
         return true;
-    obstacle = find_obstacle(poll, claim);
+    obstacle = find_obstacle(&k->o.config->objects, poll, claim);
     if (!obstacle) {
         json_object_set_new(wanted, "objectStore", describe_store(k, p->cluster, claim));
         if (strcmp(p->host, n->name) == 0)

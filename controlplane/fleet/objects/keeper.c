@@ -19,12 +19,40 @@
 
 enum { FILES_CHECK_S = 2, CALL_THREADS = 2, RESTORE_CHECK_MS = 10000, REPORT_AGE_MS_MAX = 60000 };
 
+static err_t fetch_credentials(void *ctx, struct object_store *store, struct why *reterr)
+{
+    struct object_keeper *k = ctx;
+
+    return object_store_get_credentials(store, &k->fetched, reterr);
+}
+
+static void finish_refresh(void *ctx, err_t e, const char *reason)
+{
+    struct object_keeper *k = ctx;
+
+    k->is_refreshing = false;
+    if (e != ERR_CLOSED && k->refreshes && store_files_set_credentials(&k->files, k->fetched, reason))
+        k->o.files_changed(k->o.ctx);
+    k->fetched = credentials_free(k->fetched);
+}
+
+/* The client caches the credentials, so most of these jobs send no request. */
+static void start_refresh(struct object_keeper *k)
+{
+    if (!k->refreshes || k->is_refreshing)
+        return;
+    k->is_refreshing = true;
+    object_jobs_submit(k->refreshes,
+                       &(struct object_job){ .run = fetch_credentials, .done = finish_refresh, .ctx = k });
+}
+
 static void check_files(evutil_socket_t fd, short what, void *ctx)
 {
     struct object_keeper *k = ctx;
 
     (void)fd;
     (void)what;
+    start_refresh(k);
     if (store_files_refresh(&k->files, &k->o.config->objects))
         k->o.files_changed(k->o.ctx);
 }
@@ -38,10 +66,14 @@ err_t object_keeper_init(struct object_keeper *k, const struct object_keeper_opt
     k->descriptions = object_jobs_new(o->base, o->config, 1);
     k->purges = object_jobs_new(o->base, o->config, 1);
     k->calls = object_jobs_new(o->base, o->config, CALL_THREADS);
-    if (!k->descriptions || !k->purges || !k->calls)
+    if (o->config->objects.temporary_credentials)
+        k->refreshes = object_jobs_new(o->base, o->config, 1);
+    if (!k->descriptions || !k->purges || !k->calls ||
+        (o->config->objects.temporary_credentials && !k->refreshes))
         return why(reterr, ERR_NOMEM, "cannot start the threads for the object store");
     (void)store_files_refresh(&k->files, &o->config->objects);
-    if (o->config->objects.credentials_file) {
+    start_refresh(k);
+    if (o->config->objects.credentials_file || k->refreshes) {
         k->files_timer = event_new(o->base, -1, EV_PERSIST, check_files, k);
         event_add(k->files_timer, &(struct timeval){ FILES_CHECK_S, 0 });
     }
@@ -55,6 +87,10 @@ void object_keeper_end_calls(struct object_keeper *k)
 
 void object_keeper_done(struct object_keeper *k)
 {
+    struct object_jobs *refreshes = k->refreshes;
+
+    k->refreshes = NULL; /* the last job must not wake the agents' polls */
+    object_jobs_free(refreshes);
     object_keeper_end_calls(k);
     object_jobs_free(k->descriptions);
     object_jobs_free(k->purges);

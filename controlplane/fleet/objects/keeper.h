@@ -29,6 +29,9 @@ struct object_keeper {
     struct key_store keys;
     struct store_files files;
     struct event *files_timer;
+    struct object_jobs *refreshes; /* of temporary credentials; NULL without them */
+    struct credentials *fetched;   /* belongs to the job while `is_refreshing` */
+    bool is_refreshing;
     /* Descriptions have one thread, so that they are written in order. `calls` is for the API. */
     struct object_jobs *descriptions, *purges, *calls;
     struct list tasks;

@@ -643,7 +643,8 @@ def test_the_manual_has_every_option_and_every_key():
     with open("controlplane/config/webhooks.c") as f:
         tables.append((re.search(r"keys\[\] = \{([^}]*)\};", f.read())[1], "webhooks."))
     with open("controlplane/config/objects.c") as f:
-        tables.append((" ".join(re.findall(r'\{ ("\w+"), &c->', f.read())) + ' "virtual_hosted"', "object_store."))
+        tables.append((" ".join(re.findall(r'\{ ("\w+"), &c->', f.read())) +
+                       ' "virtual_hosted" "temporary_credentials"', "object_store."))
     with open("controlplane/config/etcd.c") as f:
         tables.append((" ".join(re.findall(r'\{ ("\w+"), &c->', f.read())) + ' "endpoints" "lease"', "etcd."))
     keys = {prefix + key for table, prefix in tables for key in re.findall(r'"(\w+)"', table)}
