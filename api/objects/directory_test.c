@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "api/objects/backend.h"
 #include "common/fs.h"
 #include "tests/lib/object_checks.h"
 
@@ -105,6 +106,35 @@ static void a_new_object_loses_to_a_concurrent_writer(void **state)
     assert_listing(s, "a/", NULL, "b:5");
     delete_key(s, "a/b");
     assert_false(has_path(root, "a"));
+    object_store_free(s);
+}
+
+static err_t refuse_copy(struct object_store *s, const char *from_key, const char *to_key, int64_t bytes,
+                         struct why *reterr)
+{
+    (void)s;
+    (void)bytes;
+    return why(reterr, ERR_UNSUPPORTED, "cannot copy %s to %s", from_key, to_key);
+}
+
+static void a_copy_through_memory_can_exceed_its_buffer(void **state)
+{
+    enum { BYTES = (8 << 20) + 17 };
+    OWNED_MEM char *root = test_dir();
+    OWNED_MEM uint8_t *data = mem_zero(BYTES), *copy = mem_zero(BYTES);
+    struct object_store *s = open_store(root);
+    struct object_backend backend = *s->backend;
+
+    (void)state;
+    backend.copy = refuse_copy;
+    s->backend = &backend;
+    for (size_t i = 0; i < BYTES; i++)
+        data[i] = (uint8_t)(i % 251);
+    assert_object_ok(object_put_bytes(s, "a", slice_make(data, BYTES), &reason));
+    assert_object_ok(object_copy(s, "a", "b", BYTES, &reason));
+    assert_int_equal(object_store_count(s).requests[OBJECT_GET], 3);
+    assert_object_ok(object_get(s, "b", 0, copy, BYTES, &reason));
+    assert_memory_equal(copy, data, BYTES);
     object_store_free(s);
 }
 
@@ -233,6 +263,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_missing_root_is_unreachable),
         TEST(empty_folders_vanish),
+        TEST(a_copy_through_memory_can_exceed_its_buffer),
         TEST(a_new_object_loses_to_a_concurrent_writer),
         TEST(a_name_is_either_an_object_or_a_folder),
         TEST(a_listing_removes_old_temporary_files),

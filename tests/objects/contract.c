@@ -2,12 +2,13 @@
  *
  *   contract checks|probe OPTION=VALUE...
  *
- * `checks` runs the shared cmocka tests. `probe` makes the calls that calls=put,get,list,delete selects, in
- * that order, and prints each result's name and message. The other options are endpoint, bucket, region,
- * credentials_file, ca_file and timeout_ms. */
+ * `checks` runs the shared cmocka tests. `probe` makes the calls that calls=doctor,put,get,list,delete
+ * selects, in that order, and prints each result's name and message. The other options are endpoint, bucket,
+ * region, credentials_file, ca_file, encryption, storage_class and timeout_ms. */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/objects/probe.h"
 #include "tests/lib/object_checks.h"
 
 static const char *find_option(char **arguments, const char *name)
@@ -44,6 +45,8 @@ static int probe_store(const struct object_store_options *options, const char *c
         fprintf(stderr, "%s\n", reason.text);
         return 1;
     }
+    if (strstr(calls, "doctor"))
+        print_result(object_probe(s, &reason), &reason);
     if (strstr(calls, "put"))
         print_result(object_put_bytes(s, key, slice_make(bytes, BYTES), &reason), &reason);
     if (strstr(calls, "get"))
@@ -64,6 +67,8 @@ int main(int argc, char **argv)
         .region = find_option(argv, "region"),
         .credentials_file = find_option(argv, "credentials_file"),
         .ca_file = find_option(argv, "ca_file"),
+        .encryption = find_option(argv, "encryption"),
+        .storage_class = find_option(argv, "storage_class"),
         .timeout_ms = strtoll(find_option(argv, "timeout_ms"), NULL, 10),
     };
 

@@ -52,6 +52,13 @@ def the_shared_checks_pass(client: Client) -> None:
     assert [size for key, size in sizes.items() if key.endswith("/large")] == [(9 << 20) + 17], sizes
 
 
+def the_server_applies_encryption_and_storage_classes(client: Client) -> None:
+    client.run_command("checks", encryption="aws:kms")
+    for encryption in ("AES256", "aws:kms"):
+        client.expect_results("OK", calls="doctor", encryption=encryption, storage_class="REDUCED_REDUNDANCY")
+    client.expect_results("IO", "storage class", calls="doctor", storage_class="UNKNOWN")
+
+
 def a_wrong_secret_is_named(client: Client) -> None:
     file = write_credentials(client.home / "wrong-secret", secret_key="not-the-secret")
     client.expect_results("UNAUTHENTICATED", "check the secret access key", credentials_file=file)
@@ -109,7 +116,8 @@ SERVERS: dict[str, tuple[Callable[[], AbstractContextManager[Server]], list[Test
     "minio": (run_minio, [*COMMON, a_missing_bucket_is_unreachable, a_wrong_region_is_named,
                           network_faults_end_in_errors]),
     "minio-tls": (lambda: run_minio(tls=True), [*COMMON, an_untrusted_certificate_is_refused,
-                                                a_certificate_for_another_name_is_refused, a_missing_ca_file_is_named]),
+                                                a_certificate_for_another_name_is_refused, a_missing_ca_file_is_named,
+                                                the_server_applies_encryption_and_storage_classes]),
     "seaweedfs": (run_seaweedfs, [*COMMON, a_missing_bucket_is_unreachable_until_a_put_creates_it,
                                   network_faults_end_in_errors]),
 }

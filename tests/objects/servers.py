@@ -188,7 +188,8 @@ def run_minio(tls: bool = False) -> Iterator[Server]:
         command = [str(program), "server", "--address", f"{HOST}:{server.port}", "--certs-dir", f"{home}/certs",
                    f"{home}/data"]
         variables = {"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_UPDATE": "off",
-                     "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_SITE_REGION": server.region}
+                     "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_SITE_REGION": server.region,
+                     "MINIO_KMS_SECRET_KEY": f"test-key:{'A' * 43}="}
         with run_process(server, home, command, variables) as running:
             yield running
 
