@@ -192,9 +192,12 @@ bool point_parse(struct slice bytes, struct arena *a, struct point *ret)
 bool point_parse_keep(struct slice bytes, struct arena *a, struct point_keep *ret)
 {
     struct cursor c = cursor_over(bytes);
+    uint8_t flag;
 
     ret->kept_ms = read_number(&c);
-    ret->is_scheduled = cursor_u8(&c) != 0;
+    flag = cursor_u8(&c);
+    require(&c, flag <= 1);
+    ret->is_scheduled = flag;
     ret->packs = read_refs(&c, a, &ret->packs_n);
     ret->ranges_n = read_count(&c, RANGE_BYTES);
     ret->ranges = arena_array(a, ret->ranges_n, sizeof(*ret->ranges));

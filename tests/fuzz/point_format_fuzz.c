@@ -1,4 +1,4 @@
-/* Any bytes as a restore point, as a pack, and as the name of either. Whatever a parser accepts must be
+/* Any bytes as a restore point, a pack, a keep marker, and a name. Whatever a parser accepts must be
  * written back as the same bytes. */
 #include "broker/point/point_format.h"
 #include "common/invariant.h"
@@ -10,7 +10,10 @@ static void check_names(struct str name)
     static const struct uuid id;
     struct point_name point;
     struct pack_ref pack;
+    int64_t era;
 
+    if (point_parse_fence_name(name, &era))
+        MUST(str_is(name, point_print_fence_key(&id, era).text + strlen(point_print_folder(&id).text)));
     if (point_parse_name(name, &point))
         MUST(str_is(name, point_print_key(&id, &point).text + strlen(point_print_folder(&id).text)));
     if (pack_parse_name(name, &pack))
@@ -22,6 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct slice input = slice_make(data, n);
     OWNED_ARENA a = { 0 };
     OWNED_BUF out = { 0 };
+    struct point_keep keep;
     struct point point;
     struct pack pack;
 
@@ -34,6 +38,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     if (pack_parse(input, &a, &pack)) {
         pack_put_index(&pack, &out);
         buf_put(&out, pack.batches.p, pack.batches.n);
+        INVARIANT(slice_eq(buf_slice(&out), input));
+    }
+    buf_clear(&out);
+    if (point_parse_keep(input, &a, &keep)) {
+        point_put_keep(&keep, &out);
         INVARIANT(slice_eq(buf_slice(&out), input));
     }
     return 0;

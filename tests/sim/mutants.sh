@@ -358,6 +358,8 @@ mutant tier-uploads-uncommitted tier_sim 2000 $tier 's/choose_lower(s.end, v->se
 mutant tier-marks-without-agreement tier_sim 2000 $tier 's/choose_lower(v->start, v->agreed_start)/v->start/'
 mutant tier-deletes-without-a-marker tier_sim 2000 $tier 's/marked = find_own_marker(c, v)/marked = v->start + 0 * find_own_marker(c, v)/'
 mutant tier-deletes-for-later-leaders tier_sim 2000 $tier 's/s->writer_epoch <= v->leader_epoch \&\& !is_current_marker/!is_current_marker/'
+mutant tier-ignores-kept-points tier_sim 2000 $tier 's/ || is_pinned(v, s));/);/'
+mutant tier-ignores-the-newest-point tier_sim 2000 $tier 's/s->end > v->restorable_start || //'
 mutant tier-ignores-markers tier_sim 2000 $tier 's/start = find_marked_start(c, v)/start = 0 * find_marked_start(c, v)/'
 mutant tier-releases-unconfirmed tier_sim 2000 $tier 's/return c->rejected.n ? local_start : find_compared_end(c, l, local_start)/return l.end + 0 * find_compared_end(c, l, local_start)/'
 mutant tier-never-repairs tier_sim 2000 $tier 's/if (next <= gap || !v->may_repair)/if (next <= gap || v->may_repair)/'

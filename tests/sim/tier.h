@@ -16,6 +16,7 @@ enum {
     FAULTY_STEPS = 2500,
     LATE_STEPS = 200, /* a failed request takes effect within this time, or never */
     CALM_STEPS = LATE_STEPS + 3 * (TIER_RELIST_MS / STEP_MS),
+    KEPT_POINTS = 3,
     READER_RELIST_MS = 20 * STEP_MS,
 };
 
@@ -32,6 +33,12 @@ struct task {
     int64_t begun_us;
     struct catalog objects;
     struct object *written;
+};
+
+/* The part of a restore point that concerns the partition. */
+struct point {
+    struct tier_pin pin;
+    int8_t ids[OFFSETS];
 };
 
 struct replica {
@@ -52,7 +59,7 @@ struct replica {
     int64_t bootstrap_start, bootstrap_end;
     int32_t bootstrap_epoch;
     struct tier_core core;
-    int64_t discard_end;
+    int64_t discard_end, restorable_start;
     bool is_reviewed, is_kept; /* as in tier_dispute */
     struct task task; /* TIER_IDLE: none */
 };
@@ -68,8 +75,10 @@ struct world {
     struct object objects[OBJECTS];
     int objects_n, deletions_n;
     int64_t outage_until_us;
+    struct point newest, kept[KEPT_POINTS];
+    struct tier_pin pins[KEPT_POINTS];
     /* The seed's choices. Rates are per mille. */
-    bool is_unclean, loses_epochs, loses_objects, is_calm;
+    bool is_unclean, loses_epochs, loses_objects, has_points, is_calm;
     int failure_rate, fault_rate, learn_rate, roll_rate;
     int64_t retention_ms, retention_bytes, local_retention_bytes, wall_ms;
     /* The truth. */
@@ -113,6 +122,7 @@ bool store_has_object(const struct world *w, const struct object *o);
 struct object *store_find_object(struct world *w, const struct remote_segment *s);
 bool store_has_marker(const struct world *w, int64_t offset, int32_t epoch);
 void store_check_covers(struct world *w, const struct replica *r);
+void store_check_point(struct world *w, const struct point *p);
 /* Damages or removes an object, if that leaves all of its records recoverable. */
 void store_spoil_object(struct world *w, struct object *o);
 bool store_fails_request(struct world *w);

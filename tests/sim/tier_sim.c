@@ -12,7 +12,7 @@
 #include "tests/sim/tier.h"
 
 static struct {
-    long long uploads, deletions, reads, bootstraps, histories, deep_truncations, repairs, discards;
+    long long uploads, deletions, reads, bootstraps, histories, deep_truncations, repairs, discards, points;
 } totals;
 
 /* --- the log, as in broker/log --- */
@@ -134,6 +134,10 @@ static struct tier_view make_view(struct world *w, const struct replica *r)
         .retention_bytes = w->retention_bytes,
         .wall_ms = w->wall_ms,
         .now_ms = sim_ms(&w->sim),
+        .has_points = w->has_points,
+        .restorable_start = r->restorable_start,
+        .pins = w->pins,
+        .pins_n = KEPT_POINTS,
     };
 }
 
@@ -483,6 +487,7 @@ static void learn_metadata(struct world *w, struct replica *r)
         r->leader = w->leader;
         r->leads = w->leader == r->id;
         r->is_bootstrapping = false;
+        r->restorable_start = -1;
         for (int i = 0; i < REPLICAS; i++)
             r->follower_starts[i] = r->follower_ends[i] = -1;
         if (r->leads) {
@@ -570,6 +575,28 @@ static void produce_records(struct world *w, struct replica *l)
     advance_high_watermark(w, l);
 }
 
+/* A point may be kept while it is the newest, and then replaces another. When the faults end, all expire. */
+static void store_point(struct world *w, struct replica *l)
+{
+    int64_t slot = sim_between(&w->sim, 0, 20 * (int64_t)KEPT_POINTS);
+    int64_t floor = tier_find_uploaded(&l->core, make_lineage(l), l->local_start);
+
+    if (l->epoch != w->epoch || !tier_is_current(&l->core, l->epoch) || l->is_history_pending)
+        return;
+    if (slot < KEPT_POINTS) {
+        w->kept[slot] = w->newest;
+        w->pins[slot] = w->kept[slot].pin;
+    }
+    if (w->is_calm) {
+        memset(w->kept, 0, sizeof(w->kept));
+        memset(w->pins, 0, sizeof(w->pins));
+    }
+    w->newest.pin = (struct tier_pin){ w->newest.pin.number + 1, l->start, floor, l->epoch };
+    memcpy(w->newest.ids, l->ids, sizeof(l->ids));
+    l->restorable_start = l->start;
+    totals.points++;
+}
+
 static void run_event(struct world *w)
 {
     struct replica *r = &w->replicas[sim_between(&w->sim, 0, REPLICAS - 1)];
@@ -587,6 +614,8 @@ static void run_event(struct world *w)
         return;
     if (r->epoch == w->epoch)
         learn_metadata(w, r);
+    if (w->has_points && r->leads && sim_chance(&w->sim, 200))
+        store_point(w, r);
     if (kind < 4 && r->leads && !w->is_calm)
         produce_records(w, r);
     else if (kind < 10 && has_member(w->live, r->id))
@@ -633,6 +662,7 @@ static void init_world(struct world *w, uint64_t seed, bool verbose)
     /* After an unclean election, lost epochs can only be guessed (find_ancestor). */
     w->loses_epochs = seed % 3 == 1;
     w->loses_objects = seed % 3 == 2;
+    w->has_points = seed % 6 == 1;
     w->failure_rate = (int)sim_between(s, 0, 300);
     w->fault_rate = (int)sim_between(s, 3, 40);
     w->learn_rate = (int)sim_between(s, 30, 400);
@@ -677,9 +707,9 @@ static uint64_t run_seed(uint64_t seed, bool verbose)
 static void print_totals(void)
 {
     printf("  %lld uploads, %lld deletions, %lld records read, %lld bootstraps, %lld histories loaded, "
-           "%lld truncations below the local start, %lld repairs, %lld discards\n",
+           "%lld truncations below the local start, %lld repairs, %lld discards, %lld restore points\n",
            totals.uploads, totals.deletions, totals.reads, totals.bootstraps, totals.histories,
-           totals.deep_truncations, totals.repairs, totals.discards);
+           totals.deep_truncations, totals.repairs, totals.discards, totals.points);
 }
 
 int main(int argc, char **argv)

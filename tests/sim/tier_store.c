@@ -37,6 +37,13 @@ void store_check_covers(struct world *w, const struct replica *r)
     }
 }
 
+void store_check_point(struct world *w, const struct point *p)
+{
+    for (int64_t at = p->pin.start; at < p->pin.floor; at++)
+        CHECK(w, w->copies[p->ids[at]][at], "T5: no object has offset %lld of point %lld", (long long)at,
+              (long long)p->pin.number);
+}
+
 static void add_object(void *ctx, const struct sim_event *ev)
 {
     struct world *w = ctx;
@@ -64,6 +71,9 @@ static void remove_object(void *ctx, const struct sim_event *ev)
     w->deletions_n++;
     for (int i = 0; i < REPLICAS; i++)
         store_check_covers(w, &w->replicas[i]);
+    store_check_point(w, &w->newest);
+    for (int i = 0; i < KEPT_POINTS; i++)
+        store_check_point(w, &w->kept[i]);
 }
 
 /* Every replica must still have to compare the object: nothing protects one that a replica relies on. */
