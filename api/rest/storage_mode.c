@@ -131,6 +131,9 @@ static bool check_property(const json_t *spec, const char *name, struct refusal 
         return refuse(r, "configurationInfo",
                       "configurationInfo: the property %s requires a cluster with the storage mode TIERED.",
                       name);
+    if (!spec_is_express(spec) && strncmp(name, "klamm.express.", strlen("klamm.express.")) == 0)
+        return refuse(r, "configurationInfo", "configurationInfo: the property %s requires Express brokers.",
+                      name);
     if (spec_is_express(spec) && config_managed_is_fixed_on_express(name))
         return refuse(r, "configurationInfo",
                       "configurationInfo: the property %s is read-only on Express brokers.", name);

@@ -1,8 +1,6 @@
 /* A director stores points without partitions in a directory. Each has one pack, which holds its metadata. */
 #include "tests/lib/test.h"
 
-#include <stdlib.h>
-
 #include "broker/backup/keeper.h"
 #include "common/fs.h"
 #include "common/mem.h"
@@ -17,8 +15,7 @@ static void open_fixture(struct fixture *f)
 {
     OWNED_MEM char *endpoint = NULL;
 
-    *f = (struct fixture){ .dir = mem_printf("/tmp/klamm-keeper-XXXXXX") };
-    assert_non_null(mkdtemp(f->dir));
+    *f = (struct fixture){ .dir = test_dir() };
     endpoint = mem_printf("file://%s", f->dir);
     assert_ok(object_store_new(&(struct object_store_options){ .endpoint = endpoint }, &f->k.place.store,
                                &f->why));
@@ -31,7 +28,6 @@ static void close_fixture(struct fixture *f)
 {
     keeper_done(&f->k);
     object_store_free(f->k.place.store);
-    assert_ok(fs_remove_tree(fs_posix(), f->dir));
     mem_free(f->dir);
 }
 

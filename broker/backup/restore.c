@@ -115,7 +115,7 @@ static int64_t find_next_era(const struct restore *r, const struct survey *s)
     return 1 + (era > s->listing.fence_era ? era : s->listing.fence_era);
 }
 
-/* The recovery of a lost partition can have raised its epoch by more than an era does. */
+/* The elections since an old point can exceed the margin. */
 static err_t exceed_later_epochs(struct restore *r, const struct survey *s, struct why *reterr)
 {
     struct point_history h;

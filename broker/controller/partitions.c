@@ -4,6 +4,7 @@
 #include "api/kafka/msg/alter_partition.h"
 #include "api/kafka/msg/assign_replicas_to_dirs.h"
 #include "api/kafka/msg/partition_record.h"
+#include "broker/controller/tiered_topics.h"
 #include "common/invariant.h"
 
 enum { ASSIGN_MAX = 2250, ISR_EPOCHS_SINCE = 3, RECOVERED = 0, RECOVERING = 1 };
@@ -40,6 +41,8 @@ void partition_put(struct call *k, const struct uuid *topic, int32_t partition,
     r.leader_epoch = r.partition_epoch = 0;
     if (core_level(k->c) >= METADATA_VERSION_DIRECTORIES)
         r.directories = dirs, r.directories_n = replicas_n;
+    if (!r.leader_epoch)
+        r.leader_epoch = tiered_find_first_epoch(k, topic);
     records_put(k->out, RECORD_PARTITION, record_version_partition(core_level(k->c)), &r);
 }
 

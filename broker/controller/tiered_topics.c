@@ -188,6 +188,16 @@ void tiered_put_records(struct call *k, struct str topic, const struct config_se
     put_config(k, topic, TIERING_GENERATION, core_text(k, "%lld", (long long)generation));
 }
 
+/* The folder of a restored topic can have objects of a partition that an earlier cluster added later. */
+int32_t tiered_find_first_epoch(const struct call *k, const struct uuid *topic_id)
+{
+    const struct image *image = k->c->image;
+    const struct topic_state *t = image_topic_by_id(image, topic_id);
+    int64_t generation = t && t->partitions_n ? tiering_find_generation(image, str_of(t->name)) : 0;
+
+    return generation && generation < tiering_find_generation_base(image) ? t->partitions[0].leader_epoch : 0;
+}
+
 bool tiered_admits_broker(const struct call *k, const struct kf_broker_registration_request *r)
 {
     for (int32_t i = 0; i < r->features_n; i++)

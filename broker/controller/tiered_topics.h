@@ -23,6 +23,8 @@ void tiered_put_records(struct call *k, struct str topic, const struct config_se
 void tiered_put_store_id(struct call *k);
 /* Does nothing unless the cluster was restored, and has no owner ID yet. */
 void tiered_put_owner_id(struct call *k);
+/* The leader epoch with which a new partition begins. The topic need not exist yet. */
+int32_t tiered_find_first_epoch(const struct call *k, const struct uuid *topic_id);
 
 /* False if the cluster has tiered topics, and the broker cannot serve them. */
 bool tiered_admits_broker(const struct call *k, const struct kf_broker_registration_request *r);

@@ -3,6 +3,7 @@ import shutil
 from contextlib import contextmanager
 
 from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import NewPartitions
 from express import ExpressCluster
 from harness import PATIENCE, long, run, until
 from replication_test import write
@@ -134,6 +135,33 @@ def a_kept_point_undoes_deletions_and_compaction_and_spares_the_later_points():
         assert "state" not in admin.list_topics(timeout=20 * PATIENCE).topics
 
 
+def add_partition(c, value):
+    admin = c.admin()
+    admin.create_partitions([NewPartitions("t", 2)])["t"].result()
+    c.wait_whole("t")
+    producer = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0})
+    known = set(c.objects())
+    for _ in range(100):
+        producer.produce("t", b"%020d" % value + bytes(1000), partition=1)
+    assert producer.flush(30 * PATIENCE) == 0
+    until(lambda: set(c.objects()) - known, 30, "the upload of the new partition")
+
+
+@long
+def a_partition_that_is_added_again_after_a_restore_ignores_its_earlier_objects():
+    with ExpressCluster({"klamm.express.upload.ms": 100}) as c:
+        c.topic("t")
+        point = keep_point(c)
+        add_partition(c, 1)
+        c.destroy()
+        c.restore("t", point=point)
+        add_partition(c, 2)
+        c.wait_point()
+        c.destroy()
+        c.restore("t")
+        assert [int(m.value()[:20]) for m in c.read_topic("t", 2)] == [2] * 100
+
+
 def the_objects_of_expired_points_are_deleted():
     with ExpressCluster() as c:
         fill_topic(c, "trimmed")
@@ -225,6 +253,7 @@ def only_one_of_two_clusters_that_are_restored_from_one_point_changes_the_folder
 
 if __name__ == "__main__":
     run([a_kept_point_undoes_deletions_and_compaction_and_spares_the_later_points,
+         a_partition_that_is_added_again_after_a_restore_ignores_its_earlier_objects,
          the_objects_of_expired_points_are_deleted,
          a_point_is_kept_if_its_successor_moves_backwards,
          a_source_that_returns_before_its_successor_starts_is_fenced_and_its_deletions_are_reported,
