@@ -81,7 +81,8 @@ static int64_t apply_markers(const struct catalog *objects, const struct pack_po
 
     for (size_t i = 0; i < objects->n; i++)
         if (remote_is_marker(&objects->v[i]) && objects->v[i].end > start &&
-            objects->v[i].writer_epoch >= x->floor_epoch)
+            objects->v[i].writer_epoch >= x->floor_epoch &&
+            !tier_is_inherited(&objects->v[i], x->leader_epoch))
             start = objects->v[i].end;
     return start < x->floor ? start : x->floor;
 }

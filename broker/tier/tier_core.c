@@ -121,12 +121,6 @@ static int64_t apply_marker(const struct remote_segment *marker, struct lineage 
     return start;
 }
 
-/* Nor does it apply in a cluster that was restored from its writer's, possibly from an earlier point. */
-static bool is_own_cluster(const struct remote_segment *marker, int32_t leader_epoch)
-{
-    return (int64_t)leader_epoch - marker->writer_epoch < TIER_RESTORE_EPOCHS / 2;
-}
-
 static int64_t find_marked_start(const struct tier_core *c, const struct tier_view *v)
 {
     int64_t start = 0;
@@ -136,7 +130,7 @@ static int64_t find_marked_start(const struct tier_core *c, const struct tier_vi
         if (!remote_is_marker(s))
             continue;
         left--;
-        if (s->writer_epoch <= v->leader_epoch && is_own_cluster(s, v->leader_epoch) &&
+        if (s->writer_epoch <= v->leader_epoch && !tier_is_inherited(s, v->leader_epoch) &&
             apply_marker(s, v->lineage) > start)
             start = apply_marker(s, v->lineage);
     }

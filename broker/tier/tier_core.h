@@ -112,6 +112,13 @@ struct tier_action {
     struct remote_segment segment;
 };
 
+/* Whether a marker is from a cluster that this one was restored from. It can record a deletion after the
+ * restored point, and does not apply. */
+static inline bool tier_is_inherited(const struct remote_segment *marker, int32_t leader_epoch)
+{
+    return (int64_t)leader_epoch - marker->writer_epoch >= TIER_RESTORE_EPOCHS / 2;
+}
+
 void tier_core_done(struct tier_core *c);
 /* Once per remote.log.manager.task.interval.ms. */
 void tier_note_tick(struct tier_core *c);
