@@ -18,7 +18,7 @@ enum { FEATURES_MAX = 16, VOTERS_MAX = 64 };
 struct format {
     const char *cluster_id, *config_path, *initial, *release, *point, *brokers, *topics;
     struct restore *restore;
-    bool standalone, no_initial, ignore_formatted;
+    bool standalone, no_initial, ignore_formatted, is_partial;
     struct format_feature features[FEATURES_MAX];
     unsigned features_n;
     struct arena arena;
@@ -60,6 +60,7 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
         { "restore", required_argument, NULL, 'R' },
         { "restore-brokers", required_argument, NULL, 'B' },
         { "restore-topics", required_argument, NULL, 'T' },
+        { "restore-partial", no_argument, NULL, 'P' },
         { NULL, 0, NULL, 0 },
     };
     err_t e = ERR_OK;
@@ -79,6 +80,7 @@ static err_t parse_options(struct format *f, int argc, char **argv, struct why *
         case 'R': f->point = optarg; break;
         case 'B': f->brokers = optarg; break;
         case 'T': f->topics = optarg; break;
+        case 'P': f->is_partial = true; break;
         case 'g': f->ignore_formatted = true; break;
         case 'S': e = format_scram_parse(str_of(optarg), &f->arena, &f->users[f->users_n++], reterr); break;
         default:
@@ -104,6 +106,8 @@ static err_t check_options(struct format *f, struct why *reterr)
         return why(reterr, ERR_INVALID, "--restore and --restore-brokers must be used together");
     if (f->topics && !f->point)
         return why(reterr, ERR_INVALID, "--restore-topics requires --restore");
+    if (f->is_partial && !f->point)
+        return why(reterr, ERR_INVALID, "--restore-partial requires --restore");
     if (f->point && f->features_n)
         return why(reterr, ERR_INVALID, "--feature cannot be used with --restore");
     f->metadata_version = f->release ? release_metadata_version(f->release) : METADATA_VERSION_LATEST;
@@ -293,7 +297,7 @@ static err_t restore_node(struct format *f, const bool *formatted, struct why *r
         return e;
     restore_print_point(f->restore);
     f->metadata_version = restore_get_metadata_version(f->restore);
-    return f->config->broker ? restore_logs(f->restore, reterr) : ERR_OK;
+    return f->config->broker ? restore_logs(f->restore, f->is_partial, reterr) : ERR_OK;
 }
 
 static err_t format_all(struct format *f, struct why *reterr)

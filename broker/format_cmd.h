@@ -5,8 +5,8 @@
  *           --no-initial-controllers]
  *          [--release-version VERSION] [--feature NAME=LEVEL]... [--ignore-formatted]
  *          [--add-scram MECHANISM=[name=USER,password=PASSWORD]]...   (broker/format_scram.h)
- *          [--restore STORE_ID[/NAME] --restore-brokers ID[:RACK],... [--restore-topics NAME,...]]
- *          (broker/backup/restore.h)
+ *          [--restore STORE_ID[/NAME] --restore-brokers ID[:RACK],... [--restore-topics NAME,...]
+ *           [--restore-partial]]   (broker/backup/restore.h)
  *
  * meta.properties is written last: a directory without it is not formatted, however
  * far an earlier attempt came. Kafka's kafka-storage.sh does the same to the same files. */

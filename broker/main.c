@@ -27,7 +27,7 @@ static int usage(FILE *to)
           "                    [--release-version VERSION] [--feature NAME=LEVEL]...\n"
           "                    [--add-scram CREDENTIAL]... [--ignore-formatted]\n"
           "                    [--restore STORE_ID[/POINT] --restore-brokers ID[:RACK],...\n"
-          "                     [--restore-topics NAME,...]]\n"
+          "                     [--restore-topics NAME,...] [--restore-partial]]\n"
           "       klamm-broker check-config FILE...\n"
           "       klamm-broker random-uuid\n"
           "       klamm-broker --version\n",

@@ -1,5 +1,6 @@
 #include "api/kafka/routes.h"
 #include "broker/backup/backup.h"
+#include "broker/backup/recovery.h"
 #include "broker/node.h"
 #include "broker/node_access.h"
 #include "broker/node_beats.h"
@@ -458,6 +459,15 @@ static void read_static_properties(struct broker *b)
 
 enum { FORWARDED_AT_ONCE = 4 }; /* a controller serves a connection's requests one at a time anyway */
 
+static err_t start_object_store(struct broker *b, struct why *reterr)
+{
+    err_t e = tiering_start(b, reterr);
+
+    b->backup = backup_new(b);
+    b->recovery = recovery_new(b);
+    return e;
+}
+
 static err_t start_broker(struct node *n, struct why *reterr)
 {
     struct broker *b = &n->b;
@@ -508,12 +518,11 @@ static err_t start_broker(struct node *n, struct why *reterr)
     b->moving = moving_new(b, flushed_wake_waiters);
     b->scrubbing = scrubbing_new(b);
     b->replica_status = replica_status_new(b);
-    e = tiering_start(b, reterr);
+    e = start_object_store(b, reterr);
     if (!e)
         e = start_authorizer(b->config, &b->authorizer, reterr);
     if (e)
         return e;
-    b->backup = backup_new(b);
     e = flushing_start(b, flushed_log);
     if (e)
         return why(reterr, e, "out of file descriptors at startup; raise the open file limit (ulimit -n)");
@@ -558,6 +567,7 @@ static void stop_broker(struct broker *b)
     mem_free(b->listeners);
     mem_free(b->listener_names);
     finish_writes(b);
+    b->recovery = recovery_free(b->recovery);
     b->backup = backup_free(b->backup);
     tiering_stop(b);
     b->batch_checks = batch_checks_free(b->batch_checks);

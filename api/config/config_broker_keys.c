@@ -199,6 +199,8 @@ const struct config_key config_broker_keys[] = {
     /* klamm only: see broker/server/silent_brokers.h. */
     K("klamm.reconnect.clients.on.broker.loss", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED,
       "true", NULL, NULL)
+    /* klamm only: see broker/backup/recovery.h. */
+    K("klamm.recovery.accept.loss", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     /* klamm only: the object store of tiered storage (broker/config/tiering_config.h). */
     K("klamm.remote.bucket", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.ca.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)

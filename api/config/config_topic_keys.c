@@ -41,6 +41,9 @@ const struct config_key config_topic_keys[] = {
       "4096", NULL, "log.index.interval.bytes")
     K("klamm.durable.acks", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED,
       "false", NULL, "klamm.durable.acks")
+    K("klamm.recovery.accept.loss", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED,
+      "false", NULL, "klamm.recovery.accept.loss")
+    K("klamm.restore.from", STRING, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED, "", NULL, NULL)
     K("leader.replication.throttled.replicas", LIST, CLUSTER_WIDE, MIN, MAX,
       REPLICAS | USED, "", NULL, NULL)
     K("local.retention.bytes", LONG, CLUSTER_WIDE, -2, MAX, USED,

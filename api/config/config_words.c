@@ -235,6 +235,8 @@ static const struct words all[] = {
       "Listeners that accept connections only from the networks in klamm.networks.file." },
     { "klamm.reconnect.clients.on.broker.loss",
       "Whether producers and consumers are disconnected once when another broker stops responding." },
+    { "klamm.recovery.accept.loss",
+      "Whether a partition that waits for the object store continues with the records that can be read." },
     { "klamm.remote.bucket", "Bucket that holds tiered storage." },
     { "klamm.remote.ca.file",
       "PEM file with the certificate authorities that the object store is verified against." },
@@ -254,6 +256,7 @@ static const struct words all[] = {
     { "klamm.remote.timeout.ms", "Maximum time without progress in one request to the object store." },
     { "klamm.remote.virtual.hosted",
       "Whether the bucket is addressed in the host name instead of the path." },
+    { "klamm.restore.from", "The restore point and the topic from which a new topic takes its records." },
     { "klamm.routes.file",
       "File, written by klamm-agent, that lists the actual address of each broker and controller. Used "
       "when they share the IP address of the machine they run on." },

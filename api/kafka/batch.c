@@ -78,6 +78,12 @@ void kf_batch_set_create_time(uint8_t *p, size_t n, int64_t max_timestamp)
     set_crc(p, n);
 }
 
+void kf_batch_set_producer_id(uint8_t *p, size_t n, int64_t id)
+{
+    be64_put(p + BATCH_AT_PRODUCER_ID, (uint64_t)id);
+    set_crc(p, n);
+}
+
 void kf_batch_set_append_time(uint8_t *p, size_t n, int64_t now_ms)
 {
     be16_put(p + BATCH_AT_ATTRIBUTES, be16_get(p + BATCH_AT_ATTRIBUTES) | KF_ATTR_LOG_APPEND_TIME);
@@ -284,6 +290,16 @@ err_t kf_batch_end(struct kf_batch_builder *b)
     be32_put(p + BATCH_AT_COUNT, (uint32_t)b->count);
     set_crc(p, out->n - b->begin);
     return ERR_OK;
+}
+
+void kf_batch_put_empty(struct buf *out, int64_t base_offset, int32_t offsets_n, int32_t leader_epoch)
+{
+    struct kf_batch_builder b;
+
+    kf_batch_begin(&b, out, base_offset, leader_epoch, 0);
+    (void)kf_batch_end(&b); /* only compression can fail */
+    be32_put(out->p + b.begin + BATCH_AT_LAST_DELTA, (uint32_t)(offsets_n - 1));
+    set_crc(out->p + b.begin, out->n - b.begin);
 }
 
 int kf_control_type(struct slice key)

@@ -52,6 +52,8 @@ void kf_batch_set_leader_epoch(uint8_t *p, int32_t epoch);
 void kf_batch_set_append_time(uint8_t *p, size_t n, int64_t now_ms);
 /* CreateTime, and the largest timestamp of its records; then the CRC. */
 void kf_batch_set_create_time(uint8_t *p, size_t n, int64_t max_timestamp);
+/* The producer ID, and then the CRC. */
+void kf_batch_set_producer_id(uint8_t *p, size_t n, int64_t id);
 
 struct kf_record_header {
     struct str key;
@@ -99,6 +101,9 @@ void kf_batch_producer(struct kf_batch_builder *b, int64_t id, int16_t epoch, in
 /* Compresses when the attributes say so, writes lengths and CRC. Without any record the batch
  * is empty and legal. Errors as kf_compress; then `out` is as before kf_batch_begin. */
 err_t kf_batch_end(struct kf_batch_builder *b);
+
+/* Appends a batch without records that spans `offsets_n` offsets, like one that compaction has emptied. */
+void kf_batch_put_empty(struct buf *out, int64_t base_offset, int32_t offsets_n, int32_t leader_epoch);
 
 /* Control records: the key is version 0 and a type. */
 enum kf_control {

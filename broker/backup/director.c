@@ -300,7 +300,8 @@ static uint64_t sum_leaders(const struct image *image)
 
     for (size_t at = 0; (t = image_topic_next(image, &at));)
         for (int32_t i = 0; i < t->partitions_n; i++)
-            digest += cut_hash_leader(&t->id, i, t->partitions[i].leader_epoch);
+            if (t->partitions[i].leader_recovery != LEADER_RESTORING)
+                digest += cut_hash_leader(&t->id, i, t->partitions[i].leader_epoch);
     return digest;
 }
 

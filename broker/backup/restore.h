@@ -29,8 +29,9 @@ int16_t restore_get_metadata_version(const struct restore *r);
 /* The new cluster's first metadata records, each preceded by its length in four bytes. */
 struct slice restore_get_records(const struct restore *r);
 
-/* Downloads this broker's partitions, and makes them durable. Refuses directories that hold other logs. */
-err_t restore_logs(struct restore *r, struct why *reterr);
+/* Downloads this broker's partitions, and makes them durable. Refuses directories that hold other logs.
+ * With `is_partial`, it prints the records that cannot be read instead of failing. */
+err_t restore_logs(struct restore *r, bool is_partial, struct why *reterr);
 /* After the directories are formatted. */
 void restore_finish(const struct restore *r);
 

@@ -254,6 +254,8 @@ static err_t emit_partition(const struct emitter *o, struct restore_partition *p
     r.isr_n = 1;
     r.leader_epoch = p->epoch;
     r.partition_epoch = 0;
+    if (p->topic->partitions[p->index].leader_recovery == LEADER_RESTORING)
+        r.leader_recovery_state = LEADER_RESTORING;
     for (int i = 0; i < EXPRESS_REPLICAS; i++)
         directories[i] = directory_unassigned;
     r.directories = directories;

@@ -5,7 +5,7 @@
 #include "broker/config/config.h"
 
 #define EXPRESS_FEATURE "klamm.express" /* registered by an Express broker */
-#define EXPRESS_VERSION_HISTORY 2       /* of that feature: the broker spares what kept points need */
+#define EXPRESS_VERSION_HISTORY 2       /* of that feature: it keeps the history, and can restore topics */
 
 enum { EXPRESS_REPLICAS = 3, EXPRESS_MIN_ISR = 2 };
 

@@ -13,6 +13,7 @@
 #include "broker/controller/config_checks.h"
 #include "broker/config/config_describe.h"
 #include "broker/controller/express_rules.h"
+#include "broker/controller/restored_topics.h"
 #include "broker/controller/tiered_topics.h"
 #include "common/invariant.h"
 
@@ -280,7 +281,9 @@ static bool counts_here(const struct alter *a)
 
 static void settle_tiering(struct alter *a, bool validate_only)
 {
-    a->f = express_check_topic(a->k, a->name, &a->after);
+    a->f = restored_check_topic(a->k, a->name, &a->after);
+    if (!a->f.error)
+        a->f = express_check_topic(a->k, a->name, &a->after);
     if (!a->f.error)
         a->f = tiered_check_topic(a->k, a->name, &a->after);
     if (!a->f.error)

@@ -275,7 +275,8 @@ bool partition_replica_active(const struct call *k, int32_t broker);
 /* The PartitionRecord of a new partition: its ISR are the active replicas (at least one), the first
  * of them leads. `replicas` is kept until the records are applied. */
 void partition_put(struct call *k, const struct uuid *topic, int32_t partition,
-                   const int32_t *replicas, int32_t replicas_n);
+                   const int32_t *replicas, int32_t replicas_n,
+                   int32_t restored_epoch /* restored_find_epoch */);
 
 /* reassign.c */
 /* A list of replicas given by hand: not empty, registered brokers, each once. */

@@ -384,7 +384,7 @@ static void fill(struct draft *d, struct kf_partition_change_record *r)
 
         r->isr = (int32_t *)(uintptr_t)copy.p, r->isr_n = copy.n;
     }
-    if (d->unclean && p->leader_recovery != RECOVERING)
+    if (d->unclean && !p->leader_recovery)
         r->leader_recovery_state = RECOVERING;
     else if (!d->unclean && d->c->recovery >= 0 && d->c->recovery != p->leader_recovery)
         r->leader_recovery_state = d->c->recovery;
@@ -392,8 +392,7 @@ static void fill(struct draft *d, struct kf_partition_change_record *r)
         fill_elr(d, r); /* what is left of a feature turned off goes */
     fill_assignment(d, r);
     INVARIANT(r->isr_n || d->with_elr); /* without the feature no ISR becomes empty */
-    INVARIANT(!d->unclean || r->leader_recovery_state == RECOVERING ||
-              p->leader_recovery == RECOVERING);
+    INVARIANT(!d->unclean || r->leader_recovery_state == RECOVERING || p->leader_recovery);
 }
 
 /* Of what was decided here, whatever the log says of the partition. */

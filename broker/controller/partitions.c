@@ -17,7 +17,7 @@ bool partition_replica_active(const struct call *k, int32_t broker)
 }
 
 void partition_put(struct call *k, const struct uuid *topic, int32_t partition,
-                   const int32_t *replicas, int32_t replicas_n)
+                   const int32_t *replicas, int32_t replicas_n, int32_t restored_epoch)
 {
     int32_t *isr = arena_array(k->a, (size_t)replicas_n, sizeof(*isr));
     struct uuid *dirs = arena_array(k->a, (size_t)replicas_n, sizeof(*dirs));
@@ -38,7 +38,12 @@ void partition_put(struct call *k, const struct uuid *topic, int32_t partition,
     }
     INVARIANT(r.isr_n > 0); /* who asks has seen to one that is up */
     r.leader = isr[0];
-    r.leader_epoch = r.partition_epoch = 0;
+    r.leader_epoch = restored_epoch;
+    r.partition_epoch = 0;
+    if (restored_epoch) {
+        r.isr_n = 1;
+        r.leader_recovery_state = LEADER_RESTORING;
+    }
     if (core_level(k->c) >= METADATA_VERSION_DIRECTORIES)
         r.directories = dirs, r.directories_n = replicas_n;
     if (!r.leader_epoch)

@@ -12,6 +12,7 @@
 #include "broker/controller/config_checks.h"
 #include "broker/controller/express_rules.h"
 #include "broker/controller/placement.h"
+#include "broker/controller/restored_topics.h"
 #include "broker/controller/throttle.h"
 #include "broker/config/topic_config.h"
 #include "broker/controller/tiered_topics.h"
@@ -36,6 +37,7 @@ struct creating {
     struct mutation_quota quota;
     one_config *inherited; /* the configs of a topic that has none of its own; NULL until needed */
     int32_t inherited_n;
+    int32_t restored_epoch; /* of the topic that is being created */
 };
 
 static const struct refusal fine;
@@ -148,6 +150,8 @@ static struct refusal check_configs(const struct call *k, const creatable *t, st
         config_set_put(ret, t->configs[n].name, t->configs[n].value);
     }
     f = config_set_refusal(k, RESOURCE_TOPIC, ret);
+    if (!f.error)
+        f = restored_check_topic(k, t->name, ret);
     if (!f.error)
         f = express_check_topic(k, t->name, ret);
     return f.error ? f : tiered_check_topic(k, t->name, ret);
@@ -335,7 +339,7 @@ static void put_new_partition(struct creating *x, const struct uuid *topic, int3
         memcpy(replicas, manual, (size_t)factor * sizeof(*replicas));
     else
         placement_next(x->k, &x->placement, factor, replicas);
-    partition_put(x->k, topic, partition, replicas, factor);
+    partition_put(x->k, topic, partition, replicas, factor, x->restored_epoch);
 }
 
 static int64_t estimate_bytes(const creatable *t, int32_t partitions, int32_t factor)
@@ -422,6 +426,7 @@ static void create_topic(struct creating *x, const struct kf_create_topics_reque
     map_set(&x->taken, t->name.p, t->name.n, x);
     if (can_collide(t->name))
         set_folded(x, t->name, arena_text(x->k->a, t->name));
+    x->restored_epoch = restored_find_epoch(&configs);
     put_topic_records(x, t, partitions, factor, ret);
     INVARIANT(x->k->out->n == before + 1 + t->configs_n + partitions); /* as check_topic counted */
     if (!r->validate_only)

@@ -21,6 +21,9 @@ struct endpoint {
     int16_t security_protocol;
 };
 
+/* Only on Express brokers: the partition's topic is being created from a restore point. */
+enum { LEADER_RESTORING = 2 };
+
 struct feature_range {
     char *name;
     int16_t min, max;
@@ -57,7 +60,7 @@ struct partition_state {
     int32_t replicas_n, isr_n, adding_n, removing_n, elr_n, last_known_elr_n;
     struct uuid *directories; /* parallel to replicas; NULL: no such partition (a gap) */
     int32_t leader, leader_epoch, partition_epoch;
-    int8_t leader_recovery; /* 0 recovered, 1 recovering */
+    int8_t leader_recovery; /* 0 recovered, 1 recovering, or LEADER_RESTORING */
     /* Who left the ISR last, when one stayed, and in which leader epoch: until then it had all that
      * was committed. -1: not known. No record has it, so a snapshot forgets it. */
     int32_t second_last, second_last_epoch;

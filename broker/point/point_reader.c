@@ -16,25 +16,6 @@ static err_t load_point(struct point_reader *r, int64_t object_bytes, struct why
     return e;
 }
 
-static err_t load_metadata(struct point_reader *r, struct why *reterr)
-{
-    OWNED_BUF memory = { 0 };
-    struct slice contents = { 0 };
-    err_t e = point_load_pack(&r->place, &r->point.metadata, &memory, &contents, reterr);
-    struct cursor c = cursor_over(contents);
-
-    r->image = image_new();
-    for (int64_t offset = 0; !e && cursor_left(&c); offset++) {
-        size_t n = cursor_be32(&c);
-        const uint8_t *p = cursor_take(&c, n);
-
-        if (cursor_bad(&c))
-            return why(reterr, ERR_CORRUPT, "the metadata of the restore point is malformed");
-        e = image_apply(r->image, offset, slice_make(p, n), NULL, NULL, reterr);
-    }
-    return e;
-}
-
 static void add_partitions(struct point_reader *r, const struct topic_state *t)
 {
     const char *text = image_config(r->image, RESOURCE_TOPIC, str_of(t->name), "remote.storage.enable");
@@ -44,17 +25,44 @@ static void add_partitions(struct point_reader *r, const struct topic_state *t)
         is_tiered = false;
     if (t->partitions_n)
         (void)map_set(&r->first_partitions, &t->id, sizeof(t->id), &r->partitions[r->partitions_n]);
-    for (int32_t i = 0; i < t->partitions_n; i++)
-        r->partitions[r->partitions_n++] =
-            (struct point_partition){ .topic = t, .index = i, .is_tiered = is_tiered };
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        struct point_partition *p = &r->partitions[r->partitions_n++];
+
+        *p = (struct point_partition){ .topic = t, .index = i, .is_tiered = is_tiered };
+        p->source = point_is_restoring(p) ? &r->no_packs : NULL;
+    }
+}
+
+static err_t apply_metadata(struct point_reader *r, struct slice records, struct why *reterr)
+{
+    struct cursor c = cursor_over(records);
+    const struct topic_state *t;
+    size_t partitions_n = 0;
+
+    r->image = image_new();
+    for (int64_t offset = 0; cursor_left(&c); offset++) {
+        size_t n = cursor_be32(&c);
+        const uint8_t *p = cursor_take(&c, n);
+        err_t e = cursor_bad(&c) ? why(reterr, ERR_CORRUPT, "the metadata of the restore point is malformed")
+                                 : image_apply(r->image, offset, slice_make(p, n), NULL, NULL, reterr);
+
+        if (e)
+            return e;
+    }
+    for (size_t i = 0; (t = image_topic_next(r->image, &i));)
+        partitions_n += (size_t)t->partitions_n;
+    r->partitions = arena_array(&r->arena, partitions_n + 1, sizeof(*r->partitions));
+    for (size_t i = 0; (t = image_topic_next(r->image, &i));)
+        add_partitions(r, t);
+    return ERR_OK;
 }
 
 err_t point_open(const struct point_place *at, const struct point_name *name, int64_t object_bytes,
                  struct point_reader **ret, struct why *reterr)
 {
     struct point_reader *r = mem_new(struct point_reader);
-    const struct topic_state *t;
-    size_t n = 0;
+    OWNED_BUF memory = { 0 };
+    struct slice records;
     err_t e;
 
     r->place = *at;
@@ -63,16 +71,23 @@ err_t point_open(const struct point_place *at, const struct point_name *name, in
     if (!e)
         e = point_find_keep(at, name, &r->is_kept, reterr);
     if (!e)
-        e = load_metadata(r, reterr);
+        e = point_load_pack(at, &r->point.metadata, &memory, &records, reterr);
+    if (!e)
+        e = apply_metadata(r, records, reterr);
     *ret = e ? point_close(r) : r;
-    if (e)
-        return e;
-    for (size_t i = 0; (t = image_topic_next(r->image, &i));)
-        n += (size_t)t->partitions_n;
-    r->partitions = arena_array(&r->arena, n + 1, sizeof(*r->partitions));
-    for (size_t i = 0; (t = image_topic_next(r->image, &i));)
-        add_partitions(r, t);
-    return ERR_OK;
+    return e;
+}
+
+err_t point_open_metadata(const struct point_place *at, struct slice records, struct point_reader **ret,
+                          struct why *reterr)
+{
+    struct point_reader *r = mem_new(struct point_reader);
+    err_t e;
+
+    r->place = *at;
+    e = apply_metadata(r, records, reterr);
+    *ret = e ? point_close(r) : r;
+    return e;
 }
 
 struct point_reader *point_close(struct point_reader *r)

@@ -36,6 +36,7 @@ struct point_reader {
     struct point_partition *partitions; /* in the image's order */
     size_t partitions_n;
     struct point_source *sources; /* point.packs_n of them, after point_load_positions */
+    struct point_source no_packs; /* of the partitions that were still being restored, and so are empty */
     struct map first_partitions;  /* by topic ID */
     struct arena arena;
 };
@@ -43,6 +44,10 @@ struct point_reader {
 /* Loads the point and its metadata. `object_bytes` is the point's size in a listing. */
 err_t point_open(const struct point_place *at, const struct point_name *name, int64_t object_bytes,
                  struct point_reader **ret, struct why *reterr);
+/* A reader without a point, for partitions that have only segment objects. `records` are as in a metadata
+ * pack. Its name is zero, and no partition has a position. */
+err_t point_open_metadata(const struct point_place *at, struct slice records, struct point_reader **ret,
+                          struct why *reterr);
 /* Accepts NULL, and returns NULL. */
 struct point_reader *point_close(struct point_reader *r);
 
@@ -51,6 +56,8 @@ err_t point_load_positions(struct point_reader *r, struct why *reterr);
 /* NULL if the point's metadata lacks the partition. */
 struct point_partition *point_find_partition(const struct point_reader *r, const struct uuid *topic_id,
                                              int32_t index);
+/* Sets the position of a partition that has none from a listing: it ends with its last object. */
+err_t point_guess_position(const struct point_reader *r, struct point_partition *p, struct why *reterr);
 /* Says why the records of `p` from `offset` on cannot be read from packs, and returns ERR_CORRUPT. */
 err_t point_explain_gap(const struct point_reader *r, const struct point_partition *p, int64_t offset,
                         struct why *reterr);
@@ -85,6 +92,11 @@ struct point_objects {
 err_t point_select_objects(const struct point_reader *r, const struct point_partition *p,
                            struct point_objects *ret, struct why *reterr);
 void point_objects_done(struct point_objects *o);
+
+static inline bool point_is_restoring(const struct point_partition *p)
+{
+    return p->topic->partitions[p->index].leader_recovery == LEADER_RESTORING;
+}
 
 /* Whether repeating a read cannot help. */
 static inline bool point_is_damage(err_t e)

@@ -55,6 +55,11 @@ struct partition {
      * after setting or clearing it. */
     const char *recovery_reason;
     bool is_restoring; /* that wait is a requested restore, and it is making progress */
+    bool is_held;           /* it is elected, but does not lead yet (broker/server/holding.h) */
+    bool was_emptied;       /* its files were lost, and it has not been in sync since */
+    bool needs_role;        /* broker_open_again is to publish it */
+    int64_t leaderless_ms;  /* see repairing_needs_store */
+    int32_t released_epoch; /* the leader epoch in which it is held no longer, plus 1 */
     struct log_dir *dir;
     int64_t flushed;      /* its recovery point when the last flush ended */
     int32_t leader_id, leader_epoch, partition_epoch;

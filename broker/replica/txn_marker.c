@@ -1,6 +1,7 @@
 #include "broker/replica/txn_marker.h"
 
 #include "api/kafka/batch.h"
+#include "broker/replica/producer_batch.h"
 #include "common/invariant.h"
 
 enum { VALUE_VERSION = 0, VALUE_BYTES = 6 };
@@ -47,4 +48,20 @@ bool txn_marker_parse(struct slice batch, struct producer_marker *ret)
         return false;
     *ret = (struct producer_marker){ .producer_id = b.producer_id, .epoch = b.producer_epoch };
     return parse_record(&record, ret);
+}
+
+void txn_marker_replay(struct producer_state *s, const struct head *h, struct slice batch)
+{
+    struct producer_batch b = producers_batch_of(h);
+    struct producer_marker marker;
+    struct producer_txn ended;
+
+    if (head_is_marker(h) && batch.n == (size_t)h->size && txn_marker_parse(batch, &marker)) {
+        (void)producer_marker_apply(s, &marker, &ended);
+        (void)producer_state_last_stable(s, h->last + 1); /* frees the ended transaction */
+        return;
+    }
+    if (h->attributes & HEAD_ATTR_CONTROL)
+        b.producer_id = -1;
+    producer_apply(s, &b);
 }

@@ -16,6 +16,10 @@ void txn_marker_put(const struct producer_marker *m, struct buf *ret);
 /* A control batch, whole: false when it is none of a transaction (or does not parse). */
 bool txn_marker_parse(struct slice batch, struct producer_marker *ret);
 
+/* Applies a stored batch to `s`, for a caller that needs no index of aborted transactions. `batch` may be
+ * empty unless head_is_marker. */
+void txn_marker_replay(struct producer_state *s, const struct head *h, struct slice batch);
+
 static inline bool head_is_marker(const struct head *h)
 {
     return (h->attributes & HEAD_ATTR_CONTROL) && (h->attributes & HEAD_ATTR_TRANSACTIONAL) &&

@@ -48,6 +48,7 @@ struct lag;
 struct monitoring;
 struct moving;
 struct producers_reader;
+struct recovery;
 struct request_counters;
 struct node_tls;
 struct authorizer;
@@ -130,6 +131,9 @@ struct broker {
     struct moving *moving;      /* replicas between directories */
     struct tiering *tiering;    /* NULL without an object store */
     struct backup *backup;      /* NULL unless this is an Express broker */
+    struct recovery *recovery;  /* NULL without an object store */
+    struct loop_timer *recovery_timer; /* its own: set when a partition is held (holding.h) */
+    bool has_empty_volume;      /* a log directory was lost before this start, and that was reported */
     struct replicas replicas;
     struct fetch_sessions sessions;
     struct refusals refusals;

@@ -107,6 +107,7 @@ static err_t check_not_missing(struct broker *b, struct partition *p, const stru
                                  "the partition's directory is missing and no other replica exists, so the "
                                  "partition restarts empty; its log previously ended at offset %lld",
                                  (long long)remains.extent.end);
+        p->was_emptied = true;
         if (repairing_is_allowed(b, p, s, DAMAGE_MISSING))
             continue;
         p->dir = b->dirs[i].dir;
@@ -116,6 +117,17 @@ static err_t check_not_missing(struct broker *b, struct partition *p, const stru
                    log_dir_path(p->dir), p->topic->name, p->index, (long long)remains.extent.end);
     }
     return ERR_OK;
+}
+
+/* The metadata places the replica in a log directory that this broker no longer has. */
+static void note_empty_volume(struct broker *b, struct partition *p)
+{
+    p->was_emptied = true;
+    if (!b->has_empty_volume)
+        replica_status_event(b, NULL, REPLICA_VOLUME_EMPTY,
+                             "a volume that held its replicas is empty or has been replaced; they are copied "
+                             "again from other replicas or from the object store, where those have them");
+    b->has_empty_volume = true;
 }
 
 static err_t create(struct broker *b, struct partition *p, const struct partition_state *s,
@@ -131,6 +143,8 @@ static err_t create(struct broker *b, struct partition *p, const struct partitio
             "the replica cannot be opened because it may be stored in log directory %s, which is offline",
             log_dir_path(perhaps->dir));
     }
+    if (!b->published && s->partition_epoch > 0 && !nowhere(assigned) && !dir_by_id(b, assigned))
+        note_empty_volume(b, p);
     d = d ? d : fewest(b);
     return d ? open_in(b, d, p, true, reterr) : why(reterr, ERR_IO, "no log directory is online");
 }
@@ -243,8 +257,13 @@ void directories_open(struct broker *b, struct partition *p, const struct partit
         e = open_anywhere(b, p, s, place, wish, &reason);
     if ((e == ERR_CORRUPT || e == ERR_STALE || e == ERR_CONFLICT) && !p->damaged)
         note_damage(b, p, s, e, reason.text);
-    if (p->damaged && repairing_is_allowed(b, p, s, p->damage))
+    if (p->damaged && repairing_needs_store(b, p, s)) {
+        p->damage = p->damage == DAMAGE_MISSING ? DAMAGE_MISSING : DAMAGE_FOREIGN; /* it keeps its files */
+        p->was_emptied = true;
         repairing_begin(b, p);
+    } else if (p->damaged && repairing_is_allowed(b, p, s, p->damage)) {
+        repairing_begin(b, p);
+    }
     replica_status_changed(b);
     if (!e) {
         opened(b, p);
@@ -255,6 +274,7 @@ void directories_open(struct broker *b, struct partition *p, const struct partit
         log_event(LOG_ERROR, "partition_offline", "topic=%s partition=%d error=%s reason=\"%s\"",
                   p->topic->name, p->index, err_name(e), reason.text);
     p->unopened = err_is_shortage(e) || e == ERR_BUSY; /* a copy that is given up may be in its way */
+    p->unopened |= p->damaged && p->leaderless_ms;
 }
 
 /* --- what the controller does not know --- */

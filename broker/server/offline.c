@@ -12,7 +12,7 @@
 #include "broker/server/replica_status.h"
 #include "common/log.h"
 
-static void close_replica(struct broker *b, struct partition *p)
+void offline_close_replica(struct broker *b, struct partition *p)
 {
     append_queue_stop(p, KF_ERR_KAFKA_STORAGE_ERROR);
     fetcher_stop(b, p);
@@ -67,7 +67,7 @@ static void take_offline(struct broker *b, struct broker_dir *d)
         if (!p->log || p->dir != d->dir)
             continue;
         p->lost = !knows_place(b, p, d);
-        close_replica(b, p);
+        offline_close_replica(b, p);
         if (p->lost)
             directories_place_wrong(b, p);
     }
@@ -86,7 +86,7 @@ static void close_unreadable(struct broker *b)
             p->extent = (struct log_extent){ log_end_offset(p->log),
                                              log_epoch_of(p->log, log_end_offset(p->log) - 1) };
             directories_tell_damaged(b, p, "damaged records cannot be repaired in place");
-            close_replica(b, p);
+            offline_close_replica(b, p);
             directories_place_wrong(b, p);
         }
         p->unreadable = false;

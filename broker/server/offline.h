@@ -4,9 +4,13 @@
 #define KLAMM_BROKER_SERVER_OFFLINE_H
 
 struct broker;
+struct partition;
 
 /* For directories_new: at the end of a turn in which a directory failed or a replica was found
  * damaged. Ends the process when no directory is left. */
 void offline_take(struct broker *b);
+
+/* Ends all that uses the open log of `p`, and closes it on another thread. */
+void offline_close_replica(struct broker *b, struct partition *p);
 
 #endif

@@ -9,6 +9,7 @@
 #include "broker/server/closing.h"
 #include "broker/server/directories.h"
 #include "broker/server/fetcher.h"
+#include "broker/server/holding.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leading.h"
 #include "broker/server/moving.h"
@@ -89,6 +90,7 @@ static void delete_partition(struct broker *b, struct partition *p)
     moving_forget(p, true);
     tiering_forget(p);
     releasing_heir_closes(b, p, true);
+    p->is_held = p->was_emptied = p->needs_role = false;
     p->lost = p->damaged = p->unopened = false; /* if it comes back, it is another replica */
     if (!p->log)
         return;
@@ -136,10 +138,11 @@ static void lead(struct broker *b, struct partition *p)
 /* Roles restart only with a new leader epoch; a leader also learns of every other change. */
 static void set_role(struct broker *b, struct partition *p, const struct partition_state *s)
 {
-    bool leads = s->leader == b->config->node_id;
-    bool repaired = p->log && !leads && !p->fetched && s->leader >= 0;
+    int32_t leader = holding_update(b, p, s) ? -1 : s->leader;
+    bool leads = leader == b->config->node_id;
+    bool repaired = p->log && !leads && !p->fetched && leader >= 0;
     bool changed = s->leader_epoch != p->leader_epoch || leads != p->leads ||
-                   s->leader != p->leader_id || repaired;
+                   leader != p->leader_id || repaired;
 
     if (changed && leads)
         partition_finish_write(p);
@@ -148,9 +151,10 @@ static void set_role(struct broker *b, struct partition *p, const struct partiti
     p->joining = joining_after_metadata(p->joining, ids_has(s->adding, s->adding_n, b->config->node_id) &&
                                                         !ids_has(s->isr, s->isr_n, b->config->node_id));
     p->partition_epoch = s->partition_epoch;
-    p->leader_id = s->leader;
+    p->leader_id = leader;
     p->leader_epoch = s->leader_epoch;
     p->leads = leads;
+    p->needs_role = false;
     if (changed && leads)
         lead(b, p);
     else if (changed)
@@ -342,7 +346,7 @@ void broker_open_again(struct broker *b)
     struct partition *p;
 
     while ((p = replicas_next(&b->replicas, &at)))
-        if (p->unopened)
+        if (p->unopened || p->needs_role)
             note_topic(b, p->topic->name);
     broker_publish(b);
 }

@@ -1,11 +1,14 @@
 #include "broker/server/repairing.h"
 
+#include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "broker/server/broker.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/replica_status.h"
 #include "common/log.h"
+
+enum { SUBSTITUTE_WAIT_MS = 10000 };
 
 /* The partition may go meanwhile. */
 struct repair {
@@ -48,6 +51,40 @@ bool repairing_is_allowed(const struct broker *b, const struct partition *p, con
     /* The controller prefers any other replica, so it must know first that this one is damaged. */
     return s->leader < 0 && (s->replicas_n == 1 || partition_replica_is_lost(s, id)) &&
            topic_config_bool(&levels, str_of(p->topic->name), "unclean.leader.election.enable");
+}
+
+static bool is_next_leader(const struct broker *b, const struct partition_state *s)
+{
+    int32_t last = s->last_known_elr_n ? s->last_known_elr[0] : -1;
+
+    return s->leader < 0 && b->config->node_id == (s->isr_n ? s->isr[0] : s->elr_n ? s->elr[0] : last);
+}
+
+/* A replica that is not eligible may be intact. The controller gets time to elect it, and only a replica
+ * without files then takes precedence. */
+bool repairing_needs_store(const struct broker *b, struct partition *p, const struct partition_state *s)
+{
+    int64_t now_ms = loop_now_ms(b->loop), since_ms = p->leaderless_ms;
+    bool has_candidate = false;
+
+    p->leaderless_ms = 0;
+    if (p->repairing || !tiering_is_express(b->config) || !is_next_leader(b, s))
+        return false;
+    for (int32_t i = 0; i < s->replicas_n; i++) {
+        int32_t id = s->replicas[i];
+
+        if (partition_replica_is_lost(s, id))
+            continue;
+        if (id == b->config->node_id || ids_has(s->isr, s->isr_n, id) || ids_has(s->elr, s->elr_n, id))
+            return false;
+        has_candidate = true;
+    }
+    if (!has_candidate || p->damage != DAMAGE_MISSING)
+        return !has_candidate;
+    if (since_ms && now_ms - since_ms >= SUBSTITUTE_WAIT_MS)
+        return true;
+    p->leaderless_ms = since_ms ? since_ms : now_ms;
+    return false;
 }
 
 static void run(struct flusher_task *t)

@@ -16,6 +16,9 @@ struct broker;
  * leader and unclean.leader.election.enable accepts the loss. */
 bool repairing_is_allowed(const struct broker *b, const struct partition *p, const struct partition_state *s,
                           enum replica_damage damage);
+/* True if no replica of an Express partition can lead, and this damaged one will once it is empty. It then
+ * takes the records from the object store (holding.h). Ask again while p->leaderless_ms is set. */
+bool repairing_needs_store(const struct broker *b, struct partition *p, const struct partition_state *s);
 /* Whether the directory of `p` carries the id of a topic that no longer exists. */
 bool repairing_is_leftover(const struct broker *b, const struct partition *p);
 

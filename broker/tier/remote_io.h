@@ -102,6 +102,12 @@ struct remote_upload {
  * transactions and `may_lack_aborted` is set. */
 err_t remote_upload(const struct remote_place *at, struct remote_upload *u, struct why *reterr);
 
+/* --- remote_copy.c --- */
+
+/* Stores a verified copy of `s` in another topic's folder, without its producers. Holds it in memory. */
+err_t remote_copy(const struct remote_place *from, const struct remote_place *to,
+                  const struct remote_segment *s, struct why *reterr);
+
 /* --- remote_compare.c --- */
 
 enum { LOCAL_SPANS_MAX = 8 };

@@ -3,7 +3,6 @@
 #include "broker/tier/remote_io.h"
 
 #include "broker/log/scan.h"
-#include "broker/replica/producer_batch.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
 #include "broker/tier/summary.h"
@@ -34,21 +33,10 @@ static err_t apply_batch(struct producer_state *producers, struct scan *scan, co
     const uint8_t *bytes = NULL;
     size_t n = 0;
     err_t e = head_is_marker(h) ? scan_bytes(scan, scan->pos, (size_t)h->size, &bytes, &n) : ERR_OK;
-    struct producer_batch b = producers_batch_of(h);
-    struct producer_marker marker;
-    struct producer_txn ended;
 
-    if (e)
-        return e;
-    if (n == (size_t)h->size && txn_marker_parse(slice_make(bytes, n), &marker)) {
-        (void)producer_marker_apply(producers, &marker, &ended);
-        (void)producer_state_last_stable(producers, h->last + 1); /* frees the ended transaction */
-        return ERR_OK;
-    }
-    if (h->attributes & HEAD_ATTR_CONTROL)
-        b.producer_id = -1;
-    producer_apply(producers, &b);
-    return ERR_OK;
+    if (!e)
+        txn_marker_replay(producers, h, slice_make(bytes, n));
+    return e;
 }
 
 /* `order` is the one that the batch has passed. */

@@ -36,6 +36,27 @@ class ExpressCluster(TieredCluster):
         until(lambda: any(int(p.name.split("_")[1]) > now_ms for p in self.stored("points")), 30,
               "a new restore point", 0.02)
 
+    def set_default(self, name: str, value: str) -> None:
+        resource = {"resource_type": 4, "resource_name": "",
+                    "configs": [{"name": name, "config_operation": 0, "value": value}]}
+        [result] = self.call(self.brokers[0], "IncrementalAlterConfigs", {"resources": [resource]})["responses"]
+        assert not result["error_code"], result
+
+    def pause_points(self) -> None:
+        """Until the director restarts, the newest point stays the newest."""
+        self.set_default("klamm.express.backup.interval.ms", "3600000")
+
+        def is_quiet() -> bool:
+            before = self.stored("points")
+            time.sleep(0.2 * PATIENCE)
+            return before == self.stored("points")
+        until(is_quiet, 30, "no further restore points", 0)
+
+    def resume_points(self) -> None:
+        self.set_default("klamm.express.backup.interval.ms", "100")
+        assert self.brokers[0].terminate()
+        self.brokers[0].start()
+
     def destroy(self) -> None:
         self.stop()
         for node in self.nodes():

@@ -1,5 +1,6 @@
 """A cluster with tiered storage, and the requests that its tests need."""
 import shutil
+import signal
 import tempfile
 from pathlib import Path
 from typing import Any, Self
@@ -46,6 +47,15 @@ class TieredCluster(Cluster):
                 return sorted(self.store.glob(f"v1/*/topics/*/*/[0-9]*.{suffix}"))
             except FileNotFoundError:  # a broker has removed a folder during the walk
                 continue
+
+    def erase_brokers(self, brokers: list[Node] | None = None) -> None:
+        """Kills the brokers, all by default, and gives them empty volumes."""
+        for b in brokers or self.brokers:
+            b.signal(signal.SIGKILL)
+        for b in brokers or self.brokers:
+            b.kill()
+            shutil.rmtree(b.dir)
+            b.format()
 
     def call(self, node: Node, api: str, request: dict[str, Any], version: int | None = None) -> Any:
         with Connection(self.net.address[node.host], BROKER_PORT) as connection:

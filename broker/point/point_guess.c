@@ -1,0 +1,44 @@
+/* Derives a position from a partition's segment objects, where no restore point gives one. */
+#include "broker/point/point_reader.h"
+
+#include "broker/config/tiering_config.h"
+
+/* The newest lineage of a tiered log has the highest epoch. The objects of a copy span epochs. */
+static bool reaches_further(const struct point_partition *p, const struct remote_segment *s,
+                            const struct pack_position *x)
+{
+    return p->is_tiered && s->epoch != x->floor_epoch ? s->epoch > x->floor_epoch : s->end > x->end;
+}
+
+err_t point_guess_position(const struct point_reader *r, struct point_partition *p, struct why *reterr)
+{
+    int64_t generation = tiering_find_generation(r->image, str_of(p->topic->name)), marked = 0;
+    struct remote_place at = { r->place.store, r->place.data_key,
+                               remote_partition_folder(&r->place.store_id, &p->topic->id, generation,
+                                                       p->index) };
+    struct pack_position x = { .topic_id = p->topic->id, .partition = p->index, .floor_epoch = -1,
+                               .start = INT64_MAX };
+    struct catalog objects = { 0 };
+    err_t e = remote_list(&at, -1, &objects, reterr);
+
+    for (const struct remote_segment *s = objects.v; s < objects.v + objects.n; s++) {
+        if (s->writer_epoch > x.leader_epoch)
+            x.leader_epoch = s->writer_epoch;
+        if (remote_is_marker(s)) {
+            marked = s->end;
+            continue;
+        }
+        if (s->base < x.start)
+            x.start = s->base;
+        if (reaches_further(p, s, &x)) {
+            x.end = s->end;
+            x.floor_epoch = s->epoch;
+        }
+    }
+    if (x.start > x.end) /* retention has deleted all objects, or there never was one */
+        x.start = x.end = marked;
+    x.floor = x.stable = x.end;
+    p->position = x;
+    catalog_done(&objects);
+    return e;
+}

@@ -1,0 +1,286 @@
+"""Partitions that lose all replicas are recovered from the object store, and topics are restored from it."""
+import base64
+import json
+import random
+import re
+import shutil
+import time
+
+from confluent_kafka import KafkaException, Producer
+from confluent_kafka.admin import NewTopic
+from express import PARTITIONS, ExpressCluster, Transactor, check_transactions
+from express_restore_test import COMPACTED, SMALL_BATCHES, create_topics, numbers
+from harness import PATIENCE, SEED, long, run, until
+from replication_test import write
+from tiered import MIB, TIERED
+
+SKIPPED = 100_000_000
+SMALL_SEGMENTS = {"segment.bytes": str(MIB), "local.retention.bytes": "1"}
+ACCEPT_LOSS = {"klamm.recovery.accept.loss": "true"}
+
+
+def read_events(c, kind):
+    return [line for b in c.brokers for line in (b.dir / "log.txt").read_text().splitlines() if kind in line]
+
+
+def wait_event(c, kind, text=""):
+    return until(lambda: [e for e in read_events(c, kind) if text in e], 40, f"the event {kind} {text}")[0]
+
+
+def has_records(c, topic):
+    return not c.list_offset(topic, -1)["error_code"]
+
+
+def erase_under_load(c, histories, rng):
+    workers = [Transactor(c, name, rng.getrandbits(32), history) for name, history in histories.items()]
+    known = sum(map(len, histories.values()))
+    for w in workers:
+        w.start()
+    until(lambda: all(w.count_commits() > 15 for w in workers), 60, "each producer has committed")
+    c.wait_point()
+    c.erase_brokers()
+    for w in workers:
+        w.is_stopping = True
+    cut_time = int(c.stored("points")[-1].name.split("_")[1]) / 1000
+    c.ensure_running()
+    for topic in ("events", "state", "__consumer_offsets", "__transaction_state"):
+        c.wait_whole(topic)
+    for w in workers:  # the survivors get a chance to commit a transaction whose first records are lost
+        w.join(0.5)
+    assert check_transactions(c, histories, cut_time) > known
+
+
+def erased_brokers_recover_with_whole_transactions():
+    with ExpressCluster({"klamm.express.upload.bytes": 5000}) as c:
+        histories = create_topics(c)
+        erase_under_load(c, histories, random.Random(SEED))
+        assert len(read_events(c, "volume_empty")) == 3
+        wait_event(c, "partition_recovered", "partitions of __transaction_state")
+        c.wait_point()
+        c.destroy()
+        c.restore("events", "state")
+        check_transactions(c, histories, time.time())
+
+
+@long
+def brokers_can_be_erased_again_and_again():
+    rng = random.Random(SEED)
+    with ExpressCluster({"klamm.express.upload.bytes": 20_000}, log_dirs=("a", "b")) as c:
+        histories = create_topics(c)
+        for _ in range(6):
+            erase_under_load(c, histories, rng)
+
+
+def lost_offsets_are_reported_and_not_used_again():
+    with ExpressCluster() as c:
+        c.topic("t", config=SMALL_SEGMENTS)
+        assert not write(c, "t", 1500, 1000, **SMALL_BATCHES)
+        c.wait_point()
+        c.pause_points()
+        assert not write(c, "t", 500, 1000, **SMALL_BATCHES)
+        used = 2000
+        for _ in range(2):  # the second loss precedes the next point
+            c.erase_brokers()
+            saved = {p: p.read_bytes() for p in c.stored("points")}
+            c.ensure_running()
+            c.wait_whole("t")
+            event = re.search(r"from offset (\d+) on are lost, and new records begin at offset (\d+)",
+                              wait_event(c, "partition_recovered", "topic=t"))
+            assert int(event[1]) == 1500 and int(event[2]) >= used + SKIPPED - 10
+            assert not write(c, "t", 10, 1000)
+            messages = c.read_topic("t")
+            assert numbers(messages) == list(range(1500)) + list(range(10))
+            assert messages[1500].offset() == int(event[2])
+            assert c.fetch(c.leader("t"), "t", 1700)["error_code"] == 0
+            used = messages[-1].offset() + 1
+            for b in c.brokers:
+                b.kill()
+            for p in c.stored("points"):
+                if p not in saved:
+                    p.unlink()
+
+
+@long
+def a_replica_that_is_behind_the_point_catches_up_from_the_store():
+    with ExpressCluster() as c:
+        c.topic("t", config={"segment.bytes": str(MIB)})
+        c.topic("k", config=COMPACTED)
+        producer = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **SMALL_BATCHES})
+
+        def write_both(first, end):
+            for i in range(first, end):
+                for topic in "tk":
+                    producer.produce(topic, b"%020d" % i + bytes(500), b"%d" % i)
+            assert producer.flush(20 * PATIENCE) == 0
+        write_both(0, 300)
+        stale, *others = c.brokers
+        assert stale.terminate()
+        write_both(300, 1000)
+        c.wait_point()
+        c.erase_brokers(others)
+        c.ensure_running()
+        for topic in "tk":
+            c.wait_whole(topic)
+            assert numbers(c.read_topic(topic)) == list(range(1000))
+
+
+@long
+def partitions_recover_if_every_replica_has_lost_its_directory():
+    with ExpressCluster() as c:
+        c.topic("t")
+        assert not write(c, "t", 300, 1000, **SMALL_BATCHES)
+        c.wait_point()
+        for b in c.brokers:
+            assert b.terminate()
+            shutil.rmtree(next(b.dir.glob("*/t-0")))
+        c.ensure_running()
+        c.wait_whole("t")
+        assert numbers(c.read_topic("t")) == list(range(300))
+
+
+def a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted():
+    with ExpressCluster({"klamm.express.upload.bytes": 100 * MIB}) as c:
+        for topic in ("t", "other"):
+            c.topic(topic)
+        for size in (100, 3000, 100):
+            assert not write(c, "t", 100, size)
+            c.wait_point()
+            c.wait_point()
+        assert not write(c, "other", 10, 100)
+        c.wait_point()
+        c.erase_brokers()
+        for pack in c.stored("packs"):
+            if pack.stat().st_size > 30_000:
+                pack.unlink()
+        c.ensure_running()
+        assert ".pack" in wait_event(c, "partition_recovery_failed", "topic=t")
+        c.wait_whole("other")
+        assert not has_records(c, "t")
+        c.alter("t", ACCEPT_LOSS)
+        c.wait_whole("t")
+        assert "cannot be read" in wait_event(c, "partition_recovered", "topic=t")
+        offsets = [m.offset() for m in c.read_topic("t")]
+        assert offsets[:100] == list(range(100)) and offsets[-100:] == list(range(200, 300)) and len(offsets) < 300
+        c.wait_point()
+
+
+@long
+def an_empty_replica_waits_for_the_store():
+    with ExpressCluster() as c:
+        c.topic("t")
+        assert not write(c, "t", 100, 100)
+        c.wait_point()
+        c.erase_brokers()
+        away = c.store.with_suffix(".away")
+        c.store.rename(away)
+        c.ensure_running()
+        until(lambda: any(json.loads(f.read_text())["problemCounts"]["recovering"]
+                          for b in c.brokers for f in b.dir.glob("*/replica-status.json")), 40, "the partition waits")
+        assert not has_records(c, "t")
+        away.rename(c.store)
+        c.wait_whole("t")
+        assert numbers(c.read_topic("t")) == list(range(100))
+
+
+def a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records():
+    with ExpressCluster({"klamm.express": "false"}) as c:
+        c.topic("t", config=TIERED)
+        assert not write(c, "t", 3500, 1000, **SMALL_BATCHES)
+        uploaded = c.wait_tiered("t")
+        c.erase_brokers()
+        c.ensure_running()
+        c.wait_whole("t")
+        assert f"from offset {uploaded} on are lost" in wait_event(c, "partition_recovered", "uploaded objects")
+        assert not write(c, "t", 2500, 1000, **SMALL_BATCHES)
+        assert c.wait_tiered("t") > SKIPPED
+        assert numbers(c.read_topic("t")) == list(range(uploaded)) + list(range(2500))
+
+
+def describe_source(c, topic):
+    """The value of klamm.restore.from for the newest point."""
+    request = {"topics": [{"name": topic}], "allow_auto_topic_creation": False}
+    topic_id = c.call(c.brokers[0], "Metadata", request)["topics"][0]["topic_id"]
+    newest = [p for p in c.stored("points") if p.suffix == ".point"][-1]
+    return f"{newest.name}/{print_uuid(topic_id)}/1000"
+
+
+def print_uuid(raw):
+    return base64.urlsafe_b64encode(bytes(raw)).rstrip(b"=").decode()
+
+
+def topics_are_restored_under_new_names_beside_their_producers():
+    with ExpressCluster({"klamm.express.upload.bytes": 5000}) as c:
+        histories = create_topics(c)
+        workers = [Transactor(c, name, SEED + i, history) for i, (name, history) in enumerate(histories.items())]
+        for w in workers:
+            w.start()
+        until(lambda: all(w.count_commits() > 15 for w in workers), 60, "each producer has committed")
+        c.wait_point()
+        c.pause_points()
+        sources = {topic: describe_source(c, topic) for topic in ("events", "state")}
+        c.topic("events2", PARTITIONS, {**SMALL_SEGMENTS, "klamm.restore.from": sources["events"]})
+        c.topic("state2", PARTITIONS, {**COMPACTED, "klamm.restore.from": sources["state"]})
+        for w in workers:
+            w.is_stopping = True
+            w.join()
+        parts = {}
+        for topic in ("events", "state"):
+            c.wait_whole(topic + "2")
+            original = {(m.partition(), m.offset()): m.key() for m in c.read_topic(topic, PARTITIONS)}
+            for m in c.read_topic(topic + "2", PARTITIONS):
+                assert original[m.partition(), m.offset()] == m.key()
+                parts.setdefault(m.key().rsplit(b" ", 1)[0], []).append(m.key())
+        assert len(parts) > 60 and {len(p) for p in parts.values()} == {4}
+        assert len(read_events(c, "partition_restored")) == 2 * PARTITIONS
+
+        c.make_leader("events2", next(b for b in c.brokers if b is not c.leader("events2")))
+        before = len(c.read_topic("events2"))
+        for w in workers:  # their sequence numbers in the source must not apply to the copy
+            w.producer.begin_transaction()
+            w.producer.produce("events2", b"new", partition=0)
+            w.producer.commit_transaction(20 * PATIENCE)
+        admin = c.admin()
+        admin.delete_topics(["events"])["events"].result()
+        c.resume_points()
+        until(lambda: len({p.parent.parent for p in c.objects() if p.parent.name == "3"}) <= 3, 30, "the sweep")
+        assert len(c.read_topic("events2")) == before + len(workers)
+
+
+@long
+def a_wrong_source_is_refused_or_reported_and_stops_no_restore_point():
+    with ExpressCluster() as c:
+        c.topic("t", 2)
+        c.wait_point()
+        c.pause_points()
+        source = describe_source(c, "t")
+        admin = c.admin()
+
+        def create(name, partitions, config):
+            admin.create_topics([NewTopic(name, partitions, 3, config=config)])[name].result()
+        create("few", 1, {"klamm.restore.from": source})
+        create("compacted", 2, {**COMPACTED, "klamm.restore.from": source})
+        wait_event(c, "partition_recovery_failed", "must be created with 2 partitions")
+        wait_event(c, "partition_recovery_failed", "must be created without compaction")
+        assert not has_records(c, "few")
+        for change, text in [(lambda: create("x", 1, {"klamm.restore.from": "yesterday"}), "must have the form"),
+                             (lambda: c.alter("t", {"klamm.restore.from": source}), "only when a topic is created")]:
+            try:
+                change()
+                raise AssertionError(f"accepted, although: {text}")
+            except KafkaException as e:
+                assert text in str(e), e
+        c.resume_points()
+        c.wait_point()
+
+
+if __name__ == "__main__":
+    run([erased_brokers_recover_with_whole_transactions,
+         brokers_can_be_erased_again_and_again,
+         lost_offsets_are_reported_and_not_used_again,
+         a_replica_that_is_behind_the_point_catches_up_from_the_store,
+         partitions_recover_if_every_replica_has_lost_its_directory,
+         a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted,
+         an_empty_replica_waits_for_the_store,
+         a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records,
+         topics_are_restored_under_new_names_beside_their_producers,
+         a_wrong_source_is_refused_or_reported_and_stops_no_restore_point], together=2)
