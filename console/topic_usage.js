@@ -1,7 +1,7 @@
 // @ts-check
 /** topic_usage - the sizes and write rates of topics. The topic screens work without them. */
 import { get, target } from "./api.js";
-import { count } from "./format.js";
+import { bytes, count } from "./format.js";
 import { needsNewerAgents } from "./record_search.js";
 
 const SAMPLE_MIN_MS = 2000, SAMPLE_MAX_MS = 60000;
@@ -23,6 +23,18 @@ export const recordRate = (n) => (n === undefined ? "–" : `${n && n < 10 ? n.t
 /** Why there are no figures. @param {any} e @param {string} permission */
 export const usageFailure = (e, permission) => (e.forbidden ? `Sizes and offsets require the permission ${permission}.`
   : needsNewerAgents(e) ? "To see sizes and offsets, upgrade klamm-agent on the cluster's nodes." : `Sizes and offsets are not available. ${e.message}`);
+
+/** The size of one copy of a topic or partition. Older brokers report only the local part. @param {any} [figures] */
+export function totalSize(figures) {
+  if (isKnown(figures?.totalSizeBytes)) return bytes(figures.totalSizeBytes);
+  return isKnown(figures?.sizeBytes) ? `${bytes(figures.sizeBytes)} on disk` : "–";
+}
+
+/** @param {number | null} [n] the bytes in the object store @returns {[string, string, string]} for `facts` */
+export const remoteFact = (n) => (isKnown(n) ? ["In the object store", bytes(n), "can also be on disk"] : ["In the object store", "unknown", ""]);
+
+/** @param {unknown} n */
+const isKnown = (n) => n !== undefined && n !== null;
 
 /** Never throws. @param {import("./main.js").Context} ctx @param {string[]} names @returns {Promise<{usage: Map<string, any>, failure?: string}>} */
 export async function loadUsage(ctx, names) {

@@ -8,6 +8,7 @@
 #include "api/kafka/msg/describe_configs.h"
 #include "api/kafka/msg/describe_log_dirs.h"
 #include "api/kafka/msg/metadata.h"
+#include "api/kafka/size_lookup.h"
 
 enum { RESOURCE_TOPIC = 2 };
 
@@ -15,7 +16,7 @@ typedef struct kf_metadata_response_metadata_response_topic topic_metadata;
 
 /* Of one partition; part->member points to it. -1 is unknown. */
 struct usage {
-    int64_t start, end, leader_bytes, replica_bytes;
+    int64_t start, end, leader_bytes, remote_bytes, total_bytes, replica_bytes;
     int32_t replicas, replicas_measured;
 };
 
@@ -38,7 +39,7 @@ static void add_partitions(struct survey *s, const topic_metadata *t)
         struct part *p = parts_get(s->work, &s->parts, t->name, t->partitions[i].partition_index);
         struct usage *u = arena_new(&s->work->arena, struct usage);
 
-        *u = (struct usage){ -1, -1, -1, 0, t->partitions[i].replica_nodes_n, 0 };
+        *u = (struct usage){ -1, -1, -1, -1, -1, 0, t->partitions[i].replica_nodes_n, 0 };
         p->leader = t->partitions[i].leader_id;
         p->member = u;
     }
@@ -97,7 +98,7 @@ static void measure_sizes(struct survey *s, unsigned brokers)
 static bool measure_topics(struct survey *s)
 {
     struct work *w = s->work;
-    int64_t *start, *end;
+    int64_t *start, *end, *remote, *total;
     unsigned brokers;
 
     if (!work_learn(w, &brokers))
@@ -110,14 +111,20 @@ static bool measure_topics(struct survey *s)
     measure_sizes(s, brokers);
     start = arena_array(&w->arena, s->parts.n, sizeof(*start));
     end = arena_array(&w->arena, s->parts.n, sizeof(*end));
+    remote = arena_array(&w->arena, s->parts.n, sizeof(*remote));
+    total = arena_array(&w->arena, s->parts.n, sizeof(*total));
     (void)parts_offsets(w, &s->parts, PARTS_EARLIEST, start);
     (void)parts_offsets(w, &s->parts, PARTS_LATEST, end);
+    (void)parts_offsets(w, &s->parts, KF_LOOKUP_REMOTE_BYTES, remote);
+    (void)parts_offsets(w, &s->parts, KF_LOOKUP_TOTAL_BYTES, total);
     w->error = NULL;
     for (size_t i = 0; i < s->parts.n; i++) {
         struct usage *u = (struct usage *)(uintptr_t)s->parts.v[i]->member;
 
         u->start = start[i];
         u->end = end[i];
+        u->remote_bytes = remote[i];
+        u->total_bytes = total[i];
     }
     return true;
 }
@@ -136,20 +143,23 @@ static void add_known(int64_t *sum, int64_t n)
 
 static json_t *encode_totals(struct survey *s, const topic_metadata *t)
 {
-    int64_t bytes = 0, replica_bytes = 0, offsets = 0, ends = 0;
+    int64_t bytes = 0, replica_bytes = 0, remote_bytes = 0, total_bytes = 0, offsets = 0, ends = 0;
 
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const struct usage *u = find_usage(s, t->name, t->partitions[i].partition_index);
 
         add_known(&bytes, u->leader_bytes);
         add_known(&replica_bytes, u->replicas_measured < u->replicas ? -1 : u->replica_bytes);
+        add_known(&remote_bytes, u->remote_bytes);
+        add_known(&total_bytes, u->total_bytes);
         add_known(&offsets, u->start < 0 || u->end < 0 ? -1 : u->end - u->start);
         add_known(&ends, u->end);
     }
-    return json_pack("{s:o, s:i, s:o, s:o, s:o, s:o}", "topicName", work_json(t->name), "partitionCount",
-                     t->partitions_n, "sizeBytes", encode_known(bytes), "replicatedSizeBytes",
-                     encode_known(replica_bytes), "offsetCount", encode_known(offsets), "endOffsetSum",
-                     encode_known(ends));
+    return json_pack("{s:o, s:i, s:o, s:o, s:o, s:o, s:o, s:o}", "topicName", work_json(t->name),
+                     "partitionCount", t->partitions_n, "sizeBytes", encode_known(bytes),
+                     "replicatedSizeBytes", encode_known(replica_bytes), "remoteSizeBytes",
+                     encode_known(remote_bytes), "totalSizeBytes", encode_known(total_bytes), "offsetCount",
+                     encode_known(offsets), "endOffsetSum", encode_known(ends));
 }
 
 void work_list_topic_usage(struct work *w)
@@ -235,10 +245,11 @@ static void put_partitions(const struct survey *s, json_t *to)
     for (size_t i = first; i < end && i < s->parts.n; i++) {
         const struct usage *u = s->parts.v[i]->member;
 
-        json_array_append_new(list, json_pack("{s:i, s:o, s:o, s:o}", "partition", s->parts.v[i]->index,
-                                              "startOffset", encode_known(u->start), "endOffset",
-                                              encode_known(u->end), "sizeBytes",
-                                              encode_known(u->leader_bytes)));
+        json_array_append_new(
+            list, json_pack("{s:i, s:o, s:o, s:o, s:o, s:o}", "partition", s->parts.v[i]->index,
+                            "startOffset", encode_known(u->start), "endOffset", encode_known(u->end),
+                            "sizeBytes", encode_known(u->leader_bytes), "remoteSizeBytes",
+                            encode_known(u->remote_bytes), "totalSizeBytes", encode_known(u->total_bytes)));
     }
     json_object_set_new(to, "partitions", list);
     if (end < s->parts.n)

@@ -14,6 +14,7 @@ struct upload_figures {
     int64_t failing;         /* replicas whose last listing or upload has failed */
     int64_t lag_bytes;       /* that the broker has yet to upload as a leader */
     int64_t remote_bytes;    /* of records in the store, of the partitions that it leads */
+    bool has_unlisted;       /* one of those is not listed yet, so that sum can be too low */
     int64_t held_bytes;      /* of local segments that cannot be deleted until they are uploaded */
     int64_t releasable_bytes; /* of local segments that are uploaded */
     bool has_restore_point;

@@ -108,24 +108,45 @@ static int produce_record(struct cli *c)
     return code;
 }
 
-static void print_topic(const json_t *topic)
+static void name_unknown_sizes(json_t *figures)
+{
+    static const char *const sizes[] = { "totalSizeBytes", "sizeBytes", "replicatedSizeBytes",
+                                         "remoteSizeBytes" };
+
+    for (size_t i = 0; i < ARRAY_LEN(sizes); i++)
+        if (!json_is_integer(json_object_get(figures, sizes[i])))
+            json_object_set_new(figures, sizes[i], json_string("unknown"));
+}
+
+static void print_topic(json_t *topic)
 {
     static const struct table_column totals[] = {
         { "topic", "topicName" },
-        { "bytes", "sizeBytes" },
-        { "bytes with replicas", "replicatedSizeBytes" },
+        { "total bytes", "totalSizeBytes" },
+        { "local bytes", "sizeBytes" },
+        { "local bytes with replicas", "replicatedSizeBytes" },
+        { "remote bytes", "remoteSizeBytes" },
         { "offsets", "offsetCount" },
         { NULL, NULL },
     };
     static const struct table_column partitions[] = {
-        { "PARTITION", "partition" }, { "START OFFSET", "startOffset" }, { "END OFFSET", "endOffset" },
-        { "BYTES", "sizeBytes" },     { NULL, NULL },
+        { "PARTITION", "partition" },          { "START OFFSET", "startOffset" },
+        { "END OFFSET", "endOffset" },         { "LOCAL BYTES", "sizeBytes" },
+        { "REMOTE BYTES", "remoteSizeBytes" }, { "TOTAL BYTES", "totalSizeBytes" },
+        { NULL, NULL },
     };
     static const struct table_column configs[] = {
         { "PROPERTY", "name" }, { "VALUE", "value" }, { "SOURCE", "source" }, { NULL, NULL },
     };
+    json_t *partition;
+    size_t i;
 
+    name_unknown_sizes(topic);
+    json_array_foreach (json_object_get(topic, "partitions"), i, partition)
+        name_unknown_sizes(partition);
     print_fields(totals, topic);
+    if (json_integer_value(json_object_get(topic, "remoteSizeBytes")))
+        printf("a record can be both local and remote; the total counts it once\n");
     putchar('\n');
     print_table(partitions, json_object_get(topic, "partitions"));
     putchar('\n');

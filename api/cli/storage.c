@@ -189,6 +189,15 @@ static void print_throughput(const json_t *answer)
     }
 }
 
+static void print_remote(const json_t *bytes)
+{
+    if (json_is_integer(bytes))
+        printf("object store: %.2f GiB of records (%lld bytes), some of which are also on the volumes\n",
+               json_number_value(bytes) / (1 << 30), (long long)json_integer_value(bytes));
+    else if (bytes)
+        printf("object store: unknown, because not every partition's leader has reported\n");
+}
+
 /* False also if the caller may not describe the cluster. */
 static bool has_express_brokers(struct cli *c, const char *arn)
 {
@@ -216,6 +225,7 @@ static void print_storage(const json_t *answer, bool is_express)
 
     json_array_foreach(brokers, i, broker) add_texts(broker);
     print_table(columns, brokers);
+    print_remote(json_object_get(answer, "remoteBytes"));
     if (is_express)
         printf("Express brokers keep their records in the object store and use these volumes as a cache\n");
     else

@@ -1,5 +1,6 @@
 #include "api/kafka/msg/list_offsets.h"
 #include "api/kafka/msg/offset_for_leader_epoch.h"
+#include "api/kafka/size_lookup.h"
 
 #include "broker/log/lookup.h"
 #include "broker/log/preload.h"
@@ -14,6 +15,7 @@
 #include "broker/server/producers.h"
 #include "broker/server/remote_read.h"
 #include "broker/server/tiering.h"
+#include "broker/server/tiering_figures.h"
 #include "common/clock.h"
 #include "common/limits.h"
 
@@ -62,6 +64,9 @@ static bool special_known(int64_t timestamp, int16_t version)
         return version >= LATEST_TIERED_SINCE;
     case EARLIEST_PENDING_UPLOAD:
         return version >= EARLIEST_PENDING_SINCE;
+    case KF_LOOKUP_REMOTE_BYTES:
+    case KF_LOOKUP_TOTAL_BYTES:
+        return true;
     default:
         return timestamp >= EARLIEST;
     }
@@ -216,6 +221,12 @@ static int16_t look_up(struct broker *b, struct partition *p, int64_t timestamp,
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
         return look_up_uploaded(b, p, timestamp, by, visible, out);
+    case KF_LOOKUP_REMOTE_BYTES:
+        out->offset = tiering_measure_remote(p);
+        return KF_ERR_NONE;
+    case KF_LOOKUP_TOTAL_BYTES:
+        out->offset = tiering_measure_total(p);
+        return KF_ERR_NONE;
     }
     if (by->lookup->leader_epoch != p->leader_epoch)
         begin_search(by->lookup, p, timestamp);

@@ -38,12 +38,18 @@ static void add_express_tail(const struct tier_partition *t, int64_t uploaded, s
     f->lag_bytes += tail > 2 * t->all->upload_bytes ? tail : unpacked;
 }
 
+static bool is_listed(const struct partition *p)
+{
+    return p->log && p->leads && p->tier && tier_is_current(&p->tier->core, p->leader_epoch);
+}
+
 static void add_partition(struct tier_partition *t, struct upload_figures *f)
 {
     const struct log *l = t->p->log;
     int64_t uploaded, held, segments;
 
     f->failing += tier_is_failing(t);
+    f->has_unlisted |= t->p->leads && !is_listed(t->p);
     if (!l)
         return;
     if (t->p->leads)
@@ -59,6 +65,31 @@ static void add_partition(struct tier_partition *t, struct upload_figures *f)
     f->held_bytes += held;
     if (!t->is_copy)
         f->releasable_bytes += log_size_bytes(l) - held;
+}
+
+int64_t tiering_measure_remote(const struct partition *p)
+{
+    struct upload_figures f = { 0 };
+
+    if (!log_is_tiered(p->log) && !log_config(p->log)->backup_generation)
+        return 0;
+    if (!is_listed(p))
+        return -1;
+    add_partition(p->tier, &f);
+    return f.remote_bytes;
+}
+
+int64_t tiering_measure_total(const struct partition *p)
+{
+    const struct log *l = p->log;
+    int64_t start = log_start_offset(l), local_start = log_local_start_offset(l);
+
+    if (start >= local_start)
+        return log_size_bytes(l);
+    if (!is_listed(p))
+        return -1;
+    return log_size_bytes(l) +
+           catalog_estimate_bytes(&p->tier->core.catalog, tier_make_lineage(l), start, local_start);
 }
 
 struct upload_figures tiering_measure_uploads(const struct broker *b)

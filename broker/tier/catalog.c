@@ -173,6 +173,19 @@ void catalog_collect(const struct catalog *c, int64_t from, int64_t to, int32_t 
             catalog_push(ret, &c->v[i]);
 }
 
+int64_t catalog_estimate_bytes(const struct catalog *c, struct lineage l, int64_t from, int64_t to)
+{
+    const struct remote_segment *s;
+    int64_t bytes = 0, end;
+
+    for (; from < to && (s = catalog_find_next(c, l, &from, &end)) && from < to; from = end) {
+        double share = (double)((end < to ? end : to) - from) / (double)(s->end - s->base);
+
+        bytes += (int64_t)(share * (double)s->record_bytes);
+    }
+    return bytes;
+}
+
 int64_t catalog_find_gap(const struct catalog *c, struct lineage l, int64_t from)
 {
     int64_t end;

@@ -48,6 +48,9 @@ const struct remote_segment *catalog_find_next(const struct catalog *c, struct l
                                                int64_t *ret_end);
 /* Appends the objects with `epoch` that overlap the offsets from `from` to `to`. */
 void catalog_collect(const struct catalog *c, int64_t from, int64_t to, int32_t epoch, struct catalog *ret);
+/* The size of the valid records from `from` to `to`, each counted once. An object that is needed only in part
+ * counts with that share of its offsets. */
+int64_t catalog_estimate_bytes(const struct catalog *c, struct lineage l, int64_t from, int64_t to);
 /* The first offset at or above `from` at which no object is valid. */
 int64_t catalog_find_gap(const struct catalog *c, struct lineage l, int64_t from);
 

@@ -7,6 +7,7 @@ import { isExpress, storageFact } from "../express.js";
 import { bytes, daysToFull, percent } from "../format.js";
 import { historyChart, loadHistory, rangePicker } from "../history.js";
 import { clusterPlots } from "../plots.js";
+import { remoteFact } from "../topic_usage.js";
 import { asCommands, badge, bar, card, facts, field, note, table } from "../ui.js";
 
 const LEAST_GIB = 10;
@@ -54,8 +55,8 @@ export const storage = {
       h("div.row.apart", null, h("h1", null, "Storage"), hasVolumes && cluster.state === "ACTIVE" && h("div.row", null,
         ctx.may("UpdateStorage") && !cluster.serverless && p.storageMode !== "TIERED" && h("button", { type: "button", onclick: () => enableTiering(ctx) }, "Enable tiered storage"),
         ctx.may("UpdateBrokerStorage") && h("button", { type: "button", onclick: () => grow(ctx) }, "Increase storage"))),
-      h("section.card", { key: "facts" }, h("div.body", null, facts(!hasVolumes ? [storageFact(p), ["On disk", bytes(used), share]] : [["Storage per broker", `${s.volumeSizeGB} GiB`], ["Total used", bytes(used), share],
-        ["Storage mode", p.storageMode === "TIERED" ? "tiered" : "local"],
+      h("section.card", { key: "facts" }, h("div.body", null, facts(!hasVolumes ? [storageFact(p), ["On disk", bytes(used), share], remoteFact(s.remoteBytes)] : [["Storage per broker", `${s.volumeSizeGB} GiB`], ["Total used", bytes(used), share],
+        ["Storage mode", p.storageMode === "TIERED" ? "tiered" : "local"], ...(p.storageMode === "TIERED" ? [remoteFact(s.remoteBytes)] : []),
         ["Auto scaling", a ? `at ${a.targetUtilization} % used` : "off", a ? `${a.minCapacity} to ${a.maxCapacity} GiB` : "enable with klamm cluster autoscale"],
         ["Provisioned throughput", s.volumeThroughput ? `${s.volumeThroughput} MiB/s` : "off", s.volumeThroughput ? "per broker" : "enable with klamm cluster throughput"]]))),
       a?.notGrownBecause && note("warn", `Auto scaling cannot increase the storage: ${a.notGrownBecause}`),

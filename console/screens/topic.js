@@ -14,7 +14,7 @@ import { learnReaders, readersCard } from "../readers.js";
 import { recordsCard, searchRecords } from "../records.js";
 import { fromBase64, quoted, slug, toBase64 } from "../text.js";
 import { configCard, configsOf, explainConfig, writtenConfigs } from "../topic_config.js";
-import { addRate, recordRate, usageFailure } from "../topic_usage.js";
+import { addRate, recordRate, remoteFact, totalSize, usageFailure } from "../topic_usage.js";
 import { asCommands, badge, card, facts, field, note, panel, table, tabs } from "../ui.js";
 
 const PAGE = 50, TABS = ["Overview", "Records", "Configuration"];
@@ -86,7 +86,8 @@ function summary(data) {
   const behind = partitions.filter((/** @type {any} */ p) => p.isr.length < p.replicas.length).length;
   const retention = config["retention.ms"], policy = config["cleanup.policy"];
   return h("section.card", { key: "facts" }, h("div.body", null, facts([
-    ["Size (one copy)", bytes(details?.sizeBytes), typeof details?.replicatedSizeBytes === "number" && `${bytes(details.replicatedSizeBytes)} in total`],
+    ["Size (one copy)", totalSize(details), typeof details?.replicatedSizeBytes === "number" && `${bytes(details.replicatedSizeBytes)} on all disks`],
+    ...(details && details.remoteSizeBytes !== 0 ? [remoteFact(details.remoteSizeBytes)] : []),
     ["Records", count(details?.offsetCount), details && "upper bound"], ["Write rate", recordRate(details?.rate)],
     ["Partitions", count(t.partitionCount)], ["Replication factor", t.replicationFactor, config["min.insync.replicas"] && `minimum ISR ${config["min.insync.replicas"]}`],
     policy === "compact" ? ["Retention", "compacted"] : ["Retention", retention ? explainConfig("retention.ms", retention) || `${retention} ms` : "–", retention && retention !== "-1" && `${retention} ms`],
@@ -99,7 +100,7 @@ function partitionsCard(ctx) {
   const browse = (/** @type {any} */ p) => { searchRecords(ctx, { partition: String(p.partition), start: "latest", text: "" }); setQuery({ tab: "records" }); };
   return card("Partitions", table([{ name: "Partition", of: (p) => `Partition ${p.partition}` },
     { name: "Leader", of: (p) => (p.leader < 0 ? badge("bad", "none") : `Broker ${p.leader}`) }, { name: "Replicas (broker IDs)", of: (p) => replicaList(p.replicas, p.isr) },
-    { name: "Start offset", number: true, of: (p) => count(p.startOffset) }, { name: "End offset", number: true, of: (p) => count(p.endOffset) }, { name: "Size", number: true, of: (p) => bytes(p.sizeBytes) },
+    { name: "Start offset", number: true, of: (p) => count(p.startOffset) }, { name: "End offset", number: true, of: (p) => count(p.endOffset) }, { name: "Size", number: true, of: totalSize },
     { name: "", of: (p) => ctx.may("KlammReadRecords") && h("button.tiny", { type: "button", "aria-label": `View records of partition ${p.partition}`, onclick: () => browse(p) }, "View records") }],
   partitions.map((/** @type {any} */ p) => ({ ...p, ...figures.get(p.partition) })), { key: (p) => p.partition, empty: "No partitions.", label: "Partitions" }), { flush: true, key: "partitions" });
 }

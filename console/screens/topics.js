@@ -3,10 +3,10 @@
 import { begin } from "../act.js";
 import { get, target } from "../api.js";
 import { h } from "../dom.js";
-import { bytes, count } from "../format.js";
+import { count } from "../format.js";
 import { pager, pageToken, searchBox } from "../paging.js";
 import { quoted, slug, toBase64, value } from "../text.js";
-import { loadUsage, recordRate } from "../topic_usage.js";
+import { loadUsage, recordRate, totalSize } from "../topic_usage.js";
 import { asCommands, badge, card, field, table } from "../ui.js";
 
 /** @param {import("../main.js").Context} ctx */
@@ -42,7 +42,7 @@ export const topics = {
       ctx.may("CreateTopic") && h("button.main", { type: "button", onclick: () => create(ctx) }, "Create topic"))),
     card(ctx.ui.search ? `Topics starting with “${ctx.ui.search}”` : "Topics", table([
       { name: "Topic", wide: true, of: (t) => h("a", { href: topicHref(ctx, t.topicName) }, t.topicName) },
-      { name: "Size", number: true, of: (t) => bytes(t.sizeBytes) }, { name: "Records (at most)", number: true, of: (t) => count(t.offsetCount) },
+      { name: "Size", number: true, of: totalSize }, { name: "Records (at most)", number: true, of: (t) => count(t.offsetCount) },
       { name: "Write rate", number: true, of: (t) => recordRate(t.rate) },
       { name: "Partitions", number: true, of: (t) => count(t.partitionCount) }, { name: "Replication factor", number: true, of: (t) => t.replicationFactor },
       { name: "Replicas", of: (t) => (t.outOfSyncReplicaCount ? badge("warn", `${count(t.outOfSyncReplicaCount)} out of sync`) : badge("good", "all in sync")) }],

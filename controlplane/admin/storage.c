@@ -6,6 +6,7 @@
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/grow.h"
+#include "controlplane/health/checks.h"
 #include "controlplane/health/liveness.h"
 
 static void add_throughput(struct store *s, const struct process *p, json_t *item)
@@ -53,6 +54,25 @@ static json_t *scaling_item(const struct cluster *cluster)
     return item;
 }
 
+/* Only leaders know their objects, so the sum is unknown unless every partition has one that has reported. */
+static json_t *measure_remote(struct call *c, const struct cluster *cluster)
+{
+    struct health h;
+    json_t *bytes;
+    bool is_known;
+
+    health_of_cluster(c->store, c->config, cluster, &h);
+    is_known = h.uploads.is_complete && h.view && !h.view->offline.count;
+    for (size_t i = 0; i < h.members_n; i++) {
+        const struct upload_figures *f = health_member_uploads(&h, &h.members[i]);
+
+        is_known &= !f || !f->has_unlisted;
+    }
+    bytes = is_known ? json_integer(h.uploads.remote_bytes) : json_null();
+    health_done(&h);
+    return bytes;
+}
+
 void rest_klamm_storage(struct call *c)
 {
     struct cluster *cluster = call_cluster(c);
@@ -70,6 +90,8 @@ void rest_klamm_storage(struct call *c)
     }
     c->answer = json_pack("{s:s, s:I, s:o}", "clusterArn", cluster->arn, "volumeSizeGB",
                           (json_int_t)grow_gib(cluster), "brokers", brokers);
+    if (spec_is_tiered(cluster->spec))
+        json_object_set_new(c->answer, "remoteBytes", measure_remote(c, cluster));
     if (throughput)
         json_object_set_new(c->answer, "volumeThroughput", json_integer(throughput));
     if (json_object_get(cluster->scaling, "policy"))

@@ -44,7 +44,12 @@ def an_express_cluster_has_no_volume_controls() -> None:
         page.go("#/clusters/fast/storage")
         page.says("On disk")
         assert not {"Increase storage", "Enable tiered storage"} & set(list_buttons(page))
+        DEV.klamm("topic", "create", "fast", "events", "--partitions", "1")
+        DEV.klamm("topic", "produce", "fast", "events", "--value", "x")
+        page.until("/In the object store\\n[1-9]/.test(document.body.innerText)", 40)
         check_appearance(page, "storage-express")
+        page.go("#/clusters/fast/topics/events")
+        page.until("/Size .one copy.\\n[1-9][^]*In the object store\\n[1-9]/.test(document.body.innerText)", 20)
 
         page.go("#/clusters/fast/settings")
         page.click("button", "Resume")

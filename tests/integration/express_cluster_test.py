@@ -1,5 +1,6 @@
 """Tiered and Express clusters through the MSK API: creation, updates, scaling, rebalancing and healing."""
 import json
+import re
 from collections import Counter
 from typing import Any
 
@@ -33,6 +34,24 @@ def fill_history(c: StoreCluster) -> None:
     records.create_topic(c.bootstrap, "history", PARTITIONS, replicas=3)
     records.fill(c.bootstrap, "history", PARTITIONS, HISTORY_MIB, SEED)
     until(lambda: c.measure_uploads() >= (HISTORY_MIB - PARTITIONS * TAIL_MIB) * MIB, 30, "the uploads", 0.1)
+
+
+def check_sizes(c: StoreCluster, topic: str, mib: int) -> None:
+    """Some of the `mib` MiB of the cluster's only topic are in the store."""
+    def inspect() -> Any:
+        return json.loads(c.parts.klamm("topic", "inspect", "ops", topic, "-o", "json").stdout)
+
+    def has_equal_sums() -> bool:
+        remote = json.loads(c.parts.klamm("storage", "ops", "-o", "json").stdout)["remoteBytes"]
+        return bool(remote) and remote == inspect()["remoteSizeBytes"]
+    until(has_equal_sums, 30, "the cluster has the topic's remote bytes", 0.2)
+    found = inspect()
+    assert mib * MIB < found["totalSizeBytes"] < 1.05 * mib * MIB, found
+    assert found["totalSizeBytes"] / 2 < found["remoteSizeBytes"] <= found["totalSizeBytes"], found
+    assert found["totalSizeBytes"] == sum(p["totalSizeBytes"] for p in found["partitions"]), found
+    text = c.parts.klamm("topic", "inspect", "ops", topic).stdout
+    assert re.search(rf"total bytes +{found['totalSizeBytes']}\n", text) and "counts it once" in text, text
+    assert re.search(r"object store: [\d.]+ GiB", c.parts.klamm("storage", "ops").stdout)
 
 
 def check_history(c: StoreCluster) -> None:
@@ -153,6 +172,7 @@ def a_local_cluster_becomes_tiered() -> None:
         records.create_topic(c.bootstrap, "archive", 1, replicas=3, config=tiered)
         records.fill(c.bootstrap, "archive", 1, 4, SEED)
         until(lambda: c.measure_uploads() >= 2 * MIB, 30, "the uploads", 0.1)
+        check_sizes(c, "archive", 4)
 
 
 @long

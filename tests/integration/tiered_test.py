@@ -13,6 +13,7 @@ from share_test import SMALL, Member, earliest
 from tiered import EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING, LATEST_TIERED, MIB, TIERED, TieredCluster
 
 CORRUPT_MESSAGE, OFFSET_OUT_OF_RANGE, UNKNOWN_SERVER_ERROR = 2, 1, -1
+REMOTE_BYTES, TOTAL_BYTES = -1000001, -1000002
 SMALL_BATCHES = {"batch.size": 100_000}
 
 
@@ -79,6 +80,16 @@ def records_are_read_from_the_store_and_deleted_with_the_topic():
         admin = c.admin()
         admin.delete_topics(["t"])["t"].result()
         until(lambda: not c.objects("*"), 20, "the topic's objects are deleted")
+
+
+def sizes_include_the_remote_records():
+    with TieredCluster() as c:
+        local = start_topic(c)
+        remote, total = (len(c.read_batches(c.leader("t"), "t", 0, end)) for end in (local, 3500))
+        assert (c.offset("t", REMOTE_BYTES), c.offset("t", TOTAL_BYTES)) == (remote, total)
+        c.topic("u")
+        fill(c, "u", 10)
+        assert c.offset("u", REMOTE_BYTES) == 0 < c.offset("u", TOTAL_BYTES)
 
 
 def an_empty_replica_copies_only_the_tail_and_can_lead():
@@ -309,6 +320,7 @@ def kills_during_uploads_lose_nothing():
 
 if __name__ == "__main__":
     run([records_are_read_from_the_store_and_deleted_with_the_topic,
+         sizes_include_the_remote_records,
          an_empty_replica_copies_only_the_tail_and_can_lead,
          invalid_changes_are_refused_and_disabling_deletes_the_objects,
          retention_covers_both_tiers,
