@@ -145,7 +145,13 @@ err_t keeper_claim(struct keeper *k, struct why *reterr)
 
 /* --- points that move backwards --- */
 
-static err_t compare_pack(const struct point_reader *previous, const struct pack_ref *ref,
+static bool has_records(const struct point_partition *p)
+{
+    return p->source && p->position.start < p->position.end;
+}
+
+/* Subtracts from `left_n` the previous point's partitions with records that the pack has too. */
+static err_t compare_pack(const struct point_reader *previous, const struct pack_ref *ref, size_t *left_n,
                           struct regression *ret, struct why *reterr)
 {
     OWNED_BUF memory = { 0 };
@@ -159,6 +165,7 @@ static err_t compare_pack(const struct point_reader *previous, const struct pack
     for (const struct pack_position *x = pack.positions; x < pack.positions + pack.positions_n; x++) {
         const struct point_partition *p = point_find_partition(previous, &x->topic_id, x->partition);
 
+        *left_n -= p && has_records(p);
         if (p && p->source && x->end < p->position.end && !ret->partitions_n++)
             (void)why(&ret->first, ERR_OK, "the end of partition %s-%d has moved back from %lld to %lld",
                       p->topic->name, p->index, (long long)p->position.end, (long long)x->end);
@@ -170,13 +177,18 @@ err_t keeper_compare(struct keeper *k, const struct point *next, struct regressi
 {
     struct point_reader *previous = NULL;
     err_t e = k->listing.n && !is_inherited(k) ? open_newest(k, &previous, reterr) : ERR_OK;
+    size_t deleted_n = 0;
 
     *ret = (struct regression){ 0 };
+    for (size_t i = 0; previous && i < previous->partitions_n; i++)
+        deleted_n += has_records(&previous->partitions[i]);
     for (uint32_t i = 0; previous && !e && i < next->packs_n; i++)
-        e = compare_pack(previous, &next->packs[i], ret, reterr);
+        e = compare_pack(previous, &next->packs[i], &deleted_n, ret, reterr);
     if (!e && ret->partitions_n && k->may_keep) {
         e = keep_point(previous, ret->first.text, reterr);
         ret->is_kept = !e;
+    } else if (!e && deleted_n && k->may_keep && schedule_has_room(&k->schedule, &k->history)) {
+        e = keep_point(previous, NULL, reterr);
     }
     point_close(previous);
     return e;

@@ -42,7 +42,8 @@ err_t keeper_inspect(struct keeper *k, struct why *reterr);
 /* Whether keeper_claim must precede the round's first write. */
 bool keeper_must_claim(const struct keeper *k);
 err_t keeper_claim(struct keeper *k, struct why *reterr);
-/* Before `next` is stored: compares it with the newest point, and keeps that if `next` lacks records. */
+/* Before `next` is stored: compares it with the newest point, and keeps that if `next` lacks records.
+ * A deleted topic counts only while the history is on. */
 err_t keeper_compare(struct keeper *k, const struct point *next, struct regression *ret, struct why *reterr);
 void keeper_note_stored(struct keeper *k, const struct point_name *name);
 /* Deletes the expired points, and the points and packs below these numbers that are not kept. Does nothing if

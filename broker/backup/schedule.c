@@ -23,6 +23,12 @@ bool schedule_is_due(const struct schedule *s, const struct point_history *h, in
     return s->retention_ms > 0;
 }
 
+bool schedule_has_room(const struct schedule *s, const struct point_history *h)
+{
+    return s->retention_ms > 0 &&
+           (int64_t)h->n < s->retention_ms / find_interval_ms(s) + SCHEDULE_EXTRA_POINTS;
+}
+
 /* Each scheduled point can come up to one round late. */
 static bool is_replaced(const struct schedule *s, const struct point_history *h, size_t i)
 {

@@ -13,6 +13,7 @@
 
 enum {
     SCHEDULE_DEFAULT_RETENTION_MS = 24 * 3600 * 1000,
+    SCHEDULE_EXTRA_POINTS = 50,
     SCHEDULE_POINTS_MAX = 1000, /* the interval is lengthened to stay below it */
 };
 
@@ -26,6 +27,8 @@ struct schedule {
 
 /* Whether the newest point is to be kept. */
 bool schedule_is_due(const struct schedule *s, const struct point_history *h, int64_t now_ms);
+/* Whether the last point with a deleted topic is to be kept too. Their number is limited. */
+bool schedule_has_room(const struct schedule *s, const struct point_history *h);
 /* Whether h->v[i] is to be deleted. `newest_number` is that of the cluster's last point. */
 bool schedule_has_expired(const struct schedule *s, const struct point_history *h, size_t i,
                           int64_t newest_number, int64_t now_ms);
