@@ -108,15 +108,19 @@ def damage_files(run: Campaign, step: Step, suffixes: tuple[str, ...]) -> Iterat
         yield f"{broker}: {', '.join(damaged)}"
 
 
+def erase_files(broker: Process, keeps_identity: bool) -> None:
+    for path in broker.data.iterdir():
+        if path.is_dir() and not (keeps_identity and path.name.startswith("__cluster_metadata")):
+            shutil.rmtree(path)
+        elif path.is_file() and not keeps_identity:
+            path.unlink()
+
+
 @contextmanager
 def empty_volume(run: Campaign, step: Step) -> Iterator[str]:
     broker, keeps_identity = find_victim(run), step.rng.random() < 0.5
     with keep_stopped(broker, "KILL"):
-        for path in broker.data.iterdir():
-            if path.is_dir() and not (keeps_identity and path.name.startswith("__cluster_metadata")):
-                shutil.rmtree(path)
-            elif path.is_file() and not keeps_identity:
-                path.unlink()
+        erase_files(broker, keeps_identity)
         yield f"{broker} loses {'all its replicas' if keeps_identity else 'every file'}"
 
 

@@ -2,19 +2,24 @@
 import json
 import re
 import time
+from contextlib import ExitStack
 from typing import Any
 
 import service
 from campaign import Campaign
 from control_plane import MEMBERS
 from deployment import CLUSTER, Deployment, wait_for
+from disk_faults import erase_files
 from features import TIERED, count_encrypted
 from installation import install
 from plan import NoEffect, Row, Step
+from process_faults import pause_agent
 from store_faults import STORE_USERS, hold_request
 from violations import RECOVERY_SECONDS
+from workload import MAIN_TOPIC
 
 OPERATION_SECONDS = 3 * RECOVERY_SECONDS
+RESTORED_TOPIC = f"{MAIN_TOPIC}-restored"
 
 
 def run_operation(klamm: Deployment, *words: str) -> None:
@@ -131,12 +136,53 @@ def read_group_offsets(run: Campaign) -> dict[str, dict[int, int]]:
     return {group: run.read_offsets(group) for group in groups}
 
 
-def restore_cluster(run: Campaign, _: Step) -> str:
-    """No client runs any more, so the restored cluster must have everything."""
-    klamm, offsets, now_ms = run.klamm, read_group_offsets(run), time.time() * 1000
-    pattern = re.compile(rf"{klamm.folder}/.*/points/\d+_(\d+)")
+def await_point(run: Campaign) -> None:
+    pattern, now_ms = re.compile(rf"{run.klamm.folder}/.*/points/\d+_(\d+)"), time.time() * 1000
     wait_for(lambda: any(int(found[1]) > now_ms for key in list(run.store.objects) if (found := pattern.search(key))),
              "a new restore point")
+
+
+def empty_volumes(run: Campaign, step: Step) -> str:
+    """No client runs any more, so nothing may be lost. The store fails meanwhile, and a recovering broker dies."""
+    offsets, brokers = read_group_offsets(run), run.klamm.list_processes("broker")
+    await_point(run)
+    run.find_crashes()
+    with ExitStack() as stack:
+        for host in {broker.host.name: broker.host for broker in brokers}.values():
+            stack.enter_context(pause_agent(host))
+        pids = [broker.send_signal("KILL") for broker in brokers]
+        wait_for(lambda: not any(b.find_pid() == pid for b, pid in zip(brokers, pids, strict=True)), "the brokers end")
+        for broker in brokers:
+            erase_files(broker, keeps_identity=False)
+    share = step.rng.choice((0, 0.3))
+    run.store.choose_error = lambda: "SlowDown" if step.rng.random() < share else None
+    with hold_request(run, "pack-read", RECOVERY_SECONDS) as victim:
+        time.sleep(step.rng.random())
+    time.sleep(step.rng.uniform(0, 0.2))
+    victim.send_signal("KILL")
+    time.sleep(step.seconds)
+    run.store.choose_error = lambda: None
+    run.reconnect()
+    run.scan_topics("recovered")
+    assert (after := read_group_offsets(run)) == offsets, f"the recovery changed the offsets {offsets} to {after}"
+    await_point(run)
+    return f"{len(brokers)} brokers lost every file, and {victim} was killed during the recovery"
+
+
+def restore_topic(run: Campaign, _: Step) -> str:
+    """No client runs any more, so the copy must have the same records at the same offsets."""
+    await_point(run)
+    run.klamm.change("topic", "restore", CLUSTER, MAIN_TOPIC, RESTORED_TOPIC, "--timeout", str(OPERATION_SECONDS))
+    copies = run.read_topics(dict(run.connection), [RESTORED_TOPIC])
+    for copy, source in zip(copies, run.read_topics(dict(run.connection), [MAIN_TOPIC]), strict=True):
+        assert copy["complete"] and copy["records"] == source["records"], f"partition {copy['partition']} differs"
+    return f"{sum(len(copy['records']) for copy in copies)} records of {MAIN_TOPIC} were restored"
+
+
+def restore_cluster(run: Campaign, _: Step) -> str:
+    """No client runs any more, so the restored cluster must have everything."""
+    klamm, offsets = run.klamm, read_group_offsets(run)
+    await_point(run)
     run.find_crashes()
     for host in klamm.list_nodes():
         if host.name[-1] != "3":
@@ -181,6 +227,8 @@ OPERATIONS = [
     Row("restart", 0.2, restart_cluster),
     Row("encrypt", 0.3, encrypt_volumes, excludes=("encryption", *STORE_USERS)),
     Row("handover", 0.5, hand_over, needs=("standbys",)),
-    Row("restore", 0.4, restore_cluster, needs=("express",), phase="last"),
-    Row("delete-topics", 0.3, delete_topics, needs=STORE_USERS, excludes=("restore",), phase="last"),
+    Row("emptied-volumes", 0.4, empty_volumes, needs=("express",), seconds=(0, 5), phase="last"),
+    Row("restore", 0.5, restore_cluster, needs=("express",), excludes=("emptied-volumes",), phase="last"),
+    Row("delete-topics", 0.3, delete_topics, needs=STORE_USERS, excludes=("emptied-volumes", "restore"), phase="last"),
+    Row("restore-topic", 0.4, restore_topic, needs=("express",), excludes=("restore", "delete-topics"), phase="last"),
 ]

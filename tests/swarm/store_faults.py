@@ -15,7 +15,7 @@ from workload import MAIN_TOPIC
 
 STORE_USERS = ("tiering", "express", "enable-tiering")
 REQUESTS = {"upload": re.compile(r"PUT \S+\.segment "), "marker": re.compile(r"PUT \S+\.start "),
-            "deletion": re.compile(r"POST \S+\?delete|DELETE ")}
+            "deletion": re.compile(r"POST \S+\?delete|DELETE "), "pack-read": re.compile(r"GET \S+\.pack ")}
 DAMAGES = ("missing", "truncated", "altered")
 trap_lock = threading.Lock()
 
@@ -60,7 +60,7 @@ def hold_request(run: Campaign, kind: str, seconds: float,
 @contextmanager
 def interrupt_request(run: Campaign, step: Step, pauses: bool) -> Iterator[str]:
     """The request arrives late, possibly when another broker leads."""
-    kind = step.rng.choice(list(REQUESTS) if "retention" in run.plan else ["upload"])
+    kind = step.rng.choice(["upload", "marker", "deletion"] if "retention" in run.plan else ["upload"])
     with hold_request(run, kind, 15) as broker, keep_paused(broker) if pauses else keep_stopped(broker, "KILL"):
         yield f"{'SIGSTOP' if pauses else 'SIGKILL'} to {broker} during its {kind}"
 
@@ -137,6 +137,25 @@ def damage_uploads(run: Campaign, step: Step) -> Iterator[str]:
         raise NoEffect("no object was uploaded")
 
 
+@contextmanager
+def lose_backup(run: Campaign, step: Step) -> Iterator[str]:
+    """Damages for good what the brokers also have on disk. Nobody could repair a kept point, so those are dropped."""
+    tiered = [run.topic_ids[topic] for topic, config in run.setup.topics.items() if "cleanup.policy" not in config]
+    damage, objects, count = step.rng.choice(DAMAGES), run.store.objects, 0
+    for key in [key for key in list(objects) if key.endswith(".keep")]:
+        objects.pop(key, None)
+    for key, data in objects.copy().items():
+        if key.endswith((".pack", ".segment")) and not any(topic in key for topic in tiered) and data:
+            count += 1
+            if (damaged := damage_data(data, damage, step.rng.random())) is None:
+                objects.pop(key, None)
+            else:
+                objects[key] = damaged
+    if not count:
+        raise NoEffect("the store had no pack")
+    yield f"{count} packs and copies are {damage}"
+
+
 STORE_FAULTS = [
     Row("store-down", 0.25, stop_store, needs=STORE_USERS, seconds=(1, 8)),
     Row("slow-store", 0.15, slow_store, needs=STORE_USERS, seconds=(3, 8)),
@@ -148,4 +167,5 @@ STORE_FAULTS = [
     Row("pause-in-request", 0.2, partial(interrupt_request, pauses=True), needs=STORE_USERS, seconds=(2, 6)),
     Row("damaged-objects", 0.15, damage_objects, needs=STORE_USERS, seconds=(3, 8)),
     Row("damaged-uploads", 0.15, damage_uploads, needs=STORE_USERS, seconds=(3, 6), alone=True),
+    Row("lost-backup", 0.3, lose_backup, needs=("express",)),
 ]
