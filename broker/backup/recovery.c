@@ -249,7 +249,8 @@ static void apply_failure(struct task *k, struct held *h, struct partition *p, s
     struct broker *b = k->v->b;
 
     if (item->is_restoring ||
-        !recovery_may_give_up(&item->replica, loop_now_ms(b->loop) - h->since_ms, item->log.accepts_loss)) {
+        !recovery_may_give_up(&item->replica, item->log.position.end, loop_now_ms(b->loop) - h->since_ms,
+                              item->log.accepts_loss)) {
         note_failure(k->v, h, p, &item->log);
         return;
     }
@@ -357,6 +358,8 @@ static void add_item(struct task *k, const struct partition *p)
         .path = arena_text(&k->arena, str_of(log_path(p->log))),
         .replica = { .reach = { end, log_epoch_of(p->log, end - 1) }, .was_emptied = p->was_emptied },
         .is_restoring = is_restoring(b, p),
+        .allows_unclean =
+            topic_config_bool(&levels, str_of(p->topic->name), "unclean.leader.election.enable"),
         .has_source = find_source(b, p, &source),
     };
     if (k->plan.uses_source)

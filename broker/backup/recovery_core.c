@@ -15,9 +15,12 @@ bool recovery_needs_download(const struct recovery_replica *r, struct recovery_r
     return r->reach.end < stored.end || (r->reach.epoch >= 0 && r->reach.epoch < stored.epoch);
 }
 
-bool recovery_may_give_up(const struct recovery_replica *r, int64_t waited_ms, bool accepts_loss)
+bool recovery_may_give_up(const struct recovery_replica *r, int64_t stored_end, int64_t waited_ms,
+                          bool accepts_loss)
 {
-    return !r->was_emptied && !is_unfinished(r) && (accepts_loss || waited_ms >= RECOVERY_PATIENCE_MS);
+    if (r->was_emptied || is_unfinished(r) || (!r->reach.end && stored_end))
+        return false;
+    return accepts_loss || waited_ms >= RECOVERY_PATIENCE_MS;
 }
 
 /* The partition can be lost again before the store has a new position. Each recovery has a higher epoch, and

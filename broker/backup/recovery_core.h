@@ -29,8 +29,9 @@ struct recovery_replica {
 };
 
 bool recovery_needs_download(const struct recovery_replica *r, struct recovery_reach stored);
-/* Whether it leads although the store has failed for `waited_ms`. */
-bool recovery_may_give_up(const struct recovery_replica *r, int64_t waited_ms, bool accepts_loss);
+/* Whether it leads although the store has failed for `waited_ms`. `stored_end` is 0 if it is unknown. */
+bool recovery_may_give_up(const struct recovery_replica *r, int64_t stored_end, int64_t waited_ms,
+                          bool accepts_loss);
 /* The offset of the first new record. `end` is the highest that is known to have been used, in `old_epoch`
  * or later. */
 int64_t recovery_choose_resume_offset(int64_t end, int32_t old_epoch, int32_t new_epoch);

@@ -32,7 +32,7 @@ static void an_interrupted_download_is_repeated(void **state)
     (void)state;
     r.unfinished_epoch = 7;
     assert_true(recovery_needs_download(&r, (struct recovery_reach){ 100, 5 }));
-    assert_false(recovery_may_give_up(&r, INT64_MAX, true));
+    assert_false(recovery_may_give_up(&r, 0, INT64_MAX, true));
     r.reach = (struct recovery_reach){ 200, 8 };
     assert_false(recovery_needs_download(&r, (struct recovery_reach){ 100, 5 }));
 }
@@ -42,11 +42,14 @@ static void only_a_replica_with_its_files_leads_without_the_store(void **state)
     struct recovery_replica r = make_intact(100, 5);
 
     (void)state;
-    assert_false(recovery_may_give_up(&r, RECOVERY_PATIENCE_MS - 1, false));
-    assert_true(recovery_may_give_up(&r, RECOVERY_PATIENCE_MS, false));
-    assert_true(recovery_may_give_up(&r, 0, true));
+    assert_false(recovery_may_give_up(&r, 0, RECOVERY_PATIENCE_MS - 1, false));
+    assert_true(recovery_may_give_up(&r, 0, RECOVERY_PATIENCE_MS, false));
+    assert_true(recovery_may_give_up(&r, 0, 0, true));
+    r = make_intact(0, -1);
+    assert_true(recovery_may_give_up(&r, 0, INT64_MAX, false));
+    assert_false(recovery_may_give_up(&r, 1, INT64_MAX, true));
     r.was_emptied = true;
-    assert_false(recovery_may_give_up(&r, INT64_MAX, true));
+    assert_false(recovery_may_give_up(&r, 0, INT64_MAX, true));
 }
 
 static void recoveries_from_one_position_share_no_offset(void **state)

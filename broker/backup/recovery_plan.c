@@ -189,6 +189,13 @@ static enum recovery_verdict judge_item(const struct recovery_plan *plan, struct
         item->stored.epoch = -1;
     if (!recovery_needs_download(&item->replica, item->stored))
         return RECOVERY_KEEP;
+    if (!plan->is_express && x->end && !l->accepts_loss && !item->allows_unclean) {
+        l->result = why(&l->why, ERR_INVALID,
+                        "no replica has its records, and the object store has only those below offset %lld; "
+                        "to give up the rest, set klamm.recovery.accept.loss=true on the topic",
+                        (long long)x->end);
+        return RECOVERY_FAILED;
+    }
     if (!item->is_restoring && !topic_is_internal(str_of(l->topic)))
         l->resume_offset = recovery_choose_resume_offset(
             end, plan->uses_source ? plan->source.epoch : x->leader_epoch, l->epoch);

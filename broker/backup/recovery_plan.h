@@ -17,7 +17,7 @@ struct recovery_item {
     struct download_log log; /* in: the log to write; out: its source */
     const char *path;
     struct recovery_replica replica;
-    bool is_restoring, has_source; /* by its metadata */
+    bool is_restoring, has_source, allows_unclean; /* by its metadata */
     enum recovery_verdict verdict;
     struct recovery_reach stored;
 };

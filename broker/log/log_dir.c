@@ -257,6 +257,7 @@ static err_t start(struct log_dir *d, struct why *reterr)
     if (e)
         return why(reterr, e, "%s: cannot remove .kafka_cleanshutdown: %s", d->path, fs_error_text(e));
     e = list_parts(d, reterr);
+    d->was_blank = !d->parts.n && !fs_exists(path_in(d->path, CHECKPOINT_RECOVERY_POINT).text);
     if (!e)
         e = load_checkpoints(d, reterr);
     return e;
@@ -355,6 +356,11 @@ const char *log_dir_path(const struct log_dir *d)
 bool log_dir_was_clean(const struct log_dir *d)
 {
     return d->clean;
+}
+
+bool log_dir_was_blank(const struct log_dir *d)
+{
+    return d->was_blank;
 }
 
 const char *log_dir_ignored_checkpoint(const struct log_dir *d)

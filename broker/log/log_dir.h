@@ -47,6 +47,7 @@ const char *log_dir_path(const struct log_dir *d);
 /* Why a checkpoint was ignored at startup, or NULL. */
 const char *log_dir_ignored_checkpoint(const struct log_dir *d);
 bool log_dir_was_clean(const struct log_dir *d);
+bool log_dir_was_blank(const struct log_dir *d); /* no broker had used it before this start */
 int64_t log_dir_broker_epoch(const struct log_dir *d); /* of the clean shutdown, or -1 */
 
 /* The run that wrote here last, when nothing of it can be lost: it ended clean, or the machine has been

@@ -33,7 +33,7 @@ struct log_dir {
     char *path;
     int lock_fd;
     bool offline;           /* from the begin (log_dir_new_offline) */
-    bool clean;
+    bool clean, was_blank;
     bool rebooted;          /* atomic; until all that lay there is recovered */
     int64_t broker_epoch;
     struct boot_run last;   /* that wrote here before this one */

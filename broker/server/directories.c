@@ -119,9 +119,14 @@ static err_t check_not_missing(struct broker *b, struct partition *p, const stru
     return ERR_OK;
 }
 
-/* The metadata places the replica in a log directory that this broker no longer has. */
-static void note_empty_volume(struct broker *b, struct partition *p)
+/* At the start, the metadata can place a replica in a log directory that is gone or has lost its files. */
+static void check_volume(struct broker *b, struct partition *p, const struct partition_state *s,
+                         const struct uuid *assigned)
 {
+    const struct broker_dir *d = dir_by_id(b, assigned);
+
+    if (b->published || !s->partition_epoch || nowhere(assigned) || (d && !log_dir_was_blank(d->dir)))
+        return;
     p->was_emptied = true;
     if (!b->has_empty_volume)
         replica_status_event(b, NULL, REPLICA_VOLUME_EMPTY,
@@ -143,8 +148,7 @@ static err_t create(struct broker *b, struct partition *p, const struct partitio
             "the replica cannot be opened because it may be stored in log directory %s, which is offline",
             log_dir_path(perhaps->dir));
     }
-    if (!b->published && s->partition_epoch > 0 && !nowhere(assigned) && !dir_by_id(b, assigned))
-        note_empty_volume(b, p);
+    check_volume(b, p, s, assigned);
     d = d ? d : fewest(b);
     return d ? open_in(b, d, p, true, reterr) : why(reterr, ERR_IO, "no log directory is online");
 }

@@ -189,11 +189,60 @@ def a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records():
         uploaded = c.wait_tiered("t")
         c.erase_brokers()
         c.ensure_running()
+        wait_event(c, "partition_recovery_failed", f"only those below offset {uploaded}")
+        assert not has_records(c, "t")
+        c.alter("t", ACCEPT_LOSS)
         c.wait_whole("t")
         assert f"from offset {uploaded} on are lost" in wait_event(c, "partition_recovered", "uploaded objects")
         assert not write(c, "t", 2500, 1000, **SMALL_BATCHES)
         assert c.wait_tiered("t") > SKIPPED
         assert numbers(c.read_topic("t")) == list(range(uploaded)) + list(range(2500))
+
+
+def a_partial_restore_skips_only_what_cannot_be_read():
+    with ExpressCluster() as c:
+        c.topic("t")
+        c.topic("k", config=COMPACTED)
+        producer = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **SMALL_BATCHES})
+        for part in range(3):
+            for i in range(100 * part, 100 * part + 100):
+                for topic in "tk":
+                    producer.produce(topic, b"%020d" % i + bytes(1000), b"%d" % i)
+            assert producer.flush(20 * PATIENCE) == 0
+            until(lambda part=part: sum(int(p.name[:20]) > 100 * part + 50 for p in c.objects()) >= 2, 30, "uploads")
+        c.wait_point()
+        c.destroy()
+        lost = {}
+        for folder in {p.parent for p in c.objects()}:
+            last = max(folder.glob("*.segment"))
+            lost[folder] = range(int(last.name.split("_")[1]), int(last.name[:20]))
+            last.unlink()
+        assert any(c.format_restored(b).returncode for b in c.brokers)
+        for b in c.brokers:
+            shutil.rmtree(b.dir)
+        printed = "".join(c.format_restored(node, options=("--restore-partial",)).stdout for node in c.nodes())
+        c.ensure_running()
+        for topic in "tk":
+            c.wait_whole(topic)
+            first, last = map(int, re.search(rf"{topic}-0 lacks the offsets (\d+) to (\d+)", printed).groups())
+            assert range(first, last + 1) in lost.values()
+            assert numbers(c.read_topic(topic)) == [i for i in range(300) if not first <= i <= last]
+        c.wait_point()
+
+
+def a_deleted_topic_is_restored_with_its_last_records():
+    with ExpressCluster() as c:
+        c.topic("t")
+        assert not write(c, "t", 300, 1000, **SMALL_BATCHES)
+        c.wait_point()
+        topic_id, kept, admin = describe_source(c, "t").split("/")[1], set(c.kept()), c.admin()
+        admin.delete_topics(["t"])["t"].result()
+        [point] = until(lambda: set(c.kept()) - kept, 30, "the last point with the topic is kept")
+        c.wait_point()
+        c.topic("t", config={"klamm.restore.from": f"{point.stem}.point/{topic_id}/1000"})
+        c.wait_whole("t")
+        assert not write(c, "t", 5, 1000)
+        assert numbers(c.read_topic("t")) == list(range(300)) + list(range(5))
 
 
 def describe_source(c, topic):
@@ -282,5 +331,7 @@ if __name__ == "__main__":
          a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted,
          an_empty_replica_waits_for_the_store,
          a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records,
+         a_partial_restore_skips_only_what_cannot_be_read,
+         a_deleted_topic_is_restored_with_its_last_records,
          topics_are_restored_under_new_names_beside_their_producers,
          a_wrong_source_is_refused_or_reported_and_stops_no_restore_point], together=2)
