@@ -54,14 +54,16 @@ static err_t survey_folder(const struct restore *r, const struct point_name *wan
 {
     err_t e = point_scan(&r->place, &s->listing, reterr);
 
-    for (size_t i = 0; !e && !s->wanted && i < s->listing.n; i++) {
+    for (size_t i = 0; !e && i < s->listing.n; i++) {
         const struct point_entry *x = &s->listing.v[i];
 
         if (wanted->number && point_is_newer(wanted, &x->name))
             break;
-        if (!wanted->number || !point_is_newer(&x->name, wanted))
+        if (!wanted->number || !point_is_newer(&x->name, wanted)) {
             s->wanted = x;
-        else if (!s->later)
+            break;
+        }
+        if (!s->later)
             e = point_open(&r->place, &x->name, x->bytes, &s->later, reterr);
         e = point_is_damage(e) ? ERR_OK : e;
     }

@@ -5,6 +5,8 @@
 
 enum { REF_BYTES = 24, POSITION_BYTES = 60, EXTENT_BYTES = 40, RANGE_BYTES = 48 };
 
+#define KEEP_PREFIX "point_"
+
 /* Leaves room for the margins that a restore adds. */
 static const int64_t number_max = INT64_MAX / 2;
 
@@ -242,12 +244,13 @@ static struct remote_key print_pack(const char *folder, const struct pack_ref *r
     return k;
 }
 
-static struct remote_key print_point(const char *folder, const struct point_name *name, const char *kind)
+static struct remote_key print_point(const char *folder, const struct point_name *name, bool is_marker)
 {
     struct remote_key k;
 
-    REMOTE_PRINT(k, "%s%020lld_%lld_%016llx.%s", folder, (long long)name->number, (long long)name->time_ms,
-                 (unsigned long long)name->nonce, kind);
+    REMOTE_PRINT(k, "%s%s%020lld_%lld_%016llx.%s", folder, is_marker ? KEEP_PREFIX : "",
+                 (long long)name->number, (long long)name->time_ms, (unsigned long long)name->nonce,
+                 is_marker ? "keep" : "point");
     return k;
 }
 
@@ -258,12 +261,12 @@ struct remote_key pack_print_key(const struct uuid *store_id, const struct pack_
 
 struct remote_key point_print_key(const struct uuid *store_id, const struct point_name *name)
 {
-    return print_point(point_print_folder(store_id).text, name, "point");
+    return print_point(point_print_folder(store_id).text, name, false);
 }
 
 struct remote_key point_print_keep_key(const struct uuid *store_id, const struct point_name *name)
 {
-    return print_point(point_print_folder(store_id).text, name, "keep");
+    return print_point(point_print_folder(store_id).text, name, true);
 }
 
 bool pack_parse_name(struct str name, struct pack_ref *ret)
@@ -277,27 +280,28 @@ bool pack_parse_name(struct str name, struct pack_ref *ret)
     return ret->number > 0 && str_is(name, print_pack("", ret).text);
 }
 
-static bool parse_point(struct str name, const char *kind, struct point_name *ret)
+static bool parse_point(struct str name, bool is_marker, struct point_name *ret)
 {
-    char text[REMOTE_NAME_BYTES_MAX], *at = text;
+    size_t prefix_n = is_marker ? strlen(KEEP_PREFIX) : 0;
+    char text[REMOTE_NAME_BYTES_MAX], *at = text + prefix_n;
 
-    if (!remote_copy_name(name, text))
+    if (name.n < prefix_n || !remote_copy_name(name, text))
         return false;
     ret->number = remote_read_field(&at);
     ret->time_ms = remote_read_field(&at);
     ret->nonce = strtoull(at, NULL, 16);
     return ret->number > 0 && ret->number <= number_max && ret->time_ms >= 0 &&
-           str_is(name, print_point("", ret, kind).text);
+           str_is(name, print_point("", ret, is_marker).text);
 }
 
 bool point_parse_name(struct str name, struct point_name *ret)
 {
-    return parse_point(name, "point", ret);
+    return parse_point(name, false, ret);
 }
 
 bool point_parse_keep_name(struct str name, struct point_name *ret)
 {
-    return parse_point(name, "keep", ret);
+    return parse_point(name, true, ret);
 }
 
 static struct remote_key print_fence(const char *folder, int64_t era)

@@ -19,6 +19,8 @@ static void add_partition(struct tier_partition *t, int64_t sums[GAUGES])
     sums[REMOTE_BYTES] += c->record_bytes;
     sums[OBJECTS] += (int64_t)(c->n - c->markers_n);
     for (size_t i = 0; i < c->n && c->v[i].end <= log_start_offset(l); i++) {
+        if (tier_is_pinned(t->pins, t->pins_n, &c->v[i]))
+            continue;
         sums[DELETE_BYTES] += c->v[i].record_bytes;
         sums[DELETE_SEGMENTS] += !remote_is_marker(&c->v[i]);
     }

@@ -171,17 +171,18 @@ static int64_t apply_retention(const struct tier_core *c, const struct tier_view
 
 /* --- deletion --- */
 
-static bool is_pinned(const struct tier_view *v, const struct remote_segment *s)
+bool tier_is_pinned(const struct tier_pin *pins, size_t n, const struct remote_segment *s)
 {
-    for (size_t i = 0; i < v->pins_n; i++)
-        if (pin_overlaps(&v->pins[i], s))
+    for (size_t i = 0; i < n; i++)
+        if (pin_overlaps(&pins[i], s))
             return true;
     return false;
 }
 
 static bool is_needed(const struct tier_view *v, const struct remote_segment *s)
 {
-    return v->has_points && !remote_is_marker(s) && (s->end > v->restorable_start || is_pinned(v, s));
+    return v->has_points && !remote_is_marker(s) &&
+           (s->end > v->restorable_start || tier_is_pinned(v->pins, v->pins_n, s));
 }
 
 /* The highest marker of this leader, or 0. */
@@ -288,7 +289,8 @@ static bool has_whole_range(const struct tier_view *v, const struct remote_segme
 {
     int64_t first = choose_higher(s->base, v->start), end;
 
-    if (is_pinned(v, &(struct remote_segment){ .base = s->base, .end = first, .epoch = s->epoch }))
+    if (tier_is_pinned(v->pins, v->pins_n,
+                       &(struct remote_segment){ .base = s->base, .end = first, .epoch = s->epoch }))
         return false;
     return v->local_start <= first && first < s->end && s->end <= v->high_watermark &&
            epochs_find(v->lineage.epochs, first, &end) == s->epoch && s->end <= end;

@@ -123,6 +123,7 @@ void tier_core_done(struct tier_core *c);
 /* Once per remote.log.manager.task.interval.ms. */
 void tier_note_tick(struct tier_core *c);
 struct tier_action tier_decide(struct tier_core *c, const struct tier_view *v);
+bool tier_is_pinned(const struct tier_pin *pins, size_t n, const struct remote_segment *s);
 /* After TIER_DELETE, with the same view. */
 void tier_collect_expired(const struct tier_core *c, const struct tier_view *v, struct catalog *ret);
 

@@ -28,7 +28,8 @@ class ExpressCluster(TieredCluster):
 
     def kept(self) -> list[Path]:
         """The points of the history, oldest first."""
-        return [p.with_suffix(".point") for p in sorted(self.store.glob("v1/*/points/*.keep"))]
+        return [p.with_name(p.stem.removeprefix("point_") + ".point")
+                for p in sorted(self.store.glob("v1/*/points/*.keep"))]
 
     def wait_point(self) -> None:
         """Waits for a restore point that has everything that was committed before the call."""

@@ -2,7 +2,7 @@
 import shutil
 from contextlib import contextmanager
 
-from confluent_kafka import Producer, TopicPartition
+from confluent_kafka import Producer
 from confluent_kafka.admin import NewPartitions
 from express import ExpressCluster
 from harness import PATIENCE, long, run, until
@@ -57,8 +57,10 @@ def write_keys(c, count, version):
 
 
 def delete_records(c, topic, offset):
-    admin, at = c.admin(), TopicPartition(topic, 0, offset)
-    admin.delete_records([at])[at].result()
+    request = {"topics": [{"name": topic, "partitions": [{"partition_index": 0, "offset": offset}]}],
+               "timeout_ms": int(20_000 * PATIENCE)}
+    result = c.call(c.leader(topic), "DeleteRecords", request)["topics"][0]["partitions"][0]
+    assert not result["error_code"], result
 
 
 def fill_topic(c, topic):

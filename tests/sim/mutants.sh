@@ -358,7 +358,7 @@ mutant tier-uploads-uncommitted tier_sim 2000 $tier 's/choose_lower(s.end, v->se
 mutant tier-marks-without-agreement tier_sim 2000 $tier 's/choose_lower(v->start, v->agreed_start)/v->start/'
 mutant tier-deletes-without-a-marker tier_sim 2000 $tier 's/marked = find_own_marker(c, v)/marked = v->start + 0 * find_own_marker(c, v)/'
 mutant tier-deletes-for-later-leaders tier_sim 2000 $tier 's/s->writer_epoch <= v->leader_epoch \&\& !is_current_marker/!is_current_marker/'
-mutant tier-ignores-kept-points tier_sim 2000 $tier 's/ || is_pinned(v, s));/);/'
+mutant tier-ignores-kept-points tier_sim 2000 $tier 's/ || tier_is_pinned(v->pins, v->pins_n, s));/);/'
 mutant tier-ignores-the-newest-point tier_sim 2000 $tier 's/s->end > v->restorable_start || //'
 rare copy-ignores-kept-points broker/tier/copy_core_test broker/tier/copy_core.c 's/found.n \&\& i < v->pins_n/found.n \&\& i > v->pins_n/'
 rare copy-deletes-before-the-next-point broker/tier/copy_core_test broker/tier/copy_core.c 's/(is_replaced(c, v, s) \&\& precedes_point(c, more))/is_replaced(c, v, s)/'
