@@ -282,7 +282,7 @@ static err_t format_dir(const struct format *f, unsigned i, struct why *reterr)
 static err_t restore_node(struct format *f, const bool *formatted, struct why *reterr)
 {
     struct restore_request q = { .point = f->point, .brokers = f->brokers, .topics = f->topics,
-                                 .cluster_id = f->cluster_id };
+                                 .cluster_id = f->cluster_id, .is_partial = f->is_partial };
     err_t e;
 
     for (unsigned i = 0; i < f->config->log_dirs_n; i++)

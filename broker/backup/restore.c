@@ -148,6 +148,7 @@ static err_t make_plan(struct restore *r, const struct restore_request *q, const
                                      .era = find_next_era(r, s), .brokers = q->brokers, .topics = q->topics };
     err_t e = restore_make_plan(&source, &r->arena, &r->plan, reterr);
 
+    r->plan.is_partial |= q->is_partial;
     return e || !s->later ? e : exceed_later_epochs(r, s, reterr);
 }
 

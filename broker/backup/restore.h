@@ -14,6 +14,7 @@ struct restore_request {
     const char *point;            /* STORE_ID/NAME as in point_list, or STORE_ID for the newest point */
     const char *brokers, *topics; /* as in restore_source */
     const char *cluster_id;       /* of the new cluster */
+    bool is_partial;              /* as for restore_logs; the new cluster then keeps the point */
 };
 
 /* `config` is kept. ERR_EXISTS: the other nodes have completed the restore, and the new cluster has taken the

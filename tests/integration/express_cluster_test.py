@@ -157,6 +157,8 @@ def a_local_cluster_becomes_tiered() -> None:
     with StoreCluster(cluster_request("ops")) as c:
         fast = create_configuration(c, "fast", "remote.log.manager.task.interval.ms=100")
         refused(c.client.update_cluster_configuration, BAD, "storage mode TIERED", **c.target(), ConfigurationInfo=fast)
+        history = create_configuration(c, "history", "klamm.express.history.retention.ms=0")
+        refused(c.client.update_cluster_configuration, BAD, "requires Express", **c.target(), ConfigurationInfo=history)
         refused(c.client.update_storage, BAD, "separate request", **c.target(), StorageMode="TIERED", VolumeSizeGB=20)
         plan = json.dumps(preview(c, "cluster", "tier", "ops"))
         assert "TIERED" in plan and "restart" in plan, plan
