@@ -35,7 +35,8 @@ def replace_follower(c):
 
 def check_replacement(c, spoil):
     fill(c, "t", 3000)
-    until(lambda: c.offset("t", LATEST_TIERED) > 2000, 30, "the uploads")
+    active = int(max(c.leader("t").dir.glob("data/t-0/*.log")).stem)
+    until(lambda: c.offset("t", LATEST_TIERED) == active - 1, 30, "the uploads")
     replace_follower(c)  # a Standard leader has now compared the objects, so it must notice later damage
     expected, newest = c.read_batches(c.leader("t"), "t", 0, 3000), c.objects()[-1]
     spoil(newest)
@@ -46,10 +47,10 @@ def check_replacement(c, spoil):
 
 
 def an_express_leader_replaces_a_damaged_object_for_a_new_replica():
-    with ExpressCluster() as c:
+    with ExpressCluster({"klamm.express.upload.bytes": 1}) as c:
         c.topic("t")
         fill(c, "t", 3000)
-        until(lambda: c.offset("t", LATEST_TIERED) > 2900, 30, "the uploads")
+        until(lambda: c.offset("t", LATEST_TIERED) == 2999, 30, "the uploads")
         expected, newest = c.read_batches(c.leader("t"), "t", 0, 3000), c.objects()[-1]
         damage(newest)
         follower = replace_follower(c)
