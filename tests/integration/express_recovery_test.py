@@ -138,6 +138,22 @@ def partitions_recover_if_every_replica_has_lost_its_directory():
         assert numbers(c.read_topic("t")) == list(range(300))
 
 
+@long
+def partitions_recover_without_eligible_leader_replicas():
+    with ExpressCluster() as c:
+        c.topic("t")
+        update = {"feature": "eligible.leader.replicas.version", "max_version_level": 0, "upgrade_type": 2}
+        request = {"timeout_ms": 20000, "feature_updates": [update]}
+        assert not c.call(c.brokers[0], "UpdateFeatures", request)["error_code"]
+        assert not write(c, "t", 300, 1000, **SMALL_BATCHES)
+        c.wait_point()
+        c.erase_brokers()
+        c.ensure_running()
+        wait_event(c, "partition_recovered", "topic=t")
+        c.wait_whole("t")
+        assert numbers(c.read_topic("t")) == list(range(300))
+
+
 def a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted():
     with ExpressCluster({"klamm.express.upload.bytes": 100 * MIB}) as c:
         for topic in ("t", "other"):
@@ -217,7 +233,7 @@ def a_partial_restore_skips_only_what_cannot_be_read():
             last = max(folder.glob("*.segment"))
             lost[folder] = range(int(last.name.split("_")[1]), int(last.name[:20]))
             last.unlink()
-        assert any(c.format_restored(b).returncode for b in c.brokers)
+        assert sum(c.format_restored(b).returncode != 0 for b in c.brokers)
         for b in c.brokers:
             shutil.rmtree(b.dir)
         printed = "".join(c.format_restored(node, options=("--restore-partial",)).stdout for node in c.nodes())
@@ -328,6 +344,7 @@ if __name__ == "__main__":
          lost_offsets_are_reported_and_not_used_again,
          a_replica_that_is_behind_the_point_catches_up_from_the_store,
          partitions_recover_if_every_replica_has_lost_its_directory,
+         partitions_recover_without_eligible_leader_replicas,
          a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted,
          an_empty_replica_waits_for_the_store,
          a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records,
