@@ -82,6 +82,11 @@ static err_t load_object(const struct point_place *at, const char *key, int64_t 
              : ERR_OK;
 }
 
+int64_t pack_get_object_bytes(const struct pack_ref *ref)
+{
+    return ref->bytes + SECTION_TAG_BYTES + TRAILER_BYTES;
+}
+
 err_t point_load_pack(const struct point_place *at, const struct pack_ref *ref, struct buf *memory,
                       struct slice *ret, struct why *reterr)
 {

@@ -20,6 +20,8 @@ err_t point_store_pack(const struct point_place *at, const struct pack_ref *ref,
 err_t point_store(const struct point_place *at, const struct point_name *name, struct buf *contents,
                   struct why *reterr);
 
+int64_t pack_get_object_bytes(const struct pack_ref *ref);
+
 /* The contents lie in `memory`, which is cleared first. */
 err_t point_load_pack(const struct point_place *at, const struct pack_ref *ref, struct buf *memory,
                       struct slice *ret, struct why *reterr);

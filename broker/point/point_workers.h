@@ -1,0 +1,14 @@
+/* point_workers - spreads blocking calls over several threads, which hides the latency of the store. */
+#ifndef KLAMM_BROKER_POINT_POINT_WORKERS_H
+#define KLAMM_BROKER_POINT_POINT_WORKERS_H
+
+#include <stddef.h>
+
+#include "common/err.h"
+
+typedef err_t (*point_work_fn)(void *ctx, size_t index, struct why *reterr);
+
+/* Calls `work` for each index below `n`, and waits for all calls. No further call begins after an error. */
+err_t point_run_workers(size_t n, point_work_fn work, void *ctx, struct why *reterr);
+
+#endif
