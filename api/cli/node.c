@@ -131,7 +131,8 @@ const struct cli_command cli_node_commands[] = {
       "To retire a working node without losing data, first run `klamm node drain`. For a lost node, use "
       "--data-is-lost; with --dry-run, the plan names the partitions that would be lost.\n"
       "A lost node's brokers are recreated on other nodes in the same zone, keep their IDs, and copy their "
-      "data from other replicas. If the node returns, klammd rejects its agent, and the agent stops its "
+      "data from other replicas. An Express partition without another replica recovers from the newest "
+      "restore point. If the node returns, klammd rejects its agent, and the agent stops its "
       "processes. The data on its disks is not deleted.\n"
       "The command fails if the agent is connected and the node still hosts processes, or if the node hosts "
       "a cluster's only controller.",

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "api/doctor/finding.h"
+#include "api/rest/storage_mode.h"
 #include "common/version.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/fleet/nodes/node_state.h"
@@ -23,6 +24,35 @@ static unsigned processes_on(struct store *s, const struct node *n)
     return ret;
 }
 
+static bool has_broker_on(struct cluster *c, const struct node *n)
+{
+    list_each (at, &c->processes) {
+        const struct process *p = list_item(at, struct process, node);
+
+        if (p->kind == PROCESS_BROKER && strcmp(p->host, n->name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void explain_recovery(struct store *s, const struct node *n, struct buf *to)
+{
+    bool has_express = false, has_tiered = false;
+
+    list_each (node, store_clusters(s)) {
+        struct cluster *c = list_item(node, struct cluster, node);
+
+        if (spec_is_tiered(c->spec) && has_broker_on(c, n))
+            *(spec_is_express(c->spec) ? &has_express : &has_tiered) = true;
+    }
+    if (has_express)
+        buf_put_text(to, " Express partitions without another replica then recover from the newest restore "
+                         "point, and lose the records after it.");
+    if (has_tiered)
+        buf_put_text(to, " Tiered partitions without another replica then keep only their uploaded records, "
+                         "and wait until you set klamm.recovery.accept.loss=true on their topic.");
+}
+
 static void say_away(struct doctor *d, const struct node *n, const char *subject)
 {
     int64_t since_ms = n->reported_ms ? n->reported_ms : n->silent_since_ms;
@@ -30,13 +60,15 @@ static void say_away(struct doctor *d, const struct node *n, const char *subject
     unsigned placed = processes_on(d->store, n);
     OWNED_MEM char *what = placed ? mem_printf("%u brokers and controllers are", placed)
                                   : mem_strdup("no brokers or controllers are");
+    OWNED_BUF recovery = { 0 };
 
+    explain_recovery(d->store, n, &recovery);
     finding_add(
         d->findings, placed ? FINDING_ERROR : FINDING_WARNING, "agent", subject,
         "the node's agent has been disconnected for %s%s; %s assigned to this node\n"
         "On that machine, run `systemctl start klamm-agent`. If the agent does not start, run `klamm doctor "
-        "--host` there. If the machine is permanently lost, run `klamm node remove %s --data-is-lost`.",
-        span, n->heard ? "" : " (since klammd started)", what, n->name);
+        "--host` there. If the machine is permanently lost, run `klamm node remove %s --data-is-lost`.%s",
+        span, n->heard ? "" : " (since klammd started)", what, n->name, buf_text(&recovery));
 }
 
 static void look_at_clock(struct doctor *d, const json_t *answer, const char *subject)

@@ -1,4 +1,5 @@
 /* klamm's own calls: the nodes that agents run on (docs/guides/nodes.md). MSK's ListNodes means brokers. */
+#include "api/rest/storage_mode.h"
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/admin/nodes.h"
@@ -292,28 +293,55 @@ static void add_loss(json_t *risks, const char *cluster, const json_t *partition
     json_array_append_new(risks, json_string(buf_text(&text)));
 }
 
+/* What becomes of a partition that loses all its replicas. */
+struct recovery {
+    const char *name, *consequence;
+};
+
+static struct recovery find_recovery(struct store *s, const char *cluster_name)
+{
+    list_each (node, store_clusters(s)) {
+        const struct cluster *c = list_item(node, struct cluster, node);
+
+        if (strcmp(c->name, cluster_name) != 0 || !spec_is_tiered(c->spec))
+            continue;
+        if (spec_is_express(c->spec))
+            return (struct recovery){ "RESTORE_POINT", "would recover from the newest restore point, and "
+                                                       "lose the records after it" };
+        return (struct recovery){ "UPLOADED_RECORDS",
+                                  "would lose all records, except the uploaded ones of tiered topics, which "
+                                  "wait until you set klamm.recovery.accept.loss=true" };
+    }
+    return (struct recovery){ "NONE", "would lose all records" };
+}
+
 /* Adds sentences to `risks`, and returns the cluster's item of the plan's `dataLoss`. */
-static json_t *describe_losses(const json_t *result, json_t *risks)
+static json_t *describe_losses(struct call *c, const json_t *result, json_t *risks)
 {
     const char *cluster = json_string_value(json_object_get(result, "clusterName"));
     const json_t *answer = json_object_get(result, "answer");
     const char *message = json_string_value(json_object_get(answer, "message"));
     json_t *lost = json_object_get(answer, "lost"), *stale = json_object_get(answer, "stale");
+    struct recovery recovery = find_recovery(c->store, cluster);
 
     if (!lost || !stale) {
         json_array_append_new(risks,
                               json_sprintf("It is unknown which partitions of cluster %s would be lost: %s.",
                                            cluster, message ? message : "its agent's answer is incomplete"));
-        return json_pack("{s:s, s:b}", "clusterName", cluster, "known", false);
+        json_array_append_new(risks, json_sprintf("In cluster %s, a partition without a replica on another "
+                                                  "node %s.", cluster, recovery.consequence));
+        return json_pack("{s:s, s:b, s:s}", "clusterName", cluster, "known", false, "recovery",
+                         recovery.name);
     }
-    add_loss(risks, cluster, lost, "would lose all records: no other node has a replica.");
+    add_loss(risks, cluster, lost,
+             arena_printf(c->arena, "%s: no other node has a replica.", recovery.consequence));
     add_loss(risks, cluster, stale, "may lose records: no other node has an in-sync replica.");
     if (!json_integer_value(json_object_get(lost, "count")) &&
         !json_integer_value(json_object_get(stale, "count")))
         json_array_append_new(risks, json_sprintf("Cluster %s would lose no partition: each has an in-sync "
                                                   "replica on another node.", cluster));
-    return json_pack("{s:s, s:b, s:O, s:O}", "clusterName", cluster, "known", true, "lost", lost, "atRisk",
-                     stale);
+    return json_pack("{s:s, s:b, s:O, s:O, s:s}", "clusterName", cluster, "known", true, "lost", lost,
+                     "atRisk", stale, "recovery", recovery.name);
 }
 
 static void finish_planned_removal(struct call *c, const json_t *results)
@@ -324,7 +352,7 @@ static void finish_planned_removal(struct call *c, const json_t *results)
         const json_t *result = json_array_get(results, i);
 
         if (json_array_size(json_object_get(json_object_get(result, "request"), "brokers")))
-            json_array_append_new(losses, describe_losses(result, json_object_get(c->answer, "risks")));
+            json_array_append_new(losses, describe_losses(c, result, json_object_get(c->answer, "risks")));
     }
     json_object_set_new(c->answer, "dataLoss", losses);
 }
