@@ -86,7 +86,7 @@ FORCE:
 $B/libcommon.a: $(call lib_obj,common)
 $B/libapi.a: $(call lib_obj,api)
 $B/libbroker.a: $(call lib_obj,broker)
-$B/libcontrolplane.a: $(call lib_obj,controlplane) $B/console/assets.o
+$B/libcontrolplane.a: $(call lib_obj,controlplane) $B/console/assets.o $B/point_bundle.o
 $B/libagent.a: $(call lib_obj,agent)
 $B/libreplicator.a: $(call lib_obj,replicator)
 $B/libtest.a: $(call lib_obj,tests/lib)
@@ -94,6 +94,13 @@ $B/%.a:
 	@mkdir -p $(@D)
 	@rm -f $@
 	@ar rcs $@ $^
+
+# klammd reads restore points with the broker's code. Both libraries define names such as config_load, so that code is
+# linked on its own first, and then hides all but a few names. One of those in both libraries fails the final link.
+$B/point_bundle.o: $(call lib_obj,broker/point) $B/libbroker.a
+	@$(CC) -r -nostdlib -o $@.all $^
+	@$$($(CC) -print-prog-name=objcopy) -w -G 'point_*' -G 'image_topic' -G 'image_config_next' $@.all $@
+	@rm $@.all
 
 BASE := $B/libapi.a $B/libcommon.a
 link  = @$(CC) $(KLAMM_CFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(KLAMM_LDLIBS)

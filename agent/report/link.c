@@ -336,6 +336,7 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     json_object_set_new(body, "logs", json_true());
     json_object_set_new(body, "objectStore", json_true());
     json_object_set_new(body, OBJECTS_S3_OPTIONS, json_true());
+    json_object_set_new(body, OBJECTS_RESTORE_OPTIONS, json_true());
     if (l->o.replicator_program && access(l->o.replicator_program, X_OK) == 0)
         json_object_set_new(body, AGENT_REPLICATORS, json_true());
     json_object_set_new(body, "identities", link_identities_request(l->identities));

@@ -161,7 +161,13 @@ void engine_format_args(const char *program, const struct wanted_process *w, con
     ret[n++] = mem_strdup("--restore");
     ret[n++] = mem_strdup(field_text(w->objects, "restorePoint"));
     ret[n++] = mem_strdup("--restore-brokers");
-    ret[n] = mem_strdup(field_text(w->objects, "restoreBrokers"));
+    ret[n++] = mem_strdup(field_text(w->objects, "restoreBrokers"));
+    if (*field_text(w->objects, "restoreTopics")) {
+        ret[n++] = mem_strdup("--restore-topics");
+        ret[n++] = mem_strdup(field_text(w->objects, "restoreTopics"));
+    }
+    if (json_is_true(json_object_get(w->objects, "restorePartial")))
+        ret[n] = mem_strdup("--restore-partial");
 }
 
 void engine_run_args(const char *program, const char *dir, char *ret[ENGINE_ARGS_MAX])

@@ -33,7 +33,7 @@ static void feed_type(struct process *p, enum supervise_event_type type, int cod
 /* The last line of its log says best why it ended. */
 static void note_reason(struct process *p, int code)
 {
-    char line[PROCESS_REASON_BYTES / 2];
+    char line[PROCESS_REASON_BYTES - sizeof("exited with code -2147483648: ")];
 
     if (journal_last_line(p->dir, line, sizeof(line)))
         (void)snprintf(p->reason, sizeof(p->reason), "exited with code %d: %s", code, line);

@@ -15,6 +15,11 @@ static bool lacks_key(const struct process *p)
     return json_is_true(json_object_get(p->wanted.objects, "encrypted")) && !p->objects.has_key;
 }
 
+static bool is_held(const struct process *p)
+{
+    return json_is_true(json_object_get(p->wanted.objects, "restoreHold")) && process_volume_is_formatted(p);
+}
+
 static void keep_unread_file(const json_t *held, json_t *offered, const char *member)
 {
     if (json_object_get(offered, member) && !*field_text(offered, member))
@@ -49,7 +54,7 @@ bool process_objects_take_key(struct process *p, const json_t *keys)
         p->objects.has_key = true;
     }
     explicit_bzero(key, sizeof(key));
-    if (!p->objects.is_waiting || lacks_key(p))
+    if (!p->objects.is_waiting || lacks_key(p) || is_held(p))
         return false;
     p->objects.is_waiting = false;
     return true;
@@ -57,9 +62,9 @@ bool process_objects_take_key(struct process *p, const json_t *keys)
 
 err_t process_objects_prepare(struct process *p, struct why *reterr)
 {
-    p->objects.is_waiting = lacks_key(p);
+    p->objects.is_waiting = lacks_key(p) || is_held(p);
     if (p->objects.is_waiting)
-        return why(reterr, ERR_AGAIN, WAITING_FOR_KEY);
+        return why(reterr, ERR_AGAIN, "%s", is_held(p) ? OBJECTS_DOWNLOADED : WAITING_FOR_KEY);
     return store_access_write_files(&p->wanted, p->dir, reterr);
 }
 
@@ -77,5 +82,7 @@ void process_objects_report(const struct process *p, struct seen_process *seen)
     if (p->wanted.gone || p->wanted.stopped || (!p->objects.is_waiting && !is_restoring))
         return;
     mem_free(seen->reason);
-    seen->reason = mem_strdup(is_restoring ? OBJECTS_RESTORING : WAITING_FOR_KEY);
+    seen->reason = mem_strdup(is_restoring ? OBJECTS_RESTORING
+                              : is_held(p) ? OBJECTS_DOWNLOADED
+                                           : WAITING_FOR_KEY);
 }

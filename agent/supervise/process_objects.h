@@ -9,7 +9,7 @@ struct process;
 struct process_objects {
     char key[STORE_KEY_DIGITS + 1];
     bool has_key;
-    bool is_waiting; /* a launch is blocked until the key arrives */
+    bool is_waiting; /* a launch is blocked until the key arrives, or the hold of a restore ends */
 };
 
 /* For each desired state that klammd sends. Completes `w` with the files that klammd could not read, and
@@ -17,7 +17,7 @@ struct process_objects {
 void process_objects_want(struct process *p, struct wanted_process *w);
 /* `keys` is the member objectKeys of a poll response. Returns true if a blocked launch can be repeated. */
 bool process_objects_take_key(struct process *p, const json_t *keys);
-/* Before a launch. ERR_AGAIN: the key is missing. */
+/* Before a launch. ERR_AGAIN: the key is missing, or a restore holds the process. */
 err_t process_objects_prepare(struct process *p, struct why *reterr);
 void process_objects_adopt(struct process *p);
 /* Explains a wait for the key, or a restore in progress. */

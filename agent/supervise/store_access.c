@@ -10,10 +10,11 @@
 
 #include "agent/supervise/handed.h"
 #include "api/agent/fields.h"
+#include "api/agent/objects.h"
 #include "api/objects/object_store.h"
 #include "common/mem.h"
 
-enum { KEY_SEALS = F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK | F_SEAL_SEAL, NOGROUP = 65534 };
+enum { KEY_SEALS = F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK | F_SEAL_SEAL };
 
 static const char *find_directory(const struct wanted_process *w)
 {
@@ -138,7 +139,7 @@ static err_t open_folder(const struct wanted_process *w, struct store_descriptor
     ok = d->folder >= 0 && fstat(d->folder, &root) == 0;
     while (ok && (name = strsep(&rest, "/")))
         ok = !*name || enter_subfolder(&d->folder, name, &root);
-    d->group = root.st_gid ? root.st_gid : NOGROUP;
+    d->group = root.st_gid ? root.st_gid : OBJECTS_NOGROUP;
     if (ok && !geteuid() && fchown(d->folder, (uid_t)-1, d->group) == 0) /* it may be unmapped, and unused */
         ok = fchmod(d->folder, 02770) == 0;
     if (ok)

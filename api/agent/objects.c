@@ -17,7 +17,7 @@ err_t wanted_objects_check(const json_t *objects, struct why *reterr)
 {
     static const char *const lines[] = { "proxy",    "serverSideEncryption", "kmsKeyId", "storageClass",
                                          "endpoint", "bucket",       "prefix",
-                                         "region",   "restorePoint", "restoreBrokers" };
+                                         "region",   "restorePoint", "restoreBrokers", "restoreTopics" };
 
     if (objects && (!*field_text(objects, "endpoint") || !*field_text(objects, "prefix")))
         return why(reterr, ERR_INVALID, "objectStore: must have an endpoint and a prefix");

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/cli/print.h"
+#include "api/rest/restore.h"
 #include "api/rest/unconfirmed.h"
 
 const struct cli_option cli_common_options[] = {
@@ -153,6 +154,8 @@ int cli_call(struct cli *c, const char *method, const char *target, const json_t
         fprintf(stderr, "klamm: warning: %s\n", cli_text(*ret, "warning"));
     if (!e)
         return CLI_OK;
+    if (refusal.status && strcmp(refusal.type, RESTORE_CHECK_IN_PROGRESS) == 0)
+        return CLI_CHECKING;
     if (!refusal.status)
         return cli_fail(cli_exit_of(e), "%s", refusal.why.text);
     return cli_fail(cli_exit_of(e), "%s (%s, HTTP %ld)",

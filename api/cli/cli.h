@@ -19,6 +19,7 @@ enum cli_exit {
     CLI_TIMEOUT = 4,     /* waited as long as was said */
     CLI_NOT_FOUND = 5,   /* no such cluster or operation */
     CLI_PLANNED = -1,    /* never the program's: the plan was asked for and has been printed (CLI_OK) */
+    CLI_CHECKING = -2,   /* the same: the call must be repeated, because a restore point is being checked */
 };
 
 struct cli {
@@ -117,6 +118,8 @@ int cli_describe(struct cli *c, const char *arn, json_t **ret);
 
 /* Returns a new array of the non-empty items of a comma-separated list. */
 json_t *cli_split_list(const char *text);
+/* Adds the --config options to a request, as CreateTopic takes them. Returns an exit code. */
+int cli_add_topic_configs(struct cli *c, json_t *body);
 /* Collects the --tag options in a new object. Returns an exit code, and sets `*ret` to NULL on failure. */
 int cli_parse_tags(struct cli *c, json_t **ret);
 /* Appends the certificates of a PEM or DER file to `ret` as PEM, without any key. Returns an exit code. */

@@ -20,7 +20,7 @@ static const struct cli_command *const groups[] = {
     cli_acl_commands,           cli_user_commands,      cli_quota_commands,
     cli_log_commands,
     cli_event_commands,         cli_authority_commands, cli_console_commands,
-    cli_ca_rotation_commands,   cli_restore_commands,
+    cli_ca_rotation_commands,   cli_restore_commands,   cli_topic_restore_commands,
     cli_control_commands,       cli_replicator_commands,
     cli_doctor_commands,        cli_health_commands,    cli_shell_commands,
 };
@@ -36,7 +36,7 @@ const struct cli_section cli_sections[] = {
     { "Operations", { "operations", "operation describe", "operation wait", "operation cancel" } },
     { "Topics",
       { "topic list", "topic create", "topic describe", "topic inspect", "topic update", "topic delete",
-        "topic read", "topic produce" } },
+        "topic restore", "topic read", "topic produce" } },
     { "Consumer groups", { "group list", "group describe", "group reset", "group delete" } },
     { "Replication between clusters",
       { "replicator create", "replicator list", "replicator describe", "replicator update",

@@ -139,7 +139,7 @@ int follow_describe(struct cli *c, const char *operation_arn)
     return CLI_OK;
 }
 
-static int seconds_of(const struct cli *c, int64_t *ret)
+int follow_read_timeout(const struct cli *c, int64_t *ret)
 {
     struct why reason;
 
@@ -152,7 +152,7 @@ int follow_check(const struct cli *c)
 {
     int64_t seconds;
 
-    return seconds_of(c, &seconds);
+    return follow_read_timeout(c, &seconds);
 }
 
 static int gave_up(int64_t seconds, const char *command, const char *arn)
@@ -195,7 +195,7 @@ static int follow_end(struct cli *c, const char *operation_arn, json_t **ret)
 {
     int64_t seconds;
     struct bar bar;
-    int code = seconds_of(c, &seconds);
+    int code = follow_read_timeout(c, &seconds);
 
     if (code)
         return code;
@@ -224,7 +224,7 @@ static int newest(struct cli *c, const char *cluster_arn, char **ret)
     int64_t seconds, began = clock_mono_ms();
     struct bar bar = { .terminal = false }; /* there is nothing to show yet */
     json_t *answer;
-    int code = seconds_of(c, &seconds);
+    int code = follow_read_timeout(c, &seconds);
 
     if (code)
         return code;

@@ -15,6 +15,8 @@
 
 /* CLI_USAGE: what --timeout says is no number, and that has been said. */
 int follow_check(const struct cli *c);
+/* The same, and sets `*ret` to the number of seconds. */
+int follow_read_timeout(const struct cli *c, int64_t *ret);
 /* Sends the request (`body` is taken) and follows the operation that the answer names, each step told
  * once on standard error. The end is printed; CLI_REFUSED when the operation failed, CLI_TIMEOUT when it
  * goes on. */

@@ -1,14 +1,30 @@
 #include "api/cli/restore.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "api/cli/follow.h"
 #include "api/cli/print.h"
+#include "api/iam/value.h"
+#include "common/clock.h"
 
 #define POINTS_PATH "/klamm/v1/restore-points"
 
+enum { REPEAT_MS = 200 };
+
+static const struct cli_option list_options[] = {
+    { "history", NULL, "also list the older restore points that are kept" },
+    { "check", NULL, "check the objects of every listed point, and wait for the results" },
+    { "timeout", "SECONDS", "maximum time to wait with --check (default: 3600)" },
+    { NULL, NULL, NULL },
+};
+
 static const struct cli_option restore_options[] = {
+    { "at", "TIME", "use the newest restore point up to TIME, such as 2026-01-31T09:30:00Z" },
+    { "rehearse", NULL, "restore a copy, and leave the source and its objects unchanged" },
+    { "topics", "NAMES", "restore only these comma-separated topics; makes a copy, like --rehearse" },
+    { "partial", NULL, "if objects are missing or damaged, restore the records that can be read" },
     { "brokers", "N", "number of brokers (default: that of the source)" },
     { "subnets", "IDS", "three comma-separated subnet IDs (default: those of the source)" },
     { "security-groups", "IDS", "comma-separated security group IDs (default: those of the source)" },
@@ -17,38 +33,138 @@ static const struct cli_option restore_options[] = {
     { NULL, NULL, NULL },
 };
 
+int restore_begin_wait(const struct cli *c, struct restore_wait *ret)
+{
+    int64_t seconds;
+    int code = follow_read_timeout(c, &seconds);
+
+    *ret = (struct restore_wait){ .deadline_ms = clock_mono_ms() + seconds * 1000 };
+    return code;
+}
+
+bool restore_should_repeat(struct restore_wait *w, int *code)
+{
+    if (*code != CLI_CHECKING)
+        return false;
+    if (clock_mono_ms() >= w->deadline_ms) {
+        *code = cli_fail(CLI_TIMEOUT, "the objects are still being checked; run the command again");
+        return false;
+    }
+    if (!w->was_announced)
+        fprintf(stderr, "Checking the objects. This reads the packs and all compacted topics.\n");
+    w->was_announced = true;
+    (void)poll(NULL, 0, REPEAT_MS);
+    return true;
+}
+
+void restore_print_warnings(const json_t *answer)
+{
+    const json_t *warnings = json_object_get(answer, "warnings");
+
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        fprintf(stderr, "klamm: warning: %s\n", json_string_value(json_array_get(warnings, i)));
+}
+
+/* --- klamm cluster restorable --- */
+
+static bool is_checking(const json_t *points)
+{
+    for (size_t i = 0; i < json_array_size(points); i++)
+        if (strcmp(cli_text(json_array_get(points, i), "verdict"), "CHECKING") == 0)
+            return true;
+    return false;
+}
+
 static int list_points(struct cli *c)
 {
     static const struct table_column columns[] = {
-        { "CLUSTER", "clusterName" }, { "TIME", "time" }, { "RESTORABLE", "restorable" },
-        { "REASON", "reason" },       { NULL, NULL },
+        { "CLUSTER", "clusterName" }, { "TIME", "time" },     { "RESTORABLE", "restorable" },
+        { "OBJECTS", "verdict" },     { "REASON", "reason" }, { NULL, NULL },
     };
+    static const struct table_column history_columns[] = {
+        { "CLUSTER", "clusterName" }, { "TIME", "time" },         { "RESTORABLE", "restorable" },
+        { "OBJECTS", "verdict" },     { "ID", "restorePointId" }, { "REASON", "reason" },
+        { NULL, NULL },
+    };
+    bool checks = args_get(c->args, "check") != NULL, has_history = args_get(c->args, "history") != NULL;
+    OWNED_MEM char *path =
+        mem_printf(POINTS_PATH "?history=%s%s", has_history ? "true" : "false", checks ? "&check=true" : "");
+    OWNED_MEM char *target =
+        c->args->positional_n ? rest_query(path, "cluster", c->args->positional[0]) : mem_strdup(path);
+    struct restore_wait wait;
+    json_t *points = NULL;
+    int code = restore_begin_wait(c, &wait);
 
-    return cli_list(c, POINTS_PATH, "restorePoints", columns);
+    if (code)
+        return code;
+    do {
+        json_decref(points);
+        points = NULL;
+        code = cli_call_pages(c, target, "restorePoints", &points);
+        code = !code && checks && is_checking(points) ? CLI_CHECKING : code;
+    } while (restore_should_repeat(&wait, &code));
+    if (!code && c->json)
+        cli_print_json(points);
+    else if (!code)
+        print_table(has_history ? history_columns : columns, points);
+    json_decref(points);
+    return code;
 }
 
-static bool names_point(const char *source, const json_t *point)
+/* --- klamm cluster restore --- */
+
+static bool names_cluster(const char *source, const json_t *point)
 {
-    return strcmp(source, cli_text(point, "clusterName")) == 0 ||
-           strcmp(source, cli_text(point, "clusterArn")) == 0 ||
-           strcmp(source, cli_text(point, "restorePointId")) == 0;
+    static const char *const members[] = { "clusterName", "clusterArn", "sourceClusterName",
+                                           "sourceClusterArn" };
+
+    for (size_t i = 0; *source && i < ARRAY_LEN(members); i++)
+        if (strcmp(source, cli_text(point, members[i])) == 0)
+            return true;
+    return false;
 }
 
-static int choose_point(const char *source, const json_t *points, const json_t **ret)
+/* An ID has the form FOLDER/STORE_ID/NAME. Returns it without the name. */
+static struct str find_history(const json_t *point)
 {
+    const char *id = cli_text(point, "restorePointId"), *slash = strrchr(id, '/');
+
+    return str_make(id, slash ? (size_t)(slash - id) : 0);
+}
+
+static int read_time(const struct cli *c, int64_t *ret_ms)
+{
+    const char *text = args_get(c->args, "at");
+
+    *ret_ms = INT64_MAX;
+    if (text && (!strchr(text, '-') || !iam_date_read(str_of(text), ret_ms)))
+        return cli_fail(CLI_USAGE, "--at: '%s' must be an ISO 8601 time, such as 2026-01-31T09:30:00Z", text);
+    return CLI_OK;
+}
+
+/* Each history is listed newest first. */
+static int choose_point(const struct cli *c, const json_t *points, int64_t at_ms, const json_t **ret)
+{
+    const char *source = c->args->positional[0];
     OWNED_BUF choices = { 0 };
     size_t n = 0;
 
     for (size_t i = 0; i < json_array_size(points); i++) {
-        if (!names_point(source, json_array_get(points, i)))
+        const json_t *point = json_array_get(points, i);
+        int64_t time_ms = 0;
+
+        (void)iam_date_read(str_of(cli_text(point, "time")), &time_ms);
+        if ((!names_cluster(source, point) && strcmp(source, cli_text(point, "restorePointId")) != 0) ||
+            time_ms > at_ms || (n && str_eq(find_history(point), find_history(*ret))))
             continue;
-        *ret = json_array_get(points, i);
-        buf_printf(&choices, "\n  %s  %s", cli_text(*ret, "time"), cli_text(*ret, "restorePointId"));
+        *ret = point;
+        buf_printf(&choices, "\n  %s  %s", cli_text(point, "time"), cli_text(point, "restorePointId"));
         n++;
     }
     if (!n)
-        return cli_fail(CLI_NOT_FOUND, "no restore point of '%s' was found; see `klamm cluster restorable`",
-                        source);
+        return cli_fail(CLI_NOT_FOUND,
+                        "no restore point of '%s' was found%s; see `klamm cluster restorable --history`",
+                        source, at_ms < INT64_MAX ? " from that time or earlier" : "");
     if (n > 1)
         return cli_fail(CLI_USAGE, "'%s' has several restore points; specify one of these IDs instead:%s",
                         source, buf_text(&choices));
@@ -84,8 +200,12 @@ static int build_request(const struct cli *c, json_t **ret)
         return cli_fail(CLI_USAGE, "%s", reason.text);
     if (brokers)
         json_object_set_new(*ret, "numberOfBrokerNodes", json_integer(brokers));
+    if (args_get(c->args, "rehearse"))
+        json_object_set_new(*ret, "rehearse", json_true());
+    if (args_get(c->args, "partial"))
+        json_object_set_new(*ret, "partial", json_true());
     if (json_object_set_new(*ret, "clusterName", json_string(c->args->positional[1])) ||
-        !add_list(c, "subnets", *ret, "clientSubnets") ||
+        !add_list(c, "topics", *ret, "topics") || !add_list(c, "subnets", *ret, "clientSubnets") ||
         !add_list(c, "security-groups", *ret, "securityGroups"))
         return cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
     return CLI_OK;
@@ -93,12 +213,15 @@ static int build_request(const struct cli *c, json_t **ret)
 
 static int follow_restore(struct cli *c, json_t *answer)
 {
-    const json_t *warnings = json_object_get(answer, "warnings");
     const char *arn = cli_text(answer, "clusterArn");
     int code = CLI_OK;
 
-    for (size_t i = 0; i < json_array_size(warnings); i++)
-        fprintf(stderr, "klamm: warning: %s\n", json_string_value(json_array_get(warnings, i)));
+    if (!c->json)
+        fprintf(stderr, "The restore point is from %s. %s\n", cli_text(answer, "restorePointTime"),
+                json_is_true(json_object_get(answer, "copy"))
+                    ? "Its objects are copied, and the source is not changed."
+                    : "Once it has been downloaded, the source can never run again.");
+    restore_print_warnings(answer);
     if (!args_get(c->args, "no-wait")) {
         code = follow_cluster(c, arn);
         json_object_set_new(answer, "state", json_string("ACTIVE"));
@@ -112,41 +235,85 @@ static int follow_restore(struct cli *c, json_t *answer)
     return code;
 }
 
-static int restore_cluster(struct cli *c)
+/* Frees the name, so that the same command can be repeated. klammd lists only clusters that never ran. */
+static int delete_failed_attempt(struct cli *c, const json_t *point)
 {
-    json_t *request = NULL, *points = NULL, *answer = NULL;
+    const json_t *arns = json_object_get(point, "failedRestores");
+    OWNED_MEM char *part = mem_printf(":cluster/%s/", c->args->positional[1]);
+    int code = CLI_OK;
+
+    for (size_t i = 0; !c->dry && !code && i < json_array_size(arns); i++) {
+        const char *arn = json_string_value(json_array_get(arns, i));
+        OWNED_MEM char *target = arn && strstr(arn, part) ? rest_path("/v1/clusters/%s", arn) : NULL;
+
+        if (!target)
+            continue;
+        fprintf(stderr, "Deleting the cluster %s, whose restore has failed.\n", c->args->positional[1]);
+        code = cli_call(c, "DELETE", target, NULL, NULL);
+        code = code ? code : follow_cluster(c, arn);
+        code = code == CLI_NOT_FOUND ? CLI_OK : code;
+    }
+    return code;
+}
+
+static int request_restore(struct cli *c, json_t *request, int64_t at_ms, json_t **ret)
+{
+    bool is_copy = json_is_true(json_object_get(request, "rehearse")) || json_object_get(request, "topics");
     const json_t *point = NULL;
-    int code = follow_check(c);
+    json_t *points = NULL;
+    int code = cli_call_pages(c, POINTS_PATH "?history=true&check=false", "restorePoints", &points);
 
     if (!code)
-        code = build_request(c, &request);
+        code = choose_point(c, points, at_ms, &point);
     if (!code)
-        code = cli_call_pages(c, POINTS_PATH, "restorePoints", &points);
-    if (!code)
-        code = choose_point(c->args->positional[0], points, &point);
+        code = delete_failed_attempt(c, point);
     if (!code) {
-        json_object_set(request, "restorePointId", json_object_get(point, "restorePointId"));
-        code = cli_call(c, "POST", "/klamm/v1/restores", request, &answer);
+        struct str history = find_history(point);
+        /* A running source may replace its newest point before the copy is complete. */
+        bool takes_newest = is_copy && at_ms == INT64_MAX && names_cluster(c->args->positional[0], point);
+
+        json_object_set_new(request, "restorePointId",
+                            takes_newest ? json_stringn(history.p, history.n)
+                                         : json_string(cli_text(point, "restorePointId")));
+        code = cli_call(c, "POST", "/klamm/v1/restores", request, ret);
     }
-    if ((!code || code == CLI_PLANNED) && !c->json)
-        fprintf(stderr, "The restore point is from %s. The source, %s, can never run again.\n",
-                cli_text(point, "time"), cli_text(point, "clusterName"));
+    json_decref(points);
+    return code;
+}
+
+static int restore_cluster(struct cli *c)
+{
+    json_t *request = NULL, *answer = NULL;
+    struct restore_wait wait;
+    int64_t at_ms;
+    int code = restore_begin_wait(c, &wait);
+
+    if (!code)
+        code = read_time(c, &at_ms);
+    if (!code)
+        code = build_request(c, &request);
+    if (!code) {
+        do
+            code = request_restore(c, request, at_ms, &answer);
+        while (restore_should_repeat(&wait, &code));
+    }
     if (!code)
         code = follow_restore(c, answer);
     json_decref(request);
-    json_decref(points);
     json_decref(answer);
     return code;
 }
 
 const struct cli_command cli_restore_commands[] = {
-    { "cluster restorable", "", "list the restore points of Express clusters",
-      "Reads the object store, so it also finds clusters that klammd does not know.", 0, 0, NULL, CLI_CALLS,
-      list_points },
-    { "cluster restore", "SOURCE NAME", "restore a lost Express cluster from the object store",
+    { "cluster restorable", "[CLUSTER]", "list the restore points of Express clusters",
+      "Lists the newest restore point of each cluster, and checks its objects if the cluster has stopped. It "
+      "reads the object store, so it also finds clusters that klammd does not know.",
+      0, 1, list_options, CLI_CALLS, list_points },
+    { "cluster restore", "SOURCE NAME", "restore an Express cluster from the object store",
       "Creates the cluster NAME from the newest restore point of SOURCE, which is a cluster's name or ARN, "
-      "or a restore point's ID. The new cluster takes over the source's objects, so the source can never run "
-      "again. Do not delete the source first, because that deletes its objects.",
+      "or from the restore point with the ID SOURCE. Unless it makes a copy, the new cluster takes over the "
+      "source's objects, so the source can never run again. Do not delete the source first, because that "
+      "deletes its objects. If the restore fails, run the same command again.",
       2, 2, restore_options, CLI_CALLS, restore_cluster },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },
 };

@@ -59,8 +59,7 @@ static int list(struct cli *c)
     return cli_list(c, target, "topics", columns);
 }
 
-/* The configs given, as base64 of lines; NULL when there is none. */
-static int configs_of(struct cli *c, json_t *body)
+int cli_add_topic_configs(struct cli *c, json_t *body)
 {
     OWNED_BUF lines = { 0 };
     OWNED_MEM char *base64 = NULL;
@@ -111,7 +110,7 @@ static int create(struct cli *c)
         return code;
     body = json_pack("{s:s, s:I, s:I}", "topicName", c->args->positional[1], "partitionCount",
                      (json_int_t)partitions, "replicationFactor", (json_int_t)replicas);
-    code = configs_of(c, body);
+    code = cli_add_topic_configs(c, body);
     if (code) {
         json_decref(body);
         return code;
@@ -164,7 +163,7 @@ static int update(struct cli *c)
     body = json_object();
     if (partitions)
         json_object_set_new(body, "partitionCount", json_integer(partitions));
-    code = configs_of(c, body);
+    code = cli_add_topic_configs(c, body);
     if (!code)
         return change(c, "PUT", target, body, "updated");
     json_decref(body);

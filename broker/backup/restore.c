@@ -206,6 +206,7 @@ void restore_print_point(const struct restore *r)
         (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts);
     printf("Restoring the cluster as of %s from %s.\n", text,
            point_print_key(&r->place.store_id, &r->reader->name).text);
+    (void)fflush(stdout); /* an agent reports the last line of the log, which must be the error */
 }
 
 int16_t restore_get_metadata_version(const struct restore *r)

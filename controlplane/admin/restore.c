@@ -1,3 +1,4 @@
+/* KlammRestoreCluster. */
 #include "controlplane/admin/restore.h"
 
 #include <string.h>
@@ -5,67 +6,27 @@
 #include "api/agent/fields.h"
 #include "api/rest/storage_mode.h"
 #include "controlplane/admin/restore_request.h"
-#include "controlplane/call/later.h"
+#include "controlplane/admin/restore_verdict.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/survey.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scram.h"
-#include "controlplane/objects/objects.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/scram_users.h"
+
+/* The list of topics is one argument of a program. */
+enum { TOPICS_BYTES_MAX = 65536 };
 
 struct restore {
     const json_t *entry; /* of the survey */
     json_t *source;      /* its description */
-    json_t *warnings;
+    bool is_copy, is_partial;
+    const char *topics; /* comma-separated; NULL: all */
+    json_t *query;
+    const json_t *verdict;
+    json_t *result, *warnings; /* for the response and the event */
 };
-
-static bool check_configured(struct call *c)
-{
-    if (!objects_are_configured(c->config))
-        call_bad(c, "", "klammd has no object store. Set object_store in klammd.yaml.");
-    return !call_refused(c);
-}
-
-static json_t *get_point_time(const json_t *entry)
-{
-    return json_time(json_integer_value(json_object_get(json_object_get(entry, "point"), "timeMs")));
-}
-
-static json_t *describe_point(struct call *c, const json_t *entry)
-{
-    json_t *source = survey_describe_source(c->store, entry), *o;
-    struct why reason;
-    err_t e = survey_check(fleet_objects(c->fleet), c->store, entry, &reason);
-
-    o = json_pack("{s:s, s:o, s:s, s:s, s:b, s:s*}", "restorePointId", field_text(entry, "id"), "time",
-                  get_point_time(entry), "clusterName", field_text(source, "name"), "clusterArn",
-                  field_text(source, "arn"), "restorable", !e, "reason", e ? reason.text : NULL);
-    json_decref(source);
-    return o;
-}
-
-static void answer_listing(void *ctx, const json_t *entries, const char *reason)
-{
-    struct call *c = later_call(ctx);
-
-    if (entries)
-        c->answer = json_pack("{s:[]}", "restorePoints");
-    else
-        call_refuse(c, 503, "ServiceUnavailableException", "", "The object store cannot be read: %s.",
-                    reason);
-    for (size_t i = 0; i < json_array_size(entries); i++)
-        json_array_append_new(json_object_get(c->answer, "restorePoints"),
-                              describe_point(c, json_array_get(entries, i)));
-    later_finish(ctx);
-}
-
-void rest_klamm_list_restore_points(struct call *c)
-{
-    if (check_configured(c))
-        survey_start(fleet_objects(c->fleet), answer_listing, call_later(c));
-}
 
 /* --- the transaction that creates the cluster --- */
 
@@ -95,19 +56,46 @@ static void succeed_owner(json_t *claim, const json_t *earlier, const char *owne
         json_object_set_new(claim, "epoch", json_integer(epoch));
 }
 
-static void take_folder_over(struct call *c, const struct cluster *cluster, const struct restore *r)
+/* The other claims stay as they are until the keeper has taken the folder over. */
+static void succeed_owners(struct call *c, json_t *claim, const struct restore *r)
 {
-    json_t *claim = claim_new(c->config, cluster, field_text(r->entry, "folder"), FOLDER_CLAIMING);
-    const char *claimant = survey_find_claimant(c->store, r->entry);
+    json_t *all = json_incref(claims_get_all(c->store)), *other;
+    const char *uuid;
+
+    succeed_owner(claim, r->source, field_text(r->source, "owner"));
+    json_object_foreach (all, uuid, other) {
+        if (!claim_has_folder(other, field_text(r->entry, "folder")))
+            continue;
+        succeed_owner(claim, other, uuid);
+        claims_update(c->store, uuid, json_pack("{s:b}", "isSource", true));
+    }
+    json_decref(all);
+}
+
+static json_t *describe_request(const struct restore *r)
+{
+    const json_t *origin = json_object_get(r->source, "restoredFrom");
+    json_t *o = json_deep_copy(json_object_get(r->verdict, "point"));
+
+    origin = origin ? origin : r->source;
+    json_object_update_new(o, json_pack("{s:{s:s, s:s}, s:s*, s:o*, s:s*, s:O*}", "source", "name",
+                                        field_text(origin, "name"), "arn", field_text(origin, "arn"),
+                                        "topics", r->topics, "partial", r->is_partial ? json_true() : NULL,
+                                        "newest", r->is_copy ? NULL : field_text(r->entry, "newest"), "copy",
+                                        r->is_copy ? r->query : NULL));
+    return o;
+}
+
+static void create_claim(struct call *c, const struct cluster *cluster, const struct restore *r)
+{
+    json_t *claim = r->is_copy
+                        ? claim_new(c->config, cluster, cluster->uuid, FOLDER_COPYING)
+                        : claim_new(c->config, cluster, field_text(r->entry, "folder"), FOLDER_WATCHING);
 
     json_object_set(claim, "key", json_object_get(r->source, "key"));
-    json_object_set(claim, "restore", json_object_get(r->entry, "point"));
-    succeed_owner(claim, r->source, field_text(r->source, "owner"));
-    if (claimant) {
-        claimant = arena_text(c->arena, str_of(claimant));
-        succeed_owner(claim, claims_find(c->store, claimant), claimant);
-        claims_supersede(c->store, claimant, cluster->arn, c->now_ms);
-    }
+    json_object_set_new(claim, "restore", describe_request(r));
+    if (!r->is_copy)
+        succeed_owners(c, claim, r);
     claims_update(c->store, cluster->uuid, claim);
     if (json_object_get(cluster->spec, SPEC_VOLUME_KMS_KEY) && !json_object_get(r->source, "key"))
         json_array_append_new(r->warnings, json_string("The volumes are encrypted, but the objects are not, "
@@ -150,25 +138,43 @@ static void complete_cluster(struct call *c, struct cluster *cluster, void *ctx)
 {
     const struct restore *r = ctx;
     int64_t cache_gib = spec_get_volume_gib(json_object_get(r->source, "spec"));
-    json_t *time = get_point_time(r->entry);
+    json_t *detail;
 
     if (cache_gib > spec_get_volume_gib(cluster->spec))
         json_object_set_new(cluster->spec, SPEC_CACHE_GIB, json_integer(cache_gib));
     copy_policy(cluster, r);
     store_put_cluster(c->store, cluster);
     copy_users(c, cluster, r);
-    take_folder_over(c, cluster, r);
-    store_put_event(c->store, cluster->arn, "RESTORE_STARTED",
-                    json_pack("{s:s, s:s, s:O}", "sourceClusterArn", field_text(r->source, "arn"),
-                              "restorePointId", field_text(r->entry, "id"), "warnings", r->warnings),
-                    "The cluster is being restored from the objects of cluster %s, as of %s.",
-                    field_text(r->source, "name"), json_string_value(time));
-    json_decref(time);
+    create_claim(c, cluster, r);
+    detail = json_deep_copy(r->result);
+    json_object_del(detail, "unreadable");
+    store_put_event(c->store, cluster->arn, "RESTORE_STARTED", detail,
+                    "The cluster is being restored from %s objects of cluster %s, as of %s.",
+                    r->is_copy ? "a copy of the" : "the", field_text(r->source, "name"),
+                    field_text(r->result, "restorePointTime"));
 }
 
 /* --- the call --- */
 
-static const json_t *find_restorable_entry(struct call *c)
+static const char *read_topics(struct call *c)
+{
+    const json_t *topics = json_object_get(c->body, "topics");
+    OWNED_BUF text = { 0 };
+
+    if (topics && !json_array_size(topics))
+        call_bad(c, "topics", "topics: must be a list of one or more topic names.");
+    for (size_t i = 0; i < json_array_size(topics) && !call_refused(c); i++) {
+        const char *name = json_string_value(json_array_get(topics, i));
+
+        restore_check_topic_name(c, "topics", name ? name : "");
+        buf_printf(&text, "%s%s", i ? "," : "", name ? name : "");
+    }
+    if (text.n > TOPICS_BYTES_MAX)
+        call_bad(c, "topics", "topics: the names must have at most %d characters in all.", TOPICS_BYTES_MAX);
+    return topics ? arena_text(c->arena, str_of(buf_text(&text))) : NULL;
+}
+
+static const json_t *find_restorable_entry(struct call *c, bool is_copy)
 {
     const char *id = field_text(c->body, "restorePointId");
     const json_t *entry = survey_find(fleet_objects(c->fleet), id);
@@ -179,34 +185,81 @@ static const json_t *find_restorable_entry(struct call *c)
                  "restorePointId: must be an ID that KlammListRestorePoints has returned in its latest "
                  "response, at most %d minutes ago.",
                  SURVEY_VALID_MS / 60000);
-    else if (survey_check(fleet_objects(c->fleet), c->store, entry, &reason))
+    else if (survey_check(fleet_objects(c->fleet), c->store, entry, is_copy, &reason))
         call_refuse(c, 409, "ConflictException", "restorePointId", "%s", reason.text);
     return call_refused(c) ? NULL : entry;
 }
 
-void rest_klamm_restore_cluster(struct call *c)
+static json_t *make_query(struct call *c, const struct restore *r)
 {
-    struct restore r = { .entry = find_restorable_entry(c) };
+    json_t *query = survey_make_query(r->entry);
+
+    if (r->topics)
+        json_object_set_new(query, "topics", json_string(r->topics));
+    /* A running source replaces its newest point before a copy of it can be complete. */
+    if (r->is_copy && strcmp(field_text(c->body, "restorePointId"), field_text(r->entry, "id")) != 0)
+        json_object_del(query, "name");
+    return query;
+}
+
+static void add_risks(struct call *c, const struct restore *r)
+{
+    json_int_t bytes = json_integer_value(json_object_get(r->verdict, "bytes"));
+    const char *name = field_text(r->source, "name");
+
+    if (r->is_copy) {
+        restore_add_risk(c, FORESEE_LOW, NULL,
+                         "About %lld bytes are copied within the object store, where they stay until the new "
+                         "cluster is deleted. Cluster %s is not changed.",
+                         bytes, name);
+        json_object_set_new(c->plan_notes, "bytes", json_integer(bytes));
+        return;
+    }
+    restore_add_risk(c, FORESEE_HIGH, NULL,
+                     "The new cluster takes over the objects of cluster %s, which can never run again. "
+                     "Everything that it received after %s is lost.",
+                     name, field_text(r->result, "restorePointTime"));
+}
+
+static void create_cluster(struct call *c, struct restore *r)
+{
     struct restore_request request;
     json_t *body = c->body;
 
-    if (!r.entry)
-        return;
-    r.source = survey_describe_source(c->store, r.entry);
-    r.warnings = json_array();
-    restore_request_build(c, r.source, r.warnings, &request);
+    r->warnings = json_array();
+    r->result = restore_describe_verdict(c, r->query, r->verdict, r->warnings);
+    json_object_update_new(r->result, json_pack("{s:s, s:b, s:o}", "sourceClusterArn",
+                                                field_text(r->source, "arn"), "copy", r->is_copy, "warnings",
+                                                r->warnings));
+    add_risks(c, r);
+    restore_request_build(c, r->source, r->warnings, &request);
     if (!call_refused(c)) {
         c->body = request.body;
-        rest_create_cluster_with(c, complete_cluster, &r);
+        rest_create_cluster_with(c, complete_cluster, r);
         c->body = body;
     }
     restore_request_done(c, &request);
     if (!call_refused(c)) {
         scram_follow(c); /* a secret can have changed since the description was written */
-        json_object_update_new(c->answer, json_pack("{s:s, s:o, s:O}", "sourceClusterArn",
-                                                    field_text(r.source, "arn"), "restorePointTime",
-                                                    get_point_time(r.entry), "warnings", r.warnings));
+        json_object_update(c->answer, r->result);
     }
+    json_decref(r->result);
+}
+
+void rest_klamm_restore_cluster(struct call *c)
+{
+    struct restore r = { .topics = read_topics(c), .is_partial = restore_read_flag(c, "partial") };
+
+    /* A takeover would delete the objects of the other topics. */
+    r.is_copy = restore_read_flag(c, "rehearse") || r.topics;
+    r.entry = find_restorable_entry(c, r.is_copy);
+    if (!r.entry)
+        return;
+    r.source = survey_describe_source(c->store, r.entry);
+    r.query = make_query(c, &r);
+    r.verdict = restore_require_verdict(c, r.query, json_object_get(r.source, "key"), r.is_partial);
+    if (r.verdict)
+        create_cluster(c, &r);
+    json_decref(r.query);
     json_decref(r.source);
-    json_decref(r.warnings);
 }

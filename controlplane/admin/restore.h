@@ -1,4 +1,4 @@
-/* restore - klamm's own calls that restore an Express cluster from the object store
+/* restore - klamm's own calls that restore an Express cluster or a topic from the object store
  * (docs/guides/restore-cluster.md). */
 #ifndef KLAMM_CONTROLPLANE_ADMIN_RESTORE_H
 #define KLAMM_CONTROLPLANE_ADMIN_RESTORE_H
@@ -7,5 +7,6 @@
 
 void rest_klamm_list_restore_points(struct call *c);
 void rest_klamm_restore_cluster(struct call *c);
+void rest_klamm_restore_topic(struct call *c);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/agent/fields.h"
+#include "api/config/config_keys.h"
 #include "common/base64.h"
 #include "controlplane/fleet/encryption/data_keys.h"
 #include "controlplane/fleet/network/listeners.h"
@@ -79,7 +80,7 @@ static void apply_overrides(struct call *c, json_t *body)
             json_object_set_new(body, key, json_deep_copy(value));
         else if (strcmp(key, "clientSubnets") == 0 || strcmp(key, "securityGroups") == 0)
             json_object_set_new(group, key, json_deep_copy(value));
-        else if (strcmp(key, "restorePointId") != 0)
+        else if (!config_list_has("restorePointId,rehearse,topics,partial", key))
             call_bad(c, "", "%.64s: a restore has no such parameter.", key);
     }
 }

@@ -86,6 +86,14 @@ struct call {
     struct object_check_request object_check;
     const struct object_check_result *object_checked; /* valid only until the handler returns */
 
+    /* The same for checks of restore points: a list of queries (controlplane/objects/verdicts.h), or NULL. */
+    json_t *awaited_checks;
+    bool has_waited;
+
+    /* What the changes to the store do not show, for the plan of a dry run: {risks: [{level, text}], bytes},
+     * or NULL. `level` is an enum foresee_risk. The plan then also has the answer, as `result`. */
+    json_t *plan_notes;
+
     struct later *later; /* set while the answer is deferred (later.h) */
 
     /* The answer. */

@@ -549,6 +549,7 @@ err_t act_report(const struct act *a, const struct node *n, const json_t *proces
             continue;
         p = reported(a, n, &s, &stored);
         if (p) {
+            *ret_changed |= restore_nodes_has_news(p, s.reason);
             store_set_text(&p->said, s.reason);
             p->throughput = s.throughput;
             *ret_changed |= note_usage(p, &s) | note_ahead(p, &s) | note_files(p, &s);

@@ -41,6 +41,8 @@ void rest_update_broker_storage(struct call *c);
 void rest_update_storage(struct call *c);
 void rest_update_broker_type(struct call *c);
 void rest_create_topic(struct call *c);
+/* The `finish` that rest_create_topic sets. */
+void rest_finish_topic_change(struct call *c, const json_t *answer);
 void rest_update_topic(struct call *c);
 void rest_delete_topic(struct call *c);
 void rest_describe_topic(struct call *c);

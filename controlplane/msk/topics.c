@@ -5,6 +5,7 @@
 #include "api/config/config_keys.h"
 #include "api/config/config_removed.h"
 #include "api/rest/configuration.h"
+#include "api/rest/restore.h"
 #include "api/rest/topic_spelling.h"
 #include "common/properties.h"
 #include "controlplane/msk/msk_handlers.h"
@@ -145,7 +146,7 @@ static void finish_change(struct call *c, const json_t *answer, const char *stat
                               "status", status);
 }
 
-static void finish_active(struct call *c, const json_t *answer)
+void rest_finish_topic_change(struct call *c, const json_t *answer)
 {
     finish_change(c, answer, "ACTIVE");
 }
@@ -281,6 +282,8 @@ static void refuse_removed_configs(struct call *c)
     json_object_foreach (c->ask.configs, name, value)
         if (config_removed_check_topic_key(name, &why))
             call_bad(c, "configs", "configs: %s", why.text);
+        else if (strcmp(name, RESTORE_FROM_PROPERTY) == 0)
+            call_bad(c, "configs", "configs: %s cannot be set. Use `klamm topic restore`.", name);
 }
 
 /* `configs` is the base64 of a JSON object; lines `name=value` are as good. */
@@ -311,7 +314,7 @@ void rest_create_topic(struct call *c)
     (void)whole_number(c, "partitionCount", true, INT32_MAX, &c->ask.partitions);
     (void)whole_number(c, "replicationFactor", true, INT16_MAX, &c->ask.replicas);
     if (take_configs(c))
-        c->finish = finish_active;
+        c->finish = rest_finish_topic_change;
 }
 
 /* An empty object of configs is what Terraform sends when there shall be none: it sets none, and the topic
@@ -329,7 +332,7 @@ void rest_update_topic(struct call *c)
     else if (!c->ask.partitions && !json_object_size(c->ask.configs) && !c->ask.with)
         c->ask.action = c->asked_for = ASK_DESCRIBE;
     if (!call_refused(c))
-        c->finish = finish_active;
+        c->finish = rest_finish_topic_change;
 }
 
 void rest_delete_topic(struct call *c)

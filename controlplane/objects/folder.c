@@ -1,6 +1,5 @@
 #include "controlplane/objects/folder.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/agent/fields.h"
@@ -8,9 +7,8 @@
 
 #define DESCRIPTION "cluster.json"
 #define DIGITS "0123456789"
-#define POINT_SUFFIX ".point"
 
-enum { FOLDER_NAME_MAX = 64, DESCRIPTION_BYTES_MAX = 16 << 20, DELETE_BATCH = 1000, POINT_DIGITS = 20 };
+enum { FOLDER_NAME_MAX = 64, DESCRIPTION_BYTES_MAX = 16 << 20, DELETE_BATCH = 1000 };
 
 bool folder_is_name(const char *text)
 {
@@ -168,37 +166,4 @@ static bool collect_subfolder(void *arg, struct str name, int64_t bytes)
 err_t folder_list(struct object_store *s, json_t *to, struct why *reterr)
 {
     return object_list(s, &(struct object_listing){ FOLDER_ROOT, NULL, collect_subfolder, to }, reterr);
-}
-
-/* NUMBER_TIME_NONCE.point */
-static bool keep_newest_point(void *arg, struct str name, int64_t bytes)
-{
-    OWNED_MEM char *text = mem_strndup(name.p, name.n);
-    const char *suffix = strrchr(text, '.');
-
-    if (bytes < 0 || strspn(text, DIGITS) != POINT_DIGITS || text[POINT_DIGITS] != '_' || !suffix ||
-        strcmp(suffix, POINT_SUFFIX) != 0 || strcmp(text, field_text(arg, "name")) < 0)
-        return true;
-    json_object_set_new(arg, "name", json_string(text));
-    json_object_set_new(arg, "timeMs", json_integer(strtoll(text + POINT_DIGITS + 1, NULL, 10)));
-    return true;
-}
-
-err_t folder_list_points(struct object_store *s, const char *folder, json_t *to, struct why *reterr)
-{
-    OWNED_MEM char *root = mem_printf(FOLDER_ROOT "%s/v1/", folder);
-    json_t *ids = json_array();
-    err_t e = object_list(s, &(struct object_listing){ root, NULL, collect_subfolder, ids }, reterr);
-
-    for (size_t i = 0; !e && i < json_array_size(ids); i++) {
-        json_t *point = json_pack("{s:O}", "storeId", json_array_get(ids, i));
-        OWNED_MEM char *path = mem_printf("%s%s/points/", root, field_text(point, "storeId"));
-
-        e = object_list(s, &(struct object_listing){ path, NULL, keep_newest_point, point }, reterr);
-        if (!e && json_object_get(point, "name"))
-            json_array_append(to, point);
-        json_decref(point);
-    }
-    json_decref(ids);
-    return e;
 }

@@ -5,6 +5,7 @@
  *   owner, epoch                the UUID of the cluster that uses the folder; a takeover raises the epoch
  *   sources                     the UUIDs of the earlier owners
  *   name, arn, key              `key` is the wrapped data key (fleet/encryption/key_wrap.h), if there is one
+ *   restoredFrom                {name, arn} of the source, until a restored cluster has served
  *   spec, tags, policy, users, configuration {arn, name, revision, properties}      only of Express clusters
  *
  * Every function except folder_is_name blocks (jobs.h), and returns the errors of the store. */
@@ -32,8 +33,5 @@ err_t folder_purge(struct object_store *s, const char *folder, const json_t *cla
 
 /* Appends the names of all folders to the array `to`. */
 err_t folder_list(struct object_store *s, json_t *to, struct why *reterr);
-/* Appends {storeId, name, timeMs} to the array `to`, for the newest restore point of each store ID. A folder
- * has several store IDs only if its cluster has started again with empty controllers. */
-err_t folder_list_points(struct object_store *s, const char *folder, json_t *to, struct why *reterr);
 
 #endif

@@ -76,25 +76,5 @@ static void an_unreadable_description_protects_its_folder(void **state)
     object_store_free(s);
 }
 
-static void the_point_with_the_highest_name_is_listed(void **state)
-{
-    OWNED_MEM char *dir = test_dir();
-    struct object_store *s = open_store(dir);
-    json_t *points = json_array();
-
-    (void)state;
-    put_text(s, "clusters/a/v1/id/points/00000000000000000009_2000_ab.point", "x");
-    put_text(s, "clusters/a/v1/id/points/00000000000000000010_1000_ab.point", "x");
-    put_text(s, "clusters/a/v1/id/points/00000000000000000011_3000_ab.other", "x");
-    put_text(s, "clusters/a/v1/tiered/topics/t", "x");
-    assert_ok(folder_list_points(s, "a", points, NULL));
-    assert_int_equal(json_array_size(points), 1);
-    assert_string_equal(field_text(json_array_get(points, 0), "storeId"), "id");
-    assert_int_equal(json_integer_value(json_object_get(json_array_get(points, 0), "timeMs")), 1000);
-    json_decref(points);
-    object_store_free(s);
-}
-
 TEST_MAIN(TEST(an_earlier_owner_neither_overwrites_nor_deletes),
-          TEST(an_unreadable_description_protects_its_folder),
-          TEST(the_point_with_the_highest_name_is_listed))
+          TEST(an_unreadable_description_protects_its_folder))

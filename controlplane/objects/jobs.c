@@ -51,6 +51,7 @@ static err_t open_store(const struct object_jobs *jobs, const struct object_job 
     if (job->bucket)
         o.bucket = job->bucket;
     o.prefix = prefix;
+    o.retry_ms = job->retry_ms;
     return object_store_new(&o, ret, reterr);
 }
 

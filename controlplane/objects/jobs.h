@@ -13,6 +13,7 @@ struct object_job {
      * and prefix. */
     const char *bucket;
     const char *folder; /* further key segments that precede every key; may be NULL */
+    int64_t retry_ms;   /* as in object_store_options */
     /* On a thread. It is not called if the store cannot be opened. */
     err_t (*run)(void *ctx, struct object_store *store, struct why *reterr);
     /* On the loop, exactly once. `reason` is "" after a success. */

@@ -7,18 +7,30 @@
 static const char *const names[] = {
     [FOLDER_CHECKING] = "checking",   [FOLDER_ACTIVE] = "active",         [FOLDER_CLAIMING] = "claiming",
     [FOLDER_RESTORING] = "restoring", [FOLDER_SUPERSEDED] = "superseded", [FOLDER_KEPT] = "kept",
-    [FOLDER_DELETING] = "deleting",   [FOLDER_FORGOTTEN] = "forgotten",
+    [FOLDER_DELETING] = "deleting",   [FOLDER_FORGOTTEN] = "forgotten",   [FOLDER_COPYING] = "copying",
+    [FOLDER_DOWNLOADING] = "downloading", [FOLDER_WATCHING] = "watching",
 };
 
-enum folder_phase folder_choose_phase(enum folder_phase phase, enum folder_cluster cluster)
+enum folder_phase folder_choose_phase(enum folder_phase phase, enum folder_cluster cluster,
+                                      enum folder_use use)
 {
+    bool is_owner = phase == FOLDER_CHECKING || phase == FOLDER_ACTIVE;
+
     if (cluster != FOLDER_CLUSTER_GONE)
         return phase == FOLDER_RESTORING && cluster == FOLDER_CLUSTER_SERVING ? FOLDER_ACTIVE : phase;
-    if (phase == FOLDER_CHECKING || phase == FOLDER_ACTIVE)
+    if (is_owner)
+        return use == FOLDER_USE_SOURCE ? FOLDER_KEPT : FOLDER_DELETING;
+    if (use == FOLDER_USE_COPY && (folder_is_pending(phase) || phase == FOLDER_RESTORING))
         return FOLDER_DELETING;
-    if (phase == FOLDER_CLAIMING || phase == FOLDER_RESTORING)
+    if (phase == FOLDER_RESTORING)
         return FOLDER_KEPT;
-    return phase == FOLDER_SUPERSEDED ? FOLDER_FORGOTTEN : phase;
+    return folder_is_pending(phase) || phase == FOLDER_SUPERSEDED ? FOLDER_FORGOTTEN : phase;
+}
+
+bool folder_is_pending(enum folder_phase phase)
+{
+    return phase == FOLDER_WATCHING || phase == FOLDER_COPYING || phase == FOLDER_DOWNLOADING ||
+           phase == FOLDER_CLAIMING;
 }
 
 bool folder_is_usable(enum folder_phase phase)

@@ -183,6 +183,10 @@ static const struct permission kafka[] = {
     ROW("KlammListRestorePoints"),
     ROW("KlammRestoreCluster"), /* the source need not exist in klammd, so it is not the resource */
     ROW("KlammRestoreCluster", ACTION("kafka:CreateCluster"), ON(NEW_CLUSTER, MEMBER("clusterName"))),
+    ROW("KlammRestoreTopic", ON(TOPIC, MEMBER("sourceTopicName"))),
+    ROW("KlammRestoreTopic", ACTION("kafka-cluster:Connect"), ON(CLUSTER, PATH(0))),
+    ROW("KlammRestoreTopic", ACTION("kafka-cluster:ReadData"), ON(TOPIC, MEMBER("sourceTopicName"))),
+    ROW("KlammRestoreTopic", ACTION("kafka-cluster:CreateTopic"), ON(TOPIC, MEMBER("topicName"))),
     ROW("KlammDescribeEncryption", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeStorage", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeFigures", ON(CLUSTER, PATH(0))),

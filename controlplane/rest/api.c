@@ -14,6 +14,7 @@
 #include "controlplane/fleet/exam.h"
 #include "controlplane/fleet/handing.h"
 #include "controlplane/fleet/nodes/node_check.h"
+#include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/rest/audit.h"
 #include "controlplane/rest/dispatch.h"
@@ -287,6 +288,8 @@ static void done(struct call *c)
     json_decref(c->body);
     json_decref(c->default_group);
     json_decref(c->given);
+    json_decref(c->awaited_checks);
+    json_decref(c->plan_notes);
     store_free(c->fork);
 }
 
@@ -465,16 +468,24 @@ static void carry_out(const struct http_request *r, struct call *c)
     audit_end(c);
 }
 
-/* A request that is handled again after a test of the object store. Parking it discards its body. */
+/* A request that is handled again after a test of the object store, or a check of restore points. Parking it
+ * discards its body. */
 struct postponed {
     struct http_request *request;
     struct buf body;
     struct object_check *check;
+    struct verdict_wait *wait; /* one of the two */
 };
 
-static void postpone_request(struct http_request *r, const struct object_check_request *check);
+static void postpone_request(struct http_request *r, const struct call *c);
 
-static void handle_request(struct http_request *r, const struct object_check_result *object_checked)
+static bool is_postponed(const struct call *c)
+{
+    return c->object_check.timeout_ms || c->awaited_checks;
+}
+
+static void handle_request(struct http_request *r, const struct object_check_result *object_checked,
+                           bool has_waited)
 {
     struct api *api = r->ctx;
     struct receipt receipt = { 0 };
@@ -487,7 +498,7 @@ static void handle_request(struct http_request *r, const struct object_check_res
         .now_ms = clock_wall_ms(), .query = r->query, .status = 200,
         .source_ip = http_address(r), .secure = http_is_secure(r),
         .user_agent = http_header(r, "User-Agent"), .referer = http_header(r, "Referer"),
-        .view = http_header(r, VIEW_HEADER), .object_checked = object_checked,
+        .view = http_header(r, VIEW_HEADER), .object_checked = object_checked, .has_waited = has_waited,
     };
 
     if (str_is(r->method, "GET") && str_is(r->path, "/health")) {
@@ -501,10 +512,10 @@ static void handle_request(struct http_request *r, const struct object_check_res
     if (!call_refused(&c) && !receipt_replay(&receipt, &c, &mark)) {
         receipt_begin(&receipt, &c);
         carry_out(r, &c);
-        receipt_end(&receipt, &c, &mark, !c.finish && !c.later && !c.object_check.timeout_ms);
+        receipt_end(&receipt, &c, &mark, !c.finish && !c.later && !is_postponed(&c));
     }
-    if (c.object_check.timeout_ms) {
-        postpone_request(r, &c.object_check);
+    if (is_postponed(&c)) {
+        postpone_request(r, &c);
         done(&c);
         return;
     }
@@ -540,30 +551,41 @@ static void resume_request(void *ctx, const struct object_check_result *result)
     struct postponed *p = ctx;
 
     p->request->body = buf_slice(&p->body);
-    handle_request(p->request, result);
+    handle_request(p->request, result, true);
     free_postponed(p);
+}
+
+static void resume_after_wait(void *ctx)
+{
+    resume_request(ctx, NULL);
 }
 
 static void cancel_postponed(struct http_request *r)
 {
     struct postponed *p = r->parked;
 
-    object_check_cancel(p->check);
+    if (p->wait)
+        verdicts_cancel_wait(p->wait);
+    else
+        object_check_cancel(p->check);
     free_postponed(p);
 }
 
-static void postpone_request(struct http_request *r, const struct object_check_request *check)
+static void postpone_request(struct http_request *r, const struct call *c)
 {
     struct api *api = r->ctx;
     struct postponed *p = mem_new(struct postponed);
 
     p->request = r;
     buf_put(&p->body, r->body.p, r->body.n);
-    p->check = object_check_start(api->object_checks, check, resume_request, p);
+    if (c->awaited_checks)
+        p->wait = verdicts_wait(fleet_objects(api->fleet)->verdicts, c->awaited_checks, resume_after_wait, p);
+    else
+        p->check = object_check_start(api->object_checks, &c->object_check, resume_request, p);
     http_park(r, p, cancel_postponed);
 }
 
 void api_handle(struct http_request *r)
 {
-    handle_request(r, NULL);
+    handle_request(r, NULL, false);
 }

@@ -57,14 +57,31 @@ static json_t *shape(struct call *c, const struct foresight *f)
     return plan;
 }
 
+static void add_notes(const json_t *notes, struct foresight *f)
+{
+    const json_t *risks = json_object_get(notes, "risks");
+    int64_t bytes = json_integer_value(json_object_get(notes, "bytes"));
+
+    for (size_t i = 0; i < json_array_size(risks); i++) {
+        const json_t *risk = json_array_get(risks, i);
+        enum foresee_risk level = (enum foresee_risk)json_integer_value(json_object_get(risk, "level"));
+
+        json_array_append(f->risks, json_object_get(risk, "text"));
+        f->risk = level > f->risk ? level : f->risk;
+    }
+    f->bytes += bytes;
+    f->seconds += (double)bytes / FORESEE_RATE;
+}
+
 static void answer(struct call *c, struct store *before)
 {
-    json_t *result = c->asked_for == ASK_ADMIN ? json_incref(c->answer) : NULL;
+    json_t *result = c->asked_for == ASK_ADMIN || c->plan_notes ? json_incref(c->answer) : NULL;
     struct foresight f;
 
     json_decref(c->answer);
     foresee(before, c->store, c->config, c->now_ms, &f);
     replicator_plan_add(c->fleet, before, c->store, &f);
+    add_notes(c->plan_notes, &f);
     c->answer = shape(c, &f);
     if (result)
         json_object_set_new(c->answer, "result", result);

@@ -126,6 +126,8 @@ static const struct example examples[] = {
     { "KlammRestartCluster", NULL, NULL, "", "{}", NULL },
     { "KlammEncryptCluster", NULL, NULL, "", "{}", "too old to encrypt volumes" },
     { "KlammRestoreCluster", "", NULL, "", "{\"clusterName\": \"two\"}", "restorePointId" },
+    { "KlammRestoreTopic", NULL, NULL, "", "{\"sourceTopicName\": \"t\", \"topicName\": \"u\"}",
+      "no object store" },
     { "KlammRebalance", NULL, NULL, "", "{\"drainBrokerIds\": [2]}", NULL },
     { "KlammAllowIngress", "sg-1", NULL, "", "{\"source\": \"10.0.0.0/8\", \"ports\": \"9094\"}", NULL },
     { "KlammRevokeIngress", "sg-1", NULL, "source=10.0.0.1&ports=all", "", "has no rule" },

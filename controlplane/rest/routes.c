@@ -97,6 +97,7 @@ static const struct route routes[] = {
     { "KlammDescribeStorage", "GET", "/klamm/v1/clusters/{}/storage", rest_klamm_storage },
     { "KlammListRestorePoints", "GET", "/klamm/v1/restore-points", rest_klamm_list_restore_points },
     { "KlammRestoreCluster", "POST", "/klamm/v1/restores", rest_klamm_restore_cluster },
+    { "KlammRestoreTopic", "POST", "/klamm/v1/clusters/{}/topic-restores", rest_klamm_restore_topic },
     { "KlammListHealth", "GET", "/klamm/v1/health", rest_klamm_list_health },
     { "KlammDescribeFigures", "GET", "/klamm/v1/clusters/{}/figures", rest_klamm_describe_figures },
     { "KlammDescribeTop", "GET", "/klamm/v1/clusters/{}/top", rest_klamm_describe_top },

@@ -24,8 +24,8 @@ class Clients:
         return self.servers
 
 
-def find_point(k):
-    points = k.run_json("cluster", "restorable")
+def find_point(k, *cluster):
+    points = k.run_json("cluster", "restorable", *cluster)
     assert len(points) <= 1, points
     return points[0] if points else None
 
@@ -34,9 +34,9 @@ def get_time(point):
     return datetime.fromisoformat(point["time"]).timestamp()
 
 
-def wait_for_new_point(k):
+def wait_for_new_point(k, *cluster):
     now = time.time()
-    until(lambda: (point := find_point(k)) and get_time(point) > now, 30, "a new restore point", 0.5)
+    until(lambda: (point := find_point(k, *cluster)) and get_time(point) > now, 30, "a new restore point", 0.5)
 
 
 def wait_until_restorable(k):
@@ -214,6 +214,44 @@ def test_a_new_installation_restores_a_cluster_unless_it_still_writes():
         k.wait_state(refused, "GONE")
         arn = k.run_json("cluster", "restore", "orders", "orders")["clusterArn"]
         assert count_records(k.servers(arn), "t") == 100
+
+
+@long
+def test_a_failed_restore_changes_nothing_and_can_be_repeated():
+    with Stored() as k:
+        root = use_directory(k.config)
+        k.start_klammd()
+        k.start_nodes()
+        source = k.create_express("orders")
+        k.wait_state(source)
+        create_topic(k.servers(source), "t")
+        produce(k.servers(source), "t", 10)
+        wait_for_new_point(k)
+        k.kill_nodes()
+        wait_until_restorable(k)
+
+        # Without nodes, the restore waits between its check and its download.
+        failed = k.run_json("cluster", "restore", "orders", "again", "--no-wait")["clusterArn"]
+        pack = max(root.rglob("[0-9]*.pack"), key=lambda p: p.stat().st_size)
+        intact = pack.read_bytes()
+        pack.write_bytes(intact[:-100] + bytes(100))
+        before = {p: p.read_bytes() for p in root.glob("clusters/**/*") if p.is_file()}
+        k.start_nodes("new")
+        k.wait_state(failed, "FAILED")
+        assert pack.name in k.describe(failed)["StateInfo"]["Message"], k.describe(failed)["StateInfo"]
+        assert k.describe(source)["State"] != "FAILED"
+        assert before == {p: p.read_bytes() for p in root.glob("clusters/**/*") if p.is_file()}
+        point = find_point(k)
+        assert not point["restorable"] and point["verdict"] == "INCOMPLETE" and pack.name in point["reason"], point
+        check_refusal(k, point["reason"], "orders", "other", "--dry-run")
+
+        k.kafka.delete_cluster(ClusterArn=source)
+        k.start_nodes()
+        k.wait_state(source, "GONE")
+        pack.write_bytes(intact)
+        wait_until_restorable(k)
+        arn = k.run_json("cluster", "restore", "orders", "again")["clusterArn"]
+        assert arn != failed and count_records(k.servers(arn), "t") == 10
 
 
 if __name__ == "__main__":

@@ -54,7 +54,8 @@ if [ $# = 0 ]; then
         tiered_restart_test.py \
         copy_checks_test.py s3_options_test.py express_history_test.py \
         express_restore_test.py express_cache_test.py cli_storage_test.py express_cluster_test.py \
-        managed_objects_test.py managed_restore_test.py object_store_health_test.py tmpfs_recovery_test.py \
+        managed_objects_test.py managed_restore_test.py managed_copy_test.py \
+        object_store_health_test.py tmpfs_recovery_test.py \
         request_metrics_test.py logs_test.py record_search_test.py metric_collection_test.py live_alarm_test.py \
         replicator_agent_test.py replicator_metrics_test.py replicator_cli_test.py replicator_fleet_test.py |
         xargs -P 3 -n 1 ./run.sh --one "$out" || bad=1

@@ -2,12 +2,16 @@
 
 #include "api/agent/fields.h"
 #include "api/rest/storage_mode.h"
+#include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/store/scram_users.h"
 #include "controlplane/store/touch.h"
 
 #define RESOURCE "object-claims"
+
+/* A connected agent reports at least this often. */
+enum { REPORT_AGE_MS_MAX = 10000 };
 
 json_t *claims_get_all(struct store *s)
 {
@@ -22,6 +26,16 @@ const json_t *claims_find(struct store *s, const char *uuid)
 enum folder_phase claim_get_phase(const json_t *claim)
 {
     return folder_phase_parse(field_text(claim, "phase"));
+}
+
+bool claim_has_folder(const json_t *claim, const char *folder)
+{
+    return strcmp(field_text(claim, "folder"), folder) == 0 && claim_get_phase(claim) != FOLDER_SUPERSEDED;
+}
+
+const json_t *claim_get_copy(const json_t *claim)
+{
+    return json_object_get(json_object_get(claim, "restore"), "copy");
 }
 
 struct cluster *claim_find_cluster(struct store *s, const json_t *claim)
@@ -79,7 +93,8 @@ void claims_set_phase(struct store *s, const char *uuid, enum folder_phase phase
         claims_update(s, uuid, json_pack("{s:s}", "phase", folder_phase_name(phase)));
 }
 
-static void stop_cluster(struct store *s, struct cluster *c, const char *message, int64_t now_ms)
+void claims_stop_cluster(struct store *s, struct cluster *c, const char *code, const char *message,
+                         int64_t now_ms)
 {
     struct operation *o = store_active_operation(s, c);
 
@@ -94,12 +109,12 @@ static void stop_cluster(struct store *s, struct cluster *c, const char *message
     if (o) {
         o->state = OPERATION_FAILED;
         o->ended_ms = now_ms;
-        store_set_text(&o->error_code, CLAIM_SUPERSEDED);
+        store_set_text(&o->error_code, code);
         store_set_text(&o->error_message, message);
         store_put_operation(s, o);
     }
     c->state = CLUSTER_FAILED;
-    store_set_text(&c->state_code, CLAIM_SUPERSEDED);
+    store_set_text(&c->state_code, code);
     store_set_text(&c->state_message, message);
     store_put_cluster(s, c);
 }
@@ -115,7 +130,7 @@ void claims_supersede(struct store *s, const char *uuid, const char *successor_a
     log_event(LOG_WARN, "cluster_superseded", "name=%s by=%s", field_text(claims_find(s, uuid), "name"),
               successor_arn);
     if (c && c->state != CLUSTER_DELETING)
-        stop_cluster(s, c, message, now_ms);
+        claims_stop_cluster(s, c, CLAIM_SUPERSEDED, message, now_ms);
     claims_set_phase(s, uuid, FOLDER_SUPERSEDED);
 }
 
@@ -125,11 +140,25 @@ json_t *claims_list_superseded(struct store *s)
     const char *uuid;
 
     json_object_foreach (claims_get_all(s), uuid, claim) {
-        json_array_extend(list, json_object_get(claim, "sources"));
+        if (!folder_is_pending(claim_get_phase(claim)))
+            json_array_extend(list, json_object_get(claim, "sources"));
         if (claim_get_phase(claim) == FOLDER_SUPERSEDED)
             json_array_append_new(list, json_string(uuid));
     }
     return list;
+}
+
+const struct process *claims_find_running_process(struct store *s, struct cluster *c)
+{
+    list_each (node, &c->processes) {
+        const struct process *p = list_item(node, struct process, node);
+        const struct node *n = store_node(s, str_of(p->host));
+
+        if (n && n->reported_ms && !n->has_hung_up && clock_mono_ms() - n->reported_ms < REPORT_AGE_MS_MAX &&
+            p->seen == SEEN_RUNNING)
+            return p;
+    }
+    return NULL;
 }
 
 const char *claims_find_stray_node(struct store *s, const char *uuid)
@@ -164,6 +193,8 @@ json_t *claim_describe(struct store *s, const struct cluster *c, const json_t *c
                           json_object_get(claim, "key"));
     json_t *copy;
 
+    if (!claim_get_copy(claim))
+        json_object_set(o, "restoredFrom", json_object_get(json_object_get(claim, "restore"), "source"));
     if (spec_is_express(c->spec))
         json_object_update_new(o, json_pack("{s:O, s:O, s:s*, s:O*, s:o*}", "spec", c->spec, "tags", c->tags,
                                             "policy", c->policy, "users", scram_users_stored(s, c),

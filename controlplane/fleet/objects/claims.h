@@ -7,7 +7,13 @@
  *   location, folder       where the objects are; `location` is that of objects_config_format_location
  *   epoch, sources, key    as in the folder's description
  *   generation             of the store (controlplane/store/copy.h) when the claim was last confirmed
- *   restore                {storeId, name, timeMs}: the restore point, until the cluster has served
+ *   restore                until the cluster has served:
+ *     storeId, name, timeMs  the restore point
+ *     newest                 the name of the newest point at the time of the request
+ *     source                 {name, arn}
+ *     topics, partial        the selected topics, comma-separated, and whether missing records are accepted
+ *     copy                   the query (controlplane/objects/points.h) of a point in another folder
+ *   isSource               true from the request to restore from the folder until the cluster runs again
  *   deletedMs, purged      when the cluster was gone, and whether the folder has been emptied once
  *
  * Functions that change the store must be called in a transaction. */
@@ -25,6 +31,10 @@
 json_t *claims_get_all(struct store *s);
 const json_t *claims_find(struct store *s, const char *uuid);
 enum folder_phase claim_get_phase(const json_t *claim);
+/* False if the claim has been superseded. */
+bool claim_has_folder(const json_t *claim, const char *folder);
+/* Returns the member `restore.copy`, or NULL. */
+const json_t *claim_get_copy(const json_t *claim);
 /* NULL if the cluster is gone. */
 struct cluster *claim_find_cluster(struct store *s, const json_t *claim);
 
@@ -36,10 +46,15 @@ json_t *claim_new(const struct config *config, const struct cluster *c, const ch
 void claims_update(struct store *s, const char *uuid, json_t *changes);
 /* FOLDER_FORGOTTEN removes the claim. */
 void claims_set_phase(struct store *s, const char *uuid, enum folder_phase phase);
+/* Stops the cluster for good, and fails its operation. */
+void claims_stop_cluster(struct store *s, struct cluster *c, const char *code, const char *message,
+                         int64_t now_ms);
 /* Ends the claim in favor of the cluster `successor_arn`. The cluster, if it exists, is stopped for good. */
 void claims_supersede(struct store *s, const char *uuid, const char *successor_arn, int64_t now_ms);
 /* Returns a new array with the UUIDs of all clusters that must never run again. */
 json_t *claims_list_superseded(struct store *s);
+/* Returns a process of the cluster that a connected agent reports as running, or NULL. */
+const struct process *claims_find_running_process(struct store *s, struct cluster *c);
 /* Returns a node that runs a process of the cluster which a restored klammd does not know, or NULL. */
 const char *claims_find_stray_node(struct store *s, const char *uuid);
 

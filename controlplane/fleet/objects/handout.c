@@ -5,10 +5,9 @@
 #include "api/agent/fields.h"
 #include "api/agent/objects.h"
 #include "api/rest/storage_mode.h"
-#include "common/clock.h"
 #include "common/log.h"
-#include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/fleet/objects/claims.h"
+#include "controlplane/fleet/objects/restores.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/reconcile/plan.h"
 
@@ -25,9 +24,21 @@ static bool needs_store(struct store *s, const struct process *p, const json_t *
     return is_tiered;
 }
 
+/* Older brokers restore only the newest point, and all of it. */
+static bool has_restore_options(const json_t *claim)
+{
+    const json_t *restore = json_object_get(claim, "restore"), *newest = json_object_get(restore, "newest");
+
+    return json_object_get(restore, "topics") || json_object_get(restore, "partial") ||
+           (newest && !json_equal(newest, json_object_get(restore, "name")));
+}
+
 /* Returns NULL if the process can have its store. */
 static const char *find_obstacle(const struct objects_config *config, const json_t *poll, const json_t *claim)
 {
+    bool has_new_agent = json_is_true(json_object_get(poll, OBJECTS_RESTORE_OPTIONS));
+    enum folder_phase phase = claim_get_phase(claim);
+
     if (!json_is_true(json_object_get(poll, "objectStore")))
         return "the node's agent is too old for the object store; upgrade it";
     if ((config->proxy || config->encryption || config->storage_class) &&
@@ -36,8 +47,15 @@ static const char *find_obstacle(const struct objects_config *config, const json
                "storage_class; upgrade it";
     if (!claim)
         return "waiting for klammd to create the data key of the object store";
-    return folder_is_usable(claim_get_phase(claim)) ? NULL
-                                                    : "waiting for klammd to prepare the object store";
+    if (!has_new_agent && has_restore_options(claim))
+        return "the node's agent is too old for the options of this restore; upgrade it";
+    if (phase == FOLDER_WATCHING)
+        return "waiting for klammd to confirm that the source has stopped";
+    if (phase == FOLDER_COPYING)
+        return "waiting for klammd to copy the restore point";
+    if (folder_is_pending(phase))
+        return has_new_agent ? NULL : RESTORES_AWAITING_TAKEOVER;
+    return folder_is_usable(phase) ? NULL : "waiting for klammd to prepare the object store";
 }
 
 static json_t *list_brokers(const struct cluster *c)
@@ -79,6 +97,10 @@ static json_t *describe_store(const struct object_keeper *k, const struct cluste
         json_object_set_new(o, "restorePoint",
                             json_sprintf("%s/%s", field_text(point, "storeId"), field_text(point, "name")));
         json_object_set_new(o, "restoreBrokers", list_brokers(c));
+        json_object_set(o, "restoreTopics", json_object_get(point, "topics"));
+        json_object_set(o, "restorePartial", json_object_get(point, "partial"));
+        if (folder_is_pending(claim_get_phase(claim)))
+            json_object_set_new(o, "restoreHold", json_true());
     }
     return o;
 }
@@ -88,9 +110,7 @@ static void add_key(const struct object_keeper *k, const char *id, const json_t 
     const json_t *entry = json_object_get(claim, "key");
     uint8_t key[VOLUME_KEY_BYTES];
 
-    if (entry && k->o.sealing &&
-        key_wrap_state(k->o.store, field_text(entry, "kmsKey"), clock_wall_ms()) == WRAPPING_ENABLED &&
-        key_unwrap(k->o.store, k->o.sealing, entry, key))
+    if (entry && !object_keeper_unwrap_key(k, entry, key, NULL))
         volume_keys_add(keys, id, OBJECTS_KEY_ID, key);
     explicit_bzero(key, sizeof(key));
 }

@@ -11,13 +11,14 @@
 #include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/objects/claims.h"
+#include "controlplane/fleet/objects/restores.h"
 #include "controlplane/fleet/objects/tasks.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/objects/objects.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
 
-enum { FILES_CHECK_S = 2, CALL_THREADS = 2, RESTORE_CHECK_MS = 10000, REPORT_AGE_MS_MAX = 60000 };
+enum { FILES_CHECK_S = 2, CALL_THREADS = 2, COPY_THREADS = 2, RESTORE_CHECK_MS = 10000 };
 
 static err_t fetch_credentials(void *ctx, struct object_store *store, struct why *reterr)
 {
@@ -66,9 +67,11 @@ err_t object_keeper_init(struct object_keeper *k, const struct object_keeper_opt
     k->descriptions = object_jobs_new(o->base, o->config, 1);
     k->purges = object_jobs_new(o->base, o->config, 1);
     k->calls = object_jobs_new(o->base, o->config, CALL_THREADS);
+    k->copies = object_jobs_new(o->base, o->config, COPY_THREADS);
+    k->verdicts = verdicts_new(o->base, o->config);
     if (o->config->objects.temporary_credentials)
         k->refreshes = object_jobs_new(o->base, o->config, 1);
-    if (!k->descriptions || !k->purges || !k->calls ||
+    if (!k->descriptions || !k->purges || !k->calls || !k->copies || !k->verdicts ||
         (o->config->objects.temporary_credentials && !k->refreshes))
         return why(reterr, ERR_NOMEM, "cannot start the threads for the object store");
     (void)store_files_refresh(&k->files, &o->config->objects);
@@ -83,6 +86,7 @@ err_t object_keeper_init(struct object_keeper *k, const struct object_keeper_opt
 void object_keeper_end_calls(struct object_keeper *k)
 {
     k->calls = object_jobs_free(k->calls);
+    verdicts_close(k->verdicts);
 }
 
 void object_keeper_done(struct object_keeper *k)
@@ -94,11 +98,30 @@ void object_keeper_done(struct object_keeper *k)
     object_keeper_end_calls(k);
     object_jobs_free(k->descriptions);
     object_jobs_free(k->purges);
+    object_jobs_free(k->copies);
+    verdicts_free(k->verdicts);
     object_tasks_done(k);
     if (k->files_timer)
         event_free(k->files_timer);
     store_files_done(&k->files);
     json_decref(k->survey);
+}
+
+err_t object_keeper_unwrap_key(const struct object_keeper *k, const json_t *wrapped,
+                               uint8_t ret[VOLUME_KEY_BYTES], struct why *reterr)
+{
+    const char *kms_key = field_text(wrapped, "kmsKey");
+
+    if (key_wrap_state(k->o.store, kms_key, clock_wall_ms()) != WRAPPING_ENABLED)
+        return why(reterr, ERR_CONFLICT,
+                   "The objects are encrypted, and their KMS key %s is not enabled or does not exist. Enable "
+                   "it, or restore klammd from a backup that has it.",
+                   kms_key);
+    if (!k->o.sealing || !key_unwrap(k->o.store, k->o.sealing, wrapped, ret))
+        return why(reterr, ERR_CONFLICT,
+                   "The objects are encrypted, and this klammd cannot decrypt their data key. Restore klammd "
+                   "from a backup of the installation that created the cluster.");
+    return ERR_OK;
 }
 
 /* Returns NULL if the key cannot be wrapped. */
@@ -148,10 +171,8 @@ static void follow_kms_key(struct object_keeper *k, const struct cluster *c, con
     uint8_t key[VOLUME_KEY_BYTES];
     json_t *rewrapped;
 
-    if (!entry || !k->o.sealing || !*data_keys_kms_key(c) ||
-        strcmp(field_text(entry, "kmsKey"), data_keys_kms_key(c)) == 0 ||
-        key_wrap_state(k->o.store, field_text(entry, "kmsKey"), clock_wall_ms()) != WRAPPING_ENABLED ||
-        !key_unwrap(k->o.store, k->o.sealing, entry, key))
+    if (!entry || !*data_keys_kms_key(c) || strcmp(field_text(entry, "kmsKey"), data_keys_kms_key(c)) == 0 ||
+        object_keeper_unwrap_key(k, entry, key, NULL))
         return;
     rewrapped = wrap_key(k, c, field_text(claim, "folder"), key);
     explicit_bzero(key, sizeof(key));
@@ -177,12 +198,45 @@ static enum folder_cluster classify_cluster(const struct cluster *c)
                : FOLDER_CLUSTER_SERVING;
 }
 
+static enum folder_use classify_use(const json_t *claim)
+{
+    if (json_object_get(claim, "isSource"))
+        return FOLDER_USE_SOURCE;
+    return claim_get_copy(claim) ? FOLDER_USE_COPY : FOLDER_USE_ORDINARY;
+}
+
+static bool is_being_restored(struct store *s, const char *folder)
+{
+    const char *uuid;
+    json_t *claim;
+
+    json_object_foreach (claims_get_all(s), uuid, claim) {
+        const struct cluster *c = claim_find_cluster(s, claim);
+
+        if (claim_has_folder(claim, folder) && c && c->state == CLUSTER_CREATING)
+            return true;
+    }
+    return false;
+}
+
+/* After a failed restore, a source that runs again is an ordinary cluster. */
+static void release_source(struct object_keeper *k, struct cluster *c, const json_t *claim)
+{
+    if (!json_object_get(claim, "isSource") || c->state != CLUSTER_ACTIVE ||
+        !claims_find_running_process(k->o.store, c) ||
+        is_being_restored(k->o.store, field_text(claim, "folder")))
+        return;
+    key_store_begin(&k->keys);
+    claims_update(k->o.store, c->uuid, json_pack("{s:n}", "isSource"));
+}
+
 static void advance_phase(struct object_keeper *k, const char *uuid, const json_t *claim)
 {
     struct store *s = k->o.store;
     const char *arn = field_text(claim, "arn");
     enum folder_phase phase = claim_get_phase(claim);
-    enum folder_phase next = folder_choose_phase(phase, classify_cluster(claim_find_cluster(s, claim)));
+    enum folder_phase next =
+        folder_choose_phase(phase, classify_cluster(claim_find_cluster(s, claim)), classify_use(claim));
 
     if (next == phase)
         return;
@@ -192,7 +246,8 @@ static void advance_phase(struct object_keeper *k, const char *uuid, const json_
         claims_update(s, uuid, json_pack("{s:n}", "restore"));
     } else if (next == FOLDER_KEPT) {
         store_put_event(s, arn, "OBJECTS_KEPT", NULL,
-                        "The restore did not complete, so the objects in " FOLDER_ROOT "%s are kept.",
+                        "The objects in " FOLDER_ROOT "%s are kept, because a restore of them has not "
+                        "completed.",
                         field_text(claim, "folder"));
     } else if (next == FOLDER_DELETING) {
         claims_update(s, uuid, json_pack("{s:I, s:n}", "deletedMs", (json_int_t)clock_wall_ms(), "key"));
@@ -200,19 +255,6 @@ static void advance_phase(struct object_keeper *k, const char *uuid, const json_
             key_chain_note_scrub_needed(s);
     }
     claims_set_phase(s, uuid, next);
-}
-
-/* A download has no time limit, because it fails by itself when the store stops answering. */
-static void note_restore_progress(struct store *s, struct cluster *c)
-{
-    list_each (node, &c->processes) {
-        const struct process *p = list_item(node, struct process, node);
-        const struct node *n = store_node(s, str_of(p->host));
-
-        if (p->said && strcmp(p->said, OBJECTS_RESTORING) == 0 && n &&
-            clock_mono_ms() - n->reported_ms < REPORT_AGE_MS_MAX)
-            c->progress.at_ms = clock_mono_ms();
-    }
 }
 
 err_t object_keeper_look(struct object_keeper *k, int64_t *ret_again_ms, struct why *reterr)
@@ -228,12 +270,11 @@ err_t object_keeper_look(struct object_keeper *k, int64_t *ret_again_ms, struct 
     object_tasks_collect(k);
     list_each (node, store_clusters(s)) {
         struct cluster *c = list_item(node, struct cluster, node);
-        const json_t *own = claims_find(s, c->uuid);
+        const json_t *own;
 
-        if (own && claim_get_phase(own) == FOLDER_RESTORING && c->state == CLUSTER_CREATING) {
-            note_restore_progress(s, c);
-            is_restoring = true;
-        }
+        is_restoring |= restores_advance(k, c, claims_find(s, c->uuid));
+        release_source(k, c, claims_find(s, c->uuid));
+        own = claims_find(s, c->uuid);
         if (own && may_be_superseded(s, c, own)) {
             key_store_begin(&k->keys);
             claims_set_phase(s, c->uuid, FOLDER_CHECKING);

@@ -6,13 +6,15 @@
  *       neither overwrites nor deletes a folder that has a later owner
  *   O3  a restored cluster starts only after the description names it as the owner
  *   O4  after a restore of klammd, no Express broker starts until its folder is known to be its own
- *   O5  a folder without a claim is never deleted */
+ *   O5  a folder without a claim is never deleted
+ *   O6  a restore changes neither its source nor the source's folder until all its volumes are filled */
 #ifndef KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
 #define KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
 
 #include "controlplane/fleet/encryption/data_keys.h"
 #include "controlplane/fleet/objects/store_files.h"
 #include "controlplane/objects/jobs.h"
+#include "controlplane/objects/verdicts.h"
 
 struct object_keeper_options {
     struct event_base *base;
@@ -33,7 +35,8 @@ struct object_keeper {
     struct credentials *fetched;   /* belongs to the job while `is_refreshing` */
     bool is_refreshing;
     /* Descriptions have one thread, so that they are written in order. `calls` is for the API. */
-    struct object_jobs *descriptions, *purges, *calls;
+    struct object_jobs *descriptions, *purges, *copies, *calls;
+    struct verdicts *verdicts;
     struct list tasks;
     json_t *survey; /* survey.h */
     int64_t surveyed_ms;
@@ -44,6 +47,10 @@ err_t object_keeper_init(struct object_keeper *k, const struct object_keeper_opt
 /* Completes the jobs of API calls. */
 void object_keeper_end_calls(struct object_keeper *k);
 void object_keeper_done(struct object_keeper *k);
+
+/* Decrypts the member `key` of a claim or a description. ERR_CONFLICT says, in sentences, why it cannot. */
+err_t object_keeper_unwrap_key(const struct object_keeper *k, const json_t *wrapped,
+                               uint8_t ret[VOLUME_KEY_BYTES], struct why *reterr);
 
 /* For each pass of the reconcile loop, after the clusters. `*ret_again_ms`: when to call it again; 0: no
  * need. An error means that the store is broken. */

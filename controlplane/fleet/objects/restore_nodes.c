@@ -1,5 +1,8 @@
 #include "controlplane/fleet/objects/restore_nodes.h"
 
+#include <string.h>
+
+#include "api/agent/objects.h"
 #include "common/clock.h"
 #include "controlplane/fleet/objects/claims.h"
 
@@ -18,4 +21,9 @@ void restore_nodes_close_disconnected(struct store *s, const struct cluster *c, 
     for (size_t i = 0; i < p->nodes_n; i++)
         if (!p->nodes[i].closed && !is_connected(store_node(s, str_of(p->nodes[i].name))))
             p->nodes[i].closed = "disconnected";
+}
+
+bool restore_nodes_has_news(const struct process *p, const char *reason)
+{
+    return reason && strcmp(reason, OBJECTS_DOWNLOADED) == 0 && (!p->said || strcmp(p->said, reason) != 0);
 }

@@ -4,12 +4,9 @@
 
 #include "api/agent/fields.h"
 #include "common/clock.h"
-#include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/objects/folder.h"
-
-/* A connected agent reports at least this often. */
-enum { REPORT_AGE_MS_MAX = 10000 };
+#include "controlplane/objects/points.h"
 
 struct survey {
     struct object_keeper *keeper;
@@ -18,27 +15,34 @@ struct survey {
     void *ctx;
 };
 
-static json_t *make_entry(const char *folder, json_t *point, json_t *description, const char *problem)
+static json_t *make_entry(const char *folder, json_t *point, const json_t *newest, json_t *description,
+                          const char *problem)
 {
     json_t *id = json_sprintf("%s/%s/%s", folder, field_text(point, "storeId"), field_text(point, "name"));
-    json_int_t age_ms = clock_wall_ms() - json_integer_value(json_object_get(point, "timeMs"));
+    json_int_t age_ms = clock_wall_ms() - json_integer_value(json_object_get(newest, "timeMs"));
 
-    return json_pack("{s:o, s:s, s:O, s:I, s:O*, s:s*}", "id", id, "folder", folder, "point", point, "ageMs",
-                     age_ms, "description", description, "problem", description ? NULL : problem);
+    return json_pack("{s:o, s:s, s:O, s:s, s:I, s:O*, s:s*}", "id", id, "folder", folder, "point", point,
+                     "newest", field_text(newest, "name"), "ageMs", age_ms, "description", description,
+                     "problem", description ? NULL : problem);
 }
 
 static err_t survey_folder(struct object_store *store, const char *folder, json_t *to, struct why *reterr)
 {
     json_t *points = json_array(), *description = NULL;
-    err_t e = folder_list_points(store, folder, points, reterr);
+    err_t e = points_list(store, folder, points, reterr);
 
     if (!e && json_array_size(points)) {
         e = folder_read_description(store, folder, &description, reterr);
         if (e == ERR_NOT_FOUND || e == ERR_CORRUPT || e == ERR_UNSUPPORTED)
             e = ERR_OK;
     }
-    for (size_t i = 0; !e && i < json_array_size(points); i++)
-        json_array_append_new(to, make_entry(folder, json_array_get(points, i), description, reterr->text));
+    for (size_t i = 0; !e && i < json_array_size(points); i++) {
+        const json_t *history = json_array_get(points, i);
+
+        for (size_t k = 0; k < json_array_size(history); k++)
+            json_array_append_new(to, make_entry(folder, json_array_get(history, k),
+                                                 json_array_get(history, 0), description, reterr->text));
+    }
     json_decref(description);
     json_decref(points);
     return e;
@@ -86,29 +90,42 @@ const json_t *survey_find(const struct object_keeper *k, const char *id)
 {
     if (clock_mono_ms() - k->surveyed_ms > SURVEY_VALID_MS)
         return NULL;
-    for (size_t i = 0; i < json_array_size(k->survey); i++)
-        if (strcmp(field_text(json_array_get(k->survey, i), "id"), id) == 0)
+    for (size_t i = 0; i < json_array_size(k->survey); i++) {
+        const char *listed = field_text(json_array_get(k->survey, i), "id");
+
+        if (strcmp(listed, id) == 0 || str_is(str_make(listed, (size_t)(strrchr(listed, '/') - listed)), id))
             return json_array_get(k->survey, i);
+    }
     return NULL;
 }
 
-const char *survey_find_claimant(struct store *s, const json_t *entry)
+bool survey_is_newest(const json_t *entry)
 {
+    return strcmp(field_text(json_object_get(entry, "point"), "name"), field_text(entry, "newest")) == 0;
+}
+
+json_t *survey_make_query(const json_t *entry)
+{
+    const json_t *point = json_object_get(entry, "point");
+
+    return json_pack("{s:s, s:s, s:s}", "folder", field_text(entry, "folder"), "storeId",
+                     field_text(point, "storeId"), "name", field_text(point, "name"));
+}
+
+/* Returns the claim of the folder's latest owner, or NULL. */
+static const json_t *find_claim(struct store *s, const json_t *entry)
+{
+    const json_t *latest = NULL;
     const char *uuid;
     json_t *claim;
 
     json_object_foreach (claims_get_all(s), uuid, claim)
-        if (strcmp(field_text(claim, "folder"), field_text(entry, "folder")) == 0 &&
-            claim_get_phase(claim) != FOLDER_SUPERSEDED)
-            return uuid;
-    return NULL;
-}
-
-static const json_t *find_claim(struct store *s, const json_t *entry)
-{
-    const char *uuid = survey_find_claimant(s, entry);
-
-    return uuid ? claims_find(s, uuid) : NULL;
+        if (claim_has_folder(claim, field_text(entry, "folder")) &&
+            !folder_is_pending(claim_get_phase(claim)) &&
+            json_integer_value(json_object_get(claim, "epoch")) >=
+                json_integer_value(json_object_get(latest, "epoch")))
+            latest = claim;
+    return latest;
 }
 
 json_t *survey_describe_source(struct store *s, const json_t *entry)
@@ -121,34 +138,38 @@ json_t *survey_describe_source(struct store *s, const json_t *entry)
     return c && is_current ? claim_describe(s, c, claim) : json_deep_copy(stored);
 }
 
-/* A process that is only starting, such as a replacement that finds no controller, is simply stopped. */
-static err_t check_processes(struct store *s, struct cluster *c, struct why *reterr)
+static err_t check_claims(struct store *s, const json_t *entry, struct why *reterr)
 {
-    list_each (node, &c->processes) {
-        const struct process *p = list_item(node, struct process, node);
-        const struct node *n = store_node(s, str_of(p->host));
+    const char *uuid;
+    json_t *claim;
 
-        if (n && n->reported_ms && !n->has_hung_up && clock_mono_ms() - n->reported_ms < REPORT_AGE_MS_MAX &&
-            p->seen == SEEN_RUNNING)
-            return why(reterr, ERR_CONFLICT, "The cluster is still running: node %s reports its %s %d.",
-                       p->host, store_process_kind_name(p->kind), p->node_id);
+    json_object_foreach (claims_get_all(s), uuid, claim) {
+        const struct cluster *c = claim_find_cluster(s, claim);
+
+        if (!claim_has_folder(claim, field_text(entry, "folder")))
+            continue;
+        if (!c && claim_get_phase(claim) == FOLDER_DELETING)
+            return why(reterr, ERR_CONFLICT, "The cluster was deleted, and its objects are being deleted.");
+        if (c && c->state == CLUSTER_CREATING)
+            return why(reterr, ERR_CONFLICT, "The cluster %s is being created with these objects.", c->name);
     }
     return ERR_OK;
 }
 
-static err_t check_source(struct store *s, const json_t *entry, const json_t *source, struct why *reterr)
+/* A process that is only starting, such as a replacement that finds no controller, is simply stopped. */
+static err_t check_stopped(struct store *s, const json_t *entry, const json_t *source, struct why *reterr)
 {
-    const json_t *claim = find_claim(s, entry);
-    struct cluster *c = claim_find_cluster(s, claim);
+    struct cluster *c = claim_find_cluster(s, find_claim(s, entry));
+    const struct process *p = c ? claims_find_running_process(s, c) : NULL;
     const char *node = claims_find_stray_node(s, field_text(source, "owner"));
     json_int_t age_ms = json_integer_value(json_object_get(entry, "ageMs"));
 
-    if (claim && !c && claim_get_phase(claim) != FOLDER_KEPT)
-        return why(reterr, ERR_CONFLICT, "The cluster was deleted, and its objects are being deleted.");
-    if (c && c->state == CLUSTER_CREATING)
-        return why(reterr, ERR_CONFLICT, "The cluster %s is being created with these objects.", c->name);
-    if (c && check_processes(s, c, reterr))
-        return ERR_CONFLICT;
+    if (p)
+        return why(reterr, ERR_CONFLICT,
+                   "The cluster is still running: node %s reports its %s %d. Partitions that lost all "
+                   "replicas recover by themselves once their nodes are removed, and --rehearse restores a "
+                   "copy.",
+                   p->host, store_process_kind_name(p->kind), p->node_id);
     if (node)
         return why(reterr, ERR_CONFLICT, "The cluster is still running on node %s.", node);
     if (age_ms < SURVEY_QUIET_MS)
@@ -159,38 +180,23 @@ static err_t check_source(struct store *s, const json_t *entry, const json_t *so
     return ERR_OK;
 }
 
-static err_t check_key(const struct object_keeper *k, struct store *s, const json_t *wrapped,
-                       struct why *reterr)
-{
-    const char *kms_key = field_text(wrapped, "kmsKey");
-    uint8_t key[VOLUME_KEY_BYTES];
-    bool is_readable;
-
-    if (key_wrap_state(s, kms_key, clock_wall_ms()) != WRAPPING_ENABLED)
-        return why(reterr, ERR_CONFLICT,
-                   "The objects are encrypted, and their KMS key %s is not enabled or does not exist. Enable "
-                   "it, or restore klammd from a backup that has it.",
-                   kms_key);
-    is_readable = k->o.sealing && key_unwrap(s, k->o.sealing, wrapped, key);
-    explicit_bzero(key, sizeof(key));
-    return is_readable ? ERR_OK
-                       : why(reterr, ERR_CONFLICT,
-                             "The objects are encrypted, and this klammd cannot decrypt their data key. "
-                             "Restore klammd from a backup of the installation that created the cluster.");
-}
-
-err_t survey_check(const struct object_keeper *k, struct store *s, const json_t *entry, struct why *reterr)
+err_t survey_check(const struct object_keeper *k, struct store *s, const json_t *entry, bool is_copy,
+                   struct why *reterr)
 {
     json_t *source = survey_describe_source(s, entry);
+    uint8_t key[VOLUME_KEY_BYTES];
     err_t e;
 
     if (!json_is_object(json_object_get(source, "spec")))
         e = why(reterr, ERR_CONFLICT, "The cluster's description cannot be used: %s.",
                 source ? "it has no settings" : field_text(entry, "problem"));
     else
-        e = check_source(s, entry, source, reterr);
+        e = check_claims(s, entry, reterr);
+    if (!e && !is_copy)
+        e = check_stopped(s, entry, source, reterr);
     if (!e && json_object_get(source, "key"))
-        e = check_key(k, s, json_object_get(source, "key"), reterr);
+        e = object_keeper_unwrap_key(k, json_object_get(source, "key"), key, reterr);
+    explicit_bzero(key, sizeof(key));
     json_decref(source);
     return e;
 }

@@ -8,7 +8,9 @@
 #include "common/log.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/keeper.h"
+#include "controlplane/fleet/objects/restores.h"
 #include "controlplane/objects/folder.h"
+#include "controlplane/objects/points.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
 
@@ -17,7 +19,8 @@ enum {
     RETRY_MS_MIN = 1000,
     RETRY_MS_MAX = 30000,
     /* Longer than the interval between restore points. It exposes a source that runs with a wrong clock. */
-    CLAIM_DELAY_MS = 12000,
+    WATCH_MS = 12000,
+    COPY_RETRY_MS = 300000,
 };
 
 struct task {
@@ -30,7 +33,9 @@ struct task {
     int64_t puts, resources;       /* the cluster's and the store's, when it was last described */
     int64_t began_wall_ms;
     json_t *claim, *description;   /* private copies for the thread */
-    json_t *found;                 /* an earlier description of the same cluster */
+    json_t *found;                 /* an earlier description of the same cluster, or the copied point */
+    uint8_t key[VOLUME_KEY_BYTES]; /* while it copies */
+    atomic_bool is_cancelled;
     err_t error;
     struct why reason;
 };
@@ -41,14 +46,31 @@ struct task {
 static err_t check_point(const struct task *t, struct object_store *store, struct why *reterr)
 {
     const json_t *chosen = json_object_get(t->claim, "restore");
+    const char *newest = field_text(chosen, json_object_get(chosen, "newest") ? "newest" : "name");
     json_t *points = json_array();
-    err_t e = folder_list_points(store, field_text(t->claim, "folder"), points, reterr);
+    err_t e = points_list(store, field_text(t->claim, "folder"), points, reterr);
     bool is_newest = false;
 
     for (size_t i = 0; i < json_array_size(points); i++)
-        is_newest |= json_equal(json_array_get(points, i), chosen);
+        is_newest |= strcmp(field_text(json_array_get(json_array_get(points, i), 0), "name"), newest) == 0;
     json_decref(points);
     return e || is_newest ? e : why(reterr, ERR_STALE, "the restore point is no longer the newest");
+}
+
+/* The description comes first, so that no objects exist without one. */
+static err_t copy_point(struct task *t, struct object_store *store, struct why *reterr)
+{
+    const json_t *restore = json_object_get(t->claim, "restore");
+    struct points_destination to = { field_text(t->claim, "folder"),
+                                     json_is_true(json_object_get(restore, "partial")), &t->is_cancelled };
+    err_t e = folder_write_description(store, to.folder, t->description, reterr);
+
+    if (!e)
+        e = points_copy(store, claim_get_copy(t->claim), json_object_get(t->claim, "key") ? t->key : NULL,
+                        &to, &t->found, reterr);
+    if (!e)
+        restores_share_directory(&t->keeper->o.config->objects, to.folder);
+    return e;
 }
 
 static err_t run_task(void *ctx, struct object_store *store, struct why *reterr)
@@ -59,7 +81,11 @@ static err_t run_task(void *ctx, struct object_store *store, struct why *reterr)
 
     if (t->phase == FOLDER_DELETING)
         return folder_purge(store, folder, t->description, reterr);
-    if (t->phase == FOLDER_CLAIMING)
+    if (t->phase == FOLDER_WATCHING)
+        return check_point(t, store, reterr);
+    if (t->phase == FOLDER_COPYING)
+        return copy_point(t, store, reterr);
+    if (t->phase == FOLDER_CLAIMING && !claim_get_copy(t->claim))
         e = check_point(t, store, reterr);
     if (t->phase == FOLDER_CHECKING) {
         e = folder_read_description(store, folder, &t->found, reterr);
@@ -78,30 +104,11 @@ static void finish_task(void *ctx, err_t e, const char *reason)
 {
     struct task *t = ctx;
 
+    explicit_bzero(t->key, sizeof(t->key));
     t->state = TASK_FINISHED;
     t->error = e;
     (void)snprintf(t->reason.text, sizeof(t->reason.text), "%s", reason);
     t->keeper->o.wake(t->keeper->o.ctx);
-}
-
-static void fail_restore(struct store *s, struct cluster *c)
-{
-    static const char code[] = "SourceStillRunning";
-    static const char message[] = "The source cluster is still writing restore points. Stop its brokers, "
-                                  "delete this cluster, and restore again.";
-    struct operation *o = store_active_operation(s, c);
-
-    if (o) {
-        o->state = OPERATION_FAILED;
-        o->ended_ms = clock_wall_ms();
-        store_set_text(&o->error_code, code);
-        store_set_text(&o->error_message, message);
-        store_put_operation(s, o);
-    }
-    c->state = CLUSTER_FAILED;
-    store_set_text(&c->state_code, code);
-    store_set_text(&c->state_message, message);
-    store_put_cluster(s, c);
 }
 
 static void apply_failure(struct task *t)
@@ -113,9 +120,17 @@ static void apply_failure(struct task *t)
     if (t->error == ERR_CONFLICT) {
         key_store_begin(&k->keys);
         claims_supersede(k->o.store, t->uuid, t->reason.text, clock_wall_ms());
+    } else if (t->phase == FOLDER_COPYING && c && c->state == CLUSTER_CREATING) {
+        OWNED_MEM char *message = mem_printf("The restore point cannot be copied: %s", t->reason.text);
+
+        key_store_begin(&k->keys);
+        claims_stop_cluster(k->o.store, c, "CopyFailed", message, clock_wall_ms());
     } else if (t->error == ERR_STALE && c && c->state == CLUSTER_CREATING) {
         key_store_begin(&k->keys);
-        fail_restore(k->o.store, c);
+        claims_stop_cluster(k->o.store, c, "SourceStillRunning",
+                            "The source cluster is still writing restore points, and has not been changed. "
+                            "To restore it anyway, stop its brokers and restore again.",
+                            clock_wall_ms());
     } else if (!t->retry_ms) {
         log_event(LOG_WARN, is_purge ? "objects_not_deleted" : "cluster_description_not_stored",
                   "cluster=%s reason=\"%s\"", field_text(t->claim, "name"), t->reason.text);
@@ -145,6 +160,18 @@ static void apply_purge(struct task *t)
     }
 }
 
+static void apply_copy(struct task *t)
+{
+    struct object_keeper *k = t->keeper;
+    json_t *restore = json_deep_copy(json_object_get(t->claim, "restore"));
+
+    json_object_update(restore, t->found);
+    key_store_begin(&k->keys);
+    store_put_event(k->o.store, field_text(t->claim, "arn"), "RESTORE_COPIED", NULL,
+                    "The restore point %s and its objects were copied.", field_text(t->found, "name"));
+    claims_update(k->o.store, t->uuid, json_pack("{s:o}", "restore", restore));
+}
+
 static void apply_success(struct task *t)
 {
     struct object_keeper *k = t->keeper;
@@ -153,6 +180,12 @@ static void apply_success(struct task *t)
     t->due_ms = clock_mono_ms() + VERIFY_MS;
     if (t->phase == FOLDER_DELETING)
         apply_purge(t);
+    if (t->phase == FOLDER_COPYING)
+        apply_copy(t);
+    if (t->phase == FOLDER_WATCHING || t->phase == FOLDER_COPYING) {
+        key_store_begin(&k->keys);
+        claims_set_phase(k->o.store, t->uuid, FOLDER_DOWNLOADING);
+    }
     if (t->phase != FOLDER_CHECKING && t->phase != FOLDER_CLAIMING)
         return;
     key_store_begin(&k->keys);
@@ -161,6 +194,8 @@ static void apply_success(struct task *t)
         claims_update(k->o.store, t->uuid, json_pack("{s:O?}", "key", json_object_get(t->found, "key")));
     claims_update(k->o.store, t->uuid,
                   json_pack("{s:I}", "generation", (json_int_t)store_generation(k->o.store)));
+    if (t->phase == FOLDER_CLAIMING)
+        restores_take_over(k->o.store, t->uuid);
     claims_set_phase(k->o.store, t->uuid, t->phase == FOLDER_CHECKING ? FOLDER_ACTIVE : FOLDER_RESTORING);
 }
 
@@ -218,8 +253,9 @@ static bool has_work(const struct object_keeper *k, const char *uuid, const json
         return false;
     if (phase == FOLDER_DELETING)
         return !claims_find_stray_node(k->o.store, uuid);
-    return c && (phase == FOLDER_CLAIMING ? c->state == CLUSTER_CREATING
-                                          : phase == FOLDER_CHECKING || folder_is_usable(phase));
+    if (folder_is_pending(phase))
+        return c && c->state == CLUSTER_CREATING && phase != FOLDER_DOWNLOADING;
+    return c && (phase == FOLDER_CHECKING || folder_is_usable(phase));
 }
 
 /* Returns whether the description has changed. */
@@ -241,6 +277,24 @@ static bool refresh_description(struct task *t, const json_t *claim, const struc
     return has_changed;
 }
 
+static void submit_task(struct object_keeper *k, struct task *t)
+{
+    struct object_job job = { .run = run_task, .done = finish_task, .ctx = t };
+    const json_t *key = json_object_get(t->claim, "key");
+    struct why reason;
+
+    t->state = TASK_RUNNING;
+    atomic_store(&t->is_cancelled, false);
+    if (t->phase != FOLDER_COPYING) {
+        object_jobs_submit(t->phase == FOLDER_DELETING ? k->purges : k->descriptions, &job);
+    } else if (key && object_keeper_unwrap_key(k, key, t->key, &reason)) {
+        finish_task(t, ERR_FORBIDDEN, reason.text);
+    } else {
+        job.retry_ms = COPY_RETRY_MS;
+        object_jobs_submit(k->copies, &job);
+    }
+}
+
 /* Returns the milliseconds until the task is due, or 0 if it is running or has nothing to do. */
 static int64_t start_task(struct object_keeper *k, const char *uuid, const json_t *claim)
 {
@@ -249,12 +303,14 @@ static int64_t start_task(struct object_keeper *k, const char *uuid, const json_
     struct task *t = get_task(k, uuid);
     int64_t now_ms = clock_mono_ms();
 
+    if (!c || c->state != CLUSTER_CREATING)
+        atomic_store(&t->is_cancelled, true);
     if (t->state != TASK_IDLE || !has_work(k, uuid, claim, c))
         return 0;
     if (t->phase != phase) {
         t->phase = phase;
         t->retry_ms = 0;
-        t->due_ms = now_ms + (phase == FOLDER_CLAIMING ? CLAIM_DELAY_MS : 0);
+        t->due_ms = now_ms + (phase == FOLDER_WATCHING ? WATCH_MS : 0);
     }
     if (refresh_description(t, claim, c) && folder_is_usable(phase) && !t->retry_ms)
         t->due_ms = now_ms;
@@ -263,9 +319,7 @@ static int64_t start_task(struct object_keeper *k, const char *uuid, const json_
     store_set_json(&t->claim, json_deep_copy(claim));
     store_set_json(&t->found, NULL);
     t->began_wall_ms = clock_wall_ms();
-    t->state = TASK_RUNNING;
-    object_jobs_submit(phase == FOLDER_DELETING ? k->purges : k->descriptions,
-                       &(struct object_job){ .run = run_task, .done = finish_task, .ctx = t });
+    submit_task(k, t);
     return 0;
 }
 

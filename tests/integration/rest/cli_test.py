@@ -262,6 +262,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammDeleteMetricsToken": "metrics revoke",
     "KlammReadLogs": "logs", "UpdateRebalancing": "cluster balancing",
     "KlammListRestorePoints": "cluster restorable", "KlammRestoreCluster": "cluster restore",
+    "KlammRestoreTopic": "topic restore",
     "KlammListHealth": "health", "KlammDescribeFigures": "figures", "KlammDescribeTop": "top",
     "KlammEncryptCluster": "cluster encrypt", "KlammDescribeEncryption": "cluster encrypt",
     "KlammDescribeRebalance": "rebalance", "KlammCancelRebalance": "rebalance", "KlammCancelOperation": "operation cancel",

@@ -1,0 +1,156 @@
+/* klamm topic restore */
+#include "api/cli/restore.h"
+
+#include <poll.h>
+#include <stdio.h>
+
+#include "api/cli/follow.h"
+#include "common/clock.h"
+
+enum { POLL_MS = 500 };
+
+static const struct cli_option options[] = {
+    { "at", "TIME", "use the newest restore point up to TIME, such as 2026-01-31T09:30:00Z" },
+    { "point", "ID", "use this restore point (see `klamm cluster restorable CLUSTER --history`)" },
+    { "partial", NULL, "if objects are missing or damaged, restore the records that can be read" },
+    { "config", "NAME=VALUE", "replace a configuration property of the source topic; can be repeated" },
+    FOLLOW_OPTIONS,
+    { NULL, NULL, NULL },
+};
+
+/* A partition has no offsets until it has been filled. CLI_TIMEOUT: the cluster does not answer now. */
+static int count_restored(struct cli *c, const char *topic_path, int64_t partitions_n, int64_t *ret)
+{
+    *ret = 0;
+    for (int64_t first = 0; first < partitions_n;) {
+        OWNED_MEM char *target = mem_printf("%s?firstPartition=%lld", topic_path, (long long)first);
+        struct rest_refusal refusal;
+        json_t *answer = NULL;
+        err_t e = rest_client_call(c->client, "GET", target, NULL, &answer, &refusal);
+        const json_t *partitions = json_object_get(answer, "partitions");
+        size_t n = json_array_size(partitions);
+
+        for (size_t i = 0; i < n; i++)
+            *ret += json_is_integer(json_object_get(json_array_get(partitions, i), "endOffset"));
+        json_decref(answer);
+        if (e == ERR_NOT_FOUND)
+            return CLI_NOT_FOUND;
+        if (e && !cli_is_away(e))
+            return cli_fail(cli_exit_of(e), "the restore continues, but cannot be followed: %s",
+                            refusal.why.text);
+        if (!n)
+            return CLI_TIMEOUT;
+        first += (int64_t)n;
+    }
+    return CLI_OK;
+}
+
+/* Brokers keep retrying a partition that they cannot fill, and report the reason in the cluster's health. */
+static void add_obstacle(struct cli *c, const char *arn, struct buf *line)
+{
+    OWNED_MEM char *target = rest_query("/klamm/v1/health", "clusterArn", arn);
+    struct rest_refusal refusal;
+    const json_t *causes;
+    json_t *health = NULL;
+
+    (void)rest_client_call(c->client, "GET", target, NULL, &health, &refusal);
+    causes = json_object_get(json_array_get(json_object_get(health, "clusters"), 0), "causes");
+    for (size_t i = 0; i < json_array_size(causes); i++)
+        if (strcmp(cli_text(json_array_get(causes, i), "code"), "PartitionsRecovering") == 0) {
+            buf_printf(line, "; %s", cli_text(json_array_get(causes, i), "message"));
+            break;
+        }
+    json_decref(health);
+}
+
+static int wait_for_topic(struct cli *c, const char *arn, int64_t partitions_n, int64_t deadline_ms)
+{
+    OWNED_MEM char *cluster = rest_path("/klamm/v1/clusters/%s/topics", arn);
+    OWNED_MEM char *topic = rest_path("/%s", c->args->positional[2]);
+    OWNED_MEM char *path = mem_printf("%s%s", cluster, topic);
+    int64_t began_ms = clock_mono_ms(), restored_n = 0;
+    struct bar bar;
+    int code;
+
+    bar_init(&bar);
+    for (;; (void)poll(NULL, 0, POLL_MS)) {
+        OWNED_BUF line = { 0 };
+
+        code = count_restored(c, path, partitions_n, &restored_n);
+        if (code == CLI_NOT_FOUND && clock_mono_ms() - began_ms < REST_TIMEOUT_MS)
+            code = CLI_TIMEOUT; /* a broker can lag behind the controller */
+        if (!code && restored_n < partitions_n) {
+            buf_printf(&line, "%lld of %lld partitions restored", (long long)restored_n,
+                       (long long)partitions_n);
+            add_obstacle(c, arn, &line);
+            bar_show(&bar, (size_t)restored_n, (size_t)partitions_n, buf_text(&line));
+            code = CLI_TIMEOUT;
+        }
+        if (code != CLI_TIMEOUT || clock_mono_ms() >= deadline_ms)
+            break;
+    }
+    bar_done(&bar);
+    if (code == CLI_NOT_FOUND)
+        return cli_fail(code, "the topic was deleted while it was being restored");
+    if (code == CLI_TIMEOUT)
+        return cli_fail(code, "the restore is still running; see `klamm health %s`, or delete the topic to "
+                              "cancel it", c->args->positional[0]);
+    return code;
+}
+
+static int follow_restore(struct cli *c, const char *arn, json_t *answer, int64_t deadline_ms)
+{
+    bool waits = !args_get(c->args, "no-wait");
+    int code = CLI_OK;
+
+    restore_print_warnings(answer);
+    if (waits) {
+        code = wait_for_topic(c, arn, json_integer_value(json_object_get(answer, "partitionCount")),
+                              deadline_ms);
+        json_object_set_new(answer, "status", json_string("ACTIVE"));
+    }
+    if (!code && c->json)
+        cli_print_json(answer);
+    else if (!code)
+        printf("topic %s %s restored from %s as of %s\n", c->args->positional[2], waits ? "was" : "is being",
+               c->args->positional[1], cli_text(answer, "restorePointTime"));
+    return code;
+}
+
+static int restore_topic(struct cli *c)
+{
+    json_t *answer = NULL;
+    json_t *request = json_pack("{s:s, s:s, s:s*, s:s*, s:b}", "sourceTopicName", c->args->positional[1],
+                                "topicName", c->args->positional[2], "time", args_get(c->args, "at"),
+                                "restorePointId", args_get(c->args, "point"), "partial",
+                                args_get(c->args, "partial") != NULL);
+    OWNED_MEM char *arn = NULL, *target = NULL;
+    struct restore_wait wait;
+    int code =
+        request ? restore_begin_wait(c, &wait) : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
+
+    if (!code)
+        code = cli_add_topic_configs(c, request);
+    if (!code)
+        code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    if (!code) {
+        target = rest_path("/klamm/v1/clusters/%s/topic-restores", arn);
+        do
+            code = cli_call(c, "POST", target, request, &answer);
+        while (restore_should_repeat(&wait, &code));
+    }
+    if (!code)
+        code = follow_restore(c, arn, answer, wait.deadline_ms);
+    json_decref(request);
+    json_decref(answer);
+    return code;
+}
+
+const struct cli_command cli_topic_restore_commands[] = {
+    { "topic restore", "CLUSTER TOPIC NEW_NAME", "restore a topic of an Express cluster from a restore point",
+      "Creates the topic NEW_NAME with the partitions, configuration and records that TOPIC had at a restore "
+      "point of the same cluster, by default the newest one that has TOPIC. NEW_NAME can be TOPIC if that "
+      "has been deleted. The cluster keeps running. Each partition refuses clients until it has been filled.",
+      3, 3, options, CLI_CALLS, restore_topic },
+    { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },
+};

@@ -1,0 +1,11 @@
+/* restore - names that klammd and its clients share for restores (docs/reference/klamm-api.md). */
+#ifndef KLAMM_API_REST_RESTORE_H
+#define KLAMM_API_REST_RESTORE_H
+
+/* The error type of a request that should be repeated, because its restore point is still being checked. */
+#define RESTORE_CHECK_IN_PROGRESS "CheckInProgressException"
+/* The topic property that fills a new topic from a restore point. It gives access to another topic's records,
+ * so only KlammRestoreTopic may set it. */
+#define RESTORE_FROM_PROPERTY "klamm.restore.from"
+
+#endif

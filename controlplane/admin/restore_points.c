@@ -1,0 +1,191 @@
+/* KlammListRestorePoints. */
+#include "controlplane/admin/restore.h"
+
+#include <string.h>
+
+#include "api/agent/fields.h"
+#include "controlplane/admin/restore_verdict.h"
+#include "controlplane/call/later.h"
+#include "controlplane/fleet/objects/claims.h"
+#include "controlplane/fleet/objects/survey.h"
+#include "controlplane/objects/points.h"
+
+struct listing {
+    struct later *later;
+    struct str cluster; /* null: all */
+    bool has_history;
+    enum { CHECK_DEFAULT, CHECK_ALL, CHECK_NONE } check;
+    json_t *entries; /* of the survey, those that are listed */
+    json_t *queries; /* of the checks that the listing waits for */
+};
+
+/* A cluster whose restore has not completed is also known by the name of its source. */
+static bool is_named(const json_t *source, struct str name)
+{
+    const json_t *earlier = json_object_get(source, "restoredFrom");
+
+    return str_is(name, field_text(source, "name")) || str_is(name, field_text(source, "arn")) ||
+           str_is(name, field_text(earlier, "name")) || str_is(name, field_text(earlier, "arn"));
+}
+
+/* The clusters that have failed before they ever ran, so that deleting them loses nothing. */
+static json_t *list_failed_restores(struct store *s, const char *folder)
+{
+    json_t *arns = json_array(), *claim;
+    const char *uuid;
+
+    json_object_foreach (claims_get_all(s), uuid, claim) {
+        const struct cluster *c = claim_find_cluster(s, claim);
+        const char *from = field_text(claim_get_copy(claim) ? claim_get_copy(claim) : claim, "folder");
+
+        if (c && c->state == CLUSTER_FAILED && folder_is_pending(claim_get_phase(claim)) &&
+            strcmp(from, folder) == 0)
+            json_array_append_new(arns, json_string(c->arn));
+    }
+    return arns;
+}
+
+static bool is_awaited(const struct listing *l, const json_t *query)
+{
+    for (size_t i = 0; i < json_array_size(l->queries); i++)
+        if (json_equal(json_array_get(l->queries, i), query))
+            return true;
+    return false;
+}
+
+/* Adds the verdict to `to`. Returns why it does not permit a restore, or NULL. */
+static const char *describe_verdict(struct call *c, const struct listing *l, const json_t *query, json_t *to)
+{
+    const struct verdicts *all = fleet_objects(c->fleet)->verdicts;
+    const json_t *verdict = verdicts_find(all, query, !is_awaited(l, query));
+    const json_t *alternative = json_object_get(verdict, "alternative");
+    bool is_checking = verdicts_is_checking(all, query);
+    const char *name = is_checking ? "CHECKING" : "UNCHECKED";
+
+    if (verdict && !json_object_get(verdict, "error"))
+        name = points_is_complete(verdict) ? "COMPLETE" : "INCOMPLETE";
+    json_object_set_new(to, "verdict", json_string(name));
+    if (!verdict)
+        return is_checking ? "The objects are being checked."
+                           : "The objects have not been checked. Use --check, or restore the point.";
+    if (points_is_complete(verdict))
+        return NULL;
+    json_object_set(to, "unreadableCount", json_object_get(verdict, "gapCount"));
+    json_object_set(to, "unreadable", json_object_get(verdict, "gaps"));
+    if (alternative)
+        json_object_set_new(to, "newestCompleteRestorePointId",
+                            json_string(restore_format_id(c, query, alternative)));
+    return restore_explain_verdict(c, query, verdict);
+}
+
+static json_t *describe_point(struct call *c, const struct listing *l, const json_t *entry)
+{
+    json_t *source = survey_describe_source(c->store, entry), *query = survey_make_query(entry);
+    json_t *failed = list_failed_restores(c->store, field_text(entry, "folder"));
+    json_t *earlier = json_object_get(source, "restoredFrom");
+    json_t *o = json_pack(
+        "{s:s, s:o, s:s, s:s, s:b, s:O*, s:O*, s:O*}", "restorePointId", field_text(entry, "id"), "time",
+        restore_format_time(json_object_get(entry, "point")), "clusterName", field_text(source, "name"),
+        "clusterArn", field_text(source, "arn"), "newest", survey_is_newest(entry), "sourceClusterName",
+        json_object_get(earlier, "name"), "sourceClusterArn", json_object_get(earlier, "arn"),
+        "failedRestores", json_array_size(failed) ? failed : NULL);
+    const char *reason = describe_verdict(c, l, query, o);
+    struct why obstacle;
+
+    if (survey_check(fleet_objects(c->fleet), c->store, entry, false, &obstacle))
+        reason = obstacle.text;
+    json_object_update_new(o, json_pack("{s:b, s:s*}", "restorable", !reason, "reason", reason));
+    json_decref(failed);
+    json_decref(query);
+    json_decref(source);
+    return o;
+}
+
+static void finish_listing(struct listing *l)
+{
+    later_finish(l->later);
+    json_decref(l->entries);
+    json_decref(l->queries);
+    mem_free(l);
+}
+
+static void answer_listing(void *ctx)
+{
+    struct listing *l = ctx;
+    struct call *c = later_call(l->later);
+
+    c->answer = json_pack("{s:[]}", "restorePoints");
+    for (size_t i = 0; i < json_array_size(l->entries); i++)
+        json_array_append_new(json_object_get(c->answer, "restorePoints"),
+                              describe_point(c, l, json_array_get(l->entries, i)));
+    finish_listing(l);
+}
+
+/* By default, only the newest point of a stopped cluster is checked, so running clusters cost nothing. */
+static bool needs_check(struct call *c, const struct listing *l, const json_t *entry)
+{
+    return (l->check == CHECK_ALL || (l->check == CHECK_DEFAULT && survey_is_newest(entry))) &&
+           !survey_check(fleet_objects(c->fleet), c->store, entry, l->check == CHECK_ALL, NULL);
+}
+
+static void add_entry(struct call *c, struct listing *l, json_t *entry)
+{
+    json_t *source = survey_describe_source(c->store, entry);
+
+    if (!l->cluster.p || is_named(source, l->cluster)) {
+        json_array_append(l->entries, entry);
+        if (needs_check(c, l, entry)) {
+            json_t *query = survey_make_query(entry);
+
+            restore_request_verdict(c, query, json_object_get(source, "key"));
+            json_array_append_new(l->queries, query);
+        }
+    }
+    json_decref(source);
+}
+
+static void check_entries(void *ctx, const json_t *entries, const char *reason)
+{
+    struct listing *l = ctx;
+    struct call *c = later_call(l->later);
+
+    if (!entries) {
+        call_refuse(c, 503, "ServiceUnavailableException", "", "The object store cannot be read: %s.",
+                    reason);
+        finish_listing(l);
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        if (l->has_history || survey_is_newest(json_array_get(entries, i)))
+            add_entry(c, l, json_array_get(entries, i));
+    (void)verdicts_wait(fleet_objects(c->fleet)->verdicts, l->queries, answer_listing, l);
+}
+
+/* Returns false if the parameter is absent. */
+static bool read_switch(struct call *c, const char *name, bool *ret)
+{
+    struct str value = call_query(c, name, 0);
+
+    *ret = value.p && str_is(value, "true");
+    if (value.p && !*ret && !str_is(value, "false"))
+        call_bad(c, name, "%s: must be true or false.", name);
+    return value.p != NULL;
+}
+
+void rest_klamm_list_restore_points(struct call *c)
+{
+    struct listing options = { .cluster = call_query(c, "cluster", 0) }, *l;
+    bool checks;
+
+    (void)read_switch(c, "history", &options.has_history);
+    if (read_switch(c, "check", &checks))
+        options.check = checks ? CHECK_ALL : CHECK_NONE;
+    if (!restore_require_store(c))
+        return;
+    l = mem_new(struct listing);
+    *l = options;
+    l->later = call_later(c);
+    l->entries = json_array();
+    l->queries = json_array();
+    survey_start(fleet_objects(c->fleet), check_entries, l);
+}
