@@ -93,10 +93,12 @@ static void on_signal(struct loop_watch *w, uint32_t events)
     (void)events;
     if (read(w->fd, &info, sizeof(info)) != (ssize_t)sizeof(info))
         return;
-    if (info.ssi_signo != SIGUSR1)
+    if (info.ssi_signo != SIGUSR1) {
         stop(n);
-    else if (n->b.scrubbing && n->b.published)
+    } else if (n->b.scrubbing && n->b.published) {
+        tiering_verify(&n->b);
         scrubbing_verify(n->b.scrubbing);
+    }
 }
 
 /* Blocked before any thread starts, so that all inherit it. */

@@ -141,6 +141,13 @@ groups:
         annotations:
           summary: "Consumers of cluster {{ $labels.cluster }} cannot read records from the object store."
           runbook: runbook.md#klammremotereadsfailing
+      - alert: KlammObjectsLost
+        expr: max by (cluster) (klamm_cluster_health_cause{code="ObjectsLost"}) > 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Objects of cluster {{ $labels.cluster }} are missing or damaged."
+          runbook: runbook.md#klammobjectslost
       - alert: KlammRestorePointOld
         expr: max by (cluster) (klamm_cluster_health_cause{code=~"RestorePointOld|RestorePointUnknown"}) > 1
         for: 5m

@@ -3,25 +3,31 @@
 
 #include "agent/doctor/parts.h"
 #include "agent/supervise/replica_watch.h"
+#include "api/agent/replicas.h"
 #include "api/doctor/finding.h"
 #include "common/mem.h"
 
 struct problem_kind {
-    const char *name;
-    const char *problem;
+    enum replica_problem problem;
     const char *remedy;
 };
 
 static const struct problem_kind kinds[] = {
-    { "damaged", "damaged",
+    { PROBLEM_DAMAGED,
       "The broker repairs a damaged replica as soon as another replica can supply the records. Start every "
       "broker that holds a replica. If no replica has the records, they are lost; the damaged files are "
       "kept." },
-    { "offline", "offline",
+    { PROBLEM_OFFLINE,
       "The broker's log gives the reason. Check the broker's disk, then restart the broker." },
-    { "differs", "different from another copy",
+    { PROBLEM_DIFFERS,
       "klamm cannot decide which copy is correct, because no majority of the replicas agrees, or it cannot "
       "replace an object in the store. Compare the segments or objects named in the broker's log." },
+    { PROBLEM_RECOVERING,
+      "The broker keeps trying. Make the object store reachable, or put the named object back." },
+    { PROBLEM_OBJECTS,
+      "Brokers upload the records again if a replica has them. Otherwise, put the object back from a version "
+      "or a copy of the bucket and run `klamm cluster verify`, or give up its records with "
+      "kafka-delete-records.sh. Check that no lifecycle rule deletes objects." },
 };
 
 static void report_kind(struct look *l, const json_t *status, const struct problem_kind *kind,
@@ -29,22 +35,25 @@ static void report_kind(struct look *l, const json_t *status, const struct probl
 {
     const json_t *problems = json_object_get(status, "problems");
     const json_t *counts = json_object_get(status, "problemCounts");
-    long long count = json_integer_value(json_object_get(counts, kind->name));
+    long long count = replica_problems_count(counts, kind->problem);
     OWNED_MEM char *example = NULL;
 
     for (size_t i = 0; i < json_array_size(problems) && !example; i++) {
-        const char *topic, *name;
+        const char *topic, *name, *reason = "";
         int partition;
 
-        if (json_unpack(json_array_get(problems, i), "{ss si ss}", "topic", &topic, "partition", &partition,
-                        "kind", &name) || strcmp(name, kind->name) != 0)
+        if (json_unpack(json_array_get(problems, i), "{ss si ss s?s}", "topic", &topic, "partition",
+                        &partition, "kind", &name, "reason", &reason) ||
+            strcmp(name, replica_problem_name(kind->problem)) != 0)
             continue;
-        example = mem_printf(", such as %s-%d", topic, partition);
+        example = !*topic   ? mem_printf(": %s", reason)
+                  : *reason ? mem_printf(": in %s-%d, %s", topic, partition, reason)
+                            : mem_printf(", such as %s-%d", topic, partition);
     }
     if (count)
-        finding_add(l->findings, FINDING_ERROR, "replicas", subject, "%lld %s %s%s\n%s", count,
-                    count == 1 ? "replica is" : "replicas are", kind->problem, example ? example : "",
-                    kind->remedy);
+        finding_add(l->findings, FINDING_ERROR, "replicas", subject, "%lld %s%s %s%s\n%s", count,
+                    replica_problem_noun(kind->problem), count == 1 ? " is" : "s are",
+                    replica_problem_phrase(kind->problem), example ? example : "", kind->remedy);
 }
 
 void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject)

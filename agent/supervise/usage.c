@@ -99,7 +99,8 @@ static void on_figures(void *ctx, err_t e, const void *msg, int16_t version)
     (void)version;
     if (e || !usage_figures(msg, &f))
         return;
-    is_urgent = f.offline != u->figures.offline;
+    is_urgent = f.offline != u->figures.offline || f.uploads.is_known != u->figures.uploads.is_known ||
+                f.uploads.awaits_store != u->figures.uploads.awaits_store;
     u->figures = f;
     if (is_urgent)
         u->changed(u);
@@ -131,7 +132,7 @@ static void ask(struct usage *u)
 
     kf_init(&kf_describe_log_dirs_request_schema, &r);
     r.topics_n = u->until_count ? 0 : -1; /* of no topic: the space alone; of all */
-    if (!u->until_count)
+    if (!u->until_count || u->figures.uploads.awaits_store)
         ask_figures(u);
     if (kf_channel_call(u->channel, &call, NULL))
         rest(u);

@@ -24,6 +24,8 @@ json_t *upload_figures_encode(const struct upload_figures *f)
                   (json_int_t)f->held_bytes, "releasableBytes", (json_int_t)f->releasable_bytes);
     if (f->has_unlisted)
         json_object_set_new(o, "hasUnlisted", json_true());
+    if (f->awaits_store)
+        json_object_set_new(o, "awaitsStore", json_true());
     if (f->has_restore_point)
         json_object_set_new(o, "restorePointAgeMs", json_integer(f->restore_point_age_ms));
     if (*f->failure.text)
@@ -47,6 +49,7 @@ struct upload_figures upload_figures_decode(const json_t *o)
         !read_number(o, "releasableBytes", &f.releasable_bytes))
         return (struct upload_figures){ 0 };
     f.has_unlisted = json_is_true(json_object_get(o, "hasUnlisted"));
+    f.awaits_store = json_is_true(json_object_get(o, "awaitsStore"));
     f.has_restore_point = read_number(o, "restorePointAgeMs", &f.restore_point_age_ms);
     f.failure = copy_reason(json_string_value(json_object_get(o, "failure")));
     f.restore_failure = copy_reason(json_string_value(json_object_get(o, "restorePointFailure")));

@@ -48,17 +48,22 @@ static void show_progress(struct bar *bar, const json_t *o)
 
 static void print_details(const json_t *broker)
 {
+    static const char *const counts[] = { "damagedReplicas",      "offlineReplicas",     "differingReplicas",
+                                          "recoveringPartitions", "restoringPartitions", "lostObjects" };
     const json_t *problems = json_object_get(broker, "problems");
-    json_int_t unlisted = get_number(broker, "damagedReplicas") + get_number(broker, "offlineReplicas") +
-                          get_number(broker, "differingReplicas") - (json_int_t)json_array_size(problems);
+    json_int_t unlisted = -(json_int_t)json_array_size(problems);
 
+    for (size_t i = 0; i < ARRAY_LEN(counts); i++)
+        unlisted += get_number(broker, counts[i]);
     if (*cli_text(broker, "reason"))
         printf("broker %s: %s\n", cli_text(broker, "brokerId"), cli_text(broker, "reason"));
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *p = json_array_get(problems, i);
 
-        printf("broker %s: %s-%s: %s\n", cli_text(broker, "brokerId"), cli_text(p, "topic"),
-               cli_text(p, "partition"), cli_text(p, "kind"));
+        printf("broker %s: ", cli_text(broker, "brokerId"));
+        if (*cli_text(p, "topic"))
+            printf("%s-%s: ", cli_text(p, "topic"), cli_text(p, "partition"));
+        printf("%s\n", cli_text(p, *cli_text(p, "reason") ? "reason" : "kind"));
     }
     if (unlisted > 0)
         printf("broker %s: and %lld more\n", cli_text(broker, "brokerId"), (long long)unlisted);

@@ -212,6 +212,12 @@ const struct config_key config_broker_keys[] = {
     K("klamm.remote.prefix", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.proxy", PASSWORD, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.region", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, "us-east-1", NULL, NULL)
+    K("klamm.remote.scrub.bytes.per.second", LONG, CLUSTER_WIDE, 0, MAX, INTERNAL | USED, "8388608", NULL,
+      NULL)
+    K("klamm.remote.scrub.check.interval.ms", INT, CLUSTER_WIDE, 100, MAX, INTERNAL | USED, "30000", NULL,
+      NULL)
+    K("klamm.remote.scrub.interval.ms", LONG, CLUSTER_WIDE, 1000, 315360000000, INTERNAL | USED, "2592000000",
+      NULL, NULL)
     K("klamm.remote.server.side.encryption", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.storage.class", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.remote.timeout.ms", INT, READ_ONLY, 1, MAX, INTERNAL | USED, "10000", NULL, NULL)

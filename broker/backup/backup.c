@@ -2,7 +2,7 @@
 
 #include "broker/config/tiering_config.h"
 
-enum { THREADS = 5, JOB_COST = 1 << 30 };
+enum { THREADS = 7, JOB_COST = 1 << 30 };
 
 struct backup *backup_new(struct broker *b)
 {
@@ -16,6 +16,8 @@ struct backup *backup_new(struct broker *b)
     jobs_set_limit(k->pool, THREADS);
     k->member = member_new(k);
     k->director = director_new(k);
+    k->pack_scrub = pack_scrub_new(k);
+    k->point_scrub = point_scrub_new(k);
     return k;
 }
 
@@ -26,6 +28,8 @@ struct backup *backup_free(struct backup *k)
     k->is_stopping = true;
     object_store_interrupt(k->b->tiering->store);
     jobs_free(k->pool);
+    point_scrub_free(k->point_scrub);
+    pack_scrub_free(k->pack_scrub);
     director_free(k->director);
     member_free(k->member);
     mem_free(k);

@@ -4,6 +4,7 @@
 
 #include "broker/backup/backup.h"
 #include "broker/backup/cut.h"
+#include "broker/backup/schedule.h"
 #include "broker/point/point_io.h"
 #include "broker/server/tiering_internal.h"
 
@@ -19,6 +20,12 @@ struct backup {
     bool is_stopping;
     struct member *member;
     struct director *director;
+    struct pack_scrub *pack_scrub;
+    struct point_scrub *point_scrub;
+    /* The last point that this broker has stored, and its pack of metadata. */
+    int64_t metadata_point_number;
+    struct pack_ref metadata;
+    uint64_t lost_metadata_nonce; /* no new point may refer to this pack */
 };
 
 /* False until the controller has chosen the store ID. */
@@ -39,6 +46,7 @@ struct member *member_new(struct backup *k);
 /* After the pool. */
 void member_free(struct member *m);
 struct cut_reply member_handle(struct member *m, const struct cut_request *q);
+struct packer *member_get_packer(const struct member *m);
 
 /* --- packer.c: stores one member's records for a round --- */
 
@@ -52,6 +60,10 @@ void packer_free(struct packer *p);
 void packer_begin(struct packer *p, int64_t number, struct pack_position *positions, size_t n);
 /* CUT_PENDING while it is busy. After CUT_OK, sets the reply's pack and oldest number. */
 enum cut_status packer_get_result(const struct packer *p, struct cut_reply *ret);
+/* Appends the pack_ref of each stored pack that the newest point needs from this broker. */
+void packer_collect_chain(const struct packer *p, struct buf *ret);
+/* The next round refers to no earlier pack, and so stores all their records again. */
+void packer_discard_chain(struct packer *p);
 
 /* The partition of a position, or NULL unless this broker still leads it in that epoch. */
 struct tier_partition *backup_find_partition(const struct broker *b, const struct pack_position *x);
@@ -62,5 +74,14 @@ void backup_unpin(const struct broker *b, const struct pack_position *positions,
 struct director *director_new(struct backup *k);
 /* After the pool. */
 void director_free(struct director *d);
+struct schedule director_read_schedule(const struct broker *b);
+
+/* --- pack_scrub.c and point_scrub.c: the scrub (broker/server/tiering_scrub.h) of packs and points --- */
+
+struct pack_scrub *pack_scrub_new(struct backup *k);
+struct point_scrub *point_scrub_new(struct backup *k);
+/* Both after the pool. */
+void pack_scrub_free(struct pack_scrub *s);
+void point_scrub_free(struct point_scrub *s);
 
 #endif

@@ -170,6 +170,8 @@ static void end_point(struct job *j)
             d->point.metadata_offset - tiering_find_generation_base(d->k->b->image);
         d->stored_digest = d->digest;
         keeper_note_stored(&d->keeper, &d->name);
+        d->k->metadata = d->point.metadata;
+        d->k->metadata_point_number = d->name.number;
     }
     buf_done(&d->snapshot);
     cut_note_point(&d->core, !d->result, d->name.time_ms);
@@ -283,6 +285,7 @@ static void capture_metadata(struct director *d)
 
     d->point = (struct point){ .metadata_offset = find_metadata_offset(b) };
     if (d->metadata.number && d->metadata_edition == b->metadata_edition && !d->snapshot.n &&
+        d->metadata.nonce != d->k->lost_metadata_nonce &&
         d->core.stored_number == d->core.request.newest_number &&
         d->name.number - d->metadata.number < PACK_REFRESH_POINTS)
         return;
@@ -369,7 +372,7 @@ static bool spares_kept_points(const struct broker_registration *r)
     return false;
 }
 
-static struct schedule read_schedule(const struct broker *b)
+struct schedule director_read_schedule(const struct broker *b)
 {
     struct config_levels levels = config_levels(b->config, b->image);
     struct schedule s = { .retention_ms = -1, .round_ms = find_interval_ms(b),
@@ -391,7 +394,7 @@ static void begin_inspection(struct director *d)
     d->begun_ms = loop_now_ms(b->loop);
     d->permit = tier_make_permit(b->tiering);
     k->owner = d->permit.owner;
-    k->schedule = read_schedule(b);
+    k->schedule = director_read_schedule(b);
     k->metadata_offset = find_metadata_offset(b);
     k->point_base = tiering_find_number(b->image, TIERING_POINT_BASE);
     k->is_restored_partly = tiering_find_number(b->image, TIERING_RESTORED_PARTLY) != 0;

@@ -201,6 +201,11 @@ struct cut_reply member_handle(struct member *m, const struct cut_request *q)
     return reply;
 }
 
+struct packer *member_get_packer(const struct member *m)
+{
+    return m->packer;
+}
+
 struct member *member_new(struct backup *k)
 {
     struct member *m = mem_new(struct member);

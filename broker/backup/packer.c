@@ -39,6 +39,8 @@ struct packer {
     struct pack_ref *chain;      /* the packs that are still needed, oldest first; then those of this round */
     size_t chain_n, stored_n;    /* all of them, and those of earlier rounds */
     struct buf positions_packed; /* the positions in the last pack */
+    int64_t stored_number;       /* of the last round that has succeeded */
+    bool is_chain_lost;
     /* This round. */
     int64_t number;
     struct pack_position *positions;
@@ -142,6 +144,8 @@ static void end_round(struct packer *p)
     if (p->error != ERR_STALE)
         b->tiering->pack_failure = p->error ? p->why : (struct why){ "" };
     p->stored_n = p->chain_n;
+    if (!p->error)
+        p->stored_number = p->number;
     p->status = !p->error ? CUT_OK : p->error == ERR_STALE ? CUT_LEADERS_CHANGED : CUT_STORE_FAILED;
     free_job(p->filling);
     p->filling = NULL;
@@ -349,9 +353,22 @@ static void resume_collecting(struct preload_wait *w)
     loop_timer_in(p->k->b->loop, &p->turn, 0);
 }
 
+static void forget_chain(struct packer *p)
+{
+    list_each(node, &p->k->b->tiering->partitions) {
+        struct tier_backup *k = &list_item(node, struct tier_partition, node)->backup;
+
+        k->packed_end = k->oldest_number = k->mark_number = 0;
+    }
+    p->chain_n = p->stored_n = 0;
+    p->is_chain_lost = false;
+}
+
 void packer_begin(struct packer *p, int64_t number, struct pack_position *positions, size_t n)
 {
     INVARIANT(p->status != CUT_PENDING);
+    if (p->is_chain_lost)
+        forget_chain(p);
     p->status = CUT_PENDING;
     p->number = number;
     p->positions = positions;
@@ -370,6 +387,17 @@ enum cut_status packer_get_result(const struct packer *p, struct cut_reply *ret)
         ret->oldest_number = p->chain_n ? p->chain[0].number : p->number;
     }
     return p->status;
+}
+
+void packer_collect_chain(const struct packer *p, struct buf *ret)
+{
+    if (p->stored_n && p->stored_number >= p->k->b->tiering->restorable_number)
+        buf_put(ret, p->chain, p->stored_n * sizeof(*p->chain));
+}
+
+void packer_discard_chain(struct packer *p)
+{
+    p->is_chain_lost = true;
 }
 
 struct packer *packer_new(struct backup *k)

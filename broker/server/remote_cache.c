@@ -204,10 +204,7 @@ static void report_load(struct entry *e, struct tier_partition *t)
         return;
     }
     tier_count(t, TRAFFIC_REMOTE_FETCHES_FAILED, 1);
-    if (result == ERR_NOT_FOUND) { /* another replica may have expired or replaced it */
-        t->core.wants_all = true;
-        tier_schedule(t, 0);
-    }
+    tier_note_read(t, &e->segment, result, &e->why);
     if (tier_now_ms(c->all) < c->quiet_until_ms[result])
         return;
     c->quiet_until_ms[result] = tier_now_ms(c->all) + IDLE_MS;

@@ -51,6 +51,8 @@ static err_t take_result(struct partition *p, struct remote_search *s)
     if (e && task->from >= log_start_offset(p->log)) {
         log_event(LOG_ERROR, "remote_search_failed", "topic=%s partition=%d error=%s reason=\"%s\"",
                   p->topic->name, p->index, err_name(e), task->why.text);
+        if (p->tier)
+            tier_note_read(p->tier, &task->segment, e, &task->why);
     } else if (!e && task->match.offset >= log_start_offset(p->log)) {
         s->found_offset = task->match.offset;
         s->found_timestamp = task->match.timestamp;

@@ -48,13 +48,18 @@ struct problem_list {
 };
 
 /* An agent passes on only the first few, so the first example of each kind goes to the front. */
-static void add_problem(struct problem_list *l, enum replica_problem kind, const struct partition *p,
-                        const char *reason)
+static void add_problems_of_kind(struct problem_list *l, enum replica_problem kind, int64_t n,
+                                 const struct partition *p, const char *reason)
 {
-    bool is_first = l->counts[kind]++ == 0;
     json_t *example;
+    bool is_first;
 
-    if (l->count++ >= LIST_MAX && !is_first)
+    if (!n)
+        return;
+    is_first = !l->counts[kind];
+    l->counts[kind] += n;
+    l->count += n;
+    if (json_array_size(l->examples) == LIST_MAX && !is_first)
         return;
     example = json_pack("{ss si ss so*}", "topic", p ? p->topic->name : "", "partition", p ? p->index : -1,
                         "kind", replica_problem_name(kind), "reason",
@@ -71,13 +76,15 @@ static bool add_problems(json_t *status, const struct broker *b)
     struct problem_list l = { .examples = json_array() };
     json_t *by_kind = json_object();
     const struct partition *p;
+    struct why loss = { "" };
 
     while ((p = replicas_next(&b->replicas, &walk))) {
         enum replica_problem kind = find_problem(p);
 
-        if (kind != PROBLEM_KINDS)
-            add_problem(&l, kind, p, p->recovery_reason);
+        add_problems_of_kind(&l, kind, kind != PROBLEM_KINDS, p, p->recovery_reason);
+        add_problems_of_kind(&l, PROBLEM_OBJECTS, tiering_count_lost_objects(p, &loss), p, loss.text);
     }
+    add_problems_of_kind(&l, PROBLEM_OBJECTS, tiering_count_lost_backups(b, &loss), NULL, loss.text);
     for (int i = 0; i < PROBLEM_KINDS; i++)
         json_object_set_new(by_kind, replica_problem_name(i), json_integer(l.counts[i]));
     json_object_set_new(status, "problems", l.examples);
@@ -102,12 +109,21 @@ static json_t *encode_progress(const struct scrub_progress *p)
     return o;
 }
 
+static struct scrub_progress sum_verification(const struct replica_status *s)
+{
+    struct scrub_progress total = s->verification;
+
+    tiering_add_verification(s->b, &total);
+    return total;
+}
+
 static char *render_status(const struct replica_status *s, bool *ret_has_problems)
 {
+    struct scrub_progress verification = sum_verification(s);
     json_t *status = json_pack("{si si ss sI so so sI sO}", "version", 1, "pid", (int)getpid(), "incarnation",
                                uuid_print(&s->b->incarnation).text, "timeMs", (json_int_t)clock_wall_ms(),
                                "scrub", encode_progress(scrubbing_progress(s->b->scrubbing)), "verification",
-                               encode_progress(&s->verification), "repairCount", (json_int_t)s->repair_count,
+                               encode_progress(&verification), "repairCount", (json_int_t)s->repair_count,
                                "events", s->events);
     char *text;
 
@@ -153,7 +169,7 @@ static void on_timer(struct loop_timer *t)
     }
     while (dir < s->b->dirs + s->b->dirs_n - 1 && dir->offline)
         dir++;
-    if (s->path || scrubbing_progress(s->b->scrubbing)->running)
+    if (s->path || scrubbing_progress(s->b->scrubbing)->running || sum_verification(s).running)
         loop_timer_in(s->b->loop, t, s->path ? DELAY_MS : PROGRESS_MS);
     if (s->path || dir->offline)
         return;

@@ -7,11 +7,12 @@
  *   pid, incarnation   of the process that wrote it; the counters and event numbers restart with it
  *   timeMs         when it was written
  *   scrub          the members of scrub_progress (scrubbing.h), in camel case
- *   verification   the same for the running or last verification, which a later pass does not overwrite
+ *   verification   the same for the running or last verification, which a later pass does not overwrite; it
+ *                  includes the objects in the store (tiering_scrub.h)
  *   problems       up to 100 of {topic, partition, kind, reason}, as in api/agent/replicas.h
  *   problemCount   how many there are
  *   problemCounts  the same by kind: {damaged, offline, differs, recovering, restoring, objects}
- *   repairCount    "replica_repaired" events so far, for segments and for whole replicas
+ *   repairCount    "replica_repaired" and "object_repaired" events so far
  *   events         the last 300 of {number, timeMs, kind, topic, partition, message}; the topic is empty
  *                  and the partition is -1 if an event concerns no partition
  *

@@ -90,6 +90,8 @@ err_t tiering_start(struct broker *b, struct why *reterr)
     all->cache = remote_cache_new(all);
     all->sweep = tier_sweep_new(all);
     all->guard = tier_guard_new(all);
+    all->scrub = tier_scrub_new(all);
+    all->check = tier_check_new(all);
     loop_timer_in(b->loop, &all->tick, all->interval_ms);
     all->upload_ms = config_int(b->config, "klamm.express.upload.ms");
     if (all->is_express)
@@ -113,6 +115,8 @@ void tiering_stop(struct broker *b)
     remote_cache_free(all->cache);
     tier_sweep_free(all->sweep);
     tier_guard_free(all->guard);
+    tier_scrub_free(all->scrub);
+    tier_check_free(all->check);
     loop_timer_clear(b->loop, &all->tick);
     loop_timer_clear(b->loop, &all->turn);
     loop_timer_clear(b->loop, &all->scan);
@@ -151,6 +155,7 @@ void tiering_configure(struct broker *b)
     all->upload_bytes = broker_config_int(&l, "klamm.express.upload.bytes");
     all->upload_ms = broker_config_int(&l, "klamm.express.upload.ms");
     remote_cache_set_limit(all->cache, broker_config_int(&l, "klamm.remote.cache.bytes"));
+    tier_scrub_configure(all->scrub);
 }
 
 /* --- partitions --- */
@@ -189,6 +194,7 @@ static void adopt_partition(struct tiering *all, struct partition *p, const stru
     t->absent.ready = resume_partition;
     t->producers.next_offset = t->missing_offset = -1;
     list_init(&t->queued);
+    list_init(&t->scrub.queued);
     list_push(&all->partitions, &t->node);
     p->tier = t;
 }
@@ -204,6 +210,7 @@ static void note_role(struct tier_partition *t, int32_t led_epoch)
     t->restart = (struct tier_restart){ 0 };
     t->copy = (struct copy_core){ 0 };
     t->backup = (struct tier_backup){ .restorable_start = -1, .restorable_stable = -1 };
+    tier_reset_losses(t);
 }
 
 void tiering_update(struct broker *b, struct partition *p)
@@ -233,6 +240,7 @@ void tiering_forget(struct partition *p)
     p->tier = NULL;
     t->p = NULL;
     list_remove(&t->node);
+    list_remove(&t->scrub.queued);
     list_remove(&t->queued);
     loop_timer_clear(t->all->b->loop, &t->retry);
     preload_forget(&t->absent);

@@ -12,6 +12,7 @@
 
 struct broker;
 struct metrics;
+struct scrub_progress;
 
 /* Sets b->tiering if a store is configured. Sends no request. */
 err_t tiering_start(struct broker *b, struct why *reterr);
@@ -49,6 +50,15 @@ bool tiering_awaits_epoch(const struct partition *p, int32_t epoch);
 
 /* Lowers the last stable offset of a backed-up partition to the offset below which it may be compacted. */
 int64_t tiering_limit_compaction(const struct partition *p, int64_t stable);
+
+/* Begins to list and read all objects that this broker is responsible for (tiering_scrub.h). */
+void tiering_verify(struct broker *b);
+/* Adds the progress of the running or last such verification. */
+void tiering_add_verification(const struct broker *b, struct scrub_progress *total);
+/* The missing ranges and damaged objects of a partition that this broker leads. Describes the first one. */
+int64_t tiering_count_lost_objects(const struct partition *p, struct why *ret_first);
+/* The same for this broker's packs, and for the restore points of the history. */
+int64_t tiering_count_lost_backups(const struct broker *b, struct why *ret_first);
 
 /* One step of the page. */
 void tiering_metrics(const struct broker *b, struct metrics *m);

@@ -219,6 +219,14 @@ static err_t read_present(struct tier_partition *t, struct confirm_task *c)
     return e;
 }
 
+static bool has_overlap(const struct catalog *objects, const struct remote_segment *range)
+{
+    for (size_t i = 0; i < objects->n; i++)
+        if (objects->v[i].base < range->end && range->base < objects->v[i].end)
+            return true;
+    return false;
+}
+
 void tier_begin_confirmation(struct tier_partition *t, const struct remote_segment *range)
 {
     struct confirm_task *c;
@@ -241,6 +249,9 @@ void tier_begin_confirmation(struct tier_partition *t, const struct remote_segme
     }
     t->absent.misses = 0;
     tier_collect_overlapping(&t->core, &c->range, &c->objects);
+    /* A summary shows neither a damaged block, nor that the blocks of a replacement are intact. */
+    c->local.reads_blocks =
+        has_overlap(&t->scrub.losses.damaged, &c->range) || has_overlap(&t->core.rejected, &c->range);
     c->begun_ms = tier_now_ms(t->all);
     c->task = (struct tier_task){ .job = { .run = run_confirmation, .done = end_confirmation },
                                   .lane = LANE_CONFIRM };

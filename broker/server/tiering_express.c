@@ -57,6 +57,8 @@ bool tier_is_upload_due(struct tier_partition *t, const struct remote_upload *u)
 
     if (!all->is_express || u->segment.base < t->uploaded || (int64_t)u->span.n >= all->upload_bytes)
         return true;
+    if (u->segment.base < t->scrub.reupload_end)
+        return true;
     if (!t->tail_since_ms)
         t->tail_since_ms = tier_now_ms(all);
     /* An object cannot grow past the end of its segment, or of its epoch. */

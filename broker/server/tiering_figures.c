@@ -107,7 +107,11 @@ struct upload_figures tiering_measure_uploads(const struct broker *b)
     } else if (all->pack_failure.text[0]) {
         f.failing = 1;
         f.failure = all->pack_failure;
+    } else if (all->check_failure.text[0]) {
+        f.failing = 1;
+        f.failure = all->check_failure;
     }
+    f.awaits_store = tier_uses_store(all) && !all->has_reached_store;
     f.restore_failure = all->restore_failure;
     f.has_restore_point = all->restorable_number != 0;
     if (f.has_restore_point && now_ms > all->restorable_ms)

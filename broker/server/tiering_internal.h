@@ -8,6 +8,7 @@
 #include "broker/point/point_history.h"
 #include "broker/server/broker.h"
 #include "broker/server/tiering.h"
+#include "broker/server/tiering_scrub.h"
 #include "broker/tier/copy_core.h"
 #include "broker/tier/remote_io.h"
 
@@ -43,6 +44,13 @@ struct tiering {
     struct remote_cache *cache;
     struct tier_sweep *sweep;
     struct why upload_failure; /* of the last listing, upload or comparison that has failed */
+    bool has_reached_store;    /* since the start */
+    /* The scrub. */
+    struct tier_scrub *scrub;
+    struct tier_check *check;
+    int64_t scrub_rate, scrub_period_ms, check_interval_ms;
+    struct why check_failure; /* empty unless the last check could not list the store */
+    struct tier_backup_scrub backup_scrubs[TIER_SCRUB_BACKUPS];
     /* Express only. */
     bool is_express;
     struct tier_guard *guard;
@@ -116,6 +124,7 @@ struct tier_partition {
     int64_t discard_end;        /* a follower is to restart its log, and discards the records below it */
     struct tier_restart restart;
     struct tier_dispute dispute;
+    struct tier_scrub_state scrub;
     uint64_t missing_nonce;     /* of the last object that a comparison did not find */
     int64_t waited_at;          /* a follower has waited at this uploaded end */
     unsigned waited_ticks;      /* for so long */
@@ -150,6 +159,11 @@ static inline struct lineage tier_make_lineage(const struct log *l)
 static inline int64_t tier_now_ms(const struct tiering *all)
 {
     return loop_now_ms(all->b->loop);
+}
+
+static inline bool tier_uses_store(const struct tiering *all)
+{
+    return all->is_express || !list_empty(&all->partitions);
 }
 
 /* Whether repeating a read cannot help. */

@@ -129,6 +129,7 @@ void tiering_metrics(const struct broker *b, struct metrics *m)
     metrics_single(m, "klamm_remote_cache_bytes", "gauge", "Memory that holds remote records for consumers",
                    (double)remote_cache_count_bytes(all->cache));
     put_requests(all, m);
+    tier_put_scrub_metrics(all, m);
     if (all->is_express)
         put_restore_points(all, m);
 }

@@ -57,6 +57,8 @@ static void restore_history(struct tier_partition *t, const struct action_task *
 static void apply_action(struct tier_partition *t, struct action_task *a)
 {
     if (a->action.act == TIER_LIST) {
+        if (a->action.offset == TIER_LIST_ALL)
+            tier_compare_listing(t, &a->objects);
         tier_note_listed(&t->core, a->action.offset, &a->objects, a->leader_epoch, tier_now_ms(t->all));
         t->is_history_pending = true;
     } else if (a->action.act == TIER_LOAD_HISTORY) {
@@ -188,6 +190,8 @@ static int64_t find_awaited_end(const struct tier_partition *t)
 
     if (t->is_copy)
         return log_config(l)->compact && t->uploaded < end ? end : 0;
+    if (end < t->scrub.awaited_end)
+        end = t->scrub.awaited_end;
     if (end < t->restart.end)
         end = t->restart.end;
     return end > t->discard_end ? end : t->discard_end;
@@ -280,6 +284,7 @@ void tier_step(struct tier_partition *t)
     if (t->is_busy || !l || log_broken(l) || log_is_tiered(l) == t->is_copy)
         return;
     (void)tier_update_uploaded(t);
+    tier_review_losses(t);
     if (!t->is_copy) {
         tier_release_records(t);
         tier_check_takeover(t);
@@ -290,6 +295,7 @@ void tier_step(struct tier_partition *t)
     forget_failures(t, &v, action.act);
     if (t->is_history_pending && action.act != TIER_LIST && action.act != TIER_LOAD_HISTORY) {
         t->is_history_pending = false;
+        tier_schedule(t, 0); /* for the review of the listing */
         tier_wake_readers(t->p);
     }
     switch (action.act) {

@@ -29,6 +29,7 @@ void tier_schedule(struct tier_partition *t, int64_t delay_ms)
 void tier_free_partition(struct tier_partition *t)
 {
     tier_core_done(&t->core);
+    tier_scrub_state_done(&t->scrub);
     producer_state_done(&t->producers);
     mem_free(t->pins);
     mem_free(t);
@@ -77,6 +78,7 @@ static void note_result(const struct tier_task *task)
         log_event(LOG_INFO, "remote_task_recovered", "topic=%s partition=%d task=%s", t->p->topic->name,
                   t->p->index, names[task->lane]);
     if (!task->result) {
+        t->all->has_reached_store = true;
         *b = (struct tier_backoff){ 0 };
         return;
     }
@@ -159,9 +161,11 @@ err_t tier_find_object(struct tier_partition *t, int64_t offset, struct remote_s
     if (tier_request_listing(t) || t->is_history_pending ||
         (t->p->leads && !tier_is_current(&t->core, t->p->leader_epoch)))
         return t->backoff[LANE_LIST].pause_ms ? ERR_UNREACHABLE : ERR_BUSY;
-    if (offset != t->missing_offset)
+    if (offset != t->missing_offset) {
         log_event(LOG_ERROR, "remote_records_missing", "topic=%s partition=%d offset=%lld folder=%s",
                   t->p->topic->name, t->p->index, (long long)offset, t->place.folder.text);
+        tier_note_unreadable(t, offset);
+    }
     t->missing_offset = offset;
     return ERR_NOT_FOUND;
 }

@@ -175,7 +175,7 @@ static bool advance_pass(struct copy_core *c, const struct catalog *objects, con
     if (compactable > more->restorable_stable)
         return false;
     if (c->pass_end >= c->pass_goal && v->restorable_start == v->start && v->start < uploaded &&
-        precedes_point(c, more) && is_bloated(c, objects, v, uploaded))
+        precedes_point(c, more) && (c->needs_rewrite || is_bloated(c, objects, v, uploaded)))
         *c = (struct copy_core){ .sequence = c->sequence, .pass_sequence = c->sequence + 1,
                                  .pass_end = v->start, .pass_goal = uploaded };
     return c->pass_end < c->pass_goal;
@@ -210,7 +210,8 @@ struct tier_action copy_decide(struct copy_core *c, struct tier_core *objects, c
 
     if (!v->leads)
         return objects->is_poll_due && v->awaited_end ? list : idle;
-    if (!tier_is_current(objects, v->leader_epoch) || v->now_ms - objects->listed_ms >= TIER_RELIST_MS)
+    if (objects->wants_all || !tier_is_current(objects, v->leader_epoch) ||
+        v->now_ms - objects->listed_ms >= TIER_RELIST_MS)
         return list;
     if (v->may_delete && has_replaced(c, &objects->catalog, v, more))
         return (struct tier_action){ .act = TIER_DELETE };

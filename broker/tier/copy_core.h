@@ -35,6 +35,7 @@ struct copy_core {
     int64_t pass_end, pass_goal;
     int64_t piece_sequence; /* of the last object that a rewrite has stored; 0: none */
     size_t settled_n; /* the objects that the last rewrite has stored */
+    bool needs_rewrite; /* set by the shell: an object is damaged, or was lost */
 };
 
 /* Returns TIER_IDLE, TIER_LIST, TIER_DELETE or TIER_UPLOAD. */

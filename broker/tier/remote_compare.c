@@ -147,7 +147,8 @@ static err_t compare_blocks(struct comparison *c)
 static bool agrees_by_summary(const struct comparison *c)
 {
     return c->cursor.from == c->s->base && c->cursor.to == c->s->end && !c->cursor.has_failed &&
-           !remote_is_small(c->s) && summary_matches_name(&c->local, c->s);
+           !c->cursor.local->reads_blocks && !remote_is_small(c->s) &&
+           summary_matches_name(&c->local, c->s);
 }
 
 static err_t compare_object(struct comparison *c)

@@ -119,6 +119,7 @@ struct local_records {
     unsigned spans_n;
     struct buf aborted; /* log_aborted for the range */
     bool is_incomplete; /* a segment could not be read */
+    bool reads_blocks;  /* even if the summary agrees */
 };
 
 /* Compares `s` with the local records where they overlap. If the summary in its name agrees, that takes two

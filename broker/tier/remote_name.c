@@ -84,3 +84,35 @@ struct remote_key remote_print_bound(int64_t offset)
     REMOTE_PRINT(k, "%020llu", (unsigned long long)offset + 1);
     return k;
 }
+
+struct remote_key remote_suspects_folder(const struct uuid *store_id)
+{
+    struct remote_key k;
+
+    REMOTE_PRINT(k, "v1/%s/suspects/", uuid_print(store_id).text);
+    return k;
+}
+
+struct remote_key remote_print_suspect(const struct remote_key *folder, const struct remote_suspect *s)
+{
+    struct remote_key k;
+
+    REMOTE_PRINT(k, "%s%s.%d_%lld_%lld.suspect", folder->text, uuid_print(&s->topic_id).text, s->partition,
+                 (long long)s->from, (long long)s->to);
+    return k;
+}
+
+bool remote_parse_suspect(struct str name, struct remote_suspect *ret)
+{
+    static const struct remote_key root;
+    char text[REMOTE_NAME_BYTES_MAX], *at = text + UUID_TEXT + 1;
+
+    if (name.n <= UUID_TEXT || !remote_copy_name(name, text) ||
+        !uuid_parse(str_make(text, UUID_TEXT), &ret->topic_id))
+        return false;
+    ret->partition = (int32_t)remote_read_field(&at);
+    ret->from = remote_read_field(&at);
+    ret->to = remote_read_field(&at);
+    return ret->partition >= 0 && ret->from >= 0 && ret->from < ret->to &&
+           str_is(name, remote_print_suspect(&root, ret).text);
+}

@@ -51,4 +51,15 @@ bool remote_parse_name(struct str name, int64_t object_bytes, struct remote_segm
 /* Exactly the names with an end above `offset` sort after the result. */
 struct remote_key remote_print_bound(int64_t offset);
 
+/* The name of a suspect marker: the objects that hold the records from `from` to `to` are to be checked. */
+struct remote_suspect {
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t from, to;
+};
+
+struct remote_key remote_suspects_folder(const struct uuid *store_id);
+struct remote_key remote_print_suspect(const struct remote_key *folder, const struct remote_suspect *s);
+bool remote_parse_suspect(struct str name, struct remote_suspect *ret);
+
 #endif

@@ -120,6 +120,7 @@ static json_t *item(struct call *c, const struct cluster *cluster)
     json_object_set_new(ret, "damagedReplicas", json_integer(h.problems[PROBLEM_DAMAGED]));
     json_object_set_new(ret, "offlineReplicas", json_integer(h.problems[PROBLEM_OFFLINE]));
     json_object_set_new(ret, "differingReplicas", json_integer(h.problems[PROBLEM_DIFFERS]));
+    json_object_set_new(ret, "lostObjects", json_integer(h.problems[PROBLEM_OBJECTS]));
     json_object_set_new(ret, "bytesInPerSecond", json_integer((json_int_t)h.bytes_in));
     json_object_set_new(ret, "bytesOutPerSecond", json_integer((json_int_t)h.bytes_out));
     json_object_set_new(ret, "messagesInPerSecond", json_integer((json_int_t)h.messages_in));

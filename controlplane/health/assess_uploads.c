@@ -16,6 +16,7 @@ enum {
 /* What the brokers with current figures have in common. */
 struct survey {
     int brokers_n, failing_n, silent_n;
+    int reached_n; /* brokers that have used the store since they started, or have no need to */
     const struct process *failing, *behind;
     int64_t failing_ms, behind_ms; /* the longest periods for which that has been observed */
     int64_t observed_ms;           /* the longest time for which a broker has reported without a restart */
@@ -40,6 +41,7 @@ static void add_broker(struct health *h, const struct process *p, struct survey 
     struct health_uploads *u = &h->uploads;
 
     s->brokers_n++;
+    s->reached_n += !f->awaits_store;
     s->failing_n += f->failing > 0;
     if (f->failing && !s->failing)
         s->failing = p;
@@ -145,7 +147,10 @@ static void report_uploads(struct health *h, const struct survey *s)
         health_add(h, HEALTH_WARNING, CAUSE_STATE_UNKNOWN, NULL,
                    "The state of uploads is unknown on %d running broker%s.", s->silent_n,
                    s->silent_n == 1 ? "" : "s");
-    } else if (s->brokers_n && s->brokers_n == h->running[PROCESS_BROKER] && !h->unknown[PROCESS_BROKER]) {
+    } else if (!s->reached_n && h->running[PROCESS_BROKER]) {
+        health_add(h, h->is_planned ? HEALTH_BUSY : HEALTH_WARNING, CAUSE_STATE_UNKNOWN, NULL,
+                   "It is not yet known whether the brokers can use the object store.");
+    } else if (s->reached_n && s->reached_n == h->running[PROCESS_BROKER] && !h->unknown[PROCESS_BROKER]) {
         u->state = UPLOADS_OK;
     }
 }

@@ -162,6 +162,23 @@ static void old_or_missing_figures_are_unknown(void **state)
     free_world(w);
 }
 
+static void health_is_not_ok_until_a_broker_has_used_the_store(void **state)
+{
+    struct world *w = create_world("express.m7g.large");
+
+    (void)state;
+    (void)assess_world(w);
+    assert_int_equal(w->health.severity, HEALTH_WARNING);
+    for (int i = 0; i < BROKERS; i++)
+        w->figures[i].uploads.awaits_store = true;
+    assert_int_equal(run_for(w, STEP_S, 0)->state, UPLOADS_UNKNOWN);
+    assert_non_null(strstr(describe_cause(w, CAUSE_STATE_UNKNOWN).text, "can use the object store"));
+    w->figures[0].uploads.awaits_store = false;
+    (void)run_for(w, STEP_S, 0);
+    assert_int_equal(w->health.severity, HEALTH_OK);
+    free_world(w);
+}
+
 static void the_newest_restore_point_of_any_broker_counts(void **state)
 {
     struct world *w = create_world("express.m7g.large");
@@ -202,4 +219,5 @@ TEST_MAIN(TEST(a_failure_has_its_reason_and_the_time_left),
           TEST(an_express_broker_can_use_the_room_of_its_cache),
           TEST(a_slow_store_is_reported_but_a_lag_that_falls_again_is_not),
           TEST(old_or_missing_figures_are_unknown), TEST(the_newest_restore_point_of_any_broker_counts),
+          TEST(health_is_not_ok_until_a_broker_has_used_the_store),
           TEST(a_filling_cache_is_not_a_filling_volume))

@@ -127,6 +127,22 @@ tests:
       - {eval_time: 21m, alertname: KlammRestorePointOld}
       - {eval_time: 21m, alertname: KlammLogDeliveryFailing}
 
+  - name: lost objects alert only if the brokers do not replace them
+    interval: 1m
+    input_series:
+      - series: klamm_cluster_health_cause{cluster="orders",code="ObjectsLost"}
+        values: 3x2 stale _x2 3x8 stale
+    alert_rule_test:
+      - {eval_time: 8m, alertname: KlammObjectsLost}
+      - eval_time: 13m
+        alertname: KlammObjectsLost
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: orders}
+            exp_annotations:
+              summary: Objects of cluster orders are missing or damaged.
+              runbook: runbook.md#klammobjectslost
+      - {eval_time: 17m, alertname: KlammObjectsLost}
+
   - name: replicated klammds
     interval: 1m
     input_series:

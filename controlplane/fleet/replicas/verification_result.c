@@ -69,7 +69,8 @@ static json_t *encode_broker(const json_t *entry, const struct verify_progress *
         json_object_set_new(
             o, "reason",
             json_sprintf(
-                "%lld bytes were not compared, because they could not be fetched from any other replica",
+                "%lld bytes were not compared, because they could not be fetched from any other replica, or "
+                "from the object store",
                 (long long)p->bytes_uncompared));
     if (p->problems)
         json_object_set_new(o, "problems", json_deep_copy(json_object_get(p->problems, "replicas")));
@@ -113,7 +114,7 @@ static void write_message(const struct totals *t, size_t broker_count, struct bu
         buf_printf(ret, " The state of %d broker%s is unknown.", t->unknown_count,
                    choose_plural(t->unknown_count));
     if (t->bytes_uncompared)
-        buf_printf(ret, " %lld bytes could not be compared with another replica.",
+        buf_printf(ret, " %lld bytes could not be compared with another replica, or read from the store.",
                    (long long)t->bytes_uncompared);
     if (!has_problems(t) && !t->unknown_count && !t->bytes_uncompared)
         buf_printf(ret, " All replicas are intact.");
