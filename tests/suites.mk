@@ -100,7 +100,7 @@ suite.terraform-aws   = tests/interop/terraform/run.sh
 suite.console         = tests/console/run.sh
 suite.prometheus      = tests/prometheus/run.sh
 suite.object-stores   = python3 -B tests/objects/contract_test.py $B/tests/objects/contract && \
-                            tests/integration/run.sh tiered_s3_test.py object_store_health_s3_test.py
+                            tests/integration/run.sh tiered_s3_test.py object_store_health_s3_test.py managed_recovery_test.py
 needs.object-stores   = all $B/tests/objects/contract
 suite.hosts           = tests/hosts/run.sh
 needs.hosts           = $(HOSTS_TOOLS)
