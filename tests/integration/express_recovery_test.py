@@ -274,7 +274,7 @@ def print_uuid(raw):
 
 
 def topics_are_restored_under_new_names_beside_their_producers():
-    with ExpressCluster({"klamm.express.upload.bytes": 5000}) as c:
+    with ExpressCluster({"klamm.express.upload.bytes": 5000, "klamm.express.history.retention.ms": 0}) as c:
         histories = create_topics(c)
         workers = [Transactor(c, name, SEED + i, history) for i, (name, history) in enumerate(histories.items())]
         for w in workers:

@@ -77,13 +77,13 @@ def create_topic(servers: str, name: str, partitions: int = 1, **config: str) ->
     admin.create_topics([NewTopic(name, partitions, 3, config=settings)])[name].result(20 * PATIENCE)
 
 
-def produce(servers: str, topic: str, count: int) -> None:
+def produce(servers: str, topic: str, count: int, key: bytes | None = None) -> None:
     """Records of about 100 KB."""
     failures = []
     producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "log_level": 0,
                          "on_delivery": lambda error, _: error and failures.append(error)})
     for _ in range(count):
-        producer.produce(topic, MARKER * 3000, partition=0)
+        producer.produce(topic, MARKER * 3000, key, partition=0)
     assert producer.flush(30 * PATIENCE) == 0 and not failures, failures
 
 

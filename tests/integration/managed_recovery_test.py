@@ -44,7 +44,7 @@ def stop_load(workers):
 
 def erase_brokers(k, arn):
     """The agents are paused, so that no broker restarts with some of its files."""
-    agents = [child for name, child in k.children.items() if name != "klammd"]
+    agents = [child for name, child in k.children.items() if name != "klammd" and child.poll() is None]
     for agent in agents:
         os.kill(agent.pid, signal.SIGSTOP)
     kill_and_wait(k.pids(arn, "broker"), 10)

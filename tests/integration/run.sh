@@ -53,6 +53,7 @@ if [ $# = 0 ]; then
         tls_stores_test.py check_config_test.py threads_test.py tiered_test.py tiered_limits_test.py \
         tiered_restart_test.py \
         copy_checks_test.py s3_options_test.py express_history_test.py object_scrub_test.py \
+        express_recovery_test.py \
         express_restore_test.py express_cache_test.py cli_storage_test.py express_cluster_test.py \
         managed_objects_test.py managed_restore_test.py managed_copy_test.py \
         object_store_health_test.py tmpfs_recovery_test.py \
