@@ -17,7 +17,7 @@ struct upload_figures {
     bool has_unlisted;       /* one of those is not listed yet, so that sum can be too low */
     int64_t held_bytes;      /* of local segments that cannot be deleted until they are uploaded */
     int64_t releasable_bytes; /* of local segments that are uploaded */
-    bool awaits_store;        /* no request has succeeded since the broker started */
+    bool awaits_store;        /* since the start, no request has succeeded; Express: no point is known */
     bool has_restore_point;
     int64_t restore_point_age_ms;
     struct why failure;         /* of the replicas in `failing`, or empty */

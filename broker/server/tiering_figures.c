@@ -111,7 +111,8 @@ struct upload_figures tiering_measure_uploads(const struct broker *b)
         f.failing = 1;
         f.failure = all->check_failure;
     }
-    f.awaits_store = tier_uses_store(all) && !all->has_reached_store;
+    f.awaits_store =
+        all->is_express ? !all->restorable_number : tier_uses_store(all) && !all->has_reached_store;
     f.restore_failure = all->restore_failure;
     f.has_restore_point = all->restorable_number != 0;
     if (f.has_restore_point && now_ms > all->restorable_ms)

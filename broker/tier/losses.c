@@ -19,6 +19,9 @@ static bool has_object(const struct catalog *c, const struct remote_segment *s)
     struct catalog overlapping = { 0 };
     bool is_found = false;
 
+    /* The usual case must not depend on the size of the catalog's widest object. */
+    if (is_same_object(catalog_find_epoch(c, s->end - 1, s->epoch), s))
+        return true;
     catalog_collect(c, s->end - 1, s->end, s->epoch, &overlapping);
     for (size_t i = 0; i < overlapping.n; i++)
         is_found |= is_same_object(&overlapping.v[i], s);

@@ -275,7 +275,8 @@ def health_doctor_events_and_verify_name_a_lost_object():
         create_topic(parts.servers(arn), "old", segment_bytes=str(MIB), local_retention_bytes="1")
         produce(parts.servers(arn), "old", 40)
         [first] = wait_for("the first upload", lambda: list(root.rglob("*_0_0_0_*.segment")))
-        until(lambda: not list(parts.dir.glob(f"agents/*/processes/*/*/data/old-0/{0:020}.log")), 330, "local retention", 1)
+        segment = f"agents/*/processes/*/*/data/old-0/{0:020}.log"
+        until(lambda: not list(parts.dir.glob(segment)), 330, "local retention", 1)
         intact = first.read_bytes()
         first.unlink()
         [cause] = until(find_cause, 70, "health reports the loss", 0.5)
@@ -292,6 +293,27 @@ def health_doctor_events_and_verify_name_a_lost_object():
         wait_for("the finding has ended", lambda: not find_cause() and "OBJECT_REPAIRED" in list_types())
 
 
+@long
+def health_is_never_ok_after_a_restart_without_the_store():
+    def is_failing():
+        health = read_health(parts)
+        assert health["severity"] != "OK", health
+        return health["tieredStorage"]["uploads"] == "FAILING"
+
+    with Stored() as parts:
+        root = use_directory(parts.config)
+        start_express(parts)
+        wait_for("health is OK", lambda: read_health(parts)["severity"] == "OK")
+        parts.kill_nodes()
+        wait_for("the nodes are lost", lambda: not read_health(parts)["brokersRunning"])
+        [folder] = root.glob("**/v1")
+        folder.rename(folder.with_name("moved"))
+        folder.touch()
+        parts.start_nodes()
+        until(is_failing, 60, "health names the failure", 0.05)
+        assert not read_health(parts)["lostObjects"]
+
+
 if __name__ == "__main__":
     run([a_leader_replaces_a_missing_object_and_one_with_a_damaged_block,
          a_follower_replaces_the_objects_whose_records_the_leader_lacks,
@@ -299,4 +321,5 @@ if __name__ == "__main__":
          a_verification_reads_all_objects_and_an_outage_is_no_loss,
          new_points_are_complete_after_the_bucket_was_emptied, damaged_packs_and_copies_are_stored_again,
          an_object_that_only_the_history_needs_is_checked_too,
-         health_doctor_events_and_verify_name_a_lost_object], together=3)
+         health_doctor_events_and_verify_name_a_lost_object, health_is_never_ok_after_a_restart_without_the_store],
+        together=3)
