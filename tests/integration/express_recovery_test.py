@@ -9,7 +9,7 @@ import time
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import NewTopic
 from express import PARTITIONS, ExpressCluster, Transactor, check_transactions
-from express_restore_test import COMPACTED, SMALL_BATCHES, create_topics, numbers
+from express_restore_test import COMPACTED, NO_HISTORY, SMALL_BATCHES, create_topics, numbers
 from harness import PATIENCE, SEED, long, run, until
 from replication_test import write
 from tiered import MIB, TIERED
@@ -274,7 +274,7 @@ def print_uuid(raw):
 
 
 def topics_are_restored_under_new_names_beside_their_producers():
-    with ExpressCluster({"klamm.express.upload.bytes": 5000, "klamm.express.history.retention.ms": 0}) as c:
+    with ExpressCluster({"klamm.express.upload.bytes": 5000, **NO_HISTORY}) as c:
         histories = create_topics(c)
         workers = [Transactor(c, name, SEED + i, history) for i, (name, history) in enumerate(histories.items())]
         for w in workers:

@@ -24,6 +24,7 @@ from replication_test import write
 from tiered import EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, MIB
 
 COMPACTED = {"cleanup.policy": "compact"}
+NO_HISTORY = {"klamm.express.history.retention.ms": 0}
 SMALL_BATCHES = {"batch.size": 20_000}
 
 
@@ -116,7 +117,7 @@ def a_transaction_that_was_open_is_aborted_although_its_commit_was_uploaded():
 
 def metadata_and_offsets_are_restored_from_encrypted_objects():
     c = ExpressCluster({"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-                        "super.users": "User:ANONYMOUS"})
+                        "super.users": "User:ANONYMOUS", **NO_HISTORY})
     key = c.dir / "key"
     key.write_text("ab" * 32)
     c.extra["klamm.remote.key.file"] = key
@@ -164,7 +165,7 @@ def metadata_and_offsets_are_restored_from_encrypted_objects():
 
 
 def a_damaged_restore_point_is_refused_and_the_restore_can_be_repeated():
-    with ExpressCluster({"klamm.express.upload.bytes": 10 * MIB}) as c:
+    with ExpressCluster({"klamm.express.upload.bytes": 10 * MIB, **NO_HISTORY}) as c:
         c.topic("t", 3)
         assert not write(c, "t", 100, 1000)
         c.wait_point()

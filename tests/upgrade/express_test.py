@@ -16,7 +16,7 @@ TOPICS = {"tiered": {}, "compacted": {"cleanup_policy": "compact,delete"}}
 
 def fill_released_cluster(k):
     """Each topic has a segment object, and more records in a pack."""
-    k.build = RELEASED
+    k.build, k.broker_program = RELEASED, RELEASED / "klamm-broker"
     root = use_directory(k.config)
     k.start_klammd()
     k.start_nodes()
@@ -30,7 +30,7 @@ def fill_released_cluster(k):
         produce(k.servers(arn), topic, 5, key=b"k")
     wait_for_new_point(k)
     k.kill("klammd")
-    k.build = BUILD
+    k.build, k.broker_program = BUILD, BUILD / "klamm-broker"
     return arn, root
 
 
