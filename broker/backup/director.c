@@ -107,12 +107,25 @@ static void end_cleanup(struct job *j)
     schedule_round(d, NULL, -1);
 }
 
+/* The point from which a topic is being restored must stay until all its partitions are filled. */
+static bool is_restoring_topic(const struct image *image)
+{
+    const struct topic_state *t;
+
+    for (size_t at = 0; (t = image_topic_next(image, &at));)
+        for (int32_t i = 0; i < t->partitions_n; i++)
+            if (t->partitions[i].leader_recovery == LEADER_RESTORING)
+                return true;
+    return false;
+}
+
 static void end_round(struct director *d)
 {
     if (d->core.status) {
         schedule_round(d, d->result ? d->why.text : cut_describe_status(d->core.status),
                        d->core.failed_broker);
-    } else if (d->core.kept_point_number >= d->cleaned_number + CLEANUP_POINTS) {
+    } else if (d->core.kept_point_number >= d->cleaned_number + CLEANUP_POINTS &&
+               !is_restoring_topic(d->k->b->image)) {
         d->job = (struct job){ .run = delete_older, .done = end_cleanup };
         backup_submit_job(d->k, &d->job);
     } else {

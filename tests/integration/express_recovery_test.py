@@ -316,6 +316,7 @@ def a_wrong_source_is_refused_or_reported_and_stops_no_restore_point():
     with ExpressCluster() as c:
         c.topic("t", 2)
         c.wait_point()
+        c.wait_point()  # the first point is kept anyway
         c.pause_points()
         source = describe_source(c, "t")
         admin = c.admin()
@@ -335,7 +336,9 @@ def a_wrong_source_is_refused_or_reported_and_stops_no_restore_point():
             except KafkaException as e:
                 assert text in str(e), e
         c.resume_points()
-        c.wait_point()
+        for _ in range(14):  # two cleanups
+            c.wait_point()
+        assert source.split("/")[0] in {p.name for p in c.stored("points")}
 
 
 if __name__ == "__main__":
