@@ -252,6 +252,11 @@ static err_t emit_partition(const struct emitter *o, struct restore_partition *p
     r.replicas = r.isr = p->replicas;
     r.replicas_n = EXPRESS_REPLICAS;
     r.isr_n = 1;
+    /* A broker whose first start has failed registers as after a crash, which removes it from the ISR. */
+    if (image_feature(o->image, "eligible.leader.replicas.version") > 0) {
+        r.last_known_elr = p->replicas;
+        r.last_known_elr_n = 1;
+    }
     r.leader_epoch = p->epoch;
     r.partition_epoch = 0;
     if (p->topic->partitions[p->index].leader_recovery == LEADER_RESTORING)
