@@ -228,6 +228,8 @@ static int follow_restore(struct cli *c, json_t *answer)
     }
     if (code == CLI_NOT_FOUND)
         return cli_fail(code, "the cluster was deleted while it was being restored");
+    if (code == CLI_REFUSED)
+        return cli_fail(code, "the restore has failed; fix the cause, and run the same command again");
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
@@ -259,9 +261,11 @@ static int delete_failed_attempt(struct cli *c, const json_t *point)
 static int request_restore(struct cli *c, json_t *request, int64_t at_ms, json_t **ret)
 {
     bool is_copy = json_is_true(json_object_get(request, "rehearse")) || json_object_get(request, "topics");
+    const char *source = c->args->positional[0], *all = POINTS_PATH "?history=true&check=false";
+    OWNED_MEM char *target = strstr(source, ".point") ? mem_strdup(all) : rest_query(all, "cluster", source);
     const json_t *point = NULL;
     json_t *points = NULL;
-    int code = cli_call_pages(c, POINTS_PATH "?history=true&check=false", "restorePoints", &points);
+    int code = cli_call_pages(c, target, "restorePoints", &points);
 
     if (!code)
         code = choose_point(c, points, at_ms, &point);
@@ -270,7 +274,7 @@ static int request_restore(struct cli *c, json_t *request, int64_t at_ms, json_t
     if (!code) {
         struct str history = find_history(point);
         /* A running source may replace its newest point before the copy is complete. */
-        bool takes_newest = is_copy && at_ms == INT64_MAX && names_cluster(c->args->positional[0], point);
+        bool takes_newest = is_copy && at_ms == INT64_MAX && names_cluster(source, point);
 
         json_object_set_new(request, "restorePointId",
                             takes_newest ? json_stringn(history.p, history.n)

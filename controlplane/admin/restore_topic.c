@@ -17,6 +17,7 @@
 
 /* The member of the call's body that carries the response from the handler to its `finish`. */
 #define RESULT "result"
+#define ACCEPT_LOSS "klamm.recovery.accept.loss"
 
 enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, DEFAULT_RETENTION_HOURS = 168 };
 
@@ -83,6 +84,19 @@ static bool is_inherited(const char *name)
     return true;
 }
 
+/* The objects of a tiered topic and those of a compacted one cannot replace each other. */
+static void check_policy(struct call *c, const json_t *topic)
+{
+    const char *policy = json_string_value(json_object_get(c->ask.configs, "cleanup.policy"));
+    bool is_tiered;
+
+    (void)config_parse_bool(field_text(json_object_get(topic, "configs"), "remote.storage.enable"),
+                            &is_tiered);
+    if (policy && config_list_has(policy, "compact") == is_tiered)
+        call_bad(c, "configs", "configs: the topic must be restored %s compaction, as its source was.",
+                 is_tiered ? "without" : "with");
+}
+
 static void complete_configs(struct call *c, const json_t *verdict, bool is_partial)
 {
     const json_t *topic = json_object_get(verdict, "topic");
@@ -97,7 +111,7 @@ static void complete_configs(struct call *c, const json_t *verdict, bool is_part
                                      field_text(topic, "id"),
                                      json_integer_value(json_object_get(topic, "epoch"))));
     if (is_partial)
-        json_object_set_new(configs, "klamm.recovery.accept.loss", json_string("true"));
+        json_object_set_new(configs, ACCEPT_LOSS, json_string("true"));
 }
 
 static int64_t find_default_retention_ms(struct store *s, const struct cluster *cluster, const json_t *claim)
@@ -159,20 +173,26 @@ static void finish_restore(struct call *c, const json_t *answer)
 static void create_topic(struct call *c, const json_t *claim, const json_t *query, const json_t *verdict)
 {
     const json_t *topic = json_object_get(verdict, "topic");
+    bool is_partial = json_is_true(json_object_get(c->body, "partial"));
     json_t *warnings, *result;
 
     json_object_set(c->body, "partitionCount", json_object_get(topic, "partitions"));
     json_object_set(c->body, "replicationFactor", json_object_get(topic, "replicas"));
     rest_create_topic(c);
+    check_policy(c, topic);
     if (call_refused(c))
         return;
-    complete_configs(c, verdict, json_is_true(json_object_get(c->body, "partial")));
+    complete_configs(c, verdict, is_partial);
     warnings = json_array();
     result = restore_describe_verdict(c, query, verdict, warnings);
     restore_add_risk(c, FORESEE_LOW, NULL,
                      "The topic gets the records of %s as of %s. Group offsets and ACLs are not restored.",
                      field_text(query, "topics"), field_text(result, "restorePointTime"));
     warn_about_retention(c, claim, verdict, warnings);
+    if (is_partial)
+        restore_add_risk(c, FORESEE_MEDIUM, warnings,
+                         "The topic gets " ACCEPT_LOSS "=true, which would also apply to a "
+                         "later loss of its replicas. Set it to false when the restore is complete.");
     json_object_set(c->plan_notes, "bytes", json_object_get(verdict, "bytes"));
     json_object_update_new(result, json_pack("{s:s, s:O, s:o}", "sourceTopicName",
                                              field_text(query, "topics"), "partitionCount",

@@ -214,7 +214,9 @@ static err_t check_open_point(struct point_reader *r, const struct point_scope *
     json_object_update_new(verdict, json_pack("{s:I, s:o, s:I}", "gapCount", (json_int_t)v.gaps_n, "gaps",
                                               describe_gaps(&v), "bytes", (json_int_t)v.bytes));
     if (scope->omits_internal)
-        json_object_set_new(verdict, "topic", describe_topic(r->image, scope->topics, v.oldest_ms));
+        json_object_update_new(verdict, json_pack("{s:o, s:b}", "topic",
+                                                  describe_topic(r->image, scope->topics, v.oldest_ms),
+                                                  "isTransient", !r->is_kept));
     point_verdict_done(&v);
     return e;
 }
@@ -283,7 +285,7 @@ static err_t check_selection(const struct history *h, const json_t *query, struc
     return find_alternative(h, i, &scope, verified, *verdict, reterr);
 }
 
-/* Whether the objects may have been missing only because their cluster has replaced the point. */
+/* Whether the cluster has replaced the point, which can be the reason why objects are missing. */
 static bool is_outdated(const struct history *h, const json_t *verdict)
 {
     const json_t *point = json_object_get(verdict, "point");
@@ -302,7 +304,8 @@ err_t points_check(struct object_store *s, const json_t *query, const uint8_t *k
     for (int attempt = 0; !e && attempt < CHECK_ATTEMPTS && (!verdict || is_outdated(&h, verdict));
          attempt++) {
         e = check_selection(&h, query, &verified, &verdict, reterr);
-        if (!e && !points_is_complete(verdict) && h.points_n)
+        if (!e && h.points_n &&
+            (!points_is_complete(verdict) || json_is_true(json_object_get(verdict, "isTransient"))))
             e = load_history(&h, reterr);
     }
     *ret = e ? NULL : json_incref(verdict);

@@ -14,6 +14,8 @@
  *             alternative      the newest complete point, if the selected one is the newest and is not
  *             topic            with `isSingleTopic`: {id, partitions, replicas, epoch, oldestMs, configs};
  *                              `epoch` is above all its leader epochs
+ *             isTransient      with `isSingleTopic`: the point is not kept, so its cluster will soon delete
+ * it
  *
  * Every function that takes a store blocks (jobs.h), and returns the errors of the store. `key` is the data
  * key, or NULL if the objects are not encrypted. */

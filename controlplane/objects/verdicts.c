@@ -18,6 +18,7 @@ enum {
     FRESH_FACTOR = 10,
     FRESH_MS_MIN = 1000,
     FRESH_MS_MAX = 600000,
+    TRANSIENT_MS = 5000, /* a point lasts for at least one interval after the next */
 };
 
 struct verdicts {
@@ -79,6 +80,8 @@ const json_t *verdicts_find(const struct verdicts *all, const json_t *query, boo
     int64_t age_ms = c ? clock_mono_ms() - c->ended_ms : 0;
 
     if (!c || c->is_running || !all->jobs || age_ms >= FRESH_MS_MAX)
+        return NULL;
+    if (age_ms >= TRANSIENT_MS && json_is_true(json_object_get(c->verdict, "isTransient")))
         return NULL;
     if (!must_be_fresh || age_ms < FRESH_MS_MIN)
         return c->verdict;

@@ -1,8 +1,10 @@
 /* verdicts - runs checks of restore points (points.h) in the background, and remembers their results.
  *
  * A verdict stays fresh for ten times as long as its check took, between one second and ten minutes. Checks
- * that are quick are thus repeated for each call, and polling cannot keep the store busy. A failed check has
- * the verdict {error}. Owned by klammd's event loop. */
+ * that are quick are thus repeated for each call, and polling cannot keep the store busy. A verdict on a
+ * transient point lasts at most five seconds. A failed check has the verdict {error}.
+ *
+ * Owned by klammd's event loop. */
 #ifndef KLAMM_CONTROLPLANE_OBJECTS_VERDICTS_H
 #define KLAMM_CONTROLPLANE_OBJECTS_VERDICTS_H
 

@@ -88,8 +88,9 @@ def test_selected_topics_are_restored_although_another_is_damaged():
 @long
 def test_a_deleted_topic_is_restored_into_its_cluster():
     with Stored() as k:
-        use_directory(k.config)
+        root = use_directory(k.config)
         source = start_source(k)
+        until(lambda: len(list(root.rglob("[0-9]*.segment"))) >= 2, 30, "uploads", 0.2)
         wait_for_new_point(k, "orders")
         configs = base64.b64encode(b"klamm.restore.from=a/b/1").decode()
         try:
@@ -102,6 +103,7 @@ def test_a_deleted_topic_is_restored_into_its_cluster():
         assert plan["risk"] == "high" and "expire at once" in plan["result"]["warnings"][0], plan
         assert "old" not in list_topics(k.servers(source))
         for words, text in [(["events", "scratch"], "already exists"), (["unknown", "old"], "has a topic 'unknown'"),
+                            (["events", "old", "--config", "cleanup.policy=compact"], "without compaction"),
                             (["events", "old", "--at", "2001-01-01"], "no restore point from that time")]:
             done = k.klamm("topic", "restore", "orders", *words, ok=False)
             assert done.returncode and text in done.stderr, done
@@ -113,6 +115,14 @@ def test_a_deleted_topic_is_restored_into_its_cluster():
         assert not done["warnings"] and count_records(k.servers(source), "events") == 100, done
         assert "retention.ms=-1" in k.klamm("topic", "describe", "orders", "events").stdout
         assert "TOPIC_RESTORE_STARTED" in k.klamm("events", "orders").stdout
+
+        for segment in root.rglob("[0-9]*.segment"):
+            segment.unlink()
+        words = ["topic", "restore", "orders", "events", "rest", "--point", done["restorePointId"]]
+        refused = k.klamm(*words, ok=False)
+        assert "--partial" in refused.stderr, refused
+        done = k.run_json(*words, "--partial")
+        assert done["unreadable"][0]["firstOffset"] == 0 and "of events-0 cannot be read" in done["warnings"][0], done
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """`klamm cluster restore`: an Express cluster comes back from the object store after all its nodes are lost."""
 import json
 import shutil
+import socket
 import subprocess
 import time
 from datetime import datetime
@@ -252,6 +253,45 @@ def test_a_failed_restore_changes_nothing_and_can_be_repeated():
         wait_until_restorable(k)
         arn = k.run_json("cluster", "restore", "orders", "again")["clusterArn"]
         assert arn != failed and count_records(k.servers(arn), "t") == 10
+
+
+@long
+def test_an_older_point_replaces_an_incomplete_one():
+    with Stored() as k:
+        root = use_directory(k.config)
+        k.start_klammd()
+        k.start_nodes()
+        source = k.create_express("orders")
+        k.wait_state(source)
+        create_topic(k.servers(source), "t")
+        produce(k.servers(source), "t", 10)
+        wait_for_new_point(k)
+        k.klamm("topic", "delete", "orders", "t")  # which keeps the last point with the topic
+        wait_for_new_point(k)
+        k.kill_nodes()
+        k.start_nodes("new")
+        wait_until_restorable(k)
+        newest, kept, *_ = k.run_json("cluster", "restorable", "--history")
+        assert (kept["newest"], kept["verdict"], kept["restorable"]) == (False, "UNCHECKED", False), kept
+
+        next(root.rglob(newest["restorePointId"].rsplit("/", 1)[1])).write_bytes(bytes(100))
+        until(lambda: not find_point(k)["restorable"], 30, "a new verdict", 0.5)
+        assert find_point(k)["newestCompleteRestorePointId"] == kept["restorePointId"]
+        check_refusal(k, kept["restorePointId"], "orders", "again")
+        check_refusal(k, "from that time or earlier", "orders", "again", "--at", "2001-01-01")
+        done = k.run_json("cluster", "restore", "orders", "again", "--at", kept["time"], "--no-wait")
+        assert done["restorePointId"] == kept["restorePointId"], done
+
+        # A broker that cannot start after the takeover fails the cluster only until it runs.
+        arn = done["clusterArn"]
+        nodes = until(lambda: k.kafka.list_nodes(ClusterArn=arn)["NodeInfoList"], 10, "the brokers are placed")
+        address = next(n["BrokerNodeInfo"]["ClientVpcIpAddress"] for n in nodes if "BrokerNodeInfo" in n)
+        with socket.create_server((address, 9092)):
+            k.wait_state(arn, "FAILED")
+            assert find_point(k, "orders")["sourceClusterName"] == "orders"
+        until(lambda: k.describe(arn)["State"] == "ACTIVE", 60, "the cluster recovers", 0.2)
+        assert count_records(k.servers(arn), "t") == 10
+        assert k.describe(source)["StateInfo"]["Code"] == "Superseded"
 
 
 if __name__ == "__main__":
