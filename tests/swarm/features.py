@@ -53,6 +53,8 @@ def enable_rack(setup: Setup) -> None:
 SETUPS = {
     "tiering": lambda setup: setup.request.update(storageMode="TIERED"),
     "express": enable_express,
+    "short-history": lambda setup: setup.broker.update({"klamm.express.history.interval.ms": 3000,
+                                                        "klamm.express.history.retention.ms": 9000}),
     "compaction": lambda setup: setup.topics.update({COMPACTED_TOPIC: {
         **SMALL_SEGMENTS, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.01}}),
     "retention": lambda setup: setup.topics.update({EXPIRING_TOPIC: {**SMALL_SEGMENTS, "retention.ms": 10_000}}),
@@ -136,6 +138,7 @@ def count_standbys(run: Campaign) -> str:
 FEATURES = [
     Row("tiering", 0.25, partial(count_objects, suffix=".segment")),
     Row("express", 0.3, partial(count_objects, suffix=".point"), excludes=("tiering",)),
+    Row("short-history", 0.6, partial(count_objects, suffix=".keep"), needs=("express",)),
     Row("compaction", 0.5, partial(count_deleted, topic=COMPACTED_TOPIC)),
     Row("retention", 0.5, partial(count_deleted, topic=EXPIRING_TOPIC)),
     Row("encryption", 0.3, count_encrypted),

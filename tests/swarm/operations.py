@@ -229,6 +229,7 @@ OPERATIONS = [
     Row("handover", 0.5, hand_over, needs=("standbys",)),
     Row("emptied-volumes", 0.4, empty_volumes, needs=("express",), seconds=(0, 5), phase="last"),
     Row("restore", 0.5, restore_cluster, needs=("express",), excludes=("emptied-volumes",), phase="last"),
-    Row("delete-topics", 0.3, delete_topics, needs=STORE_USERS, excludes=("emptied-volumes", "restore"), phase="last"),
+    Row("delete-topics", 0.3, delete_topics, needs=("tiering", "enable-tiering", "short-history"),
+        excludes=("emptied-volumes", "restore"), phase="last"),
     Row("restore-topic", 0.4, restore_topic, needs=("express",), excludes=("restore", "delete-topics"), phase="last"),
 ]

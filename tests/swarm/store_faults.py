@@ -139,11 +139,9 @@ def damage_uploads(run: Campaign, step: Step) -> Iterator[str]:
 
 @contextmanager
 def lose_backup(run: Campaign, step: Step) -> Iterator[str]:
-    """Damages for good what the brokers also have on disk. Nobody could repair a kept point, so those are dropped."""
+    """Damages for good what the brokers also have on disk. Kept points stay damaged until they expire."""
     tiered = [run.topic_ids[topic] for topic, config in run.setup.topics.items() if "cleanup.policy" not in config]
     damage, objects, count = step.rng.choice(DAMAGES), run.store.objects, 0
-    for key in [key for key in list(objects) if key.endswith(".keep")]:
-        objects.pop(key, None)
     for key, data in objects.copy().items():
         if key.endswith((".pack", ".segment")) and not any(topic in key for topic in tiered) and data:
             count += 1
@@ -167,5 +165,5 @@ STORE_FAULTS = [
     Row("pause-in-request", 0.2, partial(interrupt_request, pauses=True), needs=STORE_USERS, seconds=(2, 6)),
     Row("damaged-objects", 0.15, damage_objects, needs=STORE_USERS, seconds=(3, 8)),
     Row("damaged-uploads", 0.15, damage_uploads, needs=STORE_USERS, seconds=(3, 6), alone=True),
-    Row("lost-backup", 0.3, lose_backup, needs=("express",)),
+    Row("lost-backup", 0.4, lose_backup, needs=("short-history",)),
 ]
