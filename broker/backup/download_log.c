@@ -7,6 +7,7 @@
 #include "api/kafka/batch.h"
 #include "broker/log/names.h"
 #include "broker/log/remote.h"
+#include "broker/log/restore.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
@@ -379,30 +380,77 @@ static err_t fence_producers(const struct download *d, struct download_log *l)
     return e;
 }
 
+static err_t store_empty_objects(struct download_log *l, int64_t from, int64_t to)
+{
+    const struct epochs *epochs = &l->objects.state.epochs;
+    err_t e = ERR_OK;
+
+    for (int64_t end; !e && from < to; from = end) {
+        (void)epochs_find(epochs, from, &end);
+        if (end > to)
+            end = to;
+        if (end - from > EMPTY_BATCH_OFFSETS)
+            end = from + EMPTY_BATCH_OFFSETS;
+        e = remote_store_empty(&l->new_place, from, end, epochs, &l->why);
+    }
+    return e;
+}
+
+/* An earlier attempt has stored the objects below `from`. */
+static err_t copy_piece(struct download_log *l, const struct point_piece *piece, int64_t from)
+{
+    err_t e = piece->is_missing ? ERR_NOT_FOUND
+                                : remote_copy(&l->objects.place, &l->new_place, &piece->object, &l->why);
+
+    if (!point_is_damage(e) || !l->accepts_loss)
+        return e;
+    if (!piece->is_missing)
+        note_skipped(l, piece->from, piece->to);
+    return store_empty_objects(l, from, piece->to);
+}
+
 /* It comes last, because a running cluster soon deletes the packs of a point that it does not keep. */
 static err_t copy_objects(const struct download *d, struct download_log *l)
 {
+    struct lineage lineage = { &l->objects.state.epochs, log_local_start_offset(l->log) };
     struct catalog present = { 0 };
     err_t e = remote_list(&l->new_place, -1, &present, &l->why);
 
     for (size_t i = 0; !e && i < l->objects.pieces_n; i++) {
         const struct point_piece *piece = &l->objects.pieces[i];
-        const struct remote_segment *s = catalog_find_epoch(&present, piece->from, piece->object.epoch);
+        int64_t from = catalog_find_gap(&present, lineage, piece->from), end;
 
-        if (piece->is_missing || (s && s->end >= piece->to))
+        if (piece->to <= l->position.start || piece->to > lineage.end)
             continue;
-        e = d->permit_write(d, &l->why);
-        if (!e)
-            e = remote_copy(&l->objects.place, &l->new_place, &piece->object, &l->why);
-        if (point_is_damage(e) && l->accepts_loss) {
+        if (from < piece->to) {
+            e = d->permit_write(d, &l->why);
+            e = e ? e : copy_piece(l, piece, from);
+        } else if (!piece->is_missing &&
+                   catalog_find(&present, lineage, piece->from, &end)->nonce != piece->object.nonce) {
             note_skipped(l, piece->from, piece->to);
-            e = ERR_OK;
         }
         if (!e)
             e = download_check_cancelled(d, &l->why);
     }
     catalog_done(&present);
     return e;
+}
+
+static err_t seal_segment(struct log *log)
+{
+    struct segment *last = log_find_segment(log, log_end_offset(log) - 1);
+
+    return last ? log_seal_for_rewrite(log, last, clock_wall_ms()) : ERR_OK;
+}
+
+/* A segment of their own keeps these offsets out of estimates that assume evenly spread records. */
+static err_t skip_offsets(struct download_log *l)
+{
+    err_t e = seal_segment(l->log);
+
+    if (!e)
+        e = fill_offsets(l, l->resume_offset, l->epoch);
+    return e ? e : seal_segment(l->log);
 }
 
 static err_t write_end(const struct download *d, struct download_log *l)
@@ -415,8 +463,8 @@ static err_t write_end(const struct download *d, struct download_log *l)
         e = end_transactions(l, &d->commits, INT64_MAX);
     if (!e && l->txns)
         e = fence_producers(d, l);
-    if (!e)
-        e = fill_offsets(l, l->resume_offset, l->epoch);
+    if (!e && l->resume_offset)
+        e = skip_offsets(l);
     if (e)
         return e;
     log_set_high_watermark(l->log, log_end_offset(l->log));

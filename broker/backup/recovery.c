@@ -49,6 +49,7 @@ struct recovery {
     struct loop_timer timer;
     struct map held;       /* by held_key */
     struct task *tasks[2]; /* by uses_source */
+    int64_t quiet_until_ms; /* one event stands for all partitions of internal topics */
     bool is_stopping;
 };
 
@@ -111,8 +112,12 @@ static void note_failure(struct recovery *v, struct held *h, struct partition *p
                   ? "; to continue with what can be read, set klamm.recovery.accept.loss=true on the topic"
                   : "");
     if (!h->is_reported && (is_final || now_ms - h->since_ms >= QUIET_MS)) {
-        if (l->index == 0 || !topic_is_internal(str_of(l->topic)) || is_final)
+        bool is_internal = topic_is_internal(str_of(l->topic));
+
+        if (!is_internal || now_ms >= v->quiet_until_ms)
             replica_status_event(v->b, p, REPLICA_RECOVERY_FAILED, "%s", h->reason.text);
+        if (is_internal)
+            v->quiet_until_ms = now_ms + QUIET_MS;
         h->is_reported = true;
     }
     p->is_restoring = false;
@@ -320,6 +325,15 @@ static bool find_source(const struct broker *b, const struct partition *p, struc
     return text && topic_source_parse(text, ret);
 }
 
+static const char *describe_location(const struct config *c, struct arena *a)
+{
+    struct object_store_options o = tiering_read_options(c);
+    bool has_bucket = o.bucket && *o.bucket, has_prefix = o.prefix && *o.prefix;
+
+    return arena_printf(a, "%.60s%s%.40s%s%.60s", o.endpoint, has_bucket ? "/" : "",
+                        has_bucket ? o.bucket : "", has_prefix ? "/" : "", has_prefix ? o.prefix : "");
+}
+
 static struct task *create_task(struct recovery *v, const struct partition *first, bool uses_source)
 {
     const struct tiering *all = v->b->tiering;
@@ -328,6 +342,7 @@ static struct task *create_task(struct recovery *v, const struct partition *firs
     k->v = v;
     k->plan = (struct recovery_plan){
         .place = { .store = all->store, .data_key = all->has_key ? all->key : NULL },
+        .location = describe_location(v->b->config, &k->arena),
         .is_express = all->is_express,
         .restored_number = tiering_find_restored_point(v->b->image),
         .point_base = tiering_find_number(v->b->image, TIERING_POINT_BASE),
@@ -362,6 +377,7 @@ static void add_item(struct task *k, const struct partition *p)
             topic_config_bool(&levels, str_of(p->topic->name), "unclean.leader.election.enable"),
         .has_source = find_source(b, p, &source),
     };
+    item->log.accepts_loss |= k->plan.uses_source && k->plan.source.is_partial;
     if (k->plan.uses_source)
         item->log.new_place = (struct remote_place){
             k->plan.place.store, k->plan.place.data_key,

@@ -3,6 +3,15 @@
 #include "api/kafka/batch.h"
 #include "broker/metadata/topic_name.h"
 
+/* A wrong location looks the same, so this takes the operator's consent. */
+static err_t explain_empty_store(const struct recovery_plan *plan, const char *thing, struct why *reterr)
+{
+    return why(reterr, ERR_INVALID,
+               "%s has no %s; check the store's location, or else set klamm.recovery.accept.loss=true on "
+               "the topic, which can leave it empty",
+               plan->location, thing);
+}
+
 /* --- the point --- */
 
 static err_t open_entry(struct recovery_plan *plan, const struct point_entry *x, struct why *reterr)
@@ -52,7 +61,7 @@ static err_t open_newest(struct recovery_plan *plan, struct why *reterr)
            points[i].name.number != plan->restored_number)
         i++;
     if (!e && i == n)
-        e = why(reterr, ERR_NOT_FOUND, "the object store has no restore point");
+        e = plan->metadata.n ? ERR_NOT_FOUND : explain_empty_store(plan, "restore point", reterr);
     return e ? e : open_entry(plan, &points[i], reterr);
 }
 
@@ -171,6 +180,16 @@ static err_t measure_stored(struct recovery_plan *plan, struct why *reterr)
     return e;
 }
 
+static err_t ask_consent(const struct recovery_plan *plan, struct download_log *l)
+{
+    if (!l->position.end)
+        return explain_empty_store(plan, "object of this partition, and no replica has its records", &l->why);
+    return why(&l->why, ERR_INVALID,
+               "no replica has its records, and the object store has only those below offset %lld; to give "
+               "up the rest, set klamm.recovery.accept.loss=true on the topic",
+               (long long)l->position.end);
+}
+
 static enum recovery_verdict judge_item(const struct recovery_plan *plan, struct recovery_item *item)
 {
     struct download_log *l = &item->log;
@@ -189,11 +208,8 @@ static enum recovery_verdict judge_item(const struct recovery_plan *plan, struct
         item->stored.epoch = -1;
     if (!recovery_needs_download(&item->replica, item->stored))
         return RECOVERY_KEEP;
-    if (!plan->is_express && x->end && !l->accepts_loss && !item->allows_unclean) {
-        l->result = why(&l->why, ERR_INVALID,
-                        "no replica has its records, and the object store has only those below offset %lld; "
-                        "to give up the rest, set klamm.recovery.accept.loss=true on the topic",
-                        (long long)x->end);
+    if (!plan->is_express && !l->accepts_loss && !item->allows_unclean) {
+        l->result = ask_consent(plan, l);
         return RECOVERY_FAILED;
     }
     if (!item->is_restoring && !topic_is_internal(str_of(l->topic)))

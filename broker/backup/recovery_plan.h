@@ -24,6 +24,7 @@ struct recovery_item {
 
 struct recovery_plan {
     struct point_place place;
+    const char *location; /* of the store, for messages */
     bool is_express;
     int64_t restored_number, point_base; /* TIERING_RESTORED_POINT and TIERING_POINT_BASE */
     /* The items belong to one topic with `partitions_n` partitions, which is restored from `source`. */

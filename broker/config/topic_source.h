@@ -1,4 +1,4 @@
-/* topic_source - the value of the topic property klamm.restore.from: POINT/TOPIC_ID/EPOCH. Pure.
+/* topic_source - the value of the topic property klamm.restore.from: POINT/TOPIC_ID/EPOCH[/partial]. Pure.
  *
  * The topic is created with the records that the topic TOPIC_ID has in the restore point POINT. Its
  * partitions begin in the leader epoch EPOCH, which must be above all epochs of those records. */
@@ -13,6 +13,7 @@ struct topic_source {
     char point[96];
     struct uuid topic_id;
     int32_t epoch;
+    bool is_partial; /* records that cannot be read are skipped */
 };
 
 bool topic_source_parse(const char *text, struct topic_source *ret);

@@ -59,7 +59,7 @@ struct refusal restored_check_topic(const struct call *k, struct str topic, cons
     if (!tiered_is_express(k) || topic_is_internal(topic))
         return refuse_config(TOPIC_SOURCE_KEY " requires Express brokers, and a user's topic.");
     if (!restored_find_epoch(after))
-        return refuse_config(TOPIC_SOURCE_KEY " must have the form POINT/TOPIC_ID/EPOCH.");
+        return refuse_config(TOPIC_SOURCE_KEY " must have the form POINT/TOPIC_ID/EPOCH[/partial].");
     return refuse_config(check_brokers(k));
 }
 

@@ -1,5 +1,6 @@
 #include "broker/server/tiering_figures.h"
 
+#include "broker/log/restore.h"
 #include "broker/server/tiering_internal.h"
 #include "common/clock.h"
 
@@ -16,14 +17,14 @@ static int64_t sum_bytes_from(const struct log *l, int64_t offset)
  * finding the exact position would read the index. */
 static int64_t estimate_bytes_from(const struct log *l, int64_t offset)
 {
-    int64_t end = log_end_offset(l), base;
+    const struct segment *s = offset < log_end_offset(l) ? log_find_segment(l, offset) : NULL;
 
-    if (offset >= end)
+    if (!s)
         return 0;
-    base = log_find_segment_base(l, offset);
-    if (offset <= base)
+    if (offset <= s->base)
         return sum_bytes_from(l, offset);
-    return (int64_t)((double)sum_bytes_from(l, offset) * (double)(end - offset) / (double)(end - base));
+    return sum_bytes_from(l, offset) -
+           (int64_t)((double)s->size * (double)(offset - s->base) / (double)(s->next - s->base));
 }
 
 /* An Express leader keeps a short tail in packs on purpose, so that tail is stored and is not a lag. */

@@ -51,7 +51,7 @@ static struct why describe_gap(const struct tier_partition *t, const struct remo
     (void)why(&text, ERR_OK, "the offsets %lld to %lld cannot be read, because %s %s %s",
               (long long)gap->base, (long long)gap->end - 1, s ? "the object" : "no object under",
               s ? remote_print_key(&t->place.folder, s).text : t->place.folder.text,
-              s ? "is missing" : "holds them");
+              !s ? "holds them" : s->end < gap->end ? "and later ones are missing" : "is missing");
     return text;
 }
 
@@ -78,7 +78,7 @@ int64_t tiering_count_lost_objects(const struct partition *p, struct why *ret_fi
                   (long long)l->damaged.v->end - 1);
     (void)why(ret_first, ERR_OK, "%s%s", text.text,
               t->all->is_express ? ", so the newest restore point is incomplete" : "");
-    return (int64_t)(l->gaps.n + l->damaged.n);
+    return (int64_t)(losses_count_missing(l) + l->damaged.n);
 }
 
 /* --- findings --- */

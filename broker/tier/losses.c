@@ -147,6 +147,21 @@ const struct remote_segment *losses_find_vanished(const struct losses *l, const 
     return catalog_find_latest(&l->vanished, gap->base, INT32_MAX);
 }
 
+size_t losses_count_missing(const struct losses *l)
+{
+    size_t n = 0;
+
+    for (const struct remote_segment *gap = l->gaps.v; gap < l->gaps.v + l->gaps.n; gap++) {
+        const struct remote_segment *s;
+
+        for (int64_t at = gap->base; at < gap->end; at = s ? s->end : gap->end) {
+            s = catalog_find_latest(&l->vanished, at, INT32_MAX);
+            n++;
+        }
+    }
+    return n;
+}
+
 bool losses_is_due(const struct remote_segment *s, int64_t period_ms, int64_t from_ms, int64_t to_ms)
 {
     int64_t phase_ms = (int64_t)((double)(s->nonce >> 32) / 0x1p32 * (double)period_ms);

@@ -40,6 +40,8 @@ const struct remote_segment *losses_compare_listing(struct losses *l, const stru
 const struct remote_segment *losses_find_gaps(struct losses *l, const struct loss_view *v);
 /* The object that used to hold the first offset of `gap`, or NULL if it is unknown. */
 const struct remote_segment *losses_find_vanished(const struct losses *l, const struct remote_segment *gap);
+/* The objects that the gaps lack. A range whose objects this leader never saw counts as one. */
+size_t losses_count_missing(const struct losses *l);
 
 /* Whether `s` is to be read at a wall-clock time from `from_ms` to before `to_ms`. That is so once in each
  * period, at a time that follows from its name. Brokers therefore need no record of the scrub's progress. */

@@ -107,6 +107,9 @@ err_t remote_upload(const struct remote_place *at, struct remote_upload *u, stru
 /* Stores a verified copy of `s` in another topic's folder, without its producers. Holds it in memory. */
 err_t remote_copy(const struct remote_place *from, const struct remote_place *to,
                   const struct remote_segment *s, struct why *reterr);
+/* Stores an object without records for at most INT32_MAX offsets of one epoch, which readers then skip. */
+err_t remote_store_empty(const struct remote_place *at, int64_t base, int64_t end,
+                         const struct epochs *epochs, struct why *reterr);
 
 /* --- remote_compare.c --- */
 

@@ -12,7 +12,7 @@ from express import PARTITIONS, ExpressCluster, Transactor, check_transactions
 from express_restore_test import COMPACTED, NO_HISTORY, SMALL_BATCHES, create_topics, numbers
 from harness import PATIENCE, SEED, long, run, until
 from replication_test import write
-from tiered import MIB, TIERED
+from tiered import LATEST_TIERED, MIB, TIERED
 
 SKIPPED = 100_000_000
 SMALL_SEGMENTS = {"segment.bytes": str(MIB), "local.retention.bytes": "1"}
@@ -261,6 +261,41 @@ def a_deleted_topic_is_restored_with_its_last_records():
         assert numbers(c.read_topic("t")) == list(range(300)) + list(range(5))
 
 
+def consumers_skip_what_a_partial_restore_of_a_topic_lacks():
+    with ExpressCluster() as c:
+        c.topic("t", config=SMALL_SEGMENTS)
+        for part in range(1, 9):
+            assert not write(c, "t", 200, 1000, **SMALL_BATCHES)
+            until(lambda part=part: c.offset("t", LATEST_TIERED) > 200 * part - 50, 30, "the upload")
+        original = {m.offset(): m.value() for m in c.read_topic("t")}
+        c.wait_tiered("t")
+        c.wait_point()
+        c.pause_points()
+        missing, damaged = c.objects()[1], c.objects()[3]
+        lost = {offset for p in (missing, damaged) for offset in range(int(p.name.split("_")[1]), int(p.name[:20]))}
+        missing.unlink()
+        whole = damaged.read_bytes()
+        damaged.write_bytes(whole[:5000] + b"!" + whole[5001:])
+        c.topic("u", config={"klamm.restore.from": describe_source(c, "t") + "/partial"})
+        assert wait_event(c, "partition_restored", "cannot be read").count(" to ") == 2
+        c.wait_whole("u")
+        readable = {offset: value for offset, value in original.items() if offset not in lost}
+        assert {m.offset(): m.value() for m in c.read_topic("u")} == readable
+
+
+@long
+def a_wrong_prefix_does_not_empty_a_tiered_topic():
+    with ExpressCluster({"klamm.express": "false"}) as c:
+        c.topic("t", config=TIERED)
+        assert not write(c, "t", 2500, 1000, **SMALL_BATCHES)
+        c.wait_tiered("t")
+        c.extra["klamm.remote.prefix"] = "typo"
+        c.erase_brokers()
+        c.ensure_running()
+        wait_event(c, "partition_recovery_failed", "/typo has no object")
+        assert not has_records(c, "t")
+
+
 def describe_source(c, topic):
     """The value of klamm.restore.from for the newest point."""
     request = {"topics": [{"name": topic}], "allow_auto_topic_creation": False}
@@ -353,5 +388,7 @@ if __name__ == "__main__":
          a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records,
          a_partial_restore_skips_only_what_cannot_be_read,
          a_deleted_topic_is_restored_with_its_last_records,
+         consumers_skip_what_a_partial_restore_of_a_topic_lacks,
+         a_wrong_prefix_does_not_empty_a_tiered_topic,
          topics_are_restored_under_new_names_beside_their_producers,
          a_wrong_source_is_refused_or_reported_and_stops_no_restore_point], together=2)

@@ -80,8 +80,8 @@ def erased_volumes_are_recovered_without_a_command():
         until(lambda: read_health(k)["severity"] == "OK", 60, "health is OK again", 1)
         events = k.klamm("events", "orders").stdout
         assert "is empty or has been replaced" in events and "new records begin at offset" in events, events
-        return (f"a transaction committed {seconds:.1f} s after the loss; {kept} are whole, and {len(lost)} of the last "
-                f"{erased_time - min(lost, default=erased_time):.1f} s are lost")
+        return (f"a transaction committed {seconds:.1f} s after the loss; {kept} are whole, and {len(lost)} of the "
+                f"last {erased_time - min(lost, default=erased_time):.1f} s are lost")
 
 
 def a_topic_that_was_deleted_long_ago_is_restored_beside_running_clients():
