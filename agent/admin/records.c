@@ -14,6 +14,7 @@ enum {
     FETCH_BYTES = 1 << 20,      /* a first batch that is larger comes whole */
     PARTS_MAX = 50,             /* of a topic that is read as a whole */
     COMMITTED = 1,
+    EMPTY_BATCHES_MAX = 16,
     JSON_DEPTH_MAX = 2000,
 };
 
@@ -274,6 +275,26 @@ static int64_t first(const struct work *w, json_int_t max, int64_t start, int64_
     return at < start ? start : at;
 }
 
+/* Moves `at` back by as many offsets as it has in batches without records, such as those of a recovery. */
+static bool discount_empty_batches(struct work *w, const struct part *p, int64_t start, int64_t end,
+                                   int64_t *at)
+{
+    for (int i = 0; i < EMPTY_BATCHES_MAX && start < *at && *at < end; i++) {
+        const fetched *f;
+        struct kf_batch b;
+
+        if (!records_fetch(w, p, *at, KF_BATCH_HEADER, &f))
+            return false;
+        if (f->error_code || !f->records.n || kf_batch_parse(f->records, &b) || b.count ||
+            b.base_offset > *at)
+            break;
+        *at = b.base_offset - (b.last_offset + 1 - *at);
+    }
+    if (*at < start)
+        *at = start;
+    return true;
+}
+
 static bool begin(struct work *w, struct parts *p, json_int_t max, int64_t *ret)
 {
     int64_t time = json_integer_value(json_object_get(w->with, "time")),
@@ -291,6 +312,9 @@ static bool begin(struct work *w, struct parts *p, json_int_t max, int64_t *ret)
             return work_fine(w, p->v[i]->error, str_of(NULL));
         /* Nothing is as young as the time: there is nothing to tell. */
         ret[i] = first(w, max, start[i], end[i], ret[i] < 0 ? end[i] : ret[i]);
+        if (time == PARTS_LATEST && !json_object_get(w->with, "offset") &&
+            !discount_empty_batches(w, p->v[i], start[i], end[i], &ret[i]))
+            return false;
     }
     return true;
 }
