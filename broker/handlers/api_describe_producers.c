@@ -43,7 +43,9 @@ static void describe(struct describing *d, struct str topic, int32_t index, part
     kf_init(&kf_describe_producers_response_partition_response_schema, out);
     out->partition_index = index;
     out->error_code = topic_name_fault(topic) ? KF_ERR_INVALID_TOPIC_EXCEPTION
-                      : p ? leadership_error(b, p) : missing_partition_error(b, topic, NULL, index);
+                      : !p                    ? missing_partition_error(b, topic, NULL, index)
+                      : p->log && p->fetched  ? KF_ERR_NONE /* tools also ask followers (KIP-664) */
+                                              : leadership_error(b, p);
     if (!out->error_code && !repeats_admit(&d->repeats, &key, sizeof(key), r->arena->used))
         out->error_code = KF_ERR_INVALID_REQUEST;
     e = out->error_code ? ERR_OK : producers_ready(p);

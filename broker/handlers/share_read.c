@@ -172,7 +172,7 @@ static err_t cut_batches(struct share_reading *q, struct slice bytes, struct sli
         ret->at[ret->n] = at;
         ret->chunks[ret->n++] = (struct share_chunk){
             b.base_offset, b.last_offset,
-            !(b.attributes & KF_ATTR_CONTROL) && !is_aborted(&b, aborted)
+            b.count && !(b.attributes & KF_ATTR_CONTROL) && !is_aborted(&b, aborted)
         };
         at += b.bytes.n;
     }

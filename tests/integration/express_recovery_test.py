@@ -6,7 +6,7 @@ import re
 import shutil
 import time
 
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import KafkaException, Producer, ShareConsumer
 from confluent_kafka.admin import NewTopic
 from express import PARTITIONS, ExpressCluster, Transactor, check_transactions
 from express_restore_test import COMPACTED, NO_HISTORY, SMALL_BATCHES, create_topics, numbers
@@ -55,6 +55,12 @@ def erased_brokers_recover_with_whole_transactions():
         histories = create_topics(c)
         erase_under_load(c, histories, random.Random(SEED))
         assert len(read_events(c, "volume_empty")) == 3
+        for b in c.brokers:  # kafka-transactions.sh find-hanging asks a broker about all its replicas
+            def lists_producers(b=b):
+                request = {"topics": [{"name": "events", "partition_indexes": list(range(PARTITIONS))}]}
+                [topic] = c.call(b, "DescribeProducers", request)["topics"]
+                return not any(p["error_code"] for p in topic["partitions"])
+            until(lists_producers, 10, f"broker {b.id} lists the producers")
         wait_event(c, "partition_recovered", "partitions of __transaction_state")
         c.wait_point()
         c.destroy()
@@ -98,6 +104,24 @@ def lost_offsets_are_reported_and_not_used_again():
             for p in c.stored("points"):
                 if p not in saved:
                     p.unlink()
+
+
+@long
+def share_groups_skip_the_lost_offsets():
+    with ExpressCluster({"share.coordinator.state.topic.num.partitions": 1}) as c:
+        c.topic("t")
+        c.alter("g", {"share.auto.offset.reset": "earliest"}, "group")
+        assert not write(c, "t", 50, 100)
+        c.wait_point()
+        c.erase_brokers()
+        c.ensure_running()
+        c.wait_whole("t")
+        assert not write(c, "t", 5, 100)
+        consumer, got = ShareConsumer({"bootstrap.servers": c.bootstrap(), "group.id": "g", "log_level": 0}), []
+        consumer.subscribe(["t"])
+        until(lambda: got.extend(consumer.poll(0.2)) or len(got) >= 55, 30, "the records on both sides of the gap", 0)
+        consumer.close()
+        assert numbers(got) == list(range(50)) + list(range(5))
 
 
 @long
@@ -380,6 +404,7 @@ if __name__ == "__main__":
     run([erased_brokers_recover_with_whole_transactions,
          brokers_can_be_erased_again_and_again,
          lost_offsets_are_reported_and_not_used_again,
+         share_groups_skip_the_lost_offsets,
          a_replica_that_is_behind_the_point_catches_up_from_the_store,
          partitions_recover_if_every_replica_has_lost_its_directory,
          partitions_recover_without_eligible_leader_replicas,

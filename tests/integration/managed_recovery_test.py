@@ -16,6 +16,7 @@ LOSS_SECONDS_MAX = 30
 
 
 def start_cluster(k, server, properties=b"num.partitions=1"):
+    k.config.write_text(k.config.read_text() + "read_records: true\n")
     use_server(k.config, server)
     k.start_klammd()
     k.start_nodes()
@@ -77,6 +78,7 @@ def erased_volumes_are_recovered_without_a_command():
         kept = check_transactions(clients, histories, erased_time - LOSS_SECONDS_MAX)
         lost = [at for (name, number), at in committed.items() if number not in histories[name]]
         assert count_records(clients.servers, "bulk") == 2000
+        assert len(k.run_json("topic", "read", "orders", "bulk", "--max", "3")["records"]) == 3
         until(lambda: read_health(k)["severity"] == "OK", 60, "health is OK again", 1)
         events = k.klamm("events", "orders").stdout
         assert "is empty or has been replaced" in events and "new records begin at offset" in events, events
