@@ -23,12 +23,22 @@ static const struct problem_kind kinds[] = {
       "klamm cannot decide which copy is correct, because no majority of the replicas agrees, or it cannot "
       "replace an object in the store. Compare the segments or objects named in the broker's log." },
     { PROBLEM_RECOVERING,
-      "The broker keeps trying. Make the object store reachable, or put the named object back." },
+      "The broker keeps trying. If this lasts, check that the object store is reachable, and that its "
+      "bucket, prefix or mounted directory is the one that holds the cluster's objects." },
     { PROBLEM_OBJECTS,
       "Brokers upload the records again if a replica has them. Otherwise, put the object back from a version "
       "or a copy of the bucket and run `klamm cluster verify`, or give up its records with "
       "kafka-delete-records.sh. Check that no lifecycle rule deletes objects." },
 };
+
+static const char *choose_remedy(const struct problem_kind *kind, const char *example)
+{
+    if (kind->problem == PROBLEM_RECOVERING && example &&
+        (strstr(example, ".segment") || strstr(example, ".pack") || strstr(example, ".point")))
+        return "The broker keeps trying. If the named object is missing or damaged, put it back from a "
+               "version or a copy of the bucket.";
+    return kind->remedy;
+}
 
 static void report_kind(struct look *l, const json_t *status, const struct problem_kind *kind,
                         const char *subject)
@@ -53,7 +63,8 @@ static void report_kind(struct look *l, const json_t *status, const struct probl
     if (count)
         finding_add(l->findings, FINDING_ERROR, "replicas", subject, "%lld %s%s %s%s\n%s", count,
                     replica_problem_noun(kind->problem), count == 1 ? " is" : "s are",
-                    replica_problem_phrase(kind->problem), example ? example : "", kind->remedy);
+                    replica_problem_phrase(kind->problem), example ? example : "",
+                    choose_remedy(kind, example));
 }
 
 void look_at_replicas(struct look *l, const char *dir, pid_t pid, const char *subject)

@@ -141,7 +141,7 @@ static void look_at_health(struct doctor *d, const struct cluster *c, const char
         { CAUSE_QUORUM_LOST, "quorum",
           "Bring a majority of the controllers back online, and check the network between their nodes." },
         { CAUSE_UNDER_MIN_ISR, "partitions",
-          "Bring those brokers back online. Writes resume when their replicas have caught up." },
+          "Start any of those brokers that is down. Writes resume when their replicas have caught up." },
         { CAUSE_BROKER_FENCED, "process", "Check the network between that node and the controllers' nodes." },
         { CAUSE_UPLOADS_FAILING, "object-store", NULL },
         { CAUSE_UPLOADS_BEHIND, "object-store",

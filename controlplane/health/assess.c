@@ -101,10 +101,11 @@ static enum health_quorum find_quorum(const struct health *h)
 static void report_state(struct health *h)
 {
     const struct cluster *c = h->cluster;
+    const char *failure = c->state_message && *c->state_message ? c->state_message : "The cluster has failed";
 
     if (c->state == CLUSTER_FAILED)
-        health_add(h, HEALTH_CRITICAL, "ClusterFailed", NULL, "%s",
-                   c->state_message ? c->state_message : "The cluster has failed.");
+        health_add(h, HEALTH_CRITICAL, "ClusterFailed", NULL, "%s%s", failure,
+                   failure[strlen(failure) - 1] == '.' ? "" : ".");
     else if (c->state == CLUSTER_HEALING)
         health_add(h, HEALTH_WARNING, "ClusterHealing", NULL, "%s",
                    c->state_message ? c->state_message : "The cluster is recovering from a failure.");
@@ -150,9 +151,10 @@ static void report_partitions(struct health *h)
     if (h->view) {
         report_partition_set(h, &h->view->offline, CAUSE_PARTITIONS_OFFLINE, "offline",
                              "Unavailable replicas");
-        report_partition_set(h, &h->view->under_min_isr, CAUSE_UNDER_MIN_ISR,
-                             "below the minimum ISR and cannot accept writes with acks=all",
-                             "Out-of-sync replicas");
+        if (h->view->under_min_isr.count > assess_count_held(h))
+            report_partition_set(h, &h->view->under_min_isr, CAUSE_UNDER_MIN_ISR,
+                                 "below the minimum ISR and cannot accept writes with acks=all",
+                                 "Out-of-sync replicas");
     } else if (h->has_stale_view || h->running[PROCESS_BROKER] < h->all[PROCESS_BROKER]) {
         health_add(h, h->is_planned ? HEALTH_BUSY : HEALTH_WARNING, CAUSE_STATE_UNKNOWN, NULL,
                    "It is unknown whether all partitions are available.");

@@ -141,6 +141,17 @@ static void report_replicas(struct health *h, const struct health_member *m)
     report_rejected_writes(h, m);
 }
 
+int64_t assess_count_held(const struct health *h)
+{
+    int64_t n = 0;
+
+    for (const struct health_member *m = h->members; m < h->members + h->members_n; m++)
+        if (m->liveness == LIVENESS_CURRENT && m->process->wanted == WANTED_RUN)
+            n += replica_problems_count(m->process->problems, PROBLEM_RECOVERING) +
+                 replica_problems_count(m->process->problems, PROBLEM_RESTORING);
+    return n;
+}
+
 /* A view is more recent than the brokers' counts, but also counts replicas that a reassignment is adding. */
 static void report_under_replicated(struct health *h)
 {
@@ -148,7 +159,7 @@ static void report_under_replicated(struct health *h)
 
     if (h->view && (is_broker_missing || h->view->under_replicated < h->under_replicated))
         h->under_replicated = h->view->under_replicated;
-    if (h->under_replicated && h->cluster->state != CLUSTER_DELETING)
+    if (h->under_replicated > assess_count_held(h) && h->cluster->state != CLUSTER_DELETING)
         health_add(h, h->is_planned ? HEALTH_BUSY : HEALTH_WARNING, "PartitionsUnderReplicated", NULL,
                    "%lld partition%s a replica that is out of sync.", (long long)h->under_replicated,
                    h->under_replicated == 1 ? " has" : "s have");

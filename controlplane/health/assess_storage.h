@@ -4,6 +4,9 @@
 
 #include "controlplane/health/health.h"
 
+/* The partitions that are being read from the object store. Their followers cannot be in sync before that is
+ * complete, and they have a cause of their own. */
+int64_t assess_count_held(const struct health *h);
 /* Requires the states of the members, `view` and `is_planned`. */
 void assess_storage(struct health *h);
 

@@ -264,6 +264,21 @@ static void partitions_that_reject_writes_are_critical_and_named(void **state)
     world_free(w);
 }
 
+static void a_partition_that_is_being_restored_does_not_count_as_out_of_sync(void **state)
+{
+    struct world *w = world_new();
+
+    (void)state;
+    w->brokers[A].problems = json_pack("{s:i}", "restoring", 1);
+    view_partitions_add(&w->truth.under_min_isr, str_of("new"), 0);
+    view_ids_add(&w->truth.under_min_isr.brokers, 3);
+    assert_int_equal(assess(w)->severity, HEALTH_BUSY);
+    view_partitions_add(&w->truth.under_min_isr, str_of("other"), 0);
+    assert_non_null(strstr(message_of(assess(w), CAUSE_UNDER_MIN_ISR), "other-0"));
+    json_decref(w->brokers[A].problems);
+    world_free(w);
+}
+
 static void old_agents_are_healthy_but_report_no_partitions(void **state)
 {
     struct world *w = world_new();
@@ -432,6 +447,7 @@ TEST_MAIN(TEST(only_a_recent_report_makes_a_node_current),
           TEST(the_view_of_an_isolated_broker_is_not_trusted),
           TEST(a_lost_quorum_is_critical_and_names_the_nodes),
           TEST(partitions_that_reject_writes_are_critical_and_named),
+          TEST(a_partition_that_is_being_restored_does_not_count_as_out_of_sync),
           TEST(stale_views_from_reporting_agents_are_unknown),
           TEST(old_agents_are_healthy_but_report_no_partitions),
           TEST(maintenance_is_not_a_lost_node_but_offline_partitions_count),
