@@ -3,6 +3,7 @@
 #include "api/config/config_words.h"
 #include "api/kafka/errors.h"
 #include "api/kafka/resource.h"
+#include "broker/config/topic_source.h"
 #include "broker/metadata/topic_name.h"
 #include "common/loggers.h"
 
@@ -145,8 +146,10 @@ static void describe_topic(const struct describing *d)
         return;
     }
     make_room(d, config_topic_keys_n);
+    /* Tools copy described properties to new topics, which this one would fill with old records. */
     for (size_t i = 0; i < config_topic_keys_n; i++)
-        put_topic_key(d, &config_topic_keys[i]);
+        if (strcmp(config_topic_keys[i].name, TOPIC_SOURCE_KEY) != 0)
+            put_topic_key(d, &config_topic_keys[i]);
 }
 
 static bool is_shown(const struct config_key *k, unsigned places, enum config_source strongest)
