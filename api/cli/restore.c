@@ -7,11 +7,12 @@
 #include "api/cli/follow.h"
 #include "api/cli/print.h"
 #include "api/iam/value.h"
+#include "api/rest/restore.h"
 #include "common/clock.h"
 
 #define POINTS_PATH "/klamm/v1/restore-points"
 
-enum { REPEAT_MS = 200 };
+enum { REPEAT_MS = 200, CLOCK_SKEW_MS = 60000 };
 
 static const struct cli_option list_options[] = {
     { "history", NULL, "also list the older restore points that are kept" },
@@ -35,10 +36,12 @@ static const struct cli_option restore_options[] = {
 
 int restore_begin_wait(const struct cli *c, struct restore_wait *ret)
 {
+    struct uuid token = uuid_random();
     int64_t seconds;
     int code = follow_read_timeout(c, &seconds);
 
-    *ret = (struct restore_wait){ .deadline_ms = clock_mono_ms() + seconds * 1000 };
+    *ret = (struct restore_wait){ .deadline_ms = clock_mono_ms() + seconds * 1000,
+                                  .token = uuid_print(&token) };
     return code;
 }
 
@@ -47,7 +50,7 @@ bool restore_should_repeat(struct restore_wait *w, int *code)
     if (*code != CLI_CHECKING)
         return false;
     if (clock_mono_ms() >= w->deadline_ms) {
-        *code = cli_fail(CLI_TIMEOUT, "the objects are still being checked; run the command again");
+        *code = cli_fail(CLI_TIMEOUT, "the objects are still being checked; use a longer --timeout");
         return false;
     }
     if (!w->was_announced)
@@ -55,6 +58,28 @@ bool restore_should_repeat(struct restore_wait *w, int *code)
     w->was_announced = true;
     (void)poll(NULL, 0, REPEAT_MS);
     return true;
+}
+
+/* Also accepts what `date` prints: a space before the time, and an offset without a colon. */
+int restore_read_time(const struct cli *c, int64_t *ret_ms, struct buf *ret_text)
+{
+    const char *text = args_get(c->args, "at"), *offset;
+
+    *ret_ms = INT64_MAX;
+    if (!text)
+        return CLI_OK;
+    offset = strchr(text, ':') ? strpbrk(strchr(text, ':'), "+-") : NULL;
+    for (const char *at = text; *at; at++) {
+        if (offset && strlen(offset) == strlen("+hhmm") && at - offset == strlen("+hh"))
+            buf_put_u8(ret_text, ':');
+        if (*at != ' ' || at + 1 != offset)
+            buf_put_u8(ret_text, (uint8_t)(*at == ' ' ? 'T' : *at));
+    }
+    if (!strchr(text, '-') || !iam_date_read(str_of(buf_text(ret_text)), ret_ms) || *ret_ms < 0)
+        return cli_fail(CLI_USAGE, "--at: '%s' must be an ISO 8601 time, such as 2026-01-31T09:30:00Z", text);
+    if (*ret_ms > clock_wall_ms() + CLOCK_SKEW_MS)
+        return cli_fail(CLI_USAGE, "--at: '%s' is in the future; a time without an offset is in UTC", text);
+    return CLI_OK;
 }
 
 void restore_print_warnings(const json_t *answer)
@@ -67,12 +92,46 @@ void restore_print_warnings(const json_t *answer)
 
 /* --- klamm cluster restorable --- */
 
-static bool is_checking(const json_t *points)
+static size_t count_verdicts(const json_t *points, const char *verdict)
 {
+    size_t n = 0;
+
     for (size_t i = 0; i < json_array_size(points); i++)
-        if (strcmp(cli_text(json_array_get(points, i), "verdict"), "CHECKING") == 0)
-            return true;
-    return false;
+        n += strcmp(cli_text(json_array_get(points, i), "verdict"), verdict) == 0;
+    return n;
+}
+
+/* For a cluster without restore points. CLI_OK if it exists and may still write one. */
+static int explain_absence(struct cli *c, const char *name)
+{
+    OWNED_MEM char *arn = NULL;
+    json_t *cluster = NULL;
+    const json_t *state;
+    int code = cli_find_cluster(c, name, &arn);
+
+    if (code == CLI_NOT_FOUND)
+        return cli_fail(code, "no restore point of '%s' was found, and no cluster has that name; see `klamm "
+                              "cluster restorable`", name);
+    if (!code)
+        code = cli_describe(c, arn, &cluster);
+    state = json_object_get(cluster, "stateInfo");
+    if (!code && strcmp(cli_text(state, "code"), "Superseded") == 0)
+        code = cli_fail(CLI_NOT_FOUND, "no restore point of '%s' was found. %s", name,
+                        cli_text(state, "message"));
+    json_decref(cluster);
+    return code;
+}
+
+/* A reason that applies to a cluster is the same for all its points. */
+static void shorten_reasons(json_t *points)
+{
+    for (size_t i = json_array_size(points); i > 1; i--) {
+        json_t *point = json_array_get(points, i - 1);
+
+        if (json_equal(json_object_get(point, "reason"),
+                       json_object_get(json_array_get(points, i - 2), "reason")))
+            json_object_set_new(point, "reason", json_string("(as above)"));
+    }
 }
 
 static int list_points(struct cli *c)
@@ -87,13 +146,15 @@ static int list_points(struct cli *c)
         { NULL, NULL },
     };
     bool checks = args_get(c->args, "check") != NULL, has_history = args_get(c->args, "history") != NULL;
-    OWNED_MEM char *path =
-        mem_printf(POINTS_PATH "?history=%s%s", has_history ? "true" : "false", checks ? "&check=true" : "");
-    OWNED_MEM char *target =
-        c->args->positional_n ? rest_query(path, "cluster", c->args->positional[0]) : mem_strdup(path);
+    const char *cluster = c->args->positional_n ? c->args->positional[0] : NULL;
     struct restore_wait wait;
-    json_t *points = NULL;
     int code = restore_begin_wait(c, &wait);
+    OWNED_MEM char *path = mem_printf(POINTS_PATH "?history=%s%s&" RESTORE_CHECK_TOKEN "=%s",
+                                      has_history ? "true" : "false", checks ? "&check=true" : "",
+                                      wait.token.text);
+    OWNED_MEM char *target = cluster ? rest_query(path, "cluster", cluster) : mem_strdup(path);
+    json_t *points = NULL;
+    size_t failed_n;
 
     if (code)
         return code;
@@ -101,12 +162,20 @@ static int list_points(struct cli *c)
         json_decref(points);
         points = NULL;
         code = cli_call_pages(c, target, "restorePoints", &points);
-        code = !code && checks && is_checking(points) ? CLI_CHECKING : code;
+        code = !code && checks && count_verdicts(points, "CHECKING") ? CLI_CHECKING : code;
     } while (restore_should_repeat(&wait, &code));
-    if (!code && c->json)
+    if (!code && cluster && !json_array_size(points))
+        code = explain_absence(c, cluster);
+    if (!code && c->json) {
         cli_print_json(points);
-    else if (!code)
+    } else if (!code) {
+        shorten_reasons(points);
         print_table(has_history ? history_columns : columns, points);
+    }
+    failed_n = json_array_size(points) - count_verdicts(points, "COMPLETE");
+    if (!code && checks && failed_n)
+        code = cli_fail(CLI_REFUSED, "%zu of %zu restore points did not pass the check", failed_n,
+                        json_array_size(points));
     json_decref(points);
     return code;
 }
@@ -132,39 +201,39 @@ static struct str find_history(const json_t *point)
     return str_make(id, slash ? (size_t)(slash - id) : 0);
 }
 
-static int read_time(const struct cli *c, int64_t *ret_ms)
-{
-    const char *text = args_get(c->args, "at");
-
-    *ret_ms = INT64_MAX;
-    if (text && (!strchr(text, '-') || !iam_date_read(str_of(text), ret_ms)))
-        return cli_fail(CLI_USAGE, "--at: '%s' must be an ISO 8601 time, such as 2026-01-31T09:30:00Z", text);
-    return CLI_OK;
-}
-
 /* Each history is listed newest first. */
-static int choose_point(const struct cli *c, const json_t *points, int64_t at_ms, const json_t **ret)
+static int choose_point(struct cli *c, const json_t *points, int64_t at_ms, const json_t **ret)
 {
-    const char *source = c->args->positional[0];
+    const char *source = c->args->positional[0], *oldest = NULL;
     OWNED_BUF choices = { 0 };
     size_t n = 0;
+    int code;
 
     for (size_t i = 0; i < json_array_size(points); i++) {
         const json_t *point = json_array_get(points, i);
         int64_t time_ms = 0;
 
         (void)iam_date_read(str_of(cli_text(point, "time")), &time_ms);
-        if ((!names_cluster(source, point) && strcmp(source, cli_text(point, "restorePointId")) != 0) ||
-            time_ms > at_ms || (n && str_eq(find_history(point), find_history(*ret))))
+        if (!names_cluster(source, point) && strcmp(source, cli_text(point, "restorePointId")) != 0)
+            continue;
+        if (!oldest || strcmp(cli_text(point, "time"), oldest) < 0)
+            oldest = cli_text(point, "time");
+        if (time_ms > at_ms || (n && str_eq(find_history(point), find_history(*ret))))
             continue;
         *ret = point;
         buf_printf(&choices, "\n  %s  %s", cli_text(point, "time"), cli_text(point, "restorePointId"));
         n++;
     }
+    if (!n && oldest)
+        return cli_fail(CLI_NOT_FOUND,
+                        "no restore point of '%s' was found from that time or earlier; the oldest is from %s",
+                        source, oldest);
+    if (!n && !strstr(source, ".point") && (code = explain_absence(c, source)))
+        return code;
     if (!n)
         return cli_fail(CLI_NOT_FOUND,
-                        "no restore point of '%s' was found%s; see `klamm cluster restorable --history`",
-                        source, at_ms < INT64_MAX ? " from that time or earlier" : "");
+                        "no restore point of '%s' was found; see `klamm cluster restorable --history`",
+                        source);
     if (n > 1)
         return cli_fail(CLI_USAGE, "'%s' has several restore points; specify one of these IDs instead:%s",
                         source, buf_text(&choices));
@@ -237,28 +306,64 @@ static int follow_restore(struct cli *c, json_t *answer)
     return code;
 }
 
-/* Frees the name, so that the same command can be repeated. klammd lists only clusters that never ran. */
-static int delete_failed_attempt(struct cli *c, const json_t *point)
+/* Returns the ARN of an earlier attempt with the same name, or NULL. klammd lists only clusters that never
+ * ran. */
+static const char *find_failed_attempt(const struct cli *c, const json_t *point)
 {
     const json_t *arns = json_object_get(point, "failedRestores");
     OWNED_MEM char *part = mem_printf(":cluster/%s/", c->args->positional[1]);
-    int code = CLI_OK;
 
-    for (size_t i = 0; !c->dry && !code && i < json_array_size(arns); i++) {
+    for (size_t i = 0; i < json_array_size(arns); i++) {
         const char *arn = json_string_value(json_array_get(arns, i));
-        OWNED_MEM char *target = arn && strstr(arn, part) ? rest_path("/v1/clusters/%s", arn) : NULL;
 
-        if (!target)
-            continue;
-        fprintf(stderr, "Deleting the cluster %s, whose restore has failed.\n", c->args->positional[1]);
-        code = cli_call(c, "DELETE", target, NULL, NULL);
-        code = code ? code : follow_cluster(c, arn);
-        code = code == CLI_NOT_FOUND ? CLI_OK : code;
+        if (arn && strstr(arn, part))
+            return arn;
     }
+    return NULL;
+}
+
+/* Frees the name, so that the same command can be repeated. */
+static int delete_failed_attempt(struct cli *c, const char *arn)
+{
+    OWNED_MEM char *target = rest_path("/v1/clusters/%s", arn);
+    int code;
+
+    fprintf(stderr, "Deleting the cluster %s, whose restore has failed.\n", c->args->positional[1]);
+    code = cli_call(c, "DELETE", target, NULL, NULL);
+    code = code ? code : follow_cluster(c, arn);
+    return code == CLI_NOT_FOUND ? CLI_OK : code;
+}
+
+/* A dry run, so that a restore that will be refused leaves the failed attempt and its logs. */
+static int try_restore(struct cli *c, const char *target, const json_t *request)
+{
+    json_t *plan = NULL;
+    int code;
+
+    rest_client_dry(c->client, true);
+    code = cli_call(c, "POST", target, request, &plan);
+    rest_client_dry(c->client, false);
+    json_decref(plan);
     return code;
 }
 
-static int request_restore(struct cli *c, json_t *request, int64_t at_ms, json_t **ret)
+static int post_restore(struct cli *c, const json_t *point, const json_t *request, const char *token,
+                        json_t **ret)
+{
+    const char *failed = find_failed_attempt(c, point);
+    OWNED_MEM char *path = rest_query("/klamm/v1/restores", RESTORE_CHECK_TOKEN, token);
+    OWNED_MEM char *replacing = failed ? rest_query(path, RESTORE_REPLACES, failed) : NULL;
+    int code;
+
+    if (!failed || c->dry)
+        return cli_call(c, "POST", failed ? replacing : path, request, ret);
+    code = try_restore(c, replacing, request);
+    if (!code)
+        code = delete_failed_attempt(c, failed);
+    return code ? code : cli_call(c, "POST", path, request, ret);
+}
+
+static int request_restore(struct cli *c, json_t *request, int64_t at_ms, const char *token, json_t **ret)
 {
     bool is_copy = json_is_true(json_object_get(request, "rehearse")) || json_object_get(request, "topics");
     const char *source = c->args->positional[0], *all = POINTS_PATH "?history=true&check=false";
@@ -269,8 +374,6 @@ static int request_restore(struct cli *c, json_t *request, int64_t at_ms, json_t
 
     if (!code)
         code = choose_point(c, points, at_ms, &point);
-    if (!code)
-        code = delete_failed_attempt(c, point);
     if (!code) {
         struct str history = find_history(point);
         /* A running source may replace its newest point before the copy is complete. */
@@ -279,7 +382,7 @@ static int request_restore(struct cli *c, json_t *request, int64_t at_ms, json_t
         json_object_set_new(request, "restorePointId",
                             takes_newest ? json_stringn(history.p, history.n)
                                          : json_string(cli_text(point, "restorePointId")));
-        code = cli_call(c, "POST", "/klamm/v1/restores", request, ret);
+        code = post_restore(c, point, request, token, ret);
     }
     json_decref(points);
     return code;
@@ -289,16 +392,17 @@ static int restore_cluster(struct cli *c)
 {
     json_t *request = NULL, *answer = NULL;
     struct restore_wait wait;
+    OWNED_BUF time = { 0 };
     int64_t at_ms;
     int code = restore_begin_wait(c, &wait);
 
     if (!code)
-        code = read_time(c, &at_ms);
+        code = restore_read_time(c, &at_ms, &time);
     if (!code)
         code = build_request(c, &request);
     if (!code) {
         do
-            code = request_restore(c, request, at_ms, &answer);
+            code = request_restore(c, request, at_ms, wait.token.text, &answer);
         while (restore_should_repeat(&wait, &code));
     }
     if (!code)

@@ -3,11 +3,17 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "api/cli/follow.h"
+#include "api/rest/restore.h"
 #include "common/clock.h"
 
-enum { POLL_MS = 500 };
+enum {
+    POLL_MS = 500,
+    CONFIRM_MS = 5000, /* health can still describe a deleted topic of the same name */
+    EVENTS_MS = 15000, /* for events to travel from the brokers to klammd */
+};
 
 static const struct cli_option options[] = {
     { "at", "TIME", "use the newest restore point up to TIME, such as 2026-01-31T09:30:00Z" },
@@ -45,8 +51,22 @@ static int count_restored(struct cli *c, const char *topic_path, int64_t partiti
     return CLI_OK;
 }
 
+/* Whether a message of `klamm health` has "(TOPIC-N)" or "(such as TOPIC-N)". */
+static bool names_topic(const char *message, const char *topic)
+{
+    const char *at = strchr(message, '(');
+
+    if (!at)
+        return false;
+    at += strncmp(at, "(such as ", strlen("(such as ")) == 0 ? strlen("(such as ") : 1;
+    if (strncmp(at, topic, strlen(topic)) != 0 || at[strlen(topic)] != '-')
+        return false;
+    at += strlen(topic) + 1;
+    return at[strspn(at, "0123456789")] == ')';
+}
+
 /* Brokers keep retrying a partition that they cannot fill, and report the reason in the cluster's health. */
-static void add_obstacle(struct cli *c, const char *arn, struct buf *line)
+static void find_obstacle(struct cli *c, const char *arn, struct buf *ret)
 {
     OWNED_MEM char *target = rest_query("/klamm/v1/health", "clusterArn", arn);
     struct rest_refusal refusal;
@@ -55,12 +75,28 @@ static void add_obstacle(struct cli *c, const char *arn, struct buf *line)
 
     (void)rest_client_call(c->client, "GET", target, NULL, &health, &refusal);
     causes = json_object_get(json_array_get(json_object_get(health, "clusters"), 0), "causes");
-    for (size_t i = 0; i < json_array_size(causes); i++)
-        if (strcmp(cli_text(json_array_get(causes, i), "code"), "PartitionsRecovering") == 0) {
-            buf_printf(line, "; %s", cli_text(json_array_get(causes, i), "message"));
-            break;
-        }
+    for (size_t i = 0; !ret->n && i < json_array_size(causes); i++) {
+        const json_t *cause = json_array_get(causes, i);
+
+        if (strcmp(cli_text(cause, "code"), "PartitionsRecovering") == 0 &&
+            names_topic(cli_text(cause, "message"), c->args->positional[2]))
+            buf_put_text(ret, cli_text(cause, "message"));
+    }
     json_decref(health);
+}
+
+/* A broker gives advice only if retrying cannot help. */
+static bool needs_operator(const char *obstacle)
+{
+    return strstr(obstacle, "klamm.recovery.accept.loss") || strstr(obstacle, "delete the topic");
+}
+
+static void show_progress(struct bar *bar, int64_t restored_n, int64_t partitions_n, const char *obstacle)
+{
+    OWNED_MEM char *line = mem_printf("%lld of %lld partitions restored%s%s", (long long)restored_n,
+                                      (long long)partitions_n, *obstacle ? "; " : "", obstacle);
+
+    bar_show(bar, (size_t)restored_n, (size_t)partitions_n, line);
 }
 
 static int wait_for_topic(struct cli *c, const char *arn, int64_t partitions_n, int64_t deadline_ms)
@@ -68,34 +104,93 @@ static int wait_for_topic(struct cli *c, const char *arn, int64_t partitions_n, 
     OWNED_MEM char *cluster = rest_path("/klamm/v1/clusters/%s/topics", arn);
     OWNED_MEM char *topic = rest_path("/%s", c->args->positional[2]);
     OWNED_MEM char *path = mem_printf("%s%s", cluster, topic);
-    int64_t began_ms = clock_mono_ms(), restored_n = 0;
+    int64_t began_ms = clock_mono_ms(), hopeful_ms = began_ms, restored_n = 0;
+    OWNED_BUF obstacle = { 0 };
     struct bar bar;
     int code;
 
     bar_init(&bar);
     for (;; (void)poll(NULL, 0, POLL_MS)) {
-        OWNED_BUF line = { 0 };
-
+        buf_clear(&obstacle);
         code = count_restored(c, path, partitions_n, &restored_n);
         if (code == CLI_NOT_FOUND && clock_mono_ms() - began_ms < REST_TIMEOUT_MS)
             code = CLI_TIMEOUT; /* a broker can lag behind the controller */
-        if (!code && restored_n < partitions_n) {
-            buf_printf(&line, "%lld of %lld partitions restored", (long long)restored_n,
-                       (long long)partitions_n);
-            add_obstacle(c, arn, &line);
-            bar_show(&bar, (size_t)restored_n, (size_t)partitions_n, buf_text(&line));
+        if (!code && restored_n < partitions_n)
+            find_obstacle(c, arn, &obstacle);
+        if (!code)
+            show_progress(&bar, restored_n, partitions_n, buf_text(&obstacle));
+        if (!code && restored_n < partitions_n)
             code = CLI_TIMEOUT;
-        }
-        if (code != CLI_TIMEOUT || clock_mono_ms() >= deadline_ms)
+        if (!needs_operator(buf_text(&obstacle)))
+            hopeful_ms = clock_mono_ms();
+        if (code != CLI_TIMEOUT || clock_mono_ms() >= deadline_ms ||
+            clock_mono_ms() - hopeful_ms > CONFIRM_MS)
             break;
     }
     bar_done(&bar);
+    if (code == CLI_TIMEOUT && clock_mono_ms() - hopeful_ms > CONFIRM_MS)
+        return cli_fail(CLI_REFUSED,
+                        "the restore cannot finish: %s\nThe topic stays unavailable until the cause is "
+                        "fixed. Otherwise, delete it, and restore it from another point or with --partial.",
+                        buf_text(&obstacle));
     if (code == CLI_NOT_FOUND)
         return cli_fail(code, "the topic was deleted while it was being restored");
     if (code == CLI_TIMEOUT)
         return cli_fail(code, "the restore is still running; see `klamm health %s`, or delete the topic to "
                               "cancel it", c->args->positional[0]);
     return code;
+}
+
+/* Collects the messages of the topic's PARTITION_RESTORED events by partition. */
+static void read_events(struct cli *c, const char *arn, int64_t *last, json_t *messages)
+{
+    OWNED_MEM char *path = rest_path("/klamm/v1/clusters/%s/events", arn);
+    OWNED_MEM char *target = mem_printf("%s?after=%lld", path, (long long)*last);
+    json_t *events = NULL;
+
+    (void)cli_call_pages(c, target, "events", &events);
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        const json_t *e = json_array_get(events, i);
+        OWNED_MEM char *partition = mem_printf("%lld", json_integer_value(json_object_get(e, "partition")));
+
+        *last = json_integer_value(json_object_get(e, "number"));
+        if (strcmp(cli_text(e, "topicName"), c->args->positional[2]) != 0)
+            continue;
+        if (strcmp(cli_text(e, "type"), "TOPIC_RESTORE_STARTED") == 0)
+            json_object_clear(messages);
+        /* After a change of leader, a second event does not repeat the offsets. */
+        if (strcmp(cli_text(e, "type"), "PARTITION_RESTORED") == 0 && !json_object_get(messages, partition))
+            json_object_set(messages, partition, json_object_get(e, "message"));
+    }
+    json_decref(events);
+}
+
+/* klammd's check does not read tiered objects, so only the brokers know everything that was left out. */
+static void report_unreadable(struct cli *c, const char *arn, json_t *answer)
+{
+    size_t partitions_n = (size_t)json_integer_value(json_object_get(answer, "partitionCount"));
+    json_t *messages = json_object(), *found = json_pack("{s:[]}", "warnings"), *message;
+    json_t *warnings = json_object_get(found, "warnings");
+    int64_t deadline_ms = clock_mono_ms() + EVENTS_MS, last = 0;
+    const char *partition;
+
+    for (;; (void)poll(NULL, 0, POLL_MS)) {
+        read_events(c, arn, &last, messages);
+        if (json_object_size(messages) >= partitions_n || clock_mono_ms() >= deadline_ms)
+            break;
+    }
+    json_object_foreach (messages, partition, message)
+        if (json_is_string(message) && strstr(json_string_value(message), "cannot be read"))
+            json_array_append(warnings, message);
+    if (json_object_size(messages) < partitions_n)
+        json_array_append_new(warnings,
+                              json_sprintf("For %zu partitions, it is unknown whether records were left out. "
+                                           "See `klamm events` and the brokers' logs.",
+                                           partitions_n - json_object_size(messages)));
+    restore_print_warnings(found);
+    json_array_extend(json_object_get(answer, "warnings"), warnings);
+    json_decref(found);
+    json_decref(messages);
 }
 
 static int follow_restore(struct cli *c, const char *arn, json_t *answer, int64_t deadline_ms)
@@ -109,6 +204,8 @@ static int follow_restore(struct cli *c, const char *arn, json_t *answer, int64_
                               deadline_ms);
         json_object_set_new(answer, "status", json_string("ACTIVE"));
     }
+    if (!code && waits && args_get(c->args, "partial"))
+        report_unreadable(c, arn, answer);
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
@@ -120,21 +217,28 @@ static int follow_restore(struct cli *c, const char *arn, json_t *answer, int64_
 static int restore_topic(struct cli *c)
 {
     json_t *answer = NULL;
-    json_t *request = json_pack("{s:s, s:s, s:s*, s:s*, s:b}", "sourceTopicName", c->args->positional[1],
-                                "topicName", c->args->positional[2], "time", args_get(c->args, "at"),
-                                "restorePointId", args_get(c->args, "point"), "partial",
-                                args_get(c->args, "partial") != NULL);
-    OWNED_MEM char *arn = NULL, *target = NULL;
+    json_t *request = json_pack("{s:s, s:s, s:s*, s:b}", "sourceTopicName", c->args->positional[1],
+                                "topicName", c->args->positional[2], "restorePointId",
+                                args_get(c->args, "point"), "partial", args_get(c->args, "partial") != NULL);
+    OWNED_MEM char *arn = NULL;
+    OWNED_BUF time = { 0 };
+    int64_t at_ms;
     struct restore_wait wait;
     int code =
         request ? restore_begin_wait(c, &wait) : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
 
     if (!code)
+        code = restore_read_time(c, &at_ms, &time);
+    if (!code && time.n)
+        json_object_set_new(request, "time", json_string(buf_text(&time)));
+    if (!code)
         code = cli_add_topic_configs(c, request);
     if (!code)
         code = cli_cluster_arn(c, c->args->positional[0], &arn);
     if (!code) {
-        target = rest_path("/klamm/v1/clusters/%s/topic-restores", arn);
+        OWNED_MEM char *path = rest_path("/klamm/v1/clusters/%s/topic-restores", arn);
+        OWNED_MEM char *target = rest_query(path, RESTORE_CHECK_TOKEN, wait.token.text);
+
         do
             code = cli_call(c, "POST", target, request, &answer);
         while (restore_should_repeat(&wait, &code));

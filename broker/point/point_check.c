@@ -142,7 +142,8 @@ static err_t check_objects(struct check *c, const struct point_partition *p, str
             continue;
         }
         checked->bytes += piece->object.object_bytes;
-        if (piece->object.max_timestamp < checked->oldest_ms)
+        /* A copy's name has a sequence number in place of the timestamp. */
+        if (p->is_tiered && piece->object.max_timestamp < checked->oldest_ms)
             checked->oldest_ms = piece->object.max_timestamp;
     }
     if (!e && o.damage.text[0] && !checked->gaps.n)

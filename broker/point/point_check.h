@@ -29,7 +29,7 @@ struct point_verdict {
     struct point_gap *gaps; /* in the order of partitions and offsets; none if the point is complete */
     size_t gaps_n;
     int64_t bytes;     /* of the packs and segment objects that the selected topics need */
-    int64_t oldest_ms; /* the newest timestamp in the oldest segment object, or else the point's time */
+    int64_t oldest_ms; /* the newest timestamp in the oldest tiered object, or else the point's time */
 };
 
 /* Calls point_load_positions. Damage is part of the verdict; an error means that there is no verdict.

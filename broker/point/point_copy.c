@@ -120,7 +120,11 @@ static err_t copy_partition(void *ctx, size_t index, struct why *reterr)
     for (size_t i = 0; !e && i < o.pieces_n; i++) {
         struct remote_key key = remote_print_key(&o.place.folder, &o.pieces[i].object);
 
-        if (!o.pieces[i].is_missing && !is_copied(&copied, &key))
+        if (o.pieces[i].is_missing || is_copied(&copied, &key))
+            continue;
+        if (p->is_tiered && !c->o->is_partial) /* point_check reads only the other objects */
+            e = remote_verify(&o.place, &o.pieces[i].object, true, reterr);
+        if (!e)
             e = copy_object(c, key.text, o.pieces[i].object.object_bytes, reterr);
     }
     if (!e)

@@ -2,7 +2,8 @@
  *
  * Packs and the copies of topics that are not tiered come first, because a running cluster replaces them
  * soonest. The point comes last, so the destination has it only when the rest is there. Objects that the
- * destination already has are skipped, so a repeated call continues an earlier one.
+ * destination already has are skipped, so a repeated call continues an earlier one. Unless the copy is
+ * partial, each tiered object is read and verified first.
  *
  * It blocks, and uses several threads. */
 #ifndef KLAMM_BROKER_POINT_POINT_COPY_H

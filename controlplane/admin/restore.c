@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/agent/fields.h"
+#include "api/rest/restore.h"
 #include "api/rest/storage_mode.h"
 #include "controlplane/admin/restore_request.h"
 #include "controlplane/admin/restore_verdict.h"
@@ -12,6 +13,7 @@
 #include "controlplane/fleet/objects/survey.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scram.h"
+#include "controlplane/objects/points.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/scram_users.h"
 
@@ -209,9 +211,9 @@ static void add_risks(struct call *c, const struct restore *r)
 
     if (r->is_copy) {
         restore_add_risk(c, FORESEE_LOW, NULL,
-                         "About %lld bytes are copied within the object store, where they stay until the new "
-                         "cluster is deleted. Cluster %s is not changed.",
-                         bytes, name);
+                         "The restore point is from %s. About %lld bytes are copied within the object store, "
+                         "where they stay until the new cluster is deleted. Cluster %s is not changed.",
+                         field_text(r->result, "restorePointTime"), bytes, name);
         json_object_set_new(c->plan_notes, "bytes", json_integer(bytes));
         return;
     }
@@ -219,6 +221,28 @@ static void add_risks(struct call *c, const struct restore *r)
                      "The new cluster takes over the objects of cluster %s, which can never run again. "
                      "Everything that it received after %s is lost.",
                      name, field_text(r->result, "restorePointTime"));
+}
+
+/* The CLI deletes a failed attempt before it repeats a restore. A dry run does so in its fork. */
+static void remove_failed_attempt(struct call *c, const struct restore *r)
+{
+    struct str arn = call_query(c, RESTORE_REPLACES, 0);
+    json_t *failed = restore_list_failed(c->store, field_text(r->entry, "folder"));
+    struct cluster *attempt = NULL;
+
+    for (size_t i = 0; arn.p && c->dry && i < json_array_size(failed); i++)
+        if (str_is(arn, json_string_value(json_array_get(failed, i))))
+            attempt = store_cluster(c->store, arn);
+    json_decref(failed);
+    if (arn.p && !attempt)
+        call_bad(c, RESTORE_REPLACES, RESTORE_REPLACES ": must be one of the failedRestores, in a dry run.");
+    if (!attempt)
+        return;
+    restore_add_risk(c, FORESEE_LOW, NULL, "The cluster %s, whose restore has failed, is deleted first.",
+                     attempt->name);
+    store_begin(c->store);
+    store_remove_cluster(c->store, attempt);
+    call_commit(c);
 }
 
 static void create_cluster(struct call *c, struct restore *r)
@@ -231,6 +255,12 @@ static void create_cluster(struct call *c, struct restore *r)
     json_object_update_new(r->result, json_pack("{s:s, s:b, s:o}", "sourceClusterArn",
                                                 field_text(r->source, "arn"), "copy", r->is_copy, "warnings",
                                                 r->warnings));
+    if (!points_is_complete(r->verdict))
+        restore_add_risk(c, FORESEE_HIGH, r->warnings,
+                         "An object that is missing in the middle of a tiered partition stays missing. "
+                         "Consumers stop there, and new restore points are incomplete. To close the gap, "
+                         "make a copy of the topic with `klamm topic restore --partial`, and delete the "
+                         "original.");
     add_risks(c, r);
     restore_request_build(c, r->source, r->warnings, &request);
     if (!call_refused(c)) {
@@ -259,6 +289,8 @@ void rest_klamm_restore_cluster(struct call *c)
     r.query = make_query(c, &r);
     r.verdict = restore_require_verdict(c, r.query, json_object_get(r.source, "key"), r.is_partial);
     if (r.verdict)
+        remove_failed_attempt(c, &r);
+    if (!call_refused(c))
         create_cluster(c, &r);
     json_decref(r.query);
     json_decref(r.source);

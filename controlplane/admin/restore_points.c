@@ -6,7 +6,6 @@
 #include "api/agent/fields.h"
 #include "controlplane/admin/restore_verdict.h"
 #include "controlplane/call/later.h"
-#include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/survey.h"
 #include "controlplane/objects/points.h"
 
@@ -28,23 +27,6 @@ static bool is_named(const json_t *source, struct str name)
            str_is(name, field_text(earlier, "name")) || str_is(name, field_text(earlier, "arn"));
 }
 
-/* The clusters that have failed before they ever ran, so that deleting them loses nothing. */
-static json_t *list_failed_restores(struct store *s, const char *folder)
-{
-    json_t *arns = json_array(), *claim;
-    const char *uuid;
-
-    json_object_foreach (claims_get_all(s), uuid, claim) {
-        const struct cluster *c = claim_find_cluster(s, claim);
-        const char *from = field_text(claim_get_copy(claim) ? claim_get_copy(claim) : claim, "folder");
-
-        if (c && c->state == CLUSTER_FAILED && folder_is_pending(claim_get_phase(claim)) &&
-            strcmp(from, folder) == 0)
-            json_array_append_new(arns, json_string(c->arn));
-    }
-    return arns;
-}
-
 static bool is_awaited(const struct listing *l, const json_t *query)
 {
     for (size_t i = 0; i < json_array_size(l->queries); i++)
@@ -53,15 +35,31 @@ static bool is_awaited(const struct listing *l, const json_t *query)
     return false;
 }
 
+/* A running cluster replaces its newest point while the caller repeats the request, so a repeatable check
+ * selects the newest point itself. */
+static json_t *make_query(struct call *c, const struct listing *l, const json_t *entry)
+{
+    json_t *query = survey_make_query(entry);
+
+    if (l->check == CHECK_ALL && restore_add_token(c, query) && survey_is_newest(entry))
+        json_object_del(query, "name");
+    return query;
+}
+
 /* Adds the verdict to `to`. Returns why it does not permit a restore, or NULL. */
 static const char *describe_verdict(struct call *c, const struct listing *l, const json_t *query, json_t *to)
 {
     const struct verdicts *all = fleet_objects(c->fleet)->verdicts;
     const json_t *verdict = verdicts_find(all, query, !is_awaited(l, query));
     const json_t *alternative = json_object_get(verdict, "alternative");
+    const json_t *point = json_object_get(verdict, "point");
     bool is_checking = verdicts_is_checking(all, query);
     const char *name = is_checking ? "CHECKING" : "UNCHECKED";
 
+    if (point)
+        json_object_update_new(to, json_pack("{s:s, s:o}", "restorePointId",
+                                             restore_format_id(c, query, point), "time",
+                                             restore_format_time(point)));
     if (verdict && !json_object_get(verdict, "error"))
         name = points_is_complete(verdict) ? "COMPLETE" : "INCOMPLETE";
     json_object_set_new(to, "verdict", json_string(name));
@@ -80,8 +78,8 @@ static const char *describe_verdict(struct call *c, const struct listing *l, con
 
 static json_t *describe_point(struct call *c, const struct listing *l, const json_t *entry)
 {
-    json_t *source = survey_describe_source(c->store, entry), *query = survey_make_query(entry);
-    json_t *failed = list_failed_restores(c->store, field_text(entry, "folder"));
+    json_t *source = survey_describe_source(c->store, entry), *query = make_query(c, l, entry);
+    json_t *failed = restore_list_failed(c->store, field_text(entry, "folder"));
     json_t *earlier = json_object_get(source, "restoredFrom");
     json_t *o = json_pack(
         "{s:s, s:o, s:s, s:s, s:b, s:O*, s:O*, s:O*}", "restorePointId", field_text(entry, "id"), "time",
@@ -92,7 +90,8 @@ static json_t *describe_point(struct call *c, const struct listing *l, const jso
     const char *reason = describe_verdict(c, l, query, o);
     struct why obstacle;
 
-    if (survey_check(fleet_objects(c->fleet), c->store, entry, false, &obstacle))
+    if (strcmp(field_text(o, "verdict"), "INCOMPLETE") != 0 &&
+        survey_check(fleet_objects(c->fleet), c->store, entry, false, &obstacle))
         reason = obstacle.text;
     json_object_update_new(o, json_pack("{s:b, s:s*}", "restorable", !reason, "reason", reason));
     json_decref(failed);
@@ -135,7 +134,7 @@ static void add_entry(struct call *c, struct listing *l, json_t *entry)
     if (!l->cluster.p || is_named(source, l->cluster)) {
         json_array_append(l->entries, entry);
         if (needs_check(c, l, entry)) {
-            json_t *query = survey_make_query(entry);
+            json_t *query = make_query(c, l, entry);
 
             restore_request_verdict(c, query, json_object_get(source, "key"));
             json_array_append_new(l->queries, query);
@@ -175,8 +174,11 @@ static bool read_switch(struct call *c, const char *name, bool *ret)
 void rest_klamm_list_restore_points(struct call *c)
 {
     struct listing options = { .cluster = call_query(c, "cluster", 0) }, *l;
+    json_t *scratch = json_object();
     bool checks;
 
+    (void)restore_add_token(c, scratch); /* only to refuse a bad one before the survey */
+    json_decref(scratch);
     (void)read_switch(c, "history", &options.has_history);
     if (read_switch(c, "check", &checks))
         options.check = checks ? CHECK_ALL : CHECK_NONE;

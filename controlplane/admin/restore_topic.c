@@ -17,7 +17,6 @@
 
 /* The member of the call's body that carries the response from the handler to its `finish`. */
 #define RESULT "result"
-#define ACCEPT_LOSS "klamm.recovery.accept.loss"
 
 enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, DEFAULT_RETENTION_HOURS = 168 };
 
@@ -48,6 +47,8 @@ static void read_point(struct call *c, json_t *query)
         json_object_set_new(query, "name", json_string(strrchr(id, '/') + 1));
     else if (time && (!strchr(time, '-') || !iam_date_read(str_of(time), &at_ms)))
         call_bad(c, "time", "time: must be an ISO 8601 time, such as 2026-01-31T09:30:00Z.");
+    else if (time && at_ms > c->now_ms + MINUTE_MS)
+        call_bad(c, "time", "time: %.64s is in the future.", time);
     else if (time)
         json_object_set_new(query, "atMs", json_integer(at_ms));
 }
@@ -107,11 +108,10 @@ static void complete_configs(struct call *c, const json_t *verdict, bool is_part
         if (is_inherited(name) && !json_object_get(configs, name))
             json_object_set(configs, name, value);
     json_object_set_new(configs, RESTORE_FROM_PROPERTY,
-                        json_sprintf("%s/%s/%lld", field_text(json_object_get(verdict, "point"), "name"),
+                        json_sprintf("%s/%s/%lld%s", field_text(json_object_get(verdict, "point"), "name"),
                                      field_text(topic, "id"),
-                                     json_integer_value(json_object_get(topic, "epoch"))));
-    if (is_partial)
-        json_object_set_new(configs, ACCEPT_LOSS, json_string("true"));
+                                     json_integer_value(json_object_get(topic, "epoch")),
+                                     is_partial ? "/partial" : ""));
 }
 
 static int64_t find_default_retention_ms(struct store *s, const struct cluster *cluster, const json_t *claim)
@@ -135,7 +135,8 @@ static int64_t find_default_retention_ms(struct store *s, const struct cluster *
 }
 
 /* Retention goes by the records' timestamps, which a restore keeps. */
-static void warn_about_retention(struct call *c, const json_t *claim, const json_t *verdict, json_t *warnings)
+static void check_retention(struct call *c, const json_t *claim, const json_t *verdict, bool is_chosen,
+                            json_t *warnings)
 {
     const char *policy = field_text(c->ask.configs, "cleanup.policy");
     json_int_t point_ms = json_integer_value(json_object_get(json_object_get(verdict, "point"), "timeMs"));
@@ -147,6 +148,11 @@ static void warn_about_retention(struct call *c, const json_t *claim, const json
     if ((*policy && !config_list_has(policy, "delete")) || retention_ms < 0 ||
         c->now_ms - oldest_ms < retention_ms)
         return;
+    if (!is_chosen && c->now_ms - point_ms >= retention_ms)
+        call_bad(c, "configs",
+                 "With retention.ms=%lld, all restored records would expire at once. Choose the retention "
+                 "explicitly, for example with --config retention.ms=-1.",
+                 (long long)retention_ms);
     restore_add_risk(c, FORESEE_HIGH, warnings,
                      "With retention.ms=%lld, %s restored records expire at once. To keep them, restore the "
                      "topic with --config retention.ms=-1.",
@@ -175,30 +181,29 @@ static void create_topic(struct call *c, const json_t *claim, const json_t *quer
     const json_t *topic = json_object_get(verdict, "topic");
     bool is_partial = json_is_true(json_object_get(c->body, "partial"));
     json_t *warnings, *result;
+    bool has_retention;
 
     json_object_set(c->body, "partitionCount", json_object_get(topic, "partitions"));
     json_object_set(c->body, "replicationFactor", json_object_get(topic, "replicas"));
     rest_create_topic(c);
     check_policy(c, topic);
+    c->finish = NULL;
     if (call_refused(c))
         return;
+    has_retention = json_object_get(c->ask.configs, "retention.ms") != NULL;
     complete_configs(c, verdict, is_partial);
     warnings = json_array();
     result = restore_describe_verdict(c, query, verdict, warnings);
     restore_add_risk(c, FORESEE_LOW, NULL,
                      "The topic gets the records of %s as of %s. Group offsets and ACLs are not restored.",
                      field_text(query, "topics"), field_text(result, "restorePointTime"));
-    warn_about_retention(c, claim, verdict, warnings);
-    if (is_partial)
-        restore_add_risk(c, FORESEE_MEDIUM, warnings,
-                         "The topic gets " ACCEPT_LOSS "=true, which would also apply to a "
-                         "later loss of its replicas. Set it to false when the restore is complete.");
+    check_retention(c, claim, verdict, has_retention, warnings);
     json_object_set(c->plan_notes, "bytes", json_object_get(verdict, "bytes"));
     json_object_update_new(result, json_pack("{s:s, s:O, s:o}", "sourceTopicName",
                                              field_text(query, "topics"), "partitionCount",
                                              json_object_get(topic, "partitions"), "warnings", warnings));
     json_object_set_new(c->body, RESULT, result);
-    c->finish = finish_restore;
+    c->finish = call_refused(c) ? NULL : finish_restore;
 }
 
 void rest_klamm_restore_topic(struct call *c)

@@ -6,11 +6,12 @@
 #include "api/agent/fields.h"
 #include "api/config/config_keys.h"
 #include "api/rest/restore.h"
+#include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/objects/objects.h"
 #include "controlplane/objects/points.h"
 
-enum { WARNED_GAPS_MAX = 20 };
+enum { WARNED_GAPS_MAX = 20, TOKEN_BYTES_MAX = 64 };
 
 bool restore_require_store(struct call *c)
 {
@@ -28,6 +29,31 @@ const char *restore_format_id(struct call *c, const json_t *query, const json_t 
 json_t *restore_format_time(const json_t *point)
 {
     return json_time(json_integer_value(json_object_get(point, "timeMs")));
+}
+
+json_t *restore_list_failed(struct store *s, const char *folder)
+{
+    json_t *arns = json_array(), *claim;
+    const char *uuid;
+
+    json_object_foreach (claims_get_all(s), uuid, claim) {
+        const struct cluster *c = claim_find_cluster(s, claim);
+        const char *from = field_text(claim_get_copy(claim) ? claim_get_copy(claim) : claim, "folder");
+
+        if (c && c->state == CLUSTER_FAILED && folder_is_pending(claim_get_phase(claim)) &&
+            strcmp(from, folder) == 0)
+            json_array_append_new(arns, json_string(c->arn));
+    }
+    return arns;
+}
+
+static const char *format_time_text(struct call *c, const json_t *point)
+{
+    json_t *time = restore_format_time(point);
+    const char *text = arena_printf(c->arena, "%s", json_string_value(time));
+
+    json_decref(time);
+    return text;
 }
 
 bool restore_read_flag(struct call *c, const char *member)
@@ -63,7 +89,10 @@ static const char *format_gap(struct call *c, const json_t *gap)
 
 const char *restore_explain_verdict(struct call *c, const json_t *query, const json_t *verdict)
 {
-    const json_t *alternative = json_object_get(verdict, "alternative");
+    static const struct {
+        const char *member, *label;
+    } hints[] = { { "alternative", "newest complete point" }, { "oldest", "oldest point" },
+                  { "holder", "newest point with the selected topics" } };
     json_int_t gaps_n = json_integer_value(json_object_get(verdict, "gapCount"));
     OWNED_BUF text = { 0 };
 
@@ -75,14 +104,42 @@ const char *restore_explain_verdict(struct call *c, const json_t *query, const j
         buf_printf(&text, "The restore point is incomplete%s. %s To restore what can be read, use --partial.",
                    gaps_n > 1 ? arena_printf(c->arena, " in %lld places", gaps_n) : "",
                    format_gap(c, json_array_get(json_object_get(verdict, "gaps"), 0)));
-    if (alternative) {
-        json_t *time = restore_format_time(alternative);
+    for (size_t i = 0; i < ARRAY_LEN(hints); i++) {
+        const json_t *point = json_object_get(verdict, hints[i].member);
+        const json_t *count = json_object_get(point, "topicCount");
+        json_int_t n = json_integer_value(count);
 
-        buf_printf(&text, " The newest complete point is from %s: %s", json_string_value(time),
-                   restore_format_id(c, query, alternative));
-        json_decref(time);
+        if (point)
+            buf_printf(&text, " The %s%s is from %s: %s", hints[i].label,
+                       count ? arena_printf(c->arena, " has %lld topic%s, and", n, n == 1 ? "" : "s") : "",
+                       format_time_text(c, point),
+                       restore_format_id(c, query, point));
     }
     return arena_text(c->arena, str_of(buf_text(&text)));
+}
+
+bool restore_add_token(struct call *c, json_t *query)
+{
+    struct str token = call_query(c, RESTORE_CHECK_TOKEN, 0);
+
+    if (token.p && (!token.n || token.n > TOKEN_BYTES_MAX ||
+                    json_object_set_new(query, RESTORE_CHECK_TOKEN, json_stringn(token.p, token.n))))
+        call_bad(c, RESTORE_CHECK_TOKEN, RESTORE_CHECK_TOKEN ": must have 1 to %d characters.",
+                 TOKEN_BYTES_MAX);
+    return token.p != NULL;
+}
+
+/* An earlier caller's check of such a query may have selected a point that lacks later records. */
+static bool is_unshared(const json_t *query)
+{
+    return !json_object_get(query, "name") && !json_object_get(query, RESTORE_CHECK_TOKEN);
+}
+
+const json_t *restore_find_verdict(struct call *c, const json_t *query)
+{
+    return is_unshared(query) ? NULL
+                              : verdicts_find(fleet_objects(c->fleet)->verdicts, query,
+                                              !json_object_get(query, RESTORE_CHECK_TOKEN));
 }
 
 void restore_request_verdict(struct call *c, const json_t *query, const json_t *key)
@@ -90,24 +147,41 @@ void restore_request_verdict(struct call *c, const json_t *query, const json_t *
     struct object_keeper *k = fleet_objects(c->fleet);
     uint8_t plain[VOLUME_KEY_BYTES];
 
-    if (!verdicts_find(k->verdicts, query, true) && !(key && object_keeper_unwrap_key(k, key, plain, NULL)))
+    if (!restore_find_verdict(c, query) && !(key && object_keeper_unwrap_key(k, key, plain, NULL)))
         verdicts_start(k->verdicts, query, key ? plain : NULL);
     explicit_bzero(plain, sizeof(plain));
 }
 
+static const json_t *await_verdict(struct call *c, const json_t *query, const json_t *key)
+{
+    const struct verdicts *all = fleet_objects(c->fleet)->verdicts;
+    const json_t *verdict = c->has_waited ? verdicts_find(all, query, false) : restore_find_verdict(c, query);
+
+    if (verdict || c->has_waited || (is_unshared(query) && verdicts_is_checking(all, query)))
+        return verdict;
+    restore_request_verdict(c, query, key);
+    c->awaited_checks = json_pack("[o]", json_deep_copy(query));
+    return NULL;
+}
+
 const json_t *restore_require_verdict(struct call *c, const json_t *query, const json_t *key, bool is_partial)
 {
-    const json_t *verdict = verdicts_find(fleet_objects(c->fleet)->verdicts, query, !c->has_waited);
+    json_t *own = json_deep_copy(query);
+    bool has_token = restore_add_token(c, own);
+    const json_t *verdict = call_refused(c) ? NULL : await_verdict(c, own, key);
 
-    if (!verdict && !c->has_waited) {
-        restore_request_verdict(c, query, key);
-        c->awaited_checks = json_pack("[o]", json_deep_copy(query));
-    }
+    json_decref(own);
+    if (call_refused(c))
+        return NULL;
     if (!verdict)
         call_refuse(c, 409, RESTORE_CHECK_IN_PROGRESS, "",
-                    "The objects of the restore point are still being checked. Repeat the request.");
+                    "The objects of the restore point are still being checked. Repeat the request%s.",
+                    has_token ? "" : " with the parameter " RESTORE_CHECK_TOKEN);
     else if (json_object_get(verdict, "error"))
         call_refuse(c, 503, "ServiceUnavailableException", "", "%s",
+                    restore_explain_verdict(c, query, verdict));
+    else if (!json_object_get(verdict, "point") || json_object_get(verdict, "lacksTopic"))
+        call_refuse(c, 404, "NotFoundException", "restorePointId", "%s",
                     restore_explain_verdict(c, query, verdict));
     else if (json_object_get(verdict, "problem") || (!is_partial && !points_is_complete(verdict)))
         call_refuse(c, 409, "ConflictException", "restorePointId", "%s",
@@ -134,7 +208,14 @@ json_t *restore_describe_verdict(struct call *c, const json_t *query, const json
 {
     const json_t *point = json_object_get(verdict, "point"), *gaps = json_object_get(verdict, "gaps");
     json_int_t gaps_n = json_integer_value(json_object_get(verdict, "gapCount"));
+    const json_t *namesake = json_object_get(verdict, "namesake");
 
+    if (namesake)
+        restore_add_risk(c, FORESEE_MEDIUM, warnings,
+                         "The topic %s was deleted and created again, and this restores the newer one. To "
+                         "restore the deleted one, use --at %s.",
+                         field_text(namesake, "topicName"),
+                         format_time_text(c, json_object_get(namesake, "point")));
     for (size_t i = 0; i < json_array_size(gaps) && i < WARNED_GAPS_MAX; i++)
         restore_add_risk(c, FORESEE_HIGH, warnings, "%s", format_gap(c, json_array_get(gaps, i)));
     if (gaps_n > WARNED_GAPS_MAX)

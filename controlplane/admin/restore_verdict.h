@@ -13,7 +13,11 @@ const char *restore_format_id(struct call *c, const json_t *query, const json_t 
 /* Returns the point's time as a new string. */
 json_t *restore_format_time(const json_t *point);
 
-/* Starts a check unless a fresh verdict exists. `key` is the wrapped data key, or NULL. */
+/* Makes the query specific to the call's RESTORE_CHECK_TOKEN. Returns false if the call has none. */
+bool restore_add_token(struct call *c, json_t *query);
+/* Returns a borrowed verdict that is recent enough for a call that has not waited for it, or NULL. */
+const json_t *restore_find_verdict(struct call *c, const json_t *query);
+/* Starts a check unless there is such a verdict. `key` is the wrapped data key, or NULL. */
 void restore_request_verdict(struct call *c, const json_t *query, const json_t *key);
 /* Says why a verdict is not complete, and what to do instead. The text is in the arena. */
 const char *restore_explain_verdict(struct call *c, const json_t *query, const json_t *verdict);
@@ -28,6 +32,10 @@ void restore_add_risk(struct call *c, enum foresee_risk level, json_t *warnings,
 /* Returns the new members that a response and an event have in common, and warns about the gaps. */
 json_t *restore_describe_verdict(struct call *c, const json_t *query, const json_t *verdict,
                                  json_t *warnings);
+
+/* Returns a new array with the ARNs of the restores from `folder` that have failed before they ever ran, so
+ * that deleting them loses nothing. */
+json_t *restore_list_failed(struct store *s, const char *folder);
 
 /* Reads an optional boolean member of the request. May refuse the call. */
 bool restore_read_flag(struct call *c, const char *member);

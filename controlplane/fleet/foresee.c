@@ -7,6 +7,7 @@
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/nodes/node_foresee.h"
+#include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/verification.h"
 #include "controlplane/reconcile/plan.h"
@@ -221,8 +222,8 @@ static bool follow(struct foreseen *x, const struct reconcile_next *next, const 
         return true;
     case RECONCILE_TOMBSTONE:
         foresee_risk(x->ret, FORESEE_HIGH,
-                     "All brokers of cluster %s and their volumes are deleted, including all data.",
-                     x->cluster->name);
+                     "All brokers of cluster %s and their volumes are deleted, including all data.%s",
+                     x->cluster->name, claims_explain_deletion(x->act.store, x->cluster));
         removed(x);
         return true;
     case RECONCILE_REPLACE:

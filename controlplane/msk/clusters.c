@@ -10,6 +10,7 @@
 #include "controlplane/aws/ec2/ec2_networks.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/network/listeners.h"
+#include "controlplane/fleet/objects/claims.h"
 #include "controlplane/msk/configurations.h"
 #include "controlplane/msk/encryption.h"
 #include "controlplane/msk/logging.h"
@@ -245,6 +246,7 @@ void rest_delete_cluster(struct call *c)
     struct cluster *cluster = call_cluster(c);
     struct str version = call_query(c, "currentVersion", 0);
     const struct replicator *user = cluster ? store_replicator_using(c->store, cluster->arn) : NULL;
+    const struct cluster *copier = cluster ? claims_find_copier(c->store, cluster) : NULL;
     struct operation *o;
 
     if (!cluster)
@@ -258,6 +260,13 @@ void rest_delete_cluster(struct call *c)
     if (user) {
         call_bad(c, "clusterArn", "The cluster is used by replicator %s. Delete the replicator first.",
                  user->name);
+        return;
+    }
+    if (copier) {
+        call_bad(c, "clusterArn",
+                 "The cluster %s is being restored from this cluster's objects. Wait until it is ACTIVE, or "
+                 "delete it first.",
+                 copier->name);
         return;
     }
     if (cluster->state != CLUSTER_DELETING) {

@@ -20,7 +20,7 @@ void rest_describe_operation(struct call *c)
     const struct operation *o = find_operation(c);
 
     if (o)
-        c->answer = json_pack("{s:o}", "clusterOperationInfo", shape_operation_v1(o));
+        c->answer = json_pack("{s:o}", "clusterOperationInfo", shape_operation_v1(c->store, o));
 }
 
 void rest_describe_operation_v2(struct call *c)
@@ -32,7 +32,7 @@ void rest_describe_operation_v2(struct call *c)
 
     if (!o)
         return;
-    shape = shape_operation_v2(o, is_hidden ? "SERVERLESS" : shape_cluster_type(cluster), true);
+    shape = shape_operation_v2(c->store, o, is_hidden ? "SERVERLESS" : shape_cluster_type(cluster), true);
     if (is_hidden) { /* MSK's block describes only changes of connectivity, which klamm does not make */
         json_object_del(shape, "provisioned");
         json_object_set_new(shape, "serverless", json_object());
@@ -57,8 +57,8 @@ static void list(struct call *c, bool v2)
 
         if (strcmp(o->cluster_arn, cluster->arn) == 0 && page_take(&page, page_key_newest(c, left)))
             json_array_append_new(items,
-                                  v2 ? shape_operation_v2(o, shape_cluster_type(cluster), false)
-                                     : shape_operation_v1(o));
+                                  v2 ? shape_operation_v2(c->store, o, shape_cluster_type(cluster), false)
+                                     : shape_operation_v1(c->store, o));
         left--;
     }
     page_end(c, &page);

@@ -7,6 +7,7 @@
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/fleet/objects/claims.h"
 #include "controlplane/msk/encryption.h"
 #include "controlplane/msk/serverless.h"
 #include "controlplane/msk/serverless_view.h"
@@ -52,22 +53,30 @@ static json_t *broker_group(struct call *c, const struct cluster *cluster)
     return group;
 }
 
+/* `cluster` is NULL if it is gone. */
+static const char *explain_retry(struct store *s, const struct cluster *cluster)
+{
+    return cluster && json_object_get(claims_find(s, cluster->uuid), "restore")
+               ? " To retry, run `klamm cluster restore` again."
+               : " To retry, delete the cluster and create it again.";
+}
+
 /* Why something failed, and what to do about it. */
-static json_t *with_advice(const char *reason, const char *code, bool creation)
+static json_t *with_advice(const char *reason, const char *code, const char *retry)
 {
     const char *advice = store_advice(code ? code : "");
     size_t n = strlen(reason);
 
-    return json_sprintf("%s%s%s%s", reason, n && reason[n - 1] == '.' ? " " : ". ", advice,
-                        creation ? " To retry, delete the cluster and create it again." : "");
+    return json_sprintf("%s%s%s%s", reason, n && reason[n - 1] == '.' ? " " : ". ", advice, retry);
 }
 
-static json_t *state_info(const struct cluster *cluster)
+static json_t *state_info(struct store *s, const struct cluster *cluster)
 {
+    const char *retry = explain_retry(s, cluster);
     const char *code = cluster->state_code;
 
     return json_pack("{s:s, s:o}", "code", code ? code : "", "message",
-                     cluster->state == CLUSTER_FAILED ? with_advice(cluster->state_message, code, true)
+                     cluster->state == CLUSTER_FAILED ? with_advice(cluster->state_message, code, retry)
                                                       : json_string(cluster->state_message));
 }
 
@@ -96,7 +105,7 @@ static void set_common(struct call *c, const struct cluster *cluster, json_t *o)
     if (active)
         json_object_set_new(o, "activeOperationArn", json_string(active->arn));
     if (cluster->state_message)
-        json_object_set_new(o, "stateInfo", state_info(cluster));
+        json_object_set_new(o, "stateInfo", state_info(c->store, cluster));
     set_key_problem(c, cluster, o);
 }
 
@@ -170,13 +179,14 @@ static bool is_deleted(const struct operation *o)
     return o->error_code && strcmp(o->error_code, "Deleted") == 0;
 }
 
-static json_t *error_info(const struct operation *o)
+static json_t *error_info(struct store *s, const struct operation *o)
 {
     bool creation = strcmp(o->type, "CREATE_CLUSTER") == 0 && !is_deleted(o);
+    const char *retry = creation ? explain_retry(s, store_cluster(s, str_of(o->cluster_arn))) : "";
 
     return json_pack("{s:s, s:o}", "errorCode", o->error_code ? o->error_code : "Failed", "errorString",
                      is_deleted(o) ? json_string(o->error_message)
-                                   : with_advice(o->error_message, o->error_code, creation));
+                                   : with_advice(o->error_message, o->error_code, retry));
 }
 
 static json_t *step(const char *name, const char *status)
@@ -214,7 +224,7 @@ static void set_change(const struct operation *o, json_t *ret)
     json_object_set_new(ret, "targetClusterInfo", json_deep_copy(o->target));
 }
 
-json_t *shape_operation_v1(const struct operation *o)
+json_t *shape_operation_v1(struct store *s, const struct operation *o)
 {
     json_t *ret = json_object();
 
@@ -223,12 +233,12 @@ json_t *shape_operation_v1(const struct operation *o)
     if (o->ended_ms)
         json_object_set_new(ret, "endTime", json_time(o->ended_ms));
     if (o->error_message)
-        json_object_set_new(ret, "errorInfo", error_info(o));
+        json_object_set_new(ret, "errorInfo", error_info(s, o));
     set_change(o, ret);
     return ret;
 }
 
-json_t *shape_operation_v2(const struct operation *o, const char *type, bool full)
+json_t *shape_operation_v2(struct store *s, const struct operation *o, const char *type, bool full)
 {
     json_t *ret = json_object(), *provisioned;
 
@@ -240,7 +250,7 @@ json_t *shape_operation_v2(const struct operation *o, const char *type, bool ful
     if (!full)
         return ret;
     if (o->error_message)
-        json_object_set_new(ret, "errorInfo", error_info(o));
+        json_object_set_new(ret, "errorInfo", error_info(s, o));
     provisioned = json_object();
     set_change(o, provisioned);
     json_object_set_new(ret, "provisioned", provisioned);

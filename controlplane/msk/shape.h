@@ -10,9 +10,9 @@ json_t *shape_cluster_v2(struct call *c, const struct cluster *cluster);
 const char *shape_cluster_type(const struct cluster *cluster);
 /* Its connectivityInfo; new. */
 json_t *shape_connectivity(const struct cluster *cluster);
-json_t *shape_operation_v1(const struct operation *o);
+json_t *shape_operation_v1(struct store *s, const struct operation *o);
 /* `type` is its cluster's. `full`: as DescribeClusterOperationV2, else the short form of the list. */
-json_t *shape_operation_v2(const struct operation *o, const char *type, bool full);
+json_t *shape_operation_v2(struct store *s, const struct operation *o, const char *type, bool full);
 json_t *shape_node(struct store *s, const struct process *p, const char *domain);
 
 #endif

@@ -197,6 +197,16 @@ static struct str find_unknown_topic(const struct point_reader *r, const char *t
     return (struct str){ 0 };
 }
 
+static json_int_t count_user_topics(const struct point_reader *r)
+{
+    const struct point_scope users = { .omits_internal = true };
+    json_int_t n = 0;
+
+    for (size_t i = 0; i < r->partitions_n; i++)
+        n += !r->partitions[i].index && point_scope_has(&users, r->partitions[i].topic->name);
+    return n;
+}
+
 static err_t check_open_point(struct point_reader *r, const struct point_scope *scope, struct map *verified,
                               json_t *verdict, struct why *reterr)
 {
@@ -210,6 +220,7 @@ static err_t check_open_point(struct point_reader *r, const struct point_scope *
                             json_sprintf("The restore point has no topic '%.*s'.", STR_ARG(unknown)));
         return ERR_OK;
     }
+    json_object_set_new(verdict, "topicCount", json_integer(count_user_topics(r)));
     e = point_check(r, scope, verified, &v, reterr);
     json_object_update_new(verdict, json_pack("{s:I, s:o, s:I}", "gapCount", (json_int_t)v.gaps_n, "gaps",
                                               describe_gaps(&v), "bytes", (json_int_t)v.bytes));
@@ -254,9 +265,77 @@ static err_t find_alternative(const struct history *h, size_t index, const struc
 
     while (!e && !points_is_complete(other) && ++index < h->points_n)
         e = check_point(h, index, scope, verified, &other, reterr);
-    if (!e && points_is_complete(other))
+    if (!e && points_is_complete(other)) {
+        json_object_set(json_object_get(other, "point"), "topicCount", json_object_get(other, "topicCount"));
         json_object_set(verdict, "alternative", json_object_get(other, "point"));
+    }
     json_decref(other);
+    return e;
+}
+
+/* Whether the query leaves the choice of the point open. */
+static bool takes_newest(const json_t *query)
+{
+    return !json_object_get(query, "name") && !json_object_get(query, "atMs");
+}
+
+/* Sets `*ret` to NULL if the point cannot be read. */
+static err_t open_if_readable(const struct history *h, size_t index, struct point_reader **ret,
+                              struct why *reterr)
+{
+    err_t e = point_open(&h->place, &h->points[index].name, h->points[index].bytes, ret, reterr);
+
+    return point_is_damage(e) || e == ERR_UNSUPPORTED ? ERR_OK : e;
+}
+
+static err_t find_holder(const struct history *h, const char *topics, json_t *verdict, struct why *reterr)
+{
+    err_t e = ERR_OK;
+
+    for (size_t i = 0; !e && i < h->points_n && !json_object_get(verdict, "holder"); i++) {
+        struct point_reader *r;
+
+        e = open_if_readable(h, i, &r, reterr);
+        if (r && !find_unknown_topic(r, topics).p)
+            json_object_set_new(verdict, "holder", describe_point(h, i));
+        point_close(r);
+    }
+    return e;
+}
+
+/* `ids` has the first ID that was seen for each name. Returns a topic that has another one, or NULL. */
+static const char *find_other_id(const struct point_reader *r, const char *topics, json_t *ids)
+{
+    struct str name;
+
+    while (config_next_item(&topics, &name)) {
+        const struct topic_state *t = image_topic(r->image, name);
+
+        if (!t || is_restoring(t))
+            continue;
+        if (!json_object_get(ids, t->name))
+            json_object_set_new(ids, t->name, json_string(uuid_print(&t->id).text));
+        if (strcmp(field_text(ids, t->name), uuid_print(&t->id).text) != 0)
+            return t->name;
+    }
+    return NULL;
+}
+
+static err_t find_namesake(const struct history *h, const char *topics, json_t **ret, struct why *reterr)
+{
+    json_t *ids = json_object();
+    err_t e = ERR_OK;
+
+    for (size_t i = 0; !e && i < h->points_n && !*ret; i++) {
+        struct point_reader *r;
+        const char *name;
+
+        e = open_if_readable(h, i, &r, reterr);
+        if (r && (name = find_other_id(r, topics, ids)))
+            *ret = json_pack("{s:s, s:o}", "topicName", name, "point", describe_point(h, i));
+        point_close(r);
+    }
+    json_decref(ids);
     return e;
 }
 
@@ -264,14 +343,14 @@ static err_t check_selection(const struct history *h, const json_t *query, struc
                              json_t **verdict, struct why *reterr)
 {
     struct point_scope scope = read_scope(query);
-    bool searches =
-        scope.omits_internal && !json_object_get(query, "name") && !json_object_get(query, "atMs");
+    bool searches = scope.omits_internal && takes_newest(query);
     size_t first = select_point(h, query), i = first;
     err_t e;
 
     if (i == h->points_n) {
         json_decref(*verdict);
-        *verdict = json_pack("{s:s}", "problem", explain_no_match(query));
+        *verdict = json_pack("{s:s, s:o*}", "problem", explain_no_match(query), "oldest",
+                             i ? describe_point(h, i - 1) : NULL);
         return ERR_OK;
     }
     do
@@ -280,6 +359,8 @@ static err_t check_selection(const struct history *h, const json_t *query, struc
     if (i == h->points_n)
         json_object_set_new(*verdict, "problem",
                             json_sprintf("No restore point of the cluster has a topic '%s'.", scope.topics));
+    if (!e && !searches && json_object_get(*verdict, "lacksTopic"))
+        return find_holder(h, scope.topics, *verdict, reterr);
     if (e || first || points_is_complete(*verdict) || json_object_get(*verdict, "lacksTopic"))
         return e;
     return find_alternative(h, i, &scope, verified, *verdict, reterr);
@@ -297,10 +378,14 @@ err_t points_check(struct object_store *s, const json_t *query, const uint8_t *k
                    struct why *reterr)
 {
     struct map verified = { 0 };
-    json_t *verdict = NULL;
+    const char *topics = read_scope(query).topics;
+    json_t *verdict = NULL, *namesake = NULL;
     struct history h;
     err_t e = open_history(s, query, key, &h, reterr);
 
+    /* This comes first, so that a transient point does not age meanwhile. */
+    if (!e && topics && takes_newest(query))
+        e = find_namesake(&h, topics, &namesake, reterr);
     for (int attempt = 0; !e && attempt < CHECK_ATTEMPTS && (!verdict || is_outdated(&h, verdict));
          attempt++) {
         e = check_selection(&h, query, &verified, &verdict, reterr);
@@ -308,7 +393,9 @@ err_t points_check(struct object_store *s, const json_t *query, const uint8_t *k
             (!points_is_complete(verdict) || json_is_true(json_object_get(verdict, "isTransient"))))
             e = load_history(&h, reterr);
     }
+    json_object_set(verdict, "namesake", namesake);
     *ret = e ? NULL : json_incref(verdict);
+    json_decref(namesake);
     json_decref(verdict);
     map_done(&verified);
     release_history(&h);

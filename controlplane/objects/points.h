@@ -11,11 +11,16 @@
  *             gapCount, gaps   [{topicName, partition, firstOffset, lastOffset, reason}], at most
  *                              POINTS_GAPS_MAX; `lastOffset` is absent if it is unknown
  *             bytes            of the objects that are needed
- *             alternative      the newest complete point, if the selected one is the newest and is not
+ *             topicCount       without the internal topics
+ *             alternative      the newest complete point and its `topicCount`, if the selected one is the
+ *                              newest and is not complete
+ *             oldest           the oldest point, if none matches
+ *             lacksTopic       the problem is a selected topic; `holder` is the newest point that has them
+ *             namesake         {topicName, point}: the last point of a deleted topic that had the name of a
+ *                              selected one. Only if the query has neither `name` nor `atMs`.
  *             topic            with `isSingleTopic`: {id, partitions, replicas, epoch, oldestMs, configs};
  *                              `epoch` is above all its leader epochs
- *             isTransient      with `isSingleTopic`: the point is not kept, so its cluster will soon delete
- * it
+ *             isTransient      with `isSingleTopic`: the point is not kept, so it will soon be deleted
  *
  * Every function that takes a store blocks (jobs.h), and returns the errors of the store. `key` is the data
  * key, or NULL if the objects are not encrypted. */

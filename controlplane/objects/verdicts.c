@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/agent/objects.h"
+#include "api/rest/restore.h"
 #include "common/clock.h"
 #include "common/list.h"
 #include "common/mem.h"
@@ -147,6 +148,19 @@ static err_t run_check(void *ctx, struct object_store *store, struct why *reterr
     return points_check(store, c->private_query, c->has_key ? c->key : NULL, &c->verdict, reterr);
 }
 
+/* A result that others would reuse must not contradict a later one. */
+static void correct_shared_check(const struct check *c)
+{
+    json_t *query = json_copy(c->query);
+    struct check *shared = json_object_del(query, RESTORE_CHECK_TOKEN) ? NULL : find_check(c->all, query);
+
+    if (shared && !shared->is_running) {
+        json_decref(shared->verdict);
+        shared->verdict = json_incref(c->verdict);
+    }
+    json_decref(query);
+}
+
 static void finish_check(void *ctx, err_t e, const char *reason)
 {
     struct check *c = ctx;
@@ -154,6 +168,8 @@ static void finish_check(void *ctx, err_t e, const char *reason)
     explicit_bzero(c->key, sizeof(c->key));
     if (e)
         c->verdict = json_pack("{s:s}", "error", reason);
+    else
+        correct_shared_check(c);
     c->is_running = false;
     c->ended_ms = clock_mono_ms();
     c->all->running_n--;

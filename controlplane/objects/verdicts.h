@@ -2,7 +2,8 @@
  *
  * A verdict stays fresh for ten times as long as its check took, between one second and ten minutes. Checks
  * that are quick are thus repeated for each call, and polling cannot keep the store busy. A verdict on a
- * transient point lasts at most five seconds. A failed check has the verdict {error}.
+ * transient point lasts at most five seconds. A failed check has the verdict {error}. A query with a
+ * RESTORE_CHECK_TOKEN is a check of its own, whose verdict also replaces that of the query without it.
  *
  * Owned by klammd's event loop. */
 #ifndef KLAMM_CONTROLPLANE_OBJECTS_VERDICTS_H

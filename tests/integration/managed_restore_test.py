@@ -251,6 +251,8 @@ def test_a_failed_restore_changes_nothing_and_can_be_repeated():
         k.wait_state(source, "GONE")
         pack.write_bytes(intact)
         wait_until_restorable(k)
+        plan = k.run_json("cluster", "restore", "orders", "again", "--dry-run")
+        assert "is deleted first" in str(plan["risks"]) and k.describe(failed)["State"] == "FAILED", plan
         arn = k.run_json("cluster", "restore", "orders", "again")["clusterArn"]
         assert arn != failed and count_records(k.servers(arn), "t") == 10
 
@@ -292,6 +294,9 @@ def test_an_older_point_replaces_an_incomplete_one():
         until(lambda: k.describe(arn)["State"] == "ACTIVE", 60, "the cluster recovers", 0.2)
         assert count_records(k.servers(arn), "t") == 10
         assert k.describe(source)["StateInfo"]["Code"] == "Superseded"
+        assert "No objects are deleted" in k.klamm("cluster", "delete", "orders", "--dry-run").stdout
+        until(lambda: not find_point(k).get("sourceClusterName"), 30, "the restore is complete", 0.5)
+        check_refusal(k, arn, "orders", "third")
 
 
 if __name__ == "__main__":

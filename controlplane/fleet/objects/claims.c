@@ -119,6 +119,46 @@ void claims_stop_cluster(struct store *s, struct cluster *c, const char *code, c
     store_put_cluster(s, c);
 }
 
+enum folder_use claim_get_use(const json_t *claim)
+{
+    if (json_object_get(claim, "isSource"))
+        return FOLDER_USE_SOURCE;
+    return claim_get_copy(claim) ? FOLDER_USE_COPY : FOLDER_USE_ORDINARY;
+}
+
+bool claim_deletes_objects(const json_t *claim)
+{
+    return claim && folder_choose_phase(claim_get_phase(claim), FOLDER_CLUSTER_GONE, claim_get_use(claim)) ==
+                        FOLDER_DELETING;
+}
+
+const char *claims_explain_deletion(struct store *s, const struct cluster *c)
+{
+    const json_t *claim = claims_find(s, c->uuid);
+
+    if (claim_deletes_objects(claim))
+        return " Its objects in the object store are also deleted, including any restore points.";
+    return claim ? " No objects are deleted from the object store." : "";
+}
+
+const struct cluster *claims_find_copier(struct store *s, const struct cluster *source)
+{
+    const json_t *own = claims_find(s, source->uuid);
+    const char *uuid;
+    json_t *claim;
+
+    if (!claim_deletes_objects(own))
+        return NULL;
+    json_object_foreach (claims_get_all(s), uuid, claim) {
+        const struct cluster *c = claim_find_cluster(s, claim);
+
+        if (c && c->state == CLUSTER_CREATING &&
+            claim_has_folder(own, field_text(claim_get_copy(claim), "folder")))
+            return c;
+    }
+    return NULL;
+}
+
 void claims_supersede(struct store *s, const char *uuid, const char *successor_arn, int64_t now_ms)
 {
     struct cluster *c = claim_find_cluster(s, claims_find(s, uuid));

@@ -31,12 +31,20 @@
 json_t *claims_get_all(struct store *s);
 const json_t *claims_find(struct store *s, const char *uuid);
 enum folder_phase claim_get_phase(const json_t *claim);
+enum folder_use claim_get_use(const json_t *claim);
 /* False if the claim has been superseded. */
 bool claim_has_folder(const json_t *claim, const char *folder);
 /* Returns the member `restore.copy`, or NULL. */
 const json_t *claim_get_copy(const json_t *claim);
 /* NULL if the cluster is gone. */
 struct cluster *claim_find_cluster(struct store *s, const json_t *claim);
+
+/* Whether deleting the claim's cluster deletes the folder. Accepts NULL. */
+bool claim_deletes_objects(const json_t *claim);
+/* The same as a sentence with a leading space, or "" if the cluster has no folder. */
+const char *claims_explain_deletion(struct store *s, const struct cluster *c);
+/* Returns a cluster that is being restored as a copy of objects that deleting `source` would delete. */
+const struct cluster *claims_find_copier(struct store *s, const struct cluster *source);
 
 /* Returns a new claim, which is not stored yet. */
 json_t *claim_new(const struct config *config, const struct cluster *c, const char *folder,

@@ -198,13 +198,6 @@ static enum folder_cluster classify_cluster(const struct cluster *c)
                : FOLDER_CLUSTER_SERVING;
 }
 
-static enum folder_use classify_use(const json_t *claim)
-{
-    if (json_object_get(claim, "isSource"))
-        return FOLDER_USE_SOURCE;
-    return claim_get_copy(claim) ? FOLDER_USE_COPY : FOLDER_USE_ORDINARY;
-}
-
 static bool is_being_restored(struct store *s, const char *folder)
 {
     const char *uuid;
@@ -236,7 +229,7 @@ static void advance_phase(struct object_keeper *k, const char *uuid, const json_
     const char *arn = field_text(claim, "arn");
     enum folder_phase phase = claim_get_phase(claim);
     enum folder_phase next =
-        folder_choose_phase(phase, classify_cluster(claim_find_cluster(s, claim)), classify_use(claim));
+        folder_choose_phase(phase, classify_cluster(claim_find_cluster(s, claim)), claim_get_use(claim));
 
     if (next == phase)
         return;

@@ -138,7 +138,7 @@ json_t *survey_describe_source(struct store *s, const json_t *entry)
     return c && is_current ? claim_describe(s, c, claim) : json_deep_copy(stored);
 }
 
-static err_t check_claims(struct store *s, const json_t *entry, struct why *reterr)
+static err_t check_claims(struct store *s, const json_t *entry, bool is_copy, struct why *reterr)
 {
     const char *uuid;
     json_t *claim;
@@ -150,6 +150,9 @@ static err_t check_claims(struct store *s, const json_t *entry, struct why *rete
             continue;
         if (!c && claim_get_phase(claim) == FOLDER_DELETING)
             return why(reterr, ERR_CONFLICT, "The cluster was deleted, and its objects are being deleted.");
+        /* A takeover keeps the objects, but a copy would lose them halfway. */
+        if (is_copy && c && c->state == CLUSTER_DELETING && claim_deletes_objects(claim))
+            return why(reterr, ERR_CONFLICT, "The cluster is being deleted with its objects.");
         if (c && c->state == CLUSTER_CREATING)
             return why(reterr, ERR_CONFLICT, "The cluster %s is being created with these objects.", c->name);
     }
@@ -167,8 +170,8 @@ static err_t check_stopped(struct store *s, const json_t *entry, const json_t *s
     if (p)
         return why(reterr, ERR_CONFLICT,
                    "The cluster is still running: node %s reports its %s %d. Partitions that lost all "
-                   "replicas recover by themselves once their nodes are removed, and --rehearse restores a "
-                   "copy.",
+                   "replicas recover by themselves once their nodes are removed. `klamm topic restore` and "
+                   "--rehearse can use the point now.",
                    p->host, store_process_kind_name(p->kind), p->node_id);
     if (node)
         return why(reterr, ERR_CONFLICT, "The cluster is still running on node %s.", node);
@@ -191,7 +194,7 @@ err_t survey_check(const struct object_keeper *k, struct store *s, const json_t 
         e = why(reterr, ERR_CONFLICT, "The cluster's description cannot be used: %s.",
                 source ? "it has no settings" : field_text(entry, "problem"));
     else
-        e = check_claims(s, entry, reterr);
+        e = check_claims(s, entry, is_copy, reterr);
     if (!e && !is_copy)
         e = check_stopped(s, entry, source, reterr);
     if (!e && json_object_get(source, "key"))
