@@ -264,6 +264,8 @@ void work_describe_topic(struct work *w)
 
     if (configs && measure_topics(&s)) {
         w->found = encode_totals(&s, &s.metadata->topics[0]);
+        json_object_set_new(w->found, "topicId",
+                            json_string(uuid_print(&s.metadata->topics[0].topic_id).text));
         put_partitions(&s, w->found);
         json_object_set(w->found, "configs", configs);
     }

@@ -283,13 +283,15 @@ static int build_request(const struct cli *c, json_t **ret)
 static int follow_restore(struct cli *c, json_t *answer)
 {
     const char *arn = cli_text(answer, "clusterArn");
+    bool is_copy = json_is_true(json_object_get(answer, "copy"));
+    bool may_advance = is_copy && !args_get(c->args, "at") && !strstr(c->args->positional[0], ".point");
     int code = CLI_OK;
 
     if (!c->json)
-        fprintf(stderr, "The restore point is from %s. %s\n", cli_text(answer, "restorePointTime"),
-                json_is_true(json_object_get(answer, "copy"))
-                    ? "Its objects are copied, and the source is not changed."
-                    : "Once it has been downloaded, the source can never run again.");
+        fprintf(stderr, "The restore point is from %s%s. %s\n", cli_text(answer, "restorePointTime"),
+                may_advance ? ", or later if the source is running" : "",
+                is_copy ? "Its objects are copied, and the source is not changed."
+                        : "Once it has been downloaded, the source can never run again.");
     restore_print_warnings(answer);
     if (!args_get(c->args, "no-wait")) {
         code = follow_cluster(c, arn);

@@ -11,7 +11,7 @@
 
 enum {
     POLL_MS = 500,
-    CONFIRM_MS = 5000, /* health can still describe a deleted topic of the same name */
+    CONFIRM_MS = 5000, /* health and lagging brokers can be this outdated */
     EVENTS_MS = 15000, /* for events to travel from the brokers to klammd */
 };
 
@@ -24,8 +24,10 @@ static const struct cli_option options[] = {
     { NULL, NULL, NULL },
 };
 
-/* A partition has no offsets until it has been filled. CLI_TIMEOUT: the cluster does not answer now. */
-static int count_restored(struct cli *c, const char *topic_path, int64_t partitions_n, int64_t *ret)
+/* A partition has no offsets until it has been filled. CLI_TIMEOUT: the cluster does not answer now. `id`
+ * gets the topic's ID at first, and a topic with another ID counts as not found. */
+static int count_restored(struct cli *c, const char *topic_path, int64_t partitions_n, struct buf *id,
+                          int64_t *ret)
 {
     *ret = 0;
     for (int64_t first = 0; first < partitions_n;) {
@@ -38,6 +40,10 @@ static int count_restored(struct cli *c, const char *topic_path, int64_t partiti
 
         for (size_t i = 0; i < n; i++)
             *ret += json_is_integer(json_object_get(json_array_get(partitions, i), "endOffset"));
+        if (!id->n)
+            buf_put_text(id, cli_text(answer, "topicId"));
+        if (*cli_text(answer, "topicId") && strcmp(buf_text(id), cli_text(answer, "topicId")) != 0)
+            e = ERR_NOT_FOUND;
         json_decref(answer);
         if (e == ERR_NOT_FOUND)
             return CLI_NOT_FOUND;
@@ -104,16 +110,19 @@ static int wait_for_topic(struct cli *c, const char *arn, int64_t partitions_n, 
     OWNED_MEM char *cluster = rest_path("/klamm/v1/clusters/%s/topics", arn);
     OWNED_MEM char *topic = rest_path("/%s", c->args->positional[2]);
     OWNED_MEM char *path = mem_printf("%s%s", cluster, topic);
-    int64_t began_ms = clock_mono_ms(), hopeful_ms = began_ms, restored_n = 0;
+    int64_t seen_ms = clock_mono_ms(), hopeful_ms = seen_ms, restored_n = 0;
     OWNED_BUF obstacle = { 0 };
+    OWNED_BUF id = { 0 };
     struct bar bar;
     int code;
 
     bar_init(&bar);
     for (;; (void)poll(NULL, 0, POLL_MS)) {
         buf_clear(&obstacle);
-        code = count_restored(c, path, partitions_n, &restored_n);
-        if (code == CLI_NOT_FOUND && clock_mono_ms() - began_ms < REST_TIMEOUT_MS)
+        code = count_restored(c, path, partitions_n, &id, &restored_n);
+        if (code != CLI_NOT_FOUND)
+            seen_ms = clock_mono_ms();
+        else if (clock_mono_ms() - seen_ms < (id.n ? CONFIRM_MS : REST_TIMEOUT_MS))
             code = CLI_TIMEOUT; /* a broker can lag behind the controller */
         if (!code && restored_n < partitions_n)
             find_obstacle(c, arn, &obstacle);

@@ -209,6 +209,10 @@ static void add_risks(struct call *c, const struct restore *r)
     json_int_t bytes = json_integer_value(json_object_get(r->verdict, "bytes"));
     const char *name = field_text(r->source, "name");
 
+    if (r->topics)
+        restore_add_risk(c, FORESEE_LOW, NULL,
+                         "The copy's folder also gets the recent records of the other topics, and keeps them "
+                         "until its first restore point expires.");
     if (r->is_copy) {
         restore_add_risk(c, FORESEE_LOW, NULL,
                          "The restore point is from %s. About %lld bytes are copied within the object store, "
@@ -288,7 +292,12 @@ void rest_klamm_restore_cluster(struct call *c)
     r.source = survey_describe_source(c->store, r.entry);
     r.query = make_query(c, &r);
     r.verdict = restore_require_verdict(c, r.query, json_object_get(r.source, "key"), r.is_partial);
-    if (r.verdict)
+    if (r.is_copy && json_object_get(r.verdict, "restoringTopic"))
+        call_refuse(c, 409, "ConflictException", "restorePointId",
+                    "The topic %s was being restored at that point, and a copy cannot complete it. Use "
+                    "another point, or select the other topics with --topics.",
+                    field_text(r.verdict, "restoringTopic"));
+    if (!call_refused(c))
         remove_failed_attempt(c, &r);
     if (!call_refused(c))
         create_cluster(c, &r);

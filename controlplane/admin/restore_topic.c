@@ -163,7 +163,11 @@ static void finish_restore(struct call *c, const json_t *answer)
 {
     json_t *result = json_object_get(c->body, RESULT);
 
-    rest_finish_topic_change(c, answer);
+    if (strstr(field_text(answer, "message"), "Unknown topic config name: " RESTORE_FROM_PROPERTY))
+        call_refuse(c, 409, "ConflictException", "clusterArn",
+                    "The cluster is too old to restore a topic. Upgrade its nodes, and restart it.");
+    else
+        rest_finish_topic_change(c, answer);
     if (call_refused(c))
         return;
     json_object_update(c->answer, result);

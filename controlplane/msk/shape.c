@@ -8,6 +8,7 @@
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/objects/claims.h"
+#include "controlplane/fleet/objects/restores.h"
 #include "controlplane/msk/encryption.h"
 #include "controlplane/msk/serverless.h"
 #include "controlplane/msk/serverless_view.h"
@@ -106,6 +107,8 @@ static void set_common(struct call *c, const struct cluster *cluster, json_t *o)
         json_object_set_new(o, "activeOperationArn", json_string(active->arn));
     if (cluster->state_message)
         json_object_set_new(o, "stateInfo", state_info(c->store, cluster));
+    else
+        json_object_set_new(o, "stateInfo", restores_describe_progress(c->store, cluster));
     set_key_problem(c, cluster, o);
 }
 

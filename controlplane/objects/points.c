@@ -4,11 +4,14 @@
 #include "api/config/config_keys.h"
 #include "api/kafka/resource.h"
 #include "api/objects/subfolder.h"
+#include "api/rest/restore.h"
 #include "broker/point/point_copy.h"
 #include "controlplane/objects/folder.h"
 
 /* A running cluster deletes a point and its packs within a minute. Later attempts have less to do. */
 enum { CHECK_ATTEMPTS = 3, COPY_ATTEMPTS = 10 };
+
+#define NO_HISTORY " The cluster has kept no older points; see klamm.express.history.retention.ms."
 
 /* The points of one store ID. */
 struct history {
@@ -197,6 +200,52 @@ static struct str find_unknown_topic(const struct point_reader *r, const char *t
     return (struct str){ 0 };
 }
 
+/* Returns the next topic that was still being restored, or NULL. `at` starts at 0. */
+static const struct topic_state *find_restoring_topic(const struct point_reader *r, size_t *at)
+{
+    while (*at < r->partitions_n) {
+        const struct point_partition *p = &r->partitions[(*at)++];
+
+        if (!p->index && is_restoring(p->topic))
+            return p->topic;
+    }
+    return NULL;
+}
+
+/* ERR_NOT_FOUND if the point that fills the topic is gone. */
+static err_t check_topic_source(const struct point_reader *r, const char *topic, struct why *reterr)
+{
+    const char *name, *value, *source = "";
+    OWNED_MEM char *key = NULL;
+    uint8_t byte;
+
+    for (size_t at = 0; image_config_next(r->image, RESOURCE_TOPIC, str_of(topic), &at, &name, &value);)
+        if (strcmp(name, RESTORE_FROM_PROPERTY) == 0)
+            source = value;
+    key = mem_printf("%s%.*s", point_print_folder(&r->place.store_id).text, (int)strcspn(source, "/"),
+                     source);
+    return *source ? object_get(r->place.store, key, 0, &byte, 1, reterr) : ERR_NOT_FOUND;
+}
+
+/* A restored cluster continues the restores of topics, and does not become active before they end. */
+static err_t check_restoring_topics(const struct point_reader *r, json_t *verdict, struct why *reterr)
+{
+    const struct topic_state *t = NULL;
+    err_t e = ERR_OK;
+
+    for (size_t at = 0; !e && (t = find_restoring_topic(r, &at));) {
+        json_object_set_new(verdict, "restoringTopic", json_string(t->name));
+        e = check_topic_source(r, t->name, reterr);
+    }
+    if (e != ERR_NOT_FOUND)
+        return e;
+    json_object_set_new(verdict, "problem",
+                        json_sprintf("The topic %s was being restored from a point that no longer exists. "
+                                     "Use another point, or select the other topics with --topics.",
+                                     t->name));
+    return ERR_OK;
+}
+
 static json_int_t count_user_topics(const struct point_reader *r)
 {
     const struct point_scope users = { .omits_internal = true };
@@ -229,7 +278,7 @@ static err_t check_open_point(struct point_reader *r, const struct point_scope *
                                                   describe_topic(r->image, scope->topics, v.oldest_ms),
                                                   "isTransient", !r->is_kept));
     point_verdict_done(&v);
-    return e;
+    return e || scope->topics ? e : check_restoring_topics(r, verdict, reterr);
 }
 
 /* Replaces `*verdict`. */
@@ -358,7 +407,8 @@ static err_t check_selection(const struct history *h, const json_t *query, struc
     while (!e && searches && json_object_get(*verdict, "lacksTopic") && ++i < h->points_n);
     if (i == h->points_n)
         json_object_set_new(*verdict, "problem",
-                            json_sprintf("No restore point of the cluster has a topic '%s'.", scope.topics));
+                            json_sprintf("No restore point of the cluster has a topic '%s'.%s", scope.topics,
+                                         h->points[i - 1].is_kept ? "" : NO_HISTORY));
     if (!e && !searches && json_object_get(*verdict, "lacksTopic"))
         return find_holder(h, scope.topics, *verdict, reterr);
     if (e || first || points_is_complete(*verdict) || json_object_get(*verdict, "lacksTopic"))
@@ -416,6 +466,8 @@ static err_t copy_selection(struct history *h, const json_t *query, const struct
     e = point_open(&h->place, &h->points[i].name, h->points[i].bytes, &r, reterr);
     if (!e && find_unknown_topic(r, o->scope.topics).p)
         e = why(reterr, ERR_STALE, "a selected topic has been deleted meanwhile");
+    if (!e && !o->scope.topics && find_restoring_topic(r, &(size_t){ 0 }))
+        e = why(reterr, ERR_STALE, "the restore of a topic has begun meanwhile");
     if (!e)
         e = point_copy(r, h->points[i].bytes, o, reterr);
     if (!e)

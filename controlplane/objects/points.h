@@ -11,6 +11,7 @@
  *             gapCount, gaps   [{topicName, partition, firstOffset, lastOffset, reason}], at most
  *                              POINTS_GAPS_MAX; `lastOffset` is absent if it is unknown
  *             bytes            of the objects that are needed
+ *             restoringTopic   a topic that was still being restored, if the query selects all topics
  *             topicCount       without the internal topics
  *             alternative      the newest complete point and its `topicCount`, if the selected one is the
  *                              newest and is not complete

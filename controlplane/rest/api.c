@@ -507,6 +507,7 @@ static void handle_request(struct http_request *r, const struct object_check_res
     }
     authenticate(&c, r);
     mark = handing_mark(api->store);
+    mark.wall_ms = c.now_ms; /* the creation time of a cluster that this call creates */
     if (!call_refused(&c))
         receipt = receipt_prepare(api->receipt_key, r, &c);
     if (!call_refused(&c) && !receipt_replay(&receipt, &c, &mark)) {

@@ -2,6 +2,7 @@
 import base64
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from botocore.exceptions import ClientError
 from confluent_kafka.admin import AdminClient
@@ -190,7 +191,18 @@ def test_a_topic_restore_checks_afresh_and_reports_what_the_brokers_find():
         assert done.returncode == 1 and "cannot finish" in done.stderr and "--partial" in done.stderr, done
         assert "minimum ISR" not in k.klamm("health", "orders", ok=False).stdout
         assert "put it back" in k.klamm("doctor", ok=False).stdout
+        wait_for_new_point(k, "orders")
+        check_refusal(k, "rest was being restored", "orders", "copy", "--rehearse")
         k.klamm("topic", "delete", "orders", "rest")
+
+        proxy.observer = lambda _, line: damaged in line and time.sleep(20)
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(k.klamm, "topic", "restore", "orders", "events", "cancelled", ok=False)
+            until(lambda: "cancelled-0" in k.klamm("health", "orders", ok=False).stdout, 30, "the restore runs", 0.5)
+            k.klamm("topic", "delete", "orders", "cancelled")
+            create_topic(k.servers(source), "cancelled")
+            assert "was deleted while" in waiting.result().stderr, waiting.result()
+        proxy.observer = lambda *_: None
         done = k.run_json("topic", "restore", "orders", "events", "rest", "--partial")
         assert "cannot be read" in done["warnings"][-1], done
         assert 0 < count_records(k.servers(source), "rest") < 300

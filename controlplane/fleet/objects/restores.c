@@ -97,6 +97,21 @@ bool restores_advance(struct object_keeper *k, struct cluster *c, const json_t *
     return true;
 }
 
+json_t *restores_describe_progress(struct store *s, const struct cluster *c)
+{
+    if (c->state != CLUSTER_CREATING || !json_object_get(claims_find(s, c->uuid), "restore"))
+        return NULL;
+    list_each (node, &c->processes) {
+        const struct process *p = list_item(node, struct process, node);
+
+        if (p->seen != SEEN_RUNNING && p->reason && !is_reason(p->reason, OBJECTS_DOWNLOADED))
+            return json_pack("{s:s, s:o}", "code", "Restoring", "message",
+                             json_sprintf("%s %d on node %s: %s", store_process_kind_name(p->kind),
+                                          p->node_id, p->host, p->reason));
+    }
+    return NULL;
+}
+
 void restores_take_over(struct store *s, const char *uuid)
 {
     json_t *all = json_incref(claims_get_all(s)), *claim;

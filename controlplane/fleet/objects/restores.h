@@ -11,6 +11,8 @@
 /* For each pass of the reconcile loop. It may begin a transaction on the keeper's key store, which the caller
  * commits. Returns whether the restore is in progress. */
 bool restores_advance(struct object_keeper *k, struct cluster *c, const json_t *claim);
+/* Returns a new `stateInfo` that says what a restore is doing or waiting for, or NULL. */
+json_t *restores_describe_progress(struct store *s, const struct cluster *c);
 /* After the description names the cluster as the owner: ends all other claims to its folder. */
 void restores_take_over(struct store *s, const char *uuid);
 
