@@ -133,7 +133,7 @@ static const char *describe_origin(struct task *k)
     struct tm parts;
 
     if (!k->plan.reader->name.number)
-        return "its uploaded objects";
+        return "the uploaded objects, if any";
     if (gmtime_r(&seconds, &parts))
         (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts);
     return arena_printf(&k->arena, "the restore point of %s", text);
@@ -178,7 +178,7 @@ static void report_internal(struct task *k)
                                  n, topic, describe_origin(k),
                                  strcmp(topic, TRANSACTIONS_TOPIC) == 0
                                      ? "their transactional producers are fenced and must be restarted"
-                                     : "later commits of their groups are lost");
+                                     : "their groups' other commits are lost");
             n = 0;
         }
         topic = l ? l->topic : NULL;

@@ -1,7 +1,11 @@
 #include "broker/backup/recovery_plan.h"
 
+#include <stdlib.h>
+
 #include "api/kafka/batch.h"
 #include "broker/metadata/topic_name.h"
+
+enum { EARLIER_POINTS = 12 };
 
 /* A wrong location looks the same, so this takes the operator's consent. */
 static err_t explain_empty_store(const struct recovery_plan *plan, const char *thing, struct why *reterr)
@@ -21,56 +25,108 @@ static err_t open_entry(struct recovery_plan *plan, const struct point_entry *x,
     return e ? e : point_load_positions(plan->reader, reterr);
 }
 
-struct search {
-    const char *name;
-    int64_t bytes;
-};
-
-static bool match_name(void *arg, struct str name, int64_t bytes)
+static bool add_point(void *arg, struct str name, int64_t bytes)
 {
-    struct search *s = arg;
+    struct point_entry x = { .bytes = bytes };
 
-    if (str_is(name, s->name))
-        s->bytes = bytes;
-    return s->bytes < 0;
+    if (bytes >= 0 && point_parse_name(name, &x.name))
+        buf_put(arg, &x, sizeof(x));
+    return true;
 }
 
-/* It was the newest point or a kept one when the topic was created, but may be neither by now. */
-static err_t open_source(struct recovery_plan *plan, struct why *reterr)
+static int compare_points(const void *left, const void *right)
+{
+    const struct point_entry *a = left, *b = right;
+
+    return point_is_newer(&b->name, &a->name) - point_is_newer(&a->name, &b->name);
+}
+
+/* Newest first. Unlike point_list, it includes the points that wait for the cleanup. */
+static err_t list_points(const struct recovery_plan *plan, struct buf *memory, const struct point_entry **ret,
+                         size_t *ret_n, struct why *reterr)
 {
     struct remote_key folder = point_print_folder(&plan->place.store_id);
-    struct search s = { plan->source.point, -1 };
-    struct point_entry x = { 0 };
-    err_t e = object_list(plan->place.store, &(struct object_listing){ folder.text, NULL, match_name, &s },
+    err_t e = object_list(plan->place.store, &(struct object_listing){ folder.text, NULL, add_point, memory },
                           reterr);
 
-    if (!e && (s.bytes < 0 || !point_parse_name(str_of(s.name), &x.name)))
-        e = why(reterr, ERR_INVALID, "the restore point %s does not exist; delete the topic", s.name);
-    x.bytes = s.bytes;
-    return e ? e : open_entry(plan, &x, reterr);
+    *ret = (const void *)memory->p;
+    *ret_n = e ? 0 : memory->n / sizeof(**ret);
+    if (*ret_n)
+        qsort(memory->p, *ret_n, sizeof(**ret), compare_points);
+    return e;
 }
 
-/* A restored cluster that has no point of its own continues the one that it was restored from. */
-static err_t open_newest(struct recovery_plan *plan, struct why *reterr)
+static err_t open_source(struct recovery_plan *plan, const struct point_entry *points, size_t n,
+                         struct why *reterr)
 {
-    OWNED_MEM struct point_entry *points = NULL;
-    size_t n, i = 0;
-    err_t e = point_list(&plan->place, &points, &n, reterr);
+    struct point_name name;
+
+    for (size_t i = 0; i < n && point_parse_name(str_of(plan->source.point), &name); i++)
+        if (!point_is_newer(&name, &points[i].name) && !point_is_newer(&points[i].name, &name))
+            return open_entry(plan, &points[i], reterr);
+    return why(reterr, ERR_INVALID, "the restore point %s does not exist; delete the topic",
+               plan->source.point);
+}
+
+static bool keep_highest_pack(void *arg, struct str name, int64_t bytes)
+{
+    int64_t *highest = arg;
+    struct pack_ref ref;
+
+    if (bytes >= 0 && pack_parse_name(name, &ref) && ref.number > *highest)
+        *highest = ref.number;
+    return true;
+}
+
+/* A round stores its packs under the number after the newest point, so they show if that point is gone. */
+static err_t find_newest_number(const struct recovery_plan *plan, int64_t *number, struct why *reterr)
+{
+    struct remote_key folder = pack_print_folder(&plan->place.store_id), after = remote_print_bound(*number);
+    int64_t highest = 0;
+    err_t e = object_list(plan->place.store,
+                          &(struct object_listing){ folder.text, after.text, keep_highest_pack, &highest },
+                          reterr);
+
+    if (highest - 1 > *number && highest - 1 > plan->point_base)
+        *number = highest - 1;
+    return e;
+}
+
+/* A restored cluster that has no point of its own continues the one that it was restored from. A point
+ * before the newest is used only if the loss is accepted, and while it has more than the objects alone. */
+static err_t open_newest(struct recovery_plan *plan, const struct point_entry *points, size_t n,
+                         struct why *reterr)
+{
+    bool accepts_loss = plan->metadata.n > 0;
+    int64_t newest, oldest;
+    size_t i = 0;
+    err_t e;
 
     while (i < n && points[i].name.number <= plan->point_base &&
            points[i].name.number != plan->restored_number)
         i++;
-    if (!e && i == n)
-        e = plan->metadata.n ? ERR_NOT_FOUND : explain_empty_store(plan, "restore point", reterr);
-    return e ? e : open_entry(plan, &points[i], reterr);
+    if (i == n)
+        return accepts_loss ? ERR_NOT_FOUND : explain_empty_store(plan, "restore point", reterr);
+    newest = points[i].name.number;
+    e = find_newest_number(plan, &newest, reterr);
+    if (e)
+        return e;
+    e = why(reterr, ERR_NOT_FOUND, "the restore point with the number %lld is missing", (long long)newest);
+    oldest = newest - (accepts_loss ? EARLIER_POINTS : 0);
+    for (; point_is_damage(e) && i < n && points[i].name.number >= oldest; i++)
+        e = open_entry(plan, &points[i], reterr);
+    return e;
 }
 
 static err_t open_reader(struct recovery_plan *plan, struct why *reterr)
 {
-    err_t e = plan->uses_source  ? open_source(plan, reterr)
-              : plan->is_express ? open_newest(plan, reterr)
-                                 : ERR_NOT_FOUND;
+    const struct point_entry *points;
+    OWNED_BUF memory = { 0 };
+    size_t n;
+    err_t e = plan->is_express ? list_points(plan, &memory, &points, &n, reterr) : ERR_NOT_FOUND;
 
+    if (!e)
+        e = plan->uses_source ? open_source(plan, points, n, reterr) : open_newest(plan, points, n, reterr);
     if (!point_is_damage(e) || plan->uses_source || !plan->metadata.n)
         return e;
     return point_open_metadata(&plan->place, buf_slice(&plan->metadata), &plan->reader, reterr);

@@ -503,7 +503,9 @@ const struct log_reach *core_longest(struct core *c, const struct partition_stat
         bool stray = second && second->epoch >= 0 && r[i].epoch > second->epoch &&
                      r[i].epoch < p->second_last_epoch;
 
-        if (!stray && (!best || reaches_further(&r[i], best)))
+        /* Empty replicas would all elect the broker that answers first. */
+        if (!stray && (!best || reaches_further(&r[i], best) ||
+                       (!best->end && r[i].replica == p->replicas[0])))
             best = &r[i];
     }
     return best;

@@ -3,11 +3,37 @@
 
 #include "broker/config/tiering_config.h"
 
+enum { KEY_ATTEMPTS = 8 };
+
 /* The newest lineage of a tiered log has the highest epoch. The objects of a copy span epochs. */
 static bool reaches_further(const struct point_partition *p, const struct remote_segment *s,
                             const struct pack_position *x)
 {
     return p->is_tiered && s->epoch != x->floor_epoch ? s->epoch > x->floor_epoch : s->end > x->end;
+}
+
+/* Under a wrong key, every object would count as damaged. */
+static err_t prove_key(const struct remote_place *at, const struct catalog *objects, struct why *reterr)
+{
+    int attempts = 0;
+
+    for (size_t i = objects->n; i > 0 && attempts < KEY_ATTEMPTS; i--) {
+        struct remote_index x;
+        err_t e;
+
+        if (remote_is_marker(&objects->v[i - 1]))
+            continue;
+        e = remote_load_index(at, &objects->v[i - 1], &x, reterr);
+        remote_index_done(&x);
+        if (!point_is_damage(e))
+            return e;
+        attempts++;
+    }
+    return attempts ? why(reterr, ERR_INVALID,
+                          "the last objects under %s cannot be decrypted; check klamm.remote.key.file, or "
+                          "move them away if they are damaged",
+                          at->folder.text)
+                    : ERR_OK;
 }
 
 err_t point_guess_position(const struct point_reader *r, struct point_partition *p, struct why *reterr)
@@ -39,6 +65,8 @@ err_t point_guess_position(const struct point_reader *r, struct point_partition 
         x.start = x.end = marked;
     x.floor = x.stable = x.end;
     p->position = x;
+    if (!e && at.data_key && !r->name.number)
+        e = prove_key(&at, &objects, reterr);
     catalog_done(&objects);
     return e;
 }

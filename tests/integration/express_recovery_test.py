@@ -7,7 +7,7 @@ import shutil
 import time
 
 from confluent_kafka import KafkaException, Producer, ShareConsumer
-from confluent_kafka.admin import NewTopic
+from confluent_kafka.admin import ConfigResource, NewTopic
 from express import PARTITIONS, ExpressCluster, Transactor, check_transactions
 from express_restore_test import COMPACTED, NO_HISTORY, SMALL_BATCHES, create_topics, numbers
 from harness import PATIENCE, SEED, long, run, until
@@ -205,6 +205,43 @@ def a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted():
 
 
 @long
+def an_earlier_point_is_used_only_if_the_loss_is_accepted():
+    for damage in (lambda path: path.write_bytes(b"damaged" * 20), lambda path: path.unlink()):
+        with ExpressCluster({"klamm.express.upload.bytes": 100 * MIB, "klamm.express.backup.interval.ms": 500}) as c:
+            c.topic("t")
+            for _ in range(4):
+                assert not write(c, "t", 10, 100)
+                c.wait_point()
+            c.erase_brokers()
+            *_, before, newest = c.stored("points")
+            pack = c.stored("packs")[-1]
+            shutil.copy(pack, pack.with_name(f"{int(newest.name[:20]) + 1:020}{pack.name[20:]}"))  # the next round's
+            damage(newest)
+            c.ensure_running()
+            wait_event(c, "partition_recovery_failed", "topic=t")
+            assert not has_records(c, "t") and before.exists()
+            c.alter("t", ACCEPT_LOSS)
+            c.wait_whole("t")
+            assert len(c.read_topic("t")) in (30, 40)
+
+
+@long
+def a_wrong_key_discards_nothing_although_the_loss_is_accepted():
+    c = ExpressCluster({"klamm.express": "false"})
+    key = c.extra["klamm.remote.key.file"] = c.dir / "key"
+    key.write_text("ab" * 32)
+    with c:
+        c.topic("t", config={**TIERED, **ACCEPT_LOSS})
+        assert not write(c, "t", 2500, 1000, **SMALL_BATCHES)
+        c.wait_tiered("t")
+        key.write_text("cd" * 32)
+        c.erase_brokers()
+        c.ensure_running()
+        wait_event(c, "partition_recovery_failed", "cannot be decrypted")
+        assert not has_records(c, "t")
+
+
+@long
 def an_empty_replica_waits_for_the_store():
     with ExpressCluster() as c:
         c.topic("t")
@@ -283,6 +320,8 @@ def a_deleted_topic_is_restored_with_its_last_records():
         c.wait_whole("t")
         assert not write(c, "t", 5, 1000)
         assert numbers(c.read_topic("t")) == list(range(300)) + list(range(5))
+        resource = ConfigResource("topic", "t")  # tools copy the properties that they see to other topics
+        assert "klamm.restore.from" not in admin.describe_configs([resource])[resource].result()
 
 
 def consumers_skip_what_a_partial_restore_of_a_topic_lacks():
@@ -409,6 +448,8 @@ if __name__ == "__main__":
          partitions_recover_if_every_replica_has_lost_its_directory,
          partitions_recover_without_eligible_leader_replicas,
          a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted,
+         an_earlier_point_is_used_only_if_the_loss_is_accepted,
+         a_wrong_key_discards_nothing_although_the_loss_is_accepted,
          an_empty_replica_waits_for_the_store,
          a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records,
          a_partial_restore_skips_only_what_cannot_be_read,

@@ -8,9 +8,10 @@ from contextlib import contextmanager
 from functools import partial
 
 from campaign import Campaign
-from deployment import Process
+from deployment import CLUSTER, Process, wait_for
 from plan import NoEffect, Row, Step
 from process_faults import keep_paused, keep_stopped
+from violations import RECOVERY_SECONDS
 from workload import MAIN_TOPIC
 
 STORE_USERS = ("tiering", "express", "enable-tiering")
@@ -153,6 +154,11 @@ def lose_backup(run: Campaign, step: Step) -> Iterator[str]:
         raise NoEffect("the store had no pack")
     yield f"{count} packs and copies are {damage}"
 
+    def is_repaired() -> bool:
+        result = run.klamm.query("cluster", "verify", CLUSTER, "--timeout", str(RECOVERY_SECONDS))
+        return bool(result) and not result["lostObjects"]
+    wait_for(is_repaired, "the objects are replaced, and the damaged points have expired", every=3)
+
 
 STORE_FAULTS = [
     Row("store-down", 0.25, stop_store, needs=STORE_USERS, seconds=(1, 8)),
@@ -165,5 +171,5 @@ STORE_FAULTS = [
     Row("pause-in-request", 0.2, partial(interrupt_request, pauses=True), needs=STORE_USERS, seconds=(2, 6)),
     Row("damaged-objects", 0.15, damage_objects, needs=STORE_USERS, seconds=(3, 8)),
     Row("damaged-uploads", 0.15, damage_uploads, needs=STORE_USERS, seconds=(3, 6), alone=True),
-    Row("lost-backup", 0.4, lose_backup, needs=("short-history",)),
+    Row("lost-backup", 0.4, lose_backup, needs=("short-history",), alone=True),
 ]
