@@ -262,9 +262,13 @@ static enum recovery_verdict judge_item(const struct recovery_plan *plan, struct
     }
     if (l->stored && !l->stored->is_tiered && !l->stored->source) /* a copy's names have no record's epoch */
         item->stored.epoch = -1;
+    if (!plan->is_express && item->replica.reach.epoch > item->stored.epoch) /* after an unclean election */
+        item->stored.end = 0;
     if (!recovery_needs_download(&item->replica, item->stored))
         return RECOVERY_KEEP;
-    if (!plan->is_express && !l->accepts_loss && !item->allows_unclean) {
+    /* A replica that has records would have led without consent too, and with fewer. */
+    if (!plan->is_express && !l->accepts_loss && !item->allows_unclean &&
+        (item->replica.was_emptied || !item->replica.reach.end)) {
         l->result = ask_consent(plan, l);
         return RECOVERY_FAILED;
     }

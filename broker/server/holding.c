@@ -1,22 +1,27 @@
 #include "broker/server/holding.h"
 
+#include "broker/config/topic_config.h"
 #include "broker/server/broker.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/offline.h"
-#include "broker/server/tiering_internal.h"
+#include "broker/server/tiering.h"
 
 /* Partitions that are elected together share one pass over the restore point. */
 enum { GATHER_MS = 50 };
 
-/* On Standard brokers, an unclean leader that has records is what the operator has asked for. */
+/* A topic that enables unclean elections has chosen not to wait for a replica that has records. */
 static bool may_lack_records(const struct broker *b, const struct partition *p,
                              const struct partition_state *s)
 {
+    struct config_levels levels = config_levels(b->config, b->image);
+
     if (!p->topic->config.remote_generation && !p->topic->config.backup_generation)
         return false;
     if (p->was_emptied || p->is_held)
         return true;
-    return s->leader_recovery && p->log && (b->tiering->is_express || log_end_offset(p->log) == 0);
+    return s->leader_recovery && p->log &&
+           (log_end_offset(p->log) == 0 ||
+            !topic_config_bool(&levels, str_of(p->topic->name), "unclean.leader.election.enable"));
 }
 
 bool holding_update(struct broker *b, struct partition *p, const struct partition_state *s)

@@ -7,7 +7,15 @@ import shutil
 import time
 
 from confluent_kafka import KafkaException, Producer, ShareConsumer
-from confluent_kafka.admin import ConfigResource, NewTopic
+from confluent_kafka.admin import (
+    AclBinding,
+    AclOperation,
+    AclPermissionType,
+    ConfigResource,
+    NewTopic,
+    ResourcePatternType,
+    ResourceType,
+)
 from express import PARTITIONS, ExpressCluster, Transactor, check_transactions
 from express_restore_test import COMPACTED, NO_HISTORY, SMALL_BATCHES, create_topics, numbers
 from harness import PATIENCE, SEED, long, run, until
@@ -276,6 +284,22 @@ def a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records():
         assert numbers(c.read_topic("t")) == list(range(uploaded)) + list(range(2500))
 
 
+@long
+def an_outdated_replica_on_standard_brokers_takes_the_uploaded_records():
+    with ExpressCluster({"klamm.express": "false"}) as c:
+        c.topic("t", config=TIERED)
+        assert not write(c, "t", 500, 1000, **SMALL_BATCHES)
+        stale, *others = c.brokers
+        assert stale.terminate()
+        assert not write(c, "t", 3000, 1000, **SMALL_BATCHES)
+        uploaded = c.wait_tiered("t")
+        c.erase_brokers(others)
+        c.ensure_running()
+        c.wait_whole("t")
+        assert numbers(c.read_topic("t")) == list(range(500)) + list(range(uploaded - 500))
+        assert c.offset("t", -1) > SKIPPED
+
+
 def a_partial_restore_skips_only_what_cannot_be_read():
     with ExpressCluster() as c:
         c.topic("t")
@@ -439,6 +463,22 @@ def a_wrong_source_is_refused_or_reported_and_stops_no_restore_point():
         assert source.split("/")[0] in {p.name for p in c.stored("points")}
 
 
+def restoring_a_topic_takes_more_than_the_permission_to_create_one():
+    with ExpressCluster({"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                         "allow.everyone.if.no.acl.found": "true"}) as c:
+        c.topic("t")
+        c.wait_point()
+        admin, source = c.admin(), describe_source(c, "t")
+        acls = [AclBinding(ResourceType.BROKER, "kafka-cluster", ResourcePatternType.LITERAL, "User:*", "*", *rule)
+                for rule in [(AclOperation.ALL, AclPermissionType.ALLOW), (AclOperation.ALTER, AclPermissionType.DENY)]]
+        for future in admin.create_acls(acls).values():
+            future.result()
+        restored = NewTopic("u", 1, 3, config={"klamm.restore.from": source})
+        results = admin.create_topics([NewTopic("plain", 1, 3), restored])
+        assert results["plain"].exception() is None
+        assert results["u"].exception().args[0].name() == "CLUSTER_AUTHORIZATION_FAILED"
+
+
 if __name__ == "__main__":
     run([erased_brokers_recover_with_whole_transactions,
          brokers_can_be_erased_again_and_again,
@@ -452,9 +492,11 @@ if __name__ == "__main__":
          a_wrong_key_discards_nothing_although_the_loss_is_accepted,
          an_empty_replica_waits_for_the_store,
          a_tiered_topic_on_standard_brokers_keeps_its_uploaded_records,
+         an_outdated_replica_on_standard_brokers_takes_the_uploaded_records,
          a_partial_restore_skips_only_what_cannot_be_read,
          a_deleted_topic_is_restored_with_its_last_records,
          consumers_skip_what_a_partial_restore_of_a_topic_lacks,
          a_wrong_prefix_does_not_empty_a_tiered_topic,
          topics_are_restored_under_new_names_beside_their_producers,
+         restoring_a_topic_takes_more_than_the_permission_to_create_one,
          a_wrong_source_is_refused_or_reported_and_stops_no_restore_point], together=2)
