@@ -17,6 +17,7 @@
  *   ERR_OUT_OF_RANGE     the object is shorter than the requested range
  *   ERR_UNAUTHENTICATED  there are no credentials, or the server rejects them
  *   ERR_FORBIDDEN        the credentials lack a permission
+ *   ERR_UNSUPPORTED      the object is archived
  *   ERR_UNREACHABLE, ERR_TIMEOUT, ERR_BUSY, ERR_NO_SPACE, ERR_IO
  *                        the store has failed
  *   ERR_CLOSED           object_store_interrupt was called

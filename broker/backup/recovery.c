@@ -163,15 +163,13 @@ static void report_recovered(struct task *k, const struct partition *p, struct d
 /* One event for each internal topic, whose offsets mean nothing to users. */
 static void report_internal(struct task *k)
 {
-    const char *topic = NULL;
-    unsigned n = 0;
+    for (size_t i = 0; i < k->download.logs_n;) {
+        const char *topic = k->download.logs[i].topic;
+        unsigned n = 0;
 
-    for (size_t i = 0; i <= k->download.logs_n; i++) {
-        const struct download_log *l = i < k->download.logs_n ? &k->download.logs[i] : NULL;
-
-        if (l && (l->result || !topic_is_internal(str_of(l->topic))))
-            continue;
-        if (n && (!l || strcmp(l->topic, topic) != 0)) {
+        for (; i < k->download.logs_n && strcmp(k->download.logs[i].topic, topic) == 0; i++)
+            n += !k->download.logs[i].result;
+        if (n && topic_is_internal(str_of(topic)))
             replica_status_event(k->v->b, NULL, REPLICA_RECOVERED,
                                  "no replica had the records of %u partitions of %s, so they were recovered "
                                  "from %s; %s",
@@ -179,10 +177,6 @@ static void report_internal(struct task *k)
                                  strcmp(topic, TRANSACTIONS_TOPIC) == 0
                                      ? "their transactional producers are fenced and must be restarted"
                                      : "their groups' other commits are lost");
-            n = 0;
-        }
-        topic = l ? l->topic : NULL;
-        n++;
     }
 }
 

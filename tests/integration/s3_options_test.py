@@ -13,6 +13,7 @@ from urllib.parse import parse_qs
 
 from harness import ROOT, long, run, until
 from managed_objects import Stored, create_topic, produce
+from object_scrub_test import READS, list_losses
 from object_stores import set_object_store
 from tiered import TieredCluster
 from tiered_test import consume, log_of, number, start_topic
@@ -103,6 +104,25 @@ def standalone_brokers_use_a_container_endpoint():
         assert not re.search(f"{PASSWORD}|task-token|temporary-secret", "".join(map(log_of, c.brokers)))
 
 
+class Archive(MemoryStore):
+    archived = None
+
+    def read_object(self, key, *rest):
+        return make_error("InvalidObjectState") if key == self.archived else super().read_object(key, *rest)
+
+
+def an_archived_object_is_reported_and_kept_until_it_can_be_read():
+    with Archive() as s, set_aws_variables(AWS_ACCESS_KEY_ID="key", AWS_SECRET_ACCESS_KEY="secret"), TieredCluster(
+            {**READS, "klamm.remote.endpoint": f"http://127.0.0.1:{s.port}", "klamm.remote.bucket": "b"}) as c:
+        start_topic(c)
+        s.archived = key = min(key for key in list(s.objects) if key.endswith(".segment"))
+        until(lambda: any(key in reason for reason in list_losses(c)), 30, "the object is reported")
+        assert any("is archived" in log_of(node) for node in c.brokers)
+        s.archived = None
+        until(lambda: not list_losses(c), 30, "the report ends")
+        assert key in s.objects and number(consume(c, 3500)) == list(range(3500))
+
+
 def list_store_findings(k):
     findings = json.loads(k.klamm("doctor", "-o", "json", ok=False).stdout)["findings"]
     return [text for text in map(json.dumps, findings) if "object-store" in text and "cannot use" in text]
@@ -153,4 +173,5 @@ def klammd_hands_out_the_credentials_of_a_web_identity():
 
 
 if __name__ == "__main__":
-    run([standalone_brokers_use_a_container_endpoint, klammd_hands_out_the_credentials_of_a_web_identity])
+    run([standalone_brokers_use_a_container_endpoint, an_archived_object_is_reported_and_kept_until_it_can_be_read,
+         klammd_hands_out_the_credentials_of_a_web_identity])

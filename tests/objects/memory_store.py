@@ -13,8 +13,8 @@ from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 PAGE_ENTRIES = 100
-STATUS = {"SignatureDoesNotMatch": 403, "NoSuchKey": 404, "PreconditionFailed": 412, "InvalidRange": 416,
-          "InternalError": 500, "SlowDown": 503}
+STATUS = {"SignatureDoesNotMatch": 403, "InvalidObjectState": 403, "NoSuchKey": 404, "PreconditionFailed": 412,
+          "InvalidRange": 416, "InternalError": 500, "SlowDown": 503}
 Response = tuple[int, bytes, dict[str, str]]
 
 
