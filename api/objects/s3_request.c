@@ -178,6 +178,13 @@ static int choose_backoff_ms(int attempt)
     return half + jitter % (half + 1);
 }
 
+/* MinIO denies a write if a concurrent deletion removes the directory that it has just created for it. */
+static bool may_be_race(const struct call *call, struct s3_verdict verdict, int attempt)
+{
+    return attempt == 1 && verdict.error == ERR_FORBIDDEN &&
+           actions[call->request->action].operation == OBJECT_PUT;
+}
+
 static err_t repeat_attempts(const struct call *call, struct s3_document *ret, struct why *reterr)
 {
     struct s3_store *s = call->store;
@@ -195,7 +202,7 @@ static err_t repeat_attempts(const struct call *call, struct s3_document *ret, s
         }
         if (!verdict.error)
             return ERR_OK;
-        if (!verdict.is_transient)
+        if (!verdict.is_transient && !may_be_race(call, verdict, attempt))
             return why(reterr, verdict.error, "%s", cause.text);
         if (attempt >= S3_ATTEMPTS_MAX && clock_mono_ms() - start_ms >= s->retry_ms)
             return why(reterr, verdict.error, "%s; gave up after %d attempts", cause.text, attempt);

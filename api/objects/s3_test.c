@@ -183,6 +183,16 @@ static void transient_failures_are_retried(void **state)
     assert_int_equal(object_store_count(store).failures[OBJECT_PUT], 3);
 }
 
+static void a_denied_write_is_attempted_twice(void **state)
+{
+    (void)state;
+    SCRIPT(FAILURE(403, "AccessDenied"), STORED);
+    assert_object_ok(put_hello(&reason));
+    SCRIPT(FAILURE(403, "AccessDenied"));
+    assert_object_result(ERR_FORBIDDEN, "AccessDenied", put_hello(&reason));
+    assert_requests(2);
+}
+
 static void attempts_are_bounded(void **state)
 {
     (void)state;
@@ -564,6 +574,7 @@ static void only_the_configured_proxy_is_used(void **state)
 TEST_MAIN(S3_TEST(requests_are_signed_and_share_a_connection),
           S3_TEST(a_virtual_hosted_bucket_is_in_the_host_name), S3_TEST(changed_credentials_take_effect),
           S3_TEST(transient_failures_are_retried), S3_TEST(attempts_are_bounded),
+          S3_TEST(a_denied_write_is_attempted_twice),
           S3_TEST(a_put_is_sent_again_on_a_closed_connection),
           S3_TEST(any_web_server_does_not_pass_for_a_store),
           S3_TEST(permanent_failures_name_their_cause), S3_TEST(a_broken_range_is_read_again),
