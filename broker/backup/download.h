@@ -43,7 +43,7 @@ struct download {
     struct download_log *logs;
     size_t logs_n;
     /* The logs exist in a running broker, which is closing them. Their committed records are kept, and a
-     * missing object does not fail a tiered log unless it is the last. */
+     * missing object fails a tiered log only if it is the last, or is to replace local records. */
     bool is_live;
     const atomic_bool *is_cancelled; /* may be NULL */
     /* Precedes each write to a `new_place`. */

@@ -283,12 +283,33 @@ static int64_t choose_kept_end(const struct download_log *l)
     return bytes < CATCH_UP_BYTES ? end : 0;
 }
 
+/* Checks the objects that are to replace the local records from `from` on, which may be their last copy. */
+static err_t verify_replacement(struct download_log *l, int64_t from, bool reads_blocks)
+{
+    int64_t end = log_end_offset(l->log);
+    err_t e = ERR_OK;
+
+    for (size_t i = 0; !e && from < end && i < l->objects.pieces_n; i++) {
+        const struct point_piece *piece = &l->objects.pieces[i];
+
+        if (piece->to <= from || piece->from >= end)
+            continue;
+        e = piece->is_missing ? why(&l->why, ERR_NOT_FOUND, "%s", l->objects.damage.text)
+                              : remote_verify(&l->objects.place, &piece->object, reads_blocks, &l->why);
+    }
+    return e;
+}
+
 static err_t prepare_log(struct download_log *l)
 {
-    int64_t kept_end = choose_kept_end(l);
-    err_t e;
+    int64_t kept_end = choose_kept_end(l), cut = kept_end ? kept_end : log_local_start_offset(l->log);
+    bool adopts = !kept_end && l->objects.pieces_n && l->stored->is_tiered;
+    /* The records of a topic that is being restored are only those of an earlier attempt. */
+    err_t e = l->accepts_loss || l->new_place.store ? ERR_OK : verify_replacement(l, cut, !adopts);
 
-    if (!kept_end && l->objects.pieces_n && l->stored->is_tiered)
+    if (e)
+        return e;
+    if (adopts)
         return adopt_objects(l);
     e = kept_end ? log_truncate(l->log, kept_end) : log_restart_at(l->log, l->objects.start);
     l->next = log_end_offset(l->log);

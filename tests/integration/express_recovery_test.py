@@ -157,6 +157,35 @@ def a_replica_that_is_behind_the_point_catches_up_from_the_store():
 
 
 @long
+def a_replica_keeps_its_records_while_their_object_is_damaged():
+    for config in ({}, COMPACTED):
+        with ExpressCluster() as c:
+            c.topic("t", config=config)
+            producer = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **SMALL_BATCHES})
+            stale, *others = c.brokers
+            for first in (0, 300, 600):
+                for i in range(first, first + 300):
+                    producer.produce("t", b"%020d" % i + bytes(1000), b"%d" % i)
+                assert producer.flush(20 * PATIENCE) == 0
+                until(lambda n=first + 200: any(int(p.name[:20]) > n for p in c.objects()), 30, "the upload")
+                if not first:
+                    assert stale.terminate()
+            c.wait_point()
+            c.erase_brokers(others)
+            next(stale.dir.glob("*/replication-offset-checkpoint")).unlink()  # no record is known to be committed
+            [segment] = stale.dir.glob("*/t-0/*.log")
+            records, damaged = segment.read_bytes(), min(c.objects())
+            intact = damaged.read_bytes()
+            damaged.write_bytes(intact[:len(intact) // 2])
+            c.ensure_running()
+            assert damaged.name in wait_event(c, "partition_recovery_failed", "topic=t")
+            assert records and segment.read_bytes() == records
+            damaged.write_bytes(intact)
+            c.wait_whole("t")
+            assert numbers(c.read_topic("t")) == list(range(900))
+
+
+@long
 def partitions_recover_if_every_replica_has_lost_its_directory():
     with ExpressCluster() as c:
         c.topic("t")
@@ -485,6 +514,7 @@ if __name__ == "__main__":
          lost_offsets_are_reported_and_not_used_again,
          share_groups_skip_the_lost_offsets,
          a_replica_that_is_behind_the_point_catches_up_from_the_store,
+         a_replica_keeps_its_records_while_their_object_is_damaged,
          partitions_recover_if_every_replica_has_lost_its_directory,
          partitions_recover_without_eligible_leader_replicas,
          a_damaged_pack_stops_only_its_partition_until_the_loss_is_accepted,
