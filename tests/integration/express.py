@@ -37,15 +37,16 @@ class ExpressCluster(TieredCluster):
         until(lambda: any(int(p.name.split("_")[1]) > now_ms for p in self.stored("points")), 30,
               "a new restore point", 0.02)
 
-    def set_default(self, name: str, value: str) -> None:
-        resource = {"resource_type": 4, "resource_name": "",
-                    "configs": [{"name": name, "config_operation": 0, "value": value}]}
+    def set_defaults(self, changes: dict[str, int]) -> None:
+        """confluent-kafka cannot address the defaults of all brokers."""
+        configs = [{"name": k, "config_operation": 0, "value": str(v)} for k, v in changes.items()]
+        resource = {"resource_type": 4, "resource_name": "", "configs": configs}
         [result] = self.call(self.brokers[0], "IncrementalAlterConfigs", {"resources": [resource]})["responses"]
         assert not result["error_code"], result
 
     def pause_points(self) -> None:
         """Until the director restarts, the newest point stays the newest."""
-        self.set_default("klamm.express.backup.interval.ms", "3600000")
+        self.set_defaults({"klamm.express.backup.interval.ms": 3_600_000})
 
         def is_quiet() -> bool:
             before = self.stored("points")
@@ -54,7 +55,7 @@ class ExpressCluster(TieredCluster):
         until(is_quiet, 30, "no further restore points", 0)
 
     def resume_points(self) -> None:
-        self.set_default("klamm.express.backup.interval.ms", "100")
+        self.set_defaults({"klamm.express.backup.interval.ms": 100})
         assert self.brokers[0].terminate()
         self.brokers[0].start()
 

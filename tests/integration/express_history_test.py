@@ -23,14 +23,6 @@ def has_logged(c, text):
     return any(text in (b.dir / "log.txt").read_text() for b in c.brokers)
 
 
-def set_history(c, changes):
-    """confluent-kafka cannot address the defaults of all brokers."""
-    configs = [{"name": k, "config_operation": 0, "value": str(v)} for k, v in changes.items()]
-    request = {"resources": [{"resource_type": 4, "resource_name": "", "configs": configs}]}
-    result = c.call(c.brokers[0], "IncrementalAlterConfigs", request)["responses"][0]
-    assert not result["error_code"], result
-
-
 def wait_cleanup(c):
     newest = c.stored("points")[-1]
     goal = int(newest.name[:20]) + CLEANUP_POINTS + 3
@@ -41,9 +33,9 @@ def keep_point(c):
     """Returns a kept point that has everything that was committed before the call."""
     c.wait_point()
     newest = c.stored("points")[-1]
-    set_history(c, {INTERVAL: 100, RETENTION: 100_000})
+    c.set_defaults({INTERVAL: 100, RETENTION: 100_000})
     until(lambda: c.kept() and c.kept()[-1] >= newest, 30, "a kept point", 0.02)
-    set_history(c, {INTERVAL: 3_600_000, RETENTION: 86_400_000})
+    c.set_defaults({INTERVAL: 3_600_000, RETENTION: 86_400_000})
     c.wait_point()
     c.wait_point()
     return c.kept()[-1]
@@ -175,10 +167,10 @@ def the_objects_of_expired_points_are_deleted():
         admin.delete_topics(["deleted"])["deleted"].result()
         wait_cleanup(c)
         assert point.exists() and all(p.exists() for p in objects)
-        set_history(c, {INTERVAL: 300, RETENTION: 900})
+        c.set_defaults({INTERVAL: 300, RETENTION: 900})
         until(lambda: not any(p.exists() for p in [point, *objects]), 30, "the point and its objects are deleted")
         assert c.kept()
-        set_history(c, {RETENTION: 0})
+        c.set_defaults({RETENTION: 0})
         until(lambda: not c.kept() and not packs[0].exists(), 30, "the history is deleted")
 
 

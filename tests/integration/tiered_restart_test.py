@@ -103,7 +103,6 @@ def a_new_replica_asks_for_the_epochs_if_their_object_is_missing():
     check_restart_without_object(lambda path: path.unlink())
 
 
-@long
 def count_failed_bootstraps(c, node):
     address = f"{c.net.address[node.host]}:{EXPORTER_PORT}"
     until(lambda: answers(address), 10, "the exporter listens")
