@@ -113,9 +113,8 @@ static bool is_restoring_topic(const struct image *image)
     const struct topic_state *t;
 
     for (size_t at = 0; (t = image_topic_next(image, &at));)
-        for (int32_t i = 0; i < t->partitions_n; i++)
-            if (t->partitions[i].leader_recovery == LEADER_RESTORING)
-                return true;
+        if (topic_is_restoring(t))
+            return true;
     return false;
 }
 
@@ -379,10 +378,7 @@ static void end_inspection(struct job *j)
 
 static bool spares_kept_points(const struct broker_registration *r)
 {
-    for (int32_t i = 0; i < r->features_n; i++)
-        if (strcmp(r->features[i].name, EXPRESS_FEATURE) == 0)
-            return r->features[i].max >= EXPRESS_VERSION_HISTORY;
-    return false;
+    return registration_find_feature(r, EXPRESS_FEATURE) >= EXPRESS_VERSION_HISTORY;
 }
 
 struct schedule director_read_schedule(const struct broker *b)

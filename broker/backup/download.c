@@ -1,11 +1,10 @@
 #include "broker/backup/download.h"
 
-#include <pthread.h>
-
 #include "broker/metadata/topic_name.h"
+#include "broker/point/point_workers.h"
 #include "broker/txn/txn.h"
 
-enum { THREADS = 8, COPY_THREADS = 3 }; /* a copy holds a whole object in memory */
+enum { COPY_THREADS = 3 }; /* a copy holds a whole object in memory */
 
 struct run {
     struct download *d;
@@ -13,7 +12,6 @@ struct run {
     size_t logs_n;
     struct map by_partition; /* by the address of `stored` */
     err_t (*step)(const struct download *d, struct download_log *l);
-    atomic_size_t next;
     _Atomic(struct download_log *) failed; /* for a reason that is not specific to it */
 };
 
@@ -24,35 +22,27 @@ static void fail_remaining(struct run *r, err_t e, const struct why *reason)
             r->logs[i]->result = why(&r->logs[i]->why, e, "%s", reason->text);
 }
 
-static void *run_worker(void *arg)
+/* Never fails, because every log needs a result of its own. */
+static err_t step_log(void *ctx, size_t index, struct why *reterr)
 {
-    struct run *r = arg;
+    struct run *r = ctx;
+    struct download_log *l = r->logs[index], *failed = atomic_load(&r->failed);
 
-    for (size_t i; (i = atomic_fetch_add(&r->next, 1)) < r->logs_n;) {
-        struct download_log *l = r->logs[i], *failed = atomic_load(&r->failed);
-
-        if (l->result)
-            continue;
-        l->result = failed ? why(&l->why, failed->result, "%s", failed->why.text) : r->step(r->d, l);
-        if (!failed && l->result && !point_is_damage(l->result))
-            atomic_store(&r->failed, l);
-    }
-    return NULL;
+    (void)reterr;
+    if (l->result)
+        return ERR_OK;
+    l->result = failed ? why(&l->why, failed->result, "%s", failed->why.text) : r->step(r->d, l);
+    if (!failed && l->result && !tier_is_damage(l->result))
+        atomic_store(&r->failed, l);
+    return ERR_OK;
 }
 
-/* Several threads hide the latency of the store and of the disk. The caller is one of them. */
 static void run_step(struct run *r, err_t (*step)(const struct download *d, struct download_log *l))
 {
-    size_t most = r->logs_n && r->logs[0]->new_place.store ? COPY_THREADS : THREADS, n = 0;
-    pthread_t threads[THREADS];
+    size_t threads = r->logs_n && r->logs[0]->new_place.store ? COPY_THREADS : POINT_THREADS;
 
     r->step = step;
-    atomic_store(&r->next, 0);
-    while (n + 1 < most && n + 1 < r->logs_n && pthread_create(&threads[n], NULL, run_worker, r) == 0)
-        n++;
-    (void)run_worker(r);
-    while (n)
-        (void)pthread_join(threads[--n], NULL);
+    (void)point_run_workers(threads, r->logs_n, step_log, r, NULL);
 }
 
 /* --- packs --- */

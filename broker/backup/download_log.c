@@ -210,7 +210,7 @@ static err_t append_object(struct download_log *l, const struct point_piece *pie
         e = remote_load_block(at, &piece->object, i, &x.blocks[i], &b, &l->why);
         if (!e)
             e = append_batches(l, b.memory + (b.block.batches.p - b.memory), b.block.batches.n, end);
-        else if (point_is_damage(e) && l->accepts_loss)
+        else if (tier_is_damage(e) && l->accepts_loss)
             e = skip_records(l, end);
         mem_free(b.memory);
     }
@@ -231,7 +231,7 @@ static err_t append_objects(const struct download *d, struct download_log *l)
             continue;
         e = piece->is_missing ? why(&l->why, ERR_NOT_FOUND, "%s", l->objects.damage.text)
                               : append_object(l, piece);
-        if (point_is_damage(e) && l->accepts_loss)
+        if (tier_is_damage(e) && l->accepts_loss)
             e = skip_records(l, piece->to);
         if (!e)
             e = download_check_cancelled(d, &l->why);
@@ -423,7 +423,7 @@ static err_t copy_piece(struct download_log *l, const struct point_piece *piece,
     err_t e = piece->is_missing ? ERR_NOT_FOUND
                                 : remote_copy(&l->objects.place, &l->new_place, &piece->object, &l->why);
 
-    if (!point_is_damage(e) || !l->accepts_loss)
+    if (!tier_is_damage(e) || !l->accepts_loss)
         return e;
     if (!piece->is_missing)
         note_skipped(l, piece->from, piece->to);

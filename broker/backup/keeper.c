@@ -24,7 +24,7 @@ static bool is_newest(const struct keeper *k, const struct point_name *name)
 {
     struct point_name newest = keeper_get_newest(k);
 
-    return !point_is_newer(&newest, name) && !point_is_newer(name, &newest);
+    return point_is_same(&newest, name);
 }
 
 /* The packs of a point that has left the history can lie anywhere. */
@@ -46,13 +46,9 @@ static err_t list_history(struct keeper *k, struct why *reterr)
 /* `ret` is NULL if the point is damaged. A new point must be able to replace it. */
 static err_t open_newest(const struct keeper *k, struct point_reader **ret, struct why *reterr)
 {
-    err_t e = point_open(&k->place, &k->listing.v[0].name, k->listing.v[0].bytes, ret, reterr);
+    err_t e = point_open_entry(&k->place, &k->listing.v[0], ret, reterr);
 
-    if (!e)
-        e = point_load_positions(*ret, reterr);
-    if (e)
-        *ret = point_close(*ret);
-    return point_is_damage(e) ? ERR_OK : e;
+    return tier_is_damage(e) ? ERR_OK : e;
 }
 
 static err_t keep_point(struct point_reader *r, const char *cause, struct why *reterr)
@@ -161,7 +157,7 @@ static err_t compare_pack(const struct point_reader *previous, const struct pack
     err_t e = point_load_pack(&previous->place, ref, &memory, &contents, reterr);
 
     if (e || !pack_parse(contents, &a, &pack))
-        return point_is_damage(e) ? ERR_OK : e;
+        return tier_is_damage(e) ? ERR_OK : e;
     for (const struct pack_position *x = pack.positions; x < pack.positions + pack.positions_n; x++) {
         const struct point_partition *p = point_find_partition(previous, &x->topic_id, x->partition);
 

@@ -60,7 +60,7 @@ struct point_scrub {
 static struct audited_point *find_point(const struct point_scrub *s, const struct point_name *name)
 {
     for (size_t i = 0; i < s->points_n; i++)
-        if (memcmp(&s->points[i].entry.name, name, sizeof(*name)) == 0)
+        if (point_is_same(&s->points[i].entry.name, name))
             return &s->points[i];
     return NULL;
 }
@@ -71,7 +71,7 @@ static void find_vanished(struct point_scrub *s, const struct point_entry *liste
         bool is_listed = false;
 
         for (size_t i = 0; i < n; i++)
-            is_listed |= memcmp(&listed[i].name, &p->entry.name, sizeof(p->entry.name)) == 0;
+            is_listed |= point_is_same(&listed[i].name, &p->entry.name);
         if (is_listed || !p->entry.is_kept || p->entry.name.time_ms < s->unexpired_ms)
             continue;
         (void)why(&s->new_loss, ERR_OK,
@@ -107,13 +107,9 @@ static err_t list_points(struct point_scrub *s)
 
 static err_t open_point(struct point_scrub *s, const struct point_entry *entry, struct point_reader **ret)
 {
-    err_t e = point_open(&s->place, &entry->name, entry->bytes, ret, &s->why);
+    err_t e = point_open_entry(&s->place, entry, ret, &s->why);
 
-    if (!e)
-        e = point_load_positions(*ret, &s->why);
-    if (e)
-        *ret = point_close(*ret);
-    else
+    if (*ret)
         s->read_bytes += entry->bytes + (*ret)->point.metadata.bytes;
     return e;
 }
@@ -130,7 +126,7 @@ static err_t choose_points(struct point_scrub *s)
     for (size_t i = first; i < s->points_n; i++)
         s->points[i].is_chosen = s->is_verification || i == chosen || s->points[i].loss.text[0];
     e = open_point(s, &s->points[0].entry, &s->newest);
-    return point_is_damage(e) ? ERR_OK : e;
+    return tier_is_damage(e) ? ERR_OK : e;
 }
 
 static err_t skip_extent(void *ctx, struct point_partition *p, const struct pack_extent *x, uint8_t *batches,
@@ -244,7 +240,7 @@ static err_t check_point(struct point_scrub *s)
 
     while (!e && !s->read_bytes)
         e = advance_point(s);
-    if (e != ERR_AGAIN && e != ERR_UNSUPPORTED && !point_is_damage(e))
+    if (e != ERR_AGAIN && e != ERR_UNSUPPORTED && !tier_is_damage(e))
         return e;
     p->is_chosen = false;
     close_point(s);

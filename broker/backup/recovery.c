@@ -1,7 +1,5 @@
 #include "broker/backup/recovery.h"
 
-#include <time.h>
-
 #include "api/kafka/resource.h"
 #include "broker/backup/recovery_plan.h"
 #include "broker/config/tiering_config.h"
@@ -105,7 +103,7 @@ static void note_failure(struct recovery *v, struct held *h, struct partition *p
                          const struct download_log *l)
 {
     int64_t now_ms = loop_now_ms(v->b->loop);
-    bool is_damage = point_is_damage(l->result), is_final = is_damage || l->result == ERR_INVALID;
+    bool is_damage = tier_is_damage(l->result), is_final = is_damage || l->result == ERR_INVALID;
 
     (void)why(&h->reason, l->result, "%.270s%s", l->why.text,
               is_damage && !l->accepts_loss
@@ -128,15 +126,9 @@ static void note_failure(struct recovery *v, struct held *h, struct partition *p
 
 static const char *describe_origin(struct task *k)
 {
-    time_t seconds = (time_t)(k->plan.reader->name.time_ms / 1000);
-    char text[32] = "an unknown time";
-    struct tm parts;
-
     if (!k->plan.reader->name.number)
         return "the uploaded objects, if any";
-    if (gmtime_r(&seconds, &parts))
-        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts);
-    return arena_printf(&k->arena, "the restore point of %s", text);
+    return arena_printf(&k->arena, "the restore point of %s", point_print_time(&k->plan.reader->name).text);
 }
 
 static const char *describe_skipped(struct task *k, struct download_log *l)

@@ -18,13 +18,6 @@ static err_t explain_empty_store(const struct recovery_plan *plan, const char *t
 
 /* --- the point --- */
 
-static err_t open_entry(struct recovery_plan *plan, const struct point_entry *x, struct why *reterr)
-{
-    err_t e = point_open(&plan->place, &x->name, x->bytes, &plan->reader, reterr);
-
-    return e ? e : point_load_positions(plan->reader, reterr);
-}
-
 static bool add_point(void *arg, struct str name, int64_t bytes)
 {
     struct point_entry x = { .bytes = bytes };
@@ -62,8 +55,8 @@ static err_t open_source(struct recovery_plan *plan, const struct point_entry *p
     struct point_name name;
 
     for (size_t i = 0; i < n && point_parse_name(str_of(plan->source.point), &name); i++)
-        if (!point_is_newer(&name, &points[i].name) && !point_is_newer(&points[i].name, &name))
-            return open_entry(plan, &points[i], reterr);
+        if (point_is_same(&name, &points[i].name))
+            return point_open_entry(&plan->place, &points[i], &plan->reader, reterr);
     return why(reterr, ERR_INVALID, "the restore point %s does not exist; delete the topic",
                plan->source.point);
 }
@@ -113,8 +106,8 @@ static err_t open_newest(struct recovery_plan *plan, const struct point_entry *p
         return e;
     e = why(reterr, ERR_NOT_FOUND, "the restore point with the number %lld is missing", (long long)newest);
     oldest = newest - (accepts_loss ? EARLIER_POINTS : 0);
-    for (; point_is_damage(e) && i < n && points[i].name.number >= oldest; i++)
-        e = open_entry(plan, &points[i], reterr);
+    for (; tier_is_damage(e) && i < n && points[i].name.number >= oldest; i++)
+        e = point_open_entry(&plan->place, &points[i], &plan->reader, reterr);
     return e;
 }
 
@@ -127,7 +120,7 @@ static err_t open_reader(struct recovery_plan *plan, struct why *reterr)
 
     if (!e)
         e = plan->uses_source ? open_source(plan, points, n, reterr) : open_newest(plan, points, n, reterr);
-    if (!point_is_damage(e) || plan->uses_source || !plan->metadata.n)
+    if (!tier_is_damage(e) || plan->uses_source || !plan->metadata.n)
         return e;
     return point_open_metadata(&plan->place, buf_slice(&plan->metadata), &plan->reader, reterr);
 }

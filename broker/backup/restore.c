@@ -3,7 +3,6 @@
 
 #include <openssl/crypto.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "broker/config/tiering_config.h"
 #include "broker/point/point_fence.h"
@@ -65,7 +64,7 @@ static err_t survey_folder(const struct restore *r, const struct point_name *wan
         }
         if (!s->later)
             e = point_open(&r->place, &x->name, x->bytes, &s->later, reterr);
-        e = point_is_damage(e) ? ERR_OK : e;
+        e = tier_is_damage(e) ? ERR_OK : e;
     }
     return e;
 }
@@ -198,13 +197,7 @@ struct restore *restore_free(struct restore *r)
 
 void restore_print_point(const struct restore *r)
 {
-    time_t seconds = (time_t)(r->reader->name.time_ms / 1000);
-    char text[32] = "an unknown time";
-    struct tm parts;
-
-    if (gmtime_r(&seconds, &parts))
-        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts);
-    printf("Restoring the cluster as of %s from %s.\n", text,
+    printf("Restoring the cluster as of %s from %s.\n", point_print_time(&r->reader->name).text,
            point_print_key(&r->place.store_id, &r->reader->name).text);
     (void)fflush(stdout); /* an agent reports the last line of the log, which must be the error */
 }

@@ -304,14 +304,6 @@ static bool is_obsolete_config(const struct kf_config_record *r)
            str_is(r->name, "follower.replication.throttled.replicas");
 }
 
-static bool is_tiered(const struct image *image, struct str topic)
-{
-    const char *text = image_config(image, RESOURCE_TOPIC, topic, "remote.storage.enable");
-    bool flag;
-
-    return text && config_parse_bool(text, &flag) && flag;
-}
-
 /* A copy begins in a new folder, because the old one can reflect compaction after the point. */
 static err_t emit_config(const struct emitter *o, struct slice record)
 {
@@ -322,7 +314,7 @@ static err_t emit_config(const struct emitter *o, struct slice record)
     if (is_obsolete_config(&r) ||
         (r.resource_type == RESOURCE_TOPIC && !is_selected(&o->plan->source, r.resource_name)))
         return ERR_OK;
-    if (str_is(r.name, TIERING_GENERATION) && !is_tiered(o->image, r.resource_name))
+    if (str_is(r.name, TIERING_GENERATION) && !tiering_is_topic_tiered(o->image, r.resource_name))
         return emit_number(o, r.resource_name, TIERING_GENERATION, find_generation_base(&o->plan->source));
     return o->emit(o->ctx, record);
 }

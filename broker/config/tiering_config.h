@@ -47,6 +47,8 @@ int64_t tiering_find_restored_point(const struct image *i);
 /* One of the numbers on TIERING_STORE_ID_TOPIC, or 0. */
 int64_t tiering_find_number(const struct image *i, const char *key);
 bool tiering_find_owner_id(const struct image *i, struct uuid *ret);
+/* Whether the topic sets remote.storage.enable to true. */
+bool tiering_is_topic_tiered(const struct image *i, struct str topic);
 bool tiering_has_topics(const struct image *i);
 /* False if no topic has been tiered yet. */
 bool tiering_find_store_id(const struct image *i, struct uuid *ret);

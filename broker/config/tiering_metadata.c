@@ -31,6 +31,14 @@ int64_t tiering_find_number(const struct image *i, const char *key)
     return find_number(i, str_of(TIERING_STORE_ID_TOPIC), key);
 }
 
+bool tiering_is_topic_tiered(const struct image *i, struct str topic)
+{
+    const char *text = image_config(i, RESOURCE_TOPIC, topic, "remote.storage.enable");
+    bool flag;
+
+    return text && config_parse_bool(text, &flag) && flag;
+}
+
 bool tiering_has_topics(const struct image *i)
 {
     const char *topic;

@@ -12,11 +12,6 @@
 #define MIN_ISR_KEY "min.insync.replicas"
 #define UNCLEAN_KEY "unclean.leader.election.enable"
 
-static struct refusal refuse_config(const char *message)
-{
-    return (struct refusal){ message ? KF_ERR_INVALID_CONFIG : KF_ERR_NONE, message };
-}
-
 static bool is_true(const char *text)
 {
     bool flag;
@@ -62,7 +57,7 @@ static const char *check_durability(const struct call *k, const char *name, cons
 static const char *check_mode(const struct call *k, struct str topic, const struct config_set *after)
 {
     bool exists = image_topic(k->c->image, topic) != NULL;
-    bool is_tiered = exists ? is_true(image_config(k->c->image, RESOURCE_TOPIC, topic, TIERED_KEY))
+    bool is_tiered = exists ? tiering_is_topic_tiered(k->c->image, topic)
                             : !topic_is_internal(topic) && !tiered_is_compacted(k, topic, after);
     bool enables = is_true(config_set_get(after, TIERED_KEY));
 
@@ -81,10 +76,7 @@ static const char *check_mode(const struct call *k, struct str topic, const stru
 
 static bool is_express_broker(const struct broker_registration *b)
 {
-    for (int32_t i = 0; i < b->features_n; i++)
-        if (strcmp(b->features[i].name, EXPRESS_FEATURE) == 0)
-            return true;
-    return false;
+    return registration_find_feature(b, EXPRESS_FEATURE) >= 0;
 }
 
 /* Brokers do not register again when a controller with other properties takes over. */

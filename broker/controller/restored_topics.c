@@ -6,21 +6,17 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/security/authorizer.h"
 
-static struct refusal refuse_config(const char *message)
-{
-    return (struct refusal){ message ? KF_ERR_INVALID_CONFIG : KF_ERR_NONE, message };
-}
-
 /* An older broker would serve the partitions empty. */
 static const char *check_brokers(const struct call *k)
 {
     const struct broker_registration *b;
 
-    for (size_t at = 0; (b = image_broker_next(k->c->image, &at));)
-        for (int32_t i = 0; i < b->features_n; i++)
-            if (strcmp(b->features[i].name, EXPRESS_FEATURE) == 0 &&
-                b->features[i].max < EXPRESS_VERSION_HISTORY)
-                return core_text(k, "Broker %d must be upgraded before a topic can be restored.", b->id);
+    for (size_t at = 0; (b = image_broker_next(k->c->image, &at));) {
+        int16_t version = registration_find_feature(b, EXPRESS_FEATURE);
+
+        if (version >= 0 && version < EXPRESS_VERSION_HISTORY)
+            return core_text(k, "Broker %d must be upgraded before a topic can be restored.", b->id);
+    }
     return NULL;
 }
 
@@ -37,10 +33,9 @@ static struct refusal check_change(const struct call *k, const struct topic_stat
 
     if (value && (!before || strcmp(before, value) != 0))
         return refuse_config(TOPIC_SOURCE_KEY " can be set only when a topic is created.");
-    for (int32_t i = 0; before && !value && i < t->partitions_n; i++)
-        if (t->partitions[i].leader_recovery == LEADER_RESTORING)
-            return refuse_config(TOPIC_SOURCE_KEY " cannot be removed until the topic has been restored. "
-                                                    "To cancel the restore, delete the topic.");
+    if (before && !value && topic_is_restoring(t))
+        return refuse_config(TOPIC_SOURCE_KEY " cannot be removed until the topic has been restored. "
+                                              "To cancel the restore, delete the topic.");
     return refuse_config(NULL);
 }
 

@@ -53,10 +53,7 @@ static int64_t find_number(const struct call *k, const struct config_set *s, con
 
 static bool has_store(const struct broker_registration *b)
 {
-    for (int32_t i = 0; i < b->features_n; i++)
-        if (strcmp(b->features[i].name, TIERING_FEATURE) == 0)
-            return true;
-    return false;
+    return registration_find_feature(b, TIERING_FEATURE) >= 0;
 }
 
 static const char *check_brokers(const struct call *k)
@@ -120,7 +117,7 @@ struct refusal tiered_check_topic(const struct call *k, struct str topic, const 
         message = "Disabling tiered storage deletes the topic's remote records. To confirm, also set "
                   "remote.log.delete.on.disable=true. To keep them and only stop uploading, set "
                   "remote.log.copy.disable=true instead.";
-    return (struct refusal){ message ? KF_ERR_INVALID_CONFIG : KF_ERR_NONE, message };
+    return refuse_config(message);
 }
 
 static bool needs_store_id(const struct call *k)

@@ -8,6 +8,12 @@
 
 struct kf_broker_registration_request;
 
+/* No refusal if `message` is NULL. */
+static inline struct refusal refuse_config(const char *message)
+{
+    return (struct refusal){ message ? KF_ERR_INVALID_CONFIG : KF_ERR_NONE, message };
+}
+
 bool tiered_is_express(const struct call *k);
 /* Whether the topic's policy in `s`, or else the one that it inherits on this node, includes compaction. */
 bool tiered_is_compacted(const struct call *k, struct str topic, const struct config_set *s);

@@ -70,6 +70,15 @@ struct partition_state {
  * that is online. A zero id is MIGRATING. */
 extern const struct uuid directory_unassigned, directory_lost;
 
+/* The highest version of a feature that the broker has registered, or -1. */
+static inline int16_t registration_find_feature(const struct broker_registration *b, const char *name)
+{
+    for (int32_t i = 0; i < b->features_n; i++)
+        if (strcmp(b->features[i].name, name) == 0)
+            return b->features[i].max;
+    return -1;
+}
+
 /* Whether one of those id arrays has `id`. */
 static inline bool ids_has(const int32_t *ids, int32_t n, int32_t id)
 {
@@ -94,6 +103,14 @@ struct topic_state {
     struct partition_state *partitions;
     int32_t partitions_n;
 };
+
+static inline bool topic_is_restoring(const struct topic_state *t)
+{
+    for (int32_t i = 0; i < t->partitions_n; i++)
+        if (t->partitions[i].leader_recovery == LEADER_RESTORING)
+            return true;
+    return false;
+}
 
 struct image *image_new(void);
 struct image *image_free(struct image *i);

@@ -136,7 +136,7 @@ static err_t check_objects(struct check *c, const struct point_partition *p, str
         const struct point_piece *piece = &o.pieces[i];
 
         e = check_piece(c, p, &o, piece, reterr);
-        if (point_is_damage(e)) {
+        if (tier_is_damage(e)) {
             add_gap(c, p, piece->from, piece->to, reterr);
             e = ERR_OK;
             continue;
@@ -227,9 +227,9 @@ err_t point_check(struct point_reader *r, const struct point_scope *scope, struc
     c.partitions = arena_array(&r->arena, r->partitions_n + 1, sizeof(*c.partitions));
     c.needs_source = arena_array(&r->arena, (size_t)r->point.packs_n + 1, sizeof(*c.needs_source));
     select_partitions(&c, scope);
-    e = point_run_workers(r->point.packs_n, check_source, &c, reterr);
+    e = point_run_workers(POINT_THREADS, r->point.packs_n, check_source, &c, reterr);
     if (!e)
-        e = point_run_workers(r->partitions_n, check_partition, &c, reterr);
+        e = point_run_workers(POINT_THREADS, r->partitions_n, check_partition, &c, reterr);
     collect_verdict(&c, ret);
     return e;
 }

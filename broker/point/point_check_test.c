@@ -102,11 +102,14 @@ static void delete_pack(const struct fixture *f, int index)
 static struct point_reader *open_point(const struct fixture *f, const char *folder, int64_t *ret_bytes)
 {
     struct point_place at = { object_open_subfolder(f->root, folder), NULL, f->place.store_id };
-    struct point_name newest;
+    struct point_listing listing = { 0 };
     struct point_reader *r;
 
-    assert_ok(point_find_newest(&at, &newest, ret_bytes, NULL));
-    assert_ok(point_open(&at, &newest, *ret_bytes, &r, NULL));
+    assert_ok(point_scan(&at, &listing, NULL));
+    assert_int_not_equal(listing.n, 0);
+    *ret_bytes = listing.v[0].bytes;
+    assert_ok(point_open(&at, &listing.v[0].name, *ret_bytes, &r, NULL));
+    point_listing_done(&listing);
     return r;
 }
 
@@ -173,7 +176,7 @@ static void missing_objects_concern_only_their_topic(void **state)
     (void)state;
     assert_gaps(&f, "a/", NULL, "uploaded 0 5;", "no object under");
     assert_gaps(&f, "a/", "packed", "", "");
-    assert_true(point_is_damage(copy_point(&f, "b/", NULL, false)));
+    assert_true(tier_is_damage(copy_point(&f, "b/", NULL, false)));
     assert_ok(copy_point(&f, "b/", "packed", false));
     assert_gaps(&f, "b/", "packed", "", "");
     tear_down(&f);
@@ -183,13 +186,13 @@ static void a_copy_has_its_point_only_if_it_is_as_complete_as_requested(void **s
 {
     struct fixture f = set_up(0);
     struct point_place copy = { object_open_subfolder(f.root, "b/"), NULL, f.place.store_id };
-    struct point_name newest;
+    struct point_listing listing = { 0 };
 
     (void)state;
     delete_pack(&f, 0);
     assert_int_equal(copy_point(&f, "b/", NULL, false), ERR_NOT_FOUND);
-    assert_ok(point_find_newest(&copy, &newest, &(int64_t){ 0 }, NULL));
-    assert_int_equal(newest.number, 0);
+    assert_ok(point_scan(&copy, &listing, NULL));
+    assert_int_equal(listing.n, 0);
     assert_ok(copy_point(&f, "b/", NULL, true));
     assert_gaps(&f, "b/", NULL, "packed 0 10;", ".pack");
     assert_int_equal(object_put_bytes(copy.store, "key", slice_make("", 0), NULL), ERR_FORBIDDEN);

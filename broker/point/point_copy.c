@@ -18,7 +18,7 @@ static err_t copy_object(const struct copy *c, const char *key, int64_t bytes, s
         return why(reterr, ERR_CLOSED, "the copy was cancelled");
     e = object_copy(c->o->store, from, to, bytes, reterr);
     e = e == ERR_OUT_OF_RANGE ? ERR_CORRUPT : e;
-    return c->o->is_partial && point_is_damage(e) ? ERR_OK : e;
+    return c->o->is_partial && tier_is_damage(e) ? ERR_OK : e;
 }
 
 /* --- packs --- */
@@ -72,7 +72,9 @@ static err_t copy_packs(struct copy *c, struct why *reterr)
         for (uint32_t k = 0; k < r->sources[i].packs_n; k++)
             add_pack(c, &copied, &r->sources[i].packs[k]);
     map_done(&copied);
-    return e ? e : point_run_workers(c->packs.n / sizeof(struct pack_ref), copy_pack, c, reterr);
+    if (e)
+        return e;
+    return point_run_workers(POINT_THREADS, c->packs.n / sizeof(struct pack_ref), copy_pack, c, reterr);
 }
 
 /* A partial copy skips missing packs, which is right only if their cluster has not just deleted them. */
@@ -149,10 +151,10 @@ err_t point_copy(struct point_reader *r, int64_t object_bytes, const struct poin
     if (!e && o->is_partial)
         e = check_exists(r, reterr);
     if (!e)
-        e = point_run_workers(r->partitions_n, copy_partition, &c, reterr);
+        e = point_run_workers(POINT_THREADS, r->partitions_n, copy_partition, &c, reterr);
     c.copies_tiered = true;
     if (!e)
-        e = point_run_workers(r->partitions_n, copy_partition, &c, reterr);
+        e = point_run_workers(POINT_THREADS, r->partitions_n, copy_partition, &c, reterr);
     buf_done(&c.packs);
     return e ? e : object_put_bytes(o->store, to, slice_make(point, (size_t)object_bytes), reterr);
 }

@@ -22,7 +22,7 @@ struct point_copy {
 };
 
 /* Calls point_load_positions. `object_bytes` is the point's size. ERR_CLOSED after a cancellation.
- * point_is_damage is also true of an object that its cluster has deleted meanwhile. */
+ * tier_is_damage is also true of an object that its cluster has deleted meanwhile. */
 err_t point_copy(struct point_reader *r, int64_t object_bytes, const struct point_copy *o,
                  struct why *reterr);
 

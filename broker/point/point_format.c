@@ -1,5 +1,7 @@
 #include "broker/point/point_format.h"
 
+#include <time.h>
+
 #include "broker/tier/remote_text.h"
 #include "common/cursor.h"
 
@@ -332,4 +334,20 @@ bool point_is_newer(const struct point_name *a, const struct point_name *b)
     if (a->number != b->number)
         return a->number > b->number;
     return a->time_ms != b->time_ms ? a->time_ms > b->time_ms : a->nonce > b->nonce;
+}
+
+bool point_is_same(const struct point_name *a, const struct point_name *b)
+{
+    return a->number == b->number && a->time_ms == b->time_ms && a->nonce == b->nonce;
+}
+
+struct point_time point_print_time(const struct point_name *name)
+{
+    time_t seconds = (time_t)(name->time_ms / 1000);
+    struct point_time t = { "an unknown time" };
+    struct tm parts;
+
+    if (gmtime_r(&seconds, &parts))
+        (void)strftime(t.text, sizeof(t.text), "%Y-%m-%dT%H:%M:%SZ", &parts);
+    return t;
 }

@@ -106,5 +106,13 @@ struct remote_key point_print_fence_key(const struct uuid *store_id, int64_t era
 bool point_parse_fence_name(struct str name, int64_t *ret_era);
 /* The order of the names. */
 bool point_is_newer(const struct point_name *a, const struct point_name *b);
+bool point_is_same(const struct point_name *a, const struct point_name *b);
+
+struct point_time {
+    char text[32];
+};
+
+/* In ISO 8601, to the second. */
+struct point_time point_print_time(const struct point_name *name);
 
 #endif

@@ -1,8 +1,6 @@
 /* Derives a position from a partition's segment objects, where no restore point gives one. */
 #include "broker/point/point_reader.h"
 
-#include "broker/config/tiering_config.h"
-
 enum { KEY_ATTEMPTS = 8 };
 
 /* The newest lineage of a tiered log has the highest epoch. The objects of a copy span epochs. */
@@ -25,7 +23,7 @@ static err_t prove_key(const struct remote_place *at, const struct catalog *obje
             continue;
         e = remote_load_index(at, &objects->v[i - 1], &x, reterr);
         remote_index_done(&x);
-        if (!point_is_damage(e))
+        if (!tier_is_damage(e))
             return e;
         attempts++;
     }
@@ -38,10 +36,8 @@ static err_t prove_key(const struct remote_place *at, const struct catalog *obje
 
 err_t point_guess_position(const struct point_reader *r, struct point_partition *p, struct why *reterr)
 {
-    int64_t generation = tiering_find_generation(r->image, str_of(p->topic->name)), marked = 0;
-    struct remote_place at = { r->place.store, r->place.data_key,
-                               remote_partition_folder(&r->place.store_id, &p->topic->id, generation,
-                                                       p->index) };
+    struct remote_place at = point_find_place(r, p);
+    int64_t marked = 0;
     struct pack_position x = { .topic_id = p->topic->id, .partition = p->index, .floor_epoch = -1,
                                .start = INT64_MAX };
     struct catalog objects = { 0 };

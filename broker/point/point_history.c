@@ -77,7 +77,7 @@ static err_t load_marker(const struct point_place *at, const struct point_entry 
         qsort(k->keep.packs, k->keep.packs_n, sizeof(*k->keep.packs), compare_packs);
     if (k->keep.ranges_n)
         qsort(k->keep.ranges, k->keep.ranges_n, sizeof(*k->keep.ranges), compare_ranges);
-    return point_is_damage(e) ? ERR_OK : e;
+    return tier_is_damage(e) ? ERR_OK : e;
 }
 
 static struct kept_point *find_point(const struct point_history *h, const struct point_name *name)

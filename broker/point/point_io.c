@@ -216,18 +216,6 @@ err_t point_list(const struct point_place *at, struct point_entry **ret, size_t 
     return e;
 }
 
-err_t point_find_newest(const struct point_place *at, struct point_name *ret, int64_t *ret_object_bytes,
-                        struct why *reterr)
-{
-    struct point_listing l = { 0 };
-    err_t e = point_scan(at, &l, reterr);
-
-    *ret = l.n ? l.v[0].name : (struct point_name){ 0 };
-    *ret_object_bytes = l.n ? l.v[0].bytes : 0;
-    point_listing_done(&l);
-    return e;
-}
-
 struct older {
     const struct point_place *at;
     const struct point_cleanup *c;

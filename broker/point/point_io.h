@@ -60,9 +60,6 @@ err_t point_scan(const struct point_place *at, struct point_listing *ret, struct
 void point_listing_done(struct point_listing *l);
 /* Only the points of such a listing. The caller frees `ret` with mem_free. */
 err_t point_list(const struct point_place *at, struct point_entry **ret, size_t *ret_n, struct why *reterr);
-/* The number is 0 if there is no point. */
-err_t point_find_newest(const struct point_place *at, struct point_name *ret, int64_t *ret_object_bytes,
-                        struct why *reterr);
 
 struct point_cleanup {
     int64_t point_number, pack_number; /* objects with lower numbers are deleted */

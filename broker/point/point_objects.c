@@ -1,7 +1,6 @@
 /* Selects the segment objects that hold a partition's records below the floor of a restore point. */
 #include "broker/point/point_reader.h"
 
-#include "broker/config/tiering_config.h"
 #include "broker/tier/copy_core.h"
 
 /* `s` is NULL if no object holds the records. */
@@ -64,7 +63,7 @@ static err_t load_lineage(struct point_objects *o, const struct pack_position *x
         if (!s)
             continue;
         e = remote_load_state(&o->place, s, *ret_end, &o->state, &reason);
-        if (!point_is_damage(e))
+        if (!tier_is_damage(e))
             return e ? why(reterr, e, "%s", reason.text) : ERR_OK;
         if (!o->damage.text[0])
             o->damage = reason;
@@ -123,15 +122,10 @@ static void drop_later_objects(struct catalog *objects, int64_t number, const st
 err_t point_select_objects(const struct point_reader *r, const struct point_partition *p,
                            struct point_objects *ret, struct why *reterr)
 {
-    int64_t generation = tiering_find_generation(r->image, str_of(p->topic->name));
     struct catalog objects = { 0 };
     err_t e;
 
-    *ret = (struct point_objects){
-        .place = { r->place.store, r->place.data_key,
-                   remote_partition_folder(&r->place.store_id, &p->topic->id, generation, p->index) },
-        .start = p->position.start,
-    };
+    *ret = (struct point_objects){ .place = point_find_place(r, p), .start = p->position.start };
     if (ret->start == p->position.floor)
         return ERR_OK;
     e = remote_list(&ret->place, ret->start, &objects, reterr);

@@ -1,6 +1,5 @@
 #include "broker/point/point_reader.h"
 
-#include "api/kafka/resource.h"
 #include "broker/config/tiering_config.h"
 #include "common/cursor.h"
 
@@ -18,11 +17,8 @@ static err_t load_point(struct point_reader *r, int64_t object_bytes, struct why
 
 static void add_partitions(struct point_reader *r, const struct topic_state *t)
 {
-    const char *text = image_config(r->image, RESOURCE_TOPIC, str_of(t->name), "remote.storage.enable");
-    bool is_tiered;
+    bool is_tiered = tiering_is_topic_tiered(r->image, str_of(t->name));
 
-    if (!text || !config_parse_bool(text, &is_tiered))
-        is_tiered = false;
     if (t->partitions_n)
         (void)map_set(&r->first_partitions, &t->id, sizeof(t->id), &r->partitions[r->partitions_n]);
     for (int32_t i = 0; i < t->partitions_n; i++) {
@@ -78,6 +74,18 @@ err_t point_open(const struct point_place *at, const struct point_name *name, in
     return e;
 }
 
+err_t point_open_entry(const struct point_place *at, const struct point_entry *x, struct point_reader **ret,
+                       struct why *reterr)
+{
+    err_t e = point_open(at, &x->name, x->bytes, ret, reterr);
+
+    if (!e)
+        e = point_load_positions(*ret, reterr);
+    if (e)
+        *ret = point_close(*ret);
+    return e;
+}
+
 err_t point_open_metadata(const struct point_place *at, struct slice records, struct point_reader **ret,
                           struct why *reterr)
 {
@@ -109,6 +117,16 @@ struct point_partition *point_find_partition(const struct point_reader *r, const
     return first && index >= 0 && index < first->topic->partitions_n ? first + index : NULL;
 }
 
+struct remote_place point_find_place(const struct point_reader *r, const struct point_partition *p)
+{
+    int64_t generation = tiering_find_generation(r->image, str_of(p->topic->name));
+
+    return (struct remote_place){
+        r->place.store, r->place.data_key,
+        remote_partition_folder(&r->place.store_id, &p->topic->id, generation, p->index)
+    };
+}
+
 /* --- packs --- */
 
 struct loaded_pack {
@@ -138,7 +156,7 @@ static err_t load_pack(const struct point_reader *r, struct point_source *source
     if (!e)
         return ERR_OK;
     ret->pack = (struct pack){ 0 };
-    if (!point_is_damage(e))
+    if (!tier_is_damage(e))
         return why(reterr, e, "%s", reason.text);
     if (!source->damage.text[0])
         source->damage = reason;

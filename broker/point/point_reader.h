@@ -44,6 +44,9 @@ struct point_reader {
 /* Loads the point and its metadata. `object_bytes` is the point's size in a listing. */
 err_t point_open(const struct point_place *at, const struct point_name *name, int64_t object_bytes,
                  struct point_reader **ret, struct why *reterr);
+/* point_open, and then point_load_positions. `ret` is NULL after an error. */
+err_t point_open_entry(const struct point_place *at, const struct point_entry *x, struct point_reader **ret,
+                       struct why *reterr);
 /* A reader without a point, for partitions that have only segment objects. `records` are as in a metadata
  * pack. Its name is zero, and no partition has a position. */
 err_t point_open_metadata(const struct point_place *at, struct slice records, struct point_reader **ret,
@@ -56,6 +59,8 @@ err_t point_load_positions(struct point_reader *r, struct why *reterr);
 /* NULL if the point's metadata lacks the partition. */
 struct point_partition *point_find_partition(const struct point_reader *r, const struct uuid *topic_id,
                                              int32_t index);
+/* Where the segment objects of `p` are. */
+struct remote_place point_find_place(const struct point_reader *r, const struct point_partition *p);
 /* Sets the position of a partition that has none from a listing: it ends with its last object. */
 err_t point_guess_position(const struct point_reader *r, struct point_partition *p, struct why *reterr);
 /* Says why the records of `p` from `offset` on cannot be read from packs, and returns ERR_CORRUPT. */
@@ -96,12 +101,6 @@ void point_objects_done(struct point_objects *o);
 static inline bool point_is_restoring(const struct point_partition *p)
 {
     return p->topic->partitions[p->index].leader_recovery == LEADER_RESTORING;
-}
-
-/* Whether repeating a read cannot help. */
-static inline bool point_is_damage(err_t e)
-{
-    return e == ERR_CORRUPT || e == ERR_NOT_FOUND;
 }
 
 #endif

@@ -3,8 +3,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-enum { THREADS = 8 };
-
 struct worker {
     pthread_t thread;
     point_work_fn work;
@@ -26,16 +24,16 @@ static void *run_worker(void *arg)
     return NULL;
 }
 
-err_t point_run_workers(size_t n, point_work_fn work, void *ctx, struct why *reterr)
+err_t point_run_workers(size_t threads, size_t n, point_work_fn work, void *ctx, struct why *reterr)
 {
-    struct worker workers[THREADS];
+    struct worker workers[POINT_THREADS];
     atomic_size_t next = 0;
     size_t started = 1; /* the caller is the first worker */
     err_t e = ERR_OK;
 
-    for (size_t i = 0; i < THREADS; i++)
+    for (size_t i = 0; i < POINT_THREADS; i++)
         workers[i] = (struct worker){ .work = work, .ctx = ctx, .n = n, .next = &next };
-    while (started < THREADS && started < n &&
+    while (started < threads && started < n &&
            pthread_create(&workers[started].thread, NULL, run_worker, &workers[started]) == 0)
         started++;
     (void)run_worker(&workers[0]);

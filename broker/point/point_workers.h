@@ -8,7 +8,10 @@
 
 typedef err_t (*point_work_fn)(void *ctx, size_t index, struct why *reterr);
 
-/* Calls `work` for each index below `n`, and waits for all calls. No further call begins after an error. */
-err_t point_run_workers(size_t n, point_work_fn work, void *ctx, struct why *reterr);
+enum { POINT_THREADS = 8 };
+
+/* Calls `work` for each index below `n`, and waits for all calls. No further call begins after an error.
+ * `threads` includes the caller, and is at most POINT_THREADS. */
+err_t point_run_workers(size_t threads, size_t n, point_work_fn work, void *ctx, struct why *reterr);
 
 #endif

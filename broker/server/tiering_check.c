@@ -88,8 +88,7 @@ static bool has_objects(const struct tier_partition *t)
 
 static int64_t request_listing(struct tier_partition *t)
 {
-    t->core.wants_all = true;
-    tier_schedule(t, 0);
+    tier_relist(t);
     return 1 + (int64_t)(t->core.catalog.n / PAGE_OBJECTS);
 }
 

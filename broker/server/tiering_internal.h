@@ -166,12 +166,6 @@ static inline bool tier_uses_store(const struct tiering *all)
     return all->is_express || !list_empty(&all->partitions);
 }
 
-/* Whether repeating a read cannot help. */
-static inline bool tier_is_damage(err_t e)
-{
-    return e == ERR_CORRUPT || e == ERR_NOT_FOUND;
-}
-
 /* Whether a failure keeps records on the local disk. */
 static inline bool tier_is_failing(const struct tier_partition *t)
 {
@@ -209,6 +203,8 @@ err_t tier_find_object(struct tier_partition *t, int64_t offset, struct remote_s
                        int64_t *ret_end);
 /* Lists the folder again, unless that was done just now. Returns whether it will. */
 bool tier_request_listing(struct tier_partition *t);
+/* Requests a whole listing, however recent the last one is. */
+void tier_relist(struct tier_partition *t);
 /* The Kafka error for a failed read. */
 int16_t tier_map_error(err_t e);
 

@@ -21,12 +21,6 @@ static bool is_leader(const struct tier_partition *t)
     return t->led_epoch >= 0;
 }
 
-static void request_listing(struct tier_partition *t)
-{
-    t->core.wants_all = true;
-    tier_schedule(t, 0);
-}
-
 static bool has_range(const struct catalog *ranges, const struct remote_segment *s)
 {
     for (size_t i = 0; i < ranges->n; i++)
@@ -126,7 +120,7 @@ void tier_note_read(struct tier_partition *t, const struct remote_segment *objec
     if (!t->p->log)
         return;
     if (e == ERR_NOT_FOUND) { /* another replica may have expired or replaced it */
-        request_listing(t);
+        tier_relist(t);
         return;
     }
     v = tier_make_loss_view(t);
@@ -170,7 +164,7 @@ static void review_gaps(struct tier_partition *t, const struct loss_view *v)
     s->has_seen_gap = s->losses.gaps.n > 0;
     if (is_first_sight) {
         catalog_done(&s->losses.gaps);
-        request_listing(t);
+        tier_relist(t);
     } else if (gap) {
         report_loss(t, describe_gap(t, gap).text);
     }
@@ -289,7 +283,7 @@ void tier_recheck_losses(struct tier_partition *t)
         s->recheck_pause_ms = RECHECK_CHECKS_MAX * interval_ms;
     s->recheck_ms = now_ms + s->recheck_pause_ms;
     if (s->losses.gaps.n)
-        request_listing(t);
+        tier_relist(t);
     for (size_t i = 0, n = s->unread.n ? 0 : s->losses.damaged.n; i < n; i++)
         tier_queue_read(t, &s->losses.damaged.v[i], false);
 }
@@ -302,7 +296,7 @@ static void await_check(struct tier_partition *t, const struct remote_segment *r
     if (!is_leader(t) && (t->is_copy || !t->p->log || range->end <= log_local_start_offset(t->p->log)))
         return;
     add_range(&t->scrub.unchecked, range);
-    request_listing(t);
+    tier_relist(t);
 }
 
 void tier_note_markers(struct tier_partition *t)

@@ -333,8 +333,7 @@ void tiering_verify(struct broker *b)
         if (t->led_epoch < 0 || !t->p->log)
             continue;
         t->scrub.verify = TIER_VERIFY_LISTING;
-        t->core.wants_all = true;
-        tier_schedule(t, 0);
+        tier_relist(t);
     }
     for (int i = 0; i < TIER_SCRUB_BACKUPS; i++)
         all->backup_scrubs[i].is_verifying = all->is_express;

@@ -137,6 +137,12 @@ void tier_charge_quota(const struct tiering *all, struct tier_quota *q, int64_t 
     q->free_ms += 1000 * (double)bytes / (double)q->bytes_per_second;
 }
 
+void tier_relist(struct tier_partition *t)
+{
+    t->core.wants_all = true;
+    tier_schedule(t, 0);
+}
+
 bool tier_request_listing(struct tier_partition *t)
 {
     if (!t->core.is_complete || tier_now_ms(t->all) - t->core.listed_ms >= RELIST_MS)

@@ -18,6 +18,12 @@ struct remote_place {
     struct remote_key folder;
 };
 
+/* Whether repeating a read cannot help. */
+static inline bool tier_is_damage(err_t e)
+{
+    return e == ERR_CORRUPT || e == ERR_NOT_FOUND;
+}
+
 /* --- remote_folder.c --- */
 
 /* The objects that end above `after`, sorted; all of them if it is negative. Ignores other names. */

@@ -177,14 +177,6 @@ static json_t *describe_topic(const struct image *image, const char *name, int64
                      "epoch", (json_int_t)epoch + 1, "oldestMs", (json_int_t)oldest_ms, "configs", configs);
 }
 
-static bool is_restoring(const struct topic_state *t)
-{
-    for (int32_t i = 0; i < t->partitions_n; i++)
-        if (t->partitions[i].leader_recovery == LEADER_RESTORING)
-            return true;
-    return false;
-}
-
 /* Returns the first of the comma-separated topics that the point lacks, or a null string. A topic that
  * was still being restored has no records in the point. */
 static struct str find_unknown_topic(const struct point_reader *r, const char *topics)
@@ -194,7 +186,7 @@ static struct str find_unknown_topic(const struct point_reader *r, const char *t
     while (topics && config_next_item(&topics, &name)) {
         const struct topic_state *t = image_topic(r->image, name);
 
-        if (!t || !t->partitions_n || is_restoring(t))
+        if (!t || !t->partitions_n || topic_is_restoring(t))
             return name;
     }
     return (struct str){ 0 };
@@ -206,7 +198,7 @@ static const struct topic_state *find_restoring_topic(const struct point_reader 
     while (*at < r->partitions_n) {
         const struct point_partition *p = &r->partitions[(*at)++];
 
-        if (!p->index && is_restoring(p->topic))
+        if (!p->index && topic_is_restoring(p->topic))
             return p->topic;
     }
     return NULL;
@@ -293,7 +285,7 @@ static err_t check_point(const struct history *h, size_t index, const struct poi
     if (!e)
         e = check_open_point(r, scope, verified, *verdict, reterr);
     point_close(r);
-    if (!point_is_damage(e) && e != ERR_UNSUPPORTED)
+    if (!tier_is_damage(e) && e != ERR_UNSUPPORTED)
         return e;
     json_object_set_new(*verdict, "problem",
                         json_sprintf("The restore point cannot be read: %s.", reterr->text));
@@ -334,7 +326,7 @@ static err_t open_if_readable(const struct history *h, size_t index, struct poin
 {
     err_t e = point_open(&h->place, &h->points[index].name, h->points[index].bytes, ret, reterr);
 
-    return point_is_damage(e) || e == ERR_UNSUPPORTED ? ERR_OK : e;
+    return tier_is_damage(e) || e == ERR_UNSUPPORTED ? ERR_OK : e;
 }
 
 static err_t find_holder(const struct history *h, const char *topics, json_t *verdict, struct why *reterr)
@@ -360,7 +352,7 @@ static const char *find_other_id(const struct point_reader *r, const char *topic
     while (config_next_item(&topics, &name)) {
         const struct topic_state *t = image_topic(r->image, name);
 
-        if (!t || is_restoring(t))
+        if (!t || topic_is_restoring(t))
             continue;
         if (!json_object_get(ids, t->name))
             json_object_set_new(ids, t->name, json_string(uuid_print(&t->id).text));
@@ -487,7 +479,7 @@ err_t points_copy(struct object_store *s, const json_t *query, const uint8_t *ke
 
     for (int attempt = 1; !e; attempt++) {
         e = copy_selection(&h, query, &o, ret, reterr);
-        if (!point_is_damage(e) || attempt == COPY_ATTEMPTS)
+        if (!tier_is_damage(e) || attempt == COPY_ATTEMPTS)
             break;
         e = load_history(&h, reterr);
     }
