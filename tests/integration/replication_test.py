@@ -7,6 +7,7 @@ import os
 import random
 import shutil
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
@@ -120,8 +121,21 @@ class Cluster(Nodes):
         return found.partitions and all(p.leader >= 0 and len(p.isrs) == len(p.replicas)
                                         for p in found.partitions.values())
 
+    def reports_full_isr(self, broker, topic):
+        """Whether that broker's own metadata has a leader and a full ISR for each partition of the topic."""
+        try:
+            found = raw.partitions(self.net.address[broker.host], BROKER_PORT)
+        except (OSError, struct.error):
+            return False
+        of_topic = [p for (name, _), p in found.items() if name == topic]
+        return of_topic and all(p.leader >= 0 and len(p.isr) == len(p.replicas) for p in of_topic)
+
     def wait_whole(self, topic):
-        until(lambda: self.is_whole(topic), WHOLE_SECONDS, f"a full in-sync set of {topic}", 0.1)
+        """Asks every running broker: one that lags still reports the ISR from before a restart, but a restarted
+        broker answers only after it has applied its own registration."""
+        def all_agree():
+            return all(self.reports_full_isr(b, topic) for b in self.brokers if b.running())
+        until(lambda: self.is_whole(topic) and all_agree(), WHOLE_SECONDS, f"a full in-sync set of {topic}", 0.1)
 
     def broker(self, node_id):
         return next(b for b in self.brokers if b.id == node_id)
