@@ -11,6 +11,7 @@
  *
  * Each attempt has a deadline. A request that fails with a transient error, such as SlowDown, another 5xx
  * status, a timeout or a refused connection, is attempted four times, or for `retry_ms` if that is longer.
+ * A write that is denied at its first attempt is attempted once more.
  * A failed call fills `reterr` with the operation, the key and the cause, never with a secret, and returns:
  *
  *   ERR_NOT_FOUND        the object does not exist (a missing bucket or directory is ERR_UNREACHABLE)
