@@ -14,7 +14,6 @@ from damage_matrix_test import (
     make_victim_lead,
     read_status,
     verify,
-    wait_in_sync,
     write_round,
 )
 from express import ExpressCluster
@@ -98,7 +97,7 @@ def restart_victim(cluster, damages):
 
 def damage_leader(cluster, damages):
     restart_victim(cluster, damages)
-    wait_in_sync(cluster, list(damages))
+    cluster.wait_whole(*damages)
     make_victim_lead(cluster, list(damages))
 
 
@@ -235,12 +234,12 @@ def a_damaged_replica_is_repaired_before_it_is_compacted():
         write_until(cluster, committed, SEGMENTS, write)
         check_records(cluster, committed)
         restart_victim(cluster, {topic: SEGMENT_DAMAGES[topic] for topic in committed})
-        wait_in_sync(cluster, list(committed))
+        cluster.wait_whole(*committed)
         for topic in committed:
             cluster.alter(topic, {"min.compaction.lag.ms": "0"})
         until(lambda: all(is_repaired(cluster, t) for t in committed), WHOLE_SECONDS,
               "the cleaner finds the damage", 0.1)
-        wait_in_sync(cluster, list(committed))
+        cluster.wait_whole(*committed)
         make_victim_lead(cluster, list(committed))
         check_records(cluster, committed)
 
@@ -265,7 +264,7 @@ def a_file_left_by_the_cleaner_does_not_hide_a_lost_first_segment():
         first.with_suffix(".log.deleted").touch()
         victim.start()
         until(lambda: is_repaired(cluster, "state"), WHOLE_SECONDS, "the repair is reported", 0.1)
-        wait_in_sync(cluster, ["state"])
+        cluster.wait_whole("state")
         make_victim_lead(cluster, ["state"])
         check_records(cluster, committed)
 
@@ -292,7 +291,7 @@ def a_lost_first_segment_that_peers_have_compacted_keeps_the_log_start():
         for node in cluster.brokers[1:]:
             until(lambda n=node: is_compacted(n), WHOLE_SECONDS, "the peers have compacted the lost records", 0.1)
         victim.start()
-        wait_in_sync(cluster, ["state"])
+        cluster.wait_whole("state")
         assert not verify(victim)["events"]
         make_victim_lead(cluster, ["state"])
         assert cluster.offset("state", EARLIEST) == 0
@@ -392,7 +391,7 @@ def an_express_leader_uploads_a_missing_object_before_a_follower_skips_it():
         shutil.rmtree(follower.dir / "data/cache-0")
         follower.start()
         until(lambda: is_repaired(cluster, "cache"), WHOLE_SECONDS, "the upload is reported", 0.1)
-        wait_in_sync(cluster, ["cache"])
+        cluster.wait_whole("cache")
         check_records(cluster, committed)
 
 
@@ -414,7 +413,7 @@ def a_follower_replaces_an_object_that_only_it_can():
         for topic in committed:
             OBJECT_DAMAGES[topic](find_objects(cluster, topic)[1])
         follower.start()
-        wait_in_sync(cluster, list(committed))
+        cluster.wait_whole(*committed)
         delete_local_records(cluster, committed)
         assert (follower.dir / "log.txt").read_text().count("replica_bootstrapped") == len(committed)
         for topic in committed:  # a broker that has found a gap lists the objects again within seconds
@@ -474,7 +473,7 @@ def a_loss_on_all_replicas_is_reported_and_exposes_no_aborted_record():
                 remove_segment(node.dir / "data/head-0", 0)
             remove_segment(node.dir / "data/marker-0", 1)
             node.start()
-        wait_in_sync(cluster, ["head", "marker"])
+        cluster.wait_whole("head", "marker")
         until(lambda: cluster.offset("head", EARLIEST) >= kept, WHOLE_SECONDS, "the log starts after the loss", 0.1)
 
         def is_refused():
@@ -502,7 +501,7 @@ def a_topic_that_is_no_longer_compacted_is_not_damaged():
             assert node.terminate()
         for node in cluster.brokers:
             node.start()
-        wait_in_sync(cluster, ["once"])
+        cluster.wait_whole("once")
         end = cluster.offset("once", -1)
         for node in cluster.brokers:
             cluster.read_batches(node, "once", 0, end)

@@ -113,17 +113,6 @@ def write_round(cluster, topics, number, committed, aborted_remainder=1):
         (producer.abort_transaction if aborts else producer.commit_transaction)(WHOLE_SECONDS)
 
 
-def wait_in_sync(cluster, topics):
-    def find_lagging():
-        known = cluster.admin().list_topics(timeout=WHOLE_SECONDS).topics
-        return [t for t in topics if t not in known or known[t].partitions[0].leader < 0
-                or len(known[t].partitions[0].isrs) < 3]
-    try:
-        until(lambda: not find_lagging(), WHOLE_SECONDS, "all replicas are in sync", 0.2)
-    except AssertionError as error:
-        raise AssertionError(f"not in sync: {find_lagging()}") from error
-
-
 def make_victim_lead(cluster, topics):
     """Elects the victim, and waits until every broker has applied the result, which is after the response."""
     def is_known_by(node):
@@ -153,7 +142,7 @@ def fill(cluster, config=None):
             write_round(cluster, ["donor"], number, {})
             assert cluster.broker(VICTIM).terminate()
             cluster.broker(VICTIM).start()
-            wait_in_sync(cluster, [*TOPICS, "donor"])
+            cluster.wait_whole(*TOPICS, "donor")
             make_victim_lead(cluster, [*TOPICS, "donor"])
     check_records(cluster, committed)  # the last markers are replicated
     return committed
@@ -207,13 +196,13 @@ def check_identical(cluster, topics):
 
 
 def check_recovery(cluster, committed):
-    wait_in_sync(cluster, TOPICS)
+    cluster.wait_whole(*TOPICS)
     make_victim_lead(cluster, TOPICS)
     check_records(cluster, committed)
     for node in cluster.brokers:
         verify(node)
     until(lambda: not any(read_status(n)["problemCount"] for n in cluster.brokers), WHOLE_SECONDS, "no problem", 0.1)
-    wait_in_sync(cluster, TOPICS)
+    cluster.wait_whole(*TOPICS)
     write_round(cluster, TOPICS, ROUNDS, committed)
     check_records(cluster, committed)
     assert all(node.running() for node in cluster.brokers)
@@ -312,7 +301,7 @@ def a_topic_that_was_recreated_while_a_broker_was_down_is_fetched():
         cluster.brokers.append(victim)
         write_round(cluster, ["again"], 1, committed)
         victim.start()
-        wait_in_sync(cluster, ["again"])
+        cluster.wait_whole("again")
         check_records(cluster, committed)
         assert len(list((victim.dir / "data").glob("again-0.*-stray"))) == 1
         assert not read_status(victim)["events"], "a deleted topic's directory is no damage"
@@ -331,7 +320,7 @@ def damaged_checkpoints_do_not_stop_a_broker():
             for path in (victim.dir / "data").glob("*-offset-checkpoint"):
                 damage(path)
             victim.start()
-            wait_in_sync(cluster, ["kept"])
+            cluster.wait_whole("kept")
             make_victim_lead(cluster, ["kept"])
             check_records(cluster, committed)
         check_identical(cluster, ["kept"])

@@ -21,7 +21,6 @@ from damage_matrix_test import (
     overwrite,
     read_status,
     verify,
-    wait_in_sync,
     write_round,
 )
 from harness import SEED, long, run, until
@@ -140,10 +139,10 @@ def a_compacted_replica_is_repaired():
         path = max(segments(victim, "c")[:-1], key=lambda p: p.stat().st_size)
         overwrite(path, path.stat().st_size // 2, b"damage")
         victim.start()
-        wait_in_sync(c, ["c"])
+        c.wait_whole("c")
         verify(victim)
         until(lambda: "replica_repaired" in [e["kind"] for e in read_status(victim)["events"]], 30, "the repair")
-        wait_in_sync(c, ["c"])
+        c.wait_whole("c")
         make_victim_lead(c, ["c"])
         assert c.leader("c") is victim
         compaction.check_newest(c, newest)
@@ -177,7 +176,7 @@ def a_killed_replica_recovers_from_every_damage():
         victim = c.broker(VICTIM)
         assert victim.terminate()  # writes the active segments' indexes, so that there is something to damage
         victim.start()
-        wait_in_sync(c, TOPICS)
+        c.wait_whole(*TOPICS)
         make_victim_lead(c, TOPICS)
         write_round(c, TOPICS, ROUNDS - 1, committed)
         victim.kill()

@@ -121,21 +121,25 @@ class Cluster(Nodes):
         return found.partitions and all(p.leader >= 0 and len(p.isrs) == len(p.replicas)
                                         for p in found.partitions.values())
 
-    def reports_full_isr(self, broker, topic):
-        """Whether that broker's own metadata has a leader and a full ISR for each partition of the topic."""
+    def list_topics_in_sync(self, broker):
+        """The topics whose partitions all have a leader and a full ISR in that broker's own metadata."""
         try:
             found = raw.partitions(self.net.address[broker.host], BROKER_PORT)
         except (OSError, struct.error):
-            return False
-        of_topic = [p for (name, _), p in found.items() if name == topic]
-        return of_topic and all(p.leader >= 0 and len(p.isr) == len(p.replicas) for p in of_topic)
+            return set()
+        lagging = {name for (name, _), p in found.items() if p.leader < 0 or len(p.isr) != len(p.replicas)}
+        return {name for name, _ in found} - lagging
 
-    def wait_whole(self, topic):
+    def wait_whole(self, *topics):
         """Asks every running broker: one that lags still reports the ISR from before a restart, but a restarted
         broker answers only after it has applied its own registration."""
-        def all_agree():
-            return all(self.reports_full_isr(b, topic) for b in self.brokers if b.running())
-        until(lambda: self.is_whole(topic) and all_agree(), WHOLE_SECONDS, f"a full in-sync set of {topic}", 0.1)
+        def find_lagging():
+            views = [self.list_topics_in_sync(b) for b in self.brokers if b.running()]
+            return [t for t in topics if not views or any(t not in view for view in views)]
+        try:
+            until(lambda: not find_lagging(), WHOLE_SECONDS, "all replicas are in sync", 0.1)
+        except AssertionError as error:
+            raise AssertionError(f"not in sync: {find_lagging()}") from error
 
     def broker(self, node_id):
         return next(b for b in self.brokers if b.id == node_id)
