@@ -48,13 +48,6 @@ def write_keys(c, count, version):
     assert producer.flush(30 * PATIENCE) == 0
 
 
-def delete_records(c, topic, offset):
-    request = {"topics": [{"name": topic, "partitions": [{"partition_index": 0, "offset": offset}]}],
-               "timeout_ms": int(20_000 * PATIENCE)}
-    result = c.call(c.leader(topic), "DeleteRecords", request)["topics"][0]["partitions"][0]
-    assert not result["error_code"], result
-
-
 def fill_topic(c, topic):
     c.topic(topic)
     assert not write(c, topic, 300, 1000, **SMALL_BATCHES)
@@ -97,7 +90,7 @@ def a_kept_point_undoes_deletions_and_compaction_and_spares_the_later_points():
         until(lambda: count_first_objects(c) == 3, 30, "the copy")
         before = keep_point(c)
 
-        delete_records(c, "trimmed", 300)
+        c.delete_records("trimmed", 300)
         admin = c.admin()
         admin.delete_topics(["deleted"])["deleted"].result()
         write_keys(c, 6000, 2)
@@ -162,7 +155,7 @@ def the_objects_of_expired_points_are_deleted():
         fill_topic(c, "deleted")
         point, objects = keep_point(c), c.objects()
         packs = c.stored("packs")
-        delete_records(c, "trimmed", 300)
+        c.delete_records("trimmed", 300)
         admin = c.admin()
         admin.delete_topics(["deleted"])["deleted"].result()
         wait_cleanup(c)
@@ -212,12 +205,12 @@ def a_source_that_returns_before_its_successor_starts_is_fenced_and_its_deletion
             objects = old.objects()
             old.ensure_running()
             old.wait_whole("trimmed")
-            delete_records(old, "trimmed", 300)
+            old.delete_records("trimmed", 300)
             until(lambda: not all(p.exists() for p in objects), 30, "the source deletes an object")
             new.ensure_running()
             until(lambda: has_logged(old, "another cluster has been restored"), 30, "the source has noticed")
             until(lambda: has_logged(new, "were deleted after this cluster was formatted"), 30, "the report")
-            delete_records(old, "t", 300)
+            old.delete_records("t", 300)
             assert not write(new, "t", 5, 1000)
             wait_cleanup(new)
             old.stop()
@@ -240,7 +233,7 @@ def only_one_of_two_clusters_that_are_restored_from_one_point_changes_the_folder
             second.ensure_running()
             second.wait_whole("t")
             assert not write(second, "t", 300, 1000, **SMALL_BATCHES)
-            delete_records(second, "t", 300)
+            second.delete_records("t", 300)
             until(lambda: has_logged(second, "restored from the same objects"), 30, "the second has noticed")
             assert list_files(source) == files
 

@@ -4,7 +4,7 @@ import signal
 import time
 
 import raw
-from confluent_kafka import Producer, TopicPartition
+from confluent_kafka import Producer
 from copy_checks_test import CORRUPT_MESSAGE, find_objects, flip_byte, list_events, read_events
 from damage_matrix_test import read_status
 from express import ExpressCluster
@@ -144,8 +144,7 @@ def a_loss_is_reported_across_an_election_until_the_object_returns_or_expires():
         assert f"offsets 0 to {find_range(first)[1] - 1} " in reason, reason
         kinds = [e["kind"] for e in read_events(c.leader("t"))]
         assert kinds == ["object_lost", "object_repaired", "object_lost"], kinds
-        admin, boundary = c.admin(), TopicPartition("t", 0, find_range(first)[1])
-        admin.delete_records([boundary])[boundary].result()
+        c.delete_records("t", find_range(first)[1])
         wait_for("no loss remains", lambda: not list_losses(c) and not list_markers(c))
 
 

@@ -87,6 +87,14 @@ class TieredCluster(Cluster):
             offset = int.from_bytes(found[-1][:8], "big") + int.from_bytes(found[-1][23:27], "big") + 1
         return b"".join(found)
 
+    def delete_records(self, topic: str, offset: int) -> None:
+        """Avoids librdkafka: a new client can send the leader lookup for DeleteRecords on the bootstrap connection
+        that it is closing, and does not repeat it."""
+        request = {"topics": [{"name": topic, "partitions": [{"partition_index": 0, "offset": offset}]}],
+                   "timeout_ms": int(20_000 * PATIENCE)}
+        result = self.call(self.leader(topic), "DeleteRecords", request)["topics"][0]["partitions"][0]
+        assert not result["error_code"], result
+
     def alter(self, name: str, changes: dict[str, str], kind: str = "topic") -> None:
         entries = [ConfigEntry(k, v, incremental_operation=AlterConfigOpType.SET) for k, v in changes.items()]
         admin = self.admin()
