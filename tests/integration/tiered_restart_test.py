@@ -53,8 +53,13 @@ def an_express_leader_replaces_a_damaged_object_for_a_new_replica():
         until(lambda: c.offset("t", LATEST_TIERED) == 2999, 30, "the uploads")
         expected, newest = c.read_batches(c.leader("t"), "t", 0, 3000), c.objects()[-1]
         damage(newest)
-        follower = replace_follower(c)
+        follower = empty_follower(c)  # if it fetches during the replacement, it replicates instead of restarting
+        c.wait_whole("t")
         until(lambda: not newest.exists(), 30, "the damaged object is deleted")
+        assert "remote_producers_lost" not in log_of(follower)
+        assert c.read_batches(follower, "t", 0, 3000) == expected
+
+        follower = replace_follower(c)  # the replacement object must supply the state
         assert "remote_producers_lost" not in log_of(follower)
         assert c.read_batches(follower, "t", 0, 3000) == expected
 
