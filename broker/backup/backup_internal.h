@@ -25,7 +25,7 @@ struct backup {
     /* The last point that this broker has stored, and its pack of metadata. */
     int64_t metadata_point_number;
     struct pack_ref metadata;
-    uint64_t lost_metadata_nonce; /* no new point may refer to this pack */
+    bool is_metadata_suspect; /* the next round must not reuse a metadata pack */
 };
 
 /* False until the controller has chosen the store ID. */

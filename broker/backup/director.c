@@ -297,10 +297,10 @@ static void capture_metadata(struct director *d)
 
     d->point = (struct point){ .metadata_offset = find_metadata_offset(b) };
     if (d->metadata.number && d->metadata_edition == b->metadata_edition && !d->snapshot.n &&
-        d->metadata.nonce != d->k->lost_metadata_nonce &&
-        d->core.stored_number == d->core.request.newest_number &&
+        !d->k->is_metadata_suspect && d->core.stored_number == d->core.request.newest_number &&
         d->name.number - d->metadata.number < PACK_REFRESH_POINTS)
         return;
+    d->k->is_metadata_suspect = false;
     buf_clear(&d->snapshot);
     (void)image_snapshot(b->image, pack_put_record, &d->snapshot);
     d->metadata = (struct pack_ref){ .number = d->name.number, .bytes = (int64_t)d->snapshot.n };

@@ -113,7 +113,7 @@ static void replace_packs(struct pack_scrub *s)
     struct tier_backup_scrub *report = get_report(s);
 
     packer_discard_chain(member_get_packer(k->member));
-    k->lost_metadata_nonce = k->metadata.nonce;
+    k->is_metadata_suspect = true;
     s->suspect_number = k->b->tiering->restorable_number + 1;
     report->lost_n = 1;
     (void)why(&report->reason, ERR_OK, "the newest restore point is incomplete, because %s", s->why.text);
