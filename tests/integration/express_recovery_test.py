@@ -329,8 +329,15 @@ def an_outdated_replica_on_standard_brokers_takes_the_uploaded_records():
         assert c.offset("t", -1) > SKIPPED
 
 
+def has_packed(c, value):
+    try:
+        return any(value in p.read_bytes() for p in c.stored("packs"))
+    except FileNotFoundError:  # a cleanup is under way
+        return True
+
+
 def a_partial_restore_skips_only_what_cannot_be_read():
-    with ExpressCluster() as c:
+    with ExpressCluster(NO_HISTORY) as c:
         c.topic("t")
         c.topic("k", config=COMPACTED)
         producer = Producer({"bootstrap.servers": c.bootstrap(), "log_level": 0, **SMALL_BATCHES})
@@ -339,8 +346,11 @@ def a_partial_restore_skips_only_what_cannot_be_read():
                 for topic in "tk":
                     producer.produce(topic, b"%020d" % i + bytes(1000), b"%d" % i)
             assert producer.flush(20 * PATIENCE) == 0
-            until(lambda part=part: sum(int(p.name[:20]) > 100 * part + 50 for p in c.objects()) >= 2, 30, "uploads")
+            until(lambda part=part: len({p.parent for p in c.objects() if int(p.name[:20]) > 100 * part + 50}) == 2,
+                  30, "uploads")
         c.wait_point()
+        uploaded = min(int(max(folder.glob("*.segment")).name[:20]) for folder in {p.parent for p in c.objects()})
+        until(lambda: not has_packed(c, b"%020d" % (uploaded - 1)), 30, "only the objects have the uploaded records")
         c.destroy()
         lost = {}
         for folder in {p.parent for p in c.objects()}:

@@ -1,4 +1,5 @@
 """The scrub of objects finds what is missing or damaged, has it uploaded again, and reports the rest."""
+import contextlib
 import json
 import signal
 import time
@@ -14,7 +15,7 @@ from nodes import BROKER_PORT
 from object_store_health_test import list_findings, read_health, start_express
 from object_stores import use_directory
 from replication_test import WHOLE_SECONDS, write
-from tiered import EARLIEST_LOCAL, MIB, TIERED, TieredCluster
+from tiered import EARLIEST_LOCAL, LATEST_TIERED, MIB, TIERED, TieredCluster
 
 CHECKS = {"klamm.remote.scrub.check.interval.ms": 100}
 READS = {**CHECKS, "klamm.remote.scrub.interval.ms": 1000, "klamm.remote.scrub.bytes.per.second": 1 << 30}
@@ -103,6 +104,7 @@ def a_follower_replaces_the_objects_whose_records_the_leader_lacks():
         c.topic("t", replicas=[[1]], config=LARGE)
         fill(c, "t", 13000)
         first, second = wait_objects(c, "t", 2)
+        wait_for("the upload is acknowledged", lambda: c.offset("t", LATEST_TIERED) == find_range(second)[1] - 1)
         end = c.offset("t", -1)
         records = c.read_batches(c.broker(1), "t", 0, end)
         assert raw.reassign(c.net.address[c.broker(1).host], BROKER_PORT, "t", 0, [3, 1]) == 0
@@ -224,9 +226,12 @@ def new_points_are_complete_after_the_bucket_was_emptied():
 def damaged_packs_and_copies_are_stored_again():
     with ExpressCluster({**NO_SCRUB, **NO_HISTORY, "klamm.express.backup.interval.ms": 300}) as c:
         start_express_topics(c)
-        copy = find_objects(c, "state")[0]
-        for path in [copy, *c.stored("packs")]:
-            damage(path)
+        packs = c.stored("packs")
+        c.wait_point()  # a verification reads only the packs of completed rounds
+        damage(find_objects(c, "state")[0])
+        for path in packs:
+            with contextlib.suppress(FileNotFoundError):  # no point needs it any longer
+                damage(path)
         for node in c.brokers:
             assert not verify(node)["verification"]["bytesUncompared"]
         assert has_event(c, "stored its packs again")
