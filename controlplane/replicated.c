@@ -147,7 +147,7 @@ static bool adapt_services(void *ctx, const struct member_view *view)
     bool is_stranded = view->route == ROUTE_STRANDED, has_new_urls = list_member_urls(r, &view->control);
     struct why reason;
 
-    if (r->is_read_only && (view->role != MEMBER_STANDBY || view->route == ROUTE_FORWARD))
+    if (r->is_read_only && view->role != MEMBER_STANDBY)
         restart_now("a leader can be elected again");
     if (view->role == MEMBER_STANDBY)
         follow_authority(r);

@@ -14,7 +14,8 @@ enum {
     TICK_MS = 100,          /* also the pause before a forward is repeated */
     PATIENCE_MS = 5000,     /* a request waits for a leader for the lease period plus this */
     LAST_LEADER_MS = 5000,  /* a stranded klammd tries the last leader again after so long */
-    RESIGNED_MS = 1000,     /* a former leader has at least this long to finish its requests */
+    RECOVERY_MS = 4000,     /* the time to reach etcd again after the network has returned */
+    DRAIN_MS = 1000,        /* requests have at least this long to finish before a planned restart */
     STRANDED_FORWARD_MS = 15000, /* without etcd, only time shows that the leader is gone */
     HELD_BYTES_MAX = 64 << 20,
 };
@@ -48,7 +49,8 @@ struct gate {
     struct list held, watches;
     size_t held_bytes;
     int64_t watched_term, watches_checked_ms;
-    int64_t last_leader_failed_ms, resigned_ms;
+    int64_t last_leader_failed_ms, restart_due_ms;
+    int64_t first_read_ms; /* the arrival of the first read while stranded; 0: none has arrived */
 };
 
 static void release(struct held *h)
@@ -145,6 +147,14 @@ static void forward_held(struct held *h, const struct control_member *leader)
     h->forward = forward_start(h->gate->forwarder, h->request, &o);
 }
 
+/* The first read to arrive may mean that the network has just returned, and that the others have a leader. */
+static bool may_read_copy(const struct held *h, int64_t now_ms)
+{
+    int64_t first_ms = h->gate->first_read_ms;
+
+    return now_ms - h->since_ms >= RECOVERY_MS || (first_ms && now_ms - first_ms >= RECOVERY_MS);
+}
+
 /* Only this klammd may have lost etcd, so the last known leader gets a chance. */
 static void route_stranded(struct held *h, int64_t now_ms)
 {
@@ -154,10 +164,10 @@ static void route_stranded(struct held *h, int64_t now_ms)
     if (h->kind != KIND_AGENT && last && strcmp(last->name, g->o.config->etcd.name) != 0 &&
         now_ms - g->last_leader_failed_ms >= LAST_LEADER_MS)
         forward_held(h, last);
-    else if (h->kind == KIND_API && g->has_services)
-        serve_held(h);
-    else
+    else if (h->kind != KIND_API || !g->has_services)
         refuse_held(h, 503, g->view.trouble.text);
+    else if (h->is_change || may_read_copy(h, now_ms))
+        serve_held(h); /* the store refuses the change */
 }
 
 static void route_held(struct held *h, int64_t now_ms)
@@ -212,14 +222,16 @@ static void answer_watches(struct gate *g, int64_t now_ms)
     }
 }
 
-static void restart_if_resigned(struct gate *g, int64_t now_ms)
+/* Only a restart stops the services of a former leader, or of a standby that was stranded. */
+static void restart_if_due(struct gate *g, int64_t now_ms)
 {
-    if (g->view.role != MEMBER_RESIGNED)
-        return;
-    if (!g->resigned_ms)
-        g->resigned_ms = now_ms;
-    if (now_ms - g->resigned_ms >= (list_empty(&g->held) ? RESIGNED_MS : 3 * RESIGNED_MS))
-        restart_now("it has handed the leadership over");
+    bool has_resigned = g->view.role == MEMBER_RESIGNED;
+    bool has_returned = g->view.role == MEMBER_STANDBY && g->view.route == ROUTE_FORWARD && g->has_services;
+
+    if (!g->restart_due_ms && (has_resigned || has_returned))
+        g->restart_due_ms = now_ms;
+    if (g->restart_due_ms && now_ms - g->restart_due_ms >= (list_empty(&g->held) ? 1 : 3) * (int64_t)DRAIN_MS)
+        restart_now(has_resigned ? "it has handed the leadership over" : "a leader can be elected again");
 }
 
 static void refresh_view(struct gate *g)
@@ -228,6 +240,8 @@ static void refresh_view(struct gate *g)
     g->has_services = g->o.adapt(g->o.ctx, &g->view);
     if (g->view.role == MEMBER_ELECTED)
         member_get_view(g->o.member, &g->view);
+    if (g->view.route != ROUTE_STRANDED)
+        g->first_read_ms = 0;
 }
 
 static void reconsider(evutil_socket_t fd, short what, void *ctx)
@@ -251,7 +265,7 @@ static void reconsider(evutil_socket_t fd, short what, void *ctx)
             route_held(h, now_ms);
         }
     }
-    restart_if_resigned(g, now_ms);
+    restart_if_due(g, now_ms);
 }
 
 static struct held *hold_request(struct gate *g, struct http_request *r, enum kind kind, struct list *list)
@@ -280,6 +294,8 @@ static void handle_request(struct gate *g, struct http_request *r, enum kind kin
     refresh_view(g);
     h = hold_request(g, r, kind, &g->held);
     h->is_forwarded = is_forwarded;
+    if (g->view.route == ROUTE_STRANDED && kind == KIND_API && !h->is_change && !g->first_read_ms)
+        g->first_read_ms = h->since_ms;
     if (g->held_bytes > HELD_BYTES_MAX)
         refuse_held(h, 503, "Too many requests are waiting for the leading klammd.");
     else

@@ -1,7 +1,8 @@
 /* gate - stands in front of the listeners of a replicated klammd, and decides where each request goes.
  *
  * The leader handles requests itself. A standby forwards API calls, and refers agents to the leader. During
- * an election requests wait. If no leader is in sight, reads are answered from the local copy.
+ * an election requests wait. If no leader is in sight, reads are answered from the local copy, but not during
+ * the first seconds in which reads arrive: a klammd whose network has just returned must find the leader.
  *
  * A forwarded change is sent again only if it certainly had no effect. Otherwise its caller is informed that
  * the outcome is unknown, with a status after which the AWS SDKs retry (rest/receipt.h). */

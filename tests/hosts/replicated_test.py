@@ -13,7 +13,7 @@ from collections import defaultdict
 
 from control_plane import MEMBERS, ControlPlane
 from installation import Installation
-from lab import ROOT, Lab
+from lab import ROOT, Lab, until
 
 sys.path.insert(0, str(ROOT / "tests/integration"))
 from harness import SEED, run  # noqa: E402
@@ -48,5 +48,24 @@ def no_call_is_lost_or_applied_twice_and_every_operation_finishes():
         return f"{FAULTS} faults, {result['counts']}"
 
 
+def a_klammd_that_was_cut_off_does_not_answer_from_its_old_copy():
+    with Lab(*MEMBERS, "a-1", "b-1", "c-1", "client") as lab, Installation(lab) as klamm:
+        control = ControlPlane(klamm)
+        klamm.client.write("/root/server.properties", "num.partitions=2\n")
+        for n in range(3):
+            leader, _ = control.await_health()
+            other = next(name for name in MEMBERS if name != leader)
+            logged = len(lab[leader].log("klammd"))
+            lab.cut(leader)
+            until(lambda name=leader, logged=logged: " read_only " in lab[name].log("klammd")[logged:], 30,
+                  "the former leader has opened its copy")
+            done = control.call(other, "config", "create", f"during-{n}", "--file", "/root/server.properties")
+            assert not done.returncode, done.stderr
+            lab.heal()
+            listed = control.call(leader, "config", "list")
+            assert f"during-{n}" in listed.stdout, listed
+
+
 if __name__ == "__main__":
-    run([no_call_is_lost_or_applied_twice_and_every_operation_finishes])
+    run([a_klammd_that_was_cut_off_does_not_answer_from_its_old_copy,
+         no_call_is_lost_or_applied_twice_and_every_operation_finishes])
