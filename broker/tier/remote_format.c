@@ -77,6 +77,20 @@ bool remote_parse_index(struct slice bytes, const struct remote_segment *s, stru
     return false;
 }
 
+bool remote_index_resembles_name(struct slice bytes, const struct remote_segment *s)
+{
+    struct cursor c = cursor_over(bytes);
+
+    for (size_t i = 0; i < bytes.n / REMOTE_ENTRY_BYTES; i++) {
+        int64_t end = (int64_t)cursor_be64(&c), max_timestamp = (int64_t)cursor_be64(&c);
+
+        if (end == s->end || max_timestamp == s->max_timestamp)
+            return true;
+        (void)cursor_be32(&c);
+    }
+    return false;
+}
+
 uint32_t remote_find_block(const struct remote_index *x, int64_t offset)
 {
     uint32_t i = 0;

@@ -65,6 +65,9 @@ void remote_place_blocks(struct remote_index *x);
 void remote_put_index(const struct remote_index *x, struct buf *out);
 /* Also checks the index against the object's name and size. */
 bool remote_parse_index(struct slice bytes, const struct remote_segment *s, struct remote_index *ret);
+/* Whether a damaged index has one of the 64-bit values of the object's name. Decrypted with a wrong key, it
+ * would be random. */
+bool remote_index_resembles_name(struct slice bytes, const struct remote_segment *s);
 /* The first block that ends above `offset`, or blocks_n. */
 uint32_t remote_find_block(const struct remote_index *x, int64_t offset);
 

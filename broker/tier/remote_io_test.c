@@ -395,7 +395,7 @@ static void differences_are_found_and_judged(void **state)
     }
 }
 
-/* Another key looks like damage to the index, and must not make a replica replace the object. */
+/* Another key also fails the index's tag, and must not make a replica replace the object. */
 static void damage_is_a_finding_unless_the_key_may_be_wrong(void **state)
 {
     (void)state;
@@ -406,13 +406,11 @@ static void damage_is_a_finding_unless_the_key_may_be_wrong(void **state)
 
         open_uploaded(&f, keys[k], SMALL_VALUE);
         bytes = read_object(&f);
-        for (size_t at = REMOTE_HEADER_BYTES; at < f.s.object_bytes; at += SECTION_TAG_BYTES) {
+        for (size_t at = REMOTE_HEADER_BYTES; at < f.s.object_bytes;
+             at += at < remote_head_bytes(1) ? 1 : SECTION_TAG_BYTES) {
             bytes[at] ^= 1;
             write_object(&f, bytes, f.s.object_bytes);
-            if (keys[k] && at < remote_head_bytes(1))
-                assert_int_equal(compare_log(&f, 0, 1, &found), ERR_UNSUPPORTED);
-            else
-                assert_int_equal(judge_log(&f, 0, 1), TIER_REPLACE);
+            assert_int_equal(judge_log(&f, 0, 1), TIER_REPLACE);
             bytes[at] ^= 1;
         }
         write_object(&f, bytes, f.s.object_bytes - 1);

@@ -64,7 +64,7 @@ static err_t open_section(const struct reader *r, uint32_t number, uint8_t *p, s
 static err_t open_index(const struct reader *r, uint8_t *p, size_t n, struct remote_index *ret)
 {
     struct remote_header h;
-    size_t index_n;
+    struct slice index;
     err_t e;
 
     if (!remote_parse_header(slice_make(p, n), &h))
@@ -78,10 +78,10 @@ static err_t open_index(const struct reader *r, uint8_t *p, size_t n, struct rem
                                   : "not encrypted, but this broker has a key");
     if (remote_head_bytes(h.blocks_n) > n)
         return report_corrupt(r, "it is truncated");
-    index_n = (size_t)h.blocks_n * REMOTE_ENTRY_BYTES;
-    e = open_section(r, REMOTE_SECTION_INDEX, p + REMOTE_HEADER_BYTES, index_n);
-    ret->may_need_other_key = e && h.is_encrypted;
-    if (!e && !remote_parse_index(slice_make(p + REMOTE_HEADER_BYTES, index_n), r->segment, ret))
+    index = slice_make(p + REMOTE_HEADER_BYTES, (size_t)h.blocks_n * REMOTE_ENTRY_BYTES);
+    e = open_section(r, REMOTE_SECTION_INDEX, p + REMOTE_HEADER_BYTES, index.n);
+    ret->may_need_other_key = e && h.is_encrypted && !remote_index_resembles_name(index, r->segment);
+    if (!e && !remote_parse_index(index, r->segment, ret))
         e = report_corrupt(r, "its index does not match its name or size");
     return e;
 }

@@ -18,7 +18,7 @@ struct section_id {
 
 /* Encrypts p[0..n) in place, and writes the tag at p + n. One ID must never seal two different contents. */
 err_t section_seal(const struct section_id *id, uint8_t *p, size_t n);
-/* The reverse. After ERR_CORRUPT, the bytes must not be used. */
+/* The reverse. After ERR_CORRUPT, the bytes are decrypted, but must not be trusted. */
 err_t section_open(const struct section_id *id, uint8_t *p, size_t n);
 
 #endif
