@@ -271,6 +271,8 @@ json_t *member_describe(struct member *m)
     if (!m)
         return json_pack("{s:s, s:s}", "mode", "SINGLE", "version", version_text());
     member_get_view(m, &view);
+    if (view.role == MEMBER_LEADER) /* the last read of etcd can lack the newest commits */
+        view.control.head.position = m->head.position;
     c = &view.control;
     members = json_array();
     pthread_mutex_lock(&m->lock);

@@ -235,6 +235,19 @@ def a_frozen_leader_is_replaced_and_commits_nothing_when_it_wakes():
         assert [k["Arn"] for k in parts.sdk(FIRST).list_configurations()["Configurations"]] == [kept]
 
 
+def a_standby_that_lacks_the_newest_commit_is_behind():
+    with Replicated().start_all(agents=False, lease_s=LONG_LEASE_S) as parts:
+        client = parts.sdk(FIRST)
+        parts.await_standbys()
+        parts.children["second"].send_signal(signal.SIGSTOP)
+        try:
+            for n in range(1, 6):
+                create_configuration(client, f"missed-{n}")
+                assert {m["name"]: m for m in parts.status()["members"]}["second"]["commitsBehind"] >= n
+        finally:
+            parts.children["second"].send_signal(signal.SIGCONT)
+
+
 @long
 def without_a_quorum_changes_are_refused_and_reads_are_answered():
     with Replicated(etcd_members=3).start_all(agents=False) as parts:
@@ -535,6 +548,7 @@ if __name__ == "__main__":
          a_retry_gets_the_first_result_from_the_next_leader, the_journal_keeps_its_contract,
          a_commit_that_etcd_delays_takes_effect_once, a_store_of_the_last_release_converts_whole,
          a_backup_of_a_standby_is_restored_as_a_single_klammd, the_head_and_the_body_of_a_response_share_a_tls_record,
+         a_standby_that_lacks_the_newest_commit_is_behind,
          without_a_quorum_changes_are_refused_and_reads_are_answered, a_klammd_that_differs_does_not_lead,
          setup_mistakes_are_named_and_change_nothing, a_late_standby_loads_the_rows_after_checkpoints_and_compaction,
          a_full_etcd_refuses_changes_until_its_alarm_is_disarmed, a_restored_etcd_does_not_roll_the_klammds_back,
