@@ -228,6 +228,8 @@ static void restart_if_due(struct gate *g, int64_t now_ms)
     bool has_resigned = g->view.role == MEMBER_RESIGNED;
     bool has_returned = g->view.role == MEMBER_STANDBY && g->view.route == ROUTE_FORWARD && g->has_services;
 
+    if (!g->restart_due_ms && has_returned && list_empty(&g->held))
+        restart_now("a leader can be elected again");
     if (!g->restart_due_ms && (has_resigned || has_returned))
         g->restart_due_ms = now_ms;
     if (g->restart_due_ms && now_ms - g->restart_due_ms >= (list_empty(&g->held) ? 1 : 3) * (int64_t)DRAIN_MS)
