@@ -62,7 +62,9 @@ def a_klammd_that_was_cut_off_does_not_answer_from_its_old_copy():
             done = control.call(other, "config", "create", f"during-{n}", "--file", "/root/server.properties")
             assert not done.returncode, done.stderr
             lab.heal()
-            listed = control.call(leader, "config", "list")
+            # It restarts when it finds etcd. Its first response must be current.
+            listed = until(lambda name=leader: "cannot be reached" not in
+                           (call := control.call(name, "config", "list")).stderr and call, 30, "it responds")
             assert f"during-{n}" in listed.stdout, listed
 
 
