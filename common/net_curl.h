@@ -1,4 +1,4 @@
-/* net_curl - the socket options of libcurl clients whose requests change state. */
+/* net_curl - the options that all libcurl clients share. */
 #ifndef KLAMM_COMMON_NET_CURL_H
 #define KLAMM_COMMON_NET_CURL_H
 
@@ -13,5 +13,16 @@ static inline int net_prepare_curl_socket(void *ctx, curl_socket_t fd, curlsockt
     net_set_reset_on_close(fd, true);
     return CURL_SOCKOPT_OK;
 }
+
+struct net_curl_options {
+    const char *ca_file;         /* the only CAs to trust; NULL: those of the system */
+    bool uses_environment_proxy; /* obeys https_proxy and similar variables, instead of connecting directly */
+    bool resets_on_close;        /* for requests that change state; see net_prepare_curl_socket */
+};
+
+/* Call this first on every new or reset handle. It allows only HTTP and HTTPS, requires TLS 1.2 or newer,
+ * disables signals and applies `options`. `set` is curl_easy_setopt, which the broker loads at run time.
+ * Returns false if libcurl rejects an option; the handle must then not be used. */
+bool net_set_curl_options(__typeof__(curl_easy_setopt) *set, CURL *easy, struct net_curl_options options);
 
 #endif

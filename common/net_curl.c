@@ -1,0 +1,14 @@
+#include "common/net_curl.h"
+
+bool net_set_curl_options(__typeof__(curl_easy_setopt) *set, CURL *easy, struct net_curl_options options)
+{
+    if (set(easy, CURLOPT_PROTOCOLS_STR, "http,https") || set(easy, CURLOPT_NOSIGNAL, 1L) ||
+        set(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2))
+        return false;
+    /* Unless the default directory is cleared, the system's CAs are trusted as well. */
+    if (options.ca_file && (set(easy, CURLOPT_CAINFO, options.ca_file) || set(easy, CURLOPT_CAPATH, NULL)))
+        return false;
+    if (!options.uses_environment_proxy && set(easy, CURLOPT_PROXY, ""))
+        return false;
+    return !options.resets_on_close || !set(easy, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket);
+}
