@@ -10,6 +10,7 @@
 
 #include "common/fs_memory.h"
 #include "common/mem.h"
+#include "common/text.h"
 
 enum { PROC_READ_BYTES = 4096 };
 
@@ -429,11 +430,6 @@ err_t fs_remove_tree(struct fs *fs, const char *path)
     return e ? e : fs->ops->rmdir(fs, path);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 err_t fs_list(const char *path, char **ret_names)
 {
     DIR *dir = fs_memory_lists(path) ? opendir(fs_local(path)) : NULL;
@@ -452,7 +448,7 @@ err_t fs_list(const char *path, char **ret_names)
     }
     closedir(dir);
     if (n)
-        qsort(names, n, sizeof(*names), by_name);
+        qsort(names, n, sizeof(*names), text_compare);
     for (size_t i = 0; i < n; i++) {
         buf_put(&out, names[i], strlen(names[i]) + 1);
         mem_free(names[i]);

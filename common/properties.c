@@ -2,7 +2,9 @@
 
 #include "common/buf.h"
 #include "common/fs.h"
+#include "common/hex.h"
 #include "common/map.h"
+#include "common/text.h"
 #include "common/utf8.h"
 
 enum { FILE_BYTES_MAX = 1024 * 1024 };
@@ -157,22 +159,13 @@ static void put_utf8(struct buf *b, unsigned c)
     }
 }
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if ((c | 0x20) >= 'a' && (c | 0x20) <= 'f')
-        return (c | 0x20) - 'a' + 10;
-    return -1;
-}
-
 /* Four hexadecimal digits; 0, which stands for nothing, when they are none. */
 static unsigned read_unit(struct reader *r)
 {
     unsigned c = 0;
 
     for (int i = 0; i < 4; i++, r->p++) {
-        int digit = r->p < r->end ? hex_digit(*r->p) : -1;
+        int digit = r->p < r->end ? hex_parse_digit(*r->p) : -1;
 
         if (digit < 0)
             return 0;
@@ -287,20 +280,15 @@ static bool is_utf8(struct str text)
     return true;
 }
 
-/* Editors put a mark before the text that tells its encoding. */
-static bool begins(struct str text, const char *mark)
-{
-    return text.n >= strlen(mark) && memcmp(text.p, mark, strlen(mark)) == 0;
-}
-
 err_t properties_parse(struct str text, struct properties **ret, struct why *reterr)
 {
     OWNED(properties) p = properties_new();
     struct reader r = { text.p, text.p + text.n, 1, false, !is_utf8(text) };
 
-    if (begins(text, "\xff\xfe") || begins(text, "\xfe\xff"))
+    /* Editors can start a file with a byte order mark. */
+    if (str_has_prefix(text, "\xff\xfe") || str_has_prefix(text, "\xfe\xff"))
         return why(reterr, ERR_MALFORMED, "the file is encoded as UTF-16; save it as UTF-8");
-    if (begins(text, "\xef\xbb\xbf"))
+    if (str_has_prefix(text, "\xef\xbb\xbf"))
         r.p += 3;
     while (r.p < r.end && !r.bad)
         read_line(&r, p);

@@ -1,7 +1,7 @@
 #include "controlplane/service_role.h"
 
-#include "api/agent/fields.h"
 #include "api/iam/condition_keys.h"
+#include "common/json.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/call/sts_session.h"
 #include "controlplane/permissions/permissions.h"
@@ -41,7 +41,7 @@ static bool trusts_service(const struct role_use *u, const json_t *role)
     OWNED_ARENA arena = { 0 };
     struct why ignored;
 
-    if (iam_policy_parse(str_of(field_text(role, "trust")), IAM_TRUST_POLICY, &trust, &ignored))
+    if (iam_policy_parse(str_of(json_get_text_or_empty(role, "trust")), IAM_TRUST_POLICY, &trust, &ignored))
         return false;
     iam_global_keys(&facts, keys, ARRAY_LEN(keys), &arena, &request);
     return iam_decide(&request, &(struct iam_policies){ .resource = trust }).verdict == IAM_ALLOW;
@@ -58,7 +58,7 @@ static err_t assume_role(const struct role_use *u, const char **ret_id, struct w
                    "The trust policy of the service execution role %.200s does not allow sts:AssumeRole for "
                    "the service " SERVICE_PRINCIPAL ".",
                    u->role_arn);
-    *ret_id = field_text(role, "id");
+    *ret_id = json_get_text_or_empty(role, "id");
     return ERR_OK;
 }
 
@@ -70,10 +70,10 @@ static struct call begin_call(const struct role_use *u, struct arena *arena, enu
 
     *who = (struct caller){ .role = find_role(u), .role_arn = u->role_arn, .session = true,
                             .issued_ms = u->now_ms };
-    who->owner_id = field_text(who->role, "id");
+    who->owner_id = json_get_text_or_empty(who->role, "id");
     who->id = arena_printf(arena, "%s:%s", who->owner_id, account);
     who->arn = arena_printf(arena, "arn:aws:sts::%s:assumed-role/%s/%s", account,
-                            field_text(who->role, "name"), account);
+                            json_get_text_or_empty(who->role, "name"), account);
     return (struct call){ .store = u->store, .config = u->config, .arena = arena, .now_ms = u->now_ms,
                           .service = service, .caller = who, .secure = true };
 }
@@ -114,9 +114,9 @@ static err_t start_session(const struct role_use *u, int64_t expires_ms, json_t 
     if (!credentials)
         return why(reterr, ERR_INVALID, "No session of the role %.200s can be started: %s", u->role_arn,
                    c.why.text);
-    *ret = json_pack("{s:s, s:s, s:s}", "accessKeyId", field_text(credentials, "AccessKeyId"),
-                     "secretAccessKey", field_text(credentials, "SecretAccessKey"), "sessionToken",
-                     field_text(credentials, "SessionToken"));
+    *ret = json_pack("{s:s, s:s, s:s}", "accessKeyId", json_get_text_or_empty(credentials, "AccessKeyId"),
+                     "secretAccessKey", json_get_text_or_empty(credentials, "SecretAccessKey"),
+                     "sessionToken", json_get_text_or_empty(credentials, "SessionToken"));
     json_decref(credentials);
     return ERR_OK;
 }

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/join_token.h"
 #include "api/rest/client.h"
+#include "common/json.h"
 #include "controlplane/config/admin_env.h"
 
 err_t token_request(const struct config *c, struct why *reterr)
@@ -24,7 +24,7 @@ err_t token_request(const struct config *c, struct why *reterr)
     e = rest_client_call(client, "POST", "/klamm/v1/nodes/token", NULL, &answer, &refusal);
     if (e)
         return why(reterr, e, "%s", refusal.why.text);
-    secret = join_token_secret(str_of(field_text(answer, "token")));
+    secret = join_token_secret(str_of(json_get_text_or_empty(answer, "token")));
     printf("%.*s\n", STR_ARG(secret));
     return ERR_OK;
 }

@@ -1,31 +1,25 @@
 #include "replicator/status_file.h"
 
-#include "api/agent/fields.h"
 #include "api/replicator/status.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/mem.h"
-
-void status_history_done(struct status_history *h)
-{
-    json_decref(h->problems);
-    h->problems = NULL;
-}
 
 static void add_problem(const struct status_history *h, const json_t *problem, json_t *now, json_t *current,
                         json_t *list)
 {
     const json_t *partition = json_object_get(problem, "partition");
-    OWNED_MEM char *identity =
-        mem_printf("%s/%s/%lld/%s", field_text(problem, "code"), field_text(problem, "topic"),
-                   partition ? json_integer_value(partition) : -1, field_text(problem, "group"));
+    OWNED_MEM char *identity = mem_printf(
+        "%s/%s/%lld/%s", json_get_text_or_empty(problem, "code"), json_get_text_or_empty(problem, "topic"),
+        partition ? json_integer_value(partition) : -1, json_get_text_or_empty(problem, "group"));
     const json_t *previous = json_object_get(h->problems, identity);
     json_t *copy = json_deep_copy(problem);
 
     json_object_set(copy, "sinceMs", previous ? json_object_get(previous, "sinceMs") : now);
     if (!previous)
-        log_event(LOG_WARN, "replication_problem", "code=%s message=\"%s\"", field_text(problem, "code"),
-                  field_text(problem, "message"));
+        log_event(LOG_WARN, "replication_problem", "code=%s message=\"%s\"",
+                  json_get_text_or_empty(problem, "code"), json_get_text_or_empty(problem, "message"));
     json_object_set(current, identity, copy);
     json_array_append_new(list, copy);
 }
@@ -40,13 +34,13 @@ static json_t *list_problems(struct status_history *h, const json_t *all, json_t
         const char *code = replicator_problem_code((enum replicator_problem)kind);
 
         for (size_t i = 0; i < json_array_size(all) && json_array_size(list) < REPLICATOR_PROBLEMS_MAX; i++)
-            if (strcmp(field_text(json_array_get(all, i), "code"), code) == 0)
+            if (strcmp(json_get_text_or_empty(json_array_get(all, i), "code"), code) == 0)
                 add_problem(h, json_array_get(all, i), now, current, list);
     }
     json_object_foreach(h->problems, identity, problem)
         if (!json_object_get(current, identity))
-            log_event(LOG_INFO, "replication_problem_ended", "code=%s topic=%s", field_text(problem, "code"),
-                      field_text(problem, "topic"));
+            log_event(LOG_INFO, "replication_problem_ended", "code=%s topic=%s",
+                      json_get_text_or_empty(problem, "code"), json_get_text_or_empty(problem, "topic"));
     json_decref(h->problems);
     h->problems = current;
     return list;

@@ -10,7 +10,6 @@ struct status_history {
     json_t *problems; /* those reported last, by their identity */
 };
 
-void status_history_done(struct status_history *h);
 /* Returns a new document. `config_error` says why the configuration file was not reloaded, or is NULL. */
 json_t *status_compose(struct status_history *h, struct board *board, const char *config_error);
 /* Replaces the file atomically. */

@@ -5,6 +5,7 @@
 #include "api/kafka/msg/create_acls.h"
 #include "api/kafka/msg/delete_acls.h"
 #include "api/kafka/msg/describe_acls.h"
+#include "common/json.h"
 
 /* What DescribeAcls and DeleteAcls tell in structs of their own. */
 struct told {
@@ -35,24 +36,19 @@ static const char *key_of(struct work *w, const struct told *a)
 /* What is not there is any. */
 static int8_t number(const json_t *o, enum acl_part part, const char *member)
 {
-    const char *text = work_text(o, member);
+    const char *text = json_get_text_or_empty(o, member);
 
     return *text ? acl_part_number(part, str_of(text)) : ACL_PART_ANY;
-}
-
-static struct str text_or_null(const json_t *o, const char *member)
-{
-    return str_of(json_string_value(json_object_get(o, member)));
 }
 
 static void read_filter(const json_t *f, struct kf_describe_acls_request *ret)
 {
     kf_init(&kf_describe_acls_request_schema, ret);
     ret->resource_type_filter = number(f, ACL_PART_RESOURCE, "resourceType");
-    ret->resource_name_filter = text_or_null(f, "resourceName");
+    ret->resource_name_filter = json_get_str(f, "resourceName");
     ret->pattern_type_filter = number(f, ACL_PART_PATTERN, "patternType");
-    ret->principal_filter = text_or_null(f, "principal");
-    ret->host_filter = text_or_null(f, "host");
+    ret->principal_filter = json_get_str(f, "principal");
+    ret->host_filter = json_get_str(f, "host");
     ret->operation = number(f, ACL_PART_OPERATION, "operation");
     ret->permission_type = number(f, ACL_PART_PERMISSION, "permission");
 }
@@ -137,10 +133,10 @@ static void read_acl(const json_t *o, struct kf_create_acls_request_acl_creation
 {
     kf_init(&kf_create_acls_request_acl_creation_schema, ret);
     ret->resource_type = number(o, ACL_PART_RESOURCE, "resourceType");
-    ret->resource_name = str_of(work_text(o, "resourceName"));
+    ret->resource_name = str_of(json_get_text_or_empty(o, "resourceName"));
     ret->resource_pattern_type = number(o, ACL_PART_PATTERN, "patternType");
-    ret->principal = str_of(work_text(o, "principal"));
-    ret->host = str_of(work_text(o, "host"));
+    ret->principal = str_of(json_get_text_or_empty(o, "principal"));
+    ret->host = str_of(json_get_text_or_empty(o, "host"));
     ret->operation = number(o, ACL_PART_OPERATION, "operation");
     ret->permission_type = number(o, ACL_PART_PERMISSION, "permission");
 }

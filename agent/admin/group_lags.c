@@ -6,6 +6,7 @@
 
 #include "agent/admin/records.h"
 #include "common/clock.h"
+#include "common/json.h"
 
 enum {
     GROUPS_MAX = 20000, /* that are put in order */
@@ -284,7 +285,7 @@ static void tell_page(struct walk *k, struct work_item *items, size_t n)
 
 void work_list_lags(struct work *w)
 {
-    struct walk k = { .w = w, .topic = work_text(w->with, "topicName") };
+    struct walk k = { .w = w, .topic = json_get_text_or_empty(w->with, "topicName") };
     struct work_item *items;
     size_t n = groups_gather(w, &items);
 

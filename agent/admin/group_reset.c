@@ -4,13 +4,14 @@
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/alter_share_group_offsets.h"
 #include "api/kafka/msg/offset_commit.h"
+#include "common/json.h"
 
 enum { OFFSET_COMMIT_MAX = 9, TOLD_MAX = 1000 };
 
 /* Without a topic: all that the group has offsets of. A topic may be new to the group. */
 static bool find_parts(struct work *w, const struct group *g, struct parts *ret)
 {
-    const char *topic = work_text(w->with, "topicName");
+    const char *topic = json_get_text_or_empty(w->with, "topicName");
     struct parts had = { 0 };
     bool good = group_offsets(w, g, &had);
 
@@ -43,7 +44,7 @@ static bool choose(struct work *w, struct parts *p)
     json_array_foreach(wanted, i, one)
     {
         int32_t index = (int32_t)json_integer_value(one);
-        struct part *found = parts_find(w, p, str_of(work_text(w->with, "topicName")), index);
+        struct part *found = parts_find(w, p, str_of(json_get_text_or_empty(w->with, "topicName")), index);
 
         if (!found)
             return work_fail(w, "UNKNOWN_TOPIC_OR_PARTITION", "The topic has no partition %d.",
@@ -185,7 +186,7 @@ static bool is_inactive(struct work *w, const struct group *g)
 
 void work_reset_group(struct work *w)
 {
-    bool has_topic = *work_text(w->with, "topicName");
+    bool has_topic = *json_get_text_or_empty(w->with, "topicName");
     struct parts p = { 0 };
     struct group g;
     int64_t *to;

@@ -4,6 +4,7 @@
 #include "api/kafka/msg/delete_groups.h"
 #include "api/kafka/msg/find_coordinator.h"
 #include "api/kafka/msg/list_groups.h"
+#include "common/json.h"
 #include "common/word.h"
 
 typedef struct kf_list_groups_response_listed_group listed;
@@ -27,8 +28,9 @@ json_t *group_json(const struct group *g)
 /* No filter fits any. */
 static bool is_wanted(const struct work *w, const listed *g)
 {
-    const char *prefix = work_text(w->with, "prefix"), *state = work_text(w->with, "state"),
-               *type = work_text(w->with, "type");
+    const char *prefix = json_get_text_or_empty(w->with, "prefix"),
+               *state = json_get_text_or_empty(w->with, "state"),
+               *type = json_get_text_or_empty(w->with, "type");
     size_t n = strlen(prefix);
 
     return g->group_id.n >= n && memcmp(g->group_id.p, prefix, n) == 0 &&
@@ -130,7 +132,7 @@ bool group_find(struct work *w, bool may_be_new, struct group *ret)
 {
     int16_t error;
 
-    *ret = (struct group){ .id = work_text(w->with, "groupId") };
+    *ret = (struct group){ .id = json_get_text_or_empty(w->with, "groupId") };
     while ((error = look(w, ret)) && kf_error_retriable(error) && work_has_time(w))
         work_pause();
     if (error == KF_ERR_GROUP_ID_NOT_FOUND && may_be_new) {

@@ -7,6 +7,8 @@
 #include "api/kafka/batch.h"
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/fetch.h"
+#include "common/hex.h"
+#include "common/json.h"
 #include "common/limits.h"
 
 enum {
@@ -115,8 +117,7 @@ static json_t *hex_of(struct slice s)
 {
     OWNED_BUF text = { 0 };
 
-    for (size_t i = 0; i < s.n; i++)
-        buf_printf(&text, "%02x", s.p[i]);
+    hex_put(&text, s.p, s.n);
     return json_string(text.n ? buf_text(&text) : "");
 }
 
@@ -241,7 +242,7 @@ static bool look_on(struct look *l)
 static bool choose(struct work *w, struct parts *p)
 {
     const json_t *index = json_object_get(w->with, "partition");
-    const char *topic = work_text(w->with, "topicName");
+    const char *topic = json_get_text_or_empty(w->with, "topicName");
     struct part *one;
 
     if (!parts_of_topic(w, topic, p))
@@ -322,8 +323,7 @@ static bool begin(struct work *w, struct parts *p, json_int_t max, int64_t *ret)
 static int by_time(const void *a, const void *b)
 {
     const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
-    json_int_t i = json_integer_value(json_object_get(x, "timestamp")),
-               k = json_integer_value(json_object_get(y, "timestamp"));
+    json_int_t i = json_get_int(x, "timestamp"), k = json_get_int(y, "timestamp");
 
     return (i > k) - (i < k);
 }
@@ -350,9 +350,8 @@ void work_read_records(struct work *w)
     struct look l = { .w = w,
                       .max = max,
                       .list = json_array(),
-                      .format = work_text(w->with, "format"),
-                      .bytes_max =
-                          (size_t)json_integer_value(json_object_get(w->with, "maxBytes")) };
+                      .format = json_get_text_or_empty(w->with, "format"),
+                      .bytes_max = (size_t)json_integer_value(json_object_get(w->with, "maxBytes")) };
     struct parts p = { 0 };
     int64_t *from;
 

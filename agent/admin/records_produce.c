@@ -6,6 +6,7 @@
 #include "api/kafka/msg/produce.h"
 #include "common/base64.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/rng.h"
 
 enum {
@@ -33,7 +34,7 @@ static bool build_batch(struct work *w, struct slice key, int64_t now_ms, struct
     struct kf_batch_builder b;
 
     for (size_t i = 0; i < n; i++) {
-        headers[i].key = str_of(work_text(json_array_get(list, i), "key"));
+        headers[i].key = str_of(json_get_text_or_empty(json_array_get(list, i), "key"));
         headers[i].value = decode_bytes(w, json_object_get(json_array_get(list, i), "value"));
     }
     kf_batch_begin(&b, ret, 0, -1, 0);
@@ -119,8 +120,8 @@ void work_produce_record(struct work *w)
     struct parts p = { 0 };
     unsigned brokers;
 
-    if (build_batch(w, key, now_ms, &batch) && parts_of_topic(w, work_text(w->with, "topicName"), &p) &&
-        work_learn(w, &brokers))
+    if (build_batch(w, key, now_ms, &batch) &&
+        parts_of_topic(w, json_get_text_or_empty(w->with, "topicName"), &p) && work_learn(w, &brokers))
         target = choose_partition(w, &p, key);
     if (target && json_is_true(json_object_get(w->with, "dry")))
         w->found = json_pack("{s:i}", "partition", target->index);

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "api/kafka/errors.h"
+#include "common/json.h"
 #include "common/limits.h"
 #include "common/mem.h"
 
@@ -36,11 +37,6 @@ bool scan_is_aborted(const scan_fetched *f, const struct kf_batch *b, bool *ende
         aborted = true;
     }
     return aborted;
-}
-
-static int64_t get_integer(const json_t *record, const char *name)
-{
-    return json_integer_value(json_object_get(record, name));
 }
 
 static bool is_finished(const struct pass *p)
@@ -169,7 +165,7 @@ static bool step_backward(struct scan *s, struct scan_lane *l)
             if (!fetch_once(&p))
                 return false;
         if (is_finished(&p)) {
-            l->frontier = p.dropped ? get_integer(json_array_get(l->matches, l->quota - 1), "offset")
+            l->frontier = p.dropped ? json_get_int(json_array_get(l->matches, l->quota - 1), "offset")
                                     : l->frontier - size;
             if (!p.dropped && (!p.has_data || p.bytes < WINDOW_BYTES_MAX / WINDOW_FACTOR))
                 l->window = size < INT64_MAX / WINDOW_FACTOR ? size * WINDOW_FACTOR : INT64_MAX;
@@ -218,7 +214,7 @@ static struct scan_lane *choose_lane(const struct scan *s)
 
     for (size_t i = 0; i < s->lanes_n; i++) {
         const json_t *head = json_array_get(s->lanes[i].matches, 0);
-        int64_t ms = get_integer(head, "timestamp");
+        int64_t ms = json_get_int(head, "timestamp");
 
         if (head && (!best || (s->backward ? ms > best_ms : ms < best_ms))) {
             best = &s->lanes[i];
@@ -270,7 +266,7 @@ json_t *scan_run(struct scan *s)
         struct scan_lane *l = &s->lanes[i];
         const json_t *head = json_array_get(l->matches, 0);
 
-        l->position = head ? get_integer(head, "offset") + s->backward : l->frontier;
+        l->position = head ? json_get_int(head, "offset") + s->backward : l->frontier;
         json_decref(l->matches);
         l->matches = NULL;
     }

@@ -8,6 +8,7 @@
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/metadata.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/uuid.h"
 
 enum {
@@ -30,13 +31,6 @@ struct search {
     struct arena fetched;
     int64_t until_ms, skipped;
 };
-
-static json_int_t get_integer(const json_t *o, const char *name, json_int_t otherwise)
-{
-    const json_t *n = json_object_get(o, name);
-
-    return json_is_integer(n) ? json_integer_value(n) : otherwise;
-}
 
 static const scan_fetched *fetch_lane(void *ctx, size_t lane, int64_t offset)
 {
@@ -65,13 +59,13 @@ static bool has_time(void *ctx)
 static bool find_partitions(struct search *s)
 {
     struct work *w = s->work;
-    const char *topic = work_text(w->with, "topicName");
+    const char *topic = json_get_text_or_empty(w->with, "topicName");
     const struct kf_metadata_response *m;
 
     if (!parts_ask_topic(w, WORK_OWN, topic, &m))
         return false;
     s->topic_id = uuid_print(&m->topics[0].topic_id);
-    if (s->cursor && strcmp(work_text(s->cursor, "topicId"), s->topic_id.text) != 0)
+    if (s->cursor && strcmp(json_get_text_or_empty(s->cursor, "topicId"), s->topic_id.text) != 0)
         return work_fail(w, "INCONSISTENT_TOPIC_ID",
                          "The token belongs to another topic, or the topic was deleted and created again. "
                          "Start a new search.");
@@ -128,8 +122,8 @@ static bool make_lanes(struct search *s)
 /* The end offsets are already known, so a record that arrives during the lookup lies behind them. */
 static bool seek_lanes(struct search *s)
 {
-    int64_t time = get_integer(s->work->with, "time", PARTS_LATEST), *at_time = NULL;
-    int64_t offset = get_integer(s->work->with, "offset", -1);
+    int64_t time = json_get_int_or(s->work->with, "time", PARTS_LATEST), *at_time = NULL;
+    int64_t offset = json_get_int_or(s->work->with, "offset", -1);
     /* A backward search includes the record at its offset or time. */
     int shift = s->scan.backward && (offset >= 0 ? offset : time) < INT64_MAX;
 
@@ -159,7 +153,7 @@ static bool resume_lanes(struct search *s)
     /* A broker that has not applied new partitions yet must not shorten the cursor. */
     if (json_array_size(offsets) > s->parts.n)
         return work_fail(s->work, "LEADER_NOT_AVAILABLE", "The broker does not know all partitions yet.");
-    s->scan.first = (size_t)get_integer(s->cursor, "first", 0) % s->parts.n;
+    s->scan.first = (size_t)json_get_int_or(s->cursor, "first", 0) % s->parts.n;
     for (size_t i = 0; i < s->parts.n; i++) {
         struct scan_lane *l = &s->scan.lanes[i];
         const json_t *offset = json_array_get(offsets, i);
@@ -250,13 +244,13 @@ void work_search_records(struct work *w)
     struct search s = { .work = w,
                         .parts.committed_only = true,
                         .cursor = cursor,
-                        .partition = get_integer(place, "partition", -1) };
+                        .partition = json_get_int_or(place, "partition", -1) };
 
     record_filter_init(&filter, json_object_get(w->with, "filter"));
     s.scan = (struct scan){ .backward = json_is_true(json_object_get(place, "backward")),
                             .filter = &filter,
-                            .max_records = (size_t)get_integer(w->with, "max", 1),
-                            .max_value_bytes = (size_t)get_integer(w->with, "maxBytes", 1),
+                            .max_records = (size_t)json_get_int_or(w->with, "max", 1),
+                            .max_value_bytes = (size_t)json_get_int_or(w->with, "maxBytes", 1),
                             .max_answer_bytes = ANSWER_BYTES_MAX,
                             .max_read_bytes = READ_BYTES_MAX,
                             .fetch = fetch_lane,

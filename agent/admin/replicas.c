@@ -6,6 +6,7 @@
 #include "api/kafka/msg/alter_partition_reassignments.h"
 #include "api/kafka/msg/list_partition_reassignments.h"
 #include "api/kafka/msg/metadata.h"
+#include "common/json.h"
 
 typedef struct kf_metadata_response_metadata_response_partition told;
 typedef struct kf_alter_partition_reassignments_request_reassignable_partition move;
@@ -33,7 +34,7 @@ static bool is_at_rest(struct work *w, const told *all, int32_t n)
     struct kf_list_partition_reassignments_request q;
 
     kf_init(&kf_list_partition_reassignments_request_schema, &q);
-    t.name = str_of(work_text(w->with, "topicName"));
+    t.name = str_of(json_get_text_or_empty(w->with, "topicName"));
     t.partition_indexes = arena_array(&w->arena, (size_t)n + 1, sizeof(int32_t));
     for (int32_t i = 0; i < n; i++)
         t.partition_indexes[t.partition_indexes_n++] = all[i].partition_index;
@@ -87,7 +88,7 @@ static void plan_all(struct work *w, const struct kf_metadata_response *m,
 {
     struct spread_broker *brokers = brokers_of(w, m);
 
-    ret->name = str_of(work_text(w->with, "topicName"));
+    ret->name = str_of(json_get_text_or_empty(w->with, "topicName"));
     ret->partitions = arena_array(&w->arena, (size_t)m->topics[0].partitions_n + 1, sizeof(move));
     for (int32_t i = 0; i < m->topics[0].partitions_n; i++) {
         const told *p = &m->topics[0].partitions[i];
@@ -147,7 +148,8 @@ static bool throttle_copies(struct work *w, const struct kf_metadata_response *m
     bool ok;
 
     list_copies(m, t, &copies);
-    ok = !json_object_get(w->with, "rate") || throttle_topic(w, work_text(w->with, "topicName"), &copies);
+    ok = !json_object_get(w->with, "rate") ||
+         throttle_topic(w, json_get_text_or_empty(w->with, "topicName"), &copies);
     throttled_replicas_done(&copies);
     return ok;
 }
@@ -158,7 +160,7 @@ static bool is_seen(struct work *w, int32_t node, const void *ctx)
     const struct kf_metadata_response *m;
 
     (void)ctx;
-    if (!parts_ask_topic(w, node, work_text(w->with, "topicName"), &m))
+    if (!parts_ask_topic(w, node, json_get_text_or_empty(w->with, "topicName"), &m))
         return false;
     for (int32_t i = 0; i < m->topics[0].partitions_n; i++)
         if (m->topics[0].partitions[i].replica_nodes_n != wanted_of(w))
@@ -171,7 +173,7 @@ void work_set_replicas(struct work *w)
     struct kf_alter_partition_reassignments_request_reassignable_topic t = { 0 };
     const struct kf_metadata_response *m;
 
-    if (!parts_ask_topic(w, WORK_OWN, work_text(w->with, "topicName"), &m) ||
+    if (!parts_ask_topic(w, WORK_OWN, json_get_text_or_empty(w->with, "topicName"), &m) ||
         !is_at_rest(w, m->topics[0].partitions, m->topics[0].partitions_n))
         return;
     if (wanted_of(w) > m->brokers_n) {

@@ -9,6 +9,7 @@
 #include "api/kafka/msg/describe_log_dirs.h"
 #include "api/kafka/msg/metadata.h"
 #include "api/kafka/size_lookup.h"
+#include "common/json.h"
 
 enum { RESOURCE_TOPIC = 2 };
 
@@ -258,7 +259,7 @@ static void put_partitions(const struct survey *s, json_t *to)
 
 void work_describe_topic(struct work *w)
 {
-    const char *topic = work_text(w->with, "topicName");
+    const char *topic = json_get_text_or_empty(w->with, "topicName");
     struct survey s = { .work = w };
     json_t *configs = parts_ask_topic(w, WORK_OWN, topic, &s.metadata) ? describe_configs(w, topic) : NULL;
 

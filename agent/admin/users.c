@@ -5,6 +5,7 @@
 #include "api/kafka/msg/alter_user_scram_credentials.h"
 #include "api/kafka/msg/describe_user_scram_credentials.h"
 #include "api/kafka/scram.h"
+#include "common/json.h"
 
 typedef struct kf_describe_user_scram_credentials_response_describe_user_scram_credentials_result
     scram_user;
@@ -14,7 +15,7 @@ static bool describe(struct work *w, int32_t node,
                      const struct kf_describe_user_scram_credentials_response **ret)
 {
     struct kf_describe_user_scram_credentials_request_user_name user = { str_of(
-        work_text(w->with, "username")) };
+        json_get_text_or_empty(w->with, "username")) };
     struct kf_describe_user_scram_credentials_request q = { .users = &user,
                                                             .users_n = user.name.n ? 1 : -1 };
 
@@ -69,7 +70,7 @@ static int32_t credentials_in(const struct kf_describe_user_scram_credentials_re
 static bool delete_credential(struct work *w, enum scram_hash mechanism)
 {
     struct kf_alter_user_scram_credentials_request_scram_credential_deletion deletion = {
-        str_of(work_text(w->with, "username")), (int8_t)mechanism
+        str_of(json_get_text_or_empty(w->with, "username")), (int8_t)mechanism
     };
     struct kf_alter_user_scram_credentials_request q = { .deletions = &deletion, .deletions_n = 1 };
     const struct kf_alter_user_scram_credentials_response *m;

@@ -11,6 +11,7 @@
 #include "api/kafka/msg/metadata.h"
 #include "common/buf.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/utf8.h"
 
 /* The last call may take CALL_MS beyond the time in which calls begin. */
@@ -72,7 +73,7 @@ void work_run(struct work *w)
     if (o == ADMIN_OPERATIONS)
         work_fail(w, "UNSUPPORTED_VERSION",
                   "the node's agent does not support the operation '%.40s'; upgrade klamm-agent",
-                  work_text(w->with, "operation"));
+                  json_get_text_or_empty(w->with, "operation"));
     else
         operations[o](w);
 }
@@ -191,13 +192,6 @@ void work_wait_for_all(struct work *w, bool (*seen)(struct work *w, int32_t node
     w->error = NULL; /* it is done, whatever the brokers say of it */
 }
 
-const char *work_text(const json_t *o, const char *member)
-{
-    const char *text = json_string_value(json_object_get(o, member));
-
-    return text ? text : "";
-}
-
 json_t *work_json(struct str s)
 {
     OWNED_BUF text = { 0 };
@@ -221,7 +215,7 @@ static int compare(const void *a, const void *b)
 
 struct work_item *work_page(struct work *w, struct work_item *items, size_t n, size_t *ret_n)
 {
-    const char *after = work_text(w->with, "after");
+    const char *after = json_get_text_or_empty(w->with, "after");
     json_int_t max = json_integer_value(json_object_get(w->with, "max"));
     size_t begin = 0, most = max < 1 || max > ADMIN_TOLD_MAX ? ADMIN_TOLD_MAX : (size_t)max;
 

@@ -62,8 +62,6 @@ bool work_learn(struct work *w, unsigned *ret_n);
 void work_wait_for_all(struct work *w, bool (*seen)(struct work *w, int32_t node, const void *ctx),
                        const void *ctx);
 
-/* Text of a member, "" when it is absent; in the arena's life. */
-const char *work_text(const json_t *o, const char *member);
 /* As JSON, whatever the bytes are: klammd refuses a report that has a NUL, or what is not UTF-8. */
 json_t *work_json(struct str s);
 

@@ -1,5 +1,6 @@
 #include "agent/admin/work.h"
 
+#include "common/json.h"
 #include "tests/lib/test.h"
 
 /* The keys on the page that `with` asks for, with a '+' behind them when there is more. */
@@ -16,7 +17,7 @@ static const char *page(const char *with)
     for (size_t i = 0; i < n; i++)
         text[at++] = *found[i].key;
     if (n)
-        assert_string_equal(work_text(w.found, "last"), found[n - 1].key);
+        assert_string_equal(json_get_text_or_empty(w.found, "last"), found[n - 1].key);
     if (json_is_true(json_object_get(w.found, "more")))
         text[at++] = '+';
     text[at] = '\0';

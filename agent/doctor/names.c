@@ -5,13 +5,7 @@
 #include "agent/doctor/parts.h"
 #include "api/doctor/finding.h"
 #include "common/buf.h"
-
-static const char *text_of(const json_t *o, const char *member)
-{
-    const char *text = json_string_value(json_object_get(o, member));
-
-    return text ? text : "";
-}
+#include "common/json.h"
 
 /* Whether `address` is among those of `name`; `ret`: the first of them, "" when there is none. */
 static bool leads_to(const char *name, const char *address, char ret[INET6_ADDRSTRLEN])
@@ -39,15 +33,15 @@ static bool leads_to(const char *name, const char *address, char ret[INET6_ADDRS
 void look_at_names(struct look *l)
 {
     const json_t *names = json_object_get(l->of.exam, "names"), *unknown = NULL, *elsewhere = NULL;
-    const char *dir = text_of(l->of.exam, "namesDir");
+    const char *dir = json_get_text_or_empty(l->of.exam, "namesDir");
     char found[INET6_ADDRSTRLEN], wrong[INET6_ADDRSTRLEN] = "";
     unsigned unknown_n = 0, elsewhere_n = 0;
 
     for (size_t i = 0; i < json_array_size(names); i++) {
         const json_t *name = json_array_get(names, i);
 
-        if (!*text_of(name, "name") ||
-            leads_to(text_of(name, "name"), text_of(name, "address"), found))
+        if (!*json_get_text_or_empty(name, "name") ||
+            leads_to(json_get_text_or_empty(name, "name"), json_get_text_or_empty(name, "address"), found))
             continue;
         if (!found[0] && !unknown_n++)
             unknown = name;
@@ -61,14 +55,14 @@ void look_at_names(struct look *l)
                     "%u of %zu broker host names do not resolve, such as %s (%s)\n"
                     "Configure your DNS server to load the file %s/hosts or %s/zone, which klammd writes on "
                     "its own host.",
-                    unknown_n, json_array_size(names), text_of(unknown, "name"), text_of(unknown, "address"),
-                    dir, dir);
+                    unknown_n, json_array_size(names), json_get_text_or_empty(unknown, "name"),
+                    json_get_text_or_empty(unknown, "address"), dir, dir);
     if (elsewhere)
         finding_add(
             l->findings, FINDING_ERROR, "names", l->subject,
             "%u of %zu broker host names resolve to the wrong address; for example, %s resolves to %s "
             "instead of %s\n"
             "Make your DNS server reload the file %s/hosts or %s/zone, which klammd writes on its own host.",
-            elsewhere_n, json_array_size(names), text_of(elsewhere, "name"), wrong,
-            text_of(elsewhere, "address"), dir, dir);
+            elsewhere_n, json_array_size(names), json_get_text_or_empty(elsewhere, "name"), wrong,
+            json_get_text_or_empty(elsewhere, "address"), dir, dir);
 }

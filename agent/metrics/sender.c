@@ -5,6 +5,7 @@
 #include "agent/metrics/waiter.h"
 #include "agent/report/http.h"
 #include "api/agent/metrics.h"
+#include "common/backoff.h"
 #include "common/clock.h"
 #include "common/log.h"
 
@@ -101,7 +102,7 @@ static void *send_until_stopped(void *ctx)
     while (!atomic_load(&s->waiter.stop)) {
         wait_for_parts(s, &parts);
         for (int64_t ms = RETRY_MS_MIN; !atomic_load(&s->waiter.stop) && !post_parts(s, &parts);
-             ms = ms < RETRY_MS_MAX ? 2 * ms : ms)
+             ms = backoff_next_ms(ms, RETRY_MS_MIN, RETRY_MS_MAX))
             pause_before_retry(s, ms);
         outbox_free_parts(&parts);
     }

@@ -4,8 +4,8 @@
 
 #include "agent/replicators/folder.h"
 #include "agent/replicators/status_file.h"
-#include "api/agent/fields.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/log.h"
 
 struct replicators {
@@ -93,7 +93,7 @@ void replicators_start(struct replicators *all)
 static bool is_listed(const json_t *wanted, const char *id)
 {
     for (size_t i = 0; i < json_array_size(wanted); i++)
-        if (strcmp(field_text(json_array_get(wanted, i), "id"), id) == 0)
+        if (strcmp(json_get_text_or_empty(json_array_get(wanted, i), "id"), id) == 0)
             return true;
     return false;
 }

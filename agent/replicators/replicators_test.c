@@ -9,8 +9,8 @@
 #include "agent/replicators/folder.h"
 #include "agent/replicators/replicators.h"
 #include "agent/supervise/spawn.h"
-#include "api/agent/fields.h"
 #include "common/fs.h"
+#include "common/json.h"
 
 enum { DEADLINE_MS = 20000 };
 
@@ -160,7 +160,7 @@ static void a_replicator_runs_takes_changes_and_is_removed(void **state)
     assert_int_equal(b.seen.state, REPLICATOR_PROCESS_RUNNING);
     RUN_UNTIL(&b, !b.seen.status);
     write_status(&b, "RUNNING", 6);
-    RUN_UNTIL(&b, strcmp(field_text(b.seen.status, "state"), "RUNNING") == 0);
+    RUN_UNTIL(&b, strcmp(json_get_text_or_empty(b.seen.status, "state"), "RUNNING") == 0);
 
     want_revision(&b, 7);
     assert_file(&b, FOLDER_SPEC, "{\"generation\":2,\"revision\":7}");

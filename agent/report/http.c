@@ -98,21 +98,21 @@ static int on_socket(void *ctx, curl_socket_t fd, curlsocktype purpose)
 static void set_up(CURL *h, const struct http_call *c, const char *body, struct curl_slist *headers,
                    struct buf *answer)
 {
+    struct net_curl_options options = { .ca_file = c->unverified ? NULL : c->ca_file };
+
+    INVARIANT(c->unverified || c->ca_file); /* the system's CAs must never vouch for klammd */
     curl_easy_reset(h);
+    MUST(net_set_curl_options(curl_easy_setopt, h, options));
     curl_easy_setopt(h, CURLOPT_URL, c->url);
-    curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(h, CURLOPT_TIMEOUT, c->timeout_s);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT, 5L);
     if (c->unverified) {
         curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);
         curl_easy_setopt(h, CURLOPT_SSL_VERIFYHOST, 0L);
     } else {
-        curl_easy_setopt(h, CURLOPT_CAINFO, c->ca_file);
         curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
         curl_easy_setopt(h, CURLOPT_SSL_CTX_FUNCTION, on_tls);
     }
-    curl_easy_setopt(h, CURLOPT_CAPATH,
-                     NULL); /* by default the system's authorities count as well */
     curl_easy_setopt(h, CURLOPT_POSTFIELDS, body);
     curl_easy_setopt(h, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, receive);
@@ -122,7 +122,6 @@ static void set_up(CURL *h, const struct http_call *c, const char *body, struct 
     curl_easy_setopt(h, CURLOPT_TCP_KEEPIDLE, 5L);
     curl_easy_setopt(h, CURLOPT_TCP_KEEPINTVL, 2L);
     curl_easy_setopt(h, CURLOPT_SOCKOPTFUNCTION, on_socket);
-    curl_easy_setopt(h, CURLOPT_PROXY, ""); /* klammd is dialled directly, whatever the environment says */
     /* A resumed session would show the certificate of its first handshake. */
     curl_easy_setopt(h, CURLOPT_SSL_SESSIONID_CACHE, 0L);
     if (c->key_file) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/fs.h"
+#include "common/hex.h"
 #include "common/mem.h"
 #include "common/rng.h"
 
@@ -83,8 +84,7 @@ err_t identity_installation(const char *data_dir, char *ret, struct why *reterr)
         return ERR_OK;
     }
     rng_system(random, sizeof(random));
-    for (int i = 0; i < INSTALLATION_BYTES; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", random[i]);
+    hex_encode(random, INSTALLATION_BYTES, ret);
     return write_line(path, ret, reterr);
 }
 

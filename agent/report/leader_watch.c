@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "api/agent/leader.h"
+#include "common/backoff.h"
 #include "common/rng.h"
 
 enum { PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 5000, SLACK_S = 10 };
@@ -54,7 +55,7 @@ static void *watch_leader(void *ctx)
             pause_ms = PAUSE_MS_MIN;
         } else {
             turn++;
-            pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
+            pause_ms = (int)backoff_next_ms(pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
         }
         (void)poll(&(struct pollfd){ .fd = w->stop_fd, .events = POLLIN }, 1, pause_ms);
     }

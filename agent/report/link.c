@@ -19,7 +19,9 @@
 #include "api/agent/messages.h"
 #include "api/agent/objects.h"
 #include "api/agent/replicators.h"
+#include "common/backoff.h"
 #include "common/clock.h"
+#include "common/hex.h"
 #include "common/log.h"
 #include "common/rng.h"
 
@@ -82,13 +84,11 @@ static struct timespec in_ms(int64_t ms)
 static void wait_a_while(struct link *l, unsigned moves, int64_t *ms)
 {
     struct timespec until;
-    uint8_t jitter;
+    uint32_t random;
 
-    rng_system(&jitter, 1);
-    *ms = *ms ? *ms * 2 : WAIT_MS_MIN;
-    if (*ms > WAIT_MS_MAX)
-        *ms = WAIT_MS_MAX;
-    until = in_ms(*ms + *ms * jitter / 1024);
+    rng_system(&random, sizeof(random));
+    *ms = backoff_next_ms(*ms, WAIT_MS_MIN, WAIT_MS_MAX);
+    until = in_ms(backoff_add_jitter(*ms, *ms / 4, random));
     pthread_mutex_lock(&l->lock);
     while (!atomic_load(&l->stop) && atomic_load(&l->moves) == moves &&
            pthread_cond_timedwait(&l->changed, &l->lock, &until) != ETIMEDOUT)
@@ -560,8 +560,7 @@ err_t link_start(const struct link_options *o, struct link **ret, struct why *re
     l->legacy = o->legacy;
     l->needs_identities = o->needs_identities;
     rng_system(instance, sizeof(instance));
-    for (int i = 0; i < INSTANCE_BYTES; i++)
-        (void)snprintf(l->instance + 2 * i, 3, "%02x", instance[i]);
+    hex_encode(instance, INSTANCE_BYTES, l->instance);
     l->ca = mem_printf("%s/ca.crt", o->identity_dir);
     l->key = mem_printf("%s/agent.key", o->identity_dir);
     l->certificate = mem_printf("%s/agent.crt", o->identity_dir);

@@ -7,6 +7,7 @@
 #include <openssl/pem.h>
 
 #include "common/fs.h"
+#include "common/hex.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/tls/tls_store.h"
@@ -170,8 +171,7 @@ void pki_hash_trust(const char *identity_dir, char ret[65])
     if (fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &text) ||
         !EVP_Digest(text.p, text.n, digest, NULL, EVP_sha256(), NULL))
         return;
-    for (size_t i = 0; i < sizeof(digest); i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, sizeof(digest), ret);
 }
 
 err_t pki_trust(const char *identity_dir, const char *ca_file, struct why *reterr)
@@ -208,8 +208,7 @@ char *pki_fingerprint(const char *pem, char ret[65])
     if (!x)
         return NULL;
     X509_digest(x, EVP_sha256(), digest, &n);
-    for (unsigned i = 0; i < n; i++)
-        (void)snprintf(ret + (size_t)2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, n, ret);
     b = BIO_new(BIO_s_mem());
     PEM_write_bio_X509(b, x);
     printed = bio_text(b);

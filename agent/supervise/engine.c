@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "agent/supervise/store_access.h"
-#include "api/agent/fields.h"
 #include "api/config/config_managed.h"
 #include "api/config/config_rules.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/log.h"
 
 #define MANAGED_PROPERTY CONFIG_MANAGED_DIRECTORY "="
@@ -156,15 +156,15 @@ void engine_format_args(const char *program, const struct wanted_process *w, con
     memset(ret, 0, ENGINE_ARGS_MAX * sizeof(ret[0]));
     for (size_t i = 0; i < n; i++)
         ret[i] = args[i] ? mem_strdup(args[i]) : mem_printf("%s/server.properties", dir);
-    if (!*field_text(w->objects, "restorePoint"))
+    if (!*json_get_text_or_empty(w->objects, "restorePoint"))
         return;
     ret[n++] = mem_strdup("--restore");
-    ret[n++] = mem_strdup(field_text(w->objects, "restorePoint"));
+    ret[n++] = mem_strdup(json_get_text_or_empty(w->objects, "restorePoint"));
     ret[n++] = mem_strdup("--restore-brokers");
-    ret[n++] = mem_strdup(field_text(w->objects, "restoreBrokers"));
-    if (*field_text(w->objects, "restoreTopics")) {
+    ret[n++] = mem_strdup(json_get_text_or_empty(w->objects, "restoreBrokers"));
+    if (*json_get_text_or_empty(w->objects, "restoreTopics")) {
         ret[n++] = mem_strdup("--restore-topics");
-        ret[n++] = mem_strdup(field_text(w->objects, "restoreTopics"));
+        ret[n++] = mem_strdup(json_get_text_or_empty(w->objects, "restoreTopics"));
     }
     if (json_is_true(json_object_get(w->objects, "restorePartial")))
         ret[n] = mem_strdup("--restore-partial");

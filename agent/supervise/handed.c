@@ -4,6 +4,7 @@
 
 #include "api/agent/messages.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/tls/tls.h"
 #include "common/tls/tls_revoked.h"
 
@@ -46,14 +47,9 @@ err_t handed_write(const char *dir, const json_t *files, struct why *reterr)
     return ERR_OK;
 }
 
-static struct str text_of(const json_t *files, const char *name)
-{
-    return str_of(json_string_value(json_object_get(files, name)));
-}
-
 err_t handed_security(const json_t *files, struct kf_security *s, struct why *reterr)
 {
-    struct str own = text_of(files, WANTED_OWN_PEM), cluster = text_of(files, WANTED_CLUSTER_PEM);
+    struct str own = json_get_str(files, WANTED_OWN_PEM), cluster = json_get_str(files, WANTED_CLUSTER_PEM);
     OWNED(tls_store) key = NULL;
     OWNED(tls_store) trusted = NULL;
     struct tls_options o = { .peer = TLS_PEER_REQUIRED };
@@ -67,7 +63,7 @@ err_t handed_security(const json_t *files, struct kf_security *s, struct why *re
     if (!e)
         e = tls_store_from_pem(cluster, NULL, NULL, &trusted, reterr);
     if (!e)
-        e = tls_revoked_parse_keys(text_of(files, "revoked-nodes"), &revoked, reterr);
+        e = tls_revoked_parse_keys(json_get_str(files, "revoked-nodes"), &revoked, reterr);
     o.own = key;
     o.trusted = trusted;
     if (!e)

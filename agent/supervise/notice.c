@@ -7,6 +7,7 @@
 #include "api/kafka/channel.h"
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/broker_heartbeat.h"
+#include "common/backoff.h"
 #include "common/fs.h"
 #include "common/log.h"
 
@@ -40,7 +41,7 @@ static void try_again(struct notice_voter *v)
         notice_end(n);
         return;
     }
-    v->pause_ms = v->pause_ms * 2 > NOTICE_PAUSE_MS_MAX ? NOTICE_PAUSE_MS_MAX : v->pause_ms * 2;
+    v->pause_ms = backoff_next_ms(v->pause_ms, NOTICE_PAUSE_MS_MIN, NOTICE_PAUSE_MS_MAX);
     loop_timer_in(n->loop, &v->timer, v->pause_ms);
 }
 

@@ -1,11 +1,11 @@
 #include "agent/supervise/process_objects.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/supervise/process_internal.h"
 #include "agent/supervise/wanted_file.h"
-#include "api/agent/fields.h"
+#include "common/hex.h"
+#include "common/json.h"
 #include "common/log.h"
 
 #define WAITING_FOR_KEY "waiting for klammd to send the data key of the object store"
@@ -22,7 +22,7 @@ static bool is_held(const struct process *p)
 
 static void keep_unread_file(const json_t *held, json_t *offered, const char *member)
 {
-    if (json_object_get(offered, member) && !*field_text(offered, member))
+    if (json_object_get(offered, member) && !*json_get_text_or_empty(offered, member))
         json_object_set(offered, member, json_object_get(held, member));
 }
 
@@ -49,8 +49,7 @@ bool process_objects_take_key(struct process *p, const json_t *keys)
     uint8_t key[VOLUME_KEY_BYTES];
 
     if (volume_keys_find(keys, p->wanted.id, OBJECTS_KEY_ID, key)) {
-        for (size_t i = 0; i < OBJECTS_KEY_BYTES; i++)
-            (void)snprintf(p->objects.key + 2 * i, 3, "%02x", key[i]);
+        hex_encode(key, OBJECTS_KEY_BYTES, p->objects.key);
         p->objects.has_key = true;
     }
     explicit_bzero(key, sizeof(key));
@@ -76,7 +75,7 @@ void process_objects_adopt(struct process *p)
 
 void process_objects_report(const struct process *p, struct seen_process *seen)
 {
-    bool is_restoring = p->pidfd.fd >= 0 && *field_text(p->wanted.objects, "restorePoint") &&
+    bool is_restoring = p->pidfd.fd >= 0 && *json_get_text_or_empty(p->wanted.objects, "restorePoint") &&
                         !process_volume_is_formatted(p);
 
     if (p->wanted.gone || p->wanted.stopped || (!p->objects.is_waiting && !is_restoring))

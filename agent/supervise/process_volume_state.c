@@ -1,8 +1,9 @@
 #include "agent/supervise/process_volume_state.h"
 
 #include "agent/volume/encryption_probe.h"
+#include "common/backoff.h"
 
-enum { RETRY_MS_MIN = 250, RETRY_DOUBLINGS_MAX = 6 };
+enum { RETRY_MS_MIN = 250, RETRY_MS_MAX = 16000 };
 
 struct volume_owner process_volume_get_owner(const struct process *p)
 {
@@ -42,10 +43,8 @@ err_t process_volume_choose_driver(const struct process *p, enum volume_driver *
 void process_volume_back_off(struct process *p)
 {
     struct process_volume *v = &p->volume;
-    unsigned doublings = v->failures < RETRY_DOUBLINGS_MAX ? v->failures : RETRY_DOUBLINGS_MAX;
 
-    v->failures++;
-    v->retry_ms = loop_now_ms(p->o->loop) + (int64_t)RETRY_MS_MIN * (1U << doublings);
+    v->retry_ms = loop_now_ms(p->o->loop) + backoff_nth_ms(v->failures++, RETRY_MS_MIN, RETRY_MS_MAX);
 }
 
 bool process_volume_is_converting(const struct process *p)

@@ -9,16 +9,16 @@
 #include <unistd.h>
 
 #include "agent/supervise/handed.h"
-#include "api/agent/fields.h"
 #include "api/agent/objects.h"
 #include "api/objects/object_store.h"
+#include "common/json.h"
 #include "common/mem.h"
 
 enum { KEY_SEALS = F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK | F_SEAL_SEAL };
 
 static const char *find_directory(const struct wanted_process *w)
 {
-    return object_find_directory(field_text(w->objects, "endpoint"));
+    return object_find_directory(json_get_text_or_empty(w->objects, "endpoint"));
 }
 
 static bool is_encrypted(const struct wanted_process *w)
@@ -66,15 +66,15 @@ json_t *store_access_make_properties(const struct wanted_process *w)
 struct object_store_options store_access_get_options(const struct wanted_process *w)
 {
     return (struct object_store_options){
-        .endpoint = field_text(w->objects, "endpoint"),
-        .bucket = field_text(w->objects, "bucket"),
-        .prefix = field_text(w->objects, "prefix"),
-        .region = field_text(w->objects, "region"),
+        .endpoint = json_get_text_or_empty(w->objects, "endpoint"),
+        .bucket = json_get_text_or_empty(w->objects, "bucket"),
+        .prefix = json_get_text_or_empty(w->objects, "prefix"),
+        .region = json_get_text_or_empty(w->objects, "region"),
         .virtual_hosted = json_is_true(json_object_get(w->objects, "virtualHosted")),
-        .proxy = field_text(w->objects, "proxy"),
-        .encryption = field_text(w->objects, "serverSideEncryption"),
-        .kms_key_id = field_text(w->objects, "kmsKeyId"),
-        .storage_class = field_text(w->objects, "storageClass"),
+        .proxy = json_get_text_or_empty(w->objects, "proxy"),
+        .encryption = json_get_text_or_empty(w->objects, "serverSideEncryption"),
+        .kms_key_id = json_get_text_or_empty(w->objects, "kmsKeyId"),
+        .storage_class = json_get_text_or_empty(w->objects, "storageClass"),
     };
 }
 
@@ -83,9 +83,9 @@ err_t store_access_write_files(const struct wanted_process *w, const char *dir, 
     json_t *files = json_object();
     err_t e;
 
-    if (*field_text(w->objects, "credentials"))
+    if (*json_get_text_or_empty(w->objects, "credentials"))
         json_object_set(files, STORE_CREDENTIALS_FILE, json_object_get(w->objects, "credentials"));
-    if (*field_text(w->objects, "ca"))
+    if (*json_get_text_or_empty(w->objects, "ca"))
         json_object_set(files, STORE_CA_FILE, json_object_get(w->objects, "ca"));
     e = handed_write(dir, files, reterr);
     json_decref(files);
@@ -129,8 +129,8 @@ static bool enter_subfolder(int *fd, const char *name, const struct stat *root)
 static err_t open_folder(const struct wanted_process *w, struct store_descriptors *d, struct why *reterr)
 {
     const char *directory = find_directory(w), *name;
-    OWNED_MEM char *path =
-        mem_printf("%s/%s", field_text(w->objects, "bucket"), field_text(w->objects, "prefix"));
+    OWNED_MEM char *path = mem_printf("%s/%s", json_get_text_or_empty(w->objects, "bucket"),
+                                      json_get_text_or_empty(w->objects, "prefix"));
     char *rest = path;
     struct stat root = { 0 };
     bool ok;

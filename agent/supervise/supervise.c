@@ -1,5 +1,6 @@
 #include "agent/supervise/supervise.h"
 
+#include "common/backoff.h"
 #include "common/invariant.h"
 
 #define BIT(state) (1u << (state))
@@ -92,10 +93,8 @@ static int64_t backoff_ms(unsigned failures, uint32_t random)
 
     if (!failures)
         return 0;
-    ms = SUPERVISE_BACKOFF_MS_MIN * (int64_t)(1u << (failures < 10 ? failures - 1 : 9));
-    if (ms > SUPERVISE_BACKOFF_MS_MAX)
-        ms = SUPERVISE_BACKOFF_MS_MAX;
-    return ms + ms / 4 * (random % 100) / 100;
+    ms = backoff_nth_ms(failures - 1, SUPERVISE_BACKOFF_MS_MIN, SUPERVISE_BACKOFF_MS_MAX);
+    return backoff_add_jitter(ms, ms / 4, random);
 }
 
 static unsigned wait_a_while(struct supervise *s, const struct supervise_event *e)

@@ -3,10 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static int64_t get_number(const json_t *o, const char *key)
-{
-    return json_integer_value(json_object_get(o, key));
-}
+#include "common/json.h"
 
 static const char *get_incarnation(const json_t *status)
 {
@@ -40,7 +37,7 @@ static bool try_to_start(struct verify *v, const struct verify_view *view)
         p->state = VERIFY_RUNNING;
         p->pid = view->pid;
         p->signalled_ms = view->wall_ms;
-        p->repairs_before = get_number(view->status, "repairCount");
+        p->repairs_before = json_get_int(view->status, "repairCount");
         (void)snprintf(p->incarnation, sizeof(p->incarnation), "%s", get_incarnation(view->status));
         v->heard_ms = v->progressed_ms = view->mono_ms;
         return true;
@@ -73,15 +70,15 @@ static void read_progress(struct verify *v, const struct verify_view *view, cons
 {
     struct verify_progress *p = &v->progress;
 
-    if (get_number(view->status, "timeMs") != v->status_time_ms)
+    if (json_get_int(view->status, "timeMs") != v->status_time_ms)
         v->heard_ms = view->mono_ms;
-    if (get_number(pass, "bytesDone") != p->bytes_done)
+    if (json_get_int(pass, "bytesDone") != p->bytes_done)
         v->progressed_ms = view->mono_ms;
-    v->status_time_ms = get_number(view->status, "timeMs");
-    p->bytes_done = get_number(pass, "bytesDone");
-    p->bytes_total = get_number(pass, "bytesTotal");
-    p->bytes_uncompared = get_number(pass, "bytesUncompared");
-    p->repairs = get_number(view->status, "repairCount") - p->repairs_before;
+    v->status_time_ms = json_get_int(view->status, "timeMs");
+    p->bytes_done = json_get_int(pass, "bytesDone");
+    p->bytes_total = json_get_int(pass, "bytesTotal");
+    p->bytes_uncompared = json_get_int(pass, "bytesUncompared");
+    p->repairs = json_get_int(view->status, "repairCount") - p->repairs_before;
     if (json_is_false(json_object_get(pass, "running")))
         finish_when_settled(v, view);
 }
@@ -95,7 +92,7 @@ static void follow_broker(struct verify *v, const struct verify_view *view)
         verify_progress_give_up(p, "the broker stopped or restarted during the verification");
         return;
     }
-    if (pass && get_number(pass, "startedMs") >= p->signalled_ms) /* otherwise it is an earlier one */
+    if (pass && json_get_int(pass, "startedMs") >= p->signalled_ms) /* otherwise it is an earlier one */
         read_progress(v, view, pass);
     if (p->state != VERIFY_RUNNING)
         return;

@@ -14,6 +14,7 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
+#include "common/hex.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -33,13 +34,12 @@ void fscrypt_compute_fingerprint(const uint8_t key[VOLUME_KEY_BYTES], char ret[K
 
     explicit_bzero(secret, sizeof(secret));
     INVARIANT(is_derived);
-    for (size_t i = 0; i < FSCRYPT_KEY_IDENTIFIER_SIZE; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", block[i]);
+    hex_encode(block, FSCRYPT_KEY_IDENTIFIER_SIZE, ret);
 }
 
 bool fscrypt_is_fingerprint(const char *text)
 {
-    return strspn(text, "0123456789abcdef") == FINGERPRINT_DIGITS && !text[FINGERPRINT_DIGITS];
+    return hex_is_lowercase(str_of(text), FINGERPRINT_DIGITS);
 }
 
 static void parse_fingerprint(const char *text, uint8_t ret[FSCRYPT_KEY_IDENTIFIER_SIZE])

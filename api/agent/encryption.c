@@ -3,12 +3,13 @@
 #include <string.h>
 
 #include "api/agent/fields.h"
+#include "common/hex.h"
+#include "common/json.h"
 
 #define MEMBER "encryption"
 
 static const char *const modes[] = { "none", "wanted", "required" };
 static const char *const states[] = { "unknown", "no", "yes" };
-static const char hex_digits[] = "0123456789abcdef";
 
 /* Reasons may quote paths and the output of programs, so only printable ASCII is kept. */
 static void copy_reason(const char *text, char ret[ENCRYPTION_REASON_MAX])
@@ -143,41 +144,21 @@ void volume_keys_add(json_t *keys, const char *process_id, const char *key_id,
 {
     char text[2 * VOLUME_KEY_BYTES + 1] = "";
 
-    for (size_t i = 0; i < VOLUME_KEY_BYTES; i++) {
-        text[2 * i] = hex_digits[key[i] >> 4];
-        text[2 * i + 1] = hex_digits[key[i] & 15];
-    }
+    hex_encode(key, VOLUME_KEY_BYTES, text);
     json_array_append_new(keys, json_pack("{s:s, s:s, s:s}", "id", process_id, "keyId", key_id, "key", text));
     explicit_bzero(text, sizeof(text));
-}
-
-static bool has_text(const json_t *o, const char *key, const char *expected)
-{
-    const char *text = json_string_value(json_object_get(o, key));
-
-    return text && strcmp(text, expected) == 0;
-}
-
-static int parse_digit(char digit)
-{
-    return digit <= '9' ? digit - '0' : digit - 'a' + 10;
 }
 
 bool volume_keys_find(const json_t *keys, const char *process_id, const char *key_id,
                       uint8_t ret[VOLUME_KEY_BYTES])
 {
-    const size_t digits = (size_t)2 * VOLUME_KEY_BYTES;
-
     for (size_t at = 0; at < json_array_size(keys); at++) {
         const json_t *entry = json_array_get(keys, at);
-        const char *text = json_string_value(json_object_get(entry, "key"));
+        struct str text = json_get_str(entry, "key");
 
-        if (!has_text(entry, "id", process_id) || !has_text(entry, "keyId", key_id) || !text ||
-            strspn(text, hex_digits) != digits || text[digits])
-            continue;
-        for (size_t i = 0; i < VOLUME_KEY_BYTES; i++)
-            ret[i] = (uint8_t)(parse_digit(text[2 * i]) << 4 | parse_digit(text[2 * i + 1]));
-        return true;
+        if (json_has_text(entry, "id", process_id) && json_has_text(entry, "keyId", key_id) &&
+            hex_is_lowercase(text, (size_t)2 * VOLUME_KEY_BYTES))
+            return hex_decode(text, ret, VOLUME_KEY_BYTES);
     }
     return false;
 }

@@ -11,10 +11,3 @@ err_t field_number(const json_t *o, const char *key, int64_t low, int64_t high, 
     *ret = json_integer_value(v);
     return ERR_OK;
 }
-
-const char *field_text(const json_t *o, const char *key)
-{
-    const char *text = json_string_value(json_object_get(o, key));
-
-    return text ? text : "";
-}

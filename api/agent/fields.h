@@ -11,7 +11,4 @@
 err_t field_number(const json_t *o, const char *key, int64_t low, int64_t high, int64_t *ret,
                    struct why *reterr);
 
-/* Returns the borrowed text of a member, or "" if it is absent or not a string. */
-const char *field_text(const json_t *o, const char *key);
-
 #endif

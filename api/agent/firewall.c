@@ -1,9 +1,9 @@
 #include "api/agent/firewall.h"
 
 #include <openssl/evp.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "common/hex.h"
 #include "common/mem.h"
 
 static bool is_port(const json_t *value)
@@ -71,8 +71,7 @@ void firewall_digest(const json_t *value, char ret[FIREWALL_DIGEST_BYTES])
     uint8_t digest[EVP_MAX_MD_SIZE] = { 0 };
 
     EVP_Digest(text, strlen(text), digest, NULL, EVP_sha256(), NULL);
-    for (size_t i = 0; i < FIREWALL_DIGEST_BYTES / 2; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, FIREWALL_DIGEST_BYTES / 2, ret);
 }
 
 struct ip_range *firewall_read_ranges(const json_t *list, size_t *ret_n)

@@ -1,9 +1,11 @@
 #include "api/agent/join_token.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <strings.h>
 
 #include "common/buf.h"
+#include "common/hex.h"
 #include "common/mem.h"
 #include "common/utf8.h"
 
@@ -42,13 +44,9 @@ static bool take_hex(struct str text, size_t n, char *ret)
     if (text.n != n)
         return false;
     for (size_t i = 0; i < n; i++) {
-        char c = text.p[i];
-
-        if (c >= 'A' && c <= 'F')
-            c = (char)(c - 'A' + 'a');
-        if (!c || !strchr("0123456789abcdef", c))
+        if (hex_parse_digit(text.p[i]) < 0)
             return false;
-        ret[i] = c;
+        ret[i] = (char)tolower((unsigned char)text.p[i]);
     }
     ret[n] = '\0';
     return true;

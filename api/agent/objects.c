@@ -2,7 +2,7 @@
 
 #include <stdbool.h>
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "common/mem.h"
 
 static bool has_control_character(const char *text)
@@ -19,7 +19,8 @@ err_t wanted_objects_check(const json_t *objects, struct why *reterr)
                                          "endpoint", "bucket",       "prefix",
                                          "region",   "restorePoint", "restoreBrokers", "restoreTopics" };
 
-    if (objects && (!*field_text(objects, "endpoint") || !*field_text(objects, "prefix")))
+    if (objects &&
+        (!*json_get_text_or_empty(objects, "endpoint") || !*json_get_text_or_empty(objects, "prefix")))
         return why(reterr, ERR_INVALID, "objectStore: must have an endpoint and a prefix");
     for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
         const json_t *value = json_object_get(objects, lines[i]);

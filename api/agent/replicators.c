@@ -4,16 +4,12 @@
 
 #include "api/agent/fields.h"
 #include "api/agent/messages.h"
+#include "common/json.h"
 #include "common/mem.h"
 #include "common/printable.h"
 
 static const char *const state_names[REPLICATOR_PROCESS_STATES] = { "starting", "running", "failed",
                                                                     "stopping" };
-
-const char *replicator_process_state_name(enum replicator_process_state state)
-{
-    return state_names[state];
-}
 
 bool replicator_id_is_valid(const char *id)
 {
@@ -24,7 +20,7 @@ bool replicator_id_is_valid(const char *id)
 
 static err_t decode_id(const json_t *o, const char **ret, struct why *reterr)
 {
-    *ret = field_text(o, "id");
+    *ret = json_get_text_or_empty(o, "id");
     if (!replicator_id_is_valid(*ret))
         return why(reterr, ERR_INVALID, "id: must have 1 to %d letters, digits and hyphens",
                    REPLICATOR_ID_MAX);
@@ -75,7 +71,7 @@ json_t *seen_replicator_encode(const struct seen_replicator *s)
 static err_t decode_state(const json_t *o, enum replicator_process_state *ret, struct why *reterr)
 {
     for (*ret = 0; *ret < REPLICATOR_PROCESS_STATES; (*ret)++)
-        if (strcmp(field_text(o, "state"), state_names[*ret]) == 0)
+        if (strcmp(json_get_text_or_empty(o, "state"), state_names[*ret]) == 0)
             return ERR_OK;
     return why(reterr, ERR_INVALID, "state: must be starting, running, failed or stopping");
 }
@@ -87,7 +83,7 @@ err_t seen_replicator_decode(const json_t *o, struct seen_replicator *ret, struc
 
     *ret = (struct seen_replicator){ .isolation = isolation_report_decode(json_object_get(o, "isolation")),
                                      .status = replicator_status_check(status, NULL) ? NULL : status };
-    printable_copy(str_of(field_text(o, "reason")), sizeof(ret->reason) - 1, ret->reason);
+    printable_copy(str_of(json_get_text_or_empty(o, "reason")), sizeof(ret->reason) - 1, ret->reason);
     e = decode_id(o, &ret->id, reterr);
     if (!e)
         e = decode_state(o, &ret->state, reterr);
@@ -117,7 +113,7 @@ err_t replicator_status_check(const json_t *status, struct why *reterr)
 
     for (size_t i = 0; i < ARRAY_LEN(numbers) && !e; i++)
         e = field_number(status, numbers[i], 0, INT64_MAX, &(int64_t){ 0 }, reterr);
-    if (!e && !*field_text(status, "state"))
+    if (!e && !*json_get_text_or_empty(status, "state"))
         e = why(reterr, ERR_INVALID, "state: must be a string");
     if (!e)
         e = check_list(status, "problems", "code", reterr);

@@ -70,8 +70,6 @@ err_t wanted_replicator_decode(const json_t *o, struct wanted_replicator *ret, s
 /* The same. A `status` that fails replicator_status_check is treated as absent. */
 err_t seen_replicator_decode(const json_t *o, struct seen_replicator *ret, struct why *reterr);
 
-/* "starting", "running", "failed" or "stopping". */
-const char *replicator_process_state_name(enum replicator_process_state state);
 bool replicator_id_is_valid(const char *id);
 /* Checks that `generation`, `revision`, `startedMs` and `atMs` are integers, that `state` is a string, that
  * each problem has a `code` and a `message`, and that each topic has a `name`. Other members can be absent

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/doctor/finding.h"
+#include "common/json.h"
 
 /* A klammd that is there says so at once, and then has agents look for up to seven seconds
  * (controlplane/fleet/exam.h); one that is not leaves time for this machine. */
@@ -16,20 +17,16 @@ static const struct cli_option options[] = {
     { NULL, NULL, NULL },
 };
 
-static unsigned number(const json_t *looked, const char *member)
-{
-    return (unsigned)json_integer_value(json_object_get(looked, member));
-}
-
 /* "klammd, 3 nodes, 2 clusters", or what of klamm is on this machine. */
 static void put_looked(const json_t *looked, struct buf *ret)
 {
     const char *config = cli_text(looked, "klammd"), *node = cli_text(looked, "node");
 
     if (json_object_get(looked, "nodes"))
-        buf_printf(ret, "klammd, %u node%s, %u cluster%s", number(looked, "nodes"),
-                   number(looked, "nodes") == 1 ? "" : "s", number(looked, "clusters"),
-                   number(looked, "clusters") == 1 ? "" : "s");
+        buf_printf(ret, "klammd, %u node%s, %u cluster%s", (unsigned)json_get_int(looked, "nodes"),
+                   json_get_int(looked, "nodes") == 1 ? "" : "s",
+                   (unsigned)json_get_int(looked, "clusters"),
+                   json_get_int(looked, "clusters") == 1 ? "" : "s");
     if (*config)
         buf_printf(ret, "klammd (%s)", config);
     if (*node)
@@ -72,7 +69,7 @@ static void print_versions(const json_t *components)
     for (size_t i = 0; i < json_array_size(components); i++) {
         const json_t *c = json_array_get(components, i);
         const char *before = json_string_value(json_object_get(lines, cli_text(c, "version")));
-        unsigned n = number(c, "count");
+        unsigned n = (unsigned)json_get_int(c, "count");
 
         json_object_set_new(lines, cli_text(c, "version"),
                             json_sprintf("%s%s%u %s%s", before ? before : "", before ? ", " : "", n,

@@ -8,6 +8,7 @@
 #include "api/cli/print.h"
 #include "common/bar.h"
 #include "common/clock.h"
+#include "common/json.h"
 
 enum { FOLLOW_MS = 200, AWAY_MS_MAX = 60000, LOG_STEPS = 20 };
 
@@ -18,11 +19,6 @@ static const struct cli_option verify_options[] = {
     { "timeout", "SECONDS", "maximum time to wait (default: no limit)" },
     { NULL, NULL, NULL },
 };
-
-static json_int_t get_number(const json_t *o, const char *key)
-{
-    return json_integer_value(json_object_get(o, key));
-}
 
 static bool is_over(const json_t *verification)
 {
@@ -37,7 +33,7 @@ static double to_mib(json_int_t bytes)
 /* Without a terminal each new text is a line, so it changes in steps there. */
 static void show_progress(struct bar *bar, const json_t *o)
 {
-    json_int_t done = get_number(o, "bytesChecked"), total = get_number(o, "bytesTotal");
+    json_int_t done = json_get_int(o, "bytesChecked"), total = json_get_int(o, "bytesTotal");
     json_int_t shown = bar->terminal || !total ? done : done * LOG_STEPS / total * total / LOG_STEPS;
     OWNED_MEM char *line = total ? mem_printf("checked %.1f of %.1f MiB. %s", to_mib(shown), to_mib(total),
                                               cli_text(o, "message"))
@@ -54,7 +50,7 @@ static void print_details(const json_t *broker)
     json_int_t unlisted = -(json_int_t)json_array_size(problems);
 
     for (size_t i = 0; i < ARRAY_LEN(counts); i++)
-        unlisted += get_number(broker, counts[i]);
+        unlisted += json_get_int(broker, counts[i]);
     if (*cli_text(broker, "reason"))
         printf("broker %s: %s\n", cli_text(broker, "brokerId"), cli_text(broker, "reason"));
     for (size_t i = 0; i < json_array_size(problems); i++) {
@@ -86,7 +82,8 @@ static void print_verification(const struct cli *c, const json_t *o)
         return;
     }
     json_array_foreach (brokers, i, broker)
-        json_object_set_new(broker, "mib", json_sprintf("%.1f", to_mib(get_number(broker, "bytesChecked"))));
+        json_object_set_new(broker, "mib",
+                            json_sprintf("%.1f", to_mib(json_get_int(broker, "bytesChecked"))));
     print_table(columns, brokers);
     json_array_foreach (brokers, i, broker)
         print_details(broker);

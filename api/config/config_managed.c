@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/text.h"
 #include "common/utf8.h"
 
 enum { USER_BYTES_MAX = 1024, REPLACEMENT_CHARACTER = 0xfffd };
@@ -22,11 +23,6 @@ static const char *const express_read_only[] = {
     "transaction.state.log.replication.factor",
     "unclean.leader.election.enable",
 };
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 static bool ends_with(const char *text, const char *suffix)
 {
@@ -60,13 +56,12 @@ bool config_managed_owns(const char *name)
         "ssl.",
     };
 
-    if (starts_with(name, per_listener))
+    if (text_has_prefix(name, per_listener))
         return !is_listener_limit(name + strlen(per_listener));
     for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
-        if (starts_with(name, prefixes[i]))
+        if (text_has_prefix(name, prefixes[i]))
             return true;
-    return starts_with(name, "klamm.") &&
-           (ends_with(name, ".file") || ends_with(name, ".directory"));
+    return text_has_prefix(name, "klamm.") && (ends_with(name, ".file") || ends_with(name, ".directory"));
 }
 
 bool config_managed_is_fixed_on_express(const char *name)

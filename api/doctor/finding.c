@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/json.h"
 #include "common/mem.h"
+#include "common/text.h"
 
 enum { SUBJECTS_SHOWN = 6 };
 
@@ -47,17 +49,10 @@ void finding_add(json_t *all, enum finding_severity severity, const char *check,
                                     text_new(text), "remedy", text_new(remedy ? remedy : "")));
 }
 
-static const char *text_of(const json_t *finding, const char *member)
-{
-    const char *text = json_string_value(json_object_get(finding, member));
-
-    return text ? text : "";
-}
-
 static int rank(const json_t *finding)
 {
     for (int i = 0; i < FINDING_SEVERITIES; i++)
-        if (strcmp(text_of(finding, "severity"), severities[i]) == 0)
+        if (strcmp(json_get_text_or_empty(finding, "severity"), severities[i]) == 0)
             return i;
     return FINDING_SEVERITIES;
 }
@@ -80,9 +75,10 @@ void findings_take(json_t *all, const json_t *from)
 
 static bool say_the_same(const json_t *a, const json_t *b)
 {
-    return strcmp(text_of(a, "problem"), text_of(b, "problem")) == 0 &&
-           strcmp(text_of(a, "remedy"), text_of(b, "remedy")) == 0 &&
-           strcmp(text_of(a, "check"), text_of(b, "check")) == 0 && rank(a) == rank(b);
+    return strcmp(json_get_text_or_empty(a, "problem"), json_get_text_or_empty(b, "problem")) == 0 &&
+           strcmp(json_get_text_or_empty(a, "remedy"), json_get_text_or_empty(b, "remedy")) == 0 &&
+           strcmp(json_get_text_or_empty(a, "check"), json_get_text_or_empty(b, "check")) == 0 &&
+           rank(a) == rank(b);
 }
 
 static bool is_said(const json_t *all, const json_t *finding)
@@ -91,11 +87,6 @@ static bool is_said(const json_t *all, const json_t *finding)
         if (say_the_same(json_array_get(all, i), finding))
             return true;
     return false;
-}
-
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 static size_t unique(const char **sorted, size_t n)
@@ -119,8 +110,8 @@ static json_t *joined(const json_t *all, size_t from)
 
     for (size_t i = from; i < json_array_size(all); i++)
         if (say_the_same(first, json_array_get(all, i)))
-            names[n++] = text_of(json_array_get(all, i), "subject");
-    qsort(names, n, sizeof(*names), compare);
+            names[n++] = json_get_text_or_empty(json_array_get(all, i), "subject");
+    qsort(names, n, sizeof(*names), text_compare);
     n = unique(names, n);
     for (size_t i = 0; i < n && i < SUBJECTS_SHOWN; i++)
         buf_printf(&subjects, "%s%s", i ? ", " : "", names[i]);

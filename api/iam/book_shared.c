@@ -3,6 +3,8 @@
 #include <ctype.h>
 
 #include "api/iam/pattern.h"
+#include "common/json.h"
+#include "common/text.h"
 
 /* The cache of one entry. */
 struct parsed {
@@ -21,16 +23,6 @@ static void free_parsed(void *ctx)
     mem_free((void *)p->policies);
     json_decref(p->root);
     mem_free(p);
-}
-
-static struct str get_text(const json_t *o, const char *member)
-{
-    return str_of(json_string_value(json_object_get(o, member)));
-}
-
-static bool has_prefix(struct str s, const char *prefix)
-{
-    return s.n >= strlen(prefix) && memcmp(s.p, prefix, strlen(prefix)) == 0;
 }
 
 static struct str last_segment(struct str s)
@@ -61,11 +53,11 @@ void iam_shared_name_of_arn(struct str arn, struct buf *ret)
 
     if (!arn.n || iam_arn_split(arn, false, parts) < IAM_ARN_PARTS)
         return;
-    if (has_prefix(parts[5], "user/"))
+    if (str_has_prefix(parts[5], "user/"))
         iam_shared_name("user", last_segment(arn), ret);
-    else if (has_prefix(parts[5], "role/"))
+    else if (str_has_prefix(parts[5], "role/"))
         iam_shared_name("role", last_segment(arn), ret);
-    else if (has_prefix(parts[5], "policy/"))
+    else if (str_has_prefix(parts[5], "policy/"))
         iam_shared_name(str_is(parts[4], "aws") ? "aws-policy" : "policy", last_segment(arn), ret);
 }
 
@@ -104,7 +96,7 @@ static struct iam_entry *find_by_arn(struct iam_entries *e, struct str arn)
     iam_shared_name_of_arn(arn, &b);
     entry = iam_entries_find(e, str_make((const char *)b.p, b.n));
     p = parse_entry(e, entry);
-    return p && (!p->root || str_eq(get_text(p->root, "arn"), arn)) ? entry : NULL;
+    return p && (!p->root || str_eq(json_get_str(p->root, "arn"), arn)) ? entry : NULL;
 }
 
 static const json_t *get_root(struct iam_entries *e, struct iam_entry *entry)
@@ -117,10 +109,11 @@ static struct iam_entry *find_principal(struct iam_entries *e, struct str arn)
     struct iam_entry *entry = find_by_arn(e, arn);
 
     if (entry)
-        return has_prefix(str_of(entry->name), "user/") || has_prefix(str_of(entry->name), "role/") ? entry
-                                                                                                    : NULL;
+        return str_has_prefix(str_of(entry->name), "user/") || str_has_prefix(str_of(entry->name), "role/")
+                   ? entry
+                   : NULL;
     entry = find_named(e, "admin", last_segment(arn));
-    return arn.n && str_eq(get_text(get_root(e, entry), "arn"), arn) ? entry : NULL;
+    return arn.n && str_eq(json_get_str(get_root(e, entry), "arn"), arn) ? entry : NULL;
 }
 
 const json_t *iam_shared_key(struct iam_entries *e, struct str id)
@@ -136,7 +129,7 @@ const json_t *iam_shared_principal(struct iam_entries *e, struct str arn)
 const json_t *iam_shared_role(struct iam_entries *e, struct str account, struct str name)
 {
     const json_t *role = get_root(e, find_named(e, "role", name));
-    struct str arn = get_text(role, "arn"), parts[IAM_ARN_PARTS];
+    struct str arn = json_get_str(role, "arn"), parts[IAM_ARN_PARTS];
 
     if (!arn.n || iam_arn_split(arn, false, parts) < IAM_ARN_PARTS)
         return NULL;
@@ -181,7 +174,7 @@ static void add_with_attached(struct iam_entries *e, struct iam_entry *entry, st
 static bool find_sources(struct iam_entries *e, struct iam_entry *principal, struct sources *ret)
 {
     const json_t *root = get_root(e, principal), *groups = json_object_get(root, "groups");
-    struct str boundary = get_text(root, "boundaryArn");
+    struct str boundary = json_get_str(root, "boundaryArn");
 
     add_with_attached(e, principal, ret);
     for (size_t i = 0; i < json_array_size(groups); i++)
@@ -220,7 +213,7 @@ bool iam_shared_policies(struct iam_entries *e, const json_t *principal, struct 
     const struct iam_policy **all;
     size_t n = 0;
 
-    if (!find_sources(e, find_principal(e, get_text(principal, "arn")), &s) ||
+    if (!find_sources(e, find_principal(e, json_get_str(principal, "arn")), &s) ||
         (s.boundary && !compile_entry(e, s.boundary)))
         return false;
     for (size_t i = 0; i < s.n; i++) {
@@ -309,7 +302,8 @@ static bool expand_principal(struct expansion *x, struct iam_entry *entry)
 
 static void expand_key(struct expansion *x, struct iam_entry *key)
 {
-    struct iam_entry *owner = find_principal(x->entries, get_text(get_root(x->entries, key), "principal"));
+    struct iam_entry *owner =
+        find_principal(x->entries, json_get_str(get_root(x->entries, key), "principal"));
 
     if (expand_principal(x, owner) && !put_element(x, &x->keys, str_make(key->text, key->text_n)))
         x->left_out++;
@@ -321,11 +315,11 @@ static void expand_kind(struct expansion *x, const char *prefix)
         struct iam_entry *entry = list_item(node, struct iam_entry, node);
         struct str name = str_of(entry->name);
 
-        if (!entry->text || !has_prefix(name, prefix))
+        if (!entry->text || !str_has_prefix(name, prefix))
             continue;
-        if (has_prefix(name, "admin/"))
+        if (str_has_prefix(name, "admin/"))
             expand_key(x, find_named(x->entries, "key", last_segment(name)));
-        else if (!has_prefix(name, "key/"))
+        else if (!str_has_prefix(name, "key/"))
             (void)expand_principal(x, entry);
         else if (x->room && !find_named(x->entries, "admin", last_segment(name)))
             expand_key(x, entry);

@@ -1,8 +1,8 @@
 #include "api/iam/entries.h"
 
 #include <openssl/evp.h>
-#include <stdio.h>
 
+#include "common/hex.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -171,8 +171,7 @@ int64_t iam_entries_write(const struct iam_entries *e, int64_t after, size_t lim
 
 void iam_entries_digest(const struct iam_entries *e, char ret[IAM_ENTRIES_DIGEST_BYTES])
 {
-    for (size_t i = 0; i < IAM_ENTRIES_HASH_BYTES; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", e->sum[i]);
+    hex_encode(e->sum, IAM_ENTRIES_HASH_BYTES, ret);
 }
 
 bool iam_entries_prune(struct iam_entries *e)

@@ -8,6 +8,7 @@
 
 #include "common/base64.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "common/mem.h"
 #include "common/rng.h"
 
@@ -100,13 +101,6 @@ static json_t *encode_key(const uint8_t key[IAM_KEY_BYTES])
 
     base64_put(&text, slice_make(key, IAM_KEY_BYTES));
     return json_string(buf_text(&text));
-}
-
-static struct str member(const json_t *o, const char *name)
-{
-    const json_t *v = json_object_get(o, name);
-
-    return str_make(json_string_value(v), json_string_length(v));
 }
 
 static bool decode_key(struct str text, uint8_t ret[IAM_KEY_BYTES])
@@ -353,11 +347,11 @@ static void read_session(const struct buf *content, struct iam_token *ret)
 {
     json_t *o = json_loadb((const char *)content->p, content->n, 0, NULL);
 
-    *ret = (struct iam_token){ .id = member(o, "id"),
-                               .principal = member(o, "principal"),
-                               .role = member(o, "role"),
-                               .owner_id = member(o, "owner"),
-                               .source_identity = member(o, "source"),
+    *ret = (struct iam_token){ .id = json_get_str(o, "id"),
+                               .principal = json_get_str(o, "principal"),
+                               .role = json_get_str(o, "role"),
+                               .owner_id = json_get_str(o, "owner"),
+                               .source_identity = json_get_str(o, "source"),
                                .transitive = json_object_get(o, "transitive"),
                                .issued_ms = json_integer_value(json_object_get(o, "issued")),
                                .expires_ms = json_integer_value(json_object_get(o, "expires")),
@@ -425,7 +419,7 @@ static bool unwrap_content_key(const struct buf *envelope, const uint8_t current
     for (int i = GENERATION_AT; i < SLOTS_AT; i++)
         generation = generation << 8 | envelope->p[i];
     (void)snprintf(name, sizeof(name), "%llu", generation);
-    text = member(json_object_get(sessions, "seals"), name);
+    text = json_get_str(json_object_get(sessions, "seals"), name);
     if (!json_is_integer(slot) || at < 0 || at >= IAM_TOKEN_SLOTS || (text.p && !decode_key(text, listed)))
         return false;
     apply_pad(text.p ? listed : current, envelope->p + 1, envelope->p + SLOTS_AT + at * SLOT, secret);
@@ -443,12 +437,11 @@ err_t iam_token_verify(struct str text, const uint8_t seal[IAM_KEY_BYTES], const
         return ERR_MALFORMED;
     if (!sessions)
         return *envelope.p == LEGACY ? open_envelope(&envelope, seal, NULL, 0, now_ms, ret) : ERR_MALFORMED;
-    if (!decode_key(member(sessions, "publicKey"), public_key) ||
-        !(*envelope.p == LEGACY ? decode_key(member(sessions, "legacySeal"), key)
+    if (!decode_key(json_get_str(sessions, "publicKey"), public_key) ||
+        !(*envelope.p == LEGACY ? decode_key(json_get_str(sessions, "legacySeal"), key)
                                 : unwrap_content_key(&envelope, seal, sessions, key)))
         return ERR_MALFORMED;
-    return open_envelope(&envelope, key, public_key,
-                         json_integer_value(json_object_get(sessions, "upgraded")), now_ms, ret);
+    return open_envelope(&envelope, key, public_key, json_get_int(sessions, "upgraded"), now_ms, ret);
 }
 
 err_t iam_token_open(struct str text, const uint8_t seal[IAM_KEY_BYTES], int64_t now_ms,

@@ -65,9 +65,6 @@ struct kf_encoded {
 };
 enum { KF_ENCODED = -2 };
 #define KF_SET_ENCODED(array, encoded) ((array) = (void *)(encoded), array##_n = KF_ENCODED)
-/* Appends one `element` struct of an array in `message`. Errors as kf_encode. */
-err_t kf_encode_element(const struct kf_schema *message, const struct kf_schema *element, int16_t version,
-                        const void *value, struct kf_encoded *ret, struct why *reterr);
 
 /* One JSON object, exactly as the JSON converters of Apache Kafka print it: field names
  * camelCase, bytes in base64, no tagged field that has its default; only records, which

@@ -245,9 +245,3 @@ err_t kf_encode_element_observed(const struct kf_schema *message, const struct k
     ret->n++;
     return write_struct(&w, element, value);
 }
-
-err_t kf_encode_element(const struct kf_schema *message, const struct kf_schema *element, int16_t version,
-                        const void *value, struct kf_encoded *ret, struct why *reterr)
-{
-    return kf_encode_element_observed(message, element, version, value, NULL, ret, reterr);
-}

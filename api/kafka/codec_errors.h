@@ -13,7 +13,7 @@ struct kf_error_observer {
 /* As kf_encode. Elements that are already encoded (KF_SET_ENCODED) are not reported. */
 err_t kf_encode_observed(const struct kf_schema *s, int16_t version, const void *msg,
                          const struct kf_error_observer *observer, struct buf *ret, struct why *reterr);
-/* As kf_encode_element. */
+/* Appends one `element` struct of an array in `message`. Errors as kf_encode. */
 err_t kf_encode_element_observed(const struct kf_schema *message, const struct kf_schema *element,
                                  int16_t version, const void *value, const struct kf_error_observer *observer,
                                  struct kf_encoded *ret, struct why *reterr);

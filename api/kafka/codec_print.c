@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/kafka/fields.h"
+#include "common/base64.h"
 
 struct printer {
     struct buf *out;
@@ -47,17 +48,8 @@ static void print_text(struct buf *b, struct str s)
 
 static void print_base64(struct buf *b, struct slice s)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
     buf_put_u8(b, '"');
-    for (size_t i = 0; i < s.n; i += 3) {
-        size_t left = s.n - i;
-        uint32_t v = (uint32_t)s.p[i] << 16 | (left > 1 ? (uint32_t)s.p[i + 1] << 8 : 0) |
-                     (left > 2 ? s.p[i + 2] : 0);
-
-        for (unsigned d = 0; d < 4; d++)
-            buf_put_u8(b, (uint8_t)(d <= left ? digits[v >> (18 - 6 * d) & 63] : '='));
-    }
+    base64_put(b, s);
     buf_put_u8(b, '"');
 }
 

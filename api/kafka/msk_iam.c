@@ -8,6 +8,7 @@
 #include "api/iam/signing.h"
 #include "api/rest/sigv4.h"
 #include "common/arena.h"
+#include "common/hex.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
@@ -26,18 +27,12 @@ struct request {
     size_t parameters_n;
 };
 
-static void put_hex(struct buf *out, const uint8_t digest[SHA256_DIGEST_LENGTH])
-{
-    for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++)
-        buf_printf(out, "%02x", digest[i]);
-}
-
 static void put_hash(struct buf *out, struct slice bytes)
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
 
     SHA256(bytes.p, bytes.n, digest);
-    put_hex(out, digest);
+    hex_put(out, digest, sizeof(digest));
 }
 
 static void put_canonical_request(const struct request *r, struct buf *out)
@@ -64,7 +59,7 @@ static void put_signature(const struct request *r, const struct msk_iam_key *key
     iam_signing_key(str_of(key->secret_access_key), r->date, str_of(key->region), signing_key);
     HMAC(EVP_sha256(), signing_key, sizeof(signing_key), text.p, text.n, digest, NULL);
     OPENSSL_cleanse(signing_key, sizeof(signing_key));
-    put_hex(out, digest);
+    hex_put(out, digest, sizeof(digest));
 }
 
 /* A value that is not UTF-8 is left out, and the broker then refuses the login. */

@@ -6,11 +6,12 @@
 
 #include "api/objects/s3_credentials.h"
 #include "api/rest/sigv4.h"
+#include "common/backoff.h"
 #include "common/base64.h"
 #include "common/clock.h"
 #include "common/rng.h"
 
-enum { DIGEST_CHUNK_BYTES = 256 << 10, FIRST_BACKOFF_MS = 100, BACKOFF_DOUBLINGS_MAX = 5, HEADERS_MAX = 12 };
+enum { DIGEST_CHUNK_BYTES = 256 << 10, FIRST_BACKOFF_MS = 100, BACKOFF_MS_MAX = 3200, HEADERS_MAX = 12 };
 
 static const struct {
     const char *method;
@@ -170,12 +171,11 @@ static struct s3_verdict make_attempt(const struct call *call, bool is_retry, st
 
 static int choose_backoff_ms(int attempt)
 {
-    int doublings = attempt <= BACKOFF_DOUBLINGS_MAX ? attempt - 1 : BACKOFF_DOUBLINGS_MAX;
-    int half = (FIRST_BACKOFF_MS << doublings) / 2;
-    uint16_t jitter;
+    int64_t half = backoff_nth_ms((unsigned)attempt - 1, FIRST_BACKOFF_MS, BACKOFF_MS_MAX) / 2;
+    uint32_t random;
 
-    rng_system(&jitter, sizeof(jitter));
-    return half + jitter % (half + 1);
+    rng_system(&random, sizeof(random));
+    return (int)backoff_add_jitter(half, half, random);
 }
 
 /* MinIO denies a write if a concurrent deletion removes the directory that it has just created for it. */

@@ -200,13 +200,13 @@ static bool uses_proxy(const struct s3_transport *t, const struct s3_http_reques
     return t->proxy && !r->bypasses_proxy;
 }
 
-/* The empty strings keep libcurl from reading the proxy variables. */
+/* The empty string keeps libcurl from reading no_proxy. */
 static bool set_proxy(const struct s3_transport *t, CURL *easy, const struct s3_http_request *r)
 {
     __typeof__(t->curl->easy_setopt) set = t->curl->easy_setopt;
 
     if (!uses_proxy(t, r))
-        return !set(easy, CURLOPT_PROXY, "");
+        return true;
     return !(set(easy, CURLOPT_PROXY, t->proxy) || set(easy, CURLOPT_NOPROXY, "") ||
              (t->proxy_login && set(easy, CURLOPT_PROXYUSERPWD, t->proxy_login)));
 }
@@ -215,13 +215,15 @@ static bool set_options(const struct s3_transport *t, CURL *easy, struct transfe
                         struct curl_slist *headers)
 {
     const struct s3_http_request *r = x->request;
+    struct net_curl_options options = { .ca_file = t->ca_file ? fs_local(t->ca_file) : NULL,
+                                        .resets_on_close = true };
     __typeof__(t->curl->easy_setopt) set = t->curl->easy_setopt;
 
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
     /* Without this, abandoning a transfer waits for its DNS lookup. */
     (void)set(easy, CURLOPT_QUICK_EXIT, 1L);
 #endif
-    if (t->ca_file && (set(easy, CURLOPT_CAINFO, fs_local(t->ca_file)) || set(easy, CURLOPT_CAPATH, NULL)))
+    if (!net_set_curl_options(set, easy, options))
         return false;
     if (r->body &&
         (set(easy, CURLOPT_UPLOAD, 1L) || set(easy, CURLOPT_INFILESIZE_LARGE, (curl_off_t)r->body->n) ||
@@ -233,10 +235,8 @@ static bool set_options(const struct s3_transport *t, CURL *easy, struct transfe
     return !(set(easy, CURLOPT_URL, r->url) || set(easy, CURLOPT_CUSTOMREQUEST, r->method) ||
              set(easy, CURLOPT_HTTPHEADER, headers) || set(easy, CURLOPT_USERAGENT, "klamm") ||
              set(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) ||
-             set(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) ||
              !set_proxy(t, easy, r) || set(easy, CURLOPT_FOLLOWLOCATION, 0L) ||
-             set(easy, CURLOPT_NOSIGNAL, 1L) || set(easy, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES) ||
-             set(easy, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket) ||
+             set(easy, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES) ||
              set(easy, CURLOPT_FRESH_CONNECT, (long)r->needs_new_connection) ||
              set(easy, CURLOPT_ERRORBUFFER, x->curl_error) ||
              set(easy, CURLOPT_HEADERFUNCTION, receive_header) || set(easy, CURLOPT_HEADERDATA, x) ||

@@ -213,14 +213,13 @@ static err_t signed_headers(const struct rest_client *c, const struct question *
 static void set_request(struct rest_client *c, const char *method, const char *url,
                         struct slice body, struct curl_slist *headers, struct answer *a)
 {
+    struct net_curl_options options = { .ca_file = c->ca_file, .resets_on_close = true };
     CURL *h = c->curl;
 
     curl_easy_reset(h); /* keeps the connection */
+    MUST(net_set_curl_options(curl_easy_setopt, h, options));
     curl_easy_setopt(h, CURLOPT_URL, url);
     curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L);
-    curl_easy_setopt(h, CURLOPT_PROXY, "");
-    curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(h, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket);
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)c->timeout_ms);
     curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, method);
     curl_easy_setopt(h, CURLOPT_HTTPHEADER, headers);
@@ -228,10 +227,6 @@ static void set_request(struct rest_client *c, const char *method, const char *u
     curl_easy_setopt(h, CURLOPT_WRITEDATA, a);
     curl_easy_setopt(h, CURLOPT_HEADERFUNCTION, take_header);
     curl_easy_setopt(h, CURLOPT_HEADERDATA, a);
-    if (c->ca_file) { /* and no other authority, as the default directory would bring */
-        curl_easy_setopt(h, CURLOPT_CAINFO, c->ca_file);
-        curl_easy_setopt(h, CURLOPT_CAPATH, NULL);
-    }
     if (body.n) {
         curl_easy_setopt(h, CURLOPT_POSTFIELDS, body.p);
         curl_easy_setopt(h, CURLOPT_POSTFIELDSIZE, (long)body.n);

@@ -10,6 +10,7 @@
 #include <openssl/hmac.h>
 
 #include "common/arena.h"
+#include "common/hex.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 
@@ -19,18 +20,12 @@ struct pair {
     struct str name, value; /* as they stand in the canonical request */
 };
 
-static void put_hex(struct buf *b, const uint8_t *p, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        buf_printf(b, "%02x", p[i]);
-}
-
 static void put_sha256(struct buf *b, struct slice s)
 {
     uint8_t digest[SHA];
 
     EVP_Digest(s.p ? (const void *)s.p : "", s.n, digest, NULL, EVP_sha256(), NULL);
-    put_hex(b, digest, SHA);
+    hex_put(b, digest, SHA);
 }
 
 static void hmac(const void *key, size_t key_n, struct str s, uint8_t ret[SHA])
@@ -399,7 +394,7 @@ static err_t put_signature(struct buf *ret, const struct sigv4_request *r,
     hmac(next, SHA, c->service, key);
     hmac(key, SHA, str_of("aws4_request"), next);
     hmac(next, SHA, str_make((char *)to_sign.p, to_sign.n), key);
-    put_hex(ret, key, SHA);
+    hex_put(ret, key, SHA);
     OPENSSL_cleanse(key_text.p, key_text.n);
     OPENSSL_cleanse(next, sizeof(next));
     return ERR_OK;

@@ -1,15 +1,5 @@
 #include "api/rest/sigv4.h"
-
-static int hex(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
+#include "common/hex.h"
 
 err_t uri_decode(struct str s, bool plus, struct buf *ret)
 {
@@ -26,8 +16,8 @@ err_t uri_decode(struct str s, bool plus, struct buf *ret)
             buf_put_u8(ret, (uint8_t)s.p[i]);
             continue;
         }
-        high = i + 2 < s.n ? hex(s.p[i + 1]) : -1;
-        low = i + 2 < s.n ? hex(s.p[i + 2]) : -1;
+        high = i + 2 < s.n ? hex_parse_digit(s.p[i + 1]) : -1;
+        low = i + 2 < s.n ? hex_parse_digit(s.p[i + 2]) : -1;
         if (high < 0 || low < 0 || !(high | low))
             return ERR_MALFORMED;
         buf_put_u8(ret, (uint8_t)(high << 4 | low));

@@ -98,7 +98,7 @@ static const struct {
 };
 
 /* Terraform sends an empty string for a member that does not apply, so that counts as absent. */
-static const char *get_text(const json_t *o, const char *name)
+static const char *get_nonempty_text(const json_t *o, const char *name)
 {
     const char *text = json_string_value(json_object_get(o, name));
 
@@ -234,7 +234,8 @@ static json_t *take_clusters(const json_t *in, struct refusal *all)
 /* Whether every name that `flow` gives for the side is that of `cluster`. */
 static bool names_cluster(const json_t *flow, enum replicator_side side, const json_t *cluster)
 {
-    const char *arn = get_text(flow, side_names[side].arn), *id = get_text(flow, side_names[side].id);
+    const char *arn = get_nonempty_text(flow, side_names[side].arn),
+               *id = get_nonempty_text(flow, side_names[side].id);
 
     return (!arn || is_equal(arn, replicator_side_get_arn(cluster))) &&
            (!id || is_equal(id, replicator_side_get_kafka_id(cluster)));
@@ -244,7 +245,7 @@ static bool find_side(const json_t *flow, enum replicator_side side, const json_
                       struct refusal *all)
 {
     const char *arn_member = side_names[side].arn, *id_member = side_names[side].id;
-    const char *arn = get_text(flow, arn_member), *id = get_text(flow, id_member);
+    const char *arn = get_nonempty_text(flow, arn_member), *id = get_nonempty_text(flow, id_member);
 
     if (!arn == !id) {
         ADD_REFUSAL(all, arn_member, "Specify exactly one of %s and %s.", arn_member, id_member);
@@ -292,9 +293,9 @@ static void check_sync_mode(const json_t *flow, struct refusal *all)
     const json_t *names =
         json_object_get(json_object_get(flow, "topicReplication"), "topicNameConfiguration");
     const char *mode =
-        get_text(json_object_get(flow, "consumerGroupReplication"), "consumerGroupOffsetSyncMode");
+        get_nonempty_text(json_object_get(flow, "consumerGroupReplication"), "consumerGroupOffsetSyncMode");
 
-    if (is_equal(mode, "ENHANCED") && !is_equal(get_text(names, "type"), "IDENTICAL"))
+    if (is_equal(mode, "ENHANCED") && !is_equal(get_nonempty_text(names, "type"), "IDENTICAL"))
         ADD_REFUSAL(all, "consumerGroupOffsetSyncMode",
                     "consumerGroupOffsetSyncMode ENHANCED requires the topicNameConfiguration IDENTICAL.");
 }
@@ -325,8 +326,8 @@ json_t *validate_replicator(const json_t *in, size_t ret_indexes[REPLICATOR_SIDE
 
     if (!tags)
         refusal_add(reterr, &one);
-    check_name(get_text(request, "replicatorName"), reterr);
-    check_description(get_text(request, "description"), reterr);
+    check_name(get_nonempty_text(request, "replicatorName"), reterr);
+    check_description(get_nonempty_text(request, "description"), reterr);
     check_logs(request, reterr);
     if (reterr->parameter[0])
         return NULL;

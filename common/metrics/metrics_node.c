@@ -9,6 +9,7 @@
 
 #include "common/fs.h"
 #include "common/mem.h"
+#include "common/text.h"
 
 enum {
     TEXT_MAX = 4 * 1024 * 1024,
@@ -67,11 +68,6 @@ static double number(struct str word)
     return isdigit((unsigned char)*text) ? strtod(text, NULL) : 0;
 }
 
-static bool starts(struct str s, const char *with)
-{
-    return s.n >= strlen(with) && memcmp(s.p, with, strlen(with)) == 0;
-}
-
 /* --- /proc/stat --- */
 
 static void put_cpu(struct metrics *m, const struct str *words, unsigned n)
@@ -106,7 +102,7 @@ void node_put_stat(struct metrics *m, struct str stat)
     while (next_line(&rest, &line)) {
         unsigned n = split(line, words);
 
-        if (n && starts(words[0], "cpu") && words[0].n > 3)
+        if (n && str_has_prefix(words[0], "cpu") && words[0].n > 3)
             put_cpu(m, words, n);
     }
     put_single_of(m, stat, "ctxt", "node_context_switches_total", "counter",
@@ -181,11 +177,13 @@ static bool ends_in_digit(struct str s)
 /* Partitions and what is no disk, as the node exporter leaves them out. */
 static bool is_disk(struct str name)
 {
-    if (starts(name, "ram") || starts(name, "zram") || starts(name, "loop") || starts(name, "fd"))
+    if (str_has_prefix(name, "ram") || str_has_prefix(name, "zram") || str_has_prefix(name, "loop") ||
+        str_has_prefix(name, "fd"))
         return false;
-    if (starts(name, "sd") || starts(name, "hd") || starts(name, "vd") || starts(name, "xvd"))
+    if (str_has_prefix(name, "sd") || str_has_prefix(name, "hd") || str_has_prefix(name, "vd") ||
+        str_has_prefix(name, "xvd"))
         return !ends_in_digit(name);
-    return !(starts(name, "nvme") && memchr(name.p, 'p', name.n));
+    return !(str_has_prefix(name, "nvme") && memchr(name.p, 'p', name.n));
 }
 
 static void put_disk_column(struct metrics *m, struct str diskstats, const struct column *c)
@@ -312,7 +310,7 @@ static unsigned list_mounts(struct str mounts, const char *dir, struct mounted *
     while (n < FILESYSTEMS_MAX && next_line(&mounts, &line)) {
         OWNED_MEM char *path = NULL;
 
-        if (split(line, words) < 3 || (!str_eq(words[1], own) && !starts(words[0], "/dev/")) ||
+        if (split(line, words) < 3 || (!str_eq(words[1], own) && !str_has_prefix(words[0], "/dev/")) ||
             is_known(ret, n, words[0]))
             continue;
         path = mem_strndup(words[1].p, words[1].n);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/hex.h"
 #include "common/mem.h"
 
 static const char *keyword(int nid)
@@ -58,8 +59,7 @@ static void put_hex(struct buf *b, const ASN1_STRING *v)
     any.value.asn1_string = (ASN1_STRING *)(uintptr_t)v;
     n = i2d_ASN1_TYPE(&any, &der);
     buf_put_text(b, "#");
-    for (int i = 0; i < n; i++)
-        buf_printf(b, "%02x", der[i]);
+    hex_put(b, der, n > 0 ? (size_t)n : 0);
     OPENSSL_free(der);
 }
 

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "common/hex.h"
 #include "common/invariant.h"
 
 enum { DIGEST_BYTES = 32, DIGEST_DIGITS = 2 * DIGEST_BYTES };
@@ -24,24 +25,13 @@ static int compare_digests(const void *a, const void *b)
     return memcmp(a, b, DIGEST_BYTES);
 }
 
-static int parse_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 static bool put_digest(struct buf *to, struct str line)
 {
-    if (line.n != DIGEST_DIGITS)
-        return false;
-    for (size_t i = 0; i < line.n; i += 2) {
-        int high = parse_digit(line.p[i]), low = parse_digit(line.p[i + 1]);
+    uint8_t digest[DIGEST_BYTES];
 
-        if (high < 0 || low < 0)
-            return false;
-        buf_put_u8(to, (uint8_t)(high << 4 | low));
-    }
+    if (!hex_is_lowercase(line, DIGEST_DIGITS) || !hex_decode(line, digest, sizeof(digest)))
+        return false;
+    buf_put(to, digest, sizeof(digest));
     return true;
 }
 

@@ -1,7 +1,7 @@
 #include "controlplane/admin/control_plane.h"
 
-#include "api/agent/fields.h"
 #include "api/doctor/finding.h"
+#include "common/json.h"
 
 /* Three quarters of etcd's default quota, which the gateway does not report. */
 #define DATABASE_BYTES_HIGH (INT64_C(1536) << 20)
@@ -38,7 +38,7 @@ void rest_klamm_hand_over_leadership(struct call *c)
 
 static bool has_state(const json_t *member, const char *state)
 {
-    return strcmp(field_text(member, "state"), state) == 0;
+    return strcmp(json_get_text_or_empty(member, "state"), state) == 0;
 }
 
 static void put_each(struct metrics *m, const json_t *list, const char *label, const char *key,
@@ -48,7 +48,7 @@ static void put_each(struct metrics *m, const json_t *list, const char *label, c
     size_t i;
 
     json_array_foreach (list, i, item) {
-        const struct metric_label l = { label, str_of(field_text(item, key)) };
+        const struct metric_label l = { label, str_of(json_get_text_or_empty(item, key)) };
         const json_t *value = json_object_get(item, member);
 
         if (value)
@@ -70,8 +70,8 @@ void control_plane_put_metrics(const json_t *status, struct metrics *m)
     metrics_family(m, "klamm_control_plane_member_state", "gauge",
                    "Current state of each klammd, given by the state label. The value is always 1.");
     json_array_foreach (members, i, member) {
-        const struct metric_label l[] = { { "member", str_of(field_text(member, "name")) },
-                                          { "state", str_of(field_text(member, "state")) } };
+        const struct metric_label l[] = { { "member", str_of(json_get_text_or_empty(member, "name")) },
+                                          { "state", str_of(json_get_text_or_empty(member, "state")) } };
 
         metrics_sample(m, l, ARRAY_LEN(l), 1);
     }
@@ -87,29 +87,30 @@ void control_plane_put_metrics(const json_t *status, struct metrics *m)
 
 static void check_member(const json_t *member, const json_t *leader, json_t *findings)
 {
-    OWNED_MEM char *subject = mem_printf("klammd %s", field_text(member, "name"));
+    OWNED_MEM char *subject = mem_printf("klammd %s", json_get_text_or_empty(member, "name"));
 
     if (has_state(member, "DOWN"))
         finding_add(
             findings, FINDING_WARNING, "control-plane", subject,
             "the klammd at %s is not running, or cannot reach etcd\n"
             "Start it. If its machine is gone, run `klammd etcd remove %s` on another klammd's machine.",
-            field_text(member, "endpoint"), field_text(member, "name"));
+            json_get_text_or_empty(member, "endpoint"), json_get_text_or_empty(member, "name"));
     else if (has_state(member, "BLOCKED"))
         finding_add(findings, FINDING_WARNING, "control-plane", subject,
                     "this klammd cannot take over: %s\nSee docs/guides/high-availability.md.",
-                    field_text(member, "reason"));
-    else if (leader && strcmp(field_text(member, "version"), field_text(leader, "version")) != 0)
+                    json_get_text_or_empty(member, "reason"));
+    else if (leader && strcmp(json_get_text_or_empty(member, "version"),
+                              json_get_text_or_empty(leader, "version")) != 0)
         finding_add(findings, FINDING_WARNING, "control-plane", subject,
                     "this klammd runs version %s, but the leader runs %s\nFinish the upgrade.",
-                    field_text(member, "version"), field_text(leader, "version"));
+                    json_get_text_or_empty(member, "version"), json_get_text_or_empty(leader, "version"));
 }
 
 static void check_endpoint(const json_t *endpoint, json_t *findings)
 {
-    OWNED_MEM char *subject = mem_printf("etcd %s", field_text(endpoint, "url"));
+    OWNED_MEM char *subject = mem_printf("etcd %s", json_get_text_or_empty(endpoint, "url"));
     int64_t bytes = json_integer_value(json_object_get(endpoint, "databaseBytes"));
-    const char *problem = field_text(endpoint, "problem");
+    const char *problem = json_get_text_or_empty(endpoint, "problem");
 
     if (strstr(problem, "NOSPACE"))
         finding_add(findings, FINDING_ERROR, "etcd", subject,
@@ -140,7 +141,7 @@ void control_plane_add_findings(const json_t *status, json_t *findings)
         finding_add(findings, FINDING_ERROR, "control-plane", "klammd",
                     "nothing can be changed or healed. %s\nClusters keep serving clients. See `klamm control "
                     "status`.",
-                    field_text(status, "reason"));
+                    json_get_text_or_empty(status, "reason"));
     else if (json_array_size(members) == 1)
         finding_add(
             findings, FINDING_WARNING, "control-plane", "klammd",

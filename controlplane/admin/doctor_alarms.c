@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "api/doctor/finding.h"
+#include "common/json.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarms.h"
 
@@ -14,8 +15,7 @@ static void add_to_group(json_t *groups, const char *cause, const json_t *defini
 {
     if (!json_object_get(groups, cause))
         json_object_set_new(groups, cause, json_object());
-    json_object_set_new(json_object_get(groups, cause), alarm_text(definition, "AlarmName"),
-                        json_true());
+    json_object_set_new(json_object_get(groups, cause), json_get_text(definition, "AlarmName"), json_true());
 }
 
 /* Takes `groups` over. The problem is `before`, the cause and `after`. */
@@ -56,7 +56,7 @@ static void find_unknown_namespaces(const json_t *definition, json_t *groups)
     size_t i;
 
     json_array_foreach (metrics, i, metric) {
-        const char *namespace = alarm_text(metric, "Namespace");
+        const char *namespace = json_get_text(metric, "Namespace");
 
         if (namespace && strcmp(namespace, "AWS/Kafka") != 0 && strcmp(namespace, "Klamm") != 0)
             add_to_group(groups, namespace, definition);

@@ -5,6 +5,7 @@
 #include "api/doctor/finding.h"
 #include "api/objects/remedy.h"
 #include "api/rest/storage_mode.h"
+#include "common/json.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/health/checks.h"
@@ -154,10 +155,10 @@ static void look_at_health(struct doctor *d, const struct cluster *c, const char
     health_of_cluster(d->store, d->config, c, &h);
     for (size_t i = 0; i < json_array_size(h.causes); i++) {
         const json_t *cause = json_array_get(h.causes, i);
-        const char *message = health_cause_text(cause, "message");
+        const char *message = json_get_text_or_empty(cause, "message");
 
         for (size_t k = 0; k < ARRAY_LEN(checks); k++)
-            if (strcmp(health_cause_text(cause, "code"), checks[k].code) == 0 &&
+            if (strcmp(json_get_text_or_empty(cause, "code"), checks[k].code) == 0 &&
                 health_cause_severity(cause) >= HEALTH_WARNING)
                 finding_add(d->findings, FINDING_ERROR, checks[k].check, subject, "%c%.*s\n%s",
                             tolower((unsigned char)message[0]), (int)strlen(message) - 2, message + 1,

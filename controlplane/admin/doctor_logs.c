@@ -1,7 +1,7 @@
 /* Logs that are not stored or not delivered. */
-#include "api/agent/fields.h"
 #include "api/doctor/finding.h"
 #include "api/objects/remedy.h"
+#include "common/json.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
@@ -64,7 +64,8 @@ static void check_buckets(struct doctor *d, json_t *failures)
     json_t *failure;
 
     json_object_foreach (failures, destination, failure) {
-        const char *uuid = field_text(failure, "cluster"), *reason = field_text(failure, "reason");
+        const char *uuid = json_get_text_or_empty(failure, "cluster"),
+                   *reason = json_get_text_or_empty(failure, "reason");
         const char *name = NULL;
         OWNED_MEM char *subject = NULL;
 

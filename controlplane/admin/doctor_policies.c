@@ -1,5 +1,6 @@
 /* Reports stored policies that would be refused if they were saved today. */
 #include "api/doctor/finding.h"
+#include "common/json.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/call/new_policy.h"
 #include "controlplane/store/trust/access_binding.h"
@@ -12,11 +13,6 @@ struct policy_scan {
     size_t found;
     const char *invalid; /* the first invalid principal of the current policy */
 };
-
-static const char *get_text(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
 
 /* The unique ID of a deleted user or role is not a fault; see access_binding.h. */
 static char *find_invalid_principal(void *ctx, const char *principal, bool grants)
@@ -67,16 +63,16 @@ static void check_policy(struct policy_scan *scan, const char *subject, const ch
 /* Checks the inline policies, the trust policy and the policy versions that an entity has. */
 static void check_entity(struct policy_scan *scan, const char *kind, const json_t *entity)
 {
-    const char *subject = arena_printf(&scan->arena, "%s %s", kind, get_text(entity, "name")), *name;
+    const char *subject = arena_printf(&scan->arena, "%s %s", kind, json_get_text(entity, "name")), *name;
     json_t *item;
 
     json_object_foreach (json_object_get(entity, "inline"), name, item)
         check_policy(scan, subject, arena_printf(&scan->arena, "inline policy %s", name),
                      json_string_value(item), IAM_IDENTITY_POLICY);
     json_object_foreach (json_object_get(entity, "versions"), name, item)
-        check_policy(scan, subject, arena_printf(&scan->arena, "version %s", name), get_text(item, "text"),
-                     IAM_IDENTITY_POLICY);
-    check_policy(scan, subject, "the trust policy", get_text(entity, "trust"), IAM_TRUST_POLICY);
+        check_policy(scan, subject, arena_printf(&scan->arena, "version %s", name),
+                     json_get_text(item, "text"), IAM_IDENTITY_POLICY);
+    check_policy(scan, subject, "the trust policy", json_get_text(entity, "trust"), IAM_TRUST_POLICY);
     arena_clear(&scan->arena);
 }
 

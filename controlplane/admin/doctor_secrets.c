@@ -1,13 +1,9 @@
 /* Finds secrets that do not have the effect that their settings suggest. */
 #include "api/doctor/finding.h"
+#include "common/json.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/store/scram_users.h"
-
-static const char *text_of(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
 
 static void check_associations(struct doctor *d, const struct cluster *cluster)
 {
@@ -16,7 +12,7 @@ static void check_associations(struct doctor *d, const struct cluster *cluster)
     json_t *entry;
 
     json_object_foreach (scram_users_stored(d->store, cluster), arn, entry) {
-        const char *problem = text_of(entry, "problem"), *name = text_of(entry, "name");
+        const char *problem = json_get_text(entry, "problem"), *name = json_get_text(entry, "name");
 
         if (problem && name)
             finding_add(d->findings, FINDING_WARNING, "secret", subject,
@@ -41,7 +37,7 @@ static void check_key(struct doctor *d, struct call *c, const char *arn)
     if (!actual || json_object_get(secret, "deletionMs") || (reported && strcmp(actual, reported) == 0))
         return;
     finding_add(d->findings, FINDING_WARNING, "secret",
-                arena_printf(c->arena, "secret %s", text_of(secret, "name")),
+                arena_printf(c->arena, "secret %s", json_get_text(secret, "name")),
                 "the current value is encrypted with the KMS key %s, not with the secret's key %s\n"
                 "Call UpdateSecret with KmsKeyId as a caller that may use both keys, or store a new value.",
                 actual, secret_key_id(secret));

@@ -1,7 +1,7 @@
 /* The versions of klamm that the components of the installation run. */
 #include <string.h>
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "controlplane/admin/doctor.h"
 #include "controlplane/fleet/fleet.h"
 #include "controlplane/store/reported.h"
@@ -15,8 +15,8 @@ static void count_component(json_t *versions, const char *component, const char 
     json_array_foreach (versions, i, item) {
         json_t *count = json_object_get(item, "count");
 
-        if (strcmp(field_text(item, "component"), component) == 0 &&
-            strcmp(field_text(item, "version"), version) == 0) {
+        if (strcmp(json_get_text_or_empty(item, "component"), component) == 0 &&
+            strcmp(json_get_text_or_empty(item, "version"), version) == 0) {
             json_integer_set(count, json_integer_value(count) + 1);
             return;
         }
@@ -52,9 +52,10 @@ json_t *doctor_versions(struct doctor *d, const json_t *control_plane)
         count_component(versions, "klammd", version_text());
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        bool is_up = strcmp(field_text(member, "state"), "DOWN") != 0;
+        bool is_up = strcmp(json_get_text_or_empty(member, "state"), "DOWN") != 0;
 
-        count_component(versions, "klammd", reported_describe_version(field_text(member, "version"), is_up));
+        count_component(versions, "klammd",
+                        reported_describe_version(json_get_text_or_empty(member, "version"), is_up));
     }
     list_each (at, store_nodes(d->store)) {
         const struct node *n = list_item(at, struct node, node);

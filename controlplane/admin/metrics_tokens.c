@@ -1,9 +1,9 @@
 #include "controlplane/admin/metrics_tokens.h"
 
 #include <openssl/sha.h>
-#include <stdio.h>
 #include <strings.h>
 
+#include "common/hex.h"
 #include "common/rng.h"
 #include "controlplane/admin/admin_handlers.h"
 
@@ -26,18 +26,12 @@ static void put_tokens(struct call *c, json_t *tokens)
     call_commit(c);
 }
 
-static void print_hex(const uint8_t bytes[SHA256_DIGEST_LENGTH], char ret[HEX_BYTES])
-{
-    for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", bytes[i]);
-}
-
 static void hash_token(const char *token, size_t n, char ret[HEX_BYTES])
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
 
     SHA256((const uint8_t *)token, n, digest);
-    print_hex(digest, ret);
+    hex_encode(digest, sizeof(digest), ret);
 }
 
 bool metrics_tokens_admit(struct store *s, const char *authorization)
@@ -91,7 +85,7 @@ void rest_klamm_create_metrics_token(struct call *c)
     if (call_refused(c))
         return;
     rng_system(random, sizeof(random));
-    print_hex(random, hex);
+    hex_encode(random, sizeof(random), hex);
     token = arena_printf(c->arena, "klamm-metrics-%s", hex);
     hash_token(token, strlen(token), hex);
     entry = json_pack("{s:s, s:I}", "sha256", hex, "createdMs", (json_int_t)c->now_ms);

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/rest/restore.h"
 #include "api/rest/storage_mode.h"
+#include "common/json.h"
 #include "controlplane/admin/restore_request.h"
 #include "controlplane/admin/restore_verdict.h"
 #include "controlplane/fleet/act.h"
@@ -64,9 +64,9 @@ static void succeed_owners(struct call *c, json_t *claim, const struct restore *
     json_t *all = json_incref(claims_get_all(c->store)), *other;
     const char *uuid;
 
-    succeed_owner(claim, r->source, field_text(r->source, "owner"));
+    succeed_owner(claim, r->source, json_get_text_or_empty(r->source, "owner"));
     json_object_foreach (all, uuid, other) {
-        if (!claim_has_folder(other, field_text(r->entry, "folder")))
+        if (!claim_has_folder(other, json_get_text_or_empty(r->entry, "folder")))
             continue;
         succeed_owner(claim, other, uuid);
         claims_update(c->store, uuid, json_pack("{s:b}", "isSource", true));
@@ -81,18 +81,19 @@ static json_t *describe_request(const struct restore *r)
 
     origin = origin ? origin : r->source;
     json_object_update_new(o, json_pack("{s:{s:s, s:s}, s:s*, s:o*, s:s*, s:O*}", "source", "name",
-                                        field_text(origin, "name"), "arn", field_text(origin, "arn"),
-                                        "topics", r->topics, "partial", r->is_partial ? json_true() : NULL,
-                                        "newest", r->is_copy ? NULL : field_text(r->entry, "newest"), "copy",
-                                        r->is_copy ? r->query : NULL));
+                                        json_get_text_or_empty(origin, "name"), "arn",
+                                        json_get_text_or_empty(origin, "arn"), "topics", r->topics, "partial",
+                                        r->is_partial ? json_true() : NULL, "newest",
+                                        r->is_copy ? NULL : json_get_text_or_empty(r->entry, "newest"),
+                                        "copy", r->is_copy ? r->query : NULL));
     return o;
 }
 
 static void create_claim(struct call *c, const struct cluster *cluster, const struct restore *r)
 {
-    json_t *claim = r->is_copy
-                        ? claim_new(c->config, cluster, cluster->uuid, FOLDER_COPYING)
-                        : claim_new(c->config, cluster, field_text(r->entry, "folder"), FOLDER_WATCHING);
+    json_t *claim = r->is_copy ? claim_new(c->config, cluster, cluster->uuid, FOLDER_COPYING)
+                               : claim_new(c->config, cluster, json_get_text_or_empty(r->entry, "folder"),
+                                           FOLDER_WATCHING);
 
     json_object_set(claim, "key", json_object_get(r->source, "key"));
     json_object_set_new(claim, "restore", describe_request(r));
@@ -110,7 +111,8 @@ static void copy_users(struct call *c, const struct cluster *cluster, const stru
 
     if (!json_object_size(stored))
         return;
-    users = scram_users_copy(c->config->data_dir, field_text(r->source, "owner"), stored, cluster);
+    users =
+        scram_users_copy(c->config->data_dir, json_get_text_or_empty(r->source, "owner"), stored, cluster);
     if (json_object_size(users) < json_object_size(stored))
         json_array_append_new(r->warnings,
                               json_sprintf("%zu SCRAM users are not restored, because another installation "
@@ -122,7 +124,8 @@ static void copy_users(struct call *c, const struct cluster *cluster, const stru
 /* The ARNs of a cluster, its topics and its groups all contain "/NAME/UUID". */
 static void copy_policy(struct cluster *cluster, const struct restore *r)
 {
-    const char *rest = field_text(r->source, "policy"), *old = strchr(field_text(r->source, "arn"), '/'), *at;
+    const char *rest = json_get_text_or_empty(r->source, "policy"),
+               *old = strchr(json_get_text_or_empty(r->source, "arn"), '/'), *at;
     OWNED_BUF text = { 0 };
     char version[15];
 
@@ -152,8 +155,8 @@ static void complete_cluster(struct call *c, struct cluster *cluster, void *ctx)
     json_object_del(detail, "unreadable");
     store_put_event(c->store, cluster->arn, "RESTORE_STARTED", detail,
                     "The cluster is being restored from %s objects of cluster %s, as of %s.",
-                    r->is_copy ? "a copy of the" : "the", field_text(r->source, "name"),
-                    field_text(r->result, "restorePointTime"));
+                    r->is_copy ? "a copy of the" : "the", json_get_text_or_empty(r->source, "name"),
+                    json_get_text_or_empty(r->result, "restorePointTime"));
 }
 
 /* --- the call --- */
@@ -178,7 +181,7 @@ static const char *read_topics(struct call *c)
 
 static const json_t *find_restorable_entry(struct call *c, bool is_copy)
 {
-    const char *id = field_text(c->body, "restorePointId");
+    const char *id = json_get_text_or_empty(c->body, "restorePointId");
     const json_t *entry = survey_find(fleet_objects(c->fleet), id);
     struct why reason;
 
@@ -199,7 +202,8 @@ static json_t *make_query(struct call *c, const struct restore *r)
     if (r->topics)
         json_object_set_new(query, "topics", json_string(r->topics));
     /* A running source replaces its newest point before a copy of it can be complete. */
-    if (r->is_copy && strcmp(field_text(c->body, "restorePointId"), field_text(r->entry, "id")) != 0)
+    if (r->is_copy && strcmp(json_get_text_or_empty(c->body, "restorePointId"),
+                             json_get_text_or_empty(r->entry, "id")) != 0)
         json_object_del(query, "name");
     return query;
 }
@@ -207,7 +211,7 @@ static json_t *make_query(struct call *c, const struct restore *r)
 static void add_risks(struct call *c, const struct restore *r)
 {
     json_int_t bytes = json_integer_value(json_object_get(r->verdict, "bytes"));
-    const char *name = field_text(r->source, "name");
+    const char *name = json_get_text_or_empty(r->source, "name");
 
     if (r->topics)
         restore_add_risk(c, FORESEE_LOW, NULL,
@@ -217,21 +221,21 @@ static void add_risks(struct call *c, const struct restore *r)
         restore_add_risk(c, FORESEE_LOW, NULL,
                          "The restore point is from %s. About %lld bytes are copied within the object store, "
                          "where they stay until the new cluster is deleted. Cluster %s is not changed.",
-                         field_text(r->result, "restorePointTime"), bytes, name);
+                         json_get_text_or_empty(r->result, "restorePointTime"), bytes, name);
         json_object_set_new(c->plan_notes, "bytes", json_integer(bytes));
         return;
     }
     restore_add_risk(c, FORESEE_HIGH, NULL,
                      "The new cluster takes over the objects of cluster %s, which can never run again. "
                      "Everything that it received after %s is lost.",
-                     name, field_text(r->result, "restorePointTime"));
+                     name, json_get_text_or_empty(r->result, "restorePointTime"));
 }
 
 /* The CLI deletes a failed attempt before it repeats a restore. A dry run does so in its fork. */
 static void remove_failed_attempt(struct call *c, const struct restore *r)
 {
     struct str arn = call_query(c, RESTORE_REPLACES, 0);
-    json_t *failed = restore_list_failed(c->store, field_text(r->entry, "folder"));
+    json_t *failed = restore_list_failed(c->store, json_get_text_or_empty(r->entry, "folder"));
     struct cluster *attempt = NULL;
 
     for (size_t i = 0; arn.p && c->dry && i < json_array_size(failed); i++)
@@ -257,8 +261,8 @@ static void create_cluster(struct call *c, struct restore *r)
     r->warnings = json_array();
     r->result = restore_describe_verdict(c, r->query, r->verdict, r->warnings);
     json_object_update_new(r->result, json_pack("{s:s, s:b, s:o}", "sourceClusterArn",
-                                                field_text(r->source, "arn"), "copy", r->is_copy, "warnings",
-                                                r->warnings));
+                                                json_get_text_or_empty(r->source, "arn"), "copy", r->is_copy,
+                                                "warnings", r->warnings));
     if (!points_is_complete(r->verdict))
         restore_add_risk(c, FORESEE_HIGH, r->warnings,
                          "An object that is missing in the middle of a tiered partition stays missing. "
@@ -296,7 +300,7 @@ void rest_klamm_restore_cluster(struct call *c)
         call_refuse(c, 409, "ConflictException", "restorePointId",
                     "The topic %s was being restored at that point, and a copy cannot complete it. Use "
                     "another point, or select the other topics with --topics.",
-                    field_text(r.verdict, "restoringTopic"));
+                    json_get_text_or_empty(r.verdict, "restoringTopic"));
     if (!call_refused(c))
         remove_failed_attempt(c, &r);
     if (!call_refused(c))

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "controlplane/admin/restore_verdict.h"
 #include "controlplane/call/later.h"
 #include "controlplane/fleet/objects/survey.h"
@@ -23,8 +23,10 @@ static bool is_named(const json_t *source, struct str name)
 {
     const json_t *earlier = json_object_get(source, "restoredFrom");
 
-    return str_is(name, field_text(source, "name")) || str_is(name, field_text(source, "arn")) ||
-           str_is(name, field_text(earlier, "name")) || str_is(name, field_text(earlier, "arn"));
+    return str_is(name, json_get_text_or_empty(source, "name")) ||
+           str_is(name, json_get_text_or_empty(source, "arn")) ||
+           str_is(name, json_get_text_or_empty(earlier, "name")) ||
+           str_is(name, json_get_text_or_empty(earlier, "arn"));
 }
 
 static bool is_awaited(const struct listing *l, const json_t *query)
@@ -79,18 +81,18 @@ static const char *describe_verdict(struct call *c, const struct listing *l, con
 static json_t *describe_point(struct call *c, const struct listing *l, const json_t *entry)
 {
     json_t *source = survey_describe_source(c->store, entry), *query = make_query(c, l, entry);
-    json_t *failed = restore_list_failed(c->store, field_text(entry, "folder"));
+    json_t *failed = restore_list_failed(c->store, json_get_text_or_empty(entry, "folder"));
     json_t *earlier = json_object_get(source, "restoredFrom");
     json_t *o = json_pack(
-        "{s:s, s:o, s:s, s:s, s:b, s:O*, s:O*, s:O*}", "restorePointId", field_text(entry, "id"), "time",
-        restore_format_time(json_object_get(entry, "point")), "clusterName", field_text(source, "name"),
-        "clusterArn", field_text(source, "arn"), "newest", survey_is_newest(entry), "sourceClusterName",
-        json_object_get(earlier, "name"), "sourceClusterArn", json_object_get(earlier, "arn"),
-        "failedRestores", json_array_size(failed) ? failed : NULL);
+        "{s:s, s:o, s:s, s:s, s:b, s:O*, s:O*, s:O*}", "restorePointId", json_get_text_or_empty(entry, "id"),
+        "time", restore_format_time(json_object_get(entry, "point")), "clusterName",
+        json_get_text_or_empty(source, "name"), "clusterArn", json_get_text_or_empty(source, "arn"), "newest",
+        survey_is_newest(entry), "sourceClusterName", json_object_get(earlier, "name"), "sourceClusterArn",
+        json_object_get(earlier, "arn"), "failedRestores", json_array_size(failed) ? failed : NULL);
     const char *reason = describe_verdict(c, l, query, o);
     struct why obstacle;
 
-    if (strcmp(field_text(o, "verdict"), "INCOMPLETE") != 0 &&
+    if (strcmp(json_get_text_or_empty(o, "verdict"), "INCOMPLETE") != 0 &&
         survey_check(fleet_objects(c->fleet), c->store, entry, false, &obstacle))
         reason = obstacle.text;
     json_object_update_new(o, json_pack("{s:b, s:s*}", "restorable", !reason, "reason", reason));

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/config/config_keys.h"
 #include "common/base64.h"
+#include "common/json.h"
 #include "controlplane/fleet/encryption/data_keys.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/msk_handlers.h"
@@ -33,7 +33,8 @@ static struct configuration *create_configuration(struct call *c, const char *na
 /* A revision is recognized by its text, because a restored klammd can have reused its number. */
 static void resolve_configuration(struct call *c, const json_t *stored, struct restore_request *r)
 {
-    const char *name = field_text(stored, "name"), *properties = field_text(stored, "properties");
+    const char *name = json_get_text_or_empty(stored, "name"),
+               *properties = json_get_text_or_empty(stored, "properties");
     const struct configuration *k = store_configuration_named(c->store, name);
     json_t *info = find_revision(k, properties);
 

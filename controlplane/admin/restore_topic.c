@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/config/config_keys.h"
 #include "api/iam/value.h"
 #include "api/rest/restore.h"
 #include "api/rest/storage_mode.h"
+#include "common/json.h"
 #include "common/properties.h"
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/restore_verdict.h"
@@ -36,7 +36,7 @@ static void read_point(struct call *c, json_t *query)
 {
     const char *id = admin_text(c, c->body, "restorePointId", false);
     const char *time = admin_text(c, c->body, "time", false);
-    const char *folder = arena_printf(c->arena, "%s/", field_text(query, "folder"));
+    const char *folder = arena_printf(c->arena, "%s/", json_get_text_or_empty(query, "folder"));
     int64_t at_ms;
 
     if (id && time)
@@ -91,8 +91,8 @@ static void check_policy(struct call *c, const json_t *topic)
     const char *policy = json_string_value(json_object_get(c->ask.configs, "cleanup.policy"));
     bool is_tiered;
 
-    (void)config_parse_bool(field_text(json_object_get(topic, "configs"), "remote.storage.enable"),
-                            &is_tiered);
+    (void)config_parse_bool(
+        json_get_text_or_empty(json_object_get(topic, "configs"), "remote.storage.enable"), &is_tiered);
     if (policy && config_list_has(policy, "compact") == is_tiered)
         call_bad(c, "configs", "configs: the topic must be restored %s compaction, as its source was.",
                  is_tiered ? "without" : "with");
@@ -107,11 +107,11 @@ static void complete_configs(struct call *c, const json_t *verdict, bool is_part
     json_object_foreach (json_object_get(topic, "configs"), name, value)
         if (is_inherited(name) && !json_object_get(configs, name))
             json_object_set(configs, name, value);
-    json_object_set_new(configs, RESTORE_FROM_PROPERTY,
-                        json_sprintf("%s/%s/%lld%s", field_text(json_object_get(verdict, "point"), "name"),
-                                     field_text(topic, "id"),
-                                     json_integer_value(json_object_get(topic, "epoch")),
-                                     is_partial ? "/partial" : ""));
+    json_object_set_new(
+        configs, RESTORE_FROM_PROPERTY,
+        json_sprintf("%s/%s/%lld%s", json_get_text_or_empty(json_object_get(verdict, "point"), "name"),
+                     json_get_text_or_empty(topic, "id"), json_integer_value(json_object_get(topic, "epoch")),
+                     is_partial ? "/partial" : ""));
 }
 
 static int64_t find_default_retention_ms(struct store *s, const struct cluster *cluster, const json_t *claim)
@@ -124,7 +124,8 @@ static int64_t find_default_retention_ms(struct store *s, const struct cluster *
     json_t *description = claim_describe(s, cluster, claim);
     OWNED(properties) p = NULL;
     err_t e = properties_parse(
-        str_of(field_text(json_object_get(description, "configuration"), "properties")), &p, NULL);
+        str_of(json_get_text_or_empty(json_object_get(description, "configuration"), "properties")), &p,
+        NULL);
     int64_t n;
 
     json_decref(description);
@@ -138,12 +139,12 @@ static int64_t find_default_retention_ms(struct store *s, const struct cluster *
 static void check_retention(struct call *c, const json_t *claim, const json_t *verdict, bool is_chosen,
                             json_t *warnings)
 {
-    const char *policy = field_text(c->ask.configs, "cleanup.policy");
+    const char *policy = json_get_text_or_empty(c->ask.configs, "cleanup.policy");
     json_int_t point_ms = json_integer_value(json_object_get(json_object_get(verdict, "point"), "timeMs"));
     json_int_t oldest_ms = json_integer_value(json_object_get(json_object_get(verdict, "topic"), "oldestMs"));
     int64_t retention_ms;
 
-    if (!config_parse_int64(field_text(c->ask.configs, "retention.ms"), &retention_ms))
+    if (!config_parse_int64(json_get_text_or_empty(c->ask.configs, "retention.ms"), &retention_ms))
         retention_ms = find_default_retention_ms(c->store, c->asked, claim);
     if ((*policy && !config_list_has(policy, "delete")) || retention_ms < 0 ||
         c->now_ms - oldest_ms < retention_ms)
@@ -163,7 +164,8 @@ static void finish_restore(struct call *c, const json_t *answer)
 {
     json_t *result = json_object_get(c->body, RESULT);
 
-    if (strstr(field_text(answer, "message"), "Unknown topic config name: " RESTORE_FROM_PROPERTY))
+    if (strstr(json_get_text_or_empty(answer, "message"),
+               "Unknown topic config name: " RESTORE_FROM_PROPERTY))
         call_refuse(c, 409, "ConflictException", "clusterArn",
                     "The cluster is too old to restore a topic. Upgrade its nodes, and restart it.");
     else
@@ -176,8 +178,9 @@ static void finish_restore(struct call *c, const json_t *answer)
     json_object_del(result, "unreadable");
     json_object_set(result, "topicName", json_object_get(c->body, "topicName"));
     admin_event(c, "TOPIC_RESTORE_STARTED", result, "Topic %s is being restored from topic %s, as of %s.",
-                field_text(c->body, "topicName"), field_text(c->body, "sourceTopicName"),
-                field_text(c->answer, "restorePointTime"));
+                json_get_text_or_empty(c->body, "topicName"),
+                json_get_text_or_empty(c->body, "sourceTopicName"),
+                json_get_text_or_empty(c->answer, "restorePointTime"));
 }
 
 static void create_topic(struct call *c, const json_t *claim, const json_t *query, const json_t *verdict)
@@ -200,11 +203,12 @@ static void create_topic(struct call *c, const json_t *claim, const json_t *quer
     result = restore_describe_verdict(c, query, verdict, warnings);
     restore_add_risk(c, FORESEE_LOW, NULL,
                      "The topic gets the records of %s as of %s. Group offsets and ACLs are not restored.",
-                     field_text(query, "topics"), field_text(result, "restorePointTime"));
+                     json_get_text_or_empty(query, "topics"),
+                     json_get_text_or_empty(result, "restorePointTime"));
     check_retention(c, claim, verdict, has_retention, warnings);
     json_object_set(c->plan_notes, "bytes", json_object_get(verdict, "bytes"));
     json_object_update_new(result, json_pack("{s:s, s:O, s:o}", "sourceTopicName",
-                                             field_text(query, "topics"), "partitionCount",
+                                             json_get_text_or_empty(query, "topics"), "partitionCount",
                                              json_object_get(topic, "partitions"), "warnings", warnings));
     json_object_set_new(c->body, RESULT, result);
     c->finish = call_refused(c) ? NULL : finish_restore;
@@ -224,7 +228,7 @@ void rest_klamm_restore_topic(struct call *c)
         restore_check_topic_name(c, "sourceTopicName", source);
     if (!restore_require_store(c) || !(claim = find_claim(c, cluster)))
         return;
-    query = json_pack("{s:s, s:s, s:b}", "folder", field_text(claim, "folder"), "topics", source,
+    query = json_pack("{s:s, s:s, s:b}", "folder", json_get_text_or_empty(claim, "folder"), "topics", source,
                       "isSingleTopic", true);
     read_point(c, query);
     verdict =

@@ -3,9 +3,9 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/config/config_keys.h"
 #include "api/rest/restore.h"
+#include "common/json.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/objects/objects.h"
@@ -22,8 +22,8 @@ bool restore_require_store(struct call *c)
 
 const char *restore_format_id(struct call *c, const json_t *query, const json_t *point)
 {
-    return arena_printf(c->arena, "%s/%s/%s", field_text(query, "folder"), field_text(point, "storeId"),
-                        field_text(point, "name"));
+    return arena_printf(c->arena, "%s/%s/%s", json_get_text_or_empty(query, "folder"),
+                        json_get_text_or_empty(point, "storeId"), json_get_text_or_empty(point, "name"));
 }
 
 json_t *restore_format_time(const json_t *point)
@@ -38,7 +38,8 @@ json_t *restore_list_failed(struct store *s, const char *folder)
 
     json_object_foreach (claims_get_all(s), uuid, claim) {
         const struct cluster *c = claim_find_cluster(s, claim);
-        const char *from = field_text(claim_get_copy(claim) ? claim_get_copy(claim) : claim, "folder");
+        const char *from =
+            json_get_text_or_empty(claim_get_copy(claim) ? claim_get_copy(claim) : claim, "folder");
 
         if (c && c->state == CLUSTER_FAILED && folder_is_pending(claim_get_phase(claim)) &&
             strcmp(from, folder) == 0)
@@ -83,8 +84,9 @@ static const char *format_gap(struct call *c, const json_t *gap)
         last ? arena_printf(c->arena, "Offsets %lld to %lld", first, json_integer_value(last))
              : arena_printf(c->arena, "Any offsets from %lld", first);
 
-    return arena_printf(c->arena, "%s of %s-%lld cannot be read: %s.", records, field_text(gap, "topicName"),
-                        json_integer_value(json_object_get(gap, "partition")), field_text(gap, "reason"));
+    return arena_printf(
+        c->arena, "%s of %s-%lld cannot be read: %s.", records, json_get_text_or_empty(gap, "topicName"),
+        json_integer_value(json_object_get(gap, "partition")), json_get_text_or_empty(gap, "reason"));
 }
 
 const char *restore_explain_verdict(struct call *c, const json_t *query, const json_t *verdict)
@@ -97,9 +99,9 @@ const char *restore_explain_verdict(struct call *c, const json_t *query, const j
     OWNED_BUF text = { 0 };
 
     if (json_object_get(verdict, "error"))
-        buf_printf(&text, "The object store cannot be read: %s.", field_text(verdict, "error"));
+        buf_printf(&text, "The object store cannot be read: %s.", json_get_text_or_empty(verdict, "error"));
     else if (json_object_get(verdict, "problem"))
-        buf_put_text(&text, field_text(verdict, "problem"));
+        buf_put_text(&text, json_get_text_or_empty(verdict, "problem"));
     else
         buf_printf(&text, "The restore point is incomplete%s. %s To restore what can be read, use --partial.",
                    gaps_n > 1 ? arena_printf(c->arena, " in %lld places", gaps_n) : "",
@@ -214,7 +216,7 @@ json_t *restore_describe_verdict(struct call *c, const json_t *query, const json
         restore_add_risk(c, FORESEE_MEDIUM, warnings,
                          "The topic %s was deleted and created again, and this restores the newer one. To "
                          "restore the deleted one, use --at %s.",
-                         field_text(namesake, "topicName"),
+                         json_get_text_or_empty(namesake, "topicName"),
                          format_time_text(c, json_object_get(namesake, "point")));
     for (size_t i = 0; i < json_array_size(gaps) && i < WARNED_GAPS_MAX; i++)
         restore_add_risk(c, FORESEE_HIGH, warnings, "%s", format_gap(c, json_array_get(gaps, i)));

@@ -5,18 +5,14 @@
  *
  * Users that clients create through the Kafka protocol are in the cluster's metadata. An agent lists and
  * deletes those. */
+#include "common/json.h"
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/msk/scram.h"
 
-static const char *text_of(const json_t *o, const char *name)
-{
-    return json_string_value(json_object_get(o, name));
-}
-
 static json_t *shape(const char *key, const json_t *user)
 {
-    json_t *o = json_pack("{s:s, s:s, s:O}", "username", text_of(user, "name"), "mechanism",
+    json_t *o = json_pack("{s:s, s:s, s:O}", "username", json_get_text(user, "name"), "mechanism",
                           "SCRAM-SHA-512", "iterations", json_object_get(user, "iterations"));
 
     json_object_set_new(o, "source", json_string(scram_is_own(key) ? "klamm" : "secret"));
@@ -32,7 +28,7 @@ static const json_t *find(struct call *c, const struct cluster *cluster, const c
     json_t *all = (json_t *)(uintptr_t)scram_associated(c, cluster), *user;
 
     json_object_foreach (all, *ret_key, user)
-        if (text_of(user, "name") && strcmp(text_of(user, "name"), name) == 0)
+        if (json_get_text(user, "name") && strcmp(json_get_text(user, "name"), name) == 0)
             return user;
     return NULL;
 }
@@ -41,8 +37,8 @@ static const json_t *find(struct call *c, const struct cluster *cluster, const c
 
 static int compare(const void *a, const void *b)
 {
-    return strcmp(text_of(*(json_t *const *)a, "username"),
-                  text_of(*(json_t *const *)b, "username"));
+    return strcmp(json_get_text(*(json_t *const *)a, "username"),
+                  json_get_text(*(json_t *const *)b, "username"));
 }
 
 /* Asks an agent about the credentials in Kafka's metadata. klammd's own users stay available while no broker
@@ -77,7 +73,7 @@ static void warn_unchecked(struct call *c, const json_t *answer)
     json_object_set_new(c->answer, "warning",
                         json_sprintf("SCRAM credentials that were created through the Kafka protocol could "
                                      "not be checked: %s.",
-                                     text_of(answer, "message")));
+                                     json_get_text(answer, "message")));
 }
 
 static json_t *kafka_user(const json_t *listed)
@@ -93,10 +89,10 @@ static void finish_list(struct call *c, const json_t *answer)
 {
     json_t *all = json_object_get(c->given, "users"), *items = json_array(), *user, **sorted;
     size_t max = (size_t)json_integer_value(json_object_get(c->given, "max")), n = 0, i;
-    const char *after = text_of(c->given, "after"), *name;
+    const char *after = json_get_text(c->given, "after"), *name;
 
     json_array_foreach (json_object_get(answer, "users"), i, user) {
-        name = text_of(user, "username");
+        name = json_get_text(user, "username");
         if (name && json_object_get(all, name))
             json_object_set_new(json_object_get(all, name), "hasKafkaCredential", json_true());
         else if (name)
@@ -111,8 +107,9 @@ static void finish_list(struct call *c, const json_t *answer)
         json_array_append(items, sorted[i]);
     c->answer = json_pack("{s:o}", "users", items);
     if (i && (i < n || json_is_true(json_object_get(answer, "more"))))
-        json_object_set_new(c->answer, "nextToken", page_token_print(text_of(sorted[i - 1], "username")));
-    if (text_of(answer, "message"))
+        json_object_set_new(c->answer, "nextToken",
+                            page_token_print(json_get_text(sorted[i - 1], "username")));
+    if (json_get_text(answer, "message"))
         warn_unchecked(c, answer);
 }
 
@@ -132,8 +129,8 @@ void rest_klamm_list_users(struct call *c)
     with = json_copy(c->given);
     users = json_object();
     json_object_foreach ((json_t *)(uintptr_t)scram_associated(c, cluster), key, user)
-        if (text_of(user, "name"))
-            json_object_set_new(users, text_of(user, "name"), shape(key, user));
+        if (json_get_text(user, "name"))
+            json_object_set_new(users, json_get_text(user, "name"), shape(key, user));
     json_object_set_new(c->given, "users", users);
     ask_kafka(c, cluster, ADMIN_LIST_USERS, with, finish_list);
 }
@@ -143,9 +140,10 @@ static void refuse_unknown(struct call *c, const json_t *answer)
 {
     call_refuse(c, 404, "NotFoundException", "username", "The cluster has no user '%.256s'.%s",
                 arena_text(c->arena, c->parameters[1]),
-                text_of(answer, "message") ? " Users that were created through the Kafka protocol were not "
-                                             "checked, because the agents run an older release."
-                                           : "");
+                json_get_text(answer, "message")
+                    ? " Users that were created through the Kafka protocol were not "
+                      "checked, because the agents run an older release."
+                    : "");
 }
 
 /* The arguments for an agent; NULL if no user can have the name in the path. */
@@ -235,7 +233,7 @@ void rest_klamm_put_user(struct call *c)
 
 static void record_deletion(struct call *c)
 {
-    const char *name = text_of(c->given, "username");
+    const char *name = json_get_text(c->given, "username");
 
     admin_event(c, "USER_DELETED", json_pack("{s:s}", "username", name), "User %s was deleted.", name);
 }
@@ -282,8 +280,8 @@ static void finish_delete(struct call *c, const json_t *answer)
     }
     if (!own)
         record_deletion(c);
-    c->answer = json_pack("{s:s}", "username", text_of(c->given, "username"));
-    if (text_of(answer, "message"))
+    c->answer = json_pack("{s:s}", "username", json_get_text(c->given, "username"));
+    if (json_get_text(answer, "message"))
         warn_unchecked(c, answer);
     else if (in_kafka)
         warn_unconfirmed(c, json_object_get(answer, "confirmed"));

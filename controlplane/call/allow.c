@@ -169,8 +169,3 @@ const char *allow_member(const struct call *c, const char *name)
 {
     return json_string_value(json_object_get(c->body, name));
 }
-
-bool allow_has_prefix(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}

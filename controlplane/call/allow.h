@@ -31,6 +31,5 @@ bool allow(struct call *c, const struct deed *d);
 const char *allow_arn(struct call *c, const char *service, const char *resource);
 /* Returns a string member of the request body, or NULL. Never refuses the call. */
 const char *allow_member(const struct call *c, const char *name);
-bool allow_has_prefix(const char *text, const char *prefix);
 
 #endif

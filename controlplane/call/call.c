@@ -7,6 +7,7 @@
 
 #include "api/rest/sigv4.h"
 #include "common/crc32c.h"
+#include "common/hex.h"
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
 
@@ -84,15 +85,9 @@ bool page_token_parse(struct call *c, struct str token, struct str *ret_key)
     OWNED_BUF bytes = { 0 };
     uint32_t sum;
 
-    for (size_t i = 0; i + 1 < token.n; i += 2) {
-        unsigned byte;
-
-        if (sscanf(token.p + i, "%2x", &byte) != 1)
-            break;
-        buf_put_u8(&bytes, (uint8_t)byte);
-    }
-    if (token.n != 2 * bytes.n || bytes.n <= sizeof(sum))
+    if (token.n / 2 <= sizeof(sum) || !hex_decode(token, buf_reserve(&bytes, token.n / 2), token.n / 2))
         return false;
+    bytes.n = token.n / 2;
     memcpy(&sum, bytes.p, sizeof(sum));
     *ret_key = arena_str(c->arena, str_make((char *)bytes.p + sizeof(sum), bytes.n - sizeof(sum)));
     return sum == crc32c(0, ret_key->p, ret_key->n);
@@ -101,13 +96,10 @@ bool page_token_parse(struct call *c, struct str token, struct str *ret_key)
 json_t *page_token_print(const char *key)
 {
     uint32_t sum = crc32c(0, key, strlen(key));
-    const uint8_t *bytes = (const uint8_t *)&sum;
     OWNED_BUF token = { 0 };
 
-    for (size_t i = 0; i < sizeof(sum); i++)
-        buf_printf(&token, "%02x", bytes[i]);
-    for (; *key; key++)
-        buf_printf(&token, "%02x", (unsigned char)*key);
+    hex_put(&token, &sum, sizeof(sum));
+    hex_put(&token, key, strlen(key));
     return json_stringn((char *)token.p, token.n);
 }
 

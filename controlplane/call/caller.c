@@ -1,15 +1,11 @@
 #include "controlplane/call/caller.h"
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/call/sts_session.h"
 #include "controlplane/store/access.h"
 
 enum { USE_MS = 3600 * 1000 };
-
-static const char *text_of(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
 
 /* Read once: taking the authority's key apart costs more than all else of a call. */
 bool caller_sealing_key(struct call *c, uint8_t ret[SEAL_KEY_BYTES])
@@ -48,7 +44,7 @@ static void be_user(struct call *c, struct caller *who, const json_t *user)
 
     who->user = user;
     who->arn = arena_printf(c->arena, "%s", arn);
-    who->id = who->owner_id = text_of(user, "id");
+    who->id = who->owner_id = json_get_text(user, "id");
 }
 
 /* The secret of a user's key, in the arena; NULL: refused. */
@@ -59,7 +55,7 @@ static const char *unseal(struct call *c, const char *id, const json_t *key)
 
     if (!caller_sealing_key(c, sealing))
         return NULL;
-    if (!seal_break(sealing, id, text_of(key, "secret"), &secret))
+    if (!seal_break(sealing, id, json_get_text(key, "secret"), &secret))
         return arena_text(c->arena, str_make((char *)secret.p, secret.n));
     call_refuse(c, 500, "ServiceFailure", "",
                 "The access key %s cannot be decrypted, because it was encrypted by a different klammd "
@@ -72,7 +68,7 @@ bool caller_find(struct call *c, const struct sigv4_claim *claim, const char **r
 {
     const char *id = arena_text(c->arena, claim->access_key);
     const json_t *key = access_key(c->store, id),
-                 *user = key ? access_find(c->store, "user", text_of(key, "user")) : NULL;
+                 *user = key ? access_find(c->store, "user", json_get_text(key, "user")) : NULL;
     struct caller *who = arena_new(c->arena, struct caller);
 
     c->caller = who;
@@ -115,7 +111,7 @@ void caller_seen(struct call *c, const struct sigv4_claim *claim)
 {
     const char *id = arena_text(c->arena, claim->access_key);
     const json_t *last = caller_last_seen(c, id);
-    bool again = last && str_is(claim->service, text_of(last, "service")) &&
+    bool again = last && str_is(claim->service, json_get_text(last, "service")) &&
                  c->now_ms - json_integer_value(json_object_get(last, "at")) < USE_MS;
 
     if (!c->caller->user || c->caller->session || again || !store_has_room(c->store))

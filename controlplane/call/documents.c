@@ -2,17 +2,14 @@
 
 #include <stdlib.h>
 
+#include "common/hex.h"
 #include "common/rng.h"
+#include "common/text.h"
 #include "common/uuid.h"
 
 const json_t *document_find(struct call *c, const char *arn)
 {
     return json_object_get(store_resources(c->store), arn);
-}
-
-static int compare_arns(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 const char **document_list(struct call *c, const char *prefix, size_t *ret_n)
@@ -25,7 +22,7 @@ const char **document_list(struct call *c, const char *prefix, size_t *ret_n)
         if (strncmp(arn, prefix, strlen(prefix)) == 0)
             arns[(*ret_n)++] =
                 arena_printf(c->arena, "%s", arn); /* also when it is removed meanwhile */
-    qsort(arns, *ret_n, sizeof(*arns), compare_arns);
+    qsort(arns, *ret_n, sizeof(*arns), text_compare);
     return arns;
 }
 
@@ -41,14 +38,8 @@ json_t *document_with(const json_t *document, json_t *members)
 const char *document_uuid(struct call *c)
 {
     struct uuid id = uuid_random();
-    uint8_t *b = id.b;
 
-    b[6] = 0x40 | (b[6] & 0x0f); /* version 4 */
-    b[8] = 0x80 | (b[8] & 0x3f);
-    return arena_printf(c->arena,
-                        "%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
-                        b[0], b[1], b[2], b[3], b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11],
-                        b[12], b[13], b[14], b[15]);
+    return arena_printf(c->arena, "%s", hex_format_uuid(id.b).text);
 }
 
 void document_put(struct call *c, const char *arn, json_t *document)

@@ -2,17 +2,13 @@
 
 #include <stdlib.h>
 
+#include "common/json.h"
 #include "controlplane/store/access.h"
 #include "tests/lib/test.h"
 
 #define ACCOUNT "arn:aws:iam::123456789012:"
 
 static char region[] = "us-east-1", account[] = "123456789012";
-
-static const char *text(const json_t *credentials, const char *member)
-{
-    return json_string_value(json_object_get(credentials, member));
-}
 
 static void put_user(struct call *c, const char *name, const char *id, int64_t created_ms)
 {
@@ -96,9 +92,9 @@ static void a_session_ends_with_its_user_or_its_time(void **state)
     (void)state;
     begin(&w);
     credentials = session_new(&w.c, &w.t);
-    id = text(credentials, "AccessKeyId");
-    secret = text(credentials, "SecretAccessKey");
-    token = text(credentials, "SessionToken");
+    id = json_get_text(credentials, "AccessKeyId");
+    secret = json_get_text(credentials, "SecretAccessKey");
+    token = json_get_text(credentials, "SessionToken");
     assert_string_equal(expected(&w.c, id, token, &who), secret);
     assert_string_equal(who.arn, ACCOUNT "user/eve");
     assert_string_equal(who.owner_id, "AIDA1");
@@ -129,8 +125,8 @@ static void an_unsigned_token_is_bound_to_its_secret_and_its_user(void **state)
     begin(&w);
     (void)store_node_new(w.c.store, "n", "z"); /* an upgraded installation */
     credentials = session_new(&w.c, &w.t);
-    id = text(credentials, "AccessKeyId");
-    secret = text(credentials, "SecretAccessKey");
+    id = json_get_text(credentials, "AccessKeyId");
+    secret = json_get_text(credentials, "SecretAccessKey");
     seal_unsigned(&w, secret, &old);
     assert_string_equal(expected(&w.c, id, buf_text(&old), &who), secret);
     w.t.principal = w.t.role = str_of(ACCOUNT "user/root");

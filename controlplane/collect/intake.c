@@ -5,6 +5,7 @@
 #include "api/agent/messages.h"
 #include "api/agent/metrics.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/map.h"
 #include "controlplane/collect/fallback.h"
 #include "controlplane/collect/replicator_recorder.h"
@@ -54,7 +55,8 @@ static err_t check_request(const json_t *body, struct why *reterr)
     for (size_t i = 0; i < json_array_size(readings); i++) {
         const json_t *r = json_array_get(readings, i), *samples = json_object_get(r, "samples");
 
-        if (!*fleet_text(r, "process") || !is_time(json_object_get(r, "atMs")) || !json_is_array(samples))
+        if (!*json_get_text_or_empty(r, "process") || !is_time(json_object_get(r, "atMs")) ||
+            !json_is_array(samples))
             return why(reterr, ERR_INVALID, "readings[%zu]: must have process, atMs and samples", i);
         samples_n += json_array_size(samples);
     }
@@ -84,7 +86,7 @@ static void take_sample(struct samples *to, const json_t *sample)
 static bool take_reading(struct metric_intake *in, const struct node *n, const json_t *reading,
                          int64_t shift_ms, int64_t now_ms)
 {
-    const char *id = fleet_text(reading, "process"), *key;
+    const char *id = json_get_text_or_empty(reading, "process"), *key;
     const struct process *p = store_process(in->store, str_of(id));
     const json_t *list = json_object_get(reading, "samples");
     int64_t at_ms = json_integer_value(json_object_get(reading, "atMs")) + shift_ms;

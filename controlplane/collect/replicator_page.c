@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "controlplane/collect/replicator_recorder.h"
 #include "controlplane/collect/replicator_window.h"
 
@@ -50,7 +50,7 @@ static void put_problems(const struct family *f, const struct replicator *r, con
     const char *code;
 
     for (size_t i = 0; i < json_array_size(problems); i++) {
-        code = field_text(json_array_get(problems, i), "code");
+        code = json_get_text_or_empty(json_array_get(problems, i), "code");
         count = json_object_get(counts, code);
         json_object_set_new(counts, code, json_integer(json_integer_value(count) + 1));
     }
@@ -67,7 +67,7 @@ static void put_problems(const struct family *f, const struct replicator *r, con
 static void put_topic_count(const struct family *f, const struct replicator *r, const json_t *status,
                             struct metrics *m)
 {
-    if (strcmp(field_text(status, "state"), "RUNNING") == 0)
+    if (strcmp(json_get_text_or_empty(status, "state"), "RUNNING") == 0)
         put_figure(f, status, &(struct metric_label){ "replicator", str_of(r->name) }, 1, m);
 }
 
@@ -94,7 +94,8 @@ static void put_sides(const struct family *f, const struct replicator *r, const 
     for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
         struct metric_label l[] = { { "replicator", str_of(r->name) },
                                     { "side", str_of(sides[i][0]) },
-                                    { "cluster_alias", str_of(field_text(r->flow, sides[i][1])) } };
+                                    { "cluster_alias",
+                                      str_of(json_get_text_or_empty(r->flow, sides[i][1])) } };
 
         put_figure(f, json_object_get(status, sides[i][0]), l, ARRAY_LEN(l), m);
     }
@@ -108,7 +109,7 @@ static void put_topics(const struct family *f, const struct replicator *r, const
     for (size_t i = 0; i < json_array_size(topics) && metrics_has_room(m); i++) {
         const json_t *topic = json_array_get(topics, i);
         struct metric_label l[] = { { "replicator", str_of(r->name) },
-                                    { "topic", str_of(field_text(topic, "name")) } };
+                                    { "topic", str_of(json_get_text_or_empty(topic, "name")) } };
 
         put_figure(f, topic, l, ARRAY_LEN(l), m);
     }

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/metrics.h"
+#include "common/json.h"
 #include "controlplane/collect/replicator_window.h"
 
 /* The samples of more than FEW_TOPICS topics are written only at the end of the minute. */
@@ -20,7 +20,7 @@ const json_t *replicator_find_current_status(struct fleet *f, const struct repli
 {
     struct replicator_observation o = replicators_observe(f, r);
 
-    return o.is_fresh && strcmp(field_text(o.status, "state"), "FENCED") != 0 ? o.status : NULL;
+    return o.is_fresh && strcmp(json_get_text_or_empty(o.status, "state"), "FENCED") != 0 ? o.status : NULL;
 }
 
 static void record_sample(void *ctx, const struct replicator_sample *s)
@@ -33,7 +33,8 @@ static void record_sample(void *ctx, const struct replicator_sample *s)
     if (s->scope == SCOPE_SOURCE || s->scope == SCOPE_TARGET) {
         const char *key = s->scope == SCOPE_SOURCE ? "sourceKafkaClusterAlias" : "targetKafkaClusterAlias";
 
-        dimensions[1] = (struct metric_dimension){ "ClusterAlias", field_text(to->replicator->flow, key) };
+        dimensions[1] =
+            (struct metric_dimension){ "ClusterAlias", json_get_text_or_empty(to->replicator->flow, key) };
     }
     if (s->scope != SCOPE_TOPIC || to->has_topics)
         (void)metric_batch_add(to->batch, &id, s->unit, to->time_s, s->value);

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/replicators.h"
+#include "common/json.h"
 #include "common/mem.h"
 
 static const struct replicator_metric metrics[] = {
@@ -78,11 +78,11 @@ static void add_topics(struct replicator_window *w, const json_t *before, const 
     json_t *by_name = json_object();
 
     for (size_t i = 0; i < json_array_size(old_topics); i++)
-        json_object_set(by_name, field_text(json_array_get(old_topics, i), "name"),
+        json_object_set(by_name, json_get_text_or_empty(json_array_get(old_topics, i), "name"),
                         json_array_get(old_topics, i));
     for (size_t i = 0; i < json_array_size(topics); i++) {
         const json_t *topic = json_array_get(topics, i);
-        const char *name = field_text(topic, "name");
+        const char *name = json_get_text_or_empty(topic, "name");
         const json_t *old = json_object_get(by_name, name);
 
         if (old || !was_cut)
@@ -163,7 +163,7 @@ static void emit_if_known(replicator_sample_fn emit, void *ctx, struct replicato
 static void emit_topic(const struct replicator_window *w, const json_t *topic, replicator_sample_fn emit,
                        void *ctx)
 {
-    const char *name = field_text(topic, "name");
+    const char *name = json_get_text_or_empty(topic, "name");
 
     for (const struct replicator_metric *m = metrics; m < metrics + ARRAY_LEN(metrics); m++) {
         double value;
@@ -179,7 +179,7 @@ static void emit_topic(const struct replicator_window *w, const json_t *topic, r
 void replicator_window_emit(const struct replicator_window *w, replicator_sample_fn emit, void *ctx)
 {
     const json_t *topics = json_object_get(w->last, "topics");
-    bool has_listed_topics = strcmp(field_text(w->last, "state"), "RUNNING") == 0;
+    bool has_listed_topics = strcmp(json_get_text_or_empty(w->last, "state"), "RUNNING") == 0;
 
     for (size_t i = 0; i < ARRAY_LEN(metrics); i++) {
         const struct replicator_metric *m = &metrics[i];

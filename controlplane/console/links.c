@@ -1,8 +1,8 @@
 #include "controlplane/console/links.h"
 
 #include <openssl/crypto.h>
-#include <stdio.h>
 
+#include "common/hex.h"
 #include "common/rng.h"
 
 static struct link {
@@ -40,8 +40,7 @@ void links_put(json_t *keys, int64_t now_ms, char ret[LINK_TEXT + 1])
     uint8_t bytes[LINK_BYTES];
 
     rng_system(bytes, sizeof(bytes));
-    for (unsigned i = 0; i < LINK_BYTES; i++)
-        snprintf(l->word + 2 * (size_t)i, 3, "%02x", bytes[i]);
+    hex_encode(bytes, LINK_BYTES, l->word);
     l->ends_ms = now_ms + LINKS_MS;
     l->keys = keys;
     memcpy(ret, l->word, sizeof(l->word));

@@ -50,24 +50,19 @@ static struct curl_slist *list_headers(void)
 struct etcd *etcd_new(const struct etcd_config *config)
 {
     struct etcd *e = mem_new(struct etcd);
+    struct net_curl_options options = { .ca_file = config->ca_file, .resets_on_close = true };
     CURL *h = curl_easy_init();
 
     INVARIANT(h);
     *e = (struct etcd){ .config = config, .curl = h, .headers = list_headers() };
     /* A member that has no leader then refuses at once, instead of waiting for one. */
     e->quorum_headers = curl_slist_append(list_headers(), "Grpc-Metadata-Hasleader: true");
-    curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(h, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket);
-    curl_easy_setopt(h, CURLOPT_PROXY, "");
+    MUST(net_set_curl_options(curl_easy_setopt, h, options));
     curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(h, CURLOPT_MAXCONNECTS, (long)ETCD_ENDPOINTS_MAX);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, receive_bytes);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, &e->response);
     curl_easy_setopt(h, CURLOPT_ERRORBUFFER, e->reason);
-    if (config->ca_file) {
-        curl_easy_setopt(h, CURLOPT_CAINFO, config->ca_file);
-        curl_easy_setopt(h, CURLOPT_CAPATH, NULL);
-    }
     curl_easy_setopt(h, CURLOPT_SSLCERT, config->cert_file);
     curl_easy_setopt(h, CURLOPT_SSLKEY, config->key_file);
     return e;

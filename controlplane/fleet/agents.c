@@ -6,6 +6,7 @@
 #include "api/agent/messages.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/capacity/throughput.h"
@@ -281,13 +282,6 @@ json_t *fleet_body(struct http_request *r)
     return json_loadb((const char *)r->body.p, r->body.n, 0, NULL);
 }
 
-const char *fleet_text(const json_t *o, const char *key)
-{
-    const char *t = json_string_value(json_object_get(o, key));
-
-    return t ? t : "";
-}
-
 /* Then nothing can be stored, and who asks is told to come again. */
 static bool is_held(struct fleet *f, struct http_request *r)
 {
@@ -307,8 +301,8 @@ static void on_renew(struct fleet *f, const struct node *n, struct http_request 
     OWNED_MEM char *certificate = NULL;
     struct why reason;
 
-    if (ca_sign(f->ca, fleet_text(o, "csr"), n->name, f->config->certificate_lifetime_s, &certificate,
-                &reason)) {
+    if (ca_sign(f->ca, json_get_text_or_empty(o, "csr"), n->name, f->config->certificate_lifetime_s,
+                &certificate, &reason)) {
         fleet_refuse(r, 400, "RenewRefused", reason.text);
     } else {
         log_event(LOG_INFO, "certificate_renewed", "name=%s", n->name);
@@ -369,13 +363,13 @@ static bool is_heard(struct node *n, struct http_request *r, const json_t *o)
 {
     const json_t *number = json_object_get(o, "report");
 
-    if (!reconcile_is_agent_of(n, fleet_text(o, "installation"))) {
+    if (!reconcile_is_agent_of(n, json_get_text_or_empty(o, "installation"))) {
         refuse_double(n, r);
         return false;
     }
     if (!number) /* of an agent that is older than this klammd */
         return true;
-    if (!reconcile_is_run_of(n, fleet_text(o, "instance"))) {
+    if (!reconcile_is_run_of(n, json_get_text_or_empty(o, "instance"))) {
         fleet_refuse(r, 409, "NotAsked",
                      "the agent must poll for its desired state before it sends a report");
         return false;
@@ -393,7 +387,8 @@ static void on_report(struct fleet *f, struct node *n, struct http_request *r)
     bool news;
 
     if (is_held(f, r)) { /* but answers are for those who read */
-        if (reconcile_is_agent_of(n, fleet_text(o, "installation")) && /* volumes can still be unlocked */
+        if (reconcile_is_agent_of(
+                n, json_get_text_or_empty(o, "installation")) && /* volumes can still be unlocked */
             key_delivery_take_report(&f->keys, n, o, &(bool){ false }, &reason))
             fleet_stop_broken(&reason);
         asks_take(&f->asks, n, json_object_get(o, "answers"));
@@ -434,7 +429,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     static const struct timeval wait = { AGENT_POLL_MS / 1000, 0 };
     json_t *o = fleet_body(r);
     int64_t revision = json_integer_value(json_object_get(o, "revision"));
-    const char *instance = fleet_text(o, "instance");
+    const char *instance = json_get_text_or_empty(o, "instance");
     struct poll *p = n->session;
 
     if (p && http_peer_gone(p->request)) { /* its agent was killed; this is the next one */
@@ -442,7 +437,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
         p = NULL;
     }
     if ((p && !reconcile_is_run_of(n, instance)) ||
-        !reconcile_is_agent_of(n, fleet_text(o, "installation"))) {
+        !reconcile_is_agent_of(n, json_get_text_or_empty(o, "installation"))) {
         refuse_double(n, r);
         json_decref(o);
         return;
@@ -452,7 +447,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     p = mem_new(struct poll);
     *p = (struct poll){ .fleet = f, .node = n, .request = r, .revision = revision };
     p->timer = evtimer_new(f->base, on_poll_timer, p);
-    if (reconcile_bind(n, fleet_text(o, "installation"), instance))
+    if (reconcile_bind(n, json_get_text_or_empty(o, "installation"), instance))
         store_node_now(f, n);
     if (rotation_take_poll(&f->rotation, n->name, o, http_peer_certificate(r)))
         fleet_wake(f);
@@ -519,7 +514,7 @@ static void on_generation(const struct fleet *f, struct http_request *r)
 static struct node *take_back(struct fleet *f, struct http_request *r)
 {
     json_t *o = store_generation(f->store) && !store_trouble(f->store) ? fleet_body(r) : NULL;
-    const char *zone = fleet_text(o, "zone");
+    const char *zone = json_get_text_or_empty(o, "zone");
     struct node *n = NULL;
 
     if (*zone && strlen(zone) <= ZONE_BYTES_MAX) {
@@ -562,7 +557,7 @@ static void call_added_route(struct fleet *f, struct node *n, struct http_reques
         return;
     }
     o = fleet_body(r);
-    if (!o || reconcile_is_agent_of(n, fleet_text(o, "installation")))
+    if (!o || reconcile_is_agent_of(n, json_get_text_or_empty(o, "installation")))
         f->routes[i].handle(f->routes[i].ctx, n, r, o);
     else
         refuse_double(n, r);

@@ -68,7 +68,6 @@ bool fleet_was_removed(void *ctx, const char *host);
 /* The agents' endpoint: a refusal, the body (NULL: no JSON), and a member's text ("": none). */
 void fleet_refuse(struct http_request *r, int status, const char *type, const char *message);
 json_t *fleet_body(struct http_request *r);
-const char *fleet_text(const json_t *o, const char *key);
 
 /* join.c: what is asked without a certificate. */
 void fleet_join(struct fleet *f, struct http_request *r);

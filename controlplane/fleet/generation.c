@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/agent/generation.h"
+#include "common/hex.h"
 #include "common/log.h"
 #include "controlplane/store/copy.h"
 
@@ -15,8 +16,7 @@ static void write_text(const uint8_t key[SEAL_KEY_BYTES], int64_t number, char r
 
     (void)snprintf(name, sizeof(name), "generation %lld", (long long)number);
     seal_derive(key, str_of(name), proof);
-    for (int i = 0; i < SEAL_KEY_BYTES; i++)
-        n += snprintf(ret + n, (size_t)(GENERATION_BYTES_MAX - n), "%02x", proof[i]);
+    hex_encode(proof, sizeof(proof), ret + n);
 }
 
 void generation_say(const struct store *s, const uint8_t key[SEAL_KEY_BYTES], json_t *to)

@@ -6,23 +6,19 @@
 
 #include "api/agent/messages.h"
 #include "common/clock.h"
+#include "common/hex.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/rng.h"
 #include "controlplane/config/names.h"
 #include "controlplane/fleet/fleet_internal.h"
-
-static void print_hex(const uint8_t *bytes, size_t n, char *ret)
-{
-    for (size_t i = 0; i < n; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", bytes[i]);
-}
 
 void fleet_token_hash(const char *token, char ret[65])
 {
     uint8_t digest[32];
 
     EVP_Digest(token, strlen(token), digest, NULL, EVP_sha256(), NULL);
-    print_hex(digest, sizeof(digest), ret);
+    hex_encode(digest, sizeof(digest), ret);
 }
 
 void fleet_put_token(struct store *s, char ret[JOIN_TOKEN_SECRET_HEX + 1])
@@ -31,7 +27,7 @@ void fleet_put_token(struct store *s, char ret[JOIN_TOKEN_SECRET_HEX + 1])
     char hash[65];
 
     rng_system(secret, sizeof(secret));
-    print_hex(secret, sizeof(secret), ret);
+    hex_encode(secret, sizeof(secret), ret);
     fleet_token_hash(ret, hash);
     store_put_token(s, hash, clock_wall_ms() + STORE_TOKEN_MS);
 }
@@ -102,7 +98,7 @@ static bool is_zone(const struct config *c, const char *zone)
  * (`known_zone`) is told of the slip. */
 static err_t check_zone(const struct fleet *f, const json_t *o, struct why *reterr)
 {
-    const char *zone = fleet_text(o, "zone");
+    const char *zone = json_get_text_or_empty(o, "zone");
     OWNED_BUF zones = { 0 };
 
     if (is_zone(f->config, zone))
@@ -111,17 +107,17 @@ static err_t check_zone(const struct fleet *f, const json_t *o, struct why *rete
     if (json_is_true(json_object_get(o, "known_zone")))
         return why(reterr, ERR_INVALID, "zone: '%.64s' is not in klammd.yaml; use one of: %.250s", zone,
                    buf_text(&zones));
-    log_event(LOG_WARN, "zone_unknown", "name=%s zone=%s zones=\"%s\"", fleet_text(o, "name"), zone,
-              buf_text(&zones));
+    log_event(LOG_WARN, "zone_unknown", "name=%s zone=%s zones=\"%s\"", json_get_text_or_empty(o, "name"),
+              zone, buf_text(&zones));
     return ERR_OK;
 }
 
 static err_t check(struct fleet *f, const json_t *o, struct why *reterr)
 {
-    const char *name = fleet_text(o, "name");
+    const char *name = json_get_text_or_empty(o, "name");
 
     if (!good_name(name) ||
-        (!good_name(fleet_text(o, "zone")) && !json_object_get(o, "known_zone")))
+        (!good_name(json_get_text_or_empty(o, "zone")) && !json_object_get(o, "known_zone")))
         return why(reterr, ERR_INVALID,
                    "the node name and the zone must each have 1 to 64 characters, using only letters, "
                    "digits, '.', '_' and '-'");
@@ -152,7 +148,7 @@ static err_t refuse_token(struct store *s, const char *hash, struct why *reterr)
 
 static void put_node(struct fleet *f, const json_t *o, const struct node_facts *facts)
 {
-    const char *name = fleet_text(o, "name"), *zone = fleet_text(o, "zone");
+    const char *name = json_get_text_or_empty(o, "name"), *zone = json_get_text_or_empty(o, "zone");
     struct node *n = store_node(f->store, str_of(name));
 
     if (!n)
@@ -180,11 +176,11 @@ static err_t admit(struct fleet *f, const json_t *o, struct why *reterr)
     err_t e = facts_decode(o, &facts, reterr);
 
     if (!e)
-        e = ca_request_key(fleet_text(o, "csr"), key, reterr);
+        e = ca_request_key(json_get_text_or_empty(o, "csr"), key, reterr);
     if (e)
         return e;
-    taker = mem_printf("%s %s", fleet_text(o, "name"), key);
-    fleet_token_hash(fleet_text(o, "token"), hash);
+    taker = mem_printf("%s %s", json_get_text_or_empty(o, "name"), key);
+    fleet_token_hash(json_get_text_or_empty(o, "token"), hash);
     store_begin(f->store);
     taken = store_take_token(f->store, hash, taker, clock_wall_ms());
     if (taken)
@@ -198,20 +194,20 @@ static err_t admit(struct fleet *f, const json_t *o, struct why *reterr)
 void fleet_join(struct fleet *f, struct http_request *r)
 {
     json_t *o = fleet_body(r);
-    const char *name = fleet_text(o, "name");
+    const char *name = json_get_text_or_empty(o, "name");
     OWNED_MEM char *certificate = NULL;
     struct why reason;
     err_t e = check(f, o, &reason);
 
     if (!e)
-        e = ca_sign(f->ca, fleet_text(o, "csr"), name, f->config->certificate_lifetime_s,
+        e = ca_sign(f->ca, json_get_text_or_empty(o, "csr"), name, f->config->certificate_lifetime_s,
                     &certificate, &reason);
     if (!e)
         e = admit(f, o, &reason);
     if (e) {
         fleet_refuse(r, e == ERR_UNAUTHENTICATED ? 401 : 400, "JoinRefused", reason.text);
     } else {
-        log_event(LOG_INFO, "node_joined", "name=%s zone=%s", name, fleet_text(o, "zone"));
+        log_event(LOG_INFO, "node_joined", "name=%s zone=%s", name, json_get_text_or_empty(o, "zone"));
         http_reply_json(r, 200, NULL,
                         json_pack("{s:s, s:s, s:s}", "name", name, "certificate", certificate, "ca",
                                   ca_certificate(f->ca)));

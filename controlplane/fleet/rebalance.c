@@ -3,14 +3,8 @@
 #include "api/agent/rebalance.h"
 #include "api/rest/storage_mode.h"
 #include "common/buf.h"
+#include "common/json.h"
 #include "controlplane/fleet/network/listeners.h"
-
-static const char *text_of(const json_t *o, const char *key)
-{
-    const char *t = json_string_value(json_object_get(o, key));
-
-    return t ? t : "";
-}
 
 static int64_t id_of(const struct cluster *c)
 {
@@ -33,7 +27,7 @@ int64_t rebalance_want(struct store *s, struct cluster *c, const struct rebalanc
     int64_t id = store_next_revision(s);
 
     if (c->rebalance)
-        touch(s, text_of(c->rebalance, "host"));
+        touch(s, json_get_text_or_empty(c->rebalance, "host"));
     store_set_json(&c->rebalance,
                    json_pack("{s:I, s:b, s:b, s:b, s:b, s:b, s:I, s:o}", "id", (json_int_t)id, "dryRun",
                              o->dry_run, "retire", o->retire, "unregister", o->unregister, "cancel",
@@ -54,7 +48,7 @@ void rebalance_cancel(struct store *s, struct cluster *c)
     if (!rebalance_under_way(c))
         return;
     json_object_set_new(c->rebalance, "cancel", json_true());
-    touch(s, text_of(c->rebalance, "host"));
+    touch(s, json_get_text_or_empty(c->rebalance, "host"));
     store_put_rebalance(s, c);
 }
 
@@ -103,7 +97,7 @@ json_t *rebalance_of_node(struct store *s, const struct node *n)
         struct cluster *c = list_item(at, struct cluster, node);
 
         if (rebalance_under_way(c) && c->state != CLUSTER_DELETING &&
-            strcmp(text_of(c->rebalance, "host"), n->name) == 0)
+            strcmp(json_get_text_or_empty(c->rebalance, "host"), n->name) == 0)
             json_array_append_new(all, encode(c));
     }
     return all;
@@ -125,7 +119,7 @@ static const char *choose(struct cluster *c, const struct rebalance_view *v)
 err_t rebalance_place(struct store *s, struct cluster *c, const struct rebalance_view *v,
                       int64_t *ret_again_ms, struct why *reterr)
 {
-    const char *host = text_of(c->rebalance, "host"), *to;
+    const char *host = json_get_text_or_empty(c->rebalance, "host"), *to;
     int64_t since;
 
     *ret_again_ms = 0;
@@ -158,7 +152,7 @@ static struct cluster *asked_of(struct store *s, const struct node *n, const str
 
         if (strcmp(c->kafka_id, seen->cluster_id) == 0)
             return rebalance_under_way(c) && id_of(c) == seen->id &&
-                           strcmp(text_of(c->rebalance, "host"), n->name) == 0
+                           strcmp(json_get_text_or_empty(c->rebalance, "host"), n->name) == 0
                        ? c
                        : NULL;
     }
@@ -170,7 +164,7 @@ static err_t take(struct store *s, struct node *n, struct cluster *c, const json
                   const struct rebalance_seen *seen, bool *changed, struct why *reterr)
 {
     const json_t *before = json_object_get(c->rebalance, "seen");
-    bool news = strcmp(text_of(before, "state"), seen->state) != 0 ||
+    bool news = strcmp(json_get_text_or_empty(before, "state"), seen->state) != 0 ||
                 !json_object_get(before, "moves") != !json_object_get(o, "moves");
 
     if (!news) {

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/store/copy.h"
@@ -10,13 +11,6 @@
 
 enum { BROKERS_MAX = 1000000 };
 
-static const char *text_of(const json_t *o, const char *key)
-{
-    const char *t = json_string_value(json_object_get(o, key));
-
-    return t ? t : "";
-}
-
 static bool runs(const char *state)
 {
     return strcmp(state, "running") == 0 || strcmp(state, "starting") == 0;
@@ -24,13 +18,14 @@ static bool runs(const char *state)
 
 void strays_note(struct store *s, json_t **list, const json_t *seen)
 {
-    if (!store_generation(s) || !runs(text_of(seen, "state")))
+    if (!store_generation(s) || !runs(json_get_text_or_empty(seen, "state")))
         return;
     if (!*list)
         *list = json_array();
-    json_array_append_new(*list, json_pack("{s:s, s:s, s:s, s:s}", "id", text_of(seen, "id"), "state",
-                                           text_of(seen, "state"), "cluster", text_of(seen, "cluster"),
-                                           "address", text_of(seen, "address")));
+    json_array_append_new(*list, json_pack("{s:s, s:s, s:s, s:s}", "id", json_get_text_or_empty(seen, "id"),
+                                           "state", json_get_text_or_empty(seen, "state"), "cluster",
+                                           json_get_text_or_empty(seen, "cluster"), "address",
+                                           json_get_text_or_empty(seen, "address")));
 }
 
 json_t *strays_of(struct store *s, const char *node)
@@ -41,7 +36,7 @@ json_t *strays_of(struct store *s, const char *node)
 static bool has(const json_t *list, const char *id)
 {
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(text_of(json_array_get(list, i), "id"), id) == 0)
+        if (strcmp(json_get_text_or_empty(json_array_get(list, i), "id"), id) == 0)
             return true;
     return false;
 }
@@ -68,11 +63,11 @@ static bool keep_id_free(struct store *s, const char *id)
 /* What is new among them is told; what runs elsewhere by now is to be stopped here. */
 static void take(const struct act *a, struct node *n, const json_t *stray)
 {
-    const char *id = text_of(stray, "id");
+    const char *id = json_get_text_or_empty(stray, "id");
     const struct process *p = store_process(a->store, str_of(id));
 
     log_event(LOG_WARN, "process_unknown", "node=%s id=%s cluster=\"%s\" reason=\"%s\"", n->name, id,
-              text_of(stray, "cluster"),
+              json_get_text_or_empty(stray, "cluster"),
               p ? "the process now runs on another node, so it is being stopped on this one"
                 : "the process is not in the backup that klammd was restored from");
     if (p) {
@@ -96,7 +91,7 @@ err_t strays_keep(const struct act *a, const struct node *n, json_t *list, bool 
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *stray = json_array_get(list, i);
 
-        if (has(before, text_of(stray, "id")))
+        if (has(before, json_get_text_or_empty(stray, "id")))
             continue;
         if (!begun)
             store_begin(a->store);
@@ -133,7 +128,7 @@ bool strays_have_address(struct store *s, const char *address)
 
     json_object_foreach (store_strays(s), node, list)
         for (size_t i = 0; i < json_array_size(list); i++)
-            if (strcmp(text_of(json_array_get(list, i), "address"), address) == 0)
+            if (strcmp(json_get_text_or_empty(json_array_get(list, i), "address"), address) == 0)
                 return true;
     return false;
 }

@@ -1,4 +1,5 @@
 /* Updates of a running cluster: each action of the reconciler one transaction. */
+#include "common/hex.h"
 #include "common/rng.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/network/listeners.h"
@@ -30,9 +31,9 @@ char *act_new_uuid(void)
     uint8_t b[16];
 
     rng_system(b, sizeof(b));
-    return mem_printf("%02x%02x%02x%02x-%02x%02x-4%x%02x-a%x%02x-%02x%02x%02x%02x%02x%02x-1", b[0],
-                      b[1], b[2], b[3], b[4], b[5], b[6] & 15, b[7], b[8] & 15, b[9], b[10], b[11],
-                      b[12], b[13], b[14], b[15]);
+    b[6] = 0x40 | (b[6] & 15);
+    b[8] = 0xa0 | (b[8] & 15);
+    return mem_printf("%s-1", hex_format_uuid(b).text);
 }
 
 struct operation *act_new_operation(const struct act *a, const struct cluster *c, const char *type)

@@ -124,23 +124,20 @@ static void set_request(struct forward *w)
 struct forward *forward_start(struct forwarder *f, struct http_request *r, const struct forward_options *o)
 {
     struct forward *w = mem_new(struct forward);
+    struct net_curl_options options = { .ca_file = f->ca_file, .resets_on_close = true };
     CURL *h = curl_easy_init();
 
     INVARIANT(h);
+    MUST(net_set_curl_options(curl_easy_setopt, h, options));
     *w = (struct forward){ .forwarder = f, .request = r, .options = *o, .curl = h };
     list_headers(w);
     set_request(w);
     curl_easy_setopt(h, CURLOPT_PRIVATE, w);
-    curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(h, CURLOPT_SOCKOPTFUNCTION, net_prepare_curl_socket);
-    curl_easy_setopt(h, CURLOPT_PROXY, "");
     curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(h, CURLOPT_HTTP_CONTENT_DECODING, 0L);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     curl_easy_setopt(h, CURLOPT_MAXAGE_CONN, (long)IDLE_S);
     curl_easy_setopt(h, CURLOPT_TIMEOUT, 2L * HTTP_TIMEOUT_S);
-    curl_easy_setopt(h, CURLOPT_CAINFO, f->ca_file);
-    curl_easy_setopt(h, CURLOPT_CAPATH, NULL);
     curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, receive_body);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, &w->response);

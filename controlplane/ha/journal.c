@@ -1,8 +1,7 @@
 #include "controlplane/ha/journal.h"
 
-#include <stdio.h>
-
 #include "common/clock.h"
+#include "common/hex.h"
 #include "common/log.h"
 #include "common/map.h"
 #include "common/rng.h"
@@ -14,8 +13,7 @@ static void print_digest(const uint8_t key[SEAL_KEY_BYTES], struct str text, cha
     uint8_t digest[SEAL_KEY_BYTES];
 
     seal_derive(key, text, digest);
-    for (size_t i = 0; i < CONTROL_DIGEST_BYTES / 2; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, CONTROL_DIGEST_BYTES / 2, ret);
 }
 
 void journal_init(struct journal *j, struct etcd *e, const uint8_t sealing_key[SEAL_KEY_BYTES])

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/rest/storage_mode.h"
+#include "common/json.h"
 
 enum {
     FULL_WARNING = 80, /* percent of a volume */
@@ -59,7 +60,8 @@ static const json_t *find_example(const struct process *p, enum replica_problem 
     const json_t *examples = json_object_get(p->problems, "replicas");
 
     for (size_t i = 0; i < json_array_size(examples); i++)
-        if (strcmp(health_cause_text(json_array_get(examples, i), "kind"), replica_problem_name(kind)) == 0)
+        if (strcmp(json_get_text_or_empty(json_array_get(examples, i), "kind"), replica_problem_name(kind)) ==
+            0)
             return json_array_get(examples, i);
     return NULL;
 }
@@ -73,13 +75,13 @@ static void report_problem(struct health *h, const struct process *p, enum repli
     };
     int64_t n = replica_problems_count(p->problems, kind);
     const json_t *example = find_example(p, kind);
-    const char *reason = health_cause_text(example, "reason");
+    const char *reason = json_get_text_or_empty(example, "reason");
     OWNED_BUF name = { 0 };
 
     if (!n)
         return;
-    if (*health_cause_text(example, "topic"))
-        buf_printf(&name, " (%s%s-%lld)", n > 1 ? "such as " : "", health_cause_text(example, "topic"),
+    if (*json_get_text_or_empty(example, "topic"))
+        buf_printf(&name, " (%s%s-%lld)", n > 1 ? "such as " : "", json_get_text_or_empty(example, "topic"),
                    (long long)json_integer_value(json_object_get(example, "partition")));
     h->problems[kind] += n;
     health_add(h, kind == PROBLEM_RESTORING ? HEALTH_BUSY : HEALTH_CRITICAL, codes[kind], p->host,

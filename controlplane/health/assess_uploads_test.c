@@ -1,5 +1,6 @@
 #include "controlplane/health/health.h"
 
+#include "common/json.h"
 #include "tests/lib/test.h"
 
 #define MIB INT64_C(1048576)
@@ -86,9 +87,9 @@ static struct why describe_cause(const struct world *w, const char *code)
     for (size_t i = 0; i < json_array_size(w->health.causes); i++) {
         const json_t *cause = json_array_get(w->health.causes, i);
 
-        if (strcmp(health_cause_text(cause, "code"), code) == 0)
-            (void)why(&text, ERR_OK, "%s %s", health_cause_text(cause, "severity"),
-                      health_cause_text(cause, "message"));
+        if (strcmp(json_get_text_or_empty(cause, "code"), code) == 0)
+            (void)why(&text, ERR_OK, "%s %s", json_get_text_or_empty(cause, "severity"),
+                      json_get_text_or_empty(cause, "message"));
     }
     return text;
 }

@@ -3,6 +3,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "common/json.h"
+
 static const char *const severity_names[HEALTH_SEVERITIES] = { "OK", "BUSY", "WARNING", "CRITICAL" };
 
 const char *health_severity_name(enum health_severity severity)
@@ -10,17 +12,10 @@ const char *health_severity_name(enum health_severity severity)
     return severity_names[severity];
 }
 
-const char *health_cause_text(const json_t *cause, const char *member)
-{
-    const char *text = json_string_value(json_object_get(cause, member));
-
-    return text ? text : "";
-}
-
 enum health_severity health_cause_severity(const json_t *cause)
 {
     for (int i = 0; i < HEALTH_SEVERITIES; i++)
-        if (strcmp(health_cause_text(cause, "severity"), severity_names[i]) == 0)
+        if (strcmp(json_get_text_or_empty(cause, "severity"), severity_names[i]) == 0)
             return (enum health_severity)i;
     return HEALTH_OK;
 }

@@ -95,8 +95,6 @@ void health_add(struct health *h, enum health_severity severity, const char *cod
 const char *health_severity_name(enum health_severity severity);
 /* The severity of an item of `causes`. */
 enum health_severity health_cause_severity(const json_t *cause);
-/* A text member of an item of `causes`, or "". */
-const char *health_cause_text(const json_t *cause, const char *member);
 /* The percentage of a broker's volume that is in use. */
 double health_volume_percent(const struct process *p);
 /* The member's own view of the cluster, or NULL if it has no current one. */

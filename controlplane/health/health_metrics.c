@@ -1,5 +1,6 @@
 #include "controlplane/health/health_metrics.h"
 
+#include "common/json.h"
 #include "controlplane/health/checks.h"
 
 static void put_value(const struct health *h, struct metrics *m, int64_t value)
@@ -39,7 +40,8 @@ static void put_causes(const struct health *h, struct metrics *m)
 
     for (size_t i = 0; i < json_array_size(h->causes); i++) {
         const json_t *cause = json_array_get(h->causes, i);
-        const char *code = health_cause_text(cause, "code"), *node = health_cause_text(cause, "node");
+        const char *code = json_get_text_or_empty(cause, "code"),
+                   *node = json_get_text_or_empty(cause, "node");
         OWNED_MEM char *key = mem_printf("%s/%s", code, node);
         struct metric_label l[] = { { "cluster", str_of(h->cluster->name) },
                                     { "code", str_of(code) },

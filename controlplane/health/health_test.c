@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/json.h"
 #include "controlplane/health/history.h"
 #include "tests/lib/test.h"
 
@@ -87,8 +88,8 @@ static const struct health *assess(struct world *w)
 static const char *message_of(const struct health *h, const char *code)
 {
     for (size_t i = 0; i < json_array_size(h->causes); i++)
-        if (strcmp(health_cause_text(json_array_get(h->causes, i), "code"), code) == 0)
-            return health_cause_text(json_array_get(h->causes, i), "message");
+        if (strcmp(json_get_text_or_empty(json_array_get(h->causes, i), "code"), code) == 0)
+            return json_get_text_or_empty(json_array_get(h->causes, i), "message");
     return "";
 }
 
@@ -100,7 +101,7 @@ static const char *run_for(struct world *w, int seconds)
         json_t *events = history_step(&w->history, assess(w));
 
         for (size_t i = 0; i < json_array_size(events); i++)
-            buf_printf(&w->text, "%s ", health_cause_text(json_array_get(events, i), "type"));
+            buf_printf(&w->text, "%s ", json_get_text_or_empty(json_array_get(events, i), "type"));
         json_decref(events);
     }
     return buf_text(&w->text);
@@ -170,7 +171,7 @@ static void a_lost_host_is_critical_and_its_figures_are_not_used(void **state)
     assert_int_equal(h->running[PROCESS_BROKER], 2);
     assert_int_equal(h->unknown[PROCESS_BROKER], 0);
     assert_null(h->fullest);
-    assert_string_equal(health_cause_text(json_array_get(h->causes, 0), "message"),
+    assert_string_equal(json_get_text_or_empty(json_array_get(h->causes, 0), "message"),
                         "1 partition is offline (single-2). Unavailable replicas: broker 3 on node c.");
     assert_non_null(strstr(message_of(h, CAUSE_NODE_UNREACHABLE), "Node c is down or cut off"));
     world_free(w);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/json.h"
+
 /* Causes that have events of their own, in addition to HEALTH_CHANGED. */
 static const struct transition {
     const char *code, *raised, *cleared, *cleared_message;
@@ -28,7 +30,7 @@ void history_done(struct health_history *history)
 
 static bool has_code(const json_t *cause, const char *code)
 {
-    return strcmp(health_cause_text(cause, "code"), code) == 0;
+    return strcmp(json_get_text_or_empty(cause, "code"), code) == 0;
 }
 
 static const struct transition *find_transition(const json_t *cause)
@@ -51,8 +53,8 @@ static json_t *index_causes(const struct health *h)
         if (health_cause_severity(cause) < HEALTH_WARNING || has_code(cause, CAUSE_CLUSTER_WAITING) ||
             has_code(cause, CAUSE_STATE_UNKNOWN))
             continue;
-        key = mem_printf("%s/%s/%s", health_cause_text(cause, "code"), health_cause_text(cause, "node"),
-                         health_cause_text(cause, "severity"));
+        key = mem_printf("%s/%s/%s", json_get_text_or_empty(cause, "code"),
+                         json_get_text_or_empty(cause, "node"), json_get_text_or_empty(cause, "severity"));
         if (!json_object_get(index, key))
             json_object_set(index, key, cause);
     }
@@ -120,7 +122,7 @@ static void add_event(json_t *events, const char *type, json_t *message, json_t 
 
 static json_t *describe_cause(const json_t *cause)
 {
-    return json_pack("{s:s, s:O*}", "code", health_cause_text(cause, "code"), "node",
+    return json_pack("{s:s, s:O*}", "code", json_get_text_or_empty(cause, "code"), "node",
                      json_object_get(cause, "node"));
 }
 
@@ -146,7 +148,8 @@ static void raise_cause(struct health_history *history, const struct health *h, 
     json_object_del(record, "message");
     json_object_set_new(history->recorded, key, record);
     if (t)
-        add_event(events, t->raised, json_string(health_cause_text(cause, "message")), describe_cause(cause));
+        add_event(events, t->raised, json_string(json_get_text_or_empty(cause, "message")),
+                  describe_cause(cause));
 }
 
 static const struct health_member *find_member_on(const struct health *h, const char *node)
@@ -161,7 +164,7 @@ static const struct health_member *find_member_on(const struct health *h, const 
 /* Whether the assessment shows that a cause has ended, rather than lacking the information. */
 static bool is_resolved(const struct health *h, const json_t *cause)
 {
-    const struct health_member *m = find_member_on(h, health_cause_text(cause, "node"));
+    const struct health_member *m = find_member_on(h, json_get_text_or_empty(cause, "node"));
     bool is_all_running = h->running[PROCESS_BROKER] == h->all[PROCESS_BROKER] &&
                           h->running[PROCESS_CONTROLLER] == h->all[PROCESS_CONTROLLER];
 
@@ -185,7 +188,7 @@ static bool is_resolved(const struct health *h, const json_t *cause)
 static void announce_cleared(const struct health *h, const json_t *cause, json_t *events)
 {
     const struct transition *t = find_transition(cause);
-    const char *node = health_cause_text(cause, "node");
+    const char *node = json_get_text_or_empty(cause, "node");
 
     if (t && t->cleared_message)
         add_event(events, t->cleared, json_string(t->cleared_message), describe_cause(cause));
@@ -232,19 +235,19 @@ json_t *history_step(struct health_history *history, const struct health *h)
             cancel_wait(history, key);
         } else if (has_waited(history, key, h->mono_ms, raise_delay_ms(h, cause))) {
             raise_cause(history, h, key, cause, events);
-            buf_printf(&changes, " %s", health_cause_text(cause, "message"));
+            buf_printf(&changes, " %s", json_get_text_or_empty(cause, "message"));
         }
     }
     json_object_foreach_safe (history->recorded, next, key, cause) {
-        const char *node = health_cause_text(cause, "node");
+        const char *node = json_get_text_or_empty(cause, "node");
 
         if (json_object_get(present, key) || !is_resolved(h, cause)) {
             cancel_wait(history, key);
         } else if (has_waited(history, key, h->mono_ms,
                               (int64_t)HISTORY_CLEAR_MS << read_timer(history, key, "doublings"))) {
             announce_cleared(h, cause, events);
-            buf_printf(&changes, " Cleared: %s%s%s (%s).", health_cause_text(cause, "code"),
-                       *node ? " on node " : "", node, health_cause_text(cause, "severity"));
+            buf_printf(&changes, " Cleared: %s%s%s (%s).", json_get_text_or_empty(cause, "code"),
+                       *node ? " on node " : "", node, json_get_text_or_empty(cause, "severity"));
             set_timer(history, key, "clearedMs", h->mono_ms);
             json_object_del(history->recorded, key);
         }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/map.h"
 #include "controlplane/fleet/fleet_internal.h"
@@ -79,7 +80,8 @@ static void store_transitions(struct health_monitor *m, const struct cluster *c,
     store_begin(m->store);
     for (size_t i = 0; i < json_array_size(events); i++) {
         const json_t *event = json_array_get(events, i);
-        const char *type = health_cause_text(event, "type"), *message = health_cause_text(event, "message");
+        const char *type = json_get_text_or_empty(event, "type"),
+                   *message = json_get_text_or_empty(event, "message");
 
         store_put_event(m->store, c->arn, type, json_incref(json_object_get(event, "detail")), "%s", message);
         log_event(LOG_INFO, "health_event", "cluster=%s type=%s message=\"%s\"", c->name, type, message);

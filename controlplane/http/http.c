@@ -15,11 +15,12 @@
 #include <event2/listener.h>
 
 #include "common/clock.h"
+#include "common/hex.h"
 #include "common/limits.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/net.h"
-#include "common/rng.h"
+#include "common/uuid.h"
 #include "controlplane/http/guard.h"
 
 enum { ACCEPT_AGAIN_MS = 200, ACCEPT_SAY_MS = 60000, BACKLOG = 1024 };
@@ -105,12 +106,7 @@ static const char *peer_name(struct evhttp_request *raw, char ret[HTTP_PEER_BYTE
 
 static void make_id(char ret[37])
 {
-    uint8_t b[16];
-
-    rng_system(b, sizeof(b));
-    snprintf(ret, 37, "%02x%02x%02x%02x-%02x%02x-4%x%02x-a%x%02x-%02x%02x%02x%02x%02x%02x", b[0],
-             b[1], b[2], b[3], b[4], b[5], b[6] & 15, b[7], b[8] & 15, b[9], b[10], b[11], b[12],
-             b[13], b[14], b[15]);
+    snprintf(ret, 37, "%s", hex_format_uuid(uuid_random().b).text);
 }
 
 static void request_free(struct http_request *r)

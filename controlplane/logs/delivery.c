@@ -2,9 +2,10 @@
 
 #include <event2/event.h>
 
-#include "api/agent/fields.h"
 #include "api/kafka/compress.h"
+#include "common/backoff.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/printable.h"
 #include "controlplane/logs/bucket.h"
@@ -38,8 +39,8 @@ static void publish_failures(struct log_delivery *d)
 
         c->log_delivery_failure.text[0] = '\0';
         json_object_foreach (d->failures, destination, failure)
-            if (strcmp(field_text(failure, "cluster"), c->uuid) == 0)
-                (void)printable_copy(str_of(field_text(failure, "reason")),
+            if (strcmp(json_get_text_or_empty(failure, "cluster"), c->uuid) == 0)
+                (void)printable_copy(str_of(json_get_text_or_empty(failure, "reason")),
                                      sizeof(c->log_delivery_failure.text) - 1, c->log_delivery_failure.text);
     }
 }
@@ -60,16 +61,13 @@ static void end_round(struct log_delivery *d, bool may_have_more)
 static void record_failure(struct log_delivery *d, const char *reason)
 {
     const json_t *earlier = json_object_get(d->failures, d->chunk.sink);
-    json_int_t pause_ms =
-        earlier ? 2 * json_integer_value(json_object_get(earlier, "pauseMs")) : FIRST_PAUSE_MS;
+    json_int_t pause_ms = backoff_next_ms(json_get_int(earlier, "pauseMs"), FIRST_PAUSE_MS, PAUSE_MS_MAX);
     OWNED_MEM char *bucket = log_bucket_get_name(d->chunk.sink);
     char text[sizeof(struct why)];
 
     (void)printable_copy(str_of(reason), sizeof(text) - 1, text);
     if (!earlier)
         log_event(LOG_WARN, "log_delivery_failed", "destination=%s reason=\"%s\"", d->chunk.sink, text);
-    if (pause_ms > PAUSE_MS_MAX)
-        pause_ms = PAUSE_MS_MAX;
     json_object_set_new(d->failures, d->chunk.sink,
                         json_pack("{s:s, s:o, s:I, s:I}", "cluster", d->chunk.cluster, "reason",
                                   json_sprintf(LOG_BUCKET_SCHEME "%s: %s", bucket, text), "pauseMs", pause_ms,

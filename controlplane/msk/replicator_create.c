@@ -2,6 +2,7 @@
 #include "api/replicator/names.h"
 #include "api/rest/validate_replicator.h"
 #include "api/rest/validate_replicator_side.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
 #include "controlplane/aws/iam/iam.h"
@@ -59,7 +60,7 @@ static const char *identify_side(struct call *c, json_t *side)
 
 static void check_sides(struct call *c, const char *arn, json_t *request)
 {
-    const char *role_arn = text_of(request, "serviceExecutionRoleArn");
+    const char *role_arn = json_get_text(request, "serviceExecutionRoleArn");
     const char *ids[REPLICATOR_SIDES], *aliases[REPLICATOR_SIDES];
     bool has_role = check_role(c, role_arn);
 
@@ -68,7 +69,7 @@ static void check_sides(struct call *c, const char *arn, json_t *request)
         struct why reason;
 
         ids[i] = identify_side(c, side);
-        aliases[i] = text_of(side, "kafkaClusterAlias");
+        aliases[i] = json_get_text(side, "kafkaClusterAlias");
         ec2_check_vpc_config(c, json_object_get(side, "vpcConfig"));
         if (has_role && ids[i] && replicators_check_cluster(c->fleet, arn, role_arn, side, &reason))
             call_bad(c, "kafkaClusters", "kafkaClusters[%zu]: %s", i, reason.text);
@@ -103,14 +104,14 @@ static int64_t choose_creation_time(struct call *c)
 static struct replicator *add_replicator(struct call *c, const char *arn, const json_t *request)
 {
     int64_t created_ms = choose_creation_time(c);
-    struct replicator *r = store_replicator_new(c->store, arn, text_of(request, "replicatorName"));
+    struct replicator *r = store_replicator_new(c->store, arn, json_get_text(request, "replicatorName"));
     char version[15];
 
     act_new_version(version);
     r->created_ms = created_ms;
     store_set_text(&r->current_version, version);
-    store_set_text(&r->description, text_of(request, "description"));
-    store_set_text(&r->role_arn, text_of(request, "serviceExecutionRoleArn"));
+    store_set_text(&r->description, json_get_text(request, "description"));
+    store_set_text(&r->role_arn, json_get_text(request, "serviceExecutionRoleArn"));
     store_set_json(&r->clusters, json_incref(json_object_get(request, "kafkaClusters")));
     store_set_json(&r->flow, json_incref(json_object_get(request, "flow")));
     store_set_json(&r->tags, json_incref(json_object_get(request, "tags")));
@@ -122,8 +123,10 @@ static void store_new_replicator(struct call *c, const char *arn, const json_t *
                                  const size_t *indexes)
 {
     const json_t *clusters = json_object_get(request, "kafkaClusters");
-    const char *source = text_of(json_array_get(clusters, indexes[REPLICATOR_SOURCE]), "kafkaClusterAlias");
-    const char *target = text_of(json_array_get(clusters, indexes[REPLICATOR_TARGET]), "kafkaClusterAlias");
+    const char *source =
+        json_get_text(json_array_get(clusters, indexes[REPLICATOR_SOURCE]), "kafkaClusterAlias");
+    const char *target =
+        json_get_text(json_array_get(clusters, indexes[REPLICATOR_TARGET]), "kafkaClusterAlias");
     json_t *aliases =
         json_pack("{s:s, s:s}", "sourceKafkaClusterAlias", source, "targetKafkaClusterAlias", target);
     struct replicator *r;
@@ -144,7 +147,7 @@ void rest_create_replicator(struct call *c)
     struct refusal refusal = { 0 };
     size_t indexes[REPLICATOR_SIDES] = { 0 };
     json_auto_t *request = validate_replicator(c->body, indexes, &refusal);
-    const char *name = text_of(request, "replicatorName"), *arn;
+    const char *name = json_get_text(request, "replicatorName"), *arn;
 
     if (!request) {
         call_bad(c, refusal.parameter, "%s", refusal.why.text);

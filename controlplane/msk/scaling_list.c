@@ -1,3 +1,4 @@
+#include "common/json.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/msk/scaling.h"
 
@@ -87,8 +88,7 @@ static json_t *target_item(const struct cluster *cluster)
     json_object_set(item, "MaxCapacity", json_object_get(target, "max"));
     json_object_set(item, "RoleARN", json_object_get(target, "roleArn"));
     json_object_set(item, "SuspendedState", json_object_get(target, "suspended"));
-    json_object_set_new(item, "CreationTime",
-                        target_seconds(json_integer_value(json_object_get(target, "createdMs"))));
+    json_object_set_new(item, "CreationTime", target_seconds(json_get_int(target, "createdMs")));
     return item;
 }
 
@@ -121,8 +121,7 @@ static json_t *policy_item(const struct cluster *cluster)
     json_object_set(item, "TargetTrackingScalingPolicyConfiguration",
                     json_object_get(policy, "settings"));
     json_object_set_new(item, "Alarms", json_array());
-    json_object_set_new(item, "CreationTime",
-                        target_seconds(json_integer_value(json_object_get(policy, "createdMs"))));
+    json_object_set_new(item, "CreationTime", target_seconds(json_get_int(policy, "createdMs")));
     return item;
 }
 

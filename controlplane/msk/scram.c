@@ -7,8 +7,10 @@
 #include "api/rest/members.h"
 #include "api/rest/security.h"
 #include "common/base64.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/rng.h"
+#include "common/text.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/store/scram_users.h"
 
@@ -19,11 +21,6 @@ enum { SECRETS_MAX = 10, SALT_BYTES = 32 };
 
 /* The principal of a cluster's own nodes (controlplane/fleet/network/listeners.c). */
 #define NODES CONFIG_MANAGED_PRINCIPAL
-
-static const char *text_of(const json_t *o, const char *name)
-{
-    return json_string_value(json_object_get(o, name));
-}
 
 static void set_bytes(json_t *o, const char *name, const void *p, size_t n)
 {
@@ -85,7 +82,8 @@ json_t *scram_credential_for(struct call *c, const struct cluster *cluster, cons
     OWNED_BUF salt = { 0 };
     bool same;
 
-    if (old && strcmp(text_of(old, "name"), name) == 0 && base64_read(str_of(text_of(old, "salt")), &salt))
+    if (old && strcmp(json_get_text(old, "name"), name) == 0 &&
+        base64_read(str_of(json_get_text(old, "salt")), &salt))
         user = derive_credential(name, password, buf_slice(&salt));
     same = json_equal(json_object_get(user, "storedKey"), json_object_get(old, "storedKey"));
     json_decref(old);
@@ -130,7 +128,7 @@ void scram_keep(struct call *c, const struct cluster *cluster, json_t *all)
 static const char *add_entry(struct call *c, const struct cluster *cluster, const char *arn, json_t *all)
 {
     json_t *owners = scram_name_owners(all), *entry = scram_examine_secret(c, cluster, arn, owners);
-    const char *problem = text_of(entry, "problem");
+    const char *problem = json_get_text(entry, "problem");
 
     if (problem)
         problem = arena_printf(c->arena, "%s", problem);
@@ -150,7 +148,7 @@ static const char *associate(struct call *c, const struct cluster *cluster, cons
     if (strncmp(arn, SECRET_ARN_PREFIX, strlen(SECRET_ARN_PREFIX)) != 0 || !secret ||
         json_object_get(secret, "deletionMs") || (current_key && kms_unusable_state(c, current_key)))
         return "Amazon MSK wasn't able to access the provided secret.";
-    if (strncmp(text_of(secret, "name"), "AmazonMSK_", 10) != 0)
+    if (strncmp(json_get_text(secret, "name"), "AmazonMSK_", 10) != 0)
         return "The provided secret arn cannot be used with Amazon MSK. Secret names must have the "
                "prefix 'AmazonMSK_'";
     if (strstr(secret_key_id(secret), "alias/aws/") || (key && kms_is_aws_managed(c, key)))
@@ -257,11 +255,6 @@ void rest_disassociate_scram_secrets(struct call *c)
     each(c, disassociate);
 }
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 void rest_list_scram_secrets(struct call *c)
 {
     const struct cluster *cluster = call_cluster(c);
@@ -277,7 +270,7 @@ void rest_list_scram_secrets(struct call *c)
     json_object_foreach (all, arn, user)
         if (!scram_is_own(arn))
             arns[n++] = arn;
-    qsort(arns, n, sizeof(*arns), compare);
+    qsort(arns, n, sizeof(*arns), text_compare);
     for (size_t i = 0; i < n; i++)
         if (page_take(&page, arns[i]))
             json_array_append_new(items, json_string(arns[i]));

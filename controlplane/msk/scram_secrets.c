@@ -1,16 +1,12 @@
 /* Derives SCRAM users from the secrets that are associated with a cluster, and keeps them in step. */
 #include <openssl/crypto.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/scram_users.h"
-
-static const char *text_of(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
 
 /* Returns why the secret cannot be read, or NULL. Decrypts nothing. */
 static const char *find_access_problem(struct call *c, const char *arn)
@@ -39,13 +35,13 @@ static json_t *new_problem(const char *problem)
 static json_t *entry_from_value(struct call *c, const struct cluster *cluster, const char *arn,
                                 const json_t *value, const json_t *owners)
 {
-    const char *name = text_of(value, "username"), *password = text_of(value, "password"), *owner;
+    const char *name = json_get_text(value, "username"), *password = json_get_text(value, "password"), *owner;
     json_t *user;
 
     if (!name || !scram_is_name(name) || !password || !*password)
         return new_problem("The provided secret has an invalid format. Its value must be JSON with username "
                            "and password.");
-    owner = text_of(owners, name);
+    owner = json_get_text(owners, name);
     if (owner && strcmp(owner, arn) != 0)
         return new_problem("Another secret that is associated with the cluster has the same username.");
     user = scram_credential_for(c, cluster, arn, name, password);
@@ -85,14 +81,14 @@ json_t *scram_name_owners(json_t *entries)
     const char *key;
 
     json_object_foreach (entries, key, entry)
-        if (text_of(entry, "name"))
-            json_object_set_new(owners, text_of(entry, "name"), json_string(key));
+        if (json_get_text(entry, "name"))
+            json_object_set_new(owners, json_get_text(entry, "name"), json_string(key));
     return owners;
 }
 
 static bool is_up_to_date(struct call *c, const char *key, const json_t *entry)
 {
-    const char *source = text_of(entry, text_of(entry, "source") ? "source" : "versionId");
+    const char *source = json_get_text(entry, json_get_text(entry, "source") ? "source" : "versionId");
 
     return scram_is_own(key) || (source && strcmp(source, describe_source(c, key)) == 0);
 }
@@ -103,18 +99,18 @@ static json_t *next_entry(struct call *c, const struct cluster *cluster, const c
 {
     json_t *entry = scram_examine_secret(c, cluster, arn, owners);
 
-    if (text_of(entry, "problem"))
+    if (json_get_text(entry, "problem"))
         log_event(LOG_WARN, "scram_secret_unusable", "cluster=%s secret=%s reason=\"%s\"", cluster->name, arn,
-                  text_of(entry, "problem"));
+                  json_get_text(entry, "problem"));
     /* An upgrade must not lock out a client that has been working. */
-    if (upgrading && text_of(entry, "problem") && text_of(old, "storedKey")) {
+    if (upgrading && json_get_text(entry, "problem") && json_get_text(old, "storedKey")) {
         json_object_del(entry, "versionId");
         return document_with(old, entry);
     }
-    if (text_of(old, "name"))
-        json_object_del(owners, text_of(old, "name"));
-    if (text_of(entry, "name"))
-        json_object_set_new(owners, text_of(entry, "name"), json_string(arn));
+    if (json_get_text(old, "name"))
+        json_object_del(owners, json_get_text(old, "name"));
+    if (json_get_text(entry, "name"))
+        json_object_set_new(owners, json_get_text(entry, "name"), json_string(arn));
     return entry;
 }
 
@@ -125,8 +121,9 @@ static void put_events(struct store *s, const struct cluster *cluster, json_t *e
     json_t *entry;
 
     json_object_foreach (entries, key, entry) {
-        const char *before = text_of(json_object_get(stored, key), "name"), *now = text_of(entry, "name");
-        const char *problem = text_of(entry, "problem");
+        const char *before = json_get_text(json_object_get(stored, key), "name"),
+                   *now = json_get_text(entry, "name");
+        const char *problem = json_get_text(entry, "problem");
 
         if (before && now && strcmp(before, now) == 0)
             continue;

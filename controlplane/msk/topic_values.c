@@ -3,16 +3,12 @@
 #include <stdlib.h>
 
 #include "api/rest/topic_spelling.h"
+#include "common/text.h"
 
 const char *topic_values_arn(struct call *c, const struct cluster *cluster)
 {
     return arena_printf(c->arena, "arn:aws:kafka:%s:%s:topic/%s/%s/", c->config->region,
                         c->config->account_id, cluster->name, cluster->uuid);
-}
-
-static bool has_prefix(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
 static const json_t *find_document(struct store *s, const char *topic_arn)
@@ -76,7 +72,7 @@ static void make_room(struct store *s, const char *arn_prefix)
     if (json_object_size(store_resources(s)) < TOPIC_VALUES_TOPICS_MAX)
         return;
     json_object_foreach (store_resources(s), arn, document) {
-        if (!has_prefix(arn, arn_prefix))
+        if (!text_has_prefix(arn, arn_prefix))
             continue;
         n++;
         if (!oldest || written_ms(document) < oldest_ms) {
@@ -127,7 +123,7 @@ void topic_values_forget(struct store *s, const char *arn_prefix)
     json_object_foreach_safe (store_resources(s), next, arn, value) {
         OWNED_MEM char *topic = mem_strdup(arn);
 
-        if (has_prefix(topic, arn_prefix))
+        if (text_has_prefix(topic, arn_prefix))
             store_remove_resource(s, topic);
     }
 }
@@ -152,9 +148,9 @@ static bool is_missing(const struct topic_listing *listing, const char *topic)
 {
     size_t n = json_array_size(listing->topics);
 
-    if (has_prefix(topic, "__")) /* Kafka's internal topics exist without being listed */
+    if (text_has_prefix(topic, "__")) /* Kafka's internal topics exist without being listed */
         return false;
-    if (!has_prefix(topic, listing->prefix) || strcmp(topic, listing->after) <= 0)
+    if (!text_has_prefix(topic, listing->prefix) || strcmp(topic, listing->after) <= 0)
         return false;
     if (listing->more && (!n || strcmp(topic, listed_name(listing, n - 1)) > 0))
         return false;
@@ -171,18 +167,13 @@ json_t *topic_values_find_deleted(struct store *s, const char *arn_prefix,
     const char *arn;
 
     json_object_foreach (store_resources(s), arn, document)
-        if (has_prefix(arn, arn_prefix) && is_missing(listing, arn + strlen(arn_prefix)) &&
+        if (text_has_prefix(arn, arn_prefix) && is_missing(listing, arn + strlen(arn_prefix)) &&
             topic_values_is_removable(s, arn, now_ms))
             json_array_append_new(arns, json_string(arn));
     return arns;
 }
 
 /* --- descriptions --- */
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 static const char *choose_spelling(const json_t *document, const char *name, const char *text, bool arrays,
                                    struct arena *a)
@@ -206,7 +197,7 @@ char *topic_values_print(struct store *s, const char *topic_arn, const json_t *c
     json_object_foreach ((json_t *)(uintptr_t)configs, name, value)
         if (json_is_string(value))
             names[n++] = name;
-    qsort(names, n, sizeof(*names), compare_names);
+    qsort(names, n, sizeof(*names), text_compare);
     buf_put_text(&out, "{");
     for (size_t i = 0; i < n; i++) {
         const char *text = json_string_value(json_object_get(configs, names[i]));

@@ -2,15 +2,11 @@
 
 #include "api/rest/members.h"
 #include "api/rest/validate.h"
+#include "common/json.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
 #include "controlplane/call/documents.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/store/resource_arn.h"
-
-static const char *text_of(const json_t *o, const char *name)
-{
-    return json_string_value(json_object_get(o, name));
-}
 
 const json_t *vpc_connection_find(struct call *c, const char *arn)
 {
@@ -25,14 +21,14 @@ static bool is_known_network(struct call *c, const char *id)
 static const char *state_of(struct call *c, const json_t *connection)
 {
     const struct cluster *cluster =
-        store_cluster(c->store, str_of(text_of(connection, "clusterArn")));
+        store_cluster(c->store, str_of(json_get_text(connection, "clusterArn")));
     enum listeners_outer way;
 
     if (json_is_true(json_object_get(connection, "rejected")))
         return "REJECTED";
     return cluster && cluster->state != CLUSTER_DELETING &&
                    admission_lets_in(cluster, connection, &way) &&
-                   is_known_network(c, text_of(connection, "vpcId"))
+                   is_known_network(c, json_get_text(connection, "vpcId"))
                ? "AVAILABLE"
                : "INACTIVE";
 }
@@ -72,7 +68,7 @@ static json_t *told_in_full(struct call *c, const char *arn, const json_t *conne
 
 static struct cluster *target(struct call *c)
 {
-    const char *arn = text_of(c->body, "targetClusterArn");
+    const char *arn = json_get_text(c->body, "targetClusterArn");
     struct cluster *cluster = arn ? store_cluster(c->store, str_of(arn)) : NULL;
 
     if (arn && !cluster)
@@ -87,8 +83,8 @@ static struct cluster *target(struct call *c)
 
 static void check(struct call *c, const struct cluster *cluster, json_t *connection)
 {
-    const char *vpc = text_of(connection, "vpcId"),
-               *authentication = text_of(connection, "authentication");
+    const char *vpc = json_get_text(connection, "vpcId"),
+               *authentication = json_get_text(connection, "authentication");
     enum listeners_outer way;
 
     if (!admission_lets_in(cluster, connection, &way))
@@ -180,7 +176,7 @@ void rest_delete_vpc_connection(struct call *c)
 
     if (!connection)
         return;
-    c->handed = store_cluster(c->store, str_of(text_of(connection, "clusterArn")));
+    c->handed = store_cluster(c->store, str_of(json_get_text(connection, "clusterArn")));
     document_remove(c, arn);
     c->answer = json_pack("{s:s, s:s}", "vpcConnectionArn", arn, "state", "DELETING");
 }
@@ -203,8 +199,7 @@ static void list(struct call *c, const char *member, const struct cluster *clust
     for (size_t i = 0; i < n; i++) {
         const json_t *connection = vpc_connection_find(c, arns[i]);
 
-        if (connection &&
-            (!cluster || strcmp(text_of(connection, "clusterArn"), cluster->arn) == 0) &&
+        if (connection && (!cluster || strcmp(json_get_text(connection, "clusterArn"), cluster->arn) == 0) &&
             page_take(&page, arns[i]))
             json_array_append_new(items, tell(c, arns[i], connection));
     }
@@ -234,14 +229,13 @@ void rest_list_client_vpc_connections(struct call *c)
 void rest_reject_client_vpc_connection(struct call *c)
 {
     struct cluster *cluster = call_cluster(c);
-    const char *arn = text_of(c->body, "vpcConnectionArn");
+    const char *arn = json_get_text(c->body, "vpcConnectionArn");
     const json_t *connection = arn ? vpc_connection_find(c, arn) : NULL;
 
     if (!arn)
         call_bad(c, "vpcConnectionArn",
                  "The request is missing a required parameter: vpcConnectionArn.");
-    else if (cluster &&
-             (!connection || strcmp(text_of(connection, "clusterArn"), cluster->arn) != 0))
+    else if (cluster && (!connection || strcmp(json_get_text(connection, "clusterArn"), cluster->arn) != 0))
         call_bad(c, "vpcConnectionArn",
                  "vpcConnectionArn: the cluster %s has no VPC connection '%.200s'.", cluster->name,
                  arn);

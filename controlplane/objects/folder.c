@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "common/mem.h"
 
 #define DESCRIPTION "cluster.json"
@@ -34,7 +34,7 @@ static err_t parse_description(const char *key, const char *text, size_t n, json
     json_t *o = json_loadb(text, n, 0, NULL);
     json_int_t version = json_integer_value(json_object_get(o, "version"));
 
-    if (version == FOLDER_DESCRIPTION_VERSION && folder_is_name(field_text(o, "owner"))) {
+    if (version == FOLDER_DESCRIPTION_VERSION && folder_is_name(json_get_text_or_empty(o, "owner"))) {
         *ret = o;
         return ERR_OK;
     }
@@ -72,7 +72,7 @@ static err_t check_owner(const json_t *stored, const json_t *claim, struct why *
         json_integer_value(json_object_get(stored, "epoch")) <
             json_integer_value(json_object_get(claim, "epoch")))
         return ERR_OK;
-    return why(reterr, ERR_CONFLICT, "%s", field_text(stored, "arn"));
+    return why(reterr, ERR_CONFLICT, "%s", json_get_text_or_empty(stored, "arn"));
 }
 
 err_t folder_write_description(struct object_store *s, const char *folder, const json_t *description,

@@ -1,11 +1,11 @@
 #include "controlplane/objects/points.h"
 
-#include "api/agent/fields.h"
 #include "api/config/config_keys.h"
 #include "api/kafka/resource.h"
 #include "api/objects/subfolder.h"
 #include "api/rest/restore.h"
 #include "broker/point/point_copy.h"
+#include "common/json.h"
 #include "controlplane/objects/folder.h"
 
 /* A running cluster deletes a point and its packs within a minute. Later attempts have less to do. */
@@ -89,9 +89,9 @@ err_t points_list(struct object_store *s, const char *folder, json_t *to, struct
 static err_t open_history(struct object_store *s, const json_t *query, const uint8_t *key,
                           struct history *ret, struct why *reterr)
 {
-    const char *id = field_text(query, "storeId");
+    const char *id = json_get_text_or_empty(query, "storeId");
     json_t *all = json_array();
-    err_t e = *id ? ERR_OK : points_list(s, field_text(query, "folder"), all, reterr);
+    err_t e = *id ? ERR_OK : points_list(s, json_get_text_or_empty(query, "folder"), all, reterr);
     json_int_t newest_ms = -1;
 
     for (size_t i = 0; i < json_array_size(all); i++) {
@@ -99,10 +99,10 @@ static err_t open_history(struct object_store *s, const json_t *query, const uin
 
         if (json_integer_value(json_object_get(point, "timeMs")) > newest_ms) {
             newest_ms = json_integer_value(json_object_get(point, "timeMs"));
-            id = field_text(point, "storeId");
+            id = json_get_text_or_empty(point, "storeId");
         }
     }
-    *ret = (struct history){ .place = { open_folder(s, field_text(query, "folder")), key } };
+    *ret = (struct history){ .place = { open_folder(s, json_get_text_or_empty(query, "folder")), key } };
     if (!e && uuid_parse(str_of(id), &ret->place.store_id))
         e = load_history(ret, reterr);
     json_decref(all);
@@ -120,7 +120,7 @@ static bool has_name(const struct history *h, size_t index, const char *name)
 static size_t select_point(const struct history *h, const json_t *query)
 {
     const json_t *at = json_object_get(query, "atMs");
-    const char *name = field_text(query, "name");
+    const char *name = json_get_text_or_empty(query, "name");
     size_t i = 0;
 
     while (i < h->points_n &&
@@ -356,7 +356,7 @@ static const char *find_other_id(const struct point_reader *r, const char *topic
             continue;
         if (!json_object_get(ids, t->name))
             json_object_set_new(ids, t->name, json_string(uuid_print(&t->id).text));
-        if (strcmp(field_text(ids, t->name), uuid_print(&t->id).text) != 0)
+        if (strcmp(json_get_text_or_empty(ids, t->name), uuid_print(&t->id).text) != 0)
             return t->name;
     }
     return NULL;
@@ -471,7 +471,7 @@ static err_t copy_selection(struct history *h, const json_t *query, const struct
 err_t points_copy(struct object_store *s, const json_t *query, const uint8_t *key,
                   const struct points_destination *to, json_t **ret, struct why *reterr)
 {
-    OWNED_MEM char *source = mem_printf(FOLDER_ROOT "%s/", field_text(query, "folder"));
+    OWNED_MEM char *source = mem_printf(FOLDER_ROOT "%s/", json_get_text_or_empty(query, "folder"));
     OWNED_MEM char *destination = mem_printf(FOLDER_ROOT "%s/", to->folder);
     struct point_copy o = { s, source, destination, read_scope(query), to->is_partial, to->is_cancelled };
     struct history h;

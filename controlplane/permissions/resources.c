@@ -1,5 +1,7 @@
 #include "controlplane/permissions/resources.h"
 
+#include "common/json.h"
+#include "common/text.h"
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/aws/iam/iam.h"
 #include "controlplane/aws/secrets/secrets.h"
@@ -24,7 +26,7 @@ static void use_document(struct call *c, const char *arn, struct resource *r)
 
     r->arn = arn;
     r->tags = json_object_get(document, "tags");
-    r->policy = text_of(document, "policy");
+    r->policy = json_get_text(document, "policy");
 }
 
 /* --- MSK --- */
@@ -122,19 +124,19 @@ static void find_entity(struct call *c, const char *id, struct resource *r)
 {
     const struct entity_kind *k = entity_kind_of(r->type);
     const json_t *found = id ? access_find(c->store, k->key, id) : NULL;
-    const char *name = found ? text_of(found, "name") : id;
+    const char *name = found ? json_get_text(found, "name") : id;
 
-    r->arn = format_iam_arn(c, k->key, text_of(found, "path"), name);
+    r->arn = format_iam_arn(c, k->key, json_get_text(found, "path"), name);
     r->label = arena_printf(c->arena, "%s %s", k == &entity_profile ? "instance profile" : k->key,
                             name ? name : "");
     r->tags = json_object_get(found, "tags");
-    set_attribute(r, "boundary", text_of(found, "boundary"));
+    set_attribute(r, "boundary", json_get_text(found, "boundary"));
 }
 
 static void find_user_or_caller(struct call *c, const char *id, struct resource *r)
 {
     r->type = RESOURCE_USER;
-    find_entity(c, id ? id : text_of(c->caller->user, "name"), r);
+    find_entity(c, id ? id : json_get_text(c->caller->user, "name"), r);
 }
 
 /* AWS's refusal of iam:PassRole shows the ARN. */
@@ -159,7 +161,7 @@ static void find_passed_role_arn(struct call *c, const char *id, struct resource
 static void find_key_owner(struct call *c, const char *id, struct resource *r)
 {
     r->type = RESOURCE_USER;
-    find_entity(c, id ? text_of(access_key(c->store, id), "user") : NULL, r);
+    find_entity(c, id ? json_get_text(access_key(c->store, id), "user") : NULL, r);
     r->label = arena_printf(c->arena, "access key %s", id ? id : "");
 }
 
@@ -176,8 +178,8 @@ static void find_renamed_entity(struct call *c, const char *id, struct resource 
                *path = allow_member(c, "NewPath");
 
     if (!name)
-        name = found ? text_of(found, "name") : id;
-    r->arn = format_iam_arn(c, k->key, path ? path : text_of(found, "path"), name);
+        name = found ? json_get_text(found, "name") : id;
+    r->arn = format_iam_arn(c, k->key, path ? path : json_get_text(found, "path"), name);
     r->tags = json_object_get(found, "tags");
 }
 
@@ -202,7 +204,7 @@ static void find_assumed_role(struct call *c, const char *id, struct resource *r
         role = NULL;
     r->arn = id ? id : "*";
     r->tags = json_object_get(role, "tags");
-    r->policy = role ? text_of(role, "trust") : TRUSTS_NOBODY;
+    r->policy = role ? json_get_text(role, "trust") : TRUSTS_NOBODY;
     r->policy_required = true;
 }
 
@@ -252,11 +254,11 @@ static void find_ec2_taggable(struct call *c, const char *id, struct resource *r
     else if (strcmp(text, c->config->vpc_id) == 0)
         r->type = RESOURCE_VPC;
     else
-        r->type = allow_has_prefix(text, "sgr-")      ? RESOURCE_RULE
-                  : allow_has_prefix(text, "sg-")     ? RESOURCE_SECURITY_GROUP
-                  : allow_has_prefix(text, "subnet-") ? RESOURCE_SUBNET
-                  : allow_has_prefix(text, "vpc-")    ? RESOURCE_VPC
-                                                      : RESOURCE_EC2_TAGGABLE;
+        r->type = text_has_prefix(text, "sgr-")      ? RESOURCE_RULE
+                  : text_has_prefix(text, "sg-")     ? RESOURCE_SECURITY_GROUP
+                  : text_has_prefix(text, "subnet-") ? RESOURCE_SUBNET
+                  : text_has_prefix(text, "vpc-")    ? RESOURCE_VPC
+                                                     : RESOURCE_EC2_TAGGABLE;
     find_ec2(c, id, r);
 }
 
@@ -274,9 +276,9 @@ const char *resource_key_arn(struct call *c, const char *id)
 {
     const char *found = kms_lookup(c, id);
 
-    if (found || allow_has_prefix(id, "arn:"))
+    if (found || text_has_prefix(id, "arn:"))
         return found ? found : id;
-    return allow_arn(c, "kms", allow_has_prefix(id, "alias/") ? id : arena_printf(c->arena, "key/%s", id));
+    return allow_arn(c, "kms", text_has_prefix(id, "alias/") ? id : arena_printf(c->arena, "key/%s", id));
 }
 
 static void find_key(struct call *c, const char *id, struct resource *r)
@@ -295,7 +297,7 @@ static void find_key(struct call *c, const char *id, struct resource *r)
     aliases = json_array();
     arns = document_list(c, allow_arn(c, "kms", "alias/"), &n);
     for (size_t i = 0; i < n; i++)
-        if (strcmp(text_of(document_find(c, arns[i]), "target"), r->arn) == 0)
+        if (strcmp(json_get_text(document_find(c, arns[i]), "target"), r->arn) == 0)
             json_array_append_new(aliases, json_string(strstr(arns[i], "alias/")));
     json_object_set_new(r->attributes, "aliases", aliases);
 }
@@ -315,7 +317,7 @@ static void find_secret(struct call *c, const char *id, struct resource *r)
     r->has_request_tags = !arn && r->type == RESOURCE_NEW_SECRET;
     if (arn)
         use_document(c, arn, r);
-    else if (allow_has_prefix(id, "arn:") && r->type == RESOURCE_SECRET)
+    else if (text_has_prefix(id, "arn:") && r->type == RESOURCE_SECRET)
         r->arn = id;
     else
         r->arn = allow_arn(c, "secretsmanager", arena_printf(c->arena, "secret:%s-??????", id));
@@ -341,7 +343,7 @@ static void find_scalable_target(struct call *c, const char *id, struct resource
     r->arn = allow_arn(c, "application-autoscaling", "scalable-target/*");
     list_each (node, store_clusters(c->store)) {
         const struct cluster *cluster = list_item(node, struct cluster, node);
-        const char *arn = text_of(json_object_get(cluster->scaling, "target"), "arn");
+        const char *arn = json_get_text(json_object_get(cluster->scaling, "target"), "arn");
 
         if (id && arn && (strcmp(id, arn) == 0 || strcmp(id, cluster->arn) == 0)) {
             r->arn = arn;

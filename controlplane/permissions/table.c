@@ -7,6 +7,7 @@
  * macros of rows.h. After adding an AWS operation, run scripts/request_models.py. */
 #include "controlplane/permissions/table.h"
 
+#include "common/text.h"
 #include "controlplane/call/allow.h"
 #include "controlplane/permissions/rows.h"
 
@@ -665,7 +666,7 @@ const char *permission_action(struct call *c, const struct permission *row)
 
     if (row->action)
         return row->action;
-    if (allow_has_prefix(row->operation, own))
+    if (text_has_prefix(row->operation, own))
         return arena_printf(c->arena, "klamm:%s", row->operation + sizeof(own) - 1);
     return arena_printf(c->arena, "%s:%s", services[c->service].name, row->operation);
 }
@@ -678,7 +679,7 @@ const struct condition_key *permission_resource_keys(enum resource_type type)
 const struct condition_key *permission_service_keys(const char *action)
 {
     for (size_t i = 0; i < ARRAY_LEN(service_keys); i++)
-        if (allow_has_prefix(action, service_keys[i].prefix))
+        if (text_has_prefix(action, service_keys[i].prefix))
             return service_keys[i].keys;
     return NULL;
 }

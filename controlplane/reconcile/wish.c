@@ -1,11 +1,6 @@
 #include "controlplane/reconcile/wish.h"
 
-static const char *text_of(const json_t *o, const char *key)
-{
-    const char *t = json_string_value(json_object_get(o, key));
-
-    return t ? t : "";
-}
+#include "common/json.h"
 
 bool rebalance_under_way(const struct cluster *c)
 {
@@ -28,9 +23,9 @@ enum rebalance_state rebalance_state_of(const struct cluster *c, int64_t id, con
     *reason = "replaced by another rebalance";
     if (!c->rebalance || json_integer_value(json_object_get(c->rebalance, "id")) != id)
         return REBALANCE_FAILED;
-    *reason = seen ? text_of(seen, "reason") : "no agent has started the rebalance";
+    *reason = seen ? json_get_text_or_empty(seen, "reason") : "no agent has started the rebalance";
     for (unsigned i = 0; i < ARRAY_LEN(states); i++)
-        if (strcmp(text_of(seen, "state"), states[i].name) == 0)
+        if (strcmp(json_get_text_or_empty(seen, "state"), states[i].name) == 0)
             return states[i].state;
     return REBALANCE_WAITING;
 }

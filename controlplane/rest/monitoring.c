@@ -1,5 +1,6 @@
 #include "controlplane/rest/monitoring.h"
 
+#include "common/text.h"
 #include "controlplane/aws/cloudwatch/cloudwatch.h"
 #include "controlplane/aws/cloudwatch/wire.h"
 #include "controlplane/call/allow.h"
@@ -18,7 +19,7 @@ static enum wire_protocol detect_protocol(const struct http_request *r)
 
 static const char *strip_prefix(const char *text, const char *prefix)
 {
-    return allow_has_prefix(text, prefix) ? text + strlen(prefix) : NULL;
+    return text_has_prefix(text, prefix) ? text + strlen(prefix) : NULL;
 }
 
 /* Returns NULL if the request does not name an operation in the way that its protocol prescribes. */
@@ -52,8 +53,7 @@ static rest_fn find_handler(const char *name)
 
 static bool is_read_only(const char *name)
 {
-    return allow_has_prefix(name, "Describe") || allow_has_prefix(name, "List") ||
-           allow_has_prefix(name, "Get");
+    return text_has_prefix(name, "Describe") || text_has_prefix(name, "List") || text_has_prefix(name, "Get");
 }
 
 static void run_operation(struct call *c, const struct shape_operation *o, json_t *request, bool from_text)

@@ -1,8 +1,8 @@
 #include "controlplane/rest/receipt.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
+#include "common/hex.h"
 #include "common/log.h"
 #include "controlplane/store/replica.h"
 
@@ -22,8 +22,7 @@ struct receipt receipt_prepare(const uint8_t *key, const struct http_request *r,
                c->service, STR_ARG(r->method), STR_ARG(r->path), STR_ARG(r->query), target ? target : "");
     buf_put(&request, r->body.p, r->body.n);
     seal_derive(key, str_make((const char *)request.p, request.n), digest);
-    for (size_t i = 0; i < sizeof(digest); i++)
-        (void)snprintf(t.id + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, sizeof(digest), t.id);
     t.key = key;
     return t;
 }

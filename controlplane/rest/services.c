@@ -1,6 +1,7 @@
 #include "controlplane/rest/services.h"
 
 #include "api/rest/form.h"
+#include "common/text.h"
 #include "controlplane/aws/cloudwatch/wire.h"
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/aws/iam/iam.h"
@@ -32,9 +33,9 @@ static const struct target_service *service_of(const struct call *c)
 bool target_is_known(const char *target)
 {
     for (size_t i = 0; i < ARRAY_LEN(services); i++)
-        if (services[i] && allow_has_prefix(target, services[i]->prefix))
+        if (services[i] && text_has_prefix(target, services[i]->prefix))
             return true;
-    return allow_has_prefix(target, WIRE_SERVICE ".");
+    return text_has_prefix(target, WIRE_SERVICE ".");
 }
 
 static void refuse_operation(struct call *c, const char *type, const char *name)

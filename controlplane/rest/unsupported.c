@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "api/rest/form.h"
+#include "common/text.h"
 #include "controlplane/aws/cloudwatch/wire_cbor.h"
 
 #define CODE "ServiceNotSupported"
@@ -35,16 +36,11 @@ static const struct {
     { "ssm", "Systems Manager" },
 };
 
-static bool starts_with(struct str s, const char *prefix)
-{
-    return s.n >= strlen(prefix) && memcmp(s.p, prefix, strlen(prefix)) == 0;
-}
-
 static bool has_content_type(const struct http_request *r, const char *type)
 {
     const char *given = http_header(r, "Content-Type");
 
-    return given && starts_with(str_of(given), type);
+    return given && str_has_prefix(str_of(given), type);
 }
 
 /* Names come from an unauthenticated caller, and go into the answer, a header and the audit log. */
@@ -70,7 +66,7 @@ static struct str find_action(const struct http_request *r)
         const char *end = memchr(form.p, '&', form.n);
         size_t n = end ? (size_t)(end - form.p) : form.n;
 
-        if (starts_with(form, key))
+        if (str_has_prefix(form, key))
             return str_make(form.p + strlen(key), n - strlen(key));
         form = end ? str_make(end + 1, form.n - n - 1) : str_of("");
     }
@@ -81,14 +77,14 @@ static bool is_s3(const struct http_request *r, struct str service)
 {
     /* The API that manages the endpoints of S3 on Outposts shares its scope, but is REST-JSON. */
     if (str_is(service, "s3-outposts"))
-        return !starts_with(r->path, "/S3Outposts/");
+        return !str_has_prefix(r->path, "/S3Outposts/");
     return str_is(service, "s3") || str_is(service, "s3express") || str_is(service, "s3-object-lambda");
 }
 
 static enum protocol detect_protocol(const struct http_request *r, struct str service)
 {
     if (is_s3(r, service))
-        return starts_with(r->path, "/v20180820/") ? PROTOCOL_XML /* S3 Control */ : PROTOCOL_S3;
+        return str_has_prefix(r->path, "/v20180820/") ? PROTOCOL_XML /* S3 Control */ : PROTOCOL_S3;
     if (http_header(r, "Smithy-Protocol"))
         return PROTOCOL_CBOR;
     if (http_header(r, "X-Amz-Target"))

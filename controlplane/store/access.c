@@ -2,10 +2,7 @@
 
 #include <ctype.h>
 
-static const char *text_of(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
+#include "common/json.h"
 
 char *access_name(const char *name)
 {
@@ -30,8 +27,8 @@ const json_t *access_key(struct store *s, const char *id)
 
 char *access_arn(const char *account, const char *kind, const json_t *document)
 {
-    return mem_printf("arn:aws:iam::%s:%s%s%s", account, kind, text_of(document, "path"),
-                      text_of(document, "name"));
+    return mem_printf("arn:aws:iam::%s:%s%s%s", account, kind, json_get_text(document, "path"),
+                      json_get_text(document, "name"));
 }
 
 /* --- policies --- */
@@ -56,7 +53,7 @@ const char *access_policy_text(const json_t *policy)
 {
     const json_t *versions = json_object_get(policy, "versions");
 
-    return text_of(json_object_get(versions, text_of(policy, "default")), "text");
+    return json_get_text(json_object_get(versions, json_get_text(policy, "default")), "text");
 }
 
 static void add_own(struct store *s, const char *account, const json_t *document, json_t *texts)
@@ -89,7 +86,7 @@ json_t *access_policies(struct store *s, const char *account, const json_t *docu
 
 const char *access_boundary(struct store *s, const char *account, const json_t *document)
 {
-    const char *arn = text_of(document, "boundary");
+    const char *arn = json_get_text(document, "boundary");
     const json_t *policy = arn ? access_policy(s, account, arn) : NULL;
 
     if (!arn)

@@ -1,17 +1,11 @@
 #include "controlplane/store/authority.h"
 
+#include "common/json.h"
 #include "controlplane/store/resource_arn.h"
-
-static const char *text_of(const json_t *authority, const char *member)
-{
-    const char *text = json_string_value(json_object_get(authority, member));
-
-    return text ? text : "";
-}
 
 const char *authority_state(const json_t *authority, int64_t now_ms)
 {
-    const char *state = text_of(authority, "state");
+    const char *state = json_get_text_or_empty(authority, "state");
     bool over = json_integer_value(json_object_get(authority, "notAfterMs")) <= now_ms;
 
     return strcmp(state, "ACTIVE") == 0 && over ? "EXPIRED" : state;
@@ -39,6 +33,6 @@ err_t authority_certificate(struct store *s, const char *arn, int64_t now_ms, ch
     err_t e = find(s, arn, now_ms, &a, reterr);
 
     if (!e)
-        *ret_pem = mem_strdup(text_of(a, "certificate"));
+        *ret_pem = mem_strdup(json_get_text_or_empty(a, "certificate"));
     return e;
 }

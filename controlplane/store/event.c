@@ -6,6 +6,7 @@
 #include "api/rest/event_types.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "controlplane/store/event_version.h"
 #include "controlplane/store/row.h"
 #include "controlplane/store/store_private.h"
@@ -225,19 +226,13 @@ void event_cluster_gone(struct store *s, const struct cluster *c)
               clock_wall_ms() - EVENT_GONE_MS);
 }
 
-static const char *text_in(const json_t *o, const char *key)
-{
-    const char *t = json_string_value(json_object_get(o, key));
-
-    return t ? t : "";
-}
-
 void event_rebalance(struct store *s, const struct cluster *c)
 {
     const json_t *seen = json_object_get(c->rebalance, "seen");
     int64_t id = json_integer_value(json_object_get(c->rebalance, "id"));
     bool over = json_is_true(json_object_get(c->rebalance, "over"));
-    const char *state = text_in(seen, "state"), *reason = text_in(seen, "reason");
+    const char *state = json_get_text_or_empty(seen, "state"),
+               *reason = json_get_text_or_empty(seen, "reason");
     bool is_dry_run = json_is_true(json_object_get(c->rebalance, "dryRun")); /* it moves nothing */
 
     if (!is_dry_run && id != c->told.rebalance)

@@ -2,14 +2,14 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/replicators.h"
+#include "common/json.h"
 #include "common/printable.h"
 #include "controlplane/store/replicator.h"
 
 static void copy_version(const json_t *from, char ret[VERSION_BYTES])
 {
-    printable_copy(str_of(field_text(from, "version")), VERSION_BYTES - 1, ret);
+    printable_copy(str_of(json_get_text_or_empty(from, "version")), VERSION_BYTES - 1, ret);
 }
 
 void reported_take(struct store *s, struct node *n, const json_t *report)
@@ -21,7 +21,7 @@ void reported_take(struct store *s, struct node *n, const json_t *report)
     copy_version(node, n->version);
     for (size_t i = 0; i < json_array_size(processes); i++) {
         const json_t *seen = json_array_get(processes, i);
-        struct process *p = store_process(s, str_of(field_text(seen, "id")));
+        struct process *p = store_process(s, str_of(json_get_text_or_empty(seen, "id")));
 
         if (p && strcmp(p->host, n->name) == 0) {
             p->isolation = isolation_report_decode(json_object_get(seen, "isolation"));
@@ -30,7 +30,7 @@ void reported_take(struct store *s, struct node *n, const json_t *report)
     }
     for (size_t i = 0; i < json_array_size(replicators); i++) {
         const json_t *seen = json_array_get(replicators, i);
-        struct replicator *r = store_replicator_by_id(s, str_of(field_text(seen, "id")));
+        struct replicator *r = store_replicator_by_id(s, str_of(json_get_text_or_empty(seen, "id")));
 
         if (r && r->host && strcmp(r->host, n->name) == 0)
             copy_version(seen, r->program_version);

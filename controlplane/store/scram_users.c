@@ -3,15 +3,11 @@
 #include <openssl/crypto.h>
 #include <string.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/store/seal.h"
 
 static const char *const verifier_members[] = { "salt", "storedKey", "serverKey" };
-
-static const char *text_of(const json_t *entry, const char *member)
-{
-    return json_string_value(json_object_get(entry, member));
-}
 
 /* Falls back to the key that was last read. Otherwise a passing failure, such as a lack of file
  * descriptors, would withdraw every user from the brokers. */
@@ -34,7 +30,7 @@ static err_t load_key(const char *data_dir, uint8_t ret[SEAL_KEY_BYTES], struct 
 /* The associated data. It prevents a verifier from being copied to another user or cluster. */
 static char *seal_name(const struct cluster *c, const char *key, const json_t *entry)
 {
-    return mem_printf(SCRAM_USERS_PREFIX "%s\n%s\n%s", c->uuid, key, text_of(entry, "name"));
+    return mem_printf(SCRAM_USERS_PREFIX "%s\n%s\n%s", c->uuid, key, json_get_text(entry, "name"));
 }
 
 json_t *scram_users_stored(struct store *s, const struct cluster *c)
@@ -70,7 +66,7 @@ err_t scram_users_seal(const char *data_dir, const struct cluster *c, json_t *en
     if (e)
         return e;
     json_object_foreach (entries, key, entry) {
-        if (text_of(entry, "name") && text_of(entry, "storedKey")) {
+        if (json_get_text(entry, "name") && json_get_text(entry, "storedKey")) {
             OWNED_MEM char *name = seal_name(c, key, entry);
 
             seal_entry(sealing, name, entry);
@@ -87,11 +83,11 @@ static json_t *open_entry(const uint8_t sealing[SEAL_KEY_BYTES], const struct cl
     OWNED_BUF plain = { 0 };
     json_t *user;
 
-    if (!text_of(entry, "sealed"))
+    if (!json_get_text(entry, "sealed"))
         return json_deep_copy(entry);
-    if (seal_break(sealing, name, text_of(entry, "sealed"), &plain)) {
+    if (seal_break(sealing, name, json_get_text(entry, "sealed"), &plain)) {
         log_event(LOG_ERROR, "scram_user_unreadable", "cluster=%s user=\"%s\"", c->name,
-                  text_of(entry, "name"));
+                  json_get_text(entry, "name"));
         return NULL;
     }
     user = json_loadb((const char *)plain.p, plain.n, 0, NULL);
@@ -117,7 +113,7 @@ json_t *scram_users_open_one(struct store *s, const char *data_dir, const struct
     uint8_t sealing[SEAL_KEY_BYTES];
     json_t *user;
 
-    if (!text_of(entry, "name") || !load_key_or_log(data_dir, sealing))
+    if (!json_get_text(entry, "name") || !load_key_or_log(data_dir, sealing))
         return NULL;
     user = open_entry(sealing, c, key, entry);
     OPENSSL_cleanse(sealing, sizeof(sealing));
@@ -133,10 +129,10 @@ json_t *scram_users_open(struct store *s, const char *data_dir, const struct clu
     if (!json_object_size(entries) || !load_key_or_log(data_dir, sealing))
         return users;
     json_object_foreach (entries, key, entry) {
-        json_t *user = text_of(entry, "name") ? open_entry(sealing, c, key, entry) : NULL;
+        json_t *user = json_get_text(entry, "name") ? open_entry(sealing, c, key, entry) : NULL;
 
         if (user)
-            json_object_set_new(users, text_of(entry, "name"), user);
+            json_object_set_new(users, json_get_text(entry, "name"), user);
     }
     OPENSSL_cleanse(sealing, sizeof(sealing));
     return users;
@@ -153,7 +149,7 @@ json_t *scram_users_copy(const char *data_dir, const char *from_uuid, json_t *en
     if (!load_key_or_log(data_dir, sealing))
         return copies;
     json_object_foreach (entries, key, entry) {
-        json_t *user = text_of(entry, "name") ? open_entry(sealing, &from, key, entry) : NULL;
+        json_t *user = json_get_text(entry, "name") ? open_entry(sealing, &from, key, entry) : NULL;
 
         if (user) {
             OWNED_MEM char *name = seal_name(to, key, entry);
@@ -161,7 +157,7 @@ json_t *scram_users_copy(const char *data_dir, const char *from_uuid, json_t *en
             json_object_update_missing(user, entry);
             seal_entry(sealing, name, user);
             json_object_set_new(copies, key, user);
-        } else if (!text_of(entry, "name")) {
+        } else if (!json_get_text(entry, "name")) {
             json_object_set_new(copies, key, json_deep_copy(entry));
         }
     }

@@ -26,19 +26,6 @@ struct board *board_new(struct settings *settings)
     return b;
 }
 
-struct board *board_free(struct board *b)
-{
-    if (!b)
-        return NULL;
-    for (int i = 0; i < BOARD_SLOTS; i++)
-        json_decref(b->documents[i]);
-    settings_free(b->settings);
-    pthread_cond_destroy(&b->woken);
-    pthread_mutex_destroy(&b->lock);
-    mem_free(b);
-    return NULL;
-}
-
 void board_set_settings(struct board *b, struct settings *settings)
 {
     struct settings *previous;

@@ -22,8 +22,6 @@ struct board;
 
 /* `settings` is moved. */
 struct board *board_new(struct settings *settings);
-/* After the other threads have ended. NULL is fine; returns NULL. */
-struct board *board_free(struct board *b);
 
 /* `settings` is moved. Wakes the threads. */
 void board_set_settings(struct board *b, struct settings *settings);

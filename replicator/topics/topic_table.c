@@ -3,10 +3,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "api/agent/fields.h"
 #include "api/kafka/errors.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "common/mem.h"
 #include "replicator/state/records.h"
 
@@ -114,12 +114,12 @@ static void replace_topics(struct topic_table *t, const json_t *list)
                                                          sizeof(struct synced_topic *));
     for (size_t i = 0; i < t->topics_n; i++) {
         const json_t *item = json_array_get(list, i);
-        const char *target_name = field_text(item, "targetName");
+        const char *target_name = json_get_text_or_empty(item, "targetName");
         struct synced_topic *topic = map_remove(&previous, target_name, strlen(target_name));
 
         if (!topic) {
             topic = mem_new(struct synced_topic);
-            topic->name = mem_strdup(field_text(item, "name"));
+            topic->name = mem_strdup(json_get_text_or_empty(item, "name"));
             topic->target_name = mem_strdup(target_name);
         }
         topic->wanted_partitions = (int32_t)json_integer_value(json_object_get(item, "partitions"));
@@ -156,7 +156,8 @@ bool topic_table_refresh(struct topic_table *t)
     t->is_source_reachable = !json_is_false(json_object_get(source, "reachable"));
     t->context = (struct config_context){
         .has_identical_names = t->settings->spec.has_identical_names,
-        .yields = strcmp(field_text(source, "clusterId"), field_text(target, "clusterId")) > 0,
+        .yields = strcmp(json_get_text_or_empty(source, "clusterId"),
+                         json_get_text_or_empty(target, "clusterId")) > 0,
         .now_ms = clock_mono_ms(),
     };
     json_decref(copy);

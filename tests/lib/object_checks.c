@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "common/rng.h"
+#include "common/text.h"
 
 static const struct object_store_options *store_options;
 
@@ -24,11 +25,6 @@ static bool collect_name(void *arg, struct str name, int64_t bytes)
     return true;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 char *object_checks_list(struct object_store *s, const char *folder, const char *after)
 {
     struct names names = { 0 };
@@ -37,7 +33,7 @@ char *object_checks_list(struct object_store *s, const char *folder, const char 
 
     assert_object_ok(object_list(s, &l, &reason));
     if (names.n)
-        qsort(names.items, names.n, sizeof(*names.items), compare_names);
+        qsort(names.items, names.n, sizeof(*names.items), text_compare);
     for (size_t i = 0; i < names.n; i++) {
         buf_printf(&text, "%s%s", i ? " " : "", names.items[i]);
         mem_free(names.items[i]);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "api/agent/messages.h"
+#include "common/json.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/rebalance.h"
@@ -466,13 +467,6 @@ void klammd_gone(struct world *w, const struct agent *a)
                                   .number = a->index });
 }
 
-static const char *text_of(const json_t *o, const char *key)
-{
-    const char *t = json_string_value(json_object_get(o, key));
-
-    return t ? t : "";
-}
-
 static void put_node(struct world *w, const struct node *n)
 {
     struct why reason;
@@ -489,14 +483,15 @@ static void on_poll(struct world *w, struct node *n, int agent, uint32_t life, u
     int node = node_index(n->name);
     struct session *s = &w->klammd.sessions[node];
 
-    if ((s->parked && !reconcile_is_run_of(n, text_of(body, "instance"))) ||
-        !reconcile_is_agent_of(n, text_of(body, "installation"))) {
+    if ((s->parked && !reconcile_is_run_of(n, json_get_text_or_empty(body, "instance"))) ||
+        !reconcile_is_agent_of(n, json_get_text_or_empty(body, "installation"))) {
         answer(w, agent, life, request, 409, json_object());
         return;
     }
     if (s->parked)
         poll_answer(w, node);
-    if (reconcile_bind(n, text_of(body, "installation"), text_of(body, "instance"))) {
+    if (reconcile_bind(n, json_get_text_or_empty(body, "installation"),
+                       json_get_text_or_empty(body, "instance"))) {
         put_node(w, n);
         if (klammd_may_die(w))
             return;
@@ -520,8 +515,8 @@ static void on_report(struct world *w, struct node *n, int agent, uint32_t life,
     bool changed, moved;
 
     totals.reports++;
-    if (!reconcile_is_agent_of(n, text_of(body, "installation")) ||
-        !reconcile_is_run_of(n, text_of(body, "instance"))) {
+    if (!reconcile_is_agent_of(n, json_get_text_or_empty(body, "installation")) ||
+        !reconcile_is_run_of(n, json_get_text_or_empty(body, "instance"))) {
         answer(w, agent, life, request, 409, json_object());
         return;
     }

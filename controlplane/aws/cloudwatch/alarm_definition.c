@@ -3,15 +3,12 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "common/json.h"
+
 enum { DEFINITION_BYTES_MAX = 32768, METRICS_MAX = 10, EXPRESSIONS_MAX = 10, DAY_S = 86400 };
 
 const char *const alarm_action_members[] = { "InsufficientDataActions", "OKActions",
                                              "AlarmActions" };
-
-const char *alarm_text(const json_t *object, const char *member)
-{
-    return json_string_value(json_object_get(object, member));
-}
 
 unsigned alarm_find_name(const char *const *names, unsigned n, const char *name)
 {
@@ -28,7 +25,7 @@ static err_t check_members(const json_t *d, struct why *reterr)
                                                "ActionConfiguration" };
     static const char *const required[] = { "EvaluationPeriods", "ComparisonOperator",
                                             "Threshold" };
-    const char *name = alarm_text(d, "AlarmName");
+    const char *name = json_get_text(d, "AlarmName");
 
     for (size_t i = 0; i < ARRAY_LEN(unsupported); i++)
         if (json_object_get(d, unsupported[i]))
@@ -105,7 +102,7 @@ static err_t check_metrics(const json_t *d, struct why *reterr)
 
 static err_t check_single_metric(const json_t *d, struct why *reterr)
 {
-    const char *extended = alarm_text(d, "ExtendedStatistic");
+    const char *extended = json_get_text(d, "ExtendedStatistic");
 
     if (!json_object_get(d, "MetricName") || !json_object_get(d, "Namespace") ||
         !json_object_get(d, "Period"))
@@ -143,10 +140,10 @@ static json_t *make_query(const json_t *d, const char *id, const char *statistic
 
 static err_t read_rule(const json_t *d, struct alarm_rule *r, struct why *reterr)
 {
-    const char *missing = alarm_text(d, "TreatMissingData"),
-               *extended = alarm_text(d, "ExtendedStatistic");
-    const char *low = alarm_text(d, "EvaluateLowSampleCountPercentile");
-    const char *comparison = alarm_text(d, "ComparisonOperator");
+    const char *missing = json_get_text(d, "TreatMissingData"),
+               *extended = json_get_text(d, "ExtendedStatistic");
+    const char *low = json_get_text(d, "EvaluateLowSampleCountPercentile");
+    const char *comparison = json_get_text(d, "ComparisonOperator");
     const json_t *to_alarm = json_object_get(d, "DatapointsToAlarm");
 
     *r = (struct alarm_rule){
@@ -195,7 +192,7 @@ static bool hides_gaps(const json_t *queries)
 {
     for (size_t i = 0; i < json_array_size(queries); i++) {
         const json_t *q = json_array_get(queries, i), *stat = json_object_get(q, "MetricStat");
-        const char *expression = alarm_text(q, "Expression"), *statistic = alarm_text(stat, "Stat");
+        const char *expression = json_get_text(q, "Expression"), *statistic = json_get_text(stat, "Stat");
 
         if (expression && strcasestr(expression, "FILL"))
             return true;
@@ -210,7 +207,7 @@ static err_t make_plan(const json_t *d, const char *account_id, struct alarm_rul
                        struct metric_plan **ret, struct why *reterr)
 {
     const char *statistic =
-        alarm_text(d, json_object_get(d, "Statistic") ? "Statistic" : "ExtendedStatistic");
+        json_get_text(d, json_object_get(d, "Statistic") ? "Statistic" : "ExtendedStatistic");
     json_t *queries = has_metrics(d) ? json_incref(json_object_get(d, "Metrics"))
                                      : json_pack("[o]", make_query(d, "metric", statistic));
     struct metric_plan *plan = NULL;

@@ -18,8 +18,6 @@ err_t alarm_compile(const json_t *definition, const char *account_id, struct ala
  * Dimensions. */
 json_t *alarm_list_metrics(const json_t *definition);
 
-/* Returns a string member, or NULL. */
-const char *alarm_text(const json_t *object, const char *member);
 /* Returns the index of a name in one of the tables of alarm_rule.h, or `n` if it is absent or NULL.
  */
 unsigned alarm_find_name(const char *const *names, unsigned n, const char *name);

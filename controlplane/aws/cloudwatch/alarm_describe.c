@@ -3,6 +3,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "common/json.h"
+#include "common/text.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarms.h"
 #include "controlplane/call/allow.h"
@@ -25,14 +27,14 @@ static json_t *describe_alarm(struct call *c, const char *arn)
 {
     const json_t *alarm = document_find(c, arn);
     const char *failure;
-    json_t *o = json_pack(
-        "{s:s, s:o, s:s, s:s, s:s*, s:o, s:o, s:s*, s:[], s:[], s:[], s:[]}", "AlarmArn", arn,
-        "AlarmConfigurationUpdatedTimestamp", read_time(alarm, "updated_ms"), "StateValue",
-        alarm_text(alarm, "state"), "StateReason", alarm_text(alarm, "reason"), "StateReasonData",
-        alarm_text(alarm, "reason_data"), "StateUpdatedTimestamp", read_time(alarm, "state_ms"),
-        "StateTransitionedTimestamp", read_time(alarm, "state_ms"), "EvaluationState",
-        alarms_evaluation_state(c->alarms, arn, &failure), "OKActions", "AlarmActions",
-        "InsufficientDataActions", "Dimensions");
+    json_t *o =
+        json_pack("{s:s, s:o, s:s, s:s, s:s*, s:o, s:o, s:s*, s:[], s:[], s:[], s:[]}", "AlarmArn", arn,
+                  "AlarmConfigurationUpdatedTimestamp", read_time(alarm, "updated_ms"), "StateValue",
+                  json_get_text(alarm, "state"), "StateReason", json_get_text(alarm, "reason"),
+                  "StateReasonData", json_get_text(alarm, "reason_data"), "StateUpdatedTimestamp",
+                  read_time(alarm, "state_ms"), "StateTransitionedTimestamp", read_time(alarm, "state_ms"),
+                  "EvaluationState", alarms_evaluation_state(c->alarms, arn, &failure), "OKActions",
+                  "AlarmActions", "InsufficientDataActions", "Dimensions");
 
     json_object_update(o, json_object_get(alarm, "definition"));
     return o;
@@ -62,7 +64,7 @@ static bool has_action_with_prefix(const json_t *definition, const char *prefix)
         const json_t *actions = json_object_get(definition, alarm_action_members[state]);
 
         for (size_t i = 0; i < json_array_size(actions); i++)
-            if (allow_has_prefix(json_string_value(json_array_get(actions, i)), prefix))
+            if (text_has_prefix(json_string_value(json_array_get(actions, i)), prefix))
                 return true;
     }
     return false;

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <time.h>
 
+#include "common/json.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 
 enum { POINTS_LISTED_MAX = 10 };
@@ -24,8 +25,8 @@ static json_t *convert_dimensions(const json_t *metric)
     size_t i;
 
     json_array_foreach (json_object_get(metric, "Dimensions"), i, d)
-        json_array_append_new(list, json_pack("{s:s, s:s}", "value", alarm_text(d, "Value"), "name",
-                                              alarm_text(d, "Name")));
+        json_array_append_new(list, json_pack("{s:s, s:s}", "value", json_get_text(d, "Value"), "name",
+                                              json_get_text(d, "Name")));
     return list;
 }
 
@@ -66,7 +67,7 @@ static json_t *make_trigger(const json_t *d)
                                           "TreatMissingData",  "EvaluateLowSampleCountPercentile" };
     json_t *t = json_pack("{s:s, s:s}", "TreatMissingData", "missing",
                           "EvaluateLowSampleCountPercentile", "");
-    const char *statistic = alarm_text(d, "Statistic");
+    const char *statistic = json_get_text(d, "Statistic");
 
     for (size_t i = 0; i < ARRAY_LEN(copied); i++)
         if (json_object_get(d, copied[i]))
@@ -88,13 +89,12 @@ json_t *alarm_make_notice(const struct config *config, const json_t *alarm, cons
     const json_t *d = json_object_get(alarm, "definition");
     json_t *notice = json_pack(
         "{s:s, s:s?, s:s, s:o, s:s, s:s, s:o, s:s, s:s, s:s, s:o}", "AlarmName",
-        alarm_text(d, "AlarmName"), "AlarmDescription", alarm_text(d, "AlarmDescription"),
+        json_get_text(d, "AlarmName"), "AlarmDescription", json_get_text(d, "AlarmDescription"),
         "AWSAccountId", config->account_id, "AlarmConfigurationUpdatedTimestamp",
         format_time(json_integer_value(json_object_get(alarm, "updated_ms"))), "NewStateValue",
-        alarm_text(alarm, "state"), "NewStateReason", alarm_text(alarm, "reason"),
-        "StateChangeTime", format_time(json_integer_value(json_object_get(alarm, "state_ms"))),
-        "Region", config->region, "AlarmArn", alarm_text(alarm, "arn"), "OldStateValue", old_state,
-        "Trigger", make_trigger(d));
+        json_get_text(alarm, "state"), "NewStateReason", json_get_text(alarm, "reason"), "StateChangeTime",
+        format_time(json_integer_value(json_object_get(alarm, "state_ms"))), "Region", config->region,
+        "AlarmArn", json_get_text(alarm, "arn"), "OldStateValue", old_state, "Trigger", make_trigger(d));
 
     for (unsigned state = 0; state < ALARM_STATES; state++) {
         json_t *actions = json_object_get(d, alarm_action_members[state]);

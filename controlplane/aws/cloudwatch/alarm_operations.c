@@ -1,4 +1,5 @@
 /* The operations that change alarms and their tags. */
+#include "common/json.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarm_describe.h"
 #include "controlplane/aws/cloudwatch/alarms.h"
@@ -12,7 +13,7 @@ static const struct tag_names tag_names = { "Key", "Value", "InvalidParameterVal
 static void record_configuration(struct call *c, json_t *definition, const char *type,
                                  const char *member, const char *verb)
 {
-    const char *name = alarm_text(definition, "AlarmName");
+    const char *name = json_get_text(definition, "AlarmName");
 
     alarm_record(c->store, name, "ConfigurationUpdate", c->now_ms,
                  json_pack("{s:s, s:s, s:s, s:O}", "version", "1.0", "type", type, "principal",
@@ -149,7 +150,7 @@ static void set_alarm_state(struct call *c)
                       allow_member(c, "AlarmName"));
     else if (change.reason_data && *change.reason_data && !data)
         target_refuse(c, "InvalidFormat", "StateReasonData must be JSON.");
-    else if (strcmp(state, alarm_text(alarm, "state")) != 0)
+    else if (strcmp(state, json_get_text(alarm, "state")) != 0)
         alarms_set_state(c->alarms, arn, &change, c->now_ms);
     json_decref(data);
 }

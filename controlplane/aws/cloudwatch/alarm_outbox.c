@@ -3,7 +3,10 @@
 #include <curl/curl.h>
 #include <stdlib.h>
 
+#include "common/backoff.h"
+#include "common/json.h"
 #include "common/log.h"
+#include "common/text.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarm_store.h"
 #include "controlplane/aws/cloudwatch/webhook_post.h"
@@ -39,14 +42,9 @@ static const json_t *find_document(const struct alarm_outbox *o, const char *key
 static struct queue *find_queue(struct alarm_outbox *o, const json_t *notification)
 {
     const struct webhook *hook =
-        webhooks_find(&o->config->webhooks, alarm_text(notification, "action"));
+        webhooks_find(&o->config->webhooks, json_get_text(notification, "action"));
 
     return hook ? &o->queues[hook - o->config->webhooks.all] : NULL;
-}
-
-static int compare_keys(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 static void resume_notifications(struct alarm_outbox *o)
@@ -59,7 +57,7 @@ static void resume_notifications(struct alarm_outbox *o)
     json_object_foreach (all, key, document)
         if (strncmp(key, NOTIFICATION_PREFIX, strlen(NOTIFICATION_PREFIX)) == 0)
             keys[n++] = key;
-    qsort((void *)keys, n, sizeof(*keys), compare_keys);
+    qsort((void *)keys, n, sizeof(*keys), text_compare);
     for (size_t i = 0; i < n; i++) {
         struct queue *q = find_queue(o, find_document(o, keys[i]));
 
@@ -76,7 +74,7 @@ struct alarm_outbox *alarm_outbox_new(struct store *s, const struct config *conf
     o->config = config;
     o->orphans = json_array();
     for (unsigned i = 0; i < config->webhooks.n; i++) {
-        const char *failure = alarm_text(find_document(o, FAILURES), config->webhooks.all[i].name);
+        const char *failure = json_get_text(find_document(o, FAILURES), config->webhooks.all[i].name);
 
         o->queues[i].entries = json_array();
         why(&o->queues[i].failure, ERR_OK, "%s", failure ? failure : "");
@@ -134,7 +132,7 @@ void alarm_outbox_add(struct alarm_outbox *o, json_t *notifications, int64_t now
 /* Records the outcome of the first entry and removes it. */
 static void conclude(struct alarm_outbox *o, json_t *entries, const char *failure, int64_t now_ms)
 {
-    const char *key = alarm_text(json_array_get(entries, 0), "key");
+    const char *key = json_get_text(json_array_get(entries, 0), "key");
 
     alarm_record_action(o->store, find_document(o, key), failure, now_ms);
     store_remove_resource(o->store, key);
@@ -160,17 +158,14 @@ static void take_result(struct alarm_outbox *o, const struct webhook *hook, stru
                         int64_t now_ms, int64_t mono_ms)
 {
     struct webhook_result result = *webhook_post_result(q->post);
-    int64_t waited_ms =
-        mono_ms - json_integer_value(json_object_get(json_array_get(q->entries, 0), "queued_ms"));
+    int64_t waited_ms = mono_ms - json_get_int(json_array_get(q->entries, 0), "queued_ms");
     OWNED_MEM char *failure = NULL;
 
     q->post = webhook_post_free(q->post);
     q->failure = result.failure;
     q->attempts++;
     if (*q->failure.text && !result.is_final && waited_ms < ALARM_RETRY_MS) {
-        int64_t delay_ms = (int64_t)FIRST_DELAY_MS << (q->attempts < 10 ? q->attempts - 1 : 9);
-
-        q->due_ms = mono_ms + (delay_ms < DELAY_MS_MAX ? delay_ms : DELAY_MS_MAX);
+        q->due_ms = mono_ms + backoff_nth_ms(q->attempts - 1, FIRST_DELAY_MS, DELAY_MS_MAX);
         log_event(LOG_WARN, "webhook_failed", "webhook=%s attempt=%u reason=\"%s\"", hook->name,
                   q->attempts, q->failure.text);
         return;
@@ -199,7 +194,7 @@ static void tick_queue(struct alarm_outbox *o, const struct webhook *hook, struc
     }
     if (q->post && webhook_post_result(q->post) && store_has_room(o->store))
         take_result(o, hook, q, now_ms, mono_ms);
-    key = alarm_text(json_array_get(q->entries, 0), "key");
+    key = json_get_text(json_array_get(q->entries, 0), "key");
     if (key && !q->post && mono_ms >= q->due_ms)
         q->post = webhook_post_new(hook, key + strlen(NOTIFICATION_PREFIX),
                                    json_object_get(find_document(o, key), "notice"));

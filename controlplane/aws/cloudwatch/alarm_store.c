@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarm_notice.h"
@@ -56,8 +57,8 @@ static json_t *find_clusters(struct store *s, const json_t *definition)
 
     json_array_foreach (metrics, i, metric)
         json_array_foreach (json_object_get(metric, "Dimensions"), k, d) {
-            const struct cluster *c = strcmp(alarm_text(d, "Name"), "Cluster Name") == 0
-                                          ? store_cluster_named(s, str_of(alarm_text(d, "Value")))
+            const struct cluster *c = strcmp(json_get_text(d, "Name"), "Cluster Name") == 0
+                                          ? store_cluster_named(s, str_of(json_get_text(d, "Value")))
                                           : NULL;
 
             if (c)
@@ -69,18 +70,18 @@ static json_t *find_clusters(struct store *s, const json_t *definition)
 
 static json_t *describe_state(const json_t *alarm)
 {
-    const char *data = alarm_text(alarm, "reason_data");
+    const char *data = json_get_text(alarm, "reason_data");
 
-    return json_pack("{s:s, s:s, s:o*}", "stateValue", alarm_text(alarm, "state"), "stateReason",
-                     alarm_text(alarm, "reason"), "stateReasonData",
+    return json_pack("{s:s, s:s, s:o*}", "stateValue", json_get_text(alarm, "state"), "stateReason",
+                     json_get_text(alarm, "reason"), "stateReasonData",
                      data ? json_loads(data, 0, NULL) : NULL);
 }
 
 static void record_change(struct store *s, const json_t *before, const json_t *after,
                           json_t *clusters)
 {
-    const char *name = alarm_text(json_object_get(after, "definition"), "AlarmName"), *arn;
-    const char *from = alarm_text(before, "state"), *to = alarm_text(after, "state");
+    const char *name = json_get_text(json_object_get(after, "definition"), "AlarmName"), *arn;
+    const char *from = json_get_text(before, "state"), *to = json_get_text(after, "state");
     OWNED_MEM char *summary = mem_printf("Alarm updated from %s to %s", from, to);
     json_t *value;
 
@@ -92,7 +93,7 @@ static void record_change(struct store *s, const json_t *before, const json_t *a
         store_put_event(
             s, arn, "ALARM_STATE_CHANGED",
             json_pack("{s:s, s:s, s:s}", "alarmName", name, "oldState", from, "newState", to),
-            "Alarm %s changed from %s to %s. %s", name, from, to, alarm_text(after, "reason"));
+            "Alarm %s changed from %s to %s. %s", name, from, to, json_get_text(after, "reason"));
     log_event(strcmp(to, "ALARM") == 0 ? LOG_WARN : LOG_INFO, "alarm_state_changed",
               "alarm=\"%s\" from=%s to=%s", name, from, to);
 }
@@ -113,11 +114,10 @@ json_t *alarm_change_state(struct store *s, const struct config *config, const c
     if (json_is_true(json_object_get(definition, "ActionsEnabled")))
         json_array_foreach (json_object_get(definition, alarm_action_members[change->state]), i,
                             action)
-            json_array_append_new(
-                notifications,
-                json_pack("{s:O, s:o, s:O, s:I}", "action", action, "notice",
-                          alarm_make_notice(config, after, alarm_text(before, "state")), "clusters",
-                          clusters, "created_ms", (json_int_t)now_ms));
+            json_array_append_new(notifications,
+                                  json_pack("{s:O, s:o, s:O, s:I}", "action", action, "notice",
+                                            alarm_make_notice(config, after, json_get_text(before, "state")),
+                                            "clusters", clusters, "created_ms", (json_int_t)now_ms));
     json_decref(clusters);
     store_put_resource(s, arn, after);
     return notifications;
@@ -127,8 +127,8 @@ void alarm_record_action(struct store *s, const json_t *notification, const char
                          int64_t now_ms)
 {
     json_t *notice = json_object_get(notification, "notice"), *value;
-    const char *name = alarm_text(notice, "AlarmName"),
-               *action = alarm_text(notification, "action"), *arn;
+    const char *name = json_get_text(notice, "AlarmName"), *action = json_get_text(notification, "action"),
+               *arn;
     OWNED_MEM char *summary = failure
                                   ? mem_printf("Failed to execute action %s. %s", action, failure)
                                   : mem_printf("Successfully executed action %s", action);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarm_store.h"
@@ -58,9 +59,9 @@ static void expect_notice(const char *state, const char *reason, int status)
         notice = json_loads(strchrnul(request, '{'), 0, NULL);
     }
     assert_memory_equal(request, "POST /used ", 11);
-    assert_string_equal(alarm_text(notice, "AlarmName"), "klammd-alarms-suspended");
-    assert_string_equal(alarm_text(notice, "NewStateValue"), state);
-    assert_non_null(strstr(alarm_text(notice, "NewStateReason"), reason));
+    assert_string_equal(json_get_text(notice, "AlarmName"), "klammd-alarms-suspended");
+    assert_string_equal(json_get_text(notice, "NewStateValue"), state);
+    assert_non_null(strstr(json_get_text(notice, "NewStateReason"), reason));
     json_decref(notice);
     assert_int_equal(write(fd, answer, strlen(answer)), strlen(answer));
     close(fd);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarm_notice.h"
@@ -65,7 +66,7 @@ static void on_results(void *ctx, err_t error, const struct metric_results *resu
     in.counts = results->series_n > 1 ? &results->series[1] : NULL;
     e->verdict = alarm_decide(&e->rule, &in);
     if (e->verdict.keeps_state ||
-        strcmp(alarm_state_names[e->verdict.state], alarm_text(e->document, "state")) == 0)
+        strcmp(alarm_state_names[e->verdict.state], json_get_text(e->document, "state")) == 0)
         return;
     e->reason = alarm_explain(&e->rule, &e->verdict);
     e->reason_data = alarm_print_reason_data(&e->rule, &e->verdict, a->now_ms);
@@ -130,12 +131,11 @@ static void judge(struct alarms *a, struct evaluation *e)
                                 ? json_pack("{s:s}", "state", "PARTIAL_DATA")
                                 : json_pack("{s:I}", "end_s", (json_int_t)e->end_s));
     } else if (note_failure(a, e->arn, e->error, e->failure.text) >= ALARMS_FAILURE_MS &&
-               strcmp(alarm_text(e->document, "state"),
-                      alarm_state_names[ALARM_INSUFFICIENT_DATA]) != 0) {
+               strcmp(json_get_text(e->document, "state"), alarm_state_names[ALARM_INSUFFICIENT_DATA]) != 0) {
         e->verdict.state = ALARM_INSUFFICIENT_DATA;
         e->reason = mem_printf(
             "Insufficient Data: the alarm could not be evaluated for %d minutes: %s",
-            ALARMS_FAILURE_MS / 60000, alarm_text(json_object_get(a->outcomes, e->arn), "failure"));
+            ALARMS_FAILURE_MS / 60000, json_get_text(json_object_get(a->outcomes, e->arn), "failure"));
     }
 }
 
@@ -297,8 +297,8 @@ const char *alarms_evaluation_state(struct alarms *a, const char *arn, const cha
 {
     const json_t *outcome = json_object_get(a->outcomes, arn);
 
-    *ret_failure = alarm_text(outcome, "failure");
-    return alarm_text(outcome, "state");
+    *ret_failure = json_get_text(outcome, "failure");
+    return json_get_text(outcome, "state");
 }
 
 struct alarm_outbox *alarms_outbox(struct alarms *a)

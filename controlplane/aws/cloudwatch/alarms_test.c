@@ -8,6 +8,7 @@
 
 #include "common/buf.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarms.h"
@@ -135,7 +136,7 @@ static void expect_states(const char *samples, const char *expected)
         if (samples[i] != '-')
             add_sample(w.now_ms / 1000, samples[i] == 'X' ? 20 : 4);
         pass_minute();
-        states[i] = *alarm_text(json_object_get(store_resources(w.store), ARN), "state");
+        states[i] = *json_get_text(json_object_get(store_resources(w.store), ARN), "state");
     }
     assert_string_equal(states, expected);
 }

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "common/mem.h"
+#include "common/net_curl.h"
 
 struct webhook_post {
     const struct webhook *hook;
@@ -48,15 +49,10 @@ static void send_request(struct webhook_post *p, CURL *curl, const char *url)
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, p->body);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)WEBHOOK_TIMEOUT_S);
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, check_aborted);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, p);
-    if (p->hook->ca_file) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, p->hook->ca_file);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    }
     code = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     curl_slist_free_all(headers);
@@ -74,9 +70,10 @@ static void *run_post(void *ctx)
 {
     struct webhook_post *p = ctx;
     OWNED_MEM char *url = webhook_load_url(p->hook, &p->result.failure);
+    struct net_curl_options options = { .ca_file = p->hook->ca_file, .uses_environment_proxy = true };
     CURL *curl = url ? curl_easy_init() : NULL;
 
-    if (curl)
+    if (curl && net_set_curl_options(curl_easy_setopt, curl, options))
         send_request(p, curl, url);
     else if (url)
         why(&p->result.failure, ERR_NOMEM, "libcurl could not be initialized");

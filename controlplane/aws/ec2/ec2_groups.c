@@ -2,6 +2,7 @@
 #include "controlplane/aws/ec2/ec2.h"
 
 #include "common/log.h"
+#include "common/text.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
 
 enum { GROUPS_MAX = 500, TEXT_MAX = 255 };
@@ -28,11 +29,6 @@ json_t *ec2_group(struct call *c, const char *id)
     return json_object_get(found, "rules") ? found : NULL;
 }
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 void ec2_each_group(struct call *c,
                     void (*take)(struct call *c, const char *id, json_t *group, void *ctx),
                     void *ctx)
@@ -45,7 +41,7 @@ void ec2_each_group(struct call *c,
     json_object_foreach (all, id, value)
         if (strcmp(id, c->config->security_group) != 0 && json_object_get(value, "rules"))
             ids[n++] = id;
-    qsort(ids, n, sizeof(*ids), compare);
+    qsort(ids, n, sizeof(*ids), text_compare);
     for (size_t i = 0; i < n; i++)
         take(c, ids[i], ec2_group(c, ids[i]), ctx);
 }

@@ -1,13 +1,9 @@
 /* Checks that apply to the request of every EC2 action before its handler runs. */
 #include <strings.h>
 
+#include "common/json.h"
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/fleet/network/vpcs.h"
-
-static const char *get_text(const json_t *object, const char *member)
-{
-    return json_string_value(json_object_get(object, member));
-}
 
 /* Handlers read a list up to the first item without `required`, and at most `most` items. */
 static const json_t *check_list(struct call *c, const json_t *parent, const char *name, const char *required,
@@ -18,7 +14,7 @@ static const json_t *check_list(struct call *c, const json_t *parent, const char
     if (json_array_size(list) > most)
         call_refuse(c, 400, "InvalidParameterValue", "", "%s: at most %u items are allowed.", name, most);
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (!get_text(json_array_get(list, i), required))
+        if (!json_get_text(json_array_get(list, i), required))
             call_refuse(c, 400, "MissingParameter", "", "Each item of %s must contain the parameter %s", name,
                         required);
     return list;
@@ -28,7 +24,7 @@ static const json_t *check_list(struct call *c, const json_t *parent, const char
 static void check_unsupported(struct call *c, const json_t *parent, const char *name, const char *allowed,
                               const char *advice)
 {
-    const char *value = get_text(parent, name);
+    const char *value = json_get_text(parent, name);
 
     if (value && *value && (!allowed || strcmp(value, allowed) != 0))
         call_refuse(c, 400, "InvalidParameterValue", "", "%s: '%.80s' is not supported by klamm. %s", name,
@@ -38,7 +34,7 @@ static void check_unsupported(struct call *c, const json_t *parent, const char *
 static void check_source_group(struct call *c, const json_t *pair)
 {
     static const char advice[] = "A rule can refer only to a group in the same account and VPC.";
-    const char *group = get_text(pair, "GroupId");
+    const char *group = json_get_text(pair, "GroupId");
     const char *vpc = group ? vpcs_of_group(c->store, c->config, group) : NULL;
 
     check_unsupported(c, pair, "UserId", c->config->account_id, advice);
@@ -75,7 +71,7 @@ static void check_rule_changes(struct call *c)
         unsigned n = 0;
 
         for (size_t j = 0; j < ARRAY_LEN(sources); j++)
-            n += get_text(rule, sources[j]) != NULL;
+            n += json_get_text(rule, sources[j]) != NULL;
         if (n > 1)
             call_refuse(c, 400, "InvalidParameterCombination", "",
                         "A rule can have only one of CidrIpv4, CidrIpv6, PrefixListId and "
@@ -93,7 +89,7 @@ static void check_tags(struct call *c)
                                                                      : "security-group-rule";
     const json_t *specification =
         json_array_get(check_list(c, c->body, "TagSpecification", "ResourceType", 1), 0);
-    const char *given = get_text(specification, "ResourceType");
+    const char *given = json_get_text(specification, "ResourceType");
 
     if (given && strcmp(given, type) != 0)
         call_refuse(c, 400, "InvalidParameterValue", "",
@@ -107,7 +103,7 @@ static void check_tags(struct call *c)
 
 bool ec2_check_request(struct call *c)
 {
-    const char *dry_run = get_text(c->body, "DryRun");
+    const char *dry_run = json_get_text(c->body, "DryRun");
 
     check_permissions(c);
     check_rule_changes(c);

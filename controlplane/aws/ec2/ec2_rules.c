@@ -4,6 +4,8 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 
+#include "common/json.h"
+#include "common/text.h"
 #include "controlplane/fleet/network/vpcs.h"
 
 enum { RULES_MAX = EC2_RULES_MAX, DESCRIPTION_MAX = 255, PORT_MAX = 65535 };
@@ -182,8 +184,7 @@ static void put_source(struct call *c, const json_t *rule, const struct source *
     buf_put_text(b, "<item>");
     if (s == &sources[3])
         ec2_put(b, "userId", c->config->account_id);
-    ec2_put(b, s->told_item,
-            json_string_value(json_object_get(json_object_get(rule, "is"), "source")));
+    ec2_put(b, s->told_item, json_get_text(json_object_get(rule, "is"), "source"));
     if (description)
         ec2_put(b, "description", description);
     buf_put_text(b, "</item>");
@@ -204,10 +205,8 @@ static void put_ports(struct call *c, const json_t *is, struct buf *b)
     ec2_put(b, "ipProtocol", json_string_value(json_object_get(is, "protocol")));
     if (strcmp(json_string_value(json_object_get(is, "protocol")), "-1") == 0)
         return;
-    ec2_put(b, "fromPort",
-            arena_printf(c->arena, "%d", (int)json_integer_value(json_object_get(is, "from"))));
-    ec2_put(b, "toPort",
-            arena_printf(c->arena, "%d", (int)json_integer_value(json_object_get(is, "to"))));
+    ec2_put(b, "fromPort", arena_printf(c->arena, "%d", (int)json_get_int(is, "from")));
+    ec2_put(b, "toPort", arena_printf(c->arena, "%d", (int)json_get_int(is, "to")));
 }
 
 /* One permission: all rules of the same protocol and ports. */
@@ -306,11 +305,6 @@ static void rule_item(struct call *c, struct ec2_question *q, const char *group_
              &reference);
 }
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void group_rules(struct call *c, const char *group_id, json_t *group, void *q)
 {
     json_t *rules = json_object_get(group, "rules"), *rule;
@@ -319,7 +313,7 @@ static void group_rules(struct call *c, const char *group_id, json_t *group, voi
 
     json_object_foreach (rules, id, rule)
         ids[n++] = id;
-    qsort(ids, n, sizeof(*ids), compare);
+    qsort(ids, n, sizeof(*ids), text_compare);
     for (size_t i = 0; i < n; i++)
         rule_item(c, q, group_id, ids[i], json_object_get(rules, ids[i]));
 }

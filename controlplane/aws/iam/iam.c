@@ -1,6 +1,7 @@
 /* The table of supported IAM actions. */
 #include "controlplane/aws/iam/iam.h"
 
+#include "common/json.h"
 #include "controlplane/call/caller.h"
 
 /* --- what klamm's users have none of --- */
@@ -24,7 +25,7 @@ static void list_certificates(struct call *c, const struct entity_kind *k)
 
 static void list_devices(struct call *c, const struct entity_kind *k)
 {
-    if (!text_of(c->body, "UserName") || entity_named(c, k))
+    if (!json_get_text(c->body, "UserName") || entity_named(c, k))
         none(c, "MFADevices");
 }
 
@@ -36,7 +37,7 @@ static void list_virtual_devices(struct call *c, const struct entity_kind *k)
 
 static void list_service_credentials(struct call *c, const struct entity_kind *k)
 {
-    if (!text_of(c->body, "UserName") || entity_named(c, k))
+    if (!json_get_text(c->body, "UserName") || entity_named(c, k))
         none(c, "ServiceSpecificCredentials");
 }
 
@@ -51,7 +52,7 @@ static void no_login_profile(struct call *c, const struct entity_kind *k)
     const json_t *user = entity_named(c, k);
 
     if (user)
-        entity_missing(c, "Login Profile for User %s cannot be found.", text_of(user, "name"));
+        entity_missing(c, "Login Profile for User %s cannot be found.", json_get_text(user, "name"));
 }
 
 /* --- users whom no document describes --- */
@@ -59,7 +60,7 @@ static void no_login_profile(struct call *c, const struct entity_kind *k)
 /* Who calls, when no name is given. The keys of klammd.yaml are users of the key's own name. */
 static void get_user(struct call *c, const struct entity_kind *k)
 {
-    const char *name = text_of(c->body, "UserName");
+    const char *name = json_get_text(c->body, "UserName");
     const char *key = name ? name : arena_text(c->arena, c->access_key);
 
     if (!name && c->caller->user) {
@@ -179,7 +180,7 @@ const char *iam_action_name(unsigned i)
 
 void iam_dispatch(struct call *c)
 {
-    const char *name = text_of(c->body, "Action");
+    const char *name = json_get_text(c->body, "Action");
     const struct action *a = actions;
 
     while (a < actions + ARRAY_LEN(actions) && strcmp(a->name, name) != 0)

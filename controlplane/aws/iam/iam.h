@@ -41,11 +41,6 @@ const char *iam_action_name(unsigned i);
 #define entity_conflict(c, ...) entity_refuse(c, 409, "DeleteConflict", __VA_ARGS__)
 #define entity_full(c, ...) entity_refuse(c, 409, "LimitExceeded", __VA_ARGS__)
 
-static inline const char *text_of(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
-
 /* A text of the body, borrowed, with at most so many characters. NULL: not there, or refused. */
 const char *entity_text(struct call *c, const char *member, unsigned most, bool required);
 /* The same, of the characters that names have. */

@@ -1,4 +1,5 @@
 /* Managed policies of users, groups and roles, and the boundaries of users and roles. */
+#include "common/json.h"
 #include "controlplane/aws/iam/iam_members.h"
 
 enum { ATTACHED_MOST = 10, ARN_MOST = 2048 };
@@ -58,7 +59,7 @@ void iam_list_attached(struct call *c, const struct entity_kind *k)
         const json_t *policy =
             access_policy(c->store, c->config->account_id, json_string_value(arn));
 
-        if (!prefix || strncmp(text_of(policy, "path"), prefix, strlen(prefix)) == 0)
+        if (!prefix || strncmp(json_get_text(policy, "path"), prefix, strlen(prefix)) == 0)
             json_array_append_new(list,
                                   json_pack("{s:O, s:O}", "PolicyName",
                                             json_object_get(policy, "name"), "PolicyArn", arn));
@@ -85,9 +86,9 @@ void iam_delete_boundary(struct call *c, const struct entity_kind *k)
 
     if (!document)
         return;
-    if (!text_of(document, "boundary")) {
+    if (!json_get_text(document, "boundary")) {
         entity_missing(c, "The %s with name %s does not have a permissions boundary.", k->key,
-                       text_of(document, "name"));
+                       json_get_text(document, "name"));
         return;
     }
     without = json_deep_copy(document);
@@ -104,7 +105,7 @@ struct entity_filter {
 
 static bool uses(const json_t *document, const char *arn, const char *usage)
 {
-    const char *boundary = text_of(document, "boundary");
+    const char *boundary = json_get_text(document, "boundary");
 
     return (strcmp(usage, "PermissionsBoundary") != 0 && entity_has(attached_of(document), arn)) ||
            (strcmp(usage, "PermissionsPolicy") != 0 && boundary && strcmp(boundary, arn) == 0);
@@ -122,7 +123,7 @@ static json_t *users_of_policy(struct call *c, const struct entity_kind *k, cons
         const json_t *one = access_find(c->store, k->key, names[i]);
 
         if (uses(one, arn, filter->usage) &&
-            (!filter->path || strncmp(text_of(one, "path"), filter->path, strlen(filter->path)) == 0))
+            (!filter->path || strncmp(json_get_text(one, "path"), filter->path, strlen(filter->path)) == 0))
             json_array_append_new(list,
                                   json_pack("{s:O, s:O}", entity_member(c, k, "Name"),
                                             json_object_get(one, "name"), entity_member(c, k, "Id"),

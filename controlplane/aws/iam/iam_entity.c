@@ -7,7 +7,9 @@
 #include <time.h>
 
 #include "api/rest/sigv4.h"
+#include "common/json.h"
 #include "common/rng.h"
+#include "common/text.h"
 #include "controlplane/call/new_policy.h"
 
 enum { PATH_MAX_CHARACTERS = 512, DOCUMENT_MAX = 131072, PAGE_MOST = 1000, PAGE_USUAL = 100 };
@@ -206,7 +208,7 @@ const char *entity_arn(struct call *c, const struct entity_kind *k, const json_t
 
 void entity_put(struct call *c, const struct entity_kind *k, json_t *document)
 {
-    OWNED_MEM char *name = access_name(text_of(document, "name"));
+    OWNED_MEM char *name = access_name(json_get_text(document, "name"));
 
     store_begin(c->store);
     store_put_identity(c->store, k->key, name, document);
@@ -232,7 +234,7 @@ json_t *entity_escaped(const char *policy)
 static void tell_role(json_t *told, const json_t *document)
 {
     json_object_set_new(told, "AssumeRolePolicyDocument",
-                        entity_escaped(text_of(document, "trust")));
+                        entity_escaped(json_get_text(document, "trust")));
     json_object_set(told, "Description", json_object_get(document, "description"));
     json_object_set(told, "MaxSessionDuration", json_object_get(document, "session"));
 }
@@ -251,11 +253,11 @@ static json_t *roles_of(struct call *c, const json_t *profile)
 json_t *entity_told(struct call *c, const struct entity_kind *k, const json_t *document, bool whole)
 {
     const json_t *tags = json_object_get(document, "tags");
-    const char *boundary = text_of(document, "boundary");
+    const char *boundary = json_get_text(document, "boundary");
     json_t *told =
-        json_pack("{s:s, s:s, s:s, s:s, s:o}", "Path", text_of(document, "path"),
-                  entity_member(c, k, "Name"), text_of(document, "name"), entity_member(c, k, "Id"),
-                  text_of(document, "id"), "Arn", entity_arn(c, k, document), "CreateDate",
+        json_pack("{s:s, s:s, s:s, s:s, s:o}", "Path", json_get_text(document, "path"),
+                  entity_member(c, k, "Name"), json_get_text(document, "name"), entity_member(c, k, "Id"),
+                  json_get_text(document, "id"), "Arn", entity_arn(c, k, document), "CreateDate",
                   entity_time(json_integer_value(json_object_get(document, "created"))));
 
     if (k == &entity_role)
@@ -274,11 +276,6 @@ json_t *entity_told(struct call *c, const struct entity_kind *k, const json_t *d
 
 /* --- lists --- */
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 const char **entity_names(struct call *c, const char *kind, size_t *ret_n)
 {
     json_t *all = store_identities(c->store, kind), *document;
@@ -287,7 +284,7 @@ const char **entity_names(struct call *c, const char *kind, size_t *ret_n)
     *ret_n = 0;
     json_object_foreach (all, name, document)
         names[(*ret_n)++] = arena_printf(c->arena, "%s", name);
-    qsort(names, *ret_n, sizeof(*names), compare);
+    qsort(names, *ret_n, sizeof(*names), text_compare);
     return names;
 }
 

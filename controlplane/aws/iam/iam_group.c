@@ -1,4 +1,5 @@
 /* Who is in which group: kept with the user. */
+#include "common/json.h"
 #include "controlplane/aws/iam/iam.h"
 
 enum { GROUPS_MOST = 10 };
@@ -10,7 +11,7 @@ static const json_t *groups_of(const json_t *user)
 
 static const char *key_of(struct call *c, const json_t *group)
 {
-    OWNED_MEM char *key = group ? access_name(text_of(group, "name")) : NULL;
+    OWNED_MEM char *key = group ? access_name(json_get_text(group, "name")) : NULL;
 
     return key ? arena_printf(c->arena, "%s", key) : NULL;
 }
@@ -33,8 +34,8 @@ void iam_remove_user(struct call *c, const struct entity_kind *k)
     const char *key = key_of(c, group);
 
     if (user && key && !entity_has(groups_of(user), key))
-        entity_missing(c, "User %s is not in group %s.", text_of(user, "name"),
-                       text_of(group, "name"));
+        entity_missing(c, "User %s is not in group %s.", json_get_text(user, "name"),
+                       json_get_text(group, "name"));
     if (!call_refused(c))
         entity_change(c, &entity_user, user,
                       json_pack("{s:o}", "groups", entity_list_without(groups_of(user), key)));

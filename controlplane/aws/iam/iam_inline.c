@@ -1,4 +1,5 @@
 /* Policies that are part of a user, a group or a role. */
+#include "common/json.h"
 #include "controlplane/aws/iam/iam.h"
 
 enum { POLICY_NAME_MOST = 128 };
@@ -12,7 +13,7 @@ static const json_t *policies_of(const json_t *document)
 static const char *named(struct call *c, const struct entity_kind *k, const json_t *document)
 {
     const char *name = entity_name(c, "PolicyName", POLICY_NAME_MOST, true),
-               *text = name ? text_of(policies_of(document), name) : NULL;
+               *text = name ? json_get_text(policies_of(document), name) : NULL;
 
     if (document && name && !text)
         entity_missing(c, "The %s policy with name %s cannot be found.", k->key, name);
@@ -30,7 +31,7 @@ static void check_size(struct call *c, const struct entity_kind *k, const json_t
         size += entity_size(json_string_value(text));
     if (size > k->inline_most)
         entity_full(c, "Maximum policy size of %u bytes exceeded for %s %s", k->inline_most, k->key,
-                    text_of(document, "name"));
+                    json_get_text(document, "name"));
 }
 
 void iam_put_inline(struct call *c, const struct entity_kind *k)
@@ -70,7 +71,7 @@ void iam_delete_inline(struct call *c, const struct entity_kind *k)
     if (!named(c, k, document))
         return;
     policies = json_deep_copy(policies_of(document));
-    json_object_del(policies, text_of(c->body, "PolicyName"));
+    json_object_del(policies, json_get_text(c->body, "PolicyName"));
     entity_change(c, k, document, json_pack("{s:o}", "inline", policies));
 }
 

@@ -2,6 +2,7 @@
  */
 #include "controlplane/aws/iam/iam.h"
 
+#include "common/json.h"
 #include "common/log.h"
 #include "common/rng.h"
 #include "controlplane/call/caller.h"
@@ -11,7 +12,7 @@ enum { KEYS_MOST = 2, SECRET_CHARACTERS = 40, ID_MOST = 128 };
 /* The user that is named, or who calls. */
 static const json_t *user_of(struct call *c, const struct entity_kind *k)
 {
-    if (text_of(c->body, "UserName"))
+    if (json_get_text(c->body, "UserName"))
         return entity_named(c, k);
     if (!c->caller->user)
         entity_invalid(c, "Must specify userName when calling with non-User credentials");
@@ -20,7 +21,7 @@ static const json_t *user_of(struct call *c, const struct entity_kind *k)
 
 static const char *key_of(struct call *c, const json_t *user)
 {
-    OWNED_MEM char *key = access_name(text_of(user, "name"));
+    OWNED_MEM char *key = access_name(json_get_text(user, "name"));
 
     return arena_printf(c->arena, "%s", key);
 }
@@ -44,7 +45,7 @@ static unsigned keys_of(struct call *c, const char *user)
     json_t *key;
 
     json_object_foreach (store_identities(c->store, "access-key"), id, key)
-        n += strcmp(text_of(key, "user"), user) == 0;
+        n += strcmp(json_get_text(key, "user"), user) == 0;
     return n;
 }
 
@@ -90,7 +91,7 @@ void iam_list_keys(struct call *c, const struct entity_kind *k)
 
     c->answer = json_pack("{s:o, s:b}", "AccessKeyMetadata", list, "IsTruncated", false);
     json_object_foreach (store_identities(c->store, "access-key"), id, key)
-        if (strcmp(text_of(key, "user"), name) == 0)
+        if (strcmp(json_get_text(key, "user"), name) == 0)
             json_array_append_new(list, told(id, user, key));
 }
 
@@ -103,7 +104,7 @@ static const char *named(struct call *c, const struct entity_kind *k)
     if (call_refused(c))
         return NULL;
     key = access_key(c->store, id);
-    if (!key || strcmp(text_of(key, "user"), key_of(c, user)) != 0)
+    if (!key || strcmp(json_get_text(key, "user"), key_of(c, user)) != 0)
         entity_missing(c, "The Access Key with id %s cannot be found.", id);
     return call_refused(c) ? NULL : id;
 }
@@ -144,7 +145,7 @@ void iam_key_last_used(struct call *c, const struct entity_kind *k)
 {
     const char *id = entity_name(c, "AccessKeyId", ID_MOST, true);
     const json_t *key = id ? access_key(c->store, id) : NULL,
-                 *user = key ? access_find(c->store, k->key, text_of(key, "user")) : NULL, *last;
+                 *user = key ? access_find(c->store, k->key, json_get_text(key, "user")) : NULL, *last;
     json_t *told;
 
     if (id && !user)
@@ -152,8 +153,8 @@ void iam_key_last_used(struct call *c, const struct entity_kind *k)
     if (call_refused(c))
         return;
     last = caller_last_seen(c, id);
-    told = json_pack("{s:s, s:s}", "ServiceName", last ? text_of(last, "service") : "N/A", "Region",
-                     last ? text_of(last, "region") : "N/A");
+    told = json_pack("{s:s, s:s}", "ServiceName", last ? json_get_text(last, "service") : "N/A", "Region",
+                     last ? json_get_text(last, "region") : "N/A");
     if (last)
         json_object_set_new(told, "LastUsedDate",
                             entity_time(json_integer_value(json_object_get(last, "at"))));

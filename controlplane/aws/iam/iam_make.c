@@ -1,6 +1,7 @@
 /* Users, groups, roles and instance profiles: made, read, renamed, deleted. */
 #include "controlplane/aws/iam/iam_members.h"
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/store/trust/access_binding.h"
 
@@ -48,7 +49,7 @@ static void take_boundary(struct call *c, json_t *document)
 /* Takes `document` over. */
 static void store_new(struct call *c, const struct entity_kind *k, json_t *document)
 {
-    OWNED_MEM char *key = access_name(text_of(document, "name"));
+    OWNED_MEM char *key = access_name(json_get_text(document, "name"));
 
     store_begin(c->store);
     if (is_principal(k))
@@ -105,7 +106,7 @@ void iam_list(struct call *c, const struct entity_kind *k)
     for (size_t i = 0; i < n; i++) {
         const json_t *one = access_find(c->store, k->key, names[i]);
 
-        if ((!prefix || strncmp(text_of(one, "path"), prefix, strlen(prefix)) == 0) &&
+        if ((!prefix || strncmp(json_get_text(one, "path"), prefix, strlen(prefix)) == 0) &&
             page_take(&page, names[i]))
             json_array_append_new(list, entity_told(c, k, one, false));
     }
@@ -124,7 +125,7 @@ static void rename_in_keys(struct call *c, const char *old, const char *name)
     for (size_t i = 0; i < n; i++) {
         const json_t *key = access_key(c->store, ids[i]);
 
-        if (strcmp(text_of(key, "user"), old) == 0)
+        if (strcmp(json_get_text(key, "user"), old) == 0)
             store_put_identity(c->store, "access-key", ids[i],
                                document_with(key, json_pack("{s:s}", "user", name)));
     }
@@ -153,7 +154,7 @@ static void rename_in_users(struct call *c, const char *old, const char *name)
 static void move(struct call *c, const struct entity_kind *k, const json_t *was, const char *name,
                  const char *path)
 {
-    OWNED_MEM char *old = access_name(text_of(was, "name"));
+    OWNED_MEM char *old = access_name(json_get_text(was, "name"));
     OWNED_MEM char *key = access_name(name);
     json_t *document = document_with(was, json_pack("{s:s, s:s}", "name", name, "path", path));
 
@@ -178,12 +179,12 @@ void iam_update(struct call *c, const struct entity_kind *k)
     const json_t *was = entity_named(c, k);
     const char *member = arena_printf(c->arena, "New%sName", k->element),
                *name = entity_name(c, member, k->name_most, false),
-               *path = entity_path(c, "NewPath", was ? text_of(was, "path") : "/");
+               *path = entity_path(c, "NewPath", was ? json_get_text(was, "path") : "/");
 
     if (name && was && access_find(c->store, k->key, name) != was)
         entity_check_free(c, k, name);
     if (!call_refused(c))
-        move(c, k, was, name ? name : text_of(was, "name"), path);
+        move(c, k, was, name ? name : json_get_text(was, "name"), path);
 }
 
 /* --- deleting --- */
@@ -208,14 +209,14 @@ static bool has_keys(struct call *c, const char *name)
     const char *id;
 
     json_object_foreach (store_identities(c->store, "access-key"), id, key)
-        if (strcmp(text_of(key, "user"), user) == 0)
+        if (strcmp(json_get_text(key, "user"), user) == 0)
             return true;
     return false;
 }
 
 static void check_unused(struct call *c, const struct entity_kind *k, const json_t *document)
 {
-    const char *name = text_of(document, "name");
+    const char *name = json_get_text(document, "name");
 
     if (json_array_size(json_object_get(document, "roles")) ||
         (k == &entity_role && is_in_any(c, "instance-profile", "roles", name)))
@@ -241,7 +242,7 @@ void iam_delete(struct call *c, const struct entity_kind *k)
         check_unused(c, k, document);
     if (call_refused(c))
         return;
-    key = access_name(text_of(document, "name"));
+    key = access_name(json_get_text(document, "name"));
     log_event(LOG_INFO, "identity_deleted", "arn=%s", entity_arn(c, k, document));
     store_begin(c->store);
     removed = json_deep_copy(document);

@@ -1,6 +1,7 @@
 /* Managed policies: made, read, listed, deleted. */
 #include "controlplane/aws/iam/iam_members.h"
 
+#include "common/json.h"
 #include "common/log.h"
 
 enum { SIZE_MOST = 6144, DESCRIPTION_MOST = 1000, ARN_MOST = 2048 };
@@ -38,7 +39,7 @@ static unsigned count(struct call *c, const char *arn, bool boundary)
 
     for (unsigned i = 0; i < ARRAY_LEN(kinds); i++)
         json_object_foreach (store_identities(c->store, kinds[i]), name, one) {
-            const char *set = text_of(one, "boundary");
+            const char *set = json_get_text(one, "boundary");
 
             n += boundary ? set && strcmp(set, arn) == 0
                           : entity_has(json_object_get(one, "attached"), arn);
@@ -48,11 +49,11 @@ static unsigned count(struct call *c, const char *arn, bool boundary)
 
 static const char *arn_of(struct call *c, const json_t *policy)
 {
-    const char *name = text_of(policy, "name");
+    const char *name = json_get_text(policy, "name");
 
-    return access_managed(name) == policy ? arena_printf(c->arena, "arn:aws:iam::aws:policy%s%s",
-                                                         text_of(policy, "path"), name)
-                                          : entity_arn(c, &entity_policy, policy);
+    return access_managed(name) == policy
+               ? arena_printf(c->arena, "arn:aws:iam::aws:policy%s%s", json_get_text(policy, "path"), name)
+               : entity_arn(c, &entity_policy, policy);
 }
 
 static json_t *told(struct call *c, const json_t *policy, bool whole)
@@ -101,8 +102,8 @@ static json_t *find_used(struct call *c, bool as_boundary)
 
     for (unsigned i = 0; i < ARRAY_LEN(kinds); i++)
         json_object_foreach (store_identities(c->store, kinds[i]), name, one) {
-            if (as_boundary && text_of(one, "boundary"))
-                json_object_set_new(arns, text_of(one, "boundary"), json_true());
+            if (as_boundary && json_get_text(one, "boundary"))
+                json_object_set_new(arns, json_get_text(one, "boundary"), json_true());
             json_array_foreach (as_boundary ? NULL : json_object_get(one, "attached"), at, arn)
                 json_object_set_new(arns, json_string_value(arn), json_true());
         }
@@ -112,7 +113,7 @@ static json_t *find_used(struct call *c, bool as_boundary)
 static void list_one(struct call *c, const struct policy_filter *filter, struct page *page, const char *key,
                      const json_t *policy)
 {
-    if (filter->path && strncmp(text_of(policy, "path"), filter->path, strlen(filter->path)) != 0)
+    if (filter->path && strncmp(json_get_text(policy, "path"), filter->path, strlen(filter->path)) != 0)
         return;
     if (filter->arns && !json_object_get(filter->arns, arn_of(c, policy)))
         return;
@@ -182,7 +183,7 @@ void iam_delete_policy(struct call *c, const struct entity_kind *k)
 {
     const json_t *policy = iam_policy_named(c, true);
     const char *arn = policy ? arn_of(c, policy) : NULL;
-    OWNED_MEM char *key = policy ? access_name(text_of(policy, "name")) : NULL;
+    OWNED_MEM char *key = policy ? access_name(json_get_text(policy, "name")) : NULL;
 
     if (!policy)
         return;

@@ -1,4 +1,5 @@
 /* What roles have beside policies: who may take them on, for how long, and instance profiles. */
+#include "common/json.h"
 #include "controlplane/aws/iam/iam.h"
 
 enum { SESSION_LEAST = 3600, SESSION_MOST = 43200, TRUST_MOST = 2048, DESCRIPTION_MOST = 1000 };
@@ -48,7 +49,7 @@ static const json_t *roles_of(const json_t *profile)
 
 static const char *key_of(struct call *c, const json_t *role)
 {
-    OWNED_MEM char *key = role ? access_name(text_of(role, "name")) : NULL;
+    OWNED_MEM char *key = role ? access_name(json_get_text(role, "name")) : NULL;
 
     return key ? arena_printf(c->arena, "%s", key) : NULL;
 }
@@ -69,7 +70,7 @@ void iam_remove_role(struct call *c, const struct entity_kind *k)
     const char *key = key_of(c, role);
 
     if (profile && key && !entity_has(roles_of(profile), key))
-        entity_missing(c, "The role with name %s cannot be found.", text_of(role, "name"));
+        entity_missing(c, "The role with name %s cannot be found.", json_get_text(role, "name"));
     if (!call_refused(c))
         entity_change(c, k, profile, json_pack("{s:[]}", "roles"));
 }

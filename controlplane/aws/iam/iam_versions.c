@@ -1,4 +1,5 @@
 /* Versions of a managed policy: at most five, of which one holds. */
+#include "common/json.h"
 #include "controlplane/aws/iam/iam_members.h"
 
 enum { VERSIONS_MOST = 5 };
@@ -12,11 +13,11 @@ static json_t *told(const json_t *policy, const char *id, bool whole)
 {
     const json_t *version = json_object_get(versions_of(policy), id);
     json_t *o = json_pack("{s:s, s:b, s:o}", "VersionId", id, "IsDefaultVersion",
-                          strcmp(id, text_of(policy, "default")) == 0, "CreateDate",
+                          strcmp(id, json_get_text(policy, "default")) == 0, "CreateDate",
                           entity_time(json_integer_value(json_object_get(version, "created"))));
 
     if (whole)
-        json_object_set_new(o, "Document", entity_escaped(text_of(version, "text")));
+        json_object_set_new(o, "Document", entity_escaped(json_get_text(version, "text")));
     return o;
 }
 
@@ -27,7 +28,7 @@ static const char *named(struct call *c, const json_t *policy)
 
     if (policy && id && !json_object_get(versions_of(policy), id))
         entity_missing(c, "Policy %s version %s does not exist or is not attachable.",
-                       text_of(c->body, "PolicyArn"), id);
+                       json_get_text(c->body, "PolicyArn"), id);
     return call_refused(c) ? NULL : id;
 }
 
@@ -36,8 +37,7 @@ void iam_create_version(struct call *c, const struct entity_kind *k)
     const json_t *policy = iam_policy_named(c, true);
     const char *text = entity_document(c, "PolicyDocument", IAM_IDENTITY_POLICY), *id;
     bool as_default = iam_member_flag(c, "SetAsDefault");
-    json_int_t next = json_integer_value(json_object_get(policy, "next")),
-               now = c->now_ms / 1000 * 1000;
+    json_int_t next = json_get_int(policy, "next"), now = c->now_ms / 1000 * 1000;
     json_t *changed;
 
     iam_check_policy_size(c, text);
@@ -87,7 +87,7 @@ void iam_delete_version(struct call *c, const struct entity_kind *k)
     const char *id = named(c, policy);
     json_t *changed;
 
-    if (id && strcmp(id, text_of(policy, "default")) == 0)
+    if (id && strcmp(id, json_get_text(policy, "default")) == 0)
         entity_conflict(c, "Cannot delete the default version of a policy.");
     if (call_refused(c))
         return;

@@ -1,6 +1,7 @@
 #include "controlplane/aws/iam/sts.h"
 
 #include "api/rest/form.h"
+#include "common/json.h"
 #include "controlplane/aws/iam/iam.h"
 #include "controlplane/call/caller.h"
 #include "controlplane/call/sts_session.h"
@@ -83,7 +84,7 @@ const char *sts_action_name(unsigned i)
 
 void sts_dispatch(struct call *c)
 {
-    const char *name = text_of(c->body, "Action");
+    const char *name = json_get_text(c->body, "Action");
 
     for (unsigned i = 0; i < ARRAY_LEN(actions); i++)
         if (strcmp(actions[i].name, name) == 0) {
@@ -98,7 +99,7 @@ void sts_refuse_unsigned(struct call *c, struct str form)
 {
     struct why ignored;
     json_t *request = form_read(form, &ignored);
-    const char *name = text_of(request, "Action");
+    const char *name = json_get_text(request, "Action");
 
     if (name && (strcmp(name, "AssumeRoleWithWebIdentity") == 0 || strcmp(name, "AssumeRoleWithSAML") == 0)) {
         c->service = CALL_STS;

@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "api/rest/form.h"
+#include "common/json.h"
 #include "controlplane/aws/iam/iam.h"
 #include "controlplane/aws/iam/sts.h"
 #include "controlplane/call/caller.h"
@@ -37,7 +38,7 @@ static json_t *session_policy(struct call *c)
         add_statements(statements, text);
     json_array_foreach(arns, i, one)
     {
-        const char *arn = text_of(one, "arn");
+        const char *arn = json_get_text(one, "arn");
         const json_t *policy = arn ? access_policy(c->store, c->config->account_id, arn) : NULL;
 
         if (policy)
@@ -104,11 +105,11 @@ static const char *read_source_identity(struct call *c)
 
 static void issue_for_role(struct call *c, const json_t *role, struct iam_token *t, const char *session)
 {
-    const char *id = text_of(role, "id");
+    const char *id = json_get_text(role, "id");
 
     t->owner_id = str_of(id);
     t->principal = str_of(arena_printf(c->arena, "arn:aws:sts::%s:assumed-role/%s/%s", c->config->account_id,
-                                       text_of(role, "name"), session));
+                                       json_get_text(role, "name"), session));
     t->expires_ms = end_of(c, role);
     sts_issue(c, t);
     if (call_refused(c))

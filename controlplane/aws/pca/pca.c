@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 
 #include "common/base64.h"
+#include "common/hex.h"
 #include "common/log.h"
 #include "controlplane/store/sober.h"
 
@@ -10,13 +11,6 @@ const char *pca_prefix(struct call *c)
 {
     return arena_printf(c->arena, "arn:aws:acm-pca:%s:%s:certificate-authority/", c->config->region,
                         c->config->account_id);
-}
-
-const char *pca_text(const json_t *authority, const char *member)
-{
-    const char *text = json_string_value(json_object_get(authority, member));
-
-    return text ? text : "";
 }
 
 bool pca_is(struct call *c, const char *arn, const char *state)
@@ -83,8 +77,7 @@ const char *pca_request(struct call *c)
     if (!target_text(c, "IdempotencyToken", false))
         return NULL;
     EVP_Digest(text, strlen(text), digest, NULL, EVP_sha256(), NULL);
-    for (unsigned i = 0; i < sizeof(digest); i++)
-        buf_printf(&hex, "%02x", digest[i]);
+    hex_put(&hex, digest, sizeof(digest));
     return arena_printf(c->arena, "%s", buf_text(&hex));
 }
 

@@ -42,8 +42,6 @@ bool pca_is_over(struct call *c, const char *arn);
 const char *pca_find(struct call *c, const char *member);
 /* The same; one that is deleted is refused. */
 const char *pca_find_kept(struct call *c, const char *member);
-/* Of a document, "" when it has none. */
-const char *pca_text(const json_t *authority, const char *member);
 bool pca_is(struct call *c, const char *arn, const char *state);
 /* Members replaced; they are taken over. */
 void pca_change(struct call *c, const char *arn, json_t *members);

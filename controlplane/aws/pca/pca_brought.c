@@ -3,6 +3,7 @@
  * (docs/standalone/tls.md). */
 #include <openssl/x509v3.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "common/tls/dn.h"
 #include "controlplane/aws/pca/pca.h"
@@ -11,7 +12,7 @@
 
 static char *subject_of(const json_t *a)
 {
-    X509 *x = pca_parse(pca_text(a, "certificate"));
+    X509 *x = pca_parse(json_get_text_or_empty(a, "certificate"));
     struct why reason;
     X509_NAME *name =
         x ? NULL
@@ -63,8 +64,7 @@ static void describe(struct call *c, const char *arn)
     c->answer = told(c, arn);
     if (!json_object_get(a, "certificate"))
         return;
-    json_object_set_new(c->answer, "notBefore",
-                        json_time(json_integer_value(json_object_get(a, "notBeforeMs"))));
+    json_object_set_new(c->answer, "notBefore", json_time(json_get_int(a, "notBeforeMs")));
     json_object_set(c->answer, "serial", json_object_get(a, "serial"));
     json_object_set(c->answer, "certificate", json_object_get(a, "certificate"));
     json_object_set(c->answer, "certificateChain", json_object_get(a, "chain"));
@@ -129,7 +129,7 @@ static const char *brought_before(struct call *c, const char *pem)
     for (size_t i = 0; i < n; i++) {
         const json_t *a = document_find(c, arns[i]);
 
-        if (!json_object_get(a, "csr") && strcmp(pca_text(a, "certificate"), pem) == 0 &&
+        if (!json_object_get(a, "csr") && strcmp(json_get_text_or_empty(a, "certificate"), pem) == 0 &&
             !pca_is(c, arns[i], "DELETED"))
             return arns[i];
     }
@@ -172,7 +172,7 @@ static void take(struct call *c, struct tls_store *all)
             reason.text);
     if (!call_refused(c)) {
         json_t *members = pca_certified(own, all);
-        const char *arn = brought_before(c, pca_text(members, "certificate"));
+        const char *arn = brought_before(c, json_get_text_or_empty(members, "certificate"));
 
         if (arn)
             json_decref(members);

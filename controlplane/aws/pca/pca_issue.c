@@ -1,3 +1,4 @@
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/pca/pca.h"
 
@@ -22,7 +23,7 @@ static bool moment(struct call *c, const char *member, int64_t *ret_s)
     const json_t *v = json_object_get(c->body, member), *value = json_object_get(v, "Value");
 
     if (json_is_integer(value) &&
-        x509_validity(pca_text(v, "Type"), json_integer_value(value), c->now_ms / 1000, ret_s))
+        x509_validity(json_get_text_or_empty(v, "Type"), json_integer_value(value), c->now_ms / 1000, ret_s))
         return true;
     target_bad(c,
                "%s: Type must be END_DATE, ABSOLUTE, DAYS, MONTHS or YEARS, and Value must be valid for "
@@ -37,7 +38,7 @@ static void read_validity(struct call *c, struct x509_order *o)
 
     o->since_s = c->now_ms / 1000 - BACK_S;
     if (since && !json_is_null(since) && moment(c, "ValidityNotBefore", &o->since_s) &&
-        strcmp(pca_text(since, "Type"), "ABSOLUTE") != 0)
+        strcmp(json_get_text_or_empty(since, "Type"), "ABSOLUTE") != 0)
         target_bad(c, "ValidityNotBefore: Type must be ABSOLUTE.");
     if (moment(c, "Validity", &o->until_s) &&
         (o->until_s <= c->now_ms / 1000 || o->until_s <= o->since_s))
@@ -65,9 +66,8 @@ static X509_REQ *read_csr(struct call *c)
 static void check_state(struct call *c, const char *arn, const struct x509_template *t)
 {
     const json_t *a = document_find(c, arn);
-    bool root = strcmp(pca_text(a, "type"), "ROOT") == 0,
-         of_root = root && t->root &&
-                   (pca_is(c, arn, "PENDING_CERTIFICATE") || pca_is(c, arn, "EXPIRED"));
+    bool root = strcmp(json_get_text_or_empty(a, "type"), "ROOT") == 0,
+         of_root = root && t->root && (pca_is(c, arn, "PENDING_CERTIFICATE") || pca_is(c, arn, "EXPIRED"));
 
     if (t->root && !root)
         pca_wrong(c, "TemplateArn: %s can only be used with a root CA.", t->name);
@@ -83,7 +83,7 @@ static void check_life(struct call *c, const char *arn, const struct x509_order 
         target_bad(
             c, "The certificate validity specified exceeds the certificate authority validity.");
     if (o->until_s - c->now_ms / 1000 > SHORT_LIFE_S &&
-        strcmp(pca_text(a, "usage"), "SHORT_LIVED_CERTIFICATE") == 0)
+        strcmp(json_get_text_or_empty(a, "usage"), "SHORT_LIVED_CERTIFICATE") == 0)
         target_bad(c, "The requested certificate validity exceeds the maximum allowed by the usage "
                       "mode. Reduce the "
                       "requested validity period to be equal to or less than that supported by the "
@@ -137,8 +137,9 @@ static void sign(struct call *c, const char *arn, const struct x509_order *o, X5
                  const char *again)
 {
     EVP_PKEY *key = pca_key(c, arn);
-    X509 *issuer =
-             o->template->root ? NULL : pca_parse(pca_text(document_find(c, arn), "certificate")),
+    X509 *issuer = o->template->root
+                       ? NULL
+                       : pca_parse(json_get_text_or_empty(document_find(c, arn), "certificate")),
          *x;
 
     if (key)
@@ -241,8 +242,8 @@ void pca_get_certificate(struct call *c)
     x = pca_parse(pem);
     if (!x509_is_own(x))
         json_object_set_new(c->answer, "CertificateChain",
-                            pem_told(pca_text(document_find(c, arn), "certificate"),
-                                     pca_text(document_find(c, arn), "chain")));
+                            pem_told(json_get_text_or_empty(document_find(c, arn), "certificate"),
+                                     json_get_text_or_empty(document_find(c, arn), "chain")));
     X509_free(x);
 }
 

@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/store/seal.h"
@@ -134,7 +135,7 @@ static void keep(struct call *c, const char *arn, EVP_PKEY *key)
         return;
     name = x509_name(json_object_get(configuration, "Subject"),
                      &reason); /* looked at before it was kept */
-    csr = x509_authority_request(key, name, pca_text(configuration, "SigningAlgorithm"));
+    csr = x509_authority_request(key, name, json_get_text_or_empty(configuration, "SigningAlgorithm"));
     X509_NAME_free(name);
     pca_change(c, arn,
                json_pack("{s:s, s:s, s:s, s:I}", "state", "PENDING_CERTIFICATE", "key", text, "csr",
@@ -147,9 +148,9 @@ void pca_advance(struct call *c, const char *arn)
     const json_t *a = document_find(c, arn);
     EVP_PKEY *key;
 
-    if (strcmp(pca_text(a, "state"), "CREATING") != 0 || c->fork || !store_has_room(c->store))
+    if (strcmp(json_get_text_or_empty(a, "state"), "CREATING") != 0 || c->fork || !store_has_room(c->store))
         return;
-    key = made(c, arn, pca_text(json_object_get(a, "configuration"), "KeyAlgorithm"));
+    key = made(c, arn, json_get_text_or_empty(json_object_get(a, "configuration"), "KeyAlgorithm"));
     if (key)
         keep(c, arn, key);
     EVP_PKEY_free(key);
@@ -163,7 +164,7 @@ EVP_PKEY *pca_key(struct call *c, const char *arn)
 
     if (!master(c, sealing))
         return NULL;
-    if (!seal_break(sealing, arn, pca_text(document_find(c, arn), "key"), &der))
+    if (!seal_break(sealing, arn, json_get_text_or_empty(document_find(c, arn), "key"), &der))
         key = x509_read_key(buf_slice(&der));
     OPENSSL_cleanse(der.p, der.n);
     if (!key)

@@ -1,3 +1,4 @@
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/pca/pca.h"
 
@@ -27,8 +28,8 @@ static const char *one_of(struct call *c, const json_t *o, const char *member,
 
 static void check_algorithms(struct call *c, const json_t *configuration)
 {
-    const char *key = pca_text(configuration, "KeyAlgorithm"),
-               *sign = pca_text(configuration, "SigningAlgorithm");
+    const char *key = json_get_text_or_empty(configuration, "KeyAlgorithm"),
+               *sign = json_get_text_or_empty(configuration, "SigningAlgorithm");
 
     if (!x509_knows_key(key))
         pca_wrong(c,
@@ -98,7 +99,7 @@ static const char *made_before(struct call *c, const char *request)
     for (size_t i = 0; i < n; i++) {
         const json_t *a = document_find(c, arns[i]);
 
-        if (strcmp(pca_text(a, "request"), request) == 0 && !pca_is(c, arns[i], "DELETED") &&
+        if (strcmp(json_get_text_or_empty(a, "request"), request) == 0 && !pca_is(c, arns[i], "DELETED") &&
             json_integer_value(json_object_get(a, "created")) > c->now_ms - PCA_AGAIN_MS)
             return arns[i];
     }
@@ -190,7 +191,7 @@ void pca_describe(struct call *c)
 
 void pca_list(struct call *c)
 {
-    bool others = strcmp(pca_text(c->body, "ResourceOwner"), "OTHER_ACCOUNTS") == 0;
+    bool others = strcmp(json_get_text_or_empty(c->body, "ResourceOwner"), "OTHER_ACCOUNTS") == 0;
     json_t *list = json_array();
     struct page page;
     const char **arns;

@@ -1,5 +1,6 @@
 #include <openssl/pem.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/pca/pca.h"
 
@@ -50,7 +51,7 @@ void pca_get_own(struct call *c)
     if (call_refused(c))
         return;
     c->answer = json_pack("{s:O}", "Certificate", json_object_get(given, "certificate"));
-    if (*pca_text(given, "chain"))
+    if (*json_get_text_or_empty(given, "chain"))
         json_object_set(c->answer, "CertificateChain", json_object_get(given, "chain"));
 }
 
@@ -74,10 +75,10 @@ json_t *pca_certified(X509 *own, const struct tls_store *chain)
  * certificate. */
 static EVP_PKEY *public_key(const json_t *a)
 {
-    const char *csr = pca_text(a, "csr");
+    const char *csr = json_get_text_or_empty(a, "csr");
     struct why reason;
     X509_REQ *r = *csr ? x509_read_request(slice_make(csr, strlen(csr)), &reason) : NULL;
-    X509 *x = r ? NULL : pca_parse(pca_text(a, "certificate"));
+    X509 *x = r ? NULL : pca_parse(json_get_text_or_empty(a, "certificate"));
     EVP_PKEY *key = r ? X509_REQ_get_pubkey(r) : x ? X509_get_pubkey(x) : NULL;
 
     X509_REQ_free(r);
@@ -103,7 +104,7 @@ static X509 *own_of(struct call *c, const json_t *a, const struct tls_store *all
 
 static void check_own(struct call *c, const json_t *a, X509 *own)
 {
-    bool root = strcmp(pca_text(a, "type"), "ROOT") == 0;
+    bool root = strcmp(json_get_text_or_empty(a, "type"), "ROOT") == 0;
 
     if (!x509_is_authority(own))
         target_refuse(c, "MalformedCertificateException",

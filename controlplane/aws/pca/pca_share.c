@@ -2,15 +2,12 @@
 #include <stdlib.h>
 
 #include "api/rest/policy.h"
+#include "common/json.h"
+#include "common/text.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/call/new_policy.h"
 
 enum { PAGE_MAX = 1000 };
-
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 /* The page that the body asks for of an object's members, by their names. */
 static json_t *page_of(struct call *c, const json_t *all,
@@ -25,7 +22,7 @@ static json_t *page_of(struct call *c, const json_t *all,
         return list;
     json_object_foreach ((json_t *)(uintptr_t)all, key, value)
         keys[n++] = key;
-    qsort(keys, n, sizeof(*keys), compare);
+    qsort(keys, n, sizeof(*keys), text_compare);
     for (size_t i = 0; i < n; i++)
         if (page_take(&page, keys[i]))
             json_array_append_new(list, tell(keys[i], json_object_get(all, keys[i])));
@@ -41,7 +38,7 @@ enum { TAGS_MAX = 50 };
 static bool has_reserved(const json_t *tags)
 {
     for (size_t i = 0; i < json_array_size(tags); i++)
-        if (strncmp(pca_text(json_array_get(tags, i), "Key"), "aws:", 4) == 0)
+        if (strncmp(json_get_text_or_empty(json_array_get(tags, i), "Key"), "aws:", 4) == 0)
             return true;
     return false;
 }
@@ -107,7 +104,7 @@ void pca_untag(struct call *c)
     tags = json_deep_copy(json_object_get(document_find(c, arn), "tags"));
     for (size_t i = 0; i < json_array_size(given); i++) {
         const json_t *tag = json_array_get(given, i), *value = json_object_get(tag, "Value");
-        const char *key = pca_text(tag, "Key");
+        const char *key = json_get_text_or_empty(tag, "Key");
 
         if (!json_is_string(value) || json_equal(value, json_object_get(tags, key)))
             json_object_del(tags, key);
@@ -131,7 +128,7 @@ void pca_get_policy(struct call *c)
 
 void pca_put_policy(struct call *c)
 {
-    const char *arn = pca_find_kept(c, "ResourceArn"), *policy = pca_text(c->body, "Policy");
+    const char *arn = pca_find_kept(c, "ResourceArn"), *policy = json_get_text_or_empty(c->body, "Policy");
     struct refusal refusal = { 0 };
     struct why reason;
 

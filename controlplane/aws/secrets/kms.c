@@ -1,6 +1,8 @@
 #include "controlplane/aws/secrets/kms.h"
 
+#include "common/json.h"
 #include "common/log.h"
+#include "common/text.h"
 #include "controlplane/store/sober.h"
 
 #define NOT_FOUND "NotFoundException"
@@ -11,14 +13,9 @@ enum { SERVICE_NAME_MAX = 64, AWS_MANAGED_KEYS_MAX = 200 };
 
 static const struct tag_names key_tags = { "TagKey", "TagValue", "TagException", 50 };
 
-static const char *text_of(const json_t *key, const char *member)
-{
-    return json_string_value(json_object_get(key, member));
-}
-
 static bool is_in(const json_t *key, const char *state)
 {
-    return strcmp(text_of(key, "state"), state) == 0;
+    return strcmp(json_get_text(key, "state"), state) == 0;
 }
 
 /* --- making --- */
@@ -60,14 +57,14 @@ static const char *make_key(struct call *c, const char *manager, const char *des
 static json_t *metadata(struct call *c, const char *arn)
 {
     const json_t *key = document_find(c, arn);
-    json_t *m = json_pack(
-        "{s:s, s:s, s:s, s:o, s:b, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:[s], s:b}", "AWSAccountId",
-        c->config->account_id, "KeyId", strrchr(arn, '/') + 1, "Arn", arn, "CreationDate",
-        target_seconds(json_integer_value(json_object_get(key, "created"))), "Enabled",
-        is_in(key, "Enabled"), "Description", text_of(key, "description"), "KeyUsage",
-        "ENCRYPT_DECRYPT", "KeyState", text_of(key, "state"), "Origin", "AWS_KMS", "KeyManager",
-        text_of(key, "manager"), "CustomerMasterKeySpec", "SYMMETRIC_DEFAULT", "KeySpec",
-        "SYMMETRIC_DEFAULT", "EncryptionAlgorithms", "SYMMETRIC_DEFAULT", "MultiRegion", false);
+    json_t *m = json_pack("{s:s, s:s, s:s, s:o, s:b, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:[s], s:b}",
+                          "AWSAccountId", c->config->account_id, "KeyId", strrchr(arn, '/') + 1, "Arn", arn,
+                          "CreationDate", target_seconds(json_integer_value(json_object_get(key, "created"))),
+                          "Enabled", is_in(key, "Enabled"), "Description", json_get_text(key, "description"),
+                          "KeyUsage", "ENCRYPT_DECRYPT", "KeyState", json_get_text(key, "state"), "Origin",
+                          "AWS_KMS", "KeyManager", json_get_text(key, "manager"), "CustomerMasterKeySpec",
+                          "SYMMETRIC_DEFAULT", "KeySpec", "SYMMETRIC_DEFAULT", "EncryptionAlgorithms",
+                          "SYMMETRIC_DEFAULT", "MultiRegion", false);
 
     if (is_in(key, "PendingDeletion"))
         json_object_set_new(m, "DeletionDate",
@@ -171,7 +168,7 @@ const char *kms_lookup(struct call *c, const char *id)
     const char *arn = arn_of_id(c, id);
 
     if (is_under(c, arn, "alias"))
-        arn = text_of(document_find(c, arn), "target");
+        arn = json_get_text(document_find(c, arn), "target");
     /* The store also holds the documents of other services, under their ARNs. */
     if (!arn || !is_under(c, arn, "key") || !document_find(c, arn))
         return NULL;
@@ -185,7 +182,7 @@ static bool can_make_aws_managed_key(struct call *c, const char *alias)
     const char *prefix = kms_arn(c, "alias", "aws/"), *service;
     size_t length, existing;
 
-    if (!allow_has_prefix(alias, prefix))
+    if (!text_has_prefix(alias, prefix))
         return false;
     service = alias + strlen(prefix);
     length = strspn(service, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_-");
@@ -224,7 +221,7 @@ const char *kms_find(struct call *c, const char *id, const char *type)
 
 bool kms_is_aws_managed(struct call *c, const char *arn)
 {
-    const char *manager = text_of(document_find(c, arn), "manager");
+    const char *manager = json_get_text(document_find(c, arn), "manager");
 
     return manager && strcmp(manager, "AWS") == 0;
 }
@@ -346,8 +343,7 @@ static void list_key_policies(struct call *c)
 static void get_key_rotation_status(struct call *c)
 {
     const char *arn = named(c, false);
-    json_int_t days =
-        arn ? json_integer_value(json_object_get(document_find(c, arn), "rotationDays")) : 0;
+    json_int_t days = arn ? json_get_int(document_find(c, arn), "rotationDays") : 0;
 
     if (!arn)
         return;

@@ -1,16 +1,12 @@
 /* The material of KMS keys and its rotation. */
 #include <openssl/crypto.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "common/rng.h"
 #include "controlplane/aws/secrets/kms.h"
 
 enum { DAY_MS = 86400 * 1000 };
-
-static json_int_t number_of(const json_t *key, const char *member)
-{
-    return json_integer_value(json_object_get(key, member));
-}
 
 static bool load_sealing_key(struct call *c, const char *type, uint8_t ret[SEAL_KEY_BYTES])
 {
@@ -85,22 +81,22 @@ bool kms_material(struct call *c, const char *arn, size_t generation, const char
 /* Older releases did not record when rotation was enabled. */
 static json_int_t period_start_ms(const json_t *key)
 {
-    json_int_t start_ms = number_of(key, "periodStartMs");
+    json_int_t start_ms = json_get_int(key, "periodStartMs");
 
-    return start_ms ? start_ms : number_of(key, "created");
+    return start_ms ? start_ms : json_get_int(key, "created");
 }
 
 /* The start of the rotation period that contains `now_ms`. */
 static json_int_t current_period_ms(const json_t *key, int64_t now_ms)
 {
-    json_int_t start_ms = period_start_ms(key), period_ms = number_of(key, "rotationDays") * DAY_MS;
+    json_int_t start_ms = period_start_ms(key), period_ms = json_get_int(key, "rotationDays") * DAY_MS;
 
     return period_ms && now_ms > start_ms ? now_ms - (now_ms - start_ms) % period_ms : start_ms;
 }
 
 int64_t kms_next_rotation_ms(const json_t *key, int64_t now_ms)
 {
-    return current_period_ms(key, now_ms) + number_of(key, "rotationDays") * DAY_MS;
+    return current_period_ms(key, now_ms) + json_get_int(key, "rotationDays") * DAY_MS;
 }
 
 bool kms_rotate_if_due(struct call *c, const char *arn, const char *type)

@@ -1,18 +1,14 @@
 /* Which KMS key protects a secret, and the re-encryption of its versions when that changes. */
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/secrets/secrets.h"
 
 /* The SecretVersionId in the encryption context when Secrets Manager tests the access to a new key. */
 #define VALIDATION_VERSION "RequestToValidateKeyAccess"
 
-static const char *text_of(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
-
 const char *secret_key_id(const json_t *secret)
 {
-    const char *id = text_of(secret, "kmsKeyId");
+    const char *id = json_get_text(secret, "kmsKeyId");
 
     return id ? id : "alias/aws/secretsmanager";
 }
@@ -24,7 +20,7 @@ bool secret_allow_new_value(struct call *c, const struct kms_secret_use *use)
 
 static bool may_reencrypt(struct call *c, const struct kms_secret_use *to, const json_t *version)
 {
-    const struct kms_secret_use from = { text_of(version, "key"), NULL, to->secret, to->version };
+    const struct kms_secret_use from = { json_get_text(version, "key"), NULL, to->secret, to->version };
 
     return kms_allow_for_secret(c, "kms:Encrypt", to) && kms_allow_for_secret(c, "kms:Decrypt", &from);
 }
@@ -43,7 +39,7 @@ static bool reencrypt(struct call *c, const char *arn, json_t *secret, const cha
         const struct kms_secret_use to = { key, secret_key_id(secret), arn, id };
         struct call attempt = *c;
 
-        if (!version || strcmp(text_of(version, "key"), key) == 0)
+        if (!version || strcmp(json_get_text(version, "key"), key) == 0)
             continue;
         if ((!for_caller || may_reencrypt(&attempt, &to, version)) &&
             secret_reseal_version(&attempt, arn, id, version, key))

@@ -2,7 +2,7 @@
  * `rate`. */
 #include "controlplane/fleet/drain/drain.h"
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/drain/move.h"
@@ -36,7 +36,7 @@ static void put_document(struct store *s, const char *node, json_t *document, en
 
 enum drain_state drain_state_of(struct store *s, const char *node)
 {
-    const char *name = field_text(find_document(s, node), "state");
+    const char *name = json_get_text_or_empty(find_document(s, node), "state");
 
     for (size_t i = 0; i < ARRAY_LEN(state_names); i++)
         if (strcmp(name, state_names[i]) == 0)
@@ -153,7 +153,7 @@ void drain_start(const struct act *a, const struct node *n, const json_t *moves,
 /* The cluster operation that the drain has started last, unless the drain has already seen it end. */
 static struct operation *find_operation(struct store *s, const json_t *document)
 {
-    const char *arn = field_text(document, "operationArn");
+    const char *arn = json_get_text_or_empty(document, "operationArn");
 
     return *arn ? store_operation(s, str_of(arn)) : NULL;
 }
@@ -179,17 +179,18 @@ static void update_moves(struct store *s, json_t *document, const struct process
     size_t i;
 
     json_array_foreach(json_object_get(document, "moves"), i, move) {
-        const struct cluster *c = store_cluster(s, str_of(field_text(move, "clusterArn")));
-        OWNED_MEM char *id = mem_printf("%s/%s-%lld", c ? c->uuid : "", field_text(move, "process"),
-                                        (long long)json_integer_value(json_object_get(move, "id")));
+        const struct cluster *c = store_cluster(s, str_of(json_get_text_or_empty(move, "clusterArn")));
+        OWNED_MEM char *id =
+            mem_printf("%s/%s-%lld", c ? c->uuid : "", json_get_text_or_empty(move, "process"),
+                       (long long)json_integer_value(json_object_get(move, "id")));
         const struct process *p = store_process(s, str_of(id));
 
-        if (strcmp(field_text(move, "state"), "done") == 0)
+        if (strcmp(json_get_text_or_empty(move, "state"), "done") == 0)
             continue;
         if (p && p == moving) {
             json_object_set_new(move, "state", json_string("moving"));
             json_object_set_new(move, "to", json_string(to));
-        } else if (!p || strcmp(p->host, field_text(move, "from")) != 0) {
+        } else if (!p || strcmp(p->host, json_get_text_or_empty(move, "from")) != 0) {
             json_object_set_new(move, "state", json_string("done"));
             if (p)
                 json_object_set_new(move, "to", json_string(p->host));
@@ -358,7 +359,7 @@ json_t *drain_describe(struct store *s, const struct node *n)
     if (is_in_progress(drain_state_of(s, n->name)))
         describe_activity(s, n->name, document);
     json_array_foreach(json_object_get(document, "moves"), i, move)
-        done += strcmp(field_text(move, "state"), "done") == 0;
+        done += strcmp(json_get_text_or_empty(move, "state"), "done") == 0;
     json_object_set_new(document, "movesTotal", json_integer((json_int_t)i));
     json_object_set_new(document, "movesDone", json_integer(done));
     json_object_del(document, "rate");

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/map.h"
 #include "controlplane/fleet/encryption/key_wrap.h"
@@ -11,11 +11,6 @@
 #include "controlplane/store/sober.h"
 
 #define PREFIX "volume-keys/"
-
-static bool get_flag(const json_t *o, const char *member)
-{
-    return json_is_true(json_object_get(o, member));
-}
 
 void key_store_begin(struct key_store *k)
 {
@@ -64,7 +59,7 @@ static json_t *find_entry(const json_t *document, const struct volume_name *volu
     const json_t *entries = json_object_get(json_object_get(document, "volumes"), name);
 
     for (size_t i = json_array_size(entries); i--;)
-        if (!key_id || strcmp(field_text(json_array_get(entries, i), "id"), key_id) == 0)
+        if (!key_id || strcmp(json_get_text_or_empty(json_array_get(entries, i), "id"), key_id) == 0)
             return json_array_get(entries, i);
     return NULL;
 }
@@ -73,21 +68,22 @@ const char *data_keys_named_kms_key(const struct cluster *c)
 {
     const json_t *info = json_object_get(c->spec, "encryptionInfo");
 
-    return field_text(json_object_get(info, "encryptionAtRest"), "dataVolumeKMSKeyId");
+    return json_get_text_or_empty(json_object_get(info, "encryptionAtRest"), "dataVolumeKMSKeyId");
 }
 
 const char *data_keys_kms_key(const struct cluster *c)
 {
     if (!c)
         return "";
-    return *field_text(c->spec, SPEC_VOLUME_KMS_KEY) ? field_text(c->spec, SPEC_VOLUME_KMS_KEY)
-                                                   : data_keys_named_kms_key(c);
+    return *json_get_text_or_empty(c->spec, SPEC_VOLUME_KMS_KEY)
+               ? json_get_text_or_empty(c->spec, SPEC_VOLUME_KMS_KEY)
+               : data_keys_named_kms_key(c);
 }
 
 static bool is_in_use(const json_t *entries)
 {
     for (size_t i = 0; i < json_array_size(entries); i++)
-        if (get_flag(json_array_get(entries, i), "inUse"))
+        if (json_get_bool(json_array_get(entries, i), "inUse"))
             return true;
     return false;
 }
@@ -107,7 +103,7 @@ const json_t *data_keys_find(struct store *s, const struct volume_name *volume, 
 {
     const json_t *entry = find_entry(find_document(s, volume->process_id), volume, key_id);
 
-    return key_id || json_object_get(entry, "wrapped") || get_flag(entry, "inUse") ? entry : NULL;
+    return key_id || json_object_get(entry, "wrapped") || json_get_bool(entry, "inUse") ? entry : NULL;
 }
 
 /* Wipes `key`, and takes `entry` over. */
@@ -196,7 +192,7 @@ bool data_keys_mark_in_use(struct key_store *k, const struct volume_name *volume
     const json_t *entry = data_keys_find(k->store, volume, key_id);
     json_t *document;
 
-    if (!entry || get_flag(entry, "inUse"))
+    if (!entry || json_get_bool(entry, "inUse"))
         return false;
     document = json_deep_copy(find_document(k->store, volume->process_id));
     json_object_set_new(find_entry(document, volume, key_id), "inUse", json_true());
@@ -206,7 +202,7 @@ bool data_keys_mark_in_use(struct key_store *k, const struct volume_name *volume
 
 const char *data_keys_reported_problem(struct store *s, const struct cluster *c)
 {
-    return field_text(find_document(s, c->uuid), "problem");
+    return json_get_text_or_empty(find_document(s, c->uuid), "problem");
 }
 
 bool data_keys_set_reported_problem(struct key_store *k, const struct cluster *c, const char *code)
@@ -238,7 +234,7 @@ static const char *find_reason_to_destroy(struct sweep *w, const struct volume_n
     const struct process *p = map_get_str(&w->processes, str_of(volume->process_id));
     const struct node *n = store_node(w->keys->store, str_of(volume->node));
 
-    if (w->cluster ? w->cluster->state == CLUSTER_DELETING : get_flag(w->document, "managed"))
+    if (w->cluster ? w->cluster->state == CLUSTER_DELETING : json_get_bool(w->document, "managed"))
         return "the cluster was deleted";
     if (n && n->removed_ms)
         return "the node was removed";
@@ -255,9 +251,9 @@ static void note_destroyed(struct sweep *w, const struct volume_name *volume, co
     struct store *s = w->keys->store;
 
     key_store_begin(w->keys);
-    key_chain_note_destroyed(s, field_text(entry, "id"));
+    key_chain_note_destroyed(s, json_get_text_or_empty(entry, "id"));
     w->changed = true;
-    if (!get_flag(entry, "inUse") || !json_object_get(entry, "wrapped"))
+    if (!json_get_bool(entry, "inUse") || !json_object_get(entry, "wrapped"))
         return;
     log_event(LOG_INFO, "data_key_destroyed", "process=%s node=%s reason=\"%s\"", volume->process_id,
               volume->node, reason);
@@ -278,7 +274,7 @@ static bool is_deleted_for_good(struct store *s, const char *kms_key)
 static void follow_kms_key(struct sweep *w, const struct volume_name *volume, json_t *entry)
 {
     struct key_store *k = w->keys;
-    const char *old = field_text(entry, "kmsKey"), *wanted = data_keys_kms_key(w->cluster);
+    const char *old = json_get_text_or_empty(entry, "kmsKey"), *wanted = data_keys_kms_key(w->cluster);
     uint8_t key[VOLUME_KEY_BYTES];
 
     if (!json_object_get(entry, "wrapped"))
@@ -301,7 +297,8 @@ static bool sweep_volume(struct sweep *w, const char *name, json_t *entries)
 {
     OWNED_MEM char *process_id = mem_strndup(name, strcspn(name, " "));
     const struct volume_name volume = { process_id, name + strlen(process_id) + 1 };
-    const char *reason = find_reason_to_destroy(w, &volume, get_flag(json_array_get(entries, 0), "stray"));
+    const char *reason =
+        find_reason_to_destroy(w, &volume, json_get_bool(json_array_get(entries, 0), "stray"));
 
     for (size_t i = 0; i < json_array_size(entries); i++) {
         if (reason)

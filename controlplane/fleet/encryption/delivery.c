@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/messages.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/fleet/encryption/status.h"
@@ -83,7 +83,7 @@ static void note_key(struct key_delivery *d, const struct process *p, const stru
 
 static json_t *new_request(const json_t *old, const char *key_id)
 {
-    bool repeated = strcmp(field_text(old, "keyId"), key_id) == 0;
+    bool repeated = strcmp(json_get_text_or_empty(old, "keyId"), key_id) == 0;
 
     return json_pack("{s:s, s:b, s:I}", "keyId", key_id, "open", true, "sentMs",
                      repeated ? json_integer_value(json_object_get(old, "sentMs")) : 0);
@@ -106,11 +106,11 @@ err_t key_delivery_take_report(struct key_delivery *d, const struct node *n, con
 
     for (size_t i = 0; i < json_array_size(processes) && i < AGENT_PROCESSES_MAX; i++) {
         const json_t *item = json_array_get(processes, i);
-        const struct volume_name volume = { field_text(item, "id"), n->name };
+        const struct volume_name volume = { json_get_text_or_empty(item, "id"), n->name };
         struct process *p = store_process(d->keys.store, str_of(volume.process_id));
         struct seen_process seen;
 
-        if (strcmp(field_text(item, "state"), "gone") == 0)
+        if (strcmp(json_get_text_or_empty(item, "state"), "gone") == 0)
             continue;
         json_object_set_new(reported, volume.process_id, json_true());
         if (seen_decode(item, &seen, NULL))
@@ -141,12 +141,13 @@ static const json_t *find_due_key(struct key_delivery *d, const struct volume_na
                                   const json_t *request)
 {
     int64_t sent_ms = json_integer_value(json_object_get(request, "sentMs"));
-    const json_t *entry = data_keys_find(d->keys.store, volume, field_text(request, "keyId"));
+    const json_t *entry = data_keys_find(d->keys.store, volume, json_get_text_or_empty(request, "keyId"));
 
     if (!d->keys.sealing || !json_is_true(json_object_get(request, "open")) ||
         (sent_ms && clock_mono_ms() - sent_ms < DELIVERY_RESEND_MS) || !json_object_get(entry, "wrapped"))
         return NULL;
-    return key_wrap_state(d->keys.store, field_text(entry, "kmsKey"), clock_wall_ms()) == WRAPPING_ENABLED
+    return key_wrap_state(d->keys.store, json_get_text_or_empty(entry, "kmsKey"), clock_wall_ms()) ==
+                   WRAPPING_ENABLED
                ? entry
                : NULL;
 }
@@ -178,9 +179,9 @@ static void add_keys(struct key_delivery *d, const struct node *n, json_t *respo
             continue;
         unwrapped = key_unwrap(d->keys.store, d->keys.sealing, entry, key);
         if (unwrapped)
-            volume_keys_add(keys, id, field_text(entry, "id"), key);
+            volume_keys_add(keys, id, json_get_text_or_empty(entry, "id"), key);
         log_event(unwrapped ? LOG_INFO : LOG_ERROR, unwrapped ? "data_key_sent" : "data_key_unreadable",
-                  "process=%s node=%s key_id=%s", id, n->name, field_text(entry, "id"));
+                  "process=%s node=%s key_id=%s", id, n->name, json_get_text_or_empty(entry, "id"));
         json_object_set_new(request, "open", json_false());
         json_object_set_new(request, "sentMs", json_integer(clock_mono_ms()));
     }
@@ -202,7 +203,7 @@ static bool is_converting(struct store *s, const struct process *p, const struct
 static bool add_encryption(struct key_delivery *d, const struct node *n, json_t *wanted)
 {
     struct store *s = d->keys.store;
-    const struct volume_name volume = { field_text(wanted, "id"), n->name };
+    const struct volume_name volume = { json_get_text_or_empty(wanted, "id"), n->name };
     const struct process *p = store_process(s, str_of(volume.process_id));
     struct wanted_encryption w = { 0 };
 
@@ -217,7 +218,8 @@ static bool add_encryption(struct key_delivery *d, const struct node *n, json_t 
             return false;
         (void)data_keys_generate(&d->keys, p->cluster, &volume);
     }
-    (void)snprintf(w.key_id, sizeof(w.key_id), "%s", field_text(data_keys_find(s, &volume, NULL), "id"));
+    (void)snprintf(w.key_id, sizeof(w.key_id), "%s",
+                   json_get_text_or_empty(data_keys_find(s, &volume, NULL), "id"));
     wanted_encryption_encode(&w, wanted);
     return true;
 }
@@ -234,7 +236,7 @@ err_t key_delivery_answer_poll(struct key_delivery *d, const struct node *n, jso
         json_t *wanted = json_array_get(processes, i);
 
         if (!json_is_true(json_object_get(wanted, "gone")))
-            json_object_set_new(ids, field_text(wanted, "id"), json_true());
+            json_object_set_new(ids, json_get_text_or_empty(wanted, "id"), json_true());
         if (add_encryption(d, n, wanted)) {
             i++;
         } else {

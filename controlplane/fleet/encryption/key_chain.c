@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/json.h"
 #include "common/rng.h"
 #include "controlplane/store/copy.h"
 
@@ -12,11 +13,6 @@
 static const json_t *find_chain(struct store *s)
 {
     return json_object_get(store_resources(s), RESOURCE);
-}
-
-static json_int_t get_number(const json_t *o, const char *member)
-{
-    return json_integer_value(json_object_get(o, member));
 }
 
 static bool open_seed(const json_t *link, const uint8_t sealing[SEAL_KEY_BYTES], uint8_t ret[SEAL_KEY_BYTES])
@@ -65,7 +61,7 @@ static void derive_key(const uint8_t seed[SEAL_KEY_BYTES], const struct volume_n
 
 bool key_chain_is_prepared(struct store *s)
 {
-    return find_chain(s) && get_number(find_chain(s), "generation") == store_generation(s);
+    return find_chain(s) && json_get_int(find_chain(s), "generation") == store_generation(s);
 }
 
 void key_chain_prepare(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], int64_t now_ms)
@@ -92,7 +88,7 @@ void key_chain_prepare(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], i
 bool key_chain_next(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const struct volume_name *volume,
                     char ret_id[VOLUME_KEY_ID_MAX], uint8_t ret[VOLUME_KEY_BYTES])
 {
-    json_int_t index = get_number(find_chain(s), "index");
+    json_int_t index = json_get_int(find_chain(s), "index");
     uint8_t seed[SEAL_KEY_BYTES];
     uint64_t suffix;
     json_t *chain;
@@ -114,7 +110,7 @@ bool key_chain_recover(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES],
 {
     const json_t *recovery = json_object_get(find_chain(s), "recovery");
     char *end;
-    long long first = get_number(recovery, "index"), index = strtoll(key_id, &end, 10);
+    long long first = json_get_int(recovery, "index"), index = strtoll(key_id, &end, 10);
     uint8_t seed[SEAL_KEY_BYTES];
 
     if (*end != '-' || index < first || index - first > KEY_CHAIN_RECOVERY_MAX ||
@@ -130,7 +126,7 @@ bool key_chain_recover(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES],
 
 int64_t key_chain_recovery_since_ms(struct store *s)
 {
-    return get_number(json_object_get(find_chain(s), "recovery"), "sinceMs");
+    return json_get_int(json_object_get(find_chain(s), "recovery"), "sinceMs");
 }
 
 void key_chain_end_recovery(struct store *s)

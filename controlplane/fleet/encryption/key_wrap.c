@@ -1,20 +1,19 @@
 #include "controlplane/fleet/encryption/key_wrap.h"
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 
 #include <string.h>
 
 enum wrapping_state key_wrap_state(struct store *s, const char *kms_key, int64_t now_ms)
 {
     const json_t *key = json_object_get(store_resources(s), kms_key);
-    const char *state = field_text(key, "state");
+    const char *state = json_get_text_or_empty(key, "state");
 
     if (!*kms_key || strcmp(state, "Enabled") == 0)
         return WRAPPING_ENABLED;
     if (strcmp(state, "Disabled") == 0)
         return WRAPPING_DISABLED;
-    return json_integer_value(json_object_get(key, "deletionMs")) > now_ms ? WRAPPING_PENDING_DELETION
-                                                                           : WRAPPING_DELETED;
+    return json_get_int(key, "deletionMs") > now_ms ? WRAPPING_PENDING_DELETION : WRAPPING_DELETED;
 }
 
 static bool unseal_bytes(const uint8_t key[SEAL_KEY_BYTES], const char *name, const char *sealed,
@@ -52,7 +51,7 @@ bool key_wrap(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const char
 
     if (!load_material(s, sealing, kms_key, generation, material))
         return false;
-    wrapped = seal(material, field_text(entry, "id"), slice_make(key, VOLUME_KEY_BYTES));
+    wrapped = seal(material, json_get_text_or_empty(entry, "id"), slice_make(key, VOLUME_KEY_BYTES));
     explicit_bzero(material, sizeof(material));
     json_object_update_new(entry, json_pack("{s:s, s:I, s:s}", "kmsKey", kms_key, "generation",
                                             (json_int_t)generation, "wrapped", wrapped));
@@ -64,9 +63,9 @@ bool key_unwrap(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const js
 {
     size_t generation = (size_t)json_integer_value(json_object_get(entry, "generation"));
     uint8_t material[SEAL_KEY_BYTES];
-    bool done = load_material(s, sealing, field_text(entry, "kmsKey"), generation, material) &&
-                unseal_bytes(material, field_text(entry, "id"), field_text(entry, "wrapped"), ret,
-                             VOLUME_KEY_BYTES);
+    bool done = load_material(s, sealing, json_get_text_or_empty(entry, "kmsKey"), generation, material) &&
+                unseal_bytes(material, json_get_text_or_empty(entry, "id"),
+                             json_get_text_or_empty(entry, "wrapped"), ret, VOLUME_KEY_BYTES);
 
     explicit_bzero(material, sizeof(material));
     return done;

@@ -3,8 +3,8 @@
 #include <netinet/in.h>
 #include <stdlib.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/firewall.h"
+#include "common/json.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/security/admission.h"
@@ -95,7 +95,7 @@ static json_t *collect_node_addresses(struct store *s, const struct cluster *c)
 /* `is` is the member of a rule's document. */
 static bool covers_port(const json_t *is, int port)
 {
-    const char *protocol = field_text(is, "protocol");
+    const char *protocol = json_get_text_or_empty(is, "protocol");
     long number = strcmp(protocol, "tcp") == 0 ? IPPROTO_TCP : strtol(protocol, NULL, 10);
 
     if (json_is_true(json_object_get(is, "egress")))
@@ -124,7 +124,7 @@ static void add_members(const struct resolver *r, const char *group, const json_
         const json_t *connection = json_array_get(connections, i);
 
         if (has_text(json_object_get(connection, "securityGroups"), group))
-            add_networks(r->store, r->config, field_text(connection, "vpcId"), set);
+            add_networks(r->store, r->config, json_get_text_or_empty(connection, "vpcId"), set);
     }
 }
 
@@ -137,7 +137,7 @@ static void add_sources(const struct resolver *r, const char *group, int port, c
 
     json_object_foreach (json_object_get(document, "rules"), id, rule) {
         const json_t *is = json_object_get(rule, "is");
-        const char *kind = field_text(is, "kind"), *source = field_text(is, "source");
+        const char *kind = json_get_text_or_empty(is, "kind"), *source = json_get_text_or_empty(is, "source");
 
         if (!covers_port(is, port))
             continue;
@@ -187,8 +187,8 @@ static json_t *list_ranges(json_t *set)
 /* Whether an ingress rule for the port refers to one of `groups`. */
 static bool refers_to_any(const json_t *is, int port, const json_t *groups)
 {
-    return covers_port(is, port) && strcmp(field_text(is, "kind"), "group") == 0 &&
-           json_object_get(groups, field_text(is, "source"));
+    return covers_port(is, port) && strcmp(json_get_text_or_empty(is, "kind"), "group") == 0 &&
+           json_object_get(groups, json_get_text_or_empty(is, "source"));
 }
 
 /* Returns a text that is the same for ports without VPC connections whose lists must be the same. The nodes
@@ -237,7 +237,7 @@ static const char *resolve_port(struct resolver *r, int port)
     const char *group;
 
     if (json_object_get(r->names, key))
-        return field_text(r->names, key);
+        return json_get_text_or_empty(r->names, key);
     connections = list_connections(r, port);
     groups = json_object();
     for (size_t i = 0; (group = policy_get_group(r->config, r->cluster, i)); i++)
@@ -255,7 +255,7 @@ static const char *resolve_port(struct resolver *r, int port)
     }
     json_decref(connections);
     json_decref(groups);
-    return field_text(r->names, key);
+    return json_get_text_or_empty(r->names, key);
 }
 
 static void add_port(struct resolver *r, const struct seat *seat, int port, json_t *policy, json_t *ports)
@@ -331,8 +331,9 @@ static void index_store(struct resolver *r)
 
     json_object_foreach (store_resources(r->store), id, document)
         if (resource_arn_has_type(id, ADMISSION_VPC_CONNECTION))
-            json_array_append(get_or_add(r->connections, field_text(document, "clusterArn"), json_array),
-                              document);
+            json_array_append(
+                get_or_add(r->connections, json_get_text_or_empty(document, "clusterArn"), json_array),
+                document);
     list_each (node, store_clusters(r->store)) {
         const struct cluster *c = list_item(node, struct cluster, node);
         json_t *nodes = collect_node_addresses(r->store, c);
@@ -406,14 +407,15 @@ static bool has_other_members(struct store *s, const struct config *config, cons
 static bool admits_clients(struct store *s, const struct config *config, const struct cluster *c,
                            const json_t *is)
 {
-    const char *kind = field_text(is, "kind");
+    const char *kind = json_get_text_or_empty(is, "kind");
     bool covers = covers_port(is, LISTENERS_VPC_PORT);
 
     for (size_t i = 0; i < ARRAY_LEN(client_ports); i++)
         covers |= covers_port(is, client_ports[i]);
     if (!covers || strcmp(kind, "prefixListId") == 0)
         return false;
-    return strcmp(kind, "group") != 0 || has_other_members(s, config, c, field_text(is, "source"));
+    return strcmp(kind, "group") != 0 ||
+           has_other_members(s, config, c, json_get_text_or_empty(is, "source"));
 }
 
 /* Such a connection brings rules and members of its own. */

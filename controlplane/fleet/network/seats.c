@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/json.h"
 #include "controlplane/fleet/network/listeners.h"
 
 enum { ID_BYTES = 160, NAME_BYTES = 32, OTHERS = 11 };
@@ -27,11 +28,6 @@ static int ports_of(struct store *s, const struct process *p)
     return (int)json_integer_value(json_object_get(document(s, "seats", p->cluster->uuid), name));
 }
 
-static const char *text_of(const json_t *o, const char *key)
-{
-    return json_string_value(json_object_get(o, key));
-}
-
 bool seats_find(struct store *s, const struct process *p, struct seat *ret)
 {
     const json_t *node;
@@ -40,8 +36,8 @@ bool seats_find(struct store *s, const struct process *p, struct seat *ret)
     if (!ret->ports)
         return true;
     node = document(s, "nodes", p->host);
-    ret->host = text_of(node, "address");
-    ret->advertised = text_of(node, "advertised");
+    ret->host = json_get_text(node, "address");
+    ret->advertised = json_get_text(node, "advertised");
     return ret->host && ret->advertised;
 }
 

@@ -1,14 +1,11 @@
 #include "controlplane/fleet/network/vpcs.h"
 
-static const char *get_text(const json_t *o, const char *member)
-{
-    return json_string_value(json_object_get(o, member));
-}
+#include "common/json.h"
 
 static const json_t *find_document(struct store *s, const char *id, const char *type)
 {
     const json_t *document = json_object_get(store_resources(s), id);
-    const char *stored = get_text(document, VPCS_TYPE);
+    const char *stored = json_get_text(document, VPCS_TYPE);
 
     return stored && strcmp(stored, type) == 0 ? document : NULL;
 }
@@ -21,7 +18,7 @@ static const char *get_stored_id(struct store *s, const char *id)
 
 static const char *get_vpc_id(const struct config *config, const json_t *document)
 {
-    const char *id = get_text(document, "vpc");
+    const char *id = json_get_text(document, "vpc");
 
     return id ? id : config->vpc_id;
 }
@@ -41,8 +38,8 @@ bool vpcs_find(struct store *s, const struct config *config, const char *id, str
     }
     if (!document)
         return false;
-    *ret = (struct vpc){ get_stored_id(s, id), get_text(document, "cidr"), get_text(document, "defaultGroup"),
-                         false };
+    *ret = (struct vpc){ get_stored_id(s, id), json_get_text(document, "cidr"),
+                         json_get_text(document, "defaultGroup"), false };
     return ret->cidr && ret->default_group;
 }
 
@@ -65,8 +62,8 @@ bool vpcs_find_subnet(struct store *s, const struct config *config, const char *
         return false;
     *ret = (struct vpc_subnet){ .id = get_stored_id(s, id),
                                 .vpc_id = get_vpc_id(config, document),
-                                .zone = get_text(document, "zone"),
-                                .cidr = get_text(document, "cidr") };
+                                .zone = json_get_text(document, "zone"),
+                                .cidr = json_get_text(document, "cidr") };
     return ret->zone && ret->cidr && cidr_parse(str_of(ret->cidr), &ret->range);
 }
 

@@ -1,6 +1,6 @@
 #include "controlplane/fleet/nodes/node_guard.h"
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/plan.h"
@@ -148,15 +148,10 @@ json_t *node_guard_request(struct store *s, const struct cluster *c, const char 
                      list_accepted_topics(accepted, c->name));
 }
 
-static long long get_number(const json_t *o, const char *member)
-{
-    return json_integer_value(json_object_get(o, member));
-}
-
 void node_guard_name_partitions(const json_t *list, size_t max, struct buf *ret)
 {
     const json_t *topics = json_object_get(list, "topics");
-    long long count = get_number(list, "count");
+    long long count = json_get_int(list, "count");
     size_t named = 0;
 
     buf_printf(ret, "%lld partition%s (", count, count == 1 ? "" : "s");
@@ -167,7 +162,7 @@ void node_guard_name_partitions(const json_t *list, size_t max, struct buf *ret)
         for (size_t k = 0; k < json_array_size(indexes) && named < max; k++) {
             if (k && named + json_array_size(topics) - i > max)
                 break;
-            buf_printf(ret, "%s%s-%lld", named++ ? ", " : "", field_text(topic, "topicName"),
+            buf_printf(ret, "%s%s-%lld", named++ ? ", " : "", json_get_text_or_empty(topic, "topicName"),
                        (long long)json_integer_value(json_array_get(indexes, k)));
         }
     }
@@ -179,7 +174,7 @@ void node_guard_name_partitions(const json_t *list, size_t max, struct buf *ret)
 /* G4 */
 static bool check_known(const char *cluster, const json_t *answer, struct buf *ret)
 {
-    const char *message = field_text(answer, "message");
+    const char *message = json_get_text_or_empty(answer, "message");
 
     if (!json_object_get(answer, "error") && json_is_array(json_object_get(answer, "currentVoters")) &&
         json_is_integer(json_object_get(json_object_get(answer, "unsafe"), "count")))
@@ -194,7 +189,7 @@ static void check_partitions(const char *cluster, const json_t *answer, struct b
 {
     const json_t *unsafe = json_object_get(answer, "unsafe");
 
-    if (!get_number(unsafe, "count"))
+    if (!json_get_int(unsafe, "count"))
         return;
     buf_printf(ret, "%sIn cluster %s, ", ret->n ? " " : "", cluster);
     node_guard_name_partitions(unsafe, NAMED_MAX, ret);
@@ -206,7 +201,7 @@ static void check_quorum(const char *cluster, const json_t *request, const json_
 {
     const json_t *stopping = json_object_get(request, "controllers");
     const json_t *current = json_object_get(answer, "currentVoters");
-    long long voters = get_number(answer, "voters"), remaining = 0;
+    long long voters = json_get_int(answer, "voters"), remaining = 0;
 
     for (size_t i = 0; i < json_array_size(current); i++) {
         int32_t id = (int32_t)json_integer_value(json_array_get(current, i));
@@ -227,7 +222,7 @@ bool node_guard_judge(const json_t *results, const json_t *accepted, bool partit
         const json_t *result = json_array_get(results, i), *request = json_object_get(result, "request");
         const json_t *answer = json_object_get(result, "answer");
         const json_t *nodes = json_object_get(request, "excludedNodes");
-        const char *cluster = field_text(result, "clusterName");
+        const char *cluster = json_get_text_or_empty(result, "clusterName");
         size_t before = ret->n;
 
         if (node_guard_accepts_cluster(accepted, cluster) ||
@@ -261,18 +256,18 @@ bool node_guard_is_restored(const json_t *results, struct buf *ret)
 
     for (size_t i = 0; i < json_array_size(results) && ret->n == start; i++) {
         const json_t *result = json_array_get(results, i), *answer = json_object_get(result, "answer");
-        const char *cluster = field_text(result, "clusterName");
+        const char *cluster = json_get_text_or_empty(result, "clusterName");
 
         if (!check_known(cluster, answer, ret))
             break;
-        if (get_number(answer, "behind"))
+        if (json_get_int(answer, "behind"))
             buf_printf(ret, "In cluster %s, %lld partitions are catching up.", cluster,
-                       get_number(answer, "behind"));
+                       json_get_int(answer, "behind"));
         else if (!are_controllers_current(json_object_get(result, "request"), answer))
             buf_printf(ret, "A controller of cluster %s is catching up.", cluster);
-        else if (get_number(answer, "displaced"))
+        else if (json_get_int(answer, "displaced"))
             buf_printf(ret, "In cluster %s, the leadership of %lld partitions is moving back.", cluster,
-                       get_number(answer, "displaced"));
+                       json_get_int(answer, "displaced"));
     }
     return ret->n == start;
 }

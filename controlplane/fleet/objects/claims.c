@@ -1,8 +1,8 @@
 #include "controlplane/fleet/objects/claims.h"
 
-#include "api/agent/fields.h"
 #include "api/rest/storage_mode.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/store/scram_users.h"
@@ -25,12 +25,13 @@ const json_t *claims_find(struct store *s, const char *uuid)
 
 enum folder_phase claim_get_phase(const json_t *claim)
 {
-    return folder_phase_parse(field_text(claim, "phase"));
+    return folder_phase_parse(json_get_text_or_empty(claim, "phase"));
 }
 
 bool claim_has_folder(const json_t *claim, const char *folder)
 {
-    return strcmp(field_text(claim, "folder"), folder) == 0 && claim_get_phase(claim) != FOLDER_SUPERSEDED;
+    return strcmp(json_get_text_or_empty(claim, "folder"), folder) == 0 &&
+           claim_get_phase(claim) != FOLDER_SUPERSEDED;
 }
 
 const json_t *claim_get_copy(const json_t *claim)
@@ -40,7 +41,7 @@ const json_t *claim_get_copy(const json_t *claim)
 
 struct cluster *claim_find_cluster(struct store *s, const json_t *claim)
 {
-    return store_cluster(s, str_of(field_text(claim, "arn")));
+    return store_cluster(s, str_of(json_get_text_or_empty(claim, "arn")));
 }
 
 json_t *claim_new(const struct config *config, const struct cluster *c, const char *folder,
@@ -153,7 +154,7 @@ const struct cluster *claims_find_copier(struct store *s, const struct cluster *
         const struct cluster *c = claim_find_cluster(s, claim);
 
         if (c && c->state == CLUSTER_CREATING &&
-            claim_has_folder(own, field_text(claim_get_copy(claim), "folder")))
+            claim_has_folder(own, json_get_text_or_empty(claim_get_copy(claim), "folder")))
             return c;
     }
     return NULL;
@@ -167,8 +168,8 @@ void claims_supersede(struct store *s, const char *uuid, const char *successor_a
                    "Deleting it does not delete the objects.",
                    successor_arn);
 
-    log_event(LOG_WARN, "cluster_superseded", "name=%s by=%s", field_text(claims_find(s, uuid), "name"),
-              successor_arn);
+    log_event(LOG_WARN, "cluster_superseded", "name=%s by=%s",
+              json_get_text_or_empty(claims_find(s, uuid), "name"), successor_arn);
     if (c && c->state != CLUSTER_DELETING)
         claims_stop_cluster(s, c, CLAIM_SUPERSEDED, message, now_ms);
     claims_set_phase(s, uuid, FOLDER_SUPERSEDED);
@@ -208,7 +209,7 @@ const char *claims_find_stray_node(struct store *s, const char *uuid)
 
     json_object_foreach (store_strays(s), node, list)
         for (size_t i = 0; i < json_array_size(list); i++)
-            if (strncmp(field_text(json_array_get(list, i), "id"), uuid, strlen(uuid)) == 0)
+            if (strncmp(json_get_text_or_empty(json_array_get(list, i), "id"), uuid, strlen(uuid)) == 0)
                 return node;
     return NULL;
 }
@@ -216,7 +217,7 @@ const char *claims_find_stray_node(struct store *s, const char *uuid)
 static json_t *describe_configuration(struct store *s, const struct cluster *c)
 {
     const json_t *info = json_object_get(c->spec, "configurationInfo");
-    const struct configuration *k = store_configuration(s, str_of(field_text(info, "arn")));
+    const struct configuration *k = store_configuration(s, str_of(json_get_text_or_empty(info, "arn")));
     long number = (long)json_integer_value(json_object_get(info, "revision"));
     const struct configuration_revision *r = k ? store_configuration_revision(k, number) : NULL;
 

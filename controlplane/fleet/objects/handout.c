@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/objects.h"
 #include "api/rest/storage_mode.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/restores.h"
@@ -82,7 +82,7 @@ static json_t *describe_store(const struct object_keeper *k, const struct cluste
     const struct objects_config *config = &k->o.config->objects;
     const json_t *point = json_object_get(claim, "restore");
     json_t *prefix = json_sprintf("%s%s" FOLDER_ROOT "%s", config->prefix ? config->prefix : "",
-                                  config->prefix ? "/" : "", field_text(claim, "folder"));
+                                  config->prefix ? "/" : "", json_get_text_or_empty(claim, "folder"));
     json_t *o = json_pack("{s:s, s:s*, s:o, s:s*, s:b, s:b}", "endpoint", config->endpoint, "bucket",
                           config->bucket, "prefix", prefix, "region", config->region, "virtualHosted",
                           config->virtual_hosted, "encrypted", json_object_get(claim, "key") != NULL);
@@ -95,7 +95,8 @@ static json_t *describe_store(const struct object_keeper *k, const struct cluste
     add_file(o, "ca", config->ca_file != NULL, &k->files.ca);
     if (point) {
         json_object_set_new(o, "restorePoint",
-                            json_sprintf("%s/%s", field_text(point, "storeId"), field_text(point, "name")));
+                            json_sprintf("%s/%s", json_get_text_or_empty(point, "storeId"),
+                                         json_get_text_or_empty(point, "name")));
         json_object_set_new(o, "restoreBrokers", list_brokers(c));
         json_object_set(o, "restoreTopics", json_object_get(point, "topics"));
         json_object_set(o, "restorePartial", json_object_get(point, "partial"));
@@ -119,7 +120,7 @@ static void add_key(const struct object_keeper *k, const char *id, const json_t 
 static bool complete_process(const struct object_keeper *k, const struct node *n, const json_t *poll,
                              json_t *wanted, json_t *keys)
 {
-    const char *id = field_text(wanted, "id"), *obstacle;
+    const char *id = json_get_text_or_empty(wanted, "id"), *obstacle;
     struct process *p = store_process(k->o.store, str_of(id));
     const json_t *claim = p ? claims_find(k->o.store, p->cluster->uuid) : NULL;
 

@@ -3,10 +3,10 @@
 #include <event2/event.h>
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/objects.h"
 #include "api/rest/storage_mode.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/rng.h"
 #include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/fleet/encryption/status.h"
@@ -110,7 +110,7 @@ void object_keeper_done(struct object_keeper *k)
 err_t object_keeper_unwrap_key(const struct object_keeper *k, const json_t *wrapped,
                                uint8_t ret[VOLUME_KEY_BYTES], struct why *reterr)
 {
-    const char *kms_key = field_text(wrapped, "kmsKey");
+    const char *kms_key = json_get_text_or_empty(wrapped, "kmsKey");
 
     if (key_wrap_state(k->o.store, kms_key, clock_wall_ms()) != WRAPPING_ENABLED)
         return why(reterr, ERR_CONFLICT,
@@ -171,10 +171,11 @@ static void follow_kms_key(struct object_keeper *k, const struct cluster *c, con
     uint8_t key[VOLUME_KEY_BYTES];
     json_t *rewrapped;
 
-    if (!entry || !*data_keys_kms_key(c) || strcmp(field_text(entry, "kmsKey"), data_keys_kms_key(c)) == 0 ||
+    if (!entry || !*data_keys_kms_key(c) ||
+        strcmp(json_get_text_or_empty(entry, "kmsKey"), data_keys_kms_key(c)) == 0 ||
         object_keeper_unwrap_key(k, entry, key, NULL))
         return;
-    rewrapped = wrap_key(k, c, field_text(claim, "folder"), key);
+    rewrapped = wrap_key(k, c, json_get_text_or_empty(claim, "folder"), key);
     explicit_bzero(key, sizeof(key));
     if (!rewrapped)
         return;
@@ -217,7 +218,7 @@ static void release_source(struct object_keeper *k, struct cluster *c, const jso
 {
     if (!json_object_get(claim, "isSource") || c->state != CLUSTER_ACTIVE ||
         !claims_find_running_process(k->o.store, c) ||
-        is_being_restored(k->o.store, field_text(claim, "folder")))
+        is_being_restored(k->o.store, json_get_text_or_empty(claim, "folder")))
         return;
     key_store_begin(&k->keys);
     claims_update(k->o.store, c->uuid, json_pack("{s:n}", "isSource"));
@@ -226,7 +227,7 @@ static void release_source(struct object_keeper *k, struct cluster *c, const jso
 static void advance_phase(struct object_keeper *k, const char *uuid, const json_t *claim)
 {
     struct store *s = k->o.store;
-    const char *arn = field_text(claim, "arn");
+    const char *arn = json_get_text_or_empty(claim, "arn");
     enum folder_phase phase = claim_get_phase(claim);
     enum folder_phase next =
         folder_choose_phase(phase, classify_cluster(claim_find_cluster(s, claim)), claim_get_use(claim));
@@ -241,7 +242,7 @@ static void advance_phase(struct object_keeper *k, const char *uuid, const json_
         store_put_event(s, arn, "OBJECTS_KEPT", NULL,
                         "The objects in " FOLDER_ROOT "%s are kept, because a restore of them has not "
                         "completed.",
-                        field_text(claim, "folder"));
+                        json_get_text_or_empty(claim, "folder"));
     } else if (next == FOLDER_DELETING) {
         claims_update(s, uuid, json_pack("{s:I, s:n}", "deletedMs", (json_int_t)clock_wall_ms(), "key"));
         if (json_object_get(claim, "key") && key_chain_is_prepared(s))

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/rest/storage_mode.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/objects/folder.h"
@@ -28,11 +28,11 @@ static err_t find_description(const struct config *config, const json_t *claim, 
     err_t e = object_store_new(&options, &store, &reason);
 
     if (!e)
-        e = folder_read_description(store, field_text(claim, "folder"), &description, &reason);
+        e = folder_read_description(store, json_get_text_or_empty(claim, "folder"), &description, &reason);
     json_decref(description);
     object_store_free(store);
     return e ? why(reterr, e, "object_store: cannot find the objects of cluster %s at the new location: %s",
-                   field_text(claim, "name"), reason.text)
+                   json_get_text_or_empty(claim, "name"), reason.text)
              : ERR_OK;
 }
 
@@ -40,7 +40,8 @@ static err_t check_claim(struct store *s, const struct config *config, const cha
                          struct why *reterr)
 {
     OWNED_MEM char *location = objects_config_format_location(&config->objects);
-    const char *from = field_text(claim, "location"), *name = field_text(claim, "name");
+    const char *from = json_get_text_or_empty(claim, "location"),
+               *name = json_get_text_or_empty(claim, "name");
     bool is_used = claim_find_cluster(s, claim) && claim_get_phase(claim) != FOLDER_SUPERSEDED;
     err_t e;
 
@@ -54,7 +55,7 @@ static err_t check_claim(struct store *s, const struct config *config, const cha
                        name, from);
         if (!json_object_get(claim, "purged") && claim_get_phase(claim) != FOLDER_SUPERSEDED)
             log_event(LOG_WARN, "objects_left_behind", "cluster=%s location=\"%s/" FOLDER_ROOT "%s\"", name,
-                      from, field_text(claim, "folder"));
+                      from, json_get_text_or_empty(claim, "folder"));
         return ERR_OK;
     }
     e = is_used ? find_description(config, claim, reterr) : ERR_OK;

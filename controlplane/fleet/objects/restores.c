@@ -5,9 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/objects.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/store/touch.h"
@@ -119,8 +119,8 @@ void restores_take_over(struct store *s, const char *uuid)
     const char *other;
 
     json_object_foreach (all, other, claim)
-        if (claim != own && claim_has_folder(claim, field_text(own, "folder")))
-            claims_supersede(s, other, field_text(own, "arn"), clock_wall_ms());
+        if (claim != own && claim_has_folder(claim, json_get_text_or_empty(own, "folder")))
+            claims_supersede(s, other, json_get_text_or_empty(own, "arn"), clock_wall_ms());
     json_decref(all);
 }
 

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/objects/points.h"
@@ -18,12 +18,13 @@ struct survey {
 static json_t *make_entry(const char *folder, json_t *point, const json_t *newest, json_t *description,
                           const char *problem)
 {
-    json_t *id = json_sprintf("%s/%s/%s", folder, field_text(point, "storeId"), field_text(point, "name"));
+    json_t *id = json_sprintf("%s/%s/%s", folder, json_get_text_or_empty(point, "storeId"),
+                              json_get_text_or_empty(point, "name"));
     json_int_t age_ms = clock_wall_ms() - json_integer_value(json_object_get(newest, "timeMs"));
 
     return json_pack("{s:o, s:s, s:O, s:s, s:I, s:O*, s:s*}", "id", id, "folder", folder, "point", point,
-                     "newest", field_text(newest, "name"), "ageMs", age_ms, "description", description,
-                     "problem", description ? NULL : problem);
+                     "newest", json_get_text_or_empty(newest, "name"), "ageMs", age_ms, "description",
+                     description, "problem", description ? NULL : problem);
 }
 
 static err_t survey_folder(struct object_store *store, const char *folder, json_t *to, struct why *reterr)
@@ -91,7 +92,7 @@ const json_t *survey_find(const struct object_keeper *k, const char *id)
     if (clock_mono_ms() - k->surveyed_ms > SURVEY_VALID_MS)
         return NULL;
     for (size_t i = 0; i < json_array_size(k->survey); i++) {
-        const char *listed = field_text(json_array_get(k->survey, i), "id");
+        const char *listed = json_get_text_or_empty(json_array_get(k->survey, i), "id");
 
         if (strcmp(listed, id) == 0 || str_is(str_make(listed, (size_t)(strrchr(listed, '/') - listed)), id))
             return json_array_get(k->survey, i);
@@ -101,15 +102,16 @@ const json_t *survey_find(const struct object_keeper *k, const char *id)
 
 bool survey_is_newest(const json_t *entry)
 {
-    return strcmp(field_text(json_object_get(entry, "point"), "name"), field_text(entry, "newest")) == 0;
+    return strcmp(json_get_text_or_empty(json_object_get(entry, "point"), "name"),
+                  json_get_text_or_empty(entry, "newest")) == 0;
 }
 
 json_t *survey_make_query(const json_t *entry)
 {
     const json_t *point = json_object_get(entry, "point");
 
-    return json_pack("{s:s, s:s, s:s}", "folder", field_text(entry, "folder"), "storeId",
-                     field_text(point, "storeId"), "name", field_text(point, "name"));
+    return json_pack("{s:s, s:s, s:s}", "folder", json_get_text_or_empty(entry, "folder"), "storeId",
+                     json_get_text_or_empty(point, "storeId"), "name", json_get_text_or_empty(point, "name"));
 }
 
 /* Returns the claim of the folder's latest owner, or NULL. */
@@ -120,7 +122,7 @@ static const json_t *find_claim(struct store *s, const json_t *entry)
     json_t *claim;
 
     json_object_foreach (claims_get_all(s), uuid, claim)
-        if (claim_has_folder(claim, field_text(entry, "folder")) &&
+        if (claim_has_folder(claim, json_get_text_or_empty(entry, "folder")) &&
             !folder_is_pending(claim_get_phase(claim)) &&
             json_integer_value(json_object_get(claim, "epoch")) >=
                 json_integer_value(json_object_get(latest, "epoch")))
@@ -132,8 +134,7 @@ json_t *survey_describe_source(struct store *s, const json_t *entry)
 {
     const json_t *claim = find_claim(s, entry), *stored = json_object_get(entry, "description");
     const struct cluster *c = claim_find_cluster(s, claim);
-    bool is_current = json_integer_value(json_object_get(claim, "epoch")) >=
-                      json_integer_value(json_object_get(stored, "epoch"));
+    bool is_current = json_get_int(claim, "epoch") >= json_get_int(stored, "epoch");
 
     return c && is_current ? claim_describe(s, c, claim) : json_deep_copy(stored);
 }
@@ -146,7 +147,7 @@ static err_t check_claims(struct store *s, const json_t *entry, bool is_copy, st
     json_object_foreach (claims_get_all(s), uuid, claim) {
         const struct cluster *c = claim_find_cluster(s, claim);
 
-        if (!claim_has_folder(claim, field_text(entry, "folder")))
+        if (!claim_has_folder(claim, json_get_text_or_empty(entry, "folder")))
             continue;
         if (!c && claim_get_phase(claim) == FOLDER_DELETING)
             return why(reterr, ERR_CONFLICT, "The cluster was deleted, and its objects are being deleted.");
@@ -164,7 +165,7 @@ static err_t check_stopped(struct store *s, const json_t *entry, const json_t *s
 {
     struct cluster *c = claim_find_cluster(s, find_claim(s, entry));
     const struct process *p = c ? claims_find_running_process(s, c) : NULL;
-    const char *node = claims_find_stray_node(s, field_text(source, "owner"));
+    const char *node = claims_find_stray_node(s, json_get_text_or_empty(source, "owner"));
     json_int_t age_ms = json_integer_value(json_object_get(entry, "ageMs"));
 
     if (p)
@@ -192,7 +193,7 @@ err_t survey_check(const struct object_keeper *k, struct store *s, const json_t 
 
     if (!json_is_object(json_object_get(source, "spec")))
         e = why(reterr, ERR_CONFLICT, "The cluster's description cannot be used: %s.",
-                source ? "it has no settings" : field_text(entry, "problem"));
+                source ? "it has no settings" : json_get_text_or_empty(entry, "problem"));
     else
         e = check_claims(s, entry, is_copy, reterr);
     if (!e && !is_copy)

@@ -3,8 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/agent/fields.h"
+#include "common/backoff.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/keeper.h"
@@ -46,13 +47,15 @@ struct task {
 static err_t check_point(const struct task *t, struct object_store *store, struct why *reterr)
 {
     const json_t *chosen = json_object_get(t->claim, "restore");
-    const char *newest = field_text(chosen, json_object_get(chosen, "newest") ? "newest" : "name");
+    const char *newest =
+        json_get_text_or_empty(chosen, json_object_get(chosen, "newest") ? "newest" : "name");
     json_t *points = json_array();
-    err_t e = points_list(store, field_text(t->claim, "folder"), points, reterr);
+    err_t e = points_list(store, json_get_text_or_empty(t->claim, "folder"), points, reterr);
     bool is_newest = false;
 
     for (size_t i = 0; i < json_array_size(points); i++)
-        is_newest |= strcmp(field_text(json_array_get(json_array_get(points, i), 0), "name"), newest) == 0;
+        is_newest |=
+            strcmp(json_get_text_or_empty(json_array_get(json_array_get(points, i), 0), "name"), newest) == 0;
     json_decref(points);
     return e || is_newest ? e : why(reterr, ERR_STALE, "the restore point is no longer the newest");
 }
@@ -61,7 +64,7 @@ static err_t check_point(const struct task *t, struct object_store *store, struc
 static err_t copy_point(struct task *t, struct object_store *store, struct why *reterr)
 {
     const json_t *restore = json_object_get(t->claim, "restore");
-    struct points_destination to = { field_text(t->claim, "folder"),
+    struct points_destination to = { json_get_text_or_empty(t->claim, "folder"),
                                      json_is_true(json_object_get(restore, "partial")), &t->is_cancelled };
     err_t e = folder_write_description(store, to.folder, t->description, reterr);
 
@@ -76,7 +79,7 @@ static err_t copy_point(struct task *t, struct object_store *store, struct why *
 static err_t run_task(void *ctx, struct object_store *store, struct why *reterr)
 {
     struct task *t = ctx;
-    const char *folder = field_text(t->claim, "folder");
+    const char *folder = json_get_text_or_empty(t->claim, "folder");
     err_t e = ERR_OK;
 
     if (t->phase == FOLDER_DELETING)
@@ -89,8 +92,8 @@ static err_t run_task(void *ctx, struct object_store *store, struct why *reterr)
         e = check_point(t, store, reterr);
     if (t->phase == FOLDER_CHECKING) {
         e = folder_read_description(store, folder, &t->found, reterr);
-        if (!e && strcmp(field_text(t->found, "owner"), t->uuid) != 0)
-            return why(reterr, ERR_CONFLICT, "%s", field_text(t->found, "arn"));
+        if (!e && strcmp(json_get_text_or_empty(t->found, "owner"), t->uuid) != 0)
+            return why(reterr, ERR_CONFLICT, "%s", json_get_text_or_empty(t->found, "arn"));
         if (e != ERR_NOT_FOUND)
             return e;
         e = ERR_OK;
@@ -133,10 +136,9 @@ static void apply_failure(struct task *t)
                             clock_wall_ms());
     } else if (!t->retry_ms) {
         log_event(LOG_WARN, is_purge ? "objects_not_deleted" : "cluster_description_not_stored",
-                  "cluster=%s reason=\"%s\"", field_text(t->claim, "name"), t->reason.text);
+                  "cluster=%s reason=\"%s\"", json_get_text_or_empty(t->claim, "name"), t->reason.text);
     }
-    t->retry_ms = t->retry_ms ? 2 * t->retry_ms : RETRY_MS_MIN;
-    t->retry_ms = t->retry_ms < RETRY_MS_MAX ? t->retry_ms : RETRY_MS_MAX;
+    t->retry_ms = backoff_next_ms(t->retry_ms, RETRY_MS_MIN, RETRY_MS_MAX);
     t->due_ms = clock_mono_ms() + t->retry_ms;
 }
 
@@ -149,8 +151,8 @@ static void apply_purge(struct task *t)
     t->due_ms = clock_mono_ms() + pause_ms;
     if (!json_object_get(t->claim, "purged")) {
         key_store_begin(&k->keys);
-        log_event(LOG_INFO, "objects_deleted", "cluster=%s", field_text(t->claim, "name"));
-        store_put_event(k->o.store, field_text(t->claim, "arn"), "OBJECTS_DELETED", NULL,
+        log_event(LOG_INFO, "objects_deleted", "cluster=%s", json_get_text_or_empty(t->claim, "name"));
+        store_put_event(k->o.store, json_get_text_or_empty(t->claim, "arn"), "OBJECTS_DELETED", NULL,
                         "The cluster's objects were deleted from the object store.");
         claims_update(k->o.store, t->uuid, json_pack("{s:b}", "purged", true));
     }
@@ -167,8 +169,9 @@ static void apply_copy(struct task *t)
 
     json_object_update(restore, t->found);
     key_store_begin(&k->keys);
-    store_put_event(k->o.store, field_text(t->claim, "arn"), "RESTORE_COPIED", NULL,
-                    "The restore point %s and its objects were copied.", field_text(t->found, "name"));
+    store_put_event(k->o.store, json_get_text_or_empty(t->claim, "arn"), "RESTORE_COPIED", NULL,
+                    "The restore point %s and its objects were copied.",
+                    json_get_text_or_empty(t->found, "name"));
     claims_update(k->o.store, t->uuid, json_pack("{s:o}", "restore", restore));
 }
 
@@ -249,7 +252,7 @@ static bool has_work(const struct object_keeper *k, const char *uuid, const json
     OWNED_MEM char *location = objects_config_format_location(&k->o.config->objects);
     enum folder_phase phase = claim_get_phase(claim);
 
-    if (strcmp(location, field_text(claim, "location")) != 0)
+    if (strcmp(location, json_get_text_or_empty(claim, "location")) != 0)
         return false;
     if (phase == FOLDER_DELETING)
         return !claims_find_stray_node(k->o.store, uuid);

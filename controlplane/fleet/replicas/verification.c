@@ -4,15 +4,11 @@
 
 #include "api/agent/replicas.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "controlplane/fleet/replicas/verification_result.h"
 #include "controlplane/store/event.h"
 
 #define STARTED "VERIFICATION_STARTED"
-
-static int64_t get_number(const json_t *o, const char *key)
-{
-    return json_integer_value(json_object_get(o, key));
-}
 
 static json_t *get_brokers(const struct cluster *c)
 {
@@ -62,8 +58,8 @@ void verification_start(struct store *s, struct cluster *c, int64_t mono_ms)
 static void set_ended(struct cluster *c, int64_t ended_ms, json_t *result)
 {
     store_set_json(&c->verification,
-                   json_pack("{sI sI sI sO}", "id", (json_int_t)get_number(result, "id"), "startedMs",
-                             (json_int_t)get_number(c->verification, "startedMs"), "endedMs",
+                   json_pack("{sI sI sI sO}", "id", (json_int_t)json_get_int(result, "id"), "startedMs",
+                             (json_int_t)json_get_int(c->verification, "startedMs"), "endedMs",
                              (json_int_t)ended_ms, "result", result));
 }
 
@@ -77,7 +73,7 @@ static void replay_event(void *ctx, const struct event *e)
     const struct restoring *r = ctx;
 
     if (strcmp(e->type, STARTED) == 0)
-        set_running(r->cluster, get_number(e->detail, "verificationId"), e->at_ms, r->mono_ms);
+        set_running(r->cluster, json_get_int(e->detail, "verificationId"), e->at_ms, r->mono_ms);
     else
         set_ended(r->cluster, e->at_ms, json_object_get(e->detail, "verification"));
 }
@@ -89,7 +85,7 @@ void verification_restore(struct store *s, struct cluster *c, int64_t mono_ms)
 
 static bool is_entry_of(const json_t *entry, const struct process *p)
 {
-    return p->kind == PROCESS_BROKER && get_number(entry, "brokerId") == p->node_id &&
+    return p->kind == PROCESS_BROKER && json_get_int(entry, "brokerId") == p->node_id &&
            strcmp(json_string_value(json_object_get(entry, "node")), p->host) == 0;
 }
 
@@ -126,7 +122,7 @@ bool verification_take_report(const struct process *p, const json_t *reported)
 
     if (!entry || !verify_progress_decode(reported, &progress))
         return false;
-    if (progress.id == get_number(p->cluster->verification, "id"))
+    if (progress.id == json_get_int(p->cluster->verification, "id"))
         json_object_set_new(entry, "progress", verify_progress_encode(&progress));
     verify_progress_done(&progress);
     return is_entry_over(entry);
@@ -157,7 +153,7 @@ static const char *find_obstacle(struct store *s, struct cluster *c, const json_
         return "the node's agent runs an older release that cannot verify replicas; upgrade klamm-agent on "
                "that node";
     if (state == VERIFY_WAITING &&
-        mono_ms - get_number(c->verification, "askedMonoMs") >= VERIFICATION_ANSWER_MS)
+        mono_ms - json_get_int(c->verification, "askedMonoMs") >= VERIFICATION_ANSWER_MS)
         return "the node's agent did not respond";
     return NULL;
 }
@@ -167,7 +163,7 @@ static void record_result(struct store *s, struct cluster *c)
     json_t *result = verification_summarize(c);
 
     store_put_event(s, c->arn, "VERIFICATION_ENDED",
-                    json_pack("{sI sO}", "verificationId", (json_int_t)get_number(result, "id"),
+                    json_pack("{sI sO}", "verificationId", (json_int_t)json_get_int(result, "id"),
                               "verification", result),
                     "Verification ended. %s", json_string_value(json_object_get(result, "message")));
     set_ended(c, clock_wall_ms(), result);
@@ -202,5 +198,5 @@ json_t *verification_summarize(const struct cluster *c)
 {
     if (!verification_is_running(c))
         return json_deep_copy(json_object_get(c->verification, "result"));
-    return verification_result_new(get_number(c->verification, "id"), get_brokers(c));
+    return verification_result_new(json_get_int(c->verification, "id"), get_brokers(c));
 }

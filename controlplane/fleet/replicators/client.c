@@ -1,7 +1,7 @@
 #include "controlplane/fleet/replicators/client.h"
 
-#include "api/agent/fields.h"
 #include "api/rest/security.h"
+#include "common/json.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/replicators/credentials.h"
 
@@ -20,7 +20,7 @@ static bool asks_for_tls(const json_t *item)
 
 static bool asks_for_sha_256(const json_t *item)
 {
-    return strcmp(field_text(get_authentication(item, "saslScram"), "mechanism"), "SHA256") == 0;
+    return strcmp(json_get_text_or_empty(get_authentication(item, "saslScram"), "mechanism"), "SHA256") == 0;
 }
 
 /* --- a cluster of this installation --- */
@@ -79,7 +79,8 @@ static void add_routes(const struct role_use *u, struct cluster *c, uint16_t por
 static err_t add_managed_cluster(const struct role_use *u, const char *ca_pem, const json_t *item,
                                  json_t *side, struct buf *routes, struct why *reterr)
 {
-    const char *arn = field_text(json_object_get(item, "amazonMskCluster"), "mskClusterArn"), *lack;
+    const char *arn = json_get_text_or_empty(json_object_get(item, "amazonMskCluster"), "mskClusterArn"),
+               *lack;
     struct cluster *c = store_cluster(u->store, str_of(arn));
     const json_t *before = c ? json_object_get(c->spec, LISTENERS_BEFORE) : NULL;
     OWNED_BUF bootstrap = { 0 };
@@ -118,25 +119,27 @@ static void add_external_cluster(const json_t *item, json_t *side)
 
 static err_t add_credentials(const struct role_use *u, const json_t *item, json_t *side, struct why *reterr)
 {
-    const char *root = field_text(json_object_get(item, "encryptionInTransit"), "rootCaCertificate");
+    const char *root =
+        json_get_text_or_empty(json_object_get(item, "encryptionInTransit"), "rootCaCertificate");
     const json_t *scram = get_authentication(item, "saslScram"), *mtls = get_authentication(item, "mTLS");
     const json_t *iam = get_authentication(item, "iam");
     err_t e = *root ? credentials_add_root_ca(u, root, side, reterr) : ERR_OK;
 
     if (!e && mtls)
-        e = credentials_add_certificate(u, field_text(mtls, "secretArn"), side, reterr);
+        e = credentials_add_certificate(u, json_get_text_or_empty(mtls, "secretArn"), side, reterr);
     if (!e && scram) {
         json_object_set_new(
             side, "sasl",
             json_pack("{s:s}", "mechanism", asks_for_sha_256(item) ? "SCRAM-SHA-256" : "SCRAM-SHA-512"));
-        e = credentials_add_password(u, field_text(scram, "secretArn"), side, reterr);
+        e = credentials_add_password(u, json_get_text_or_empty(scram, "secretArn"), side, reterr);
     }
     if (!e && iam) {
         json_object_set_new(side, "sasl",
                             json_pack("{s:s, s:s}", "mechanism", IAM_MECHANISM, "region",
-                                      *field_text(iam, "region") ? field_text(iam, "region")
-                                                                 : u->config->region));
-        e = credentials_add_access_key(u, field_text(iam, "secretArn"), side, reterr);
+                                      *json_get_text_or_empty(iam, "region")
+                                          ? json_get_text_or_empty(iam, "region")
+                                          : u->config->region));
+        e = credentials_add_access_key(u, json_get_text_or_empty(iam, "secretArn"), side, reterr);
     }
     return e;
 }
@@ -144,7 +147,7 @@ static err_t add_credentials(const struct role_use *u, const json_t *item, json_
 json_t *client_build(const struct role_use *u, const char *ca_pem, const json_t *item, struct buf *routes,
                      struct trouble *reterr)
 {
-    json_t *side = json_pack("{s:s}", "alias", field_text(item, "kafkaClusterAlias"));
+    json_t *side = json_pack("{s:s}", "alias", json_get_text_or_empty(item, "kafkaClusterAlias"));
 
     reterr->code = NULL;
     if (!json_object_get(item, "amazonMskCluster"))
@@ -163,5 +166,6 @@ bool client_needs_session(const json_t *side)
 {
     const json_t *sasl = json_object_get(side, "sasl");
 
-    return strcmp(field_text(sasl, "mechanism"), IAM_MECHANISM) == 0 && !json_object_get(sasl, "accessKeyId");
+    return strcmp(json_get_text_or_empty(sasl, "mechanism"), IAM_MECHANISM) == 0 &&
+           !json_object_get(sasl, "accessKeyId");
 }

@@ -1,6 +1,6 @@
 #include "controlplane/fleet/replicators/credentials.h"
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "common/tls/store_cipher.h"
 #include "common/tls/tls_store.h"
 
@@ -60,7 +60,7 @@ static err_t add_trusted(const char *origin, const char *pem, json_t *side, stru
 
     if (tls_store_from_pem(str_of(pem), NULL, NULL, &certificates, &reason))
         return why(reterr, ERR_INVALID, "The CA certificate in %.200s is unusable: %s.", origin, reason.text);
-    json_object_set_new(tls, "caPem", json_sprintf("%s%s", field_text(tls, "caPem"), pem));
+    json_object_set_new(tls, "caPem", json_sprintf("%s%s", json_get_text_or_empty(tls, "caPem"), pem));
     return ERR_OK;
 }
 
@@ -76,8 +76,9 @@ err_t credentials_add_root_ca(const struct role_use *u, const char *root, json_t
     if (e)
         return e;
     secret = json_loads(skip_byte_order_mark(buf_text(&text)), 0, NULL);
-    e = add_trusted(root, skip_byte_order_mark(secret ? field_text(secret, "certificate") : buf_text(&text)),
-                    side, reterr);
+    e = add_trusted(
+        root, skip_byte_order_mark(secret ? json_get_text_or_empty(secret, "certificate") : buf_text(&text)),
+        side, reterr);
     json_decref(secret);
     return e;
 }
@@ -91,10 +92,10 @@ err_t credentials_add_certificate(const struct role_use *u, const char *arn, jso
     json_t *tls = json_object_get(side, "tls");
     OWNED(tls_store) identity = NULL;
     err_t e = read_members(u, arn, members, tls, reterr);
-    const struct str key = str_of(field_text(tls, "privateKeyPem"));
+    const struct str key = str_of(json_get_text_or_empty(tls, "privateKeyPem"));
     struct why reason;
 
-    if (e || !tls_store_from_pem(str_of(field_text(tls, "certificatePem")), &key,
+    if (e || !tls_store_from_pem(str_of(json_get_text_or_empty(tls, "certificatePem")), &key,
                                  json_string_value(json_object_get(tls, "privateKeyPassword")), &identity,
                                  &reason))
         return e;
@@ -114,7 +115,7 @@ err_t credentials_add_password(const struct role_use *u, const char *arn, json_t
     err_t e = read_members(u, arn, members, sasl, reterr);
 
     if (!e && json_object_get(sasl, "certificate") && !json_object_get(json_object_get(side, "tls"), "caPem"))
-        e = add_trusted(arn, skip_byte_order_mark(field_text(sasl, "certificate")), side, reterr);
+        e = add_trusted(arn, skip_byte_order_mark(json_get_text_or_empty(sasl, "certificate")), side, reterr);
     json_object_del(sasl, "certificate");
     return e;
 }

@@ -1,8 +1,8 @@
 #include "controlplane/fleet/replicators/desired.h"
 
-#include "api/agent/fields.h"
 #include "api/agent/replicators.h"
 #include "common/base64.h"
+#include "common/json.h"
 #include "common/tls/store_cipher.h"
 #include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/replicators/client.h"
@@ -24,8 +24,8 @@ static json_t *open_session(const struct builder *b, const json_t *session)
     SECRET_BUF text = { 0 };
 
     if (age_ms < -CLOCK_TOLERANCE_MS || age_ms >= DESIRED_SESSION_RENEWAL_MS ||
-        strcmp(field_text(session, "roleId"), b->role_id) != 0 ||
-        seal_break(b->seal_key, b->replicator->arn, field_text(session, "sealed"), &text))
+        strcmp(json_get_text_or_empty(session, "roleId"), b->role_id) != 0 ||
+        seal_break(b->seal_key, b->replicator->arn, json_get_text_or_empty(session, "sealed"), &text))
         return NULL;
     return json_loads(buf_text(&text), 0, NULL);
 }

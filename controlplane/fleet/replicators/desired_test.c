@@ -1,6 +1,6 @@
 #include "controlplane/fleet/replicators/desired.h"
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "tests/lib/stores.h"
 
 #define TLS "'encryptionInfo': {'encryptionInTransit': {'clientBroker': 'TLS'}}"
@@ -115,7 +115,7 @@ static const char *build_source(struct world *w, const char *spec, const char *a
     if (authentication)
         json_object_set_new(item, "clientAuthentication", load_json(authentication));
     (void)build_spec(w);
-    return w->desired.spec ? field_text(json_object_get(w->desired.spec, "source"), "bootstrap")
+    return w->desired.spec ? json_get_text_or_empty(json_object_get(w->desired.spec, "source"), "bootstrap")
                            : w->desired.trouble.why.text;
 }
 

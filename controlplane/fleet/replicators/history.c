@@ -1,7 +1,7 @@
 #include "controlplane/fleet/replicators/history.h"
 
-#include "api/agent/fields.h"
 #include "common/buf.h"
+#include "common/json.h"
 
 #define OWN_PREFIX "klammd "
 
@@ -41,13 +41,13 @@ static bool has_room(const struct recorder *c, const char *code)
     json_t *identity;
 
     json_object_foreach (c->recorded, key, identity)
-        same += strcmp(field_text(identity, "code"), code) == 0;
+        same += strcmp(json_get_text_or_empty(identity, "code"), code) == 0;
     return same < HISTORY_PER_CODE_MAX && json_object_size(c->recorded) < HISTORY_RECORDED_MAX;
 }
 
 static void note_problem(struct recorder *c, const char *prefix, const json_t *problem)
 {
-    const char *code = field_text(problem, "code");
+    const char *code = json_get_text_or_empty(problem, "code");
     json_t *identity = identify_problem(problem);
     OWNED_MEM char *text = json_dumps(identity, JSON_COMPACT);
     OWNED_MEM char *key = mem_printf("%s%s", prefix, text);
@@ -56,7 +56,7 @@ static void note_problem(struct recorder *c, const char *prefix, const json_t *p
     if (!json_object_get(c->recorded, key) && has_room(c, code)) {
         json_object_set(c->recorded, key, identity);
         add_event(c->events, "REPLICATOR_PROBLEM", identity,
-                  json_sprintf("%s: %s", code, field_text(problem, "message")));
+                  json_sprintf("%s: %s", code, json_get_text_or_empty(problem, "message")));
     }
     json_decref(identity);
 }
@@ -66,14 +66,15 @@ static void clear_problem(struct recorder *c, const char *key, json_t *identity)
     const json_t *partition = json_object_get(identity, "partition");
     OWNED_BUF subject = { 0 };
 
-    if (*field_text(identity, "group"))
-        buf_printf(&subject, " of group %s", field_text(identity, "group"));
+    if (*json_get_text_or_empty(identity, "group"))
+        buf_printf(&subject, " of group %s", json_get_text_or_empty(identity, "group"));
     if (json_is_integer(partition))
         buf_printf(&subject, " of partition %lld", (long long)json_integer_value(partition));
-    if (*field_text(identity, "topic"))
-        buf_printf(&subject, " of topic %s", field_text(identity, "topic"));
+    if (*json_get_text_or_empty(identity, "topic"))
+        buf_printf(&subject, " of topic %s", json_get_text_or_empty(identity, "topic"));
     add_event(c->events, "REPLICATOR_PROBLEM_CLEARED", identity,
-              json_sprintf("The problem %s%s has ended.", field_text(identity, "code"), buf_text(&subject)));
+              json_sprintf("The problem %s%s has ended.", json_get_text_or_empty(identity, "code"),
+                           buf_text(&subject)));
     json_object_del(c->recorded, key);
 }
 
@@ -109,7 +110,7 @@ void replicator_history_note_problems(struct replicator_history *h, struct repli
     struct recorder c = { .events = events, .present = json_object(),
                           .recorded = json_is_object(stored) ? json_incref(stored) : json_object() };
     /* A process that is still starting has not found its lasting problems again. */
-    bool is_complete = strcmp(field_text(status, "state"), "RUNNING") == 0 &&
+    bool is_complete = strcmp(json_get_text_or_empty(status, "state"), "RUNNING") == 0 &&
                        count <= (json_int_t)json_array_size(problems);
 
     if (own) {
@@ -129,7 +130,8 @@ void replicator_history_note_cutover(struct replicator_history *h, struct replic
                                      int64_t now_ms, json_t *events)
 {
     const json_t *cutover = json_object_get(status, "cutover");
-    const char *phase = field_text(cutover, "phase"), *message = field_text(cutover, "message");
+    const char *phase = json_get_text_or_empty(cutover, "phase"),
+               *message = json_get_text_or_empty(cutover, "message");
     bool is_result = strcmp(phase, "READY") == 0 || strcmp(phase, "FAILED") == 0;
     json_t *id = json_object_get(cutover, "id"), *current;
 

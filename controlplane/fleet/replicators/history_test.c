@@ -1,6 +1,6 @@
 #include "controlplane/fleet/replicators/history.h"
 
-#include "api/agent/fields.h"
+#include "common/json.h"
 #include "tests/lib/test.h"
 
 struct world {
@@ -52,14 +52,14 @@ static void a_flapping_problem_is_recorded_once(void **state)
     (void)state;
     open_world(&w);
     assert_int_equal(advance_world(&w, 0, NULL, make_status("RUNNING", 1, 1)), 1);
-    assert_string_equal(field_text(json_array_get(w.events, 0), "message"), "Gap: A gap.");
+    assert_string_equal(json_get_text_or_empty(json_array_get(w.events, 0), "message"), "Gap: A gap.");
     for (int i = 0; i < 20; i++)
         assert_int_equal(advance_world(&w, 1000, NULL, make_status("RUNNING", i % 2, i % 2)), 0);
     replicator_history_done(&w.history); /* klammd restarts */
     assert_int_equal(advance_world(&w, 1000, NULL, make_status("RUNNING", 1, 1)), 0);
     assert_int_equal(advance_world(&w, 1000, NULL, make_status("RUNNING", 0, 0)), 0);
     assert_int_equal(advance_world(&w, HISTORY_SETTLE_MS, NULL, make_status("RUNNING", 0, 0)), 1);
-    assert_string_equal(field_text(json_array_get(w.events, 0), "message"),
+    assert_string_equal(json_get_text_or_empty(json_array_get(w.events, 0), "message"),
                         "The problem Gap of partition 0 of topic orders has ended.");
     close_world(&w);
 }

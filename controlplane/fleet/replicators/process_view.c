@@ -1,14 +1,11 @@
 #include "controlplane/fleet/replicators/process_view.h"
 
+#include "common/json.h"
+
 void process_view_reset(struct process_view *v)
 {
     json_decref(v->status);
     *v = (struct process_view){ 0 };
-}
-
-static int64_t get_number(const json_t *status, const char *member)
-{
-    return json_integer_value(json_object_get(status, member));
 }
 
 static void note_unknown(struct process_view *v, int64_t reported, int64_t stored)
@@ -45,9 +42,9 @@ void process_view_take_report(struct process_view *v, const struct replicator *r
         memcpy(v->reason, seen->reason, sizeof(v->reason));
     note_unknown(v, seen->generation, r->generation);
     note_unknown(v, seen->revision, r->revision);
-    note_unknown(v, get_number(seen->status, "generation"), r->generation);
-    note_unknown(v, get_number(seen->status, "revision"), r->revision);
-    if (!seen->status || get_number(seen->status, "generation") != r->generation)
+    note_unknown(v, json_get_int(seen->status, "generation"), r->generation);
+    note_unknown(v, json_get_int(seen->status, "revision"), r->revision);
+    if (!seen->status || json_get_int(seen->status, "generation") != r->generation)
         return;
     store_set_json(&v->status, json_incref(seen->status));
     v->status_ms = now_ms;

@@ -1,8 +1,8 @@
 #include "controlplane/fleet/replicators/replicators.h"
 
-#include "api/agent/fields.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/replicators/client.h"
 #include "controlplane/fleet/replicators/runner.h"
@@ -141,7 +141,7 @@ void replicator_runner_answer_poll(struct replicator_runner *runner, const struc
 static const json_t *find_item(const json_t *items, const char *id)
 {
     for (size_t i = 0; i < json_array_size(items); i++)
-        if (strcmp(field_text(json_array_get(items, i), "id"), id) == 0)
+        if (strcmp(json_get_text_or_empty(json_array_get(items, i), "id"), id) == 0)
             return json_array_get(items, i);
     return NULL;
 }

@@ -1,9 +1,9 @@
 #include "controlplane/fleet/replicators/tracker.h"
 
-#include "api/agent/fields.h"
 #include "api/replicator/status.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/printable.h"
 #include "controlplane/fleet/security/ca.h"
@@ -79,7 +79,7 @@ static const json_t *get_fresh_status(const struct step *p)
 
 static bool has_state(const json_t *status, const char *state)
 {
-    return strcmp(field_text(status, "state"), state) == 0;
+    return strcmp(json_get_text_or_empty(status, "state"), state) == 0;
 }
 
 static bool is_active(const struct replicator *r)
@@ -208,7 +208,7 @@ static void record_history(struct step *p, const struct trouble *own, const json
     replicator_history_note_problems(&p->t->history, p->r, own, status, p->now_ms, events);
     replicator_history_note_cutover(&p->t->history, p->r, status, p->now_ms, events);
     json_array_foreach (events, i, event)
-        record_event(p, field_text(event, "type"), json_incref(json_object_get(event, "detail")),
+        record_event(p, json_get_text_or_empty(event, "type"), json_incref(json_object_get(event, "detail")),
                      json_incref(json_object_get(event, "message")));
     json_decref(events);
 }
@@ -248,7 +248,7 @@ static const json_t *find_wrong_cluster(const json_t *status)
 
     for (size_t i = 0; i < json_array_size(problems); i++) {
         enum replicator_problem kind =
-            replicator_problem_find(field_text(json_array_get(problems, i), "code"));
+            replicator_problem_find(json_get_text_or_empty(json_array_get(problems, i), "code"));
 
         if (kind == PROBLEM_SOURCE_CLUSTER_ID || kind == PROBLEM_TARGET_CLUSTER_ID)
             return json_array_get(problems, i);
@@ -377,8 +377,8 @@ static void set_failed(struct step *p)
     struct replicator *r = p->r;
 
     if (wrong) {
-        store_set_text(&r->state_code, field_text(wrong, "code"));
-        store_set_text(&r->state_message, field_text(wrong, "message"));
+        store_set_text(&r->state_code, json_get_text_or_empty(wrong, "code"));
+        store_set_text(&r->state_message, json_get_text_or_empty(wrong, "message"));
     }
     r->state = REPLICATOR_FAILED;
     record_event(p, "REPLICATOR_FAILED", json_pack("{s:s}", "code", r->state_code),

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/store/event.h"
@@ -14,13 +15,6 @@ struct walk {
     void *ctx;
 };
 
-static const char *text_in(const json_t *o, const char *member)
-{
-    const char *text = json_string_value(json_object_get(o, member));
-
-    return text ? text : "";
-}
-
 static void visit_identities(struct store *s, const struct walk *w)
 {
     const char *id;
@@ -30,9 +24,9 @@ static void visit_identities(struct store *s, const struct walk *w)
         if (json_is_true(json_object_get(document, "active")))
             w->visit(w->ctx, &(struct grant){ GRANT_ACCESS_KEY, id, id, NULL });
     json_object_foreach (store_identities(s, "user"), id, document)
-        w->visit(w->ctx, &(struct grant){ GRANT_USER, text_in(document, "id"), id, NULL });
+        w->visit(w->ctx, &(struct grant){ GRANT_USER, json_get_text_or_empty(document, "id"), id, NULL });
     json_object_foreach (store_identities(s, "role"), id, document)
-        w->visit(w->ctx, &(struct grant){ GRANT_ROLE, text_in(document, "id"), id, NULL });
+        w->visit(w->ctx, &(struct grant){ GRANT_ROLE, json_get_text_or_empty(document, "id"), id, NULL });
 }
 
 static void visit_resources(struct store *s, const struct walk *w)
@@ -42,7 +36,7 @@ static void visit_resources(struct store *s, const struct walk *w)
 
     json_object_foreach (store_resources(s), id, document) {
         if (resource_arn_has_type(id, RESOURCE_ARN_AUTHORITY) &&
-            strcmp(text_in(document, "state"), "ACTIVE") == 0)
+            strcmp(json_get_text_or_empty(document, "state"), "ACTIVE") == 0)
             w->visit(w->ctx, &(struct grant){ GRANT_AUTHORITY, id, id, NULL });
         else if (resource_arn_has_type(id, ADMISSION_VPC_CONNECTION) &&
                  !json_is_true(json_object_get(document, "rejected")))
@@ -57,8 +51,9 @@ static void visit_scram_users(struct store *s, const struct cluster *c, const st
     json_t *entry;
 
     json_object_foreach (scram_users_stored(s, c), key, entry)
-        if (*text_in(entry, "sealed"))
-            w->visit(w->ctx, &(struct grant){ GRANT_SCRAM_USER, text_in(entry, "sealed"), key, c });
+        if (*json_get_text_or_empty(entry, "sealed"))
+            w->visit(w->ctx,
+                     &(struct grant){ GRANT_SCRAM_USER, json_get_text_or_empty(entry, "sealed"), key, c });
 }
 
 void grants_each(struct store *s, void (*visit)(void *ctx, const struct grant *g), void *ctx)
@@ -86,7 +81,7 @@ static void remove_user(struct store *s, const char *user)
     size_t i;
 
     json_object_foreach (store_identities(s, "access-key"), id, item)
-        if (strcmp(text_in(item, "user"), user) == 0)
+        if (strcmp(json_get_text_or_empty(item, "user"), user) == 0)
             json_array_append_new(keys, json_string(id));
     json_array_foreach (keys, i, item)
         store_remove_identity(s, "access-key", json_string_value(item));
@@ -98,7 +93,7 @@ static void remove_scram_user(struct store *s, const struct grant *g)
 {
     OWNED_MEM char *id = mem_printf(SCRAM_USERS_PREFIX "%s", g->cluster->uuid);
     json_t *entries = json_copy(scram_users_stored(s, g->cluster));
-    const char *name = text_in(json_object_get(entries, g->id), "name");
+    const char *name = json_get_text_or_empty(json_object_get(entries, g->id), "name");
 
     store_put_event(
         s, g->cluster->arn, "USER_DELETED", json_pack("{s:s}", "username", name),

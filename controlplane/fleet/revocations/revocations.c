@@ -1,9 +1,10 @@
 #include "controlplane/fleet/revocations/revocations.h"
 
 #include <openssl/sha.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "common/hex.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/revocations/grants.h"
@@ -24,14 +25,8 @@ static struct hash hash_of(const char *name)
     struct hash h;
 
     SHA256((const uint8_t *)name, strlen(name), digest);
-    for (size_t i = 0; i < HASH_BYTES; i++)
-        (void)snprintf(h.text + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, HASH_BYTES, h.text);
     return h;
-}
-
-static int64_t number(const json_t *o, const char *member)
-{
-    return json_integer_value(json_object_get(o, member));
 }
 
 static void set_number(json_t *o, const char *member, int64_t value)
@@ -49,8 +44,8 @@ static int64_t known(const struct revocations *r)
 {
     const json_t *record = stored(r);
 
-    return number(record, number(record, "generation") == store_generation(r->store) ? "known"
-                                                                                     : "sequence");
+    return json_get_int(
+        record, json_get_int(record, "generation") == store_generation(r->store) ? "known" : "sequence");
 }
 
 void revocations_done(struct revocations *r)
@@ -70,7 +65,7 @@ struct change {
 
 static struct change change_begin(struct revocations *r, int64_t now_ms)
 {
-    int64_t last = number(stored(r), "sequence");
+    int64_t last = json_get_int(stored(r), "sequence");
 
     return (struct change){ r, now_ms > last ? now_ms : last + 1, NULL };
 }
@@ -103,7 +98,7 @@ static void change_put(struct change *c)
         void *oldest = json_object_iter(revoked);
         int64_t sequence = json_integer_value(json_object_iter_value(oldest));
 
-        if (sequence > number(c->record, "dropped"))
+        if (sequence > json_get_int(c->record, "dropped"))
             set_number(c->record, "dropped", sequence);
         json_object_del(revoked, json_object_iter_key(oldest));
     }
@@ -290,8 +285,8 @@ err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *rete
 
 bool revocations_are_missing(struct revocations *r, const json_t *copy)
 {
-    return copy && number(copy, "generation") < store_generation(r->store) &&
-           number(copy, "sequence") > known(r);
+    return copy && json_get_int(copy, "generation") < store_generation(r->store) &&
+           json_get_int(copy, "sequence") > known(r);
 }
 
 struct repetition {
@@ -304,7 +299,7 @@ static void find_revoked(void *ctx, const struct grant *g)
 {
     struct repetition *x = ctx;
 
-    if (number(x->revoked, hash_of(g->name).text) > x->after)
+    if (json_get_int(x->revoked, hash_of(g->name).text) > x->after)
         json_array_append_new(
             x->found, json_pack("[iss]", (int)g->kind, g->id, g->cluster ? g->cluster->arn : ""));
 }
@@ -333,7 +328,7 @@ static void repeat_grants(struct change *c, const json_t *theirs)
     json_object_foreach (json_object_get(theirs, "revoked"), hash, item)
         if (json_integer_value(item) > x.after)
             json_object_set(edit(c, "revoked"), hash, item);
-    if (number(theirs, "dropped") > x.after)
+    if (json_get_int(theirs, "dropped") > x.after)
         log_event(LOG_ERROR, "revocations_incomplete",
                   "reason=\"more than %d credentials were revoked after the backup, and the oldest "
                   "of them are valid again\"",
@@ -376,7 +371,7 @@ static void repeat_settings(struct change *c, struct cluster *cluster, json_t *t
     bool same = json_equal(current, settings);
 
     json_decref(current);
-    if (number(theirs, "sequence") <= number(own, "sequence"))
+    if (json_get_int(theirs, "sequence") <= json_get_int(own, "sequence"))
         return;
     json_object_set(edit(c, "clusters"), cluster->uuid, theirs);
     if (same)
@@ -414,8 +409,8 @@ err_t revocations_repeat(struct revocations *r, const json_t *copy, int64_t now_
         json_decref(theirs);
         return ERR_OK;
     }
-    if (c.sequence <= number(theirs, "sequence"))
-        c.sequence = number(theirs, "sequence") + 1;
+    if (c.sequence <= json_get_int(theirs, "sequence"))
+        c.sequence = json_get_int(theirs, "sequence") + 1;
     store_begin(r->store);
     repeat_grants(&c, theirs);
     repeat_certificates(&c, theirs, now_ms);
@@ -426,7 +421,7 @@ err_t revocations_repeat(struct revocations *r, const json_t *copy, int64_t now_
                         json_object_get(json_object_get(theirs, "clusters"), cluster->uuid));
     }
     (void)edit(&c, "revoked");
-    set_number(c.record, "known", number(theirs, "sequence"));
+    set_number(c.record, "known", json_get_int(theirs, "sequence"));
     change_put(&c);
     json_decref(theirs);
     return store_commit(r->store, reterr);
@@ -438,7 +433,8 @@ int64_t revocations_held(const struct revocations *r, const json_t *copy)
 {
     if (!copy)
         return -1;
-    return number(copy, "generation") == store_generation(r->store) ? number(copy, "sequence") : 0;
+    return json_get_int(copy, "generation") == store_generation(r->store) ? json_get_int(copy, "sequence")
+                                                                          : 0;
 }
 
 json_t *revocations_copy(struct revocations *r, int64_t held)
@@ -446,8 +442,8 @@ json_t *revocations_copy(struct revocations *r, int64_t held)
     const json_t *record = stored(r);
 
     /* A record from the backup must not replace the agents' copies. */
-    if (held < 0 || !record || held == number(record, "sequence") ||
-        number(record, "generation") != store_generation(r->store))
+    if (held < 0 || !record || held == json_get_int(record, "sequence") ||
+        json_get_int(record, "generation") != store_generation(r->store))
         return NULL;
     if (!r->copy) {
         OWNED_MEM char *text = json_dumps(record, JSON_COMPACT);

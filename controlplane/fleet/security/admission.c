@@ -5,6 +5,8 @@
 
 #include "api/agent/messages.h"
 #include "common/buf.h"
+#include "common/hex.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/network/vpcs.h"
@@ -63,13 +65,6 @@ static json_t *identities(struct store *s, const struct config *config, const st
     return text_of(&text);
 }
 
-static const char *text_in(const json_t *o, const char *name)
-{
-    const char *ret = json_string_value(json_object_get(o, name));
-
-    return ret ? ret : "";
-}
-
 bool admission_lets_in(const struct cluster *c, const json_t *connection,
                        enum listeners_outer *ret_way)
 {
@@ -78,9 +73,9 @@ bool admission_lets_in(const struct cluster *c, const json_t *connection,
                                          [LISTENERS_VPC_IAM] = "SASL_IAM" };
 
     for (int way = 0; way < LISTENERS_VPC_WAYS; way++)
-        if (strcmp(text_in(connection, "authentication"), names[way]) == 0) {
+        if (strcmp(json_get_text_or_empty(connection, "authentication"), names[way]) == 0) {
             *ret_way = way;
-            return strcmp(text_in(connection, "clusterArn"), c->arn) == 0 &&
+            return strcmp(json_get_text_or_empty(connection, "clusterArn"), c->arn) == 0 &&
                    listeners_outer_has(c->spec, way) &&
                    !json_is_true(json_object_get(connection, "rejected"));
         }
@@ -109,7 +104,8 @@ static json_t *networks(struct store *s, const struct config *config, const stru
         enum listeners_outer way;
 
         if (resource_arn_has_type(id, ADMISSION_VPC_CONNECTION) && admission_lets_in(c, document, &way))
-            put_network(s, config, text_in(document, "vpcId"), listeners_outer_name(way), &text);
+            put_network(s, config, json_get_text_or_empty(document, "vpcId"), listeners_outer_name(way),
+                        &text);
     }
     return text_of(&text);
 }
@@ -157,8 +153,7 @@ static void hash_of(const json_t *o, const char *identities, char ret[2 * HASH_B
 
     EVP_Digest(text, strlen(text), digest, NULL, EVP_sha256(), NULL);
     mem_free(text);
-    for (int i = 0; i < HASH_BYTES; i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, HASH_BYTES, ret);
 }
 
 /* Numbers that change whenever the files may change. */

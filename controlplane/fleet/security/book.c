@@ -4,14 +4,10 @@
 
 #include "api/agent/messages.h"
 #include "api/iam/book.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
-
-static const char *text_of(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
 
 /* A policy's JSON, new. One that brokers would refuse the whole book for denies everything. */
 static json_t *read_policy(const char *text, enum iam_policy_kind kind)
@@ -54,8 +50,8 @@ static json_t *make_principal(const struct book_source *from, const char *kind, 
     json_t *policies = read_inline_policies(document);
     json_t *entry = iam_book_principal_new(&(struct iam_book_principal){
         .arn = str_of(arn),
-        .name = str_of(text_of(document, "name")),
-        .id = str_of(text_of(document, "id")),
+        .name = str_of(json_get_text(document, "name")),
+        .id = str_of(json_get_text(document, "id")),
         .tags = json_object_get(document, "tags"),
         .policies = policies,
         .created_ms = json_integer_value(json_object_get(document, "created")) });
@@ -63,8 +59,8 @@ static json_t *make_principal(const struct book_source *from, const char *kind, 
     json_decref(policies);
     json_object_set_new(entry, "attached", copy_list(document, "attached"));
     json_object_set_new(entry, "groups", copy_list(document, "groups"));
-    if (text_of(document, "boundary"))
-        json_object_set_new(entry, "boundaryArn", json_string(text_of(document, "boundary")));
+    if (json_get_text(document, "boundary"))
+        json_object_set_new(entry, "boundaryArn", json_string(json_get_text(document, "boundary")));
     return entry;
 }
 
@@ -78,14 +74,14 @@ static json_t *make_policy(const char *account, const json_t *document)
 
 static json_t *make_key(const struct book_source *from, const char *id, const json_t *key)
 {
-    const json_t *user = access_find(from->store, "user", text_of(key, "user"));
+    const json_t *user = access_find(from->store, "user", json_get_text(key, "user"));
     OWNED_MEM char *arn = user ? access_arn(from->config->account_id, "user", user) : NULL;
     OWNED_BUF secret = { 0 };
     json_t *entry = NULL;
 
     if (!user || !json_is_true(json_object_get(key, "active")))
         return NULL;
-    if (seal_break(from->sealing, id, text_of(key, "secret"), &secret))
+    if (seal_break(from->sealing, id, json_get_text(key, "secret"), &secret))
         log_event(LOG_ERROR, "access_key_unusable",
                   "id=%s reason=\"the key was encrypted by a different klammd installation\"", id);
     else

@@ -1,23 +1,12 @@
 #include "controlplane/fleet/security/node_keys.h"
 
 #include "common/buf.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/security/x509.h"
 #include "controlplane/store/sober.h"
 
 enum verdict { KEEP, FORGET, SCHEDULE, REVOKE };
-
-static const char *get_text(const json_t *key, const char *member)
-{
-    const char *text = json_string_value(json_object_get(key, member));
-
-    return text ? text : "";
-}
-
-static int64_t get_number(const json_t *key, const char *member)
-{
-    return json_integer_value(json_object_get(key, member));
-}
 
 static bool is_revoked(const json_t *key)
 {
@@ -41,22 +30,22 @@ void node_keys_add(json_t *keys, const X509 *certificate, const char *process, c
  * the controlled shutdown. */
 static const struct process *find_holder(const json_t *key, struct store *s, const struct cluster *c)
 {
-    OWNED_MEM char *id = mem_printf("%s/%s", c->uuid, get_text(key, "process"));
+    OWNED_MEM char *id = mem_printf("%s/%s", c->uuid, json_get_text_or_empty(key, "process"));
     const struct process *p = store_process(s, str_of(id));
-    const struct node *n = store_node(s, str_of(get_text(key, "host")));
+    const struct node *n = store_node(s, str_of(json_get_text_or_empty(key, "host")));
 
-    if (!p || strcmp(p->host, get_text(key, "host")) != 0 || (n && n->removed_ms))
+    if (!p || strcmp(p->host, json_get_text_or_empty(key, "host")) != 0 || (n && n->removed_ms))
         return NULL;
     return p->wanted == WANTED_GONE && p->seen == SEEN_GONE ? NULL : p;
 }
 
 static enum verdict judge_key(const json_t *key, struct store *s, const struct cluster *c, int64_t now_ms)
 {
-    int64_t replaced_in = get_number(key, "replacedIn"), revoke_at_ms = get_number(key, "revokeAtMs");
+    int64_t replaced_in = json_get_int(key, "replacedIn"), revoke_at_ms = json_get_int(key, "revokeAtMs");
     const struct process *p;
 
     /* A clock that has jumped ahead must not end a revocation. */
-    if (get_number(key, "expiresMs") + SOBER_DAY_MS < now_ms && sober_is_steady(s))
+    if (json_get_int(key, "expiresMs") + SOBER_DAY_MS < now_ms && sober_is_steady(s))
         return FORGET;
     if (is_revoked(key))
         return KEEP;
@@ -75,7 +64,7 @@ int64_t node_keys_due_in_ms(json_t *keys, struct store *s, const struct cluster 
     json_t *key;
 
     json_object_foreach (keys, hash, key) {
-        int64_t left_ms = get_number(key, "revokeAtMs") - now_ms;
+        int64_t left_ms = json_get_int(key, "revokeAtMs") - now_ms;
 
         if (judge_key(key, s, c, now_ms) != KEEP)
             return 0;
@@ -104,7 +93,7 @@ void node_keys_update(json_t *keys, struct store *s, const struct cluster *c, in
         case REVOKE:
             json_object_set_new(key, "revoked", json_true());
             log_event(LOG_INFO, "node_key_revoked", "cluster=%s process=%s node=%s key=%s", c->name,
-                      get_text(key, "process"), get_text(key, "host"), hash);
+                      json_get_text_or_empty(key, "process"), json_get_text_or_empty(key, "host"), hash);
             break;
         }
     }
@@ -128,8 +117,8 @@ bool node_keys_has_shared(json_t *keys, const char *process)
     json_t *key;
 
     json_object_foreach (keys, hash, key)
-        if (get_number(key, "replacedIn") && !is_revoked(key) &&
-            strcmp(get_text(key, "process"), process) == 0)
+        if (json_get_int(key, "replacedIn") && !is_revoked(key) &&
+            strcmp(json_get_text_or_empty(key, "process"), process) == 0)
             return true;
     return false;
 }

@@ -1,6 +1,7 @@
 #include "controlplane/fleet/security/rotation.h"
 
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/security/identities.h"
 #include "controlplane/fleet/security/node_keys.h"
@@ -23,25 +24,13 @@ static json_t *find_record(struct store *s)
     return json_object_get(store_resources(s), RECORD_ID);
 }
 
-static int64_t get_number(const json_t *o, const char *member)
-{
-    return json_integer_value(json_object_get(o, member));
-}
-
-static bool has_text(const json_t *o, const char *member, const char *text)
-{
-    const char *value = json_string_value(json_object_get(o, member));
-
-    return value && strcmp(value, text) == 0;
-}
-
 /* Returns the record, unless it describes a rotation that the files have completed. */
 static json_t *find_active_record(const struct ca *ca, struct store *s)
 {
     char hash[X509_HASH_BYTES];
 
     x509_hash_key(X509_get0_pubkey(ca_current(ca)), hash);
-    return has_text(find_record(s), "from", hash) ? find_record(s) : NULL;
+    return json_has_text(find_record(s), "from", hash) ? find_record(s) : NULL;
 }
 
 static void update_record(struct store *s, json_t *members)
@@ -84,7 +73,7 @@ static bool has_issuer(const json_t *agent, const X509 *ca)
     char hash[X509_HASH_BYTES];
 
     hash_name(X509_get_subject_name(ca), hash);
-    return has_text(agent, "issuer", hash);
+    return json_has_text(agent, "issuer", hash);
 }
 
 bool rotation_take_poll(struct rotation *r, const char *node, const json_t *poll, const X509 *certificate)
@@ -134,7 +123,7 @@ static const char *explain_node(const struct rotation *r, const struct node *n, 
     const json_t *agent = json_object_get(r->agents, n->name);
     bool is_present = n->session || clock_mono_ms() - n->silent_since_ms < RECONNECT_MS;
     bool is_too_old = agent && !json_object_get(agent, "trusts");
-    bool trusts = has_text(agent, "trusts", bundle_hash), reissuing = ca_next_signs(r->ca);
+    bool trusts = json_has_text(agent, "trusts", bundle_hash), reissuing = ca_next_signs(r->ca);
 
     if (n->removed_ms)
         return NULL;
@@ -163,7 +152,7 @@ static bool uses_new_certificate(const struct rotation *r, const struct process 
         return false;
     if (!json_object_get(r->written, id))
         json_object_set_new(r->written, id, json_integer(clock_mono_ms()));
-    return clock_mono_ms() - get_number(r->written, id) >= NODE_KEYS_RELOAD_MS;
+    return clock_mono_ms() - json_get_int(r->written, id) >= NODE_KEYS_RELOAD_MS;
 }
 
 static void add_broker_waits(const struct rotation *r, struct cluster *c, json_t *waits)
@@ -222,8 +211,8 @@ void rotation_describe(const struct rotation *r, struct rotation_status *ret)
 {
     const json_t *record = find_active_record(r->ca, r->store);
 
-    *ret = (struct rotation_status){ .started_ms = get_number(record, "startedMs"),
-                                     .retire_ms = get_number(record, "retireMs") };
+    *ret = (struct rotation_status){ .started_ms = json_get_int(record, "startedMs"),
+                                     .retire_ms = json_get_int(record, "retireMs") };
     if (!record && !ca_next(r->ca)) {
         ret->waits = json_array();
         return;
@@ -272,7 +261,7 @@ static void start_reissuing(struct rotation *r)
 static bool take_step(struct rotation *r)
 {
     const json_t *record = find_active_record(r->ca, r->store);
-    int64_t retire_ms = get_number(record, "retireMs");
+    int64_t retire_ms = json_get_int(record, "retireMs");
     bool is_due = retire_ms && retire_ms <= sober_now_ms(r->store);
     bool is_forced = is_due && json_is_true(json_object_get(record, "force"));
 
@@ -324,7 +313,7 @@ err_t rotation_look(struct rotation *r, int64_t *ret_again_ms, struct why *reter
         log_event(LOG_ERROR, "ca_rotation_failing", "reason=\"%s\"", r->failure.text);
     if (e || !find_record(r->store))
         return e;
-    left_ms = get_number(find_record(r->store), "retireMs") - sober_now_ms(r->store);
+    left_ms = json_get_int(find_record(r->store), "retireMs") - sober_now_ms(r->store);
     if (r->failure.text[0] || !ca_next_signs(r->ca) || is_waiting(r))
         *ret_again_ms = AGAIN_MS;
     else

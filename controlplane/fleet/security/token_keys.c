@@ -5,17 +5,13 @@
 #include <openssl/crypto.h>
 
 #include "api/rest/security.h"
+#include "common/json.h"
 #include "controlplane/store/access.h"
 
 #define RESOURCE "token-keys"
 
 /* How long klammd waits for the brokers to get a new generation. */
 enum { SWITCH_MS_MAX = 24 * 3600 * 1000 };
-
-static int64_t get_number(const json_t *o, const char *name)
-{
-    return json_integer_value(json_object_get(o, name));
-}
 
 static json_t *get_record(struct store *s)
 {
@@ -25,7 +21,7 @@ static json_t *get_record(struct store *s)
 static int64_t get_upgrade_time(struct store *s, int64_t now_ms)
 {
     if (get_record(s))
-        return get_number(get_record(s), "upgraded");
+        return json_get_int(get_record(s), "upgraded");
     return list_empty(store_nodes(s)) ? 0 : now_ms;
 }
 
@@ -40,7 +36,7 @@ static bool uses_iam(const struct cluster *c)
 /* Whether tokens of the generation before `next` can still be valid. */
 static bool predecessor_is_in_use(const json_t *next, int64_t now_ms)
 {
-    return now_ms - get_number(next, "since") < (int64_t)SWITCH_MS_MAX + IAM_SESSION_MS_MAX;
+    return now_ms - json_get_int(next, "since") < (int64_t)SWITCH_MS_MAX + IAM_SESSION_MS_MAX;
 }
 
 /* --- the stored record --- */
@@ -57,7 +53,7 @@ static int64_t count_removed_nodes(struct store *s)
 static void begin_generation(struct store *s, json_t *record, int64_t now_ms)
 {
     json_t *all = json_object_get(record, "generations");
-    int64_t last_ms = get_number(json_array_get(all, json_array_size(all) - 1), "since");
+    int64_t last_ms = json_get_int(json_array_get(all, json_array_size(all) - 1), "since");
 
     while (json_array_size(all) > 1 && !predecessor_is_in_use(json_array_get(all, 1), now_ms))
         (void)json_array_remove(all, 0);
@@ -99,7 +95,7 @@ err_t token_keys_update(struct store *s, const struct cluster *c, int64_t now_ms
     const json_t *old = get_record(s);
     int64_t removed = count_removed_nodes(s);
     bool needs_slot = c && !token_keys_has_slot(s, c);
-    bool needs_generation = old && get_number(old, "removed") != removed;
+    bool needs_generation = old && json_get_int(old, "removed") != removed;
     json_t *record;
 
     if ((old && !needs_slot && !needs_generation) || !store_has_room(s))
@@ -171,9 +167,9 @@ void token_keys_issuer(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], i
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *g = json_array_get(all, i);
 
-        if (!i || census.oldest_files > get_number(g, "revision") ||
-            now_ms - get_number(g, "since") >= SWITCH_MS_MAX)
-            ret->generation = get_number(g, "since");
+        if (!i || census.oldest_files > json_get_int(g, "revision") ||
+            now_ms - json_get_int(g, "since") >= SWITCH_MS_MAX)
+            ret->generation = json_get_int(g, "since");
     }
 }
 
@@ -181,8 +177,8 @@ void token_keys_add_to_book(json_t *book, struct store *s, const uint8_t sealing
                             const struct cluster *c, bool legacy, int64_t now_ms)
 {
     const json_t *all = json_object_get(get_record(s), "generations");
-    unsigned slot = (unsigned)get_number(json_object_get(get_record(s), "slots"), c->uuid);
-    int64_t current = get_number(json_array_get(all, json_array_size(all) - 1), "since");
+    unsigned slot = (unsigned)json_get_int(json_object_get(get_record(s), "slots"), c->uuid);
+    int64_t current = json_get_int(json_array_get(all, json_array_size(all) - 1), "since");
     struct iam_token_issuer issuer;
     json_t *sessions, *legacy_seal;
 
@@ -191,7 +187,7 @@ void token_keys_add_to_book(json_t *book, struct store *s, const uint8_t sealing
     legacy_seal = legacy ? json_object_get(sessions, "legacySeal") : NULL;
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *next = json_array_get(all, i + 1);
-        int64_t generation = get_number(json_array_get(all, i), "since");
+        int64_t generation = json_get_int(json_array_get(all, i), "since");
         char name[24];
 
         (void)snprintf(name, sizeof(name), "%lld", (long long)generation);

@@ -1,12 +1,12 @@
 #include "controlplane/fleet/security/x509.h"
 
-#include <stdio.h>
 #include <time.h>
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include "common/hex.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 #include "common/rng.h"
@@ -133,8 +133,7 @@ void x509_hash_bytes(const void *p, size_t n, char ret[X509_HASH_BYTES])
     uint8_t digest[32];
 
     MUST(EVP_Digest(p, n, digest, NULL, EVP_sha256(), NULL));
-    for (size_t i = 0; i < sizeof(digest); i++)
-        (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, sizeof(digest), ret);
 }
 
 static void hash_der(uint8_t *der, int n, char ret[X509_HASH_BYTES])

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "api/agent/fields.h"
 #include "api/agent/messages.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "controlplane/fleet/network/listeners.h"
@@ -16,11 +16,6 @@
 /* A record: {phase, from, to, generation, wanted, cancel, failures, reason}. `wanted` is the desired state of
  * the second volume; it is stored because the volume may have to be deleted after the cluster. */
 #define RESOURCE "transfers"
-
-static int64_t number(const json_t *record, const char *key)
-{
-    return json_integer_value(json_object_get(record, key));
-}
 
 json_t *transfer_all(struct store *s)
 {
@@ -90,17 +85,18 @@ bool transfer_is_active(struct store *s, const struct process *p, struct why *re
     struct transfer_view v;
     struct why doing;
 
-    if (!record || number(record, "phase") == PHASE_FAILED) {
-        (void)why(ret, ERR_AGAIN, "%s", record ? field_text(record, "reason") : "the move was interrupted");
+    if (!record || json_get_int(record, "phase") == PHASE_FAILED) {
+        (void)why(ret, ERR_AGAIN, "%s",
+                  record ? json_get_text_or_empty(record, "reason") : "the move was interrupted");
         return false;
     }
     transfer_look(s, id, &v);
     (void)transfer_decide(&v, &doing);
     (void)why(ret, ERR_AGAIN, "Moving controller %d from node %s to node %s: %.100s%s%.150s.", p->node_id,
-              field_text(record, "from"), field_text(record, "to"),
+              json_get_text_or_empty(record, "from"), json_get_text_or_empty(record, "to"),
               *doing.text ? doing.text : "waiting for the agents of both nodes",
-              *field_text(record, "reason") ? ". The previous attempt ended because " : "",
-              field_text(record, "reason"));
+              *json_get_text_or_empty(record, "reason") ? ". The previous attempt ended because " : "",
+              json_get_text_or_empty(record, "reason"));
     return true;
 }
 
@@ -108,9 +104,9 @@ const char *transfer_other_node(struct store *s, const struct process *p)
 {
     const json_t *record = record_of(s, p);
 
-    if (!record || number(record, "phase") == PHASE_FAILED)
+    if (!record || json_get_int(record, "phase") == PHASE_FAILED)
         return NULL;
-    return field_text(record, number(record, "phase") < PHASE_START ? "to" : "from");
+    return json_get_text_or_empty(record, json_get_int(record, "phase") < PHASE_START ? "to" : "from");
 }
 
 static struct transfer_side look_at_node(struct store *s, const char *name, const char *id)
@@ -139,16 +135,16 @@ void transfer_look(struct store *s, const char *id, struct transfer_view *ret)
     const struct process *p = store_process(s, str_of(id));
 
     *ret = (struct transfer_view){
-        .phase = (enum transfer_phase)number(record, "phase"),
-        .source = look_at_node(s, field_text(record, "from"), id),
-        .target = look_at_node(s, field_text(record, "to"), id),
+        .phase = (enum transfer_phase)json_get_int(record, "phase"),
+        .source = look_at_node(s, json_get_text_or_empty(record, "from"), id),
+        .target = look_at_node(s, json_get_text_or_empty(record, "to"), id),
         .deleted = !p || p->wanted == WANTED_GONE,
-        .restored = number(record, "generation") != store_generation(s),
+        .restored = json_get_int(record, "generation") != store_generation(s),
         .cancelled = json_is_true(json_object_get(record, "cancel")),
         .running = p && p->wanted == WANTED_RUN && p->seen == SEEN_RUNNING,
         .stopped = p && p->wanted == WANTED_STOPPED && p->seen == SEEN_STOPPED,
         .others_running = p && are_others_running(p),
-        .failures = (int)number(record, "failures"),
+        .failures = (int)json_get_int(record, "failures"),
     };
 }
 
@@ -163,7 +159,7 @@ static void want(struct store *s, struct process *p, enum process_wanted wanted)
 static void advance(struct store *s, struct process *p, enum transfer_phase from, json_t *record)
 {
     json_t *wanted = json_object_get(record, "wanted");
-    const char *to = field_text(record, "to");
+    const char *to = json_get_text_or_empty(record, "to");
 
     if (from == PHASE_WAIT)
         want(s, p, WANTED_STOPPED);
@@ -175,7 +171,7 @@ static void advance(struct store *s, struct process *p, enum transfer_phase from
         want(s, p, WANTED_RUN);
     }
     if (from == PHASE_START)
-        leftovers_add(s, field_text(record, "from"), wanted);
+        leftovers_add(s, json_get_text_or_empty(record, "from"), wanted);
     json_object_set_new(record, "phase", json_integer((json_int_t)from + 1));
 }
 
@@ -183,7 +179,7 @@ static void go_back(struct store *s, struct process *p, enum transfer_phase from
                     bool deletes)
 {
     if (deletes && (from == PHASE_COPY || from == PHASE_START))
-        leftovers_add(s, field_text(record, from == PHASE_COPY ? "to" : "from"),
+        leftovers_add(s, json_get_text_or_empty(record, from == PHASE_COPY ? "to" : "from"),
                       json_object_get(record, "wanted"));
     if (p && p->wanted == WANTED_STOPPED && (from == PHASE_STOP || from == PHASE_COPY))
         want(s, p, WANTED_RUN);
@@ -208,8 +204,8 @@ err_t transfer_act(struct store *s, const char *id, const struct transfer_view *
         json_object_set_new(record, "reason", json_string(reason));
     }
     log_event(action == TRANSFER_ADVANCE ? LOG_INFO : LOG_WARN, "controller_transfer",
-              "id=%s from=%s to=%s phase=%d reason=\"%s\"", id, field_text(record, "from"),
-              field_text(record, "to"), (int)number(record, "phase"), reason);
+              "id=%s from=%s to=%s phase=%d reason=\"%s\"", id, json_get_text_or_empty(record, "from"),
+              json_get_text_or_empty(record, "to"), (int)json_get_int(record, "phase"), reason);
     put(s, id, ends ? NULL : json_incref(record));
     json_decref(record);
     return store_commit(s, reterr);
@@ -220,16 +216,17 @@ struct node *transfer_end(struct store *s, const char *id, bool target, int64_t 
     const json_t *record = json_object_get(transfer_all(s), id);
     const struct process *p = store_process(s, str_of(id));
 
-    *ret_revision = target || !p ? number(json_object_get(record, "wanted"), "revision") : p->revision;
-    return store_node(s, str_of(field_text(record, target ? "to" : "from")));
+    *ret_revision = target || !p ? json_get_int(json_object_get(record, "wanted"), "revision") : p->revision;
+    return store_node(s, str_of(json_get_text_or_empty(record, target ? "to" : "from")));
 }
 
 json_t *transfer_wanted(struct store *s, const struct process *p, const struct node *n)
 {
     const json_t *record = json_object_size(transfer_all(s)) ? record_of(s, p) : NULL;
 
-    if (!record || number(record, "phase") != PHASE_COPY || strcmp(field_text(record, "to"), n->name) != 0 ||
-        number(record, "generation") != store_generation(s))
+    if (!record || json_get_int(record, "phase") != PHASE_COPY ||
+        strcmp(json_get_text_or_empty(record, "to"), n->name) != 0 ||
+        json_get_int(record, "generation") != store_generation(s))
         return NULL;
     return json_deep_copy(json_object_get(record, "wanted"));
 }

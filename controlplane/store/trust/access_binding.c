@@ -1,5 +1,6 @@
 #include "controlplane/store/trust/access_binding.h"
 
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/store/access.h"
 
@@ -17,11 +18,6 @@ struct replacement {
     const char *with;
     bool only_grants;
 };
-
-static const char *get_text(const json_t *document, const char *member)
-{
-    return json_string_value(json_object_get(document, member));
-}
 
 /* Several policy elements hold either one item or an array of items. */
 static size_t count_items(const json_t *v)
@@ -56,7 +52,7 @@ char *access_map_principals(const char *policy, access_principal_fn map, void *c
 
     for (size_t i = 0; i < count_items(statements); i++) {
         const json_t *statement = get_item(statements, i);
-        bool deny = str_is(str_of(get_text(statement, "Effect")), "Deny");
+        bool deny = str_is(str_of(json_get_text(statement, "Effect")), "Deny");
 
         map_element(&m, json_object_get(statement, "Principal"), !deny);
         map_element(&m, json_object_get(statement, "NotPrincipal"), deny);
@@ -68,7 +64,7 @@ char *access_map_principals(const char *policy, access_principal_fn map, void *c
 
 const char *access_resource_policy(const char *id, const json_t *document)
 {
-    return strncmp(id, "arn:", 4) == 0 ? get_text(document, "policy") : NULL;
+    return strncmp(id, "arn:", 4) == 0 ? json_get_text(document, "policy") : NULL;
 }
 
 static char *replace_principal(void *ctx, const char *principal, bool grants)
@@ -116,7 +112,8 @@ static void rewrite_policies(struct store *s, struct replacement *r)
     const char *key;
 
     json_object_foreach (store_identities(s, "role"), key, document) {
-        OWNED_MEM char *text = rewrite_policy(get_text(document, "trust"), get_text(document, "name"), r);
+        OWNED_MEM char *text =
+            rewrite_policy(json_get_text(document, "trust"), json_get_text(document, "name"), r);
 
         if (text)
             store_put_identity(s, "role", key, copy_with(document, "trust", text));
@@ -141,7 +138,7 @@ static void rewrite_policies(struct store *s, struct replacement *r)
 static void replace_entity(struct store *s, const char *account, const char *kind, const json_t *entity,
                            const char *with, bool only_grants)
 {
-    struct replacement r = { .name = get_text(entity, "name"),
+    struct replacement r = { .name = json_get_text(entity, "name"),
                              .arn = access_arn(account, kind, entity),
                              .with = with,
                              .only_grants = only_grants };
@@ -155,7 +152,7 @@ static void replace_entity(struct store *s, const char *account, const char *kin
 
 void access_unbind(struct store *s, const char *account, const char *kind, const json_t *entity)
 {
-    replace_entity(s, account, kind, entity, get_text(entity, "id"), false);
+    replace_entity(s, account, kind, entity, json_get_text(entity, "id"), false);
 }
 
 void access_rebind(struct store *s, const char *account, const json_t *old_user, const json_t *new_user)
