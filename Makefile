@@ -239,7 +239,7 @@ include tests/suites.mk
 unit: $(TESTS) ## build and run the unit tests
 	@scripts/unit.sh $(TESTS)
 
-lint: programs ## check the layers, call cycles, banned functions, sizes and headers
+lint: programs ## check the layers, include and call cycles, banned functions, sizes and headers
 	@KLAMM_BUILD=$(abspath $B) tests/lint/all.sh
 
 deps: ## install the Debian packages that the build lacks

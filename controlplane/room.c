@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "api/rest/form.h"
 #include "common/buf.h"
 #include "common/mem.h"
 #include "controlplane/aws/cloudwatch/wire.h"
+#include "controlplane/call/form.h"
 #include "controlplane/store/replica.h"
 
 /* Whether an operation stores nothing. */

@@ -44,7 +44,7 @@ run() {
         # shellcheck disable=SC2046,SC2086 # the sources are words
         clang -std=gnu17 -g -O1 -D_GNU_SOURCE -I. -pthread -fsanitize=fuzzer,address,undefined \
             -fno-sanitize-recover=undefined -o "$out/$name" "$target" $more \
-            $(find $folders controlplane/aws/cloudwatch/wire*.c controlplane/aws/cloudwatch/shape*.c controlplane/backup/sealed.c controlplane/backup/contents.c agent/network/ruleset.c agent/network/connections.c \
+            $(find $folders controlplane/spec controlplane/call/form.c controlplane/aws/cloudwatch/wire*.c controlplane/aws/cloudwatch/shape*.c controlplane/backup/sealed.c controlplane/backup/contents.c agent/network/ruleset.c agent/network/connections.c \
                 agent/metrics/outbox.c agent/metrics/page_line.c agent/metrics/page_scan.c agent/metrics/reading.c \
                 -name '*.c' ! -name '*_test.c' ! -name main.c ! -path 'api/cli/*') \
             -lcurl -ljansson -lyaml -lssl -lcrypto -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lexpat -lm || exit 1

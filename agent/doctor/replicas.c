@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "agent/doctor/parts.h"
-#include "agent/supervise/replica_watch.h"
+#include "agent/watch/replica_watch.h"
 #include "api/agent/replicas.h"
 #include "api/doctor/finding.h"
 #include "common/mem.h"

@@ -27,7 +27,7 @@
 #ifndef KLAMM_AGENT_REBALANCE_PLAN_H
 #define KLAMM_AGENT_REBALANCE_PLAN_H
 
-#include "api/rest/storage_mode.h"
+#include "api/agent/rebalance.h"
 #include "common/arena.h"
 #include "common/err.h"
 

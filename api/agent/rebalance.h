@@ -19,6 +19,9 @@
 
 enum { REBALANCE_DRAIN_MAX = 1000, REBALANCE_TEXT_MAX = 8192 };
 
+/* An Express broker uploads a partition's records at this size, and a new replica copies the rest. */
+enum { EXPRESS_TAIL_BYTES = 8 << 20 };
+
 struct rebalance_wish {
     char *cluster_id, *bootstrap;
     int64_t id;         /* 1 or more */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/cli/records.h"
+#include "api/cli/kafka/records.h"
 #include "api/cli/restore.h"
 #include "api/cli/security_group.h"
 

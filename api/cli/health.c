@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "api/cli/control.h"
+#include "api/cli/installation/control.h"
 #include "api/cli/print.h"
 
 /* All sentences in a member of its own. */

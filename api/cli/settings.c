@@ -4,7 +4,7 @@
 #include "api/cli/follow.h"
 #include "api/cli/log_delivery.h"
 #include "api/cli/print.h"
-#include "api/rest/policy.h"
+#include "api/rest/members.h"
 #include "common/fs.h"
 
 static const struct cli_option upgrade_options[] = { FOLLOW_OPTIONS, { NULL, NULL, NULL } };

@@ -5,8 +5,8 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
+#include "api/aws/sigv4.h"
 #include "api/iam/signing.h"
-#include "api/rest/sigv4.h"
 #include "common/arena.h"
 #include "common/hex.h"
 #include "common/invariant.h"

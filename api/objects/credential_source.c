@@ -3,9 +3,9 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "api/aws/sigv4.h"
 #include "api/iam/value.h"
 #include "api/objects/options.h"
-#include "api/rest/sigv4.h"
 #include "common/fs.h"
 #include "common/net.h"
 #include "common/utf8.h"

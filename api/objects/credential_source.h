@@ -11,8 +11,8 @@
 #ifndef KLAMM_API_OBJECTS_CREDENTIAL_SOURCE_H
 #define KLAMM_API_OBJECTS_CREDENTIAL_SOURCE_H
 
+#include "api/aws/credentials.h"
 #include "api/objects/s3_response.h"
-#include "api/rest/credentials.h"
 
 /* The zero struct is empty. */
 struct credential_request {

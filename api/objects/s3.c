@@ -1,8 +1,8 @@
 #include "api/objects/s3.h"
 
+#include "api/aws/sigv4.h"
 #include "api/objects/key.h"
 #include "api/objects/s3_credentials.h"
-#include "api/rest/sigv4.h"
 #include "common/clock.h"
 #include "common/mem.h"
 

@@ -5,8 +5,8 @@
 #ifndef KLAMM_API_OBJECTS_S3_CREDENTIALS_H
 #define KLAMM_API_OBJECTS_S3_CREDENTIALS_H
 
+#include "api/aws/credentials.h"
 #include "api/objects/s3_request.h"
-#include "api/rest/credentials.h"
 
 /* The caller frees `*ret`, even after a failure. */
 struct s3_verdict s3_credentials_load(const struct s3_store *s, struct credentials **ret, struct why *reterr);

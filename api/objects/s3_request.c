@@ -4,8 +4,8 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "api/aws/sigv4.h"
 #include "api/objects/s3_credentials.h"
-#include "api/rest/sigv4.h"
 #include "common/backoff.h"
 #include "common/base64.h"
 #include "common/clock.h"

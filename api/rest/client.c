@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/aws/sigv4.h"
 #include "api/rest/query_reply.h"
-#include "api/rest/sigv4.h"
 #include "api/rest/unconfirmed.h"
 #include "api/rest/view.h"
 #include "common/base64.h"

@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "api/rest/credentials.h"
+#include "api/aws/credentials.h"
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/mem.h"

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "api/rest/member_tables.h"
-#include "api/rest/policy.h"
 #include "common/buf.h"
 
 enum { TEXT_MAX = 2048, VOLUME_GIB_MAX = 16384 };

@@ -2,8 +2,8 @@
  *
  * The tables say what the service model (2018-11-14) says of CreateCluster's input, minus the
  * ranges that MSK itself does not keep (15 brokers). They are checked before the rules of
- * validate.h, so those may take every type for granted. As at AWS, a member that no table knows is
- * ignored, and null is as good as absent. */
+ * controlplane/spec/validate.h, so those may take every type for granted. As at AWS, a member that no table
+ * knows is ignored, and null is as good as absent. */
 #ifndef KLAMM_API_REST_MEMBERS_H
 #define KLAMM_API_REST_MEMBERS_H
 
@@ -14,6 +14,8 @@
 
 /* All that is wrong with a request at once: so many sentences as find room. */
 enum { REASONS_BYTES = 4096 };
+
+enum { POLICY_BYTES_MAX = 20480 }; /* of a cluster's resource policy */
 
 struct refusal {
     char parameter[64]; /* the member that is wrong, the first of several */

@@ -7,7 +7,7 @@
 #include <openssl/hmac.h>
 
 #include "api/iam/value.h"
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "common/base64.h"
 #include "common/mem.h"
 

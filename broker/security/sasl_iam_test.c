@@ -9,7 +9,7 @@
 
 #include "api/kafka/errors.h"
 #include "api/kafka/msk_iam.h"
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "common/base64.h"
 #include "common/clock.h"
 #include "common/fs.h"

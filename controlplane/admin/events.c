@@ -4,9 +4,9 @@
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/admin/nodes.h"
 #include "controlplane/admin/replicators.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/msk/replicators.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/node_state.h"
 
 struct listing {
     json_t *items;

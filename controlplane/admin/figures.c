@@ -3,7 +3,7 @@
 
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
-#include "controlplane/health/liveness.h"
+#include "controlplane/fleet/liveness.h"
 
 /* Whole numbers where that is enough: an hour of many brokers is a long answer. */
 static json_t *sample(const struct hour_sample *s)

@@ -1,19 +1,9 @@
 #include "controlplane/admin/firewall.h"
 
 #include "common/clock.h"
+#include "controlplane/fleet/firewall/firewalls.h"
 #include "controlplane/fleet/firewall/policy.h"
-
-/* An agent has no poll open between an answer and its next request. */
-enum { BETWEEN_POLLS_MS = 3000 };
-
-enum firewall_state firewall_judge_now(struct store *s, const struct config *config, const struct node *n,
-                                       const char **ret_reason)
-{
-    bool is_connected =
-        n->session ? fleet_node_connected(n) : clock_mono_ms() - n->silent_since_ms < BETWEEN_POLLS_MS;
-
-    return firewalls_judge_node(s, config, n, is_connected, ret_reason);
-}
+#include "controlplane/fleet/liveness.h"
 
 static json_t *list_groups(const struct config *config, const struct cluster *cluster)
 {
@@ -44,7 +34,8 @@ void rest_klamm_describe_firewall(struct call *c)
         if (!n || n->removed_ms || json_object_get(listed, host))
             continue;
         json_object_set_new(listed, host, json_true());
-        state = firewall_judge_now(c->store, c->config, n, &reason);
+        state = firewalls_judge_node(c->store, c->config, n, liveness_is_polling(n, clock_mono_ms()),
+                                     &reason);
         json_array_append_new(nodes, json_pack("{s:s, s:s, s:s}", "name", host, "state",
                                                firewalls_name_state(state), "reason", reason));
         if (state > worst) {

@@ -1,8 +1,8 @@
 /* KlammListHealth: the health of clusters (controlplane/health/health.h). No agent is asked. */
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/act.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/health/checks.h"
+#include "controlplane/store/node_state.h"
 
 enum { MINUTES = 60 };
 

@@ -9,11 +9,11 @@
 #include "controlplane/admin/metrics_tokens.h"
 #include "controlplane/collect/replicator_page.h"
 #include "controlplane/fleet/agents.h"
-#include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/fleet/liveness.h"
 #include "controlplane/fleet/security/expiry.h"
 #include "controlplane/fleet/trust.h"
 #include "controlplane/health/health_metrics.h"
-#include "controlplane/health/liveness.h"
+#include "controlplane/store/node_state.h"
 
 enum { KINDS = 2, SEEN_UNKNOWN = SEEN_GONE + 1, SEEN_STATES, NUMBER_TEXT = 12, TYPES_MAX = 64 };
 

@@ -1,10 +1,10 @@
 /* The API operations that start and cancel the drain of a node (docs/guides/maintenance.md). */
-#include "controlplane/fleet/nodes/node_drain.h"
 #include "controlplane/admin/nodes.h"
 #include "controlplane/fleet/drain/drain.h"
+#include "controlplane/fleet/nodes/node_drain.h"
 #include "controlplane/fleet/nodes/node_guard.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/rebalance.h"
+#include "controlplane/store/node_state.h"
 
 static void refuse_during_maintenance(struct call *c, const struct node *n)
 {

@@ -2,7 +2,7 @@
 #include "controlplane/admin/nodes.h"
 #include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/fleet/nodes/node_guard.h"
-#include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/store/node_state.h"
 
 #define ACCEPT "acceptUnavailable"
 

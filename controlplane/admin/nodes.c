@@ -1,19 +1,19 @@
 /* klamm's own calls: the nodes that agents run on (docs/guides/nodes.md). MSK's ListNodes means brokers. */
-#include "api/rest/storage_mode.h"
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
-#include "controlplane/admin/nodes.h"
 #include "controlplane/admin/discovery.h"
+#include "controlplane/admin/nodes.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/drain/drain.h"
+#include "controlplane/fleet/liveness.h"
 #include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/fleet/nodes/node_guard.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/strays.h"
-#include "controlplane/health/liveness.h"
 #include "controlplane/reconcile/node.h"
-#include "controlplane/store/reported.h"
+#include "controlplane/spec/storage_mode.h"
+#include "controlplane/store/node_state.h"
 #include "controlplane/store/replicator.h"
+#include "controlplane/store/reported.h"
 
 enum { LOST_NAMED_MAX = 50 };
 

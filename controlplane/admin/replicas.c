@@ -1,9 +1,9 @@
 /* Another number of replicas for a topic: klamm's own call, for MSK has none. docs/reference/klamm-api.md. */
-#include "api/rest/storage_mode.h"
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/throttles.h"
+#include "controlplane/spec/storage_mode.h"
 
 /* An agent of an earlier release would add the replicas without a throttle. */
 static void check_agents(struct call *c, const struct cluster *cluster)

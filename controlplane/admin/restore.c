@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "api/rest/restore.h"
-#include "api/rest/storage_mode.h"
 #include "common/json.h"
 #include "controlplane/admin/restore_request.h"
 #include "controlplane/admin/restore_verdict.h"
@@ -14,6 +13,7 @@
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/objects/points.h"
+#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/scram_users.h"
 

@@ -6,7 +6,6 @@
 #include "api/config/config_keys.h"
 #include "api/iam/value.h"
 #include "api/rest/restore.h"
-#include "api/rest/storage_mode.h"
 #include "common/json.h"
 #include "common/properties.h"
 #include "controlplane/admin/admin.h"
@@ -14,6 +13,7 @@
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/msk/msk_handlers.h"
+#include "controlplane/spec/storage_mode.h"
 
 /* The member of the call's body that carries the response from the handler to its `finish`. */
 #define RESULT "result"

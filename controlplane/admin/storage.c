@@ -1,13 +1,13 @@
 /* How full the volumes of a cluster are, and what becomes of that: klamm's own, AWS shows it in
  * CloudWatch. */
-#include "api/rest/storage_mode.h"
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/grow.h"
+#include "controlplane/fleet/liveness.h"
 #include "controlplane/health/checks.h"
-#include "controlplane/health/liveness.h"
+#include "controlplane/spec/storage_mode.h"
 
 static void add_throughput(struct store *s, const struct process *p, json_t *item)
 {

@@ -8,7 +8,7 @@
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/admin_handlers.h"
 #include "controlplane/call/later.h"
-#include "controlplane/health/liveness.h"
+#include "controlplane/fleet/liveness.h"
 
 enum { WAIT_MS = 4000, LIMIT_DEFAULT = 10 };
 

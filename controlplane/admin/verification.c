@@ -2,8 +2,8 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/admin/admin_handlers.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/replicas/verification.h"
+#include "controlplane/store/node_state.h"
 
 static void add_time(json_t *to, const char *name, const struct cluster *c, const char *key)
 {

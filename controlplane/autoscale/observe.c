@@ -4,10 +4,10 @@
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/drain/drain.h"
 #include "controlplane/fleet/grow.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/health/checks.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/elastic.h"
+#include "controlplane/store/node_state.h"
 
 static bool can_grow_volumes(const struct act *a, const struct cluster *c)
 {

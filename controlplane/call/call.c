@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "common/crc32c.h"
 #include "common/hex.h"
 #include "common/log.h"

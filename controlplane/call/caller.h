@@ -6,7 +6,7 @@
 #ifndef KLAMM_CONTROLPLANE_CALL_CALLER_H
 #define KLAMM_CONTROLPLANE_CALL_CALLER_H
 
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "controlplane/call/call.h"
 #include "controlplane/store/seal.h"
 

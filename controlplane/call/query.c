@@ -1,6 +1,6 @@
 #include "controlplane/call/query.h"
 
-#include "api/rest/form.h"
+#include "controlplane/call/form.h"
 
 #define EC2_NAMESPACE "http://ec2.amazonaws.com/doc/2016-11-15/"
 #define STS_NAMESPACE "https://sts.amazonaws.com/doc/2011-06-15/"

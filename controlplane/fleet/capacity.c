@@ -1,14 +1,15 @@
 #include "controlplane/fleet/capacity.h"
 
-#include "api/rest/storage_mode.h"
-#include "api/rest/validate_throughput.h"
+#include "api/agent/rebalance.h"
 #include "common/map.h"
-#include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/capacity/throughput.h"
+#include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/reach.h"
 #include "controlplane/fleet/network/seats.h"
-#include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/spec/storage_mode.h"
+#include "controlplane/spec/validate_throughput.h"
+#include "controlplane/store/node_state.h"
 
 static const int64_t gib = 1 << 30;
 

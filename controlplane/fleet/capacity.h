@@ -2,9 +2,9 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_CAPACITY_H
 #define KLAMM_CONTROLPLANE_FLEET_CAPACITY_H
 
-#include "api/rest/instances.h"
 #include "controlplane/config/config.h"
 #include "controlplane/placement/placement.h"
+#include "controlplane/spec/instances.h"
 #include "controlplane/store/store.h"
 
 /* The name of the brokers' instance type in the cluster's spec; "" when there is none. */

@@ -2,10 +2,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "api/rest/storage_mode.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/spec/storage_mode.h"
 
 void foresee_risk(struct foresight *f, enum foresee_risk level, const char *format, ...)
 {

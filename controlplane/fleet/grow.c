@@ -1,10 +1,10 @@
 #include "controlplane/fleet/grow.h"
 
-#include "api/rest/storage_mode.h"
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/spec/storage_mode.h"
+#include "controlplane/store/node_state.h"
 
 static json_t *ebs_of(const struct cluster *c)
 {

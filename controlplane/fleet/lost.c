@@ -5,8 +5,8 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/reconcile/node.h"
+#include "controlplane/store/node_state.h"
 
 enum { AGAIN_MS = 10000 };
 

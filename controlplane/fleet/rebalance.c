@@ -1,10 +1,10 @@
 #include "controlplane/fleet/rebalance.h"
 
 #include "api/agent/rebalance.h"
-#include "api/rest/storage_mode.h"
 #include "common/buf.h"
 #include "common/json.h"
 #include "controlplane/fleet/network/listeners.h"
+#include "controlplane/spec/storage_mode.h"
 
 static int64_t id_of(const struct cluster *c)
 {

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "api/rest/storage_mode.h"
 #include "common/json.h"
+#include "controlplane/spec/storage_mode.h"
 
 enum {
     FULL_WARNING = 80, /* percent of a volume */

@@ -1,8 +1,8 @@
 #include "controlplane/health/assess_uploads.h"
 
 #include "api/doctor/finding.h"
-#include "api/rest/storage_mode.h"
 #include "controlplane/health/upload_trend.h"
+#include "controlplane/spec/storage_mode.h"
 
 enum {
     FIGURES_AGE_MS_MAX = 45000, /* an agent asks its broker every 10 seconds */

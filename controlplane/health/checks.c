@@ -1,7 +1,7 @@
 #include "controlplane/health/checks.h"
 
 #include "common/clock.h"
-#include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/store/node_state.h"
 
 static void list_members(struct store *s, struct health *h)
 {

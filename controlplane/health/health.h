@@ -9,7 +9,7 @@
 #include "api/agent/cluster_view.h"
 #include "api/agent/replicas.h"
 #include "common/buf.h"
-#include "controlplane/health/liveness.h"
+#include "controlplane/fleet/liveness.h"
 
 enum health_severity { HEALTH_OK, HEALTH_BUSY, HEALTH_WARNING, HEALTH_CRITICAL, HEALTH_SEVERITIES };
 

@@ -1,7 +1,5 @@
 #include <stdio.h>
 
-#include "api/rest/storage_mode.h"
-#include "api/rest/validate.h"
 #include "common/buf.h"
 #include "common/log.h"
 #include "common/rng.h"
@@ -21,6 +19,8 @@
 #include "controlplane/msk/shape.h"
 #include "controlplane/msk/topic_values.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/spec/storage_mode.h"
+#include "controlplane/spec/validate.h"
 #include "controlplane/store/replicator.h"
 
 static const char *zone_of_subnet(void *ctx, const char *id)

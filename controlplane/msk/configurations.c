@@ -1,6 +1,5 @@
 /* Configurations: named texts of server.properties with revisions that never change. */
 #include "api/rest/configuration.h"
-#include "api/rest/storage_mode.h"
 #include "api/rest/configuration_removed.h"
 #include "api/rest/security.h"
 #include "common/log.h"
@@ -8,6 +7,7 @@
 #include "controlplane/msk/configurations.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/spec/storage_mode.h"
 
 static json_t *shape_revision(const struct configuration_revision *r)
 {

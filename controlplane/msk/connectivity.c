@@ -7,12 +7,12 @@
 #include <strings.h>
 
 #include "api/rest/security.h"
-#include "api/rest/validate.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/shape.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/spec/validate.h"
 
 /* Of connectivityInfo each member that is given replaces the one that was there. */
 static json_t *changed(const struct cluster *cluster, const json_t *given)

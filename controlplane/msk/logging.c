@@ -1,11 +1,11 @@
 #include "controlplane/msk/logging.h"
 
 #include "api/objects/remedy.h"
-#include "api/rest/validate_logs.h"
 #include "controlplane/aws/logs/logs.h"
 #include "controlplane/call/allow.h"
 #include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
+#include "controlplane/spec/validate_logs.h"
 
 enum { BUCKET_TEST_MS = 8000 };
 

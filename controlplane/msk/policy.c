@@ -1,5 +1,5 @@
 /* PutClusterPolicy and its kin: the text is kept with a version of its own, apart from the cluster's. */
-#include "api/rest/policy.h"
+#include "controlplane/spec/policy.h"
 
 #include "common/log.h"
 #include "controlplane/call/new_policy.h"

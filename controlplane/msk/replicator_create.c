@@ -1,7 +1,5 @@
 /* CreateReplicator: the checks that need the store, and the new replicator. */
 #include "api/replicator/names.h"
-#include "api/rest/validate_replicator.h"
-#include "api/rest/validate_replicator_side.h"
 #include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
@@ -11,6 +9,8 @@
 #include "controlplane/fleet/replicators/replicators.h"
 #include "controlplane/msk/logging.h"
 #include "controlplane/msk/replicators.h"
+#include "controlplane/spec/validate_replicator.h"
+#include "controlplane/spec/validate_replicator_side.h"
 #include "controlplane/store/event.h"
 
 static bool check_role(struct call *c, const char *arn)

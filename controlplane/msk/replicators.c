@@ -1,10 +1,10 @@
 #include "controlplane/msk/replicators.h"
 
-#include "api/rest/validate_replicator.h"
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/replicators/replicators.h"
 #include "controlplane/msk/logging.h"
+#include "controlplane/spec/validate_replicator.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/resource_arn.h"
 

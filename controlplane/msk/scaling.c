@@ -1,8 +1,8 @@
 #include "controlplane/msk/scaling.h"
 
-#include "api/rest/storage_mode.h"
 #include "common/log.h"
 #include "controlplane/fleet/grow.h"
+#include "controlplane/spec/storage_mode.h"
 
 enum { NAME_MAX_BYTES = 256, TAGS_MAX = 200 };
 

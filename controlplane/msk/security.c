@@ -4,11 +4,11 @@
  * wanted is closed when all brokers have the new ones, without a restart
  * (controlplane/fleet/network/listeners.h). */
 #include "api/rest/security.h"
-#include "api/rest/validate.h"
 #include "controlplane/call/documents.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/spec/validate.h"
 #include "controlplane/store/authority.h"
 #include "controlplane/store/resource_arn.h"
 

@@ -1,10 +1,10 @@
 /* Updates that restart no process. */
-#include "api/rest/storage_mode.h"
-#include "api/rest/validate.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/msk/logging.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
+#include "controlplane/spec/storage_mode.h"
+#include "controlplane/spec/validate.h"
 
 /* Members of `change` as the cluster has them now. */
 static json_t *before(const struct cluster *cluster, json_t *change)

@@ -1,19 +1,19 @@
 #include "controlplane/msk/shape.h"
 
-#include "api/rest/storage_mode.h"
-#include "api/rest/validate.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/network/vpcs.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/restores.h"
 #include "controlplane/msk/encryption.h"
 #include "controlplane/msk/serverless.h"
 #include "controlplane/msk/serverless_view.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/spec/storage_mode.h"
+#include "controlplane/spec/validate.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/node_state.h"
 
 const char *shape_cluster_type(const struct cluster *cluster)
 {

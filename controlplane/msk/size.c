@@ -1,9 +1,6 @@
 /* How large a cluster is: brokers, their volumes, their type. */
 #include <strings.h>
 
-#include "api/rest/storage_mode.h"
-#include "api/rest/validate.h"
-#include "api/rest/validate_throughput.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/encryption/status.h"
@@ -14,6 +11,9 @@
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/resize.h"
 #include "controlplane/scaling/storage.h"
+#include "controlplane/spec/storage_mode.h"
+#include "controlplane/spec/validate.h"
+#include "controlplane/spec/validate_throughput.h"
 #include "controlplane/store/elastic.h"
 
 enum { BROKERS_MAX = 60 };

@@ -1,8 +1,8 @@
 /* TagResource, UntagResource and ListTagsForResource, for clusters, replicators and VPC connections. */
-#include "api/rest/validate.h"
 #include "controlplane/call/documents.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/vpc_connections.h"
+#include "controlplane/spec/validate.h"
 #include "controlplane/store/replicator.h"
 
 /* Returns the tags (borrowed) of the resource in the path, or NULL if the call was refused. */

@@ -3,11 +3,11 @@
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/capacity.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/objects/objects.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/store/elastic.h"
+#include "controlplane/store/node_state.h"
 
 static void check_version(struct call *c, const struct cluster *cluster)
 {

@@ -1,11 +1,11 @@
 #include "controlplane/msk/vpc_connections.h"
 
 #include "api/rest/members.h"
-#include "api/rest/validate.h"
 #include "common/json.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
 #include "controlplane/call/documents.h"
 #include "controlplane/fleet/security/admission.h"
+#include "controlplane/spec/validate.h"
 #include "controlplane/store/resource_arn.h"
 
 const json_t *vpc_connection_find(struct call *c, const char *arn)

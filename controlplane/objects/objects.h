@@ -1,4 +1,4 @@
-/* objects - whether klammd has an object store. api/rest/storage_mode.h says which clusters use it. */
+/* objects - whether klammd has an object store. spec/storage_mode.h says which clusters use it. */
 #ifndef KLAMM_CONTROLPLANE_OBJECTS_OBJECTS_H
 #define KLAMM_CONTROLPLANE_OBJECTS_OBJECTS_H
 

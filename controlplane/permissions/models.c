@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 
 static const struct model_member *find_member(const struct model_member *members, struct str name)
 {

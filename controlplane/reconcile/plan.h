@@ -8,7 +8,7 @@
  *   R2  brokers first, by id; then controllers; but before all others the one that is away
  *   R3  seen running means caught up: an agent says so when its broker is in sync with every partition
  *       that it has a replica of, and it stops a broker only while that leaves every partition with all
- *       its other replicas in sync (agent/supervise/sync.h). So R1 waits for full ISR between any two.
+ *       its other replicas in sync (agent/watch/sync.h). So R1 waits for full ISR between any two.
  *   R4  a broker's volume goes only when nothing can be on it any more: an agent has seen that it holds
  *       nothing (rebalance DONE); then its process is stopped, else it would register again; then the
  *       cluster forgets it, after which nothing is placed on it; and an agent has looked once more since.

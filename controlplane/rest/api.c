@@ -1,6 +1,6 @@
 #include "controlplane/rest/api.h"
 
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "api/rest/view.h"
 #include "common/clock.h"
 #include "common/log.h"

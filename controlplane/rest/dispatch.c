@@ -1,6 +1,6 @@
 #include "controlplane/rest/dispatch.h"
 
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "controlplane/msk/serverless_view.h"
 #include "controlplane/permissions/models.h"
 #include "controlplane/permissions/permissions.h"

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "common/fs.h"
 #include "controlplane/call/caller.h"
 #include "controlplane/fleet/act.h"

@@ -1,6 +1,5 @@
 #include "controlplane/rest/services.h"
 
-#include "api/rest/form.h"
 #include "common/text.h"
 #include "controlplane/aws/cloudwatch/wire.h"
 #include "controlplane/aws/ec2/ec2.h"
@@ -11,6 +10,7 @@
 #include "controlplane/aws/secrets/kms.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/call/allow.h"
+#include "controlplane/call/form.h"
 #include "controlplane/fleet/handing.h"
 #include "controlplane/fleet/security/book_catalog.h"
 #include "controlplane/msk/scaling.h"

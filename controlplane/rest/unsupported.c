@@ -2,9 +2,9 @@
 
 #include <ctype.h>
 
-#include "api/rest/form.h"
 #include "common/text.h"
 #include "controlplane/aws/cloudwatch/wire_cbor.h"
+#include "controlplane/call/form.h"
 
 #define CODE "ServiceNotSupported"
 #define JSON_1_0 "application/x-amz-json-1.0"

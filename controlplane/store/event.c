@@ -3,10 +3,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "api/rest/event_types.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/json.h"
+#include "controlplane/store/event_types.h"
 #include "controlplane/store/event_version.h"
 #include "controlplane/store/row.h"
 #include "controlplane/store/store_private.h"

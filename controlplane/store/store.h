@@ -192,7 +192,7 @@ struct node {
     int64_t joined_ms;
     int64_t removed_ms;           /* not 0: given up for good, a tombstone that no agent comes back from */
     int64_t silent_since_ms;      /* by the monotonic clock; not stored */
-    /* For health/liveness.h, by the monotonic clock, and not stored: its last report, since when klammd has
+    /* For fleet/liveness.h, by the monotonic clock, and not stored: its last report, since when klammd has
      * been expecting reports, and whether the agent has closed its poll since the last report. */
     int64_t reported_ms, expected_ms;
     bool has_hung_up;

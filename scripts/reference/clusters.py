@@ -10,7 +10,7 @@ PARTITION_COLUMNS = ["Recommended partitions", "Maximum partitions"]
 
 
 def read_table(name: str) -> list[dict[str, Any]]:
-    rows: list[dict[str, Any]] = json.loads(run_program("scripts/reference/api_clusters"))[name]
+    rows: list[dict[str, Any]] = json.loads(run_program("scripts/reference/controlplane_clusters"))[name]
     return rows
 
 

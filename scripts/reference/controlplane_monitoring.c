@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "api/agent/metric_catalog.h"
-#include "api/rest/event_types.h"
 #include "controlplane/collect/replicator_window.h"
+#include "controlplane/store/event_types.h"
 
 static json_t *list_cluster_metrics(void)
 {

@@ -41,5 +41,5 @@ def event_types() -> str:
     # klammd asserts this too, but only on the paths that a test takes.
     recorded = {name for path in ROOT.glob("controlplane/**/*.c") for name in RECORDED_EVENT.findall(path.read_text())}
     if missing := sorted(name for name in recorded | types.keys() if not types.get(name)):
-        raise ValueError(f"api/rest/event_types.c does not describe {missing}")
+        raise ValueError(f"controlplane/store/event_types.c does not describe {missing}")
     return format_table(("Type", "Meaning"), ((f"`{name}`", description) for name, description in types.items()))

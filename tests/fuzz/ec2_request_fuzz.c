@@ -2,7 +2,7 @@
  * the rebuilt query, so the query must parse to the same request again. */
 #include <stdlib.h>
 
-#include "api/rest/form.h"
+#include "controlplane/call/form.h"
 #include "controlplane/permissions/models.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

@@ -2,7 +2,7 @@
  * text of an element, which lets no markup through. */
 #include <stdlib.h>
 
-#include "api/rest/form.h"
+#include "controlplane/call/form.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -5,10 +5,10 @@
  * verifies under a secret that did not sign; what is escaped and unescaped is the same. */
 #include <stdlib.h>
 
-#include "api/rest/policy.h"
-#include "api/rest/sigv4.h"
-#include "api/rest/validate.h"
+#include "api/aws/sigv4.h"
 #include "common/mem.h"
+#include "controlplane/spec/policy.h"
+#include "controlplane/spec/validate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -11,7 +11,7 @@ git init -q && git -C "$root" -c core.compression=0 add -- '*.c' '*.h' || exit 1
 
 passed=0
 failed=0
-for lint in layers.sh banned.sh size.py headers.sh properties.py folders.py; do
+for lint in layers.sh include_cycles.py banned.sh size.py headers.sh properties.py folders.py; do
     if "$here/$lint"; then
         passed=$((passed + 1))
     else

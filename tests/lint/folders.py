@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails when a call cycle between files crosses folders, or a folder under controlplane/ is too large.
+"""Fails when a call cycle between files crosses folders, or a folder has too many lines of product code.
 
 Calls are read from the object files in KLAMM_BUILD (default build/debug), so the programs must be built. This finds
 what the include rules cannot: a function that is declared in one folder and defined in another."""
@@ -13,6 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / os.environ.get("KLAMM_BUILD", "build/debug")
 AREAS = ("common", "api", "broker", "controlplane", "agent", "replicator")
+SIZED_AREAS = ("common", "api", "controlplane", "agent", "replicator")
 FOLDER_LINES_MAX = 7500
 # Groups convert between protocols, so this folder and its subfolders are one layer.
 ONE_LAYER = "broker/group"
@@ -65,7 +66,7 @@ def check_cycles() -> list[str]:
 
 def check_sizes() -> list[str]:
     lines = Counter()
-    for path in list_files("controlplane/*.c", "controlplane/*.h"):
+    for path in list_files(*(f"{area}/*.[ch]" for area in SIZED_AREAS), ":!*_test.c"):
         lines[posixpath.dirname(path)] += (ROOT / path).read_bytes().count(b"\n")
     return [f"{folder} has {count} lines, more than {FOLDER_LINES_MAX}; split it" for folder, count in lines.items()
             if count > FOLDER_LINES_MAX]

@@ -120,7 +120,7 @@ void check_runs(struct world *w, const struct agent *a, const struct slot *s)
 
 /* For a restart: one process of a cluster at a time; one that is not in sync may go at any time. A klammd out
  * of a backup cannot heed what it has not been told yet: there the agents' own look at what is in sync
- * (agent/supervise/sync.h) is all that guards, and the model has none. */
+ * (agent/watch/sync.h) is all that guards, and the model has none. */
 void check_stops(struct world *w, const struct agent *a, const struct slot *s)
 {
     size_t prefix = (size_t)(strchr(s->id, '/') - s->id) + 1;

@@ -3,9 +3,9 @@
 #include <math.h>
 #include <time.h>
 
-#include "api/rest/form.h"
 #include "common/mem.h"
 #include "controlplane/aws/cloudwatch/wire_cbor.h"
+#include "controlplane/call/form.h"
 
 #define XML_NAMESPACE "http://monitoring.amazonaws.com/doc/2010-08-01/"
 

@@ -1,7 +1,7 @@
 /* What all of EC2's calls share: ids, filters, pages and tags. */
 #include "controlplane/aws/ec2/ec2.h"
 
-#include "api/rest/form.h"
+#include "controlplane/call/form.h"
 
 #include <ctype.h>
 #include <stdlib.h>

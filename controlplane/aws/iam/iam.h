@@ -1,6 +1,6 @@
 /* iam - users, groups, roles, keys and policies as AWS IAM (2010-05-08) has them.
  *
- * A form comes in as JSON (api/rest/form.h), and the members of c->answer go out as XML. What is
+ * A form comes in as JSON (controlplane/call/form.h), and the members of c->answer go out as XML. What is
  * kept of a thing stands in controlplane/store/access.h. A name is the same in any case. Refusals
  * have IAM's codes and sentences. For iam*.c and sts.c. */
 #ifndef KLAMM_CONTROLPLANE_AWS_IAM_IAM_H

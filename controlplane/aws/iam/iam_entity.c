@@ -6,7 +6,7 @@
 #include <strings.h>
 #include <time.h>
 
-#include "api/rest/sigv4.h"
+#include "api/aws/sigv4.h"
 #include "common/json.h"
 #include "common/rng.h"
 #include "common/text.h"

@@ -1,9 +1,9 @@
 #include "controlplane/aws/iam/sts.h"
 
-#include "api/rest/form.h"
 #include "common/json.h"
 #include "controlplane/aws/iam/iam.h"
 #include "controlplane/call/caller.h"
+#include "controlplane/call/form.h"
 #include "controlplane/call/sts_session.h"
 
 enum { SECONDS_LEAST = 900, SECONDS_MOST = 129600, SECONDS_USUAL = 43200 };

@@ -1,11 +1,11 @@
 /* AssumeRole: whom a role trusts gets keys that may do what the role may. */
 #include <ctype.h>
 
-#include "api/rest/form.h"
 #include "common/json.h"
 #include "controlplane/aws/iam/iam.h"
 #include "controlplane/aws/iam/sts.h"
 #include "controlplane/call/caller.h"
+#include "controlplane/call/form.h"
 #include "controlplane/call/sts_session.h"
 
 enum { SECONDS_LEAST = 900, SECONDS_MOST = 43200, SECONDS_USUAL = 3600, CHAIN_MOST = 3600 };

@@ -1,11 +1,11 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "api/rest/policy.h"
 #include "common/json.h"
 #include "common/text.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/call/new_policy.h"
+#include "controlplane/spec/policy.h"
 
 enum { PAGE_MAX = 1000 };
 

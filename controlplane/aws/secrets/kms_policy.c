@@ -1,7 +1,7 @@
 /* Checks of a new key policy. */
-#include "api/rest/policy.h"
 #include "controlplane/aws/secrets/kms.h"
 #include "controlplane/call/new_policy.h"
+#include "controlplane/spec/policy.h"
 
 #define MALFORMED "MalformedPolicyDocumentException"
 

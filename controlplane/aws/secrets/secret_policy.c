@@ -1,8 +1,8 @@
 /* The resource policy of a secret. */
 #include "api/iam/public.h"
-#include "api/rest/policy.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/call/new_policy.h"
+#include "controlplane/spec/policy.h"
 
 #define MALFORMED "MalformedPolicyDocumentException"
 

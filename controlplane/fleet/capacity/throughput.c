@@ -1,6 +1,6 @@
 #include "controlplane/fleet/capacity/throughput.h"
 
-#include "api/rest/validate_throughput.h"
+#include "controlplane/spec/validate_throughput.h"
 
 static char *make_resource_id(const struct node *n)
 {

@@ -1,7 +1,7 @@
 #include "controlplane/fleet/capacity/type_properties.h"
 
 #include "api/config/config_keys.h"
-#include "api/rest/storage_mode.h"
+#include "controlplane/spec/storage_mode.h"
 
 enum { TIERED_SEGMENT_BYTES = 128 << 20 };
 

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "api/rest/instances.h"
+#include "controlplane/spec/instances.h"
 
 /* Call before the cluster's configuration is added. `t` is NULL for a controller. */
 void type_properties_add_defaults(const json_t *spec, const struct instance_type *t, json_t *to);

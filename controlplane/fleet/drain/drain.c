@@ -8,9 +8,9 @@
 #include "controlplane/fleet/drain/move.h"
 #include "controlplane/fleet/drain/operation.h"
 #include "controlplane/fleet/drain/target.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/wish.h"
+#include "controlplane/store/node_state.h"
 #include "controlplane/store/replicator.h"
 #include "controlplane/store/temporary.h"
 

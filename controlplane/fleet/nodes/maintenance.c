@@ -2,7 +2,7 @@
 
 #include "common/log.h"
 #include "controlplane/fleet/nodes/node_guard.h"
-#include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/store/node_state.h"
 #include "controlplane/store/touch.h"
 
 /* The first process of the node in each condition, or NULL. */

@@ -2,7 +2,7 @@
 
 #include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/fleet/nodes/node_guard.h"
-#include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/store/node_state.h"
 
 #define ARN "arn:aws:kafka:us-east-1:123456789012:cluster/one/1"
 #define NO_PARTITIONS "\"unsafe\": {\"count\": 0}, \"voters\": 3"

@@ -1,7 +1,7 @@
 #include "controlplane/fleet/nodes/node_drain.h"
 
 #include "controlplane/fleet/drain/drain.h"
-#include "controlplane/fleet/nodes/node_state.h"
+#include "controlplane/store/node_state.h"
 
 void node_drain_start(const struct act *a, const struct node *n, const json_t *moves, int64_t rate_bytes)
 {

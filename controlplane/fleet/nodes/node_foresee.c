@@ -5,8 +5,8 @@
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/nodes/node_guard.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/store/node_state.h"
 #include "controlplane/store/replicator.h"
 
 static void add_step(struct foresight *f, const char *cluster, const char *action, const char *kind,

@@ -1,11 +1,11 @@
 #include "controlplane/fleet/nodes/node_guard.h"
 
 #include "common/json.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/elastic.h"
+#include "controlplane/store/node_state.h"
 
 enum { BETWEEN_POLLS_MS = 2000, REPORT_AGE_MS_MAX = 10000, NAMED_MAX = 8 };
 

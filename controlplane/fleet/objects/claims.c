@@ -1,10 +1,10 @@
 #include "controlplane/fleet/objects/claims.h"
 
-#include "api/rest/storage_mode.h"
 #include "common/clock.h"
 #include "common/json.h"
 #include "common/log.h"
 #include "controlplane/objects/folder.h"
+#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/scram_users.h"
 #include "controlplane/store/touch.h"
 

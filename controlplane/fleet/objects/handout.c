@@ -3,13 +3,13 @@
 #include <string.h>
 
 #include "api/agent/objects.h"
-#include "api/rest/storage_mode.h"
 #include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/restores.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/spec/storage_mode.h"
 
 static bool needs_store(struct store *s, const struct process *p, const json_t *claim)
 {

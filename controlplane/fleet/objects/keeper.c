@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "api/agent/objects.h"
-#include "api/rest/storage_mode.h"
 #include "common/clock.h"
 #include "common/json.h"
 #include "common/rng.h"
@@ -15,6 +14,7 @@
 #include "controlplane/fleet/objects/tasks.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/objects/objects.h"
+#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
 

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "api/rest/storage_mode.h"
 #include "common/fs.h"
 #include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/objects/objects.h"
+#include "controlplane/spec/storage_mode.h"
 
 static bool has_moved(const struct objects_config *c, const char *from)
 {

@@ -2,7 +2,7 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_OBJECTS_STORE_FILES_H
 #define KLAMM_CONTROLPLANE_FLEET_OBJECTS_STORE_FILES_H
 
-#include "api/rest/credentials.h"
+#include "api/aws/credentials.h"
 #include "controlplane/config/objects.h"
 
 struct store_file {

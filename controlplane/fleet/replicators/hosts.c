@@ -5,8 +5,8 @@
 #include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/nodes/asking.h"
-#include "controlplane/fleet/nodes/node_state.h"
 #include "controlplane/placement/replicator_placement.h"
+#include "controlplane/store/node_state.h"
 
 enum {
     RECENT_SILENCE_MS = 300000, /* a longer silence says nothing about klammd's own network */

@@ -6,8 +6,8 @@
 #include "common/json.h"
 #include "common/log.h"
 #include "common/printable.h"
+#include "controlplane/fleet/liveness.h"
 #include "controlplane/fleet/security/ca.h"
-#include "controlplane/health/liveness.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/touch.h"
 

@@ -1,6 +1,6 @@
-"""Prints api/rest/sigv4_vectors.h: requests as botocore signs them, at a fixed time. Run by hand:
+"""Prints api/aws/sigv4_vectors.h: requests as botocore signs them, at a fixed time. Run by hand:
 
-    build/venv/bin/python tests/integration/rest/sigv4_vectors.py >api/rest/sigv4_vectors.h"""
+    build/venv/bin/python tests/integration/rest/sigv4_vectors.py >api/aws/sigv4_vectors.h"""
 import datetime
 import json
 import urllib.parse
@@ -68,8 +68,8 @@ def main():
     botocore.auth.get_current_datetime = lambda *_, **__: NOW.replace(tzinfo=None)
     print("/* sigv4_vectors - requests as botocore %s signs them. Made by tests/integration/rest/sigv4_vectors.py. */"
           % botocore.__version__)
-    print("#ifndef KLAMM_API_REST_SIGV4_VECTORS_H\n#define KLAMM_API_REST_SIGV4_VECTORS_H\n")
-    print('#include "api/rest/sigv4.h"\n')
+    print("#ifndef KLAMM_API_AWS_SIGV4_VECTORS_H\n#define KLAMM_API_AWS_SIGV4_VECTORS_H\n")
+    print('#include "api/aws/sigv4.h"\n')
     print("enum { VECTOR_TIME_S = %d };\n" % NOW.timestamp())
     print("static const struct vector {\n    const char *name;\n    struct str method, path, query;\n"
           "    struct sigv4_header headers[8];\n    unsigned headers_n;\n    struct str body;\n    bool presigned;\n"
