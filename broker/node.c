@@ -49,6 +49,7 @@
 #include "broker/server/opening.h"
 #include "broker/server/producer_ids.h"
 #include "broker/server/producers.h"
+#include "broker/server/publish.h"
 #include "broker/server/replica_status.h"
 #include "broker/server/scrubbing.h"
 #include "broker/server/shut_listeners.h"
@@ -463,7 +464,7 @@ enum { FORWARDED_AT_ONCE = 4 }; /* a controller serves a connection's requests o
 
 static err_t start_object_store(struct broker *b, struct why *reterr)
 {
-    err_t e = tiering_start(b, reterr);
+    err_t e = tiering_start(b, fetcher_ask_uploaded, reterr);
 
     b->backup = backup_new(b);
     b->recovery = recovery_new(b);
@@ -510,7 +511,7 @@ static err_t start_broker(struct node *n, struct why *reterr)
     leadership_configure(b);
     producer_ids_init(b);
     broker_quotas_init(b);
-    b->house = house_new(b, broker_open_again);
+    b->house = house_new(b, &broker_house_hooks);
     if (!b->house)
         return why(reterr, ERR_NOMEM, "cannot start the log maintenance thread");
     b->cleaned = cleaned_new(b);

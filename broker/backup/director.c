@@ -7,7 +7,7 @@
 #include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "broker/coordinator/txn_peers.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/rng.h"

@@ -1,8 +1,8 @@
 /* Checks the packs that this broker has stored and that new restore points would refer to. If one is missing
  * or damaged, the broker stores their contents again. */
 #include "broker/backup/backup_internal.h"
+#include "broker/server/replica_events.h"
 
-#include "broker/server/replica_status.h"
 #include "common/map.h"
 
 enum {

@@ -8,7 +8,7 @@
 
 #include "broker/config/tiering_config.h"
 #include "broker/point/point_reader.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/rng.h"

@@ -6,7 +6,7 @@
 #include "broker/config/topic_config.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/server/holding.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "broker/server/tiering_internal.h"
 
 enum {

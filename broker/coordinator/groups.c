@@ -4,7 +4,6 @@
 #include "broker/group/assignor.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replica/txn_marker.h"
-#include "broker/server/broker_life.h"
 #include "broker/server/leadership.h"
 #include "broker/coordinator/groups_internal.h"
 

@@ -5,7 +5,7 @@
 #include "broker/replica/rack_aware.h"
 #include "broker/server/broker.h"
 #include "broker/server/client_quotas.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/handlers/allow.h"
 #include "broker/handlers/fetch_reply.h"
 #include "broker/handlers/fetch_request.h"

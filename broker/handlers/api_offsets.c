@@ -8,7 +8,7 @@
 #include "broker/replica/leader.h"
 #include "broker/server/batch_search.h"
 #include "broker/server/broker.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/handlers/api_lag_probe.h"
 #include "broker/handlers/handlers.h"
 #include "broker/server/leadership.h"

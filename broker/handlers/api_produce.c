@@ -9,7 +9,7 @@
 #include "broker/server/waits.h"
 #include "broker/server/broker.h"
 #include "broker/server/client_quotas.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/handlers/allow.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/partition_limit.h"

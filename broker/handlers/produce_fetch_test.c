@@ -19,6 +19,7 @@
 #include "broker/server/fetcher.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leading.h"
+#include "broker/server/publish.h"
 #include "broker/server/writeback.h"
 #include "common/clock.h"
 #include "tests/lib/batches.h"
@@ -269,7 +270,7 @@ static struct node *start(int32_t isr_n, int32_t *isr)
     b->cluster_id = "cluster";
     b->image = image_new();
     b->link = link_new(n->loop, "broker-1");
-    b->house = house_new(b, broker_open_again);
+    b->house = house_new(b, &broker_house_hooks);
     b->leading = leading_new(b);
     b->fetchers = fetchers_new(b);
     b->life.epoch = 10;

@@ -3,7 +3,7 @@
 #include "api/kafka/batch.h"
 #include "broker/log/aborted.h"
 #include "broker/server/broker.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/producers.h"
 #include "broker/server/remote_read.h"
 

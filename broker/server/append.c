@@ -3,7 +3,7 @@
 #include "broker/replica/leader.h"
 #include "broker/replica/txn_marker.h"
 #include "broker/server/broker.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leading.h"
 #include "broker/server/producers.h"

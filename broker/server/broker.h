@@ -56,6 +56,7 @@ struct sasl_listener;
 struct scram_users;
 struct scrubbing;
 struct silent_brokers;
+struct replica_events;
 struct replica_status;
 struct tiering;
 
@@ -128,6 +129,7 @@ struct broker {
     struct cleaned *cleaned;    /* how far the logs are */
     struct scrubbing *scrubbing;
     struct replica_status *replica_status;
+    struct replica_events *replica_events; /* part of replica_status */
     struct moving *moving;      /* replicas between directories */
     struct tiering *tiering;    /* NULL without an object store */
     struct backup *backup;      /* NULL unless this is an Express broker */
@@ -186,15 +188,6 @@ struct log_config broker_topic_config(const struct broker *b, struct str topic);
 
 /* The bound port of a listener (the kernel's choice when 0 was configured). */
 uint16_t broker_port(const struct broker *b, const char *listener);
-
-/* publish.c */
-void broker_note_change(void *broker, const struct image_change *c);
-/* Makes replicas and roles what the image says. */
-void broker_publish(struct broker *b);
-/* Tries once more to open what was left unopened for want of space. */
-void broker_open_again(struct broker *b);
-/* Closes every log; true when all were closed clean. */
-bool broker_close_logs(struct broker *b);
 
 /* The error of a partition that is not served here, by what the image knows. */
 int16_t partition_error(const struct broker *b, const struct partition *p);

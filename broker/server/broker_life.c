@@ -10,6 +10,7 @@
 #include "broker/server/fetcher.h"
 #include "broker/server/node_config.h"
 #include "broker/server/opening.h"
+#include "broker/server/publish.h"
 #include "common/fs.h"
 #include "common/log.h"
 
@@ -339,20 +340,6 @@ void life_begin(struct broker *b)
                    config_int(b->config, "initial.broker.registration.timeout.ms"),
                    config_bool(b->config, "controlled.shutdown.enable"));
     loop_timer_set(b->loop, &b->life_timer, b->life.timer_ms);
-}
-
-bool life_was_in_session(const struct broker *b, int64_t ago_ms)
-{
-    int64_t at_ms = loop_now_ms(b->loop) - ago_ms;
-
-    if (!lifecycle_in_session(&b->life, at_ms))
-        return false;
-    return !b->observer || observer_current_ms(b->observer) > at_ms - b->life.session_ms;
-}
-
-bool life_in_session(const struct broker *b)
-{
-    return life_was_in_session(b, 0);
 }
 
 static bool someone_stops(const struct broker *b)

@@ -10,7 +10,7 @@
 #include "broker/replica/producer_state.h"
 #include "broker/server/broker.h"
 #include "broker/server/cleaned.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"

@@ -1,4 +1,4 @@
-#include "broker/server/directories_internal.h"
+#include "broker/server/directories.h"
 
 #include "api/kafka/msg/assign_replicas_to_dirs.h"
 #include "broker/log/trust.h"
@@ -7,10 +7,11 @@
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
 #include "broker/server/controller_link.h"
+#include "broker/server/directories_internal.h"
 #include "broker/server/flushing.h"
 #include "broker/server/producers.h"
 #include "broker/server/repairing.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "broker/server/scrubbing.h"
 #include "common/invariant.h"
 #include "common/log.h"

@@ -51,19 +51,10 @@ void directories_note(struct broker *b, struct partition *p, const struct partit
 /* Before `p` is deleted. Idempotent. */
 void directories_forget(struct partition *p);
 
-/* Writing, flushing or cutting p->log ended with `e`: when that means that the storage failed,
- * its directory goes offline at the end of the turn. */
-void directories_suspect(struct broker *b, const struct partition *p, err_t e);
-/* Making a replica in `dir`, which is not its own yet, ended with `e`: the same. */
-void directories_dir_suspect(struct broker *b, const struct log_dir *dir, err_t e);
-/* Closes the open log of `p` at the end of the turn, and fetches it again from `offset` (DAMAGE_RECORDS) or
- * completely (DAMAGE_FOREIGN). False if no other replica is in sync. */
-bool directories_replace(struct broker *b, struct partition *p, enum replica_damage damage, int64_t offset);
-/* The same as directories_suspect for a read at `offset`; returns the client's error. ERR_CORRUPT is
- * retriable while the scrub may repair the segment (scrubbing.h). ERR_OUT_OF_RANGE is the client's. */
-int16_t directories_read_error(struct broker *b, struct partition *p, int64_t offset, err_t e);
-/* What other threads found failing goes offline at the end of the turn. */
-void directories_check(struct broker *b);
+/* The controller is told where `p` lies, or that it is lost. */
+void directories_place_wrong(struct broker *b, struct partition *p);
+/* `p` is damaged: said, and kept in mind until it is repaired. */
+void directories_tell_damaged(struct broker *b, struct partition *p, const char *reason);
 /* The ids of the offline ones, in `a`. */
 struct uuid *directories_offline(const struct broker *b, struct arena *a, int32_t *ret_n);
 

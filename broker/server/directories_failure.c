@@ -2,6 +2,8 @@
  *
  * This file calls no other part of the server, so any of them can report a failure. The callback that was
  * given to directories_new acts on it at the end of the turn. */
+#include "broker/server/directories_failure.h"
+
 #include "broker/log/trust.h"
 #include "broker/metadata/record.h"
 #include "broker/server/broker.h"

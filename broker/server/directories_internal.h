@@ -2,7 +2,8 @@
 #ifndef KLAMM_BROKER_SERVER_DIRECTORIES_INTERNAL_H
 #define KLAMM_BROKER_SERVER_DIRECTORIES_INTERNAL_H
 
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
+#include "common/arena.h"
 #include "common/loop.h"
 
 struct directories {
@@ -23,9 +24,5 @@ struct broker_dir *directories_find(struct broker *b, const struct log_dir *dir)
 void directories_fail(struct broker *b, struct broker_dir *d);
 /* The controller knows in which directory a replica lies (KIP-858). */
 bool directories_known(const struct broker *b);
-/* The controller is told where `p` lies, or that it is lost. */
-void directories_place_wrong(struct broker *b, struct partition *p);
-/* `p` is damaged: said, and kept in mind until it is repaired. */
-void directories_tell_damaged(struct broker *b, struct partition *p, const char *reason);
 
 #endif

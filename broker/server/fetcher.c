@@ -3,7 +3,7 @@
 #include <limits.h>
 
 #include "broker/server/cleaned.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/moving.h"

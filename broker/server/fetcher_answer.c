@@ -3,7 +3,7 @@
 #include "broker/log/flusher.h"
 #include "broker/log/head.h"
 #include "broker/server/append_queue.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/moving.h"

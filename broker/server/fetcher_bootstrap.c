@@ -9,7 +9,7 @@
 #include "api/kafka/msg/list_offsets.h"
 #include "api/kafka/msg/offset_for_leader_epoch.h"
 #include "broker/replica/producer_snapshot.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/moving.h"
 #include "broker/server/producers.h"

@@ -16,6 +16,7 @@
 #include "broker/server/housekeeping.h"
 #include "broker/server/leading.h"
 #include "broker/server/offline.h"
+#include "broker/server/publish.h"
 #include "broker/server/throttling.h"
 #include "common/clock.h"
 #include "tests/lib/batches.h"
@@ -226,7 +227,7 @@ static struct node *start(void)
     b->config = config_of(n->path);
     b->image = image_new();
     b->link = link_new(n->loop, "broker-1");
-    b->house = house_new(b, broker_open_again);
+    b->house = house_new(b, &broker_house_hooks);
     b->leading = leading_new(b);
     b->directories = directories_new(b, offline_take);
     b->fetchers = fetchers_new(b);

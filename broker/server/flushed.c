@@ -2,7 +2,7 @@
 
 #include "broker/server/broker.h"
 #include "broker/server/cleaning.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/fetcher.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leading.h"

@@ -4,9 +4,7 @@
 
 #include "broker/log/preload.h"
 #include "broker/server/broker.h"
-#include "broker/server/directories.h"
-#include "broker/server/tiering.h"
-#include "broker/server/tiering_evict.h"
+#include "broker/server/directories_failure.h"
 #include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "common/clock.h"
@@ -32,7 +30,7 @@ struct housekeeping {
     struct cold *cold; /* by directory; NULL before the first round */
     uint32_t round;    /* of retention */
     bool again;        /* it waits for a file: the next one comes soon */
-    void (*open_again)(struct broker *b);
+    const struct house_hooks *hooks;
     struct loop_timer checkpoint, space, retention, expiry, eviction;
     bool is_express, has_excess, awaits_trash;
     int64_t next_listing_ms, urgent_ms;
@@ -144,11 +142,11 @@ static void eviction_due(struct loop_timer *t)
         h->urgent_ms = now_ms + EVICTION_URGENT_MS;
     if (round.may_list)
         h->next_listing_ms = now_ms + EVICTION_LISTING_MS;
-    h->has_excess = tiering_evict(h->b, round);
+    h->has_excess = h->hooks->evict(h->b, round);
     if (!h->has_excess && !h->awaits_trash)
         return;
     /* Another thread moves the files to the trash, possibly after a long flush. */
-    h->awaits_trash = h->has_excess || tiering_is_evicting(h->b);
+    h->awaits_trash = h->has_excess || h->hooks->is_evicting(h->b);
     want(h, &h->want_purge);
     if (h->awaits_trash)
         schedule_eviction(h);
@@ -185,7 +183,7 @@ static void space_due(struct loop_timer *t)
     if (!unopened)
         return;
     h->unopened = false;
-    h->open_again(h->b);
+    h->hooks->open_again(h->b);
 }
 
 void house_appended(struct housekeeping *h, size_t n)
@@ -234,7 +232,7 @@ static void retain(struct housekeeping *h, struct partition *p, int64_t now)
     directories_suspect(h->b, p, e);
     if (log_start_offset(p->log) != start)
         partition_touched(p);
-    tiering_note_retention(p);
+    h->hooks->note_retention(p);
     if (freed) {
         house_checkpoint(h);
         house_sweep(h);
@@ -323,13 +321,13 @@ static void expiry_due(struct loop_timer *t)
     loop_timer_in(h->b->loop, t, config_int(h->b->config, "producer.id.expiration.check.interval.ms"));
 }
 
-struct housekeeping *house_new(struct broker *b, void (*open_again)(struct broker *b))
+struct housekeeping *house_new(struct broker *b, const struct house_hooks *hooks)
 {
     struct housekeeping *h = mem_new(struct housekeeping);
 
     h->b = b;
     (void)age_now_ms(&b->age); /* a clock is believed from now on */
-    h->open_again = open_again;
+    h->hooks = hooks;
     h->checkpoint.fire = checkpoint_due;
     h->space.fire = space_due;
     h->retention.fire = retention_due;

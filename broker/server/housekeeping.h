@@ -6,6 +6,7 @@
 #ifndef KLAMM_BROKER_SERVER_HOUSEKEEPING_H
 #define KLAMM_BROKER_SERVER_HOUSEKEEPING_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "common/err.h"
@@ -14,8 +15,22 @@ struct broker;
 struct housekeeping;
 struct partition;
 
-/* `open_again` tries to open what was left unopened (house_unopened). */
-struct housekeeping *house_new(struct broker *b, void (*open_again)(struct broker *b));
+struct eviction_round {
+    bool may_list;  /* replicas whose segments are due ask the store about them */
+    bool is_urgent; /* as in eviction_choose */
+};
+
+/* The work that belongs to higher layers. All members are required, and run on the reactor. */
+struct house_hooks {
+    void (*open_again)(struct broker *b);        /* retries the replicas of house_unopened */
+    void (*note_retention)(struct partition *p); /* after each log_retain */
+    /* Express only; broker/server/tiering_evict.h has their contracts. */
+    bool (*evict)(struct broker *b, struct eviction_round round);
+    bool (*is_evicting)(struct broker *b);
+};
+
+/* `hooks` is borrowed. */
+struct housekeeping *house_new(struct broker *b, const struct house_hooks *hooks);
 /* Waits for the background thread. Always returns NULL. */
 struct housekeeping *house_free(struct housekeeping *h);
 

@@ -4,7 +4,6 @@
 #include "broker/replica/fetch_session.h"
 #include "broker/replica/leader.h"
 #include "broker/server/broker.h"
-#include "broker/server/broker_life.h"
 
 enum {
     ELECTION_MS = 500,   /* for an election to reach the followers once the session has ended */
@@ -15,6 +14,20 @@ enum {
 void leadership_configure(struct broker *b)
 {
     b->sessions.follower_gap_ms = config_int(b->config, "replica.fetch.wait.max.ms") + NEXT_FETCH_MS;
+}
+
+bool life_was_in_session(const struct broker *b, int64_t ago_ms)
+{
+    int64_t at_ms = loop_now_ms(b->loop) - ago_ms;
+
+    if (!lifecycle_in_session(&b->life, at_ms))
+        return false;
+    return !b->observer || observer_current_ms(b->observer) > at_ms - b->life.session_ms;
+}
+
+bool life_in_session(const struct broker *b)
+{
+    return life_was_in_session(b, 0);
 }
 
 static const struct partition_state *state_of(const struct broker *b, const struct partition *p)

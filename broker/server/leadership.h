@@ -24,6 +24,12 @@ enum leadership {
     LEADERSHIP_ABANDONED,
 };
 
+/* False once the controllers may have fenced this broker and elected others without its knowing: no
+ * heartbeat was answered, or no metadata fetched to its end, for a session (broker.session.timeout.ms). */
+bool life_in_session(const struct broker *b);
+/* The same of `ago_ms` ago, by what has been heard since as well. */
+bool life_was_in_session(const struct broker *b, int64_t ago_ms);
+
 /* Once, after fetch_sessions_init. */
 void leadership_configure(struct broker *b);
 /* `p` has a leader on this broker. Takes constant time while the session is valid. Also counts the replicas

@@ -6,6 +6,7 @@
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
 #include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"

@@ -4,12 +4,13 @@
 #include "broker/server/broker.h"
 #include "broker/server/broker_life.h"
 #include "broker/server/cleaning.h"
+#include "broker/server/directories.h"
 #include "broker/server/directories_internal.h"
 #include "broker/server/fetcher.h"
 #include "broker/server/leading.h"
 #include "broker/server/moving.h"
 #include "broker/server/producers.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "common/log.h"
 
 void offline_close_replica(struct broker *b, struct partition *p)

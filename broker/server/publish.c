@@ -1,3 +1,5 @@
+#include "broker/server/publish.h"
+
 #include "api/kafka/resource.h"
 #include "broker/metadata/scram_users.h"
 #include "broker/log/flusher.h"
@@ -21,6 +23,7 @@
 #include "broker/server/throttling.h"
 #include "broker/config/topic_config.h"
 #include "broker/server/tiering.h"
+#include "broker/server/tiering_evict.h"
 #include "common/invariant.h"
 #include "common/log.h"
 
@@ -340,7 +343,8 @@ void broker_publish(struct broker *b)
     house_checkpoint(b->house); /* says that all is recovered (broker/log/boot.h) */
 }
 
-void broker_open_again(struct broker *b)
+/* Tries once more to open what was left unopened for want of space. */
+static void broker_open_again(struct broker *b)
 {
     struct replicas_walk at = { 0 };
     struct partition *p;
@@ -350,6 +354,13 @@ void broker_open_again(struct broker *b)
             note_topic(b, p->topic->name);
     broker_publish(b);
 }
+
+const struct house_hooks broker_house_hooks = {
+    .open_again = broker_open_again,
+    .note_retention = tiering_note_retention,
+    .evict = tiering_evict,
+    .is_evicting = tiering_is_evicting,
+};
 
 bool broker_close_logs(struct broker *b)
 {

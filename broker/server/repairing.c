@@ -5,7 +5,7 @@
 #include "broker/server/broker.h"
 #include "broker/server/flushing.h"
 #include "broker/server/housekeeping.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "common/log.h"
 
 enum { SUBSTITUTE_WAIT_MS = 10000 };

@@ -1,8 +1,6 @@
 #include "broker/server/replica_status.h"
 
 #include <jansson.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -10,18 +8,17 @@
 #include "broker/log/trust.h"
 #include "broker/server/broker.h"
 #include "broker/server/monitor_walk.h"
+#include "broker/server/replica_events.h"
 #include "broker/server/scrubbing.h"
 #include "broker/server/tiering.h"
-#include "common/log.h"
 #include "common/metrics/metrics.h"
 
-enum { LIST_MAX = 100, DELAY_MS = 200, PROGRESS_MS = 1000, MESSAGE_BYTES = 512 };
+enum { LIST_MAX = 100, DELAY_MS = 200, PROGRESS_MS = 1000 };
 
 struct replica_status {
     struct broker *b;
     struct loop_timer timer;
-    json_t *events;
-    int64_t event_count, repair_count;
+    struct replica_events events;
     struct scrub_progress verification;
     struct flusher_task write;
     char *path, *text; /* while `write` is under way */
@@ -123,8 +120,8 @@ static char *render_status(const struct replica_status *s, bool *ret_has_problem
     json_t *status = json_pack("{si si ss sI so so sI sO}", "version", 1, "pid", (int)getpid(), "incarnation",
                                uuid_print(&s->b->incarnation).text, "timeMs", (json_int_t)clock_wall_ms(),
                                "scrub", encode_progress(scrubbing_progress(s->b->scrubbing)), "verification",
-                               encode_progress(&verification), "repairCount", (json_int_t)s->repair_count,
-                               "events", s->events);
+                               encode_progress(&verification), "repairCount",
+                               (json_int_t)s->events.repair_count, "events", s->events.latest);
     char *text;
 
     *ret_has_problems = add_problems(status, s->b);
@@ -163,7 +160,7 @@ static void on_timer(struct loop_timer *t)
     const struct broker_dir *dir = s->b->dirs;
     bool has_problems;
 
-    if (!s->b->published && !s->event_count) { /* the logs are not open yet */
+    if (!s->b->published && !s->events.count) { /* the logs are not open yet */
         loop_timer_in(s->b->loop, t, DELAY_MS);
         return;
     }
@@ -182,55 +179,13 @@ static void on_timer(struct loop_timer *t)
         loop_timer_in(s->b->loop, t, PROGRESS_MS);
 }
 
-void replica_status_changed(struct broker *b)
+static void schedule_update(struct replica_events *events)
 {
-    if (!b->replica_status)
-        return;
-    remember_verification(b->replica_status);
-    if (!b->replica_status->timer.slot)
-        loop_timer_in(b->loop, &b->replica_status->timer, DELAY_MS);
-}
+    struct replica_status *s = container_of(events, struct replica_status, events);
 
-void replica_status_event(struct broker *b, const struct partition *p, enum replica_event kind,
-                          const char *format, ...)
-{
-    static const struct {
-        const char *name;
-        enum log_level level;
-    } kinds[] = {
-        [REPLICA_DAMAGED] = { "replica_damaged", LOG_ERROR },
-        [REPLICA_DIFFERS] = { "replica_differs", LOG_ERROR },
-        [REPLICA_REPAIRED] = { "replica_repaired", LOG_WARN },
-        [REPLICA_RECOVERED] = { "partition_recovered", LOG_WARN },
-        [REPLICA_RESTORED] = { "partition_restored", LOG_INFO },
-        [REPLICA_RECOVERY_FAILED] = { "partition_recovery_failed", LOG_ERROR },
-        [REPLICA_VOLUME_EMPTY] = { "volume_empty", LOG_WARN },
-        [REPLICA_POINT_REGRESSED] = { "restore_point_regressed", LOG_ERROR },
-        [REPLICA_OBJECT_LOST] = { "object_lost", LOG_ERROR },
-        [REPLICA_OBJECT_REPAIRED] = { "object_repaired", LOG_WARN },
-    };
-    struct replica_status *s = b->replica_status;
-    char message[MESSAGE_BYTES];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(message, sizeof(message), format, arguments);
-    va_end(arguments);
-    if (p)
-        log_event(kinds[kind].level, kinds[kind].name, "topic=%s partition=%d reason=\"%s\"", p->topic->name,
-                  p->index, message);
-    else
-        log_event(kinds[kind].level, kinds[kind].name, "reason=\"%s\"", message);
-    if (!s)
-        return;
-    s->repair_count += kind == REPLICA_REPAIRED || kind == REPLICA_OBJECT_REPAIRED;
-    if (json_array_size(s->events) == REPLICA_EVENTS_KEPT)
-        json_array_remove(s->events, 0);
-    json_array_append_new(s->events, json_pack("{sI sI ss ss si ss}", "number", (json_int_t)++s->event_count,
-                                               "timeMs", (json_int_t)clock_wall_ms(), "kind",
-                                               kinds[kind].name, "topic", p ? p->topic->name : "",
-                                               "partition", p ? p->index : -1, "message", message));
-    replica_status_changed(b);
+    remember_verification(s);
+    if (!s->timer.slot)
+        loop_timer_in(s->b->loop, &s->timer, DELAY_MS);
 }
 
 static void put_problem_counts(const struct broker *b, struct metrics *m)
@@ -275,7 +230,8 @@ struct replica_status *replica_status_new(struct broker *b)
 
     s->b = b;
     s->timer.fire = on_timer;
-    s->events = json_array();
+    s->events = (struct replica_events){ .latest = json_array(), .note_change = schedule_update };
+    b->replica_events = &s->events;
     s->write = (struct flusher_task){ .run = write_file, .done = on_written };
     loop_timer_in(b->loop, &s->timer, DELAY_MS);
     return s;
@@ -286,7 +242,8 @@ struct replica_status *replica_status_free(struct replica_status *s)
     if (!s)
         return NULL;
     loop_timer_clear(s->b->loop, &s->timer);
-    json_decref(s->events);
+    s->b->replica_events = NULL;
+    json_decref(s->events.latest);
     mem_free(s);
     return NULL;
 }

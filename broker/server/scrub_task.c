@@ -4,10 +4,10 @@
 #include "broker/server/broker.h"
 #include "broker/server/cleaned.h"
 #include "broker/server/cleaning.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "common/log.h"
 
 enum { PEER_ATTEMPTS = 3 };

@@ -3,7 +3,7 @@
 #include "broker/config/topic_config.h"
 #include "broker/log/trust.h"
 #include "broker/server/broker.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "broker/server/scrub_task.h"
 #include "broker/server/scrub_worker.h"
 #include "common/log.h"

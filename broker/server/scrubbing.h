@@ -13,22 +13,11 @@
 #ifndef KLAMM_BROKER_SERVER_SCRUBBING_H
 #define KLAMM_BROKER_SERVER_SCRUBBING_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "broker/scrub/progress.h"
 
 struct broker;
 struct partition;
 struct scrubbing;
-
-struct scrub_progress {
-    bool running;
-    bool verifying;          /* the running or last pass is a verification */
-    int64_t started_ms, finished_ms; /* wall clock; 0 if never */
-    int64_t bytes_done, bytes_total;
-    int64_t bytes_uncompared; /* of a verification: committed and replicated, but no peer answered */
-    /* Since the process started. */
-    int64_t passes, verifications, checked_bytes, repairs, fetched_bytes;
-};
 
 struct scrubbing *scrubbing_new(struct broker *b);
 /* Cancels the job and waits for the thread. NULL is fine; returns NULL. */

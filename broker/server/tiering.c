@@ -53,7 +53,7 @@ static void free_tiering(struct tiering *all)
     mem_free(all);
 }
 
-err_t tiering_start(struct broker *b, struct why *reterr)
+err_t tiering_start(struct broker *b, void (*ask_uploaded)(struct partition *p), struct why *reterr)
 {
     static const char *const names[TIER_POOLS] = { "klamm-upload", "klamm-remote", "klamm-expire",
                                                    "klamm-follow" };
@@ -70,6 +70,7 @@ err_t tiering_start(struct broker *b, struct why *reterr)
     }
     all = mem_new(struct tiering);
     all->b = b;
+    all->ask_uploaded = ask_uploaded;
     all->is_express = tiering_is_express(b->config);
     all->has_key = key_file && *key_file;
     e = all->has_key ? data_key_read(key_file, all->key, reterr) : ERR_OK;

@@ -14,8 +14,9 @@ struct broker;
 struct metrics;
 struct scrub_progress;
 
-/* Sets b->tiering if a store is configured. Sends no request. */
-err_t tiering_start(struct broker *b, struct why *reterr);
+/* Sets b->tiering if a store is configured. Sends no request. `ask_uploaded` asks the leader how far a
+ * followed partition is uploaded, and passes any answer to tiering_note_uploaded. */
+err_t tiering_start(struct broker *b, void (*ask_uploaded)(struct partition *p), struct why *reterr);
 /* Abandons the requests that are running. Before the logs are closed. */
 void tiering_stop(struct broker *b);
 /* Applies the broker's dynamic properties. */

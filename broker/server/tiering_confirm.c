@@ -5,10 +5,9 @@
 #include "broker/log/evict.h"
 #include "broker/log/restore.h"
 #include "broker/log/trust.h"
-#include "broker/server/fetcher.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/producers.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 
 enum {
     BUSY_RETRY_MS = 200,
@@ -270,7 +269,7 @@ void tier_check_progress(struct tier_partition *t)
     t->waited_ticks = waits && t->uploaded == t->waited_at ? t->waited_ticks + 1 : 0;
     t->waited_at = t->uploaded;
     if (t->waited_ticks && t->waited_ticks % STALLED_TICKS == 0)
-        fetcher_ask_uploaded(t->p);
+        t->all->ask_uploaded(t->p);
 }
 
 /* A reassignment may delete every replica that has the skipped records. An Express leader only lists their

@@ -1,7 +1,7 @@
 #include "broker/server/tiering_evict.h"
 
 #include "broker/log/evict.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/tiering_internal.h"
 #include "broker/tier/eviction.h"
 #include "common/log.h"

@@ -2,14 +2,7 @@
 #ifndef KLAMM_BROKER_SERVER_TIERING_EVICT_H
 #define KLAMM_BROKER_SERVER_TIERING_EVICT_H
 
-#include <stdbool.h>
-
-struct broker;
-
-struct eviction_round {
-    bool may_list;  /* replicas whose segments are due ask the store about them */
-    bool is_urgent; /* as in eviction_choose */
-};
+#include "broker/server/housekeeping.h"
 
 /* One round over all log directories. Returns whether one of them held too much; the caller then empties the
  * trash and calls again soon. */

@@ -30,6 +30,7 @@ enum tier_lane { LANE_LIST, LANE_UPLOAD, LANE_DELETE, LANE_CONFIRM, TIER_LANES }
 
 struct tiering {
     struct broker *b;
+    void (*ask_uploaded)(struct partition *p);
     struct object_store *store;
     uint8_t key[SECTION_KEY_BYTES];
     bool has_key, skips_uploaded, is_stopping;

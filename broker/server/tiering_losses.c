@@ -1,7 +1,7 @@
 /* Keeps a partition's losses (broker/tier/losses.h) up to date, begins their repair, and reports them. */
+#include "broker/server/replica_events.h"
 #include "broker/server/tiering_internal.h"
 
-#include "broker/server/replica_status.h"
 
 enum {
     MARKERS_MAX = 32,         /* of one partition, so that listing all markers stays cheap */

@@ -2,8 +2,8 @@
 #include "broker/server/tiering_internal.h"
 
 #include "broker/config/topic_config.h"
-#include "broker/server/replica_status.h"
-#include "broker/server/scrubbing.h"
+#include "broker/scrub/progress.h"
+#include "broker/server/replica_events.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/metrics/metrics.h"

@@ -2,11 +2,11 @@
 #include "broker/server/tiering_internal.h"
 
 #include "broker/config/tiering_config.h"
-#include "broker/server/directories.h"
+#include "broker/server/directories_failure.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leadership.h"
 #include "broker/server/producers.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/replica_events.h"
 #include "broker/server/waits.h"
 #include "common/log.h"
 

@@ -4,8 +4,8 @@
 #include "broker/config/topic_config.h"
 #include "broker/log/aborted.h"
 #include "broker/log/trust.h"
-#include "broker/server/directories.h"
-#include "broker/server/replica_status.h"
+#include "broker/server/directories_failure.h"
+#include "broker/server/replica_events.h"
 #include "common/log.h"
 #include "common/rng.h"
 

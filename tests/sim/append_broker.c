@@ -1,7 +1,7 @@
 /* The definitions here take the place of the library's, so the seed controls threads, time and faults. */
+#include "broker/server/directories_failure.h"
 #include "tests/sim/append.h"
 
-#include "broker/server/directories.h"
 #include "broker/server/housekeeping.h"
 #include "broker/server/leading.h"
 
