@@ -45,7 +45,7 @@ PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agen
               replicator:klamm-replicator,\
               $(if $(wildcard $(firstword $(subst :, ,$p))/main.c),$B/$(lastword $(subst :, ,$p))))
 # The longest start first: the others fill the time beside them.
-LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/log_dir_future_test controlplane/store/store_fault_test)
+LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/dir/log_dir_future_test controlplane/store/store_fault_test)
 TESTS    := $(LONGEST) $(filter-out $(LONGEST),$(TEST_SRC:%.c=$B/%))
 
 .PHONY: FORCE all docs help run programs terraform install package test check slow soak list-suites suites sanitized sanitized-programs optimized thread-sanitized released unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant

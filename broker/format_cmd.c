@@ -6,7 +6,7 @@
 
 #include "broker/backup/restore.h"
 #include "broker/format_scram.h"
-#include "broker/log/meta.h"
+#include "broker/log/dir/meta.h"
 #include "api/kafka/release.h"
 #include "broker/raft/format.h"
 #include "broker/config/config.h"

@@ -3,8 +3,8 @@
  * Between fs_memory_only and fs_memory_end the preads of fs_posix() by this thread give what the page
  * cache holds, its opens (but those that make files) find what the cache of names holds, and fs_list lists
  * what another thread has listed just now. For what is not there they answer ERR_BUSY: `ret` then says what
- * to read first, on another thread, before the next try (broker/log/preload.h does both). File systems and
- * kernels that cannot tell read as always. */
+ * to read first, on another thread, before the next try (broker/log/files/preload.h does both). File systems
+ * and kernels that cannot tell read as always. */
 #ifndef KLAMM_COMMON_FS_MEMORY_H
 #define KLAMM_COMMON_FS_MEMORY_H
 

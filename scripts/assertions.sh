@@ -17,10 +17,10 @@ core() { # folder
 
 decides="acls brokers cluster config_checks configs core decide elect_leaders election features
          leaving partitions placement quotas reassign scram topics"
-books="append cut epochs flush index log lookup read retain segment"
+books="append cut files/epochs files/index files/segment flush log lookup read retain"
 core raft
 # shellcheck disable=SC2046,SC2086 # files are words
-tell controller $(printf 'broker/controller/%s.c ' $decides)
+tell controller $(printf 'broker/controller/core/%s.c ' $decides)
 core group
 core txn
 core share

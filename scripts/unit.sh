@@ -4,7 +4,7 @@
 # These tests flush files thousands of times and simulate their disk faults, so a real device only slows them down.
 select_tmpdir() {
     case $1 in
-    */controlplane/* | */broker/log/log_dir_future_test)
+    */controlplane/* | */broker/log/dir/log_dir_future_test)
         free_kib=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')
         if [ -w /dev/shm ] && [ "${free_kib:-0}" -gt 1048576 ]; then
             export TMPDIR="${TMPDIR:-/dev/shm}"

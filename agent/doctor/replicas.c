@@ -1,4 +1,4 @@
-/* Findings from a broker's replica-status.json (broker/server/replica_status.h). */
+/* Findings from a broker's replica-status.json (broker/runtime/replica_status.h). */
 #include <string.h>
 
 #include "agent/doctor/parts.h"

@@ -212,7 +212,7 @@ bool block_is_unclean(const char *dir)
     return fs_exists(unclean);
 }
 
-/* Without its boot ID (broker/log/boot.h), the broker recovers as after a power failure. */
+/* Without its boot ID (broker/log/dir/boot.h), the broker recovers as after a power failure. */
 err_t block_require_recovery(struct fs *fs, const char *dir, struct why *reterr)
 {
     OWNED_MEM char *unclean = mem_printf("%s/" UNCLEAN_FILE, dir);

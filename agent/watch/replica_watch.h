@@ -1,4 +1,4 @@
-/* replica_watch - reads a broker's status file (broker/server/replica_status.h) every second, keeps what
+/* replica_watch - reads a broker's status file (broker/runtime/replica_status.h) every second, keeps what
  * klammd needs of it (api/agent/replicas.h), and starts verifications. It kills a broker whose whole log
  * directory returns I/O errors.
  *

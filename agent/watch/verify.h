@@ -1,4 +1,4 @@
-/* verify - follows one broker through a verification, by its status file (broker/server/replica_status.h).
+/* verify - follows one broker through a verification, by its status file (broker/runtime/replica_status.h).
  *
  *   waiting --signal--> running --> finished
  *      +-------------------+------> unknown: not running, too old, restarted or silent

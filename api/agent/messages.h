@@ -113,7 +113,7 @@ enum {
 #define WANTED_IAM_JOURNAL "iam.journal"
 #define AGENT_IAM_JOURNAL "iam/journal"
 #define WANTED_SHUT "shut"
-#define WANTED_NETWORKS "networks" /* broker/server/networks.h */
+#define WANTED_NETWORKS "networks" /* broker/runtime/networks.h */
 #define WANTED_ROUTES "routes"     /* api/kafka/routes.h */
 
 /* Open monitoring: metrics for Prometheus, at ports of the address where the process listens. */

@@ -196,7 +196,7 @@ const struct config_key config_broker_keys[] = {
     /* Not of Kafka: listeners that let in some networks alone, and a file that says which (networks.h). */
     K("klamm.networks.file", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
     K("klamm.networks.listeners", STRING, READ_ONLY, MIN, MAX, INTERNAL | USED, NULL, NULL, NULL)
-    /* klamm only: see broker/server/silent_brokers.h. */
+    /* klamm only: see broker/runtime/silent_brokers.h. */
     K("klamm.reconnect.clients.on.broker.loss", BOOLEAN, CLUSTER_WIDE, MIN, MAX, INTERNAL | USED,
       "true", NULL, NULL)
     /* klamm only: see broker/backup/recovery.h. */

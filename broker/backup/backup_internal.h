@@ -6,7 +6,7 @@
 #include "broker/backup/cut.h"
 #include "broker/backup/schedule.h"
 #include "broker/point/point_io.h"
-#include "broker/server/tiering_internal.h"
+#include "broker/tiering/tiering_internal.h"
 
 enum {
     /* A pack is written again after this many points even if nothing has changed, because it keeps all later
@@ -76,7 +76,7 @@ struct director *director_new(struct backup *k);
 void director_free(struct director *d);
 struct schedule director_read_schedule(const struct broker *b);
 
-/* --- pack_scrub.c and point_scrub.c: the scrub (broker/server/tiering_scrub.h) of packs and points --- */
+/* --- pack_scrub.c and point_scrub.c: the scrub (broker/tiering/tiering_scrub.h) of packs and points --- */
 
 struct pack_scrub *pack_scrub_new(struct backup *k);
 struct point_scrub *point_scrub_new(struct backup *k);

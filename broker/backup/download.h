@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-#include "broker/log/log_dir.h"
+#include "broker/log/dir/log_dir.h"
 #include "broker/point/point_reader.h"
 
 struct txns;

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "api/kafka/batch.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "broker/log/remote.h"
 #include "broker/log/restore.h"
 #include "broker/metadata/topic_name.h"

@@ -5,9 +5,9 @@
 #include "broker/config/tiering_config.h"
 #include "broker/config/topic_config.h"
 #include "broker/metadata/topic_name.h"
-#include "broker/server/holding.h"
+#include "broker/runtime/holding.h"
 #include "broker/server/replica_events.h"
-#include "broker/server/tiering_internal.h"
+#include "broker/tiering/tiering_internal.h"
 
 enum {
     SCAN_MS = 250,

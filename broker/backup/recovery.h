@@ -1,4 +1,4 @@
-/* recovery - fills the logs of partitions that may not be served yet (broker/server/holding.h) from the
+/* recovery - fills the logs of partitions that may not be served yet (broker/runtime/holding.h) from the
  * object store. broker/backup/README.md describes the design.
  *
  *   held --plan: compare with the store--> released

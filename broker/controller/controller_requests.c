@@ -11,7 +11,7 @@
 #include "api/kafka/msg/sasl_handshake.h"
 #include "api/kafka/release.h"
 #include "api/kafka/request_limits.h"
-#include "broker/controller/throttle.h"
+#include "broker/controller/core/throttle.h"
 #include "broker/net/throttle_field.h"
 #include "common/clock.h"
 

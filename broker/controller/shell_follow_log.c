@@ -1,7 +1,7 @@
 /* What a follower's fetches bring into the log. */
 #include "broker/controller/shell_internal.h"
 
-#include "broker/log/batch_file.h"
+#include "broker/log/files/batch_file.h"
 #include "common/log.h"
 
 enum { INTRODUCE_MS = 400 };

@@ -21,7 +21,7 @@
 #include "api/kafka/batch.h"
 #include "api/kafka/channel.h"
 #include "broker/controller/controller_shell.h"
-#include "broker/controller/core.h"
+#include "broker/controller/core/core.h"
 #include "broker/metadata/scram_users.h"
 #include "broker/raft/raft.h"
 #include "broker/net/listener.h"

@@ -8,7 +8,7 @@
 #include "api/kafka/msg/controller_registration.h"
 #include "api/kafka/msg/end_transaction_record.h"
 #include "api/kafka/msg/feature_level_record.h"
-#include "broker/log/batch_file.h"
+#include "broker/log/files/batch_file.h"
 #include "api/kafka/release.h"
 #include "common/clock.h"
 #include "common/invariant.h"

@@ -9,7 +9,7 @@
 
 #include "api/kafka/batch.h"
 #include "broker/log/log.h"
-#include "broker/log/preload.h"
+#include "broker/log/files/preload.h"
 #include "common/list.h"
 #include "common/loop.h"
 

@@ -3,7 +3,7 @@
 #include "broker/group/group_property.h"
 #include "broker/replica/leader.h"
 #include "broker/server/broker.h"
-#include "broker/server/remote_read.h"
+#include "broker/tiering/remote_read.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"

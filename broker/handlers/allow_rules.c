@@ -1,6 +1,6 @@
 #include "broker/handlers/allow_rules.h"
 
-#include "broker/handlers/allow.h"
+#include "broker/handlers/shared/allow.h"
 
 #define CLUSTER(operation) { operation, ACL_CLUSTER, NULL }
 #define GROUP(operation) { operation, ACL_GROUP, "group_id" }

@@ -3,6 +3,7 @@
 
 #include "api/kafka/fields.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/shared/forward.h"
 #include "broker/metadata/describe.h"
 #include "broker/server/broker.h"
 

@@ -5,8 +5,8 @@
 #include "api/kafka/resource.h"
 #include "broker/server/broker.h"
 #include "broker/config/config_dynamic.h"
-#include "broker/handlers/allow.h"
-#include "broker/handlers/forward.h"
+#include "broker/handlers/shared/allow.h"
+#include "broker/handlers/shared/forward.h"
 #include "broker/handlers/handlers.h"
 #include "common/loggers.h"
 

@@ -1,7 +1,7 @@
 #include "api/kafka/msg/describe_cluster.h"
 
 #include "broker/server/broker.h"
-#include "broker/handlers/allow.h"
+#include "broker/handlers/shared/allow.h"
 #include "broker/handlers/handlers.h"
 
 enum { ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2, ENDPOINT_TYPE_SINCE = 1 };

@@ -2,10 +2,10 @@
 
 #include "api/kafka/resource.h"
 #include "broker/server/broker.h"
-#include "broker/server/figures.h"
+#include "broker/runtime/figures.h"
 #include "broker/config/config_describe.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/reply_stream.h"
+#include "broker/handlers/shared/reply_stream.h"
 #include "broker/handlers/top_report.h"
 #include "common/log.h"
 

@@ -2,7 +2,7 @@
 
 #include "broker/metadata/topic_name.h"
 #include "broker/server/broker.h"
-#include "broker/handlers/allow.h"
+#include "broker/handlers/shared/allow.h"
 #include "broker/handlers/handlers.h"
 #include "broker/coordinator/internal_topics.h"
 

@@ -7,7 +7,7 @@
 #include "broker/server/housekeeping.h"
 #include "broker/server/waits.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/request_steps.h"
+#include "broker/handlers/shared/request_steps.h"
 
 enum { UP_TO_HIGH_WATERMARK = -1, LOW_WATERMARK_UNKNOWN = -1, OWN_FILES_MS = 5000 };
 

@@ -5,7 +5,7 @@
 #include "broker/server/broker.h"
 #include "broker/server/leadership.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/request_steps.h"
+#include "broker/handlers/shared/request_steps.h"
 #include "broker/server/producers.h"
 
 typedef struct kf_describe_producers_response_partition_response partition_out;

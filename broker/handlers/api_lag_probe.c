@@ -1,6 +1,6 @@
 #include "broker/handlers/api_lag_probe.h"
 
-#include "broker/handlers/allow.h"
+#include "broker/handlers/shared/allow.h"
 #include "broker/net/listener.h"
 #include "broker/net/request_accounting.h"
 

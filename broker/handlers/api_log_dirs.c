@@ -3,8 +3,8 @@
 
 #include "broker/server/broker.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/request_steps.h"
-#include "broker/server/moving.h"
+#include "broker/handlers/shared/request_steps.h"
+#include "broker/storage/moving.h"
 
 typedef struct kf_describe_log_dirs_response_describe_log_dirs_result dir_out;
 typedef struct kf_describe_log_dirs_response_describe_log_dirs_topic dir_topic_out;

@@ -3,7 +3,7 @@
 #include "api/kafka/size_lookup.h"
 
 #include "broker/log/lookup.h"
-#include "broker/log/preload.h"
+#include "broker/log/files/preload.h"
 #include "broker/log/remote.h"
 #include "broker/replica/leader.h"
 #include "broker/server/batch_search.h"
@@ -13,9 +13,9 @@
 #include "broker/handlers/handlers.h"
 #include "broker/server/leadership.h"
 #include "broker/server/producers.h"
-#include "broker/server/remote_read.h"
-#include "broker/server/tiering.h"
-#include "broker/server/tiering_figures.h"
+#include "broker/tiering/remote_read.h"
+#include "broker/tiering/tiering.h"
+#include "broker/tiering/tiering_figures.h"
 #include "common/clock.h"
 #include "common/limits.h"
 

@@ -4,8 +4,8 @@
 #include "api/kafka/msg/describe_delegation_token.h"
 #include "api/kafka/msg/expire_delegation_token.h"
 #include "api/kafka/msg/renew_delegation_token.h"
-#include "broker/handlers/allow.h"
-#include "broker/handlers/forward.h"
+#include "broker/handlers/shared/allow.h"
+#include "broker/handlers/shared/forward.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/tokens.h"
 

@@ -4,9 +4,9 @@
 
 #include "broker/metadata/topic_name.h"
 #include "broker/server/broker.h"
-#include "broker/handlers/allow.h"
+#include "broker/handlers/shared/allow.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/request_steps.h"
+#include "broker/handlers/shared/request_steps.h"
 #include "broker/handlers/topic_view.h"
 
 typedef struct kf_describe_topic_partitions_response_describe_topic_partitions_response_topic topic_out;

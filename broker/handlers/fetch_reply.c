@@ -1,6 +1,6 @@
 #include "broker/handlers/fetch_reply.h"
 
-#include "broker/log/txn_index.h"
+#include "broker/log/files/txn_index.h"
 
 enum {
     LOG_START_SINCE = 5, SESSION_SINCE = 7, PREFERRED_SINCE = 11, FLEXIBLE_SINCE = 12,

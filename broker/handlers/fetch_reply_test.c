@@ -1,7 +1,7 @@
 #include "broker/handlers/fetch_reply.h"
 
 #include "api/kafka/msg/fetch.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/txn_index.h"
 #include "common/arena.h"
 #include "tests/lib/test.h"
 

@@ -2,6 +2,10 @@
 
 #include "broker/net/sasl_listener.h"
 #include "broker/handlers/allow_rules.h"
+#include "broker/handlers/group/handlers.h"
+#include "broker/handlers/share/handlers.h"
+#include "broker/handlers/shared/forward.h"
+#include "broker/handlers/txn/handlers.h"
 #include "broker/server/broker.h"
 
 static const api_handler handlers[KF_API_KEYS_MAX] = {

@@ -4,7 +4,7 @@
 
 #include "api/kafka/msg/produce.h"
 #include "broker/coordinator/txn_verify.h"
-#include "broker/handlers/allow.h"
+#include "broker/handlers/shared/allow.h"
 #include "broker/server/broker.h"
 #include "broker/server/producers.h"
 #include "broker/server/waits.h"

@@ -14,7 +14,7 @@
 #define KLAMM_BROKER_LAG_PROBE_H
 
 #include "api/kafka/msg/list_offsets.h"
-#include "broker/log/preload.h"
+#include "broker/log/files/preload.h"
 #include "common/arena.h"
 
 struct broker;

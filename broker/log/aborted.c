@@ -3,7 +3,7 @@
 #include <fcntl.h>
 
 #include "broker/log/log_internal.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "broker/log/trust.h"
 
 /* Bytes of the segment's index, which no chore is about to change; the file is looked for once. */

@@ -11,7 +11,7 @@
 #define KLAMM_BROKER_LOG_ABORTED_H
 
 #include "broker/log/log.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/txn_index.h"
 
 /* The abort marker at t->last_offset lies in the log, as the last one of all. Durable with the flush
  * that takes the recovery point past its segment. */

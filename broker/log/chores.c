@@ -2,11 +2,11 @@
 
 #include <fcntl.h>
 
-#include "broker/log/checkpoint.h"
+#include "broker/log/files/checkpoint.h"
 #include "broker/log/log_internal.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "broker/log/prepared.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/txn_index.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 

@@ -19,8 +19,8 @@
 #define KLAMM_BROKER_LOG_CHORES_H
 
 #include "broker/log/log.h"
-#include "broker/log/segment.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/segment.h"
+#include "broker/log/files/txn_index.h"
 #include "common/list.h"
 
 struct chores; /* under way */

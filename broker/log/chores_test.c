@@ -5,7 +5,7 @@
 
 #include "broker/log/aborted.h"
 #include "broker/log/flusher.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/clock.h"
 #include "tests/lib/batches.h"
 

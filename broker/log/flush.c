@@ -1,6 +1,6 @@
 #include "broker/log/log_internal.h"
 
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/invariant.h"
 
 #include <fcntl.h>

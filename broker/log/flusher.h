@@ -17,7 +17,7 @@
 #ifndef KLAMM_BROKER_LOG_FLUSHER_H
 #define KLAMM_BROKER_LOG_FLUSHER_H
 
-#include "broker/log/file_cache.h"
+#include "broker/log/files/file_cache.h"
 #include "broker/log/log.h"
 #include "common/loop.h"
 

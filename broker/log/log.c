@@ -2,7 +2,7 @@
 
 #include <limits.h>
 
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "broker/log/prepared.h"
 #include "common/clock.h"
 #include "common/invariant.h"

@@ -55,7 +55,7 @@
 
 struct log;
 struct flusher;
-struct log_trash; /* broker/log/trash.h: removes files later, elsewhere */
+struct log_trash; /* broker/log/files/trash.h: removes files later, elsewhere */
 
 /* Topic-level properties the log itself obeys; defaults by log_config_default(). */
 struct log_config {

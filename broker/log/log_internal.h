@@ -5,11 +5,11 @@
 #define KLAMM_BROKER_LOG_LOG_INTERNAL_H
 
 #include "broker/log/chores.h"
-#include "broker/log/epochs.h"
+#include "broker/log/files/epochs.h"
 #include "broker/log/flusher.h"
 #include "broker/log/log.h"
 #include "broker/log/remote.h"
-#include "broker/log/segment.h"
+#include "broker/log/files/segment.h"
 #include "broker/log/tail.h"
 
 /* Other threads read these offsets. */

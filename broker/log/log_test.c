@@ -3,11 +3,11 @@
 
 #include <unistd.h>
 
-#include "broker/log/head.h"
+#include "broker/log/files/head.h"
 #include "broker/log/log.h"
 #include "broker/log/lookup.h"
-#include "broker/log/names.h"
-#include "broker/log/segment.h"
+#include "broker/log/files/names.h"
+#include "broker/log/files/segment.h"
 #include "common/endian.h"
 #include "common/mem.h"
 #include "tests/lib/batches.h"

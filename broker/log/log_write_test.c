@@ -1,7 +1,7 @@
 #include "broker/log/log_write.h"
 
-#include "broker/log/head.h"
-#include "broker/log/names.h"
+#include "broker/log/files/head.h"
+#include "broker/log/files/names.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/fault_fs.h"
 #include "tests/lib/test.h"

@@ -5,7 +5,7 @@
 
 #include "broker/log/aborted.h"
 #include "broker/log/log.h"
-#include "broker/log/preload.h"
+#include "broker/log/files/preload.h"
 #include "common/clock.h"
 #include "common/fs.h"
 #include "common/fs_memory.h"

@@ -6,7 +6,7 @@
 #define KLAMM_BROKER_LOG_PREPARED_H
 
 #include "broker/log/log.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 
 struct path prepared_path(const char *dir);
 /* The caller owns the new descriptor. */

@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "broker/log/aborted.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/clock.h"
 #include "common/invariant.h"
 

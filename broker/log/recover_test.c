@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/log/head.h"
-#include "broker/log/index.h"
+#include "broker/log/files/head.h"
+#include "broker/log/files/index.h"
 #include "broker/log/log.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/mem.h"
 #include "tests/lib/batches.h"
 

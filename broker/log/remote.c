@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/log/log_internal.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/invariant.h"
 
 enum { FILE_BYTES_MAX = 128 };

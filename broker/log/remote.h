@@ -13,7 +13,7 @@
 #ifndef KLAMM_BROKER_LOG_REMOTE_H
 #define KLAMM_BROKER_LOG_REMOTE_H
 
-#include "broker/log/epochs.h"
+#include "broker/log/files/epochs.h"
 #include "broker/log/log.h"
 
 #define LOG_REMOTE_FILE "remote-log-start"

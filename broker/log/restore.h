@@ -7,9 +7,9 @@
 #ifndef KLAMM_BROKER_LOG_RESTORE_H
 #define KLAMM_BROKER_LOG_RESTORE_H
 
-#include "broker/log/epochs.h"
+#include "broker/log/files/epochs.h"
 #include "broker/log/log.h"
-#include "broker/log/segment.h"
+#include "broker/log/files/segment.h"
 
 /* A segment as it was when its scrub began. */
 struct segment_facts {

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 
 #include "broker/log/evict.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "broker/log/prepared.h"
 #include "broker/log/trust.h"
 #include "common/fs.h"

@@ -8,7 +8,7 @@
 
 #include <fcntl.h>
 
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 
 struct tidy {
     struct log *l;

@@ -2,7 +2,7 @@
 #include "tests/lib/test.h"
 
 #include "broker/log/log.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/mem.h"
 #include "tests/lib/batches.h"
 

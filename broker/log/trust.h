@@ -17,7 +17,7 @@
 #define KLAMM_BROKER_LOG_TRUST_H
 
 #include "broker/log/log.h"
-#include "broker/log/segment.h"
+#include "broker/log/files/segment.h"
 
 /* Starts checking. `wants_scrub` is called when a reader waits for a segment; see log_find_urgent. */
 void log_distrust(struct log *l, void (*wants_scrub)(void *arg, struct log *l), void *arg);

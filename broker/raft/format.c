@@ -7,7 +7,7 @@
 #include "api/kafka/msg/k_raft_version_record.h"
 #include "api/kafka/msg/voters_record.h"
 #include "api/kafka/release.h"
-#include "broker/log/batch_file.h"
+#include "broker/log/files/batch_file.h"
 #include "broker/metadata/record.h"
 #include "broker/raft/voters.h"
 #include "common/mem.h"

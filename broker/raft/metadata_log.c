@@ -5,9 +5,9 @@
 #include <sys/stat.h>
 
 #include "api/kafka/metadata_topic.h"
-#include "broker/log/batch_file.h"
-#include "broker/log/boot.h"
-#include "broker/log/names.h"
+#include "broker/log/files/batch_file.h"
+#include "broker/log/dir/boot.h"
+#include "broker/log/files/names.h"
 #include "common/fs.h"
 #include "common/invariant.h"
 

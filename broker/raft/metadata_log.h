@@ -69,8 +69,8 @@ err_t metadata_log_read(struct metadata_log *m, int64_t offset, size_t max_bytes
 /* Whole file durable under its name, then listed. Existing: ERR_OK, nothing happens. */
 err_t metadata_log_put_snapshot(struct metadata_log *m, const struct snapshot_id *id,
                                 struct slice content);
-/* Its file was written (metadata_log_snapshot_path, broker/log/batch_file.h), also by another thread: it is
- * listed. */
+/* Its file was written (metadata_log_snapshot_path, broker/log/files/batch_file.h), also by another thread:
+ * it is listed. */
 void metadata_log_add_snapshot(struct metadata_log *m, const struct snapshot_id *id);
 /* Drops the log and restarts it at the (listed) snapshot. */
 err_t metadata_log_restart(struct metadata_log *m, const struct snapshot_id *id);

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "api/kafka/batch.h"
-#include "broker/log/batch_file.h"
+#include "broker/log/files/batch_file.h"
 #include "broker/raft/metadata_log.h"
 #include "common/limits.h"
 

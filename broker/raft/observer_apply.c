@@ -3,7 +3,7 @@
 
 #include "api/kafka/batch.h"
 #include "api/kafka/msg/k_raft_version_record.h"
-#include "broker/log/batch_file.h"
+#include "broker/log/files/batch_file.h"
 #include "broker/raft/snapshot.h"
 #include "common/clock.h"
 

@@ -4,7 +4,7 @@
 
 #include "api/kafka/channel.h"
 #include "broker/log/flusher.h"
-#include "broker/log/preload.h"
+#include "broker/log/files/preload.h"
 #include "broker/raft/metadata_log.h"
 #include "broker/raft/observer.h"
 #include "broker/raft/voters.h"

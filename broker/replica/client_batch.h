@@ -24,7 +24,7 @@
 
 #include "api/kafka/msg/produce.h"
 #include "api/kafka/record_walk.h"
-#include "broker/log/head.h"
+#include "broker/log/files/head.h"
 #include "broker/log/log.h"
 #include "common/arena.h"
 #include "common/buf.h"

@@ -12,7 +12,7 @@
  *       cannot vouch for it, goes with what diverges
  *   W2  its high watermark is at most its own end and at most what the leader said
  *
- * Pure functions; the shell is broker/server/fetcher.c. Rules: Apache Kafka 4.3's
+ * Pure functions; the shell is broker/fetcher/fetcher.c. Rules: Apache Kafka 4.3's
  * ReplicaFetcherThread. */
 #ifndef KLAMM_BROKER_REPLICA_FOLLOWER_H
 #define KLAMM_BROKER_REPLICA_FOLLOWER_H

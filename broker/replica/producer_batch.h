@@ -2,7 +2,7 @@
 #ifndef KLAMM_BROKER_REPLICA_PRODUCER_BATCH_H
 #define KLAMM_BROKER_REPLICA_PRODUCER_BATCH_H
 
-#include "broker/log/head.h"
+#include "broker/log/files/head.h"
 #include "broker/replica/producer_state.h"
 
 static inline struct producer_batch producers_batch_of(const struct head *h)

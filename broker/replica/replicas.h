@@ -3,7 +3,7 @@
  *   topic name -+
  *   topic id  --+-> struct topic -> struct partition -> log, producers, subscribers
  *
- * What a partition's role is comes from the metadata (broker/server/publish.c). Its high
+ * What a partition's role is comes from the metadata (broker/runtime/publish.c). Its high
  * watermark is log_high_watermark: the leader's core decides it, a follower learns it.
  *
  * Invariants:
@@ -14,7 +14,7 @@
 #ifndef KLAMM_BROKER_REPLICA_REPLICAS_H
 #define KLAMM_BROKER_REPLICA_REPLICAS_H
 
-#include "broker/log/log_dir.h"
+#include "broker/log/dir/log_dir.h"
 #include "broker/replica/joining.h"
 #include "broker/replica/producer_state.h"
 #include "broker/replica/traffic.h"
@@ -47,7 +47,7 @@ struct partition {
     enum replica_damage damage;
     struct log_extent extent; /* of the damaged log; its end is -1 if unknown */
     int64_t damaged_from; /* the damage was found by a read of this offset, or later */
-    bool repairing;       /* another thread cuts it at the damage (broker/server/repairing.h) */
+    bool repairing;       /* another thread cuts it at the damage (broker/storage/repairing.h) */
     bool unreadable;      /* the same, found while it is open: closed at the end of the turn */
     bool was_serving;     /* it was closed for that reason, so a leader may still count on its log */
     bool unopened;        /* for want of space: tried again when there is some */
@@ -55,7 +55,7 @@ struct partition {
      * after setting or clearing it. */
     const char *recovery_reason;
     bool is_restoring; /* that wait is a requested restore, and it is making progress */
-    bool is_held;           /* it is elected, but does not lead yet (broker/server/holding.h) */
+    bool is_held;           /* it is elected, but does not lead yet (broker/runtime/holding.h) */
     bool was_emptied;       /* its files were lost, and it has not been in sync since */
     bool needs_role;        /* broker_open_again is to publish it */
     int64_t leaderless_ms;  /* see repairing_needs_store */
@@ -65,12 +65,12 @@ struct partition {
     int32_t leader_id, leader_epoch, partition_epoch;
     bool leads;
     struct leader *leader;   /* while it leads (broker/server/leading.h) */
-    struct fetcher_partition *fetched; /* while it follows: broker/server/fetcher.h's own */
+    struct fetcher_partition *fetched; /* while it follows: broker/fetcher/fetcher.h's own */
     struct append_queue *appends; /* while batches wait for threads (broker/server/append_queue.h) */
     struct job *write;       /* while a thread writes to its log, as leader or as follower */
     enum joining joining;
-    struct move *move;       /* while it is on its way to another directory (broker/server/moving.h) */
-    struct tier_partition *tier; /* while its topic is tiered (broker/server/tiering.h) */
+    struct move *move;       /* while it is on its way to another directory (broker/storage/moving.h) */
+    struct tier_partition *tier; /* while its topic is tiered (broker/tiering/tiering.h) */
     struct list unsettled;   /* leading.c's list of leaders with a replica that is behind or out */
     struct list altering;    /* leading.c's list of proposals to send, or sent */
     struct list misplaced;   /* directories.c's list of what the controller does not know */

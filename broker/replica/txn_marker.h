@@ -6,7 +6,7 @@
 #ifndef KLAMM_BROKER_REPLICA_TXN_MARKER_H
 #define KLAMM_BROKER_REPLICA_TXN_MARKER_H
 
-#include "broker/log/head.h"
+#include "broker/log/files/head.h"
 #include "broker/replica/producer_state.h"
 
 enum { TXN_MARKER_BYTES_MAX = 256 }; /* of one that is read; what is written has 78 */

@@ -1,7 +1,7 @@
 #include "broker/scrub/audit.h"
 
-#include "broker/log/names.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/names.h"
+#include "broker/log/files/txn_index.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
 

@@ -4,7 +4,7 @@
  *   scrub_rewrite writes <base>.*.cleaned from the valid local batches and, for the rest, from peers
  *
  * A job holds copies of everything it needs and blocks on disks and peers, so it runs on a thread of its own.
- * broker/server/scrubbing.h schedules jobs and applies their results. */
+ * broker/storage/scrubbing.h schedules jobs and applies their results. */
 #ifndef KLAMM_BROKER_SCRUB_JOB_H
 #define KLAMM_BROKER_SCRUB_JOB_H
 

@@ -6,7 +6,7 @@
 #define KLAMM_BROKER_SCRUB_PEERS_H
 
 #include "api/kafka/security.h"
-#include "broker/log/head.h"
+#include "broker/log/files/head.h"
 #include "common/slice.h"
 #include "common/uuid.h"
 

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/fs.h"
 #include "common/invariant.h"
 

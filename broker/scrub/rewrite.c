@@ -1,8 +1,8 @@
 /* scrub_rewrite and scrub_discard (job.h). */
 #include <sys/stat.h>
 
-#include "broker/log/clean_write.h"
-#include "broker/log/names.h"
+#include "broker/log/clean/clean_write.h"
+#include "broker/log/files/names.h"
 #include "broker/scrub/audit.h"
 
 enum { FETCH_AHEAD_BYTES = 1024 * 1024 };

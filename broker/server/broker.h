@@ -10,7 +10,7 @@
 #define KLAMM_BROKER_SERVER_BROKER_H
 
 #include "broker/log/flusher.h"
-#include "broker/log/log_dir.h"
+#include "broker/log/dir/log_dir.h"
 #include "broker/metadata/image.h"
 #include "broker/raft/observer.h"
 #include "broker/replica/fetch_session.h"

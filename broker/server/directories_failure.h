@@ -1,4 +1,4 @@
-/* directories_failure - records that a log directory or a replica has failed. broker/server/directories.h
+/* directories_failure - records that a log directory or a replica has failed. broker/storage/directories.h
  * describes the consequences. Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_DIRECTORIES_FAILURE_H
 #define KLAMM_BROKER_SERVER_DIRECTORIES_FAILURE_H

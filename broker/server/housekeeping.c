@@ -2,7 +2,7 @@
 
 #include <pthread.h>
 
-#include "broker/log/preload.h"
+#include "broker/log/files/preload.h"
 #include "broker/server/broker.h"
 #include "broker/server/directories_failure.h"
 #include "broker/config/tiering_config.h"

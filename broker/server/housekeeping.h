@@ -24,7 +24,7 @@ struct eviction_round {
 struct house_hooks {
     void (*open_again)(struct broker *b);        /* retries the replicas of house_unopened */
     void (*note_retention)(struct partition *p); /* after each log_retain */
-    /* Express only; broker/server/tiering_evict.h has their contracts. */
+    /* Express only; broker/tiering/tiering_evict.h has their contracts. */
     bool (*evict)(struct broker *b, struct eviction_round round);
     bool (*is_evicting)(struct broker *b);
 };

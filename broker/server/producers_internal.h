@@ -2,7 +2,7 @@
 #ifndef KLAMM_BROKER_SERVER_PRODUCERS_INTERNAL_H
 #define KLAMM_BROKER_SERVER_PRODUCERS_INTERNAL_H
 
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "broker/server/producers.h"
 
 /* `batch`: its bytes, if it is a control batch. Control batches that are no markers pass by. */

@@ -3,8 +3,8 @@
 #include "tests/lib/test.h"
 
 #include "broker/log/aborted.h"
-#include "broker/log/names.h"
-#include "broker/log/preload.h"
+#include "broker/log/files/names.h"
+#include "broker/log/files/preload.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
 #include "broker/server/producers.h"

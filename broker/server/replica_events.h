@@ -1,5 +1,5 @@
 /* replica_events - logs damage to replicas and its repair, and keeps the latest events for the status file
- * (broker/server/replica_status.h). Owned by the reactor. */
+ * (broker/runtime/replica_status.h). Owned by the reactor. */
 #ifndef KLAMM_BROKER_SERVER_REPLICA_EVENTS_H
 #define KLAMM_BROKER_SERVER_REPLICA_EVENTS_H
 

@@ -1,5 +1,5 @@
 /* share_partition - the records of one partition as one share group sees them, at the partition's
- * leader: a pure core. The shell is broker/handlers/api_share_fetch.c.
+ * leader: a pure core. The shell is broker/handlers/share/api_share_fetch.c.
  *
  *      start                                              end
  *        |[ACKED][ACQUIRED m1][AVAILABLE][ACQUIRED m2][...]|  not yet looked at ...

@@ -9,7 +9,7 @@
 #ifndef KLAMM_BROKER_TIER_CATALOG_H
 #define KLAMM_BROKER_TIER_CATALOG_H
 
-#include "broker/log/epochs.h"
+#include "broker/log/files/epochs.h"
 #include "broker/tier/remote_name.h"
 
 struct catalog {

@@ -1,7 +1,7 @@
 /* Compares an object with a replica's own records: by the summary in its name, or else batch by batch. */
 #include "broker/tier/remote_io.h"
 
-#include "broker/log/scan.h"
+#include "broker/log/files/scan.h"
 #include "broker/tier/summary.h"
 
 /* The headers of the local batches that overlap a range. */

@@ -1,7 +1,7 @@
 #include "broker/tier/remote_format.h"
 
-#include "broker/log/head.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/head.h"
+#include "broker/log/files/txn_index.h"
 #include "common/cursor.h"
 #include "common/mem.h"
 

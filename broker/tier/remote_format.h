@@ -10,7 +10,7 @@
 #ifndef KLAMM_BROKER_TIER_REMOTE_FORMAT_H
 #define KLAMM_BROKER_TIER_REMOTE_FORMAT_H
 
-#include "broker/log/epochs.h"
+#include "broker/log/files/epochs.h"
 #include "broker/log/trust.h"
 #include "broker/tier/remote_name.h"
 #include "broker/tier/section.h"

@@ -1,7 +1,7 @@
 #include "tests/lib/test.h"
 
 #include "broker/log/remote.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/txn_index.h"
 #include "broker/tier/remote_io.h"
 #include "tests/lib/batches.h"
 

@@ -2,7 +2,7 @@
  * assembled one section at a time while the store reads it, so an upload needs memory for one block. */
 #include "broker/tier/remote_io.h"
 
-#include "broker/log/scan.h"
+#include "broker/log/files/scan.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
 #include "broker/tier/summary.h"

@@ -8,8 +8,8 @@
 #ifndef KLAMM_BROKER_TIER_SUMMARY_H
 #define KLAMM_BROKER_TIER_SUMMARY_H
 
-#include "broker/log/head.h"
-#include "broker/log/txn_index.h"
+#include "broker/log/files/head.h"
+#include "broker/log/files/txn_index.h"
 #include "broker/tier/remote_name.h"
 
 struct summary {

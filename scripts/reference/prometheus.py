@@ -24,13 +24,13 @@ MBEANS: dict[str, dict[str, str | None]] = {
                                    "put_partitions": "kafka_consumer_group_ConsumerLagMetrics_Value"},
     "broker/net/request_metrics.c": {"find_type": None, "put_meters": "kafka_network_RequestMetrics_MeanRate",
                                      "put_measures": "kafka_network_RequestMetrics_Mean"},
-    "broker/server/monitor_page.c": {"topic_metrics": "kafka_server_BrokerTopicMetrics_MeanRate",
+    "broker/runtime/monitor_page.c": {"topic_metrics": "kafka_server_BrokerTopicMetrics_MeanRate",
                                      "remote_metrics": "kafka_server_BrokerTopicMetrics_MeanRate",
                                      "replica_metrics": "kafka_server_ReplicaManager_MeanRate",
                                      "put_replicas": "kafka_server_ReplicaManager_Value",
                                      "put_log": "kafka_log_Log_Value",
                                      "put_in_sync": "kafka_cluster_Partition_Value"},
-    "broker/server/tiering_metrics.c": {"put_gauges": "kafka_server_BrokerTopicMetrics_Value"},
+    "broker/tiering/tiering_metrics.c": {"put_gauges": "kafka_server_BrokerTopicMetrics_Value"},
 }
 LITERAL = r'"((?:[^"\\\n]|\\.)*)"'
 FAMILY = re.compile(r"(?:klamm|node|process)_\w+")

@@ -13,7 +13,7 @@
 #include "common/clock.h"
 #include "common/crc32c.h"
 #include "common/endian.h"
-#include "broker/log/head.h"
+#include "broker/log/files/head.h"
 #include "tests/lib/batches.h"
 
 struct mark {

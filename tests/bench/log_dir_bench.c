@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "broker/log/log_dir.h"
+#include "broker/log/dir/log_dir.h"
 #include "common/clock.h"
 #include "tests/lib/batches.h"
 

@@ -3,7 +3,7 @@
  * byte says what is known of them from outside. */
 #include <stdint.h>
 
-#include "broker/log/clean_batch.h"
+#include "broker/log/clean/clean_batch.h"
 #include "common/invariant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

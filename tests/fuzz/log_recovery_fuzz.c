@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/log/checkpoint.h"
-#include "broker/log/head.h"
+#include "broker/log/files/checkpoint.h"
+#include "broker/log/files/head.h"
 #include "broker/log/log.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "common/cursor.h"
 #include "common/invariant.h"
 #include "tests/lib/batches.h"

@@ -1,10 +1,10 @@
 /* Any bytes as each of the small files of a log directory: an error or a value, within bounds;
  * what was read and printed again reads the same. The first byte chooses the file. */
 
-#include "broker/log/batch_file.h"
-#include "broker/log/checkpoint.h"
-#include "broker/log/meta.h"
-#include "broker/log/names.h"
+#include "broker/log/files/batch_file.h"
+#include "broker/log/files/checkpoint.h"
+#include "broker/log/dir/meta.h"
+#include "broker/log/files/names.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 

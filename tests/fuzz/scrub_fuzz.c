@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "api/kafka/batch.h"
-#include "broker/log/names.h"
+#include "broker/log/files/names.h"
 #include "broker/scrub/job.h"
 #include "common/cursor.h"
 #include "common/invariant.h"

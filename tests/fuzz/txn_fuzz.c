@@ -2,7 +2,7 @@
  * markers, indexes of aborted transactions. An error or a state that holds its invariants; a snapshot
  * that was read and printed again reads the same. The first byte chooses. */
 
-#include "broker/log/txn_index.h"
+#include "broker/log/files/txn_index.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
 #include "broker/txn/txn.h"

@@ -11,7 +11,7 @@ from messages import Connection
 from nodes import BROKER_PORT
 from standalone import Standalone
 
-PRELOAD_MISSES_MAX = 10000  # broker/log/preload.h
+PRELOAD_MISSES_MAX = 10000  # broker/log/files/preload.h
 
 
 def produce_batch(server, batch):

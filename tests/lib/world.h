@@ -6,7 +6,7 @@
 #define KLAMM_TESTS_LIB_WORLD_H
 
 #include "api/kafka/msg/broker_heartbeat.h"
-#include "broker/controller/core.h"
+#include "broker/controller/core/core.h"
 
 struct world {
     struct core core;

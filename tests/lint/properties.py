@@ -8,7 +8,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 # These judge and describe values; nothing there does what a value says.
 JUDGES = ("api/config/", "broker/config/config_dynamic.c", "broker/config/config_places.c", "broker/config/config_describe.c",
-          "broker/controller/config_checks.c")
+          "broker/controller/core/config_checks.c")
 
 CHECKED = {"early.start.listeners"}  # read, to refuse what Kafka refuses
 

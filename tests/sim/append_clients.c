@@ -386,7 +386,7 @@ void cancel_all_clients(void)
         cancel_client(&world.attempts[i]);
 }
 
-/* --- following, in the order of broker/server/fetcher_answer.c --- */
+/* --- following, in the order of broker/fetcher/fetcher_answer.c --- */
 
 static void complete_follower_write(struct follower_write *w, err_t e)
 {

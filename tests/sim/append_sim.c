@@ -167,7 +167,7 @@ static void change_conditions(void)
     blocked_waits_release(&world.p);
 }
 
-/* --- roles, in the order of broker/server/publish.c --- */
+/* --- roles, in the order of broker/runtime/publish.c --- */
 
 static void become_leader(void)
 {

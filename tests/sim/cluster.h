@@ -1,7 +1,7 @@
 /* cluster - controllers, brokers and clients in one process: the real deciding cores in model
  * shells.
  *
- *   controllers  0, 1, 2   broker/raft + broker/controller/core.h on broker/metadata/image.h
+ *   controllers  0, 1, 2   broker/raft + broker/controller/core/core.h on broker/metadata/image.h
  *   brokers      3 ..      broker/raft as observers, broker/server/lifecycle.h,
  *                          broker/replica/{leader,follower,producer_state}.h on a model log
  *   clients      behind    producers (acks=all), consumers, an admin, agents
@@ -11,8 +11,8 @@
 #ifndef KLAMM_TESTS_SIM_CLUSTER_H
 #define KLAMM_TESTS_SIM_CLUSTER_H
 
-#include "broker/controller/core.h"
-#include "broker/log/epochs.h"
+#include "broker/controller/core/core.h"
+#include "broker/log/files/epochs.h"
 #include "broker/replica/follower.h"
 #include "broker/replica/leader.h"
 #include "broker/replica/producer_state.h"
@@ -183,7 +183,7 @@ struct link {
 };
 enum { LINK_LIFE, LINK_ALTER, LINKS };
 
-/* What broker/log/boot.h keeps of a process for the next one. */
+/* What broker/log/dir/boot.h keeps of a process for the next one. */
 struct run_model {
     int64_t epoch;
     uint64_t asking;

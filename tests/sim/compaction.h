@@ -7,7 +7,7 @@
 #define KLAMM_TESTS_SIM_COMPACTION_H
 
 #include "broker/group/group.h"
-#include "broker/log/clean.h"
+#include "broker/log/clean/clean.h"
 #include "broker/replica/replicas.h"
 #include "tests/sim/sim.h"
 
@@ -75,7 +75,7 @@ struct compaction {
     bool is_group; /* it is a partition of __consumer_offsets */
     int ends;      /* how often a transaction does, per mille */
     uint64_t map_bytes_max;
-    int64_t first_dirty, saved_dirty; /* as broker/server/cleaning.c keeps it; what a kill leaves */
+    int64_t first_dirty, saved_dirty; /* as broker/storage/cleaning.c keeps it; what a kill leaves */
     int64_t recovery_point;           /* likewise */
     int64_t touched;                  /* the end of what a cleaning has written anew */
 };

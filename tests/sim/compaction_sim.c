@@ -11,7 +11,7 @@
 #include "api/kafka/batch.h"
 #include "broker/log/log_internal.h"
 #include "broker/replica/txn_marker.h"
-#include "broker/server/cleaning.h"
+#include "broker/storage/cleaning.h"
 #include "broker/server/producers.h"
 #include "common/mem.h"
 
@@ -315,7 +315,7 @@ static void copy_batches(struct compaction *w, struct partition *copy, int64_t e
     }
 }
 
-/* As broker/server/moving.c does it. */
+/* As broker/storage/moving.c does it. */
 static void take_copy(struct compaction *w, struct partition *copy)
 {
     const char *path = w->path;

@@ -147,7 +147,7 @@ mutant never-stands-again raft_sim 100000 $election \
 
 leader=broker/replica/leader.c
 follower=broker/replica/follower.c
-brokers=broker/controller/brokers.c
+brokers=broker/controller/core/brokers.c
 mutant acks-before-the-isr-has-it cluster_sim 100000 $leader \
     's/return r->id != l->self \&\& (r->maximal/return r->id != l->self \&\& (false/'
 mutant isr-joined-before-caught-up cluster_sim 100000 $leader \
@@ -174,15 +174,15 @@ rare hears-the-dead broker/replica/leader_test $leader \
     's/(r->broker_epoch > f->broker_epoch ||/(false ||/'
 mutant high-watermark-above-its-end cluster_sim 100000 $follower \
     's/return leader < 0 ? l->high_watermark : least(leader, l->end);/return leader < 0 ? l->high_watermark : leader;/'
-mutant elects-outside-the-isr cluster_sim 100000 broker/controller/election.c \
+mutant elects-outside-the-isr cluster_sim 100000 broker/controller/core/election.c \
     's/(in(d->isr, id) || (d->isr.n == 0 \&\& in(d->elr, id)))/true/'
-mutant the-last-leads-for-the-longest cluster_sim 15593/100000 broker/controller/election.c \
+mutant the-last-leads-for-the-longest cluster_sim 15593/100000 broker/controller/core/election.c \
     's/if (!c->asks_ends ||/if (d->c->longest || !c->asks_ends ||/'
-rare a-stray-epoch-is-the-longest broker/controller/election_test broker/controller/election.c \
+rare a-stray-epoch-is-the-longest broker/controller/core/election_test broker/controller/core/election.c \
     's/if (!stray \&\& /if (/'
-mutant takes-an-isr-of-the-fenced cluster_sim 123/100000 broker/controller/partitions.c \
+mutant takes-an-isr-of-the-fenced cluster_sim 123/100000 broker/controller/core/partitions.c \
     's/if (!b || b->fenced || b->in_controlled_shutdown ||/if (!b ||/'
-mutant isr-of-another-incarnation cluster_sim 7302/100000 broker/controller/partitions.c \
+mutant isr-of-another-incarnation cluster_sim 7302/100000 broker/controller/core/partitions.c \
     's/w->epochs\[n\] != -1 \&\& w->epochs\[n\] != b->epoch/false/'
 mutant an-unclean-end-is-a-clean-one cluster_sim 100000 $brokers \
     's/core_elr(k->c) \&\& unclean/false/'
@@ -312,11 +312,11 @@ mutant an-old-version-will-do fleet_sim 400 controlplane/msk/update.c 's/strcmp(
 mutant a-tombstone-is-ignored fleet_sim 400 agent/supervise/supervise.c 's/return shall_end(s) ? rest(s) : begin(s, e);/return begin(s, e);/'
 mutant removes-what-still-runs fleet_sim 400 agent/supervise/supervise.c '/^static unsigned on_end/,/^}/s/return stop(s, e->now_ms);/return rest(s);/'
 
-mutant cleans-what-is-not-decided compaction_sim 1000 broker/log/clean.c \
+mutant cleans-what-is-not-decided compaction_sim 1000 broker/log/clean/clean.c \
     's/l->segments\[log_floor(l, stable)\]->base;/log_active(l)->base < stable ? log_active(l)->base : stable;/; /INVARIANT(l->segments\[/d'
-mutant a-tombstone-goes-too-early compaction_sim 9949/10000 broker/log/clean_batch.c 's/ && rec.offset <= r->map->latest//'
-mutant cleaned-though-it-was-cut compaction_sim 9949/10000 broker/log/clean.c 's/if (!still_there(/if (!c->groups[i].unchanged \&\& !still_there(/'
-mutant an-empty-marker-tells-no-epoch compaction_sim 500/4000 broker/log/clean_run.c 's/f.bare_marker && !bears &&/f.bare_marker \&\&/'
+mutant a-tombstone-goes-too-early compaction_sim 9949/10000 broker/log/clean/clean_batch.c 's/ && rec.offset <= r->map->latest//'
+mutant cleaned-though-it-was-cut compaction_sim 9949/10000 broker/log/clean/clean.c 's/if (!still_there(/if (!c->groups[i].unchanged \&\& !still_there(/'
+mutant an-empty-marker-tells-no-epoch compaction_sim 500/4000 broker/log/clean/clean_run.c 's/f.bare_marker && !bears &&/f.bare_marker \&\&/'
 mutant a-copy-joins-another-log compaction_sim 1000 broker/log/lookup.c 's/mine == its;/true;/'
 mutant an-old-snapshot-after-a-cut compaction_sim 10426/4000 broker/server/producers_read.c 's/p->producers_files ? end : //'
 rare markers-below-the-start-are-not-read broker/server/producers_test broker/server/producers_read.c \

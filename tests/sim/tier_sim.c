@@ -97,7 +97,7 @@ static void apply_local_retention(struct world *w, struct replica *r)
     store_check_covers(w, r);
 }
 
-/* --- the shell, as in broker/server/tiering_step.c --- */
+/* --- the shell, as in broker/tiering/tiering_step.c --- */
 
 static int64_t find_agreed_start(const struct replica *r)
 {
@@ -199,7 +199,7 @@ static void prepare_object(struct world *w, struct replica *r)
     r->task.written = o;
 }
 
-/* As in broker/server/tiering_confirm.c. */
+/* As in broker/tiering/tiering_confirm.c. */
 static void apply_confirmation(struct world *w, struct replica *r, const struct task *t)
 {
     struct tier_view v = make_view(w, r);

@@ -7,7 +7,7 @@
  *                but a change of them raises the revision of the files. Without IAM, it admits nobody.
  *                Controllers have it too: they decide what brokers pass on
  *   shut         listeners that nobody uses any more
- *   networks     from where clients of other VPCs may come (broker/server/networks.h)
+ *   networks     from where clients of other VPCs may come (broker/runtime/networks.h)
  *
  * It is made anew when something that it stands on has changed, and nodes have it moments later.
  *

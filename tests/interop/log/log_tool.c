@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "api/kafka/batch.h"
-#include "broker/log/log_dir.h"
+#include "broker/log/dir/log_dir.h"
 #include "common/clock.h"
 
 static void die(const char *what, err_t e, const struct why *because)
