@@ -9,9 +9,9 @@
 #include "api/config/config_keys.h"
 #include "api/config/config_placeholder.h"
 #include "api/config/config_security_rules.h"
-#include "broker/config/pattern.h"
 #include "common/fs.h"
 #include "common/map.h"
+#include "common/regex/regex.h"
 
 #define PREFIX "config.providers"
 #define PACKAGE "org.apache.kafka.common.config.provider."
@@ -20,7 +20,7 @@ enum { VALUE_BYTES_MAX = 1024 * 1024 };
 
 struct provider {
     const struct provider_class *class;
-    struct pattern *allowlist; /* NULL: all variables */
+    struct regex *allowlist; /* NULL: all variables */
     const char **allowed;      /* canonical paths; with none, all paths are allowed */
     size_t allowed_n;
 };
@@ -42,7 +42,7 @@ struct resolver {
 static err_t set_allowlist(struct provider *p, const char *value, struct arena *a, struct why *reterr)
 {
     (void)a;
-    return pattern_new(str_of(value), &p->allowlist, reterr);
+    return regex_new_java(str_of(value), &p->allowlist, reterr);
 }
 
 static err_t set_allowed_paths(struct provider *p, const char *value, struct arena *a, struct why *reterr)
@@ -96,11 +96,11 @@ static err_t read_variable(const struct provider *p, const char *path, const cha
                            struct why *reterr)
 {
     const char *value = strchr(key, '=') ? NULL : getenv(key);
-    struct pattern_match match;
+    struct regex_groups match;
 
     if (*path)
         return why(reterr, ERR_INVALID, "the placeholder must have the form ${provider:variable}");
-    if (p->allowlist && !pattern_match(p->allowlist, str_of(key), 0, true, &match))
+    if (p->allowlist && !regex_capture(p->allowlist, str_of(key), 0, true, &match))
         return why(reterr, ERR_INVALID, "the variable does not match allowlist.pattern");
     if (!value)
         return why(reterr, ERR_INVALID, "the environment variable is not set");
@@ -304,7 +304,7 @@ err_t config_providers_resolve(struct properties *p, struct properties *original
     if (!e)
         e = resolve_all(&r, p, originals, reterr);
     for (size_t i = 0; map_next(&r.providers, &i, &key, &provider);)
-        pattern_free(((struct provider *)provider)->allowlist);
+        regex_free(((struct provider *)provider)->allowlist);
     map_done(&r.providers);
     arena_done(&r.arena);
     return e;

@@ -2,13 +2,13 @@
 
 #include <ctype.h>
 
-#include "broker/config/pattern.h"
 #include "common/buf.h"
+#include "common/regex/regex.h"
 
 enum { RULES_MAX = 100 };
 
 struct rule {
-    struct pattern *pattern; /* NULL: DEFAULT */
+    struct regex *pattern; /* NULL: DEFAULT */
     char *replacement;
     char letters;            /* 'L', 'U' or 0 */
 };
@@ -23,7 +23,7 @@ struct principal_rules *principal_rules_free(struct principal_rules *r)
     if (!r)
         return NULL;
     for (unsigned i = 0; i < r->n; i++) {
-        pattern_free(r->v[i].pattern);
+        regex_free(r->v[i].pattern);
         mem_free(r->v[i].replacement);
     }
     mem_free(r);
@@ -71,7 +71,7 @@ static const char *replacement_fault(const struct rule *r)
             p++;
         else if (*p == '$' && !isdigit((unsigned char)p[1]))
             return "Illegal group reference";
-        else if (*p == '$' && p[1] != '0' && !pattern_groups(r->pattern))
+        else if (*p == '$' && p[1] != '0' && !regex_count_groups(r->pattern))
             return "the replacement refers to a capturing group, but the pattern has none";
     }
     return NULL;
@@ -87,7 +87,7 @@ static err_t read_rule(struct str *s, struct rule *ret, struct why *reterr)
         return why(reterr, ERR_INVALID,
                    "Invalid rule: `RULE:%.*s`: expected the form RULE:pattern/replacement/[LU]",
                    STR_ARG(from));
-    if (pattern_new(pattern, &ret->pattern, &reason))
+    if (regex_new_java(pattern, &ret->pattern, &reason))
         return why(reterr, ERR_INVALID, "Invalid rule: `RULE:%.*s`: %s", STR_ARG(from), reason.text);
     ret->replacement = mem_strndup(replacement.p, replacement.n);
     fault = replacement_fault(ret);
@@ -137,13 +137,13 @@ err_t principal_rules_new(struct str text, struct principal_rules **ret, struct 
 /* ---- applying ---- */
 
 /* The group of "$12", as long as there are so many; what names none stands for itself. */
-static void put_group(struct buf *b, const char **at, const struct pattern *p,
-                      const struct pattern_match *m, const char *name)
+static void put_group(struct buf *b, const char **at, const struct regex *p,
+                      const struct regex_groups *m, const char *name)
 {
     const char *digit = *at + 1;
     unsigned n = 0;
 
-    while (isdigit((unsigned char)*digit) && 10 * n + (unsigned)(*digit - '0') <= pattern_groups(p))
+    while (isdigit((unsigned char)*digit) && 10 * n + (unsigned)(*digit - '0') <= regex_count_groups(p))
         n = 10 * n + (unsigned)(*digit++ - '0');
     if (digit == *at + 1) {
         buf_put_u8(b, '$');
@@ -155,7 +155,7 @@ static void put_group(struct buf *b, const char **at, const struct pattern *p,
     *at = digit;
 }
 
-static void put_replacement(struct buf *b, const struct rule *r, const struct pattern_match *m,
+static void put_replacement(struct buf *b, const struct rule *r, const struct regex_groups *m,
                             const char *name)
 {
     for (const char *at = r->replacement; *at;) {
@@ -171,11 +171,11 @@ static void put_replacement(struct buf *b, const struct rule *r, const struct pa
 /* String.replaceAll: every match from the left, an empty one too; what lies between stays. */
 static void replace_all(struct buf *b, const struct rule *r, struct str name)
 {
-    struct pattern_match m;
+    struct regex_groups m;
     size_t at = 0, kept = 0;
 
     while (at <= name.n) {
-        if (!pattern_match(r->pattern, name, at, false, &m)) {
+        if (!regex_capture(r->pattern, name, at, false, &m)) {
             at++;
             continue;
         }
@@ -190,12 +190,12 @@ static void replace_all(struct buf *b, const struct rule *r, struct str name)
 static char *apply(const struct rule *r, const char *name)
 {
     struct str text = str_of(name);
-    struct pattern_match m;
+    struct regex_groups m;
     OWNED_BUF b = { 0 };
 
     if (!r->pattern)
         return mem_strdup(name);
-    if (!pattern_match(r->pattern, text, 0, true, &m))
+    if (!regex_capture(r->pattern, text, 0, true, &m))
         return NULL;
     replace_all(&b, r, text);
     for (size_t i = 0; r->letters && i < b.n; i++)

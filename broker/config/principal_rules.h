@@ -1,7 +1,7 @@
 /* principal_rules - ssl.principal.mapping.rules: from a certificate's name to a user's (KIP-371).
  *
  *   RULE:pattern/replacement/[LU], ..., DEFAULT
- * The first rule whose pattern (pattern.h) takes the whole name makes the user's of it: $1 is the first
+ * The first rule whose pattern (Java's syntax) takes the whole name makes the user's of it: $1 is the first
  * group, L and U make it small or large. DEFAULT is the name as it is. Pure; readable from any thread. */
 #ifndef KLAMM_BROKER_CONFIG_PRINCIPAL_RULES_H
 #define KLAMM_BROKER_CONFIG_PRINCIPAL_RULES_H

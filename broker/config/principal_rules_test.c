@@ -1,6 +1,6 @@
 #include "broker/config/principal_rules.h"
 
-#include "broker/config/pattern.h"
+#include "common/regex/regex.h"
 #include "tests/lib/test.h"
 
 static void check(const char *rules, const char *name, const char *wanted)
@@ -74,12 +74,12 @@ static void what_is_no_rule_is_refused(void **state)
 
 static void matches(const char *pattern, const char *text, bool wanted)
 {
-    OWNED(pattern) p = NULL;
-    struct pattern_match m;
+    OWNED(regex) p = NULL;
+    struct regex_groups m;
     struct why reason;
 
-    assert_ok(pattern_new(str_of(pattern), &p, &reason));
-    if (pattern_match(p, str_of(text), 0, true, &m) != wanted)
+    assert_ok(regex_new_java(str_of(pattern), &p, &reason));
+    if (regex_capture(p, str_of(text), 0, true, &m) != wanted)
         fail_msg("%s on %s", pattern, text);
 }
 

@@ -17,7 +17,7 @@ static void add_cases(struct regex_set *s, uint32_t c)
 
 void regex_set_range(struct regex_set *s, uint32_t low, uint32_t high, bool fold)
 {
-    for (uint32_t c = low; c <= high && c < 128; c++) {
+    for (uint32_t c = low; c <= high && c < 256; c++) {
         if (fold)
             add_cases(s, c);
         else
@@ -31,7 +31,7 @@ void regex_set_range(struct regex_set *s, uint32_t low, uint32_t high, bool fold
 
 void regex_set_or(struct regex_set *s, const struct regex_set *other, bool negate)
 {
-    for (int i = 0; i < 2; i++)
+    for (size_t i = 0; i < ARRAY_LEN(s->bits); i++)
         s->bits[i] |= negate ? ~other->bits[i] : other->bits[i];
 }
 

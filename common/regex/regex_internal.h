@@ -6,15 +6,17 @@
 
 enum { REGEX_DEPTH_MAX = 250 };
 
-/* Of the 128 ASCII characters. */
+/* Of bytes. A program that reads UTF-8 uses only the ASCII half. */
 struct regex_set {
-    uint64_t bits[2];
+    uint64_t bits[4];
 };
 
 enum regex_op {
     REGEX_CHAR,  /* one of `set` */
-    REGEX_SPLIT, /* to the next and to `to` */
+    REGEX_SPLIT, /* to the next, which is preferred, and to `to` */
+    REGEX_LAZY,  /* the same, but `to` is preferred */
     REGEX_JUMP,  /* to `to` */
+    REGEX_SAVE,  /* records the position in `slot` */
     REGEX_BEGIN,
     REGEX_END,
     REGEX_WORD,
@@ -24,24 +26,29 @@ enum regex_op {
 
 struct regex_code {
     enum regex_op op;
-    int32_t to; /* relative to this one, so that code can be copied */
+    union {
+        int32_t to;       /* relative to this one, so that code can be copied */
+        uint32_t literal; /* a character outside ASCII that matches too; 0: none */
+        uint32_t slot;    /* twice the number of a group, plus 1 for its end */
+    };
     struct regex_set set;
-    uint32_t literal; /* a character outside ASCII that matches too; 0: none */
 };
 
 struct regex {
     struct regex_code *code;
     int32_t n, capacity;
+    unsigned groups;
+    bool reads_bytes; /* instead of UTF-8 */
 };
 
 static inline bool regex_set_has(const struct regex_set *s, uint32_t c)
 {
-    return c < 128 && (s->bits[c / 64] >> (c % 64) & 1);
+    return c < 256 && (s->bits[c / 64] >> (c % 64) & 1);
 }
 
 static inline void regex_set_add(struct regex_set *s, uint32_t c)
 {
-    if (c < 128)
+    if (c < 256)
         s->bits[c / 64] |= 1ull << (c % 64);
 }
 
@@ -54,8 +61,5 @@ bool regex_perl_class(uint32_t letter, struct regex_set *ret);
 bool regex_posix_class(struct str name, struct regex_set *ret);
 /* A category or script of Unicode: what of it is ASCII. */
 bool regex_unicode_class(struct str name, struct regex_set *ret);
-
-/* regex_parse.c */
-err_t regex_compile(struct regex *r, struct str pattern, struct why *reterr);
 
 #endif

@@ -259,7 +259,62 @@ static void the_work_of_compiling_is_bounded(void **state)
     assert_string_equal(why.text, "expression too large");
 }
 
+/* `expected` has each group in brackets, or - if it did not take part. */
+static void check_groups(const char *pattern, const char *text, size_t at, bool whole, const char *expected)
+{
+    OWNED(regex) r = NULL;
+    OWNED_BUF found = { 0 };
+    struct regex_groups g;
+    struct why why;
+    bool matched;
+
+    assert_ok(regex_new_java(str_of(pattern), &r, &why));
+    matched = regex_capture(r, str_of(text), at, whole, &g);
+    for (unsigned i = 0; matched && i <= regex_count_groups(r); i++)
+        if (g.from[i] == SIZE_MAX)
+            buf_put_text(&found, "-");
+        else
+            buf_printf(&found, "[%.*s]", (int)(g.to[i] - g.from[i]), text + g.from[i]);
+    assert_string_equal(buf_text(&found), expected);
+}
+
+static void java_syntax_captures_the_preferred_match(void **state)
+{
+    (void)state;
+    check_groups("(a|ab)(b*)", "abb", 0, false, "[abb][a][bb]");
+    check_groups("a|ab", "ab", 0, false, "[a]");
+    check_groups("a|ab", "ab", 0, true, "[ab]");
+    check_groups("(a+?)(a*)", "aaa", 0, true, "[aaa][a][aa]");
+    check_groups("(a{1,2})(a{0,2}?)", "aaaa", 0, false, "[aa][aa][]");
+    check_groups("(a)x|a(y)", "ay", 0, true, "[ay]-[y]");
+    check_groups("b", "ab", 0, false, "");
+    check_groups("b", "ab", 1, false, "[b]");
+    check_groups("^b", "ab", 1, false, "");
+    check_groups("(.).", "\xc3\xa9", 0, true, "[\xc3\xa9][\xc3]");
+    check_groups("\\s", "\v", 0, true, "[\v]");
+    check_groups(".", "\r", 0, true, "");
+}
+
+static void check_java_fault(const char *pattern, const char *expected)
+{
+    OWNED(regex) r = NULL;
+    struct why why;
+
+    assert_int_equal(regex_new_java(str_of(pattern), &r, &why), ERR_INVALID);
+    assert_string_equal(why.text, expected);
+}
+
+static void java_syntax_has_its_own_limits(void **state)
+{
+    (void)state;
+    check_groups("a{3997}", "a", 0, true, "");
+    check_java_fault("a{3998}", "the regular expression is too large near index 7 of a{3998}");
+    check_java_fault("a*+", "possessive quantifiers are not supported near index 3 of a*+");
+    check_java_fault("\\pL", "unsupported escape sequence near index 2 of \\pL");
+}
+
 TEST_MAIN(TEST(a_list_of_names_may_fill_a_kafka_string), TEST(the_work_of_compiling_is_bounded),
           TEST(expressions_mean_what_they_mean_to_re2j), TEST(evil_expressions_take_no_longer),
           TEST(depth_is_bounded), TEST(characters_outside_ascii_match_literals_and_negated_sets),
-          TEST(the_work_for_a_long_text_is_bounded), TEST(pauses_do_not_change_the_result))
+          TEST(the_work_for_a_long_text_is_bounded), TEST(pauses_do_not_change_the_result),
+          TEST(java_syntax_captures_the_preferred_match), TEST(java_syntax_has_its_own_limits))

@@ -4,9 +4,9 @@
 
 #include "api/kafka/resource.h"
 #include "broker/config/config.h"
-#include "broker/config/pattern.h"
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/regex/regex.h"
 
 enum {
     INTERVAL_MS_MIN = 100,
@@ -138,7 +138,7 @@ static bool is_pattern(struct str item)
     const char *equals = memchr(item.p, '=', item.n);
     size_t n = equals ? (size_t)(equals - item.p) : item.n;
     struct str name = config_trim(str_make(item.p, n)), pattern;
-    OWNED(pattern) compiled = NULL;
+    OWNED(regex) compiled = NULL;
     bool known = false;
     struct why why;
 
@@ -147,7 +147,7 @@ static bool is_pattern(struct str item)
     if (!known || n + 1 >= item.n || memchr(equals + 1, '=', item.n - n - 1))
         return false;
     pattern = config_trim(str_make(equals + 1, item.n - n - 1));
-    return pattern_new(pattern, &compiled, &why) == ERR_OK;
+    return regex_new_java(pattern, &compiled, &why) == ERR_OK;
 }
 
 static struct refusal metrics_refusal(const struct call *c, const struct config_set *s)
