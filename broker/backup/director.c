@@ -8,6 +8,7 @@
 #include "broker/config/topic_config.h"
 #include "broker/coordinator/txn_peers.h"
 #include "broker/server/replica_events.h"
+#include "common/backoff.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/rng.h"
@@ -79,7 +80,7 @@ static void schedule_round(struct director *d, const char *failure, int32_t brok
         b->tiering->restore_failures_n++;
         log_event(d->failures_n == QUIET_FAILURES ? LOG_WARN : LOG_DEBUG, "restore_point_failed",
                   "broker=%d reason=\"%s\"", broker, failure);
-        pause_ms = (int64_t)RETRY_MS_MIN << (d->failures_n < QUIET_FAILURES ? d->failures_n : QUIET_FAILURES);
+        pause_ms = backoff_nth_ms(d->failures_n, RETRY_MS_MIN, RETRY_MS_MIN << QUIET_FAILURES);
     }
     loop_timer_in(b->loop, &d->timer, pause_ms < 0 ? 0 : pause_ms < interval_ms ? pause_ms : interval_ms);
 }
@@ -248,7 +249,7 @@ static void note_reply(struct call *c, const struct cut_reply *r)
         break;
     case CUT_POLL:
         loop_timer_in(d->k->b->loop, &d->resend, d->poll_ms);
-        d->poll_ms = 2 * d->poll_ms < POLL_MS_MAX ? 2 * d->poll_ms : POLL_MS_MAX;
+        d->poll_ms = backoff_next_ms(d->poll_ms, POLL_MS_MIN, POLL_MS_MAX);
         break;
     case CUT_STORE_POINT:
         begin_point(d);

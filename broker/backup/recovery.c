@@ -8,6 +8,7 @@
 #include "broker/runtime/holding.h"
 #include "broker/server/replica_events.h"
 #include "broker/tiering/tiering_internal.h"
+#include "common/backoff.h"
 
 enum {
     SCAN_MS = 250,
@@ -120,7 +121,7 @@ static void note_failure(struct recovery *v, struct held *h, struct partition *p
     }
     p->is_restoring = false;
     h->due_ms = now_ms + h->pause_ms;
-    h->pause_ms = 2 * h->pause_ms < RETRY_MS_MAX ? 2 * h->pause_ms : RETRY_MS_MAX;
+    h->pause_ms = backoff_next_ms(h->pause_ms, RETRY_MS_MIN, RETRY_MS_MAX);
     replica_status_changed(v->b);
 }
 

@@ -8,6 +8,7 @@
 #include "api/kafka/metadata_topic.h"
 #include "api/kafka/msg/fetch.h"
 #include "api/kafka/msg/fetch_snapshot.h"
+#include "common/backoff.h"
 #include "common/log.h"
 
 enum {
@@ -35,7 +36,7 @@ static void back_off(struct controller *c)
 
     drop(c);
     loop_timer_in(c->loop, &f->again, f->backoff_ms);
-    f->backoff_ms = f->backoff_ms * 2 > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : f->backoff_ms * 2;
+    f->backoff_ms = backoff_next_ms(f->backoff_ms, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
 }
 
 void follow_again(struct controller *c, int64_t in_ms)

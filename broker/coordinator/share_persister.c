@@ -9,6 +9,7 @@
 #include "broker/server/broker.h"
 #include "broker/coordinator/internal_topics.h"
 #include "broker/coordinator/txn_internal.h"
+#include "common/backoff.h"
 
 enum { PAUSE_MS_MAX = 1000 };
 
@@ -32,7 +33,7 @@ static bool passes(int16_t error)
 /* After an answer or the lack of one. */
 static void conclude(struct share_persist *p)
 {
-    int64_t pause_ms = (int64_t)PERSIST_PAUSE_MS << p->tries;
+    int64_t pause_ms = backoff_nth_ms((unsigned)p->tries, PERSIST_PAUSE_MS, PAUSE_MS_MAX);
 
     if (!passes(p->ask.error) || ++p->tries >= PERSIST_TRIES) {
         if (p->ask.error == KF_ERR_NETWORK_EXCEPTION)
@@ -42,7 +43,7 @@ static void conclude(struct share_persist *p)
     }
     arena_clear(&p->arena);
     share_batches_clear(&p->ask.batches);
-    loop_timer_in(p->b->loop, &p->again, pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
+    loop_timer_in(p->b->loop, &p->again, pause_ms);
 }
 
 static void fail(struct share_persist *p, int16_t error)

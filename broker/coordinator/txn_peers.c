@@ -3,6 +3,7 @@
 #include "api/kafka/channel.h"
 #include "broker/net/listener.h"
 #include "broker/server/broker.h"
+#include "common/backoff.h"
 #include "common/log.h"
 
 enum {
@@ -77,9 +78,7 @@ static void went_down(void *ctx, err_t e, const char *reason)
         log_event(LOG_INFO, "txn_peer_lost", "broker=%d error=%s reason=\"%s\"", p->broker_id,
                   err_name(e), reason);
     p->channel = kf_channel_free(p->channel);
-    p->pause_ms = p->pause_ms ? 2 * p->pause_ms : PAUSE_MS_MIN;
-    if (p->pause_ms > PAUSE_MS_MAX)
-        p->pause_ms = PAUSE_MS_MAX;
+    p->pause_ms = backoff_next_ms(p->pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
     p->redial_ms = loop_now_ms(p->all->b->loop) + p->pause_ms;
     fail_all(&p->queued, ERR_UNREACHABLE);
     fail_all(&p->sent, ERR_UNREACHABLE);

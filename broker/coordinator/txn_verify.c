@@ -3,6 +3,7 @@
 #include "api/kafka/msg/add_partitions_to_txn.h"
 #include "broker/server/broker.h"
 #include "broker/coordinator/txn_internal.h"
+#include "common/backoff.h"
 #include "common/log.h"
 
 enum { CALL_MS_MAX = 5000, BATCHED_SINCE = 4 };
@@ -59,9 +60,7 @@ static bool try_again(struct txn_verify *v, int16_t error)
     struct broker *b = v->b;
     int64_t most = config_int(b->config, "add.partitions.to.txn.retry.backoff.ms");
 
-    v->pause_ms = v->pause_ms ? 2 * v->pause_ms : 1;
-    if (v->pause_ms > most)
-        v->pause_ms = most;
+    v->pause_ms = backoff_next_ms(v->pause_ms, 1, most);
     if (!v->add || error != KF_ERR_CONCURRENT_TRANSACTIONS ||
         loop_now_ms(b->loop) + v->pause_ms > v->deadline_ms)
         return false;

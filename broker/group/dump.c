@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/hex.h"
 #include "common/invariant.h"
 
 static void check_books(const struct groups *g, const struct group *group)
@@ -96,8 +97,7 @@ static int compare_members(const void *a, const void *b)
 static void dump_bytes(struct buf *ret, const char *name, struct slice s)
 {
     buf_printf(ret, " %s=", name);
-    for (size_t i = 0; i < s.n; i++)
-        buf_printf(ret, "%02x", s.p[i]);
+    hex_put(ret, s.p, s.n);
 }
 
 static void dump_topic(struct buf *ret, const struct group *group, const struct topic_offsets *t)

@@ -8,6 +8,7 @@
 
 #include "broker/config/config_tls.h"
 #include "common/clock.h"
+#include "common/net_curl.h"
 #include "common/tls/tls_store.h"
 
 enum { HTTP_OK = 200 };
@@ -217,7 +218,7 @@ err_t jwks_fetch_get(const struct jwks_fetch *f, const char *url, struct buf *re
 
     if (!c)
         return e ? e : why(reterr, ERR_NOMEM, "cannot initialize libcurl");
-    if (curl.setopt(c, CURLOPT_PROTOCOLS_STR, "http,https") || curl.setopt(c, CURLOPT_NOSIGNAL, 1L) ||
+    if (!net_set_curl_options(curl.setopt, c, (struct net_curl_options){ .uses_environment_proxy = true }) ||
         curl.setopt(c, CURLOPT_WRITEFUNCTION, append_body) || curl.setopt(c, CURLOPT_WRITEDATA, ret) ||
         !set_tls_options(f, &curl, c))
         e = why(reterr, ERR_UNSUPPORTED, "this version of libcurl lacks a required option");

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "broker/net/jwks_fetch.h"
+#include "common/backoff.h"
 #include "common/clock.h"
 #include "common/fs.h"
 #include "common/log.h"
@@ -119,7 +120,7 @@ static int64_t refresh_url(struct jwks_source *s)
     }
     /* Not the URL: it may have a password. */
     log_event(LOG_WARN, "jwks_not_fetched", "listener=%s reason=\"%s\"", s->o.listener, reason.text);
-    s->retry_ms = ms < c->retry_ms_max / 2 ? 2 * ms : c->retry_ms_max;
+    s->retry_ms = backoff_next_ms(ms, REST_MS_MIN, c->retry_ms_max);
     return ms;
 }
 

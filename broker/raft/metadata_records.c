@@ -5,6 +5,7 @@
 #include "api/kafka/batch.h"
 #include "broker/log/files/batch_file.h"
 #include "broker/raft/metadata_log.h"
+#include "common/json.h"
 #include "common/limits.h"
 
 enum { QUORUM_STATE_BYTES_MAX = 65536 };
@@ -95,7 +96,7 @@ err_t quorum_state_read(const struct metadata_log *m, struct quorum_state *ret, 
     *ret = (struct quorum_state){
         int_of(j, "leaderEpoch"), int_of(j, "leaderId"), int_of(j, "votedId"), { { 0 } }
     };
-    directory = json_string_value(json_object_get(j, "votedDirectoryId"));
+    directory = json_get_text(j, "votedDirectoryId");
     if (directory)
         uuid_parse(str_of(directory), &ret->voted_directory);
     json_decref(j);

@@ -4,6 +4,7 @@
 #include "api/kafka/metadata_topic.h"
 #include "api/kafka/msg/fetch.h"
 #include "api/kafka/msg/fetch_snapshot.h"
+#include "common/backoff.h"
 #include "common/mem.h"
 
 enum { FETCH_IDS_SINCE = 13, FETCH_REPLICA_STATE_SINCE = 15, TIMEOUT_DEFAULT_MS = 2000 };
@@ -22,8 +23,8 @@ static void back_off(struct observer *o)
 {
     o->channel = kf_channel_free(o->channel);
     loop_timer_in(o->o.loop, &o->again, o->backoff_ms);
-    if (++o->failures % o->o.servers_n == 0 && o->backoff_ms < OBSERVER_BACKOFF_MAX_MS)
-        o->backoff_ms *= 2;
+    if (++o->failures % o->o.servers_n == 0)
+        o->backoff_ms = backoff_next_ms(o->backoff_ms, OBSERVER_BACKOFF_MIN_MS, OBSERVER_BACKOFF_MAX_MS);
 }
 
 static void works(struct observer *o)

@@ -1,6 +1,7 @@
 #include "broker/replica/follower.h"
 
 #include "api/kafka/errors.h"
+#include "common/backoff.h"
 #include "common/invariant.h"
 
 enum { PAUSE_MS_MIN = 10 };
@@ -106,5 +107,5 @@ int64_t follower_start(const struct follower_log *l, int64_t leader)
 
 int64_t follower_pause_ms(int64_t last_ms, int64_t most_ms)
 {
-    return least(last_ms ? 2 * last_ms : PAUSE_MS_MIN, most_ms);
+    return backoff_next_ms(last_ms, PAUSE_MS_MIN, most_ms);
 }

@@ -9,6 +9,8 @@
 #include "api/iam/value.h"
 #include "api/aws/sigv4.h"
 #include "common/base64.h"
+#include "common/hex.h"
+#include "common/json.h"
 #include "common/mem.h"
 
 #define EMPTY_SHA "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -107,7 +109,7 @@ static const char *check(struct iam_claim *c)
 
 static const char *take_members(const json_t *o, struct arena *a, struct iam_claim *ret)
 {
-    const char *version = json_string_value(json_object_get(o, "version")), *name;
+    const char *version = json_get_text(o, "version"), *name;
     json_t *v, *all = (json_t *)(uintptr_t)o;
 
     if (!version || strcmp(version, "2020_10_22") != 0)
@@ -187,12 +189,6 @@ static void put_canonical(struct buf *b, const struct iam_claim *c)
     buf_printf(b, "\nhost:%.*s\n\nhost\n" EMPTY_SHA, STR_ARG(c->host));
 }
 
-static void put_hex(struct buf *b, const uint8_t *p, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        buf_printf(b, "%02x", p[i]);
-}
-
 bool iam_claim_is_signed(const struct iam_claim *c, const uint8_t key[IAM_KEY_BYTES])
 {
     OWNED_BUF canonical = { 0 }, text = { 0 }, wanted = { 0 };
@@ -202,8 +198,8 @@ bool iam_claim_is_signed(const struct iam_claim *c, const uint8_t key[IAM_KEY_BY
     EVP_Digest(canonical.p, canonical.n, digest, NULL, EVP_sha256(), NULL);
     buf_printf(&text, "AWS4-HMAC-SHA256\n%.*s\n%.*s/%.*s/kafka-cluster/aws4_request\n",
                STR_ARG(c->date_time), STR_ARG(c->date), STR_ARG(c->region));
-    put_hex(&text, digest, sizeof(digest));
+    hex_put(&text, digest, sizeof(digest));
     HMAC(EVP_sha256(), key, IAM_KEY_BYTES, text.p, text.n, digest, NULL);
-    put_hex(&wanted, digest, sizeof(digest));
+    hex_put(&wanted, digest, sizeof(digest));
     return c->signature.n == wanted.n && CRYPTO_memcmp(c->signature.p, wanted.p, wanted.n) == 0;
 }

@@ -4,6 +4,7 @@
 #include "api/iam/pattern.h"
 #include "broker/security/iam_file.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/map.h"
 
 #define ACTION(name) "kafka-cluster:" name
@@ -122,11 +123,6 @@ static void forget_subjects(struct iam_guard *g)
     forget_decisions(g); /* they name subjects by where they lie */
 }
 
-static struct str get_text(const json_t *object, const char *member)
-{
-    return str_of(json_string_value(json_object_get(object, member)));
-}
-
 static void set_facts(const struct iam_guard *g, struct subject *s)
 {
     const struct iam_identity *i = s->identity;
@@ -135,8 +131,8 @@ static void set_facts(const struct iam_guard *g, struct subject *s)
         .principal_arn = i->arn,
         .user_id = i->id,
         .temporary = s->credentials != NULL,
-        .issued_ms = json_integer_value(json_object_get(s->credentials, "issued")),
-        .source_identity = get_text(s->credentials, "source"),
+        .issued_ms = json_get_int(s->credentials, "issued"),
+        .source_identity = json_get_str(s->credentials, "source"),
         .session_tags = json_object_get(s->credentials, "tags"),
         .principal_tags = i->tags,
         .region = iam_book_region(g->book),
@@ -163,7 +159,7 @@ static const struct iam_identity *read_session(const struct iam_guard *g, struct
 
     s->credentials = json_loadb(json.p, json.n, 0, NULL);
     policy = json_object_get(s->credentials, "policy");
-    owner_id = get_text(s->credentials, "owner");
+    owner_id = json_get_str(s->credentials, "owner");
     if (!owner || !s->credentials || (owner_id.p && !str_eq(owner_id, owner->id)) ||
         (policy && iam_policy_read(policy, IAM_IDENTITY_POLICY, &s->session, NULL)))
         return NULL;

@@ -10,6 +10,7 @@
 #include <openssl/x509.h>
 
 #include "common/base64.h"
+#include "common/json.h"
 
 enum { JSON_DEPTH_BYTES = 256 * 1024, KEYS_MAX = 256, KEY_BYTES_MAX = 1024 };
 
@@ -93,14 +94,9 @@ void jwt_done(struct jwt *t)
     *t = (struct jwt){ 0 };
 }
 
-static const char *text_of(const json_t *o, const char *name)
-{
-    return json_string_value(json_object_get(o, name));
-}
-
 static bool read_number(const json_t *o, const char *name, struct buf *b)
 {
-    const char *text = text_of(o, name);
+    const char *text = json_get_text(o, name);
 
     return text && base64url_read(str_of(text), b) && b->n && b->n <= KEY_BYTES_MAX;
 }
@@ -150,7 +146,7 @@ static const struct algorithm *of_curve(const char *curve)
 /* An uncompressed point: 4, x, y, each as long as the curve's numbers. */
 static EVP_PKEY *ec_key(const json_t *o, char ret_curve[8])
 {
-    const struct algorithm *a = of_curve(text_of(o, "crv"));
+    const struct algorithm *a = of_curve(json_get_text(o, "crv"));
     OWNED_BUF x = { 0 }, y = { 0 }, point = { 0 };
     OSSL_PARAM_BLD *parts;
     EVP_PKEY *key = NULL;
@@ -172,7 +168,7 @@ static EVP_PKEY *ec_key(const json_t *o, char ret_curve[8])
 
 static EVP_PKEY *read_edwards_key(const json_t *o)
 {
-    const char *curve = text_of(o, "crv");
+    const char *curve = json_get_text(o, "crv");
     OWNED_BUF x = { 0 };
 
     if (!curve || (strcmp(curve, "Ed25519") != 0 && strcmp(curve, "Ed448") != 0) || !read_number(o, "x", &x))
@@ -183,7 +179,7 @@ static EVP_PKEY *read_edwards_key(const json_t *o)
 static bool may_verify(const json_t *o)
 {
     const json_t *operations = json_object_get(o, "key_ops"), *one;
-    const char *use = text_of(o, "use");
+    const char *use = json_get_text(o, "use");
     size_t i;
 
     if (use && strcmp(use, "sig") != 0)
@@ -230,7 +226,7 @@ static bool set_fingerprint(struct key *key)
 
 static void add(struct jwks *k, const json_t *o)
 {
-    const char *kind = text_of(o, "kty");
+    const char *kind = json_get_text(o, "kty");
     struct key key = { 0 };
 
     if (!kind || k->n == KEYS_MAX || !may_verify(o))
@@ -250,8 +246,8 @@ static void add(struct jwks *k, const json_t *o)
         ERR_clear_error();
         return;
     }
-    key.id = text_of(o, "kid") ? mem_strdup(text_of(o, "kid")) : NULL;
-    key.algorithm = text_of(o, "alg") ? mem_strdup(text_of(o, "alg")) : NULL;
+    key.id = json_get_text(o, "kid") ? mem_strdup(json_get_text(o, "kid")) : NULL;
+    key.algorithm = json_get_text(o, "alg") ? mem_strdup(json_get_text(o, "alg")) : NULL;
     k->keys = mem_resize_array(k->keys, k->n + 1, sizeof(key));
     k->keys[k->n++] = key;
 }
@@ -364,7 +360,7 @@ bool jwks_has_signer(const struct jwks *k, struct slice signer)
 
 bool jwt_is_signed(const struct jwt *t, const struct jwks *k, struct buf *ret_signer)
 {
-    const char *name = text_of(t->header, "alg"), *id = text_of(t->header, "kid");
+    const char *name = json_get_text(t->header, "alg"), *id = json_get_text(t->header, "kid");
     const struct algorithm *a = NULL;
     OWNED_BUF der = { 0 };
     const struct buf *signature = &t->signature;

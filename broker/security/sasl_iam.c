@@ -4,6 +4,7 @@
 
 #include "broker/security/iam_claim.h"
 #include "broker/security/sasl_oauth.h"
+#include "common/hex.h"
 #include "common/uuid.h"
 
 enum { RECHECK_MS = 60000 };
@@ -12,11 +13,8 @@ enum { RECHECK_MS = 60000 };
 static const char *new_id(struct arena *a)
 {
     struct uuid u = uuid_random();
-    const uint8_t *b = u.b;
 
-    return arena_printf(a, "%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x", b[0],
-                        b[1], b[2], b[3], b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11], b[12],
-                        b[13], b[14], b[15]);
+    return arena_printf(a, "%s", hex_format_uuid(u.b).text);
 }
 
 static enum sasl_verdict refuse(struct sasl_login *l, const char *fault)

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <strings.h>
 
+#include "common/json.h"
 #include "common/utf8.h"
 
 enum { A = 1 }; /* ^A parts the message */
@@ -111,8 +112,8 @@ static bool has_scope(const struct sasl_oauth *o, const json_t *claims)
 
 static const char *check_origin(const struct sasl_oauth *o, const struct jwt *t, struct buf *ret_signer)
 {
-    const char *algorithm = json_string_value(json_object_get(t->header, "alg"));
-    const char *issuer = json_string_value(json_object_get(t->claims, "iss"));
+    const char *algorithm = json_get_text(t->header, "alg");
+    const char *issuer = json_get_text(t->claims, "iss");
 
     if (!o->is_signed)
         return algorithm && strcmp(algorithm, "none") == 0 && !t->signature.n
@@ -147,7 +148,7 @@ static const char *check_token(const struct sasl_oauth *o, struct str token, str
 
     if (jwt_read(token, &t))
         return "the token is not a valid JSON Web Token";
-    name = json_string_value(json_object_get(t.claims, o->name_claim));
+    name = json_get_text(t.claims, o->name_claim);
     fault = check_origin(o, &t, &signer);
     if (!fault)
         fault = check_times(o, t.claims, l->now_ms, &l->expires_ms);

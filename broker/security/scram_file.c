@@ -5,6 +5,7 @@
 #include "common/base64.h"
 #include "common/fs.h"
 #include "common/fs_changed.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/mem.h"
 
@@ -87,7 +88,7 @@ static bool get_bytes(const json_t *user, const char *name, struct arena *a, str
     OWNED_BUF bytes = { 0 };
     struct str copy;
 
-    if (!base64_read(str_of(json_string_value(json_object_get(user, name))), &bytes) || !bytes.n)
+    if (!base64_read(json_get_str(user, name), &bytes) || !bytes.n)
         return false;
     copy = arena_str(a, str_make((const char *)bytes.p, bytes.n));
     *ret = slice_make(copy.p, copy.n);
@@ -102,7 +103,7 @@ bool scram_file_find(struct scram_file *f, struct str name, struct arena *a,
 
     look(f, false);
     user = json_object_getn(f->users, name.p, name.n);
-    iterations = json_integer_value(json_object_get(user, "iterations"));
+    iterations = json_get_int(user, "iterations");
     *ret = (struct scram_credential){ .iterations = (int32_t)iterations };
     return iterations >= SCRAM_ITERATIONS_MIN && iterations <= SCRAM_ITERATIONS_MAX &&
            get_bytes(user, "salt", a, &ret->salt) &&

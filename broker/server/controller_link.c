@@ -2,6 +2,7 @@
 
 #include "api/kafka/channel.h"
 #include "api/kafka/msg/api_versions.h"
+#include "common/backoff.h"
 #include "common/log.h"
 
 enum { BACKOFF_MS_MIN = 20, BACKOFF_MS_MAX = 1000, CANCELLED_MS_MAX = 1000 };
@@ -143,7 +144,7 @@ static void went_down(void *ctx, err_t e, const char *reason)
               l->host ? l->host : "", l->port, err_name(e), reason);
     l->channel = kf_channel_free(l->channel);
     l->redial_ms = loop_now_ms(l->loop) + l->backoff_ms;
-    l->backoff_ms = 2 * l->backoff_ms > BACKOFF_MS_MAX ? BACKOFF_MS_MAX : 2 * l->backoff_ms;
+    l->backoff_ms = backoff_next_ms(l->backoff_ms, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
     list_each(node, &l->calls)
         list_item(node, struct link_request, node)->sent = false;
     loop_timer_set(l->loop, &l->timer, l->redial_ms);

@@ -6,6 +6,7 @@
 #include "broker/server/replica_events.h"
 #include "broker/storage/scrub_task.h"
 #include "broker/storage/scrub_worker.h"
+#include "common/backoff.h"
 #include "common/log.h"
 #include "common/rng.h"
 
@@ -160,7 +161,7 @@ static void end_task(struct scrubbing *s, enum scrub_outcome outcome, err_t e)
         s->retry_ms = RETRY_MS_MIN;
     if (outcome == SCRUB_NEEDS_RETRY && !s->retry.slot) {
         loop_timer_in(s->b->loop, &s->retry, s->retry_ms);
-        s->retry_ms = 2 * s->retry_ms < RETRY_MS_MAX ? 2 * s->retry_ms : RETRY_MS_MAX;
+        s->retry_ms = backoff_next_ms(s->retry_ms, RETRY_MS_MIN, RETRY_MS_MAX);
     }
     scrub_task_end(&s->task);
     s->phase = IDLE;

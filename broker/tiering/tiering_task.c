@@ -1,6 +1,7 @@
 /* Scheduling, failure handling and quotas of the tasks of tiered storage. */
 #include "broker/tiering/tiering_internal.h"
 
+#include "common/backoff.h"
 #include "common/clock.h"
 #include "common/log.h"
 
@@ -67,6 +68,7 @@ static void note_result(const struct tier_task *task)
     struct tier_partition *t = task->t;
     const struct config *config = t->all->b->config;
     struct tier_backoff *b = &t->backoff[task->lane];
+    int64_t first_ms = config_int(config, "remote.log.manager.task.retry.backoff.ms");
     int64_t longest_ms = config_age(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
 
     if (task->result && task->lane != LANE_DELETE)
@@ -82,10 +84,7 @@ static void note_result(const struct tier_task *task)
         *b = (struct tier_backoff){ 0 };
         return;
     }
-    b->pause_ms = b->pause_ms ? 2 * b->pause_ms
-                              : config_int(config, "remote.log.manager.task.retry.backoff.ms");
-    if (b->pause_ms > longest_ms)
-        b->pause_ms = longest_ms;
+    b->pause_ms = backoff_next_ms(b->pause_ms, first_ms, longest_ms);
     b->until_ms = tier_now_ms(t->all) + b->pause_ms;
 }
 

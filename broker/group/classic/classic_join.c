@@ -1,6 +1,7 @@
 #include "api/kafka/msg/join_group.h"
 
 #include "broker/group/group_internal.h"
+#include "common/hex.h"
 #include "common/invariant.h"
 
 enum {
@@ -15,13 +16,8 @@ typedef const struct kf_join_group_request join_in;
 static struct str new_member_id(struct step *s, const struct group_call *call, join_in *q)
 {
     struct str prefix = q->group_instance_id.p ? q->group_instance_id : call->client_id;
-    const uint8_t *u = s->c->fresh.b;
-    char *text = arena_printf(
-        call->arena, "%.*s-%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
-        STR_ARG(prefix), u[0], u[1], u[2], u[3], u[4], u[5], u[6], u[7], u[8], u[9], u[10], u[11],
-        u[12], u[13], u[14], u[15]);
 
-    return str_of(text);
+    return str_of(arena_printf(call->arena, "%.*s-%s", STR_ARG(prefix), hex_format_uuid(s->c->fresh.b).text));
 }
 
 /* Errors of JoinGroup name the member they are about. */

@@ -9,6 +9,7 @@
 #include "broker/group/beat.h"
 #include "broker/group/classic/subscription.h"
 #include "broker/group/group_internal.h"
+#include "common/hex.h"
 #include "common/invariant.h"
 
 enum { KNOWN_ID_SINCE = 4, MEMBER_LIST_SINCE = 3 };
@@ -132,11 +133,7 @@ static void join_as_consumer(struct beat *b, struct group *group, struct group_c
 /* Kafka makes such ids without the client's own. */
 static struct str new_member_id(struct step *s, struct arena *a)
 {
-    const uint8_t *u = s->c->fresh.b;
-
-    return str_of(arena_printf(
-        a, "%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x", u[0], u[1], u[2],
-        u[3], u[4], u[5], u[6], u[7], u[8], u[9], u[10], u[11], u[12], u[13], u[14], u[15]));
+    return str_of(arena_printf(a, "%s", hex_format_uuid(s->c->fresh.b).text));
 }
 
 /* A group without members changes its kind: its records are deleted, then the call is decided again

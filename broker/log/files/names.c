@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/hex.h"
 #include "common/invariant.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -130,8 +131,7 @@ struct dir_name_text dir_name_print(struct str topic, int32_t partition, enum di
     n = snprintf(tail, sizeof(tail), "-%d", partition);
     if (kind != DIR_PARTITION) {
         rng_system(random, sizeof(random));
-        for (size_t i = 0; i < sizeof(random); i++)
-            snprintf(unique + 2 * i, 3, "%02x", random[i]);
+        hex_encode(random, sizeof(random), unique);
         n = snprintf(tail, sizeof(tail), "-%d.%s%s", partition, unique, suffixes[kind - 1].text);
     }
     room = DIR_NAME_MAX - n;
