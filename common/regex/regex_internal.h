@@ -1,4 +1,4 @@
-/* regex_internal - the program of an expression; for common/regex*.c alone. */
+/* regex_internal - the program of an expression; for common/regex alone. */
 #ifndef KLAMM_COMMON_REGEX_REGEX_INTERNAL_H
 #define KLAMM_COMMON_REGEX_REGEX_INTERNAL_H
 
