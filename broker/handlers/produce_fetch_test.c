@@ -17,7 +17,6 @@
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
 #include "broker/fetcher/fetcher.h"
-#include "broker/server/housekeeping.h"
 #include "broker/server/leading.h"
 #include "broker/runtime/publish.h"
 #include "broker/server/writeback.h"
