@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "api/kafka/channel.h"
+#include "api/kafka/link.h"
 #include "api/kafka/msg/broker_heartbeat.h"
 #include "broker/config/config.h"
 #include "broker/server/broker.h"
@@ -12,8 +12,7 @@ enum { ANSWER_MS = 1000 };
 /* One controller. */
 struct ear {
     struct node_beats *beats;
-    const struct config_voter *at;
-    struct kf_channel *channel; /* NULL: dialled with the next beat */
+    struct kf_link link; /* after a failure, the next beat dials again */
     bool leads;
 };
 
@@ -23,14 +22,6 @@ struct node_beats {
     unsigned ears_n;
     struct ear ears[];
 };
-
-static void on_down(void *ctx, err_t e, const char *reason)
-{
-    struct ear *ear = ctx;
-
-    (void)e, (void)reason;
-    ear->channel = kf_channel_free(ear->channel);
-}
 
 static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
 {
@@ -42,33 +33,13 @@ static void tell(void *ctx)
     struct ear *ear = ctx;
     const struct broker *b = ear->beats->b;
     struct kf_broker_heartbeat_request q;
-    struct kf_call call = { KF_API_BROKER_HEARTBEAT, -1, &q, ANSWER_MS, on_answer, ear };
 
     kf_init(&kf_broker_heartbeat_request_schema, &q);
     q.broker_id = b->config->node_id;
     q.broker_epoch = b->life.epoch;
     q.current_metadata_offset = b->metadata_offset;
     /* What cannot be sent now is sent with the next beat. */
-    (void)kf_channel_call(ear->channel, &call, NULL);
-}
-
-static void dial(struct ear *ear)
-{
-    const struct broker *b = ear->beats->b;
-    struct kf_channel_options o = {
-        .loop = b->loop,
-        .host = ear->at->host,
-        .port = ear->at->port,
-        .security = b->to_controllers,
-        .client_id = "klamm-broker",
-        .connect_timeout_ms = ANSWER_MS,
-        .up = tell,
-        .down = on_down,
-        .ctx = ear,
-    };
-
-    if (kf_channel_new(&o, &ear->channel, NULL))
-        ear->channel = NULL;
+    kf_link_call(&ear->link, KF_API_BROKER_HEARTBEAT, &q, ANSWER_MS, on_answer);
 }
 
 static void on_timer(struct loop_timer *t)
@@ -78,16 +49,9 @@ static void on_timer(struct loop_timer *t)
     loop_timer_in(n->b->loop, t, n->b->life.heartbeat_ms);
     if (n->b->life.state != LIFE_RUNNING)
         return;
-    for (unsigned i = 0; i < n->ears_n; i++) {
-        struct ear *ear = &n->ears[i];
-
-        if (ear->leads)
-            continue;
-        if (!ear->channel)
-            dial(ear);
-        else if (kf_channel_is_up(ear->channel))
-            tell(ear);
-    }
+    for (unsigned i = 0; i < n->ears_n; i++)
+        if (!n->ears[i].leads)
+            kf_link_wake(&n->ears[i].link);
 }
 
 struct node_beats *node_beats_new(struct broker *b)
@@ -98,9 +62,15 @@ struct node_beats *node_beats_new(struct broker *b)
 
     n->b = b;
     n->ears_n = count;
-    for (unsigned i = 0; i < count; i++)
-        n->ears[i] =
-            (struct ear){ .beats = n, .at = c->bootstrap_n ? &c->bootstrap[i] : &c->voters[i] };
+    for (unsigned i = 0; i < count; i++) {
+        const struct config_voter *at = c->bootstrap_n ? &c->bootstrap[i] : &c->voters[i];
+
+        n->ears[i].beats = n;
+        n->ears[i].link = (struct kf_link){
+            .loop = b->loop, .host = at->host, .port = at->port, .security = b->to_controllers,
+            .client_id = "klamm-broker", .connect_timeout_ms = ANSWER_MS, .ready = tell, .ctx = &n->ears[i],
+        };
+    }
     n->timer.fire = on_timer;
     loop_timer_in(b->loop, &n->timer, config_int(c, "broker.heartbeat.interval.ms"));
     return n;
@@ -112,7 +82,7 @@ struct node_beats *node_beats_free(struct node_beats *n)
         return NULL;
     loop_timer_clear(n->b->loop, &n->timer);
     for (unsigned i = 0; i < n->ears_n; i++)
-        kf_channel_free(n->ears[i].channel);
+        kf_link_close(&n->ears[i].link);
     mem_free(n);
     return NULL;
 }
@@ -122,6 +92,6 @@ void node_beats_leader(struct node_beats *n, const char *host, uint16_t port)
     for (unsigned i = 0; n && i < n->ears_n; i++) {
         struct ear *ear = &n->ears[i];
 
-        ear->leads = host && port == ear->at->port && strcmp(host, ear->at->host) == 0;
+        ear->leads = host && port == ear->link.port && strcmp(host, ear->link.host) == 0;
     }
 }

@@ -3,6 +3,7 @@
 #include "agent/admin/spread.h"
 #include "agent/admin/throttle.h"
 
+#include "api/kafka/ids.h"
 #include "api/kafka/msg/alter_partition_reassignments.h"
 #include "api/kafka/msg/list_partition_reassignments.h"
 #include "api/kafka/msg/metadata.h"
@@ -16,14 +17,6 @@ enum { CONTROLLER_MS = 4000 };
 static int32_t wanted_of(const struct work *w)
 {
     return (int32_t)json_integer_value(json_object_get(w->with, "replicas"));
-}
-
-static bool contains(const int32_t *nodes, int32_t n, int32_t id)
-{
-    for (int32_t i = 0; i < n; i++)
-        if (nodes[i] == id)
-            return true;
-    return false;
 }
 
 /* A partition that moves is told with what comes and what goes: its number means nothing. */
@@ -56,8 +49,8 @@ static struct spread_broker *brokers_of(struct work *w, const struct kf_metadata
     for (int32_t b = 0; b < m->brokers_n; b++) {
         ret[b] = (struct spread_broker){ m->brokers[b].node_id, m->brokers[b].rack, 0 };
         for (int32_t i = 0; i < m->topics[0].partitions_n; i++)
-            ret[b].held += contains(m->topics[0].partitions[i].replica_nodes,
-                                    m->topics[0].partitions[i].replica_nodes_n, ret[b].id);
+            ret[b].held += ids_has(m->topics[0].partitions[i].replica_nodes,
+                                   m->topics[0].partitions[i].replica_nodes_n, ret[b].id);
     }
     return ret;
 }
@@ -73,7 +66,7 @@ static move plan(struct work *w, const told *p, struct spread_broker *brokers, i
     for (int32_t i = 0; i < n; i++)
         replicas[i] =
             (struct spread_replica){ p->replica_nodes[i],
-                                     contains(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[i]) };
+                                     ids_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[i]) };
     spread_replicas(brokers, brokers_n, replicas, n, wanted);
     ret.partition_index = p->partition_index;
     ret.replicas = arena_array(&w->arena, (size_t)wanted, sizeof(int32_t));
@@ -132,7 +125,7 @@ static void list_copies(const struct kf_metadata_response *m,
         while (p->partition_index != to->partition_index)
             p++;
         for (int32_t r = 0; to->replicas_n > p->replica_nodes_n && r < to->replicas_n; r++) {
-            bool exists = contains(p->replica_nodes, p->replica_nodes_n, to->replicas[r]);
+            bool exists = ids_has(p->replica_nodes, p->replica_nodes_n, to->replicas[r]);
 
             throttled_replicas_add(exists ? &ret->leaders : &ret->followers, p->partition_index,
                                    to->replicas[r]);

@@ -1,5 +1,7 @@
 #include "agent/admin/stop_impact.h"
 
+#include "api/kafka/ids.h"
+
 /* A list of partitions in the answer: {count, topics}. */
 struct tally {
     json_t *topics, *partitions; /* `partitions` belongs to the last topic */
@@ -21,18 +23,11 @@ bool stop_impact_lists(const json_t *ids, int32_t id)
     return false;
 }
 
-static bool is_in_sync(const stop_partition *p, int32_t id)
-{
-    for (int32_t i = 0; i < p->isr_nodes_n; i++)
-        if (p->isr_nodes[i] == id)
-            return true;
-    return false;
-}
-
 bool stop_impact_is_displaced(const stop_partition *p, const json_t *brokers)
 {
     return p->replica_nodes_n > 0 && p->leader_id != p->replica_nodes[0] &&
-           stop_impact_lists(brokers, p->replica_nodes[0]) && is_in_sync(p, p->replica_nodes[0]);
+           stop_impact_lists(brokers, p->replica_nodes[0]) &&
+           ids_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[0]);
 }
 
 static void add_partition(struct tally *t, const stop_topic *topic, int32_t index)
@@ -78,8 +73,8 @@ static void assess_partition(struct impact *x, const stop_topic *t, const stop_p
 
         if (stop_impact_lists(x->brokers, id)) {
             here++;
-            behind += !is_in_sync(p, id);
-        } else if (is_in_sync(p, id)) {
+            behind += !ids_has(p->isr_nodes, p->isr_nodes_n, id);
+        } else if (ids_has(p->isr_nodes, p->isr_nodes_n, id)) {
             in_sync_elsewhere++;
             remaining += stop_impact_lists(x->current, id) && !stop_impact_lists(x->excluded, id);
         }

@@ -221,7 +221,7 @@ static bool list_added_replicas(const moving_topic *t, struct throttled_replicas
         if (p->removing_replicas_n)
             return false;
         for (int32_t r = 0; r < p->replicas_n; r++) {
-            bool added = survey_holds(p->adding_replicas, p->adding_replicas_n, p->replicas[r]);
+            bool added = ids_has(p->adding_replicas, p->adding_replicas_n, p->replicas[r]);
 
             throttled_replicas_add(added ? &ret->followers : &ret->leaders, p->partition_index,
                                    p->replicas[r]);

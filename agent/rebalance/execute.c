@@ -154,7 +154,7 @@ static void fill_elections(struct execute *x, const struct survey *s)
     for (unsigned i = 0; i < s->partitions_n && n < EXECUTE_BATCH_MOVES; i++) {
         const struct survey_partition *p = &s->partitions[i];
 
-        if (p->leader != p->replicas[0] && survey_holds(p->isr, p->isr_n, p->replicas[0]))
+        if (p->leader != p->replicas[0] && ids_has(p->isr, p->isr_n, p->replicas[0]))
             x->batch[n++] = (struct execute_target){ p->topic, p->partition, p->replicas, p->replicas_n,
                                                      false, false };
     }
@@ -165,7 +165,7 @@ static bool holds_drained(const struct survey *s)
 {
     for (unsigned b = 0; b < s->brokers_n; b++)
         for (unsigned p = 0; s->brokers[b].drains && p < s->partitions_n; p++)
-            if (survey_holds(s->partitions[p].replicas, s->partitions[p].replicas_n, s->brokers[b].id))
+            if (ids_has(s->partitions[p].replicas, s->partitions[p].replicas_n, s->brokers[b].id))
                 return true;
     return false;
 }
@@ -266,7 +266,7 @@ static enum execute_action require_empty(struct execute *x, const struct survey 
         for (unsigned i = 0; s->brokers[b].drains && i < s->partitions_n; i++) {
             const struct survey_partition *p = &s->partitions[i];
 
-            if (!survey_holds(p->replicas, p->replicas_n, s->brokers[b].id))
+            if (!ids_has(p->replicas, p->replicas_n, s->brokers[b].id))
                 continue;
             say(x, "rebalancing is PAUSED, and broker %d still holds %.*s-%d; set rebalancing to ACTIVE, or "
                    "first drain the brokers with `klamm rebalance --drain`",
@@ -331,7 +331,7 @@ int64_t execute_rate(const struct execute *x, int32_t broker)
     for (unsigned i = 0; i < x->in.partitions_n; i++) {
         const struct rebalance_partition *p = &x->in.partitions[i];
 
-        in += survey_holds(p->replicas, p->replicas_n, broker) ? p->traffic : 0;
+        in += ids_has(p->replicas, p->replicas_n, broker) ? p->traffic : 0;
         out += p->leader == broker ? p->traffic * p->replicas_n : 0; /* its followers, and one reader */
     }
     rate = EXECUTE_RATE_DEFAULT - (in > out ? in : out);

@@ -28,7 +28,7 @@ struct model {
 
 static bool in_target(const struct model_partition *p, int32_t id)
 {
-    return survey_holds(p->target, 3, id);
+    return ids_has(p->target, 3, id);
 }
 
 /* Of a moving partition the metadata shows old and new replicas together. */
@@ -38,7 +38,7 @@ static int32_t put_replicas(const struct model_partition *p, int32_t *to)
 
     memcpy(to, p->replicas, sizeof(p->replicas));
     for (int32_t i = 0; p->left && i < 3; i++)
-        if (!survey_holds(p->replicas, 3, p->target[i]))
+        if (!ids_has(p->replicas, 3, p->target[i]))
             to[n++] = p->target[i];
     return n;
 }
@@ -102,7 +102,7 @@ static void answer_sizes(struct model *m, struct arena *a, int32_t broker,
     t->name = str_of("t");
     t->partitions = arena_array(a, PARTITIONS, sizeof(*t->partitions));
     for (int32_t i = 0; i < PARTITIONS; i++)
-        if (survey_holds(m->partitions[i].replicas, 3, broker)) {
+        if (ids_has(m->partitions[i].replicas, 3, broker)) {
             t->partitions[t->partitions_n].partition_index = i;
             t->partitions[t->partitions_n++].partition_size = (1 + i % 5) * MIB;
         }
@@ -244,7 +244,7 @@ static unsigned count(const struct model *m, int32_t broker)
     unsigned n = 0;
 
     for (unsigned i = 0; i < PARTITIONS; i++)
-        n += survey_holds(m->partitions[i].replicas, 3, broker);
+        n += ids_has(m->partitions[i].replicas, 3, broker);
     return n;
 }
 

@@ -23,12 +23,12 @@ static int32_t choose_receiver(const struct rebalance_input *in, const struct ha
 {
     const struct rebalance_partition *p = &in->partitions[index];
 
-    if (!survey_holds(p->replicas, p->replicas_n, h->successor))
+    if (!ids_has(p->replicas, p->replicas_n, h->successor))
         return h->successor;
     for (unsigned i = 0; i < in->brokers_n; i++) {
         int32_t id = in->brokers[(index + i) % in->brokers_n].id;
 
-        if (!survey_holds(p->replicas, p->replicas_n, id))
+        if (!ids_has(p->replicas, p->replicas_n, id))
             return id;
     }
     return NO_BROKER;
@@ -71,7 +71,7 @@ err_t handover_plan(const struct rebalance_input *in, const struct handover *h, 
         const struct rebalance_partition *p = &in->partitions[i];
         int32_t to;
 
-        if (!survey_holds(p->replicas, p->replicas_n, from))
+        if (!ids_has(p->replicas, p->replicas_n, from))
             continue;
         to = choose_receiver(in, h, i);
         if (to == NO_BROKER && p->replicas_n <= h->replicas_max) {

@@ -158,7 +158,7 @@ static err_t look(struct run *r, bool sized, struct why *reterr)
 static bool holds(const struct survey *s, int32_t broker)
 {
     for (unsigned p = 0; p < s->partitions_n; p++)
-        if (survey_holds(s->partitions[p].replicas, s->partitions[p].replicas_n, broker))
+        if (ids_has(s->partitions[p].replicas, s->partitions[p].replicas_n, broker))
             return true;
     return false;
 }

@@ -188,7 +188,7 @@ static err_t look_for_replicas(struct run *r, int32_t witness, int32_t broker, s
     err_t e = run_metadata(r, witness, &s, reterr);
 
     for (unsigned p = 0; p < s.partitions_n && !e; p++)
-        if (survey_holds(s.partitions[p].replicas, s.partitions[p].replicas_n, broker))
+        if (ids_has(s.partitions[p].replicas, s.partitions[p].replicas_n, broker))
             e = why(reterr, ERR_INVALID, "%.*s-%d was assigned to broker %d after the broker was drained",
                     STR_ARG(s.partitions[p].topic), s.partitions[p].partition, broker);
     survey_done(&s);

@@ -78,7 +78,7 @@ static void list_replicas(const struct execute_target *t, const struct survey_pa
     for (int32_t i = 0; i < p->replicas_n; i++)
         buf_printf(leaders, "%s%d:%d", leaders->n ? "," : "", t->partition, p->replicas[i]);
     for (int32_t i = 0; i < t->replicas_n; i++)
-        if (!survey_holds(p->replicas, p->replicas_n, t->replicas[i]))
+        if (!ids_has(p->replicas, p->replicas_n, t->replicas[i]))
             buf_printf(followers, "%s%d:%d", followers->n ? "," : "", t->partition, t->replicas[i]);
 }
 

@@ -11,14 +11,6 @@ void survey_done(struct survey *s)
     memset(s, 0, sizeof(*s));
 }
 
-bool survey_holds(const int32_t *nodes, int32_t n, int32_t id)
-{
-    for (int32_t i = 0; i < n; i++)
-        if (nodes[i] == id)
-            return true;
-    return false;
-}
-
 static int by_id(const void *x, const void *y)
 {
     const struct survey_broker *a = x, *b = y;
@@ -203,7 +195,7 @@ err_t survey_ongoing(struct survey *s, const struct kf_list_partition_reassignme
 static bool is_empty(const struct survey *s, int32_t broker)
 {
     for (unsigned p = 0; p < s->partitions_n; p++)
-        if (survey_holds(s->partitions[p].replicas, s->partitions[p].replicas_n, broker))
+        if (ids_has(s->partitions[p].replicas, s->partitions[p].replicas_n, broker))
             return false;
     return true;
 }

@@ -7,6 +7,7 @@
 #define KLAMM_AGENT_REBALANCE_SURVEY_H
 
 #include "agent/rebalance/plan.h"
+#include "api/kafka/ids.h"
 #include "api/kafka/msg/describe_configs.h"
 #include "api/kafka/msg/describe_log_dirs.h"
 #include "api/kafka/msg/list_partition_reassignments.h"
@@ -63,6 +64,5 @@ struct survey_broker *survey_find_broker(const struct survey *s, int32_t id);
 struct survey_partition *survey_find(const struct survey *s, struct str topic, int32_t partition);
 /* The planner's input, in `a`; its texts are the survey's. A broker without replicas is new. */
 struct rebalance_input survey_input(const struct survey *s, struct arena *a);
-bool survey_holds(const int32_t *nodes, int32_t n, int32_t id);
 
 #endif

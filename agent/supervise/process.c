@@ -441,21 +441,15 @@ err_t process_new(const struct process_options *o, struct wanted_process *w, str
     access_begin(&p->access, o->loop, p->dir, o->volumes->data_dir, o->changed, o->ctx);
     process_volume_begin(p, on_volume_ready);
     tell_by_files(p);
-    p->probe = (struct probe){ .loop = o->loop, .host = p->wanted.address, .port = p->wanted.port,
-                               .security = p->security,
-                               .node_id = p->wanted.node_id, .broker = !strcmp(p->wanted.kind, "broker"),
+    p->probe = (struct probe){ .node_id = p->wanted.node_id, .broker = !strcmp(p->wanted.kind, "broker"),
                                .ready = on_ready };
-    p->pulse = (struct pulse){ .loop = o->loop, .host = p->wanted.address, .port = p->wanted.port,
-                               .security = p->security,
-                               .still = on_still };
-    p->usage = (struct usage){ .loop = o->loop, .host = p->wanted.address, .port = p->wanted.port,
-                               .node_id = p->wanted.node_id,
-                               .security = p->security,
-                               .changed = on_usage };
-    p->sync = (struct sync){ .loop = o->loop, .host = p->wanted.address, .port = p->wanted.port,
-                             .security = p->security,
-                             .node_id = p->wanted.node_id, .reached = on_sync_reached,
+    p->pulse = (struct pulse){ .still = on_still };
+    p->usage = (struct usage){ .node_id = p->wanted.node_id, .changed = on_usage };
+    p->sync = (struct sync){ .node_id = p->wanted.node_id, .reached = on_sync_reached,
                              .waits = on_sync_waits };
+    p->probe.link = p->pulse.link = p->usage.link = p->sync.link =
+        (struct kf_link){ .loop = o->loop, .host = p->wanted.address, .port = p->wanted.port,
+                          .security = p->security, .client_id = "klamm-agent" };
     p->notice = (struct notice){ .loop = o->loop, .security = p->security };
     if (p->probe.broker)
         p->replicas = replica_watch_new(&(struct replica_watch_options){
@@ -537,8 +531,8 @@ void process_want(struct process *p, struct wanted_process *w)
     wanted_done(&p->wanted);
     p->wanted = *w;
     *w = (struct wanted_process){ 0 };
-    p->probe.host = p->pulse.host = p->sync.host = p->usage.host = p->wanted.address;
-    p->probe.port = p->pulse.port = p->sync.port = p->usage.port = p->wanted.port;
+    p->probe.link.host = p->pulse.link.host = p->sync.link.host = p->usage.link.host = p->wanted.address;
+    p->probe.link.port = p->pulse.link.port = p->sync.link.port = p->usage.link.port = p->wanted.port;
     p->exporters.id = p->wanted.id;
     if (p->wanted.gone) {
         exporters_end(&p->exporters);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/kafka/ids.h"
 #include "common/mem.h"
 
 typedef struct kf_metadata_response_metadata_response_topic topic_in;
@@ -99,20 +100,12 @@ json_t *topic_partitions_page(const struct kf_metadata_response *m, const struct
     return json_pack("{s:o, s:b}", "items", items, "more", end < t->partitions_n);
 }
 
-static bool holds(const int32_t *nodes, int32_t n, int32_t node)
-{
-    for (int32_t i = 0; i < n; i++)
-        if (nodes[i] == node)
-            return true;
-    return false;
-}
-
 /* Its replica there would be the only one that has all of it. */
 static bool is_lost_with(const partition_in *p, int32_t broker)
 {
-    bool in_sync = holds(p->isr_nodes, p->isr_nodes_n, broker);
+    bool in_sync = ids_has(p->isr_nodes, p->isr_nodes_n, broker);
 
-    return holds(p->replica_nodes, p->replica_nodes_n, broker) &&
+    return ids_has(p->replica_nodes, p->replica_nodes_n, broker) &&
            (p->leader_id < 0 || p->leader_id == broker || p->isr_nodes_n <= in_sync);
 }
 

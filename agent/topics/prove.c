@@ -20,15 +20,6 @@ static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
         topic_job_end(ctx, NULL, NULL);
 }
 
-static void send(struct topic_job *j, int16_t api_key, const void *msg)
-{
-    struct kf_call c = { api_key, -1, msg, 0, on_answer, j };
-    struct why reason = { "" };
-
-    if (kf_channel_call(j->channel, &c, &reason))
-        topic_job_end(j, ASK_UNREACHABLE, reason.text);
-}
-
 /* About topics that nobody has, and that nobody gets by this. */
 static void prove_broker(struct topic_job *j)
 {
@@ -45,7 +36,7 @@ static void prove_broker(struct topic_job *j)
     m.topics = topics;
     m.topics_n = NAMES;
     m.allow_auto_topic_creation = false;
-    send(j, KF_API_METADATA, &m);
+    kf_link_call(&j->link, KF_API_METADATA, &m, 0, on_answer);
 }
 
 /* Long names make up the size, because a request with many entries exceeds the controller's limit. */
@@ -63,7 +54,7 @@ static void prove_controller(struct topic_job *j)
     }
     m.topics = topics;
     m.topics_n = QUORUM_NAMES;
-    send(j, KF_API_DESCRIBE_QUORUM, &m);
+    kf_link_call(&j->link, KF_API_DESCRIBE_QUORUM, &m, 0, on_answer);
 }
 
 void topic_job_prove(struct topic_job *j)

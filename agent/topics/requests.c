@@ -14,15 +14,6 @@ enum { SOURCE_TOPIC = 1, OPERATION_SET = 0, OPERATION_DELETE = 1 };
 /* The controller's time; the job's own is over a little later. */
 enum { TIMEOUT_MS = ASK_MS - 2000 };
 
-static void call(struct topic_job *j, int16_t api_key, const void *msg, kf_done_fn done)
-{
-    struct kf_call c = { api_key, -1, msg, 0, done, j };
-    struct why reason = { "" };
-
-    if (kf_channel_call(j->channel, &c, &reason))
-        topic_job_end(j, ASK_UNREACHABLE, reason.text);
-}
-
 /* What one result says: true when it is no error, else the job has ended. */
 static bool is_fine(struct topic_job *j, int16_t error, struct str message)
 {
@@ -88,7 +79,7 @@ static void ask_configs(struct topic_job *j)
     r.configuration_keys_n = -1; /* all */
     m.resources = &r;
     m.resources_n = 1;
-    call(j, KF_API_DESCRIBE_CONFIGS, &m, on_configs);
+    kf_link_call(&j->link, KF_API_DESCRIBE_CONFIGS, &m, 0, on_configs);
 }
 
 /* --- metadata --- */
@@ -116,19 +107,10 @@ static void on_metadata(void *ctx, err_t e, const void *msg, int16_t version)
 
 static void ask_metadata(struct topic_job *j)
 {
-    struct kf_metadata_request_metadata_request_topic t;
-    struct kf_metadata_request m;
+    struct kf_metadata_request_metadata_request_topic t = { .name = str_of(j->ask.topic) };
+    struct kf_metadata_request m = { .topics = &t, .topics_n = j->ask.topic ? 1 : -1 /* all */ };
 
-    kf_init(&kf_metadata_request_schema, &m);
-    kf_init(&kf_metadata_request_metadata_request_topic_schema, &t);
-    m.allow_auto_topic_creation = false;
-    m.topics_n = -1; /* all */
-    if (j->ask.topic) {
-        t.name = str_of(j->ask.topic);
-        m.topics = &t;
-        m.topics_n = 1;
-    }
-    call(j, KF_API_METADATA, &m, on_metadata);
+    kf_link_call(&j->link, KF_API_METADATA, &m, 0, on_metadata);
 }
 
 /* --- what changes something --- */
@@ -173,7 +155,7 @@ static void create(struct topic_job *j)
     m.topics_n = 1;
     m.timeout_ms = TIMEOUT_MS;
     m.validate_only = only_tries(j);
-    call(j, KF_API_CREATE_TOPICS, &m, on_created);
+    kf_link_call(&j->link, KF_API_CREATE_TOPICS, &m, 0, on_created);
 }
 
 static void on_altered(void *ctx, err_t e, const void *msg, int16_t version)
@@ -219,7 +201,7 @@ static void alter(struct topic_job *j)
     m.resources = &r;
     m.resources_n = 1;
     m.validate_only = only_tries(j);
-    call(j, KF_API_INCREMENTAL_ALTER_CONFIGS, &m, on_altered);
+    kf_link_call(&j->link, KF_API_INCREMENTAL_ALTER_CONFIGS, &m, 0, on_altered);
 }
 
 static void on_more_partitions(void *ctx, err_t e, const void *msg, int16_t version)
@@ -251,7 +233,7 @@ static void add_partitions(struct topic_job *j)
     m.topics_n = 1;
     m.timeout_ms = TIMEOUT_MS;
     m.validate_only = only_tries(j);
-    call(j, KF_API_CREATE_PARTITIONS, &m, on_more_partitions);
+    kf_link_call(&j->link, KF_API_CREATE_PARTITIONS, &m, 0, on_more_partitions);
 }
 
 static void on_deleted(void *ctx, err_t e, const void *msg, int16_t version)
@@ -276,11 +258,13 @@ static void remove_topic(struct topic_job *j)
     m.topics = &t;
     m.topics_n = 1;
     m.timeout_ms = TIMEOUT_MS;
-    call(j, KF_API_DELETE_TOPICS, &m, on_deleted);
+    kf_link_call(&j->link, KF_API_DELETE_TOPICS, &m, 0, on_deleted);
 }
 
-void topic_job_begin(struct topic_job *j)
+void topic_job_begin(void *job)
 {
+    struct topic_job *j = job;
+
     switch (j->ask.action) {
     case ASK_LIST:
     case ASK_DESCRIBE:

@@ -7,7 +7,7 @@
 
 static void let_go(struct topic_job *j)
 {
-    j->channel = kf_channel_free(j->channel);
+    kf_link_close(&j->link);
     loop_timer_clear(j->topics->loop, &j->timeout);
 }
 
@@ -40,41 +40,23 @@ static void on_timeout(struct loop_timer *t)
     topic_job_end(j, "REQUEST_TIMED_OUT", "the broker did not respond in time");
 }
 
-static void on_up(void *ctx)
-{
-    topic_job_begin(ctx);
-}
-
-static void on_down(void *ctx, err_t e, const char *reason)
+static void on_down(void *ctx)
 {
     struct topic_job *j = ctx;
 
-    (void)e;
-    topic_job_end(j, ASK_UNREACHABLE, reason);
+    topic_job_end(j, ASK_UNREACHABLE, j->link.reason.text);
 }
 
 static void dial(struct topic_job *j)
 {
-    uint16_t port = 0;
-    const struct kf_security *security = NULL;
-    const char *host = j->topics->address(j->topics->ctx, j->ask.process, &port, &security);
-    struct kf_channel_options o = {
-        .loop = j->topics->loop,
-        .host = host,
-        .port = port,
-        .security = security,
-        .client_id = "klamm-agent",
-        .connect_timeout_ms = ASK_MS,
-        .up = on_up,
-        .down = on_down,
-        .ctx = j,
-    };
-    struct why reason = { "" };
-
-    if (!host)
+    j->link = (struct kf_link){ .loop = j->topics->loop, .client_id = "klamm-agent",
+                                .connect_timeout_ms = ASK_MS, .ready = topic_job_begin, .failed = on_down,
+                                .ctx = j };
+    j->link.host = j->topics->address(j->topics->ctx, j->ask.process, &j->link.port, &j->link.security);
+    if (j->link.host)
+        kf_link_wake(&j->link);
+    else
         topic_job_end(j, ASK_UNREACHABLE, "the broker or controller is not on this node");
-    else if (kf_channel_new(&o, &j->channel, &reason))
-        topic_job_end(j, ASK_UNREACHABLE, reason.text);
 }
 
 static void begin(struct topics *t, struct ask *a)

@@ -4,14 +4,14 @@
 #define KLAMM_AGENT_TOPICS_TOPICS_INTERNAL_H
 
 #include "agent/topics/topics.h"
-#include "api/kafka/channel.h"
+#include "api/kafka/link.h"
 #include "api/kafka/msg/metadata.h"
 
 struct topic_job {
     struct list node;         /* topics.all */
     struct topics *topics;
     struct ask ask;
-    struct kf_channel *channel;
+    struct kf_link link;
     struct loop_timer timeout;
     json_t *answer;           /* NULL: under way */
     json_t *found;            /* what an answer will have so far */
@@ -21,8 +21,8 @@ struct topic_job {
 /* The job ends with `error` (NULL: none) and what was found. */
 void topic_job_end(struct topic_job *j, const char *error, const char *message);
 
-/* requests.c: the first request of the job on its channel, which is up. */
-void topic_job_begin(struct topic_job *j);
+/* requests.c: the first request of the job on its link, which is ready. */
+void topic_job_begin(void *job);
 /* prove.c: the same of ASK_PROVE. */
 void topic_job_prove(struct topic_job *j);
 

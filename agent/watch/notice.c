@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/kafka/channel.h"
 #include "api/kafka/errors.h"
 #include "api/kafka/msg/broker_heartbeat.h"
 #include "common/backoff.h"
@@ -32,8 +31,9 @@ static void over(struct notice *n, int16_t error)
     notice_end(n);
 }
 
-static void try_again(struct notice_voter *v)
+static void try_again(void *ctx)
 {
+    struct notice_voter *v = ctx;
     struct notice *n = v->notice;
 
     if (loop_now_ms(n->loop) - n->began_ms > NOTICE_MS_MAX) {
@@ -42,7 +42,7 @@ static void try_again(struct notice_voter *v)
         return;
     }
     v->pause_ms = backoff_next_ms(v->pause_ms, NOTICE_PAUSE_MS_MIN, NOTICE_PAUSE_MS_MAX);
-    loop_timer_in(n->loop, &v->timer, v->pause_ms);
+    kf_link_wake_in(&v->link, v->pause_ms);
 }
 
 static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
@@ -52,7 +52,7 @@ static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
 
     (void)version;
     if (e)
-        return; /* the channel goes down: on_down tries again */
+        return; /* the channel goes down: the link calls try_again */
     switch (m->error_code) {
     case KF_ERR_NONE:
     case KF_ERR_STALE_BROKER_EPOCH:
@@ -68,48 +68,12 @@ static void tell(void *ctx)
 {
     struct notice_voter *v = ctx;
     struct kf_broker_heartbeat_request q;
-    struct kf_call call = { KF_API_BROKER_HEARTBEAT, -1, &q, ANSWER_MS, on_answer, v };
 
     kf_init(&kf_broker_heartbeat_request_schema, &q);
     q.broker_id = v->notice->node_id;
     q.broker_epoch = v->notice->epoch;
     q.want_fence = true;
-    if (kf_channel_call(v->channel, &call, NULL))
-        try_again(v);
-}
-
-static void on_down(void *ctx, err_t e, const char *reason)
-{
-    struct notice_voter *v = ctx;
-
-    (void)e;
-    (void)reason;
-    v->channel = kf_channel_free(v->channel);
-    try_again(v);
-}
-
-static void dial(struct notice_voter *v)
-{
-    struct kf_channel_options o = {
-        .loop = v->notice->loop, .host = v->host, .port = v->port,
-        .security = v->notice->security, .client_id = "klamm-agent",
-        .connect_timeout_ms = ANSWER_MS, .up = tell, .down = on_down, .ctx = v,
-    };
-
-    if (kf_channel_new(&o, &v->channel, NULL)) {
-        v->channel = NULL;
-        try_again(v);
-    }
-}
-
-static void on_timer(struct loop_timer *t)
-{
-    struct notice_voter *v = container_of(t, struct notice_voter, timer);
-
-    if (!v->channel)
-        dial(v);
-    else if (kf_channel_is_up(v->channel))
-        tell(v);
+    kf_link_call(&v->link, KF_API_BROKER_HEARTBEAT, &q, ANSWER_MS, on_answer);
 }
 
 /* One `id@host:port` of `n` bytes. */
@@ -125,7 +89,7 @@ static bool parse_voter(const char *text, size_t n, struct notice_voter *ret)
     one[n] = '\0';
     if (sscanf(one, "%*d@%63[^:]:%5u%n", ret->host, &port, &end) != 2 || (size_t)end != n)
         return false;
-    ret->port = (uint16_t)port;
+    ret->link.port = (uint16_t)port;
     return port > 0 && port <= UINT16_MAX;
 }
 
@@ -137,22 +101,23 @@ void notice_begin(struct notice *n, const char *voters, int32_t node_id, int64_t
     n->began_ms = loop_now_ms(n->loop);
     for (const char *p = voters; *p && n->voters_n < NOTICE_VOTERS_MAX;) {
         size_t length = strcspn(p, ",");
-        struct notice_voter v = { .notice = n, .pause_ms = NOTICE_PAUSE_MS_MIN, .timer.fire = on_timer };
+        struct notice_voter *v = &n->voters[n->voters_n];
 
-        if (parse_voter(p, length, &v))
-            n->voters[n->voters_n++] = v;
+        *v = (struct notice_voter){ .notice = n, .pause_ms = NOTICE_PAUSE_MS_MIN };
+        v->link = (struct kf_link){ .loop = n->loop, .host = v->host, .security = n->security,
+                                    .client_id = "klamm-agent", .connect_timeout_ms = ANSWER_MS,
+                                    .ready = tell, .failed = try_again, .ctx = v };
+        n->voters_n += parse_voter(p, length, v);
         p += length + (p[length] == ',');
     }
     for (unsigned i = 0; i < n->voters_n; i++)
-        dial(&n->voters[i]);
+        kf_link_wake(&n->voters[i].link);
 }
 
 void notice_end(struct notice *n)
 {
-    for (unsigned i = 0; i < n->voters_n; i++) {
-        n->voters[i].channel = kf_channel_free(n->voters[i].channel);
-        loop_timer_clear(n->loop, &n->voters[i].timer);
-    }
+    for (unsigned i = 0; i < n->voters_n; i++)
+        kf_link_close(&n->voters[i].link);
     n->voters_n = 0;
 }
 

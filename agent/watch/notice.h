@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/loop.h"
+#include "api/kafka/link.h"
 
 enum {
     NOTICE_VOTERS_MAX = 9,
@@ -23,18 +23,14 @@ enum {
     NOTICE_PAUSE_MS_MAX = 250,
 };
 
-struct kf_channel;
-struct kf_security;
 struct notice;
 
 /* private */
 struct notice_voter {
     struct notice *notice;
-    struct kf_channel *channel;
-    struct loop_timer timer;
+    struct kf_link link;
     int64_t pause_ms;
     char host[NOTICE_HOST_MAX];
-    uint16_t port;
 };
 
 struct notice {

@@ -1,17 +1,18 @@
 #include "agent/watch/probe.h"
 
-#include "api/kafka/channel.h"
 #include "api/kafka/msg/api_versions.h"
 #include "api/kafka/msg/metadata.h"
 
 enum { CONNECT_MS = 2000, ANSWER_MS = 5000 };
 
-static void try_again(struct probe *p)
+static void try_again(void *ctx)
 {
+    struct probe *p = ctx;
+
     p->wait_ms = p->wait_ms * 3 / 2 + 1;
     if (p->wait_ms > PROBE_MS_MAX)
         p->wait_ms = PROBE_MS_MAX;
-    loop_timer_in(p->loop, &p->timer, p->wait_ms);
+    kf_link_wake_in(&p->link, p->wait_ms);
 }
 
 static void done(struct probe *p)
@@ -27,7 +28,7 @@ static void on_metadata(void *ctx, err_t e, const void *msg, int16_t version)
 
     (void)version;
     if (e)
-        return; /* the channel goes down: on_down tries again */
+        return; /* the channel goes down: the link calls try_again */
     for (int32_t i = 0; i < m->brokers_n; i++)
         if (m->brokers[i].node_id == p->node_id) {
             done(p);
@@ -53,26 +54,15 @@ static void on_versions(void *ctx, err_t e, const void *msg, int16_t version)
 }
 
 /* Another connection would do, and would cost a handshake where nodes speak TLS. */
-static void ask_versions(struct probe *p)
+static void ask(void *ctx)
 {
-    struct kf_api_versions_request r;
-    struct kf_call call = { KF_API_API_VERSIONS, -1, &r, ANSWER_MS, on_versions, p };
+    struct kf_api_versions_request versions = { STR_LIT("klamm-agent"), STR_LIT("1") };
+    struct probe *p = ctx;
 
-    kf_init(&kf_api_versions_request_schema, &r);
-    r.client_software_name = str_of("klamm-agent");
-    r.client_software_version = str_of("1");
-    if (kf_channel_call(p->channel, &call, NULL))
-        try_again(p);
-}
-
-static void ask(struct probe *p)
-{
-    struct kf_metadata_request r;
-    struct kf_call call = { KF_API_METADATA, -1, &r, ANSWER_MS, on_metadata, p };
-
-    kf_init(&kf_metadata_request_schema, &r);
-    if (kf_channel_call(p->channel, &call, NULL))
-        try_again(p);
+    if (p->broker)
+        kf_link_call(&p->link, KF_API_METADATA, &(struct kf_metadata_request){ 0 }, ANSWER_MS, on_metadata);
+    else
+        kf_link_call(&p->link, KF_API_API_VERSIONS, &versions, ANSWER_MS, on_versions);
 }
 
 static void on_up(void *ctx)
@@ -82,53 +72,22 @@ static void on_up(void *ctx)
     if (p->broker)
         ask(p);
     else
-        look_at(p, kf_channel_node(p->channel));
-}
-
-static void on_down(void *ctx, err_t e, const char *reason)
-{
-    struct probe *p = ctx;
-
-    (void)e;
-    (void)reason;
-    p->channel = kf_channel_free(p->channel);
-    try_again(p);
-}
-
-static void dial(struct probe *p)
-{
-    struct kf_channel_options o = {
-        .loop = p->loop, .host = p->host, .port = p->port, .security = p->security,
-        .client_id = "klamm-agent",
-        .connect_timeout_ms = CONNECT_MS, .up = on_up, .down = on_down, .ctx = p,
-    };
-
-    if (kf_channel_new(&o, &p->channel, NULL)) {
-        p->channel = NULL;
-        try_again(p);
-    }
-}
-
-static void on_timer(struct loop_timer *t)
-{
-    struct probe *p = container_of(t, struct probe, timer);
-
-    if (p->channel && kf_channel_is_up(p->channel))
-        (p->broker ? ask : ask_versions)(p);
-    else if (!p->channel)
-        dial(p);
+        look_at(p, kf_channel_node(p->link.channel));
 }
 
 void probe_begin(struct probe *p)
 {
     probe_end(p);
-    p->timer.fire = on_timer;
+    p->link.connect_timeout_ms = CONNECT_MS;
+    p->link.connected = on_up;
+    p->link.ready = ask;
+    p->link.failed = try_again;
+    p->link.ctx = p;
     p->wait_ms = PROBE_MS_MIN;
-    loop_timer_in(p->loop, &p->timer, PROBE_MS_MIN);
+    kf_link_wake_in(&p->link, PROBE_MS_MIN);
 }
 
 void probe_end(struct probe *p)
 {
-    p->channel = kf_channel_free(p->channel);
-    loop_timer_clear(p->loop, &p->timer);
+    kf_link_close(&p->link);
 }

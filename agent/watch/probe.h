@@ -9,24 +9,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/loop.h"
+#include "api/kafka/link.h"
 
 enum { PROBE_MS_MIN = 2, PROBE_MS_MAX = 200 };
 
-struct kf_channel;
-struct kf_security;
-
 struct probe {
-    struct loop *loop;
-    const char *host; /* kept */
-    uint16_t port;
-    const struct kf_security *security; /* kept; NULL: plain text */
+    struct kf_link link; /* the owner sets the loop, address, security and client id */
     int32_t node_id;
     bool broker;
     void (*ready)(struct probe *p); /* once; the probe is at rest then */
     /* private */
-    struct kf_channel *channel;
-    struct loop_timer timer;
     int64_t wait_ms;
 };
 

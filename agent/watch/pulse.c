@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/kafka/channel.h"
 #include "api/kafka/msg/api_versions.h"
 #include "common/mem.h"
 
@@ -60,7 +59,7 @@ static bool is_at_rest(pid_t pid, uint64_t *ret_ran_ns)
 static void wake_at(struct pulse *p, int64_t due_ms)
 {
     p->due_ms = due_ms;
-    loop_timer_set(p->loop, &p->timer, due_ms);
+    loop_timer_set(p->link.loop, &p->timer, due_ms);
 }
 
 /* A question leaves, or a connection is begun whose handshake is one. */
@@ -68,14 +67,16 @@ static void begin_to_wait(struct pulse *p)
 {
     p->waits = true;
     p->looked = false;
-    p->asked_ms = loop_now_ms(p->loop);
+    p->asked_ms = loop_now_ms(p->link.loop);
     wake_at(p, p->asked_ms + PULSE_SILENCE_MS / 2);
 }
 
-static void rest(struct pulse *p)
+static void rest(void *ctx)
 {
+    struct pulse *p = ctx;
+
     p->waits = false;
-    wake_at(p, loop_now_ms(p->loop) + PULSE_EVERY_MS);
+    wake_at(p, loop_now_ms(p->link.loop) + PULSE_EVERY_MS);
 }
 
 static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
@@ -86,49 +87,12 @@ static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
         rest(ctx);
 }
 
-static void ask(struct pulse *p)
+static void ask(void *ctx)
 {
-    struct kf_api_versions_request r;
-    struct kf_call call = { KF_API_API_VERSIONS, -1, &r, 0, on_answer, p };
-
-    kf_init(&kf_api_versions_request_schema, &r);
-    r.client_software_name = str_of("klamm-agent");
-    r.client_software_version = str_of("1");
-    if (kf_channel_call(p->channel, &call, NULL))
-        rest(p);
-    else
-        begin_to_wait(p);
-}
-
-static void on_up(void *ctx)
-{
-    rest(ctx);
-}
-
-static void on_down(void *ctx, err_t e, const char *reason)
-{
+    struct kf_api_versions_request r = { STR_LIT("klamm-agent"), STR_LIT("1") };
     struct pulse *p = ctx;
 
-    (void)e;
-    (void)reason;
-    p->channel = kf_channel_free(p->channel);
-    rest(p);
-}
-
-static void dial(struct pulse *p)
-{
-    struct kf_channel_options o = {
-        .loop = p->loop, .host = p->host, .port = p->port, .security = p->security,
-        .client_id = "klamm-agent",
-        .connect_timeout_ms = 60 * PULSE_SILENCE_MS, .up = on_up, .down = on_down, .ctx = p,
-    };
-
-    if (kf_channel_new(&o, &p->channel, NULL)) {
-        p->channel = NULL;
-        rest(p);
-    } else {
-        begin_to_wait(p);
-    }
+    kf_link_call(&p->link, KF_API_API_VERSIONS, &r, 0, on_answer);
 }
 
 static void look(struct pulse *p)
@@ -156,16 +120,16 @@ static void on_timer(struct loop_timer *t)
 {
     struct pulse *p = container_of(t, struct pulse, timer);
 
-    if (p->waits && loop_now_ms(p->loop) - p->due_ms > PULSE_LATE_MS)
+    if (!p->waits) {
         begin_to_wait(p);
-    else if (p->waits && !p->looked)
+        kf_link_wake(&p->link);
+    } else if (loop_now_ms(p->link.loop) - p->due_ms > PULSE_LATE_MS) {
+        begin_to_wait(p);
+    } else if (!p->looked) {
         look(p);
-    else if (p->waits)
+    } else {
         judge(p);
-    else if (p->channel)
-        ask(p);
-    else
-        dial(p);
+    }
 }
 
 void pulse_begin(struct pulse *p, pid_t pid)
@@ -173,11 +137,15 @@ void pulse_begin(struct pulse *p, pid_t pid)
     pulse_end(p);
     p->pid = pid;
     p->timer.fire = on_timer;
+    p->link.connect_timeout_ms = 60 * PULSE_SILENCE_MS;
+    p->link.ready = ask;
+    p->link.connected = p->link.failed = rest;
+    p->link.ctx = p;
     rest(p);
 }
 
 void pulse_end(struct pulse *p)
 {
-    p->channel = kf_channel_free(p->channel);
-    loop_timer_clear(p->loop, &p->timer);
+    kf_link_close(&p->link);
+    loop_timer_clear(p->link.loop, &p->timer);
 }

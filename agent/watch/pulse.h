@@ -17,22 +17,15 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "common/loop.h"
+#include "api/kafka/link.h"
 
 enum { PULSE_EVERY_MS = 250, PULSE_SILENCE_MS = 1000, PULSE_LATE_MS = 200 };
 
-struct kf_channel;
-struct kf_security;
-
 struct pulse {
-    struct loop *loop;
-    const char *host; /* kept */
-    uint16_t port;
-    const struct kf_security *security; /* kept; NULL: plain text */
+    struct kf_link link; /* the owner sets the loop, address, security and client id */
     void (*still)(struct pulse *p); /* once; the pulse is at rest then */
     /* private */
     pid_t pid;
-    struct kf_channel *channel;
     struct loop_timer timer;
     bool waits;  /* for an answer, since `asked_ms` */
     bool looked; /* `ran_ns` is what its threads had run halfway */

@@ -92,9 +92,10 @@ static void begin(struct world *w, int busy_after)
         serve(fd, busy_after);
     }
     close(fd);
-    assert_ok(loop_new(&w->pulse.loop));
-    w->pulse.host = "127.0.0.1";
-    w->pulse.port = ntohs(a.sin_port);
+    assert_ok(loop_new(&w->pulse.link.loop));
+    w->pulse.link.host = "127.0.0.1";
+    w->pulse.link.client_id = "test";
+    w->pulse.link.port = ntohs(a.sin_port);
     w->pulse.still = on_still;
     pulse_begin(&w->pulse, w->pid);
 }
@@ -104,9 +105,10 @@ static void watch(struct world *w, int64_t ms)
 {
     int64_t until;
 
-    assert_ok(loop_turn(w->pulse.loop, 0));
-    for (until = loop_now_ms(w->pulse.loop) + ms; !w->still && loop_now_ms(w->pulse.loop) < until;)
-        assert_ok(loop_turn(w->pulse.loop, 50));
+    assert_ok(loop_turn(w->pulse.link.loop, 0));
+    until = loop_now_ms(w->pulse.link.loop) + ms;
+    while (!w->still && loop_now_ms(w->pulse.link.loop) < until)
+        assert_ok(loop_turn(w->pulse.link.loop, 50));
 }
 
 static void end(struct world *w)
@@ -114,7 +116,7 @@ static void end(struct world *w)
     pulse_end(&w->pulse);
     kill(w->pid, SIGKILL);
     waitpid(w->pid, NULL, 0);
-    loop_free(w->pulse.loop);
+    loop_free(w->pulse.link.loop);
 }
 
 static void one_that_is_stopped_is_found_and_one_that_answers_is_not(void **state)

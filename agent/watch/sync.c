@@ -2,27 +2,19 @@
 
 #include <stdio.h>
 
-#include "api/kafka/channel.h"
+#include "api/kafka/ids.h"
 
 enum { CONNECT_MS = 2000, ANSWER_MS = 10000 };
-
-static bool holds(const int32_t *nodes, int32_t n, int32_t node_id)
-{
-    for (int32_t i = 0; i < n; i++)
-        if (nodes[i] == node_id)
-            return true;
-    return false;
-}
 
 typedef struct kf_metadata_response_metadata_response_partition partition_in;
 
 static bool misses(const partition_in *p, int32_t node_id,
                    enum sync_goal goal)
 {
-    bool in_sync = holds(p->isr_nodes, p->isr_nodes_n, node_id);
+    bool in_sync = ids_has(p->isr_nodes, p->isr_nodes_n, node_id);
 
     if (goal == SYNC_CAUGHT_UP)
-        return !in_sync && holds(p->replica_nodes, p->replica_nodes_n, node_id);
+        return !in_sync && ids_has(p->replica_nodes, p->replica_nodes_n, node_id);
     return in_sync && p->isr_nodes_n < p->replica_nodes_n;
 }
 
@@ -47,17 +39,19 @@ int sync_missing(const struct kf_metadata_response *m, int32_t node_id, enum syn
     return n;
 }
 
-static void try_again(struct sync *s)
+static void try_again(void *ctx)
 {
+    struct sync *s = ctx;
+
     s->wait_ms = s->wait_ms * 3 / 2 + 1;
     if (s->wait_ms > SYNC_MS_MAX)
         s->wait_ms = SYNC_MS_MAX;
-    loop_timer_in(s->loop, &s->timer, s->wait_ms);
+    kf_link_wake_in(&s->link, s->wait_ms);
 }
 
 static void note(struct sync *s, const char *reason)
 {
-    int64_t now_ms = loop_now_ms(s->loop);
+    int64_t now_ms = loop_now_ms(s->link.loop);
 
     if (strcmp(s->reason, reason) == 0 || (s->said_ms && now_ms - s->said_ms < SYNC_SAY_MS))
         return;
@@ -74,7 +68,7 @@ static void on_metadata(void *ctx, err_t e, const void *msg, int16_t version)
 
     (void)version;
     if (e)
-        return; /* the channel goes down: on_down tries again */
+        return; /* the channel goes down: the link calls try_again */
     if (sync_missing(msg, s->node_id, s->goal, reason)) {
         note(s, reason);
         try_again(s);
@@ -84,56 +78,12 @@ static void on_metadata(void *ctx, err_t e, const void *msg, int16_t version)
     s->reached(s);
 }
 
-static void ask(struct sync *s)
+static void ask(void *ctx)
 {
-    struct kf_metadata_request r;
-    struct kf_call call = { KF_API_METADATA, -1, &r, ANSWER_MS, on_metadata, s };
-
-    kf_init(&kf_metadata_request_schema, &r);
-    r.topics = NULL; /* all */
-    r.topics_n = -1;
-    r.allow_auto_topic_creation = false;
-    if (kf_channel_call(s->channel, &call, NULL))
-        try_again(s);
-}
-
-static void on_up(void *ctx)
-{
-    ask(ctx);
-}
-
-static void on_down(void *ctx, err_t e, const char *reason)
-{
+    struct kf_metadata_request all_topics = { .topics_n = -1 };
     struct sync *s = ctx;
 
-    (void)e;
-    (void)reason;
-    s->channel = kf_channel_free(s->channel);
-    try_again(s);
-}
-
-static void dial(struct sync *s)
-{
-    struct kf_channel_options o = {
-        .loop = s->loop, .host = s->host, .port = s->port, .security = s->security,
-        .client_id = "klamm-agent",
-        .connect_timeout_ms = CONNECT_MS, .up = on_up, .down = on_down, .ctx = s,
-    };
-
-    if (kf_channel_new(&o, &s->channel, NULL)) {
-        s->channel = NULL;
-        try_again(s);
-    }
-}
-
-static void on_timer(struct loop_timer *t)
-{
-    struct sync *s = container_of(t, struct sync, timer);
-
-    if (s->channel && kf_channel_is_up(s->channel))
-        ask(s);
-    else if (!s->channel)
-        dial(s);
+    kf_link_call(&s->link, KF_API_METADATA, &all_topics, ANSWER_MS, on_metadata);
 }
 
 void sync_begin(struct sync *s, enum sync_goal goal)
@@ -141,16 +91,18 @@ void sync_begin(struct sync *s, enum sync_goal goal)
     sync_end(s);
     s->goal = goal;
     s->under_way = true;
-    s->timer.fire = on_timer;
+    s->link.connect_timeout_ms = CONNECT_MS;
+    s->link.ready = ask;
+    s->link.failed = try_again;
+    s->link.ctx = s;
     s->wait_ms = SYNC_MS_MIN;
     s->said_ms = 0;
-    loop_timer_in(s->loop, &s->timer, 0);
+    kf_link_wake_in(&s->link, 0);
 }
 
 void sync_end(struct sync *s)
 {
-    s->channel = kf_channel_free(s->channel);
-    loop_timer_clear(s->loop, &s->timer);
+    kf_link_close(&s->link);
     s->under_way = false;
     s->reason[0] = '\0';
 }

@@ -13,29 +13,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/kafka/link.h"
 #include "api/kafka/msg/metadata.h"
-#include "common/loop.h"
 
 enum { SYNC_MS_MIN = 5, SYNC_MS_MAX = 250, SYNC_SAY_MS = 2000, SYNC_REASON_BYTES = 300 };
 
 enum sync_goal { SYNC_MAY_STOP, SYNC_CAUGHT_UP };
 
-struct kf_channel;
-struct kf_security;
-
 struct sync {
-    struct loop *loop;
-    const char *host; /* kept */
-    uint16_t port;
-    const struct kf_security *security; /* kept; NULL: plain text */
+    struct kf_link link; /* the owner sets the loop, address, security and client id */
     int32_t node_id;
     void (*reached)(struct sync *s); /* once; at rest then */
     void (*waits)(struct sync *s);   /* another reason, not more often than every SYNC_SAY_MS; may be NULL */
     char reason[SYNC_REASON_BYTES];  /* what it waits for, "" when it does not */
     enum sync_goal goal;
     /* private */
-    struct kf_channel *channel;
-    struct loop_timer timer;
     int64_t wait_ms, said_ms;
     bool under_way;
 };

@@ -5,7 +5,6 @@
 #include "agent/volume/limit.h"
 #include "api/agent/cluster_view.h"
 #include "api/agent/messages.h"
-#include "api/kafka/channel.h"
 #include "api/kafka/resource.h"
 
 enum { CONNECT_MS = 2000, ANSWER_MS = 10000 };
@@ -61,9 +60,11 @@ bool usage_figures(const struct kf_describe_configs_response *m, struct figures 
     return good;
 }
 
-static void rest(struct usage *u)
+static void rest(void *ctx)
 {
-    loop_timer_in(u->loop, &u->timer, USAGE_EVERY_MS);
+    struct usage *u = ctx;
+
+    kf_link_wake_in(&u->link, USAGE_EVERY_MS);
 }
 
 static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
@@ -74,7 +75,7 @@ static void on_answer(void *ctx, err_t e, const void *msg, int16_t version)
 
     (void)version;
     if (e)
-        return; /* the channel goes down: on_down tries again */
+        return; /* the channel goes down: the link calls rest */
     rest(u);
     replicas = u->until_count ? u->replicas : usage_replicas(msg);
     u->until_count = (u->until_count ? u->until_count : USAGE_COUNTS) - 1;
@@ -122,71 +123,33 @@ static void ask_figures(struct usage *u)
     of.configuration_keys_n = 1;
     r.resources = &of;
     r.resources_n = 1;
-    (void)kf_channel_call(u->channel, &call, NULL); /* it is asked again soon */
+    (void)kf_channel_call(u->link.channel, &call, NULL); /* it is asked again soon */
 }
 
-static void ask(struct usage *u)
+static void ask(void *ctx)
 {
     struct kf_describe_log_dirs_request r;
-    struct kf_call call = { KF_API_DESCRIBE_LOG_DIRS, -1, &r, ANSWER_MS, on_answer, u };
+    struct usage *u = ctx;
 
     kf_init(&kf_describe_log_dirs_request_schema, &r);
     r.topics_n = u->until_count ? 0 : -1; /* of no topic: the space alone; of all */
     if (!u->until_count || u->figures.uploads.awaits_store)
         ask_figures(u);
-    if (kf_channel_call(u->channel, &call, NULL))
-        rest(u);
-}
-
-static void on_up(void *ctx)
-{
-    ask(ctx);
-}
-
-static void on_down(void *ctx, err_t e, const char *reason)
-{
-    struct usage *u = ctx;
-
-    (void)e;
-    (void)reason;
-    u->channel = kf_channel_free(u->channel);
-    rest(u);
-}
-
-static void dial(struct usage *u)
-{
-    struct kf_channel_options o = {
-        .loop = u->loop, .host = u->host, .port = u->port, .security = u->security,
-        .client_id = "klamm-agent",
-        .connect_timeout_ms = CONNECT_MS, .up = on_up, .down = on_down, .ctx = u,
-    };
-
-    if (kf_channel_new(&o, &u->channel, NULL)) {
-        u->channel = NULL;
-        rest(u);
-    }
-}
-
-static void on_timer(struct loop_timer *t)
-{
-    struct usage *u = container_of(t, struct usage, timer);
-
-    if (u->channel && kf_channel_is_up(u->channel))
-        ask(u);
-    else if (!u->channel)
-        dial(u);
+    kf_link_call(&u->link, KF_API_DESCRIBE_LOG_DIRS, &r, ANSWER_MS, on_answer);
 }
 
 void usage_begin(struct usage *u)
 {
     usage_end(u);
     u->until_count = 0;
-    u->timer.fire = on_timer;
-    loop_timer_in(u->loop, &u->timer, 0);
+    u->link.connect_timeout_ms = CONNECT_MS;
+    u->link.ready = ask;
+    u->link.failed = rest;
+    u->link.ctx = u;
+    kf_link_wake_in(&u->link, 0);
 }
 
 void usage_end(struct usage *u)
 {
-    u->channel = kf_channel_free(u->channel);
-    loop_timer_clear(u->loop, &u->timer);
+    kf_link_close(&u->link);
 }

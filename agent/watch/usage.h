@@ -12,29 +12,21 @@
 #include <stdint.h>
 
 #include "api/agent/figures.h"
+#include "api/kafka/link.h"
 #include "api/kafka/msg/describe_configs.h"
 #include "api/kafka/msg/describe_log_dirs.h"
-#include "common/loop.h"
 
 enum { USAGE_EVERY_MS = 1000, USAGE_COUNTS = 10, USAGE_STEPS = 200 /* half a percent */ };
 
-struct kf_channel;
-struct kf_security;
-
 struct usage {
-    struct loop *loop;
-    const char *host; /* kept */
-    uint16_t port;
+    struct kf_link link; /* the owner sets the loop, address, security and client id */
     int32_t node_id;
-    const struct kf_security *security; /* kept; NULL: plain text */
     void (*changed)(struct usage *u);
     int64_t used_bytes, total_bytes; /* the latest; total 0: not known */
     int64_t replicas;                /* the same; 0 until total is known */
     struct figures figures;          /* as told last; at_ms 0: none */
     /* private */
     int64_t announced_bytes; /* used_bytes when `changed` was last called */
-    struct kf_channel *channel;
-    struct loop_timer timer;
     unsigned until_count; /* answers until replicas are counted again */
 };
 

@@ -1,7 +1,7 @@
 #include "agent/watch/view_watch.h"
 
 #include "agent/watch/view_scan.h"
-#include "api/kafka/channel.h"
+#include "api/kafka/link.h"
 #include "common/mem.h"
 
 enum {
@@ -19,8 +19,7 @@ enum {
 struct view_watch {
     struct view_watch_options o;
     char *host;
-    struct kf_channel *channel;
-    struct loop_timer timer;
+    struct kf_link link;
     struct view_scan scan;
     struct cluster_view view, draft; /* of the last complete round, and of the current round */
     bool has_view;
@@ -29,18 +28,12 @@ struct view_watch {
     unsigned quorum_failures;
 };
 
-static void redial_later(struct view_watch *w)
+static void redial_later(void *ctx)
 {
-    w->channel = kf_channel_free(w->channel);
-    loop_timer_in(w->o.loop, &w->timer, REDIAL_MS);
-}
+    struct view_watch *w = ctx;
 
-static void send_request(struct view_watch *w, int16_t api_key, const void *request, kf_done_fn done)
-{
-    struct kf_call call = { api_key, -1, request, RESPONSE_MS, done, w };
-
-    if (kf_channel_call(w->channel, &call, NULL))
-        redial_later(w);
+    kf_link_close(&w->link);
+    kf_link_wake_in(&w->link, REDIAL_MS);
 }
 
 static bool is_urgent(const struct cluster_view *old, const struct cluster_view *new)
@@ -64,7 +57,7 @@ static void finish_round(struct view_watch *w, bool has_quorum)
     should_report = !w->has_view || is_urgent(&w->view, &w->draft);
     w->view = w->draft;
     w->has_view = true;
-    loop_timer_in(w->o.loop, &w->timer, ROUND_INTERVAL_MS);
+    kf_link_wake_in(&w->link, ROUND_INTERVAL_MS);
     if (should_report)
         w->o.changed(w->o.ctx);
 }
@@ -84,10 +77,8 @@ static void request_quorum(struct view_watch *w)
         .topic_name = str_of("__cluster_metadata"), .partitions = &partition, .partitions_n = 1,
     };
     struct kf_describe_quorum_request r = { .topics = &topic, .topics_n = 1 };
-    struct kf_call call = { KF_API_DESCRIBE_QUORUM, -1, &r, QUORUM_RESPONSE_MS, on_quorum, w };
 
-    if (kf_channel_call(w->channel, &call, NULL))
-        redial_later(w);
+    kf_link_call(&w->link, KF_API_DESCRIBE_QUORUM, &r, QUORUM_RESPONSE_MS, on_quorum);
 }
 
 static void finish_scan(struct view_watch *w)
@@ -101,7 +92,7 @@ static void finish_scan(struct view_watch *w)
     request_quorum(w);
 }
 
-/* Here and below, a failed call also closes the channel, and on_down schedules the next round. */
+/* Here and below, a failed call also closes the channel, and redial_later schedules the next round. */
 static void on_configs(void *ctx, err_t e, const void *msg, int16_t version)
 {
     struct view_watch *w = ctx;
@@ -110,10 +101,10 @@ static void on_configs(void *ctx, err_t e, const void *msg, int16_t version)
     if (e)
         return;
     if (!view_scan_min_isr(&w->scan, msg, &w->draft)) {
-        loop_timer_in(w->o.loop, &w->timer, ROUND_INTERVAL_MS);
+        kf_link_wake_in(&w->link, ROUND_INTERVAL_MS);
     } else if (w->draft.under_min_isr.count && !w->view.under_min_isr.count && !w->is_confirming) {
         w->is_confirming = true; /* a reassignment may have ended between two requests of this scan */
-        loop_timer_in(w->o.loop, &w->timer, CONFIRM_MS);
+        kf_link_wake_in(&w->link, CONFIRM_MS);
     } else {
         finish_scan(w);
     }
@@ -129,17 +120,14 @@ static void on_reassignments(void *ctx, err_t e, const void *msg, int16_t versio
         return;
     }
     view_scan_reassignments(&w->scan, msg);
-    send_request(w, KF_API_DESCRIBE_CONFIGS, &w->scan.request, on_configs);
+    kf_link_call(&w->link, KF_API_DESCRIBE_CONFIGS, &w->scan.request, RESPONSE_MS, on_configs);
 }
 
 static void request_reassignments(struct view_watch *w)
 {
     struct kf_list_partition_reassignments_request r = { .timeout_ms = QUORUM_RESPONSE_MS, .topics_n = -1 };
-    struct kf_call call = { KF_API_LIST_PARTITION_REASSIGNMENTS, -1, &r, QUORUM_RESPONSE_MS, on_reassignments,
-                            w };
 
-    if (kf_channel_call(w->channel, &call, NULL))
-        redial_later(w);
+    kf_link_call(&w->link, KF_API_LIST_PARTITION_REASSIGNMENTS, &r, QUORUM_RESPONSE_MS, on_reassignments);
 }
 
 static void on_partitions(void *ctx, err_t e, const void *msg, int16_t version)
@@ -154,19 +142,16 @@ static void on_partitions(void *ctx, err_t e, const void *msg, int16_t version)
     if (!w->scan.request.resources_n)
         finish_scan(w);
     else if (w->quorum_failures) /* only the active controller lists reassignments */
-        send_request(w, KF_API_DESCRIBE_CONFIGS, &w->scan.request, on_configs);
+        kf_link_call(&w->link, KF_API_DESCRIBE_CONFIGS, &w->scan.request, RESPONSE_MS, on_configs);
     else
         request_reassignments(w);
 }
 
 static void request_metadata(struct view_watch *w, bool with_topics, kf_done_fn done)
 {
-    struct kf_metadata_request r;
+    struct kf_metadata_request r = { .topics_n = with_topics ? -1 : 0 };
 
-    kf_init(&kf_metadata_request_schema, &r);
-    r.topics_n = with_topics ? -1 : 0;
-    r.allow_auto_topic_creation = false;
-    send_request(w, KF_API_METADATA, &r, done);
+    kf_link_call(&w->link, KF_API_METADATA, &r, RESPONSE_MS, done);
 }
 
 static void begin_scan(struct view_watch *w)
@@ -201,38 +186,16 @@ static void begin_round(void *ctx)
         request_metadata(w, false, on_brokers);
 }
 
-static void on_down(void *ctx, err_t e, const char *reason)
-{
-    (void)e;
-    (void)reason;
-    redial_later(ctx);
-}
-
-static void on_timer(struct loop_timer *t)
-{
-    struct view_watch *w = container_of(t, struct view_watch, timer);
-    struct kf_channel_options o = {
-        .loop = w->o.loop, .host = w->host, .port = w->o.port, .security = w->o.security,
-        .client_id = "klamm-agent", .connect_timeout_ms = CONNECT_MS,
-        .up = begin_round, .down = on_down, .ctx = w,
-    };
-
-    if (w->channel) {
-        begin_round(w);
-    } else if (kf_channel_new(&o, &w->channel, NULL)) {
-        w->channel = NULL;
-        redial_later(w);
-    }
-}
-
 struct view_watch *view_watch_new(const struct view_watch_options *o)
 {
     struct view_watch *w = mem_new(struct view_watch);
 
     w->o = *o;
     w->o.host = w->host = mem_strdup(o->host);
-    w->timer.fire = on_timer;
-    loop_timer_in(o->loop, &w->timer, 0);
+    w->link = (struct kf_link){ .loop = o->loop, .host = w->host, .port = o->port, .security = o->security,
+                                .client_id = "klamm-agent", .connect_timeout_ms = CONNECT_MS,
+                                .ready = begin_round, .failed = redial_later, .ctx = w };
+    kf_link_wake_in(&w->link, 0);
     return w;
 }
 
@@ -240,8 +203,7 @@ struct view_watch *view_watch_free(struct view_watch *w)
 {
     if (!w)
         return NULL;
-    kf_channel_free(w->channel);
-    loop_timer_clear(w->o.loop, &w->timer);
+    kf_link_close(&w->link);
     view_scan_done(&w->scan);
     mem_free(w->host);
     mem_free(w);

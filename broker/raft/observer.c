@@ -21,8 +21,8 @@ static struct observer *of(void *ctx)
  * an election takes a few milliseconds, and who finds its leader late serves late. */
 static void back_off(struct observer *o)
 {
-    o->channel = kf_channel_free(o->channel);
-    loop_timer_in(o->o.loop, &o->again, o->backoff_ms);
+    kf_link_close(&o->link);
+    kf_link_wake_in(&o->link, o->backoff_ms);
     if (++o->failures % o->o.servers_n == 0)
         o->backoff_ms = backoff_next_ms(o->backoff_ms, OBSERVER_BACKOFF_MIN_MS, OBSERVER_BACKOFF_MAX_MS);
 }
@@ -83,65 +83,31 @@ static void up(void *ctx)
 
 /* The others notice the same silence at about the same time, and elect another one: until they have, they
  * would send this node back to where nobody answers. */
-static void down(void *ctx, err_t e, const char *reason)
+static void down(void *ctx)
 {
     struct observer *o = of(ctx);
 
-    (void)reason;
-    if (e == ERR_TIMEOUT && is_leader(o, o->peer_host, o->peer_port))
+    if (o->link.error == ERR_TIMEOUT && is_leader(o, o->peer_host, o->link.port))
         o->silent_until_ms = loop_now_ms(o->o.loop) + OBSERVER_SILENT_MS;
     back_off(o);
 }
 
-static void connect_to(struct observer *o, const char *host, uint16_t port)
+static bool choose_peer(void *ctx)
 {
-    struct kf_channel_options c = {
-        .loop = o->o.loop,
-        .host = host,
-        .port = port,
-        .client_id = "klamm-observer",
-        .security = o->o.security,
-        .connect_timeout_ms = o->o.fetch_timeout_ms,
-        .up = up,
-        .down = down,
-        .ctx = o,
-    };
-    char *copy = mem_strdup(host);
-    struct why why;
-
-    mem_free(o->peer_host);
-    o->peer_host = copy;
-    o->peer_port = port;
-    if (kf_channel_new(&c, &o->channel, &why))
-        back_off(o);
-}
-
-static void dial(struct observer *o)
-{
-    const struct observer_server *s;
-
-    if (o->leader_host && o->leader >= 0 && !o->failures) {
-        OWNED_MEM char *host = mem_strdup(o->leader_host);
-
-        connect_to(o, host, o->leader_port);
-        return;
-    }
-    s = &o->servers[o->next_server++ % o->o.servers_n];
-    if (leader_is_silent(o) && is_leader(o, s->host, s->port))
-        s = &o->servers[o->next_server++ % o->o.servers_n];
-    connect_to(o, s->host, s->port);
-}
-
-static void again(struct loop_timer *t)
-{
-    struct observer *o = container_of(t, struct observer, again);
+    struct observer *o = of(ctx);
+    struct observer_server s = { o->leader_host, o->leader_port };
 
     if (o->dead)
-        return;
-    if (o->channel && kf_channel_is_up(o->channel))
-        ask(o);
-    else if (!o->channel)
-        dial(o);
+        return false;
+    if (!o->leader_host || o->leader < 0 || o->failures) {
+        s = o->servers[o->next_server++ % o->o.servers_n];
+        if (leader_is_silent(o) && is_leader(o, s.host, s.port))
+            s = o->servers[o->next_server++ % o->o.servers_n];
+    }
+    mem_free(o->peer_host);
+    o->link.host = o->peer_host = mem_strdup(s.host);
+    o->link.port = s.port;
+    return true;
 }
 
 /* The leader named in an answer, with its endpoint when the version has one. */
@@ -161,13 +127,13 @@ static void learn(struct observer *o, int32_t leader, int32_t epoch,
 /* Not from this peer: to the leader when its endpoint is known and we are not there yet. */
 static void go_to_leader(struct observer *o)
 {
-    if (!o->leader_host || is_leader(o, o->peer_host, o->peer_port) || leader_is_silent(o)) {
+    if (!o->leader_host || is_leader(o, o->peer_host, o->link.port) || leader_is_silent(o)) {
         back_off(o);
         return;
     }
-    o->channel = kf_channel_free(o->channel);
+    kf_link_close(&o->link);
     works(o);
-    dial(o);
+    kf_link_wake(&o->link);
 }
 
 static void on_partition(struct observer *o, const struct kf_fetch_response *m,
@@ -178,14 +144,14 @@ static void on_partition(struct observer *o, const struct kf_fetch_response *m,
     learn(o, p->current_leader.leader_id, p->current_leader.leader_epoch, m);
     if (p->error_code) {
         if (p->error_code == KF_ERR_FENCED_LEADER_EPOCH && o->leader_host &&
-            o->peer_port == o->leader_port && strcmp(o->peer_host, o->leader_host) == 0)
+            o->link.port == o->leader_port && strcmp(o->peer_host, o->leader_host) == 0)
             ask(o); /* the epoch is right now */
         else
             go_to_leader(o);
         return;
     }
     if (!o->leader_host && o->leader >= 0)
-        adopt(o, o->leader, o->epoch, o->peer_host, strlen(o->peer_host), o->peer_port);
+        adopt(o, o->leader, o->epoch, o->peer_host, strlen(o->peer_host), o->link.port);
     works(o);
     if (p->diverging_epoch.end_offset >= 0) {
         observer_truncate(o, p->diverging_epoch.epoch, p->diverging_epoch.end_offset);
@@ -201,7 +167,7 @@ static void on_partition(struct observer *o, const struct kf_fetch_response *m,
         return;
     /* Records without progress (bad bytes, or not committed yet and not stored): not in a hurry. */
     if (p->records.n && o->applied == before && observer_end(o) == end)
-        loop_timer_in(o->o.loop, &o->again, OBSERVER_BACKOFF_MIN_MS);
+        kf_link_wake_in(&o->link, OBSERVER_BACKOFF_MIN_MS);
     else
         ask(o);
 }
@@ -215,11 +181,7 @@ static void on_fetch(void *ctx, err_t e, const void *msg, int16_t version)
     if (e == ERR_OK && m->error_code == 0 && m->responses_n == 1 &&
         m->responses[0].partitions_n == 1)
         on_partition(o, m, &m->responses[0].partitions[0]);
-    else if (e == ERR_OK)
-        back_off(o);
-    else if (o->channel && !kf_channel_is_up(o->channel))
-        return; /* `down` follows and dials anew */
-    else
+    else if (e == ERR_OK) /* otherwise `down` follows */
         back_off(o);
 }
 
@@ -231,7 +193,7 @@ static void on_snapshot_part(struct observer *o,
         p->size - p->position < (int64_t)p->unaligned_records.n) {
         o->fetching.end_offset = -1; /* begin again with a Fetch */
         buf_clear(&o->snapshot);
-        loop_timer_in(o->o.loop, &o->again, o->backoff_ms);
+        kf_link_wake_in(&o->link, o->backoff_ms);
         return;
     }
     buf_put(&o->snapshot, p->unaligned_records.p, p->unaligned_records.n);
@@ -249,21 +211,13 @@ static void on_snapshot(void *ctx, err_t e, const void *msg, int16_t version)
     (void)version;
     if (e == ERR_OK && m->error_code == 0 && m->topics_n == 1 && m->topics[0].partitions_n == 1)
         on_snapshot_part(o, &m->topics[0].partitions[0]);
-    else if (e == ERR_OK || !o->channel || kf_channel_is_up(o->channel))
+    else if (e == ERR_OK)
         back_off(o);
 }
 
-static err_t call(struct observer *o, int16_t key, const void *msg, kf_done_fn done)
+static void ask_fetch(struct observer *o)
 {
-    struct kf_call c = { key, -1, msg, OBSERVER_MAX_WAIT_MS + o->o.fetch_timeout_ms, done, o };
-    struct why why;
-
-    return kf_channel_call(o->channel, &c, &why);
-}
-
-static err_t ask_fetch(struct observer *o)
-{
-    int16_t version = kf_channel_version(o->channel, KF_API_FETCH, -1);
+    int16_t version = kf_channel_version(o->link.channel, KF_API_FETCH, -1);
     struct kf_fetch_request_fetch_partition p;
     struct kf_fetch_request_fetch_topic t;
     struct kf_fetch_request r;
@@ -292,10 +246,10 @@ static err_t ask_fetch(struct observer *o)
     r.max_bytes = OBSERVER_FETCH_BYTES;
     r.topics = &t, r.topics_n = 1;
     o->asked_ms = loop_now_ms(o->o.loop);
-    return call(o, KF_API_FETCH, &r, on_fetch);
+    kf_link_call(&o->link, KF_API_FETCH, &r, OBSERVER_MAX_WAIT_MS + o->o.fetch_timeout_ms, on_fetch);
 }
 
-static err_t ask_snapshot(struct observer *o)
+static void ask_snapshot(struct observer *o)
 {
     struct kf_fetch_snapshot_request_partition_snapshot p = {
         .current_leader_epoch = o->epoch,
@@ -316,15 +270,18 @@ static err_t ask_snapshot(struct observer *o)
         .topics_n = 1,
     };
 
-    return call(o, KF_API_FETCH_SNAPSHOT, &r, on_snapshot);
+    kf_link_call(&o->link, KF_API_FETCH_SNAPSHOT, &r, OBSERVER_MAX_WAIT_MS + o->o.fetch_timeout_ms,
+                 on_snapshot);
 }
 
 static void ask(struct observer *o)
 {
     if (o->skips && loop_now_ms(o->o.loop) >= o->store_again_ms)
         o->skips = false;
-    if ((o->fetching.end_offset >= 0 ? ask_snapshot(o) : ask_fetch(o)))
-        back_off(o);
+    if (o->fetching.end_offset >= 0)
+        ask_snapshot(o);
+    else
+        ask_fetch(o);
 }
 
 static err_t check(const struct observer_options *o, struct why *reterr)
@@ -405,7 +362,9 @@ err_t observer_new(const struct observer_options *options, struct observer **ret
     o->fetching.end_offset = -1;
     o->unstored = -1;
     o->backoff_ms = OBSERVER_BACKOFF_MIN_MS;
-    o->again.fire = again;
+    o->link = (struct kf_link){ .loop = o->o.loop, .security = o->o.security, .client_id = "klamm-observer",
+                                .connect_timeout_ms = o->o.fetch_timeout_ms, .choose_address = choose_peer,
+                                .ready = up, .failed = down, .ctx = o };
     o->last_snapshot_ms = loop_now_ms(options->loop);
     if (options->metadata_log_dir)
         e = open_or_begin_anew(o, reterr);
@@ -416,7 +375,7 @@ err_t observer_new(const struct observer_options *options, struct observer **ret
         return e;
     }
     o->epoch = observer_last_epoch(o);
-    loop_timer_in(options->loop, &o->again, 0);
+    kf_link_wake_in(&o->link, 0);
     *ret = o;
     return ERR_OK;
 }
@@ -425,8 +384,7 @@ struct observer *observer_free(struct observer *o)
 {
     if (!o)
         return NULL;
-    loop_timer_clear(o->o.loop, &o->again);
-    kf_channel_free(o->channel);
+    kf_link_close(&o->link);
     o->dead = true;
     preload_forget(&o->evicted);
     preload_free(o->preload);

@@ -15,8 +15,7 @@ void observer_fail(struct observer *o, err_t e, const char *reason)
     if (o->dead)
         return;
     o->dead = true;
-    o->channel = kf_channel_free(o->channel);
-    loop_timer_clear(o->o.loop, &o->again);
+    kf_link_close(&o->link);
     o->o.callbacks.failed(o->o.ctx, e, reason);
 }
 

@@ -2,7 +2,7 @@
 #ifndef KLAMM_BROKER_RAFT_OBSERVER_INTERNAL_H
 #define KLAMM_BROKER_RAFT_OBSERVER_INTERNAL_H
 
-#include "api/kafka/channel.h"
+#include "api/kafka/link.h"
 #include "broker/log/flusher.h"
 #include "broker/log/files/preload.h"
 #include "broker/raft/metadata_log.h"
@@ -25,13 +25,11 @@ struct observer {
     struct metadata_log *log; /* NULL: nothing is stored */
     struct flusher *flusher;  /* of `log`: its files are made, and snapshots written, by other threads */
     struct observer_snapshot *writing; /* NULL: none */
-    struct kf_channel *channel;
-    char *peer_host; /* whom the channel talks to */
-    uint16_t peer_port;
+    struct kf_link link;
+    char *peer_host; /* owns link.host */
     unsigned next_server;
     unsigned failures; /* since something worked */
     bool dead;
-    struct loop_timer again; /* connect or fetch once more */
     int64_t backoff_ms;
 
     int32_t epoch, leader;
