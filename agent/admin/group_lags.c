@@ -257,18 +257,12 @@ static void set_number(json_t *o, const char *name, int64_t n)
 /* What is asked for one group alone may fail with it: it may be gone by now. */
 static json_t *tell(struct work *w, const struct reader *r)
 {
-    struct work one = { .with = w->with,
-                        .security = w->security,
-                        .until_ms = w->until_ms,
-                        .nodes = w->nodes,
-                        .nodes_n = w->nodes_n };
+    struct work one = { .with = w->with, .cluster = w->cluster, .until_ms = w->until_ms };
     json_t *o = group_json(r->g);
 
     set_number(o, "memberCount", r->members_n);
     set_number(o, "lag", r->incomplete ? -1 : r->lag);
     set_number(o, "lagMs", r->incomplete ? -1 : oldest(&one, r));
-    w->nodes = one.nodes; /* which may have become more */
-    w->nodes_n = one.nodes_n;
     arena_done(&one.arena);
     return o;
 }

@@ -74,8 +74,8 @@ size_t groups_gather(struct work *w, struct work_item **ret)
     *ret = NULL;
     (void)work_learn(w, &brokers);
     for (unsigned b = 1; b <= brokers && !w->error; b++)
-        if (ask_groups(w, w->nodes[b].id, &m) && work_fine(w, m->error_code, str_of(NULL)))
-            n = gather(w, w->nodes[b].id, m, &seen, ret, n);
+        if (ask_groups(w, w->cluster->nodes[b].id, &m) && work_fine(w, m->error_code, str_of(NULL)))
+            n = gather(w, w->cluster->nodes[b].id, m, &seen, ret, n);
     map_done(&seen);
     return n;
 }

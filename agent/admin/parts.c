@@ -81,34 +81,18 @@ static void take_leaders(struct work *w, struct parts *p, const topic_told *t)
     }
 }
 
-static bool ask_metadata(struct work *w, int32_t node,
-                         struct kf_metadata_request_metadata_request_topic *topics, int32_t n,
-                         const struct kf_metadata_response **ret)
-{
-    struct kf_metadata_request q;
-
-    kf_init(&kf_metadata_request_schema, &q);
-    q.allow_auto_topic_creation = false;
-    q.topics = topics;
-    q.topics_n = n;
-    return work_call(w, node, KF_API_METADATA, &q, (const void **)ret);
-}
-
 bool parts_lead(struct work *w, struct parts *p)
 {
-    struct kf_metadata_request_metadata_request_topic *topics =
-        arena_array(&w->arena, p->n + 1, sizeof(*topics));
+    struct str *topics = arena_array(&w->arena, p->n + 1, sizeof(*topics));
     const struct kf_metadata_response *m;
     int32_t n = 0;
 
     if (!p->n)
         return true;
     parts_sort(p);
-    for (size_t i = 0; i < p->n; i += same_topic(p, i)) {
-        kf_init(&kf_metadata_request_metadata_request_topic_schema, &topics[n]);
-        topics[n++].name = p->v[i]->topic;
-    }
-    if (!ask_metadata(w, WORK_OWN, topics, n, &m))
+    for (size_t i = 0; i < p->n; i += same_topic(p, i))
+        topics[n++] = p->v[i]->topic;
+    if (!work_fetch_metadata(w, WORK_OWN, topics, n, &m))
         return false;
     for (int32_t i = 0; i < m->topics_n; i++)
         take_leaders(w, p, &m->topics[i]);
@@ -118,11 +102,9 @@ bool parts_lead(struct work *w, struct parts *p)
 bool parts_ask_topic(struct work *w, int32_t node, const char *topic,
                      const struct kf_metadata_response **ret)
 {
-    struct kf_metadata_request_metadata_request_topic t;
+    struct str t = str_of(topic);
 
-    kf_init(&kf_metadata_request_metadata_request_topic_schema, &t);
-    t.name = str_of(topic);
-    if (!ask_metadata(w, node, &t, 1, ret))
+    if (!work_fetch_metadata(w, node, &t, 1, ret))
         return false;
     if ((*ret)->topics_n != 1)
         return work_fail(w, "UNKNOWN_SERVER_ERROR",
@@ -208,10 +190,10 @@ bool parts_offsets(struct work *w, struct parts *p, int64_t time, int64_t *ret)
     if (!work_learn(w, &brokers))
         return false;
     for (unsigned b = 1; b <= brokers; b++) {
-        if (!has_leader(p, w->nodes[b].id))
+        if (!has_leader(p, w->cluster->nodes[b].id))
             continue;
-        put_request(w, p, w->nodes[b].id, time, &q);
-        if (!work_call(w, w->nodes[b].id, KF_API_LIST_OFFSETS, &q, (const void **)&m))
+        put_request(w, p, w->cluster->nodes[b].id, time, &q);
+        if (!work_call(w, w->cluster->nodes[b].id, KF_API_LIST_OFFSETS, &q, (const void **)&m))
             return false;
         take_offsets(w, p, m, ret);
     }

@@ -38,7 +38,6 @@ void parts_sort(struct parts *p);
 /* Orders them and finds their leaders. A topic that is gone leaves its parts without one. */
 bool parts_lead(struct work *w, struct parts *p);
 /* What `node` tells of one topic, and of all brokers. UNKNOWN_TOPIC_OR_PARTITION. */
-struct kf_metadata_response;
 bool parts_ask_topic(struct work *w, int32_t node, const char *topic,
                      const struct kf_metadata_response **ret);
 /* All partitions of a topic, with their leaders. UNKNOWN_TOPIC_OR_PARTITION. */

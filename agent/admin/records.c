@@ -91,9 +91,7 @@ static bool time_in(const fetched *f, int64_t offset, int64_t *ret_ms)
 
 bool records_time(struct work *w, const struct part *p, int64_t offset, int64_t *ret_ms)
 {
-    struct work one = {
-        .security = w->security, .until_ms = w->until_ms, .nodes = w->nodes, .nodes_n = w->nodes_n
-    };
+    struct work one = { .cluster = w->cluster, .until_ms = w->until_ms };
     const fetched *f;
     bool found = p->leader >= 0 && fetch(&one, p, offset, &f) && time_in(f, offset, ret_ms);
 

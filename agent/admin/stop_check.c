@@ -61,12 +61,7 @@ static json_t *list_current(const quorum *q, const quorum_replica *replicas, int
 
 static bool fetch_metadata(struct work *w, const struct kf_metadata_response **ret)
 {
-    struct kf_metadata_request q;
-
-    kf_init(&kf_metadata_request_schema, &q);
-    q.topics_n = -1; /* all topics, including the internal ones */
-    q.allow_auto_topic_creation = false;
-    if (!work_call(w, WORK_OWN, KF_API_METADATA, &q, (const void **)ret))
+    if (!work_fetch_metadata(w, WORK_OWN, NULL, -1, ret)) /* all topics, including the internal ones */
         return false;
     for (int32_t i = 0; i < (*ret)->topics_n; i++)
         if (!work_fine(w, (*ret)->topics[i].error_code, str_of("")))

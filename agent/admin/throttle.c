@@ -114,7 +114,7 @@ static bool write_values(struct work *w, const struct throttled *t, const char *
 
 static bool read_broker(struct work *w, unsigned index, struct throttled *ret)
 {
-    int32_t id = w->nodes[index].id;
+    int32_t id = w->cluster->nodes[index].id;
 
     *ret = (struct throttled){ .node = id, .type = BROKER, .name = arena_printf(&w->arena, "%d", id) };
     return read_values(w, ret);
@@ -139,13 +139,9 @@ static bool sample_sizes(struct work *w, struct survey *s, int64_t since_ms)
 static bool measure_traffic(struct work *w, struct survey *s, struct execute *x)
 {
     const struct kf_metadata_response *m;
-    struct kf_metadata_request q;
     int64_t from_ms;
 
-    kf_init(&kf_metadata_request_schema, &q);
-    q.topics_n = -1;
-    q.allow_auto_topic_creation = false;
-    if (!work_call(w, WORK_OWN, KF_API_METADATA, &q, (const void **)&m))
+    if (!work_fetch_metadata(w, WORK_OWN, NULL, -1, &m))
         return false;
     x->planned = true;
     if (survey_metadata(s, m, NULL, 0, NULL)) /* another topic is changing: assume no traffic */

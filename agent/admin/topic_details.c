@@ -81,7 +81,7 @@ static void measure_sizes(struct survey *s, unsigned brokers)
         q.topics[i].partitions_n = t->partitions_n;
     }
     for (unsigned b = 1; b <= brokers; b++) {
-        int32_t id = w->nodes[b].id;
+        int32_t id = w->cluster->nodes[b].id;
 
         if (work_call(w, id, KF_API_DESCRIBE_LOG_DIRS, &q, (const void **)&m)) {
             for (int32_t d = 0; d < m->results_n; d++)
@@ -167,17 +167,14 @@ void work_list_topic_usage(struct work *w)
 {
     const json_t *names = json_object_get(w->with, "topics");
     struct survey s = { .work = w };
-    struct kf_metadata_request q;
+    int32_t n = (int32_t)json_array_size(names);
+    struct str *wanted = arena_array(&w->arena, (size_t)n + 1, sizeof(*wanted));
     json_t *topics = json_array();
 
     w->found = json_pack("{s:o}", "topics", topics);
-    kf_init(&kf_metadata_request_schema, &q);
-    q.allow_auto_topic_creation = false;
-    q.topics_n = (int32_t)json_array_size(names);
-    q.topics = arena_array(&w->arena, json_array_size(names) + 1, sizeof(*q.topics));
-    for (int32_t i = 0; i < q.topics_n; i++)
-        q.topics[i].name = str_of(json_string_value(json_array_get(names, (size_t)i)));
-    if (work_call(w, WORK_OWN, KF_API_METADATA, &q, (const void **)&s.metadata) && measure_topics(&s))
+    for (int32_t i = 0; i < n; i++)
+        wanted[i] = str_of(json_string_value(json_array_get(names, (size_t)i)));
+    if (work_fetch_metadata(w, WORK_OWN, wanted, n, &s.metadata) && measure_topics(&s))
         for (int32_t i = 0; i < s.metadata->topics_n; i++)
             if (!s.metadata->topics[i].error_code)
                 json_array_append_new(topics, encode_totals(&s, &s.metadata->topics[i]));

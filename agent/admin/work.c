@@ -8,7 +8,6 @@
 #include "api/agent/admin.h"
 #include "api/agent/ask.h"
 #include "api/kafka/errors.h"
-#include "api/kafka/msg/metadata.h"
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/json.h"
@@ -22,27 +21,19 @@ enum {
     LOOK_AGAIN_NS = 2000000
 };
 
-static void add_node(struct work *w, int32_t id, char *host, uint16_t port)
-{
-    w->nodes = mem_resize_array(w->nodes, w->nodes_n + 1, sizeof(*w->nodes));
-    w->nodes[w->nodes_n++] = (struct work_node){ id, host, port, NULL };
-}
-
 void work_init(struct work *w, const json_t *with, const char *host, uint16_t port,
                struct kf_security *security)
 {
-    *w =
-        (struct work){ .with = with, .security = security, .until_ms = clock_mono_ms() + BEGIN_MS };
-    add_node(w, WORK_OWN, mem_strdup(host), port);
+    struct kf_cluster_options o = { .security = security, .timeout_ms = CALL_MS,
+                                    .uses_only_bootstrap = true };
+
+    *w = (struct work){ .with = with, .cluster = kf_cluster_new(&o), .until_ms = clock_mono_ms() + BEGIN_MS };
+    kf_cluster_add_bootstrap(w->cluster, str_of(host), port);
 }
 
 void work_done(struct work *w)
 {
-    for (unsigned i = 0; i < w->nodes_n; i++) {
-        kf_client_free(w->nodes[i].client);
-        mem_free(w->nodes[i].host);
-    }
-    mem_free(w->nodes);
+    kf_cluster_free(w->cluster);
     json_decref(w->found);
     arena_done(&w->arena);
 }
@@ -100,20 +91,6 @@ bool work_fine(struct work *w, int16_t code, struct str message)
     return work_fail(w, kf_error_name(code), "%.*s", STR_ARG(message));
 }
 
-static struct work_node *find(struct work *w, int32_t id)
-{
-    for (unsigned i = 0; i < w->nodes_n; i++)
-        if (w->nodes[i].id == id)
-            return &w->nodes[i];
-    return NULL;
-}
-
-static bool fail_call(struct work *w, err_t e, const struct why *reason)
-{
-    return work_fail(w, e == ERR_TIMEOUT ? "REQUEST_TIMED_OUT" : ASK_UNREACHABLE, "%s",
-                     reason->text[0] ? reason->text : err_text(e));
-}
-
 bool work_call(struct work *w, int32_t node, int16_t api_key, const void *msg, const void **ret)
 {
     return work_call_old(w, node, api_key, -1, msg, ret);
@@ -134,40 +111,40 @@ void work_pause(void)
 bool work_call_old(struct work *w, int32_t node, int16_t api_key, int16_t version_max,
                    const void *msg, const void **ret)
 {
-    struct work_node *n = find(w, node);
     struct why reason = { "" };
-    err_t e = ERR_OK;
+    err_t e;
 
     if (w->error)
         return false;
-    if (!n)
+    if (node != WORK_OWN && !kf_cluster_find_broker(w->cluster, node))
         return work_fail(w, "BROKER_NOT_AVAILABLE", "broker %d is not available", node);
     if (!work_has_time(w))
         return work_fail(w, "REQUEST_TIMED_OUT", "the brokers did not respond in time");
-    if (!n->client)
-        e = kf_client_new_secure(n->host, n->port, w->security, CALL_MS, &n->client, &reason);
-    if (!e)
-        e = kf_client_call(n->client, api_key, version_max, msg, &w->arena, ret, &reason);
-    if (!e)
-        return true;
-    n->client = kf_client_free(n->client);
-    return fail_call(w, e, &reason);
+    e = kf_cluster_call(w->cluster, node, api_key, version_max, msg, &w->arena, ret, &reason);
+    return !e || work_fail(w, e == ERR_TIMEOUT ? "REQUEST_TIMED_OUT" : ASK_UNREACHABLE, "%s",
+                           reason.text[0] ? reason.text : err_text(e));
+}
+
+bool work_fetch_metadata(struct work *w, int32_t node, const struct str *topics, int32_t n,
+                         const struct kf_metadata_response **ret)
+{
+    struct kf_metadata_request q = { .topics_n = n };
+
+    q.topics = n > 0 ? arena_array(&w->arena, (size_t)n, sizeof(*q.topics)) : NULL;
+    for (int32_t i = 0; i < n; i++)
+        q.topics[i].name = topics[i];
+    return work_call(w, node, KF_API_METADATA, &q, (const void **)ret);
 }
 
 bool work_learn(struct work *w, unsigned *ret_n)
 {
     const struct kf_metadata_response *m;
-    struct kf_metadata_request q;
 
-    kf_init(&kf_metadata_request_schema, &q); /* of no topic */
-    if (!work_call(w, WORK_OWN, KF_API_METADATA, &q, (const void **)&m))
+    if (!work_fetch_metadata(w, WORK_OWN, NULL, 0, &m))
         return false;
     for (int32_t i = 0; i < m->brokers_n; i++)
-        if (!find(w, m->brokers[i].node_id))
-            add_node(w, m->brokers[i].node_id,
-                     mem_strndup(m->brokers[i].host.p, m->brokers[i].host.n),
-                     (uint16_t)m->brokers[i].port);
-    *ret_n = w->nodes_n - 1;
+        kf_cluster_add_broker(w->cluster, m->brokers[i].node_id, m->brokers[i].host, m->brokers[i].port);
+    *ret_n = (unsigned)w->cluster->nodes_n - 1;
     return true;
 }
 
@@ -179,13 +156,9 @@ void work_wait_for_all(struct work *w, bool (*seen)(struct work *w, int32_t node
 
     (void)work_learn(w, &n);
     for (unsigned i = 1; i <= n; i++) {
-        struct work one = { .with = w->with,
-                            .security = w->security,
-                            .until_ms = until_ms,
-                            .nodes = &w->nodes[i],
-                            .nodes_n = 1 };
+        struct work one = { .with = w->with, .cluster = w->cluster, .until_ms = until_ms };
 
-        while (!seen(&one, w->nodes[i].id, ctx) && !one.error)
+        while (!seen(&one, w->cluster->nodes[i].id, ctx) && !one.error)
             work_pause();
         arena_done(&one.arena);
     }

@@ -8,31 +8,22 @@
 
 #include <jansson.h>
 
-#include "api/kafka/client.h"
+#include "api/kafka/cluster.h"
 #include "common/arena.h"
 
-enum { WORK_OWN = -1 }; /* the broker that klammd has named */
-
-struct work_node {
-    int32_t id;
-    char *host;
-    uint16_t port;
-    struct kf_client *client; /* NULL: not dialled yet */
-};
+enum { WORK_OWN = KF_ANY_BROKER }; /* the broker that klammd has named */
 
 struct work {
-    const json_t *with;           /* borrowed */
-    struct kf_security *security; /* borrowed; NULL: plain text */
-    int64_t until_ms;             /* by clock_mono_ms: no call begins later */
+    const json_t *with;         /* borrowed */
+    struct kf_cluster *cluster; /* its first node is WORK_OWN */
+    int64_t until_ms;           /* by clock_mono_ms: no call begins later */
     struct arena arena;
-    struct work_node *nodes; /* the first is WORK_OWN */
-    unsigned nodes_n;
     json_t *found;     /* the answer; NULL: there is none */
     const char *error; /* of api/kafka/errors.h, or ASK_UNREACHABLE; NULL: none */
     struct why message;
 };
 
-/* `host` is copied. */
+/* `host` is copied. `security` is borrowed, and NULL for plain text. */
 void work_init(struct work *w, const json_t *with, const char *host, uint16_t port,
                struct kf_security *security);
 void work_done(struct work *w);
@@ -50,11 +41,14 @@ bool work_call(struct work *w, int32_t node, int16_t api_key, const void *msg, c
 /* The same in `version_max` at most: newer versions of some requests have no names of topics. */
 bool work_call_old(struct work *w, int32_t node, int16_t api_key, int16_t version_max,
                    const void *msg, const void **ret);
+/* Metadata for `n` topics, or for all of them if `n` is -1. Never creates a topic. */
+bool work_fetch_metadata(struct work *w, int32_t node, const struct str *topics, int32_t n,
+                         const struct kf_metadata_response **ret);
 /* Whether another call may begin; a moment of waiting between two that are the same. */
 bool work_has_time(const struct work *w);
 void work_pause(void);
 /* Learns all brokers that live, so that they can be called by their ids. `ret_n`: how many there
- * are, which are nodes[1] and on. */
+ * are, which are cluster->nodes[1] and on. */
 bool work_learn(struct work *w, unsigned *ret_n);
 /* What has been changed is in every broker's image a moment later: waits until `seen` is true of
  * each that answers, 3 s at most, so that who is told of the change may rely on it wherever he

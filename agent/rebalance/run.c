@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "agent/rebalance/run_internal.h"
 #include "api/kafka/resource.h"
@@ -33,14 +34,10 @@ static void back_off(const struct run *r, int *last_ms, int max_ms)
 err_t run_metadata(struct run *r, int32_t broker, struct survey *ret, struct why *reterr)
 {
     OWNED_ARENA a = { 0 };
-    struct kf_metadata_request q;
+    struct kf_metadata_request q = { .topics_n = -1 }; /* all */
     const struct kf_metadata_response *got;
-    err_t e;
+    err_t e = run_call(r, broker, KF_API_METADATA, &q, &a, (const void **)&got, reterr);
 
-    kf_init(&kf_metadata_request_schema, &q);
-    q.topics_n = -1; /* all */
-    q.allow_auto_topic_creation = false;
-    e = run_call(r, broker, KF_API_METADATA, &q, &a, (const void **)&got, reterr);
     return e ? e : survey_metadata(ret, got, r->o->drain, r->o->drain_n, reterr);
 }
 
@@ -105,8 +102,11 @@ err_t run_look(struct run *r, struct why *reterr)
 {
     err_t e = run_metadata(r, -1, &r->survey, reterr);
 
-    if (!e)
-        run_learn(r);
+    for (unsigned i = 0; !e && i < r->survey.brokers_n; i++) {
+        const struct survey_broker *b = &r->survey.brokers[i];
+
+        kf_cluster_add_broker(r->cluster, b->id, str_of(b->host), b->port);
+    }
     return e;
 }
 
@@ -115,10 +115,8 @@ err_t run_look(struct run *r, struct why *reterr)
  * not is left out. */
 static err_t wait_for_all(struct run *r, struct why *reterr)
 {
-    unsigned listed = 0, met = 0, here = 0;
+    size_t listed = r->cluster->bootstrap_n, met = r->cluster->nodes_n - listed, here = 0;
 
-    for (unsigned i = 0; i < r->nodes_n; i++)
-        *(r->nodes[i].id < 0 ? &listed : &met) += 1;
     for (unsigned i = 0; i < r->survey.brokers_n; i++)
         here += r->survey.brokers[i].host != NULL;
     if (here >= listed && here >= met) {
@@ -130,7 +128,7 @@ static err_t wait_for_all(struct run *r, struct why *reterr)
     if (clock_mono_ms() - r->short_since_ms >= RUN_ABSENT_MS)
         return ERR_OK;
     return why(reterr, ERR_AGAIN,
-               "only %u of %u brokers are available; waiting for the others before planning", here,
+               "only %zu of %zu brokers are available; waiting for the others before planning", here,
                listed > met ? listed : met);
 }
 
@@ -367,13 +365,33 @@ static bool fulfil(struct run *r)
     return r->o->release ? raise_features(r) : carry_out(r);
 }
 
+/* Unlike in other lists, an IPv6 address has no brackets here. */
+static err_t parse_bootstrap(struct kf_cluster *c, const char *list, struct why *reterr)
+{
+    while (*list) {
+        size_t n = strcspn(list, ",");
+        OWNED_MEM char *text = mem_strndup(list, n);
+        char *colon = strrchr(text, ':'), *end = NULL;
+        long port = colon ? strtol(colon + 1, &end, 10) : 0;
+
+        if (!colon || colon == text || *end || port < 1 || port > UINT16_MAX)
+            return why(reterr, ERR_INVALID, "bootstrap: '%s' must be HOST:PORT", text);
+        kf_cluster_add_bootstrap(c, str_make(text, (size_t)(colon - text)), (uint16_t)port);
+        list += n + (list[n] == ',');
+    }
+    if (!c->bootstrap_n)
+        return why(reterr, ERR_INVALID, "bootstrap: must be a comma-separated list of HOST:PORT");
+    return ERR_OK;
+}
+
 err_t rebalance_run(const struct run_options *o, struct execute *x, struct why *reterr)
 {
-    struct run r = { .o = o, .x = x };
-    err_t e = run_nodes(&r, o->bootstrap, reterr);
+    struct kf_cluster_options options = { .security = o->security, .timeout_ms = RUN_ANSWER_MS };
+    struct run r = { .o = o, .x = x, .cluster = kf_cluster_new(&options) };
+    err_t e = parse_bootstrap(r.cluster, o->bootstrap, reterr);
     bool over = !e && fulfil(&r);
 
-    run_nodes_done(&r);
+    kf_cluster_free(r.cluster);
     survey_done(&r.survey);
     if (!e && !over)
         e = why(reterr, ERR_CLOSED, "interrupted; moves that have already started will continue");

@@ -3,37 +3,23 @@
 #define KLAMM_AGENT_REBALANCE_RUN_INTERNAL_H
 
 #include "agent/rebalance/run.h"
-#include "api/kafka/client.h"
-
-struct run_node {
-    int32_t id; /* -1: of the bootstrap list */
-    char *host;
-    uint16_t port;
-    struct kf_client *client;
-};
+#include "api/kafka/cluster.h"
 
 struct run {
     const struct run_options *o;
     struct execute *x;
     struct survey survey;
-    struct run_node *nodes;
-    unsigned nodes_n;
+    struct kf_cluster *cluster; /* remembers every broker that the run has seen */
     int64_t short_since_ms; /* a broker that was there, or is in the bootstrap list, is not; 0: all are */
     int backoff_ms;         /* the last pause of the current wait; 0: none yet */
 };
 
-/* The addresses of a bootstrap list. ERR_INVALID names the word. */
-err_t run_nodes(struct run *r, const char *bootstrap, struct why *reterr);
-void run_nodes_done(struct run *r);
-/* Brokers of the survey are nodes from now on, under their addresses of now. */
-void run_learn(struct run *r);
-
-/* One request to `broker`, or with -1 to any that answers. A connection that fails is closed. */
-err_t run_call(struct run *r, int32_t broker, int16_t api_key, const void *msg, struct arena *a,
-               const void **ret, struct why *reterr);
-
-/* The version that run_call would use with the first broker that it tries; -1 if none is connected. */
-int16_t run_version(const struct run *r, int16_t api_key);
+/* One request to `broker`, or with -1 to any that accepts a connection. */
+static inline err_t run_call(struct run *r, int32_t broker, int16_t api_key, const void *msg, struct arena *a,
+                             const void **ret, struct why *reterr)
+{
+    return kf_cluster_call(r->cluster, broker, api_key, -1, msg, a, ret, reterr);
+}
 
 /* What `broker` knows of the cluster; -1: any. */
 err_t run_metadata(struct run *r, int32_t broker, struct survey *ret, struct why *reterr);

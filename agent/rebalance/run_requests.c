@@ -93,7 +93,7 @@ static err_t submit(struct run *r, bool changes_factor, struct why *reterr)
 
     /* Version 0, the only one before Apache Kafka 4.1, cannot express the check. */
     q.allow_replication_factor_change =
-        changes_factor || run_version(r, KF_API_ALTER_PARTITION_REASSIGNMENTS) == 0;
+        changes_factor || kf_cluster_version(r->cluster, -1, KF_API_ALTER_PARTITION_REASSIGNMENTS) == 0;
     for (unsigned i = 0; i < r->x->batch_n; i++) {
         const struct execute_target *t = &r->x->batch[i];
 

@@ -99,6 +99,11 @@ struct kf_client *kf_client_free(struct kf_client *c)
     return NULL;
 }
 
+bool kf_client_is_open(struct kf_client *c)
+{
+    return !loop_turn(c->loop, 0) && !c->down;
+}
+
 int16_t kf_client_version(const struct kf_client *c, int16_t api_key)
 {
     return kf_channel_version(c->channel, api_key, -1);
@@ -172,18 +177,12 @@ find_broker(const struct kf_metadata_response *m, int32_t id)
 err_t kf_client_leader(struct kf_client *c, const char *topic, int32_t partition, struct arena *a,
                        const char **ret_host, uint16_t *ret_port, struct why *reterr)
 {
-    struct kf_metadata_request_metadata_request_topic t;
-    struct kf_metadata_request r;
+    struct kf_metadata_request_metadata_request_topic t = { .name = str_of(topic) };
+    struct kf_metadata_request r = { .topics = &t, .topics_n = 1 };
     const struct kf_metadata_response *got;
     const struct kf_metadata_response_metadata_response_topic *found;
     err_t e;
 
-    kf_init(&kf_metadata_request_metadata_request_topic_schema, &t);
-    kf_init(&kf_metadata_request_schema, &r);
-    t.name = str_of(topic);
-    r.topics = &t;
-    r.topics_n = 1;
-    r.allow_auto_topic_creation = false;
     e = kf_client_call(c, KF_API_METADATA, -1, &r, a, (const void **)&got, reterr);
     if (e)
         return e;

@@ -22,6 +22,8 @@ err_t kf_client_new_secure(const char *host, uint16_t port, const struct kf_secu
 struct kf_client *kf_client_free(struct kf_client *c);
 DEFINE_OWNED(kf_client)
 
+/* False if the node has closed the connection since the last call. */
+bool kf_client_is_open(struct kf_client *c);
 /* The newest version of the API that both sides support; -1 if there is none. */
 int16_t kf_client_version(const struct kf_client *c, int16_t api_key);
 

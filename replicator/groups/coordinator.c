@@ -41,13 +41,13 @@ static struct listed_group convert_group(const struct kf_list_groups_response_li
     return listed;
 }
 
-static void list_at_broker(struct session *s, int32_t node, struct arena *a, struct buf *out,
+static void list_at_broker(struct kf_cluster *s, int32_t node, struct arena *a, struct buf *out,
                            struct group_list *l)
 {
     const struct kf_list_groups_response *r;
     struct why reason = { "" };
-    err_t e = session_call(s, node, KF_API_LIST_GROUPS, -1, MESSAGE_NEW(a, kf_list_groups_request), a,
-                           (const void **)&r, &reason);
+    err_t e = kf_cluster_call(s, node, KF_API_LIST_GROUPS, -1, MESSAGE_NEW(a, kf_list_groups_request), a,
+                              (const void **)&r, &reason);
 
     for (int32_t i = 0; !e && i < r->groups_n; i++) {
         struct listed_group listed = convert_group(&r->groups[i], node);
@@ -61,7 +61,7 @@ static void list_at_broker(struct session *s, int32_t node, struct arena *a, str
                        reason.text[0] ? reason.text : err_text(e));
 }
 
-void coordinator_list_groups(struct session *s, const struct kf_metadata_response *m, struct arena *a,
+void coordinator_list_groups(struct kf_cluster *s, const struct kf_metadata_response *m, struct arena *a,
                              struct group_list *ret)
 {
     OWNED_BUF found = { 0 };
@@ -113,7 +113,7 @@ static void set_offsets(struct group_offsets *g, int16_t error_code, const struc
     qsort(g->items, g->n, sizeof(*g->items), compare_offsets);
 }
 
-static err_t fetch_one_group(struct session *s, struct group_offsets *g, bool requires_stable,
+static err_t fetch_one_group(struct kf_cluster *s, struct group_offsets *g, bool requires_stable,
                              struct arena *a, struct why *reterr)
 {
     struct kf_offset_fetch_request request = { .group_id = g->group,
@@ -121,8 +121,8 @@ static err_t fetch_one_group(struct session *s, struct group_offsets *g, bool re
                                                .require_stable = requires_stable };
     const struct kf_offset_fetch_response *r;
     OWNED_BUF items = { 0 };
-    err_t e = session_call(s, g->coordinator, KF_API_OFFSET_FETCH, FIRST_VERSION_WITH_GROUPS - 1, &request, a,
-                           (const void **)&r, reterr);
+    err_t e = kf_cluster_call(s, g->coordinator, KF_API_OFFSET_FETCH, FIRST_VERSION_WITH_GROUPS - 1, &request,
+                              a, (const void **)&r, reterr);
 
     if (e)
         return e;
@@ -131,7 +131,7 @@ static err_t fetch_one_group(struct session *s, struct group_offsets *g, bool re
     return ERR_OK;
 }
 
-static err_t fetch_many_groups(struct session *s, struct group_offsets **groups, size_t n,
+static err_t fetch_many_groups(struct kf_cluster *s, struct group_offsets **groups, size_t n,
                                bool requires_stable, struct arena *a, struct why *reterr)
 {
     struct kf_offset_fetch_request request = { .group_id = STR_LIT(""),
@@ -145,8 +145,8 @@ static err_t fetch_many_groups(struct session *s, struct group_offsets **groups,
         request.groups[i] = (struct kf_offset_fetch_request_offset_fetch_request_group){
             .group_id = groups[i]->group, .member_epoch = -1, .topics_n = -1
         };
-    e = session_call(s, groups[0]->coordinator, KF_API_OFFSET_FETCH, LAST_VERSION_WITH_NAMES, &request, a,
-                     (const void **)&r, reterr);
+    e = kf_cluster_call(s, groups[0]->coordinator, KF_API_OFFSET_FETCH, LAST_VERSION_WITH_NAMES, &request, a,
+                        (const void **)&r, reterr);
     for (int32_t k = 0; !e && k < r->groups_n; k++) {
         OWNED_BUF items = { 0 };
 
@@ -159,10 +159,10 @@ static err_t fetch_many_groups(struct session *s, struct group_offsets **groups,
 }
 
 /* All of the groups have the same coordinator. */
-static void fetch_at_broker(struct session *s, struct group_offsets **groups, size_t n, bool requires_stable,
-                            struct arena *a)
+static void fetch_at_broker(struct kf_cluster *s, struct group_offsets **groups, size_t n,
+                            bool requires_stable, struct arena *a)
 {
-    int16_t version = session_version(s, groups[0]->coordinator, KF_API_OFFSET_FETCH);
+    int16_t version = kf_cluster_version(s, groups[0]->coordinator, KF_API_OFFSET_FETCH);
     struct why reason = { "the coordinator did not answer" };
     const char *text;
     err_t e = version < 0 ? ERR_UNREACHABLE : ERR_OK;
@@ -179,7 +179,7 @@ static void fetch_at_broker(struct session *s, struct group_offsets **groups, si
         }
 }
 
-void coordinator_fetch_offsets(struct session *s, struct group_offsets *groups, size_t n,
+void coordinator_fetch_offsets(struct kf_cluster *s, struct group_offsets *groups, size_t n,
                                bool requires_stable, struct arena *a)
 {
     struct group_offsets **same =
@@ -229,7 +229,7 @@ static const struct kf_offset_commit_request *build_commit(const struct group_of
     return r;
 }
 
-err_t coordinator_commit_offsets(struct session *s, struct group_offsets *g, struct why *reterr)
+err_t coordinator_commit_offsets(struct kf_cluster *s, struct group_offsets *g, struct why *reterr)
 {
     const struct kf_offset_commit_response *r;
     OWNED_ARENA a = { 0 };
@@ -238,8 +238,8 @@ err_t coordinator_commit_offsets(struct session *s, struct group_offsets *g, str
     qsort(g->items, g->n, sizeof(*g->items), compare_offsets);
     for (size_t i = 0; i < g->n; i++)
         g->items[i].error_code = KF_ERR_REQUEST_TIMED_OUT;
-    e = session_call(s, g->coordinator, KF_API_OFFSET_COMMIT, LAST_VERSION_WITH_NAMES, build_commit(g, &a),
-                     &a, (const void **)&r, reterr);
+    e = kf_cluster_call(s, g->coordinator, KF_API_OFFSET_COMMIT, LAST_VERSION_WITH_NAMES, build_commit(g, &a),
+                        &a, (const void **)&r, reterr);
     for (int32_t t = 0; !e && t < r->topics_n; t++)
         for (int32_t i = 0; i < r->topics[t].partitions_n; i++) {
             const struct committed_offset *item =

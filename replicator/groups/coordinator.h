@@ -2,7 +2,7 @@
 #ifndef KLAMM_REPLICATOR_GROUPS_COORDINATOR_H
 #define KLAMM_REPLICATOR_GROUPS_COORDINATOR_H
 
-#include "replicator/admin/session.h"
+#include "api/kafka/cluster.h"
 
 enum group_kind {
     GROUP_CONSUMER, /* classic, KIP-848 or Kafka Streams */
@@ -42,19 +42,19 @@ struct group_offsets {
 };
 
 /* Asks each broker of `m`. The list lives in `a`. */
-void coordinator_list_groups(struct session *s, const struct kf_metadata_response *m, struct arena *a,
+void coordinator_list_groups(struct kf_cluster *s, const struct kf_metadata_response *m, struct arena *a,
                              struct group_list *ret);
 /* NULL if there is none. */
 const struct listed_group *group_list_find(const struct group_list *l, struct str name);
 
 /* Fills in all offsets of each group, or its error. If `requires_stable`, an offset that an open transaction
  * is changing has the error code UNSTABLE_OFFSET_COMMIT. */
-void coordinator_fetch_offsets(struct session *s, struct group_offsets *groups, size_t n,
+void coordinator_fetch_offsets(struct kf_cluster *s, struct group_offsets *groups, size_t n,
                                bool requires_stable, struct arena *a);
 /* NULL if there is none. */
 const struct committed_offset *group_offsets_find(const struct group_offsets *g, struct str topic,
                                                   int32_t partition);
 /* Commits as a non-member, without leader epochs. Sorts the items, and sets their error codes. */
-err_t coordinator_commit_offsets(struct session *s, struct group_offsets *g, struct why *reterr);
+err_t coordinator_commit_offsets(struct kf_cluster *s, struct group_offsets *g, struct why *reterr);
 
 #endif

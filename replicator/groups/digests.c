@@ -1,5 +1,6 @@
 #include "replicator/groups/digests.h"
 
+#include "api/replicator/names.h"
 #include "common/limits.h"
 
 #include <xxhash.h>

@@ -16,7 +16,7 @@ struct group_sync {
     struct board *board;
     const char *data_dir;
     struct settings *settings;
-    struct session *sessions[REPLICATOR_SIDES];
+    struct kf_cluster *sessions[REPLICATOR_SIDES];
     struct resolver resolver;
     struct cutover_check cutover;
     json_t *problems; /* of the last round that visited all groups */
@@ -151,10 +151,11 @@ static bool run_round(struct group_sync *s, const json_t *copy)
 
 static void load_settings(struct group_sync *s)
 {
-    settings_free(s->settings);
+    struct settings *previous = s->settings;
+
     s->settings = board_get_settings(s->board);
-    for (int side = 0; side < REPLICATOR_SIDES; side++)
-        session_use(s->sessions[side], s->settings);
+    settings_configure_sessions(s->settings, previous, s->sessions);
+    settings_free(previous);
     cutover_check_follow(&s->cutover, &s->settings->spec);
 }
 
@@ -171,8 +172,6 @@ void group_sync_run(struct board *board, const char *data_dir)
     uint64_t wakes = 0;
     int64_t pause_ms = 0;
 
-    s.sessions[REPLICATOR_SOURCE] = session_new(REPLICATOR_SOURCE);
-    s.sessions[REPLICATOR_TARGET] = session_new(REPLICATOR_TARGET);
     while (board_wait(board, &wakes, pause_ms)) {
         json_t *copy = board_read(board, BOARD_COPY);
 
@@ -192,7 +191,7 @@ void group_sync_run(struct board *board, const char *data_dir)
     cutover_check_done(&s.cutover);
     resolver_done(&s.resolver);
     json_decref(s.problems);
-    session_free(s.sessions[REPLICATOR_SOURCE]);
-    session_free(s.sessions[REPLICATOR_TARGET]);
+    kf_cluster_free(s.sessions[REPLICATOR_SOURCE]);
+    kf_cluster_free(s.sessions[REPLICATOR_TARGET]);
     settings_free(s.settings);
 }

@@ -34,7 +34,7 @@ static void forget_contents(struct ledger *l)
     memset(l->offsets, 0, sizeof(l->offsets));
 }
 
-struct ledger *ledger_new(struct session *session, struct str topic, const char *data_dir)
+struct ledger *ledger_new(struct kf_cluster *session, struct str topic, const char *data_dir)
 {
     struct ledger *l = mem_new(struct ledger);
 

@@ -2,12 +2,14 @@
 #ifndef KLAMM_REPLICATOR_GROUPS_LEDGER_H
 #define KLAMM_REPLICATOR_GROUPS_LEDGER_H
 
+#include <jansson.h>
+
 #include "replicator/groups/chunk_cache.h"
 #include "replicator/groups/partition_io.h"
 
 /* Other modules only read the members, except that they may confirm a note. */
 struct ledger {
-    struct session *session;
+    struct kf_cluster *session;
     char *topic, *cache_path;
     struct uuid topic_id;
     int32_t leaders[STATE_PARTITIONS];
@@ -20,7 +22,7 @@ struct ledger {
 };
 
 /* `session` is borrowed. The cache is the file `<topic>.db` in `data_dir`. */
-struct ledger *ledger_new(struct session *session, struct str topic, const char *data_dir);
+struct ledger *ledger_new(struct kf_cluster *session, struct str topic, const char *data_dir);
 /* NULL is fine; returns NULL. */
 struct ledger *ledger_free(struct ledger *l);
 /* As ledger_free, and deletes the cache. */

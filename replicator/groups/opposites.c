@@ -1,5 +1,7 @@
 #include "replicator/groups/opposites.h"
 
+#include "api/replicator/names.h"
+
 void opposites_done(struct opposites *o)
 {
     while (o->n)
@@ -39,7 +41,7 @@ find_topic(const struct kf_metadata_response *m, const char *name)
     return NULL;
 }
 
-err_t opposites_locate(struct opposites *o, struct session *source, const struct kf_metadata_response *m,
+err_t opposites_locate(struct opposites *o, struct kf_cluster *source, const struct kf_metadata_response *m,
                        const char *data_dir, struct why *reterr)
 {
     err_t e = ERR_OK;

@@ -16,7 +16,7 @@ struct opposites {
 
 void opposites_done(struct opposites *o);
 /* Finds the state topics in the source's complete metadata. */
-err_t opposites_locate(struct opposites *o, struct session *source, const struct kf_metadata_response *m,
+err_t opposites_locate(struct opposites *o, struct kf_cluster *source, const struct kf_metadata_response *m,
                        const char *data_dir, struct why *reterr);
 /* As ledger_refresh. Afterwards, each item has either copied nothing or is an opposite replicator. */
 err_t opposites_refresh(struct opposites *o, const char *target_cluster_id, struct why *reterr);

@@ -51,7 +51,8 @@ static err_t call_leader(const struct partition_address *p, const char *verb, in
 
     if (p->leader >= 0) {
         reason.text[0] = '\0';
-        e = session_call(p->session, p->leader, api_key, LAST_VERSION_WITH_NAMES, request, a, ret, &reason);
+        e = kf_cluster_call(p->session, p->leader, api_key, LAST_VERSION_WITH_NAMES, request, a, ret,
+                            &reason);
     }
     if (e)
         (void)explain_failure(p, verb, e, reason.text[0] ? reason.text : err_text(e), reterr);

@@ -3,12 +3,12 @@
 #ifndef KLAMM_REPLICATOR_GROUPS_PARTITION_IO_H
 #define KLAMM_REPLICATOR_GROUPS_PARTITION_IO_H
 
-#include "replicator/admin/session.h"
+#include "api/kafka/cluster.h"
 #include "replicator/groups/notes.h"
 #include "replicator/state/committed.h"
 
 struct partition_address {
-    struct session *session;
+    struct kf_cluster *session;
     struct str topic;
     int32_t partition, leader;
 };

@@ -246,8 +246,8 @@ static void prepare_visit(struct round *r, struct visit *v)
     } else if (listed) {
         v->target->coordinator = listed->coordinator;
     } else {
-        e = session_find_coordinator(r->resolver->own->session, v->group->name, &v->target->coordinator,
-                                     &reason);
+        e = kf_cluster_find_coordinator(r->resolver->own->session, v->group->name, &v->target->coordinator,
+                                        &reason);
         if (e)
             report_error(r, v, e, "cannot find its coordinator at the target", reason.text);
     }
@@ -298,7 +298,7 @@ static void commit_group(struct round *r, struct visit *v)
 
 static err_t sync_batch(struct round *r, const struct listed_group *groups, size_t n, struct why *reterr)
 {
-    struct session *const *sessions = r->resolver->topology->sessions;
+    struct kf_cluster *const *sessions = r->resolver->topology->sessions;
     struct group_offsets sources[BATCH_GROUPS], targets[BATCH_GROUPS];
     struct visit visits[BATCH_GROUPS];
     OWNED_RECORDS notes = { 0 };

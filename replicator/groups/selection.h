@@ -5,6 +5,7 @@
 
 #include "replicator/groups/coordinator.h"
 #include "replicator/groups/ledger.h"
+#include "replicator/shared/settings.h"
 
 /* `own` must be current. The first evaluation needs a complete list. `ret` lives in `a`. */
 err_t selection_apply(const struct settings *settings, struct ledger *own, const struct group_list *listed,

@@ -15,7 +15,7 @@ topology_describe(const struct topology *t, enum replicator_side side, struct st
 static err_t describe_side(struct topology *t, enum replicator_side side, struct why *reterr)
 {
     struct why reason = { "" };
-    err_t e = session_metadata(t->sessions[side], NULL, -1, &t->arena, &t->metadata[side], &reason);
+    err_t e = kf_cluster_metadata(t->sessions[side], NULL, -1, &t->arena, &t->metadata[side], &reason);
 
     if (e)
         return why(reterr, e, "cannot describe the %s: %s", side == REPLICATOR_SOURCE ? "source" : "target",
@@ -69,7 +69,7 @@ static void add_topic(struct topology *t, const json_t *copied)
     map_set(&t->by_source_name, name.p, name.n, topic);
 }
 
-err_t topology_new(struct session *const sessions[REPLICATOR_SIDES], const json_t *copied,
+err_t topology_new(struct kf_cluster *const sessions[REPLICATOR_SIDES], const json_t *copied,
                    struct topology **ret, struct why *reterr)
 {
     struct topology *t = mem_new(struct topology);
@@ -141,8 +141,8 @@ static void list_at_broker(struct topology *t, enum replicator_side side, enum l
     const struct kf_list_offsets_response *r;
 
     if (!request->topics_n ||
-        session_call(t->sessions[side], node, KF_API_LIST_OFFSETS, LAST_VERSION_WITHOUT_TIMEOUT, request, &a,
-                     (const void **)&r, NULL))
+        kf_cluster_call(t->sessions[side], node, KF_API_LIST_OFFSETS, LAST_VERSION_WITHOUT_TIMEOUT, request,
+                        &a, (const void **)&r, NULL))
         return;
     for (int32_t i = 0; i < r->topics_n; i++) {
         struct replicated_topic *topic = map_get_str(&topics, r->topics[i].name);

@@ -3,6 +3,7 @@
 #define KLAMM_REPLICATOR_GROUPS_TOPOLOGY_H
 
 #include "replicator/groups/partition_io.h"
+#include "replicator/shared/settings.h"
 
 enum log_offset { OFFSET_START, OFFSET_STABLE, OFFSET_END, LOG_OFFSETS };
 
@@ -26,7 +27,7 @@ struct replicated_topic {
 
 struct topology {
     struct arena arena;
-    struct session *sessions[REPLICATOR_SIDES];
+    struct kf_cluster *sessions[REPLICATOR_SIDES];
     const struct kf_metadata_response *metadata[REPLICATOR_SIDES]; /* of all topics */
     struct map described[REPLICATOR_SIDES];
     struct replicated_topic *topics; /* those of the copier that exist at the source */
@@ -35,7 +36,7 @@ struct topology {
 };
 
 /* `copied` is `topics` of BOARD_COPY. Lists the start offsets. */
-err_t topology_new(struct session *const sessions[REPLICATOR_SIDES], const json_t *copied,
+err_t topology_new(struct kf_cluster *const sessions[REPLICATOR_SIDES], const json_t *copied,
                    struct topology **ret, struct why *reterr);
 /* NULL is fine; returns NULL. */
 struct topology *topology_free(struct topology *t);

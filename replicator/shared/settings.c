@@ -3,6 +3,8 @@
 #include "api/replicator/security.h"
 #include "common/mem.h"
 
+enum { SESSION_TIMEOUT_MS = 10000 };
+
 static err_t derive_side(struct settings *s, enum replicator_side side, struct why *reterr)
 {
     const struct replicator_cluster *cluster = &s->spec.clusters[side];
@@ -65,4 +67,30 @@ struct settings *settings_free(struct settings *s)
     json_decref(s->document);
     mem_free(s);
     return NULL;
+}
+
+static bool is_same_cluster(const struct replicator_cluster *a, const struct replicator_cluster *b)
+{
+    return strcmp(a->bootstrap, b->bootstrap) == 0 && str_eq(str_of(a->cluster_id), str_of(b->cluster_id));
+}
+
+void settings_configure_sessions(const struct settings *s, const struct settings *previous,
+                                 struct kf_cluster *sessions[REPLICATOR_SIDES])
+{
+    for (int side = 0; side < REPLICATOR_SIDES; side++) {
+        const struct side_settings *derived = &s->sides[side];
+        struct kf_cluster_options o = { .security = derived->security, .timeout_ms = SESSION_TIMEOUT_MS,
+                                        .cluster_id = s->spec.clusters[side].cluster_id,
+                                        .checks_connections = true };
+
+        if (!previous)
+            sessions[side] = kf_cluster_new(&o);
+        sessions[side]->o = o;
+        if (previous && is_same_cluster(&previous->spec.clusters[side], &s->spec.clusters[side]))
+            continue;
+        kf_cluster_reset(sessions[side]);
+        for (size_t i = 0; i < derived->bootstrap_n; i++)
+            kf_cluster_add_bootstrap(sessions[side], str_of(derived->bootstrap[i].host),
+                                     derived->bootstrap[i].port);
+    }
 }

@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "api/kafka/security.h"
+#include "api/kafka/cluster.h"
 #include "api/replicator/bootstrap.h"
 #include "api/replicator/names.h"
 
@@ -29,5 +29,10 @@ err_t settings_new(json_t *document, struct settings **ret, struct why *reterr);
 struct settings *settings_ref(struct settings *s);
 /* Drops a reference. NULL is fine; returns NULL. */
 struct settings *settings_free(struct settings *s);
+
+/* Points a thread's clients of the two clusters at `s`, which must outlive their use. `previous` is what they
+ * used so far, or NULL to create them. A client keeps its connections unless its cluster has changed. */
+void settings_configure_sessions(const struct settings *s, const struct settings *previous,
+                                 struct kf_cluster *sessions[REPLICATOR_SIDES]);
 
 #endif

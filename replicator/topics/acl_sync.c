@@ -47,8 +47,8 @@ static const struct kf_describe_acls_response *describe_acls(struct topic_table 
                                                 .operation = ACL_PART_ANY,
                                                 .permission_type = ACL_PART_ANY };
     const void *response;
-    err_t e = session_call(t->sessions[side], SESSION_ANY_NODE, KF_API_DESCRIBE_ACLS, -1, &request, a,
-                           &response, NULL);
+    err_t e = kf_cluster_call(t->sessions[side], KF_ANY_BROKER, KF_API_DESCRIBE_ACLS, -1, &request, a,
+                              &response, NULL);
 
     if (e == ERR_UNSUPPORTED)
         return &unsupported;
@@ -74,8 +74,8 @@ static bool create_batch(struct topic_table *t, const struct kf_create_acls_requ
     const struct kf_create_acls_response *response;
     int created = 0;
 
-    if (session_call(t->sessions[REPLICATOR_TARGET], SESSION_ANY_NODE, KF_API_CREATE_ACLS, -1, request, &a,
-                     (const void **)&response, NULL))
+    if (kf_cluster_call(t->sessions[REPLICATOR_TARGET], KF_ANY_BROKER, KF_API_CREATE_ACLS, -1, request, &a,
+                        (const void **)&response, NULL))
         return false;
     for (int32_t i = 0; i < response->results_n && i < request->creations_n; i++) {
         const struct kf_create_acls_response_acl_creation_result *r = &response->results[i];

@@ -104,8 +104,8 @@ static bool apply_updates(struct topic_table *t, struct update *updates, size_t 
                 request.resources[request.resources_n++] = build_resource(&updates[i], a);
         if (!request.resources_n)
             return true;
-        if (session_call(t->sessions[REPLICATOR_TARGET], SESSION_ANY_NODE, KF_API_INCREMENTAL_ALTER_CONFIGS,
-                         -1, &request, a, (const void **)&response, NULL))
+        if (kf_cluster_call(t->sessions[REPLICATOR_TARGET], KF_ANY_BROKER, KF_API_INCREMENTAL_ALTER_CONFIGS,
+                            -1, &request, a, (const void **)&response, NULL))
             return false;
         for (size_t i = 0; i < n; i++)
             if (updates[i].from < updates[i].to)

@@ -69,8 +69,8 @@ static const struct kf_create_topics_response *send_request(const struct batch *
     const void *response;
 
     request->timeout_ms = BROKER_TIMEOUT_MS;
-    if (session_call(b->table->sessions[REPLICATOR_TARGET], SESSION_CONTROLLER, KF_API_CREATE_TOPICS, -1,
-                     request, b->arena, &response, NULL))
+    if (kf_cluster_call(b->table->sessions[REPLICATOR_TARGET], KF_CONTROLLER, KF_API_CREATE_TOPICS, -1,
+                        request, b->arena, &response, NULL))
         return NULL;
     return response;
 }
@@ -228,7 +228,7 @@ static struct description *check_existence(struct topic_table *t, struct synced_
 
     for (size_t i = 0; i < n; i++)
         names[i] = str_of(topics[i]->name);
-    if (session_metadata(t->sessions[REPLICATOR_SOURCE], names, (int32_t)n, a, &m, NULL))
+    if (kf_cluster_metadata(t->sessions[REPLICATOR_SOURCE], names, (int32_t)n, a, &m, NULL))
         return NULL;
     for (int32_t k = 0; k < m->topics_n; k++)
         for (size_t i = 0; i < n; i++)
@@ -322,8 +322,8 @@ static bool grow_topics(struct topic_table *t, struct synced_topic *const *topic
         request.topics[i].count = topics[i]->wanted_partitions;
         request.topics[i].assignments_n = -1;
     }
-    if (session_call(t->sessions[REPLICATOR_TARGET], SESSION_CONTROLLER, KF_API_CREATE_PARTITIONS, -1,
-                     &request, &a, (const void **)&response, NULL))
+    if (kf_cluster_call(t->sessions[REPLICATOR_TARGET], KF_CONTROLLER, KF_API_CREATE_PARTITIONS, -1, &request,
+                        &a, (const void **)&response, NULL))
         return false;
     for (int32_t r = 0; r < response->results_n; r++)
         for (size_t i = 0; i < n; i++)

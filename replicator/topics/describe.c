@@ -56,8 +56,8 @@ struct description *describe_topics(struct topic_table *t, enum replicator_side 
     }
     if (!n)
         return descriptions;
-    if (session_call(t->sessions[side], SESSION_ANY_NODE, KF_API_DESCRIBE_CONFIGS, -1, &request, a,
-                     (const void **)&response, NULL))
+    if (kf_cluster_call(t->sessions[side], KF_ANY_BROKER, KF_API_DESCRIBE_CONFIGS, -1, &request, a,
+                        (const void **)&response, NULL))
         return NULL;
     for (int32_t r = 0; r < response->results_n; r++)
         for (size_t i = 0; i < n; i++)

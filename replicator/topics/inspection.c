@@ -67,7 +67,7 @@ bool inspect_presence(struct topic_table *t)
         topic->presence = PRESENCE_UNKNOWN;
         (void)map_set(&by_name, names[i].p, names[i].n, topic);
     }
-    e = session_metadata(t->sessions[REPLICATOR_TARGET], names, (int32_t)t->topics_n + 1, &a, &m, NULL);
+    e = kf_cluster_metadata(t->sessions[REPLICATOR_TARGET], names, (int32_t)t->topics_n + 1, &a, &m, NULL);
     for (int32_t i = 0; !e && i < m->topics_n; i++) {
         struct synced_topic *topic = m->topics[i].name.p ? map_get_str(&by_name, m->topics[i].name) : NULL;
 

@@ -71,11 +71,10 @@ static int64_t choose_pause(struct topic_table *t, const struct schedule *s)
 void topic_sync_run(struct board *board)
 {
     struct schedule schedule = { 0 };
-    struct topic_table table;
+    struct topic_table table = { .board = board };
     uint64_t wakes = 0;
     int64_t pause_ms = 0;
 
-    topic_table_init(&table, board);
     while (board_wait(board, &wakes, pause_ms)) {
         pause_ms = PAUSE_MAX_MS;
         if (topic_table_refresh(&table)) {

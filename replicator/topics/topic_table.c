@@ -79,13 +79,6 @@ static void release_topic(struct synced_topic *topic)
     *topic = (struct synced_topic){ 0 };
 }
 
-void topic_table_init(struct topic_table *t, struct board *board)
-{
-    *t = (struct topic_table){ .board = board };
-    for (int side = 0; side < REPLICATOR_SIDES; side++)
-        t->sessions[side] = session_new((enum replicator_side)side);
-}
-
 void topic_table_done(struct topic_table *t)
 {
     for (size_t i = 0; i < t->topics_n; i++) {
@@ -95,7 +88,7 @@ void topic_table_done(struct topic_table *t)
     mem_free((void *)t->topics);
     release_topic(&t->state);
     for (int side = 0; side < REPLICATOR_SIDES; side++)
-        session_free(t->sessions[side]);
+        kf_cluster_free(t->sessions[side]);
     settings_free(t->settings);
     map_done(&t->seen_acls);
     problem_clear(&t->acl_problem);
@@ -134,10 +127,11 @@ static void replace_topics(struct topic_table *t, const json_t *list)
 
 static void adopt_settings(struct topic_table *t)
 {
-    settings_free(t->settings);
+    struct settings *previous = t->settings;
+
     t->settings = board_get_settings(t->board);
-    for (int side = 0; side < REPLICATOR_SIDES; side++)
-        session_use(t->sessions[side], t->settings);
+    settings_configure_sessions(t->settings, previous, t->sessions);
+    settings_free(previous);
     if (str_is(str_of(t->state.target_name), t->settings->state_topic))
         return;
     release_topic(&t->state);

@@ -2,8 +2,8 @@
 #ifndef KLAMM_REPLICATOR_TOPICS_TOPIC_TABLE_H
 #define KLAMM_REPLICATOR_TOPICS_TOPIC_TABLE_H
 
+#include "api/kafka/cluster.h"
 #include "api/replicator/status.h"
-#include "replicator/admin/session.h"
 #include "replicator/shared/board.h"
 #include "replicator/topics/config_rules.h"
 
@@ -32,7 +32,7 @@ struct synced_topic {
 struct topic_table {
     struct board *board;
     struct settings *settings;
-    struct session *sessions[REPLICATOR_SIDES];
+    struct kf_cluster *sessions[REPLICATOR_SIDES];
     struct synced_topic state;
     struct synced_topic **topics;
     size_t topics_n;
@@ -43,7 +43,7 @@ struct topic_table {
     json_t *acl_problem; /* one that concerns all topics */
 };
 
-void topic_table_init(struct topic_table *t, struct board *board);
+/* A table starts as zeros, except for `board`. */
 void topic_table_done(struct topic_table *t);
 /* Takes the current settings, and the list of topics from BOARD_COPY. Returns whether the clusters are
  * verified. */
