@@ -166,6 +166,14 @@ static void on_wanted(void *ctx, const json_t *wanted)
     loop_defer(a->loop, &a->report);
 }
 
+static void on_unchanged(void *ctx)
+{
+    struct agent *a = ctx;
+
+    a->self.answered_ms = clock_wall_ms();
+    loop_defer(a->loop, &a->report);
+}
+
 static bool all_down(const struct agent *a, bool controllers)
 {
     for (unsigned i = 0; i < a->processes_n; i++)
@@ -481,7 +489,8 @@ static err_t start(struct agent *a, struct why *reterr)
 {
     struct link_options link = { .server = a->join.server, .identity_dir = a->identity_dir,
                                  .name = a->join.name, .zone = a->join.zone, .installation = a->installation,
-                                 .wanted = on_wanted, .removed = on_removed, .ctx = a };
+                                 .wanted = on_wanted, .unchanged = on_unchanged, .removed = on_removed,
+                                 .ctx = a };
     err_t e = lock(a, reterr);
 
     if (!e)

@@ -31,6 +31,7 @@
 #include "controlplane/ha/setup/command.h"
 #include "controlplane/replicated.h"
 #include "controlplane/store/lock.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/sober.h"
 #include "controlplane/token.h"
 
@@ -235,7 +236,7 @@ static void look_at_clock(evutil_socket_t fd, short what, void *ctx)
     if (!jumped_ms)
         return;
     log_event(LOG_WARN, "clock_jumped", "by_s=%lld", (long long)jumped_ms / 1000);
-    fleet_wake(k->services.api.fleet);
+    marks_note_global_change(k->services.api.store);
 }
 
 static void log_expiries(struct klammd *k)

@@ -187,7 +187,8 @@ static int64_t send_round(struct log_shipper *s, const struct round *r)
     json_t *body = json_pack("{s:O}", "batches", r->batches), *answer = NULL;
     struct why reason = { "" };
     long status = 0;
-    err_t e = link_post(s->link, s->http, &s->stop, AGENT_LOGS_PATH, body, &status, &answer, &reason);
+    err_t e = link_post(s->link, s->http, &s->stop, AGENT_LOGS_PATH, !r->bytes, body, &status, &answer,
+                        &reason);
 
     s->sent_ms = r->now_ms;
     if (!e && status == 200) {

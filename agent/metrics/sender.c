@@ -46,7 +46,8 @@ static bool post_parts(struct sender *s, struct list *parts)
     json_t *body = outbox_encode_request(parts, sent_ms, atomic_load(&s->offset_ms)), *answer = NULL;
     struct why reason = { "" };
     long status = 0;
-    err_t e = link_post(s->link, s->http, &s->waiter.stop, METRICS_PATH, body, &status, &answer, &reason);
+    err_t e =
+        link_post(s->link, s->http, &s->waiter.stop, METRICS_PATH, true, body, &status, &answer, &reason);
     bool has_failed = e || (status != 200 && status != 404);
 
     if (!e) {

@@ -82,6 +82,7 @@ static CURLcode on_tls(CURL *h, void *tls, void *ctx)
     (void)h;
     (void)ctx;
     SSL_CTX_set_options(tls, SSL_OP_CLEANSE_PLAINTEXT);
+    SSL_CTX_set_mode(tls, SSL_MODE_NO_AUTO_CHAIN); /* klammd has the CA, and parsing it is slow */
     SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, verify);
     return CURLE_OK;
 }

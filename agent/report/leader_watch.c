@@ -14,6 +14,7 @@ enum { PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 5000, SLACK_S = 10 };
 struct leader_watch {
     struct servers *servers;
     struct http_call call;
+    const atomic_uint *identity;
     struct http_client *client;
     void (*moved)(void *ctx);
     void *ctx;
@@ -30,7 +31,7 @@ static bool ask_for_leader(struct leader_watch *w, const char *url, int64_t term
     long status = 0;
 
     w->call.url = url;
-    w->call.identity++; /* a new connection shows the current certificate */
+    w->call.identity = atomic_load(w->identity);
     if (http_post(w->client, &w->call, body, &status, &answer, NULL))
         return false;
     if (servers_follow_leader(w->servers, answer))
@@ -72,12 +73,13 @@ static struct leader_watch *free_watch(struct leader_watch *w)
 }
 
 struct leader_watch *leader_watch_start(struct servers *servers, const struct http_call *call,
-                                        void (*moved)(void *ctx), void *ctx)
+                                        const atomic_uint *identity, void (*moved)(void *ctx), void *ctx)
 {
     struct leader_watch *w = mem_new(struct leader_watch);
 
     w->servers = servers;
     w->call = *call;
+    w->identity = identity;
     w->call.stop = &w->stop;
     w->call.timeout_s = LEADER_WAIT_MS / 1000 + SLACK_S;
     w->client = http_new();

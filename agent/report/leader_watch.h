@@ -9,10 +9,11 @@
 
 struct leader_watch;
 
-/* `servers` and the files that `call` names are kept. `moved` is called on the watch's thread after another
- * server has become the current one. Returns NULL if there is no thread to be had. */
+/* `servers`, `identity` (see struct http_call) and the files that `call` names are kept. `moved` is called on
+ * the watch's thread after another server has become the current one. Returns NULL if there is no thread to
+ * be had. */
 struct leader_watch *leader_watch_start(struct servers *servers, const struct http_call *call,
-                                        void (*moved)(void *ctx), void *ctx);
+                                        const atomic_uint *identity, void (*moved)(void *ctx), void *ctx);
 /* NULL is accepted. */
 struct leader_watch *leader_watch_stop(struct leader_watch *w);
 

@@ -10,11 +10,14 @@
 #include "agent/report/http.h"
 #include "agent/report/leader_watch.h"
 #include "agent/report/link_identities.h"
+#include "agent/report/link_loan.h"
+#include "agent/report/link_policy.h"
 #include "agent/report/lookout.h"
 #include "agent/report/pki.h"
 #include "agent/report/revocations.h"
 #include "agent/report/servers.h"
 #include "api/agent/admin.h"
+#include "api/agent/heartbeat.h"
 #include "api/agent/leader.h"
 #include "api/agent/messages.h"
 #include "api/agent/objects.h"
@@ -22,14 +25,17 @@
 #include "common/backoff.h"
 #include "common/clock.h"
 #include "common/hex.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/rng.h"
 
 enum {
     WAIT_MS_MIN = 50, WAIT_MS_MAX = 3000, REPORT_TIMEOUT_S = 10,
+    POLL_TIMEOUT_S = AGENT_POLL_MS / 1000 + 15,
     BETWEEN_MS = 200, /* the loop has as long for the report that follows an answer */
     QUIET_S = 3,      /* without a report the reporter's connection goes */
     RENEW_LOOK_S = 60,
+    BORROW_TIMEOUT_S = 1, /* the next heartbeat must not be late */
 };
 
 enum { INSTANCE_BYTES = 8 };
@@ -44,6 +50,7 @@ struct link {
     char *ca, *key, *certificate;
     pthread_t poller, reporter;
     struct http_client *poll, *post; /* of the two threads */
+    struct link_loan loan;           /* of `poll` */
     struct link_identities *identities; /* of the poller */
     atomic_bool stop, is_failing;
     atomic_uint identity;  /* counts the certificates of this run */
@@ -62,6 +69,11 @@ struct link {
     bool between;          /* no poll waits: the poller sends the report, over its own connection */
     struct loop_task take; /* hands `given` to the loop; posted when `given` was NULL */
     json_t *revocations;   /* of the poller's thread: revocations.h */
+    json_t *lists;         /* of the poller's thread: link_policy.h */
+    bool sends_sealed;     /* of the poller's thread: klammd needs the whole record of revocations */
+    json_t *last_report;   /* the newest that a thread has taken */
+    struct loop_task ask;  /* asks the loop for a report */
+    bool is_asking;        /* `ask` is posted */
     json_t *given;         /* the newest answer to a poll */
     bool removed;          /* `given` says that the node was removed: the last of all */
     char instance[2 * INSTANCE_BYTES + 1]; /* tells this run of the agent from any other */
@@ -193,6 +205,8 @@ static struct taken take_report(struct link *l)
     json_object_set_new(t.report, "installation", json_string(l->o.installation));
     json_object_set_new(t.report, "report", json_integer(++l->taken));
     servers_tell(l->servers, t.report);
+    json_decref(l->last_report);
+    l->last_report = json_deep_copy(t.report);
     return t;
 }
 
@@ -253,16 +267,25 @@ static err_t post(struct link *l, struct http_client *c, const char *path, const
 }
 
 err_t link_post(struct link *l, struct http_client *c, const atomic_bool *stop, const char *path,
-                json_t *body, long *ret_status, json_t **ret, struct why *reterr)
+                bool can_wait, json_t *body, long *ret_status, json_t **ret, struct why *reterr)
 {
+    bool has_borrowed = can_wait && !http_is_open(c) && link_loan_borrow(&l->loan, stop);
     unsigned at;
     OWNED_MEM char *url = NULL;
-    struct http_call call = call_current(l, path, REPORT_TIMEOUT_S, &url, &at);
+    struct http_call call = call_current(l, path, BORROW_TIMEOUT_S, &url, &at);
+    err_t e;
 
     call.stop = stop;
     call.identity = atomic_load(&l->identity);
     json_object_set_new(body, "installation", json_string(l->o.installation));
     servers_tell(l->servers, body);
+    if (has_borrowed) {
+        e = http_post(l->poll, &call, body, ret_status, ret, reterr);
+        link_loan_return(&l->loan);
+        if (e != ERR_TIMEOUT)
+            return e;
+    }
+    call.timeout_s = REPORT_TIMEOUT_S;
     return http_post(c, &call, body, ret_status, ret, reterr);
 }
 
@@ -279,33 +302,63 @@ static err_t post_report(struct link *l, struct http_client *c, struct taken *t,
     return e;
 }
 
+/* On the loop's thread. */
+static void ask_loop(struct loop_task *t)
+{
+    struct link *l = container_of(t, struct link, ask);
+
+    pthread_mutex_lock(&l->lock);
+    l->is_asking = false;
+    pthread_mutex_unlock(&l->lock);
+    if (!atomic_load(&l->stop))
+        l->o.unchanged(l->o.ctx);
+}
+
 /* An answer is given to the loop, which makes a report of it at once: that goes over the poll's own
  * connection. So an agent with nothing else to tell has one. The reporter sends what comes later, or what
- * could not be sent here, and says why. */
-static void give_and_report(struct link *l, json_t *answer)
+ * could not be sent here, and says why.
+ *
+ * `answer` is NULL after a heartbeat; the report is then sent only if it differs, or if the reporter has sent
+ * one since report number `*taken`. Returns the report if it is the same as the one before, or NULL. */
+static json_t *give_and_report(struct link *l, json_t *answer, int64_t *taken)
 {
     struct timespec until = in_ms(BETWEEN_MS);
+    struct taken t = { 0 };
     struct why reason;
-    struct taken t;
+    json_t *same = NULL;
     int64_t made;
     int late = 0;
 
     pthread_mutex_lock(&l->lock);
     l->between = true;
     made = l->made;
+    if (!answer && !l->is_asking)
+        loop_post(l->o.loop, &l->ask);
+    l->is_asking |= !answer;
     pthread_mutex_unlock(&l->lock);
-    give(l, answer, false);
+    if (answer)
+        give(l, answer, false);
     pthread_mutex_lock(&l->lock);
     while (l->made == made && !atomic_load(&l->stop) && !late)
         late = pthread_cond_timedwait(&l->changed, &l->lock, &until);
+    if (!late && (answer || l->taken == *taken) && heartbeat_is_same_report(l->last_report, l->report))
+        same = json_deep_copy(l->report);
+    if (same && !answer) {
+        json_decref(l->report);
+        l->report = NULL;
+    }
     t = take_report(l);
+    *taken = l->taken;
     pthread_mutex_unlock(&l->lock);
-    if (t.report)
-        (void)post_report(l, l->poll, &t, &reason);
+    if (t.report && post_report(l, l->poll, &t, &reason)) {
+        json_decref(same);
+        same = NULL;
+    }
     pthread_mutex_lock(&l->lock);
     l->between = false;
     pthread_cond_broadcast(&l->changed);
     pthread_mutex_unlock(&l->lock);
+    return same;
 }
 
 /* Whoever stops the link wakes the clients. */
@@ -316,18 +369,14 @@ static void hang_up(struct link *l, struct http_client *c)
     pthread_mutex_unlock(&l->lock);
 }
 
-/* One poll. ERR_OK: `*ret` says what is wanted, or (`*ret_status`) that the node was removed. Whoever does
- * not count, or cannot answer, gives way to the next server. */
-static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret_status, struct why *reterr)
+/* Returns all of a poll but its revision. */
+static json_t *describe_agent(struct link *l)
 {
-    unsigned at;
-    OWNED_MEM char *url = NULL;
-    struct http_call call = call_current(l, "/agent/v1/poll", AGENT_POLL_MS / 1000 + 15, &url, &at);
-    json_t *body = json_pack("{s:I, s:s, s:s, s:s, s:b, s:b, s:b}", "revision", (json_int_t)revision,
-                             "instance", l->instance, "installation", l->o.installation, "zone", l->o.zone,
-                             "proves", 1, "examines", 1, "transfers", 1);
+    json_t *body = json_pack("{s:s, s:s, s:s, s:b, s:b, s:b}", "instance", l->instance, "installation",
+                             l->o.installation, "zone", l->o.zone, "proves", 1, "examines", 1, "transfers",
+                             1);
+    json_t *revocations = json_copy(l->revocations);
     char trusts[65];
-    err_t e;
 
     pki_hash_trust(l->o.identity_dir, trusts);
     json_object_set_new(body, "trusts", json_string(trusts));
@@ -342,15 +391,50 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
     json_object_set_new(body, "identities", link_identities_request(l->identities));
     pthread_mutex_lock(&l->lock);
     json_object_set_new(body, "legacy", json_deep_copy(l->legacy));
+    pthread_mutex_unlock(&l->lock);
+    if (!l->sends_sealed)
+        json_object_del(revocations, "sealed");
+    json_object_set_new(body, "revocations", revocations);
+    json_object_set_new(body, "firewallSources", link_policy_list_names(l->lists));
+    /* klammd ignores this, but a renewal then ends the heartbeats, and it sees the new certificate. */
+    json_object_set_new(body, "certificates", json_integer(atomic_load(&l->identity)));
+    servers_tell(l->servers, body);
+    return body;
+}
+
+static err_t send_poll(struct link *l, const struct http_call *call, json_t *description, int64_t revision,
+                       json_t **ret, long *ret_status, struct why *reterr)
+{
+    json_auto_t *body = json_copy(description);
+    bool has_omitted = !l->sends_sealed && json_object_get(l->revocations, "sealed");
+    err_t e;
+
+    pthread_mutex_lock(&l->lock);
     if (l->is_legacy_new) /* the same revision of the files now has another form */
-        json_object_set_new(body, "revision", json_integer(-1));
+        revision = -1;
     l->is_legacy_new = false;
     pthread_mutex_unlock(&l->lock);
-    json_object_set(body, "revocations", l->revocations);
-    servers_tell(l->servers, body);
+    json_object_set_new(body, "revision", json_integer(revision));
+    e = http_post(l->poll, call, body, ret_status, ret, reterr);
+    if (e || (*ret_status != 200 && *ret_status != HEARTBEAT_STATUS_NEEDS_SEALED))
+        return e;
+    /* An older klammd that was restored has not asked, and its answer may bring revoked access back. */
+    l->sends_sealed = !json_get_int(*ret, "heartbeat");
+    return has_omitted && l->sends_sealed ? ERR_AGAIN : ERR_OK;
+}
+
+/* One poll. ERR_OK: `*ret` says what is wanted, or (`*ret_status`) that the node was removed. ERR_AGAIN: poll
+ * again at once. Whoever does not count, or cannot answer, gives way to the next server. */
+static err_t poll_once(struct link *l, json_t *description, int64_t revision, json_t **ret, long *ret_status,
+                       struct why *reterr)
+{
+    unsigned at;
+    OWNED_MEM char *url = NULL;
+    struct http_call call = call_current(l, "/agent/v1/poll", POLL_TIMEOUT_S, &url, &at);
+    err_t e;
+
     call.identity = atomic_load(&l->identity);
-    e = http_post(l->poll, &call, body, ret_status, ret, reterr);
-    json_decref(body);
+    e = send_poll(l, &call, description, revision, ret, ret_status, reterr);
     if (!e && *ret_status == LEADER_STATUS_ELSEWHERE && servers_follow_leader(l->servers, *ret)) {
         move_to_leader(l);
         return ERR_CLOSED;
@@ -363,7 +447,7 @@ static err_t poll_once(struct link *l, int64_t revision, json_t **ret, long *ret
                 "the klammd at %s has been replaced by a new leader, or by another klammd that was restored "
                 "from a backup",
                 url);
-    if (e == ERR_OK || e == ERR_CLOSED)
+    if (e == ERR_OK || e == ERR_CLOSED || e == ERR_AGAIN)
         return e;
     if (servers_failed(l->servers, at) || e == ERR_STALE)
         hang_up(l, l->poll); /* the name may lead to another machine by now */
@@ -428,7 +512,50 @@ static void watch_for_new_leaders(struct link *l)
     struct http_call call = call_of(l, NULL, 0);
 
     if (!l->watch && servers_get_term(l->servers))
-        l->watch = leader_watch_start(l->servers, &call, move_to_leader, l);
+        l->watch = leader_watch_start(l->servers, &call, &l->identity, move_to_leader, l);
+}
+
+/* Returns whether klammd has answered that nothing has changed. Takes over `heartbeat`. */
+static bool send_heartbeat(struct link *l, json_t *heartbeat)
+{
+    unsigned at;
+    OWNED_MEM char *url = NULL;
+    struct http_call call = call_current(l, HEARTBEAT_PATH, POLL_TIMEOUT_S, &url, &at);
+    json_auto_t *answer = NULL;
+    long status;
+    err_t e;
+
+    call.identity = atomic_load(&l->identity);
+    e = http_post(l->poll, &call, heartbeat, &status, &answer, NULL);
+    json_decref(heartbeat);
+    if (e && e != ERR_CLOSED && servers_failed(l->servers, at))
+        hang_up(l, l->poll);
+    return !e && status == 200 && json_is_object(answer) && !json_object_size(answer);
+}
+
+/* Delivers an answer, and then sends heartbeats for as long as they can stand for reports and polls. */
+static void deliver_answer(struct link *l, json_t *answer, const json_t *description, unsigned changes)
+{
+    json_int_t tag = json_get_int(answer, "heartbeat");
+    int64_t taken = 0;
+    json_t *report = give_and_report(l, answer, &taken), *before = json_incref(report);
+
+    while (tag && report && servers_changes(l->servers) == changes) {
+        json_auto_t *current = describe_agent(l);
+
+        if (!json_equal(current, description))
+            break;
+        link_loan_offer(&l->loan, true);
+        if (!send_heartbeat(l, heartbeat_encode(tag, before, report)))
+            break;
+        link_loan_lend(&l->loan);
+        json_decref(before);
+        before = report;
+        report = give_and_report(l, NULL, &taken);
+    }
+    link_loan_offer(&l->loan, false);
+    json_decref(before);
+    json_decref(report);
 }
 
 static void *poll_for_ever(void *ctx)
@@ -441,6 +568,7 @@ static void *poll_for_ever(void *ctx)
     l->identities = link_identities_new(fs_posix(), l->o.data_dir);
     l->revocations = revocations_load(l->o.identity_dir);
     while (!atomic_load(&l->stop)) {
+        json_auto_t *description = describe_agent(l);
         json_t *answer = NULL;
         struct why reason = { "" };
         unsigned moves = atomic_load(&l->moves);
@@ -452,17 +580,17 @@ static void *poll_for_ever(void *ctx)
             lookout_soon(l->lookout);
         }
         changes = servers_changes(l->servers);
-        e = poll_once(l, revision, &answer, &status, &reason);
+        e = poll_once(l, description, revision, &answer, &status, &reason);
         watch_for_new_leaders(l);
         if (!e && status == AGENT_STATUS_REMOVED) {
             give(l, answer, true);
             break;
         }
-        atomic_store(&l->is_failing, e != ERR_OK);
-        if (!e) {
+        atomic_store(&l->is_failing, e && e != ERR_AGAIN);
+        if (!e || e == ERR_AGAIN)
             revision = -1; /* if this answer is not used, the next poll must not wait */
+        if (!e)
             e = take_identities(l, answer, &reason);
-        }
         if (e == ERR_AGAIN) {
             json_decref(answer);
             continue;
@@ -477,10 +605,12 @@ static void *poll_for_ever(void *ctx)
         revision = json_integer_value(json_object_get(answer, "revision"));
         revocations_take(l->o.identity_dir, answer, &l->revocations);
         follow_rotation(l, json_object_get(answer, "trust"));
-        give_and_report(l, answer);
+        link_policy_complete(answer, &l->lists);
+        deliver_answer(l, answer, description, changes);
     }
     leader_watch_stop(l->watch);
     json_decref(l->revocations);
+    json_decref(l->lists);
     return NULL;
 }
 
@@ -567,7 +697,9 @@ err_t link_start(const struct link_options *o, struct link **ret, struct why *re
     call = call_of(l, NULL, 0);
     l->poll = http_new();
     l->post = http_new();
+    l->loan = (struct link_loan)LINK_LOAN_INIT;
     l->take.run = take;
+    l->ask.run = ask_loop;
     pthread_mutex_init(&l->lock, NULL);
     pthread_condattr_init(&attributes);
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
@@ -601,6 +733,7 @@ struct link *link_stop(struct link *l)
     http_free(l->post);
     servers_free(l->servers);
     json_decref(l->report);
+    json_decref(l->last_report);
     json_decref(l->given);
     json_decref(l->legacy);
     link_identities_free(l->identities);

@@ -6,6 +6,9 @@
  * tasks and a mailbox that holds the newest report only: reports are whole, so an older one that was not
  * sent is not missed. Failures are tried again for ever, with back-off.
  *
+ * While nothing changes, the polling thread sends heartbeats instead (api/agent/heartbeat.h), and between two
+ * of them lends its connection to link_post.
+ *
  * The reporting thread also renews the agent's certificate in time (pki.h): from then on every new
  * connection shows the new one, while klammd takes the old one until it expires. */
 #ifndef KLAMM_AGENT_REPORT_LINK_H
@@ -32,6 +35,8 @@ struct link_options {
     bool needs_identities;
     /* {revision, processes}, borrowed; on the loop's thread. */
     void (*wanted)(void *ctx, const json_t *wanted);
+    /* The desired state is the same as before. Like `wanted`, it must lead to a call of link_report. */
+    void (*unchanged)(void *ctx);
     /* klammd has given this node up for good, and says so: nothing is asked or reported from here on. */
     void (*removed)(void *ctx, const char *message);
     void *ctx;
@@ -50,9 +55,11 @@ bool link_is_failing(const struct link *l);
 
 struct http_client;
 /* One blocking call to the current klammd, from a thread that owns `c` and ends before link_stop. Adds the
- * installation and the generation to `body`. `stop`, the results and the errors are as for http_post. */
+ * installation and the generation to `body`. `stop`, the results and the errors are as for http_post.
+ * With `can_wait`, the call may wait a few seconds for the link's connection rather than open that of `c`. It
+ * may then be sent twice. */
 err_t link_post(struct link *l, struct http_client *c, const atomic_bool *stop, const char *path,
-                json_t *body, long *ret_status, json_t **ret, struct why *reterr);
+                bool can_wait, json_t *body, long *ret_status, json_t **ret, struct why *reterr);
 
 struct join_options {
     const char *server; /* as above */

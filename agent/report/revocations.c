@@ -16,7 +16,7 @@ json_t *revocations_load(const char *identity_dir)
     OWNED_MEM char *path = path_in(identity_dir);
     json_t *copy = json_load_file(path, 0, NULL);
 
-    if (json_is_object(copy))
+    if (json_object_get(copy, "sealed"))
         return copy;
     json_decref(copy);
     return json_object();

@@ -24,6 +24,7 @@
  *                          another instance (a random text per start of an agent) is under way, and for
  *                          another installation (a random text per data directory) than the node's first
  *
+ * While nothing changes, heartbeats replace polls and reports: see heartbeat.h.
  * Polls and their responses also carry `revocations`: see controlplane/fleet/revocations/revocations.h.
  * Reports and the answers to polls also carry the state of replicas: see replicas.h.
  * A report carries `networks`, the node's IPv4 addresses as ["10.1.1.5/24"]; older agents leave it out.

@@ -183,6 +183,28 @@ static void put_connections(struct store *s, struct metrics *m)
     }
 }
 
+static void put_counter(struct metrics *m, const char *name, const char *help, int64_t value)
+{
+    metrics_family(m, name, "counter", help);
+    metrics_sample(m, NULL, 0, (double)value);
+}
+
+static void put_work(const struct fleet_counters *c, struct metrics *m)
+{
+    put_counter(m, "klamm_reconcile_cluster_steps_total",
+                "Number of times that klammd has examined a cluster.", c->cluster_steps);
+    put_counter(m, "klamm_reconcile_node_steps_total", "Number of times that klammd has examined a node.",
+                c->node_steps);
+    put_counter(m, "klamm_reconcile_missed_total",
+                "Number of times that only the background sweep found work to do. It should be 0.",
+                c->missed);
+    put_counter(m, "klamm_agent_polls_total", "Number of requests from agents for their desired state.",
+                c->polls);
+    put_counter(m, "klamm_agent_reports_total", "Number of complete reports from agents.", c->reports);
+    put_counter(m, "klamm_agent_heartbeats_total", "Number of heartbeats from agents of unchanged nodes.",
+                c->heartbeats);
+}
+
 static void put_expiries(struct store *s, const struct ca *ca, struct metrics *m)
 {
     size_t n;
@@ -214,6 +236,7 @@ static void render(struct store *s, const struct config *config, struct fleet *f
     put_operations(s, m);
     put_nodes(s, m);
     put_connections(s, m);
+    put_work(fleet_get_counters(fleet), m);
     put_expiries(s, fleet_rotation(fleet)->ca, m);
     replicator_page_put(s, fleet, m);
     control_plane_put_metrics(control_plane, m);

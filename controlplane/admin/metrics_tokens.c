@@ -7,7 +7,6 @@
 #include "common/rng.h"
 #include "controlplane/admin/admin_handlers.h"
 
-#define RESOURCE "metrics-tokens"
 #define SCHEME "Bearer "
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
@@ -15,14 +14,14 @@ enum { RANDOM_BYTES = SHA256_DIGEST_LENGTH, HEX_BYTES = 2 * SHA256_DIGEST_LENGTH
 
 static json_t *get_tokens(struct store *s)
 {
-    return json_object_get(json_object_get(store_resources(s), RESOURCE), "tokens");
+    return json_object_get(store_document(s, DOCUMENT_METRICS_TOKENS, ""), "tokens");
 }
 
 /* Takes `tokens` over. */
 static void put_tokens(struct call *c, json_t *tokens)
 {
     store_begin(c->store);
-    store_put_resource(c->store, RESOURCE, json_pack("{s:o}", "tokens", tokens));
+    store_put_document(c->store, DOCUMENT_METRICS_TOKENS, "", json_pack("{s:o}", "tokens", tokens));
     call_commit(c);
 }
 

@@ -118,7 +118,7 @@ static void copy_users(struct call *c, const struct cluster *cluster, const stru
                               json_sprintf("%zu SCRAM users are not restored, because another installation "
                                            "of klammd encrypted their credentials.",
                                            json_object_size(stored) - json_object_size(users)));
-    store_put_resource(c->store, arena_printf(c->arena, SCRAM_USERS_PREFIX "%s", cluster->uuid), users);
+    store_put_document(c->store, DOCUMENT_SCRAM_USERS, cluster->uuid, users);
 }
 
 /* The ARNs of a cluster, its topics and its groups all contain "/NAME/UUID". */

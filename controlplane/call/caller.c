@@ -96,15 +96,9 @@ void caller_done(const struct caller *who)
 
 /* --- when a key was used last --- */
 
-/* Beside EC2's things in the store: no broker needs to hear of it. */
-static const char *use_of(struct call *c, const char *key_id)
-{
-    return arena_printf(c->arena, "access-key-use:%s", key_id);
-}
-
 const json_t *caller_last_seen(struct call *c, const char *key_id)
 {
-    return json_object_get(store_resources(c->store), use_of(c, key_id));
+    return store_document(c->store, DOCUMENT_ACCESS_KEY_USE, key_id);
 }
 
 void caller_seen(struct call *c, const struct sigv4_claim *claim)
@@ -117,7 +111,7 @@ void caller_seen(struct call *c, const struct sigv4_claim *claim)
     if (!c->caller->user || c->caller->session || again || !store_has_room(c->store))
         return;
     store_begin(c->store);
-    store_put_resource(c->store, use_of(c, id),
+    store_put_document(c->store, DOCUMENT_ACCESS_KEY_USE, id,
                        json_pack("{s:I, s:s, s:s}", "at", (json_int_t)c->now_ms / 1000 * 1000,
                                  "service", arena_text(c->arena, claim->service), "region",
                                  arena_text(c->arena, claim->region)));
@@ -127,6 +121,6 @@ void caller_seen(struct call *c, const struct sigv4_claim *claim)
 void caller_forget(struct call *c, const char *key_id)
 {
     store_begin(c->store);
-    store_remove_resource(c->store, use_of(c, key_id));
+    store_put_document(c->store, DOCUMENT_ACCESS_KEY_USE, key_id, NULL);
     call_commit(c);
 }

@@ -9,12 +9,12 @@
 
 const json_t *document_find(struct call *c, const char *arn)
 {
-    return json_object_get(store_resources(c->store), arn);
+    return store_document(c->store, document_kind_of(arn), arn);
 }
 
-const char **document_list(struct call *c, const char *prefix, size_t *ret_n)
+const char **document_list(struct call *c, enum document_kind kind, const char *prefix, size_t *ret_n)
 {
-    json_t *all = store_resources(c->store), *value;
+    json_t *all = store_documents(c->store, kind), *value;
     const char **arns = arena_alloc(c->arena, (json_object_size(all) + 1) * sizeof(*arns)), *arn;
 
     *ret_n = 0;
@@ -42,18 +42,21 @@ const char *document_uuid(struct call *c)
     return arena_printf(c->arena, "%s", hex_format_uuid(id.b).text);
 }
 
-void document_put(struct call *c, const char *arn, json_t *document)
+void document_put_as(struct call *c, enum document_kind kind, const char *name, json_t *document)
 {
     store_begin(c->store);
-    store_put_resource(c->store, arn, document);
+    store_put_document(c->store, kind, name, document);
     call_commit(c);
+}
+
+void document_put(struct call *c, const char *arn, json_t *document)
+{
+    document_put_as(c, document_kind_of(arn), arn, document);
 }
 
 void document_remove(struct call *c, const char *arn)
 {
-    store_begin(c->store);
-    store_remove_resource(c->store, arn);
-    call_commit(c);
+    document_put(c, arn, NULL);
 }
 
 json_t *tags_added(struct call *c, const struct tag_names *n, const json_t *old)

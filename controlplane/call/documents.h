@@ -1,5 +1,5 @@
 /* documents - what KMS and Secrets Manager keep of a thing: a document in the store under its ARN
- * (store_resources), which nobody changes in place. */
+ * (store/documents.h), which nobody changes in place. */
 #ifndef KLAMM_CONTROLPLANE_CALL_DOCUMENTS_H
 #define KLAMM_CONTROLPLANE_CALL_DOCUMENTS_H
 
@@ -8,7 +8,7 @@
 /* Borrowed; NULL: there is none. */
 const json_t *document_find(struct call *c, const char *arn);
 /* The ARNs that begin with `prefix`, ascending, in the arena. */
-const char **document_list(struct call *c, const char *prefix, size_t *ret_n);
+const char **document_list(struct call *c, enum document_kind kind, const char *prefix, size_t *ret_n);
 /* A copy to change and put back; `members`, which is taken over, replace those of the same name. */
 json_t *document_with(const json_t *document, json_t *members);
 /* A random UUID with dashes, in the arena. */
@@ -20,6 +20,8 @@ json_t *entity_time(json_int_t ms);
 /* Takes the document over. In a transaction of its own. */
 void document_put(struct call *c, const char *arn, json_t *document);
 void document_remove(struct call *c, const char *arn);
+/* The same for a kind whose names are not ARNs. NULL removes the document. */
+void document_put_as(struct call *c, enum document_kind kind, const char *name, json_t *document);
 
 /* Tags are kept as {key: value} and told as a list of objects with these members. Refuses with
  * `type`. */

@@ -13,7 +13,7 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/health/checks.h"
 
-enum { TICK_S = 1, FALLBACK_FROM_MS = METRICS_READ_UNTIL_MS + 5000 };
+enum { TICK_S = 1, FALLBACK_FROM_MS = METRICS_READ_UNTIL_MS + 7000 };
 
 struct metric_intake {
     struct store *store;

@@ -102,11 +102,9 @@ void doctor_alarms(struct doctor *d, struct alarms *alarms)
     namespaces = json_object();
     failures = json_object();
     suspended = json_object();
-    json_object_foreach (store_resources(d->store), arn, document) {
+    json_object_foreach (store_documents(d->store, DOCUMENT_ALARM), arn, document) {
         const json_t *definition = json_object_get(document, "definition");
 
-        if (!alarm_is_key(arn))
-            continue;
         if (json_is_true(json_object_get(definition, "ActionsEnabled")))
             find_unknown_actions(d, definition, actions);
         find_unknown_namespaces(definition, namespaces);

@@ -104,7 +104,7 @@ static void check_prefix_lists(struct doctor *d, const struct cluster *c, json_t
         OWNED_MEM char *subject = mem_printf("cluster %s", c->name);
         json_t *rule;
 
-        json_object_foreach (json_object_get(json_object_get(store_resources(d->store), group), "rules"), id,
+        json_object_foreach (json_object_get(store_document(d->store, DOCUMENT_EC2, group), "rules"), id,
                              rule) {
             const json_t *is = json_object_get(rule, "is");
 
@@ -122,7 +122,7 @@ static bool has_node_in(struct store *s, const struct ip_range *network)
 {
     list_each (node, store_nodes(s)) {
         const struct node *n = list_item(node, struct node, node);
-        const json_t *addresses = json_object_get(policy_find_node(s, n->name), "addresses");
+        const json_t *addresses = json_object_get(store_document(s, DOCUMENT_FIREWALL, n->name), "addresses");
         struct ip_range address;
 
         for (size_t i = 0; !n->removed_ms && i < json_array_size(addresses); i++)
@@ -137,7 +137,7 @@ static bool has_node_in(struct store *s, const struct ip_range *network)
  * group with declared members counts as outside. */
 static const char *find_only_source(struct doctor *d, const struct cluster *c, const struct ip_range *network)
 {
-    const json_t *resources = store_resources(d->store);
+    const json_t *resources = store_documents(d->store, DOCUMENT_EC2);
     const char *group, *id, *found = NULL;
     json_t *rule;
 

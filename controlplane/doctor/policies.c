@@ -86,9 +86,10 @@ void doctor_policies(struct doctor *d)
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
         json_object_foreach (store_identities(d->store, kinds[i]), key, document)
             check_entity(&scan, kinds[i], document);
-    json_object_foreach (store_resources(d->store), key, document)
-        check_policy(&scan, key, "the resource policy", access_resource_policy(key, document),
-                     IAM_RESOURCE_POLICY);
+    for (size_t i = 0; i < ARRAY_LEN(access_policy_kinds); i++)
+        json_object_foreach (store_documents(d->store, access_policy_kinds[i]), key, document)
+            check_policy(&scan, key, "the resource policy", json_get_text(document, "policy"),
+                         IAM_RESOURCE_POLICY);
     list_each (node, store_clusters(d->store)) {
         const struct cluster *c = list_item(node, struct cluster, node);
 

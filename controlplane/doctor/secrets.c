@@ -48,7 +48,7 @@ void doctor_secrets(struct doctor *d)
     OWNED_ARENA arena = { 0 };
     struct call c = { .store = d->store, .config = d->config, .arena = &arena };
     size_t n;
-    const char **arns = document_list(&c, SECRET_ARN_PREFIX, &n);
+    const char **arns = document_list(&c, DOCUMENT_SECRET, "", &n);
 
     list_each (node, store_clusters(d->store))
         check_associations(d, list_item(node, struct cluster, node));

@@ -15,6 +15,7 @@
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/placement.h"
 #include "controlplane/store/touch.h"
 
@@ -459,7 +460,7 @@ static void note_figures(struct process *p, const struct seen_process *s)
 enum { USAGE_WAKE_STEPS = 1000 };
 
 /* How full it is; true when somebody acts on it. */
-static bool note_usage(struct process *p, const struct seen_process *s)
+bool act_note_usage(struct process *p, const struct seen_process *s)
 {
     int64_t step = s->total_bytes / USAGE_WAKE_STEPS + 1;
     bool has_moved = p->used_bytes / step != s->used_bytes / step || p->total_bytes != s->total_bytes;
@@ -552,7 +553,7 @@ err_t act_report(const struct act *a, const struct node *n, const json_t *proces
             *ret_changed |= restore_nodes_has_news(p, s.reason);
             store_set_text(&p->said, s.reason);
             p->throughput = s.throughput;
-            *ret_changed |= note_usage(p, &s) | note_ahead(p, &s) | note_files(p, &s);
+            *ret_changed |= act_note_usage(p, &s) | note_ahead(p, &s) | note_files(p, &s);
         } else {
             strays_note(a->store, &strays, json_array_get(processes, i));
         }
@@ -562,7 +563,11 @@ err_t act_report(const struct act *a, const struct node *n, const json_t *proces
     }
     *ret_changed |= stored;
     e = stored ? store_commit(a->store, reterr) : ERR_OK;
-    return e ? e : strays_keep(a, n, strays, ret_changed, reterr);
+    if (!e)
+        e = strays_keep(a, n, strays, ret_changed, reterr);
+    if (*ret_changed)
+        marks_add_node_and_clusters(a->store, n);
+    return e;
 }
 
 err_t act_facts(const struct act *a, struct node *n, const struct node_facts *f, bool *ret_changed,
@@ -584,6 +589,7 @@ err_t act_facts(const struct act *a, struct node *n, const struct node_facts *f,
     n->cpus = f->cpus;
     n->memory_bytes = f->memory_bytes;
     n->disk_bytes = f->disk_bytes;
+    marks_note_node_change(a->store, n->name);
     store_put_node(a->store, n);
     return store_commit(a->store, reterr);
 }
@@ -591,17 +597,11 @@ err_t act_facts(const struct act *a, struct node *n, const struct node_facts *f,
 /* What was on it runs no more: nobody will say so, and until it is placed anew it counts as away. */
 static void stop_counting_on(const struct act *a, const struct node *n)
 {
-    list_each(node, store_clusters(a->store)) {
-        struct cluster *c = list_item(node, struct cluster, node);
-
-        list_each(at, &c->processes) {
-            struct process *p = list_item(at, struct process, node);
-
-            if (p->seen == SEEN_GONE || strcmp(p->host, n->name) != 0)
-                continue;
-            p->seen = SEEN_STOPPED;
-            store_put_process(a->store, p);
-        }
+    for (struct process *p = placement_first_on(a->store, n->name); p; p = p->next_on_host) {
+        if (p->seen == SEEN_GONE)
+            continue;
+        p->seen = SEEN_STOPPED;
+        store_put_process(a->store, p);
     }
 }
 

@@ -45,4 +45,7 @@ err_t act_report(const struct act *a, const struct node *n, const json_t *proces
 err_t act_facts(const struct act *a, struct node *n, const struct node_facts *f, bool *ret_changed,
                 struct why *reterr);
 
+/* Records the figures and the volume usage of a report. Returns whether the cluster should be marked. */
+bool act_note_usage(struct process *p, const struct seen_process *s);
+
 #endif

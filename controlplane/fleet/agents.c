@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/agent/heartbeat.h"
 #include "api/agent/messages.h"
 #include "common/clock.h"
 #include "common/invariant.h"
@@ -11,6 +12,7 @@
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/fleet_internal.h"
+#include "controlplane/fleet/heartbeats.h"
 #include "controlplane/fleet/network/reach.h"
 #include "controlplane/fleet/generation.h"
 #include "controlplane/fleet/nodes/asking.h"
@@ -22,6 +24,8 @@
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/marks.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/reported.h"
 
 enum { ZONE_BYTES_MAX = 64 };
@@ -79,11 +83,30 @@ static bool is_starting(const struct fleet *f)
     return !book_catalog_edition(f->catalog)->number;
 }
 
+static int64_t find_held_revocations(const struct poll *p)
+{
+    return p->body ? revocations_held(&p->fleet->revocations, json_object_get(p->body, "revocations"))
+                   : p->node->heartbeat.revocations;
+}
+
 static json_t *newer_revocations(struct poll *p)
 {
-    struct revocations *r = &p->fleet->revocations;
+    return revocations_copy(&p->fleet->revocations, find_held_revocations(p));
+}
 
-    return revocations_copy(r, revocations_held(r, json_object_get(p->body, "revocations")));
+static bool has_news(struct poll *p)
+{
+    return (p->revision != p->node->revision && !is_starting(p->fleet)) ||
+           key_delivery_has_news(&p->fleet->keys, p->node) ||
+           asks_any_untold(&p->fleet->asks, p->node) || newer_revocations(p);
+}
+
+/* The poll that `needs_poll` asks for is answered at once. */
+static void answer_heartbeat(struct node *n, struct http_request *r, bool needs_poll)
+{
+    n->heartbeat.is_poll_due = needs_poll;
+    n->probed_ms = clock_mono_ms();
+    http_reply_json(r, 200, NULL, needs_poll ? json_pack("{s:b}", "poll", true) : json_object());
 }
 
 static void poll_answer(struct poll *p)
@@ -95,6 +118,8 @@ static void poll_answer(struct poll *p)
     p->node->has_hung_up |= http_peer_gone(r);
     if (p->node->removed_ms) {
         refuse_removed(r, p->node);
+    } else if (!p->body) {
+        answer_heartbeat(p->node, r, heartbeats_have_ended(p->node) || has_news(p));
     } else {
         wanted = wanted_of_node(p->fleet->store, &p->fleet->identities, p->node);
         object_handout_answer_poll(&p->fleet->objects, p->node, p->body, wanted);
@@ -108,10 +133,13 @@ static void poll_answer(struct poll *p)
         replicator_runner_answer_poll(p->fleet->replicators, p->node, wanted);
         json_object_set(wanted, "revocations", newer_revocations(p));
         if (p->fleet->config->enforce_security_groups)
-            json_object_set(wanted, "firewall", firewalls_find_policy(&p->fleet->firewalls, p->fleet->store,
-                                                                      p->fleet->config, p->node));
+            json_object_set_new(wanted, "firewall",
+                                firewalls_resolve(&p->fleet->firewalls, p->node,
+                                                  json_object_get(p->body, "firewallSources")));
         say_servers(p->fleet, wanted);
         rotation_answer_poll(&p->fleet->rotation, p->node->name, wanted);
+        heartbeats_offer(p->node, wanted,
+                         json_get_int_or(newer_revocations(p), "sequence", find_held_revocations(p)));
         http_reply_json(r, 200, NULL, wanted);
     }
     poll_free(p);
@@ -127,8 +155,10 @@ void fleet_answer_poll(struct node *n)
 
 void fleet_answer_all_polls(struct fleet *f)
 {
-    list_each(node, store_nodes(f->store))
+    list_each(node, store_nodes(f->store)) {
+        heartbeats_end(list_item(node, struct node, node));
         fleet_answer_poll(list_item(node, struct node, node));
+    }
 }
 
 static void on_poll_timer(evutil_socket_t fd, short what, void *ctx)
@@ -143,9 +173,10 @@ static void on_poll_cancelled(struct http_request *r)
     struct poll *p = r->parked;
     struct fleet *f = p->fleet;
 
-    p->node->has_hung_up = true;
+    /* its agent is gone perhaps: whoever waits for it begins to count */
+    p->node->has_hung_up = p->node->is_silent = true;
+    marks_add_node_and_clusters(f->store, p->node);
     poll_free(p);
-    fleet_wake(f); /* its agent is gone perhaps: whoever waits for it begins to count */
 }
 
 /* Disk and memory disagree: stop, and read anew at the next start. */
@@ -158,10 +189,11 @@ _Noreturn void fleet_stop_broken(const struct why *reason)
 int64_t fleet_silent_since_ms(void *ctx, const char *host)
 {
     struct fleet *f = ctx;
-    const struct node *n = store_node(f->store, str_of(host));
+    struct node *n = store_node(f->store, str_of(host));
 
     if (!n)
         return f->since_ms;
+    n->is_awaited |= !n->session; /* the caller may decide differently once it has polled */
     return n->session ? 0 : n->silent_since_ms;
 }
 
@@ -173,27 +205,25 @@ bool fleet_was_removed(void *ctx, const char *host)
     return n && n->removed_ms;
 }
 
-static bool has_news(struct poll *p)
+bool fleet_answer_news(struct node *n)
 {
-    return (p->revision != p->node->revision && !is_starting(p->fleet)) ||
-           key_delivery_has_news(&p->fleet->keys, p->node) ||
-           asks_any_untold(&p->fleet->asks, p->node) || newer_revocations(p);
+    bool is_due = n->session && has_news(n->session);
+
+    if (is_due)
+        poll_answer(n->session);
+    return is_due;
 }
 
-void fleet_answer_polls(struct fleet *f)
+const struct fleet_counters *fleet_get_counters(const struct fleet *f)
 {
-    list_each(node, store_nodes(f->store)) {
-        struct node *n = list_item(node, struct node, node);
-        struct poll *p = n->session;
-
-        if (p && has_news(p))
-            poll_answer(p);
-    }
+    return &f->counters;
 }
 
+/* A timer, so that sockets are served between two turns. */
 void fleet_wake(struct fleet *f)
 {
-    event_active(f->wake, 0, 0);
+    if (!evtimer_pending(f->loop.wake, NULL))
+        event_add(f->loop.wake, &(struct timeval){ 0, 0 });
 }
 
 struct object_keeper *fleet_objects(struct fleet *f)
@@ -333,6 +363,8 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
     else if (!node || !facts_decode(node, &facts, reterr)) {
         n->reported_ms = clock_mono_ms();
         n->has_hung_up = false;
+        for (struct process *p = placement_first_on(f->store, n->name); p; p = p->next_on_host)
+            p->cluster->health_due_ms = 0;
         reported_take(f->store, n, o);
         replicator_runner_take_report(f->replicators, n, o);
         if (act_report(&a, n, processes, &changed, &reason) ||
@@ -386,6 +418,7 @@ static void on_report(struct fleet *f, struct node *n, struct http_request *r)
     struct why reason;
     bool news;
 
+    f->counters.reports++;
     if (is_held(f, r)) { /* but answers are for those who read */
         if (reconcile_is_agent_of(
                 n, json_get_text_or_empty(o, "installation")) && /* volumes can still be unlocked */
@@ -411,7 +444,7 @@ static void on_report(struct fleet *f, struct node *n, struct http_request *r)
     else
         http_reply_json(r, 200, NULL, json_object());
     if (news)
-        fleet_wake(f);
+        marks_add_node_and_clusters(f->store, n);
 }
 
 static void store_node_now(struct fleet *f, const struct node *n)
@@ -424,14 +457,46 @@ static void store_node_now(struct fleet *f, const struct node *n)
         fleet_stop_broken(&reason);
 }
 
-static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
+/* Takes over `body`, which is NULL for a heartbeat. */
+static void hold_poll(struct fleet *f, struct node *n, struct http_request *r, json_t *body, int64_t revision)
 {
     static const struct timeval wait = { AGENT_POLL_MS / 1000, 0 };
+    struct poll *p = mem_new(struct poll);
+
+    if (n->session) /* the agent has given up its older poll: only the newest is answered late */
+        poll_answer(n->session);
+    if (n->is_silent || n->is_awaited)
+        marks_add_node_and_clusters(f->store, n);
+    n->is_silent = n->is_awaited = false;
+    *p = (struct poll){ .fleet = f, .node = n, .request = r, .revision = revision, .body = body };
+    p->timer = evtimer_new(f->base, on_poll_timer, p);
+    n->session = p;
+    http_park(r, p, on_poll_cancelled);
+    if (n->heartbeat.is_poll_due || has_news(p))
+        poll_answer(p);
+    else
+        event_add(p->timer, &wait);
+}
+
+static void on_heartbeat(struct fleet *f, struct node *n, struct http_request *r)
+{
+    json_auto_t *o = fleet_body(r);
+
+    f->counters.heartbeats++;
+    if (f->held || n->heartbeat.is_poll_due || !heartbeats_take(f->store, n, o))
+        http_reply_json(r, 200, NULL, json_pack("{s:b}", "poll", true));
+    else
+        hold_poll(f, n, r, NULL, n->heartbeat.revision);
+}
+
+static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
+{
     json_t *o = fleet_body(r);
     int64_t revision = json_integer_value(json_object_get(o, "revision"));
     const char *instance = json_get_text_or_empty(o, "instance");
     struct poll *p = n->session;
 
+    f->counters.polls++;
     if (p && http_peer_gone(p->request)) { /* its agent was killed; this is the next one */
         poll_answer(p);
         p = NULL;
@@ -442,15 +507,13 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
         json_decref(o);
         return;
     }
-    if (p) /* the agent has given up its older poll: only the newest is answered late */
-        poll_answer(p);
-    p = mem_new(struct poll);
-    *p = (struct poll){ .fleet = f, .node = n, .request = r, .revision = revision };
-    p->timer = evtimer_new(f->base, on_poll_timer, p);
     if (reconcile_bind(n, json_get_text_or_empty(o, "installation"), instance))
         store_node_now(f, n);
     if (rotation_take_poll(&f->rotation, n->name, o, http_peer_certificate(r)))
         fleet_wake(f);
+    /* klammd knows nothing of the node's processes and rules until the agent reports. */
+    if (!n->heard && (f->config->enforce_security_groups || placement_first_on(f->store, n->name)))
+        n->heartbeat.is_poll_due = true;
     n->heard = true;
     n->proves = json_is_true(json_object_get(o, "proves"));
     n->examines = json_is_true(json_object_get(o, "examines"));
@@ -459,13 +522,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     n->transfers = json_is_true(json_object_get(o, "transfers"));
     n->administers = (int)json_integer_value(json_object_get(o, "administers"));
     replicator_runner_take_poll(f->replicators, n, o);
-    p->body = o;
-    n->session = p;
-    http_park(r, p, on_poll_cancelled);
-    if (has_news(p))
-        poll_answer(p);
-    else
-        event_add(p->timer, &wait);
+    hold_poll(f, n, r, o ? o : json_object(), revision);
 }
 
 /* Returns false if the poll was refused, because the store cannot be changed. */
@@ -474,6 +531,11 @@ static bool take_revocations(struct fleet *f, struct http_request *r)
     json_t *o = store_generation(f->store) ? fleet_body(r) : NULL, *copy = json_object_get(o, "revocations");
     bool missing = revocations_are_missing(&f->revocations, copy), refused = missing && is_held(f, r);
 
+    if (missing && !refused && !json_object_get(copy, "sealed")) {
+        fleet_refuse(r, HEARTBEAT_STATUS_NEEDS_SEALED, "RevocationsNeeded",
+                     "klammd was restored from a backup, and needs the agent's record of revocations");
+        refused = true;
+    }
     if (missing && !refused)
         fleet_repeat_revocations(f, copy);
     json_decref(o);
@@ -587,7 +649,9 @@ void fleet_handle(struct http_request *r)
         fleet_refuse(r, 401, "Unauthenticated",
                      "the request must be authenticated with the client certificate of a registered node");
     } else {
-        if (str_is(r->path, "/agent/v1/report"))
+        if (str_is(r->path, HEARTBEAT_PATH))
+            on_heartbeat(f, n, r);
+        else if (str_is(r->path, "/agent/v1/report"))
             on_report(f, n, r);
         else if (str_is(r->path, "/agent/v1/poll"))
             ask_or_wait(f, n, r);

@@ -20,8 +20,15 @@ void fleet_handle(struct http_request *r);
 typedef void (*fleet_route_fn)(void *ctx, struct node *n, struct http_request *r, const json_t *body);
 void fleet_add_route(struct fleet *f, const char *path, fleet_route_fn handle, void *ctx);
 
-/* Something that a reconciler looks at has changed and is committed. */
+/* Asks for a turn of the loop. A mark (store/marks.h) does that too. */
 void fleet_wake(struct fleet *f);
+
+/* Since the start of klammd; see loop.h. */
+struct fleet_counters {
+    int64_t cluster_steps, node_steps, missed;
+    int64_t polls, reports, heartbeats;
+};
+const struct fleet_counters *fleet_get_counters(const struct fleet *f);
 
 /* For the leader of replicated klammds (api/agent/leader.h). */
 void fleet_set_term(struct fleet *f, int64_t term);
@@ -33,6 +40,7 @@ struct object_keeper *fleet_objects(struct fleet *f);
 bool fleet_node_connected(const struct node *n);
 /* Answers the node's open poll, if it has one. A working agent then reports and polls again. */
 void fleet_answer_poll(struct node *n);
+/* The same for all nodes, whose agents then receive their complete desired state. */
 void fleet_answer_all_polls(struct fleet *f);
 /* Gives up a node for good (controlplane/reconcile/node.h). ERR_NOT_FOUND, or what stands against
  * it. Once more is fine. `s`: the fleet's store, or a fork of it, in which alone it is then given

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "controlplane/store/marks.h"
+
 enum { WAIT_MS = ASK_MS + 2000 }; /* the agent says itself that its broker does not answer */
 
 struct pending {
@@ -56,6 +58,7 @@ struct pending *asks_new_at(struct asks *all, const char *host, const char *proc
     q->timer = evtimer_new(all->base, on_timer, q);
     event_add(q->timer, &wait);
     list_push(&all->all, &q->node);
+    marks_add_node(all->store, store_node(all->store, str_of(host))); /* the loop delivers it */
     return q;
 }
 

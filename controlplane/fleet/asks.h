@@ -15,6 +15,7 @@ struct pending;
 
 struct asks {
     struct event_base *base;
+    struct store *store;
     struct list all; /* list_init */
     int64_t last_id; /* of an ask; begins where no earlier klammd was */
 };

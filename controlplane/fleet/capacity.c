@@ -1,7 +1,6 @@
 #include "controlplane/fleet/capacity.h"
 
 #include "api/agent/rebalance.h"
-#include "common/map.h"
 #include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/encryption/status.h"
@@ -9,7 +8,9 @@
 #include "controlplane/fleet/network/seats.h"
 #include "controlplane/spec/storage_mode.h"
 #include "controlplane/spec/validate_throughput.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/node_state.h"
+#include "controlplane/store/placement.h"
 
 static const int64_t gib = 1 << 30;
 
@@ -68,51 +69,35 @@ static void take(struct placement_node *n, const struct process *p, bool own)
         *(controller ? &n->controllers : &n->brokers) += 1;
 }
 
-static unsigned count(struct store *s)
+/* Returns false for a node that cannot get processes at all. */
+static bool describe_node(struct store *s, const struct config *config, const struct cluster *c,
+                          const struct node *it, struct placement_node *ret)
 {
-    unsigned n = 0;
-
-    list_each(node, store_nodes(s))
-        n++;
-    return n;
+    if (!it || it->removed_ms || (config->network == CONFIG_HOST && !seats_knows(s, it->name)))
+        return false;
+    *ret = (struct placement_node){ .name = it->name, .zone = it->zone, .has = capacity_of_node(config, it),
+                                    .closed = node_state_closed_reason(s, it->name) };
+    if (!ret->closed)
+        ret->closed = encryption_closed_reason(s, config, it->name);
+    if (!ret->closed)
+        ret->closed = reach_closed_reason(s, config, c, it);
+    ret->has.throughput_mib = capacity_offered_throughput(s, it, &ret->no_throughput);
+    for (const struct process *p = placement_first_on(s, it->name); p; p = p->next_on_host)
+        if (p->seen != SEEN_GONE)
+            take(ret, p, p->cluster == c);
+    capacity_reserve_replicators(s, ret);
+    return true;
 }
 
 struct placement_node *capacity_nodes(struct store *s, const struct config *config, const struct cluster *c,
                                       unsigned *ret_n)
 {
-    struct placement_node *nodes = mem_resize_array(NULL, count(s) + 1, sizeof(*nodes));
-    struct map by_name = { 0 };
-    unsigned n = 0;
+    struct placement_node *nodes =
+        mem_resize_array(NULL, store_marks(s)->nodes.members_n + 1, sizeof(*nodes));
 
-    list_each(node, store_nodes(s)) {
-        struct node *it = list_item(node, struct node, node);
-
-        if (it->removed_ms || (config->network == CONFIG_HOST && !seats_knows(s, it->name)))
-            continue;
-        nodes[n] = (struct placement_node){ .name = it->name, .zone = it->zone,
-                                            .has = capacity_of_node(config, it),
-                                            .closed = node_state_closed_reason(s, it->name) };
-        if (!nodes[n].closed)
-            nodes[n].closed = encryption_closed_reason(s, config, it->name);
-        if (!nodes[n].closed)
-            nodes[n].closed = reach_closed_reason(s, config, c, it);
-        nodes[n].has.throughput_mib = capacity_offered_throughput(s, it, &nodes[n].no_throughput);
-        (void)map_set(&by_name, it->name, strlen(it->name), &nodes[n++]);
-    }
-    list_each(node, store_clusters(s)) {
-        struct cluster *other = list_item(node, struct cluster, node);
-
-        list_each(at, &other->processes) {
-            struct process *p = list_item(at, struct process, node);
-            struct placement_node *host = map_get_str(&by_name, str_of(p->host));
-
-            if (host && p->seen != SEEN_GONE)
-                take(host, p, other == c);
-        }
-    }
-    capacity_reserve_replicators(s, &by_name);
-    map_done(&by_name);
-    *ret_n = n;
+    *ret_n = 0;
+    list_each(node, store_nodes(s))
+        *ret_n += describe_node(s, config, c, list_item(node, struct node, node), &nodes[*ret_n]);
     return nodes;
 }
 
@@ -151,12 +136,16 @@ static err_t node_has_room(const struct placement_node *n, const struct placemen
 err_t capacity_has_room(struct store *s, const struct config *config, const struct cluster *c,
                         const struct placement_amount *more, struct why *reterr)
 {
-    unsigned n;
-    OWNED_MEM struct placement_node *nodes = capacity_nodes(s, config, c, &n);
+    struct placement_node n;
     err_t e = ERR_OK;
 
-    for (unsigned i = 0; i < n && !e; i++)
-        e = node_has_room(&nodes[i], more, reterr);
+    list_each(at, &c->processes) {
+        const struct process *p = list_item(at, struct process, node);
+
+        if (!e && p->kind == PROCESS_BROKER &&
+            describe_node(s, config, c, store_node(s, str_of(p->host)), &n))
+            e = node_has_room(&n, more, reterr);
+    }
     return e;
 }
 

@@ -206,7 +206,7 @@ static void ask_node(struct exam *e, struct fleet *f, struct node *n)
     struct question *q = mem_new(struct question);
 
     if (!f->config->enforce_security_groups)
-        json_object_set(a.exam, "firewall", firewalls_find_policy(&f->firewalls, f->store, f->config, n));
+        json_object_set_new(a.exam, "firewall", firewalls_resolve(&f->firewalls, n, NULL));
     *q = (struct question){ .exam = e, .host = mem_strdup(n->name), .asked_ms = clock_wall_ms() };
     list_push(&e->open, &q->node);
     q->pending = fleet_ask_node(f, n, EXAM_MS, &a, on_answer, q);

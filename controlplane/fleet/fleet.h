@@ -1,5 +1,5 @@
-/* fleet - the reconcile loop: carries out what reconcile_cluster says, for every cluster, whenever
- * an agent or a call has changed something (fleet_wake in agents.h) or a time has come.
+/* fleet - carries out what reconcile_cluster says, whenever an agent or a call has changed something or a
+ * time has come. loop.h describes when it looks at what.
  *
  * Every action is one transaction, so klammd may die between any two and goes on from what is
  * stored. */

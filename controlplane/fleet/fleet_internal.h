@@ -1,4 +1,4 @@
-/* fleet_internal - what the reconcile loop (fleet.c) and the agents' endpoint (agents.c) share.
+/* fleet_internal - what the reconcile loop (loop.c) and the agents' endpoint (agents.c) share.
  * The loop calls the endpoint; the endpoint wakes the loop by its event and calls nothing of it. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_FLEET_INTERNAL_H
 #define KLAMM_CONTROLPLANE_FLEET_FLEET_INTERNAL_H
@@ -20,7 +20,17 @@ struct fleet {
     struct store *store;
     struct ca *ca;
     const struct config *config;
-    struct event *wake, *later;
+    struct { /* of loop.c */
+        struct event *wake, *later, *tick;
+        bool has_begun;
+        int64_t day, sweep_ms, cluster_credit, node_credit;
+        struct book_edition edition; /* for which clusters have been marked */
+    } loop;
+    struct { /* of steps.c */
+        bool has_new_settings, has_new_records;
+        int64_t orphans_due_ms;
+    } steps;
+    struct fleet_counters counters;
     int64_t since_ms; /* its start, by the monotonic clock */
     int64_t term; /* 0: a single klammd */
     struct asks asks;
@@ -50,14 +60,14 @@ struct fleet {
     size_t routes_n;
 };
 
-/* A node's long poll, kept as node->session. */
+/* A node's long poll or heartbeat, kept as node->session. */
 struct poll {
     struct fleet *fleet;
     struct node *node;
     struct http_request *request;
     struct event *timer;
     int64_t revision; /* that the agent holds */
-    json_t *body;     /* of the request */
+    json_t *body;     /* of a poll; NULL for a heartbeat */
 };
 
 /* Of a node by its name, `ctx` being the fleet (struct reconcile_view). Since when its agent is
@@ -76,8 +86,8 @@ void fleet_tell_authority(struct fleet *f, struct http_request *r);
 /* After a restore, applies an agent's copy of the revocations to the store and to the desired state. */
 void fleet_repeat_revocations(struct fleet *f, const json_t *copy);
 
-/* Answers the polls of all nodes of which something else is wanted now, or that are asked something. */
-void fleet_answer_polls(struct fleet *f);
+/* Answers the poll of the node if its agent has something to receive, and returns whether it did. */
+bool fleet_answer_news(struct node *n);
 
 /* Disk and memory disagree: stop, and read anew at the next start. */
 _Noreturn void fleet_stop_broken(const struct why *reason);

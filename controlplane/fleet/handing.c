@@ -6,6 +6,7 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/fleet/security/unconfirmed.h"
+#include "controlplane/store/marks.h"
 
 enum { AWAY_MS = 5000, LOOK_MS = 250 };
 
@@ -21,6 +22,8 @@ struct handing {
     struct handing_mark mark;
     char *delivered_arn;
     bool changes_identities, is_planned;
+    /* The newest marks after the change, and after those clusters were stepped; 0: not known yet. */
+    uint64_t clusters_mark, nodes_mark;
     struct demand *demands;
     size_t demands_n;
     void (*done)(void *ctx, const json_t *unconfirmed);
@@ -29,13 +32,15 @@ struct handing {
 
 struct handing_mark handing_mark(const struct store *s)
 {
-    return (struct handing_mark){ store_revision(s), store_access_revision(s), store_resources_revision(s),
-                                  clock_wall_ms(), clock_mono_ms() };
+    return (struct handing_mark){ store_revision(s), store_access_revision(s),
+                                  store_documents_revision(s, DOCUMENT_KINDS_N), clock_wall_ms(),
+                                  clock_mono_ms() };
 }
 
 bool handing_has_changed(const struct store *s, const struct handing_mark *mark)
 {
-    return store_access_revision(s) != mark->access || store_resources_revision(s) != mark->resources;
+    return store_access_revision(s) != mark->access ||
+           store_documents_revision(s, DOCUMENT_KINDS_N) != mark->resources;
 }
 
 bool handing_refuses(const struct fleet *f, struct str action)
@@ -113,7 +118,8 @@ static void add_demand(struct fleet *f, struct handing *h, const struct cluster 
                         .delivered = is_named ? newest : 0 };
 
     /* The files could not be made in time, so no revision has the change yet. */
-    if ((f->held || !c->handed) && !admission_is_current(f->store, f->catalog, c, clock_wall_ms()))
+    if ((f->held || !c->handed || (c->agenda.mark && c->agenda.mark <= h->clusters_mark)) &&
+        !admission_is_current(f->store, f->catalog, c, clock_wall_ms()))
         d.applied = INT64_MAX;
     if (!newest || c->state == CLUSTER_DELETING || (!is_touched && !d.applied) ||
         (c->state == CLUSTER_CREATING && c->created_ms >= h->mark.wall_ms))
@@ -166,12 +172,31 @@ static bool check_demands(struct fleet *f, const struct handing *h, json_t *ret)
     return is_pending;
 }
 
+/* The files show a change only once every cluster that it has marked has been stepped, and the firewall
+ * policies only once the nodes of those clusters have been. */
+static bool is_processed(struct fleet *f, struct handing *h)
+{
+    const struct marks *m = store_marks(f->store);
+
+    if (!book_catalog_edition(f->catalog)->number)
+        return false;
+    if (!h->clusters_mark)
+        h->clusters_mark = m->clusters.marks;
+    if (f->held)
+        return true;
+    if (!agenda_has_passed(&m->clusters, h->clusters_mark))
+        return false;
+    if (!h->nodes_mark)
+        h->nodes_mark = m->nodes.marks;
+    return agenda_has_passed(&m->nodes, h->nodes_mark);
+}
+
 static void end_if_over(struct fleet *f, struct handing *h)
 {
     bool is_late = clock_mono_ms() - h->mark.mono_ms >= HANDING_MS;
     json_t *unconfirmed;
 
-    if (!h->is_planned && !is_late && !book_catalog_edition(f->catalog)->number)
+    if (!h->is_planned && !is_processed(f, h) && !is_late)
         return;
     if (!h->is_planned) {
         list_each (node, store_clusters(f->store))
@@ -188,7 +213,7 @@ static void end_if_over(struct fleet *f, struct handing *h)
     handing_free(h);
 }
 
-/* Follows changes that no call is waiting for. Returns whether `p` may have to be recorded later. */
+/* Follows changes that no call is waiting for. Returns whether `p` may have to be recorded again. */
 static bool follow_process(struct fleet *f, struct process *p, int64_t restricted)
 {
     int64_t recorded = unconfirmed_revision(f->store, p);
@@ -196,7 +221,7 @@ static bool follow_process(struct fleet *f, struct process *p, int64_t restricte
 
     if (recorded) {
         record(f, p, recorded, judge(f, p, recorded));
-        return false;
+        return true;
     }
     /* Certificates and signing keys are renewed, too: only a call reports a process that cannot confirm. */
     reason = judge(f, p, p->awaited.revision);
@@ -213,13 +238,13 @@ static bool follow_process(struct fleet *f, struct process *p, int64_t restricte
     return false;
 }
 
-static bool follow_cluster(struct fleet *f, struct cluster *c)
+int64_t handing_follow_cluster(struct fleet *f, struct cluster *c)
 {
     int64_t restricted = admission_restricted(f->store, c);
     bool is_of_earlier_run = restricted <= store_opened_revision(f->store), is_pending = false;
 
     if (!restricted || c->state == CLUSTER_DELETING)
-        return false;
+        return 0;
     list_each (node, &c->processes) {
         struct process *p = list_item(node, struct process, node);
         /* Confirmations are not stored, so a process that has not reported yet may have confirmed before. */
@@ -227,21 +252,14 @@ static bool follow_cluster(struct fleet *f, struct cluster *c)
 
         is_pending |= follow_process(f, p, is_unknown || c->state == CLUSTER_CREATING ? 0 : restricted);
     }
-    return is_pending;
+    return is_pending ? 4 * LOOK_MS : 0;
 }
 
 int64_t handings_look(struct fleet *f)
 {
-    bool is_pending = false;
-    struct why why;
-
     list_each (node, &f->handings)
         end_if_over(f, list_item(node, struct handing, node));
-    list_each (node, store_clusters(f->store))
-        is_pending |= follow_cluster(f, list_item(node, struct cluster, node));
-    if (!f->held && unconfirmed_sweep(f->store, &why))
-        fleet_stop_broken(&why);
-    return !list_empty(&f->handings) ? LOOK_MS : is_pending ? 4 * LOOK_MS : 0;
+    return list_empty(&f->handings) ? 0 : LOOK_MS;
 }
 
 void handings_done(struct fleet *f)

@@ -1,9 +1,9 @@
 /* handing - finds out whether the brokers and controllers enforce their newest access files (admission.h).
  *
- * A change of access is recognized by its effect: after the next reconcile pass, the files of a cluster have
- * a newer revision. If the change may take access away, the API call waits until each process confirms that
- * revision, for at most HANDING_MS. It does not wait for a process that cannot confirm. A change that only
- * grants access waits for no confirmation.
+ * A change of access is recognized by its effect: once the loop has stepped the clusters that the change has
+ * marked, their files have a newer revision. If the change may take access away, the API call waits until
+ * each process confirms that revision, for at most HANDING_MS. It does not wait for a process that cannot
+ * confirm. A change that only grants access waits for no confirmation.
  *
  * A process that has not confirmed in time is recorded in security/unconfirmed.h, whether or not a call is
  * waiting. The waits themselves are in memory only. */
@@ -40,8 +40,9 @@ void handing_cancel(struct handing *h);
 /* Whether the IAM operation `action` must be refused (book_catalog_refuses). */
 bool handing_refuses(const struct fleet *f, struct str action);
 
-/* For the end of a reconcile pass: ends the waits that are over, and updates the record. Returns the
- * milliseconds after which to look again, or 0. */
+/* Updates the record of a cluster's processes. Returns the milliseconds after which to look again, or 0. */
+int64_t handing_follow_cluster(struct fleet *f, struct cluster *c);
+/* For the end of each turn of the loop: ends the waits that are over. Returns the same. */
 int64_t handings_look(struct fleet *f);
 /* All end without `done`. */
 void handings_done(struct fleet *f);

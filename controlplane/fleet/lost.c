@@ -7,6 +7,7 @@
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/node_state.h"
+#include "controlplane/store/placement.h"
 
 enum { AGAIN_MS = 10000 };
 
@@ -209,7 +210,7 @@ static int64_t due_ms(struct lost *l, const struct node *n, const struct check *
         return 0;
     if (now_ms < lost_at)
         return lost_at;
-    if (!reconcile_placed_on(store_clusters(l->store), n, &one))
+    if (!placement_first_on(l->store, n->name) || !reconcile_placed_on(store_clusters(l->store), n, &one))
         return 0;
     return c && c->again_ms > lost_at ? c->again_ms : lost_at;
 }
@@ -231,31 +232,20 @@ static bool follow_maintenance(struct lost *l, const struct node *n, int64_t now
     return suspended;
 }
 
-int64_t lost_look(struct lost *l, int64_t now_ms)
+int64_t lost_look(struct lost *l, const struct node *n, int64_t now_ms)
 {
-    int64_t soonest = 0;
+    struct check *c;
+    int64_t due;
 
-    if (!l->config->lost_after_s)
+    if (!l->config->lost_after_s || follow_maintenance(l, n, now_ms))
         return 0;
-    list_each (node, store_nodes(l->store)) {
-        const struct node *n = list_item(node, struct node, node);
-        bool suspended = follow_maintenance(l, n, now_ms);
-        struct check *c = find(l, n->name);
-        int64_t due = due_ms(l, n, c, now_ms), in = due > now_ms ? due - now_ms : AGAIN_MS;
-
-        if (suspended)
-            continue;
-        if (!due) {
-            if (c && !c->waits)
-                check_free(c);
-            continue;
-        }
-        if (due <= now_ms)
-            look_at(l, n, now_ms);
-        if (!soonest || in < soonest)
-            soonest = in;
-    }
-    return soonest;
+    c = find(l, n->name);
+    due = due_ms(l, n, c, now_ms);
+    if (!due && c && !c->waits)
+        check_free(c);
+    if (due && due <= now_ms)
+        look_at(l, n, now_ms);
+    return !due ? 0 : due > now_ms ? due - now_ms : AGAIN_MS;
 }
 
 void lost_done(struct lost *l)

@@ -25,8 +25,8 @@ struct lost {
     struct list checks; /* list_init */
 };
 
-/* When to look again, 0: when an event tells. */
-int64_t lost_look(struct lost *l, int64_t now_ms);
+/* When to look at the node again; 0: when it is marked. */
+int64_t lost_look(struct lost *l, const struct node *n, int64_t now_ms);
 void lost_done(struct lost *l);
 
 #endif

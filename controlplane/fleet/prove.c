@@ -3,6 +3,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/fleet/fleet_internal.h"
+#include "controlplane/store/marks.h"
 
 enum { PAUSE_MS = 1000, LATER_MS = 5000 };
 
@@ -73,7 +74,7 @@ static void on_answer(void *ctx, const json_t *answer)
             p->proven = p->restart;
         proof_free(q);
     }
-    fleet_wake(f);
+    marks_add_cluster(p ? p->cluster : NULL);
 }
 
 int64_t prove(struct fleet *f, struct process *p)

@@ -93,11 +93,13 @@ json_t *rebalance_of_node(struct store *s, const struct node *n)
 {
     json_t *all = json_array();
 
-    list_each(at, store_clusters(s)) {
-        struct cluster *c = list_item(at, struct cluster, node);
+    list_each(at, store_rebalancing(s)) {
+        struct cluster *c = list_item(at, struct cluster, rebalancing);
 
-        if (rebalance_under_way(c) && c->state != CLUSTER_DELETING &&
-            strcmp(json_get_text_or_empty(c->rebalance, "host"), n->name) == 0)
+        if (!rebalance_under_way(c))
+            list_remove(at);
+        else if (c->state != CLUSTER_DELETING &&
+                 strcmp(json_get_text_or_empty(c->rebalance, "host"), n->name) == 0)
             json_array_append_new(all, encode(c));
     }
     return all;
@@ -147,8 +149,8 @@ err_t rebalance_place(struct store *s, struct cluster *c, const struct rebalance
 
 static struct cluster *asked_of(struct store *s, const struct node *n, const struct rebalance_seen *seen)
 {
-    list_each(at, store_clusters(s)) {
-        struct cluster *c = list_item(at, struct cluster, node);
+    list_each(at, store_rebalancing(s)) {
+        struct cluster *c = list_item(at, struct cluster, rebalancing);
 
         if (strcmp(c->kafka_id, seen->cluster_id) == 0)
             return rebalance_under_way(c) && id_of(c) == seen->id &&

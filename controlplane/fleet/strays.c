@@ -6,6 +6,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/placement.h"
 #include "controlplane/store/temporary.h"
 
@@ -46,18 +47,13 @@ static bool keep_id_free(struct store *s, const char *id)
 {
     const char *slash = strchr(id, '/');
     long number = slash && strncmp(slash, "/broker-", 8) == 0 ? strtol(slash + 8, NULL, 10) : 0;
+    struct cluster *c = store_cluster_by_uuid(s, str_make(id, strcspn(id, "/")));
 
-    list_each (node, store_clusters(s)) {
-        struct cluster *c = list_item(node, struct cluster, node);
-
-        if (strncmp(c->uuid, id, strlen(c->uuid)) != 0 || id[strlen(c->uuid)] != '/' ||
-            number <= act_last_broker_id(c) || number > BROKERS_MAX || broker_id_is_temporary(number))
-            continue;
-        act_keep_broker_id(c, (int32_t)number);
-        store_put_cluster(s, c);
-        return true;
-    }
-    return false;
+    if (!c || number <= act_last_broker_id(c) || number > BROKERS_MAX || broker_id_is_temporary(number))
+        return false;
+    act_keep_broker_id(c, (int32_t)number);
+    store_put_cluster(s, c);
+    return true;
 }
 
 /* What is new among them is told; what runs elsewhere by now is to be stopped here. */
@@ -99,6 +95,8 @@ err_t strays_keep(const struct act *a, const struct node *n, json_t *list, bool 
         take(a, store_node(a->store, str_of(n->name)), stray);
     }
     json_object_set_new(store_strays(a->store), n->name, list ? list : json_array());
+    if (!json_equal(before, strays_of(a->store, n->name))) /* the deletion of objects waits for strays */
+        store_marks(a->store)->has_orphans = true;
     json_decref(before);
     *ret_changed |= begun;
     return begun ? store_commit(a->store, reterr) : ERR_OK;

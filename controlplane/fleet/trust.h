@@ -1,4 +1,4 @@
-/* trust - connects the rotation of klammd's CA (security/rotation.h) to the fleet. */
+/* trust - gives access to the rotation of klammd's CA (security/rotation.h). */
 #ifndef KLAMM_CONTROLPLANE_FLEET_TRUST_H
 #define KLAMM_CONTROLPLANE_FLEET_TRUST_H
 
@@ -7,7 +7,5 @@
 struct fleet;
 
 const struct rotation *fleet_rotation(const struct fleet *f);
-/* Advances the rotation. Returns when to call again; 0: only after a change. */
-int64_t fleet_rotate_ca(struct fleet *f);
 
 #endif

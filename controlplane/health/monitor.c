@@ -10,24 +10,18 @@
 #include "controlplane/health/checks.h"
 #include "controlplane/health/history.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/placement.h"
 #include "controlplane/store/replica.h"
 #include "controlplane/store/replicator.h"
 
-#define DOCUMENT_PREFIX "health/"
-
 enum {
     ROUND_MS = 1000,
     STALL_MS = 4000,
-    SLICE_ITEMS = 100, /* nodes and clusters together */
-    SLICES_MAX = 50,
-};
-
-struct tracked_cluster {
-    struct list node;
-    char *document_id;
-    struct health_history history;
-    bool exists; /* set during a round */
+    HEALTHY_MS = 10000, /* between assessments of a healthy cluster that nothing has marked */
+    RETURN_MS = 3000,   /* after the first report of one node, to wait for that of the others */
+    SLICE_ITEMS = 100,  /* nodes and clusters together */
+    SLICES_MAX = 10,
 };
 
 struct health_monitor {
@@ -35,34 +29,22 @@ struct health_monitor {
     struct fleet *fleet;
     const struct config *config;
     struct event *timer;
-    int64_t ticked_ms;
+    int64_t ticked_ms, returned_ms;
+    size_t reporting_n, counted_n; /* nodes that have reported: in the last round, and so far in this one */
     unsigned slice, slices;
-    struct list clusters;
-    struct map by_document_id;
+    struct map histories; /* by UUID */
 };
 
-static struct tracked_cluster *track_cluster(struct health_monitor *m, const char *document_id)
+static struct health_history *get_history(struct health_monitor *m, const char *uuid)
 {
-    struct tracked_cluster *t = map_get_str(&m->by_document_id, str_of(document_id));
+    struct health_history *history = map_get_str(&m->histories, str_of(uuid));
 
-    if (t)
-        return t;
-    t = mem_new(struct tracked_cluster);
-    t->document_id = mem_strdup(document_id);
-    history_init(&t->history,
-                 json_object_get(json_object_get(store_resources(m->store), document_id), "recorded"));
-    list_push(&m->clusters, &t->node);
-    (void)map_set(&m->by_document_id, document_id, strlen(document_id), t);
-    return t;
-}
-
-static void untrack_cluster(struct health_monitor *m, struct tracked_cluster *t)
-{
-    (void)map_remove(&m->by_document_id, t->document_id, strlen(t->document_id));
-    list_remove(&t->node);
-    history_done(&t->history);
-    mem_free(t->document_id);
-    mem_free(t);
+    if (history)
+        return history;
+    history = mem_new(struct health_history);
+    history_init(history, json_object_get(store_document(m->store, DOCUMENT_HEALTH, uuid), "recorded"));
+    (void)map_set(&m->histories, uuid, strlen(uuid), history);
+    return history;
 }
 
 static void commit_changes(struct health_monitor *m)
@@ -71,10 +53,9 @@ static void commit_changes(struct health_monitor *m)
 
     if (store_commit(m->store, &reason))
         fleet_stop_broken(&reason);
-    fleet_wake(m->fleet);
 }
 
-static void store_transitions(struct health_monitor *m, const struct cluster *c, struct tracked_cluster *t,
+static void store_transitions(struct health_monitor *m, const struct cluster *c, const json_t *recorded,
                               const json_t *events)
 {
     store_begin(m->store);
@@ -86,52 +67,49 @@ static void store_transitions(struct health_monitor *m, const struct cluster *c,
         store_put_event(m->store, c->arn, type, json_incref(json_object_get(event, "detail")), "%s", message);
         log_event(LOG_INFO, "health_event", "cluster=%s type=%s message=\"%s\"", c->name, type, message);
     }
-    if (json_object_size(t->history.recorded))
-        store_put_resource(m->store, t->document_id,
-                           json_pack("{s:o}", "recorded", json_deep_copy(t->history.recorded)));
-    else
-        store_remove_resource(m->store, t->document_id);
+    store_put_document(m->store, DOCUMENT_HEALTH, c->uuid,
+                       json_object_size(recorded) ? json_pack("{s:o}", "recorded", json_deep_copy(recorded))
+                                                  : NULL);
     commit_changes(m);
 }
 
-static void watch_cluster(struct health_monitor *m, const struct cluster *c)
+static void watch_cluster(struct health_monitor *m, struct cluster *c)
 {
-    OWNED_MEM char *document_id = mem_printf(DOCUMENT_PREFIX "%s", c->uuid);
-    struct tracked_cluster *t = track_cluster(m, document_id);
+    struct health_history *history = get_history(m, c->uuid);
     struct health h;
     json_t *events;
 
-    t->exists = true;
     health_of_cluster(m->store, m->config, c, &h);
-    events = history_step(&t->history, &h);
+    events = history_step(history, &h);
+    if (h.severity == HEALTH_OK && !json_object_size(history->recorded))
+        c->health_due_ms = h.mono_ms + HEALTHY_MS;
     health_done(&h);
     if (json_array_size(events))
-        store_transitions(m, c, t, events);
+        store_transitions(m, c, history->recorded, events);
     json_decref(events);
 }
 
 static void forget_deleted_clusters(struct health_monitor *m)
 {
-    list_each (node, &m->clusters) {
-        struct tracked_cluster *t = list_item(node, struct tracked_cluster, node);
+    struct slice key;
+    void *history;
+    size_t at = 0;
 
-        if (t->exists) {
-            t->exists = false;
+    while (m->histories.n > store_marks(m->store)->clusters.members_n &&
+           map_next(&m->histories, &at, &key, &history)) {
+        OWNED_MEM char *uuid = mem_strndup((const char *)key.p, key.n);
+
+        if (store_cluster_by_uuid(m->store, str_of(uuid)))
             continue;
-        }
-        if (json_object_get(store_resources(m->store), t->document_id)) {
+        if (store_document(m->store, DOCUMENT_HEALTH, uuid)) {
             store_begin(m->store);
-            store_remove_resource(m->store, t->document_id);
+            store_put_document(m->store, DOCUMENT_HEALTH, uuid, NULL);
             commit_changes(m);
         }
-        untrack_cluster(m, t);
+        history_done(history);
+        mem_free(map_remove(&m->histories, uuid, strlen(uuid)));
+        at = 0;
     }
-}
-
-/* By a hash, so that additions and removals during a round move nothing else to another slice. */
-static bool is_in_slice(const struct health_monitor *m, const char *key)
-{
-    return map_hash(0, key, strlen(key)) % m->slices == m->slice;
 }
 
 static bool has_processes(struct store *s, const struct node *n)
@@ -143,24 +121,41 @@ static bool has_processes(struct store *s, const struct node *n)
     return p;
 }
 
+static void watch_node(struct health_monitor *m, struct node *n, int64_t now_ms)
+{
+    bool watches_all = !list_empty(store_replicators(m->store)); /* a replicator can move to any node */
+
+    m->counted_n += n->reported_ms != 0;
+    if (!n->reported_ms && n->expected_ms < m->returned_ms + RETURN_MS - LIVENESS_TIMEOUT_MS &&
+        liveness_of(n, now_ms) != LIVENESS_UNREACHABLE)
+        n->expected_ms = m->returned_ms + RETURN_MS - LIVENESS_TIMEOUT_MS;
+    if (n->reported_ms && !n->has_hung_up && now_ms - n->reported_ms < LIVENESS_PROBE_MS)
+        return;
+    if (!watches_all && !has_processes(m->store, n)) {
+        n->expected_ms = now_ms;
+        return;
+    }
+    if (!n->session || n->has_hung_up || now_ms - n->reported_ms >= LIVENESS_TIMEOUT_MS)
+        for (struct process *p = placement_first_on(m->store, n->name); p; p = p->next_on_host)
+            p->cluster->health_due_ms = 0;
+    fleet_answer_poll(n);
+}
+
 /* A node that is unreachable stays so when klammd stalls; any other node gets a new timeout. */
 static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
 {
     bool has_stalled = now_ms - m->ticked_ms > STALL_MS;
-    bool watches_all = !list_empty(store_replicators(m->store)); /* a replicator can move to any node */
+    unsigned i = 0;
 
     list_each (node, store_nodes(m->store)) {
         struct node *n = list_item(node, struct node, node);
+        bool is_in_slice = i++ % m->slices == m->slice;
 
-        if (is_held || !n->expected_ms ||
+        if (is_held || (is_in_slice && !n->expected_ms) ||
             (has_stalled && liveness_of(n, m->ticked_ms) != LIVENESS_UNREACHABLE))
             n->expected_ms = now_ms;
-        if (is_held || !is_in_slice(m, n->name))
-            continue;
-        if (!watches_all && !has_processes(m->store, n))
-            n->expected_ms = now_ms;
-        else if (!n->reported_ms || n->has_hung_up || now_ms - n->reported_ms >= LIVENESS_PROBE_MS)
-            fleet_answer_poll(n);
+        if (!is_held && is_in_slice)
+            watch_node(m, n, now_ms);
     }
     m->ticked_ms = now_ms;
 }
@@ -168,12 +163,13 @@ static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
 static void watch_clusters(struct health_monitor *m)
 {
     struct why reason;
+    unsigned i = 0;
 
     store_begin_batch(m->store); /* the loss of a zone affects every cluster, and a commit may go to etcd */
     list_each (node, store_clusters(m->store)) {
-        const struct cluster *c = list_item(node, struct cluster, node);
+        struct cluster *c = list_item(node, struct cluster, node);
 
-        if (is_in_slice(m, c->uuid))
+        if (i++ % m->slices == m->slice && c->health_due_ms <= m->ticked_ms)
             watch_cluster(m, c);
     }
     if (m->slice + 1 == m->slices)
@@ -184,14 +180,14 @@ static void watch_clusters(struct health_monitor *m)
 
 static void begin_round(struct health_monitor *m)
 {
-    unsigned items = 0, slices, ms;
+    size_t items = store_marks(m->store)->nodes.members_n + store_marks(m->store)->clusters.members_n;
+    unsigned slices = items / SLICE_ITEMS < SLICES_MAX ? 1 + (unsigned)items / SLICE_ITEMS : SLICES_MAX;
+    unsigned ms = ROUND_MS / slices;
 
-    list_each (node, store_nodes(m->store))
-        items++;
-    list_each (node, store_clusters(m->store))
-        items++;
-    slices = items < SLICE_ITEMS * SLICES_MAX ? 1 + items / SLICE_ITEMS : SLICES_MAX;
-    ms = ROUND_MS / slices;
+    if (m->counted_n > m->reporting_n)
+        m->returned_ms = clock_mono_ms();
+    m->reporting_n = m->counted_n > m->reporting_n ? m->counted_n : m->reporting_n;
+    m->counted_n = 0;
     if (slices != m->slices)
         event_add(m->timer, &(struct timeval){ ms / 1000, (suseconds_t)(ms % 1000) * 1000 });
     m->slices = slices;
@@ -208,7 +204,7 @@ static void on_tick(evutil_socket_t fd, short what, void *ctx)
     watch_nodes(m, clock_mono_ms(), is_held);
     if (!is_held)
         watch_clusters(m);
-    if (is_held || ++m->slice == m->slices) /* only a complete round shows which clusters are deleted */
+    if (is_held || ++m->slice == m->slices)
         begin_round(m);
 }
 
@@ -220,10 +216,8 @@ struct health_monitor *health_monitor_new(struct event_base *base, struct store 
     const char *id;
 
     *m = (struct health_monitor){ .store = s, .fleet = f, .config = config, .ticked_ms = clock_mono_ms() };
-    list_init(&m->clusters);
-    json_object_foreach (store_resources(s), id, document)
-        if (strncmp(id, DOCUMENT_PREFIX, strlen(DOCUMENT_PREFIX)) == 0)
-            (void)track_cluster(m, id);
+    json_object_foreach (store_documents(s, DOCUMENT_HEALTH), id, document)
+        (void)get_history(m, id);
     m->timer = event_new(base, -1, EV_PERSIST, on_tick, m);
     begin_round(m);
     return m;
@@ -231,12 +225,17 @@ struct health_monitor *health_monitor_new(struct event_base *base, struct store 
 
 struct health_monitor *health_monitor_free(struct health_monitor *m)
 {
+    struct slice uuid;
+    void *history;
+
     if (!m)
         return NULL;
     event_free(m->timer);
-    while (!list_empty(&m->clusters))
-        untrack_cluster(m, list_item(m->clusters.next, struct tracked_cluster, node));
-    map_done(&m->by_document_id);
+    for (size_t at = 0; map_next(&m->histories, &at, &uuid, &history);) {
+        history_done(history);
+        mem_free(history);
+    }
+    map_done(&m->histories);
     mem_free(m);
     return NULL;
 }

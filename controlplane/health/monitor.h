@@ -5,10 +5,13 @@
  * Time during which klammd could not receive reports does not count against a node. While replicators exist,
  * nodes without processes are watched too.
  *
+ * A healthy cluster is assessed every ten seconds, and within a second of a mark, a report or a missing
+ * heartbeat. After klammd has started, a node does not become unreachable while others are still returning.
+ *
  * A large installation is visited in slices that are spread over the second. Otherwise the assessments and
  * the burst of reports would delay API calls.
  *
- * The recorded causes of a cluster are the document "health/UUID" of the resource table. */
+ * The recorded causes of a cluster are its DOCUMENT_HEALTH. */
 #ifndef KLAMM_CONTROLPLANE_HEALTH_MONITOR_H
 #define KLAMM_CONTROLPLANE_HEALTH_MONITOR_H
 

@@ -25,6 +25,8 @@
 #include <openssl/ssl.h>
 #include <stdint.h>
 
+#include "controlplane/http/handshakes.h"
+
 enum { GUARD_TICK_MS = 100 };
 
 struct guard_limits {
@@ -40,7 +42,7 @@ struct guard *guard_new(struct event_base *base, const struct guard_limits *limi
 void guard_release(struct guard *g);
 
 /* For evhttp's bevcb: the buffer of a connection that is about to be accepted; `tls` NULL: plain. */
-struct bufferevent *guard_connection(struct guard *g, SSL_CTX *tls);
+struct bufferevent *guard_connection(struct guard *g, struct handshakes *tls);
 
 /* The request is there in whole: its time no longer counts, its bytes do. `closed` is called when the
  * connection ends before guard_served; the guard has taken evhttp's closecb for itself. */

@@ -23,12 +23,13 @@
 #include "common/uuid.h"
 #include "controlplane/http/guard.h"
 
-enum { ACCEPT_AGAIN_MS = 200, ACCEPT_SAY_MS = 60000, BACKLOG = 1024 };
+enum { ACCEPT_AGAIN_MS = 200, ACCEPT_SAY_MS = 60000, BACKLOG = 4096 };
 
 struct http_server {
     struct http_server_options o;
     struct evhttp *http;
     struct guard *guard;
+    struct handshakes *handshakes; /* NULL: plain HTTP */
 };
 
 static struct bufferevent *new_connection(struct event_base *base, void *ctx)
@@ -36,7 +37,7 @@ static struct bufferevent *new_connection(struct event_base *base, void *ctx)
     struct http_server *s = ctx;
 
     (void)base;
-    return guard_connection(s->guard, s->o.tls);
+    return guard_connection(s->guard, s->handshakes);
 }
 
 static struct bufferevent *buffer_of(struct evhttp_request *raw)
@@ -239,6 +240,11 @@ err_t http_server_new(const struct http_server_options *o, struct http_server **
         return why(reterr, ERR_IO, "cannot listen on %s:%u: %s", o->host, o->port, strerror(errno));
     }
     evconnlistener_set_error_cb(evhttp_bound_socket_get_listener(bound), on_accept_error);
+    s->handshakes = o->tls ? handshakes_new(o->base, o->tls, evhttp_bound_socket_get_listener(bound)) : NULL;
+    if (o->tls && !s->handshakes) {
+        http_server_free(s);
+        return why(reterr, ERR_NOMEM, "cannot start the threads for TLS handshakes");
+    }
     *ret = s;
     return ERR_OK;
 }
@@ -247,6 +253,7 @@ struct http_server *http_server_free(struct http_server *s)
 {
     if (!s)
         return NULL;
+    handshakes_free(s->handshakes);
     evhttp_free(s->http);
     guard_release(s->guard);
     mem_free(s);

@@ -3,7 +3,7 @@
  * A handler answers exactly once, by http_reply, at once or after http_park. A parked request whose
  * client goes away is cancelled and gone.
  * What strangers may cost is bounded (guard.h): so many connections, a request within HTTP_REQUEST_MS, so
- * many bytes. Everything runs on the event loop's thread. */
+ * many bytes. Everything but TLS handshakes (handshakes.h) runs on the event loop's thread. */
 #ifndef KLAMM_CONTROLPLANE_HTTP_HTTP_H
 #define KLAMM_CONTROLPLANE_HTTP_HTTP_H
 

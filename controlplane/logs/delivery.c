@@ -42,6 +42,8 @@ static void publish_failures(struct log_delivery *d)
             if (strcmp(json_get_text_or_empty(failure, "cluster"), c->uuid) == 0)
                 (void)printable_copy(str_of(json_get_text_or_empty(failure, "reason")),
                                      sizeof(c->log_delivery_failure.text) - 1, c->log_delivery_failure.text);
+        if (*c->log_delivery_failure.text)
+            c->health_due_ms = 0;
     }
 }
 

@@ -29,7 +29,7 @@ const json_t *log_group_find(struct store *s, const struct config *config, const
 {
     OWNED_MEM char *arn = log_group_arn(config, name);
 
-    return json_object_get(store_resources(s), arn);
+    return store_document(s, DOCUMENT_LOG_GROUP, arn);
 }
 
 const char *log_group_id(const json_t *group)

@@ -181,7 +181,7 @@ static json_t *list_sinks(const struct log_service *s, int64_t now_ms)
     list_each(link, store_replicators(s->store))
         json_object_set_new(oldest, list_item(link, struct replicator, node)->id,
                             json_integer(now_ms - (int64_t)LOG_CLUSTER_RETENTION_DAYS * 86400 * 1000));
-    json_object_foreach (store_resources(s->store), id, document)
+    json_object_foreach (store_documents(s->store, DOCUMENT_LOG_GROUP), id, document)
         if (strncmp(id, prefix, strlen(prefix)) == 0)
             json_object_set_new(oldest, log_group_id(document),
                                 json_integer(log_group_oldest_ms(document, now_ms)));

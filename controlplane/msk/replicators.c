@@ -6,12 +6,10 @@
 #include "controlplane/msk/logging.h"
 #include "controlplane/spec/validate_replicator.h"
 #include "controlplane/store/event.h"
-#include "controlplane/store/resource_arn.h"
 
 bool rest_is_replicator_arn(const char *text)
 {
-    return strncmp(text, "arn:aws:kafka:", strlen("arn:aws:kafka:")) == 0 &&
-           resource_arn_has_type(text, ":replicator/");
+    return document_arn_matches(text, "kafka replicator/");
 }
 
 struct replicator *rest_find_replicator(struct call *c)

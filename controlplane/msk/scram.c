@@ -119,7 +119,7 @@ bool scram_seal(struct call *c, const struct cluster *cluster, json_t *all)
 void scram_keep(struct call *c, const struct cluster *cluster, json_t *all)
 {
     if (scram_seal(c, cluster, all))
-        document_put(c, arena_printf(c->arena, SCRAM_USERS_PREFIX "%s", cluster->uuid), all);
+        document_put_as(c, DOCUMENT_SCRAM_USERS, cluster->uuid, all);
     else
         json_decref(all);
 }

@@ -153,26 +153,19 @@ static void follow_cluster(struct call *c, const struct cluster *cluster, bool u
     }
     store_begin(c->store);
     put_events(c->store, cluster, entries);
-    store_put_resource(c->store, arena_printf(c->arena, SCRAM_USERS_PREFIX "%s", cluster->uuid), entries);
+    store_put_document(c->store, DOCUMENT_SCRAM_USERS, cluster->uuid, entries);
     call_commit(c);
-}
-
-static bool has_cluster(struct store *s, const char *uuid)
-{
-    list_each (node, store_clusters(s))
-        if (strcmp(list_item(node, struct cluster, node)->uuid, uuid) == 0)
-            return true;
-    return false;
 }
 
 static void forget_deleted_clusters(struct call *c)
 {
-    size_t n;
-    const char **ids = document_list(c, SCRAM_USERS_PREFIX, &n);
+    const char *uuid;
+    json_t *users;
+    void *next;
 
-    for (size_t i = 0; i < n; i++)
-        if (!has_cluster(c->store, ids[i] + strlen(SCRAM_USERS_PREFIX)))
-            document_remove(c, ids[i]);
+    json_object_foreach_safe (store_documents(c->store, DOCUMENT_SCRAM_USERS), next, uuid, users)
+        if (!store_cluster_by_uuid(c->store, str_of(uuid)))
+            document_put_as(c, DOCUMENT_SCRAM_USERS, uuid, NULL);
 }
 
 void scram_follow_all(struct call *c, bool upgrading)

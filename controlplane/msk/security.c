@@ -10,7 +10,6 @@
 #include "controlplane/msk/update.h"
 #include "controlplane/spec/validate.h"
 #include "controlplane/store/authority.h"
-#include "controlplane/store/resource_arn.h"
 
 static const char *const members[] = { "encryptionInfo", "clientAuthentication" };
 
@@ -72,8 +71,7 @@ void rest_check_authorities(struct call *c, const json_t *spec, const json_t *ol
     security_of(old, &before);
     for (size_t i = 0; i < json_array_size(s.authorities); i++) {
         const char *arn = json_string_value(json_array_get(s.authorities, i));
-        const json_t *authority =
-            resource_arn_has_type(arn, RESOURCE_ARN_AUTHORITY) ? document_find(c, arn) : NULL;
+        const json_t *authority = store_document(c->store, DOCUMENT_AUTHORITY, arn);
 
         if (has_text(before.authorities, arn))
             continue;

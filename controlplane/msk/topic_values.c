@@ -13,7 +13,7 @@ const char *topic_values_arn(struct call *c, const struct cluster *cluster)
 
 static const json_t *find_document(struct store *s, const char *topic_arn)
 {
-    return json_object_get(store_resources(s), topic_arn);
+    return store_document(s, DOCUMENT_TOPIC_VALUES, topic_arn);
 }
 
 static int64_t written_ms(const json_t *document)
@@ -69,9 +69,9 @@ static void make_room(struct store *s, const char *arn_prefix)
     json_t *document;
     size_t n = 0;
 
-    if (json_object_size(store_resources(s)) < TOPIC_VALUES_TOPICS_MAX)
+    if (json_object_size(store_documents(s, DOCUMENT_TOPIC_VALUES)) < TOPIC_VALUES_TOPICS_MAX)
         return;
-    json_object_foreach (store_resources(s), arn, document) {
+    json_object_foreach (store_documents(s, DOCUMENT_TOPIC_VALUES), arn, document) {
         if (!text_has_prefix(arn, arn_prefix))
             continue;
         n++;
@@ -80,11 +80,8 @@ static void make_room(struct store *s, const char *arn_prefix)
             oldest_ms = written_ms(document);
         }
     }
-    if (n >= TOPIC_VALUES_TOPICS_MAX) {
-        OWNED_MEM char *copy = mem_strdup(oldest);
-
-        store_remove_resource(s, copy);
-    }
+    if (n >= TOPIC_VALUES_TOPICS_MAX)
+        store_put_document(s, DOCUMENT_TOPIC_VALUES, oldest, NULL);
 }
 
 void topic_values_keep(struct store *s, const char *arn_prefix, const char *topic, const json_t *spellings,
@@ -105,10 +102,11 @@ void topic_values_keep(struct store *s, const char *arn_prefix, const char *topi
     if (json_object_size(bare) || json_object_size(kept)) {
         if (!before)
             make_room(s, arn_prefix);
-        store_put_resource(s, arn, json_pack("{s:O, s:O, s:I}", "bare", bare, "spellings", kept, "writtenMs",
-                                             (json_int_t)now_ms));
+        store_put_document(s, DOCUMENT_TOPIC_VALUES, arn,
+                           json_pack("{s:O, s:O, s:I}", "bare", bare, "spellings", kept,
+                                     "writtenMs", (json_int_t)now_ms));
     } else if (before) {
-        store_remove_resource(s, arn);
+        store_put_document(s, DOCUMENT_TOPIC_VALUES, arn, NULL);
     }
     json_decref(bare);
     json_decref(kept);
@@ -120,12 +118,9 @@ void topic_values_forget(struct store *s, const char *arn_prefix)
     json_t *value;
     void *next;
 
-    json_object_foreach_safe (store_resources(s), next, arn, value) {
-        OWNED_MEM char *topic = mem_strdup(arn);
-
-        if (text_has_prefix(topic, arn_prefix))
-            store_remove_resource(s, topic);
-    }
+    json_object_foreach_safe (store_documents(s, DOCUMENT_TOPIC_VALUES), next, arn, value)
+        if (text_has_prefix(arn, arn_prefix))
+            store_put_document(s, DOCUMENT_TOPIC_VALUES, arn, NULL);
 }
 
 /* --- topics that Kafka clients have deleted --- */
@@ -166,7 +161,7 @@ json_t *topic_values_find_deleted(struct store *s, const char *arn_prefix,
     json_t *arns = json_array(), *document;
     const char *arn;
 
-    json_object_foreach (store_resources(s), arn, document)
+    json_object_foreach (store_documents(s, DOCUMENT_TOPIC_VALUES), arn, document)
         if (text_has_prefix(arn, arn_prefix) && is_missing(listing, arn + strlen(arn_prefix)) &&
             topic_values_is_removable(s, arn, now_ms))
             json_array_append_new(arns, json_string(arn));

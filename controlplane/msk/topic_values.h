@@ -2,7 +2,7 @@
  * can return them unchanged (api/rest/topic_spelling.h).
  *
  * The broker's value is authoritative: a spelling is returned only while it means the same. A topic that
- * needs one has a document in store_resources(), under its ARN:
+ * needs one has a document in the store, under its ARN:
  *
  *   bare       {name: true} for values written as JSON numbers or booleans. They keep that type when a Kafka
  *              client changes them. Documents of earlier releases have only this member.

@@ -5,6 +5,8 @@
 
 #define RATIO "min.cleanable.dirty.ratio"
 
+#define C "arn:aws:kafka:r:1:topic/c/"
+
 static void keep(struct store *s, const char *topic, const char *configs, bool replace, int64_t now_ms)
 {
     json_error_t error;
@@ -12,7 +14,7 @@ static void keep(struct store *s, const char *topic, const char *configs, bool r
 
     assert_non_null(spellings);
     store_begin(s);
-    topic_values_keep(s, "c/", topic, spellings, replace, now_ms);
+    topic_values_keep(s, C, topic, spellings, replace, now_ms);
     stores_commit(s);
     json_decref(spellings);
 }
@@ -20,7 +22,7 @@ static void keep(struct store *s, const char *topic, const char *configs, bool r
 static void expect(struct store *s, const char *name, const char *brokers_value, const char *spelling)
 {
     json_t *configs = json_pack("{s:s}", name, brokers_value);
-    OWNED_MEM char *text = topic_values_print(s, "c/t", configs, true);
+    OWNED_MEM char *text = topic_values_print(s, C "t", configs, true);
     OWNED_MEM char *wanted = mem_printf("{\"%s\":%s}", name, spelling);
 
     assert_string_equal(text, wanted);
@@ -42,7 +44,7 @@ static void spellings_survive_a_restart_and_yield_to_the_broker(void **state)
     expect(s, "preallocate", "false", "\"False\"");
     expect(s, "preallocate", "true", "\"true\"");
     keep(s, "t", "{\"" RATIO "\":null,\"preallocate\":\"false\"}", false, 3);
-    assert_null(json_object_get(store_resources(s), "c/t"));
+    assert_null(store_document(s, DOCUMENT_TOPIC_VALUES, C "t"));
     store_free(s);
 }
 
@@ -53,13 +55,13 @@ static void documents_of_earlier_releases_keep_their_types(void **state)
 
     (void)state;
     store_begin(s);
-    store_put_resource(s, "c/t", json_pack("{s:{s:b}}", "bare", "retention.ms", true));
+    store_put_document(s, DOCUMENT_TOPIC_VALUES, C "t", json_pack("{s:{s:b}}", "bare", "retention.ms", true));
     stores_commit(s);
     expect(s, "retention.ms", "5", "5");
     keep(s, "t", "{\"" RATIO "\":\"0.10\"}", false, 1);
     expect(s, "retention.ms", "5", "5");
     keep(s, "t", "{}", true, 2);
-    assert_null(json_object_get(store_resources(s), "c/t"));
+    assert_null(store_document(s, DOCUMENT_TOPIC_VALUES, C "t"));
     store_free(s);
 }
 
@@ -74,21 +76,23 @@ static void stored_spellings_are_bounded(void **state)
     expect(s, "retention.ms", "5", "\"5\"");
     keep(s, "oldest", "{\"retention.ms\":5}", true, 1);
     for (int i = 1; i < TOPIC_VALUES_TOPICS_MAX; i++) { /* in memory only, for speed */
-        OWNED_MEM char *arn = mem_printf("c/%d", i);
+        OWNED_MEM char *arn = mem_printf(C "%d", i);
 
-        json_object_set_new(store_resources(s), arn, json_pack("{s:i}", "writtenMs", 2));
+        json_object_set_new(store_documents(s, DOCUMENT_TOPIC_VALUES), arn,
+                            json_pack("{s:i}", "writtenMs", 2));
     }
-    json_object_set_new(store_resources(s), "other/t", json_object());
+    json_object_set_new(store_documents(s, DOCUMENT_TOPIC_VALUES), "other/t", json_object());
     keep(s, "t", "{\"retention.ms\":5}", true, 3);
-    assert_int_equal(json_object_size(store_resources(s)), TOPIC_VALUES_TOPICS_MAX + 1);
-    assert_null(json_object_get(store_resources(s), "c/oldest"));
+    assert_int_equal(json_object_size(store_documents(s, DOCUMENT_TOPIC_VALUES)),
+                     TOPIC_VALUES_TOPICS_MAX + 1);
+    assert_null(store_document(s, DOCUMENT_TOPIC_VALUES, C "oldest"));
     expect(s, "retention.ms", "5", "5");
     store_free(s);
 }
 
 static void expect_deleted(struct store *s, struct topic_listing listing, int64_t now_ms, const char *wanted)
 {
-    json_t *arns = topic_values_find_deleted(s, "c/", &listing, now_ms);
+    json_t *arns = topic_values_find_deleted(s, C, &listing, now_ms);
     OWNED_MEM char *text = json_dumps(arns, JSON_COMPACT);
 
     assert_string_equal(text, wanted);
@@ -107,14 +111,14 @@ static void a_listing_reveals_deleted_topics_only_within_its_range(void **state)
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
         keep(s, names[i], "{\"retention.ms\":5}", true, 0);
     expect_deleted(s, (struct topic_listing){ "", "", b, false }, later - 1, "[]");
-    expect_deleted(s, (struct topic_listing){ "", "", b, false }, later, "[\"c/a\",\"c/c\"]");
-    expect_deleted(s, (struct topic_listing){ "", "", b, true }, later, "[\"c/a\"]");
-    expect_deleted(s, (struct topic_listing){ "", "a", b, false }, later, "[\"c/c\"]");
+    expect_deleted(s, (struct topic_listing){ "", "", b, false }, later, "[\"" C "a\",\"" C "c\"]");
+    expect_deleted(s, (struct topic_listing){ "", "", b, true }, later, "[\"" C "a\"]");
+    expect_deleted(s, (struct topic_listing){ "", "a", b, false }, later, "[\"" C "c\"]");
     expect_deleted(s, (struct topic_listing){ "b", "", b, false }, later, "[]");
     store_begin(s);
-    topic_values_forget(s, "c/");
+    topic_values_forget(s, C);
     stores_commit(s);
-    assert_int_equal(json_object_size(store_resources(s)), 0);
+    assert_int_equal(json_object_size(store_documents(s, DOCUMENT_TOPIC_VALUES)), 0);
     json_decref(b);
     store_free(s);
 }

@@ -349,7 +349,8 @@ static void forget_topics(struct call *c, json_t *arns)
     if (json_array_size(arns) && store_has_room(c->store)) {
         store_begin(c->store);
         for (size_t i = 0; i < json_array_size(arns); i++)
-            store_remove_resource(c->store, json_string_value(json_array_get(arns, i)));
+            store_put_document(c->store, DOCUMENT_TOPIC_VALUES, json_string_value(json_array_get(arns, i)),
+                               NULL);
         call_commit(c);
     }
     json_decref(arns);

@@ -6,11 +6,10 @@
 #include "controlplane/call/documents.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/spec/validate.h"
-#include "controlplane/store/resource_arn.h"
 
 const json_t *vpc_connection_find(struct call *c, const char *arn)
 {
-    return resource_arn_has_type(arn, ADMISSION_VPC_CONNECTION) ? document_find(c, arn) : NULL;
+    return store_document(c->store, DOCUMENT_VPC_CONNECTION, arn);
 }
 
 static bool is_known_network(struct call *c, const char *id)
@@ -112,7 +111,7 @@ static json_t *new_connection(struct call *c, const struct cluster *cluster, jso
 static void keep_new(struct call *c, struct cluster *cluster, json_t *connection)
 {
     const char *arn = arena_printf(c->arena, "arn:aws:kafka:%s:%s%s%s/%s/%s", c->config->region,
-                                   c->config->account_id, ADMISSION_VPC_CONNECTION,
+                                   c->config->account_id, ":vpc-connection/",
                                    c->config->account_id, cluster->name, document_uuid(c));
 
     document_put(c, arn, connection);
@@ -195,7 +194,7 @@ static void list(struct call *c, const char *member, const struct cluster *clust
     c->answer = json_pack("{s:o}", member, items);
     if (call_refused(c) || !call_page(c, &page))
         return;
-    arns = document_list(c, "arn:aws:kafka:", &n);
+    arns = document_list(c, DOCUMENT_VPC_CONNECTION, "", &n);
     for (size_t i = 0; i < n; i++) {
         const json_t *connection = vpc_connection_find(c, arns[i]);
 

@@ -295,7 +295,7 @@ static void find_key(struct call *c, const char *id, struct resource *r)
     use_document(c, r->arn, r);
     r->policy_required = r->policy != NULL;
     aliases = json_array();
-    arns = document_list(c, allow_arn(c, "kms", "alias/"), &n);
+    arns = document_list(c, DOCUMENT_KMS, allow_arn(c, "kms", "alias/"), &n);
     for (size_t i = 0; i < n; i++)
         if (strcmp(json_get_text(document_find(c, arns[i]), "target"), r->arn) == 0)
             json_array_append_new(aliases, json_string(strstr(arns[i], "alias/")));

@@ -1,7 +1,6 @@
 #include "controlplane/store/authority.h"
 
 #include "common/json.h"
-#include "controlplane/store/resource_arn.h"
 
 const char *authority_state(const json_t *authority, int64_t now_ms)
 {
@@ -14,8 +13,7 @@ const char *authority_state(const json_t *authority, int64_t now_ms)
 static err_t find(struct store *s, const char *arn, int64_t now_ms, const json_t **ret,
                   struct why *reterr)
 {
-    const json_t *a =
-        resource_arn_has_type(arn, RESOURCE_ARN_AUTHORITY) ? json_object_get(store_resources(s), arn) : NULL;
+    const json_t *a = store_document(s, DOCUMENT_AUTHORITY, arn);
 
     if (!a)
         return why(reterr, ERR_NOT_FOUND, "Certificate authority %s was not found.", arn);

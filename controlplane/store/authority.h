@@ -1,7 +1,7 @@
 /* authority - private certificate authorities as the store keeps them, for whoever trusts what they
  * sign.
  *
- * An authority is a document under its ARN (store_resources); controlplane/aws/pca/pca.h has all
+ * An authority is a document under its ARN (store/documents.h); controlplane/aws/pca/pca.h has all
  * members and is the only writer. Read here: state, notAfterMs, certificate. */
 #ifndef KLAMM_CONTROLPLANE_STORE_AUTHORITY_H
 #define KLAMM_CONTROLPLANE_STORE_AUTHORITY_H

@@ -10,7 +10,7 @@ static void put(struct store *s, const char *state)
     struct why reason;
 
     store_begin(s);
-    store_put_resource(s, ARN,
+    store_put_document(s, DOCUMENT_AUTHORITY, ARN,
                        json_pack("{s:s, s:I, s:s, s:s}", "state", state, "notAfterMs",
                                  (json_int_t)1000, "certificate", "own\n", "chain", "root\n"));
     assert_ok(store_commit(s, &reason));
@@ -46,7 +46,7 @@ static void other_documents_are_no_authorities(void **state)
 
     (void)state;
     store_begin(s);
-    store_put_resource(s, "arn:aws:kms:us-east-1:1:key/1",
+    store_put_document(s, DOCUMENT_KMS, "arn:aws:kms:us-east-1:1:key/1",
                        json_pack("{s:s, s:I}", "state", "ACTIVE", "notAfterMs", (json_int_t)9));
     assert_ok(store_commit(s, &reason));
     assert_int_equal(authority_certificate(s, "arn:aws:kms:us-east-1:1:key/1", 1, &own, &reason),

@@ -144,12 +144,12 @@ err_t store_succeed(struct store *s, int64_t now_ms, struct why *reterr)
 
 err_t store_undo_revocations(struct store *s, struct why *reterr)
 {
-    const json_t *old = json_object_get(store_resources(s), REVOCATIONS_ID);
+    const json_t *old = store_document(s, DOCUMENT_REVOCATIONS, "");
     json_t *record = old ? json_deep_copy(old) : json_object();
 
     json_object_set_new(record, "generation", json_integer(s->generation));
     json_object_set_new(record, "known", json_integer(INT64_MAX));
     store_begin(s);
-    store_put_resource(s, REVOCATIONS_ID, record);
+    store_put_document(s, DOCUMENT_REVOCATIONS, "", record);
     return store_commit(s, reterr);
 }

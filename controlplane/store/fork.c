@@ -71,6 +71,7 @@ static void copy_node(struct store *to, const struct node *n)
 
     *m = *n;
     m->node = keep.node;
+    m->agenda = keep.agenda;
     m->name = keep.name;
     m->zone = keep.zone;
 }
@@ -94,16 +95,12 @@ static void copy_configuration(struct store *to, struct configuration *k)
 
 struct store *store_fork(struct store *s)
 {
-    struct store *to = mem_new(struct store);
+    struct store *to = store_new();
 
     to->origin = s;
-    list_init(&to->clusters);
-    list_init(&to->operations);
-    list_init(&to->nodes);
-    list_init(&to->configurations);
-    list_init(&to->replicators);
     replicators_copy(to, s);
-    to->resources = json_deep_copy(s->resources);
+    for (int kind = 0; kind < DOCUMENT_KINDS_N; kind++)
+        to->documents[kind].by_name = json_deep_copy(s->documents[kind].by_name);
     to->identities = json_deep_copy(s->identities);
     to->strays = json_deep_copy(s->strays);
     to->revision = to->stored_revision = s->revision;

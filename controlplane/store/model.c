@@ -3,6 +3,8 @@
 
 #include "controlplane/store/store_private.h"
 
+#include "controlplane/store/placement.h"
+
 const char *store_cluster_state_name(enum cluster_state s)
 {
     static const char *const names[] = { "CREATING", "ACTIVE",   "DELETING",        "FAILED",
@@ -57,6 +59,26 @@ void store_set_json(json_t **member, json_t *value)
     *member = value;
 }
 
+struct store *store_new(void)
+{
+    struct store *s = mem_new(struct store);
+
+    list_init(&s->clusters);
+    list_init(&s->operations);
+    list_init(&s->nodes);
+    list_init(&s->configurations);
+    list_init(&s->replicators);
+    list_init(&s->rebalancing);
+    agenda_init(&s->marks.clusters);
+    agenda_init(&s->marks.nodes);
+    return s;
+}
+
+struct list *store_rebalancing(struct store *s)
+{
+    return &s->rebalancing;
+}
+
 struct list *store_clusters(struct store *s)
 {
     return &s->clusters;
@@ -74,13 +96,20 @@ struct list *store_nodes(struct store *s)
 
 struct cluster *store_cluster(struct store *s, struct str arn)
 {
-    list_each(node, &s->clusters) {
-        struct cluster *c = list_item(node, struct cluster, node);
+    return map_get_str(&s->clusters_by_arn, arn);
+}
 
-        if (str_is(arn, c->arn))
-            return c;
-    }
-    return NULL;
+/* A new cluster gets its UUID after it has been added. */
+struct cluster *store_cluster_by_uuid(struct store *s, struct str uuid)
+{
+    if (s->clusters_by_uuid.n != s->clusters_by_arn.n)
+        list_each(node, &s->clusters) {
+            struct cluster *c = list_item(node, struct cluster, node);
+
+            if (c->uuid)
+                (void)map_set(&s->clusters_by_uuid, c->uuid, strlen(c->uuid), c);
+        }
+    return map_get_str(&s->clusters_by_uuid, uuid);
 }
 
 struct cluster *store_cluster_named(struct store *s, struct str name)
@@ -96,13 +125,7 @@ struct cluster *store_cluster_named(struct store *s, struct str name)
 
 struct operation *store_operation(struct store *s, struct str arn)
 {
-    list_each(node, &s->operations) {
-        struct operation *o = list_item(node, struct operation, node);
-
-        if (str_is(arn, o->arn))
-            return o;
-    }
-    return NULL;
+    return map_get_str(&s->operations_by_arn, arn);
 }
 
 /* One at a time: the newest, if any. */
@@ -134,7 +157,10 @@ struct cluster *store_cluster_new(struct store *s, const char *arn, const char *
     c->tags = tags;
     c->scaling = json_object();
     list_init(&c->processes);
+    list_init(&c->rebalancing);
     list_push(&s->clusters, &c->node);
+    (void)map_set(&s->clusters_by_arn, arn, strlen(arn), c);
+    agenda_add(&s->marks.clusters, &c->agenda);
     return c;
 }
 
@@ -164,6 +190,7 @@ struct operation *store_operation_new(struct store *s, const char *arn, const ch
     o->plan = json_object();
     /* first in the ring: newest first */
     list_push(s->operations.next, &o->node);
+    (void)map_set(&s->operations_by_arn, arn, strlen(arn), o);
     if (cluster)
         cluster->newest = o;
     return o;
@@ -177,14 +204,16 @@ struct node *store_node_new(struct store *s, const char *name, const char *zone)
     n->zone = mem_strdup(zone);
     list_push(&s->nodes, &n->node);
     (void)map_set(&s->nodes_by_name, n->name, strlen(n->name), n);
+    agenda_add(&s->marks.nodes, &n->agenda);
+    s->marks.has_capacity = true;
     return n;
 }
 
 void process_forget(struct process *p)
 {
-    placement_discard(p->cluster->store);
+    placement_set_host(p, NULL);
+    p->cluster->store->marks.has_orphans = true;
     list_remove(&p->node);
-    mem_free(p->host);
     mem_free(p->zone);
     mem_free(p->subnet_id);
     mem_free(p->address);
@@ -202,6 +231,12 @@ void cluster_forget(struct cluster *c)
     while (!list_empty(&c->processes))
         process_forget(list_item(c->processes.next, struct process, node));
     list_remove(&c->node);
+    list_remove(&c->rebalancing);
+    (void)map_remove(&c->store->clusters_by_arn, c->arn, strlen(c->arn));
+    if (c->uuid)
+        (void)map_remove(&c->store->clusters_by_uuid, c->uuid, strlen(c->uuid));
+    agenda_remove(&c->store->marks.clusters, &c->agenda);
+    c->store->marks.has_orphans = true;
     mem_free(c->arn);
     mem_free(c->name);
     mem_free(c->uuid);

@@ -10,11 +10,6 @@ enum { ID_BYTES = 300, MESSAGE_BYTES = 1024 };
 static const char *const maintenance_names[] = { "NONE", "ENTERING", "ACTIVE", "LEAVING" };
 static const char *const drain_names[] = { "NONE", "RUNNING", "DONE" };
 
-static void format_id(const char *name, char ret[ID_BYTES])
-{
-    (void)snprintf(ret, ID_BYTES, "node-state/%s", name);
-}
-
 static unsigned parse_name(const json_t *value, const char *const *names, unsigned n)
 {
     const char *text = json_string_value(value);
@@ -27,11 +22,9 @@ static unsigned parse_name(const json_t *value, const char *const *names, unsign
 
 struct node_state node_state_get(struct store *s, const char *name)
 {
-    char id[ID_BYTES];
     const json_t *document;
 
-    format_id(name, id);
-    document = json_object_get(store_resources(s), id);
+    document = store_document(s, DOCUMENT_NODE_STATE, name);
     return (struct node_state){
         .cordoned = json_is_true(json_object_get(document, "cordoned")),
         .maintenance = (enum node_maintenance)parse_name(json_object_get(document, "maintenance"),
@@ -43,14 +36,11 @@ struct node_state node_state_get(struct store *s, const char *name)
 
 void node_state_put(struct store *s, const char *name, struct node_state state)
 {
-    char id[ID_BYTES];
-
-    format_id(name, id);
     if (!state.cordoned && state.maintenance == NODE_MAINTENANCE_NONE && state.drain == NODE_DRAIN_NONE) {
-        store_remove_resource(s, id);
+        store_put_document(s, DOCUMENT_NODE_STATE, name, NULL);
         return;
     }
-    store_put_resource(s, id,
+    store_put_document(s, DOCUMENT_NODE_STATE, name,
                        json_pack("{s:b, s:s, s:s}", "cordoned", state.cordoned, "maintenance",
                                  maintenance_names[state.maintenance], "drain", drain_names[state.drain]));
 }

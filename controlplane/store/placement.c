@@ -1,15 +1,17 @@
 #include "controlplane/store/placement.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "controlplane/store/store_private.h"
+
+enum { NAME_BYTES = 32 };
 
 void placement_discard(struct store *s)
 {
     if (!s->placement.is_built)
         return;
     map_done(&s->placement.first_by_host);
-    map_done(&s->placement.clusters_by_uuid);
     s->placement = (struct placement_index){ 0 };
 }
 
@@ -21,12 +23,11 @@ static const struct placement_index *get_index(struct store *s)
     for (struct list *node = s->clusters.prev; !index->is_built && node != &s->clusters; node = node->prev) {
         struct cluster *c = list_item(node, struct cluster, node);
 
-        if (!list_empty(&c->processes))
-            (void)map_set(&index->clusters_by_uuid, c->uuid, strlen(c->uuid), c);
         for (struct list *at = c->processes.prev; at != &c->processes; at = at->prev) {
             struct process *p = list_item(at, struct process, node);
 
-            p->next_on_host = map_set(&index->first_by_host, p->host, strlen(p->host), p);
+            if (p->host)
+                p->next_on_host = map_set(&index->first_by_host, p->host, strlen(p->host), p);
         }
     }
     index->is_built = true;
@@ -35,6 +36,9 @@ static const struct placement_index *get_index(struct store *s)
 
 void placement_set_host(struct process *p, const char *host)
 {
+    if (p->host)
+        marks_add_node(p->cluster->store, store_node(p->cluster->store, str_of(p->host)));
+    marks_note_cluster_change(p->cluster);
     store_set_text(&p->host, host);
     placement_discard(p->cluster->store);
 }
@@ -47,15 +51,18 @@ struct process *placement_first_on(struct store *s, const char *host)
 struct process *store_process(struct store *s, struct str id)
 {
     const char *slash = id.n ? memchr(id.p, '/', id.n) : NULL;
-    struct cluster *c = slash ? map_get(&get_index(s)->clusters_by_uuid, id.p, (size_t)(slash - id.p)) : NULL;
+    struct cluster *c = slash ? store_cluster_by_uuid(s, str_make(id.p, (size_t)(slash - id.p))) : NULL;
 
     if (!c)
         return NULL;
     list_each (at, &c->processes) {
         struct process *p = list_item(at, struct process, node);
-        OWNED_MEM char *own = store_process_id(p);
+        char name[NAME_BYTES];
 
-        if (str_is(id, own))
+        if (id.n < 2 || id.p[id.n - 1] != '0' + p->node_id % 10) /* formatting every name would be slow */
+            continue;
+        (void)snprintf(name, sizeof(name), "/%s-%d", store_process_kind_name(p->kind), p->node_id);
+        if (str_is(str_make(slash, id.n - (size_t)(slash - id.p)), name))
             return p;
     }
     return NULL;

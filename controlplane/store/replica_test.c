@@ -179,7 +179,7 @@ static void rows_from_the_future_are_corrected_by_the_log(void **state)
 static void put_resource(struct store *s, const char *id)
 {
     store_begin(s);
-    store_put_resource(s, id, json_object());
+    store_put_document(s, DOCUMENT_EC2, id, json_object());
     assert_ok(store_commit(s, NULL));
 }
 
@@ -209,13 +209,13 @@ static void a_commit_that_is_not_published_is_not_in_the_file(void **state)
     put_resource(w->store, "kept");
     w->failure = ERR_NOT_LEADER;
     store_begin(w->store);
-    store_put_resource(w->store, "lost", json_object());
+    store_put_document(w->store, DOCUMENT_EC2, "lost", json_object());
     assert_int_equal(store_commit(w->store, NULL), ERR_NOT_LEADER);
     w->store = store_free(w->store);
     assert_ok(store_open_copy(path, &w->store, NULL));
     assert_true(store_is_replica(w->store));
-    assert_non_null(json_object_get(store_resources(w->store), "kept"));
-    assert_null(json_object_get(store_resources(w->store), "lost"));
+    assert_non_null(store_document(w->store, DOCUMENT_EC2, "kept"));
+    assert_null(store_document(w->store, DOCUMENT_EC2, "lost"));
 }
 
 static void a_row_fits_a_newer_schema_but_not_an_older_one(void **state)

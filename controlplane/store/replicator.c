@@ -205,6 +205,7 @@ void store_put_replicator(struct store *s, const struct replicator *r)
     OWNED_MEM char *fleet = json_dumps(r->fleet, JSON_COMPACT);
 
     INVARIANT(s->in_transaction);
+    s->marks.task_changes++;
     store_run(s,
               "INSERT INTO replicator VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)"
               " ON CONFLICT (arn) DO UPDATE SET current_version = excluded.current_version,"
@@ -234,6 +235,7 @@ void store_touch_replicator(struct store *s, struct replicator *r)
 void store_remove_replicator(struct store *s, struct replicator *r)
 {
     INVARIANT(s->in_transaction);
+    s->marks.task_changes++;
     store_run(s, "DELETE FROM replicator WHERE arn = ?", "s", r->arn);
     store_put_event(s, r->arn, "REPLICATOR_DELETED", NULL, "Replicator %s was deleted.", r->name);
     store_run(s,

@@ -30,14 +30,12 @@ static err_t load_key(const char *data_dir, uint8_t ret[SEAL_KEY_BYTES], struct 
 /* The associated data. It prevents a verifier from being copied to another user or cluster. */
 static char *seal_name(const struct cluster *c, const char *key, const json_t *entry)
 {
-    return mem_printf(SCRAM_USERS_PREFIX "%s\n%s\n%s", c->uuid, key, json_get_text(entry, "name"));
+    return mem_printf("scram/%s\n%s\n%s", c->uuid, key, json_get_text(entry, "name"));
 }
 
 json_t *scram_users_stored(struct store *s, const struct cluster *c)
 {
-    OWNED_MEM char *id = mem_printf(SCRAM_USERS_PREFIX "%s", c->uuid);
-
-    return json_object_get(store_resources(s), id);
+    return store_document(s, DOCUMENT_SCRAM_USERS, c->uuid);
 }
 
 static void seal_entry(const uint8_t sealing[SEAL_KEY_BYTES], const char *name, json_t *entry)

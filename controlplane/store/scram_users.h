@@ -17,8 +17,6 @@
 
 #include "controlplane/store/store.h"
 
-#define SCRAM_USERS_PREFIX "scram/"
-
 /* Returns the entries of a cluster, borrowed, or NULL if it never had any. */
 json_t *scram_users_stored(struct store *s, const struct cluster *c);
 

@@ -34,15 +34,16 @@ static void corrupt(struct store *s, const char *what)
 
 void store_run(struct store *s, const char *sql, const char *types, ...)
 {
-    sqlite3_stmt *q = NULL;
+    sqlite3_stmt *q = map_get_str(&s->statements, str_of(sql));
     va_list args;
 
     if (s->failed || !s->db) /* a fork has none */
         return;
-    if (sqlite3_prepare_v2(s->db, sql, -1, &q, NULL)) {
+    if (!q && sqlite3_prepare_v2(s->db, sql, -1, &q, NULL)) {
         fail(s);
         return;
     }
+    (void)map_set(&s->statements, sql, strlen(sql), q);
     va_start(args, types);
     for (int i = 0; types[i]; i++) {
         if (types[i] == 's')
@@ -53,7 +54,21 @@ void store_run(struct store *s, const char *sql, const char *types, ...)
     va_end(args);
     if (sqlite3_step(q) != SQLITE_DONE)
         fail(s);
-    sqlite3_finalize(q);
+    sqlite3_reset(q);
+    sqlite3_clear_bindings(q);
+}
+
+static void close_database(struct store *s)
+{
+    struct slice sql;
+    void *q;
+
+    for (size_t at = 0; map_next(&s->statements, &at, &sql, &q);)
+        sqlite3_finalize(q);
+    map_done(&s->statements);
+    s->statements = (struct map){ 0 };
+    sqlite3_close(s->db);
+    s->db = NULL;
 }
 
 /* Calls `row` for every row. */
@@ -140,6 +155,7 @@ static void load_rebalance(struct store *s, sqlite3_stmt *q)
     store_set_json(&c->rebalance, json_loads(row_text(q, "wish"), 0, NULL));
     if (!json_is_object(c->rebalance))
         corrupt(s, c->arn);
+    list_push(&s->rebalancing, &c->rebalancing);
     event_told_rebalance(c);
 }
 
@@ -206,7 +222,7 @@ static void load_resource(struct store *s, sqlite3_stmt *q)
 
     if (!json_is_object(document))
         corrupt(s, row_text(q, "id"));
-    json_object_set_new(s->resources, row_text(q, "id"), document);
+    documents_load_row(s, row_text(q, "id"), document);
 }
 
 static void load_identity(struct store *s, sqlite3_stmt *q)
@@ -354,8 +370,7 @@ err_t store_open_database(const char *path, sqlite3 **ret, struct why *reterr)
 /* Alone with the file SQLite needs no other one beside it, for which there is no room. */
 static err_t open_cramped(struct store *s, const char *path, struct why *reterr)
 {
-    sqlite3_close(s->db);
-    s->db = NULL;
+    close_database(s);
     s->cramped = true;
     if (sqlite3_open_v2(path, &s->db, SQLITE_OPEN_READWRITE, NULL) ||
         sqlite3_exec(s->db, "PRAGMA locking_mode = EXCLUSIVE; SELECT count(*) FROM cluster", NULL,
@@ -376,8 +391,7 @@ static bool has_room_to_write(struct store *s)
         return false;
     if (!s->cramped)
         return true;
-    sqlite3_close(s->db);
-    s->db = NULL;
+    close_database(s);
     if (store_open_database(s->path, &s->db, &reason))
         return open_cramped(s, s->path, &reason), false;
     s->cramped = false;
@@ -427,16 +441,10 @@ static err_t move_to_memory(struct store *s)
 
 static err_t open_and_load(const char *path, bool is_copy, struct store **ret, struct why *reterr)
 {
-    OWNED(store) s = mem_new(struct store);
+    OWNED(store) s = store_new();
     err_t e;
 
-    list_init(&s->clusters);
-    list_init(&s->operations);
-    list_init(&s->nodes);
-    list_init(&s->configurations);
-    list_init(&s->replicators);
     s->path = mem_strdup(path);
-    s->resources = json_object();
     s->identities = json_object();
     s->strays = json_object();
     s->opened_ms = clock_mono_ms();
@@ -484,13 +492,19 @@ struct store *store_free(struct store *s)
     while (!list_empty(&s->configurations))
         configuration_forget(list_item(s->configurations.next, struct configuration, node));
     replicators_free(s);
-    json_decref(s->resources);
+    for (int kind = 0; kind < DOCUMENT_KINDS_N; kind++)
+        json_decref(s->documents[kind].by_name);
     json_decref(s->identities);
     json_decref(s->strays);
     map_done(&s->nodes_by_name);
+    map_done(&s->clusters_by_arn);
+    map_done(&s->clusters_by_uuid);
+    map_done(&s->operations_by_arn);
+    agenda_done(&s->marks.clusters);
+    agenda_done(&s->marks.nodes);
     placement_discard(s);
     publishing_free(s);
-    sqlite3_close(s->db);
+    close_database(s);
     mem_free(s->path);
     mem_free(s->held);
     mem_free(s);
@@ -560,7 +574,7 @@ void store_put_cluster(struct store *s, const struct cluster *c)
          *tags = json_dumps(c->tags, JSON_COMPACT | JSON_SORT_KEYS);
 
     INVARIANT(s->in_transaction);
-    ((struct cluster *)(uintptr_t)c)->puts++;
+    marks_note_cluster_change(c);
     store_run(s, "INSERT INTO cluster VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT (arn) DO UPDATE SET"
            " current_version = excluded.current_version, state = excluded.state,"
            " state_code = excluded.state_code, state_message = excluded.state_message,"
@@ -583,11 +597,14 @@ static void put_document(struct store *s, const char *sql, const struct cluster 
 
     INVARIANT(s->in_transaction);
     store_run(s, sql, "ss", c->arn, text);
+    marks_add_cluster(c);
     mem_free(text);
 }
 
-void store_put_rebalance(struct store *s, const struct cluster *c)
+void store_put_rebalance(struct store *s, struct cluster *c)
 {
+    if (list_empty(&c->rebalancing))
+        list_push(&s->rebalancing, &c->rebalancing);
     put_document(s, "INSERT INTO rebalance VALUES (?,?) ON CONFLICT (cluster_arn) DO UPDATE SET"
                     " wish = excluded.wish", c, c->rebalance);
     event_rebalance(s, c);
@@ -614,6 +631,7 @@ void store_put_process(struct store *s, const struct process *p)
         "siissssiiisii", p->cluster->arn, (int64_t)p->kind, (int64_t)p->node_id, p->host, p->zone,
         p->subnet_id, p->address, (int64_t)p->wanted, p->revision, (int64_t)p->seen, p->reason,
         p->added_ms, p->restart);
+    marks_note_cluster_change(p->cluster);
     event_process(s, p);
 }
 
@@ -633,6 +651,7 @@ void store_put_operation(struct store *s, const struct operation *o)
     mem_free(source);
     mem_free(target);
     mem_free(plan);
+    marks_add_cluster(store_cluster(s, str_of(o->cluster_arn)));
     event_operation(s, o);
 }
 
@@ -642,6 +661,9 @@ void store_put_node(struct store *s, const struct node *n)
     store_run(s, "INSERT OR REPLACE INTO node VALUES (?,?,?,?,?,?,?,?,?)", "ssiiiiiis", n->name,
               n->zone, n->cpus, n->memory_bytes, n->disk_bytes, n->joined_ms, n->revision,
               n->removed_ms, n->installation);
+    marks_add_node(s, n);
+    if (n->removed_ms != n->told_removed_ms) /* any cluster may have left keys there */
+        marks_note_global_change(s);
     event_node(s, n);
 }
 

@@ -28,6 +28,8 @@
 #include "common/version.h"
 #include "controlplane/scaling/forecast.h"
 #include "controlplane/scaling/hour.h"
+#include "controlplane/store/agenda.h"
+#include "controlplane/store/documents.h"
 
 struct cluster_view;
 struct store;
@@ -80,11 +82,19 @@ struct cluster {
     struct progress progress;     /* of its rebalance */
     json_t *verification;         /* the newest (fleet/replicas/verification.h), or NULL; not stored */
     json_t *handed;               /* what all its brokers are handed (admission.h); not stored */
-    int64_t handed_of[5];         /* of what that was made */
+    int64_t handed_of[4];         /* of what that was made */
     struct {                      /* the revisions of its files in (since, until] only granted access */
         int64_t since, until;
     } granted;                    /* not stored */
-    int64_t puts;                 /* how often it was stored by this klammd */
+    struct agenda_item agenda;    /* marks.h; not stored, like the next five */
+    int64_t changes;              /* counts the stored changes that it depends on */
+    struct list rebalancing;      /* in store_rebalancing */
+    struct {                      /* a hash of what its firewall rules depend on, as of `changes` */
+        int64_t changes;
+        uint64_t hash;
+    } firewall;
+    uint64_t records_hash;        /* of its DNS records */
+    int64_t health_due_ms;        /* when health/monitor.h assesses it next, by the monotonic clock */
     bool lives;                   /* a process of it was seen since klammd's start, not gone; not stored */
     int64_t refused_ms;           /* when its history told of a refused call last; not stored */
     struct {                      /* as its newest event has it; of event.c alone */
@@ -212,7 +222,16 @@ struct node {
     struct isolation_report isolation; /* reported.h; not stored */
     char version[VERSION_BYTES];  /* of its agent (reported.h); not stored */
     struct firewall_status firewall; /* not stored */
+    uint64_t firewall_hash;       /* of what its stored policy digest depends on; not stored */
     void *session;                /* of fleet: not stored */
+    struct agenda_item agenda;    /* marks.h; not stored */
+    bool is_silent;               /* the loop has noticed that its agent has no poll open; not stored */
+    bool is_awaited;              /* a step has found it between two polls; not stored */
+    struct {                      /* fleet/heartbeats.h; not stored */
+        int64_t tag, until_ms;
+        int64_t revision, revocations; /* that the agent has received with the tag */
+        bool is_poll_due;
+    } heartbeat;
     int64_t told_removed_ms;      /* as above */
 };
 
@@ -241,6 +260,9 @@ struct list *store_operations(struct store *s);
 struct list *store_nodes(struct store *s);
 struct cluster *store_cluster(struct store *s, struct str arn);
 struct cluster *store_cluster_named(struct store *s, struct str name);
+struct cluster *store_cluster_by_uuid(struct store *s, struct str uuid);
+/* The clusters that may have a rebalance under way. Callers can remove those that have none. */
+struct list *store_rebalancing(struct store *s);
 struct operation *store_operation(struct store *s, struct str arn);
 struct operation *store_active_operation(struct store *s, const struct cluster *c);
 struct node *store_node(struct store *s, struct str name);
@@ -267,12 +289,6 @@ struct configuration *store_configuration_new(struct store *s, const char *arn, 
 struct configuration_revision *store_configuration_revision_new(struct configuration *k,
                                                                 const char *properties);
 
-/* What callers have made of the VPC (controlplane/aws/ec2/ec2.h says what is in it): an object, a document by
- * its id, borrowed. */
-json_t *store_resources(struct store *s);
-/* As store_access_revision, of these. */
-int64_t store_resources_revision(const struct store *s);
-
 /* Of fleet/strays.h: an object, lists by the names of nodes, borrowed; not stored. */
 json_t *store_strays(struct store *s);
 
@@ -296,14 +312,11 @@ void store_put_configuration_revision(struct store *s, const struct configuratio
                                       const struct configuration_revision *r);
 /* Removes it with its revisions, from disk and memory. */
 void store_remove_configuration(struct store *s, struct configuration *k);
-/* The document is taken over; one that has the id is replaced. */
-void store_put_resource(struct store *s, const char *id, json_t *document);
-void store_remove_resource(struct store *s, const char *id);
-/* As the two above. */
+/* The document is taken over; one that has the name is replaced. */
 void store_put_identity(struct store *s, const char *kind, const char *name, json_t *document);
 void store_remove_identity(struct store *s, const char *kind, const char *name);
 /* Its `rebalance`, which is there. */
-void store_put_rebalance(struct store *s, const struct cluster *c);
+void store_put_rebalance(struct store *s, struct cluster *c);
 /* Removes it with its processes, from disk and memory; its operations stay. */
 void store_remove_cluster(struct store *s, struct cluster *c);
 void store_remove_process(struct store *s, struct process *p);

@@ -5,6 +5,7 @@
 #include <sqlite3.h>
 
 #include "common/map.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/store.h"
 
 /* Of sober.c: how far the wall clock is ahead of the monotonic one, and was before it was set ahead. */
@@ -16,20 +17,32 @@ struct sober {
 
 struct placement_index { /* placement.h */
     bool is_built;
-    struct map first_by_host, clusters_by_uuid; /* only clusters that have processes */
+    struct map first_by_host;
+};
+
+struct document_map { /* documents.h */
+    json_t *by_name;
+    int64_t revision;
+    void (*changed)(void *ctx, const char *name);
+    void *watcher;
 };
 
 struct store {
     sqlite3 *db; /* NULL: a fork, in memory alone */
     struct store *origin; /* of a fork: where what stays on disk is read */
-    struct list clusters, operations, nodes, configurations, replicators;
+    struct list clusters, operations, nodes, configurations, replicators, rebalancing;
     struct map nodes_by_name; /* asked for of every process again and again */
     struct placement_index placement;
-    json_t *resources, *identities; /* documents by id, and by kind and name */
+    struct map clusters_by_arn, operations_by_arn;
+    struct map clusters_by_uuid; /* filled on demand */
+    struct map statements;       /* of store_run, by their text */
+    struct marks marks;
+    struct document_map documents[DOCUMENT_KINDS_N];
+    json_t *identities; /* by kind and name */
     void (*identity_changed)(void *ctx, const char *kind, const char *name); /* identity_watch.h */
     void *identity_watcher;
     int64_t access;                 /* changes of who may do what */
-    int64_t resources_revision;
+    int64_t documents_revision;
     const char *actor, *actor_address; /* store_set_actor */
     int64_t revision, stored_revision, opened_revision;
     int64_t generation, replaced; /* copy.h */
@@ -46,6 +59,12 @@ struct store {
     err_t failed; /* the first failure since store_begin; never cleared: the store is broken */
     struct why reason;
 };
+
+/* Returns an empty store without a database. */
+struct store *store_new(void);
+
+/* Takes over `document`. */
+void documents_load_row(struct store *s, const char *id, json_t *document);
 
 /* Runs one statement; `types` has a letter per parameter: s text (NULL is null), i int64_t. */
 void store_run(struct store *s, const char *sql, const char *types, ...);

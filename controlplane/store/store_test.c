@@ -236,17 +236,17 @@ static void what_a_released_version_has_stored_is_there(void **state)
     check_it_is_kept(path, 10);
     k = store_configuration(s, str_of("arn:z"));
     assert_string_equal(store_configuration_latest(k)->properties, "x=1");
-    assert_int_equal(json_object_size(store_resources(s)), 0);
+    assert_int_equal(json_object_size(store_documents(s, DOCUMENT_EC2)), 0);
     store_begin(s);
-    store_put_resource(s, "sg-1", json_pack("{s:s}", "name", "n"));
-    store_put_resource(s, "sg-2", json_pack("{s:s}", "name", "m"));
-    store_put_resource(s, "sg-1", json_pack("{s:s}", "name", "o"));
-    store_remove_resource(s, "sg-2");
+    store_put_document(s, DOCUMENT_EC2, "sg-1", json_pack("{s:s}", "name", "n"));
+    store_put_document(s, DOCUMENT_EC2, "sg-2", json_pack("{s:s}", "name", "m"));
+    store_put_document(s, DOCUMENT_EC2, "sg-1", json_pack("{s:s}", "name", "o"));
+    store_put_document(s, DOCUMENT_EC2, "sg-2", NULL);
     assert_ok(store_commit(s, &reason));
     store_free(s);
     s = stores_open(dir);
-    assert_int_equal(json_object_size(store_resources(s)), 1);
-    one = json_object_get(store_resources(s), "sg-1");
+    assert_int_equal(json_object_size(store_documents(s, DOCUMENT_EC2)), 1);
+    one = store_document(s, DOCUMENT_EC2, "sg-1");
     assert_string_equal(json_string_value(json_object_get(one, "name")), "o");
     store_free(s);
 }

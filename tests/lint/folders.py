@@ -13,7 +13,6 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / os.environ.get("KLAMM_BUILD", "build/debug")
 AREAS = ("common", "api", "broker", "controlplane", "agent", "replicator")
-SIZED_AREAS = ("common", "api", "controlplane", "agent", "replicator")
 FOLDER_LINES_MAX = 7500
 # Groups convert between protocols, so this folder and its subfolders are one layer.
 ONE_LAYER = "broker/group"
@@ -66,7 +65,7 @@ def check_cycles() -> list[str]:
 
 def check_sizes() -> list[str]:
     lines = Counter()
-    for path in list_files(*(f"{area}/*.[ch]" for area in SIZED_AREAS), ":!*_test.c"):
+    for path in list_files(*(f"{area}/*.[ch]" for area in AREAS), ":!*_test.c"):
         lines[posixpath.dirname(path)] += (ROOT / path).read_bytes().count(b"\n")
     return [f"{folder} has {count} lines, more than {FOLDER_LINES_MAX}; split it" for folder, count in lines.items()
             if count > FOLDER_LINES_MAX]

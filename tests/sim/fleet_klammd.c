@@ -12,11 +12,19 @@
 #include "controlplane/reconcile/node.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/progress.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/store_private.h"
 #include "controlplane/store/copy.h"
 #include "tests/sim/fleet.h"
 
-enum { LOST_MS = 60000, LOST_AGAIN_MS = 10000, PROVE_AGAIN_MS = 1000 };
+enum { LOST_MS = 60000, LOST_AGAIN_MS = 10000, PROVE_AGAIN_MS = 1000, SILENCE_MS = 2000, RETRY_MS = 2000 };
+
+static void expect_silence(struct world *w, int node);
+
+static void wake_for_mark(void *ctx)
+{
+    klammd_wake(ctx);
+}
 
 static void on_restart(void *ctx, const struct sim_event *ev)
 {
@@ -49,8 +57,12 @@ void klammd_start(struct world *w)
     k->since_ms = world_ms(w);
     k->changes = sqlite3_total_changes(k->store->db);
     memset(k->sessions, 0, sizeof(k->sessions));
-    for (int i = 0; i < NODES; i++)
+    for (int i = 0; i < NODES; i++) {
         k->silent_since_ms[i] = k->since_ms;
+        expect_silence(w, i);
+    }
+    store_marks(k->store)->clusters.wake = store_marks(k->store)->nodes.wake = wake_for_mark;
+    store_marks(k->store)->clusters.ctx = store_marks(k->store)->nodes.ctx = w;
     k->woken = false;
     SIM_TRACE(&w->sim, "klammd starts");
     klammd_wake(w);
@@ -145,6 +157,7 @@ static int64_t silent_since_ms(void *ctx, const char *host)
     struct world *w = ctx;
     int i = node_index(host);
 
+    store_node(w->klammd.store, str_of(host))->is_awaited |= !w->klammd.sessions[i].parked;
     return w->klammd.sessions[i].parked ? 0 : w->klammd.silent_since_ms[i];
 }
 
@@ -162,10 +175,37 @@ static struct node *node_of(struct world *w, int i)
     return store_node(w->klammd.store, str_of(name));
 }
 
+static void set_silent(struct world *w, int node, bool is_silent)
+{
+    struct node *n = node_of(w, node);
+
+    if (!n || (n->is_silent == is_silent && !n->is_awaited))
+        return;
+    n->is_awaited = false;
+    n->is_silent = is_silent;
+    marks_add_node_and_clusters(w->klammd.store, n);
+}
+
+static void on_silence(void *ctx, const struct sim_event *ev)
+{
+    struct world *w = ctx;
+
+    if (w->klammd.up && w->klammd.life == ev->incarnation && !w->klammd.sessions[ev->node].parked &&
+        world_ms(w) - w->klammd.silent_since_ms[ev->node] >= SILENCE_MS)
+        set_silent(w, ev->node, true);
+}
+
+static void expect_silence(struct world *w, int node)
+{
+    sim_after(&w->sim, SILENCE_MS * 1000,
+              (struct sim_event){ .run = on_silence, .ctx = w, .node = node, .incarnation = w->klammd.life });
+}
+
 static void end_session(struct world *w, int node)
 {
     w->klammd.sessions[node].parked = false;
     w->klammd.silent_since_ms[node] = world_ms(w);
+    expect_silence(w, node);
 }
 
 struct answer {
@@ -299,7 +339,7 @@ static bool place_rebalance(struct world *w, struct cluster *c, int64_t *soonest
     return !klammd_may_die(w);
 }
 
-static bool scale(struct world *w, struct cluster *c)
+static bool scale(struct world *w, struct cluster *c, int64_t *soonest)
 {
     struct act a = { w->klammd.store, &w->config, world_ms(w) };
     struct why reason;
@@ -307,8 +347,8 @@ static bool scale(struct world *w, struct cluster *c)
 
     if (grow_by_itself(&a, c, &begun, &reason))
         sim_fail(&w->sim, "the store: %s", reason.text);
-    if (begun)
-        klammd_wake(w);
+    if (c->scaling_refusal && (!*soonest || *soonest > RETRY_MS))
+        *soonest = RETRY_MS;
     return !klammd_may_die(w);
 }
 
@@ -378,38 +418,51 @@ void klammd_refuses_to_remove(struct world *w)
                   "node %d may be removed though its agent is there", i);
 }
 
-static struct cluster *next_cluster(struct world *w, struct list **at)
+/* False: klammd has died. */
+static bool step_cluster(struct world *w, struct cluster *c)
 {
-    *at = (*at)->next;
-    return *at == store_clusters(w->klammd.store) ? NULL : list_item(*at, struct cluster, node);
+    OWNED_MEM char *arn = mem_strdup(c->arn);
+    int64_t again = 0;
+
+    if (!reconcile(w, c, &again))
+        return false;
+    if (!store_cluster(w->klammd.store, str_of(arn))) /* it is forgotten */
+        return true;
+    if (!place_rebalance(w, c, &again) || !scale(w, c, &again))
+        return false;
+    agenda_set_timer(&store_marks(w->klammd.store)->clusters, &c->agenda, again ? world_ms(w) + again : 0);
+    return true;
 }
 
-/* False: klammd has died, and the list with it. */
-static bool each_cluster(struct world *w, int64_t *soonest)
+/* The sweep of fleet/loop.h must find nothing, other than for a cluster that is about to retry. */
+static void check_sweep(struct world *w)
 {
-    struct list *at = store_clusters(w->klammd.store);
-    struct cluster *c;
+    struct klammd *k = &w->klammd;
 
-    while ((c = next_cluster(w, &at))) {
-        struct list *before = at->prev;
+    list_each (at, store_clusters(k->store)) {
+        struct cluster *c = list_item(at, struct cluster, node);
+        int64_t commits = totals.commits, due_ms = c->agenda.due_ms;
+        OWNED_MEM char *name = mem_strdup(c->name);
 
-        if (!reconcile(w, c, soonest))
-            return false;
-        if (before->next != at) /* it is forgotten */
-            at = before;
+        if (c->agenda.mark || (due_ms && due_ms <= world_ms(w) + RETRY_MS))
+            continue;
+        SIM_CHECK(&w->sim, step_cluster(w, c) && totals.commits == commits,
+                  "the sweep found work for cluster %s, which was not marked", name);
+        agenda_set_timer(&store_marks(k->store)->clusters, &c->agenda, due_ms);
     }
-    at = store_clusters(w->klammd.store);
-    while ((c = next_cluster(w, &at)))
-        if (!place_rebalance(w, c, soonest) || !scale(w, c))
-            return false;
-    return true;
+    for (int i = 0; i < NODES; i++)
+        SIM_CHECK(&w->sim,
+                  !k->sessions[i].parked || k->sessions[i].revision == node_of(w, i)->revision ||
+                      node_of(w, i)->agenda.mark,
+                  "the sweep found news for node %d, which was not marked", i);
 }
 
 static void on_wake(void *ctx, const struct sim_event *ev)
 {
     struct world *w = ctx;
     struct klammd *k = &w->klammd;
-    int64_t soonest = 0;
+    struct agenda_item *item;
+    int64_t soonest = 0, wait_ms;
 
     if (!k->up || k->life != ev->incarnation)
         return;
@@ -417,15 +470,26 @@ static void on_wake(void *ctx, const struct sim_event *ev)
         return;
     if (!ev->number)
         k->woken = false;
-    if (!look_for_lost(w, &soonest) || !each_cluster(w, &soonest))
+    if (!look_for_lost(w, &soonest))
         return;
+    while ((item = agenda_take(&store_marks(k->store)->clusters, world_ms(w))))
+        if (!step_cluster(w, list_item(item, struct cluster, agenda)))
+            return;
+    wait_ms = agenda_get_wait_ms(&store_marks(k->store)->clusters, world_ms(w));
+    if (wait_ms > 0 && (!soonest || wait_ms < soonest))
+        soonest = wait_ms;
     if (soonest)
         sim_after(&w->sim, soonest * 1000,
                   (struct sim_event){ .run = on_wake, .ctx = w, .incarnation = k->life,
                                       .number = ++k->later });
-    for (int i = 0; i < NODES; i++)
-        if (k->sessions[i].parked && k->sessions[i].revision != node_of(w, i)->revision)
+    while ((item = agenda_take(&store_marks(k->store)->nodes, world_ms(w)))) {
+        const struct node *n = list_item(item, struct node, agenda);
+        int i = node_index(n->name);
+
+        if (k->sessions[i].parked && k->sessions[i].revision != n->revision)
             poll_answer(w, i);
+    }
+    check_sweep(w);
 }
 
 void klammd_wake(struct world *w)
@@ -457,7 +521,7 @@ static void on_gone(void *ctx, const struct sim_event *ev)
     if (!w->klammd.up || !s->parked || s->life != ev->incarnation || s->agent != (int)ev->number)
         return;
     end_session(w, ev->node);
-    klammd_wake(w);
+    set_silent(w, ev->node, true);
 }
 
 void klammd_gone(struct world *w, const struct agent *a)
@@ -498,6 +562,7 @@ static void on_poll(struct world *w, struct node *n, int agent, uint32_t life, u
     }
     *s = (struct session){ true, agent, life, request,
                            json_integer_value(json_object_get(body, "revision")) };
+    set_silent(w, node, false);
     if (s->revision != n->revision) {
         poll_answer(w, node);
         return;
@@ -534,8 +599,7 @@ static void on_report(struct world *w, struct node *n, int agent, uint32_t life,
     if (klammd_may_die(w))
         return;
     answer(w, agent, life, request, 200, json_object());
-    if (changed || moved)
-        klammd_wake(w);
+    check_sweep(w);
 }
 
 void klammd_hears(struct world *w, int agent, uint32_t life, uint32_t request, bool is_report, json_t *body)

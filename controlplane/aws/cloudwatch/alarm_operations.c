@@ -23,13 +23,7 @@ static void record_configuration(struct call *c, json_t *definition, const char 
 
 static size_t count_alarms(struct call *c)
 {
-    const char *key;
-    json_t *document;
-    size_t n = 0;
-
-    json_object_foreach (store_resources(c->store), key, document)
-        n += alarm_is_key(key);
-    return n;
+    return json_object_size(store_documents(c->store, DOCUMENT_ALARM));
 }
 
 static void create_alarm(struct call *c, const char *arn, json_t *definition)
@@ -40,8 +34,8 @@ static void create_alarm(struct call *c, const char *arn, json_t *definition)
         target_refuse(c, "LimitExceeded", "The limit of %d alarms has been reached.", ALARMS_MAX);
     if (!call_refused(c)) {
         store_begin(c->store);
-        store_put_resource(
-            c->store, arn,
+        store_put_document(
+        c->store, DOCUMENT_ALARM, arn,
             json_pack("{s:s, s:O, s:O, s:I, s:s, s:s, s:I}", "arn", arn, "definition", definition,
                       "tags", tags, "updated_ms", (json_int_t)c->now_ms, "state",
                       alarm_state_names[ALARM_INSUFFICIENT_DATA], "reason",
@@ -55,8 +49,8 @@ static void create_alarm(struct call *c, const char *arn, json_t *definition)
 /* In a transaction. As in CloudWatch, an update changes neither the state nor the tags. */
 static void update_alarm(struct call *c, const char *arn, json_t *definition)
 {
-    store_put_resource(
-        c->store, arn,
+    store_put_document(
+        c->store, DOCUMENT_ALARM, arn,
         document_with(document_find(c, arn), json_pack("{s:O, s:I}", "definition", definition,
                                                        "updated_ms", (json_int_t)c->now_ms)));
     record_configuration(c, definition, "Update", "updatedAlarm", "updated");
@@ -110,7 +104,7 @@ static void change_named_alarms(struct call *c,
 static void delete_alarm(struct call *c, const char *arn, json_t *definition)
 {
     record_configuration(c, definition, "Delete", "deletedAlarm", "deleted");
-    store_remove_resource(c->store, arn);
+    store_put_document(c->store, DOCUMENT_ALARM, arn, NULL);
     alarms_forget(c->alarms, arn);
 }
 
@@ -159,9 +153,9 @@ static void set_alarm_state(struct call *c)
 static const json_t *find_tagged_alarm(struct call *c)
 {
     const char *arn = allow_member(c, "ResourceARN");
-    const json_t *alarm = alarm_is_key(arn) ? document_find(c, arn) : NULL;
+    const json_t *alarm = store_document(c->store, DOCUMENT_ALARM, arn);
 
-    if (!alarm_is_key(arn))
+    if (document_kind_of(arn) != DOCUMENT_ALARM)
         target_refuse(c, "InvalidParameterValue", "ResourceARN must be the ARN of an alarm.");
     else if (!alarm)
         target_refuse(c, "ResourceNotFoundException", "The resource %s does not exist.", arn);

@@ -11,8 +11,6 @@
 #include "controlplane/aws/cloudwatch/alarm_store.h"
 #include "controlplane/aws/cloudwatch/webhook_post.h"
 
-#define NOTIFICATION_PREFIX "alarm-notification/" /* followed by an ascending number */
-#define FAILURES "alarm-webhook-failures" /* {webhook name: why a notification was given up} */
 #define NO_WEBHOOK "klamm cannot perform this action: no webhook in klammd.yaml answers to it."
 
 enum { FIRST_DELAY_MS = 1000, DELAY_MS_MAX = 120000 };
@@ -36,7 +34,13 @@ struct alarm_outbox {
 
 static const json_t *find_document(const struct alarm_outbox *o, const char *key)
 {
-    return json_object_get(store_resources(o->store), key);
+    return store_document(o->store, DOCUMENT_ALARM_NOTIFICATION, key);
+}
+
+/* {webhook name: why a notification was given up} */
+static const json_t *find_failures(const struct alarm_outbox *o)
+{
+    return store_document(o->store, DOCUMENT_ALARM_FAILURES, "");
 }
 
 static struct queue *find_queue(struct alarm_outbox *o, const json_t *notification)
@@ -49,20 +53,19 @@ static struct queue *find_queue(struct alarm_outbox *o, const json_t *notificati
 
 static void resume_notifications(struct alarm_outbox *o)
 {
-    json_t *all = store_resources(o->store), *document;
+    json_t *all = store_documents(o->store, DOCUMENT_ALARM_NOTIFICATION), *document;
     OWNED_MEM const char **keys = mem_resize_array(NULL, json_object_size(all) + 1, sizeof(*keys));
     const char *key;
     size_t n = 0;
 
     json_object_foreach (all, key, document)
-        if (strncmp(key, NOTIFICATION_PREFIX, strlen(NOTIFICATION_PREFIX)) == 0)
-            keys[n++] = key;
+        keys[n++] = key;
     qsort((void *)keys, n, sizeof(*keys), text_compare);
     for (size_t i = 0; i < n; i++) {
         struct queue *q = find_queue(o, find_document(o, keys[i]));
 
         json_array_append_new(q ? q->entries : o->orphans, json_pack("{s:s}", "key", keys[i]));
-        o->last_number = strtoll(keys[i] + strlen(NOTIFICATION_PREFIX), NULL, 10);
+        o->last_number = strtoll(keys[i], NULL, 10);
     }
 }
 
@@ -74,7 +77,7 @@ struct alarm_outbox *alarm_outbox_new(struct store *s, const struct config *conf
     o->config = config;
     o->orphans = json_array();
     for (unsigned i = 0; i < config->webhooks.n; i++) {
-        const char *failure = json_get_text(find_document(o, FAILURES), config->webhooks.all[i].name);
+        const char *failure = json_get_text(find_failures(o), config->webhooks.all[i].name);
 
         o->queues[i].entries = json_array();
         why(&o->queues[i].failure, ERR_OK, "%s", failure ? failure : "");
@@ -105,8 +108,8 @@ static void enqueue(struct alarm_outbox *o, struct queue *q, json_t *notificatio
     OWNED_MEM char *key = NULL;
 
     o->last_number = o->last_number < now_ms * 1000 ? now_ms * 1000 : o->last_number + 1;
-    key = mem_printf(NOTIFICATION_PREFIX "%019lld", (long long)o->last_number);
-    store_put_resource(o->store, key, json_incref(notification));
+    key = mem_printf("%019lld", (long long)o->last_number);
+    store_put_document(o->store, DOCUMENT_ALARM_NOTIFICATION, key, json_incref(notification));
     json_array_append_new(q->entries, json_pack("{s:s}", "key", key));
 }
 
@@ -135,13 +138,13 @@ static void conclude(struct alarm_outbox *o, json_t *entries, const char *failur
     const char *key = json_get_text(json_array_get(entries, 0), "key");
 
     alarm_record_action(o->store, find_document(o, key), failure, now_ms);
-    store_remove_resource(o->store, key);
+    store_put_document(o->store, DOCUMENT_ALARM_NOTIFICATION, key, NULL);
     json_array_remove(entries, 0);
 }
 
 static void store_failure(struct alarm_outbox *o, const char *name, const char *failure)
 {
-    const json_t *before = find_document(o, FAILURES);
+    const json_t *before = find_failures(o);
     json_t *after;
 
     if (!*failure && !json_object_get(before, name))
@@ -151,7 +154,7 @@ static void store_failure(struct alarm_outbox *o, const char *name, const char *
         json_object_set_new(after, name, json_string(failure));
     else
         json_object_del(after, name);
-    store_put_resource(o->store, FAILURES, after);
+    store_put_document(o->store, DOCUMENT_ALARM_FAILURES, "", after);
 }
 
 static void take_result(struct alarm_outbox *o, const struct webhook *hook, struct queue *q,
@@ -196,7 +199,7 @@ static void tick_queue(struct alarm_outbox *o, const struct webhook *hook, struc
         take_result(o, hook, q, now_ms, mono_ms);
     key = json_get_text(json_array_get(q->entries, 0), "key");
     if (key && !q->post && mono_ms >= q->due_ms)
-        q->post = webhook_post_new(hook, key + strlen(NOTIFICATION_PREFIX),
+        q->post = webhook_post_new(hook, key,
                                    json_object_get(find_document(o, key), "notice"));
 }
 

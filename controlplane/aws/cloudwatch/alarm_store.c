@@ -10,14 +10,7 @@
 #include "controlplane/store/alarm_history.h"
 #include "controlplane/store/event.h"
 
-#define ARN_PREFIX "arn:aws:cloudwatch:"
-
 enum { SUMMARY_BYTES_MAX = 255, DATA_BYTES_MAX = 4095 };
-
-bool alarm_is_key(const char *key)
-{
-    return strncmp(key, ARN_PREFIX, strlen(ARN_PREFIX)) == 0;
-}
 
 /* Drops the members that hold objects, the last one first, until the text fits CloudWatch's limit.
  */
@@ -101,7 +94,7 @@ static void record_change(struct store *s, const json_t *before, const json_t *a
 json_t *alarm_change_state(struct store *s, const struct config *config, const char *arn,
                            const struct alarm_change *change, int64_t now_ms)
 {
-    const json_t *before = json_object_get(store_resources(s), arn);
+    const json_t *before = store_document(s, DOCUMENT_ALARM, arn);
     const json_t *definition = json_object_get(before, "definition");
     json_t *after = document_with(
         before, json_pack("{s:s, s:s, s:s?, s:I}", "state", alarm_state_names[change->state],
@@ -119,7 +112,7 @@ json_t *alarm_change_state(struct store *s, const struct config *config, const c
                                             alarm_make_notice(config, after, json_get_text(before, "state")),
                                             "clusters", clusters, "created_ms", (json_int_t)now_ms));
     json_decref(clusters);
-    store_put_resource(s, arn, after);
+    store_put_document(s, DOCUMENT_ALARM, arn, after);
     return notifications;
 }
 

@@ -27,9 +27,6 @@ struct alarm_change {
     const char *reason_data; /* may be NULL */
 };
 
-/* Returns whether a key of store_resources belongs to an alarm. */
-bool alarm_is_key(const char *key);
-
 /* Records an item of the alarm's history. Takes over `data`. The summary is cut to CloudWatch's
  * limit. */
 void alarm_record(struct store *s, const char *alarm_name, const char *type, int64_t now_ms,

@@ -93,10 +93,10 @@ static void check_store(struct alarm_watchdog *w, int64_t now_ms)
     json_t *document;
 
     if (trouble)
-        json_object_foreach (store_resources(w->store), key, document) {
+        json_object_foreach (store_documents(w->store, DOCUMENT_ALARM), key, document) {
             const json_t *definition = json_object_get(document, "definition");
 
-            if (alarm_is_key(key) && json_is_true(json_object_get(definition, "ActionsEnabled")))
+            if (json_is_true(json_object_get(definition, "ActionsEnabled")))
                 mark_webhooks(hooks, definition, is_used);
         }
     for (unsigned i = 0; i < hooks->n; i++) {

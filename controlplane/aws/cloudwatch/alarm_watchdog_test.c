@@ -89,7 +89,7 @@ static void webhooks_in_use_learn_that_alarms_are_suspended(void **state)
     json_decref(hooks);
     assert_ok(store_open(path, &s, NULL));
     store_begin(s);
-    store_put_resource(s, "arn:aws:cloudwatch:r:1:alarm:a",
+    store_put_document(s, DOCUMENT_ALARM, "arn:aws:cloudwatch:r:1:alarm:a",
                        json_pack("{s:{s:b, s:[s]}}", "definition", "ActionsEnabled", true, "AlarmActions",
                                  "arn:aws:sns:r:1:used"));
     alarm_commit(s);

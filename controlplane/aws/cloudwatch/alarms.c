@@ -47,7 +47,7 @@ struct alarms {
 
 static json_t *find_alarm(const struct alarms *a, const char *arn)
 {
-    return json_object_get(store_resources(a->store), arn);
+    return store_document(a->store, DOCUMENT_ALARM, arn);
 }
 
 static void on_results(void *ctx, err_t error, const struct metric_results *results,
@@ -186,9 +186,8 @@ static void start_batch(struct alarms *a)
 
     if (!json_array_size(a->round) && minute != a->minute) {
         a->minute = minute;
-        json_object_foreach (store_resources(a->store), arn, document)
-            if (alarm_is_key(arn))
-                json_array_append_new(a->round, json_string(arn));
+        json_object_foreach (store_documents(a->store, DOCUMENT_ALARM), arn, document)
+            json_array_append_new(a->round, json_string(arn));
     }
     for (size_t n = json_array_size(a->round); n && a->batch_n < BATCH_MAX; n--) {
         arn = json_string_value(json_array_get(a->round, n - 1));

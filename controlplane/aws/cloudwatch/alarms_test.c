@@ -82,7 +82,7 @@ static void set_up(const char *definition)
     json_decref(config);
     start_klammd();
     store_begin(w.store);
-    store_put_resource(w.store, ARN,
+    store_put_document(w.store, DOCUMENT_ALARM, ARN,
                        json_pack("{s:s, s:o, s:s, s:s}", "arn", ARN, "definition",
                                  parse(definition), "state", "OK", "reason", ""));
     alarm_commit(w.store);
@@ -136,7 +136,7 @@ static void expect_states(const char *samples, const char *expected)
         if (samples[i] != '-')
             add_sample(w.now_ms / 1000, samples[i] == 'X' ? 20 : 4);
         pass_minute();
-        states[i] = *json_get_text(json_object_get(store_resources(w.store), ARN), "state");
+        states[i] = *json_get_text(store_document(w.store, DOCUMENT_ALARM, ARN), "state");
     }
     assert_string_equal(states, expected);
 }

@@ -316,7 +316,7 @@ json_t *ec2_specified_tags(struct call *c, const char *type)
 
 const json_t *ec2_tags_of(struct call *c, const char *id)
 {
-    return json_object_get(json_object_get(store_resources(c->store), id), "tags");
+    return json_object_get(store_document(c->store, DOCUMENT_EC2, id), "tags");
 }
 
 const char *ec2_new_id(struct call *c, const char *prefix)
@@ -336,6 +336,6 @@ const char *ec2_new_id(struct call *c, const char *prefix)
 void ec2_keep(struct call *c, const char *id, json_t *document)
 {
     store_begin(c->store);
-    store_put_resource(c->store, id, document);
+    store_put_document(c->store, DOCUMENT_EC2, id, document);
     call_commit(c);
 }

@@ -8,7 +8,7 @@
  *
  * A filter is known by the name that EC2's reference has ("is-default") and by the one of the
  * answer's member ("isDefault"), which Terraform sends. What is not of klammd.yaml is in the store
- * as one document each (store_resources):
+ * as one document each (store/documents.h):
  *
  *   a security group    name, description, tags {key: value}, rules {id: rule}, optional members [range]
  *                       and vpc

@@ -10,7 +10,7 @@ enum { GROUPS_MAX = 500, TEXT_MAX = 255 };
 /* That of klammd.yaml, which is in the store only when somebody has changed it. */
 static json_t *default_group(struct call *c)
 {
-    json_t *made = json_object_get(store_resources(c->store), c->config->security_group);
+    json_t *made = store_document(c->store, DOCUMENT_EC2, c->config->security_group);
 
     if (made)
         return made;
@@ -22,7 +22,7 @@ static json_t *default_group(struct call *c)
 
 json_t *ec2_group(struct call *c, const char *id)
 {
-    json_t *found = json_object_get(store_resources(c->store), id);
+    json_t *found = store_document(c->store, DOCUMENT_EC2, id);
 
     if (strcmp(id, c->config->security_group) == 0)
         return default_group(c);
@@ -33,7 +33,7 @@ void ec2_each_group(struct call *c,
                     void (*take)(struct call *c, const char *id, json_t *group, void *ctx),
                     void *ctx)
 {
-    json_t *all = store_resources(c->store), *value;
+    json_t *all = store_documents(c->store, DOCUMENT_EC2), *value;
     const char **ids = arena_alloc(c->arena, (json_object_size(all) + 1) * sizeof(*ids)), *id;
     size_t n = 0;
 
@@ -274,7 +274,7 @@ void ec2_delete_security_group(struct call *c)
     if (call_refused(c))
         return;
     store_begin(c->store);
-    store_remove_resource(c->store, id);
+    store_put_document(c->store, DOCUMENT_EC2, id, NULL);
     call_commit(c);
     log_event(LOG_INFO, "security_group_delete", "id=%s", id);
     buf_put_text(&c->xml, "<return>true</return>");

@@ -101,10 +101,10 @@ void ec2_create_vpc(struct call *c)
         return;
     }
     store_begin(c->store);
-    store_put_resource(c->store, id,
+    store_put_document(c->store, DOCUMENT_EC2, id,
                        json_pack("{s:s, s:s, s:s, s:o}", VPCS_TYPE, "vpc", "cidr", cidr, "defaultGroup",
                                  group, "tags", tags));
-    store_put_resource(c->store, group, make_default_group(c, group, id));
+    store_put_document(c->store, DOCUMENT_EC2, group, make_default_group(c, group, id));
     call_commit(c);
     log_event(LOG_INFO, "vpc_create", "id=%s cidr=%s", id, cidr);
     ec2_put_vpc(c, id);
@@ -246,8 +246,8 @@ static void delete_unused(struct call *c, const char *type, const char *id, cons
     id = arena_printf(c->arena, "%s", id); /* the original is freed with the document */
     store_begin(c->store);
     if (group)
-        store_remove_resource(c->store, group);
-    store_remove_resource(c->store, id);
+        store_put_document(c->store, DOCUMENT_EC2, group, NULL);
+    store_put_document(c->store, DOCUMENT_EC2, id, NULL);
     call_commit(c);
     log_event(LOG_INFO, group ? "vpc_delete" : "subnet_delete", "id=%s", id);
     buf_put_text(&c->xml, "<return>true</return>");
@@ -302,7 +302,7 @@ static void store_attribute(struct call *c, const char *id, const struct attribu
     if (call_refused(c))
         return;
     if (name) {
-        document = json_deep_copy(json_object_get(store_resources(c->store), id));
+        document = json_deep_copy(store_document(c->store, DOCUMENT_EC2, id));
         document = document ? document : json_pack("{s:{}}", "tags");
         if (!json_object_get(document, "attributes"))
             json_object_set_new(document, "attributes", json_object());

@@ -2,7 +2,6 @@
 #include "controlplane/aws/ec2/ec2_networks.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/store/replicator.h"
-#include "controlplane/store/resource_arn.h"
 
 static bool lists_id(const json_t *o, const char *member, const char *id)
 {
@@ -39,11 +38,10 @@ const char *ec2_find_user(struct call *c, const char *id)
                 return arena_printf(c->arena, "replicator %s", r->name);
         }
     }
-    json_object_foreach (store_resources(c->store), key, document) {
+    json_object_foreach (store_documents(c->store, DOCUMENT_VPC_CONNECTION), key, document) {
         const char *vpc = json_string_value(json_object_get(document, "vpcId"));
 
-        if (resource_arn_has_type(key, ADMISSION_VPC_CONNECTION) &&
-            ((vpc && strcmp(vpc, id) == 0) || lists_id(document, "subnets", id) ||
+        if (((vpc && strcmp(vpc, id) == 0) || lists_id(document, "subnets", id) ||
              lists_id(document, "securityGroups", id)))
             return arena_printf(c->arena, "VPC connection %s", key);
     }

@@ -36,7 +36,7 @@ static json_t *copy_of(struct call *c, const char *id, const char **ret_kept, js
     document = json_deep_copy(ec2_group(c, id));
     if (!document &&
         (vpcs_find_subnet(c->store, c->config, id, &subnet) || vpcs_find(c->store, c->config, id, &vpc))) {
-        document = json_deep_copy(json_object_get(store_resources(c->store), id));
+        document = json_deep_copy(store_document(c->store, DOCUMENT_EC2, id));
         document = document ? document : json_pack("{s:{}}", "tags");
     }
     if (document) {

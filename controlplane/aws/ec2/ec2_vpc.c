@@ -13,7 +13,7 @@ static int compare_vpcs(const void *a, const void *b)
 
 struct vpc *ec2_list_vpcs(struct call *c, size_t *ret_n)
 {
-    json_t *documents = store_resources(c->store), *document;
+    json_t *documents = store_documents(c->store, DOCUMENT_EC2), *document;
     struct vpc *all = arena_array(c->arena, json_object_size(documents) + 2, sizeof(*all));
     size_t n = vpcs_find(c->store, c->config, c->config->vpc_id, all);
     const char *id;
@@ -32,7 +32,7 @@ static int compare_subnets(const void *a, const void *b)
 
 struct vpc_subnet *ec2_list_subnets(struct call *c, size_t *ret_n)
 {
-    json_t *documents = store_resources(c->store), *document;
+    json_t *documents = store_documents(c->store, DOCUMENT_EC2), *document;
     size_t configured = c->config->subnets_n, n = 0;
     struct vpc_subnet *all = arena_array(c->arena, configured + json_object_size(documents), sizeof(*all));
     const char *id;
@@ -75,7 +75,7 @@ bool ec2_find_named_subnet(struct call *c, struct vpc_subnet *ret)
 
 static const char *get_attribute(struct call *c, const char *id, const char *name, const char *initial)
 {
-    const json_t *stored = json_object_get(json_object_get(store_resources(c->store), id), "attributes");
+    const json_t *stored = json_object_get(store_document(c->store, DOCUMENT_EC2, id), "attributes");
     const char *value = json_string_value(json_object_get(stored, name));
 
     return value ? value : initial;

@@ -16,7 +16,7 @@ void logs_create_group(struct call *c)
     logs_refuse_member(c, "kmsKeyId", "log events are stored without encryption");
     if (class && *class && strcmp(class, "STANDARD") != 0)
         logs_invalid(c, "logGroupClass %s is not supported by klamm. Use STANDARD.", class);
-    (void)document_list(c, logs_group_arn(c, ""), &groups_n);
+    (void)document_list(c, DOCUMENT_LOG_GROUP, logs_group_arn(c, ""), &groups_n);
     if (!name || !log_group_is_valid_name(name))
         logs_invalid(c, "logGroupName must have 1 to 512 characters from a-z, A-Z, 0-9 and .-_/#");
     else if (strncmp(name, "aws/", 4) == 0)
@@ -148,7 +148,8 @@ void logs_describe_groups(struct call *c)
         return;
     groups = json_array();
     c->answer = json_pack("{s:o}", "logGroups", groups);
-    arns = document_list(c, logs_group_arn(c, selection.prefix ? selection.prefix : ""), &n);
+    arns = document_list(c, DOCUMENT_LOG_GROUP,
+                         logs_group_arn(c, selection.prefix ? selection.prefix : ""), &n);
     for (size_t i = 0; i < n && !page.more; i++)
         if (is_selected(c, &selection, arns[i] + name_at) && page_take(&page, arns[i]))
             json_array_append_new(groups, describe_group(c, arns[i], document_find(c, arns[i])));

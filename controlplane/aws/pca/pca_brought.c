@@ -48,7 +48,7 @@ void rest_klamm_list_authorities(struct call *c)
     c->answer = json_pack("{s:o}", "authorities", list);
     if (!call_page(c, &page))
         return;
-    arns = document_list(c, pca_prefix(c), &n);
+    arns = document_list(c, DOCUMENT_AUTHORITY, pca_prefix(c), &n);
     for (size_t i = 0; i < n; i++)
         if (!pca_is_over(c, arns[i]) && page_take(&page, arns[i])) {
             pca_advance(c, arns[i]);
@@ -125,7 +125,7 @@ static const char *brought_before(struct call *c, const char *pem)
     const char **arns;
     size_t n;
 
-    arns = document_list(c, pca_prefix(c), &n);
+    arns = document_list(c, DOCUMENT_AUTHORITY, pca_prefix(c), &n);
     for (size_t i = 0; i < n; i++) {
         const json_t *a = document_find(c, arns[i]);
 

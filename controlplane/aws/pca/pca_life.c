@@ -95,7 +95,7 @@ static const char *made_before(struct call *c, const char *request)
 
     if (!request)
         return NULL;
-    arns = document_list(c, pca_prefix(c), &n);
+    arns = document_list(c, DOCUMENT_AUTHORITY, pca_prefix(c), &n);
     for (size_t i = 0; i < n; i++) {
         const json_t *a = document_find(c, arns[i]);
 
@@ -202,7 +202,7 @@ void pca_list(struct call *c)
                        &page))
         return;
     page.max = page.max < PAGE_MAX ? page.max : PAGE_MAX;
-    arns = document_list(c, pca_prefix(c), &n);
+    arns = document_list(c, DOCUMENT_AUTHORITY, pca_prefix(c), &n);
     for (size_t i = 0; i < n && !others; i++)
         if (!pca_is_over(c, arns[i]) && page_take(&page, arns[i])) {
             pca_advance(c, arns[i]);

@@ -188,7 +188,7 @@ static bool can_make_aws_managed_key(struct call *c, const char *alias)
     length = strspn(service, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_-");
     if (!length || service[length] || length > SERVICE_NAME_MAX)
         return false;
-    (void)document_list(c, prefix, &existing);
+    (void)document_list(c, DOCUMENT_KMS, prefix, &existing);
     return existing < AWS_MANAGED_KEYS_MAX || strcmp(service, "kafka") == 0 ||
            strcmp(service, "secretsmanager") == 0;
 }
@@ -286,7 +286,7 @@ static void list_keys(struct call *c)
     if (!document_page(c, "Limit", 1000, "Marker", "InvalidMarkerException", &page) ||
         !asks_for_own_keys(c))
         return;
-    arns = document_list(c, prefix, &n);
+    arns = document_list(c, DOCUMENT_KMS, prefix, &n);
     for (size_t i = 0; i < n; i++)
         if (unless_over(c, arns[i]) && page_take(&page, arns[i]))
             json_array_append_new(keys, json_pack("{s:s, s:s}", "KeyId", arns[i] + strlen(prefix),

@@ -132,7 +132,7 @@ void kms_list_aliases(struct call *c)
     c->answer = json_pack("{s:o, s:b}", "Aliases", list, "Truncated", false);
     if (!document_page(c, "Limit", 100, "Marker", "InvalidMarkerException", &page))
         return;
-    arns = document_list(c, kms_arn(c, "alias", ""), &n);
+    arns = document_list(c, DOCUMENT_KMS, kms_arn(c, "alias", ""), &n);
     for (size_t i = 0; i < n; i++)
         if ((!key || strcmp(json_string_value(json_object_get(document_find(c, arns[i]), "target")),
                             key) == 0) &&
@@ -147,7 +147,7 @@ void kms_list_aliases(struct call *c)
 void kms_drop_aliases(struct call *c, const char *key_arn)
 {
     size_t n;
-    const char **arns = document_list(c, kms_arn(c, "alias", ""), &n);
+    const char **arns = document_list(c, DOCUMENT_KMS, kms_arn(c, "alias", ""), &n);
 
     for (size_t i = 0; i < n; i++)
         if (strcmp(json_string_value(json_object_get(document_find(c, arns[i]), "target")),

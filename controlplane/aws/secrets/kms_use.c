@@ -26,7 +26,7 @@ static void add_value(struct call *c, struct deed *d, const char *name, const ch
 static void add_aliases(struct call *c, struct deed *d)
 {
     size_t all;
-    const char **arns = document_list(c, kms_arn(c, "alias", ""), &all);
+    const char **arns = document_list(c, DOCUMENT_KMS, kms_arn(c, "alias", ""), &all);
     struct str *names = arena_array(c->arena, all + 1, sizeof(*names));
     unsigned n = 0;
 

@@ -74,7 +74,7 @@ void secret_set_key(struct call *c, const char *arn, json_t *secret, const char 
 void secret_finish_key_changes(struct call *c)
 {
     size_t n;
-    const char **arns = document_list(c, SECRET_ARN_PREFIX, &n);
+    const char **arns = document_list(c, DOCUMENT_SECRET, "", &n);
 
     for (size_t i = 0; i < n; i++) {
         json_t *secret = json_deep_copy(document_find(c, arns[i]));

@@ -119,7 +119,7 @@ void secret_list(struct call *c)
     if (!document_page(c, "MaxResults", PAGE_ITEMS_MAX, "NextToken", "InvalidNextTokenException",
                        &page))
         return;
-    arns = document_list(c, "arn:aws:secretsmanager:", &n);
+    arns = document_list(c, DOCUMENT_SECRET, "", &n);
     for (size_t i = 0; i < n; i++) {
         json_int_t until_ms;
         json_t *more;

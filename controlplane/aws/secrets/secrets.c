@@ -55,7 +55,7 @@ const char *secret_named(struct call *c, const char *id)
     const char *prefix = prefix_of(c), **arns;
     size_t n, length = strlen(id);
 
-    arns = document_list(c, prefix, &n);
+    arns = document_list(c, DOCUMENT_SECRET, prefix, &n);
     for (size_t i = 0; i < n; i++) {
         const char *name = arns[i] + strlen(prefix);
 

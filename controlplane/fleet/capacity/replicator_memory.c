@@ -3,13 +3,9 @@
 #include "controlplane/placement/placement.h"
 #include "controlplane/store/replicator.h"
 
-void capacity_reserve_replicators(struct store *s, const struct map *nodes)
+void capacity_reserve_replicators(struct store *s, struct placement_node *node)
 {
-    list_each(link, store_replicators(s)) {
-        const char *name = list_item(link, struct replicator, node)->host;
-        struct placement_node *host = name ? map_get_str(nodes, str_of(name)) : NULL;
-
-        if (host)
-            host->taken.memory_bytes += REPLICATOR_MEMORY_BYTES;
-    }
+    list_each(link, store_replicators(s))
+        if (str_is(str_of(list_item(link, struct replicator, node)->host), node->name))
+            node->taken.memory_bytes += REPLICATOR_MEMORY_BYTES;
 }

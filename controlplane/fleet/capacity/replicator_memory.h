@@ -2,7 +2,7 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_CAPACITY_REPLICATOR_MEMORY_H
 #define KLAMM_CONTROLPLANE_FLEET_CAPACITY_REPLICATOR_MEMORY_H
 
-#include "common/map.h"
+#include "controlplane/placement/placement.h"
 #include "controlplane/store/store.h"
 
 enum {
@@ -11,7 +11,7 @@ enum {
     REPLICATOR_PEAK_BYTES = 1 << 30,
 };
 
-/* Adds each placed replicator to `taken` of its node. `nodes` maps names to struct placement_node. */
-void capacity_reserve_replicators(struct store *s, const struct map *nodes);
+/* Adds the replicators of the node to its `taken`. */
+void capacity_reserve_replicators(struct store *s, struct placement_node *node);
 
 #endif

@@ -2,16 +2,10 @@
 
 #include "controlplane/spec/validate_throughput.h"
 
-static char *make_resource_id(const struct node *n)
-{
-    return mem_printf("node-throughput/%s", n->name);
-}
-
 err_t capacity_store_throughput(struct store *s, const struct node *n, const struct throughput *t,
                                 bool *ret_changed, struct why *reterr)
 {
-    OWNED_MEM char *id = make_resource_id(n);
-    const json_t *before = json_object_get(store_resources(s), id);
+    const json_t *before = store_document(s, DOCUMENT_NODE_THROUGHPUT, n->name);
     json_t *document = t->known ? json_object() : NULL;
 
     throughput_encode(t, document);
@@ -22,16 +16,15 @@ err_t capacity_store_throughput(struct store *s, const struct node *n, const str
     *ret_changed = true;
     store_begin(s);
     if (document)
-        store_put_resource(s, id, document);
+        store_put_document(s, DOCUMENT_NODE_THROUGHPUT, n->name, document);
     else
-        store_remove_resource(s, id);
+        store_put_document(s, DOCUMENT_NODE_THROUGHPUT, n->name, NULL);
     return store_commit(s, reterr);
 }
 
 int64_t capacity_offered_throughput(struct store *s, const struct node *n, const char **ret_reason)
 {
-    OWNED_MEM char *id = make_resource_id(n);
-    const json_t *document = json_object_get(store_resources(s), id);
+    const json_t *document = store_document(s, DOCUMENT_NODE_THROUGHPUT, n->name);
     int64_t mib = throughput_decode(document).mib;
 
     *ret_reason = mib ? json_string_value(json_object_get(json_object_get(document, "throughput"), "problem"))

@@ -20,18 +20,14 @@ static const char *const state_names[] = { "none", "running", "cancelling", "don
 
 static json_t *find_document(struct store *s, const char *node)
 {
-    OWNED_MEM char *id = mem_printf("drain/%s", node);
-
-    return json_object_get(store_resources(s), id);
+    return store_document(s, DOCUMENT_DRAIN, node);
 }
 
 /* Takes over `document`. */
 static void put_document(struct store *s, const char *node, json_t *document, enum drain_state state)
 {
-    OWNED_MEM char *id = mem_printf("drain/%s", node);
-
     json_object_set_new(document, "state", json_string(state_names[state]));
-    store_put_resource(s, id, document);
+    store_put_document(s, DOCUMENT_DRAIN, node, document);
 }
 
 enum drain_state drain_state_of(struct store *s, const char *node)
@@ -310,21 +306,10 @@ static err_t advance_node(const struct act *a, const struct node *n, struct why 
     return e ? ERR_OK : begin_cluster(a, n->name, c, reterr);
 }
 
-err_t drain_advance(const struct act *a, int64_t *ret_again_ms, struct why *reterr)
+err_t drain_advance(const struct act *a, const struct node *n, int64_t *ret_again_ms, struct why *reterr)
 {
-    *ret_again_ms = 0;
-    list_each(at, store_nodes(a->store)) {
-        const struct node *n = list_item(at, struct node, node);
-        err_t e;
-
-        if (!is_in_progress(drain_state_of(a->store, n->name)))
-            continue;
-        *ret_again_ms = AGAIN_MS;
-        e = advance_node(a, n, reterr);
-        if (e)
-            return e;
-    }
-    return ERR_OK;
+    *ret_again_ms = is_in_progress(drain_state_of(a->store, n->name)) ? AGAIN_MS : 0;
+    return *ret_again_ms ? advance_node(a, n, reterr) : ERR_OK;
 }
 
 /* --- progress --- */

@@ -45,6 +45,6 @@ json_t *drain_describe(struct store *s, const struct node *n);
 
 /* Takes all steps that are possible now, each in its own transaction. `ret_again_ms`: call again after this
  * time; 0 if no drain is in progress. An error means that the store is broken. */
-err_t drain_advance(const struct act *a, int64_t *ret_again_ms, struct why *reterr);
+err_t drain_advance(const struct act *a, const struct node *n, int64_t *ret_again_ms, struct why *reterr);
 
 #endif

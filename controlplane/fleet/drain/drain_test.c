@@ -105,7 +105,8 @@ static void reconcile(struct world *w)
     struct why reason;
     int64_t again = 0;
 
-    assert_ok(drain_advance(&w->act, &again, &reason));
+    list_each(at, store_nodes(w->act.store))
+        assert_ok(drain_advance(&w->act, list_item(at, struct node, node), &again, &reason));
     do {
         struct cluster *c = cluster_of(w);
         struct reconcile_view view = { clock_mono_ms(), 0, silent_since_ms, was_removed, w,
@@ -383,7 +384,7 @@ static void a_busy_cluster_is_waited_for(void **state)
     add_node(&w, "a2");
     cluster_of(&w)->state = CLUSTER_HEALING;
     start_drain(&w);
-    assert_ok(drain_advance(&w.act, &again, NULL));
+    assert_ok(drain_advance(&w.act, node_of(&w, "a1"), &again, NULL));
     assert_true(again > 0);
     expect_reason(&w, "waiting for cluster one, which is HEALING");
     assert_int_equal(settle(&w), DRAIN_DONE);

@@ -52,7 +52,7 @@ static void on_answer(void *ctx, const json_t *answer)
         c->again_ms = clock_mono_ms() + AGAIN_MS;
     else
         (void)relay_take(&c->relay, answer, &c->error);
-    event_active(c->fleet->wake, 0, 0);
+    event_active(c->fleet->loop.wake, 0, 0);
 }
 
 static void continue_copy(struct fleet *f, struct copy *c, const char *id)

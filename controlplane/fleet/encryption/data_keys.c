@@ -5,12 +5,9 @@
 #include "common/clock.h"
 #include "common/json.h"
 #include "common/log.h"
-#include "common/map.h"
 #include "controlplane/fleet/encryption/key_wrap.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/sober.h"
-
-#define PREFIX "volume-keys/"
 
 void key_store_begin(struct key_store *k)
 {
@@ -27,25 +24,18 @@ err_t key_store_commit(struct key_store *k, struct why *reterr)
     return begun ? store_commit(k->store, reterr) : ERR_OK;
 }
 
-/* `id` is a cluster's UUID or a process ID. */
-static char *format_resource_id(const char *id)
-{
-    return mem_printf(PREFIX "%.*s", (int)strcspn(id, "/"), id);
-}
-
+/* `id` is the UUID of a cluster, or the ID of one of its processes. */
 static json_t *find_document(struct store *s, const char *id)
 {
-    OWNED_MEM char *resource = format_resource_id(id);
-
-    return json_object_get(store_resources(s), resource);
+    return json_object_getn(store_documents(s, DOCUMENT_VOLUME_KEYS), id, strcspn(id, "/"));
 }
 
 static void put_document(struct key_store *k, const char *id, json_t *document)
 {
-    OWNED_MEM char *resource = format_resource_id(id);
+    OWNED_MEM char *uuid = mem_strndup(id, strcspn(id, "/"));
 
     key_store_begin(k);
-    store_put_resource(k->store, resource, document);
+    store_put_document(k->store, DOCUMENT_VOLUME_KEYS, uuid, document);
 }
 
 static char *format_volume(const struct volume_name *volume)
@@ -155,22 +145,10 @@ bool data_keys_generate(struct key_store *k, const struct cluster *c, const stru
            add_entry(k, c, volume, json_pack("{s:s}", "id", id), key);
 }
 
-static struct cluster *find_cluster(struct store *s, const char *process_id)
-{
-    size_t n = strcspn(process_id, "/");
-
-    list_each (node, store_clusters(s)) {
-        struct cluster *c = list_item(node, struct cluster, node);
-
-        if (str_is(str_make(process_id, n), c->uuid))
-            return c;
-    }
-    return NULL;
-}
-
 bool data_keys_recover(struct key_store *k, const struct volume_name *volume, const char *key_id)
 {
-    const struct cluster *c = find_cluster(k->store, volume->process_id);
+    const struct cluster *c =
+        store_cluster_by_uuid(k->store, str_make(volume->process_id, strcspn(volume->process_id, "/")));
     bool stray = !store_process(k->store, str_of(volume->process_id));
     uint8_t key[VOLUME_KEY_BYTES];
 
@@ -223,15 +201,14 @@ struct sweep {
     volume_is_absent_fn is_absent;
     void *ctx;
     const struct cluster *cluster; /* NULL: it is not in the store */
-    struct map processes;          /* of the cluster, by ID */
     json_t *document;              /* the stored document, which is changed in place */
-    bool changed;
+    bool changed, is_waiting;
 };
 
 /* Returns why the volume's keys are to be destroyed, or NULL if they are needed. */
 static const char *find_reason_to_destroy(struct sweep *w, const struct volume_name *volume, bool stray)
 {
-    const struct process *p = map_get_str(&w->processes, str_of(volume->process_id));
+    const struct process *p = store_process(w->keys->store, str_of(volume->process_id));
     const struct node *n = store_node(w->keys->store, str_of(volume->node));
 
     if (w->cluster ? w->cluster->state == CLUSTER_DELETING : json_get_bool(w->document, "managed"))
@@ -242,7 +219,10 @@ static const char *find_reason_to_destroy(struct sweep *w, const struct volume_n
         return stray ? NULL : "the broker was removed";
     if (strcmp(p->host, volume->node) == 0)
         return NULL;
-    return w->is_absent(w->ctx, volume) ? "the volume was deleted" : NULL;
+    if (w->is_absent(w->ctx, volume))
+        return "the volume was deleted";
+    w->is_waiting = true;
+    return NULL;
 }
 
 static void note_destroyed(struct sweep *w, const struct volume_name *volume, const json_t *entry,
@@ -268,7 +248,7 @@ static void note_destroyed(struct sweep *w, const struct volume_name *volume, co
 static bool is_deleted_for_good(struct store *s, const char *kms_key)
 {
     return key_wrap_state(s, kms_key, clock_wall_ms()) == WRAPPING_DELETED &&
-           (!json_object_get(store_resources(s), kms_key) || sober_is_steady(s));
+           (!store_document(s, DOCUMENT_KMS, kms_key) || sober_is_steady(s));
 }
 
 static void follow_kms_key(struct sweep *w, const struct volume_name *volume, json_t *entry)
@@ -309,59 +289,19 @@ static bool sweep_volume(struct sweep *w, const char *name, json_t *entries)
     return reason != NULL;
 }
 
-static void index_processes(struct sweep *w, json_t *ids)
+bool data_keys_sweep(struct key_store *k, const char *uuid, volume_is_absent_fn is_absent, void *ctx)
 {
-    list_each (node, &w->cluster->processes) {
-        struct process *p = list_item(node, struct process, node);
-        OWNED_MEM char *text = store_process_id(p);
-        json_t *id = json_string(text);
-
-        json_array_append_new(ids, id);
-        (void)map_set(&w->processes, json_string_value(id), strlen(text), p);
-    }
-}
-
-static void sweep_document(struct sweep *w, const char *resource)
-{
-    json_t *volumes = json_object_get(w->document, "volumes"), *ids = json_array(), *entries;
+    struct sweep w = { .keys = k, .is_absent = is_absent, .ctx = ctx,
+                       .cluster = store_cluster_by_uuid(k->store, str_of(uuid)),
+                       .document = find_document(k->store, uuid) };
+    json_t *volumes = json_object_get(w.document, "volumes"), *entries;
     const char *name;
     void *next;
 
-    if (w->cluster)
-        index_processes(w, ids);
     json_object_foreach_safe (volumes, next, name, entries)
-        if (sweep_volume(w, name, entries))
+        if (sweep_volume(&w, name, entries))
             json_object_del(volumes, name);
-    if (w->changed && json_object_size(volumes))
-        store_put_resource(w->keys->store, resource, json_incref(w->document));
-    else if (w->changed)
-        store_remove_resource(w->keys->store, resource);
-    map_done(&w->processes);
-    json_decref(ids);
-}
-
-void data_keys_sweep(struct key_store *k, volume_is_absent_fn is_absent, void *ctx)
-{
-    json_t *resources = json_array(), *item;
-    struct map clusters = { 0 };
-    const char *id;
-
-    json_object_foreach (store_resources(k->store), id, item)
-        if (strncmp(id, PREFIX, strlen(PREFIX)) == 0)
-            json_array_append_new(resources, json_string(id));
-    list_each (node, store_clusters(k->store)) {
-        struct cluster *c = list_item(node, struct cluster, node);
-
-        (void)map_set(&clusters, c->uuid, strlen(c->uuid), c);
-    }
-    for (size_t i = 0; i < json_array_size(resources); i++) {
-        const char *resource = json_string_value(json_array_get(resources, i));
-        struct sweep w = { .keys = k, .is_absent = is_absent, .ctx = ctx,
-                           .cluster = map_get_str(&clusters, str_of(resource + strlen(PREFIX))),
-                           .document = json_object_get(store_resources(k->store), resource) };
-
-        sweep_document(&w, resource);
-    }
-    map_done(&clusters);
-    json_decref(resources);
+    if (w.changed)
+        put_document(k, uuid, json_object_size(volumes) ? json_incref(w.document) : NULL);
+    return w.is_waiting;
 }

@@ -64,7 +64,8 @@ typedef bool (*volume_is_absent_fn)(void *ctx, const struct volume_name *volume)
  *   D3  those of a volume that is absent from its node, unless the process is placed there or is a stray
  *   D4  those whose KMS key was deleted
  *
- * Also wraps keys again if the cluster's KMS key has changed. */
-void data_keys_sweep(struct key_store *k, volume_is_absent_fn is_absent, void *ctx);
+ * Also wraps keys again if the cluster's KMS key has changed. `uuid` is that of the cluster, which need
+ * not exist. Returns whether a key is kept only until `is_absent` returns true. */
+bool data_keys_sweep(struct key_store *k, const char *uuid, volume_is_absent_fn is_absent, void *ctx);
 
 #endif

@@ -8,6 +8,8 @@ static const uint8_t sealing[SEAL_KEY_BYTES] = { 1 };
 static const struct volume_name on_a = { "u/broker-1", "a" }, on_b = { "u/broker-1", "b" };
 
 /* Broker 1 is placed on node a, and has keys for nodes a and b. */
+#define KMS_KEY "arn:aws:kms:r:1:key/k"
+
 struct world {
     struct key_store keys;
     struct cluster *cluster;
@@ -53,7 +55,7 @@ static bool is_absent(void *ctx, const struct volume_name *volume)
 
 static void expect_keys_after_sweep(struct world *w, bool a, bool b)
 {
-    data_keys_sweep(&w->keys, is_absent, w);
+    (void)data_keys_sweep(&w->keys, "u", is_absent, w);
     assert_int_equal(key_store_commit(&w->keys, NULL), ERR_OK);
     assert_int_equal(data_keys_find(w->keys.store, &on_a, NULL) != NULL, a);
     assert_int_equal(data_keys_find(w->keys.store, &on_b, NULL) != NULL, b);
@@ -95,7 +97,7 @@ static void deleting_a_cluster_does_not_wait_for_its_nodes(void **state)
 
     w->cluster->state = CLUSTER_DELETING;
     expect_keys_after_sweep(w, false, false);
-    assert_null(json_object_get(store_resources(w->keys.store), "volume-keys/u"));
+    assert_null(store_document(w->keys.store, DOCUMENT_VOLUME_KEYS, "u"));
 }
 
 static void a_recovered_key_of_an_unknown_process_survives_a_report_without_it(void **state)
@@ -117,23 +119,23 @@ static void a_recovered_key_of_an_unknown_process_survives_a_report_without_it(v
 static void a_new_kms_key_wraps_the_same_data_keys(void **state)
 {
     static const uint8_t material[SEAL_KEY_BYTES] = { 2 };
-    OWNED_MEM char *sealed = seal(sealing, "arn:key", slice_make(material, sizeof(material)));
+    OWNED_MEM char *sealed = seal(sealing, KMS_KEY, slice_make(material, sizeof(material)));
     uint8_t before[VOLUME_KEY_BYTES], after[VOLUME_KEY_BYTES];
     struct world *w = *state;
 
     unwrap(w, &on_a, before);
     key_store_begin(&w->keys);
-    store_put_resource(w->keys.store, "arn:key",
+    store_put_document(w->keys.store, DOCUMENT_KMS, KMS_KEY,
                        json_pack("{s:s, s:s, s:[s]}", "state", "Enabled", "material", "", "rotated", sealed));
-    json_object_set_new(w->cluster->spec, SPEC_VOLUME_KMS_KEY, json_string("arn:key"));
+    json_object_set_new(w->cluster->spec, SPEC_VOLUME_KMS_KEY, json_string(KMS_KEY));
     expect_keys_after_sweep(w, true, true);
     assert_string_equal(
-        json_string_value(json_object_get(data_keys_find(w->keys.store, &on_a, NULL), "kmsKey")), "arn:key");
+        json_string_value(json_object_get(data_keys_find(w->keys.store, &on_a, NULL), "kmsKey")), KMS_KEY);
     unwrap(w, &on_a, after);
     assert_memory_equal(before, after, sizeof(before));
 
     key_store_begin(&w->keys);
-    store_remove_resource(w->keys.store, "arn:key");
+    store_put_document(w->keys.store, DOCUMENT_KMS, KMS_KEY, NULL);
     expect_keys_after_sweep(w, false, false);
     assert_false(data_keys_generate(&w->keys, w->cluster, &on_a));
 }

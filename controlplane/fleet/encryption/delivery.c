@@ -319,33 +319,45 @@ static err_t scrub_store(struct key_delivery *d, int64_t *ret_again_ms, struct w
     return key_store_commit(&d->keys, reterr);
 }
 
-err_t key_delivery_look(struct key_delivery *d, int64_t *ret_again_ms, struct why *reterr)
+err_t key_delivery_look_at_cluster(struct key_delivery *d, const struct cluster *c, int64_t *ret_again_ms,
+                                   struct why *reterr)
+{
+    *ret_again_ms = 0;
+    if (!prepare_chain(d))
+        return ERR_OK;
+    if (key_wrap_state(d->keys.store, data_keys_kms_key(c), clock_wall_ms()) >= WRAPPING_PENDING_DELETION)
+        *ret_again_ms = DELETION_CHECK_MS;
+    if (data_keys_sweep(&d->keys, c->uuid, is_absent, d))
+        *ret_again_ms = DELIVERY_RESEND_MS;
+    report_problem(d, c);
+    return key_store_commit(&d->keys, reterr);
+}
+
+int64_t key_delivery_look_at_node(const struct key_delivery *d, const struct node *n)
+{
+    return json_object_size(json_object_get(json_object_get(d->nodes, n->name), "requests"))
+               ? DELIVERY_RESEND_MS
+               : 0;
+}
+
+err_t key_delivery_look(struct key_delivery *d, bool has_orphans, int64_t *ret_again_ms, struct why *reterr)
 {
     struct store *s = d->keys.store;
-    const char *name;
-    json_t *state;
+    const char *uuid;
+    json_t *all = has_orphans ? store_documents(s, DOCUMENT_VOLUME_KEYS) : NULL, *document;
+    void *next;
     err_t e;
 
     *ret_again_ms = 0;
     if (!prepare_chain(d))
         return ERR_OK;
-    data_keys_sweep(&d->keys, is_absent, d);
-    list_each (node, store_clusters(s)) {
-        const struct cluster *c = list_item(node, struct cluster, node);
-
-        report_problem(d, c);
-        if (key_wrap_state(s, data_keys_kms_key(c), clock_wall_ms()) >= WRAPPING_PENDING_DELETION)
-            *ret_again_ms = DELETION_CHECK_MS;
-    }
-    if (is_recovery_over(d)) {
+    json_object_foreach_safe (all, next, uuid, document)
+        if (!store_cluster_by_uuid(s, str_of(uuid)))
+            (void)data_keys_sweep(&d->keys, uuid, is_absent, d);
+    if (has_orphans && is_recovery_over(d)) {
         key_store_begin(&d->keys);
         key_chain_end_recovery(s);
     }
     e = key_store_commit(&d->keys, reterr);
-    if (!e && key_chain_needs_scrub(s))
-        e = scrub_store(d, ret_again_ms, reterr);
-    json_object_foreach (d->nodes, name, state)
-        if (json_object_size(json_object_get(state, "requests")))
-            *ret_again_ms = DELIVERY_RESEND_MS;
-    return e;
+    return !e && key_chain_needs_scrub(s) ? scrub_store(d, ret_again_ms, reterr) : e;
 }

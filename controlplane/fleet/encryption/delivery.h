@@ -43,7 +43,11 @@ bool key_delivery_has_news(struct key_delivery *d, const struct node *n);
  * stored at the moment is left out. */
 err_t key_delivery_answer_poll(struct key_delivery *d, const struct node *n, json_t *response,
                                struct why *reterr);
-/* For each pass of the reconcile loop. `*ret_again_ms`: when to call it again; 0: no need. */
-err_t key_delivery_look(struct key_delivery *d, int64_t *ret_again_ms, struct why *reterr);
+/* For the reconciliation loop. Each gives the time after which to call it again; 0: no need. */
+err_t key_delivery_look_at_cluster(struct key_delivery *d, const struct cluster *c, int64_t *ret_again_ms,
+                                   struct why *reterr);
+int64_t key_delivery_look_at_node(const struct key_delivery *d, const struct node *n);
+/* For each turn. With `has_orphans`, it also checks the keys of clusters that do not exist. */
+err_t key_delivery_look(struct key_delivery *d, bool has_orphans, int64_t *ret_again_ms, struct why *reterr);
 
 #endif

@@ -8,11 +8,11 @@
 #include "common/rng.h"
 #include "controlplane/store/copy.h"
 
-#define RESOURCE "volume-key-chain"
+#define SEAL_LABEL "volume-key-chain"
 
 static const json_t *find_chain(struct store *s)
 {
-    return json_object_get(store_resources(s), RESOURCE);
+    return store_document(s, DOCUMENT_KEY_CHAIN, "");
 }
 
 static bool open_seed(const json_t *link, const uint8_t sealing[SEAL_KEY_BYTES], uint8_t ret[SEAL_KEY_BYTES])
@@ -20,7 +20,7 @@ static bool open_seed(const json_t *link, const uint8_t sealing[SEAL_KEY_BYTES],
     const char *sealed = json_string_value(json_object_get(link, "seed"));
     OWNED_BUF plain = { 0 };
 
-    if (!sealed || seal_break(sealing, RESOURCE, sealed, &plain) || plain.n != SEAL_KEY_BYTES)
+    if (!sealed || seal_break(sealing, SEAL_LABEL, sealed, &plain) || plain.n != SEAL_KEY_BYTES)
         return false;
     memcpy(ret, plain.p, SEAL_KEY_BYTES);
     explicit_bzero(plain.p, plain.n);
@@ -31,7 +31,7 @@ static bool open_seed(const json_t *link, const uint8_t sealing[SEAL_KEY_BYTES],
 static void set_seed(json_t *link, const uint8_t sealing[SEAL_KEY_BYTES], json_int_t index,
                      uint8_t seed[SEAL_KEY_BYTES])
 {
-    OWNED_MEM char *sealed = seal(sealing, RESOURCE, slice_make(seed, SEAL_KEY_BYTES));
+    OWNED_MEM char *sealed = seal(sealing, SEAL_LABEL, slice_make(seed, SEAL_KEY_BYTES));
 
     explicit_bzero(seed, SEAL_KEY_BYTES);
     json_object_set_new(link, "index", json_integer(index));
@@ -82,7 +82,7 @@ void key_chain_prepare(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], i
         json_object_set_new(json_object_get(chain, "recovery"), "sinceMs", json_integer(now_ms));
     }
     json_object_set_new(chain, "generation", json_integer(store_generation(s)));
-    store_put_resource(s, RESOURCE, chain);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);
 }
 
 bool key_chain_next(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const struct volume_name *volume,
@@ -101,7 +101,7 @@ bool key_chain_next(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], cons
     advance_seed(seed);
     chain = json_deep_copy(find_chain(s));
     set_seed(chain, sealing, index + 1, seed);
-    store_put_resource(s, RESOURCE, chain);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);
     return true;
 }
 
@@ -135,7 +135,7 @@ void key_chain_end_recovery(struct store *s)
 
     json_object_del(chain, "recovery");
     json_object_set_new(chain, "scrub", json_true());
-    store_put_resource(s, RESOURCE, chain);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);
 }
 
 void key_chain_note_destroyed(struct store *s, const char *key_id)
@@ -145,7 +145,7 @@ void key_chain_note_destroyed(struct store *s, const char *key_id)
     if (recovery)
         json_object_set_new(json_object_get(recovery, "destroyed"), key_id, json_true());
     json_object_set_new(chain, "scrub", json_true());
-    store_put_resource(s, RESOURCE, chain);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);
 }
 
 void key_chain_note_scrub_needed(struct store *s)
@@ -153,7 +153,7 @@ void key_chain_note_scrub_needed(struct store *s)
     json_t *chain = json_deep_copy(find_chain(s));
 
     json_object_set_new(chain, "scrub", json_true());
-    store_put_resource(s, RESOURCE, chain);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);
 }
 
 bool key_chain_needs_scrub(struct store *s)
@@ -166,5 +166,5 @@ void key_chain_note_scrubbed(struct store *s)
     json_t *chain = json_deep_copy(find_chain(s));
 
     json_object_del(chain, "scrub");
-    store_put_resource(s, RESOURCE, chain);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);
 }

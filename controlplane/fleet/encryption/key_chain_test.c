@@ -41,14 +41,14 @@ static struct generated generate(struct store *s)
 
 static json_t *back_up(struct store *s)
 {
-    return json_deep_copy(json_object_get(store_resources(s), "volume-key-chain"));
+    return json_deep_copy(store_document(s, DOCUMENT_KEY_CHAIN, ""));
 }
 
 static void restore(struct store *s, json_t *backup)
 {
     assert_int_equal(store_succeed(s, 1000, NULL), ERR_OK);
     store_begin(s);
-    store_put_resource(s, "volume-key-chain", backup);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", backup);
     assert_false(key_chain_is_prepared(s));
     key_chain_prepare(s, sealing, 1000);
     stores_commit(s);

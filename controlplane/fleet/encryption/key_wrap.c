@@ -6,7 +6,7 @@
 
 enum wrapping_state key_wrap_state(struct store *s, const char *kms_key, int64_t now_ms)
 {
-    const json_t *key = json_object_get(store_resources(s), kms_key);
+    const json_t *key = store_document(s, DOCUMENT_KMS, kms_key);
     const char *state = json_get_text_or_empty(key, "state");
 
     if (!*kms_key || strcmp(state, "Enabled") == 0)
@@ -31,7 +31,7 @@ static bool unseal_bytes(const uint8_t key[SEAL_KEY_BYTES], const char *name, co
 static bool load_material(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const char *kms_key,
                           size_t generation, uint8_t ret[SEAL_KEY_BYTES])
 {
-    const json_t *key = json_object_get(store_resources(s), kms_key);
+    const json_t *key = store_document(s, DOCUMENT_KMS, kms_key);
     const json_t *sealed = generation ? json_array_get(json_object_get(key, "rotated"), generation - 1)
                                       : json_object_get(key, "material");
 
@@ -45,7 +45,7 @@ bool key_wrap(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], const char
               const uint8_t key[VOLUME_KEY_BYTES], json_t *entry)
 {
     size_t generation =
-        json_array_size(json_object_get(json_object_get(store_resources(s), kms_key), "rotated"));
+        json_array_size(json_object_get(store_document(s, DOCUMENT_KMS, kms_key), "rotated"));
     uint8_t material[SEAL_KEY_BYTES];
     OWNED_MEM char *wrapped = NULL;
 

@@ -5,8 +5,6 @@
 
 #include "controlplane/fleet/encryption/key_wrap.h"
 
-#define NODE_PREFIX "node-encryption/"
-
 enum encryption_mode encryption_mode_of(struct store *s, const struct config *config, const struct cluster *c)
 {
     if (config->encryption_at_rest == CONFIG_ENCRYPTION_REQUIRED)
@@ -46,21 +44,16 @@ const char *encryption_explain_process(const struct process *p)
 
 void encryption_of_node(struct store *s, const char *name, struct node_encryption *ret)
 {
-    OWNED_MEM char *id = mem_printf(NODE_PREFIX "%s", name);
-
-    (void)node_encryption_decode(json_object_get(store_resources(s), id), ret, NULL);
+    (void)node_encryption_decode(store_document(s, DOCUMENT_NODE_ENCRYPTION, name), ret, NULL);
 }
 
 bool encryption_node_has_reported(struct store *s, const struct node *n)
 {
-    OWNED_MEM char *id = mem_printf(NODE_PREFIX "%s", n->name);
-
-    return n->report || json_object_get(store_resources(s), id);
+    return n->report || store_document(s, DOCUMENT_NODE_ENCRYPTION, n->name);
 }
 
 void encryption_put_node(struct key_store *k, const char *name, const struct node_encryption *facts)
 {
-    OWNED_MEM char *id = mem_printf(NODE_PREFIX "%s", name);
     struct node_encryption old;
     json_t *document;
 
@@ -70,7 +63,7 @@ void encryption_put_node(struct key_store *k, const char *name, const struct nod
     document = json_object();
     node_encryption_encode(facts, document);
     key_store_begin(k);
-    store_put_resource(k->store, id, document);
+    store_put_document(k->store, DOCUMENT_NODE_ENCRYPTION, name, document);
 }
 
 err_t encryption_check_node(struct store *s, const char *name, struct why *reterr)

@@ -3,96 +3,139 @@
 #include <stdio.h>
 
 #include "api/agent/firewall.h"
+#include "common/json.h"
 #include "controlplane/fleet/firewall/policy.h"
+#include "controlplane/store/marks.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/touch.h"
+
+static void set_flag(void *flag, const char *name)
+{
+    (void)name;
+    *(bool *)flag = true;
+}
+
+static void watch_documents(struct firewalls *f, void (*changed)(void *ctx, const char *name))
+{
+    store_watch_documents(f->store, DOCUMENT_EC2, changed, &f->has_new_rules);
+    store_watch_documents(f->store, DOCUMENT_VPC_CONNECTION, changed, &f->has_new_rules);
+    store_watch_documents(f->store, DOCUMENT_FIREWALL, changed, &f->has_new_members);
+}
+
+void firewalls_init(struct firewalls *f, struct store *s, const struct config *config)
+{
+    *f = (struct firewalls){ .store = s, .config = config, .has_new_rules = true };
+    watch_documents(f, set_flag);
+}
 
 void firewalls_done(struct firewalls *f)
 {
-    json_decref(f->policies);
-    *f = (struct firewalls){ 0 };
+    watch_documents(f, NULL);
+    policy_resolver_free(f->resolver);
 }
 
-static void read_inputs(struct store *s, int64_t ret[4])
+void firewalls_look_at_cluster(struct firewalls *f, struct cluster *c)
 {
-    ret[0] = store_revision(s);
-    ret[1] = store_resources_revision(s);
-    ret[2] = ret[3] = 0;
-    list_each (node, store_clusters(s)) {
-        struct cluster *c = list_item(node, struct cluster, node);
+    uint64_t before = c->firewall.hash;
 
-        ret[2] += c->puts;
-        list_each (at, &c->processes)
-            ret[3]++;
-    }
-}
-
-static void refresh_policies(struct firewalls *f, struct store *s, const struct config *config)
-{
-    int64_t inputs[ARRAY_LEN(f->inputs)];
-
-    read_inputs(s, inputs);
-    if (f->policies && memcmp(inputs, f->inputs, sizeof(inputs)) == 0)
+    if (before && c->firewall.changes == c->changes)
         return;
-    json_decref(f->policies);
-    f->policies = policy_resolve_all(s, config);
-    memcpy(f->inputs, inputs, sizeof(inputs));
-    f->is_published = false;
+    c->firewall.changes = c->changes;
+    c->firewall.hash = policy_hash_cluster(f->store, f->config, c);
+    f->has_new_members |= c->firewall.hash != before;
 }
 
-json_t *firewalls_find_policy(struct firewalls *f, struct store *s, const struct config *config,
-                              const struct node *n)
+void firewalls_note_removal(struct firewalls *f)
 {
-    if (!json_object_get(f->policies, n->name))
-        f->inputs[0] = -1;
-    refresh_policies(f, s, config);
-    return json_object_get(f->policies, n->name);
+    f->has_new_members = true;
+}
+
+void firewalls_refresh(struct firewalls *f)
+{
+    struct marks *m = store_marks(f->store);
+    struct policy_resolver *old = f->resolver;
+
+    if (!f->has_new_rules && !f->has_new_members && f->task_changes == m->task_changes)
+        return;
+    f->resolver = policy_resolver_new(f->store, f->config);
+    if (f->has_new_rules || !policy_have_same_members(old, f->resolver)) {
+        f->epoch++;
+        if (f->config->enforce_security_groups)
+            agenda_mark_all(&m->nodes);
+    }
+    policy_resolver_free(old);
+    f->has_new_rules = f->has_new_members = false;
+    f->task_changes = m->task_changes;
+}
+
+/* Also brings the resolver up to date for this node. */
+static uint64_t hash_inputs(struct firewalls *f, const struct node *n)
+{
+    uint64_t hash = 0;
+
+    for (const struct process *p = placement_first_on(f->store, n->name); p; p = p->next_on_host) {
+        firewalls_look_at_cluster(f, p->cluster);
+        hash += p->cluster->firewall.hash;
+    }
+    firewalls_refresh(f);
+    return hash + f->epoch;
+}
+
+json_t *firewalls_resolve(struct firewalls *f, const struct node *n, const json_t *known)
+{
+    json_t *policy, *sources;
+
+    (void)hash_inputs(f, n);
+    policy = policy_resolve(f->resolver, n->name);
+    sources = json_object_get(policy, "sources");
+    for (size_t i = 0; i < json_array_size(known); i++)
+        if (json_object_get(sources, json_string_value(json_array_get(known, i))))
+            json_object_set_new(sources, json_string_value(json_array_get(known, i)), json_null());
+    return policy;
 }
 
 static bool has_member(struct store *s, const struct node *n, const char *key, const json_t *value)
 {
-    const json_t *stored = json_object_get(policy_find_node(s, n->name), key);
+    const json_t *stored = json_object_get(store_document(s, DOCUMENT_FIREWALL, n->name), key);
 
     return stored == value || json_equal(stored, value);
 }
 
-/* Sets, or with NULL removes, a member of the node's resource. */
+/* Sets, or with NULL removes, a member of the node's document. */
 static void put_member(struct store *s, const struct node *n, const char *key, json_t *value)
 {
-    json_t *old = policy_find_node(s, n->name), *document = old ? json_copy(old) : json_object();
-    OWNED_MEM char *id = mem_printf(POLICY_NODE_RESOURCE "%s", n->name);
+    json_t *old = store_document(s, DOCUMENT_FIREWALL, n->name);
+    json_t *document = old ? json_copy(old) : json_object();
 
     if (value)
         json_object_set(document, key, value);
     else
         json_object_del(document, key);
-    store_put_resource(s, id, document);
+    store_put_document(s, DOCUMENT_FIREWALL, n->name, document);
 }
 
-err_t firewalls_publish(struct firewalls *f, struct store *s, const struct config *config,
-                        struct why *reterr)
+err_t firewalls_publish(struct firewalls *f, struct node *const *nodes, size_t n, struct why *reterr)
 {
+    struct store *s = f->store;
     bool has_begun = false;
 
-    if (config->enforce_security_groups)
-        refresh_policies(f, s, config);
-    if (f->is_published)
-        return ERR_OK;
-    list_each (node, store_nodes(s)) {
-        struct node *n = list_item(node, struct node, node);
-        json_t *policy = config->enforce_security_groups ? json_object_get(f->policies, n->name) : NULL;
-        bool needs_report = policy && !f->has_started;
+    for (size_t i = 0; i < n; i++) {
+        uint64_t hash = hash_inputs(f, nodes[i]);
+        json_auto_t *policy = NULL;
 
-        if (n->removed_ms || (!needs_report && has_member(s, n, "digest", json_object_get(policy, "digest"))))
+        if (nodes[i]->removed_ms || nodes[i]->firewall_hash == hash)
+            continue;
+        nodes[i]->firewall_hash = hash;
+        policy = f->config->enforce_security_groups ? policy_resolve(f->resolver, nodes[i]->name) : NULL;
+        if (has_member(s, nodes[i], "digest", json_object_get(policy, "digest")))
             continue;
         if (!has_begun)
             store_begin(s);
         has_begun = true;
-        put_member(s, n, "digest", json_object_get(policy, "digest"));
-        (void)store_touch_node(s, n);
+        put_member(s, nodes[i], "digest", json_object_get(policy, "digest"));
+        f->has_new_members = false; /* a digest does not affect the policies */
+        (void)store_touch_node(s, nodes[i]);
     }
-    if (config->enforce_security_groups) /* the changes above do not affect the policies */
-        read_inputs(s, f->inputs);
-    f->is_published = f->has_started = true;
     return has_begun ? store_commit(s, reterr) : ERR_OK;
 }
 
@@ -175,7 +218,7 @@ static enum firewall_state set_reason(enum firewall_state state, const char *rea
 enum firewall_state firewalls_judge_node(struct store *s, const struct config *config, const struct node *n,
                                          bool is_connected, const char **ret_reason)
 {
-    const char *desired = json_string_value(json_object_get(policy_find_node(s, n->name), "digest"));
+    const char *desired = json_get_text(store_document(s, DOCUMENT_FIREWALL, n->name), "digest");
     const struct firewall_status *status = &n->firewall;
 
     if (!config->enforce_security_groups)

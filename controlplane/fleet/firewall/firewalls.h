@@ -1,31 +1,39 @@
 /* firewalls - delivers firewall policies (policy.h) to the agents, and records what they report.
  *
- * The digest of each node's policy is stored. When it changes, the node gets a new revision, so that its
- * agent's poll is answered at once, even after a lost answer or a restart of klammd. */
+ * The digest of each node's policy is stored, as `digest` of its DOCUMENT_FIREWALL. When it changes, the node
+ * gets a new revision, so that its agent's poll is answered at once, even after a lost answer or a restart of
+ * klammd. A policy is resolved only when it is sent, or when one of its inputs has changed. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_FIREWALL_FIREWALLS_H
 #define KLAMM_CONTROLPLANE_FLEET_FIREWALL_FIREWALLS_H
 
 #include "controlplane/config/config.h"
 #include "controlplane/store/store.h"
 
-/* A cache of the policies. The zero struct is empty. */
 struct firewalls {
-    json_t *policies;
-    int64_t inputs[4];  /* counters of the store from which `policies` was resolved */
-    bool is_published;  /* the stored digests match `policies` */
-    bool has_started;   /* firewalls_publish has run */
+    struct store *store;
+    const struct config *config;
+    struct policy_resolver *resolver;
+    bool has_new_rules, has_new_members; /* since `resolver` was made */
+    int64_t task_changes;
+    uint64_t epoch; /* counts the changes that can affect any node */
 };
 
+/* The arguments are borrowed. */
+void firewalls_init(struct firewalls *f, struct store *s, const struct config *config);
 void firewalls_done(struct firewalls *f);
 
-/* Stores the digests that have changed. With enforcement on, the first call gives every node a new revision,
- * so that its agent reports at once. An error means that the store is broken. */
-err_t firewalls_publish(struct firewalls *f, struct store *s, const struct config *config,
-                        struct why *reterr);
+/* For each step of a cluster, and after a cluster has been removed. */
+void firewalls_look_at_cluster(struct firewalls *f, struct cluster *c);
+void firewalls_note_removal(struct firewalls *f);
+/* Marks every node after a change of the rules, or of the members of a group that a rule refers to. */
+void firewalls_refresh(struct firewalls *f);
 
-/* Returns the node's policy, whether or not enforcement is on. It is borrowed until the store changes. */
-json_t *firewalls_find_policy(struct firewalls *f, struct store *s, const struct config *config,
-                              const struct node *n);
+/* Stores the digests of these nodes that have changed. An error means that the store is broken. */
+err_t firewalls_publish(struct firewalls *f, struct node *const *nodes, size_t n, struct why *reterr);
+
+/* Returns the node's policy as a new object, whether or not enforcement is on. The lists whose names are in
+ * `known`, which may be NULL, are null. */
+json_t *firewalls_resolve(struct firewalls *f, const struct node *n, const json_t *known);
 
 /* Records the member `firewall` and the addresses of a report. `peer`, the address that the report came from,
  * is used for an agent that reports none. Sets `ret_changed` if the policies may have changed. An error means

@@ -5,12 +5,13 @@
 
 #include "api/agent/firewall.h"
 #include "common/json.h"
+#include "common/map.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/network/vpcs.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/fleet/transfer/transfer.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/replicator.h"
-#include "controlplane/store/resource_arn.h"
 
 static const int client_ports[] = {
     LISTENERS_PLAINTEXT_PORT, LISTENERS_TLS_PORT,        LISTENERS_SCRAM_PORT,      LISTENERS_IAM_PORT,
@@ -18,17 +19,18 @@ static const int client_ports[] = {
 };
 
 /* A set is an object whose keys are its elements. */
-struct resolver {
+struct policy_resolver {
     struct store *store;
     const struct config *config;
-    json_t *cluster_members; /* by group: the set of addresses of the nodes of its clusters and replicators */
+    /* By each group that a rule refers to: the addresses of the nodes of its clusters and replicators. */
+    json_t *cluster_members;
     json_t *connections;     /* by cluster ARN: the list of its VPC connections */
     json_t *lists;           /* by digest: the list of ranges */
     json_t *resolved;        /* by result of describe_sources: the digest of the list */
-    json_t *policies;        /* by node */
     /* The remaining members describe the cluster that is being resolved. */
     const struct cluster *cluster;
     json_t *nodes;           /* the set of addresses of its nodes */
+    char nodes_digest[FIREWALL_DIGEST_BYTES];
     json_t *names;           /* by MSK port: the digest of its list */
 };
 
@@ -56,13 +58,6 @@ static bool has_text(const json_t *list, const char *text)
     return false;
 }
 
-json_t *policy_find_node(struct store *s, const char *node)
-{
-    OWNED_MEM char *id = mem_printf(POLICY_NODE_RESOURCE "%s", node);
-
-    return json_object_get(store_resources(s), id);
-}
-
 const char *policy_get_group(const struct config *config, const struct cluster *c, size_t i)
 {
     const json_t *groups = json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"), "securityGroups");
@@ -82,10 +77,10 @@ static json_t *collect_node_addresses(struct store *s, const struct cluster *c)
         struct seat seat;
 
         if (other)
-            add_all(set, json_object_get(policy_find_node(s, other), "addresses"));
+            add_all(set, json_object_get(store_document(s, DOCUMENT_FIREWALL, other), "addresses"));
         if (!p->host)
             continue;
-        add_all(set, json_object_get(policy_find_node(s, p->host), "addresses"));
+        add_all(set, json_object_get(store_document(s, DOCUMENT_FIREWALL, p->host), "addresses"));
         if (seats_find(s, p, &seat))
             json_object_set_new(set, seat.host, json_true());
     }
@@ -116,9 +111,10 @@ static void add_networks(struct store *s, const struct config *config, const cha
             json_object_set_new(set, config->networks[i].cidr, json_true());
 }
 
-static void add_members(const struct resolver *r, const char *group, const json_t *connections, json_t *set)
+static void add_members(const struct policy_resolver *r, const char *group,
+                        const json_t *connections, json_t *set)
 {
-    add_all(set, json_object_get(json_object_get(store_resources(r->store), group), "members"));
+    add_all(set, json_object_get(store_document(r->store, DOCUMENT_EC2, group), "members"));
     json_object_update(set, json_object_get(r->cluster_members, group));
     for (size_t i = 0; i < json_array_size(connections); i++) {
         const json_t *connection = json_array_get(connections, i);
@@ -128,10 +124,10 @@ static void add_members(const struct resolver *r, const char *group, const json_
     }
 }
 
-static void add_sources(const struct resolver *r, const char *group, int port, const json_t *connections,
-                        json_t *set)
+static void add_sources(const struct policy_resolver *r, const char *group, int port,
+                        const json_t *connections, json_t *set)
 {
-    const json_t *document = json_object_get(store_resources(r->store), group);
+    const json_t *document = store_document(r->store, DOCUMENT_EC2, group);
     const char *id;
     json_t *rule;
 
@@ -149,7 +145,7 @@ static void add_sources(const struct resolver *r, const char *group, int port, c
 }
 
 /* Returns a new list of the VPC connections that use the port. */
-static json_t *list_connections(const struct resolver *r, int port)
+static json_t *list_connections(const struct policy_resolver *r, int port)
 {
     const json_t *all = json_object_get(r->connections, r->cluster->arn);
     json_t *found = json_array();
@@ -194,7 +190,7 @@ static bool refers_to_any(const json_t *is, int port, const json_t *groups)
 /* Returns a text that is the same for ports without VPC connections whose lists must be the same. The nodes
  * of a cluster are members of its own groups, so with a rule for one of those, the cluster does not matter.
  * Many clusters in a group that refers to itself therefore share one list. */
-static char *describe_sources(const struct resolver *r, json_t *groups, int port)
+static char *describe_sources(const struct policy_resolver *r, json_t *groups, int port)
 {
     OWNED_BUF text = { 0 };
     bool includes_nodes = false;
@@ -202,7 +198,7 @@ static char *describe_sources(const struct resolver *r, json_t *groups, int port
     json_t *unused, *rule;
 
     json_object_foreach (groups, group, unused) {
-        json_t *rules = json_object_get(json_object_get(store_resources(r->store), group), "rules");
+        json_t *rules = json_object_get(store_document(r->store, DOCUMENT_EC2, group), "rules");
 
         json_object_foreach (rules, id, rule) {
             if (covers_port(json_object_get(rule, "is"), port))
@@ -210,11 +206,11 @@ static char *describe_sources(const struct resolver *r, json_t *groups, int port
             includes_nodes |= refers_to_any(json_object_get(rule, "is"), port, groups);
         }
     }
-    return mem_printf("%s%s", buf_text(&text), includes_nodes ? "" : r->cluster->arn);
+    return mem_printf("%s%s", buf_text(&text), includes_nodes ? "" : r->nodes_digest);
 }
 
 /* Returns the digest of the list, as a new string. */
-static json_t *make_list(struct resolver *r, json_t *groups, int port, const json_t *connections)
+static json_t *make_list(struct policy_resolver *r, json_t *groups, int port, const json_t *connections)
 {
     json_t *set = json_copy(r->nodes), *list, *unused;
     char digest[FIREWALL_DIGEST_BYTES];
@@ -230,7 +226,7 @@ static json_t *make_list(struct resolver *r, json_t *groups, int port, const jso
 }
 
 /* Returns the digest of the list of ranges that may connect to an MSK port of the current cluster. */
-static const char *resolve_port(struct resolver *r, int port)
+static const char *resolve_port(struct policy_resolver *r, int port)
 {
     OWNED_MEM char *key = mem_printf("%d", port);
     json_t *connections, *groups;
@@ -258,7 +254,8 @@ static const char *resolve_port(struct resolver *r, int port)
     return json_get_text_or_empty(r->names, key);
 }
 
-static void add_port(struct resolver *r, const struct seat *seat, int port, json_t *policy, json_t *ports)
+static void add_port(struct policy_resolver *r, const struct seat *seat, int port, json_t *policy,
+                     json_t *ports)
 {
     const char *name = resolve_port(r, port);
 
@@ -268,14 +265,14 @@ static void add_port(struct resolver *r, const struct seat *seat, int port, json
 }
 
 /* Covers the listeners that are off too, so that none is open while it is being turned on or off. */
-static void add_process(struct resolver *r, const struct process *p)
+static void add_process(struct policy_resolver *r, const struct process *p, json_t *policy)
 {
-    json_t *policy = p->host ? json_object_get(r->policies, p->host) : NULL, *ports;
+    json_t *ports;
     OWNED_MEM char *id = store_process_id(p);
     struct ip_range address;
     struct seat seat;
 
-    if (!policy || !seats_find(r->store, p, &seat) || !ip_range_parse(seat.host, &address) ||
+    if (!seats_find(r->store, p, &seat) || !ip_range_parse(seat.host, &address) ||
         ip_range_is_loopback(&address))
         return;
     ports = json_array();
@@ -314,72 +311,113 @@ static json_t *list_replicator_groups(struct store *s, const struct config *conf
     return groups;
 }
 
-static void index_replicator(struct resolver *r, const struct replicator *replicator)
+static void index_replicator(struct policy_resolver *r, const struct replicator *replicator)
 {
-    json_t *groups = list_replicator_groups(r->store, r->config, replicator);
+    json_auto_t *groups = list_replicator_groups(r->store, r->config, replicator);
 
     for (size_t i = 0; replicator->host && i < json_array_size(groups); i++)
-        add_all(get_or_add(r->cluster_members, json_string_value(json_array_get(groups, i)), json_object),
-                json_object_get(policy_find_node(r->store, replicator->host), "addresses"));
-    json_decref(groups);
+        add_all(json_object_get(r->cluster_members, json_string_value(json_array_get(groups, i))),
+                json_object_get(store_document(r->store, DOCUMENT_FIREWALL, replicator->host), "addresses"));
 }
 
-static void index_store(struct resolver *r)
+static void index_members(struct policy_resolver *r)
 {
-    const char *id;
-    json_t *document;
+    const char *group, *id;
+    json_t *document, *rule;
 
-    json_object_foreach (store_resources(r->store), id, document)
-        if (resource_arn_has_type(id, ADMISSION_VPC_CONNECTION))
-            json_array_append(
-                get_or_add(r->connections, json_get_text_or_empty(document, "clusterArn"), json_array),
-                document);
+    json_object_foreach (store_documents(r->store, DOCUMENT_EC2), group, document)
+        json_object_foreach (json_object_get(document, "rules"), id, rule) {
+            const json_t *is = json_object_get(rule, "is");
+
+            if (json_has_text(is, "kind", "group") && !json_get_bool(is, "egress"))
+                (void)get_or_add(r->cluster_members, json_get_text_or_empty(is, "source"), json_object);
+        }
+    if (!json_object_size(r->cluster_members))
+        return;
     list_each (node, store_clusters(r->store)) {
         const struct cluster *c = list_item(node, struct cluster, node);
-        json_t *nodes = collect_node_addresses(r->store, c);
 
         for (size_t i = 0; (id = policy_get_group(r->config, c, i)); i++)
-            json_object_update(get_or_add(r->cluster_members, id, json_object), nodes);
-        json_decref(nodes);
+            if (json_object_get(r->cluster_members, id))
+                json_object_update_new(json_object_get(r->cluster_members, id),
+                                       collect_node_addresses(r->store, c));
     }
     list_each (node, store_replicators(r->store))
         index_replicator(r, list_item(node, struct replicator, node));
-    list_each (node, store_nodes(r->store))
-        json_object_set_new(r->policies, list_item(node, struct node, node)->name,
-                            json_pack("{s:{}, s:{}}", "sources", "processes"));
 }
 
-json_t *policy_resolve_all(struct store *s, const struct config *config)
+struct policy_resolver *policy_resolver_new(struct store *s, const struct config *config)
 {
-    struct resolver r = { .store = s, .config = config, .cluster_members = json_object(),
-                          .connections = json_object(), .lists = json_object(), .resolved = json_object(),
-                          .policies = json_object() };
-    const char *name;
-    json_t *policy;
+    struct policy_resolver *r = mem_new(struct policy_resolver);
+    const char *id;
+    json_t *document;
 
-    index_store(&r);
-    list_each (node, store_clusters(s)) {
-        struct cluster *c = list_item(node, struct cluster, node);
+    *r = (struct policy_resolver){ .store = s, .config = config, .cluster_members = json_object(),
+                                   .connections = json_object(), .lists = json_object(),
+                                   .resolved = json_object() };
+    json_object_foreach (store_documents(s, DOCUMENT_VPC_CONNECTION), id, document)
+        json_array_append(
+            get_or_add(r->connections, json_get_text_or_empty(document, "clusterArn"), json_array), document);
+    index_members(r);
+    return r;
+}
 
-        r.cluster = c;
-        r.nodes = collect_node_addresses(s, c);
-        r.names = json_object();
-        list_each (at, &c->processes)
-            add_process(&r, list_item(at, struct process, node));
-        json_decref(r.nodes);
-        json_decref(r.names);
+void policy_resolver_free(struct policy_resolver *r)
+{
+    if (!r)
+        return;
+    json_decref(r->cluster_members);
+    json_decref(r->connections);
+    json_decref(r->lists);
+    json_decref(r->resolved);
+    mem_free(r);
+}
+
+bool policy_have_same_members(const struct policy_resolver *a, const struct policy_resolver *b)
+{
+    return json_equal(a->cluster_members, b->cluster_members);
+}
+
+json_t *policy_resolve(struct policy_resolver *r, const char *node)
+{
+    json_t *policy = json_pack("{s:{}, s:{}}", "sources", "processes");
+    char digest[FIREWALL_DIGEST_BYTES];
+
+    for (const struct process *p = placement_first_on(r->store, node); p; p = p->next_on_host) {
+        r->cluster = p->cluster;
+        r->nodes = collect_node_addresses(r->store, p->cluster);
+        firewall_digest(r->nodes, r->nodes_digest);
+        r->names = json_object();
+        add_process(r, p, policy);
+        json_decref(r->nodes);
+        json_decref(r->names);
     }
-    json_object_foreach (r.policies, name, policy) {
-        char digest[FIREWALL_DIGEST_BYTES];
+    firewall_digest(json_object_get(policy, "processes"), digest); /* it names the lists by digest */
+    json_object_set_new(policy, "digest", json_string(digest));
+    return policy;
+}
 
-        firewall_digest(json_object_get(policy, "processes"), digest); /* it names the lists by digest */
-        json_object_set_new(policy, "digest", json_string(digest));
+uint64_t policy_hash_cluster(struct store *s, const struct config *config, struct cluster *c)
+{
+    json_auto_t *nodes = collect_node_addresses(s, c);
+    OWNED_BUF text = { 0 };
+    const char *key;
+    json_t *unused;
+
+    json_object_foreach (nodes, key, unused)
+        buf_printf(&text, "%s ", key);
+    for (size_t i = 0; (key = policy_get_group(config, c, i)); i++)
+        buf_printf(&text, "%s ", key);
+    for (int way = 0; way < LISTENERS_VPC_WAYS; way++)
+        buf_put_u8(&text, listeners_outer_has(c->spec, way));
+    list_each (at, &c->processes) {
+        const struct process *p = list_item(at, struct process, node);
+        struct seat seat;
+
+        if (p->host && seats_find(s, p, &seat))
+            buf_printf(&text, "%d %d %s %s %d ", p->kind, p->node_id, p->host, seat.host, seat.ports);
     }
-    json_decref(r.cluster_members);
-    json_decref(r.connections);
-    json_decref(r.lists);
-    json_decref(r.resolved);
-    return r.policies;
+    return map_hash(map_hash(0, c->uuid, strlen(c->uuid)), text.p, text.n);
 }
 
 static bool has_other_members(struct store *s, const struct config *config, const struct cluster *c,
@@ -401,7 +439,7 @@ static bool has_other_members(struct store *s, const struct config *config, cons
         if (is_member)
             return true;
     }
-    return json_array_size(json_object_get(json_object_get(store_resources(s), group), "members")) > 0;
+    return json_array_size(json_object_get(store_document(s, DOCUMENT_EC2, group), "members")) > 0;
 }
 
 static bool admits_clients(struct store *s, const struct config *config, const struct cluster *c,
@@ -425,8 +463,8 @@ static bool has_connection_with_groups(struct store *s, const struct cluster *c)
     json_t *document;
     const char *id;
 
-    json_object_foreach (store_resources(s), id, document)
-        if (resource_arn_has_type(id, ADMISSION_VPC_CONNECTION) && admission_lets_in(c, document, &way) &&
+    json_object_foreach (store_documents(s, DOCUMENT_VPC_CONNECTION), id, document)
+        if (admission_lets_in(c, document, &way) &&
             json_array_size(json_object_get(document, "securityGroups")))
             return true;
     return false;
@@ -437,7 +475,7 @@ bool policy_admits_clients(struct store *s, const struct config *config, const s
     const char *group, *id;
 
     for (size_t i = 0; (group = policy_get_group(config, c, i)); i++) {
-        json_t *rules = json_object_get(json_object_get(store_resources(s), group), "rules"), *rule;
+        json_t *rules = json_object_get(store_document(s, DOCUMENT_EC2, group), "rules"), *rule;
 
         json_object_foreach (rules, id, rule)
             if (admits_clients(s, config, c, json_object_get(rule, "is")))

@@ -15,15 +15,22 @@
 #include "controlplane/config/config.h"
 #include "controlplane/store/store.h"
 
-/* Followed by a node's name, the ID of the resource {addresses, digest}: the node's own addresses, and the
- * digest of its desired policy. Either member may be absent. */
-#define POLICY_NODE_RESOURCE "firewall/"
+/* Indexes the members of groups, and caches lists. It must be replaced after a change of the groups, the
+ * VPCs, the VPC connections, or the nodes of a cluster or a replicator. The addresses of a node are the
+ * member `addresses` of its DOCUMENT_FIREWALL. */
+struct policy_resolver;
 
-/* Returns that resource, borrowed, or NULL. */
-json_t *policy_find_node(struct store *s, const char *node);
+struct policy_resolver *policy_resolver_new(struct store *s, const struct config *config);
+/* Accepts NULL. */
+void policy_resolver_free(struct policy_resolver *r);
+/* Whether the groups that rules refer to have the same nodes. */
+bool policy_have_same_members(const struct policy_resolver *a, const struct policy_resolver *b);
 
-/* Returns a new object with the policy of every node, by name, whether or not enforcement is on. */
-json_t *policy_resolve_all(struct store *s, const struct config *config);
+/* Returns the policy of a node as a new object, whether or not enforcement is on. Its lists are shared. */
+json_t *policy_resolve(struct policy_resolver *r, const char *node);
+
+/* A hash of all that policies take from the cluster itself. */
+uint64_t policy_hash_cluster(struct store *s, const struct config *config, struct cluster *c);
 
 /* False if the groups allow no machine other than the cluster's nodes to reach a port for clients. */
 bool policy_admits_clients(struct store *s, const struct config *config, const struct cluster *c);

@@ -1,7 +1,10 @@
 #include "controlplane/fleet/firewall/policy.h"
 
+#include "common/json.h"
 #include "controlplane/fleet/firewall/firewalls.h"
 #include "controlplane/fleet/network/seats.h"
+#include "controlplane/store/marks.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/replicator.h"
 #include "tests/lib/stores.h"
 
@@ -33,8 +36,10 @@ static json_t *load_json(const char *quoted)
 
 static void put_resource(struct world *w, const char *id, const char *document)
 {
+    const char *name = strchr(id, '/') && !strchr(id, ':') ? strchr(id, '/') + 1 : id;
+
     store_begin(w->store);
-    store_put_resource(w->store, id, load_json(document));
+    store_put_document(w->store, document_kind_of(id), name, load_json(document));
     stores_commit(w->store);
 }
 
@@ -61,7 +66,7 @@ static struct cluster *add_cluster(struct world *w, const char *name, const char
 
     (void)store_node_new(w->store, name, "zone");
     store_set_text(&c->uuid, name);
-    store_set_text(&p->host, name);
+    placement_set_host(p, name);
     store_set_text(&p->address, address);
     return c;
 }
@@ -88,10 +93,19 @@ static void close_world(struct world *w)
     mem_free(w->dir);
 }
 
+static json_t *resolve_all(struct world *w)
+{
+    struct policy_resolver *r = policy_resolver_new(w->store, &w->config);
+    json_t *all = json_pack("{s:o, s:o}", "a", policy_resolve(r, "a"), "b", policy_resolve(r, "b"));
+
+    policy_resolver_free(r);
+    return all;
+}
+
 /* Checks the ranges that may connect to a port on which the broker of cluster "a" listens. */
 static void assert_sources(struct world *w, int port, const char *expected)
 {
-    json_t *all = policy_resolve_all(w->store, &w->config), *policy = json_object_get(all, "a");
+    json_t *all = resolve_all(w), *policy = json_object_get(all, "a");
     json_t *process = json_object_get(json_object_get(policy, "processes"), "a/broker-1");
     const json_t *ports = json_object_get(process, "ports"), *list = NULL;
     OWNED_BUF text = { 0 };
@@ -181,7 +195,7 @@ static void clusters_share_a_list_only_if_it_includes_their_nodes(void **state)
                              RULE("2", "tcp", 9096, 9096, "cidrIpv4", "4.0.0.0/8") "}}");
     assert_sources(&w, 9094, "10.1.0.1/32 10.1.0.2/32");
     assert_sources(&w, 9096, "4.0.0.0/8 10.1.0.1/32");
-    all = policy_resolve_all(w.store, &w.config);
+    all = resolve_all(&w);
     a = json_object_get(json_object_get(all, "a"), "sources");
     b = json_object_get(json_object_get(all, "b"), "sources");
     json_object_foreach (a, name, list)
@@ -205,7 +219,7 @@ static void a_vpc_connection_opens_only_its_listener(void **state)
     assert_sources(&w, 14002, "10.1.0.1/32 172.16.0.0/12");
     assert_sources(&w, 14001, "10.1.0.1/32");
     assert_sources(&w, 9096, "10.1.0.1/32");
-    json_object_set_new(json_object_get(store_resources(w.store), CONNECTION), "rejected",
+    json_object_set_new(store_document(w.store, DOCUMENT_VPC_CONNECTION, CONNECTION), "rejected",
                         json_true());
     assert_sources(&w, 14002, "10.1.0.1/32");
     close_world(&w);
@@ -219,7 +233,7 @@ static void loopback_processes_need_no_rules(void **state)
     (void)state;
     open_world(&w);
     (void)add_cluster(&w, "b", "{}", "127.1.0.2");
-    all = policy_resolve_all(w.store, &w.config);
+    all = resolve_all(&w);
     assert_int_equal(json_object_size(json_object_get(json_object_get(all, "b"), "processes")), 0);
     json_decref(all);
     close_world(&w);
@@ -228,10 +242,11 @@ static void loopback_processes_need_no_rules(void **state)
 /* Returns whether node "a" got a new revision. */
 static bool publish(struct world *w, struct firewalls *f)
 {
-    int64_t before = find_node(w, "a")->revision;
+    struct node *n = find_node(w, "a");
+    int64_t before = n->revision;
     struct why reason;
 
-    assert_ok(firewalls_publish(f, w->store, &w->config, &reason));
+    assert_ok(firewalls_publish(f, &n, 1, &reason));
     return find_node(w, "a")->revision > before;
 }
 
@@ -250,11 +265,12 @@ static void a_node_is_enforced_only_after_it_confirms_the_current_policy(void **
 
     (void)state;
     open_world(&w);
+    firewalls_init(&f, w.store, &w.config);
     assert_true(publish(&w, &f));
     assert_false(publish(&w, &f));
     assert_int_equal(judge(&w, true), FIREWALL_UNKNOWN);
     confirmation = mem_printf("{'firewall': {'digest': '%s'}}",
-                              json_string_value(json_object_get(policy_find_node(w.store, "a"), "digest")));
+                              json_get_text(store_document(w.store, DOCUMENT_FIREWALL, "a"), "digest"));
     report(&w, "a", confirmation);
     assert_int_equal(judge(&w, true), FIREWALL_ENFORCED);
     assert_int_equal(judge(&w, false), FIREWALL_UNKNOWN);
@@ -267,12 +283,39 @@ static void a_node_is_enforced_only_after_it_confirms_the_current_policy(void **
     assert_int_equal(judge(&w, true), FIREWALL_NOT_ENFORCED);
     report(&w, "a", "{}");
     assert_int_equal(judge(&w, true), FIREWALL_NOT_ENFORCED);
-    firewalls_done(&f);
     w.config.enforce_security_groups = false;
-    assert_true(publish(&w, &f));
-    assert_int_equal(judge(&w, true), FIREWALL_OFF);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        firewalls_done(&f);
+        firewalls_init(&f, w.store, &w.config);
+        find_node(&w, "a")->firewall_hash = 0;
+        assert_int_equal(publish(&w, &f), restarts == 0);
+        assert_int_equal(judge(&w, true), FIREWALL_OFF);
+    }
     firewalls_done(&f);
-    assert_false(publish(&w, &f));
+    close_world(&w);
+}
+
+static void a_new_member_changes_only_the_policies_that_refer_to_its_group(void **state)
+{
+    struct firewalls f;
+    struct world w;
+
+    (void)state;
+    open_world(&w);
+    firewalls_init(&f, w.store, &w.config);
+    put_resource(&w, "sg-1", "{'rules': {" RULE("1", "tcp", 9094, 9094, "group", "sg-2") "}}");
+    assert_true(publish(&w, &f));
+    while (agenda_take(&store_marks(w.store)->nodes, 0))
+        ;
+    firewalls_look_at_cluster(&f, add_cluster(&w, "b", "{}", "10.1.0.2"));
+    firewalls_refresh(&f);
+    assert_false(find_node(&w, "a")->agenda.mark);
+    firewalls_look_at_cluster(
+        &f, add_cluster(&w, "c", "{'brokerNodeGroupInfo': {'securityGroups': ['sg-2']}}", "10.1.0.3"));
+    firewalls_refresh(&f);
+    assert_true(find_node(&w, "a")->agenda.mark);
+    assert_true(publish(&w, &f));
+    firewalls_done(&f);
     close_world(&w);
 }
 
@@ -303,6 +346,7 @@ static void the_node_of_a_replicator_is_a_member_of_its_groups(void **state)
 TEST_MAIN(TEST(only_ingress_rules_for_tcp_and_the_port_count), TEST(host_mode_translates_ports),
           TEST(own_nodes_and_members_of_referenced_groups_pass),
           TEST(clusters_share_a_list_only_if_it_includes_their_nodes),
+          TEST(a_new_member_changes_only_the_policies_that_refer_to_its_group),
           TEST(a_vpc_connection_opens_only_its_listener),
           TEST(loopback_processes_need_no_rules), TEST(the_node_of_a_replicator_is_a_member_of_its_groups),
           TEST(a_node_is_enforced_only_after_it_confirms_the_current_policy))

@@ -4,13 +4,9 @@
 
 #include "api/agent/messages.h"
 
-#define RESOURCE "node-networks/%s"
-
 static json_t *find_addresses(struct store *s, const struct node *n)
 {
-    OWNED_MEM char *id = mem_printf(RESOURCE, n->name);
-
-    return json_object_get(json_object_get(store_resources(s), id), "addresses");
+    return json_object_get(store_document(s, DOCUMENT_NODE_NETWORKS, n->name), "addresses");
 }
 
 static void put_address(json_t *set, uint32_t address, unsigned bits)
@@ -59,7 +55,6 @@ static json_t *read_addresses(const json_t *report, const char *peer)
 err_t reach_take_report(struct store *s, const struct config *config, const struct node *n,
                         const json_t *report, const char *peer, bool *ret_changed, struct why *reterr)
 {
-    OWNED_MEM char *id = NULL;
     json_t *addresses;
 
     if (config->network != CONFIG_ADDRESSES)
@@ -69,9 +64,8 @@ err_t reach_take_report(struct store *s, const struct config *config, const stru
         json_decref(addresses);
         return ERR_OK;
     }
-    id = mem_printf(RESOURCE, n->name);
     store_begin(s);
-    store_put_resource(s, id, json_pack("{s:o}", "addresses", addresses));
+    store_put_document(s, DOCUMENT_NODE_NETWORKS, n->name, json_pack("{s:o}", "addresses", addresses));
     *ret_changed = true;
     return store_commit(s, reterr);
 }

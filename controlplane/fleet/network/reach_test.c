@@ -14,7 +14,7 @@ struct world {
 static void put_subnet(struct world *w, const char *cidr)
 {
     store_begin(w->store);
-    store_put_resource(w->store, "subnet-1",
+    store_put_document(w->store, DOCUMENT_EC2, "subnet-1",
                        json_pack("{s:s, s:s, s:s}", VPCS_TYPE, "subnet", "cidr", cidr, "zone", "a"));
     assert_ok(store_commit(w->store, &w->reason));
 }

@@ -5,29 +5,33 @@
 
 #include "common/fs.h"
 #include "common/log.h"
+#include "common/map.h"
 #include "common/net.h"
 #include "controlplane/fleet/network/listeners.h"
 
 enum { TTL_S = 10 };
 
 /* `put` makes a line of a broker's name and its seat. */
+static void put_cluster(const struct cluster *c, const char *domain,
+                        void (*put)(struct buf *, const char *, const struct seat *), struct buf *ret)
+{
+    list_each (at, &c->processes) {
+        const struct process *p = list_item(at, struct process, node);
+        OWNED_BUF name = { 0 };
+        struct seat t;
+
+        if (p->kind != PROCESS_BROKER || p->wanted == WANTED_GONE || !seats_find(c->store, p, &t))
+            continue;
+        listeners_host(p, &t, domain, &name);
+        put(ret, buf_text(&name), &t);
+    }
+}
+
 static void put_all(struct store *s, const char *domain,
                     void (*put)(struct buf *, const char *, const struct seat *), struct buf *ret)
 {
-    list_each (node, store_clusters(s)) {
-        const struct cluster *c = list_item(node, struct cluster, node);
-
-        list_each (at, &c->processes) {
-            const struct process *p = list_item(at, struct process, node);
-            OWNED_BUF name = { 0 };
-            struct seat t;
-
-            if (p->kind != PROCESS_BROKER || p->wanted == WANTED_GONE || !seats_find(s, p, &t))
-                continue;
-            listeners_host(p, &t, domain, &name);
-            put(ret, buf_text(&name), &t);
-        }
-    }
+    list_each (node, store_clusters(s))
+        put_cluster(list_item(node, struct cluster, node), domain, put, ret);
 }
 
 /* A file of hosts has addresses alone. */
@@ -100,14 +104,25 @@ static void write_changed(struct records *r, struct store *s, const struct confi
     r->hosts = hosts;
 }
 
+bool records_have_changed(const struct config *config, struct cluster *c)
+{
+    uint64_t before = c->records_hash;
+    OWNED_BUF lines = { 0 };
+
+    if (!config->domain)
+        return false;
+    put_cluster(c, config->domain, put_host, &lines);
+    c->records_hash = map_hash(0, buf_text(&lines), lines.n);
+    return c->records_hash != before;
+}
+
 void records_look(struct records *r, struct store *s, const struct config *config, int64_t now_s)
 {
-    if (!config->domain || (!r->failed && r->revision == store_revision(s)))
+    if (!config->domain)
         return;
     if (r->failed)
         r->serial = 0;
     write_changed(r, s, config, (uint32_t)now_s);
-    r->revision = store_revision(s);
 }
 
 void records_done(struct records *r)

@@ -13,7 +13,6 @@
 #include "controlplane/store/store.h"
 
 struct records {
-    int64_t revision;  /* of the store, as they were looked at last; 0: not yet */
     uint32_t serial;   /* of the zone as it was written last */
     struct buf hosts;  /* the same of the hosts */
     bool failed;       /* the last time, which was told */
@@ -21,6 +20,8 @@ struct records {
 
 /* Writes what has changed; without a domain nothing. What cannot be written is told once and tried again. */
 void records_look(struct records *r, struct store *s, const struct config *config, int64_t now_s);
+/* Whether the records of the cluster differ from those at the last call. */
+bool records_have_changed(const struct config *config, struct cluster *c);
 void records_done(struct records *r);
 
 #endif

@@ -5,15 +5,7 @@
 #include "common/json.h"
 #include "controlplane/fleet/network/listeners.h"
 
-enum { ID_BYTES = 160, NAME_BYTES = 32, OTHERS = 11 };
-
-static const json_t *document(struct store *s, const char *kind, const char *name)
-{
-    char id[ID_BYTES];
-
-    (void)snprintf(id, sizeof(id), "%s/%s", kind, name);
-    return json_object_get(store_resources(s), id);
-}
+enum { NAME_BYTES = 32, OTHERS = 11 };
 
 static void name_of(const struct process *p, char ret[NAME_BYTES])
 {
@@ -25,7 +17,8 @@ static int ports_of(struct store *s, const struct process *p)
     char name[NAME_BYTES];
 
     name_of(p, name);
-    return (int)json_integer_value(json_object_get(document(s, "seats", p->cluster->uuid), name));
+    return (int)json_integer_value(
+        json_object_get(store_document(s, DOCUMENT_SEATS, p->cluster->uuid), name));
 }
 
 bool seats_find(struct store *s, const struct process *p, struct seat *ret)
@@ -35,7 +28,7 @@ bool seats_find(struct store *s, const struct process *p, struct seat *ret)
     *ret = (struct seat){ .host = p->address, .advertised = p->address, .ports = ports_of(s, p) };
     if (!ret->ports)
         return true;
-    node = document(s, "nodes", p->host);
+    node = store_document(s, DOCUMENT_NODE_ADDRESS, p->host);
     ret->host = json_get_text(node, "address");
     ret->advertised = json_get_text(node, "advertised");
     return ret->host && ret->advertised;
@@ -105,46 +98,40 @@ void seats_give(struct store *s, const struct config *config, const struct proce
 {
     int left, block = 0;
     OWNED_MEM bool *taken = taken_blocks(s, config, &left);
-    const json_t *old = document(s, "seats", p->cluster->uuid);
+    const json_t *old = store_document(s, DOCUMENT_SEATS, p->cluster->uuid);
     json_t *o = old ? json_copy((json_t *)(uintptr_t)old) : json_object();
-    char id[ID_BYTES], name[NAME_BYTES];
+    char name[NAME_BYTES];
 
     while (taken[block])
         block++;
     name_of(p, name);
-    (void)snprintf(id, sizeof(id), "seats/%s", p->cluster->uuid);
     json_object_set_new(o, name, json_integer(config->ports_first + block * SEATS_BLOCK));
-    store_put_resource(s, id, o);
+    store_put_document(s, DOCUMENT_SEATS, p->cluster->uuid, o);
 }
 
 void seats_forget(struct store *s, const struct cluster *c)
 {
-    char id[ID_BYTES];
-
-    (void)snprintf(id, sizeof(id), "seats/%s", c->uuid);
-    if (document(s, "seats", c->uuid))
-        store_remove_resource(s, id);
+    if (store_document(s, DOCUMENT_SEATS, c->uuid))
+        store_put_document(s, DOCUMENT_SEATS, c->uuid, NULL);
 }
 
 bool seats_knows(struct store *s, const char *node)
 {
-    return document(s, "nodes", node);
+    return store_document(s, DOCUMENT_NODE_ADDRESS, node);
 }
 
 err_t seats_take(struct store *s, const struct node *n, const struct node_facts *f, struct why *reterr)
 {
     const char *advertised = *f->advertised ? f->advertised : f->address;
-    const json_t *old = document(s, "nodes", n->name);
+    const json_t *old = store_document(s, DOCUMENT_NODE_ADDRESS, n->name);
     json_t *o = json_pack("{s:s, s:s}", "address", f->address, "advertised", advertised);
-    char id[ID_BYTES];
 
     if (!*f->address || (old && json_equal(old, o))) {
         json_decref(o);
         return ERR_OK;
     }
-    (void)snprintf(id, sizeof(id), "nodes/%s", n->name);
     store_begin(s);
-    store_put_resource(s, id, o);
+    store_put_document(s, DOCUMENT_NODE_ADDRESS, n->name, o);
     return store_commit(s, reterr);
 }
 

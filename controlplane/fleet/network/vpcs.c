@@ -4,7 +4,7 @@
 
 static const json_t *find_document(struct store *s, const char *id, const char *type)
 {
-    const json_t *document = json_object_get(store_resources(s), id);
+    const json_t *document = store_document(s, DOCUMENT_EC2, id);
     const char *stored = json_get_text(document, VPCS_TYPE);
 
     return stored && strcmp(stored, type) == 0 ? document : NULL;
@@ -13,7 +13,7 @@ static const json_t *find_document(struct store *s, const char *id, const char *
 /* Returns the store's copy of the ID, so that a result does not depend on the caller's. */
 static const char *get_stored_id(struct store *s, const char *id)
 {
-    return json_object_iter_key(json_object_iter_at(store_resources(s), id));
+    return json_object_iter_key(json_object_iter_at(store_documents(s, DOCUMENT_EC2), id));
 }
 
 static const char *get_vpc_id(const struct config *config, const json_t *document)
@@ -86,7 +86,7 @@ struct vpc vpcs_of_spec(struct store *s, const struct config *config, const json
 
 const char *vpcs_of_group(struct store *s, const struct config *config, const char *group_id)
 {
-    const json_t *document = json_object_get(store_resources(s), group_id);
+    const json_t *document = store_document(s, DOCUMENT_EC2, group_id);
 
     if (strcmp(group_id, config->security_group) == 0)
         return config->vpc_id;

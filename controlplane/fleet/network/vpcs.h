@@ -1,7 +1,7 @@
 /* vpcs - resolves the ID of a VPC, subnet or security group, whether klammd.yaml or the EC2 API defines it.
  *
  * The VPC of klammd.yaml is the default VPC, and the zones of its subnets are the installation's zones.
- * Other VPCs and subnets are documents in store_resources, under their IDs:
+ * Other VPCs and subnets are documents in the store, under their IDs:
  *
  *   a VPC      ec2Type "vpc", cidr, defaultGroup, tags, optional attributes
  *   a subnet   ec2Type "subnet", cidr, zone, tags, optional vpc and attributes

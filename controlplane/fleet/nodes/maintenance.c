@@ -92,19 +92,15 @@ void maintenance_count(struct store *s, const char *node, unsigned *ret_done, un
 
 const json_t *maintenance_record(struct store *s, const char *node)
 {
-    OWNED_MEM char *id = mem_printf("node-maintenance/%s", node);
-
-    return json_object_get(store_resources(s), id);
+    return store_document(s, DOCUMENT_MAINTENANCE, node);
 }
 
 /* Takes ownership of `members`. With `keep`, they are merged into the present record. */
 static void put_record(struct store *s, const char *node, json_t *members, bool keep)
 {
-    OWNED_MEM char *id = mem_printf("node-maintenance/%s", node);
-
     if (keep)
-        json_object_update_missing(members, json_object_get(store_resources(s), id));
-    store_put_resource(s, id, members);
+        json_object_update_missing(members, store_document(s, DOCUMENT_MAINTENANCE, node));
+    store_put_document(s, DOCUMENT_MAINTENANCE, node, members);
 }
 
 static void close_record(struct store *s, const char *node, const char *state, const char *reason,

@@ -5,6 +5,7 @@
 #include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/fleet/nodes/node_check.h"
 #include "controlplane/fleet/nodes/node_guard.h"
+#include "controlplane/store/marks.h"
 
 enum { AGAIN_MS = 250, RETRY_MS_MAX = 2000, RESULT_AGE_MS_MAX = 1000 };
 
@@ -58,7 +59,7 @@ static void on_checked(void *ctx, const json_t *results)
     a->check = NULL;
     a->results = json_deep_copy(results);
     a->answered_ms = clock_mono_ms();
-    event_active(a->fleet->wake, 0, 0);
+    marks_add_node(a->fleet->store, store_node(a->fleet->store, str_of(a->name)));
 }
 
 /* Returns fresh results, which the caller owns, or NULL after making sure that some will arrive. */
@@ -187,23 +188,15 @@ static void take_step(struct fleet *f, const struct node *n, struct maintenance_
     }
 }
 
-err_t maintenance_advance(struct fleet *f, int64_t *ret_again_ms, struct why *reterr)
+err_t maintenance_advance(struct fleet *f, const struct node *n, int64_t *ret_again_ms, struct why *reterr)
 {
-    *ret_again_ms = 0;
-    list_each (at, store_nodes(f->store)) {
-        const struct node *n = list_item(at, struct node, node);
-        struct maintenance_next next = maintenance_decide(f->store, n);
-        err_t e;
+    struct maintenance_next next = maintenance_decide(f->store, n);
 
-        (void)find_attempt(f, n->name, next.step);
-        if (next.step == MAINTENANCE_IDLE)
-            continue;
-        *ret_again_ms = AGAIN_MS;
-        store_begin(f->store);
-        take_step(f, n, next);
-        e = store_commit(f->store, reterr);
-        if (e)
-            return e;
-    }
-    return ERR_OK;
+    (void)find_attempt(f, n->name, next.step);
+    *ret_again_ms = next.step == MAINTENANCE_IDLE ? 0 : AGAIN_MS;
+    if (!*ret_again_ms)
+        return ERR_OK;
+    store_begin(f->store);
+    take_step(f, n, next);
+    return store_commit(f->store, reterr);
 }

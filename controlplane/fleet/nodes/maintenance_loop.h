@@ -11,7 +11,7 @@ struct fleet;
 
 /* `ret_again_ms`: call again after this time; 0 if only an event requires it. An error means that the store
  * is broken. */
-err_t maintenance_advance(struct fleet *f, int64_t *ret_again_ms, struct why *reterr);
+err_t maintenance_advance(struct fleet *f, const struct node *n, int64_t *ret_again_ms, struct why *reterr);
 /* Abandons the checks in progress. Call this before the fleet's asks are freed. */
 void maintenance_loop_done(struct fleet *f);
 

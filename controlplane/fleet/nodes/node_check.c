@@ -123,8 +123,8 @@ static void start_round(struct node_check *k)
         k->queries[i] = (struct query){ .check = k, .result = json_array_get(k->results, i) };
         send_query(k, &k->queries[i]);
     }
-    /* The reconcile loop hands the requests to the agents. */
-    event_active(k->waiting ? k->fleet->wake : k->answered, 0, 0);
+    if (!k->waiting)
+        event_active(k->answered, 0, 0);
 }
 
 static void on_answered(evutil_socket_t fd, short what, void *ctx)

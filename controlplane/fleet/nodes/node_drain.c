@@ -35,22 +35,14 @@ static void record_end(struct store *s, const struct node *n, enum drain_state e
     json_decref(drain);
 }
 
-err_t node_drain_follow(struct store *s, struct why *reterr)
+err_t node_drain_follow(struct store *s, const struct node *n, struct why *reterr)
 {
-    err_t e = ERR_OK;
+    enum drain_state now = drain_state_of(s, n->name);
 
-    list_each (at, store_nodes(s)) {
-        const struct node *n = list_item(at, struct node, node);
-        enum drain_state now;
-
-        if (e || node_state_get(s, n->name).drain != NODE_DRAIN_RUNNING)
-            continue;
-        now = drain_state_of(s, n->name);
-        if (now == DRAIN_RUNNING || now == DRAIN_CANCELLING)
-            continue;
-        store_begin(s);
-        record_end(s, n, now);
-        e = store_commit(s, reterr);
-    }
-    return e;
+    if (node_state_get(s, n->name).drain != NODE_DRAIN_RUNNING || now == DRAIN_RUNNING ||
+        now == DRAIN_CANCELLING)
+        return ERR_OK;
+    store_begin(s);
+    record_end(s, n, now);
+    return store_commit(s, reterr);
 }

@@ -8,6 +8,6 @@
 void node_drain_start(const struct act *a, const struct node *n, const json_t *moves, int64_t rate_bytes);
 
 /* Records the end of every drain that has ended. An error means that the store is broken. */
-err_t node_drain_follow(struct store *s, struct why *reterr);
+err_t node_drain_follow(struct store *s, const struct node *n, struct why *reterr);
 
 #endif

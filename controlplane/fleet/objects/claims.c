@@ -5,17 +5,16 @@
 #include "common/log.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/spec/storage_mode.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/scram_users.h"
 #include "controlplane/store/touch.h"
-
-#define RESOURCE "object-claims"
 
 /* A connected agent reports at least this often. */
 enum { REPORT_AGE_MS_MAX = 10000 };
 
 json_t *claims_get_all(struct store *s)
 {
-    return json_object_get(store_resources(s), RESOURCE);
+    return store_document(s, DOCUMENT_OBJECT_CLAIMS, "");
 }
 
 const json_t *claims_find(struct store *s, const char *uuid)
@@ -57,12 +56,17 @@ json_t *claim_new(const struct config *config, const struct cluster *c, const ch
 static void replace_claim(struct store *s, const char *uuid, json_t *claim)
 {
     json_t *all = claims_get_all(s) ? json_copy(claims_get_all(s)) : json_object();
+    const struct cluster *c = store_cluster_by_uuid(s, str_of(uuid));
 
+    marks_note_cluster_change(c);
+    store_marks(s)->has_orphans |= !c;
+    if (claim && claim_get_phase(claim) == FOLDER_SUPERSEDED) /* any node may run a stray of the cluster */
+        agenda_mark_all(&store_marks(s)->nodes);
     if (claim)
         json_object_set_new(all, uuid, claim);
     else
         json_object_del(all, uuid);
-    store_put_resource(s, RESOURCE, all);
+    store_put_document(s, DOCUMENT_OBJECT_CLAIMS, "", all);
 }
 
 void claims_update(struct store *s, const char *uuid, json_t *changes)

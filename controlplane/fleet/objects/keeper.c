@@ -17,8 +17,9 @@
 #include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/marks.h"
 
-enum { FILES_CHECK_S = 2, CALL_THREADS = 2, COPY_THREADS = 2, RESTORE_CHECK_MS = 10000 };
+enum { FILES_CHECK_S = 2, CALL_THREADS = 2, COPY_THREADS = 2, RESTORE_CHECK_MS = 1000 };
 
 static err_t fetch_credentials(void *ctx, struct object_store *store, struct why *reterr)
 {
@@ -61,7 +62,6 @@ static void check_files(evutil_socket_t fd, short what, void *ctx)
 err_t object_keeper_init(struct object_keeper *k, const struct object_keeper_options *o, struct why *reterr)
 {
     *k = (struct object_keeper){ .o = *o, .keys = { o->store, o->sealing, false } };
-    list_init(&k->tasks);
     if (!objects_are_configured(o->config))
         return ERR_OK;
     k->descriptions = object_jobs_new(o->base, o->config, 1);
@@ -251,41 +251,61 @@ static void advance_phase(struct object_keeper *k, const char *uuid, const json_
     claims_set_phase(s, uuid, next);
 }
 
-err_t object_keeper_look(struct object_keeper *k, int64_t *ret_again_ms, struct why *reterr)
+static err_t advance_claim(struct object_keeper *k, const char *uuid, int64_t *again_ms, struct why *reterr)
+{
+    int64_t task_ms;
+
+    if (claims_find(k->o.store, uuid))
+        advance_phase(k, uuid, claims_find(k->o.store, uuid));
+    if (key_store_commit(&k->keys, reterr))
+        return ERR_IO;
+    task_ms = object_tasks_start(k, uuid);
+    if (task_ms && (!*again_ms || task_ms < *again_ms))
+        *again_ms = task_ms;
+    return ERR_OK;
+}
+
+err_t object_keeper_look_at_cluster(struct object_keeper *k, struct cluster *c, int64_t *ret_again_ms,
+                                    struct why *reterr)
 {
     struct store *s = k->o.store;
-    bool is_restoring = false;
-    json_t *all, *claim;
-    const char *uuid;
+    const json_t *own;
 
     *ret_again_ms = 0;
     if (!objects_are_configured(k->o.config))
         return ERR_OK;
-    object_tasks_collect(k);
-    list_each (node, store_clusters(s)) {
-        struct cluster *c = list_item(node, struct cluster, node);
-        const json_t *own;
-
-        is_restoring |= restores_advance(k, c, claims_find(s, c->uuid));
-        release_source(k, c, claims_find(s, c->uuid));
-        own = claims_find(s, c->uuid);
-        if (own && may_be_superseded(s, c, own)) {
-            key_store_begin(&k->keys);
-            claims_set_phase(s, c->uuid, FOLDER_CHECKING);
-        } else if (own) {
-            follow_kms_key(k, c, own);
-        } else if (spec_is_tiered(c->spec)) {
-            create_claim(k, c);
-        }
-    }
-    all = json_incref(claims_get_all(s));
-    json_object_foreach (all, uuid, claim)
-        advance_phase(k, uuid, claim);
-    json_decref(all);
-    if (key_store_commit(&k->keys, reterr))
-        return ERR_IO;
-    *ret_again_ms = object_tasks_start(k);
-    if (is_restoring && (!*ret_again_ms || *ret_again_ms > RESTORE_CHECK_MS))
+    object_tasks_collect(k, c->uuid);
+    /* A restore and its source depend on each other, and neither marks the other. */
+    if (restores_advance(k, c, claims_find(s, c->uuid)) ||
+        json_object_get(claims_find(s, c->uuid), "isSource"))
         *ret_again_ms = RESTORE_CHECK_MS;
-    return ERR_OK;
+    release_source(k, c, claims_find(s, c->uuid));
+    own = claims_find(s, c->uuid);
+    if (own && may_be_superseded(s, c, own)) {
+        key_store_begin(&k->keys);
+        claims_set_phase(s, c->uuid, FOLDER_CHECKING);
+    } else if (own) {
+        follow_kms_key(k, c, own);
+    } else if (spec_is_tiered(c->spec)) {
+        create_claim(k, c);
+    }
+    return advance_claim(k, c->uuid, ret_again_ms, reterr);
+}
+
+err_t object_keeper_look_at_orphans(struct object_keeper *k, int64_t *ret_again_ms, struct why *reterr)
+{
+    json_t *all = objects_are_configured(k->o.config) ? json_incref(claims_get_all(k->o.store)) : NULL;
+    const char *uuid;
+    json_t *claim;
+    err_t e = ERR_OK;
+
+    *ret_again_ms = 0;
+    json_object_foreach (all, uuid, claim) {
+        if (e || claim_find_cluster(k->o.store, claim))
+            continue;
+        object_tasks_collect(k, uuid);
+        e = advance_claim(k, uuid, ret_again_ms, reterr);
+    }
+    json_decref(all);
+    return e;
 }

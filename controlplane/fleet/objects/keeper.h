@@ -11,6 +11,7 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
 #define KLAMM_CONTROLPLANE_FLEET_OBJECTS_KEEPER_H
 
+#include "common/map.h"
 #include "controlplane/fleet/encryption/data_keys.h"
 #include "controlplane/fleet/objects/store_files.h"
 #include "controlplane/objects/jobs.h"
@@ -21,7 +22,7 @@ struct object_keeper_options {
     struct store *store;
     const struct config *config;
     const uint8_t *sealing;            /* NULL: no data key is generated or sent */
-    void (*wake)(void *ctx);           /* asks for a call of object_keeper_look */
+    void (*wake)(void *ctx);           /* called after a cluster or the orphans are marked */
     void (*files_changed)(void *ctx);  /* the agents' polls should be answered */
     void *ctx;
 };
@@ -37,7 +38,7 @@ struct object_keeper {
     /* Descriptions have one thread, so that they are written in order. `calls` is for the API. */
     struct object_jobs *descriptions, *purges, *copies, *calls;
     struct verdicts *verdicts;
-    struct list tasks;
+    struct map tasks; /* by UUID */
     json_t *survey; /* survey.h */
     int64_t surveyed_ms;
 };
@@ -52,8 +53,10 @@ void object_keeper_done(struct object_keeper *k);
 err_t object_keeper_unwrap_key(const struct object_keeper *k, const json_t *wrapped,
                                uint8_t ret[VOLUME_KEY_BYTES], struct why *reterr);
 
-/* For each pass of the reconcile loop, after the clusters. `*ret_again_ms`: when to call it again; 0: no
- * need. An error means that the store is broken. */
-err_t object_keeper_look(struct object_keeper *k, int64_t *ret_again_ms, struct why *reterr);
+/* For the reconciliation loop: the claim of one cluster, and the claims of clusters that do not exist.
+ * `*ret_again_ms`: when to call it again; 0: no need. An error means that the store is broken. */
+err_t object_keeper_look_at_cluster(struct object_keeper *k, struct cluster *c, int64_t *ret_again_ms,
+                                    struct why *reterr);
+err_t object_keeper_look_at_orphans(struct object_keeper *k, int64_t *ret_again_ms, struct why *reterr);
 
 #endif

@@ -14,6 +14,7 @@
 #include "controlplane/objects/points.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/marks.h"
 
 enum {
     VERIFY_MS = 60000,
@@ -25,13 +26,12 @@ enum {
 };
 
 struct task {
-    struct list link;
     struct object_keeper *keeper;
     char *uuid;
     enum folder_phase phase;
     enum { TASK_IDLE, TASK_RUNNING, TASK_FINISHED } state;
     int64_t due_ms, retry_ms;      /* retry_ms is 0 unless the last attempt failed */
-    int64_t puts, resources;       /* the cluster's and the store's, when it was last described */
+    int64_t changes;               /* the cluster's, when it was last described */
     int64_t began_wall_ms;
     json_t *claim, *description;   /* private copies for the thread */
     json_t *found;                 /* an earlier description of the same cluster, or the copied point */
@@ -106,8 +106,11 @@ static err_t run_task(void *ctx, struct object_store *store, struct why *reterr)
 static void finish_task(void *ctx, err_t e, const char *reason)
 {
     struct task *t = ctx;
+    const struct cluster *c = store_cluster_by_uuid(t->keeper->o.store, str_of(t->uuid));
 
     explicit_bzero(t->key, sizeof(t->key));
+    marks_add_cluster(c);
+    store_marks(t->keeper->o.store)->has_orphans |= !c;
     t->state = TASK_FINISHED;
     t->error = e;
     (void)snprintf(t->reason.text, sizeof(t->reason.text), "%s", reason);
@@ -204,7 +207,6 @@ static void apply_success(struct task *t)
 
 static void free_task(struct task *t)
 {
-    list_remove(&t->link);
     json_decref(t->claim);
     json_decref(t->description);
     json_decref(t->found);
@@ -212,37 +214,29 @@ static void free_task(struct task *t)
     mem_free(t);
 }
 
-void object_tasks_collect(struct object_keeper *k)
+void object_tasks_collect(struct object_keeper *k, const char *uuid)
 {
-    for (struct list *link = k->tasks.next; link != &k->tasks;) {
-        struct task *t = list_item(link, struct task, link);
-        const json_t *claim = claims_find(k->o.store, t->uuid);
+    struct task *t = map_get_str(&k->tasks, str_of(uuid));
+    const json_t *claim = claims_find(k->o.store, uuid);
 
-        link = link->next;
-        if (t->state == TASK_RUNNING)
-            continue;
-        if (!claim) {
-            free_task(t);
-            continue;
-        }
-        if (t->state == TASK_FINISHED && t->phase == claim_get_phase(claim))
-            (t->error ? apply_failure : apply_success)(t);
-        t->state = TASK_IDLE;
-    }
+    if (!t || t->state == TASK_RUNNING)
+        return;
+    if (claim && t->state == TASK_FINISHED && t->phase == claim_get_phase(claim))
+        (t->error ? apply_failure : apply_success)(t);
+    t->state = TASK_IDLE;
 }
 
 /* --- scheduling --- */
 
 static struct task *get_task(struct object_keeper *k, const char *uuid)
 {
-    struct task *t;
+    struct task *t = map_get_str(&k->tasks, str_of(uuid));
 
-    list_each (link, &k->tasks)
-        if (strcmp(list_item(link, struct task, link)->uuid, uuid) == 0)
-            return list_item(link, struct task, link);
+    if (t)
+        return t;
     t = mem_new(struct task);
     *t = (struct task){ .keeper = k, .uuid = mem_strdup(uuid), .phase = FOLDER_FORGOTTEN };
-    list_push(&k->tasks, &t->link);
+    (void)map_set(&k->tasks, uuid, strlen(uuid), t);
     return t;
 }
 
@@ -268,15 +262,14 @@ static bool refresh_description(struct task *t, const json_t *claim, const struc
     json_t *description;
     bool has_changed;
 
-    if (t->description && t->resources == store_resources_revision(s) && (!c || t->puts == c->puts))
+    if (t->description && c && t->changes == c->changes)
         return false;
     description = c ? claim_describe(s, c, claim)
                     : json_pack("{s:s, s:I}", "owner", t->uuid, "epoch",
                                 json_integer_value(json_object_get(claim, "epoch")));
     has_changed = !json_equal(description, t->description);
     store_set_json(&t->description, description);
-    t->resources = store_resources_revision(s);
-    t->puts = c ? c->puts : 0;
+    t->changes = c ? c->changes : 0;
     return has_changed;
 }
 
@@ -326,27 +319,24 @@ static int64_t start_task(struct object_keeper *k, const char *uuid, const json_
     return 0;
 }
 
-int64_t object_tasks_start(struct object_keeper *k)
+int64_t object_tasks_start(struct object_keeper *k, const char *uuid)
 {
-    int64_t soonest_ms = 0;
-    const char *uuid;
-    json_t *claim;
+    const json_t *claim = claims_find(k->o.store, uuid);
+    const struct task *t = map_get_str(&k->tasks, str_of(uuid));
 
-    json_object_foreach (claims_get_all(k->o.store), uuid, claim) {
-        int64_t ms = start_task(k, uuid, claim);
-
-        if (ms && (!soonest_ms || ms < soonest_ms))
-            soonest_ms = ms;
-    }
-    return soonest_ms;
+    if (claim)
+        return start_task(k, uuid, claim);
+    if (t && t->state != TASK_RUNNING)
+        free_task(map_remove(&k->tasks, uuid, strlen(uuid)));
+    return 0;
 }
 
 void object_tasks_done(struct object_keeper *k)
 {
-    for (struct list *link = k->tasks.next; link != &k->tasks;) {
-        struct task *t = list_item(link, struct task, link);
+    struct slice uuid;
+    void *t;
 
-        link = link->next;
+    for (size_t at = 0; map_next(&k->tasks, &at, &uuid, &t);)
         free_task(t);
-    }
+    map_done(&k->tasks);
 }

@@ -3,8 +3,6 @@
 #include "api/agent/admin.h"
 #include "controlplane/reconcile/wish.h"
 
-#define RESOURCE "replica-throttles"
-
 struct check {
     struct list node;
     char *arn;
@@ -15,7 +13,7 @@ struct check {
 
 static json_t *copy_document(struct store *s)
 {
-    const json_t *stored = json_object_get(store_resources(s), RESOURCE);
+    const json_t *stored = store_document(s, DOCUMENT_THROTTLES, "");
 
     return stored ? json_deep_copy(stored) : json_object();
 }
@@ -30,7 +28,7 @@ void throttles_add(struct store *s, const struct cluster *c, const char *topic)
     }
     json_object_set_new(json_object_get(entry, "topics"), topic, json_integer(store_next_revision(s)));
     json_object_set_new(json_object_get(entry, "open"), topic, json_integer(store_revision(s)));
-    store_put_resource(s, RESOURCE, document);
+    store_put_document(s, DOCUMENT_THROTTLES, "", document);
 }
 
 void throttles_end_request(struct store *s, const struct cluster *c, const char *topic, int64_t rate)
@@ -40,7 +38,7 @@ void throttles_end_request(struct store *s, const struct cluster *c, const char 
     json_object_del(json_object_get(entry, "open"), topic);
     if (rate >= 0)
         json_object_set_new(entry, "rate", json_integer(rate));
-    store_put_resource(s, RESOURCE, document);
+    store_put_document(s, DOCUMENT_THROTTLES, "", document);
 }
 
 static void free_check(struct check *k)
@@ -122,17 +120,17 @@ static void start_check(struct throttles *t, struct cluster *c, const json_t *en
 }
 
 /* Takes over `document`. */
-static err_t store_document(struct store *s, json_t *document, struct why *reterr)
+static err_t commit_document(struct store *s, json_t *document, struct why *reterr)
 {
-    if (json_equal(document, json_object_get(store_resources(s), RESOURCE))) {
+    if (json_equal(document, store_document(s, DOCUMENT_THROTTLES, ""))) {
         json_decref(document);
         return ERR_OK;
     }
     store_begin(s);
     if (json_object_size(document)) {
-        store_put_resource(s, RESOURCE, document);
+        store_put_document(s, DOCUMENT_THROTTLES, "", document);
     } else {
-        store_remove_resource(s, RESOURCE);
+        store_put_document(s, DOCUMENT_THROTTLES, "", NULL);
         json_decref(document);
     }
     return store_commit(s, reterr);
@@ -145,7 +143,7 @@ err_t throttles_check(struct throttles *t, int64_t now_ms, int64_t *ret_again_ms
     void *next;
 
     *ret_again_ms = 0;
-    if (!json_object_get(store_resources(t->store), RESOURCE))
+    if (!store_document(t->store, DOCUMENT_THROTTLES, ""))
         return ERR_OK;
     *ret_again_ms = now_ms < t->next_ms ? t->next_ms - now_ms : THROTTLES_CHECK_MS;
     if (now_ms < t->next_ms)
@@ -166,5 +164,5 @@ err_t throttles_check(struct throttles *t, int64_t now_ms, int64_t *ret_again_ms
         else if (!rebalance_under_way(c) && !has_open_request(t, entry) && !is_being_checked(t, c))
             start_check(t, c, entry);
     }
-    return store_document(t->store, document, reterr);
+    return commit_document(t->store, document, reterr);
 }

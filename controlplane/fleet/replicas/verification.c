@@ -7,6 +7,7 @@
 #include "common/json.h"
 #include "controlplane/fleet/replicas/verification_result.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/marks.h"
 
 #define STARTED "VERIFICATION_STARTED"
 
@@ -41,6 +42,7 @@ void verification_start(struct store *s, struct cluster *c, int64_t mono_ms)
 {
     int64_t id = store_next_revision(s);
 
+    marks_add_cluster(c);
     set_running(c, id, clock_wall_ms(), mono_ms);
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);

@@ -94,14 +94,14 @@ static void read_inputs(const struct step *p, int64_t *ret)
     const char *ca_pem = ca_bundle(p->context->ca);
 
     ret[0] = store_revision(p->store);
-    ret[1] = store_resources_revision(p->store);
+    ret[1] = store_documents_revision(p->store, DOCUMENT_KINDS_N);
     ret[2] = store_access_revision(p->store);
     ret[3] = (int64_t)(map_hash(0, ca_pem, strlen(ca_pem)) >> 1);
     for (enum replicator_side side = 0; side < REPLICATOR_SIDES; side++) {
         const char *arn = store_replicator_cluster_arn(p->r, side);
         const struct cluster *c = arn ? store_cluster(p->store, str_of(arn)) : NULL;
 
-        ret[4 + side] = c ? c->puts : -1;
+        ret[4 + side] = c ? c->changes : -1;
     }
 }
 

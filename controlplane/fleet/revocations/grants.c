@@ -7,7 +7,6 @@
 #include "common/log.h"
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/store/event.h"
-#include "controlplane/store/resource_arn.h"
 #include "controlplane/store/scram_users.h"
 
 struct walk {
@@ -34,14 +33,12 @@ static void visit_resources(struct store *s, const struct walk *w)
     const char *id;
     json_t *document;
 
-    json_object_foreach (store_resources(s), id, document) {
-        if (resource_arn_has_type(id, RESOURCE_ARN_AUTHORITY) &&
-            strcmp(json_get_text_or_empty(document, "state"), "ACTIVE") == 0)
+    json_object_foreach (store_documents(s, DOCUMENT_AUTHORITY), id, document)
+        if (json_has_text(document, "state", "ACTIVE"))
             w->visit(w->ctx, &(struct grant){ GRANT_AUTHORITY, id, id, NULL });
-        else if (resource_arn_has_type(id, ADMISSION_VPC_CONNECTION) &&
-                 !json_is_true(json_object_get(document, "rejected")))
+    json_object_foreach (store_documents(s, DOCUMENT_VPC_CONNECTION), id, document)
+        if (!json_get_bool(document, "rejected"))
             w->visit(w->ctx, &(struct grant){ GRANT_VPC_CONNECTION, id, id, NULL });
-    }
 }
 
 /* A verifier is sealed once, with a random nonce, so the sealed text identifies the password. */
@@ -91,7 +88,6 @@ static void remove_user(struct store *s, const char *user)
 
 static void remove_scram_user(struct store *s, const struct grant *g)
 {
-    OWNED_MEM char *id = mem_printf(SCRAM_USERS_PREFIX "%s", g->cluster->uuid);
     json_t *entries = json_copy(scram_users_stored(s, g->cluster));
     const char *name = json_get_text_or_empty(json_object_get(entries, g->id), "name");
 
@@ -100,7 +96,7 @@ static void remove_scram_user(struct store *s, const struct grant *g)
         "User %s was deleted after a restore, because the password in the backup had been revoked.",
         name);
     json_object_del(entries, g->id);
-    store_put_resource(s, id, entries);
+    store_put_document(s, DOCUMENT_SCRAM_USERS, g->cluster->uuid, entries);
 }
 
 void grant_revoke(struct store *s, const struct grant *g)
@@ -126,12 +122,14 @@ void grant_revoke(struct store *s, const struct grant *g)
         remove_scram_user(s, g);
         break;
     case GRANT_AUTHORITY:
-        store_put_resource(
-            s, g->id, with_member(store_resources(s), g->id, "state", json_string("DISABLED")));
+        store_put_document(
+            s, DOCUMENT_AUTHORITY, g->id,
+            with_member(store_documents(s, DOCUMENT_AUTHORITY), g->id, "state", json_string("DISABLED")));
         break;
     case GRANT_VPC_CONNECTION:
-        store_put_resource(s, g->id,
-                           with_member(store_resources(s), g->id, "rejected", json_true()));
+        store_put_document(
+            s, DOCUMENT_VPC_CONNECTION, g->id,
+            with_member(store_documents(s, DOCUMENT_VPC_CONNECTION), g->id, "rejected", json_true()));
         break;
     }
 }

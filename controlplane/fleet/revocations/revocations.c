@@ -11,7 +11,7 @@
 #include "controlplane/store/certificate.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
-#include "controlplane/store/resource_arn.h"
+#include "controlplane/store/marks.h"
 
 enum { HASH_BYTES = 8, GRANTS_PER_PAUSE_MS = 50 };
 
@@ -36,7 +36,7 @@ static void set_number(json_t *o, const char *member, int64_t value)
 
 static json_t *stored(const struct revocations *r)
 {
-    return json_object_get(store_resources(r->store), REVOCATIONS_ID);
+    return store_document(r->store, DOCUMENT_REVOCATIONS, "");
 }
 
 /* Until a restored store first writes the record, everything in it is from before the backup. */
@@ -61,18 +61,20 @@ struct change {
     struct revocations *r;
     int64_t sequence;
     json_t *record; /* NULL until something changes */
+    bool is_news;   /* the agents need it */
 };
 
 static struct change change_begin(struct revocations *r, int64_t now_ms)
 {
     int64_t last = json_get_int(stored(r), "sequence");
 
-    return (struct change){ r, now_ms > last ? now_ms : last + 1, NULL };
+    return (struct change){ r, now_ms > last ? now_ms : last + 1, NULL, false };
 }
 
-static json_t *edit(struct change *c, const char *member)
+static json_t *edit_quietly(struct change *c, const char *member)
 {
     if (!c->record) {
+        c->is_news = json_get_int(stored(c->r), "generation") != store_generation(c->r->store);
         c->record = stored(c->r) ? json_deep_copy(stored(c->r)) : json_object();
         set_number(c->record, "known", known(c->r));
         set_number(c->record, "generation", store_generation(c->r->store));
@@ -80,6 +82,14 @@ static json_t *edit(struct change *c, const char *member)
     if (!json_object_get(c->record, member))
         json_object_set_new(c->record, member, json_object());
     return json_object_get(c->record, member);
+}
+
+static json_t *edit(struct change *c, const char *member)
+{
+    json_t *ret = edit_quietly(c, member);
+
+    c->is_news = true;
+    return ret;
 }
 
 /* An entry that exists already moves to the end, where the newest ones are. */
@@ -92,7 +102,7 @@ static void add_revoked(struct change *c, const char *name)
 /* In the open transaction. */
 static void change_put(struct change *c)
 {
-    json_t *revoked = edit(c, "revoked");
+    json_t *revoked = edit_quietly(c, "revoked");
 
     while (json_object_size(revoked) > REVOCATIONS_MAX) {
         void *oldest = json_object_iter(revoked);
@@ -102,8 +112,10 @@ static void change_put(struct change *c)
             set_number(c->record, "dropped", sequence);
         json_object_del(revoked, json_object_iter_key(oldest));
     }
-    set_number(c->record, "sequence", c->sequence);
-    store_put_resource(c->r->store, REVOCATIONS_ID, c->record);
+    set_number(c->record, "sequence", c->is_news ? c->sequence : json_get_int(c->record, "sequence"));
+    if (c->is_news)
+        agenda_mark_all(&store_marks(c->r->store)->nodes);
+    store_put_document(c->r->store, DOCUMENT_REVOCATIONS, "", c->record);
     store_set_json(&c->r->copy, NULL);
 }
 
@@ -159,9 +171,8 @@ static json_t *list_authorities(struct store *s)
     json_t *all = json_object(), *document;
     const char *id;
 
-    json_object_foreach (store_resources(s), id, document)
-        if (resource_arn_has_type(id, RESOURCE_ARN_AUTHORITY))
-            json_object_set_new(all, hash_of(id).text, json_string(id));
+    json_object_foreach (store_documents(s, DOCUMENT_AUTHORITY), id, document)
+        json_object_set_new(all, hash_of(id).text, json_string(id));
     return all;
 }
 
@@ -205,43 +216,47 @@ static json_t *settings_of(const struct cluster *c)
 
 /* The settings of an unfinished update are not recorded, since some brokers still lack its
  * listeners. */
+bool revocations_lack_settings(const struct revocations *r, const struct cluster *c)
+{
+    const json_t *entry = json_object_get(json_object_get(stored(r), "clusters"), c->uuid);
+    json_auto_t *settings = settings_of(c);
+
+    return c->state != CLUSTER_UPDATING && !json_object_get(c->spec, LISTENERS_BEFORE) &&
+           !json_equal(settings, json_object_get(entry, "settings"));
+}
+
 static void record_cluster(struct change *c, const struct cluster *cluster)
 {
-    const json_t *entry = json_object_get(json_object_get(stored(c->r), "clusters"), cluster->uuid);
-    json_t *settings = settings_of(cluster);
-    bool updating =
-        cluster->state == CLUSTER_UPDATING || json_object_get(cluster->spec, LISTENERS_BEFORE);
+    bool is_first = !json_object_get(json_object_get(stored(c->r), "clusters"), cluster->uuid);
+    /* No backup has older settings of a new cluster, so the agents need not learn of it. */
+    bool is_new = is_first && cluster->state == CLUSTER_CREATING;
     /* A backup of an older release has no entries, and any agent's entry is newer than its
      * settings. */
-    json_int_t sequence = !entry && store_is_fresh(c->r->store) ? 0 : c->sequence;
+    json_int_t sequence = is_new || (is_first && store_is_fresh(c->r->store)) ? 0 : c->sequence;
+    json_auto_t *settings = settings_of(cluster);
 
-    if (!updating && !json_equal(settings, json_object_get(entry, "settings")))
-        json_object_set_new(
-            edit(c, "clusters"), cluster->uuid,
-            json_pack("{s:I, s:o}", "sequence", sequence, "settings", json_deep_copy(settings)));
-    json_decref(settings);
+    json_object_set_new((is_new ? edit_quietly : edit)(c, "clusters"), cluster->uuid,
+                        json_pack("{s:I, s:o}", "sequence", sequence, "settings", json_deep_copy(settings)));
 }
 
 static void record_clusters(struct change *c)
 {
-    json_t *existing = json_object(), *entry;
     const char *uuid;
+    json_t *entry;
 
-    list_each (node, store_clusters(c->r->store)) {
-        const struct cluster *cluster = list_item(node, struct cluster, node);
-
-        json_object_set_new(existing, cluster->uuid, json_true());
-        record_cluster(c, cluster);
-    }
+    list_each (node, store_clusters(c->r->store))
+        if (revocations_lack_settings(c->r, list_item(node, struct cluster, node)))
+            record_cluster(c, list_item(node, struct cluster, node));
     json_object_foreach (json_object_get(stored(c->r), "clusters"), uuid, entry)
-        if (!json_object_get(existing, uuid))
-            json_object_del(edit(c, "clusters"), uuid);
-    json_decref(existing);
+        if (!store_cluster_by_uuid(c->r->store, str_of(uuid)))
+            json_object_del(edit_quietly(c, "clusters"), uuid);
 }
 
 static int64_t grants_revision(const struct store *s)
 {
-    return store_access_revision(s) + store_resources_revision(s);
+    return store_access_revision(s) + store_documents_revision(s, DOCUMENT_AUTHORITY) +
+           store_documents_revision(s, DOCUMENT_VPC_CONNECTION) +
+           store_documents_revision(s, DOCUMENT_SCRAM_USERS);
 }
 
 /* Each comparison visits every grant, so with many grants a burst of changes shares one. */
@@ -270,9 +285,9 @@ err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *rete
         r->store_revision = grants_revision(r->store);
         r->compared_ms = now_ms;
     }
-    if (!r->certificates || r->resources_revision != store_resources_revision(r->store))
+    if (!r->certificates || r->authorities_revision != store_documents_revision(r->store, DOCUMENT_AUTHORITY))
         record_certificates(&c);
-    r->resources_revision = store_resources_revision(r->store);
+    r->authorities_revision = store_documents_revision(r->store, DOCUMENT_AUTHORITY);
     record_clusters(&c);
     if (!c.record)
         return ERR_OK;
@@ -335,7 +350,6 @@ static void repeat_grants(struct change *c, const json_t *theirs)
                   REVOCATIONS_MAX);
 }
 
-/* Storing the record afterwards makes klammd rebuild the brokers' truststores. */
 static void repeat_certificates(struct change *c, const json_t *theirs, int64_t now_ms)
 {
     json_t *authorities = list_authorities(c->r->store), *sequence;
@@ -421,6 +435,7 @@ err_t revocations_repeat(struct revocations *r, const json_t *copy, int64_t now_
                         json_object_get(json_object_get(theirs, "clusters"), cluster->uuid));
     }
     (void)edit(&c, "revoked");
+    marks_note_global_change(r->store); /* the truststores are rebuilt */
     set_number(c.record, "known", json_get_int(theirs, "sequence"));
     change_put(&c);
     json_decref(theirs);
@@ -437,6 +452,20 @@ int64_t revocations_held(const struct revocations *r, const json_t *copy)
                                                                           : 0;
 }
 
+/* Leaves out the clusters that still have the settings that they were created with. */
+static char *print_for_agents(json_t *record)
+{
+    json_auto_t *copy = json_copy(record);
+    json_t *clusters = json_object(), *entry;
+    const char *uuid;
+
+    json_object_foreach (json_object_get(record, "clusters"), uuid, entry)
+        if (json_get_int(entry, "sequence"))
+            json_object_set(clusters, uuid, entry);
+    json_object_set_new(copy, "clusters", clusters);
+    return json_dumps(copy, JSON_COMPACT);
+}
+
 json_t *revocations_copy(struct revocations *r, int64_t held)
 {
     const json_t *record = stored(r);
@@ -446,7 +475,7 @@ json_t *revocations_copy(struct revocations *r, int64_t held)
         json_get_int(record, "generation") != store_generation(r->store))
         return NULL;
     if (!r->copy) {
-        OWNED_MEM char *text = json_dumps(record, JSON_COMPACT);
+        OWNED_MEM char *text = print_for_agents(stored(r));
         OWNED_MEM char *sealed = seal(r->seal, REVOCATIONS_ID, slice_make(text, strlen(text)));
 
         r->copy = json_pack("{s:O, s:O, s:s}", "generation", json_object_get(record, "generation"),

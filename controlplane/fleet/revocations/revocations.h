@@ -5,7 +5,7 @@
  * with each poll. A restored klammd repeats the changes that are newer than its backup before it
  * responds to that poll, so no node is sent the older state.
  *
- * The record is the resource REVOCATIONS_ID (controlplane/store/copy.h):
+ * The record is the document DOCUMENT_REVOCATIONS:
  *
  *   generation   of the store that last wrote it
  *   sequence     of its newest change: the time in ms, increased if necessary so that it always
@@ -32,7 +32,7 @@ struct revocations {
     json_t *grants;         /* their names at the last update, as a set */
     json_t *certificates;   /* the names of the revoked ones, as a set */
     int64_t store_revision; /* at the last update */
-    int64_t resources_revision;
+    int64_t authorities_revision;
     int64_t compared_ms; /* when `grants` was last compared with the store */
     json_t *copy;        /* for agents; NULL until one needs it */
 };
@@ -42,6 +42,8 @@ void revocations_done(struct revocations *r);
 /* Records what has changed since the last call, in a transaction of its own. An error: the store is
  * broken. */
 err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *reterr);
+/* Whether an update would record the access settings of the cluster. */
+bool revocations_lack_settings(const struct revocations *r, const struct cluster *c);
 /* An update can postpone changes, by 20 ms for each 1,000 grants. Returns when to update again; 0:
  * no need. */
 int64_t revocations_due_in_ms(const struct revocations *r, int64_t now_ms);

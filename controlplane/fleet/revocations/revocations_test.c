@@ -44,7 +44,7 @@ static bool is_active(struct revocations *r, const char *key)
 
 static void put_authority(struct store *s)
 {
-    store_put_resource(s, AUTHORITY, json_pack("{s:s}", "state", "ACTIVE"));
+    store_put_document(s, DOCUMENT_AUTHORITY, AUTHORITY, json_pack("{s:s}", "state", "ACTIVE"));
 }
 
 static void issue(struct store *s, const char *arn)
@@ -245,7 +245,7 @@ static void the_record_keeps_the_newest_revocations(void **state)
     put_authority(r.store);
     put_key(r.store, "A2", "alice", false);
     commit(&r);
-    record = json_object_get(store_resources(r.store), REVOCATIONS_ID);
+    record = store_document(r.store, DOCUMENT_REVOCATIONS, "");
     assert_int_equal(json_object_size(json_object_get(record, "revoked")), REVOCATIONS_MAX);
     assert_true(json_integer_value(json_object_get(record, "dropped")) > 0);
     restore_and_repeat(&r, &backup);

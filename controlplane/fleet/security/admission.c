@@ -15,7 +15,6 @@
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/trust/authority_trust.h"
 #include "controlplane/store/copy.h"
-#include "controlplane/store/resource_arn.h"
 #include "controlplane/store/scram_users.h"
 
 enum { HASH_BYTES = 32, DAY_MS = 86400 * 1000 };
@@ -100,10 +99,10 @@ static json_t *networks(struct store *s, const struct config *config, const stru
     json_t *document;
     const char *id;
 
-    json_object_foreach (store_resources(s), id, document) {
+    json_object_foreach (store_documents(s, DOCUMENT_VPC_CONNECTION), id, document) {
         enum listeners_outer way;
 
-        if (resource_arn_has_type(id, ADMISSION_VPC_CONNECTION) && admission_lets_in(c, document, &way))
+        if (admission_lets_in(c, document, &way))
             put_network(s, config, json_get_text_or_empty(document, "vpcId"), listeners_outer_name(way),
                         &text);
     }
@@ -157,17 +156,16 @@ static void hash_of(const json_t *o, const char *identities, char ret[2 * HASH_B
 }
 
 /* Numbers that change whenever the files may change. */
-enum { OF_RESOURCES, OF_CLUSTER, OF_DAY, OF_EDITION, OF_RESTRICTIONS, OF_COUNT };
+enum { OF_CLUSTER, OF_DAY, OF_EDITION, OF_RESTRICTIONS, OF_COUNT };
 _Static_assert(OF_COUNT <= ARRAY_LEN(((struct cluster *)0)->handed_of), "handed_of holds all sources");
 
-static void sources_of(struct store *s, const struct book_catalog *catalog, const struct cluster *c,
-                       int64_t now_ms, int64_t ret[OF_COUNT])
+static void sources_of(const struct book_catalog *catalog, const struct cluster *c, int64_t now_ms,
+                       int64_t ret[OF_COUNT])
 {
     const struct book_edition *edition = book_catalog_edition(catalog);
     bool uses_iam = admission_uses_iam(c);
 
-    ret[OF_RESOURCES] = store_resources_revision(s);
-    ret[OF_CLUSTER] = c->puts;
+    ret[OF_CLUSTER] = c->changes;
     ret[OF_DAY] = now_ms / DAY_MS;
     ret[OF_EDITION] = uses_iam ? edition->number : 0;
     ret[OF_RESTRICTIONS] = uses_iam ? edition->restrictions : 0;
@@ -180,7 +178,7 @@ bool admission_is_current(struct store *s, const struct book_catalog *catalog, c
 
     if (!identities_needed(s, c))
         return true;
-    sources_of(s, catalog, c, now_ms, of);
+    sources_of(catalog, c, now_ms, of);
     return c->handed && memcmp(of, c->handed_of, sizeof(of)) == 0;
 }
 
@@ -265,6 +263,6 @@ err_t admission_look(struct store *s, const struct config *config, const struct 
         c->granted.since = restricted;
         c->granted.until = identities_revision(s, c);
     }
-    sources_of(s, catalog, c, now_ms, c->handed_of); /* with what was just stored */
+    sources_of(catalog, c, now_ms, c->handed_of); /* with what was just stored */
     return e;
 }

@@ -21,9 +21,6 @@
 #include "controlplane/fleet/security/book_catalog.h"
 #include "controlplane/store/store.h"
 
-/* In the ARN of every VPC connection, and of nothing else. */
-#define ADMISSION_VPC_CONNECTION ":vpc-connection/"
-
 /* Whether clients may come by it, and which way. */
 bool admission_lets_in(const struct cluster *c, const json_t *connection,
                        enum listeners_outer *ret_way);

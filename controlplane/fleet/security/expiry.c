@@ -38,7 +38,7 @@ struct expiry *expiry_list(const struct ca *ca, struct store *s, size_t *ret_n)
         security_of(list_item(node, struct cluster, node)->spec, &security);
         for (size_t i = 0; security.certificates && i < json_array_size(security.authorities); i++) {
             const char *arn = json_string_value(json_array_get(security.authorities, i));
-            const json_t *authority = json_object_get(store_resources(s), arn);
+            const json_t *authority = store_document(s, DOCUMENT_AUTHORITY, arn);
 
             if (!json_object_get(authority, "notAfterMs") || json_object_get(seen, arn))
                 continue;

@@ -17,23 +17,14 @@
 
 enum {
     AUTHORITY_S = 20 * 365 * 86400,
-    ID_BYTES = 96,
     NAME_BYTES = 32,
     LOOK_MS_MIN = 1000,
     LOOK_MS_MAX = 86400000,
 };
 
-static void document_id(const struct cluster *c, char ret[ID_BYTES])
-{
-    (void)snprintf(ret, ID_BYTES, "identities/%s", c->uuid);
-}
-
 static const json_t *document_of(struct store *s, const struct cluster *c)
 {
-    char id[ID_BYTES];
-
-    document_id(c, id);
-    return json_object_get(store_resources(s), id);
+    return store_document(s, DOCUMENT_IDENTITIES, c->uuid);
 }
 
 int64_t identities_revision(struct store *s, const struct cluster *c)
@@ -384,11 +375,8 @@ static int64_t begin_revision(struct store *s, json_t *o)
 
 static err_t put(struct store *s, struct cluster *c, json_t *o, struct why *reterr)
 {
-    char id[ID_BYTES];
-
     tell_nodes(s, c, json_integer_value(json_object_get(o, "revision")));
-    document_id(c, id);
-    store_put_resource(s, id, o);
+    store_put_document(s, DOCUMENT_IDENTITIES, c->uuid, o);
     return store_commit(s, reterr);
 }
 
@@ -512,9 +500,6 @@ bool identities_has_shared_key(struct store *s, const struct process *p)
 
 void identities_forget(struct store *s, const struct cluster *c)
 {
-    char id[ID_BYTES];
-
-    document_id(c, id);
     if (document_of(s, c))
-        store_remove_resource(s, id);
+        store_put_document(s, DOCUMENT_IDENTITIES, c->uuid, NULL);
 }

@@ -4,7 +4,7 @@
  * show them: whoever has such a certificate may do everything in that cluster, and nothing in another. What
  * brokers show to clients is signed by klammd's authority (ca.h), which clients trust.
  *
- * They are kept in the store (store_put_resource), the keys sealed (controlplane/store/seal.h), and made anew
+ * They are kept in the store (store/documents.h), the keys sealed (controlplane/store/seal.h), and made anew
  * when two thirds of their life are over: nodes take a new one without a restart. The cluster's CA is
  * renewed in the same way, with the same key. A process also gets new keys when it is placed on another node,
  * and a broker when klammd's CA is rotated. node_keys.h describes which keys are revoked. */

@@ -7,8 +7,6 @@
 #include "controlplane/fleet/security/x509.h"
 
 #define YEAR_MS ((int64_t)365 * 86400 * 1000)
-#define DOCUMENT_ID "identities/u"
-
 struct world {
     char *dir;
     struct store *store;
@@ -135,7 +133,7 @@ static void a_shared_key_is_revoked_only_after_its_replacement_has_arrived(void 
     (void)state;
     open_world(&w);
     hash_key_of(&w, w.second, old);
-    json_object_del(json_object_get(store_resources(w.store), DOCUMENT_ID), "keys"); /* as in 17ef051 */
+    json_object_del(store_document(w.store, DOCUMENT_IDENTITIES, "u"), "keys"); /* as in 17ef051 */
     store_node_new(w.store, "lost", "zone")->removed_ms = 1;
     look(&w, 0);
     hash_key_of(&w, w.second, new);

@@ -10,18 +10,16 @@
 #include "controlplane/store/replica.h"
 #include "controlplane/store/sober.h"
 
-/* {from: hash of the key that is being replaced, startedMs, reissuing, retireMs, force} */
-#define RECORD_ID "ca/rotation"
-
 enum {
     AGAIN_MS = 1000,
     AGAIN_MS_MAX = 60000,
     RECONNECT_MS = 10000, /* an agent that was connected so recently is expected back */
 };
 
+/* {from: hash of the key that is being replaced, startedMs, reissuing, retireMs, force} */
 static json_t *find_record(struct store *s)
 {
-    return json_object_get(store_resources(s), RECORD_ID);
+    return store_document(s, DOCUMENT_CA_ROTATION, "");
 }
 
 /* Returns the record, unless it describes a rotation that the files have completed. */
@@ -38,7 +36,7 @@ static void update_record(struct store *s, json_t *members)
     json_t *record = json_copy(find_record(s));
 
     json_object_update_new(record, members);
-    store_put_resource(s, RECORD_ID, record);
+    store_put_document(s, DOCUMENT_CA_ROTATION, "", record);
 }
 
 void rotation_request(const struct rotation *r, struct store *s, int64_t now_ms)
@@ -48,7 +46,8 @@ void rotation_request(const struct rotation *r, struct store *s, int64_t now_ms)
     if (find_active_record(r->ca, s))
         return;
     x509_hash_key(X509_get0_pubkey(ca_current(r->ca)), hash);
-    store_put_resource(s, RECORD_ID, json_pack("{s:s, s:I}", "from", hash, "startedMs", (json_int_t)now_ms));
+    store_put_document(s, DOCUMENT_CA_ROTATION, "",
+                       json_pack("{s:s, s:I}", "from", hash, "startedMs", (json_int_t)now_ms));
 }
 
 void rotation_request_retirement(struct store *s, int64_t at_ms, bool force)
@@ -270,7 +269,7 @@ static bool take_step(struct rotation *r)
     } else if (!record) {
         if (!find_record(r->store))
             return false;
-        store_remove_resource(r->store, RECORD_ID);
+        store_put_document(r->store, DOCUMENT_CA_ROTATION, "", NULL);
         log_event(LOG_INFO, "ca_rotation", "state=NONE message=\"the old CA is retired\"");
     } else if (!ca_next(r->ca)) {
         if (ca_create_next(r->ca, &r->failure))

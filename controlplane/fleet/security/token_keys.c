@@ -7,15 +7,14 @@
 #include "api/rest/security.h"
 #include "common/json.h"
 #include "controlplane/store/access.h"
-
-#define RESOURCE "token-keys"
+#include "controlplane/store/marks.h"
 
 /* How long klammd waits for the brokers to get a new generation. */
 enum { SWITCH_MS_MAX = 24 * 3600 * 1000 };
 
 static json_t *get_record(struct store *s)
 {
-    return json_object_get(store_resources(s), RESOURCE);
+    return store_document(s, DOCUMENT_TOKEN_KEYS, "");
 }
 
 static int64_t get_upgrade_time(struct store *s, int64_t now_ms)
@@ -63,25 +62,31 @@ static void begin_generation(struct store *s, json_t *record, int64_t now_ms)
                                                "revision", (json_int_t)store_revision(s)));
 }
 
-/* Chooses the slot with the fewest clusters, and drops the entries of deleted clusters. */
-static void assign_slot(struct store *s, json_t *record, const struct cluster *c)
+/* Gives each new cluster the slot with the fewest clusters, and drops the entries of deleted clusters. */
+static void assign_slots(struct store *s, json_t *record)
 {
-    json_t *slots = json_object();
-    unsigned users[IAM_TOKEN_SLOTS] = { 0 }, best = 0;
+    json_t *slots = json_object(), *slot;
+    unsigned users[IAM_TOKEN_SLOTS] = { 0 };
+    const char *uuid;
 
-    list_each (node, store_clusters(s)) {
-        const char *uuid = list_item(node, struct cluster, node)->uuid;
-        json_t *slot = json_object_get(json_object_get(record, "slots"), uuid);
-
-        if (!slot)
+    json_object_foreach (json_object_get(record, "slots"), uuid, slot) {
+        if (!store_cluster_by_uuid(s, str_of(uuid)))
             continue;
         users[(uint64_t)json_integer_value(slot) % IAM_TOKEN_SLOTS]++;
         (void)json_object_set(slots, uuid, slot);
     }
-    for (unsigned i = 1; i < IAM_TOKEN_SLOTS; i++)
-        if (users[i] < users[best])
-            best = i;
-    (void)json_object_set_new(slots, c->uuid, json_integer(best));
+    list_each (node, store_clusters(s)) {
+        unsigned best = 0;
+
+        uuid = list_item(node, struct cluster, node)->uuid;
+        if (json_object_get(slots, uuid))
+            continue;
+        for (unsigned i = 1; i < IAM_TOKEN_SLOTS; i++)
+            if (users[i] < users[best])
+                best = i;
+        users[best]++;
+        (void)json_object_set_new(slots, uuid, json_integer(best));
+    }
     (void)json_object_set_new(record, "slots", slots);
 }
 
@@ -105,12 +110,14 @@ err_t token_keys_update(struct store *s, const struct cluster *c, int64_t now_ms
                              (json_int_t)get_upgrade_time(s, now_ms), "slots", "generations", "since", 0,
                              "revision", 0);
     (void)json_object_set_new(record, "removed", json_integer(removed));
-    if (needs_generation)
+    if (needs_generation) {
         begin_generation(s, record, now_ms);
+        marks_note_global_change(s);
+    }
     if (needs_slot)
-        assign_slot(s, record, c);
+        assign_slots(s, record);
     store_begin(s);
-    store_put_resource(s, RESOURCE, record);
+    store_put_document(s, DOCUMENT_TOKEN_KEYS, "", record);
     return store_commit(s, reterr);
 }
 

@@ -2,11 +2,9 @@
 
 #include "controlplane/store/event.h"
 
-#define RESOURCE "unconfirmed-access"
-
 static json_t *get_all(struct store *s)
 {
-    return json_object_get(store_resources(s), RESOURCE);
+    return store_document(s, DOCUMENT_UNCONFIRMED, "");
 }
 
 static const json_t *find_record(struct store *s, const struct process *p)
@@ -30,9 +28,9 @@ const char *unconfirmed_recorded_reason(struct store *s, const struct process *p
 static err_t commit_all(struct store *s, json_t *all, struct why *reterr)
 {
     if (json_object_size(all)) {
-        store_put_resource(s, RESOURCE, all);
+        store_put_document(s, DOCUMENT_UNCONFIRMED, "", all);
     } else {
-        store_remove_resource(s, RESOURCE);
+        store_put_document(s, DOCUMENT_UNCONFIRMED, "", NULL);
         json_decref(all);
     }
     return store_commit(s, reterr);

@@ -5,21 +5,13 @@
 #include "common/mem.h"
 #include "controlplane/store/touch.h"
 
-static char *key_of(const char *node)
-{
-    return mem_printf("leftovers/%s", node);
-}
-
 static json_t *tombstones(struct store *s, const char *node)
 {
-    OWNED_MEM char *key = key_of(node);
-
-    return json_object_get(store_resources(s), key);
+    return store_document(s, DOCUMENT_LEFTOVERS, node);
 }
 
 void leftovers_add(struct store *s, const char *node, const json_t *wanted)
 {
-    OWNED_MEM char *key = key_of(node);
     struct node *n = store_node(s, str_of(node));
     json_t *all, *tombstone;
 
@@ -31,7 +23,7 @@ void leftovers_add(struct store *s, const char *node, const json_t *wanted)
     json_object_set_new(tombstone, "revision", json_integer(store_touch_node(s, n)));
     all = tombstones(s, node) ? json_copy(tombstones(s, node)) : json_object();
     json_object_set_new(all, json_string_value(json_object_get(wanted, "id")), tombstone);
-    store_put_resource(s, key, all);
+    store_put_document(s, DOCUMENT_LEFTOVERS, node, all);
 }
 
 bool leftovers_have(struct store *s, const char *node, const char *process_id)
@@ -63,7 +55,6 @@ static bool is_obeyed(const json_t *tombstone, const json_t *seen)
 err_t leftovers_take_report(struct store *s, const struct node *n, const json_t *processes, bool *ret_changed,
                             struct why *reterr)
 {
-    OWNED_MEM char *key = key_of(n->name);
     json_t *before = tombstones(s, n->name), *left = json_copy(before);
 
     for (size_t i = 0; left && i < json_array_size(processes); i++) {
@@ -79,9 +70,9 @@ err_t leftovers_take_report(struct store *s, const struct node *n, const json_t 
     }
     store_begin(s);
     if (json_object_size(left))
-        store_put_resource(s, key, json_incref(left));
+        store_put_document(s, DOCUMENT_LEFTOVERS, n->name, json_incref(left));
     else
-        store_remove_resource(s, key);
+        store_put_document(s, DOCUMENT_LEFTOVERS, n->name, NULL);
     json_decref(left);
     (void)store_touch_node(s, store_node(s, str_of(n->name))); /* so that the agent forgets the process */
     *ret_changed = true;

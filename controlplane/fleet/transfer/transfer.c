@@ -10,16 +10,16 @@
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/marks.h"
 #include "controlplane/store/placement.h"
 #include "controlplane/store/touch.h"
 
 /* A record: {phase, from, to, generation, wanted, cancel, failures, reason}. `wanted` is the desired state of
  * the second volume; it is stored because the volume may have to be deleted after the cluster. */
-#define RESOURCE "transfers"
 
 json_t *transfer_all(struct store *s)
 {
-    return json_object_get(store_resources(s), RESOURCE);
+    return store_document(s, DOCUMENT_TRANSFERS, "");
 }
 
 static json_t *record_of(struct store *s, const struct process *p)
@@ -33,12 +33,14 @@ static json_t *record_of(struct store *s, const struct process *p)
 static void put(struct store *s, const char *id, json_t *record)
 {
     json_t *all = transfer_all(s) ? json_copy(transfer_all(s)) : json_object();
+    const struct process *p = store_process(s, str_of(id));
 
+    marks_note_cluster_change(p ? p->cluster : NULL);
     if (record)
         json_object_set_new(all, id, record);
     else
         json_object_del(all, id);
-    store_put_resource(s, RESOURCE, all);
+    store_put_document(s, DOCUMENT_TRANSFERS, "", all);
 }
 
 bool transfer_is_supported(const struct node *n)

@@ -62,11 +62,6 @@ char *access_map_principals(const char *policy, access_principal_fn map, void *c
     return ret;
 }
 
-const char *access_resource_policy(const char *id, const json_t *document)
-{
-    return strncmp(id, "arn:", 4) == 0 ? json_get_text(document, "policy") : NULL;
-}
-
 static char *replace_principal(void *ctx, const char *principal, bool grants)
 {
     const struct replacement *r = ctx;
@@ -118,12 +113,13 @@ static void rewrite_policies(struct store *s, struct replacement *r)
         if (text)
             store_put_identity(s, "role", key, copy_with(document, "trust", text));
     }
-    json_object_foreach (store_resources(s), key, document) {
-        OWNED_MEM char *text = rewrite_policy(access_resource_policy(key, document), key, r);
+    for (size_t i = 0; i < ARRAY_LEN(access_policy_kinds); i++)
+        json_object_foreach (store_documents(s, access_policy_kinds[i]), key, document) {
+            OWNED_MEM char *text = rewrite_policy(json_get_text(document, "policy"), key, r);
 
-        if (text)
-            store_put_resource(s, key, copy_with(document, "policy", text));
-    }
+            if (text)
+                store_put_document(s, access_policy_kinds[i], key, copy_with(document, "policy", text));
+        }
     list_each (node, store_clusters(s)) {
         struct cluster *c = list_item(node, struct cluster, node);
         OWNED_MEM char *text = rewrite_policy(c->policy, c->arn, r);

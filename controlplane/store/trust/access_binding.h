@@ -7,7 +7,7 @@
  * compares only ARNs.
  *
  * Resource policies are the trust policies of roles, the policies of clusters, and the member "policy" of
- * any document in store_resources() (secrets, KMS keys and certificate authorities). */
+ * secrets, KMS keys and certificate authorities. */
 #ifndef KLAMM_CONTROLPLANE_STORE_TRUST_ACCESS_BINDING_H
 #define KLAMM_CONTROLPLANE_STORE_TRUST_ACCESS_BINDING_H
 
@@ -21,8 +21,8 @@ typedef char *(*access_principal_fn)(void *ctx, const char *principal, bool gran
 /* Returns the policy with the replacements, which the caller frees, or NULL if nothing was replaced. */
 char *access_map_principals(const char *policy, access_principal_fn map, void *ctx);
 
-/* Returns the resource policy of a member of store_resources(), or NULL if it has none. */
-const char *access_resource_policy(const char *id, const json_t *document);
+/* The kinds of documents that can have the member "policy". */
+static const enum document_kind access_policy_kinds[] = { DOCUMENT_SECRET, DOCUMENT_KMS, DOCUMENT_AUTHORITY };
 
 /* The following functions update every resource policy, in the caller's transaction. `kind` is "user" or
  * "role". They may replace the stored documents of roles, so pointers to those become invalid. */

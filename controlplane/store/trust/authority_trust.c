@@ -8,7 +8,6 @@
 #include "common/tls/tls_store.h"
 #include "controlplane/store/authority.h"
 #include "controlplane/store/certificate.h"
-#include "controlplane/store/resource_arn.h"
 
 struct bundle {
     struct store *store;
@@ -144,7 +143,7 @@ static void put_certificate(struct bundle *b, const char *cluster, const char *a
         log_event(LOG_WARN, "authority_left_out", "cluster=%s reason=\"%s\"", cluster, reason.text);
         return;
     }
-    chain = read_chain(json_object_get(store_resources(b->store), arn));
+    chain = read_chain(store_document(b->store, DOCUMENT_AUTHORITY, arn));
     if (!chain)
         return;
     b->active[b->active_n++] = chain;
@@ -153,7 +152,7 @@ static void put_certificate(struct bundle *b, const char *cluster, const char *a
 
 static err_t put_crls(struct bundle *b, const json_t *arns, int64_t now_ms)
 {
-    json_t *all = store_resources(b->store), *authority;
+    json_t *all = store_documents(b->store, DOCUMENT_AUTHORITY), *authority;
     const char *arn;
 
     for (size_t i = 0; i < json_array_size(arns); i++) {
@@ -162,8 +161,7 @@ static err_t put_crls(struct bundle *b, const json_t *arns, int64_t now_ms)
             put_suspension(b, authority);
     }
     json_object_foreach (all, arn, authority) {
-        err_t e =
-            resource_arn_has_type(arn, RESOURCE_ARN_AUTHORITY) ? put_revoked(b, arn, authority) : ERR_OK;
+        err_t e = put_revoked(b, arn, authority);
 
         if (e)
             return e;
@@ -209,12 +207,13 @@ void authority_trust_revoke(struct store *s, const char *arn, const char *certif
 {
     store_revoke_certificate(s, certificate, now_ms, reason);
     /* Storing the document, though unchanged, makes klammd rebuild the brokers' truststores. */
-    store_put_resource(s, arn, json_deep_copy(json_object_get(store_resources(s), arn)));
+    store_put_document(s, DOCUMENT_AUTHORITY, arn,
+                       json_deep_copy(store_document(s, DOCUMENT_AUTHORITY, arn)));
 }
 
 void authority_trust_remove(struct store *s, const char *arn, int64_t now_ms)
 {
-    const json_t *authority = json_object_get(store_resources(s), arn);
+    const json_t *authority = store_document(s, DOCUMENT_AUTHORITY, arn);
     const char *pem = json_string_value(json_object_get(authority, "certificate"));
     json_t *revoked = NULL;
 
@@ -222,5 +221,5 @@ void authority_trust_remove(struct store *s, const char *arn, int64_t now_ms)
         store_revoke_certificate_by_text(s, pem, now_ms, "CESSATION_OF_OPERATION");
     json_decref(revoked);
     store_remove_certificates(s, arn);
-    store_remove_resource(s, arn);
+    store_put_document(s, DOCUMENT_AUTHORITY, arn, NULL);
 }

@@ -16,7 +16,7 @@ static void put_authority(struct store *s, const char *arn, const char *state, c
     struct why reason;
 
     store_begin(s);
-    store_put_resource(s, arn,
+    store_put_document(s, DOCUMENT_AUTHORITY, arn,
                        json_pack("{s:s, s:i, s:s}", "state", state, "notAfterMs", 2000, "certificate", pem));
     assert_ok(store_commit(s, &reason));
 }
