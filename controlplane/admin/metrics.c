@@ -183,26 +183,26 @@ static void put_connections(struct store *s, struct metrics *m)
     }
 }
 
-static void put_counter(struct metrics *m, const char *name, const char *help, int64_t value)
-{
-    metrics_family(m, name, "counter", help);
-    metrics_sample(m, NULL, 0, (double)value);
-}
-
 static void put_work(const struct fleet_counters *c, struct metrics *m)
 {
-    put_counter(m, "klamm_reconcile_cluster_steps_total",
-                "Number of times that klammd has examined a cluster.", c->cluster_steps);
-    put_counter(m, "klamm_reconcile_node_steps_total", "Number of times that klammd has examined a node.",
-                c->node_steps);
-    put_counter(m, "klamm_reconcile_missed_total",
-                "Number of times that only the background sweep found work to do. It should be 0.",
-                c->missed);
-    put_counter(m, "klamm_agent_polls_total", "Number of requests from agents for their desired state.",
-                c->polls);
-    put_counter(m, "klamm_agent_reports_total", "Number of complete reports from agents.", c->reports);
-    put_counter(m, "klamm_agent_heartbeats_total", "Number of heartbeats from agents of unchanged nodes.",
-                c->heartbeats);
+    metrics_family(m, "klamm_reconcile_cluster_steps_total", "counter",
+                   "Number of times that klammd has examined a cluster.");
+    metrics_sample(m, NULL, 0, (double)c->cluster_steps);
+    metrics_family(m, "klamm_reconcile_node_steps_total", "counter",
+                   "Number of times that klammd has examined a node.");
+    metrics_sample(m, NULL, 0, (double)c->node_steps);
+    metrics_family(m, "klamm_reconcile_missed_total", "counter",
+                   "Number of times that only the background sweep found work to do. It should be 0.");
+    metrics_sample(m, NULL, 0, (double)c->missed);
+    metrics_family(m, "klamm_agent_polls_total", "counter",
+                   "Number of requests from agents for their desired state.");
+    metrics_sample(m, NULL, 0, (double)c->polls);
+    metrics_family(m, "klamm_agent_reports_total", "counter",
+                   "Number of complete reports from agents.");
+    metrics_sample(m, NULL, 0, (double)c->reports);
+    metrics_family(m, "klamm_agent_heartbeats_total", "counter",
+                   "Number of heartbeats from agents of unchanged nodes.");
+    metrics_sample(m, NULL, 0, (double)c->heartbeats);
 }
 
 static void put_expiries(struct store *s, const struct ca *ca, struct metrics *m)
