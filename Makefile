@@ -161,8 +161,8 @@ $B/tests/bench/load: $(patsubst %.c,$B/%.o,$(wildcard tests/bench/load*.c))
 $(addprefix $B/tests/replicator/tools/,compare traffic): %: %.o $B/tests/replicator/tools/clients.o
 	$(link) -lrdkafka
 
-# The load of the benchmark large-fleet: klammd's store and CA, and thousands of agents.
-$B/tests/bench/fleet_load: $B/tests/bench/fleet_load.o $B/tests/bench/fleet_load_store.o $B/libcontrolplane.a $(BASE)
+# The load of tests/etcd/fleet_bench.py: klammd's store and CA, and thousands of agents.
+$B/tests/bench/fleet_load: $(patsubst %.c,$B/%.o,$(wildcard tests/bench/fleet_load*.c)) $B/libcontrolplane.a $(BASE)
 	$(link)
 
 $B/tests/bench/rebalance_bench: $B/tests/bench/rebalance_bench.o $B/libagent.a $(BASE)

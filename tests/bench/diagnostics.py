@@ -71,7 +71,6 @@ ALONE = {
     "create-timing-secured": ("the same with TLS, SCRAM and IAM", partial(print_creations, True)),
     "broker-count": ("from 3 to 6 brokers and back, with 4 GiB of records", operations.c2),
     "cluster-updates": ("a storage update, a configuration update and a rolling restart", operations.c3),
-    "large-fleet": ("klammd with 3,000 agents and 1,000 clusters", control.c4),
     "rebalance-plan": ("the CPU time of a plan for 10,000 replicas on 50 brokers", control.c5),
     "self-healing": ("replacement of a dead process and of a dead node", operations.c6),
     "scrub": ("the effect of the default scrub rate on produce latency", scrub.measure_scrub),

@@ -1,17 +1,15 @@
-"""Measures three klammds on three etcd members: a new cluster's first record, and the load of large-fleet.
+"""Measures the time to a new cluster's first record, with three klammds on three etcd members.
 
-    make MODE=rel programs build/rel/tests/bench/fleet_load
-    KLAMM_BUILD=$PWD/build/rel PYTHONPATH=tests/integration:tests/bench build/venv/bin/python tests/etcd/bench.py"""
+    make MODE=rel programs
+    KLAMM_BUILD=$PWD/build/rel PYTHONPATH=tests/integration build/venv/bin/python tests/etcd/bench.py"""
 import statistics
 import subprocess
 import time
 
-from control import ACCOUNT, LOAD, calls, newest
 from harness import cluster_request, state_of, until
-from replicated import FIRST, Replicated
+from replicated import Replicated
 
-AGENTS, CLUSTERS, UPDATES, REST_S, CREATIONS = 3000, 1000, 300, 60, 7
-SETTLE_S = 90  # the agents start gradually, and each late one causes health events
+CREATIONS = 7
 
 
 def measure_first_record() -> None:
@@ -31,25 +29,5 @@ def measure_first_record() -> None:
         print(f"first record: median {statistics.median(seconds):.2f} s, most {max(seconds):.2f} s")
 
 
-def measure_large_fleet() -> None:
-    with Replicated(etcd_members=3) as parts:
-        (parts.dir / "klammd").mkdir(mode=0o700)
-        subprocess.run([LOAD, "store", parts.dir / "klammd", str(AGENTS), str(CLUSTERS), ACCOUNT], check=True)
-        parts.start_all(agents=False)
-        parts.spawn("load", LOAD, "agents", parts.dir / "klammd", "127.0.0.1", str(parts.port + 2), str(AGENTS), "3600")
-        until(lambda: newest(parts)["reports"] >= 4 * AGENTS, 180, "all agents have reported", 0.02)
-        time.sleep(SETTLE_S)
-        before = parts.etcd.status("etcd1")["header"]["revision"]
-        time.sleep(REST_S)
-        print(f"{AGENTS} agents at rest: {int(parts.etcd.status('etcd1')['header']['revision']) - int(before)} writes")
-        ms = calls(parts, "update", UPDATES, CLUSTERS)
-        print(f"update: p50 {statistics.median(ms):.1f} ms, p99 {ms[int(len(ms) * .99)]:.1f} ms, most {ms[-1]:.1f} ms")
-        assert parts.await_leader() == FIRST and parts.log(FIRST).count("klammd_restarting") == 1
-        began = time.monotonic()
-        parts.at("second").klamm("control", "handover", "second")
-        print(f"handover with {CLUSTERS} clusters: {time.monotonic() - began:.2f} s")
-
-
 if __name__ == "__main__":
     measure_first_record()
-    measure_large_fleet()
