@@ -11,6 +11,7 @@
 #include "common/mem.h"
 
 enum { NICENESS = 5 }; /* the event loop gets the processor first */
+enum { JOBS_PER_TURN = 32 };
 
 struct job {
     struct list link;
@@ -86,13 +87,13 @@ static bool complete_job(struct aux_worker *w)
     return true;
 }
 
-/* The descriptor is a semaphore, so each turn of the loop completes one job. */
+/* The descriptor is a semaphore, so a turn of the loop can leave some jobs to the next. */
 static void handle_wake(evutil_socket_t fd, short what, void *ctx)
 {
     eventfd_t count;
 
     (void)what;
-    if (eventfd_read(fd, &count) == 0)
+    for (int i = 0; i < JOBS_PER_TURN && eventfd_read(fd, &count) == 0; i++)
         (void)complete_job(ctx);
 }
 

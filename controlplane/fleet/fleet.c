@@ -54,6 +54,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     f->revocations = (struct revocations){ .store = s, .seal = f->seal };
     list_init(&f->proofs);
     list_init(&f->handings);
+    f->unconfirmed = json_object();
     list_init(&f->maintenance_attempts);
     list_init(&f->copies);
     f->lost = (struct lost){ .fleet = f, .store = s, .config = config };
@@ -80,6 +81,7 @@ struct fleet *fleet_free(struct fleet *f)
     asks_done(&f->asks);
     proofs_done(f);
     handings_done(f);
+    json_decref(f->unconfirmed);
     transfers_done(f);
     rotation_done(&f->rotation);
     key_delivery_done(&f->keys);

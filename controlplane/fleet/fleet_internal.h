@@ -36,6 +36,7 @@ struct fleet {
     struct asks asks;
     struct list proofs; /* of prove.c */
     struct list handings; /* of handing.c */
+    json_t *unconfirmed;  /* of handing.c: changes for unconfirmed_store */
     struct list copies;   /* of transfers.c */
     struct list maintenance_attempts; /* of nodes/maintenance_loop.c */
     bool held;          /* store_trouble: nothing is begun or taken from a report */

@@ -131,9 +131,15 @@ static void add_demand(struct fleet *f, struct handing *h, const struct cluster 
 
 static void record(struct fleet *f, const struct process *p, int64_t revision, enum unconfirmed_reason reason)
 {
+    if (!f->held && revision != INT64_MAX)
+        unconfirmed_note(f->store, f->unconfirmed, p, revision, reason);
+}
+
+static void store_records(struct fleet *f)
+{
     struct why why;
 
-    if (!f->held && revision != INT64_MAX && unconfirmed_set(f->store, p, revision, reason, &why))
+    if (!f->held && unconfirmed_store(f->store, f->unconfirmed, &why))
         fleet_stop_broken(&why);
 }
 
@@ -207,6 +213,7 @@ static void end_if_over(struct fleet *f, struct handing *h)
         return;
     unconfirmed = json_array();
     (void)check_demands(f, h, unconfirmed);
+    store_records(f);
     list_remove(&h->node);
     h->done(h->ctx, unconfirmed);
     json_decref(unconfirmed);
@@ -220,8 +227,11 @@ static bool follow_process(struct fleet *f, struct process *p, int64_t restricte
     enum unconfirmed_reason reason;
 
     if (recorded) {
-        record(f, p, recorded, judge(f, p, recorded));
-        return true;
+        reason = judge(f, p, recorded);
+        record(f, p, recorded, reason);
+        /* Only the end of AWAY_MS comes without a mark. */
+        return reason == CONFIRMED ||
+               (reason != UNCONFIRMED_DISCONNECTED && !store_node(f->store, str_of(p->host))->session);
     }
     /* Certificates and signing keys are renewed, too: only a call reports a process that cannot confirm. */
     reason = judge(f, p, p->awaited.revision);
@@ -257,6 +267,7 @@ int64_t handing_follow_cluster(struct fleet *f, struct cluster *c)
 
 int64_t handings_look(struct fleet *f)
 {
+    store_records(f);
     list_each (node, &f->handings)
         end_if_over(f, list_item(node, struct handing, node));
     return list_empty(&f->handings) ? 0 : LOOK_MS;

@@ -208,9 +208,10 @@ static void sweep_item(struct fleet *f, struct agenda_item *item, bool is_cluste
     if (is_cluster) {
         struct cluster *c = list_item(item, struct cluster, agenda);
         OWNED_MEM char *name = mem_strdup(c->name);
+        size_t unconfirmed = json_object_size(f->unconfirmed);
 
         step_cluster_and_set_timer(f, c);
-        if (store_count_writes(f->store) != writes)
+        if (store_count_writes(f->store) != writes || json_object_size(f->unconfirmed) != unconfirmed)
             count_miss(f, "cluster", name);
     } else {
         struct node *n = list_item(item, struct node, agenda);

@@ -96,8 +96,9 @@ def prepare_data(cache: Path, clusters: int, agents: int) -> Path:
             until(lambda: f.klamm("node", "events", "n0", ok=False).returncode == 0, 900, "klammd responds")
             f.allow({"IpRanges": [{"CidrIp": "172.16.0.0/12"}]})
             f.start_load()
-            assert f.await_agents_back(900)
-            until(lambda: f.count()["settled"] == agents, 900, "rest", 1)
+            assert f.await_agents_back(30 + agents // 50)
+            until(lambda: f.count()["settled"] == agents, 30 + agents // 50, "rest", 1)
+            time.sleep(6)  # until the health events of the start have been cleared
             f.children[FIRST].terminate()
             f.children[FIRST].wait()
             shutil.copytree(f.dir / "klammd", data, ignore=shutil.ignore_patterns("*.sock", "metrics.db*", "logs.db*"))

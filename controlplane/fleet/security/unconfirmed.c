@@ -1,5 +1,6 @@
 #include "controlplane/fleet/security/unconfirmed.h"
 
+#include "common/json.h"
 #include "controlplane/store/event.h"
 
 static json_t *get_all(struct store *s)
@@ -52,26 +53,48 @@ static void put_event(struct store *s, const struct process *p, enum unconfirmed
                     p->node_id, p->host, unconfirmed_explain_reason(name));
 }
 
-err_t unconfirmed_set(struct store *s, const struct process *p, int64_t revision,
-                      enum unconfirmed_reason reason, struct why *reterr)
+void unconfirmed_note(struct store *s, json_t *changes, const struct process *p, int64_t revision,
+                      enum unconfirmed_reason reason)
 {
     int64_t recorded = unconfirmed_revision(s, p);
-    json_int_t newest = revision > recorded ? revision : recorded;
     const char *name = unconfirmed_reason_name(reason);
     OWNED_MEM char *id = store_process_id(p);
-    json_t *all;
+    json_int_t newest = json_get_int(json_object_get(changes, id), "revision");
 
     if (reason == CONFIRMED ? !recorded
                             : revision <= recorded && str_is(str_of(unconfirmed_recorded_reason(s, p)), name))
+        return;
+    if (reason == CONFIRMED && newest > revision) /* a newer change has just been noted */
+        return;
+    newest = revision > newest ? revision : newest;
+    json_object_set_new(changes, id,
+                        json_pack("{s:I, s:i}", "revision", recorded > newest ? recorded : newest, "reason",
+                                  (int)reason));
+}
+
+err_t unconfirmed_store(struct store *s, json_t *changes, struct why *reterr)
+{
+    json_t *all, *change;
+    const char *id;
+
+    if (!json_object_size(changes))
         return ERR_OK;
     all = get_all(s) ? json_copy(get_all(s)) : json_object();
-    if (reason == CONFIRMED)
-        json_object_del(all, id);
-    else
-        json_object_set_new(all, id, json_pack("{s:I, s:s}", "revision", newest, "reason", name));
     store_begin(s);
-    if (reason == CONFIRMED || !recorded)
-        put_event(s, p, reason);
+    json_object_foreach (changes, id, change) {
+        enum unconfirmed_reason reason = (enum unconfirmed_reason)json_get_int(change, "reason");
+        const struct process *p = store_process(s, str_of(id));
+
+        if (p && (reason == CONFIRMED || !json_object_get(all, id)))
+            put_event(s, p, reason);
+        if (!p || reason == CONFIRMED)
+            json_object_del(all, id);
+        else
+            json_object_set_new(all, id,
+                                json_pack("{s:I, s:s}", "revision", json_get_int(change, "revision"),
+                                          "reason", unconfirmed_reason_name(reason)));
+    }
+    json_object_clear(changes);
     return commit_all(s, all, reterr);
 }
 

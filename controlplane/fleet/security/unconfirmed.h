@@ -13,10 +13,13 @@ int64_t unconfirmed_revision(struct store *s, const struct process *p);
 /* Returns the name of the recorded reason, borrowed; NULL if `p` is not recorded. */
 const char *unconfirmed_recorded_reason(struct store *s, const struct process *p);
 
-/* Records `p`, or with CONFIRMED removes it, in a transaction of its own if that changes anything. The
- * recorded revision never decreases. An error means that the store is broken. */
-err_t unconfirmed_set(struct store *s, const struct process *p, int64_t revision,
-                      enum unconfirmed_reason reason, struct why *reterr);
+/* Notes in the object `changes` that `p` is to be recorded, or with CONFIRMED removed, if that changes
+ * anything. The recorded revision never decreases. */
+void unconfirmed_note(struct store *s, json_t *changes, const struct process *p, int64_t revision,
+                      enum unconfirmed_reason reason);
+/* Stores and empties `changes`. All records are one document, so many changes should share a call. An error
+ * means that the store is broken. */
+err_t unconfirmed_store(struct store *s, json_t *changes, struct why *reterr);
 /* Removes the processes that no longer exist. Errors as above. */
 err_t unconfirmed_sweep(struct store *s, struct why *reterr);
 
