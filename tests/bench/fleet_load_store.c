@@ -87,6 +87,24 @@ static void put_cluster(struct store *s, int i, int nodes, const char *account)
     }
 }
 
+/* As klammd records the clusters that it creates. */
+static void put_revocations(struct store *s)
+{
+    json_t *clusters = json_object();
+
+    list_each (at, store_clusters(s)) {
+        const struct cluster *c = list_item(at, struct cluster, node);
+
+        json_object_set_new(clusters, c->uuid,
+                            json_pack("{s:i, s:{s:O, s:O}}", "sequence", 0, "settings", "encryptionInfo",
+                                      json_object_get(c->spec, "encryptionInfo"), "clientAuthentication",
+                                      json_object_get(c->spec, "clientAuthentication")));
+    }
+    store_put_document(s, DOCUMENT_REVOCATIONS, "",
+                       json_pack("{s:i, s:i, s:i, s:{}, s:o}", "known", 0, "generation", 0, "sequence", 1,
+                                 "revoked", "clusters", clusters));
+}
+
 int fleet_store(const char *data_dir, int nodes, int clusters, const char *account)
 {
     OWNED_MEM char *path = mem_printf("%s/klammd.db", data_dir);
@@ -112,6 +130,7 @@ int fleet_store(const char *data_dir, int nodes, int clusters, const char *accou
     }
     for (int i = 0; i < clusters; i++)
         put_cluster(s, i, nodes, account);
+    put_revocations(s);
     if (store_commit(s, &reason))
         fleet_die(reason.text);
     store_free(s);
