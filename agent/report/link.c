@@ -201,12 +201,12 @@ static struct taken take_report(struct link *l)
     l->report = NULL;
     if (!t.report)
         return t;
+    json_decref(l->last_report);
+    l->last_report = json_deep_copy(t.report);
     json_object_set_new(t.report, "instance", json_string(l->instance));
     json_object_set_new(t.report, "installation", json_string(l->o.installation));
     json_object_set_new(t.report, "report", json_integer(++l->taken));
     servers_tell(l->servers, t.report);
-    json_decref(l->last_report);
-    l->last_report = json_deep_copy(t.report);
     return t;
 }
 

@@ -7,7 +7,6 @@ static json_t *copy_lasting_members(const json_t *report)
     json_t *copy = json_deep_copy(report), *process;
     size_t i;
 
-    json_object_del(copy, "report");
     json_array_foreach (json_object_get(copy, "processes"), i, process) {
         json_object_del(process, "usedBytes");
         json_object_del(process, "figures");

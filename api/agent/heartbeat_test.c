@@ -5,7 +5,7 @@
 
 static json_t *make_report(const char *state, int used, int age_ms, int cpu_ms, int partitions)
 {
-    return json_pack("{s:i, s:[{s:s, s:s}, {s:s, s:s, s:i, s:{s:i}, s:{s:i, s:i}}]}", "report", age_ms,
+    return json_pack("{s:[{s:s, s:s}, {s:s, s:s, s:i, s:{s:i}, s:{s:i, s:i}}]}",
                      "processes", "id", "u/controller-1", "state", "running", "id", "u/broker-1", "state",
                      state, "usedBytes", used, "figures", "cpuMs", cpu_ms, "view", "ageMs", age_ms,
                      "partitions", partitions);

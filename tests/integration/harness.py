@@ -223,6 +223,7 @@ def remove_cgroup(group):
     return True
 
 
+SWEEP = "KLAMM_TEST_SWEEP_MS"  # makes klammd sweep that often, and fails a test if the sweep finds work
 installations = set()  # each Klamm of this process that has not ended
 
 
@@ -239,7 +240,7 @@ class Klamm:
         installations.add(self)
 
     def env(self):
-        env = {k: v for k, v in os.environ.items() if not k.startswith(("AWS_", "KLAMM_"))}
+        env = {k: v for k, v in os.environ.items() if k == SWEEP or not k.startswith(("AWS_", "KLAMM_"))}
         env.update(AWS_ENDPOINT_URL=self.endpoint, AWS_REGION="us-east-1", AWS_DEFAULT_REGION="us-east-1",
                    KLAMM_ENDPOINT=self.endpoint,
                    AWS_SHARED_CREDENTIALS_FILE=str(self.dir / "credentials"), NO_PROXY="*", no_proxy="*")
@@ -290,8 +291,12 @@ class Klamm:
             subprocess.run(["umount", path], check=True)
         for group in cgroups_of(self.dir):
             until(lambda group=group: remove_cgroup(group), 10, f"end of the processes in {group}")
+        logs = (self.dir / "logs").glob("*.log") if SWEEP in os.environ else ()
+        missed = [line for log in logs for line in log.read_text(errors="replace").splitlines()
+                  if "reconcile_missed" in line]
         if not os.environ.get("KLAMM_KEEP"):
             shutil.rmtree(self.dir)
+        assert not missed, missed
 
 
 class Dev(Klamm):

@@ -46,7 +46,7 @@ if [ $# = 0 ]; then
     # shellcheck disable=SC2086 # names without spaces
     wanted ${KLAMM_FULL:+$core} managed_security_test.py revocation_test.py broker_revocation_test.py restored_access_test.py \
         ca_rotation_test.py node_keys_test.py delivery_test.py iam_conditions_test.py iam_sessions_test.py \
-        jwks_test.py providers_test.py health_test.py maintenance_test.py drain_test.py isolation_test.py \
+        reconcile_test.py jwks_test.py providers_test.py health_test.py maintenance_test.py drain_test.py isolation_test.py \
         throughput_test.py replica_throttle_test.py silent_broker_test.py dry_run_test.py node_interplay_test.py \
         harness_test.py secured_test.py nodes_test.py backup_test.py certificates_test.py \
         crash_test.py config_test.py damage_test.py power_test.py \
