@@ -7,30 +7,9 @@
 #include "common/mem.h"
 #include "controlplane/aws/cloudwatch/wire.h"
 #include "controlplane/call/form.h"
+#include "controlplane/rest/api.h"
+#include "controlplane/rest/dry.h"
 #include "controlplane/store/replica.h"
-
-/* Whether an operation stores nothing. */
-static bool reads(const char *operation)
-{
-    static const char *const words[] = { "Describe", "List", "Get", "Filter", "AssumeRole", "Validate" };
-
-    for (unsigned i = 0; i < ARRAY_LEN(words); i++)
-        if (strncmp(operation, words[i], strlen(words[i])) == 0)
-            return true;
-    return false;
-}
-
-/* The action of a form, which any parameter may stand before. */
-static bool form_reads(struct slice body)
-{
-    OWNED_BUF text = { 0 };
-    const char *at;
-
-    buf_put_u8(&text, '&');
-    buf_put(&text, body.p, body.n);
-    at = strstr(buf_text(&text), "&Action=");
-    return at && reads(at + strlen("&Action="));
-}
 
 static bool is_form(const struct http_request *r)
 {
@@ -45,41 +24,18 @@ static bool has_action_in_query(const struct http_request *r)
     return str_is(r->path, "/") && r->query.n && memmem(r->query.p, r->query.n, "Action=", 7);
 }
 
-/* Returns the operation that the path of a CBOR request names, or NULL. */
-static const char *find_cbor_operation(const struct http_request *r)
+static bool is_dry_run(const struct http_request *r)
 {
-    static const char prefix[] = "/service/" WIRE_SERVICE "/operation/";
-    size_t n = sizeof(prefix) - 1;
-
-    return r->path.n > n && memcmp(r->path.p, prefix, n) == 0 ? r->path.p + n : NULL;
+    return str_is(str_of(http_header(r, DRY_HEADER)), "true");
 }
 
-/* KlammSearchRecords uses POST only to keep its filter out of the URL. */
-static bool is_record_search(const struct http_request *r)
-{
-    static const char prefix[] = "/klamm/v1/clusters/", suffix[] = "/records/search";
-    size_t before = sizeof(prefix) - 1, after = sizeof(suffix) - 1;
-
-    return str_is(r->method, "POST") && r->path.n > before + after &&
-           memcmp(r->path.p, prefix, before) == 0 &&
-           memcmp(r->path.p + r->path.n - after, suffix, after) == 0;
-}
-
-/* The services beside MSK name their operation in a header, in a form or in the query. */
+/* A leader of a newer release may have an operation that this klammd does not know. */
 bool room_is_change(const struct http_request *r)
 {
-    const char *target = http_header(r, "x-amz-target"), *dry = http_header(r, "x-klamm-dry-run"),
-               *dot = target ? strrchr(target, '.') : NULL;
+    const struct aws_operation *o = api_find_operation(r);
 
-    if ((dry && strcmp(dry, "true") == 0) || str_is(r->path, "/klamm/v1/console/links"))
-        return false;
-    if (http_header(r, "smithy-protocol") && find_cbor_operation(r))
-        return !reads(find_cbor_operation(r));
-    if (str_is(r->method, "GET"))
-        return has_action_in_query(r) && !form_reads(slice_make(r->query.p, r->query.n));
-    if (dot)
-        return !reads(dot + 1);
-    return !is_record_search(r) && (!is_form(r) || !form_reads(r->body));
+    return !is_dry_run(r) &&
+           (o ? o->effect == AWS_CHANGES : !str_is(r->method, "GET") || has_action_in_query(r));
 }
 
 /* In the words of the service that was called. */
@@ -127,7 +83,8 @@ static bool is_retry(const struct http_request *r)
 
 bool room_refuses(struct store *s, struct http_request *r)
 {
-    const char *trouble = room_is_change(r) ? store_trouble(s) : NULL;
+    const struct aws_operation *o = api_find_operation(r);
+    const char *trouble = o && o->effect == AWS_CHANGES && !is_dry_run(r) ? store_trouble(s) : NULL;
     OWNED_MEM char *reason = NULL;
 
     if (!trouble)

@@ -5,6 +5,7 @@
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/call/sts_session.h"
 #include "controlplane/permissions/permissions.h"
+#include "controlplane/rest/services.h"
 #include "controlplane/store/access.h"
 
 #define SERVICE_PRINCIPAL "kafka.amazonaws.com"
@@ -63,7 +64,7 @@ static err_t assume_role(const struct role_use *u, const char **ret_id, struct w
 }
 
 /* As on MSK, the session is named after the account, so a quota for it survives every renewal. */
-static struct call begin_call(const struct role_use *u, struct arena *arena, enum call_service service)
+static struct call begin_call(const struct role_use *u, struct arena *arena, const struct aws_service *s)
 {
     const char *account = u->config->account_id;
     struct caller *who = arena_new(arena, struct caller);
@@ -75,14 +76,14 @@ static struct call begin_call(const struct role_use *u, struct arena *arena, enu
     who->arn = arena_printf(arena, "arn:aws:sts::%s:assumed-role/%s/%s", account,
                             json_get_text_or_empty(who->role, "name"), account);
     return (struct call){ .store = u->store, .config = u->config, .arena = arena, .now_ms = u->now_ms,
-                          .service = service, .caller = who, .secure = true };
+                          .service = s, .caller = who, .secure = true };
 }
 
 static err_t read_secret(const struct role_use *u, const char *secret_arn, struct buf *ret,
                          struct why *reterr)
 {
     OWNED_ARENA arena = { 0 };
-    struct call c = begin_call(u, &arena, CALL_SECRETS);
+    struct call c = begin_call(u, &arena, &secrets_service);
     const char *text;
     err_t e = ERR_OK;
 
@@ -106,7 +107,7 @@ static err_t read_secret(const struct role_use *u, const char *secret_arn, struc
 static err_t start_session(const struct role_use *u, int64_t expires_ms, json_t **ret, struct why *reterr)
 {
     OWNED_ARENA arena = { 0 };
-    struct call c = begin_call(u, &arena, CALL_STS);
+    struct call c = begin_call(u, &arena, &sts_service);
     struct iam_token token = { .principal = str_of(c.caller->arn), .role = str_of(u->role_arn),
                                .expires_ms = expires_ms };
     json_t *credentials = session_new(&c, &token);

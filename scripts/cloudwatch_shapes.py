@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Generates controlplane/aws/cloudwatch/shapes_generated.c from botocore's model of CloudWatch.
 
-The file has the shapes of the operations in controlplane/permissions/table_monitoring.c. Run this script with the
+The file has the shapes of the operations in controlplane/rest/services/cloudwatch.c. Run this script with the
 Python that tests/integration/venv.sh prints, which has the pinned version of botocore."""
 import re
 import textwrap
@@ -60,7 +60,7 @@ class Writer:
 
 def generate() -> str:
     model, writer = botocore.session.get_session().get_service_model("cloudwatch"), Writer()
-    rows = (ROOT / "controlplane/permissions/table_monitoring.c").read_text()
+    rows = (ROOT / "controlplane/rest/services/cloudwatch.c").read_text()
     table = ""
     for name in sorted(set(re.findall(r'ROW\("(\w+)"', rows))):
         operation = model.operation_model(name)

@@ -4,7 +4,8 @@
 
 #define BROKER_SERVICE "kafka-cluster"
 
-/* The action prefixes that klammd's API or the brokers authorize. */
+/* The action prefixes that klammd's API or the brokers authorize. controlplane/rest/services_test.c checks
+ * that none is missing. */
 static const char *const services[] = {
     "acm-pca", "application-autoscaling", "cloudwatch", "ec2", "iam", "kafka", BROKER_SERVICE, "klamm", "kms",
     "logs", "secretsmanager", "sts",

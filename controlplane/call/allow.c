@@ -4,6 +4,7 @@
 #include "common/invariant.h"
 #include "common/log.h"
 #include "controlplane/call/context.h"
+#include "controlplane/call/service.h"
 #include "controlplane/store/access.h"
 
 /* Stands for a policy that cannot be read: it might deny anything. */
@@ -112,32 +113,12 @@ static const char *reason_of(struct call *c, const struct deed *d, const struct 
 
 static void deny(struct call *c, const struct deed *d, const char *reason)
 {
-    const char *sentence =
-        arena_printf(c->arena, "User: %s is not authorized to perform: %s on resource: %s%s%s",
-                     c->caller->arn, d->action, d->spoken ? d->spoken : d->resource,
-                     d->trust ? "" : " ", d->trust ? "" : reason);
+    const struct aws_errors *errors = &c->service->protocol->errors;
 
-    switch (c->service) {
-    case CALL_KAFKA:
-        call_refuse(c, 403, "AccessDeniedException", "", "%s", sentence);
-        break;
-    case CALL_SCALING:
-    case CALL_KMS:
-    case CALL_SECRETS:
-    case CALL_PCA:
-    case CALL_LOGS:
-        call_refuse(c, 400, "AccessDeniedException", "", "%s", sentence);
-        break;
-    case CALL_EC2:
-        call_refuse(c, 403, "UnauthorizedOperation", "",
-                    "You are not authorized to perform this operation. %s", sentence);
-        break;
-    case CALL_STS:
-    case CALL_IAM:
-    case CALL_MONITORING:
-        call_refuse(c, 403, "AccessDenied", "", "%s", sentence);
-        break;
-    }
+    call_refuse(c, errors->denied.status, errors->denied.type, "",
+                "%sUser: %s is not authorized to perform: %s on resource: %s%s%s", errors->denied.preamble,
+                c->caller->arn, d->action, d->spoken ? d->spoken : d->resource, d->trust ? "" : " ",
+                d->trust ? "" : reason);
 }
 
 bool allow(struct call *c, const struct deed *d)

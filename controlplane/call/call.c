@@ -31,6 +31,13 @@ void call_refuse(struct call *c, int status, const char *type, const char *param
     reasons_add(c->why.text, sentence);
 }
 
+json_t *call_format_reason(const struct call *c)
+{
+    json_t *text = json_string(c->why.text);
+
+    return text ? text : json_string("The request contains text that is not valid UTF-8.");
+}
+
 struct str call_query(struct call *c, const char *name, unsigned n)
 {
     struct str left = c->query;

@@ -1,4 +1,4 @@
-/* call - one authenticated call of the MSK API: its parameters in, its answer or refusal out. */
+/* call - one authenticated call of an API: its parameters in, its answer or refusal out. */
 #ifndef KLAMM_CONTROLPLANE_CALL_CALL_H
 #define KLAMM_CONTROLPLANE_CALL_CALL_H
 
@@ -13,24 +13,13 @@
 #include "controlplane/objects/checks.h"
 #include "controlplane/store/store.h"
 
-/* Which service the signature's scope names. */
-enum call_service {
-    CALL_KAFKA,
-    CALL_EC2,
-    CALL_STS,
-    CALL_SCALING,
-    CALL_IAM,
-    CALL_KMS,
-    CALL_SECRETS,
-    CALL_PCA,
-    CALL_MONITORING, /* CloudWatch */
-    CALL_LOGS,
-};
-
 /* The last sentence of a refusal of a service or an operation that klamm does not have. */
 #define CALL_SEE_GUIDE "See docs/guides/terraform-aws.md for what is supported and how to replace the rest."
 
-struct route;
+enum { CALL_PARAMETERS_MAX = 3 };
+
+struct aws_operation;
+struct aws_service;
 struct caller;
 struct later;
 struct wire_format;
@@ -45,7 +34,7 @@ struct call {
     struct member *member;        /* controlplane/ha/member.h; NULL in a single klammd */
     struct arena *arena;          /* dies with the call */
     int64_t now_ms;
-    enum call_service service;
+    const struct aws_service *service; /* named by the signature's scope (service.h) */
     const char *other_service;    /* if set, replaces `service`: one that klamm lacks (rest/unsupported.h) */
     struct str access_key;        /* whose signature was found good */
     const struct caller *caller;  /* whose key that is (caller.h) */
@@ -53,14 +42,13 @@ struct call {
     const char *user_agent, *referer; /* HTTP headers, or NULL */
     const char *view;             /* the header of api/rest/view.h, or NULL */
     bool secure;                  /* by TLS */
-    struct str parameters[3];     /* of the path, unescaped */
+    struct str parameters[CALL_PARAMETERS_MAX]; /* of the path, unescaped */
     struct str query;             /* still escaped: call_query */
     json_t *body;                 /* an object, empty when the request had no body */
-    const struct route *route;    /* of MSK's API, NULL: none was found */
-    const char *target;           /* X-Amz-Target (target.h), or NULL */
+    const struct aws_operation *operation; /* NULL: none was found */
+    const char *action;           /* its name in the request, also if klamm lacks it; may be NULL */
     bool dry;                     /* only the plan is asked for (dry.h) */
     struct store *fork;           /* what a dry call changes in place of the store; NULL: none */
-    const char *operation;        /* of a dry call */
 
     /* What a broker of `asked` has to tell first, or all agents when that is NULL (fleet/exam.h);
      * `finish` makes the answer of it. NULL: nothing. */
@@ -100,7 +88,6 @@ struct call {
     const struct wire_format *wire; /* of CloudWatch alone, in the arena */
     int status;                   /* 200 unless set */
     json_t *answer;               /* NULL: no body */
-    const char *action;           /* of EC2, STS, IAM and CloudWatch */
     struct buf xml;               /* of EC2, STS and IAM: what stands inside of the answer */
     json_t *default_group;        /* of EC2 alone (ec2_groups.c) */
     const char *error_type;       /* set by call_refuse */
@@ -114,15 +101,6 @@ struct call {
 /* Sets c->answer or refuses. A store that fails to commit is ERR_IO: klammd stops. */
 typedef void (*rest_fn)(struct call *c);
 
-struct route {
-    const char *name;    /* "CreateCluster" */
-    const char *method;
-    const char *pattern; /* "/v1/clusters/{}" */
-    rest_fn handle;      /* NULL: not available yet */
-    /* For the manual. klamm's own operation: its purpose. One of MSK: what klamm lacks of it, or NULL. */
-    const char *note;
-};
-
 /* Refuses: status, error shape, the member or parameter that is wrong ("" for none), the sentence. What is
  * refused further for the same error is said as well, so that all that is wrong comes at once; of another
  * error the first one counts. */
@@ -134,6 +112,8 @@ static inline bool call_refused(const struct call *c)
 {
     return c->error_type != NULL;
 }
+/* Returns the message of a refusal as a new JSON string. */
+json_t *call_format_reason(const struct call *c);
 
 /* The unescaped value of a query parameter in the arena, or null. The n-th of several. */
 struct str call_query(struct call *c, const char *name, unsigned n);

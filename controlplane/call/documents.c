@@ -59,54 +59,6 @@ void document_remove(struct call *c, const char *arn)
     document_put(c, arn, NULL);
 }
 
-json_t *tags_added(struct call *c, const struct tag_names *n, const json_t *old)
-{
-    const json_t *tags = json_object_get(c->body, "Tags"), *tag;
-    json_t *all = old ? json_deep_copy(old) : json_object();
-    size_t i;
-
-    if (tags && !json_is_null(tags) && !json_is_array(tags))
-        target_refuse(c, "SerializationException", "Tags must be a list.");
-    json_array_foreach((json_t *)(uintptr_t)tags, i, tag)
-    {
-        const char *key = json_string_value(json_object_get(tag, n->key)),
-                   *value = json_string_value(json_object_get(tag, n->value));
-
-        if (!key || !*key || strlen(key) > 128 || (value && strlen(value) > 256))
-            target_refuse(c, n->type,
-                          "Tags: a key must have 1 to 128 characters, and a value must have at most 256 "
-                          "characters.");
-        else if (strncmp(key, "aws:", 4) == 0)
-            target_refuse(c, n->type, "Tags: '%.128s' begins with the reserved prefix aws:.", key);
-        else
-            json_object_set_new(all, key, json_string(value ? value : ""));
-    }
-    if (json_object_size(all) > n->most)
-        target_refuse(c, n->type, "Tags: at most %u tags are allowed.", n->most);
-    return all;
-}
-
-json_t *tags_removed(struct call *c, const json_t *old)
-{
-    json_t *all = old ? json_deep_copy(old) : json_object();
-    const json_t *key;
-    size_t i;
-
-    json_array_foreach(json_object_get(c->body, "TagKeys"), i, key) if (json_is_string(key))
-        json_object_del(all, json_string_value(key));
-    return all;
-}
-
-json_t *tags_told(const struct tag_names *n, const json_t *tags)
-{
-    json_t *list = json_array(), *value;
-    const char *key;
-
-    json_object_foreach ((json_t *)(uintptr_t)tags, key, value)
-        json_array_append_new(list, json_pack("{s:s, s:O}", n->key, key, n->value, value));
-    return list;
-}
-
 bool document_page(struct call *c, const char *most, int limit, const char *token,
                    const char *wrong, struct page *ret)
 {

@@ -23,18 +23,6 @@ void document_remove(struct call *c, const char *arn);
 /* The same for a kind whose names are not ARNs. NULL removes the document. */
 void document_put_as(struct call *c, enum document_kind kind, const char *name, json_t *document);
 
-/* Tags are kept as {key: value} and told as a list of objects with these members. Refuses with
- * `type`. */
-struct tag_names {
-    const char *key, *value, *type;
-    unsigned most;
-};
-/* `old` with those of the body's Tags: a new object, also when it refuses. */
-json_t *tags_added(struct call *c, const struct tag_names *n, const json_t *old);
-/* `old` without those of the body's TagKeys. */
-json_t *tags_removed(struct call *c, const json_t *old);
-json_t *tags_told(const struct tag_names *n, const json_t *tags);
-
 /* A page of a list that tells items with ascending keys: how many (member `most`), and the token of
  * the last page (member `token`), which is refused with `wrong`. */
 bool document_page(struct call *c, const char *most, int limit, const char *token,

@@ -1,5 +1,7 @@
 #include "controlplane/call/errors.h"
 
+#include "controlplane/call/service.h"
+
 /* Errors that some operations have and others have not: the letter that says so below, and what
  * stands for one where it is not listed. BadRequestException and InternalServerErrorException are
  * of all. */
@@ -111,13 +113,13 @@ static const char *errors_of(const char *operation)
 
 static bool is_configuration_gone(const struct call *c)
 {
-    return strncmp(c->route->pattern, "/v1/configurations/{}", 21) == 0 && c->status == 404 &&
+    return strncmp(c->operation->pattern, "/v1/configurations/{}", 21) == 0 && c->status == 404 &&
            strcmp(c->invalid_parameter, "arn") == 0;
 }
 
 void errors_fit(struct call *c)
 {
-    const char *errors = c->route ? errors_of(c->route->name) : NULL;
+    const char *errors = c->operation ? errors_of(c->operation->name) : NULL;
 
     if (!errors)
         return;

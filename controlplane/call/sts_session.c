@@ -2,6 +2,7 @@
 
 #include "common/base64.h"
 #include "controlplane/call/documents.h"
+#include "controlplane/call/service.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
 #include "controlplane/store/copy.h"
@@ -117,14 +118,6 @@ static void take(struct call *c, const struct iam_token *t, struct caller *who)
     mem_free(policy);
 }
 
-static void refuse_old(struct call *c)
-{
-    bool query = c->service == CALL_EC2 || c->service == CALL_STS || c->service == CALL_IAM;
-
-    call_refuse(c, 403, query ? "ExpiredToken" : "ExpiredTokenException", "",
-                "The security token included in the request is expired");
-}
-
 bool session_find(struct call *c, const struct sigv4_claim *claim, struct caller *who,
                   const char **ret_secret)
 {
@@ -141,7 +134,8 @@ bool session_find(struct call *c, const struct sigv4_claim *claim, struct caller
     token_keys_issuer(c->store, sealing, c->now_ms, &issuer);
     e = iam_token_redeem(text, &issuer, c->now_ms, &t);
     if (e == ERR_STALE)
-        refuse_old(c);
+        call_refuse(c, 403, c->service->protocol->errors.expired_token, "",
+                    "The security token included in the request is expired");
     if (e)
         return false;
     good = str_eq(t.id, claim->access_key) && find_owner(c, &t, who);
@@ -151,5 +145,5 @@ bool session_find(struct call *c, const struct sigv4_claim *claim, struct caller
     }
     iam_token_done(&t);
     /* As AWS has it: without a second factor these keys are none of IAM's. */
-    return good && (c->service != CALL_IAM || who->role);
+    return good && (!c->service->refuses_user_sessions || who->role);
 }

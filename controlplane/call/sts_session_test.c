@@ -1,3 +1,4 @@
+#include "controlplane/call/service.h"
 #include "controlplane/call/sts_session.h"
 
 #include <stdlib.h>
@@ -32,6 +33,9 @@ static const char *expected(struct call *c, const char *id, const char *token, s
     return session_find(c, &claim, who, &secret) ? secret : NULL;
 }
 
+static const struct aws_protocol protocol = { .errors.expired_token = "ExpiredToken" };
+static const struct aws_service service = { .protocol = &protocol };
+
 struct world {
     struct config config;
     struct arena arena;
@@ -52,7 +56,7 @@ static void begin(struct world *w)
     w->config = (struct config){ .data_dir = dir, .region = region, .account_id = account };
     w->eve = (struct caller){ .owner_id = "AIDA1" };
     w->c = (struct call){ .config = &w->config, .arena = &w->arena, .caller = &w->eve,
-                          .now_ms = 1798761600000, .service = CALL_STS };
+                          .now_ms = 1798761600000, .service = &service };
     w->t = (struct iam_token){ .principal = str_of(ACCOUNT "user/eve"),
                                .role = str_of(ACCOUNT "user/eve"),
                                .expires_ms = w->c.now_ms + 900000 };

@@ -1,23 +1,11 @@
-/* target - services on the same endpoint whose operation stands in the header X-Amz-Target:
- * Application Auto Scaling, KMS, Secrets Manager and Private CA.
+/* target - services on the same endpoint whose operation stands in the header X-Amz-Target.
  *
  * `POST /` with `<prefix>.<Operation>`, JSON 1.1, members in PascalCase, times in seconds. Every
  * refusal of a caller has status 400, its name in the body. */
 #ifndef KLAMM_CONTROLPLANE_CALL_TARGET_H
 #define KLAMM_CONTROLPLANE_CALL_TARGET_H
 
-#include "controlplane/call/call.h"
-
-struct target_operation {
-    const char *name;
-    rest_fn handle; /* NULL: klamm does not have it */
-};
-
-struct target_service {
-    const char *prefix;                        /* with the dot */
-    const char *message;                       /* the member that bears a refusal's sentence */
-    const struct target_operation *operations; /* NULL ends */
-};
+#include "controlplane/call/service.h"
 
 /* Refuses with one of the service's own names. */
 #define target_refuse(c, type, ...) call_refuse(c, 400, type, "", __VA_ARGS__)

@@ -71,7 +71,7 @@ struct config {
     char *audit_log; /* a file for who has called what; NULL: none */
     bool produce_records; /* KlammProduceRecord is turned on (controlplane/admin/records_produce.c) */
     bool read_records; /* the keys below may look at records (controlplane/admin/records.c) */
-    bool strict_permissions; /* require the STRICT rows of controlplane/permissions/table.c */
+    bool strict_permissions; /* require the STRICT rows of controlplane/rest/services */
     bool enforce_security_groups;
     const char *default_client_broker; /* static text; NULL: MSK's default, TLS */
     enum config_encryption encryption_at_rest;

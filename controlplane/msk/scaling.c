@@ -1,10 +1,16 @@
 #include "controlplane/msk/scaling.h"
 
 #include "common/log.h"
+#include "controlplane/call/tags.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/spec/storage_mode.h"
 
-enum { NAME_MAX_BYTES = 256, TAGS_MAX = 200 };
+enum { NAME_MAX_BYTES = 256 };
+
+/* The limit applies to each request, not to the target. */
+static const struct tag_rules tag_rules = {
+    .member = "Tags", .max = 200, .invalid = "ValidationException", .allows_reserved = true
+};
 
 static void check_enum(struct call *c, const char *member, const char *wanted)
 {
@@ -97,29 +103,16 @@ static json_t *new_target(struct call *c)
                      (json_int_t)c->now_ms);
 }
 
-static bool check_tags(struct call *c, const json_t *tags)
+static bool check_tags(struct call *c)
 {
-    const char *key;
-    json_t *value;
-
-    if (tags && (!json_is_object(tags) || json_object_size(tags) > TAGS_MAX))
-        target_bad(c, "Tags must be a map of at most %d strings.", TAGS_MAX);
-    json_object_foreach ((json_t *)(uintptr_t)tags, key, value)
-        if (!*key || strlen(key) > 128 || !json_is_string(value) || json_string_length(value) > 256)
-            target_bad(c,
-                        "Tags: the key '%.128s' must have 1 to 128 characters, and its value must be a "
-                        "string of at most 256 characters.",
-                        key);
+    json_decref(tags_add(c, &tag_rules, NULL));
     return !call_refused(c);
 }
 
-static void put_tags(struct cluster *cluster, const json_t *tags)
+static void put_tags(struct call *c, struct cluster *cluster)
 {
-    json_t *all = json_object_get(cluster->scaling, "tags");
-
-    if (!all)
-        json_object_set_new(cluster->scaling, "tags", all = json_object());
-    json_object_update(all, (json_t *)(uintptr_t)tags);
+    json_object_update_missing_new(cluster->scaling, json_pack("{s:{}}", "tags"));
+    json_object_update(json_object_get(cluster->scaling, "tags"), json_object_get(c->body, "Tags"));
 }
 
 static void put_target(struct call *c, struct cluster *cluster, int64_t min, int64_t max,
@@ -134,7 +127,7 @@ static void put_target(struct call *c, struct cluster *cluster, int64_t min, int
     json_object_set_new(target, "max", json_integer(max));
     json_object_set_new(target, "suspended", suspended);
     if (json_object_get(c->body, "Tags"))
-        put_tags(cluster, json_object_get(c->body, "Tags"));
+        put_tags(c, cluster);
     store_settings(c, cluster);
     log_event(LOG_INFO, "scalable_target", "name=%s min_gib=%lld max_gib=%lld", cluster->name,
               (long long)min, (long long)max);
@@ -156,7 +149,7 @@ static void register_target(struct call *c)
     capacity(c, old, "MaxCapacity", "max", &max);
     if (max && min > max)
         target_bad(c, "Maximum capacity cannot be less than minimum capacity");
-    if (check_tags(c, json_object_get(c->body, "Tags")) && !call_refused(c))
+    if (check_tags(c))
         put_target(c, cluster, min, max, suspended);
     else
         json_decref(suspended);
@@ -404,12 +397,11 @@ static void list_tags(struct call *c)
 static void tag_resource(struct call *c)
 {
     struct cluster *cluster = tagged(c);
-    const json_t *tags = json_object_get(c->body, "Tags");
 
-    if (!cluster || !check_tags(c, tags))
+    if (!cluster || !check_tags(c))
         return;
     store_begin(c->store);
-    put_tags(cluster, tags);
+    put_tags(c, cluster);
     store_settings(c, cluster);
     c->answer = json_object();
 }
@@ -417,14 +409,13 @@ static void tag_resource(struct call *c)
 static void untag_resource(struct call *c)
 {
     struct cluster *cluster = tagged(c);
-    const json_t *keys = json_object_get(c->body, "TagKeys"), *key;
-    size_t i;
+    const json_t *keys = json_object_get(c->body, "TagKeys");
 
     if (!cluster)
         return;
     store_begin(c->store);
-    json_array_foreach((json_t *)(uintptr_t)keys, i, key) if (json_is_string(key))
-        json_object_del(json_object_get(cluster->scaling, "tags"), json_string_value(key));
+    json_object_set_new(cluster->scaling, "tags",
+                        tags_remove_keys(&tag_rules, json_object_get(cluster->scaling, "tags"), keys));
     store_settings(c, cluster);
     c->answer = json_object();
 }
@@ -436,22 +427,20 @@ static void not_here(struct call *c)
     target_bad(c, "Scheduled actions and predictive scaling are not supported for the kafka namespace.");
 }
 
-static const struct target_operation operations[] = {
-    { "RegisterScalableTarget", register_target },
-    { "DeregisterScalableTarget", deregister_target },
-    { "DescribeScalableTargets", scaling_describe_targets },
-    { "PutScalingPolicy", put_scaling_policy },
-    { "DeleteScalingPolicy", delete_scaling_policy },
-    { "DescribeScalingPolicies", scaling_describe_policies },
-    { "DescribeScalingActivities", scaling_describe_activities },
-    { "ListTagsForResource", list_tags },
-    { "TagResource", tag_resource },
-    { "UntagResource", untag_resource },
-    { "PutScheduledAction", not_here },
-    { "DeleteScheduledAction", not_here },
-    { "DescribeScheduledActions", not_here },
-    { "GetPredictiveScalingForecast", not_here },
-    { NULL, NULL },
+const struct aws_operation scaling_operations[] = {
+    CHANGES("RegisterScalableTarget", register_target),
+    CHANGES("DeregisterScalableTarget", deregister_target),
+    READS("DescribeScalableTargets", scaling_describe_targets),
+    CHANGES("PutScalingPolicy", put_scaling_policy),
+    CHANGES("DeleteScalingPolicy", delete_scaling_policy),
+    READS("DescribeScalingPolicies", scaling_describe_policies),
+    READS("DescribeScalingActivities", scaling_describe_activities),
+    READS("ListTagsForResource", list_tags),
+    CHANGES("TagResource", tag_resource),
+    CHANGES("UntagResource", untag_resource),
+    CHANGES("PutScheduledAction", not_here),
+    CHANGES("DeleteScheduledAction", not_here),
+    READS("DescribeScheduledActions", not_here),
+    READS("GetPredictiveScalingForecast", not_here),
+    { .name = NULL },
 };
-
-const struct target_service scaling_service = { "AnyScaleFrontendService.", "Message", operations };

@@ -12,7 +12,7 @@
 #define SCALING_DIMENSION "kafka:broker-storage:VolumeSize"
 #define SCALING_METRIC "KafkaBrokerStorageUtilization"
 
-extern const struct target_service scaling_service;
+extern const struct aws_operation scaling_operations[];
 
 /* Volumes grow by themselves from now on, as with a target and a policy of SCALING_STANDARD percent; for the
  * open transaction. */

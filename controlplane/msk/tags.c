@@ -1,9 +1,11 @@
 /* TagResource, UntagResource and ListTagsForResource, for clusters, replicators and VPC connections. */
-#include "controlplane/call/documents.h"
+#include "controlplane/call/tags.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/vpc_connections.h"
-#include "controlplane/spec/validate.h"
 #include "controlplane/store/replicator.h"
+
+/* validate_tags applies the same rules to a new resource. */
+static const struct tag_rules tag_rules = { .member = "tags", .max = 50, .invalid = "BadRequestException" };
 
 /* Returns the tags (borrowed) of the resource in the path, or NULL if the call was refused. */
 static const json_t *tags_of(struct call *c)
@@ -43,8 +45,7 @@ static void set_tags(struct call *c, json_t *tags)
         return;
     }
     if (!cluster) {
-        document_put(c, arn,
-                     document_with(document_find(c, arn), json_pack("{s:o}", "tags", tags)));
+        tags_store(c, arn, tags);
         return;
     }
     store_begin(c->store);
@@ -57,39 +58,26 @@ static void set_tags(struct call *c, json_t *tags)
 void rest_tag_resource(struct call *c)
 {
     const json_t *old = tags_of(c);
-    struct refusal refusal = { 0 };
-    json_t *all, *checked;
+    json_auto_t *all = NULL;
 
-    if (!old)
-        return;
-    if (!json_is_object(json_object_get(c->body, "tags"))) {
+    if (old && !json_is_object(json_object_get(c->body, "tags")))
         call_bad(c, "tags", "The request is missing a required parameter: tags.");
-        return;
-    }
-    all = json_deep_copy(old);
-    json_object_update(all, json_object_get(c->body, "tags"));
-    checked = validate_tags(all, &refusal);
-    json_decref(all);
-    if (!checked)
-        call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    else
-        set_tags(c, checked);
+    else if (old)
+        all = tags_add(c, &tag_rules, old);
+    if (all && !call_refused(c))
+        set_tags(c, json_incref(all));
 }
 
 void rest_untag_resource(struct call *c)
 {
     const json_t *old = tags_of(c);
-    json_t *left;
+    json_auto_t *keys = json_array();
     struct str key;
 
-    if (!old)
-        return;
-    if (!call_query(c, "tagKeys", 0).p) {
+    for (unsigned i = 0; old && (key = call_query(c, "tagKeys", i)).p; i++)
+        json_array_append_new(keys, json_string_nocheck(key.p));
+    if (json_array_size(keys))
+        set_tags(c, tags_remove_keys(&tag_rules, old, keys));
+    else if (old)
         call_bad(c, "tagKeys", "The request is missing a required parameter: tagKeys.");
-        return;
-    }
-    left = json_deep_copy(old);
-    for (unsigned i = 0; (key = call_query(c, "tagKeys", i)).p; i++)
-        json_object_del(left, key.p);
-    set_tags(c, left);
 }

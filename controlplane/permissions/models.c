@@ -12,14 +12,10 @@ static const struct model_member *find_member(const struct model_member *members
     return NULL;
 }
 
-const struct model_member *model_find(enum call_service service, const char *operation)
+const struct model_member *model_find(const struct model_member *models, const char *operation)
 {
-    const struct model_member *found;
+    const struct model_member *found = models ? find_member(models, str_of(operation)) : NULL;
 
-    if (service == CALL_MONITORING)
-        return NULL;
-    found = find_member(service == CALL_LOGS ? model_logs_operations : model_operations[service],
-                        str_of(operation));
     return found ? found->members : NULL;
 }
 
@@ -43,11 +39,12 @@ static void filter_value(json_t *value, const struct model_member *members)
     }
 }
 
-/* Compares names without unescaping them, as call_query does. */
-static void filter_query(struct call *c, const struct model_member *members)
+/* Compares the names of query parameters without unescaping them, as call_query does. */
+void model_filter_json(struct call *c, const struct model_member *members)
 {
     OWNED_BUF kept = { 0 };
 
+    filter_value(c->body, members);
     for (const char *pair = arena_text(c->arena, c->query); *pair;) {
         const struct model_member *m = find_member(members, str_make(pair, strcspn(pair, "=&")));
         size_t n = strcspn(pair, "&");
@@ -143,22 +140,25 @@ static void rebuild_form(struct call *c, json_t *value, const struct model_membe
         refuse_shape(c, path);
 }
 
-bool model_filter(struct call *c, const char *operation)
+void model_filter_ec2(struct call *c, const struct model_member *members)
 {
-    const struct model_member *members = model_find(c->service, operation);
     OWNED_BUF form = { 0 };
 
-    if (c->service == CALL_KAFKA && strncmp(operation, "Klamm", 5) == 0)
+    rebuild_form(c, c->body, members, "", &form);
+    c->query = str_of(arena_printf(c->arena, "%s", buf_text(&form)));
+}
+
+bool model_filter(struct call *c)
+{
+    const char *operation = c->operation->name;
+    const struct model_member *members = model_find(c->service->models, operation);
+
+    if (!c->service->protocol->filter || service_get_own_name(operation))
         return true;
-    if (!members) {
+    if (members)
+        c->service->protocol->filter(c, members);
+    else
         call_refuse(c, 403, "AccessDeniedException", "",
                     "%.80s is refused because klammd has no model of its request.", operation);
-    } else if (c->service == CALL_EC2) {
-        rebuild_form(c, c->body, members, "", &form);
-        c->query = str_of(arena_printf(c->arena, "%s", buf_text(&form)));
-    } else {
-        filter_value(c->body, members);
-        filter_query(c, members);
-    }
     return !call_refused(c);
 }

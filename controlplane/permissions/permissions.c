@@ -84,7 +84,7 @@ static bool allow_each_spelling(struct call *c, struct deed *d, json_t *tags, un
             continue;
         }
         if (json_object_size(tags) > SPELLED_TAGS_MAX || ++*repeats > REPEATS_PER_ROW_MAX) {
-            call_refuse(c, 400, c->service == CALL_KAFKA ? "BadRequestException" : "ValidationException", "",
+            call_refuse(c, 400, c->service->protocol->errors.invalid_request, "",
                         "The request has too many tags.");
             allowed = false;
             continue;
@@ -138,6 +138,8 @@ static bool check_resource(struct call *c, const struct permission *row, const c
     bool allowed;
 
     resource_find(c, row->resource, id, &r);
+    if (row->find)
+        row->find(c, id, &r);
     tags = source_tags(c, &row->tags, row->tag_format, r.tags);
     if (r.has_request_tags)
         r.tags = tags;

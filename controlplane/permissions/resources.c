@@ -352,17 +352,7 @@ static void find_scalable_target(struct call *c, const char *id, struct resource
     }
 }
 
-/* --- CloudWatch --- */
-
-static void find_alarm(struct call *c, const char *id, struct resource *r)
-{
-    if (!id || r->type == RESOURCE_ALARM)
-        id = allow_arn(c, "cloudwatch", arena_printf(c->arena, "alarm:%s", id ? id : "*"));
-    r->arn = id;
-    r->tags = json_object_get(document_find(c, id), "tags");
-}
-
-static void (*const finders[RESOURCE_TYPES])(struct call *c, const char *id, struct resource *r) = {
+static const resource_finder finders[RESOURCE_TYPES] = {
     [RESOURCE_CLUSTER] = find_kafka_arn,
     [RESOURCE_NEW_CLUSTER] = find_new_kafka,
     [RESOURCE_CONFIGURATION] = find_configuration,
@@ -407,11 +397,6 @@ static void (*const finders[RESOURCE_TYPES])(struct call *c, const char *id, str
     [RESOURCE_NEW_AUTHORITY] = find_new_tagged,
     [RESOURCE_AUTHORITY] = find_authority,
     [RESOURCE_SCALABLE_TARGET] = find_scalable_target,
-    [RESOURCE_ALARM] = find_alarm,
-    [RESOURCE_ALARM_ARN] = find_alarm,
-    [RESOURCE_LOG_GROUP] = resource_find_logs,
-    [RESOURCE_NEW_LOG_GROUP] = resource_find_logs,
-    [RESOURCE_LOG_STREAM] = resource_find_logs,
 };
 
 void resource_find(struct call *c, enum resource_type type, const char *id, struct resource *ret)

@@ -58,12 +58,6 @@ enum resource_type {
     RESOURCE_NEW_AUTHORITY,
     RESOURCE_AUTHORITY,
     RESOURCE_SCALABLE_TARGET, /* its ARN or its cluster's */
-    RESOURCE_ALARM,           /* a name; without one, all alarms */
-    RESOURCE_ALARM_ARN,
-    /* CloudWatch Logs: see resources_logs.c */
-    RESOURCE_LOG_GROUP,
-    RESOURCE_NEW_LOG_GROUP,
-    RESOURCE_LOG_STREAM,
     RESOURCE_TYPES
 };
 
@@ -78,11 +72,11 @@ struct resource {
     json_t *attributes;    /* an object, for SOURCE_STORED; the caller releases it */
 };
 
-/* `id` is NULL if the request has no identifier. Never refuses the call. */
-void resource_find(struct call *c, enum resource_type type, const char *id, struct resource *ret);
+/* Completes `r`, whose ARN is "*" at first. `id` is NULL if the request has none. Never refuses the call. */
+typedef void (*resource_finder)(struct call *c, const char *id, struct resource *r);
 
-/* The part of resource_find for the types of CloudWatch Logs. */
-void resource_find_logs(struct call *c, const char *id, struct resource *r);
+/* Initializes `ret` and runs the finder of `type`. */
+void resource_find(struct call *c, enum resource_type type, const char *id, struct resource *ret);
 
 /* Returns the ARN of the KMS key that an ID, an ARN or an alias identifies. */
 const char *resource_key_arn(struct call *c, const char *id);

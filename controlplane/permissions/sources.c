@@ -1,6 +1,8 @@
 #include "controlplane/permissions/sources.h"
 
 #include "controlplane/call/allow.h"
+#include "controlplane/call/service.h"
+#include "controlplane/call/tags.h"
 #include "controlplane/permissions/resources.h"
 
 /* Appends the values at `path` below `value`. A value of the wrong type has nothing below it. */
@@ -75,12 +77,12 @@ bool source_is_set(struct call *c, const struct source *s)
     return ret;
 }
 
-/* KMS has its own names for the members of a tag. As in the handlers, the last duplicate counts. */
+/* As in the handlers, the last duplicate counts. */
 static void add_tag(struct call *c, json_t *tags, const json_t *item, enum tag_format format)
 {
-    bool kms = c->service == CALL_KMS;
-    const char *key = json_string_value(json_object_get(item, kms ? "TagKey" : "Key"));
-    json_t *value = json_object_get(item, kms ? "TagValue" : "Value");
+    const struct tag_rules *rules = c->service->tags;
+    const char *key = json_string_value(json_object_get(item, rules ? rules->key : "Key"));
+    json_t *value = json_object_get(item, rules ? rules->value : "Value");
 
     if (key && json_is_string(value))
         json_object_set(tags, key, value);

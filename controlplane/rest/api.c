@@ -7,106 +7,72 @@
 #include "common/mem.h"
 #include "controlplane/aws/iam/sts.h"
 #include "controlplane/call/caller.h"
-#include "controlplane/call/errors.h"
 #include "controlplane/call/later.h"
-#include "controlplane/call/query.h"
-#include "controlplane/call/target.h"
 #include "controlplane/fleet/exam.h"
 #include "controlplane/fleet/handing.h"
 #include "controlplane/fleet/nodes/node_check.h"
 #include "controlplane/fleet/objects/keeper.h"
-#include "controlplane/msk/scram.h"
 #include "controlplane/rest/audit.h"
 #include "controlplane/rest/dispatch.h"
 #include "controlplane/rest/dry.h"
-#include "controlplane/rest/monitoring.h"
 #include "controlplane/rest/receipt.h"
 #include "controlplane/rest/services.h"
 #include "controlplane/rest/unconfirmed.h"
 #include "controlplane/rest/unsupported.h"
 
-static bool is_target(enum call_service service)
-{
-    return service == CALL_SCALING || service == CALL_KMS || service == CALL_SECRETS ||
-           service == CALL_PCA || service == CALL_LOGS;
-}
-
-static unsigned list_headers(const struct http_request *r, struct sigv4_header *ret)
+/* The result points into `headers`. */
+static struct sigv4_request make_sigv4_request(const struct http_request *r,
+                                               struct sigv4_header headers[SIGV4_HEADERS_MAX])
 {
     unsigned n = 0;
 
-    while (n < SIGV4_HEADERS_MAX && http_header_at(r, n, &ret[n].name, &ret[n].value))
+    while (n < SIGV4_HEADERS_MAX && http_header_at(r, n, &headers[n].name, &headers[n].value))
         n++;
-    return n;
+    return (struct sigv4_request){ r->method, r->path, r->query, headers, n, r->body };
 }
 
-/* EC2, STS and IAM have names of their own for what the others call InvalidSignatureException. */
-static const char *name_of(enum call_service service, enum sigv4_verdict v)
+const struct aws_operation *api_find_operation(const struct http_request *r)
 {
-    bool json = service == CALL_KAFKA || is_target(service);
+    struct sigv4_header headers[SIGV4_HEADERS_MAX];
+    struct sigv4_request request = make_sigv4_request(r, headers);
+    const struct aws_service *s;
+    struct sigv4_claim claim;
+    struct why ignored;
 
-    switch (v) {
-    case SIGV4_OK:
-        break;
-    case SIGV4_MISSING:
-        return json ? "MissingAuthenticationTokenException" : "MissingAuthenticationToken";
-    case SIGV4_INCOMPLETE:
-        return json ? "IncompleteSignatureException" : "IncompleteSignature";
-    case SIGV4_EXPIRED:
-    case SIGV4_MISMATCH:
-        return json ? "InvalidSignatureException" : "SignatureDoesNotMatch";
-    }
-    return "InternalServerErrorException";
+    (void)sigv4_parse(&request, &claim, &ignored);
+    s = services_find(claim.service);
+    return s ? s->protocol->find_operation(s, r) : NULL;
 }
 
 static void refuse_signature(struct call *c, enum sigv4_verdict v, const char *reason)
 {
+    const struct aws_errors *errors = &c->service->protocol->errors;
+    const char *type = v == SIGV4_MISSING      ? errors->missing_signature
+                       : v == SIGV4_INCOMPLETE ? errors->incomplete_signature
+                                               : errors->wrong_signature;
+
     if (v != SIGV4_OK)
-        call_refuse(c, 403, name_of(c->service, v), "", "%s", reason);
+        call_refuse(c, 403, type, "", "%s", reason);
 }
 
 static void refuse_key(struct call *c)
 {
-    static const char *const names[] = { [CALL_KAFKA] = "UnrecognizedClientException",
-                                         [CALL_EC2] = "AuthFailure",
-                                         [CALL_STS] = "InvalidClientTokenId",
-                                         [CALL_IAM] = "InvalidClientTokenId",
-                                         [CALL_SCALING] = "UnrecognizedClientException",
-                                         [CALL_KMS] = "UnrecognizedClientException",
-                                         [CALL_SECRETS] = "UnrecognizedClientException",
-                                         [CALL_PCA] = "UnrecognizedClientException",
-                                         [CALL_MONITORING] = "InvalidClientTokenId",
-                                         [CALL_LOGS] = "UnrecognizedClientException" };
+    const struct aws_errors *errors = &c->service->protocol->errors;
 
-    call_refuse(c, c->service == CALL_EC2 ? 401 : 403, names[c->service], "",
+    call_refuse(c, errors->unknown_key.status, errors->unknown_key.type, "",
                 "The security token included in the request is invalid.");
 }
 
 static void check_region(struct call *c, struct str region)
 {
-    /* STS and IAM have global endpoints: their region may be any. */
-    if (c->service == CALL_STS || c->service == CALL_IAM || str_is(region, c->config->region))
+    if (c->service->is_global || str_is(region, c->config->region))
         return;
-    call_refuse(c, 403, name_of(c->service, SIGV4_MISMATCH), "",
+    call_refuse(c, 403, c->service->protocol->errors.wrong_signature, "",
                 "The request is signed for region '%.*s', but this installation's region is '%s'. Set the "
                 "client's region to '%s' (AWS_REGION, --region, or `region` in the Terraform provider). An "
                 "installation's region is chosen when it is created, with `klammd init --region` or "
                 "`klamm dev --region`. See docs/guides/terraform-aws.md.",
                 (int)(region.n < 64 ? region.n : 64), region.p, c->config->region, c->config->region);
-}
-
-static enum call_service service_of(struct str scope)
-{
-    return str_is(scope, "ec2")                       ? CALL_EC2
-           : str_is(scope, "sts")                     ? CALL_STS
-           : str_is(scope, "iam")                     ? CALL_IAM
-           : str_is(scope, "application-autoscaling") ? CALL_SCALING
-           : str_is(scope, "kms")                     ? CALL_KMS
-           : str_is(scope, "secretsmanager")          ? CALL_SECRETS
-           : str_is(scope, "acm-pca")                 ? CALL_PCA
-           : str_is(scope, "monitoring")              ? CALL_MONITORING
-           : str_is(scope, "logs")                    ? CALL_LOGS
-                                                      : CALL_KAFKA;
 }
 
 /* Returns the name of the service that the request is for if klamm lacks it, or else an empty string. */
@@ -119,9 +85,9 @@ static struct str find_other_service(const struct http_request *r, struct str sc
     if (str_is(scope, "iam") && memmem(r->path.p, r->path.n, "/authorization-details/", 23) == r->path.p)
         return str_of("iam-toolbox");
     if (scope.n)
-        return service_of(scope) == CALL_KAFKA && !str_is(scope, "kafka") ? scope : str_of("");
+        return services_find(scope) ? str_of("") : scope;
     /* Some operations, such as Cognito's, are never signed. */
-    return dot && !target_is_known(target) ? str_make(target, (size_t)(dot - target)) : str_of("");
+    return dot && !services_have_target(target) ? str_make(target, (size_t)(dot - target)) : str_of("");
 }
 
 static void verify_signature(struct call *c, const struct sigv4_request *request,
@@ -144,23 +110,22 @@ static void verify_signature(struct call *c, const struct sigv4_request *request
 static void authenticate(struct call *c, const struct http_request *r)
 {
     struct sigv4_header headers[SIGV4_HEADERS_MAX];
-    struct sigv4_request request = {
-        r->method, r->path, r->query, headers, list_headers(r, headers), r->body
-    };
+    struct sigv4_request request = make_sigv4_request(r, headers);
     struct sigv4_claim claim;
     struct why reason = { "" };
     enum sigv4_verdict v = sigv4_parse(&request, &claim, &reason);
     struct str other = find_other_service(r, claim.service);
 
-    c->service = service_of(claim.service);
+    c->service = services_find(other.n ? str_of("") : claim.service);
     if (v == SIGV4_OK)
         c->access_key = claim.access_key;
     if (other.n) {
         unsupported_refuse_service(c, r, other);
         return;
     }
-    if (v == SIGV4_MISSING && str_is(r->path, "/"))
-        sts_refuse_unsigned(c, r->body.n ? str_make((const char *)r->body.p, r->body.n) : r->query);
+    if (v == SIGV4_MISSING && str_is(r->path, "/") &&
+        sts_refuse_unsigned(c, r->body.n ? str_make((const char *)r->body.p, r->body.n) : r->query))
+        c->service = &sts_service;
     if (v != SIGV4_OK) {
         refuse_signature(c, v, reason.text);
         return;
@@ -174,85 +139,10 @@ static void authenticate(struct call *c, const struct http_request *r)
         dry_read_header(c, http_header(r, DRY_HEADER), claim.signed_headers);
 }
 
-/* One path, the operation in a header. */
-static void dispatch_target(struct call *c, const struct http_request *r)
-{
-    if (!str_is(r->path, "/") || !str_is(r->method, "POST"))
-        call_refuse(c, 404, "UnknownOperationException", "",
-                    "This service accepts only POST requests to the path /.");
-    dispatch_body(c, r->body);
-    if (call_refused(c) && c->status == 400)
-        c->error_type = "SerializationException";
-    c->target = http_header(r, "X-Amz-Target");
-    if (!call_refused(c) && c->dry && target_changes(c) && c->service == CALL_LOGS)
-        target_refuse(c, "InvalidParameterException",
-                      DRY_HEADER ": %.80s does not support dry runs. No changes were made.",
-                      target_operation(c));
-    else if (!call_refused(c) && c->dry && target_changes(c))
-        dry_run(c, target_operation(c), target_dispatch);
-    else if (!call_refused(c))
-        target_dispatch(c);
-}
-
-/* EC2, STS and IAM: one path, the form in the body or, for GET, in the query. */
-static void dispatch_query(struct call *c, const struct http_request *r)
-{
-    if (!str_is(r->path, "/"))
-        call_refuse(c, 404, "InvalidAction", "",
-                    "The path %.*s was not found. Send requests for this service to the path /.",
-                    (int)(r->path.n < 80 ? r->path.n : 80), r->path.p);
-    if (str_is(r->method, "POST"))
-        c->query = str_make((const char *)r->body.p, r->body.n);
-    if (!call_refused(c))
-        query_dispatch(c);
-}
-
-static void reply_query(struct http_request *r, const struct call *c)
-{
-    OWNED_BUF text = { 0 };
-
-    query_print(c, r->id, &text);
-    http_reply(r, c->status, NULL, "text/xml;charset=UTF-8", buf_slice(&text));
-}
-
-static void reply_target(struct http_request *r, const struct call *c)
-{
-    json_t *body = call_refused(c) ? target_refusal(c) : json_incref(c->answer);
-    char *text = json_dumps(body, JSON_COMPACT);
-
-    http_reply(r, call_refused(c) && c->status < 500 ? 400 : c->status, NULL, "application/x-amz-json-1.1",
-               slice_make(text, text ? strlen(text) : 0));
-    json_decref(body);
-    mem_free(text);
-}
-
-static void reply(struct http_request *r, struct call *c)
-{
-    json_t *body;
-
-    if (!call_refused(c)) {
-        if (c->answer)
-            http_reply_json(r, c->status, NULL, json_incref(c->answer));
-        else
-            http_reply(r, c->status, NULL, NULL, slice_make(NULL, 0));
-        return;
-    }
-    body = json_pack("{s:s}", "message", c->why.text);
-    if (!body)
-        body = json_pack("{s:s}", "message", "The request contains text that is not valid UTF-8.");
-    if (c->invalid_parameter[0])
-        json_object_set_new(body, "invalidParameter", json_string(c->invalid_parameter));
-    if (c->kafka_error)
-        json_object_set_new(body, "kafkaError", json_string(c->kafka_error));
-    http_reply_json(r, c->status, c->error_type, body);
-}
-
 static void record_result(struct http_request *r, struct call *c)
 {
-    if (call_refused(c))
-        errors_fit(c);
-    if (c->service == CALL_MONITORING)
-        c->status = monitoring_status(c);
+    if (call_refused(c) && c->service->adapt_error)
+        c->service->adapt_error(c);
     audit_call(c->config->audit_log, r, c);
     log_event(call_refused(c) ? LOG_WARN : LOG_DEBUG, "rest_call",
               "method=%.*s path=%.*s status=%d error=%s", STR_ARG(r->method), STR_ARG(r->path),
@@ -263,14 +153,8 @@ static void send_result(struct http_request *r, struct call *c)
 {
     if (c->other_service)
         unsupported_reply(r, c);
-    else if (c->service == CALL_KAFKA)
-        reply(r, c);
-    else if (is_target(c->service))
-        reply_target(r, c);
-    else if (c->service == CALL_MONITORING)
-        monitoring_reply(r, c);
     else
-        reply_query(r, c);
+        c->service->protocol->reply(r, c);
 }
 
 static void answer(struct http_request *r, struct call *c)
@@ -449,23 +333,17 @@ static void wait_for_handler(struct http_request *r, struct call *c, struct aren
 /* Who may do what has changed perhaps. */
 static void tell_brokers(struct call *c)
 {
-    if (c->service == CALL_SECRETS || c->service == CALL_KMS)
-        scram_follow(c);
+    if (c->service->after_change)
+        c->service->after_change(c);
     fleet_wake(c->fleet);
 }
 
-static void carry_out(const struct http_request *r, struct call *c)
+static bool awaits_confirmation(const struct call *c, bool has_stored)
 {
-    audit_begin(r, c);
-    if (c->service == CALL_KAFKA)
-        dispatch(c, r->method, r->path, r->body);
-    else if (is_target(c->service))
-        dispatch_target(c, r);
-    else if (c->service == CALL_MONITORING)
-        monitoring_dispatch(c, r);
-    else
-        dispatch_query(c, r);
-    audit_end(c);
+    if (c->service->affects_access == AWS_ACCESS_ALWAYS && !call_refused(c) && !c->dry && !c->finish &&
+        c->operation->effect != AWS_READS)
+        return true;
+    return has_stored && c->service->affects_access != AWS_ACCESS_NEVER;
 }
 
 /* A request that is handled again after a test of the object store, or a check of restore points. Parking it
@@ -509,10 +387,14 @@ static void handle_request(struct http_request *r, const struct object_check_res
     mark = handing_mark(api->store);
     mark.wall_ms = c.now_ms; /* the creation time of a cluster that this call creates */
     if (!call_refused(&c))
+        c.service->protocol->decode(&c, r);
+    if (!call_refused(&c))
         receipt = receipt_prepare(api->receipt_key, r, &c);
     if (!call_refused(&c) && !receipt_replay(&receipt, &c, &mark)) {
         receipt_begin(&receipt, &c);
-        carry_out(r, &c);
+        audit_begin(r, &c);
+        dispatch_operation(&c);
+        audit_end(&c);
         receipt_end(&receipt, &c, &mark, !c.finish && !c.later && !is_postponed(&c));
     }
     if (is_postponed(&c)) {
@@ -527,12 +409,7 @@ static void handle_request(struct http_request *r, const struct object_check_res
         wait_for_handler(r, &c, &arena);
         return;
     }
-    /* Alarms and log groups grant no access, so their changes need not wait for any node. */
-    if (c.service == CALL_MONITORING || c.service == CALL_LOGS)
-        has_changed = false;
-    /* Clusters and nodes have no counter of changes. */
-    if (c.service == CALL_KAFKA && !call_refused(&c) && !c.dry && !c.finish && !str_is(r->method, "GET"))
-        has_changed = true;
+    has_changed = awaits_confirmation(&c, has_changed);
     if (has_changed || (!call_refused(&c) && c.finish)) {
         wait_for_nodes(r, &c, &arena, &mark, &receipt, has_changed);
         return;

@@ -1,10 +1,11 @@
-/* api - the MSK REST API: who calls, what they call, what comes back.
+/* api - the APIs of all services (services.h): who calls, what they call, what comes back.
  *
  * Order of checks as AWS's front end has it: signature, region, route, body, then the operation. A
  * request for a service that klamm lacks is refused before all of them (unsupported.h). */
 #ifndef KLAMM_CONTROLPLANE_REST_API_H
 #define KLAMM_CONTROLPLANE_REST_API_H
 
+#include "controlplane/call/service.h"
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/agents.h"
 #include "controlplane/http/http.h"
@@ -25,5 +26,7 @@ struct api {
 
 /* Handler of the REST servers; its ctx is a struct api. */
 void api_handle(struct http_request *r);
+/* Returns the operation that api_handle would run, or NULL. Does not authenticate the request. */
+const struct aws_operation *api_find_operation(const struct http_request *r);
 
 #endif

@@ -7,38 +7,24 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/call/caller.h"
+#include "controlplane/call/service.h"
 #include "controlplane/store/event.h"
 
 enum { REFUSED_AGAIN_MS = 60000 };
 
-static const char *const services[] = {
-    [CALL_KAFKA] = "kafka", [CALL_EC2] = "ec2",  [CALL_STS] = "sts",
-    [CALL_SCALING] = "application-autoscaling",  [CALL_IAM] = "iam",
-    [CALL_KMS] = "kms",     [CALL_SECRETS] = "secretsmanager", [CALL_PCA] = "acm-pca",
-    [CALL_MONITORING] = "monitoring", [CALL_LOGS] = "logs",
-};
-
-/* Behind the dot of X-Amz-Target, which names a service's version first. */
-static const char *action_of(const struct call *c)
-{
-    const char *dot = c->target ? strrchr(c->target, '.') : NULL;
-
-    return dot ? dot + 1 : c->route ? c->route->name : c->action;
-}
-
 /* KlammRebalance also accepts a dry run in its body, because an agent has to make that plan. */
 static bool is_dry_run(const struct call *c)
 {
-    return c->dry || (c->route && strcmp(c->route->name, "KlammRebalance") == 0 &&
+    return c->dry || (c->operation && strcmp(c->operation->name, "KlammRebalance") == 0 &&
                       json_is_true(json_object_get(c->body, "dryRun")));
 }
 
 static json_t *line_of(const struct http_request *r, const struct call *c)
 {
     bool refused = call_refused(c);
-    const char *service = c->other_service ? c->other_service : services[c->service];
+    const char *service = c->other_service ? c->other_service : c->service->signing_name;
     json_t *o = json_pack("{s:o, s:s, s:s, s:o*, s:s*, s:s*, s:i}", "time", json_time(clock_wall_ms()),
-                          "requestId", r->id, "service", service, "action", json_string(action_of(c)),
+                          "requestId", r->id, "service", service, "action", json_string(c->action),
                           "principal", c->caller ? c->caller->arn : NULL, "address", http_address(r),
                           "status", c->status);
 
@@ -104,7 +90,7 @@ static void tell_refusal(struct call *c, struct cluster *cluster)
     cluster->refused_ms = c->now_ms;
     store_begin(c->store);
     store_put_event(c->store, cluster->arn, "CALL_REFUSED",
-                    json_pack("{s:s*, s:s}", "action", action_of(c), "error", c->error_type), "%s",
+                    json_pack("{s:s*, s:s}", "action", c->action, "error", c->error_type), "%s",
                     c->why.text);
     if (store_commit(c->store, &reason))
         log_event(LOG_ERROR, "store_broken", "reason=\"%s\"", reason.text);
@@ -112,9 +98,8 @@ static void tell_refusal(struct call *c, struct cluster *cluster)
 
 void audit_end(struct call *c)
 {
-    struct cluster *cluster = c->service == CALL_KAFKA && is_forbidden(c) && c->parameters[0].n
-                                  ? store_cluster(c->store, c->parameters[0])
-                                  : NULL;
+    struct cluster *cluster =
+        is_forbidden(c) && c->parameters[0].n ? store_cluster(c->store, c->parameters[0]) : NULL;
 
     if (cluster && !c->dry)
         tell_refusal(c, cluster);

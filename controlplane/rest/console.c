@@ -6,6 +6,7 @@
 #include "controlplane/call/sts_session.h"
 #include "controlplane/permissions/permissions.h"
 #include "controlplane/rest/routes.h"
+#include "controlplane/rest/services.h"
 
 enum { KEYS_MS = 12 * 3600 * 1000 };
 
@@ -48,7 +49,7 @@ void rest_klamm_create_console_link(struct call *c)
 }
 
 /* A call from the same caller, for a permission check. The caller of this function releases `body`. */
-static struct call make_probe(const struct call *c, enum call_service service, json_t *body)
+static struct call make_probe(const struct call *c, const struct aws_service *service, json_t *body)
 {
     return (struct call){ .store = c->store, .config = c->config, .fleet = c->fleet, .arena = c->arena,
                           .now_ms = c->now_ms, .caller = c->caller, .source_ip = c->source_ip,
@@ -63,7 +64,7 @@ static void add_alarm_operations(const struct call *c, json_t *operations)
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         json_t *body = json_pack("{s:s, s:[s]}", "AlarmName", "*", "AlarmNames", "*");
-        struct call asked = make_probe(c, CALL_MONITORING, body);
+        struct call asked = make_probe(c, &cloudwatch_service, body);
 
         if (permissions_check(&asked, names[i]))
             json_array_append_new(operations, json_string(names[i]));
@@ -72,12 +73,11 @@ static void add_alarm_operations(const struct call *c, json_t *operations)
 }
 
 /* A call that asks, and does nothing. */
-static bool may(struct call *c, const struct route *route, struct str resource)
+static bool may(struct call *c, const struct aws_operation *route, struct str resource)
 {
-    struct call asked = make_probe(c, CALL_KAFKA, json_object());
+    struct call asked = make_probe(c, c->service, json_object());
     bool ret;
 
-    asked.route = route;
     if (strchr(route->pattern, '{'))
         asked.parameters[0] = resource;
     ret = permissions_check(&asked, route->name);
@@ -90,11 +90,10 @@ void rest_klamm_list_permissions(struct call *c)
 {
     struct str resource = call_query(c, "clusterArn", 0);
     json_t *operations = json_array();
-    const struct route *route;
 
     if (!resource.p)
         resource = str_of("*");
-    for (unsigned i = 0; (route = route_at(i)); i++)
+    for (const struct aws_operation *route = c->service->operations; route->name; route++)
         if (route->handle && may(c, route, resource))
             json_array_append_new(operations, json_string(route->name));
     add_alarm_operations(c, operations);

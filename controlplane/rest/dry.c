@@ -24,10 +24,8 @@ void dry_read_header(struct call *c, const char *value, struct str signed_header
     if (!value)
         return;
     if (!is_signed(signed_headers, DRY_HEADER))
-        call_refuse(c, 403,
-                    c->service == CALL_KAFKA || c->service == CALL_SCALING ? "InvalidSignatureException"
-                                                                          : "SignatureDoesNotMatch",
-                    "", "The header " DRY_HEADER " must be signed. Include it in SignedHeaders.");
+        call_refuse(c, 403, c->service->protocol->errors.wrong_signature, "",
+                    "The header " DRY_HEADER " must be signed. Include it in SignedHeaders.");
     c->dry = strcmp(value, "true") == 0;
     if (!c->dry && strcmp(value, "false") != 0)
         call_bad(c, DRY_HEADER, DRY_HEADER ": '%.32s' must be true or false.", value);
@@ -48,7 +46,7 @@ static void tell_operation(json_t *plan, const struct operation *o)
 static json_t *shape(struct call *c, const struct foresight *f)
 {
     json_t *plan = json_pack("{s:b, s:s, s:O, s:O, s:o, s:o, s:s, s:O}", "dryRun", 1, "operation",
-                             c->operation, "steps", f->steps, "brokersTouched", f->brokers,
+                             c->operation->name, "steps", f->steps, "brokersTouched", f->brokers,
                              "bytesMoved", f->unknown ? json_null() : json_integer(f->bytes),
                              "minutes", minutes(f), "risk", foresee_risk_name(f->risk), "risks", f->risks);
 
@@ -112,19 +110,18 @@ static void ask_for_a_try(struct call *c, struct store *real)
         c->finish = NULL;
         call_bad(c, DRY_HEADER,
                  "%s does not support dry runs, because Kafka cannot validate this request without "
-                 "executing it.", c->operation);
+                 "executing it.", c->operation->name);
     }
 }
 
-void dry_run(struct call *c, const char *operation, rest_fn handle)
+void dry_run(struct call *c)
 {
     struct store *real = c->store;
     enum log_level level = log_level_now();
 
-    c->operation = operation;
     c->store = c->fork = store_fork(real);
     log_level_set(LOG_ERROR); /* what a handler logs has not happened */
-    handle(c);
+    c->operation->handle(c);
     if (!call_refused(c) && c->finish && !c->checked_node)
         ask_for_a_try(c, real);
     else if (!call_refused(c))

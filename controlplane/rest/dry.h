@@ -7,7 +7,7 @@
 #ifndef KLAMM_CONTROLPLANE_REST_DRY_H
 #define KLAMM_CONTROLPLANE_REST_DRY_H
 
-#include "controlplane/call/call.h"
+#include "controlplane/call/service.h"
 
 #define DRY_HEADER "x-klamm-dry-run"
 
@@ -16,7 +16,7 @@
  * with semicolons between. */
 void dry_read_header(struct call *c, const char *value, struct str signed_headers);
 
-/* c->answer is the plan of what `handle` does, or it has refused. */
-void dry_run(struct call *c, const char *operation, rest_fn handle);
+/* c->answer is the plan of what c->operation does, or it has refused. */
+void dry_run(struct call *c);
 
 #endif

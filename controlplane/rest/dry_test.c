@@ -1,3 +1,4 @@
+#include "controlplane/rest/protocols.h"
 #include "tests/lib/stores.h"
 
 #include <stdio.h>
@@ -276,17 +277,29 @@ struct called {
     struct arena arena;
 };
 
-static void call(struct world *w, const struct route *r, const struct example *e, bool dry,
+static const struct aws_operation *route_named(const char *name)
+{
+    const struct aws_operation *r = service_find_operation(&kafka_service, name);
+
+    assert_non_null(r);
+    return r;
+}
+
+static void call(struct world *w, const struct aws_operation *r, const struct example *e, bool dry,
                  struct called *ret)
 {
     OWNED_BUF path = { 0 };
 
     *ret = (struct called){ .c = { .store = w->store, .config = &w->config, .fleet = w->fleet, .dry = dry,
-                                   .caller = &administrator,
+                                   .caller = &administrator, .service = &kafka_service,
                                    .now_ms = 2000000, .query = str_of(e->query), .status = 200 } };
     ret->c.arena = &ret->arena;
     put_path(&path, r->pattern, e->first, e->second);
-    dispatch(&ret->c, str_of(r->method), str_of((char *)path.p), slice_make(e->body, strlen(e->body)));
+    path_protocol.decode(&ret->c, &(struct http_request){ .method = str_of(r->method),
+                                                          .path = str_of((char *)path.p),
+                                                          .body = slice_make(e->body, strlen(e->body)) });
+    if (!call_refused(&ret->c))
+        dispatch_operation(&ret->c);
 }
 
 static void called_done(struct called *x)
@@ -305,30 +318,26 @@ static void prepare(struct world *w, const struct example *e)
 {
     static const struct example rebalance = { "", NULL, NULL, "", "{}", NULL };
     static char no_keys[] = "/nonexistent";
-    struct str parameters[ROUTE_PARAMETERS_MAX];
     struct called x;
-    bool known;
 
     if (strcmp(e->name, "KlammCreateConsoleLink") == 0) /* a link is not stored, so test its refusal */
         w->config.data_dir = no_keys;
     if (e->first && strcmp(e->first, REPLICATOR) == 0)
         put_replicator(w);
     if (strcmp(e->name, "DeleteClusterPolicy") == 0) {
-        call(w, route_find(str_of("PUT"), str_of("/v1/clusters/x/policy"), parameters, &known),
-             example_of("PutClusterPolicy"), false, &x);
+        call(w, route_named("PutClusterPolicy"), example_of("PutClusterPolicy"), false, &x);
         assert_false(call_refused(&x.c));
         called_done(&x);
     }
     if (strcmp(e->name, "KlammCancelRebalance") != 0)
         return;
-    call(w, route_find(str_of("POST"), str_of("/klamm/v1/clusters/x/rebalance"), parameters, &known),
-         &rebalance, false, &x);
+    call(w, route_named("KlammRebalance"), &rebalance, false, &x);
     assert_false(call_refused(&x.c));
     called_done(&x);
 }
 
 /* What only a broker knows is tried there, or cannot be tried. */
-static void expect_try(const struct route *r, struct called *x)
+static void expect_try(const struct aws_operation *r, struct called *x)
 {
     json_t *answer;
 
@@ -364,7 +373,7 @@ static void expect_plan(const struct example *e, struct called *x)
     assert_true(json_is_array(json_object_get(x->c.answer, "steps")));
 }
 
-static void expect_nothing_happens(const struct route *r, const struct example *e)
+static void expect_nothing_happens(const struct aws_operation *r, const struct example *e)
 {
     OWNED_BUF before = { 0 };
     OWNED_BUF after = { 0 };
@@ -386,7 +395,7 @@ static void expect_nothing_happens(const struct route *r, const struct example *
 }
 
 /* So the example is one that would be seen. */
-static void expect_it_happens(const struct route *r, const struct example *e)
+static void expect_it_happens(const struct aws_operation *r, const struct example *e)
 {
     OWNED_BUF before = { 0 };
     OWNED_BUF after = { 0 };
@@ -416,7 +425,7 @@ static void no_change_of_the_api_does_anything_when_it_is_dry(void **state)
     unsigned n = 0;
 
     (void)state;
-    for (const struct route *r = route_at(0); r; r = route_at(++n)) {
+    for (const struct aws_operation *r = kafka_routes; r->name; r++, n++) {
         const struct example *e = example_of(r->name);
 
         if (strcmp(r->method, "GET") == 0 || !r->handle)
@@ -430,7 +439,7 @@ static void no_change_of_the_api_does_anything_when_it_is_dry(void **state)
 }
 
 /* The same refusal, to the word. */
-static void expect_same_refusal(struct world *w, const struct route *r, const struct example *e)
+static void expect_same_refusal(struct world *w, const struct aws_operation *r, const struct example *e)
 {
     struct called real, dry;
 
@@ -453,11 +462,10 @@ static void a_dry_run_is_refused_with_the_same_words(void **state)
                                           { "", NULL, "t", "", "{}", NULL },
                                           { "", NULL, "t", "", "{\"currentVersion\": \"K0\"}", NULL },
                                           { "", NULL, "t", "", "[]", NULL } };
-    unsigned n = 0;
     struct world w;
 
     (void)state;
-    for (const struct route *r = route_at(0); r; r = route_at(++n)) {
+    for (const struct aws_operation *r = kafka_routes; r->name; r++) {
         init(&w);
         for (unsigned i = 0; strcmp(r->method, "GET") != 0 && i < ARRAY_LEN(bad); i++)
             expect_same_refusal(&w, r, &bad[i]);
@@ -469,9 +477,7 @@ static void a_dry_run_is_refused_with_the_same_words(void **state)
 
 static void plan_of(struct world *w, const char *name, struct called *ret)
 {
-    unsigned n = 0;
-
-    for (const struct route *r = route_at(0); r; r = route_at(++n))
+    for (const struct aws_operation *r = kafka_routes; r->name; r++)
         if (strcmp(r->name, name) == 0) {
             call(w, r, example_of(name), true, ret);
             if (call_refused(&ret->c))
@@ -579,18 +585,6 @@ static void what_nobody_has_told_is_not_made_up(void **state)
 }
 
 /* --- partitions that a type may hold --- */
-
-static const struct route *route_named(const char *name)
-{
-    const struct route *r;
-    unsigned n = 0;
-
-    while ((r = route_at(n++)))
-        if (strcmp(r->name, name) == 0)
-            return r;
-    fail_msg("no operation %s", name);
-    return NULL;
-}
 
 static void tell_replicas(struct world *w, int32_t broker, int64_t replicas)
 {
@@ -701,7 +695,7 @@ static void the_header_is_signed_and_true_or_false(void **state)
 
     (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
-        struct call c = { .status = 200 };
+        struct call c = { .status = 200, .service = &kafka_service };
 
         dry_read_header(&c, cases[i].value, str_of(cases[i].names));
         assert_int_equal(c.status, cases[i].status);
@@ -731,14 +725,10 @@ static void scaling_that_is_dry_grows_nothing(void **state)
     c = (struct call){ .store = w.store, .config = &w.config, .fleet = w.fleet, .arena = &arena,
                         .caller = &administrator,
                        .dry = true, .now_ms = 2000000, .status = 200,
-                       .service = CALL_SCALING,
-                       .target = "AnyScaleFrontendService.PutScalingPolicy" };
+                       .service = &scaling_service,
+                       .operation = service_find_operation(&scaling_service, "PutScalingPolicy") };
     dispatch_body(&c, slice_make(body, sizeof(body) - 1));
-    assert_true(target_changes(&c));
-    c.target = "AnyScaleFrontendService.DescribeScalingPolicies";
-    assert_false(target_changes(&c));
-    c.target = "AnyScaleFrontendService.PutScalingPolicy";
-    dry_run(&c, target_operation(&c), target_dispatch);
+    dispatch_operation(&c);
     if (call_refused(&c))
         fail_msg("%s", c.why.text);
     assert_int_equal(json_array_size(json_object_get(c.answer, "steps")), 3);

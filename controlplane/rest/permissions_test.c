@@ -1,54 +1,27 @@
 #include "tests/lib/test.h"
 
-#include "controlplane/aws/ec2/ec2.h"
-#include "controlplane/aws/iam/iam.h"
-#include "controlplane/aws/iam/sts.h"
-#include "controlplane/aws/logs/operations.h"
-#include "controlplane/aws/pca/pca.h"
-#include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/call/caller.h"
-#include "controlplane/msk/scaling.h"
 #include "controlplane/permissions/models.h"
 #include "controlplane/permissions/permissions.h"
 #include "controlplane/permissions/table.h"
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/services.h"
 
-static void expect_row(enum call_service service, const char *operation)
+static void expect_row(const struct aws_service *service, const char *operation)
 {
     if (!permission_find(service, operation))
-        fail_msg("%s has no row in controlplane/permissions/table.c", operation);
-    if (strncmp(operation, "Klamm", 5) != 0 && !model_find(service, operation))
+        fail_msg("%s has no row of permissions in %s", operation, service->title);
+    if (service->protocol->filter && !service_get_own_name(operation) &&
+        !model_find(service->models, operation))
         fail_msg("%s has no model: run scripts/request_models.py", operation);
-}
-
-static void expect_query_rows(enum call_service service, const char *(*name_at)(unsigned))
-{
-    assert_non_null(name_at(0));
-    for (unsigned i = 0; name_at(i); i++)
-        expect_row(service, name_at(i));
-}
-
-static void expect_target_rows(enum call_service service, const struct target_service *target)
-{
-    for (const struct target_operation *o = target->operations; o->name; o++)
-        if (o->handle)
-            expect_row(service, o->name);
 }
 
 static void every_served_operation_has_a_row(void **state)
 {
     (void)state;
-    for (unsigned i = 0; route_at(i); i++)
-        if (route_at(i)->handle)
-            expect_row(CALL_KAFKA, route_at(i)->name);
-    expect_query_rows(CALL_EC2, ec2_action_name);
-    expect_query_rows(CALL_IAM, iam_action_name);
-    expect_query_rows(CALL_STS, sts_action_name);
-    expect_target_rows(CALL_SCALING, &scaling_service);
-    expect_target_rows(CALL_KMS, &kms_service);
-    expect_target_rows(CALL_SECRETS, &secrets_service);
-    expect_target_rows(CALL_PCA, &pca_service);
-    expect_target_rows(CALL_LOGS, &logs_service);
+    for (const struct aws_service *const *s = aws_services; *s; s++)
+        for (const struct aws_operation *o = (*s)->operations; o->name; o++)
+            if (o->handle)
+                expect_row(*s, o->name);
 }
 
 /* An operation needs the action of its own name. The exception is a second way to read records, which the
@@ -66,9 +39,10 @@ static void expect_first_row(const struct permission *row)
 static void rows_are_consecutive_and_the_first_always_applies(void **state)
 {
     (void)state;
-    for (enum call_service service = CALL_KAFKA; service <= CALL_LOGS; service++)
-        for (const struct permission *row = permission_rows(service); row->operation; row++) {
-            if (row == permission_find(service, row->operation))
+    for (const struct aws_service *const *s = aws_services; *s; s++)
+        for (const struct permission *row = (*s)->permissions; row->operation; row++) {
+            assert_non_null(service_find_operation(*s, row->operation));
+            if (row == permission_find(*s, row->operation))
                 expect_first_row(row);
             else
                 assert_string_equal(row[-1].operation, row->operation);
@@ -78,7 +52,7 @@ static void rows_are_consecutive_and_the_first_always_applies(void **state)
 static void an_operation_without_a_row_is_refused_even_for_an_administrator(void **state)
 {
     const struct caller administrator = { .administrator = true };
-    struct call c = { .service = CALL_KAFKA, .caller = &administrator };
+    struct call c = { .service = &kafka_service, .caller = &administrator };
 
     (void)state;
     assert_true(permissions_check(&c, "ListClusters"));
@@ -87,7 +61,7 @@ static void an_operation_without_a_row_is_refused_even_for_an_administrator(void
 }
 
 /* `body` and `expected_body` are JSON with single quotes. */
-static void expect_filtered(enum call_service service, const char *operation, const char *body,
+static void expect_filtered(const struct aws_service *service, const char *operation, const char *body,
                             const char *query, const char *expected_body, const char *expected_query)
 {
     OWNED_ARENA arena = { 0 };
@@ -99,7 +73,8 @@ static void expect_filtered(enum call_service service, const char *operation, co
         for (char *quote; (quote = strchr(texts[i], '\''));)
             *quote = '"';
     c.body = json_loads(texts[0], 0, NULL);
-    assert_true(model_filter(&c, operation));
+    c.operation = service_find_operation(service, operation);
+    assert_true(model_filter(&c));
     filtered = json_dumps(c.body, JSON_COMPACT);
     assert_string_equal(filtered, texts[1]);
     assert_string_equal(c.query.p, expected_query);
@@ -109,18 +84,19 @@ static void expect_filtered(enum call_service service, const char *operation, co
 static void members_outside_the_model_are_removed(void **state)
 {
     (void)state;
-    expect_filtered(CALL_SECRETS, "GetSecretValue", "{'KmsKeyId':'k','SecretId':'a','secretid':'b'}", "",
+    expect_filtered(&secrets_service, "GetSecretValue", "{'KmsKeyId':'k','SecretId':'a','secretid':'b'}", "",
                     "{'SecretId':'a'}", "");
-    expect_filtered(CALL_KMS, "TagResource", "{'Tags':[{'Key':'a','TagKey':'b'}],'tags':{'c':'d'}}", "",
+    expect_filtered(&kms_service, "TagResource", "{'Tags':[{'Key':'a','TagKey':'b'}],'tags':{'c':'d'}}", "",
                     "{'Tags':[{'TagKey':'b'}]}", "");
-    expect_filtered(CALL_KAFKA, "CreateClusterV2", "{'provisioned':{'tags':{}},'tags':{'any':'x'}}", "",
+    expect_filtered(&kafka_service, "CreateClusterV2", "{'provisioned':{'tags':{}},'tags':{'any':'x'}}", "",
                     "{'provisioned':{},'tags':{'any':'x'}}", "");
-    expect_filtered(CALL_KAFKA, "UpdateBrokerCount", "{'klammRebalance':false,'klammOther':1}", "",
+    expect_filtered(&kafka_service, "UpdateBrokerCount", "{'klammRebalance':false,'klammOther':1}", "",
                     "{'klammRebalance':false}", "");
-    expect_filtered(CALL_KAFKA, "UntagResource", "{'tagKeys':['a']}", "tagKeys=b&TagKeys=c&&x&tagKeys=%26",
-                    "{}", "tagKeys=b&tagKeys=%26");
-    expect_filtered(CALL_EC2, "DeleteTags", "{'Tag':{'10':{'Key':'b&'},'2':{'Key':'a','key':'c'}},'X':'y'}",
-                    "", "{'Tag':[{'Key':'a'},{'Key':'b&'}]}", "Tag.1.Key=a&Tag.2.Key=b%26&");
+    expect_filtered(&kafka_service, "UntagResource", "{'tagKeys':['a']}",
+                    "tagKeys=b&TagKeys=c&&x&tagKeys=%26", "{}", "tagKeys=b&tagKeys=%26");
+    expect_filtered(&ec2_service, "DeleteTags",
+                    "{'Tag':{'10':{'Key':'b&'},'2':{'Key':'a','key':'c'}},'X':'y'}", "",
+                    "{'Tag':[{'Key':'a'},{'Key':'b&'}]}", "Tag.1.Key=a&Tag.2.Key=b%26&");
 }
 
 TEST_MAIN(TEST(every_served_operation_has_a_row), TEST(rows_are_consecutive_and_the_first_always_applies),

@@ -4,6 +4,7 @@
 
 #include "common/hex.h"
 #include "common/log.h"
+#include "controlplane/call/service.h"
 #include "controlplane/store/replica.h"
 
 struct receipt receipt_prepare(const uint8_t *key, const struct http_request *r, const struct call *c)
@@ -14,12 +15,12 @@ struct receipt receipt_prepare(const uint8_t *key, const struct http_request *r,
     uint8_t digest[SEAL_KEY_BYTES];
     OWNED_BUF request = { 0 };
 
-    /* CloudWatch's changes can be repeated, and its result depends on the wire format. */
-    if (!key || !invocation || !*invocation || c->dry || c->service == CALL_MONITORING ||
-        (c->service == CALL_KAFKA && str_is(r->method, "GET")))
+    /* A REST-JSON read never stores anything. Other reads can: DescribeKey creates AWS managed keys. */
+    if (!key || !invocation || !*invocation || c->dry || c->service->has_no_receipts ||
+        (c->operation->method && c->operation->effect == AWS_READS))
         return t;
-    buf_printf(&request, "receipt\n%s\n%.*s\n%d\n%.*s %.*s?%.*s\n%s\n", invocation, STR_ARG(c->access_key),
-               c->service, STR_ARG(r->method), STR_ARG(r->path), STR_ARG(r->query), target ? target : "");
+    buf_printf(&request, "receipt\n%s\n%.*s\n%u\n%.*s %.*s?%.*s\n%s\n", invocation, STR_ARG(c->access_key),
+               c->service->id, STR_ARG(r->method), STR_ARG(r->path), STR_ARG(r->query), target ? target : "");
     buf_put(&request, r->body.p, r->body.n);
     seal_derive(key, str_make((const char *)request.p, request.n), digest);
     hex_encode(digest, sizeof(digest), t.id);
@@ -30,7 +31,7 @@ struct receipt receipt_prepare(const uint8_t *key, const struct http_request *r,
 bool receipt_replay(const struct receipt *t, struct call *c, struct handing_mark *mark)
 {
     OWNED_MEM char *sealed = t->key ? store_read_receipt(c->store, t->id) : NULL;
-    const char *action, *xml;
+    const char *xml;
     OWNED_BUF text = { 0 };
     json_auto_t *o = NULL;
 
@@ -39,11 +40,9 @@ bool receipt_replay(const struct receipt *t, struct call *c, struct handing_mark
     o = json_loadb(buf_text(&text), text.n, JSON_ALLOW_NUL, NULL);
     if (!o)
         return false;
-    action = json_string_value(json_object_get(o, "action"));
     xml = json_string_value(json_object_get(o, "xml"));
     c->status = (int)json_integer_value(json_object_get(o, "status"));
     c->answer = json_incref(json_object_get(o, "answer"));
-    c->action = action ? arena_printf(c->arena, "%s", action) : NULL;
     buf_put_text(&c->xml, xml ? xml : "");
     /* The retry waits for the brokers' confirmations, as the first attempt would have. */
     mark->revision = json_integer_value(json_object_get(o, "revision"));
@@ -60,6 +59,7 @@ void receipt_begin(const struct receipt *t, struct call *c)
         store_begin_batch(c->store);
 }
 
+/* Only older releases read `action`. */
 static void put_receipt(const struct receipt *t, struct call *c, const struct handing_mark *mark)
 {
     json_auto_t *o = json_pack("{s:i, s:O*, s:s*, s:o*, s:I, s:I, s:b}", "status", c->status, "answer",

@@ -18,7 +18,7 @@ struct receipt {
     char id[2 * SEAL_KEY_BYTES + 1];
 };
 
-/* For an authenticated call. `key` is the sealing key, which is kept, or NULL in a single klammd. */
+/* For a decoded call. `key` is the sealing key, which is kept, or NULL in a single klammd. */
 struct receipt receipt_prepare(const uint8_t *key, const struct http_request *r, const struct call *c);
 /* If the call has a receipt, copies its result to `c`, sets `mark` to before that call, and returns true. */
 bool receipt_replay(const struct receipt *t, struct call *c, struct handing_mark *mark);

@@ -30,16 +30,6 @@ struct sum {
     bool restarts;
 };
 
-static const struct route *route_named(const char *name)
-{
-    const struct route *r;
-
-    for (unsigned i = 0; (r = route_at(i)); i++)
-        if (strcmp(r->name, name) == 0)
-            return r;
-    return NULL;
-}
-
 /* Moves the part's members out of `all`; NULL: it has none of them. */
 static json_t *take(const struct part *part, json_t *all, const json_t *version)
 {
@@ -81,10 +71,10 @@ static void try_part(struct call *c, const struct part *part, json_t *body, stru
     struct cluster *cluster = store_cluster(c->store, c->parameters[0]);
     struct operation *o;
 
-    c->route = route_named(part->operation);
+    c->operation = service_find_operation(c->service, part->operation);
     c->body = body;
-    if (model_filter(c, part->operation) && permissions_check(c, part->operation))
-        c->route->handle(c);
+    if (model_filter(c) && permissions_check(c, part->operation))
+        c->operation->handle(c);
     json_decref(c->answer);
     c->answer = NULL;
     o = store_active_operation(c->store, cluster);
@@ -109,7 +99,7 @@ static void try_one(struct call *c, const struct part *part, json_t *members, co
 static void try_all(struct call *c, json_t *members, struct sum *sum)
 {
     const json_t *version = json_object_get(c->body, "currentVersion");
-    const struct route *route = c->route;
+    const struct aws_operation *operation = c->operation;
     enum log_level level = log_level_now();
     json_t *whole = c->body;
 
@@ -119,7 +109,7 @@ static void try_all(struct call *c, json_t *members, struct sum *sum)
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         try_one(c, &parts[i], members, version, sum);
     log_level_set(level);
-    c->route = route;
+    c->operation = operation;
     c->body = whole;
 }
 

@@ -1,26 +1,36 @@
 #include "tests/lib/test.h"
 
-#include "controlplane/rest/routes.h"
+#include "controlplane/rest/protocols.h"
+#include "controlplane/rest/services.h"
 
-static const struct route *find(const char *method, const char *path, struct str *ret_first)
+static struct call decode(const char *method, const char *path, struct arena *arena)
 {
-    struct str parameters[ROUTE_PARAMETERS_MAX] = { 0 };
-    bool known;
-    const struct route *r = route_find(str_of(method), str_of(path), parameters, &known);
+    const struct http_request r = { .method = str_of(method), .path = str_of(path) };
+    struct call c = { .service = &kafka_service, .arena = arena, .status = 200 };
 
-    assert_true(known || !r);
-    *ret_first = parameters[0];
-    return r;
+    path_protocol.decode(&c, &r);
+    assert_ptr_equal(c.operation, path_protocol.find_operation(&kafka_service, &r));
+    json_decref(c.body);
+    return c;
 }
 
 static void expect(const char *method, const char *path, const char *name, const char *parameter)
 {
-    struct str first;
-    const struct route *r = find(method, path, &first);
+    OWNED_ARENA arena = { 0 };
+    struct call c = decode(method, path, &arena);
 
-    assert_non_null(r);
-    assert_string_equal(r->name, name);
-    assert_true(*parameter ? str_is(first, parameter) : !first.p);
+    assert_int_equal(c.status, 200);
+    assert_string_equal(c.operation->name, name);
+    assert_true(*parameter ? str_is(c.parameters[0], parameter) : !c.parameters[0].p);
+}
+
+static void expect_refusal(const char *method, const char *path, int status)
+{
+    OWNED_ARENA arena = { 0 };
+    struct call c = decode(method, path, &arena);
+
+    assert_null(c.operation);
+    assert_int_equal(c.status, status);
 }
 
 static void a_path_is_cut_before_it_is_unescaped(void **state)
@@ -28,8 +38,8 @@ static void a_path_is_cut_before_it_is_unescaped(void **state)
     (void)state;
     expect("GET", "/v1/clusters", "ListClusters", "");
     expect("POST", "/v1/clusters", "CreateCluster", "");
-    expect("GET", "/v1/clusters/arn%3Aa%2Fb", "DescribeCluster", "arn%3Aa%2Fb");
-    expect("DELETE", "/v1/clusters/arn%3Aa%2Fb", "DeleteCluster", "arn%3Aa%2Fb");
+    expect("GET", "/v1/clusters/arn%3Aa%2Fb", "DescribeCluster", "arn:a/b");
+    expect("DELETE", "/v1/clusters/arn%3Aa%2Fb", "DeleteCluster", "arn:a/b");
     expect("GET", "/v1/clusters/x/nodes", "ListNodes", "x");
     expect("GET", "/api/v2/operations/x", "DescribeClusterOperationV2", "x");
     expect("PATCH", "/v1/clusters/x/security", "UpdateSecurity", "x");
@@ -54,23 +64,17 @@ static void other_paths_are_no_operation(void **state)
         "", "/", "//", "v1/clusters", "/v1", "/v1/cluster", "/v1/clusters/a/b", "/V1/clusters",
         "/v1/clusters/a/nodes/count/x", "/v1//clusters",
     };
-    struct str first;
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(paths); i++)
-        assert_null(find("GET", paths[i], &first));
+        expect_refusal("GET", paths[i], 404);
 }
 
 static void another_method_is_told_from_another_path(void **state)
 {
-    struct str parameters[ROUTE_PARAMETERS_MAX] = { 0 };
-    bool known;
-
     (void)state;
-    assert_null(route_find(str_of("PATCH"), str_of("/v1/clusters"), parameters, &known));
-    assert_true(known);
-    assert_null(route_find(str_of("GET"), str_of("/v1/nothing"), parameters, &known));
-    assert_false(known);
+    expect_refusal("PATCH", "/v1/clusters", 405);
+    expect_refusal("GET", "/v1/nothing", 404);
 }
 
 TEST_MAIN(TEST(a_path_is_cut_before_it_is_unescaped), TEST(a_slash_at_the_end_changes_nothing),

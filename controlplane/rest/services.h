@@ -1,25 +1,21 @@
-/* services - dispatches a call to an operation of an AWS service other than MSK.
- *
- * target.h and query.h describe the two protocols that these services use. */
+/* services - the AWS services that klammd implements. Each NAME_service is defined in services/NAME.c. */
 #ifndef KLAMM_CONTROLPLANE_REST_SERVICES_H
 #define KLAMM_CONTROLPLANE_REST_SERVICES_H
 
-#include "controlplane/call/call.h"
+#include "controlplane/call/service.h"
 
-/* The operation of c->target, of c->service. Sets c->answer, unless it answers nothing, or refuses.
- */
-void target_dispatch(struct call *c);
-/* Its name, "" when it is none of the service. */
-const char *target_operation(const struct call *c);
-/* Whether it changes something; one that is not known does. */
-bool target_changes(const struct call *c);
-/* The body of a refusal, a new object. */
-json_t *target_refusal(const struct call *c);
+#define AWS_SERVICES(X) \
+    X(kafka) X(ec2) X(sts) X(scaling) X(iam) X(kms) X(secrets) X(pca) X(cloudwatch) X(logs)
 
-/* c->query holds the form. Fills c->xml (EC2) or c->answer, or refuses. */
-void query_dispatch(struct call *c);
+#define DECLARE_SERVICE(name) extern const struct aws_service name##_service;
+AWS_SERVICES(DECLARE_SERVICE)
 
+/* Ends with NULL. */
+extern const struct aws_service *const aws_services[];
+
+/* Returns NULL if klamm lacks the service. A request without a signing name counts as one for MSK. */
+const struct aws_service *services_find(struct str signing_name);
 /* Whether a value of X-Amz-Target names a service that klamm implements. */
-bool target_is_known(const char *target);
+bool services_have_target(const char *target);
 
 #endif

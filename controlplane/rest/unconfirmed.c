@@ -1,6 +1,7 @@
 #include "controlplane/rest/unconfirmed.h"
 
 #include "api/rest/unconfirmed.h"
+#include "controlplane/call/service.h"
 
 void rest_report_unconfirmed(struct http_request *r, struct call *c, const json_t *unconfirmed)
 {
@@ -11,7 +12,7 @@ void rest_report_unconfirmed(struct http_request *r, struct call *c, const json_
         return;
     unconfirmed_write_header(unconfirmed, &header);
     http_answer_header(r, UNCONFIRMED_HEADER, buf_text(&header));
-    if (!c->route || strncmp(c->route->name, "Klamm", strlen("Klamm")) != 0 || !json_is_object(c->answer))
+    if (!c->operation || !service_get_own_name(c->operation->name) || !json_is_object(c->answer))
         return;
     answer = json_copy(c->answer); /* the original may be a document of the store */
     json_object_set_new(answer, "unconfirmed", json_deep_copy(unconfirmed));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "controlplane/permissions/table.h"
+#include "controlplane/rest/services.h"
 
 /* The second resources on which an operation checks its own action. */
 static const char *const second_resources[RESOURCE_TYPES] = {
@@ -19,25 +20,6 @@ static const char *const second_resources[RESOURCE_TYPES] = {
     [RESOURCE_RULE] = "each rule",
     [RESOURCE_VPC] = "the VPC",
 };
-
-/* Has no default, so that the compiler reports a service that is missing. */
-static bool is_service(enum call_service service)
-{
-    switch (service) {
-    case CALL_KAFKA:
-    case CALL_EC2:
-    case CALL_STS:
-    case CALL_SCALING:
-    case CALL_IAM:
-    case CALL_KMS:
-    case CALL_SECRETS:
-    case CALL_PCA:
-    case CALL_MONITORING:
-    case CALL_LOGS:
-        return true;
-    }
-    return false;
-}
 
 static bool print_check(struct call *c, const struct permission *first, const struct permission *row)
 {
@@ -57,11 +39,11 @@ int main(void)
     OWNED_ARENA arena = { 0 };
     bool ok = true;
 
-    for (enum call_service service = CALL_KAFKA; is_service(service); service++) {
-        struct call c = { .service = service, .arena = &arena };
+    for (const struct aws_service *const *service = aws_services; *service; service++) {
+        struct call c = { .service = *service, .arena = &arena };
 
-        for (const struct permission *row = permission_rows(service); row->operation; row++) {
-            const struct permission *first = permission_find(service, row->operation);
+        for (const struct permission *row = c.service->permissions; row->operation; row++) {
+            const struct permission *first = permission_find(c.service, row->operation);
 
             if (row != first && !print_check(&c, first, row))
                 ok = false;

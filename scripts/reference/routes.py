@@ -1,4 +1,4 @@
-"""The operations of klammd's APIs, from controlplane/rest/routes.c and the tables of permissions."""
+"""The operations of klammd's APIs, from the descriptors in controlplane/rest/services."""
 import json
 import re
 import textwrap
@@ -6,9 +6,8 @@ from typing import Any
 
 from common import format_names, format_table, run_program
 
-SERVICES = {"iam": "IAM", "sts": "STS", "kms": "KMS", "secretsmanager": "Secrets Manager", "acm-pca": "AWS Private CA",
-            "ec2": "EC2", "application-autoscaling": "Application Auto Scaling", "cloudwatch": "CloudWatch",
-            "logs": "CloudWatch Logs"}
+# The other services that are listed first, by their signing names.
+FIRST_SERVICES = ("iam", "sts", "kms", "secretsmanager", "acm-pca", "ec2")
 # The name of a path parameter, by the segment before it.
 PARAMETERS = {"clusters": "CLUSTER", "replicators": "REPLICATOR", "operations": "OPERATION", "authorities": "AUTHORITY",
               "nodes": "NODE", "topics": "TOPIC", "groups": "GROUP", "users": "USER", "security-groups": "ID",
@@ -21,8 +20,16 @@ def read_table(name: str) -> Any:
     return json.loads(run_program("scripts/reference/controlplane_tables"))[name]
 
 
+def is_own(operation: Any) -> bool:
+    return bool(operation["name"].startswith("Klamm"))
+
+
+def list_aws_operations(service: Any) -> list[Any]:
+    return [operation for operation in service["operations"] if not is_own(operation)]
+
+
 def format_msk_operations() -> str:
-    routes = [route for route in read_table("routes") if not route["path"].startswith(PREFIX)]
+    routes = list_aws_operations(read_table("services")["kafka"])
     rows = [(f"`{r['name']}`", "Not supported" if not r["served"] else "Partial" if r["note"] else "Supported",
              r["note"] or "") for r in sorted(routes, key=lambda r: (r["served"], not r["note"], r["name"]))]
     served = sum(route["served"] for route in routes)
@@ -34,11 +41,11 @@ def format_own_routes(scope: str) -> str:
     """`scope` is "cluster" for the routes below a cluster's path, and "installation" for the others."""
     is_cluster = {"cluster": True, "installation": False}[scope]
     rows = []
-    for route in read_table("routes"):
-        if not route["path"].startswith(PREFIX):
+    for route in (route for service in read_table("services").values() for route in service["operations"]):
+        if not is_own(route):
             continue
         if not route["note"]:
-            raise ValueError(f"{route['name']} has no purpose in controlplane/rest/routes.c")
+            raise ValueError(f"{route['name']} has no purpose in its table of operations")
         path = re.sub(r"([\w-]+)/\{\}", lambda m: f"{m[1]}/{PARAMETERS[m[1]]}", route["path"].removeprefix(PREFIX))
         if path.startswith(CLUSTER_PREFIX) == is_cluster:
             rows.append((path.replace(CLUSTER_PREFIX, "..."), route))
@@ -48,16 +55,16 @@ def format_own_routes(scope: str) -> str:
 
 
 def format_other_services() -> str:
-    operations: dict[str, set[str]] = {service: set() for service in SERVICES}
-    for action in read_table("operations"):
-        service, name = action.split(":")
-        operations[service].add(name)
-    return "\n\n".join(textwrap.fill(f"**{SERVICES[service]}:** {format_names(sorted(names))}", 120)
-                       for service, names in operations.items())
+    services, paragraphs = read_table("services"), []
+    for name in dict.fromkeys([*FIRST_SERVICES, *services]):
+        served = sorted(o["name"] for o in list_aws_operations(services[name]) if o["served"])
+        if name != "kafka":
+            paragraphs.append(textwrap.fill(f"**{services[name]['title']}:** {format_names(served)}", 120))
+    return "\n\n".join(paragraphs)
 
 
 def format_missing_operations() -> str:
-    routes = [route for route in read_table("routes") if not route["path"].startswith(PREFIX)]
+    routes = list_aws_operations(read_table("services")["kafka"])
     missing = sorted(route["name"] for route in routes if not route["served"])
     return textwrap.fill(f"klamm serves {len(routes) - len(missing)} of the {len(routes)} operations of the MSK API. "
                          f"It refuses the others by name: {', '.join(missing)}.", 120)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "controlplane/call/form.h"
-#include "controlplane/permissions/models.h"
+#include "controlplane/rest/services/ec2_models.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
@@ -12,13 +12,15 @@ static bool filter_form(struct call *c, const char *action)
     struct why reason;
 
     c->body = form_read(c->query, &reason);
-    return c->body && model_filter(c, action);
+    if (c->body)
+        model_filter_ec2(c, model_find(ec2_models, action));
+    return c->body && !call_refused(c);
 }
 
 static void check_action(struct str form, const char *action)
 {
     OWNED_ARENA arena = { 0 };
-    struct call first = { .service = CALL_EC2, .arena = &arena, .query = form }, second = first;
+    struct call first = { .arena = &arena, .query = form }, second = first;
 
     if (filter_form(&first, action)) {
         second.query = first.query;

@@ -6,22 +6,23 @@
 #include "controlplane/call/caller.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scaling.h"
+#include "controlplane/rest/dispatch.h"
 #include "controlplane/rest/services.h"
 #include "tests/sim/fleet.h"
 
 enum { TARGET_PERCENT = 60, FILL_PERCENT = 80 };
-#define SCALING "AnyScaleFrontendService."
 
 /* The answer is the caller's. Status 0: klammd died before it was told. */
-static int ask(struct world *w, rest_fn handle, const char *target, const char *parameter, json_t *body,
+static int ask(struct world *w, rest_fn handle, const char *scaling, const char *parameter, json_t *body,
                json_t **ret)
 {
     static const struct caller administrator = { .administrator = true };
     OWNED_ARENA arena = { 0 };
     struct call c = { .store = w->klammd.store, .config = &w->config, .fleet = w->klammd.fleet,
                       .caller = &administrator,
-                      .arena = &arena, .now_ms = world_ms(w), .status = 200, .target = target,
-                      .service = target ? CALL_SCALING : CALL_KAFKA,
+                      .arena = &arena, .now_ms = world_ms(w), .status = 200,
+                      .service = scaling ? &scaling_service : &kafka_service,
+                      .operation = service_find_operation(&scaling_service, scaling),
                       .body = body ? body : json_object(),
                       .parameters = { str_of(parameter ? parameter : "") } };
 
@@ -29,7 +30,7 @@ static int ask(struct world *w, rest_fn handle, const char *target, const char *
     if (handle)
         handle(&c);
     else
-        target_dispatch(&c);
+        dispatch_operation(&c);
     if (ret)
         *ret = json_incref(c.answer);
     if (call_refused(&c))
@@ -207,7 +208,7 @@ static bool put_policy(struct world *w, const struct user *u)
 
     json_object_set_new(body, "MinCapacity", json_integer(1));
     json_object_set_new(body, "MaxCapacity", json_integer(1000));
-    if (ask(w, NULL, SCALING "RegisterScalableTarget", NULL, body, NULL) != 200)
+    if (ask(w, NULL, "RegisterScalableTarget", NULL, body, NULL) != 200)
         return false;
     body = scaling_body(u);
     json_object_set_new(body, "PolicyName", json_string("p"));
@@ -215,7 +216,7 @@ static bool put_policy(struct world *w, const struct user *u)
     json_object_set_new(body, "TargetTrackingScalingPolicyConfiguration",
                         json_pack("{s:i, s:{s:s}}", "TargetValue", TARGET_PERCENT,
                                   "PredefinedMetricSpecification", "PredefinedMetricType", SCALING_METRIC));
-    return ask(w, NULL, SCALING "PutScalingPolicy", NULL, body, NULL) == 200;
+    return ask(w, NULL, "PutScalingPolicy", NULL, body, NULL) == 200;
 }
 
 /* Somebody writes a lot to all brokers of the cluster. */

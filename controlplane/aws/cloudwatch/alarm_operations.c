@@ -7,8 +7,9 @@
 #include "controlplane/call/allow.h"
 #include "controlplane/call/caller.h"
 #include "controlplane/call/documents.h"
+#include "controlplane/call/tags.h"
 
-static const struct tag_names tag_names = { "Key", "Value", "InvalidParameterValue", 50 };
+static const struct tag_rules tag_rules = { "Tags", "Key", "Value", 50, .invalid = "InvalidParameterValue" };
 
 static void record_configuration(struct call *c, json_t *definition, const char *type,
                                  const char *member, const char *verb)
@@ -28,7 +29,7 @@ static size_t count_alarms(struct call *c)
 
 static void create_alarm(struct call *c, const char *arn, json_t *definition)
 {
-    json_t *tags = tags_added(c, &tag_names, NULL);
+    json_t *tags = tags_add(c, &tag_rules, NULL);
 
     if (count_alarms(c) >= ALARMS_MAX)
         target_refuse(c, "LimitExceeded", "The limit of %d alarms has been reached.", ALARMS_MAX);
@@ -149,63 +150,50 @@ static void set_alarm_state(struct call *c)
     json_decref(data);
 }
 
-/* Any document has a key, so the ARN must be checked before it is looked up. */
-static const json_t *find_tagged_alarm(struct call *c)
+/* Returns ResourceARN. Refuses the call unless that is the ARN of an existing alarm. */
+static const char *find_tagged_alarm(struct call *c)
 {
     const char *arn = allow_member(c, "ResourceARN");
-    const json_t *alarm = store_document(c->store, DOCUMENT_ALARM, arn);
 
     if (document_kind_of(arn) != DOCUMENT_ALARM)
         target_refuse(c, "InvalidParameterValue", "ResourceARN must be the ARN of an alarm.");
-    else if (!alarm)
+    else if (!document_find(c, arn))
         target_refuse(c, "ResourceNotFoundException", "The resource %s does not exist.", arn);
-    return alarm;
-}
-
-static void store_tags(struct call *c, const json_t *alarm, json_t *tags)
-{
-    if (!call_refused(c))
-        document_put(c, allow_member(c, "ResourceARN"),
-                     document_with(alarm, json_pack("{s:O}", "tags", tags)));
-    json_decref(tags);
+    return arn;
 }
 
 static void tag_resource(struct call *c)
 {
-    const json_t *alarm = find_tagged_alarm(c);
-
-    if (alarm)
-        store_tags(c, alarm, tags_added(c, &tag_names, json_object_get(alarm, "tags")));
+    tags_tag_document(c, &tag_rules, find_tagged_alarm(c));
 }
 
 static void untag_resource(struct call *c)
 {
-    const json_t *alarm = find_tagged_alarm(c);
-
-    if (alarm)
-        store_tags(c, alarm, tags_removed(c, json_object_get(alarm, "tags")));
+    tags_untag_document(c, &tag_rules, find_tagged_alarm(c));
 }
 
 static void list_tags_for_resource(struct call *c)
 {
-    const json_t *alarm = find_tagged_alarm(c);
+    const char *arn = find_tagged_alarm(c);
 
-    if (alarm)
-        c->answer =
-            json_pack("{s:o}", "Tags", tags_told(&tag_names, json_object_get(alarm, "tags")));
+    if (!call_refused(c))
+        c->answer = json_pack("{s:o}", "Tags", tags_list(&tag_rules, tags_find(c, arn)));
 }
 
-const struct target_operation cloudwatch_alarm_operations[] = {
-    { "PutMetricAlarm", put_metric_alarm },
-    { "DescribeAlarms", cloudwatch_describe_alarms },
-    { "DescribeAlarmsForMetric", cloudwatch_describe_alarms_for_metric },
-    { "DescribeAlarmHistory", cloudwatch_describe_alarm_history },
-    { "DeleteAlarms", delete_alarms },
-    { "EnableAlarmActions", switch_alarm_actions },
-    { "DisableAlarmActions", switch_alarm_actions },
-    { "SetAlarmState", set_alarm_state },
-    { "ListTagsForResource", list_tags_for_resource },
-    { "TagResource", tag_resource },
-    { "UntagResource", untag_resource },
-    { NULL, NULL },
+const struct aws_operation cloudwatch_operations[] = {
+    READS("ListMetrics", cloudwatch_list_metrics),
+    READS("GetMetricData", cloudwatch_get_metric_data),
+    READS("GetMetricStatistics", cloudwatch_get_metric_statistics),
+    CHANGES("PutMetricAlarm", put_metric_alarm),
+    READS("DescribeAlarms", cloudwatch_describe_alarms),
+    READS("DescribeAlarmsForMetric", cloudwatch_describe_alarms_for_metric),
+    READS("DescribeAlarmHistory", cloudwatch_describe_alarm_history),
+    CHANGES("DeleteAlarms", delete_alarms),
+    CHANGES("EnableAlarmActions", switch_alarm_actions),
+    CHANGES("DisableAlarmActions", switch_alarm_actions),
+    CHANGES("SetAlarmState", set_alarm_state),
+    READS("ListTagsForResource", list_tags_for_resource),
+    CHANGES("TagResource", tag_resource),
+    CHANGES("UntagResource", untag_resource),
+    { .name = NULL },
 };

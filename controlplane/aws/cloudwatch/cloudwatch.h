@@ -11,8 +11,10 @@
 
 #include "controlplane/call/target.h"
 
-/* A NULL name ends each table. */
-extern const struct target_operation cloudwatch_metric_operations[];
-extern const struct target_operation cloudwatch_alarm_operations[];
+extern const struct aws_operation cloudwatch_operations[];
+
+void cloudwatch_list_metrics(struct call *c);
+void cloudwatch_get_metric_data(struct call *c);
+void cloudwatch_get_metric_statistics(struct call *c);
 
 #endif

@@ -66,24 +66,17 @@ static void defer_call(struct call *c, json_t *(*run)(struct metric_job *job), c
     target_refuse(c, "Throttling", "Rate exceeded: too many metric queries are waiting.");
 }
 
-static void list_metrics(struct call *c)
+void cloudwatch_list_metrics(struct call *c)
 {
     defer_call(c, metric_job_list_metrics, "InvalidParameterValue");
 }
 
-static void get_metric_data(struct call *c)
+void cloudwatch_get_metric_data(struct call *c)
 {
     defer_call(c, metric_job_get_data, "InvalidNextToken");
 }
 
-static void get_metric_statistics(struct call *c)
+void cloudwatch_get_metric_statistics(struct call *c)
 {
     defer_call(c, metric_job_get_statistics, "InvalidParameterValue");
 }
-
-const struct target_operation cloudwatch_metric_operations[] = {
-    { "ListMetrics", list_metrics },
-    { "GetMetricData", get_metric_data },
-    { "GetMetricStatistics", get_metric_statistics },
-    { NULL, NULL },
-};

@@ -6,7 +6,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-enum { FILTER_TEXT_MAX = 80, PAGE_LEAST = 5, PAGE_MOST = 1000, TAGS_MAX = 50 };
+enum { FILTER_TEXT_MAX = 80, PAGE_LEAST = 5, PAGE_MOST = 1000 };
 
 struct str ec2_numbered(struct call *c, const char *name, unsigned i)
 {
@@ -274,44 +274,6 @@ void ec2_put_tags(struct buf *b, const json_t *tags)
         buf_put_text(b, "</item>");
     }
     buf_put_text(b, "</tagSet>");
-}
-
-json_t *ec2_read_tags(struct call *c, const char *prefix)
-{
-    json_t *ret = json_object();
-    const char *key;
-
-    for (unsigned i = 1; (key = ec2_text(c, arena_printf(c->arena, "%s.%u.Key", prefix, i))); i++) {
-        const char *value = ec2_text(c, arena_printf(c->arena, "%s.%u.Value", prefix, i));
-
-        if (!*key || strlen(key) > 128 || (value && strlen(value) > 256) ||
-            strncmp(key, "aws:", 4) == 0)
-            call_refuse(
-                c, 400, "InvalidParameterValue", "",
-                "Tag '%.128s': the key must have 1 to 128 characters and must not begin with aws:, and the "
-                "value must have at most 256 characters.",
-                key);
-        else
-            json_object_set_new(ret, key, json_string(value ? value : ""));
-    }
-    if (json_object_size(ret) > TAGS_MAX)
-        call_refuse(c, 400, "TagLimitExceeded", "", "At most %d tags are allowed.", TAGS_MAX);
-    return ret;
-}
-
-json_t *ec2_specified_tags(struct call *c, const char *type)
-{
-    struct str its;
-
-    for (unsigned i = 1;; i++) {
-        const char *at = arena_printf(c->arena, "TagSpecification.%u", i);
-
-        its = call_query(c, arena_printf(c->arena, "%s.ResourceType", at), 0);
-        if (!its.p)
-            return json_object();
-        if (str_is(its, type))
-            return ec2_read_tags(c, arena_printf(c->arena, "%s.Tag", at));
-    }
 }
 
 const json_t *ec2_tags_of(struct call *c, const char *id)

@@ -20,7 +20,7 @@
 #ifndef KLAMM_CONTROLPLANE_AWS_EC2_EC2_H
 #define KLAMM_CONTROLPLANE_AWS_EC2_EC2_H
 
-#include "controlplane/call/call.h"
+#include "controlplane/call/service.h"
 
 enum { QUERY_VALUES_MAX = 200, QUERY_FILTERS_MAX = 20, EC2_ITEMS_MAX = 100, EC2_RULES_MAX = 200 };
 
@@ -62,10 +62,8 @@ const char *ec2_text(struct call *c, const char *name);
 /* `<name>text</name>`, appended. */
 void ec2_put(struct buf *b, const char *name, const char *text);
 void ec2_put_tags(struct buf *b, const json_t *tags);
-/* What the form's `prefix`.1.Key and .Value say, a new object; refuses what cannot be a tag. */
-json_t *ec2_read_tags(struct call *c, const char *prefix);
-/* Those of TagSpecification for things of a `type`. */
-json_t *ec2_specified_tags(struct call *c, const char *type);
+/* The tags of TagSpecification, a new object; refuses what cannot be a tag. */
+json_t *ec2_specified_tags(struct call *c);
 /* The tags of a resource, borrowed, or NULL. */
 const json_t *ec2_tags_of(struct call *c, const char *id);
 
@@ -93,13 +91,10 @@ const char *ec2_group_id(struct call *c, const char *name);
 /* Returns the rule with that ID, borrowed, or NULL. */
 const json_t *ec2_rule(struct call *c, const char *id);
 
-/* Runs c->action, which the caller is permitted to call. c->body and c->query must hold the same request
- * (controlplane/permissions/models.h). Fills c->xml or refuses. */
-void ec2_dispatch(struct call *c);
+/* Their handlers need the same request in c->body and c->query (controlplane/permissions/models.h). */
+extern const struct aws_operation ec2_operations[];
 /* Refuses an action that klamm does not have, with advice. SDKs do not retry the error. */
 void ec2_refuse_action(struct call *c, const char *action);
-/* Returns the name of the i-th supported action, or NULL after the last. */
-const char *ec2_action_name(unsigned i);
 /* Refuses the parts of a request that a handler would skip, and answers DryRun. Returns false if the call was
  * refused. */
 bool ec2_check_request(struct call *c);

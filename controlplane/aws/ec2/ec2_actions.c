@@ -2,42 +2,35 @@
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
 
-static const struct action {
-    const char *name;
-    rest_fn handle;
-} actions[] = {
-    { "DescribeSubnets", ec2_describe_subnets },
-    { "DescribeVpcs", ec2_describe_vpcs },
-    { "DescribeAvailabilityZones", ec2_describe_zones },
-    { "DescribeVpcAttribute", ec2_describe_vpc_attribute },
-    { "CreateVpc", ec2_create_vpc },
-    { "DeleteVpc", ec2_delete_vpc },
-    { "ModifyVpcAttribute", ec2_modify_vpc_attribute },
-    { "CreateSubnet", ec2_create_subnet },
-    { "DeleteSubnet", ec2_delete_subnet },
-    { "ModifySubnetAttribute", ec2_modify_subnet_attribute },
-    { "DescribeNetworkInterfaces", ec2_describe_network_interfaces },
-    { "DescribeRouteTables", ec2_describe_route_tables },
-    { "DescribeSecurityGroups", ec2_describe_security_groups },
-    { "CreateSecurityGroup", ec2_create_security_group },
-    { "DeleteSecurityGroup", ec2_delete_security_group },
-    { "DescribeSecurityGroupRules", ec2_describe_security_group_rules },
-    { "AuthorizeSecurityGroupIngress", ec2_authorize_ingress },
-    { "AuthorizeSecurityGroupEgress", ec2_authorize_egress },
-    { "RevokeSecurityGroupIngress", ec2_revoke_ingress },
-    { "RevokeSecurityGroupEgress", ec2_revoke_egress },
-    { "ModifySecurityGroupRules", ec2_modify_rules },
-    { "UpdateSecurityGroupRuleDescriptionsIngress", ec2_describe_ingress_anew },
-    { "UpdateSecurityGroupRuleDescriptionsEgress", ec2_describe_egress_anew },
-    { "CreateTags", ec2_create_tags },
-    { "DeleteTags", ec2_delete_tags },
-    { "DescribeTags", ec2_describe_tags },
+const struct aws_operation ec2_operations[] = {
+    READS("DescribeSubnets", ec2_describe_subnets),
+    READS("DescribeVpcs", ec2_describe_vpcs),
+    READS("DescribeAvailabilityZones", ec2_describe_zones),
+    READS("DescribeVpcAttribute", ec2_describe_vpc_attribute),
+    CHANGES("CreateVpc", ec2_create_vpc),
+    CHANGES("DeleteVpc", ec2_delete_vpc),
+    CHANGES("ModifyVpcAttribute", ec2_modify_vpc_attribute),
+    CHANGES("CreateSubnet", ec2_create_subnet),
+    CHANGES("DeleteSubnet", ec2_delete_subnet),
+    CHANGES("ModifySubnetAttribute", ec2_modify_subnet_attribute),
+    READS("DescribeNetworkInterfaces", ec2_describe_network_interfaces),
+    READS("DescribeRouteTables", ec2_describe_route_tables),
+    READS("DescribeSecurityGroups", ec2_describe_security_groups),
+    CHANGES("CreateSecurityGroup", ec2_create_security_group),
+    CHANGES("DeleteSecurityGroup", ec2_delete_security_group),
+    READS("DescribeSecurityGroupRules", ec2_describe_security_group_rules),
+    CHANGES("AuthorizeSecurityGroupIngress", ec2_authorize_ingress),
+    CHANGES("AuthorizeSecurityGroupEgress", ec2_authorize_egress),
+    CHANGES("RevokeSecurityGroupIngress", ec2_revoke_ingress),
+    CHANGES("RevokeSecurityGroupEgress", ec2_revoke_egress),
+    CHANGES("ModifySecurityGroupRules", ec2_modify_rules),
+    CHANGES("UpdateSecurityGroupRuleDescriptionsIngress", ec2_describe_ingress_anew),
+    CHANGES("UpdateSecurityGroupRuleDescriptionsEgress", ec2_describe_egress_anew),
+    CHANGES("CreateTags", ec2_create_tags),
+    CHANGES("DeleteTags", ec2_delete_tags),
+    READS("DescribeTags", ec2_describe_tags),
+    { .name = NULL },
 };
-
-const char *ec2_action_name(unsigned i)
-{
-    return i < ARRAY_LEN(actions) ? actions[i].name : NULL;
-}
 
 static const char *get_advice(const char *action)
 {
@@ -70,16 +63,4 @@ void ec2_refuse_action(struct call *c, const char *action)
 {
     call_refuse(c, 400, "InvalidAction", "", "The EC2 action %.80s is not supported by klamm. %s", action,
                 get_advice(action));
-}
-
-void ec2_dispatch(struct call *c)
-{
-    for (size_t i = 0; i < ARRAY_LEN(actions); i++) {
-        if (strcmp(c->action, actions[i].name) != 0)
-            continue;
-        if (ec2_check_request(c))
-            actions[i].handle(c);
-        return;
-    }
-    ec2_refuse_action(c, c->action);
 }

@@ -205,7 +205,7 @@ static void check_new(struct call *c, const char *name, const char *description,
 void ec2_create_security_group(struct call *c)
 {
     const char *name = ec2_text(c, "GroupName"), *description = ec2_text(c, "GroupDescription");
-    json_t *tags = ec2_specified_tags(c, "security-group"), *group;
+    json_t *tags = ec2_specified_tags(c), *group;
     const char *id = ec2_new_id(c, "sg-"), *vpc = ec2_text(c, "VpcId");
 
     check_new(c, name, description, vpc ? vpc : c->config->vpc_id);

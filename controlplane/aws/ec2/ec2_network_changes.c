@@ -86,7 +86,7 @@ static json_t *make_default_group(struct call *c, const char *id, const char *vp
 void ec2_create_vpc(struct call *c)
 {
     const char *id = ec2_new_id(c, "vpc-"), *group = ec2_new_id(c, "sg-"), *cidr;
-    json_t *tags = ec2_specified_tags(c, "vpc");
+    json_t *tags = ec2_specified_tags(c);
     struct cidr range;
     size_t n;
 
@@ -190,7 +190,7 @@ void ec2_create_subnet(struct call *c)
                     EC2_SUBNETS_MAX);
     document = json_pack("{s:s, s:s, s:s, s:s*, s:o}", VPCS_TYPE, "subnet", "cidr", cidr, "zone",
                          zone ? zone : choose_zone(c, vpc.id, all, n), "vpc", vpc.is_default ? NULL : vpc.id,
-                         "tags", ec2_specified_tags(c, "subnet"));
+                         "tags", ec2_specified_tags(c));
     if (call_refused(c)) {
         json_decref(document);
         return;

@@ -350,7 +350,7 @@ static const char *find_same(json_t *rules, const json_t *is)
 static void add_rules(struct call *c, json_t *group, json_t *wanted, json_t *ret_ids)
 {
     json_t *rules = json_object_get(group, "rules"),
-           *tags = ec2_specified_tags(c, "security-group-rule"), *rule;
+           *tags = ec2_specified_tags(c), *rule;
     size_t i;
 
     json_array_foreach(wanted, i, rule)

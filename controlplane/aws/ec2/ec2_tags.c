@@ -1,6 +1,20 @@
 /* Tags of security groups, their rules, subnets and VPCs. */
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
+#include "controlplane/call/tags.h"
+
+/* The limit applies to each request, not to the resource. */
+static const struct tag_rules tag_rules = {
+    "Tag", "Key", "Value", 50, .invalid = "InvalidParameterValue", .too_many = "TagLimitExceeded"
+};
+
+/* ec2_check_request allows only one specification, of the operation's resource type. */
+json_t *ec2_specified_tags(struct call *c)
+{
+    const json_t *specification = json_array_get(json_object_get(c->body, "TagSpecification"), 0);
+
+    return tags_merge(c, &tag_rules, NULL, json_object_get(specification, "Tag"));
+}
 
 struct owner {
     const char *rule, *group;
@@ -99,7 +113,7 @@ static void set(json_t *tags, const json_t *wanted)
 
 void ec2_create_tags(struct call *c)
 {
-    json_t *wanted = ec2_read_tags(c, "Tag");
+    json_t *wanted = tags_add(c, &tag_rules, NULL);
 
     if (!json_object_size(wanted))
         call_refuse(c, 400, "MissingParameter", "",
@@ -111,29 +125,15 @@ void ec2_create_tags(struct call *c)
 /* All of them when none is named. */
 static void unset(json_t *tags, const json_t *wanted)
 {
-    const char *key;
-    json_t *value;
+    json_t *left = json_array_size(wanted) ? tags_remove_matching(&tag_rules, tags, wanted) : json_object();
 
-    if (!json_object_size(wanted))
-        json_object_clear(tags);
-    json_object_foreach ((json_t *)(uintptr_t)wanted, key, value)
-        if (json_is_null(value) || json_equal(value, json_object_get(tags, key)))
-            json_object_del(tags, key);
+    json_object_clear(tags);
+    json_object_update_new(tags, left);
 }
 
-/* A key alone takes the tag away, a key with a value only the tag that has it. */
 void ec2_delete_tags(struct call *c)
 {
-    json_t *wanted = json_object();
-    const char *key;
-
-    for (unsigned i = 1; (key = ec2_text(c, arena_printf(c->arena, "Tag.%u.Key", i))); i++) {
-        const char *value = ec2_text(c, arena_printf(c->arena, "Tag.%u.Value", i));
-
-        json_object_set_new(wanted, key, value ? json_string(value) : json_null());
-    }
-    change_all(c, wanted, unset);
-    json_decref(wanted);
+    change_all(c, json_object_get(c->body, "Tag"), unset);
 }
 
 static void tell(struct call *c, struct ec2_question *q, const char *id, const char *type,

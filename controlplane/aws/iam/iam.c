@@ -3,6 +3,8 @@
 
 #include "common/json.h"
 #include "controlplane/call/caller.h"
+#include "controlplane/fleet/handing.h"
+#include "controlplane/fleet/security/book_catalog.h"
 
 /* --- what klamm's users have none of --- */
 
@@ -79,120 +81,115 @@ static void get_user(struct call *c, const struct entity_kind *k)
 
 /* --- the table --- */
 
-static const struct action {
-    const char *name;
+struct action {
     iam_fn handle;
     const struct entity_kind *kind;
-} actions[] = {
-    { "CreateUser", iam_create, &entity_user },
-    { "CreateGroup", iam_create, &entity_group },
-    { "CreateRole", iam_create, &entity_role },
-    { "CreateInstanceProfile", iam_create, &entity_profile },
-    { "CreatePolicy", iam_create_policy, &entity_policy },
-    { "GetUser", get_user, &entity_user },
-    { "GetGroup", iam_get_group, &entity_group },
-    { "GetRole", iam_get, &entity_role },
-    { "GetInstanceProfile", iam_get, &entity_profile },
-    { "ListUsers", iam_list, &entity_user },
-    { "ListGroups", iam_list, &entity_group },
-    { "ListRoles", iam_list, &entity_role },
-    { "ListInstanceProfiles", iam_list, &entity_profile },
-    { "ListPolicies", iam_list_policies, &entity_policy },
-    { "UpdateUser", iam_update, &entity_user },
-    { "UpdateGroup", iam_update, &entity_group },
-    { "UpdateRole", iam_update_role, &entity_role },
-    { "UpdateRoleDescription", iam_update_description, &entity_role },
-    { "UpdateAssumeRolePolicy", iam_update_trust, &entity_role },
-    { "DeleteUser", iam_delete, &entity_user },
-    { "DeleteGroup", iam_delete, &entity_group },
-    { "DeleteRole", iam_delete, &entity_role },
-    { "DeleteInstanceProfile", iam_delete, &entity_profile },
-    { "AddUserToGroup", iam_add_user, &entity_group },
-    { "RemoveUserFromGroup", iam_remove_user, &entity_group },
-    { "ListGroupsForUser", iam_list_groups_of_user, &entity_user },
-    { "AddRoleToInstanceProfile", iam_add_role, &entity_profile },
-    { "RemoveRoleFromInstanceProfile", iam_remove_role, &entity_profile },
-    { "ListInstanceProfilesForRole", iam_list_profiles_of_role, &entity_role },
-    { "PutUserPolicy", iam_put_inline, &entity_user },
-    { "PutGroupPolicy", iam_put_inline, &entity_group },
-    { "PutRolePolicy", iam_put_inline, &entity_role },
-    { "GetUserPolicy", iam_get_inline, &entity_user },
-    { "GetGroupPolicy", iam_get_inline, &entity_group },
-    { "GetRolePolicy", iam_get_inline, &entity_role },
-    { "DeleteUserPolicy", iam_delete_inline, &entity_user },
-    { "DeleteGroupPolicy", iam_delete_inline, &entity_group },
-    { "DeleteRolePolicy", iam_delete_inline, &entity_role },
-    { "ListUserPolicies", iam_list_inline, &entity_user },
-    { "ListGroupPolicies", iam_list_inline, &entity_group },
-    { "ListRolePolicies", iam_list_inline, &entity_role },
-    { "AttachUserPolicy", iam_attach, &entity_user },
-    { "AttachGroupPolicy", iam_attach, &entity_group },
-    { "AttachRolePolicy", iam_attach, &entity_role },
-    { "DetachUserPolicy", iam_detach, &entity_user },
-    { "DetachGroupPolicy", iam_detach, &entity_group },
-    { "DetachRolePolicy", iam_detach, &entity_role },
-    { "ListAttachedUserPolicies", iam_list_attached, &entity_user },
-    { "ListAttachedGroupPolicies", iam_list_attached, &entity_group },
-    { "ListAttachedRolePolicies", iam_list_attached, &entity_role },
-    { "PutUserPermissionsBoundary", iam_put_boundary, &entity_user },
-    { "PutRolePermissionsBoundary", iam_put_boundary, &entity_role },
-    { "DeleteUserPermissionsBoundary", iam_delete_boundary, &entity_user },
-    { "DeleteRolePermissionsBoundary", iam_delete_boundary, &entity_role },
-    { "ListEntitiesForPolicy", iam_list_entities, &entity_policy },
-    { "TagUser", iam_tag, &entity_user },
-    { "TagRole", iam_tag, &entity_role },
-    { "TagInstanceProfile", iam_tag, &entity_profile },
-    { "TagPolicy", iam_tag, &entity_policy },
-    { "UntagUser", iam_untag, &entity_user },
-    { "UntagRole", iam_untag, &entity_role },
-    { "UntagInstanceProfile", iam_untag, &entity_profile },
-    { "UntagPolicy", iam_untag, &entity_policy },
-    { "ListUserTags", iam_list_tags, &entity_user },
-    { "ListRoleTags", iam_list_tags, &entity_role },
-    { "ListInstanceProfileTags", iam_list_tags, &entity_profile },
-    { "ListPolicyTags", iam_list_tags, &entity_policy },
-    { "GetPolicy", iam_get_policy, &entity_policy },
-    { "DeletePolicy", iam_delete_policy, &entity_policy },
-    { "CreatePolicyVersion", iam_create_version, &entity_policy },
-    { "GetPolicyVersion", iam_get_version, &entity_policy },
-    { "ListPolicyVersions", iam_list_versions, &entity_policy },
-    { "DeletePolicyVersion", iam_delete_version, &entity_policy },
-    { "SetDefaultPolicyVersion", iam_set_default, &entity_policy },
-    { "CreateAccessKey", iam_create_key, &entity_user },
-    { "ListAccessKeys", iam_list_keys, &entity_user },
-    { "UpdateAccessKey", iam_update_key, &entity_user },
-    { "DeleteAccessKey", iam_delete_key, &entity_user },
-    { "GetAccessKeyLastUsed", iam_key_last_used, &entity_user },
-    { "ListSSHPublicKeys", list_ssh_keys, &entity_user },
-    { "ListSigningCertificates", list_certificates, &entity_user },
-    { "ListMFADevices", list_devices, &entity_user },
-    { "ListVirtualMFADevices", list_virtual_devices, NULL },
-    { "ListServiceSpecificCredentials", list_service_credentials, &entity_user },
-    { "ListAccountAliases", list_account_aliases, NULL },
-    { "GetLoginProfile", no_login_profile, &entity_user },
-    { "DeleteLoginProfile", no_login_profile, &entity_user },
 };
 
-const char *iam_action_name(unsigned i)
+static void run_action(struct call *c)
 {
-    return i < ARRAY_LEN(actions) ? actions[i].name : NULL;
-}
+    const struct action *a = c->operation->context;
 
-void iam_dispatch(struct call *c)
-{
-    const char *name = json_get_text(c->body, "Action");
-    const struct action *a = actions;
-
-    while (a < actions + ARRAY_LEN(actions) && strcmp(a->name, name) != 0)
-        a++;
-    if (a == actions + ARRAY_LEN(actions)) {
-        call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not supported by klamm.",
-                    name);
-        return;
-    }
-    c->action = a->name;
-    if (json_string_length(json_object_get(c->body, "Tags")) == 0 &&
-        json_is_string(json_object_get(c->body, "Tags"))) /* an empty list */
+    if (json_has_text(c->body, "Tags", "")) /* an empty list */
         json_object_del(c->body, "Tags");
-    a->handle(c, a->kind);
+    if (handing_refuses(c->fleet, str_of(c->operation->name)))
+        entity_full(c,
+                    "The users, roles, groups, policies and access keys of this installation have reached "
+                    "their size limit of %d MiB. Delete some of them, or remove tags.",
+                    BOOK_CATALOG_BYTES_MAX >> 20);
+    else
+        a->handle(c, a->kind);
 }
+
+#define RUN(handler, kind) run_action, .context = &(const struct action){ handler, kind }
+
+const struct aws_operation iam_operations[] = {
+    CHANGES("CreateUser", RUN(iam_create, &entity_user)),
+    CHANGES("CreateGroup", RUN(iam_create, &entity_group)),
+    CHANGES("CreateRole", RUN(iam_create, &entity_role)),
+    CHANGES("CreateInstanceProfile", RUN(iam_create, &entity_profile)),
+    CHANGES("CreatePolicy", RUN(iam_create_policy, &entity_policy)),
+    READS("GetUser", RUN(get_user, &entity_user)),
+    READS("GetGroup", RUN(iam_get_group, &entity_group)),
+    READS("GetRole", RUN(iam_get, &entity_role)),
+    READS("GetInstanceProfile", RUN(iam_get, &entity_profile)),
+    READS("ListUsers", RUN(iam_list, &entity_user)),
+    READS("ListGroups", RUN(iam_list, &entity_group)),
+    READS("ListRoles", RUN(iam_list, &entity_role)),
+    READS("ListInstanceProfiles", RUN(iam_list, &entity_profile)),
+    READS("ListPolicies", RUN(iam_list_policies, &entity_policy)),
+    CHANGES("UpdateUser", RUN(iam_update, &entity_user)),
+    CHANGES("UpdateGroup", RUN(iam_update, &entity_group)),
+    CHANGES("UpdateRole", RUN(iam_update_role, &entity_role)),
+    CHANGES("UpdateRoleDescription", RUN(iam_update_description, &entity_role)),
+    CHANGES("UpdateAssumeRolePolicy", RUN(iam_update_trust, &entity_role)),
+    CHANGES("DeleteUser", RUN(iam_delete, &entity_user)),
+    CHANGES("DeleteGroup", RUN(iam_delete, &entity_group)),
+    CHANGES("DeleteRole", RUN(iam_delete, &entity_role)),
+    CHANGES("DeleteInstanceProfile", RUN(iam_delete, &entity_profile)),
+    CHANGES("AddUserToGroup", RUN(iam_add_user, &entity_group)),
+    CHANGES("RemoveUserFromGroup", RUN(iam_remove_user, &entity_group)),
+    READS("ListGroupsForUser", RUN(iam_list_groups_of_user, &entity_user)),
+    CHANGES("AddRoleToInstanceProfile", RUN(iam_add_role, &entity_profile)),
+    CHANGES("RemoveRoleFromInstanceProfile", RUN(iam_remove_role, &entity_profile)),
+    READS("ListInstanceProfilesForRole", RUN(iam_list_profiles_of_role, &entity_role)),
+    CHANGES("PutUserPolicy", RUN(iam_put_inline, &entity_user)),
+    CHANGES("PutGroupPolicy", RUN(iam_put_inline, &entity_group)),
+    CHANGES("PutRolePolicy", RUN(iam_put_inline, &entity_role)),
+    READS("GetUserPolicy", RUN(iam_get_inline, &entity_user)),
+    READS("GetGroupPolicy", RUN(iam_get_inline, &entity_group)),
+    READS("GetRolePolicy", RUN(iam_get_inline, &entity_role)),
+    CHANGES("DeleteUserPolicy", RUN(iam_delete_inline, &entity_user)),
+    CHANGES("DeleteGroupPolicy", RUN(iam_delete_inline, &entity_group)),
+    CHANGES("DeleteRolePolicy", RUN(iam_delete_inline, &entity_role)),
+    READS("ListUserPolicies", RUN(iam_list_inline, &entity_user)),
+    READS("ListGroupPolicies", RUN(iam_list_inline, &entity_group)),
+    READS("ListRolePolicies", RUN(iam_list_inline, &entity_role)),
+    CHANGES("AttachUserPolicy", RUN(iam_attach, &entity_user)),
+    CHANGES("AttachGroupPolicy", RUN(iam_attach, &entity_group)),
+    CHANGES("AttachRolePolicy", RUN(iam_attach, &entity_role)),
+    CHANGES("DetachUserPolicy", RUN(iam_detach, &entity_user)),
+    CHANGES("DetachGroupPolicy", RUN(iam_detach, &entity_group)),
+    CHANGES("DetachRolePolicy", RUN(iam_detach, &entity_role)),
+    READS("ListAttachedUserPolicies", RUN(iam_list_attached, &entity_user)),
+    READS("ListAttachedGroupPolicies", RUN(iam_list_attached, &entity_group)),
+    READS("ListAttachedRolePolicies", RUN(iam_list_attached, &entity_role)),
+    CHANGES("PutUserPermissionsBoundary", RUN(iam_put_boundary, &entity_user)),
+    CHANGES("PutRolePermissionsBoundary", RUN(iam_put_boundary, &entity_role)),
+    CHANGES("DeleteUserPermissionsBoundary", RUN(iam_delete_boundary, &entity_user)),
+    CHANGES("DeleteRolePermissionsBoundary", RUN(iam_delete_boundary, &entity_role)),
+    READS("ListEntitiesForPolicy", RUN(iam_list_entities, &entity_policy)),
+    CHANGES("TagUser", RUN(iam_tag, &entity_user)),
+    CHANGES("TagRole", RUN(iam_tag, &entity_role)),
+    CHANGES("TagInstanceProfile", RUN(iam_tag, &entity_profile)),
+    CHANGES("TagPolicy", RUN(iam_tag, &entity_policy)),
+    CHANGES("UntagUser", RUN(iam_untag, &entity_user)),
+    CHANGES("UntagRole", RUN(iam_untag, &entity_role)),
+    CHANGES("UntagInstanceProfile", RUN(iam_untag, &entity_profile)),
+    CHANGES("UntagPolicy", RUN(iam_untag, &entity_policy)),
+    READS("ListUserTags", RUN(iam_list_tags, &entity_user)),
+    READS("ListRoleTags", RUN(iam_list_tags, &entity_role)),
+    READS("ListInstanceProfileTags", RUN(iam_list_tags, &entity_profile)),
+    READS("ListPolicyTags", RUN(iam_list_tags, &entity_policy)),
+    READS("GetPolicy", RUN(iam_get_policy, &entity_policy)),
+    CHANGES("DeletePolicy", RUN(iam_delete_policy, &entity_policy)),
+    CHANGES("CreatePolicyVersion", RUN(iam_create_version, &entity_policy)),
+    READS("GetPolicyVersion", RUN(iam_get_version, &entity_policy)),
+    READS("ListPolicyVersions", RUN(iam_list_versions, &entity_policy)),
+    CHANGES("DeletePolicyVersion", RUN(iam_delete_version, &entity_policy)),
+    CHANGES("SetDefaultPolicyVersion", RUN(iam_set_default, &entity_policy)),
+    CHANGES("CreateAccessKey", RUN(iam_create_key, &entity_user)),
+    READS("ListAccessKeys", RUN(iam_list_keys, &entity_user)),
+    CHANGES("UpdateAccessKey", RUN(iam_update_key, &entity_user)),
+    CHANGES("DeleteAccessKey", RUN(iam_delete_key, &entity_user)),
+    READS("GetAccessKeyLastUsed", RUN(iam_key_last_used, &entity_user)),
+    READS("ListSSHPublicKeys", RUN(list_ssh_keys, &entity_user)),
+    READS("ListSigningCertificates", RUN(list_certificates, &entity_user)),
+    READS("ListMFADevices", RUN(list_devices, &entity_user)),
+    READS("ListVirtualMFADevices", RUN(list_virtual_devices, NULL)),
+    READS("ListServiceSpecificCredentials", RUN(list_service_credentials, &entity_user)),
+    READS("ListAccountAliases", RUN(list_account_aliases, NULL)),
+    READS("GetLoginProfile", RUN(no_login_profile, &entity_user)),
+    CHANGES("DeleteLoginProfile", RUN(no_login_profile, &entity_user)),
+    { .name = NULL },
+};

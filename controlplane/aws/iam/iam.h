@@ -8,6 +8,7 @@
 
 #include "api/iam/policy.h"
 #include "controlplane/call/documents.h"
+#include "controlplane/call/tags.h"
 #include "controlplane/store/access.h"
 
 /* What users, groups, roles and instance profiles have in common. */
@@ -20,7 +21,7 @@ struct entity_kind {
     unsigned most;
     unsigned name_most;
     unsigned inline_most; /* characters of all its inline policies, without blanks */
-    bool tagged;
+    const struct tag_rules *tags; /* NULL: it has none */
 };
 
 extern const struct entity_kind entity_user, entity_group, entity_role, entity_profile,
@@ -28,10 +29,7 @@ extern const struct entity_kind entity_user, entity_group, entity_role, entity_p
 
 typedef void (*iam_fn)(struct call *c, const struct entity_kind *k);
 
-/* The action of c->body. Sets c->answer, unless it answers nothing, or refuses. */
-void iam_dispatch(struct call *c);
-/* Returns the name of the i-th supported action, or NULL after the last. */
-const char *iam_action_name(unsigned i);
+extern const struct aws_operation iam_operations[];
 
 /* --- iam_entity.c: what all calls share --- */
 

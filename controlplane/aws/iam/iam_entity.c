@@ -14,13 +14,19 @@
 
 enum { PATH_MAX_CHARACTERS = 512, DOCUMENT_MAX = 131072, PAGE_MOST = 1000, PAGE_USUAL = 100 };
 
+#define TAG_RULES "Tags", "Key", "Value", 50, "InvalidInput", .malformed = "SerializationException"
+
+static const struct tag_rules resource_tags = { TAG_RULES };
+/* As on AWS. Otherwise, an old value could remain in effect for aws:PrincipalTag, which ignores case. */
+static const struct tag_rules principal_tags = { TAG_RULES, .ignores_case = true };
+
 /* Quotas of an account as it is made (IAM User Guide, "IAM and AWS STS quotas"). */
 const struct entity_kind entity_user = { "user", "User", "Users", "AIDA", "UsersPerAccount",
-                                         5000,   64,     2048,    true };
+                                         5000,   64,     2048,    &principal_tags };
 const struct entity_kind entity_group = { "group", "Group", "Groups", "AGPA", "GroupsPerAccount",
-                                          300,     128,     5120,     false };
+                                          300,     128,     5120,     NULL };
 const struct entity_kind entity_role = { "role", "Role", "Roles", "AROA", "RolesPerAccount",
-                                         1000,   64,     10240,   true };
+                                         1000,   64,     10240,   &principal_tags };
 const struct entity_kind entity_profile = { "instance-profile",
                                             "InstanceProfile",
                                             "InstanceProfiles",
@@ -29,9 +35,9 @@ const struct entity_kind entity_profile = { "instance-profile",
                                             1000,
                                             128,
                                             0,
-                                            true };
+                                            &resource_tags };
 const struct entity_kind entity_policy = {
-    "policy", "Policy", "Policies", "ANPA", "PoliciesPerAccount", 1500, 128, 0, true
+    "policy", "Policy", "Policies", "ANPA", "PoliciesPerAccount", 1500, 128, 0, &resource_tags
 };
 
 /* --- what came in --- */
@@ -265,8 +271,7 @@ json_t *entity_told(struct call *c, const struct entity_kind *k, const json_t *d
     if (k == &entity_profile)
         json_object_set_new(told, "Roles", roles_of(c, document));
     if (whole && json_object_size(tags))
-        json_object_set_new(told, "Tags",
-                            tags_told(&(struct tag_names){ "Key", "Value", "", 0 }, tags));
+        json_object_set_new(told, "Tags", tags_list(&resource_tags, tags));
     if (whole && boundary)
         json_object_set_new(told, "PermissionsBoundary",
                             json_pack("{s:s, s:s}", "PermissionsBoundaryType", "Policy",

@@ -65,8 +65,8 @@ void iam_create(struct call *c, const struct entity_kind *k)
                                  entity_path(c, "Path", "/"), "id", entity_id(c, k->prefix, 17),
                                  "created", (json_int_t)c->now_ms);
 
-    if (k->tagged)
-        json_object_set_new(document, "tags", iam_tags_added(c, k, NULL));
+    if (k->tags)
+        json_object_set_new(document, "tags", tags_add(c, k->tags, NULL));
     if (k == &entity_role)
         take_role(c, document);
     if (k == &entity_role || k == &entity_user)

@@ -12,9 +12,4 @@ bool iam_member_flag(struct call *c, const char *member);
 /* Returns PolicyUsageFilter: "PermissionsPolicy", "PermissionsBoundary" or "". */
 const char *iam_member_usage(struct call *c);
 
-/* As tags_added and tags_removed (documents.h), but the tag keys of users and roles are case-insensitive, as
- * on AWS. Otherwise, an old value could remain in effect for aws:PrincipalTag, which ignores case. */
-json_t *iam_tags_added(struct call *c, const struct entity_kind *k, const json_t *old);
-json_t *iam_tags_removed(struct call *c, const struct entity_kind *k, const json_t *old);
-
 #endif

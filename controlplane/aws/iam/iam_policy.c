@@ -6,8 +6,6 @@
 
 enum { SIZE_MOST = 6144, DESCRIPTION_MOST = 1000, ARN_MOST = 2048 };
 
-static const struct tag_names tag_names = { "Key", "Value", "InvalidInput", 50 };
-
 static bool is_of_aws(const char *arn)
 {
     return strncmp(arn, "arn:aws:iam::aws:", 17) == 0;
@@ -72,7 +70,7 @@ static json_t *told(struct call *c, const json_t *policy, bool whole)
     if (whole)
         json_object_set(o, "Description", json_object_get(policy, "description"));
     if (whole && json_object_size(tags))
-        json_object_set_new(o, "Tags", tags_told(&tag_names, tags));
+        json_object_set_new(o, "Tags", tags_list(entity_policy.tags, tags));
     return o;
 }
 
@@ -160,7 +158,7 @@ void iam_create_policy(struct call *c, const struct entity_kind *k)
                *text = entity_document(c, "PolicyDocument", IAM_IDENTITY_POLICY),
                *description = entity_text(c, "Description", DESCRIPTION_MOST, false),
                *path = entity_path(c, "Path", "/");
-    json_t *tags = tags_added(c, &tag_names, NULL), *policy;
+    json_t *tags = tags_add(c, k->tags, NULL), *policy;
     json_int_t now = c->now_ms / 1000 * 1000;
 
     iam_check_policy_size(c, text);

@@ -1,7 +1,5 @@
 /* Tags of users, roles, instance profiles and policies. */
-#include "controlplane/aws/iam/iam_members.h"
-
-static const struct tag_names tag_names = { "Key", "Value", "InvalidInput", 50 };
+#include "controlplane/aws/iam/iam.h"
 
 /* What a call names: a policy by its ARN, all else by its name. */
 static const json_t *tagged(struct call *c, const struct entity_kind *k)
@@ -9,25 +7,26 @@ static const json_t *tagged(struct call *c, const struct entity_kind *k)
     return k == &entity_policy ? iam_policy_named(c, true) : entity_named(c, k);
 }
 
+/* Takes `tags` over. */
+static void store_tags(struct call *c, const struct entity_kind *k, const json_t *document, json_t *tags)
+{
+    if (!call_refused(c))
+        entity_change(c, k, document, json_pack("{s:O}", "tags", tags));
+    json_decref(tags);
+}
+
 void iam_tag(struct call *c, const struct entity_kind *k)
 {
     const json_t *document = tagged(c, k);
-    json_t *tags = iam_tags_added(c, k, json_object_get(document, "tags"));
 
-    if (call_refused(c))
-        json_decref(tags);
-    else
-        entity_change(c, k, document, json_pack("{s:o}", "tags", tags));
+    store_tags(c, k, document, tags_add(c, k->tags, json_object_get(document, "tags")));
 }
 
 void iam_untag(struct call *c, const struct entity_kind *k)
 {
-    const json_t *document = tagged(c, k);
+    const json_t *document = tagged(c, k), *keys = json_object_get(c->body, "TagKeys");
 
-    if (document)
-        entity_change(
-            c, k, document,
-            json_pack("{s:o}", "tags", iam_tags_removed(c, k, json_object_get(document, "tags"))));
+    store_tags(c, k, document, tags_remove_keys(k->tags, json_object_get(document, "tags"), keys));
 }
 
 void iam_list_tags(struct call *c, const struct entity_kind *k)
@@ -35,7 +34,6 @@ void iam_list_tags(struct call *c, const struct entity_kind *k)
     const json_t *document = tagged(c, k);
 
     if (document)
-        c->answer = json_pack("{s:o, s:b}", "Tags",
-                              tags_told(&tag_names, json_object_get(document, "tags")),
+        c->answer = json_pack("{s:o, s:b}", "Tags", tags_list(k->tags, json_object_get(document, "tags")),
                               "IsTruncated", false);
 }

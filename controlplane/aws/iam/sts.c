@@ -68,43 +68,21 @@ static void get_session_token(struct call *c)
     sts_issue(c, &t);
 }
 
-static const struct action {
-    const char *name;
-    rest_fn handle;
-} actions[] = {
-    { "GetCallerIdentity", get_caller_identity },
-    { "GetSessionToken", get_session_token },
-    { "AssumeRole", sts_assume_role },
+const struct aws_operation sts_operations[] = {
+    READS("GetCallerIdentity", get_caller_identity),
+    READS("GetSessionToken", get_session_token),
+    TRANSIENT("AssumeRole", sts_assume_role),
+    { .name = NULL },
 };
 
-const char *sts_action_name(unsigned i)
-{
-    return i < ARRAY_LEN(actions) ? actions[i].name : NULL;
-}
-
-void sts_dispatch(struct call *c)
-{
-    const char *name = json_get_text(c->body, "Action");
-
-    for (unsigned i = 0; i < ARRAY_LEN(actions); i++)
-        if (strcmp(actions[i].name, name) == 0) {
-            c->action = actions[i].name;
-            actions[i].handle(c);
-            return;
-        }
-    call_refuse(c, 400, "InvalidAction", "", "The action %.80s is not supported by klamm.", name);
-}
-
-void sts_refuse_unsigned(struct call *c, struct str form)
+bool sts_refuse_unsigned(struct call *c, struct str form)
 {
     struct why ignored;
-    json_t *request = form_read(form, &ignored);
-    const char *name = json_get_text(request, "Action");
+    json_auto_t *request = form_read(form, &ignored);
+    const char *name = json_get_text_or_empty(request, "Action");
 
-    if (name && (strcmp(name, "AssumeRoleWithWebIdentity") == 0 || strcmp(name, "AssumeRoleWithSAML") == 0)) {
-        c->service = CALL_STS;
+    if (strcmp(name, "AssumeRoleWithWebIdentity") == 0 || strcmp(name, "AssumeRoleWithSAML") == 0)
         call_refuse(c, 400, "InvalidAction", "",
                     "The STS operation %s is not supported by klamm. " CALL_SEE_GUIDE, name);
-    }
-    json_decref(request);
+    return call_refused(c);
 }

@@ -3,15 +3,13 @@
 #define KLAMM_CONTROLPLANE_AWS_IAM_STS_H
 
 #include "api/iam/token.h"
-#include "controlplane/call/call.h"
+#include "controlplane/call/service.h"
 
-/* The action of c->body. Sets c->answer or refuses. */
-void sts_dispatch(struct call *c);
-/* Returns the name of the i-th supported action, or NULL after the last. */
-const char *sts_action_name(unsigned i);
+extern const struct aws_operation sts_operations[];
+
 /* For a request without a signature: refuses it by name if `form` asks for one of the federation actions,
- * which SDKs do not sign. */
-void sts_refuse_unsigned(struct call *c, struct str form);
+ * which SDKs do not sign. Returns whether it was refused. */
+bool sts_refuse_unsigned(struct call *c, struct str form);
 
 /* --- for the sts*.c files --- */
 

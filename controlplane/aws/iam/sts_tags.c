@@ -24,9 +24,9 @@ static const char *find_key(json_t *tags, const char *key)
 
 static void read_request_tags(struct call *c, json_t *tags)
 {
-    static const struct tag_names names = { "Key", "Value", "ValidationError", TAGS_MAX };
+    static const struct tag_rules rules = { "Tags", "Key", "Value", TAGS_MAX, .invalid = "ValidationError" };
     const json_t *list = sts_read_list(c, "Tags", TAGS_MAX);
-    json_t *given = list ? tags_added(c, &names, NULL) : NULL, *value;
+    json_t *given = tags_merge(c, &rules, NULL, list), *value;
     const char *key;
 
     json_object_foreach (given, key, value)

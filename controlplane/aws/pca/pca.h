@@ -26,7 +26,7 @@
 #include "controlplane/store/trust/authority_trust.h"
 #include "controlplane/store/certificate.h"
 
-extern const struct target_service pca_service;
+extern const struct aws_operation pca_operations[];
 
 enum { PCA_DAY_MS = 86400 * 1000, PCA_AGAIN_MS = 300 * 1000 };
 #define PCA_ARN "CertificateAuthorityArn"
@@ -81,8 +81,8 @@ void pca_get_certificate(struct call *c);
 void pca_revoke(struct call *c);
 
 /* pca_share.c */
-/* `old` with the body's Tags: a new object, also when it refuses. */
-json_t *pca_tags_given(struct call *c, const json_t *old);
+/* The Tags of a new CA: a new object, also if the call is refused. */
+json_t *pca_read_first_tags(struct call *c);
 void pca_list_tags(struct call *c);
 void pca_tag(struct call *c);
 void pca_untag(struct call *c);

@@ -137,7 +137,7 @@ void pca_create(struct call *c)
     check_configuration(c, json_object_get(c->body, "CertificateAuthorityConfiguration"));
     check_revocation(c);
     check_key_storage(c);
-    tags = pca_tags_given(c, NULL);
+    tags = pca_read_first_tags(c);
     if (!call_refused(c) && !arn)
         arn = make(c, type, usage, request, json_incref(tags));
     json_decref(tags);

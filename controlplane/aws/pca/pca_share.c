@@ -1,10 +1,10 @@
-#include <limits.h>
 #include <stdlib.h>
 
 #include "common/json.h"
 #include "common/text.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/call/new_policy.h"
+#include "controlplane/call/tags.h"
 #include "controlplane/spec/policy.h"
 
 enum { PAGE_MAX = 1000 };
@@ -33,32 +33,18 @@ static json_t *page_of(struct call *c, const json_t *all,
 
 /* --- tags --- */
 
-enum { TAGS_MAX = 50 };
+static const struct tag_rules tag_rules = {
+    "Tags", "Key", "Value", 50, "InvalidTagException", "TooManyTagsException", "SerializationException",
+    .reserved_message = "Tags starting with 'aws' are categorized as AWS internal tags and cannot be used "
+                        "for tagging in ACM Private CA service.",
+};
 
-static bool has_reserved(const json_t *tags)
+json_t *pca_read_first_tags(struct call *c)
 {
-    for (size_t i = 0; i < json_array_size(tags); i++)
-        if (strncmp(json_get_text_or_empty(json_array_get(tags, i), "Key"), "aws:", 4) == 0)
-            return true;
-    return false;
-}
+    struct tag_rules rules = tag_rules;
 
-json_t *pca_tags_given(struct call *c, const json_t *old)
-{
-    static const struct tag_names names = { "Key", "Value", "InvalidTagException", UINT_MAX };
-    json_t *all;
-
-    if (has_reserved(json_object_get(c->body, "Tags"))) {
-        target_refuse(c, "InvalidTagException",
-                      "Tags starting with 'aws' are categorized as AWS internal tags and cannot be "
-                      "used for tagging in ACM Private CA service.");
-        return json_object();
-    }
-    all = tags_added(c, &names, old);
-    if (json_object_size(all) > TAGS_MAX)
-        target_refuse(c, old ? "TooManyTagsException" : "InvalidTagException",
-                      "You can associate up to %d tags with a private CA.", TAGS_MAX);
-    return all;
+    rules.too_many = NULL; /* CreateCertificateAuthority has no such error */
+    return tags_add(c, &rules, NULL);
 }
 
 static json_t *tell_tag(const char *key, json_t *value)
@@ -73,43 +59,21 @@ void pca_list_tags(struct call *c)
     if (!arn)
         return;
     c->answer = json_object();
-    json_object_set_new(c->answer, "Tags",
-                        page_of(c, json_object_get(document_find(c, arn), "tags"), tell_tag));
-}
-
-static void put_tags(struct call *c, const char *arn, json_t *tags)
-{
-    if (!call_refused(c))
-        pca_change(c, arn, json_pack("{s:O}", "tags", tags));
-    json_decref(tags);
+    json_object_set_new(c->answer, "Tags", page_of(c, tags_find(c, arn), tell_tag));
 }
 
 void pca_tag(struct call *c)
 {
-    const char *arn = pca_find_kept(c, PCA_ARN);
-
-    if (arn)
-        put_tags(c, arn, pca_tags_given(c, json_object_get(document_find(c, arn), "tags")));
+    tags_tag_document(c, &tag_rules, pca_find_kept(c, PCA_ARN));
 }
 
-/* With a value it takes away that tag alone which has it. */
 void pca_untag(struct call *c)
 {
     const char *arn = pca_find_kept(c, PCA_ARN);
     const json_t *given = json_object_get(c->body, "Tags");
-    json_t *tags;
 
-    if (!arn)
-        return;
-    tags = json_deep_copy(json_object_get(document_find(c, arn), "tags"));
-    for (size_t i = 0; i < json_array_size(given); i++) {
-        const json_t *tag = json_array_get(given, i), *value = json_object_get(tag, "Value");
-        const char *key = json_get_text_or_empty(tag, "Key");
-
-        if (!json_is_string(value) || json_equal(value, json_object_get(tags, key)))
-            json_object_del(tags, key);
-    }
-    put_tags(c, arn, tags);
+    if (arn)
+        tags_store(c, arn, tags_remove_matching(&tag_rules, tags_find(c, arn), given));
 }
 
 /* --- policy --- */

@@ -11,7 +11,9 @@
 enum { DAY_MS = 86400 * 1000, DESCRIPTION_MAX = 8192, DAYS_MIN = 7, DAYS_MAX = 30 };
 enum { SERVICE_NAME_MAX = 64, AWS_MANAGED_KEYS_MAX = 200 };
 
-static const struct tag_names key_tags = { "TagKey", "TagValue", "TagException", 50 };
+const struct tag_rules kms_tags = {
+    "Tags", "TagKey", "TagValue", 50, "TagException", .malformed = "SerializationException"
+};
 
 static bool is_in(const json_t *key, const char *state)
 {
@@ -116,7 +118,7 @@ static const char *description_given(struct call *c)
 
 static void create_key(struct call *c)
 {
-    json_t *tags = tags_added(c, &key_tags, NULL);
+    json_t *tags = tags_add(c, &kms_tags, NULL);
     const char *policy = policy_given(c), *description = description_given(c),
                *arn;
 
@@ -410,32 +412,18 @@ static void list_resource_tags(struct call *c)
     const char *arn = named(c, false);
 
     if (arn)
-        c->answer = json_pack("{s:o, s:b}", "Tags",
-                              tags_told(&key_tags, json_object_get(document_find(c, arn), "tags")),
-                              "Truncated", false);
-}
-
-static void put_tags(struct call *c, const char *arn, json_t *tags)
-{
-    if (!call_refused(c))
-        change(c, arn, json_pack("{s:O}", "tags", tags));
-    json_decref(tags);
+        c->answer =
+            json_pack("{s:o, s:b}", "Tags", tags_list(&kms_tags, tags_find(c, arn)), "Truncated", false);
 }
 
 static void tag_resource(struct call *c)
 {
-    const char *arn = named_customer_key(c);
-
-    if (arn)
-        put_tags(c, arn, tags_added(c, &key_tags, json_object_get(document_find(c, arn), "tags")));
+    tags_tag_document(c, &kms_tags, named_customer_key(c));
 }
 
 static void untag_resource(struct call *c)
 {
-    const char *arn = named(c, true);
-
-    if (arn)
-        put_tags(c, arn, tags_removed(c, json_object_get(document_find(c, arn), "tags")));
+    tags_untag_document(c, &kms_tags, named(c, true));
 }
 
 /* --- its end --- */
@@ -468,39 +456,27 @@ static void cancel_key_deletion(struct call *c)
     change(c, arn, json_pack("{s:s}", "state", "Disabled"));
 }
 
-static const struct target_operation operations[] = {
-    { "CreateKey", create_key },
-    { "DescribeKey", describe_key },
-    { "ListKeys", list_keys },
-    { "GetKeyPolicy", get_key_policy },
-    { "PutKeyPolicy", put_key_policy },
-    { "ListKeyPolicies", list_key_policies },
-    { "GetKeyRotationStatus", get_key_rotation_status },
-    { "EnableKeyRotation", enable_key_rotation },
-    { "DisableKeyRotation", disable_key_rotation },
-    { "UpdateKeyDescription", update_key_description },
-    { "EnableKey", enable_key },
-    { "DisableKey", disable_key },
-    { "ListResourceTags", list_resource_tags },
-    { "TagResource", tag_resource },
-    { "UntagResource", untag_resource },
-    { "ScheduleKeyDeletion", schedule_key_deletion },
-    { "CancelKeyDeletion", cancel_key_deletion },
-    { "CreateAlias", kms_create_alias },
-    { "UpdateAlias", kms_update_alias },
-    { "DeleteAlias", kms_delete_alias },
-    { "ListAliases", kms_list_aliases },
-    { "Encrypt", NULL },
-    { "Decrypt", NULL },
-    { "GenerateDataKey", NULL },
-    { "CreateGrant", NULL },
-    { "ListGrants", NULL },
-    { "RetireGrant", NULL },
-    { "RevokeGrant", NULL },
-    { "ImportKeyMaterial", NULL },
-    { "ReplicateKey", NULL },
-    { "RotateKeyOnDemand", NULL },
-    { NULL, NULL },
+const struct aws_operation kms_operations[] = {
+    CHANGES("CreateKey", create_key),
+    READS("DescribeKey", describe_key),
+    READS("ListKeys", list_keys),
+    READS("GetKeyPolicy", get_key_policy),
+    CHANGES("PutKeyPolicy", put_key_policy),
+    READS("ListKeyPolicies", list_key_policies),
+    READS("GetKeyRotationStatus", get_key_rotation_status),
+    CHANGES("EnableKeyRotation", enable_key_rotation),
+    CHANGES("DisableKeyRotation", disable_key_rotation),
+    CHANGES("UpdateKeyDescription", update_key_description),
+    CHANGES("EnableKey", enable_key),
+    CHANGES("DisableKey", disable_key),
+    READS("ListResourceTags", list_resource_tags),
+    CHANGES("TagResource", tag_resource),
+    CHANGES("UntagResource", untag_resource),
+    CHANGES("ScheduleKeyDeletion", schedule_key_deletion),
+    CHANGES("CancelKeyDeletion", cancel_key_deletion),
+    CHANGES("CreateAlias", kms_create_alias),
+    CHANGES("UpdateAlias", kms_update_alias),
+    CHANGES("DeleteAlias", kms_delete_alias),
+    READS("ListAliases", kms_list_aliases),
+    { .name = NULL },
 };
-
-const struct target_service kms_service = { "TrentService.", "message", operations };

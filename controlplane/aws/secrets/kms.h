@@ -19,9 +19,11 @@
 #include "api/iam/policy.h"
 #include "controlplane/call/allow.h"
 #include "controlplane/call/documents.h"
+#include "controlplane/call/tags.h"
 #include "controlplane/store/seal.h"
 
-extern const struct target_service kms_service;
+extern const struct aws_operation kms_operations[];
+extern const struct tag_rules kms_tags;
 
 /* What `id` names: a key's id or ARN, an alias or its ARN. Its ARN in the arena; NULL: refused with
  * `type`. Those of AWS's own aliases (alias/aws/...) are made when somebody first asks for them. */

@@ -14,7 +14,7 @@ json_t *secret_described(const json_t *secret)
                     { "changed", "LastChangedDate", true },
                     { "deletionMs", "DeletedDate", true } };
     json_t *ret =
-        json_pack("{s:o}", "Tags", tags_told(&secret_tags, json_object_get(secret, "tags")));
+        json_pack("{s:o}", "Tags", tags_list(&secret_tags, json_object_get(secret, "tags")));
 
     for (unsigned i = 0; i < ARRAY_LEN(members); i++) {
         json_t *value = json_object_get(secret, members[i].kept);

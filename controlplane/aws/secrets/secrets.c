@@ -13,7 +13,9 @@ enum {
     DAY_MS = 86400 * 1000,
 };
 
-const struct tag_names secret_tags = { "Key", "Value", "InvalidParameterException", 50 };
+const struct tag_rules secret_tags = {
+    "Tags", "Key", "Value", 50, "InvalidParameterException", .malformed = "SerializationException"
+};
 
 static const char *prefix_of(struct call *c)
 {
@@ -189,7 +191,7 @@ static void create_secret(struct call *c)
     }
     arn = new_arn(c, name);
     secret = json_pack("{s:s, s:I, s:{}, s:o}", "name", name, "created", (json_int_t)c->now_ms, "versions",
-                       "tags", tags_added(c, &secret_tags, NULL));
+                       "tags", tags_add(c, &secret_tags, NULL));
     take_settings(c, arn, secret);
     keep(c, arn, secret);
     if (!call_refused(c))
@@ -222,30 +224,14 @@ static void describe_secret(struct call *c)
 
 /* --- tags --- */
 
-static void put_tags(struct call *c, const char *arn, json_t *tags)
-{
-    if (call_refused(c)) {
-        json_decref(tags);
-        return;
-    }
-    document_put(c, arn, document_with(document_find(c, arn), json_pack("{s:o}", "tags", tags)));
-}
-
 static void tag_resource(struct call *c)
 {
-    const char *arn = secret_find(c, false);
-
-    if (arn)
-        put_tags(c, arn,
-                 tags_added(c, &secret_tags, json_object_get(document_find(c, arn), "tags")));
+    tags_tag_document(c, &secret_tags, secret_find(c, false));
 }
 
 static void untag_resource(struct call *c)
 {
-    const char *arn = secret_find(c, false);
-
-    if (arn)
-        put_tags(c, arn, tags_removed(c, json_object_get(document_find(c, arn), "tags")));
+    tags_untag_document(c, &secret_tags, secret_find(c, false));
 }
 
 /* --- its end --- */
@@ -294,29 +280,24 @@ static void no_rotation(struct call *c)
                  "value, use PutSecretValue.");
 }
 
-static const struct target_operation operations[] = {
-    { "CreateSecret", create_secret },
-    { "DescribeSecret", describe_secret },
-    { "UpdateSecret", update_secret },
-    { "DeleteSecret", delete_secret },
-    { "RestoreSecret", restore_secret },
-    { "ListSecrets", secret_list },
-    { "GetRandomPassword", secret_random_password },
-    { "GetSecretValue", secret_get_value },
-    { "PutSecretValue", secret_put_value },
-    { "ListSecretVersionIds", secret_list_versions },
-    { "UpdateSecretVersionStage", secret_update_stage },
-    { "GetResourcePolicy", secret_get_policy },
-    { "PutResourcePolicy", secret_put_policy },
-    { "DeleteResourcePolicy", secret_delete_policy },
-    { "TagResource", tag_resource },
-    { "UntagResource", untag_resource },
-    { "RotateSecret", no_rotation },
-    { "CancelRotateSecret", no_rotation },
-    { "BatchGetSecretValue", NULL },
-    { "ReplicateSecretToRegions", NULL },
-    { "ValidateResourcePolicy", NULL },
-    { NULL, NULL },
+const struct aws_operation secrets_operations[] = {
+    CHANGES("CreateSecret", create_secret),
+    READS("DescribeSecret", describe_secret),
+    CHANGES("UpdateSecret", update_secret),
+    CHANGES("DeleteSecret", delete_secret),
+    CHANGES("RestoreSecret", restore_secret),
+    READS("ListSecrets", secret_list),
+    READS("GetRandomPassword", secret_random_password),
+    READS("GetSecretValue", secret_get_value),
+    CHANGES("PutSecretValue", secret_put_value),
+    READS("ListSecretVersionIds", secret_list_versions),
+    CHANGES("UpdateSecretVersionStage", secret_update_stage),
+    READS("GetResourcePolicy", secret_get_policy),
+    CHANGES("PutResourcePolicy", secret_put_policy),
+    CHANGES("DeleteResourcePolicy", secret_delete_policy),
+    CHANGES("TagResource", tag_resource),
+    CHANGES("UntagResource", untag_resource),
+    CHANGES("RotateSecret", no_rotation),
+    CHANGES("CancelRotateSecret", no_rotation),
+    { .name = NULL },
 };
-
-const struct target_service secrets_service = { "secretsmanager.", "Message", operations };

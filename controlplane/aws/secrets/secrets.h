@@ -19,8 +19,8 @@
 #define SECRET_PREVIOUS "AWSPREVIOUS"
 #define SECRET_ARN_PREFIX "arn:aws:secretsmanager:"
 
-extern const struct target_service secrets_service;
-extern const struct tag_names secret_tags;
+extern const struct aws_operation secrets_operations[];
+extern const struct tag_rules secret_tags;
 
 /* Refusals by the service's names. */
 #define secret_wrong(c, ...) target_refuse(c, "InvalidParameterException", __VA_ARGS__)

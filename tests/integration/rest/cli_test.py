@@ -309,7 +309,7 @@ def list_commands():
 def test_every_operation_has_a_command_and_every_command_a_help():
     with open("controlplane/rest/routes.c") as f:
         table = f.read().split("routes[] = {")[1].split("};")[0]
-    routes = [r.group(1) for r in re.finditer(r'\{ "(\w+)", "\w+", "[^"]+",\s+rest_', table)]
+    routes = [r.group(1) for r in re.finditer(r'\("(\w+)",\s+rest_', table)]
     assert len(routes) > 40, routes
     commands = list_commands()
     for name in set(routes):

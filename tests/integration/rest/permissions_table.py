@@ -1,11 +1,20 @@
-"""Reads the rows of controlplane/permissions/table.c, whose macro calls are also valid Python."""
+"""Reads the permissions of controlplane/rest/services, whose macro calls are also valid Python."""
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-TEXT = re.sub(r"/\*.*?\*/", "", (ROOT / "controlplane/permissions/table.c").read_text(), flags=re.DOTALL)
-SERVICES = {array: name for name, array in re.findall(r'\[CALL_\w+\] = \{ "([\w-]+)", (\w+) \}', TEXT)}
+# These have resource types of their own, which alarms_test.py and cloudwatch_logs_test.py test.
+TESTED_ELSEWHERE = {"cloudwatch", "logs"}
+
+
+def read_source(path):
+    return re.sub(r"/\*.*?\*/", "", path.read_text(), flags=re.DOTALL)
+
+
+KEYS_SOURCE = read_source(ROOT / "controlplane/permissions/table.c")
+SOURCES = {re.search(r'\.signing_name = "([\w-]+)"', path.read_text())[1]: read_source(path)
+           for path in sorted((ROOT / "controlplane/rest/services").glob("*.c")) if path.stem not in TESTED_ELSEWHERE}
 
 
 @dataclass
@@ -55,6 +64,7 @@ MACROS = Macros(
     ROW=lambda operation, *parts: {"operation": operation, **{k: v for part in parts for k, v in part.items()}},
     ACTION=lambda name: {"action": name},
     ON=lambda resource, source: {"resource": str(resource), "identifier": source},
+    FIND=lambda finder, source: {"resource": finder, "identifier": source},
     IF=lambda source: {"when": source},
     TAGS=lambda tag_format, source: {"tag_format": str(tag_format), "tags": source},
     RESOURCE=lambda name, keys: (str(name), keys["keys"]),
@@ -64,22 +74,24 @@ MACROS = Macros(
     **{origin: make_source(origin) for origin in ("MEMBER", "PATH", "QUERY", "CONSTANT", "DERIVED", "STORED")})
 
 
-def read_array(name):
-    body = re.search(rf" {name}\[\w*\] = \{{(.*?)\n\}};", TEXT, re.DOTALL)[1].replace("{ .operation = NULL },", "")
+def read_array(source, name):
+    body = re.search(rf" {name}\[\w*\] = \{{(.*?)\n\}};", source, re.DOTALL)[1].replace("{ .operation = NULL },", "")
     return eval(f"[{body}]", {"__builtins__": {}}, MACROS)
 
 
 def read_rows():
-    rows = [Row(service, **fields) for array, service in SERVICES.items() for fields in read_array(array)]
+    rows = [Row(service, **fields) for service, source in SOURCES.items()
+            for fields in read_array(source, "permissions")]
     for row in rows:
         own = row.operation.startswith("Klamm")
         row.action = row.action or ("klamm:" + row.operation[5:] if own else f"{row.service}:{row.operation}")
-    assert len(rows) == len(re.findall(r'^ +ROW\("', TEXT, re.MULTILINE)), "some rows were not read"
+    assert len(rows) == sum(source.count('ROW("') for source in SOURCES.values()), "some rows were not read"
     return rows
 
 
 ROWS = read_rows()
-RESOURCE_KEYS = dict(read_array("resources"))
-SERVICE_KEYS = dict(read_array("service_keys"))
+RESOURCE_KEYS = dict(read_array(KEYS_SOURCE, "resources"))
+SERVICE_KEYS = dict(read_array(KEYS_SOURCE, "service_keys"))
 ROUTES = {name: (method, pattern) for name, method, pattern
-          in re.findall(r'\{ "(\w+)", "([A-Z]+)", "(/[^"]*)"', (ROOT / "controlplane/rest/routes.c").read_text())}
+          in re.findall(r'\("(\w+)",\s+\w+,\s+"([A-Z]+)",\s+"(/[^"]*)"',
+                        read_source(ROOT / "controlplane/rest/routes.c"))}

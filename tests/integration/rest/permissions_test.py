@@ -108,7 +108,8 @@ def without(row, resource):
 
 def test_the_member_lists_match_botocore():
     script = runpy.run_path(str(ROOT / "scripts/request_models.py"))
-    assert script["generate"]() == script["OUTPUT"].read_text(), "run scripts/request_models.py"
+    headers = {path: path.read_text() for path in script["FOLDER"].glob("*_models.h")}
+    assert headers and script["generate"]() == headers, "run scripts/request_models.py"
 
 
 def test_every_operation_with_a_tag_member_supplies_the_tag_keys():

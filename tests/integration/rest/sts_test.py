@@ -15,6 +15,7 @@ from unittest import mock
 import botocore.auth
 import rest_test
 from klammd import ACCOUNT, KEY, Klammd, Skip, run_tests
+from permissions_walk import send
 from rest_test import client, refused
 
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
@@ -176,6 +177,10 @@ def test_a_clock_may_differ_by_five_minutes() -> None:
 def check_full_disk(role: dict[str, str]) -> None:
     iam = client("iam")
     status, text = fetch(iam.generate_presigned_url("create_user", {"UserName": "late"}, HttpMethod="GET"))
+    assert status == 503 and "is full" in text, text
+    # The last value of a repeated parameter names the operation.
+    status, text = send((KEY, rest_test.K.secret), "iam", "POST", "/", "Action=ListUsers&Action=CreateUser&UserName=a",
+                        {"Content-Type": "application/x-www-form-urlencoded"})
     assert status == 503 and "is full" in text, text
     for made in client("sts").assume_role(**role), client("sts").get_session_token():
         assert session(made).get_caller_identity()

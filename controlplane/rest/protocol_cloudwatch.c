@@ -1,11 +1,9 @@
-#include "controlplane/rest/monitoring.h"
-
+/* Serves CloudWatch's calls in the protocol that the client chose. */
 #include "common/text.h"
-#include "controlplane/aws/cloudwatch/cloudwatch.h"
 #include "controlplane/aws/cloudwatch/wire.h"
-#include "controlplane/call/allow.h"
-#include "controlplane/permissions/permissions.h"
-#include "controlplane/rest/dry.h"
+#include "controlplane/call/target.h"
+#include "controlplane/rest/dispatch.h"
+#include "controlplane/rest/protocols.h"
 
 #define CBOR_PATH "/service/" WIRE_SERVICE "/operation/"
 #define CBOR_PROTOCOL "rpc-v2-cbor"
@@ -23,7 +21,7 @@ static const char *strip_prefix(const char *text, const char *prefix)
 }
 
 /* Returns NULL if the request does not name an operation in the way that its protocol prescribes. */
-static const char *read_operation(struct call *c, const struct http_request *r, const json_t *form)
+static const char *read_operation(struct arena *a, const struct http_request *r, const json_t *form)
 {
     enum wire_protocol protocol = detect_protocol(r);
 
@@ -31,7 +29,7 @@ static const char *read_operation(struct call *c, const struct http_request *r, 
         return NULL;
     if (protocol == WIRE_CBOR)
         return strcmp(http_header(r, "Smithy-Protocol"), CBOR_PROTOCOL) == 0
-                   ? strip_prefix(arena_text(c->arena, r->path), CBOR_PATH)
+                   ? strip_prefix(arena_text(a, r->path), CBOR_PATH)
                    : NULL;
     if (!str_is(r->path, "/"))
         return NULL;
@@ -40,56 +38,48 @@ static const char *read_operation(struct call *c, const struct http_request *r, 
     return json_string_value(json_object_get(form, "Action"));
 }
 
-static rest_fn find_handler(const char *name)
+static json_t *read_request(const struct http_request *r, struct why *reterr)
 {
-    const struct target_operation *tables[] = { cloudwatch_metric_operations, cloudwatch_alarm_operations };
-
-    for (size_t i = 0; i < ARRAY_LEN(tables); i++)
-        for (const struct target_operation *o = tables[i]; o->name; o++)
-            if (strcmp(o->name, name) == 0)
-                return o->handle;
-    return NULL;
+    return wire_read(detect_protocol(r),
+                     str_is(r->method, "GET") ? slice_make(r->query.p, r->query.n) : r->body, reterr);
 }
 
-static bool is_read_only(const char *name)
+static const struct aws_operation *find_operation(const struct aws_service *s, const struct http_request *r)
 {
-    return text_has_prefix(name, "Describe") || text_has_prefix(name, "List") || text_has_prefix(name, "Get");
+    OWNED_ARENA arena = { 0 };
+    struct why ignored;
+    json_auto_t *form = detect_protocol(r) == WIRE_QUERY ? read_request(r, &ignored) : NULL;
+
+    return service_find_operation(s, read_operation(&arena, r, form));
 }
 
-static void run_operation(struct call *c, const struct shape_operation *o, json_t *request, bool from_text)
+static void read_members(struct call *c, json_t *request)
 {
     struct why reason = { "" };
-    err_t e = shape_read(o->input, request, from_text, &c->body, &reason);
+    err_t e =
+        shape_read(c->wire->operation->input, request, c->wire->protocol == WIRE_QUERY, &c->body, &reason);
 
     if (e == ERR_NOT_FOUND)
         target_refuse(c, "MissingParameter", "%s", reason.text);
     else if (e)
         target_refuse(c, e == ERR_MALFORMED ? "MalformedInput" : "ValidationError", "%s", reason.text);
-    else if (c->dry && !is_read_only(o->name))
-        target_refuse(c, "InvalidParameterCombination",
-                      DRY_HEADER ": %s does not support dry runs. No changes were made.", o->name);
-    else if (!is_read_only(o->name) && store_trouble(c->store))
-        call_refuse(c, 503, "ServiceUnavailable", "", "%s", store_trouble(c->store));
-    else if (permissions_check(c, o->name))
-        find_handler(o->name)(c);
 }
 
-void monitoring_dispatch(struct call *c, const struct http_request *r)
+static void decode_request(struct call *c, const struct http_request *r)
 {
-    enum wire_protocol protocol = detect_protocol(r);
     struct why reason = { "" };
-    json_t *request =
-        wire_read(protocol, str_is(r->method, "GET") ? slice_make(r->query.p, r->query.n) : r->body, &reason);
-    const char *name = read_operation(c, r, request);
-    const struct shape_operation *o = name && find_handler(name) ? shape_find_operation(name) : NULL;
+    json_auto_t *request = read_request(r, &reason);
+    const char *name = read_operation(c->arena, r, request);
     struct wire_format *format = arena_new(c->arena, struct wire_format);
+    const struct shape_operation *o;
 
-    *format = (struct wire_format){ protocol, o, arena_printf(c->arena, "%s", r->id) };
+    c->operation = service_find_operation(c->service, name);
+    o = c->operation ? shape_find_operation(name) : NULL;
+    *format = (struct wire_format){ detect_protocol(r), o, arena_printf(c->arena, "%s", r->id) };
     c->wire = format;
     c->action = o ? o->name : NULL;
     if (name && !o)
-        target_refuse(c, "InvalidAction",
-                      "The CloudWatch operation %.80s is not supported by klamm. " CALL_SEE_GUIDE, name);
+        dispatch_refuse_operation(c, "InvalidAction", name);
     else if (http_header(r, "Content-Encoding") && !request)
         target_refuse(c, "InvalidAction", "Compressed requests, which SDKs send for PutMetricData, are not "
                                           "supported by klamm. " CALL_SEE_GUIDE);
@@ -101,16 +91,10 @@ void monitoring_dispatch(struct call *c, const struct http_request *r)
                       "X-Amz-Target: " WIRE_SERVICE ".OPERATION, or POST " CBOR_PATH "OPERATION with the "
                       "header Smithy-Protocol: " CBOR_PROTOCOL ".");
     else
-        run_operation(c, o, request, protocol == WIRE_QUERY);
-    json_decref(request);
+        read_members(c, request);
 }
 
-int monitoring_status(const struct call *c)
-{
-    return call_refused(c) ? wire_find_error(c->error_type, c->status).status : c->status;
-}
-
-void monitoring_reply(struct http_request *r, const struct call *c)
+static void send_reply(struct http_request *r, const struct call *c)
 {
     enum wire_protocol protocol = detect_protocol(r);
     OWNED_BUF body = { 0 };
@@ -127,6 +111,11 @@ void monitoring_reply(struct http_request *r, const struct call *c)
     } else if (!c->xml.n) {
         wire_print_result(c->wire, c->answer, &body);
     }
-    http_reply(r, monitoring_status(c), NULL, wire_content_type(protocol),
-               buf_slice(body.n ? &body : &c->xml));
+    http_reply(r, c->status, NULL, wire_content_type(protocol), buf_slice(body.n ? &body : &c->xml));
 }
+
+const struct aws_protocol cloudwatch_protocol = {
+    find_operation, decode_request, NULL, send_reply,
+    { QUERY_ERRORS, .expired_token = "ExpiredTokenException",
+      .unknown_key = { 403, "InvalidClientTokenId", "" }, .denied = { 403, "AccessDenied", "" } },
+};
