@@ -100,7 +100,7 @@ void cloudwatch_describe_alarms(struct call *c)
     if (!wants_metric_alarms(c) || allow_member(c, "ChildrenOfAlarmName") ||
         allow_member(c, "ParentsOfAlarmName"))
         return;
-    arns = document_list(c, DOCUMENT_KMS, alarm_format_arn(c, prefix ? prefix : ""), &n);
+    arns = document_list(c, DOCUMENT_ALARM, alarm_format_arn(c, prefix ? prefix : ""), &n);
     for (size_t i = 0; i < n && !page.more; i++)
         if (passes_filters(c, document_find(c, arns[i])) && page_take(&page, arns[i]))
             json_array_append_new(list, describe_alarm(c, arns[i]));
@@ -130,7 +130,7 @@ static bool watches_metric(const struct call *c, const json_t *definition)
 void cloudwatch_describe_alarms_for_metric(struct call *c)
 {
     size_t n;
-    const char **arns = document_list(c, DOCUMENT_KMS, alarm_format_arn(c, ""), &n);
+    const char **arns = document_list(c, DOCUMENT_ALARM, alarm_format_arn(c, ""), &n);
     json_t *list = json_array();
 
     for (size_t i = 0; i < n; i++)
