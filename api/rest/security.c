@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/rest/members.h"
+
 static const json_t *at(const json_t *o, const char *const *path)
 {
     for (; *path; path++)

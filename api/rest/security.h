@@ -12,7 +12,10 @@
 #ifndef KLAMM_API_REST_SECURITY_H
 #define KLAMM_API_REST_SECURITY_H
 
-#include "api/rest/members.h"
+#include <jansson.h>
+#include <stdbool.h>
+
+struct refusal;
 
 struct security {
     bool plaintext, tls;  /* clientBroker */

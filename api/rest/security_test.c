@@ -1,5 +1,6 @@
 #include "tests/lib/test.h"
 
+#include "api/rest/members.h"
 #include "api/rest/security.h"
 #include "common/mem.h"
 

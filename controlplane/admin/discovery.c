@@ -4,10 +4,7 @@
 
 static bool is_enabled(const struct cluster *c, enum discovery_exporter exporter)
 {
-    const json_t *prometheus = json_object_get(json_object_get(c->spec, "openMonitoring"), "prometheus");
-    const char *member = exporter == DISCOVERY_JMX ? "jmxExporter" : "nodeExporter";
-
-    return json_is_true(json_object_get(json_object_get(prometheus, member), "enabledInBroker"));
+    return exporter == DISCOVERY_JMX ? cluster_get_spec(c)->exports_jmx : cluster_get_spec(c)->exports_node;
 }
 
 json_t *discovery_address(struct store *s, const struct process *p, enum discovery_exporter exporter)

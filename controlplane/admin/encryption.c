@@ -138,7 +138,7 @@ void rest_klamm_encrypt_cluster(struct call *c)
     if (!key)
         return;
     o = update_begin(c, cluster, "UPDATE_ENCRYPTION");
-    json_object_set_new(cluster->spec, SPEC_VOLUME_KMS_KEY, json_string(key));
+    store_set_spec(cluster, SPEC_VOLUME_KMS_KEY, json_string(key));
     json_object_set_new(o->target, "encryptionInfo",
                         json_pack("{s:{s:s}}", "encryptionAtRest", "dataVolumeKMSKeyId", key));
     update_touch(c, o, "restart", list_unencrypted(cluster, PROCESS_BROKER), false);

@@ -10,7 +10,6 @@
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/reconcile/node.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/node_state.h"
 #include "controlplane/store/replicator.h"
 #include "controlplane/store/reported.h"
@@ -39,7 +38,7 @@ static void add_reported(json_t *to, const struct node *n, const struct isolatio
 
 static json_t *shape_process(struct store *s, const struct node *n, const struct process *p)
 {
-    const struct instance_type *t = instance_type_find(capacity_instance_type(p->cluster));
+    const struct instance_type *t = cluster_get_spec(p->cluster)->type;
     json_t *o = json_pack("{s:s, s:s, s:i, s:s}", "clusterName", p->cluster->name, "kind",
                           store_process_kind_name(p->kind), "id", p->node_id, "state",
                           liveness_process_state(n, p, clock_mono_ms()));
@@ -317,9 +316,9 @@ static struct recovery find_recovery(struct store *s, const char *cluster_name)
     list_each (node, store_clusters(s)) {
         const struct cluster *c = list_item(node, struct cluster, node);
 
-        if (strcmp(c->name, cluster_name) != 0 || !spec_is_tiered(c->spec))
+        if (strcmp(c->name, cluster_name) != 0 || !cluster_get_spec(c)->is_tiered)
             continue;
-        if (spec_is_express(c->spec))
+        if (cluster_get_spec(c)->is_express)
             return (struct recovery){ "RESTORE_POINT", "would recover from the newest restore point, and "
                                                        "lose the records after it" };
         return (struct recovery){ "UPLOADED_RECORDS",

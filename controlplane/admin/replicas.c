@@ -84,7 +84,8 @@ void rest_klamm_set_replicas(struct call *c)
              json_integer_value(replicas) > INT16_MAX)
         call_bad(c, "replicationFactor", "replicationFactor: must be an integer from 1 to %d.",
                  INT16_MAX);
-    else if (cluster && spec_is_express(cluster->spec) && json_integer_value(replicas) != EXPRESS_ZONES)
+    else if (cluster && cluster_get_spec(cluster)->is_express &&
+             json_integer_value(replicas) != EXPRESS_ZONES)
         call_bad(c, "replicationFactor", "replicationFactor: must be %d on Express brokers.",
                  EXPRESS_ZONES);
     if (!with)

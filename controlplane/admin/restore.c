@@ -13,7 +13,6 @@
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scram.h"
 #include "controlplane/objects/points.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/scram_users.h"
 
@@ -142,11 +141,12 @@ static void copy_policy(struct cluster *cluster, const struct restore *r)
 static void complete_cluster(struct call *c, struct cluster *cluster, void *ctx)
 {
     const struct restore *r = ctx;
-    int64_t cache_gib = spec_get_volume_gib(json_object_get(r->source, "spec"));
+    struct cluster_spec source;
     json_t *detail;
 
-    if (cache_gib > spec_get_volume_gib(cluster->spec))
-        json_object_set_new(cluster->spec, SPEC_CACHE_GIB, json_integer(cache_gib));
+    cluster_spec_parse(json_object_get(r->source, "spec"), &source);
+    if (source.volume_gib > cluster_get_spec(cluster)->volume_gib)
+        store_set_spec(cluster, SPEC_CACHE_GIB, json_integer(source.volume_gib));
     copy_policy(cluster, r);
     store_put_cluster(c->store, cluster);
     copy_users(c, cluster, r);

@@ -51,9 +51,11 @@ static void resolve_configuration(struct call *c, const json_t *stored, struct r
 static void drop_connectivity(json_t *body, json_t *warnings)
 {
     bool has_listener = false;
+    struct cluster_spec spec;
 
+    cluster_spec_parse(body, &spec);
     for (int way = 0; way < LISTENERS_OUTER_WAYS; way++)
-        has_listener |= listeners_outer_has(body, way);
+        has_listener |= listeners_outer_has(&spec, way);
     if (has_listener)
         json_array_append_new(warnings, json_string("Public access and VPC connectivity are not restored. "
                                                     "Enable them with UpdateConnectivity."));

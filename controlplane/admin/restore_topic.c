@@ -13,7 +13,6 @@
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/msk/msk_handlers.h"
-#include "controlplane/spec/storage_mode.h"
 
 /* The member of the call's body that carries the response from the handler to its `finish`. */
 #define RESULT "result"
@@ -60,7 +59,7 @@ static const json_t *find_claim(struct call *c, const struct cluster *cluster)
     uint8_t key[VOLUME_KEY_BYTES];
     struct why reason;
 
-    if (!spec_is_express(cluster->spec))
+    if (!cluster_get_spec(cluster)->is_express)
         call_bad(c, "clusterArn", "Only Express clusters have restore points.");
     else if (claim_get_phase(claim) != FOLDER_ACTIVE)
         call_refuse(c, 409, "ConflictException", "clusterArn", "The cluster is not running.");

@@ -7,7 +7,6 @@
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/liveness.h"
 #include "controlplane/health/checks.h"
-#include "controlplane/spec/storage_mode.h"
 
 static void add_throughput(struct store *s, const struct process *p, json_t *item)
 {
@@ -35,7 +34,7 @@ static json_t *broker_item(struct store *s, const struct process *p)
     json_object_set_new(item, "totalBytes", json_integer(p->total_bytes));
     json_object_set_new(item, "utilization",
                         json_real(100.0 * (double)p->used_bytes / (double)p->total_bytes));
-    if (days >= 0 && !spec_is_express(p->cluster->spec)) /* a cache grows until it drops segments */
+    if (days >= 0 && !cluster_get_spec(p->cluster)->is_express) /* a cache grows until it drops segments */
         json_object_set_new(item, "daysToFull", json_real(days));
     return item;
 }
@@ -76,7 +75,7 @@ static json_t *measure_remote(struct call *c, const struct cluster *cluster)
 void rest_klamm_storage(struct call *c)
 {
     struct cluster *cluster = call_cluster(c);
-    int64_t throughput = cluster ? capacity_of_broker(cluster).throughput_mib : 0;
+    int64_t throughput = cluster ? cluster_get_spec(cluster)->throughput_mib : 0;
     json_t *brokers;
 
     if (!cluster)
@@ -89,8 +88,8 @@ void rest_klamm_storage(struct call *c)
             json_array_append_new(brokers, broker_item(c->store, p));
     }
     c->answer = json_pack("{s:s, s:I, s:o}", "clusterArn", cluster->arn, "volumeSizeGB",
-                          (json_int_t)grow_gib(cluster), "brokers", brokers);
-    if (spec_is_tiered(cluster->spec))
+                          (json_int_t)cluster_get_spec(cluster)->volume_gib, "brokers", brokers);
+    if (cluster_get_spec(cluster)->is_tiered)
         json_object_set_new(c->answer, "remoteBytes", measure_remote(c, cluster));
     if (throughput)
         json_object_set_new(c->answer, "volumeThroughput", json_integer(throughput));

@@ -17,9 +17,9 @@ static bool can_grow_volumes(const struct act *a, const struct cluster *c)
     int64_t gib;
 
     if (!grow_policy(c, &policy) ||
-        storage_decide(&policy, grow_gib(c), grow_used_bytes(c), &gib) != STORAGE_GROW)
+        storage_decide(&policy, cluster_get_spec(c)->volume_gib, grow_used_bytes(c), &gib) != STORAGE_GROW)
         return false;
-    more.storage_bytes = (gib - grow_gib(c)) << 30;
+    more.storage_bytes = (gib - cluster_get_spec(c)->volume_gib) << 30;
     return capacity_has_room(a->store, a->config, c, &more, &ignored) == ERR_OK;
 }
 

@@ -29,8 +29,7 @@ static void add_metric(struct samples *s, const struct metric_definition *d, con
 void samples_add(struct samples *s, const char *name, const char *const *labels, size_t labels_n,
                  double value)
 {
-    enum metric_level level =
-        metric_level_parse(json_string_value(json_object_get(s->cluster->spec, "enhancedMonitoring")));
+    enum metric_level level = metric_level_parse(cluster_get_spec(s->cluster)->monitoring_level);
     const struct metric_definition *d = NULL;
 
     while (value >= 0 && (d = metric_catalog_next(d, name, labels_n, level)))

@@ -6,9 +6,7 @@
 #include "api/objects/remedy.h"
 #include "common/json.h"
 #include "controlplane/doctor/doctor.h"
-#include "controlplane/fleet/capacity.h"
 #include "controlplane/health/checks.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/elastic.h"
 
 enum { FULL_PERCENT = 90, CROWDED_PERCENT = 80 };
@@ -62,12 +60,12 @@ static void look_at_run(struct doctor *d, const struct process *p, const char *s
 
 static void look_at_room(struct doctor *d, const struct process *p, const char *subject)
 {
-    const struct instance_type *t = instance_type_find(capacity_instance_type(p->cluster));
+    const struct instance_type *t = cluster_get_spec(p->cluster)->type;
     int percent = p->total_bytes ? (int)(100.0 * (double)p->used_bytes / (double)p->total_bytes) : 0;
 
     if (p->kind != PROCESS_BROKER)
         return;
-    if (percent >= CROWDED_PERCENT && spec_is_express(p->cluster->spec))
+    if (percent >= CROWDED_PERCENT && cluster_get_spec(p->cluster)->is_express)
         finding_add(d->findings, percent >= FULL_PERCENT ? FINDING_ERROR : FINDING_WARNING, "storage",
                     subject,
                     "the broker's volume is %d%% full, mostly of compacted topics or of records that are "

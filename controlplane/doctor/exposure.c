@@ -2,11 +2,10 @@
 #include "api/doctor/finding.h"
 #include "api/rest/exposure.h"
 #include "controlplane/doctor/doctor.h"
-#include "controlplane/fleet/network/listeners.h"
 
 static void add_notice(json_t *notices, const struct cluster *c)
 {
-    const json_t *before = json_object_get(c->spec, LISTENERS_BEFORE);
+    const json_t *before = cluster_get_spec(c)->listeners_before;
     const char *problem = exposure_problem(c->spec);
     OWNED_MEM char *subject = mem_printf("cluster %s", c->name),
                    *remedy = exposure_remedy(c->spec, c->name);

@@ -6,7 +6,6 @@
 #include "controlplane/doctor/doctor.h"
 #include "controlplane/fleet/liveness.h"
 #include "controlplane/fleet/strays.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/node_state.h"
 
 enum { CLOCK_MS = 1000 };
@@ -42,8 +41,8 @@ static void explain_recovery(struct store *s, const struct node *n, struct buf *
     list_each (node, store_clusters(s)) {
         struct cluster *c = list_item(node, struct cluster, node);
 
-        if (spec_is_tiered(c->spec) && has_broker_on(c, n))
-            *(spec_is_express(c->spec) ? &has_express : &has_tiered) = true;
+        if (cluster_get_spec(c)->is_tiered && has_broker_on(c, n))
+            *(cluster_get_spec(c)->is_express ? &has_express : &has_tiered) = true;
     }
     if (has_express)
         buf_put_text(to, " Express partitions without another replica then recover from the newest restore "

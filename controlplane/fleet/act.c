@@ -107,7 +107,7 @@ struct placement_subnet act_get_subnet(const struct act *a, const char *id)
 
 unsigned act_list_subnets(const struct act *a, const struct cluster *c, struct placement_subnet *ret)
 {
-    const json_t *ids = json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"), "clientSubnets");
+    const json_t *ids = cluster_get_spec(c)->subnets;
     unsigned n = 0;
 
     for (; n < json_array_size(ids) && n < ACT_SUBNETS_MAX; n++)
@@ -151,9 +151,10 @@ static err_t act_no_place(const struct act *a, struct cluster *c, const char *re
 /* Its `nodes` are the caller's to free. */
 struct placement act_placement(const struct act *a, const struct cluster *c)
 {
+    const struct cluster_spec *spec = cluster_get_spec(c);
     struct placement p = {
-        .controllers = CONTROLLERS, .brokers = c->brokers_n, .instance_type = capacity_instance_type(c),
-        .broker = capacity_of_broker(c), .controller = capacity_of_controller(),
+        .controllers = CONTROLLERS, .brokers = c->brokers_n, .instance_type = spec->type_name,
+        .broker = capacity_of_broker(spec), .controller = capacity_of_controller(),
         .address_taken = reach_applies(a->store, a->config, c) ? address_taken_or_on_node : address_taken,
         .ctx = a->store,
     };

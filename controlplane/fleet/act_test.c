@@ -1,7 +1,6 @@
 #include "tests/lib/stores.h"
 
 #include "controlplane/fleet/act.h"
-#include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/store/copy.h"
@@ -491,7 +490,7 @@ static void volumes_grow_by_themselves_as_their_policy_says(void **state)
     assert_false(grows_at(&w, 39)); /* one operation at a time */
     w.cluster->state = CLUSTER_ACTIVE;
     assert_true(grows_at(&w, 25));
-    assert_int_equal(grow_gib(w.cluster), 50);
+    assert_int_equal(cluster_get_spec(w.cluster)->volume_gib, 50);
     assert_int_equal(w.cluster->state, CLUSTER_UPDATING);
     o = list_item(store_operations(w.store)->next, struct operation, node);
     assert_string_equal(o->type, "UPDATE_BROKER_STORAGE");
@@ -516,7 +515,7 @@ static void what_keeps_volumes_from_growing_is_kept_for_who_asks(void **state)
     assert_false(grows_at(&w, 60)); /* 120 GiB, and its node has 100 */
     assert_non_null(strstr(w.cluster->scaling_refusal, "GiB storage free"));
     assert_int_equal(w.cluster->scaling_refused_ms, w.act.now_ms);
-    assert_int_equal(grow_gib(w.cluster), 40);
+    assert_int_equal(cluster_get_spec(w.cluster)->volume_gib, 40);
     assert_false(grows_at(&w, 10));
     assert_null(w.cluster->scaling_refusal);
     done(&w);

@@ -6,32 +6,18 @@
 #include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/reach.h"
 #include "controlplane/fleet/network/seats.h"
-#include "controlplane/spec/storage_mode.h"
-#include "controlplane/spec/validate_throughput.h"
 #include "controlplane/store/marks.h"
 #include "controlplane/store/node_state.h"
 #include "controlplane/store/placement.h"
 
 static const int64_t gib = 1 << 30;
 
-static const json_t *group_of(const struct cluster *c)
+struct placement_amount capacity_of_broker(const struct cluster_spec *spec)
 {
-    return json_object_get(c->spec, "brokerNodeGroupInfo");
-}
+    const struct instance_type *t = spec->type;
 
-const char *capacity_instance_type(const struct cluster *c)
-{
-    const char *name = json_string_value(json_object_get(group_of(c), "instanceType"));
-
-    return name ? name : "";
-}
-
-struct placement_amount capacity_of_broker(const struct cluster *c)
-{
-    const struct instance_type *t = instance_type_find(capacity_instance_type(c));
-
-    return (struct placement_amount){ t ? t->vcpus : 0, t ? t->memory_gib * gib : 0,
-                                      spec_get_volume_gib(c->spec) * gib, provisioned_mib(group_of(c)) };
+    return (struct placement_amount){ t ? t->vcpus : 0, t ? t->memory_gib * gib : 0, spec->volume_gib * gib,
+                                      spec->throughput_mib };
 }
 
 struct placement_amount capacity_of_controller(void)
@@ -43,7 +29,7 @@ int64_t capacity_estimate_copy(const struct process *p)
 {
     int64_t tails = p->replicas * EXPRESS_TAIL_BYTES;
 
-    return p->kind == PROCESS_BROKER && spec_is_express(p->cluster->spec) && tails < p->used_bytes
+    return p->kind == PROCESS_BROKER && cluster_get_spec(p->cluster)->is_express && tails < p->used_bytes
                ? tails
                : p->used_bytes;
 }
@@ -58,7 +44,8 @@ struct placement_amount capacity_of_node(const struct config *config, const stru
 static void take(struct placement_node *n, const struct process *p, bool own)
 {
     bool controller = p->kind == PROCESS_CONTROLLER;
-    struct placement_amount a = controller ? capacity_of_controller() : capacity_of_broker(p->cluster);
+    struct placement_amount a =
+        controller ? capacity_of_controller() : capacity_of_broker(cluster_get_spec(p->cluster));
 
     n->taken.vcpus += a.vcpus;
     n->taken.memory_bytes += a.memory_bytes;
@@ -166,7 +153,7 @@ err_t capacity_partitions_fit(const struct cluster *c, const struct instance_typ
 
 err_t capacity_partitions_fit_on(const struct cluster *c, int64_t left, struct why *reterr)
 {
-    const struct instance_type *t = instance_type_find(capacity_instance_type(c));
+    const struct instance_type *t = cluster_get_spec(c)->type;
     int64_t all = 0;
 
     list_each(node, &c->processes)

@@ -4,14 +4,11 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/placement/placement.h"
-#include "controlplane/spec/instances.h"
 #include "controlplane/store/store.h"
 
-/* The name of the brokers' instance type in the cluster's spec; "" when there is none. */
-const char *capacity_instance_type(const struct cluster *c);
 /* A broker takes its instance type's vCPUs and memory and its volume. A controller takes a volume for the
  * metadata log; of vCPUs and memory it takes what brokers leave, as at MSK, where controllers are free. */
-struct placement_amount capacity_of_broker(const struct cluster *c);
+struct placement_amount capacity_of_broker(const struct cluster_spec *spec);
 struct placement_amount capacity_of_controller(void);
 /* Estimates what another broker copies to take over all replicas of `p`. For an Express broker, that leaves
  * out compacted topics beyond EXPRESS_TAIL_BYTES per replica, since klammd does not know their size. */

@@ -5,7 +5,6 @@
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/reconcile/plan.h"
-#include "controlplane/spec/storage_mode.h"
 
 void foresee_risk(struct foresight *f, enum foresee_risk level, const char *format, ...)
 {
@@ -94,7 +93,7 @@ void foresee_move(struct foreseen *x)
     }
     x->ret->unknown |= a.unknown;
     foresee_risk(x->ret, FORESEE_LOW, "%s",
-                 spec_is_express(x->cluster->spec)
+                 cluster_get_spec(x->cluster)->is_express
                      ? "A new replica copies only the records that are not in the object store yet. "
                        "Compacted topics are copied in full, which this estimate does not include."
                      : "Copying partitions is throttled, but still competes with client traffic for disk and "

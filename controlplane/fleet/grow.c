@@ -3,20 +3,7 @@
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/reconcile/plan.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/node_state.h"
-
-static json_t *ebs_of(const struct cluster *c)
-{
-    const json_t *group = json_object_get(c->spec, "brokerNodeGroupInfo");
-
-    return json_object_get(json_object_get(group, "storageInfo"), "ebsStorageInfo");
-}
-
-int64_t grow_gib(const struct cluster *c)
-{
-    return spec_get_volume_gib(c->spec);
-}
 
 int64_t grow_used_bytes(const struct cluster *c)
 {
@@ -56,9 +43,9 @@ struct operation *grow_begin(const struct act *a, struct cluster *c, int64_t gib
     struct operation *o = act_new_operation(a, c, "UPDATE_BROKER_STORAGE");
 
     c->state = CLUSTER_UPDATING;
-    json_object_set_new(o->source, "brokerEBSVolumeInfo", volume_info(grow_gib(c)));
+    json_object_set_new(o->source, "brokerEBSVolumeInfo", volume_info(cluster_get_spec(c)->volume_gib));
     json_object_set_new(o->target, "brokerEBSVolumeInfo", volume_info(gib));
-    json_object_set_new(ebs_of(c), "volumeSize", json_integer(gib));
+    store_set_spec(c, SPEC_EBS ".volumeSize", json_integer(gib));
     plan_touch(o, "apply", store_next_revision(a->store));
     return o;
 }
@@ -92,7 +79,7 @@ static void put_cause(struct operation *o, const struct cluster *c, const struct
 static err_t begin(const struct act *a, struct cluster *c, const struct storage_policy *p,
                    int64_t to, struct why *reterr)
 {
-    int64_t from = grow_gib(c);
+    int64_t from = cluster_get_spec(c)->volume_gib;
     struct operation *o;
 
     store_begin(a->store);
@@ -110,7 +97,7 @@ static err_t begin(const struct act *a, struct cluster *c, const struct storage_
 static err_t grow(const struct act *a, struct cluster *c, const struct storage_policy *p,
                   int64_t to, bool *ret_begun, struct why *reterr)
 {
-    struct placement_amount more = { .storage_bytes = (to - grow_gib(c)) << 30 };
+    struct placement_amount more = { .storage_bytes = (to - cluster_get_spec(c)->volume_gib) << 30 };
     struct why reason;
 
     if (node_state_process_in_maintenance(a->store, c)) {
@@ -133,7 +120,7 @@ err_t grow_by_itself(const struct act *a, struct cluster *c, bool *ret_begun, st
     *ret_begun = false;
     if (c->state != CLUSTER_ACTIVE || !grow_policy(c, &p))
         return ERR_OK;
-    switch (storage_decide(&p, grow_gib(c), grow_used_bytes(c), &to)) {
+    switch (storage_decide(&p, cluster_get_spec(c)->volume_gib, grow_used_bytes(c), &to)) {
     case STORAGE_FITS:
         store_set_text(&c->scaling_refusal, NULL);
         break;

@@ -10,8 +10,6 @@
 #include "controlplane/fleet/act.h"
 #include "controlplane/scaling/storage.h"
 
-/* The size of a broker's volume in the cluster's spec. */
-int64_t grow_gib(const struct cluster *c);
 /* What the fullest broker uses of its volume, as far as the agents have told. */
 int64_t grow_used_bytes(const struct cluster *c);
 /* False: nothing grows by itself (no target, no policy, or scaling out is suspended). */

@@ -87,12 +87,11 @@ static bool is_present(const struct node *n)
 static bool has_no_files(const struct process *p)
 {
     const json_t *handed = p->cluster->handed;
-    struct security security;
 
     if (p->kind != PROCESS_CONTROLLER || p->applied_revision || !handed)
         return false;
-    security_of(p->cluster->spec, &security);
-    return !security.nodes && !json_object_get(handed, WANTED_IAM) && !json_object_get(handed, WANTED_ROUTES);
+    return !cluster_get_spec(p->cluster)->security.nodes && !json_object_get(handed, WANTED_IAM) &&
+           !json_object_get(handed, WANTED_ROUTES);
 }
 
 /* Returns why `p` is not known to enforce `revision`, or CONFIRMED. */

@@ -139,8 +139,8 @@ static bool have_room(struct check *c, const struct cluster *cluster, struct pla
 static void check_room(struct check *c, const struct cluster *cluster)
 {
     struct store *s = c->all->store;
-    struct placement p = { .instance_type = capacity_instance_type(cluster),
-                           .broker = capacity_of_broker(cluster),
+    struct placement p = { .instance_type = cluster_get_spec(cluster)->type_name,
+                           .broker = capacity_of_broker(cluster_get_spec(cluster)),
                            .controller = capacity_of_controller() };
     OWNED_MEM struct placement_node *nodes = capacity_nodes(s, c->all->config, cluster, &p.nodes_n);
     unsigned there = 0;

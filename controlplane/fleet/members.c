@@ -22,7 +22,7 @@ int32_t act_last_broker_id(const struct cluster *c)
 
 void act_keep_broker_id(struct cluster *c, int32_t id)
 {
-    json_object_set_new(c->spec, LAST_BROKER_ID, json_integer(id));
+    store_set_spec(c, LAST_BROKER_ID, json_integer(id));
 }
 
 /* A rebalance for the operation; its id is kept with the plan, in the same transaction. */
@@ -202,7 +202,7 @@ void act_forget_removed(const struct act *a, struct cluster *c)
     if (!removed)
         return;
     c->brokers_n -= removed;
-    json_object_set_new(c->spec, "numberOfBrokerNodes", json_integer(c->brokers_n));
-    json_object_set_new(c->spec, LAST_BROKER_ID, json_integer(last));
+    store_set_spec(c, "numberOfBrokerNodes", json_integer(c->brokers_n));
+    store_set_spec(c, LAST_BROKER_ID, json_integer(last));
     store_put_cluster(a->store, c);
 }

@@ -4,7 +4,6 @@
 #include "common/buf.h"
 #include "common/json.h"
 #include "controlplane/fleet/network/listeners.h"
-#include "controlplane/spec/storage_mode.h"
 
 static int64_t id_of(const struct cluster *c)
 {
@@ -80,7 +79,7 @@ static json_t *encode(struct cluster *c)
         json_object_set(o, "successor", json_object_get(c->rebalance, "successor"));
         json_object_set_new(o, "replicasMax", json_integer(c->brokers_n));
     }
-    if (spec_is_express(c->spec))
+    if (cluster_get_spec(c)->is_express)
         json_object_set_new(o, "express", json_true());
     if (json_object_get(c->rebalance, "mustBeEmpty"))
         json_object_set_new(o, "mustBeEmpty", json_true());

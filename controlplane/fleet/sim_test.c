@@ -606,7 +606,7 @@ static void check_restarts(const struct sim *s, const struct cluster *c)
                 continue;
             assert_true(slot->launched == p->restart);
             assert_true(p->kind == PROCESS_CONTROLLER ||
-                        slot->volume_bytes == capacity_of_broker(c).storage_bytes);
+                        slot->volume_bytes == capacity_of_broker(cluster_get_spec(c)).storage_bytes);
             assert_true(slot->restarts == asked_of(s, p) || s->removed_n);
             assert_true(slot->restarts <= asked_of(s, p));
         }

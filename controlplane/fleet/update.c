@@ -2,7 +2,6 @@
 #include "common/hex.h"
 #include "common/rng.h"
 #include "controlplane/fleet/act_internal.h"
-#include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/store/elastic.h"
@@ -62,7 +61,7 @@ err_t act_end_update(const struct act *a, struct cluster *c, enum operation_stat
                      const char *message, struct why *reterr)
 {
     c->state = CLUSTER_ACTIVE;
-    json_object_del(c->spec, LISTENERS_BEFORE);
+    store_set_spec(c, LISTENERS_BEFORE, NULL);
     act_set_state(a->store, c, NULL, NULL);
     if (state == OPERATION_COMPLETE && !operation_is_automatic(store_active_operation(a->store, c)))
         new_version(a, c);
@@ -80,7 +79,7 @@ err_t act_finish(const struct act *a, struct cluster *c, struct why *reterr)
     store_begin(a->store);
     act_forget_removed(a, c);
     if (!undoing && release)
-        json_object_set(c->spec, "kafkaVersion", release);
+        store_set_spec(c, "kafkaVersion", json_incref(release));
     if (!undoing)
         return act_end_update(a, c, OPERATION_COMPLETE, NULL, NULL, reterr);
     code = mem_strdup(json_string_value(json_object_get(undoing, "code")));
@@ -197,7 +196,7 @@ err_t act_undo(const struct act *a, struct cluster *c, const struct reconcile_ne
     OWNED_MEM char *message = mem_printf("%s; the update was rolled back", reason);
 
     store_begin(a->store);
-    plan_put_back(o, c->spec);
+    store_replace_spec(c, cluster_spec_merge(c->spec, json_object_get(o->plan, "undo")));
     plan_undo(c, o, store_next_revision(a->store), code_of(next->cause), message);
     store_put_operation(a->store, o);
     act_set_state(a->store, c, "RollingBack", reason);
@@ -244,7 +243,7 @@ static err_t no_room(const struct act *a, struct cluster *c, int32_t from, const
 {
     store_begin(a->store);
     c->brokers_n = from;
-    json_object_set_new(c->spec, "numberOfBrokerNodes", json_integer(from));
+    store_set_spec(c, "numberOfBrokerNodes", json_integer(from));
     return act_end_update(a, c, OPERATION_FAILED, "InsufficientCapacity", reason, reterr);
 }
 

@@ -115,30 +115,13 @@ err_t wanted_check(const char *text, struct why *reterr)
 
 /* The properties of the cluster's configuration, as they were stored: rules that are newer than the
  * text are for the next update, and must not take from a running cluster what it has. */
-json_t *wanted_configured(struct store *s, const json_t *spec)
+json_t *wanted_configured(struct store *s, const struct cluster_spec *spec)
 {
-    const json_t *info = json_object_get(spec, "configurationInfo");
-    const char *arn = json_string_value(json_object_get(info, "arn"));
-    const struct configuration *k = arn ? store_configuration(s, str_of(arn)) : NULL;
-    long number = (long)json_integer_value(json_object_get(info, "revision"));
-    const struct configuration_revision *r = k ? store_configuration_revision(k, number) : NULL;
+    const struct configuration *k = store_configuration(s, str_of(spec->configuration_arn));
+    const struct configuration_revision *r =
+        k ? store_configuration_revision(k, spec->configuration_revision) : NULL;
 
     return r ? configuration_stored(str_of(r->properties)) : NULL;
-}
-
-static void add_configured(struct store *s, const struct cluster *c, json_t *to)
-{
-    json_t *properties = wanted_configured(s, c->spec);
-
-    json_object_update(to, properties);
-    json_decref(properties);
-}
-
-static bool exports(const struct cluster *c, const char *exporter)
-{
-    const json_t *open = json_object_get(json_object_get(c->spec, "openMonitoring"), "prometheus");
-
-    return json_is_true(json_object_get(json_object_get(open, exporter), "enabledInBroker"));
 }
 
 /* What is handed to the process. False: something is not there yet. */
@@ -168,11 +151,11 @@ static json_t *encode(struct store *s, const struct identities *i, const struct 
 {
     OWNED_MEM char *id = store_process_id(p);
     OWNED_BUF voters = { 0 };
-    const struct cluster c = { .spec = plan_spec_of(store_active_operation(s, p->cluster), p) };
+    const struct cluster_spec spec = plan_get_spec(store_active_operation(s, p->cluster), p);
     json_t *properties = defaults(p->cluster), *encoded = NULL;
-    const struct placement_amount type = capacity_of_broker(&c);
+    const struct placement_amount type = capacity_of_broker(&spec);
     bool broker = p->kind == PROCESS_BROKER;
-    const struct instance_type *t = broker ? instance_type_find(capacity_instance_type(&c)) : NULL;
+    const struct instance_type *t = broker ? spec.type : NULL;
     struct seat seat;
     bool seated = seats_find(s, p, &seat);
     struct wanted_process w = {
@@ -183,8 +166,7 @@ static json_t *encode(struct store *s, const struct identities *i, const struct 
         .zone = p->zone,
         .address = p->address,
         .host = seat.ports ? (char *)(uintptr_t)seat.host : NULL,
-        .release = (char *)(uintptr_t)kafka_version_release(
-            json_string_value(json_object_get(c.spec, "kafkaVersion"))),
+        .release = (char *)(uintptr_t)kafka_version_release(spec.kafka_version),
         .node_id = p->node_id,
         .port = listeners_port(p),
         .revision = p->revision,
@@ -195,17 +177,16 @@ static json_t *encode(struct store *s, const struct identities *i, const struct 
         .throughput_mib = broker ? type.throughput_mib : 0,
         .gone = p->wanted == WANTED_GONE,
         .stopped = p->wanted == WANTED_STOPPED,
-        .monitoring = { .jmx = exports(&c, "jmxExporter"), .node = exports(&c, "nodeExporter"),
-                        .level = json_string_value(json_object_get(c.spec, "enhancedMonitoring")),
+        .monitoring = { .jmx = spec.exports_jmx, .node = spec.exports_node, .level = spec.monitoring_level,
                         .jmx_port = seats_port(&seat, JMX_EXPORTER_PORT),
                         .node_port = seats_port(&seat, NODE_EXPORTER_PORT) },
         .properties = properties,
     };
 
-    type_properties_add_defaults(c.spec, t, properties);
+    type_properties_add_defaults(&spec, t, properties);
     if (seated)
-        listeners_put(c.spec, p, &seat, &i->domains, properties);
-    add_configured(s, &c, properties);
+        listeners_put(&spec, p, &seat, &i->domains, properties);
+    json_object_update_new(properties, wanted_configured(s, &spec));
     if (t)
         type_properties_add_request_memory(t, properties);
     put_voters(&voters, p->cluster);
@@ -215,7 +196,6 @@ static json_t *encode(struct store *s, const struct identities *i, const struct 
         encoded = wanted_encode(&w);
     json_decref(w.files);
     json_decref(properties);
-    json_decref(c.spec);
     return encoded;
 }
 

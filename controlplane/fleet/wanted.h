@@ -12,8 +12,7 @@ json_t *wanted_of_node(struct store *s, const struct identities *i, const struct
  * cannot be. */
 err_t wanted_check(const char *text, struct why *reterr);
 
-/* The properties of the configuration that a cluster's `spec` names: new, NULL when there are none.
- */
-json_t *wanted_configured(struct store *s, const json_t *spec);
+/* The properties of the configuration that a cluster's `spec` names: new, NULL when there are none. */
+json_t *wanted_configured(struct store *s, const struct cluster_spec *spec);
 
 #endif

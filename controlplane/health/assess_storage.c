@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/json.h"
-#include "controlplane/spec/storage_mode.h"
 
 enum {
     FULL_WARNING = 80, /* percent of a volume */
@@ -26,7 +25,7 @@ static void count_volume(struct health *h, const struct health_member *m)
         h->fullest = p;
     if (days < 0 || m->state != MEMBER_RUNNING)
         return;
-    if (spec_is_express(h->cluster->spec) && health_volume_percent(p) < CACHE_PERCENT_MAX)
+    if (cluster_get_spec(h->cluster)->is_express && health_volume_percent(p) < CACHE_PERCENT_MAX)
         return;
     if (days < DAYS_CRITICAL &&
         forecast_is_confirmed(&p->forecast, h->mono_ms, p->used_bytes, p->total_bytes))

@@ -2,7 +2,6 @@
 
 #include "api/doctor/finding.h"
 #include "controlplane/health/upload_trend.h"
-#include "controlplane/spec/storage_mode.h"
 
 enum {
     FIGURES_AGE_MS_MAX = 45000, /* an agent asks its broker every 10 seconds */
@@ -181,8 +180,8 @@ void assess_uploads(struct health *h)
     enum cluster_state state = h->cluster->state;
     struct survey s;
 
-    h->uploads = (struct health_uploads){ .is_tiered = spec_is_tiered(h->cluster->spec),
-                                          .is_express = spec_is_express(h->cluster->spec),
+    h->uploads = (struct health_uploads){ .is_tiered = cluster_get_spec(h->cluster)->is_tiered,
+                                          .is_express = cluster_get_spec(h->cluster)->is_express,
                                           .restore_age_ms = -1 };
     if (!h->uploads.is_tiered || state == CLUSTER_CREATING || state == CLUSTER_DELETING)
         return;

@@ -23,8 +23,8 @@ static struct world *create_world(const char *instance_type)
     struct world *w = mem_new(struct world);
 
     w->cluster.state = CLUSTER_ACTIVE;
-    w->cluster.spec = json_pack("{s:s, s:{s:s}}", "storageMode", "TIERED", "brokerNodeGroupInfo",
-                                "instanceType", instance_type);
+    store_replace_spec(&w->cluster, json_pack("{s:s, s:{s:s}}", "storageMode", "TIERED", SPEC_GROUP,
+                                              "instanceType", instance_type));
     w->now_ms = 1000000;
     for (int i = 0; i < BROKERS; i++) {
         w->brokers[i] = (struct process){ .kind = PROCESS_BROKER, .node_id = i + 1, .host = host,
@@ -39,7 +39,7 @@ static struct world *create_world(const char *instance_type)
 static void free_world(struct world *w)
 {
     health_done(&w->health);
-    json_decref(w->cluster.spec);
+    store_replace_spec(&w->cluster, NULL);
     mem_free(w);
 }
 

@@ -28,6 +28,7 @@ static struct world *world_new(void)
     struct world *w = mem_new(struct world);
 
     w->cluster.state = CLUSTER_ACTIVE;
+    store_replace_spec(&w->cluster, NULL);
     w->now_ms = 1000000;
     w->truth.quorum = VIEW_QUORUM_REACHED;
     for (int i = 0; i < NODES; i++) {

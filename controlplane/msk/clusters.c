@@ -19,7 +19,6 @@
 #include "controlplane/msk/shape.h"
 #include "controlplane/msk/topic_values.h"
 #include "controlplane/msk/update.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/spec/validate.h"
 #include "controlplane/store/replicator.h"
 
@@ -67,10 +66,10 @@ static struct cluster *store_new_cluster(struct call *c, const char *name, json_
 
     act_new_version(version);
     store_begin(c->store);
-    cluster = store_cluster_new(c->store, arn, name, spec, tags);
     json_object_set_new(spec, LISTENERS_APART, json_true());
     if (c->config->network != CONFIG_LOOPBACK)
         json_object_set_new(spec, SECURITY_ON_NETWORK, json_true());
+    cluster = store_cluster_new(c->store, arn, name, spec, tags);
     store_set_text(&cluster->uuid, uuid);
     store_set_text(&cluster->kafka_id, kafka_id.text);
     store_set_text(&cluster->current_version, version);
@@ -102,6 +101,7 @@ static const char *check(struct call *c, const json_t *provisioned, json_t **ret
     struct validate_vpc vpc = { zone_of_subnet, has_security_group, c };
     struct refusal refusal = { 0 };
     const char *name = validate_cluster_name(c->body, &refusal);
+    struct cluster_spec spec;
 
     if (!name)
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
@@ -113,11 +113,12 @@ static const char *check(struct call *c, const json_t *provisioned, json_t **ret
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     ec2_prepare_cluster(c, *ret_spec);
     check_configuration(c, provisioned);
+    cluster_spec_parse(*ret_spec, &spec);
     if (*ret_spec)
-        configuration_check_authorizer(c, *ret_spec, c->config->network != CONFIG_LOOPBACK);
-    configuration_check_storage_mode(c, *ret_spec);
-    if (spec_is_tiered(*ret_spec))
-        update_check_object_store(c, spec_is_express(*ret_spec) ? "instanceType" : "storageMode");
+        configuration_check_authorizer(c, &spec, c->config->network != CONFIG_LOOPBACK);
+    configuration_check_storage_mode(c, &spec);
+    if (spec.is_tiered)
+        update_check_object_store(c, spec.is_express ? "instanceType" : "storageMode");
     rest_check_authorities(c, *ret_spec, NULL);
     if (name && store_cluster_named(c->store, str_of(name)))
         call_refuse(c, 409, "ConflictException", "clusterName",
@@ -331,7 +332,7 @@ static void add_outer_strings(struct call *c, const struct cluster *cluster, jso
     for (int way = 0; way < LISTENERS_OUTER_WAYS; way++) {
         OWNED_BUF text = { 0 };
 
-        if (!listeners_outer_has(cluster->spec, way))
+        if (!listeners_outer_has(cluster_get_spec(cluster), way))
             continue;
         listeners_outer_bootstrap(c->store, cluster, way, c->config->client_domain, &text);
         json_object_set_new(to, members[way], json_string(buf_text(&text)));
@@ -341,7 +342,6 @@ static void add_outer_strings(struct call *c, const struct cluster *cluster, jso
 void rest_get_bootstrap_brokers(struct call *c)
 {
     struct cluster *cluster = call_cluster(c);
-    struct security s;
 
     if (!cluster)
         return;
@@ -351,8 +351,7 @@ void rest_get_bootstrap_brokers(struct call *c)
                  store_cluster_state_name(cluster->state));
         return;
     }
-    security_of(cluster->spec, &s);
-    c->answer = bootstrap_strings(c, cluster, &s);
+    c->answer = bootstrap_strings(c, cluster, &cluster_get_spec(cluster)->security);
     add_outer_strings(c, cluster, c->answer);
 }
 void rest_list_nodes(struct call *c)

@@ -302,30 +302,28 @@ void configuration_set(struct cluster *cluster, struct operation *o, json_t *inf
     json_object_set_new(
         o->plan, "undo",
         json_pack("{s:o}", "configurationInfo", before ? json_incref(before) : json_null()));
-    json_object_set(cluster->spec, "configurationInfo", info);
+    store_set_spec(cluster, "configurationInfo", json_incref(info));
 }
 
 /* The rules that depend on the cluster, whichever call brings the configuration. */
 static void check_against_cluster(struct call *c, const struct cluster *cluster, const json_t *info)
 {
-    json_t *whole = json_copy(cluster->spec);
+    json_auto_t *whole = cluster_spec_copy_with(cluster->spec, "configurationInfo", json_deep_copy(info));
+    struct cluster_spec spec;
 
-    json_object_set(whole, "configurationInfo", (json_t *)(uintptr_t)info);
+    cluster_spec_parse(whole, &spec);
     rest_check_public(c, whole);
-    configuration_check_storage_mode(c, whole);
+    configuration_check_storage_mode(c, &spec);
     if (!is_the_same(info, json_object_get(cluster->spec, "configurationInfo")))
-        configuration_check_authorizer(c, whole, false);
-    json_decref(whole);
+        configuration_check_authorizer(c, &spec, false);
 }
 
-void configuration_check_authorizer(struct call *c, const json_t *spec, bool on_network)
+void configuration_check_authorizer(struct call *c, const struct cluster_spec *spec, bool on_network)
 {
     json_t *properties = wanted_configured(c->store, spec);
     const char *allowed = json_string_value(json_object_get(properties, "allow.everyone.if.no.acl.found"));
-    struct security s;
 
-    security_of(spec, &s);
-    if (allowed && strcmp(allowed, "false") == 0 && !s.nodes && !on_network)
+    if (allowed && strcmp(allowed, "false") == 0 && !spec->security.nodes && !on_network)
         call_bad(c, "configurationInfo",
                  "The configuration sets allow.everyone.if.no.acl.found=false, which would have no effect: "
                  "in the loopback network mode, a cluster enforces ACLs only if "
@@ -333,7 +331,7 @@ void configuration_check_authorizer(struct call *c, const json_t *spec, bool on_
     json_decref(properties);
 }
 
-void configuration_check_storage_mode(struct call *c, const json_t *spec)
+void configuration_check_storage_mode(struct call *c, const struct cluster_spec *spec)
 {
     json_t *properties = wanted_configured(c->store, spec);
     struct refusal refusal;

@@ -6,8 +6,6 @@
  * it was given. */
 #include <strings.h>
 
-#include "api/rest/security.h"
-#include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/shape.h"
@@ -46,10 +44,8 @@ bool rest_opens_ways(const struct cluster *cluster, const json_t *given)
 static void restart_brokers(struct call *c, struct cluster *cluster, struct operation *o)
 {
     update_touch(c, o, "restart", NULL, false);
-    json_object_set_new(
-        o->plan, "undo",
-        json_pack("{s:o}", "brokerNodeGroupInfo",
-                  json_deep_copy(json_object_get(cluster->spec, "brokerNodeGroupInfo"))));
+    json_object_set_new(o->plan, "undo",
+                        json_pack("{s:O}", SPEC_GROUP, json_object_get(cluster->spec, SPEC_GROUP)));
 }
 
 static void set(struct call *c, struct cluster *cluster, const json_t *given)
@@ -60,8 +56,7 @@ static void set(struct call *c, struct cluster *cluster, const json_t *given)
     if (opens_more(now, next))
         restart_brokers(c, cluster, o);
     json_object_set_new(o->source, "connectivityInfo", now);
-    json_object_set_new(json_object_get(cluster->spec, "brokerNodeGroupInfo"), "connectivityInfo",
-                        next);
+    store_set_spec(cluster, SPEC_GROUP ".connectivityInfo", next);
     json_object_set_new(o->target, "connectivityInfo", shape_connectivity(cluster));
     if (json_object_get(given, "zookeeperAccess"))
         json_object_set(o->target, "zookeeperAccess", json_object_get(given, "zookeeperAccess"));
@@ -69,7 +64,7 @@ static void set(struct call *c, struct cluster *cluster, const json_t *given)
 }
 
 /* Whether what has no ACL is nobody's. */
-static bool is_closed(struct call *c, const json_t *spec)
+static bool is_closed(struct call *c, const struct cluster_spec *spec)
 {
     json_t *properties = wanted_configured(c->store, spec);
     const char *open =
@@ -80,56 +75,43 @@ static bool is_closed(struct call *c, const json_t *spec)
     return ret;
 }
 
-void rest_check_public(struct call *c, const json_t *spec)
+void rest_check_public(struct call *c, const json_t *json)
 {
-    struct security s;
+    struct cluster_spec spec;
+    const struct security *s = &spec.security;
 
-    if (!security_is_public(
-            json_object_get(json_object_get(spec, "brokerNodeGroupInfo"), "connectivityInfo")))
+    cluster_spec_parse(json, &spec);
+    if (!spec.is_public)
         return;
-    security_of(spec, &s);
     if (!c->config->client_domain)
         call_bad(c, "publicAccess",
                  "publicAccess: public access requires client_domain to be set in klammd.yaml, because "
                  "external clients connect to brokers by DNS name.");
-    if (s.open || s.plaintext || !s.in_cluster)
+    if (s->open || s->plaintext || !s->in_cluster)
         call_bad(c, "publicAccess",
                  "publicAccess: before you enable public access, turn off unauthenticated access and "
                  "plaintext client traffic. The cluster must also have inCluster encryption.");
-    if ((s.certificates || s.scram) && !is_closed(c, spec))
+    if ((s->certificates || s->scram) && !is_closed(c, &spec))
         call_bad(c, "publicAccess",
                  "publicAccess: public access with SCRAM or TLS authentication requires the cluster's "
                  "configuration to set allow.everyone.if.no.acl.found = false.");
 }
 
-/* The spec as it would be; new. */
-static json_t *spec_with(const json_t *spec, json_t *connectivity)
-{
-    json_t *ret = json_copy((json_t *)(uintptr_t)spec);
-    json_t *group = json_copy(json_object_get(spec, "brokerNodeGroupInfo"));
-
-    json_object_set(group, "connectivityInfo", connectivity);
-    json_object_set_new(ret, "brokerNodeGroupInfo", group);
-    return ret;
-}
-
 static void check(struct call *c, const struct cluster *cluster, const json_t *given)
 {
-    const char *type = capacity_instance_type(cluster);
+    const char *type = cluster_get_spec(cluster)->type_name;
     json_t *now = shape_connectivity(cluster), *next = changed(cluster, given), *whole;
     struct refusal refusal = { 0 };
     struct security_vpc vpc;
-    struct security s;
 
-    security_of(cluster->spec, &s);
     security_of_vpc(next, &vpc);
-    if (!security_check_vpc(&vpc, &s, &refusal))
+    if (!security_check_vpc(&vpc, &cluster_get_spec(cluster)->security, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (opens_more(now, next) && strcmp(type, "kafka.t3.small") == 0)
         call_bad(c, "vpcConnectivity",
                  "vpcConnectivity: %s brokers don't support public access or multi-VPC private "
                  "connectivity.", type);
-    whole = spec_with(cluster->spec, next);
+    whole = cluster_spec_copy_with(cluster->spec, SPEC_GROUP ".connectivityInfo", json_incref(next));
     rest_check_public(c, whole);
     json_decref(whole);
     json_decref(now);

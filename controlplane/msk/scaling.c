@@ -3,7 +3,6 @@
 #include "common/log.h"
 #include "controlplane/call/tags.h"
 #include "controlplane/fleet/grow.h"
-#include "controlplane/spec/storage_mode.h"
 
 enum { NAME_MAX_BYTES = 256 };
 
@@ -142,7 +141,7 @@ static void register_target(struct call *c)
     json_t *suspended = suspended_state(c, json_object_get(old, "suspended"));
     int64_t min, max;
 
-    if (cluster && spec_is_express(cluster->spec))
+    if (cluster && cluster_get_spec(cluster)->is_express)
         target_bad(c, "ResourceId: storage auto scaling does not apply to Express brokers, which keep their "
                       "records in the object store.");
     capacity(c, old, "MinCapacity", "min", &min);

@@ -182,7 +182,7 @@ static json_t *activity_item(struct call *c, const struct cluster *cluster,
 static json_t *not_scaled_item(struct call *c, const struct cluster *cluster)
 {
     const json_t *target = json_object_get(cluster->scaling, "target");
-    int64_t max = json_integer_value(json_object_get(target, "max")), now = grow_gib(cluster);
+    int64_t max = json_get_int(target, "max"), now = cluster_get_spec(cluster)->volume_gib;
     const char *code =
         now + STORAGE_STEP_GIB > max ? "AlreadyAtMaxCapacity" : "ResourceNotScalable";
     json_t *item = item_of(cluster);

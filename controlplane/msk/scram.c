@@ -213,10 +213,7 @@ static void each(struct call *c, const char *(*change)(struct call *c, const str
 
 void scram_check_cluster(struct call *c, const struct cluster *cluster)
 {
-    struct security s;
-
-    security_of(cluster->spec, &s);
-    if (!s.scram)
+    if (!cluster_get_spec(cluster)->security.scram)
         call_bad(c, "clusterArn",
                  "SASL/SCRAM authentication is not enabled for the cluster. Enable it with UpdateSecurity "
                  "(`klamm cluster secure CLUSTER --scram on`), then try again.");

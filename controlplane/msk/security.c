@@ -42,12 +42,12 @@ static void refuse_same(struct call *c, const json_t *spec)
 }
 
 /* Brokers of a cluster that is older than encryption talk with each other where its clients do. */
-static void check_plaintext_stays(struct call *c, const json_t *spec, const json_t *wanted)
+static void check_plaintext_stays(struct call *c, const struct cluster_spec *spec, const json_t *wanted)
 {
     struct security s;
 
     security_of(wanted, &s);
-    if (!json_object_get(spec, LISTENERS_APART) && !s.plaintext)
+    if (!spec->has_listeners_apart && !s.plaintext)
         call_bad(
             c, "clientBroker",
             "clientBroker: this cluster was created by a klamm release without encryption support, and its "
@@ -88,22 +88,16 @@ void rest_check_authorities(struct call *c, const json_t *spec, const json_t *ol
 }
 
 /* UpdateConnectivity turns it off first: its clients would lose it unseen. */
-static void check_vpc(struct call *c, const json_t *spec, const json_t *wanted)
+static void check_vpc(struct call *c, const struct cluster *cluster, const json_t *wanted)
 {
+    json_auto_t *whole = cluster_spec_merge(cluster->spec, wanted);
     struct refusal refusal = { 0 };
-    struct security_vpc vpc;
     struct security s;
-    json_t *whole;
 
     security_of(wanted, &s);
-    security_of_vpc(
-        json_object_get(json_object_get(spec, "brokerNodeGroupInfo"), "connectivityInfo"), &vpc);
-    if (!security_check_vpc(&vpc, &s, &refusal))
+    if (!security_check_vpc(&cluster_get_spec(cluster)->vpc, &s, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    whole = json_copy((json_t *)(uintptr_t)spec);
-    json_object_update(whole, (json_t *)(uintptr_t)wanted);
     rest_check_public(c, whole);
-    json_decref(whole);
 }
 
 static void restart_brokers(struct call *c, struct cluster *cluster, struct operation *o)
@@ -111,7 +105,7 @@ static void restart_brokers(struct call *c, struct cluster *cluster, struct oper
     json_t *undo = both(cluster->spec, true);
 
     json_object_set_new(undo, LISTENERS_BEFORE, json_null());
-    json_object_set_new(cluster->spec, LISTENERS_BEFORE, both(cluster->spec, false));
+    store_set_spec(cluster, LISTENERS_BEFORE, both(cluster->spec, false));
     update_touch(c, o, "restart", NULL, false);
     json_object_set_new(o->plan, "undo", undo);
 }
@@ -122,9 +116,9 @@ static void set(struct call *c, struct cluster *cluster, json_t *wanted)
 
     json_object_update_new(o->source, both(cluster->spec, false));
     json_object_update(o->target, wanted);
-    if (listeners_open_more(cluster->spec, wanted))
+    if (listeners_open_more(cluster_get_spec(cluster), wanted))
         restart_brokers(c, cluster, o);
-    json_object_update(cluster->spec, wanted);
+    store_replace_spec(cluster, cluster_spec_merge(cluster->spec, wanted));
     update_answer(c, cluster, o);
 }
 
@@ -143,9 +137,9 @@ void rest_update_security(struct call *c)
     else if (json_equal(wanted, now))
         refuse_same(c, cluster->spec);
     else
-        check_plaintext_stays(c, cluster->spec, wanted);
+        check_plaintext_stays(c, cluster_get_spec(cluster), wanted);
     if (wanted)
-        check_vpc(c, cluster->spec, wanted);
+        check_vpc(c, cluster, wanted);
     if (wanted)
         rest_check_authorities(c, wanted, cluster->spec);
     if (!call_refused(c))

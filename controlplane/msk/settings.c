@@ -1,9 +1,7 @@
 /* Updates that restart no process. */
-#include "controlplane/fleet/capacity.h"
 #include "controlplane/msk/logging.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/spec/validate.h"
 
 /* Members of `change` as the cluster has them now. */
@@ -19,14 +17,9 @@ static json_t *before(const struct cluster *cluster, json_t *change)
     return ret;
 }
 
-static bool exports_any(const json_t *spec)
+static bool exports_any(const struct cluster *cluster)
 {
-    json_t *now = validate_monitoring_of(spec), *off = validate_monitoring_of(NULL);
-    bool ret = !json_equal(json_object_get(now, "openMonitoring"), json_object_get(off, "openMonitoring"));
-
-    json_decref(now);
-    json_decref(off);
-    return ret;
+    return cluster_get_spec(cluster)->exports_jmx || cluster_get_spec(cluster)->exports_node;
 }
 
 /* Agents are told, and none has to be where nothing is exported. */
@@ -34,8 +27,8 @@ void rest_update_monitoring(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
     struct refusal refusal = { 0 };
+    json_auto_t *change = NULL;
     struct operation *o;
-    json_t *change;
     bool exported;
 
     if (!cluster)
@@ -44,16 +37,14 @@ void rest_update_monitoring(struct call *c)
     if (!change)
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     logging_check_destination(c, change, cluster);
-    if (call_refused(c)) {
-        json_decref(change);
+    if (call_refused(c))
         return;
-    }
     o = update_begin(c, cluster, "UPDATE_MONITORING");
     json_object_update_new(o->source, before(cluster, change));
     json_object_update(o->target, change);
-    exported = exports_any(cluster->spec);
-    json_object_update_new(cluster->spec, change);
-    if (exported || exports_any(cluster->spec))
+    exported = exports_any(cluster);
+    store_replace_spec(cluster, cluster_spec_merge(cluster->spec, change));
+    if (exported || exports_any(cluster))
         update_touch(c, o, "apply", NULL, true);
     update_answer(c, cluster, o);
 }
@@ -65,9 +56,9 @@ static void set_rebalancing(struct call *c, struct cluster *cluster, const char 
 
     json_object_set(o->source, "rebalancing", json_object_get(cluster->spec, "rebalancing"));
     json_object_set(o->target, "rebalancing", wanted);
-    json_object_set_new(cluster->spec, "rebalancing", wanted);
+    store_set_spec(cluster, "rebalancing", wanted);
     /* Brokers may have been added during the pause. */
-    if (spec_is_rebalancing_active(cluster->spec))
+    if (cluster_get_spec(cluster)->is_rebalancing_active)
         json_object_set_new(o->plan, "fill", json_true());
     update_answer(c, cluster, o);
 }
@@ -83,14 +74,14 @@ void rest_update_rebalancing(struct call *c)
         return;
     if (!members_check(members_rebalancing, c->body, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    else if (!spec_is_express(cluster->spec))
+    else if (!cluster_get_spec(cluster)->is_express)
         call_bad(c, "rebalancing",
                  "rebalancing: this setting applies only to Express brokers, and this cluster uses %s. To "
                  "move partitions between brokers, run `klamm rebalance`.",
-                 capacity_instance_type(cluster));
+                 cluster_get_spec(cluster)->type_name);
     else if (!status)
         call_bad(c, "status", "The request is missing a required parameter: rebalancing.status.");
-    else if ((strcmp(status, "ACTIVE") == 0) == spec_is_rebalancing_active(cluster->spec))
+    else if ((strcmp(status, "ACTIVE") == 0) == cluster_get_spec(cluster)->is_rebalancing_active)
         call_bad(c, "rebalancing",
                  "The request does not include any updates to the rebalancing of the cluster. Verify the "
                  "request, then try again. rebalancing: the status is already %s.", status);

@@ -10,7 +10,6 @@
 #include "controlplane/msk/serverless.h"
 #include "controlplane/msk/serverless_view.h"
 #include "controlplane/reconcile/plan.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/spec/validate.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/node_state.h"
@@ -23,8 +22,7 @@ const char *shape_cluster_type(const struct cluster *cluster)
 /* Public access is always told of, all else of it when it was given. */
 json_t *shape_connectivity(const struct cluster *cluster)
 {
-    const json_t *group = json_object_get(cluster->spec, "brokerNodeGroupInfo");
-    json_t *ret = json_deep_copy(json_object_get(group, "connectivityInfo")), *access;
+    json_t *ret = json_deep_copy(cluster_get_spec(cluster)->connectivity), *access;
 
     if (!ret)
         ret = json_object();
@@ -140,7 +138,8 @@ static void set_provisioned(struct call *c, const struct cluster *cluster, json_
                         software(cluster, json_object_get(cluster->spec, "configurationInfo")));
     json_object_update_new(o, validate_monitoring_of(cluster->spec));
     json_object_set_new(o, "numberOfBrokerNodes", json_integer(cluster->brokers_n));
-    json_object_set_new(o, "storageMode", json_string(spec_is_tiered(cluster->spec) ? "TIERED" : "LOCAL"));
+    json_object_set_new(o, "storageMode",
+                        json_string(cluster_get_spec(cluster)->is_tiered ? "TIERED" : "LOCAL"));
     json_object_set_new(o, "customerActionStatus", json_string("NONE"));
 }
 

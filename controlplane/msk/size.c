@@ -18,11 +18,6 @@
 
 enum { BROKERS_MAX = 60 };
 
-static json_t *group_of(const struct cluster *cluster)
-{
-    return json_object_get(cluster->spec, "brokerNodeGroupInfo");
-}
-
 /* Whether every node has room for what its brokers of the cluster are to take more. */
 static bool has_room(struct call *c, const struct cluster *cluster, const char *parameter,
                      const struct placement_amount *more)
@@ -56,11 +51,6 @@ static bool check_growth(struct call *c, const char *parameter, json_int_t now, 
     return !call_refused(c);
 }
 
-static json_t *ebs_of(const struct cluster *cluster)
-{
-    return json_object_get(json_object_get(group_of(cluster), "storageInfo"), "ebsStorageInfo");
-}
-
 /* What an operation shows of the volumes. */
 static json_t *volumes_of(json_t *shown)
 {
@@ -75,13 +65,13 @@ static json_t *volumes_of(json_t *shown)
 /* The setting is stored and reported exactly as it was given. */
 static void set_throughput(struct cluster *cluster, struct operation *o, json_t *throughput)
 {
-    json_t *before = json_object_get(ebs_of(cluster), "provisionedThroughput");
+    const json_t *before = cluster_get_spec(cluster)->provisioned_throughput;
     json_t *source = volumes_of(o->source);
 
     if (before)
-        json_object_set(source, "provisionedThroughput", before);
+        json_object_set_new(source, "provisionedThroughput", json_deep_copy(before));
     json_object_set(volumes_of(o->target), "provisionedThroughput", throughput);
-    json_object_set(ebs_of(cluster), "provisionedThroughput", throughput);
+    store_set_spec(cluster, SPEC_EBS ".provisionedThroughput", json_incref(throughput));
 }
 
 /* `gib` is the size that the volumes will have. */
@@ -89,7 +79,7 @@ static void check_throughput(struct call *c, const struct cluster *cluster, cons
                              json_int_t gib)
 {
     const json_t *enabled = json_object_get(throughput, "enabled");
-    int64_t before = provisioned_mib(group_of(cluster));
+    int64_t before = cluster_get_spec(cluster)->throughput_mib;
     struct placement_amount more = {
         .throughput_mib = json_integer_value(json_object_get(throughput, "volumeThroughput")),
     };
@@ -100,7 +90,7 @@ static void check_throughput(struct call *c, const struct cluster *cluster, cons
         call_bad(c, "provisionedThroughput", "provisionedThroughput: enabled must be true or false.");
     if (!json_is_true(enabled))
         return;
-    if (!validate_throughput(throughput, capacity_instance_type(cluster), gib, &refusal)) {
+    if (!validate_throughput(throughput, cluster_get_spec(cluster)->type_name, gib, &refusal)) {
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
         return;
     }
@@ -112,7 +102,7 @@ static void check_throughput(struct call *c, const struct cluster *cluster, cons
 static void grow(struct call *c, struct cluster *cluster, json_int_t wanted, json_t *throughput)
 {
     struct act a = { c->store, c->config, c->now_ms };
-    json_int_t now = grow_gib(cluster);
+    json_int_t now = cluster_get_spec(cluster)->volume_gib;
     struct placement_amount more = { 0 };
     struct operation *o;
 
@@ -133,19 +123,20 @@ static void set_storage(struct call *c, struct cluster *cluster, const json_t *i
 {
     const json_t *size = json_object_get(in, "volumeSizeGB");
     json_t *throughput = json_object_get(in, "provisionedThroughput");
-    int64_t before = provisioned_mib(group_of(cluster));
+    const struct cluster_spec *spec = cluster_get_spec(cluster);
+    int64_t before = spec->throughput_mib, gib = size ? json_integer_value(size) : spec->volume_gib;
     struct operation *o;
 
-    if (json_equal(throughput, json_object_get(ebs_of(cluster), "provisionedThroughput")))
+    if (json_equal(throughput, spec->provisioned_throughput))
         throughput = NULL;
     if (throughput)
-        check_throughput(c, cluster, throughput, size ? json_integer_value(size) : grow_gib(cluster));
-    if (!throughput || (size && json_integer_value(size) != grow_gib(cluster))) {
-        grow(c, cluster, size ? json_integer_value(size) : grow_gib(cluster), throughput);
+        check_throughput(c, cluster, throughput, gib);
+    if (!throughput || gib != spec->volume_gib) {
+        grow(c, cluster, gib, throughput);
     } else if (!call_refused(c)) {
         o = update_begin(c, cluster, "UPDATE_BROKER_STORAGE");
         set_throughput(cluster, o, throughput);
-        if (provisioned_mib(group_of(cluster)) != before)
+        if (cluster_get_spec(cluster)->throughput_mib != before)
             update_touch(c, o, "apply", NULL, false);
         update_answer(c, cluster, o);
     }
@@ -153,7 +144,7 @@ static void set_storage(struct call *c, struct cluster *cluster, const json_t *i
 
 static bool check_has_ebs(struct call *c, const struct cluster *cluster)
 {
-    if (!spec_is_express(cluster->spec))
+    if (!cluster_get_spec(cluster)->is_express)
         return true;
     call_bad(c, "clusterArn",
              "The storage of Express brokers cannot be updated: they keep their records in the object store, "
@@ -195,11 +186,11 @@ static bool changes_volumes(const struct cluster *cluster, const json_t *in)
     const json_t *throughput = json_object_get(in, "provisionedThroughput");
     int64_t mib = json_integer_value(json_object_get(throughput, "volumeThroughput"));
 
-    if (size && json_integer_value(size) != grow_gib(cluster))
+    if (size && json_integer_value(size) != cluster_get_spec(cluster)->volume_gib)
         return true;
     if (json_is_true(json_object_get(throughput, "enabled")))
-        return !mib || mib != provisioned_mib(group_of(cluster));
-    return throughput && provisioned_mib(group_of(cluster));
+        return !mib || mib != cluster_get_spec(cluster)->throughput_mib;
+    return throughput && cluster_get_spec(cluster)->throughput_mib;
 }
 
 /* Dedicated controllers do not use the store, so only the brokers restart. */
@@ -208,7 +199,7 @@ static void enable_tiering(struct call *c, struct cluster *cluster, const json_t
     struct refusal refusal = { 0 };
     struct operation *o;
 
-    if (!storage_mode_check_tiered_type(capacity_instance_type(cluster), "storageMode", &refusal))
+    if (!storage_mode_check_tiered_type(cluster_get_spec(cluster)->type_name, "storageMode", &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (changes_volumes(cluster, in))
         call_bad(c, "storageMode",
@@ -222,7 +213,7 @@ static void enable_tiering(struct call *c, struct cluster *cluster, const json_t
     json_object_set_new(o->target, "storageMode", json_string("TIERED"));
     json_object_set_new(o->plan, "undo", json_deep_copy(o->source));
     json_object_set_new(o->plan, PLAN_ONE_WAY, json_true());
-    json_object_set_new(cluster->spec, "storageMode", json_string("TIERED"));
+    store_set_spec(cluster, "storageMode", json_string("TIERED"));
     update_touch(c, o, "restart", NULL, false);
     update_answer(c, cluster, o);
 }
@@ -240,11 +231,11 @@ void rest_update_storage(struct call *c)
     mode = json_string_value(json_object_get(in, "storageMode"));
     if (refusal.parameter[0])
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    if (mode && strcmp(mode, "LOCAL") == 0 && spec_is_tiered(cluster->spec))
+    if (mode && strcmp(mode, "LOCAL") == 0 && cluster_get_spec(cluster)->is_tiered)
         call_bad(c, "storageMode",
                  "storageMode: a cluster cannot change from TIERED back to LOCAL. To stop tiering a topic, "
                  "change its remote.storage.enable property.");
-    else if (mode && strcmp(mode, "TIERED") == 0 && !spec_is_tiered(cluster->spec))
+    else if (mode && strcmp(mode, "TIERED") == 0 && !cluster_get_spec(cluster)->is_tiered)
         enable_tiering(c, cluster, in);
     else if (!mode || json_object_size(in) > 1 || call_refused(c))
         set_storage(c, cluster, in);
@@ -260,8 +251,7 @@ static bool check_count(struct call *c, const struct cluster *cluster, const jso
     const json_t *fill = json_object_get(c->body, "klammRebalance");
     const json_t *rate = json_object_get(c->body, "klammRateMiB");
     json_int_t n = json_integer_value(wanted);
-    json_int_t zones =
-        (json_int_t)json_array_size(json_object_get(group_of(cluster), "clientSubnets"));
+    json_int_t zones = cluster_count_zones(cluster);
 
     if (!wanted)
         call_bad(c, "targetNumberOfBrokerNodes",
@@ -309,7 +299,8 @@ void rest_update_broker_count(struct call *c)
     const json_t *wanted = json_object_get(c->body, "targetNumberOfBrokerNodes");
     const json_t *rate = json_object_get(c->body, "klammRateMiB");
     const json_t *asked = json_object_get(c->body, "klammRebalance");
-    bool fill = asked ? json_is_true(asked) : !cluster || !spec_is_rebalancing_paused(cluster->spec);
+    bool is_paused = cluster && cluster_get_spec(cluster)->is_rebalancing_paused;
+    bool fill = asked ? json_is_true(asked) : !is_paused;
     json_int_t n = json_integer_value(wanted);
     struct operation *o;
 
@@ -323,7 +314,7 @@ void rest_update_broker_count(struct call *c)
         return;
     o = update_begin(c, cluster, resize_operation_type(cluster, (int32_t)n));
     resize_plan(cluster, o, (int32_t)n, fill, store_next_revision(c->store));
-    if (n < cluster->brokers_n && !fill && spec_is_rebalancing_paused(cluster->spec))
+    if (n < cluster->brokers_n && !fill && is_paused)
         json_object_set_new(o->plan, PLAN_EMPTY, json_true());
     if (rate)
         json_object_set_new(o->plan, "rate", json_integer(json_integer_value(rate) << 20));
@@ -338,34 +329,33 @@ static json_t *short_type(const char *type)
 
 static void set_type(struct call *c, struct cluster *cluster, const char *type)
 {
-    const char *before = capacity_instance_type(cluster);
-    const struct instance_type *from = instance_type_find(before), *to = instance_type_find(type);
-    int64_t cache_growth = to->cache_gib > grow_gib(cluster) ? to->cache_gib - grow_gib(cluster) : 0;
+    const struct cluster_spec *spec = cluster_get_spec(cluster);
+    const struct instance_type *from = spec->type, *to = instance_type_find(type);
+    int64_t cache_growth = to->cache_gib > spec->volume_gib ? to->cache_gib - spec->volume_gib : 0;
     struct placement_amount more = { to->vcpus - from->vcpus,
                                      (int64_t)(to->memory_gib - from->memory_gib) * (1 << 30),
                                      cache_growth << 30, 0 };
     struct refusal refusal = { 0 };
     struct operation *o;
 
-    if (!storage_mode_check_type_change(cluster->spec, type, &refusal)) {
+    if (!storage_mode_check_type_change(spec, type, &refusal)) {
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
         return;
     }
-    if (!validate_throughput(json_object_get(ebs_of(cluster), "provisionedThroughput"), type,
-                             grow_gib(cluster), &refusal))
+    if (!validate_throughput(spec->provisioned_throughput, type, spec->volume_gib, &refusal))
         call_bad(c, "targetInstanceType", "%s Lower or disable the provisioned throughput first.",
                  refusal.why.text);
     if (!update_partitions_fit(c, cluster, type, "targetInstanceType") ||
         !has_room(c, cluster, "targetInstanceType", &more))
         return;
     o = update_begin(c, cluster, "UPDATE_BROKER_TYPE");
-    json_object_set_new(o->source, "instanceType", short_type(before));
+    json_object_set_new(o->source, "instanceType", short_type(from->name));
     json_object_set_new(o->target, "instanceType", short_type(type));
     json_object_set_new(o->plan, "undo",
-                        json_pack("{s:o}", "brokerNodeGroupInfo", json_deep_copy(group_of(cluster))));
-    json_object_set_new(group_of(cluster), "instanceType", json_string(type));
+                        json_pack("{s:O}", SPEC_GROUP, json_object_get(cluster->spec, SPEC_GROUP)));
+    store_set_spec(cluster, SPEC_GROUP ".instanceType", json_string(type));
     if (cache_growth) /* not part of the rollback, because volumes cannot shrink */
-        json_object_set_new(cluster->spec, SPEC_CACHE_GIB, json_integer(to->cache_gib));
+        store_set_spec(cluster, SPEC_CACHE_GIB, json_integer(to->cache_gib));
     update_touch(c, o, "restart", NULL, false);
     update_answer(c, cluster, o);
 }
@@ -392,7 +382,7 @@ void rest_update_broker_type(struct call *c)
     else if (!instance_type_find(type))
         call_bad(c, "targetInstanceType",
                  "Unsupported InstanceType [%.32s]. Valid values: " INSTANCE_TYPE_NAMES ".", type);
-    else if (strcmp(type, capacity_instance_type(cluster)) == 0)
+    else if (strcmp(type, cluster_get_spec(cluster)->type_name) == 0)
         call_bad(c, "targetInstanceType", "targetInstanceType: the brokers already use %s.", type);
     if (!call_refused(c))
         set_type(c, cluster, type);

@@ -51,7 +51,7 @@ struct cluster *update_cluster(struct call *c, bool needs_version)
 bool update_partitions_fit(struct call *c, const struct cluster *cluster, const char *type,
                            const char *parameter)
 {
-    const struct instance_type *t = instance_type_find(type ? type : capacity_instance_type(cluster));
+    const struct instance_type *t = type ? instance_type_find(type) : cluster_get_spec(cluster)->type;
     struct why reason;
 
     if (t && capacity_partitions_fit(cluster, t, &reason))

@@ -3,7 +3,7 @@
  *   cluster = update_cluster(c, needs_version)   the cluster; refuses one that is not ACTIVE or not current
  *   ... what else is wrong is refused too, and after that nothing is begun: call_refused(c) ...
  *   o = update_begin(c, cluster, type)           opens a transaction with a new operation in it
- *   ... what changes of cluster->spec, o->source, o->target, o->plan (controlplane/reconcile/plan.h) ...
+ *   ... what changes of the spec, o->source, o->target, o->plan (controlplane/reconcile/plan.h) ...
  *   update_answer(c, cluster, o)                 commits, wakes the reconciler, answers
  */
 #ifndef KLAMM_CONTROLPLANE_MSK_UPDATE_H
@@ -26,8 +26,8 @@ void update_answer(struct call *c, struct cluster *cluster, struct operation *o)
 /* `how` of the plan, "restart" or "apply", from a new revision on; `brokers` NULL: all of them. */
 void update_touch(struct call *c, struct operation *o, const char *how, json_t *brokers, bool controllers);
 
-/* Refuses public access for a cluster with `spec` where MSK has none, as it takes strangers in. */
-void rest_check_public(struct call *c, const json_t *spec);
+/* Refuses public access for a cluster with the spec `json` where MSK has none, as it takes strangers in. */
+void rest_check_public(struct call *c, const json_t *json);
 
 /* Whether the members of UpdateConnectivity in `given` open a way that clients of other networks have not. */
 bool rest_opens_ways(const struct cluster *cluster, const json_t *given);

@@ -30,11 +30,6 @@ static json_t *list_targets(const char *version)
     return ret;
 }
 
-static const char *version_of(const struct cluster *cluster)
-{
-    return json_string_value(json_object_get(cluster->spec, "kafkaVersion"));
-}
-
 void rest_get_compatible_kafka_versions(struct call *c)
 {
     struct str arn = call_query(c, "clusterArn", 0);
@@ -51,7 +46,7 @@ void rest_get_compatible_kafka_versions(struct call *c)
     for (size_t i = 0; kafka_version_name(i); i++) {
         const char *source = kafka_version_name(i);
 
-        if (!cluster || strcmp(source, version_of(cluster)) == 0)
+        if (!cluster || strcmp(source, cluster_get_spec(cluster)->kafka_version) == 0)
             json_array_append_new(items, json_pack("{s:s, s:o}", "sourceVersion", source, "targetVersions",
                                                    list_targets(source)));
     }
@@ -89,7 +84,7 @@ static void upgrade(struct call *c, struct cluster *cluster, const char *target,
 {
     struct operation *o = update_begin(c, cluster, "UPDATE_CLUSTER_KAFKA_VERSION");
 
-    json_object_set_new(o->source, "kafkaVersion", json_string(version_of(cluster)));
+    json_object_set_new(o->source, "kafkaVersion", json_string(cluster_get_spec(cluster)->kafka_version));
     json_object_set_new(o->target, "kafkaVersion", json_string(target));
     json_object_set_new(o->plan, "release", json_string(target));
     if (configuration)
@@ -107,7 +102,7 @@ void rest_update_kafka_version(struct call *c)
 
     if (!cluster)
         return;
-    check_target(c, target, version_of(cluster));
+    check_target(c, target, cluster_get_spec(cluster)->kafka_version);
     if (info && !json_is_null(info))
         configuration = configuration_wanted(c, cluster, info);
     if (!call_refused(c) && update_partitions_fit(c, cluster, NULL, "targetKafkaVersion"))

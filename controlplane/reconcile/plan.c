@@ -68,25 +68,15 @@ static bool is_of_update(const struct operation *o, const struct process *p)
     return plan_covers(o, p) && p->revision >= json_integer_value(json_object_get(o->plan, "since"));
 }
 
-void plan_put_back(const struct operation *o, json_t *spec)
+struct cluster_spec plan_get_spec(const struct operation *o, const struct process *p)
 {
-    const char *key;
-    json_t *value;
+    struct cluster_spec spec = *cluster_get_spec(p->cluster);
 
-    json_object_foreach (json_object_get(o->plan, "undo"), key, value) {
-        if (json_is_null(value))
-            json_object_del(spec, key);
-        else
-            json_object_set(spec, key, value);
+    if (o && p->revision < json_integer_value(json_object_get(o->plan, "since"))) {
+        json_auto_t *before = cluster_spec_merge(p->cluster->spec, json_object_get(o->plan, "undo"));
+
+        cluster_spec_parse(before, &spec);
     }
-}
-
-json_t *plan_spec_of(const struct operation *o, const struct process *p)
-{
-    json_t *spec = json_copy(p->cluster->spec);
-
-    if (o && p->revision < json_integer_value(json_object_get(o->plan, "since")))
-        plan_put_back(o, spec);
     return spec;
 }
 

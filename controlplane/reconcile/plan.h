@@ -98,10 +98,9 @@ bool plan_removes(const struct operation *o, const struct process *p);
 bool plan_covers(const struct operation *o, const struct process *p);
 bool plan_has_touched(const struct operation *o, const struct process *p);
 
-/* Makes of a cluster's spec what it was before the operation. */
-void plan_put_back(const struct operation *o, json_t *spec);
-/* The spec as `p` has it by its revision (R7), a new one. `o`: what is under way, or NULL. */
-json_t *plan_spec_of(const struct operation *o, const struct process *p);
+/* The spec as `p` has it by its revision (R7). `o`: what is under way, or NULL. The result borrows from the
+ * cluster's spec and from the plan. */
+struct cluster_spec plan_get_spec(const struct operation *o, const struct process *p);
 /* Whether a `oneWay` update has reached every broker. */
 bool plan_is_irreversible(const struct cluster *c, const struct operation *o);
 /* Whether it was begun to put back what the operation did. */

@@ -37,5 +37,5 @@ void resize_plan(struct cluster *c, struct operation *o, int32_t brokers, bool f
     json_object_set_new(o->plan, "count", json_integer(brokers));
     json_object_set_new(o->plan, "fill", json_boolean(fill));
     c->brokers_n = brokers;
-    json_object_set_new(c->spec, "numberOfBrokerNodes", json_integer(brokers));
+    store_set_spec(c, "numberOfBrokerNodes", json_integer(brokers));
 }

@@ -618,7 +618,7 @@ static void expect_with(int64_t replicas, const char *name, const char *body, co
     struct world w;
 
     init(&w);
-    json_object_set_new(w.cluster->spec, "kafkaVersion", json_string("4.2.0"));
+    store_set_spec(w.cluster, "kafkaVersion", json_string("4.2.0"));
     tell_replicas(&w, 2, replicas);
     expect_partitions(&w, name, body, words);
     done(&w);

@@ -154,7 +154,7 @@ static void begin(struct call *c, struct cluster *cluster, const struct sum *sum
         update_touch(c, o, "restart", NULL, false);
         json_object_set_new(o->plan, "undo", undo_of(cluster->spec, spec));
     }
-    json_object_update(cluster->spec, spec);
+    store_replace_spec(cluster, cluster_spec_merge(cluster->spec, spec));
     update_answer(c, cluster, o);
 }
 

@@ -5,32 +5,20 @@
 #ifndef KLAMM_CONTROLPLANE_SPEC_STORAGE_MODE_H
 #define KLAMM_CONTROLPLANE_SPEC_STORAGE_MODE_H
 
-#include <jansson.h>
-#include <stdbool.h>
-#include <stdint.h>
-
-struct refusal;
-
-#define SPEC_CACHE_GIB "klammCacheGiB"
+#include "controlplane/spec/cluster_spec.h"
 
 enum { EXPRESS_ZONES = 3 };
 
-bool spec_is_express(const json_t *spec);
-/* True for Express clusters too. */
-bool spec_is_tiered(const json_t *spec);
-/* The size of each broker's volume, which for Express brokers is the cache. */
-int64_t spec_get_volume_gib(const json_t *spec);
-bool spec_is_rebalancing_active(const json_t *spec);
-bool spec_is_rebalancing_paused(const json_t *spec);
-
 /* Checks the members of CreateCluster that depend on the storage mode or on Express brokers. */
-bool storage_mode_check(const json_t *spec, struct refusal *reterr);
+bool storage_mode_check(const json_t *json, struct refusal *reterr);
 /* Refuses an instance type that cannot have tiered storage, naming `parameter`. */
 bool storage_mode_check_tiered_type(const char *instance_type, const char *parameter, struct refusal *reterr);
 /* Checks a change of the instance type. `target` must be a known type. */
-bool storage_mode_check_type_change(const json_t *spec, const char *target, struct refusal *reterr);
+bool storage_mode_check_type_change(const struct cluster_spec *spec, const char *target,
+                                    struct refusal *reterr);
 /* Refuses the properties of a configuration, which may be NULL, that cannot take effect in the cluster. */
-bool storage_mode_check_properties(const json_t *spec, const json_t *properties, struct refusal *reterr);
+bool storage_mode_check_properties(const struct cluster_spec *spec, const json_t *properties,
+                                   struct refusal *reterr);
 
 /* Fills in the defaults of a valid spec: the storage mode, the volume size and the rebalancing status. */
 void storage_mode_complete(json_t *spec);

@@ -2,20 +2,6 @@
 
 #include "controlplane/spec/instances.h"
 
-static const json_t *get_ebs(const json_t *group)
-{
-    return json_object_get(json_object_get(group, "storageInfo"), "ebsStorageInfo");
-}
-
-int64_t provisioned_mib(const json_t *group)
-{
-    const json_t *throughput = json_object_get(get_ebs(group), "provisionedThroughput");
-
-    return json_is_true(json_object_get(throughput, "enabled"))
-               ? json_integer_value(json_object_get(throughput, "volumeThroughput"))
-               : 0;
-}
-
 bool validate_throughput(const json_t *throughput, const char *instance_type, int64_t volume_gib,
                          struct refusal *r)
 {
@@ -43,9 +29,10 @@ bool validate_throughput(const json_t *throughput, const char *instance_type, in
 
 bool validate_group_throughput(const json_t *group, struct refusal *r)
 {
-    const json_t *size = json_object_get(get_ebs(group), "volumeSize");
+    const json_t *ebs = json_object_get(json_object_get(group, "storageInfo"), "ebsStorageInfo");
+    const json_t *size = json_object_get(ebs, "volumeSize");
 
-    return validate_throughput(json_object_get(get_ebs(group), "provisionedThroughput"),
+    return validate_throughput(json_object_get(ebs, "provisionedThroughput"),
                                json_string_value(json_object_get(group, "instanceType")),
                                size ? json_integer_value(size) : PROVISIONED_VOLUME_GIB_MIN, r);
 }

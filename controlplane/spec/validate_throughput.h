@@ -8,9 +8,6 @@
 
 enum { PROVISIONED_MIB_MIN = 250, PROVISIONED_VOLUME_GIB_MIN = 10 };
 
-/* The MiB/s that a brokerNodeGroupInfo provisions for each broker; 0 if none. */
-int64_t provisioned_mib(const json_t *group);
-
 /* Checks a provisionedThroughput object, which may be NULL, for brokers of `instance_type` with volumes of
  * `volume_gib`. An unknown instance type is left to the caller to refuse. */
 bool validate_throughput(const json_t *throughput, const char *instance_type, int64_t volume_gib,

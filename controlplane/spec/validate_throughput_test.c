@@ -35,10 +35,8 @@ static void the_rules_of_msk_apply(void **state)
 
         assert_int_equal(validate_group_throughput(group, &r), !cases[i].refusal);
         assert_non_null(strstr(r.why.text, cases[i].refusal ? cases[i].refusal : ""));
-        assert_int_equal(provisioned_mib(group), cases[i].mib);
         json_object_set_new(throughput, "enabled", json_false());
         assert_true(validate_group_throughput(group, &r));
-        assert_int_equal(provisioned_mib(group), 0);
         json_decref(group);
     }
 }

@@ -20,9 +20,7 @@ static inline bool cluster_is_elastic(const struct cluster *c)
 
 static inline int32_t cluster_count_zones(const struct cluster *c)
 {
-    const json_t *group = json_object_get(c->spec, "brokerNodeGroupInfo");
-
-    return (int32_t)json_array_size(json_object_get(group, "clientSubnets"));
+    return (int32_t)json_array_size(cluster_get_spec(c)->subnets);
 }
 
 /* Whether the autoscaler may ever remove this broker. It keeps the first broker of each zone. */

@@ -125,15 +125,13 @@ void event_told_scaling(struct cluster *c)
 static void tell_revision(struct store *s, const struct cluster *c, const struct configuration *k,
                           const struct configuration_revision *r)
 {
-    const json_t *used = json_object_get(c->spec, "configurationInfo");
-    const char *arn = json_string_value(json_object_get(used, "arn"));
-    json_int_t revision = json_integer_value(json_object_get(used, "revision"));
+    const char *arn = cluster_get_spec(c)->configuration_arn;
 
-    if (arn && strcmp(arn, k->arn) == 0)
+    if (strcmp(arn, k->arn) == 0)
         store_put_event(s, c->arn, "CONFIGURATION_UPDATED",
                         json_pack("{s:s, s:i}", "configurationArn", arn, "configurationRevision", r->number),
-                        "Configuration %s has a new revision %d. The cluster still uses revision %lld.",
-                        k->name, r->number, (long long)revision);
+                        "Configuration %s has a new revision %d. The cluster still uses revision %ld.",
+                        k->name, r->number, cluster_get_spec(c)->configuration_revision);
 }
 
 void event_configuration_revision(struct store *s, const struct configuration *k,

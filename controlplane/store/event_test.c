@@ -354,7 +354,7 @@ static void a_revision_is_told_to_clusters_that_use_the_configuration(void **sta
     (void)state;
     put_revision(s, k);
     put_revision(s, k); /* nobody uses it */
-    json_object_set_new(c->spec, "configurationInfo", json_pack("{s:s, s:i}", "arn", "arn:k", "revision", 2));
+    store_set_spec(c, "configurationInfo", json_pack("{s:s, s:i}", "arn", "arn:k", "revision", 2));
     store_begin(s);
     store_put_cluster(s, c);
     stores_commit(s);

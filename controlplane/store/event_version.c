@@ -10,10 +10,9 @@ enum { SENTENCES_BYTES = 550 };
 
 static void report_removed(struct store *s, const struct cluster *c)
 {
-    const json_t *info = json_object_get(c->spec, "configurationInfo");
-    const char *arn = json_string_value(json_object_get(info, "arn"));
-    const struct configuration *k = arn ? store_configuration(s, str_of(arn)) : NULL;
-    long number = (long)json_integer_value(json_object_get(info, "revision"));
+    const char *arn = cluster_get_spec(c)->configuration_arn;
+    const struct configuration *k = store_configuration(s, str_of(arn));
+    long number = cluster_get_spec(c)->configuration_revision;
     const struct configuration_revision *r = k ? store_configuration_revision(k, number) : NULL;
     OWNED_BUF text = { 0 };
     json_t *sentences;
@@ -36,7 +35,7 @@ static void report_removed(struct store *s, const struct cluster *c)
 
 void event_record_creation(struct store *s, const struct cluster *c)
 {
-    const char *version = json_string_value(json_object_get(c->spec, "kafkaVersion"));
+    const char *version = cluster_get_spec(c)->kafka_version;
     OWNED_BUF note = { 0 };
 
     if (kafka_version_is_legacy(version))

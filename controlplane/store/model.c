@@ -3,6 +3,7 @@
 
 #include "controlplane/store/store_private.h"
 
+#include "common/invariant.h"
 #include "controlplane/store/placement.h"
 
 const char *store_cluster_state_name(enum cluster_state s)
@@ -145,6 +146,29 @@ char *store_process_id(const struct process *p)
     return mem_printf("%s/%s-%d", p->cluster->uuid, store_process_kind_name(p->kind), p->node_id);
 }
 
+const struct cluster_spec *cluster_get_spec(const struct cluster *c)
+{
+#ifdef KLAMM_EAGER_CHECKS
+    struct cluster_spec fresh;
+
+    cluster_spec_parse(c->spec, &fresh);
+    INVARIANT(memcmp((const char *)&fresh, (const char *)&c->parsed, sizeof(fresh)) == 0);
+#endif
+    return &c->parsed;
+}
+
+void store_replace_spec(struct cluster *c, json_t *spec)
+{
+    json_decref((json_t *)(uintptr_t)c->spec);
+    c->spec = spec;
+    cluster_spec_parse(spec, &c->parsed);
+}
+
+void store_set_spec(struct cluster *c, const char *path, json_t *value)
+{
+    store_replace_spec(c, cluster_spec_copy_with(c->spec, path, value));
+}
+
 struct cluster *store_cluster_new(struct store *s, const char *arn, const char *name, json_t *spec,
                                   json_t *tags)
 {
@@ -153,7 +177,7 @@ struct cluster *store_cluster_new(struct store *s, const char *arn, const char *
     c->store = s;
     c->arn = mem_strdup(arn);
     c->name = mem_strdup(name);
-    c->spec = spec;
+    store_replace_spec(c, spec);
     c->tags = tags;
     c->scaling = json_object();
     list_init(&c->processes);
@@ -252,7 +276,7 @@ void cluster_forget(struct cluster *c)
     json_decref(c->told.tags);
     mem_free(c->policy);
     mem_free(c->policy_version);
-    json_decref(c->spec);
+    store_replace_spec(c, NULL);
     json_decref(c->tags);
     json_decref(c->rebalance);
     json_decref(c->verification);

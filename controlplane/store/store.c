@@ -574,6 +574,7 @@ void store_put_cluster(struct store *s, const struct cluster *c)
          *tags = json_dumps(c->tags, JSON_COMPACT | JSON_SORT_KEYS);
 
     INVARIANT(s->in_transaction);
+    (void)cluster_get_spec(c); /* for its assertion */
     marks_note_cluster_change(c);
     store_run(s, "INSERT INTO cluster VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT (arn) DO UPDATE SET"
            " current_version = excluded.current_version, state = excluded.state,"

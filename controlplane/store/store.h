@@ -28,6 +28,7 @@
 #include "common/version.h"
 #include "controlplane/scaling/forecast.h"
 #include "controlplane/scaling/hour.h"
+#include "controlplane/spec/cluster_spec.h"
 #include "controlplane/store/agenda.h"
 #include "controlplane/store/documents.h"
 
@@ -69,7 +70,8 @@ struct cluster {
     char *state_code, *state_message; /* of FAILED, and of a wait; NULL when there is nothing to say */
     int64_t created_ms;
     int32_t brokers_n;
-    json_t *spec;                 /* the provisioned part of CreateClusterV2, checked and completed */
+    const json_t *spec;           /* cluster_spec.h; only store_replace_spec changes it */
+    struct cluster_spec parsed;   /* read it with cluster_get_spec; not stored */
     json_t *tags;                 /* object of strings */
     json_t *scaling;              /* of its storage, by itself: an object, what is in it fleet/grow.h says */
     char *scaling_refusal;        /* why it does not grow though it should, or NULL; not stored */
@@ -276,6 +278,13 @@ struct process *store_process_new(struct cluster *c, enum process_kind kind, int
 struct operation *store_operation_new(struct store *s, const char *arn, const char *cluster_arn,
                                       const char *type);
 struct node *store_node_new(struct store *s, const char *name, const char *zone);
+
+/* Its pointers are valid until the spec is replaced. Debug builds assert that it matches the JSON. */
+const struct cluster_spec *cluster_get_spec(const struct cluster *c);
+/* Both take over their last argument, and need store_put_cluster afterwards. The second one replaces the spec
+ * with the result of cluster_spec_copy_with. */
+void store_replace_spec(struct cluster *c, json_t *spec);
+void store_set_spec(struct cluster *c, const char *path, json_t *value);
 
 /* Configurations: model as above, functions in configuration.c. */
 struct list *store_configurations(struct store *s);

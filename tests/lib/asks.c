@@ -113,8 +113,8 @@ bool ask_configure(struct asks *a, unsigned i, const char *configuration)
     store_begin(a->store);
     plan = json_pack("{s:s, s:b, s:{s:o}}", "how", "restart", "controllers", 1, "undo", "configurationInfo",
                      before ? json_incref(before) : json_null());
-    json_object_set_new(c->spec, "configurationInfo",
-                        json_pack("{s:s, s:i}", "arn", configuration, "revision", 1));
+    store_set_spec(c, "configurationInfo",
+                   json_pack("{s:s, s:i}", "arn", configuration, "revision", 1));
     update(a, c, CLUSTER_UPDATING, "UPDATE_CLUSTER_CONFIGURATION", plan);
     return true;
 }
@@ -122,14 +122,11 @@ bool ask_configure(struct asks *a, unsigned i, const char *configuration)
 bool ask_grow(struct asks *a, unsigned i)
 {
     struct cluster *c = find_active(a, i);
-    json_t *ebs = c ? json_object_get(json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"),
-                                                      "storageInfo"), "ebsStorageInfo") : NULL;
 
     if (!c)
         return false;
     store_begin(a->store);
-    json_object_set_new(ebs, "volumeSize", json_integer(json_integer_value(json_object_get(ebs, "volumeSize"))
-                                                        + 10));
+    store_set_spec(c, SPEC_EBS ".volumeSize", json_integer(cluster_get_spec(c)->volume_gib + 10));
     update(a, c, CLUSTER_UPDATING, "UPDATE_BROKER_STORAGE", json_pack("{s:s}", "how", "apply"));
     return true;
 }

@@ -285,7 +285,7 @@ rare two-that-failed-wait-for-each-other controlplane/reconcile/plan_test $plan 
 mutant undone-while-another-is-away fleet_sim 400 $plan 's/(!hurt || plan_names(hurt, p->node_id))/true/'
 rare undoes-what-it-has-not-done controlplane/reconcile/plan_test $plan '/^void plan_undo/,/^}/s/if (!is_of_update(o, p))/if (!plan_covers(o, p))/'
 rare told-before-it-is-touched controlplane/fleet/wanted_test $plan \
-    '/^json_t \*plan_spec_of/,/^}/s/if (o \&\& /if (false \&\& /'
+    '/^struct cluster_spec plan_get_spec/,/^}/s/if (o \&\& /if (false \&\& /'
 mutant removed-before-drained fleet_sim 400 $plan 's/if (!is_over(c, o, "wish", &done))/if (is_over(c, o, "wish", \&done), done = true, false)/; s/empty ? PLAN_REMOVE : PLAN_RETURN/PLAN_REMOVE/'
 mutant removed-though-not-drained fleet_sim 400 $plan 's/    if (!done)$/    if (false)/; s/empty ? PLAN_REMOVE : PLAN_RETURN/PLAN_REMOVE/'
 mutant removed-without-the-second-look fleet_sim 400 $plan 's/stops.action == PLAN_DONE ? next(PLAN_FORGET, NULL) : stops/stops.action == PLAN_DONE ? next_of_forgotten(c, o, true) : stops/'
@@ -304,7 +304,7 @@ rare revisions-come-twice controlplane/store/store_test controlplane/store/store
 mutant a-restart-is-not-kept fleet_sim 400 $update '/p->restart = p->revision;/{n;s/store_put_process(a->store, p);//}'
 mutant seen-as-before-the-touch fleet_sim 400 $update 's/p->seen = SEEN_STARTING;.*//'
 mutant undone-but-not-in-the-spec fleet_sim 400 $update \
-    '/^err_t act_undo/,/^}/s/plan_put_back(o, c->spec);//'
+    '/^err_t act_undo/,/^}/s/store_replace_spec(.*);//'
 mutant the-version-stays fleet_sim 400 $update '/^err_t act_end_update/,/^}/s/state == OPERATION_COMPLETE/false/'
 mutant a-wish-is-given-to-nobody fleet_sim 40/400 controlplane/fleet/rebalance.c 's/\*ret_again_ms = REBALANCE_AGAIN_MS;//'
 mutant a-second-operation fleet_sim 400 controlplane/msk/update.c 's/cluster->state != CLUSTER_ACTIVE/false/'

@@ -1,7 +1,5 @@
 #include "controlplane/fleet/capacity/throughput.h"
 
-#include "controlplane/spec/validate_throughput.h"
-
 err_t capacity_store_throughput(struct store *s, const struct node *n, const struct throughput *t,
                                 bool *ret_changed, struct why *reterr)
 {
@@ -48,7 +46,7 @@ err_t capacity_can_limit_brokers(const struct cluster *c, struct why *reterr)
 enum throughput_state capacity_throughput_state(const struct process *p, bool connected,
                                                 const char **ret_reason)
 {
-    int64_t wanted = provisioned_mib(json_object_get(p->cluster->spec, "brokerNodeGroupInfo"));
+    int64_t wanted = cluster_get_spec(p->cluster)->throughput_mib;
     const struct throughput *t = &p->throughput;
 
     *ret_reason = NULL;

@@ -1,7 +1,6 @@
 #include "controlplane/fleet/capacity/type_properties.h"
 
 #include "api/config/config_keys.h"
-#include "controlplane/spec/storage_mode.h"
 
 enum { TIERED_SEGMENT_BYTES = 128 << 20 };
 
@@ -34,18 +33,18 @@ static void add_network(const struct instance_type *t, json_t *to)
 }
 
 /* MSK's defaults for tiered clusters. */
-static void add_storage_mode(const json_t *spec, const struct instance_type *t, json_t *to)
+static void add_storage_mode(const struct cluster_spec *spec, const struct instance_type *t, json_t *to)
 {
-    if (spec_is_express(spec))
+    if (spec->is_express)
         json_object_set_new(to, "klamm.express", json_string("true"));
-    if (!t || !spec_is_tiered(spec))
+    if (!t || !spec->is_tiered)
         return;
-    if (!spec_is_express(spec)) /* Express brokers have a default of their own */
+    if (!spec->is_express) /* Express brokers have a default of their own */
         json_object_set_new(to, "log.segment.bytes", json_sprintf("%d", TIERED_SEGMENT_BYTES));
     json_object_set_new(to, "remote.log.reader.threads", json_sprintf("%d", at_least(10, t->vcpus * 2 / 3)));
 }
 
-void type_properties_add_defaults(const json_t *spec, const struct instance_type *t, json_t *to)
+void type_properties_add_defaults(const struct cluster_spec *spec, const struct instance_type *t, json_t *to)
 {
     if (t) {
         add_threads(t, to);

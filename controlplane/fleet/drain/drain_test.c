@@ -364,9 +364,9 @@ static void a_refusal_names_its_cause(void **state)
     find_broker(&w, 1)->encryption.seen.state = ENCRYPTED_YES;
     expect_refusal(&w, "a2 is unable to encrypt the moved volume");
     find_broker(&w, 1)->encryption.seen.state = ENCRYPTED_NO;
-    json_object_set_new(cluster_of(&w)->spec, SPEC_VOLUME_KMS_KEY, json_string("arn:key"));
+    store_set_spec(cluster_of(&w), SPEC_VOLUME_KMS_KEY, json_string("arn:key"));
     expect_refusal(&w, "cannot get new volumes, because its KMS key arn:key was deleted");
-    json_object_del(cluster_of(&w)->spec, SPEC_VOLUME_KMS_KEY);
+    store_set_spec(cluster_of(&w), SPEC_VOLUME_KMS_KEY, NULL);
     start_drain(&w);
     expect_refusal(&w, "node a1 is already being drained");
     assert_int_equal(settle(&w), DRAIN_DONE);

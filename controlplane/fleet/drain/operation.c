@@ -254,7 +254,7 @@ static void add_temporary(struct context *x, struct placed *placed)
     json_int_t id = json_integer_value(json_object_get(x->cluster->spec, LAST_TEMPORARY_ID)) + 1;
 
     placed->node_id = broker_id_is_temporary((long)id) ? (int32_t)id : TEMPORARY_ID_FIRST;
-    json_object_set_new(x->cluster->spec, LAST_TEMPORARY_ID, json_integer(placed->node_id));
+    store_set_spec(x->cluster, LAST_TEMPORARY_ID, json_integer(placed->node_id));
     store_put_cluster(x->store, x->cluster);
     act_add_process(x->act, x->cluster, placed);
     json_object_set_new(x->state, "temporary", json_integer(placed->node_id));

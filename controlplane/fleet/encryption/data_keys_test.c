@@ -127,7 +127,7 @@ static void a_new_kms_key_wraps_the_same_data_keys(void **state)
     key_store_begin(&w->keys);
     store_put_document(w->keys.store, DOCUMENT_KMS, KMS_KEY,
                        json_pack("{s:s, s:s, s:[s]}", "state", "Enabled", "material", "", "rotated", sealed));
-    json_object_set_new(w->cluster->spec, SPEC_VOLUME_KMS_KEY, json_string(KMS_KEY));
+    store_set_spec(w->cluster, SPEC_VOLUME_KMS_KEY, json_string(KMS_KEY));
     expect_keys_after_sweep(w, true, true);
     assert_string_equal(
         json_string_value(json_object_get(data_keys_find(w->keys.store, &on_a, NULL), "kmsKey")), KMS_KEY);

@@ -60,7 +60,7 @@ static bool has_text(const json_t *list, const char *text)
 
 const char *policy_get_group(const struct config *config, const struct cluster *c, size_t i)
 {
-    const json_t *groups = json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"), "securityGroups");
+    const json_t *groups = cluster_get_spec(c)->security_groups;
 
     return i == 0 && !json_array_size(groups) ? config->security_group
                                               : json_string_value(json_array_get(groups, i));
@@ -409,7 +409,7 @@ uint64_t policy_hash_cluster(struct store *s, const struct config *config, struc
     for (size_t i = 0; (key = policy_get_group(config, c, i)); i++)
         buf_printf(&text, "%s ", key);
     for (int way = 0; way < LISTENERS_VPC_WAYS; way++)
-        buf_put_u8(&text, listeners_outer_has(c->spec, way));
+        buf_put_u8(&text, listeners_outer_has(cluster_get_spec(c), way));
     list_each (at, &c->processes) {
         const struct process *p = list_item(at, struct process, node);
         struct seat seat;

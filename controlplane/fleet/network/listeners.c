@@ -137,20 +137,14 @@ const char *listeners_outer_name(enum listeners_outer way)
     return outer_ways[way].listener;
 }
 
-bool listeners_outer_has(const json_t *spec, enum listeners_outer way)
+bool listeners_outer_has(const struct cluster_spec *spec, enum listeners_outer way)
 {
-    const json_t *info =
-        json_object_get(json_object_get(spec, "brokerNodeGroupInfo"), "connectivityInfo");
-    bool public = security_is_public(info);
-    struct security_vpc on;
-    struct security s;
-
-    security_of(spec, &s);
-    security_of_vpc(info, &on);
+    const struct security *s = &spec->security;
     const bool has[LISTENERS_OUTER_WAYS] = {
-        on.certificates && s.certificates, on.scram && s.scram, on.iam && s.iam,
-        public && s.certificates,          public && s.scram,   public && s.iam,
+        spec->vpc.certificates && s->certificates, spec->vpc.scram && s->scram, spec->vpc.iam && s->iam,
+        spec->is_public && s->certificates,        spec->is_public && s->scram, spec->is_public && s->iam,
     };
+
     return has[way];
 }
 
@@ -230,7 +224,7 @@ static void put_outer_way(struct lists *l, enum listeners_outer way, const char 
     }
 }
 
-static void put_outer(struct lists *l, const json_t *spec, const char *domain, json_t *o)
+static void put_outer(struct lists *l, const struct cluster_spec *spec, const char *domain, json_t *o)
 {
     OWNED_BUF names = { 0 };
 
@@ -249,7 +243,7 @@ static void put_outer(struct lists *l, const json_t *spec, const char *domain, j
 
 /* --- all of them --- */
 
-static void put_broker(struct lists *l, const json_t *spec, const struct security *s,
+static void put_broker(struct lists *l, const struct cluster_spec *spec, const struct security *s,
                        const struct listener_domains *domains, json_t *o)
 {
     OWNED_BUF name = { 0 };
@@ -257,7 +251,7 @@ static void put_broker(struct lists *l, const json_t *spec, const struct securit
 
     listeners_host(l->p, l->seat, domains->own, &name);
     l->name = buf_text(&name);
-    if (!json_object_get(spec, LISTENERS_APART)) {
+    if (!spec->has_listeners_apart) {
         listen_at(l, own, "PLAINTEXT", LISTENERS_PLAINTEXT_PORT);
     } else {
         own = s->nodes ? "REPLICATION_SECURE" : "REPLICATION";
@@ -280,15 +274,14 @@ static void put_broker(struct lists *l, const json_t *spec, const struct securit
 }
 
 /* The ways that clients have: while an update is under way also those from before. */
-static void ways_of(const json_t *spec, struct security *ret)
+static void ways_of(const struct cluster_spec *spec, struct security *ret)
 {
-    const json_t *before = json_object_get(spec, LISTENERS_BEFORE);
     struct security old;
 
-    security_of(spec, ret);
-    if (!before)
+    *ret = spec->security;
+    if (!spec->listeners_before)
         return;
-    security_of(before, &old);
+    security_of(spec->listeners_before, &old);
     if (has_tls_listener(&old) && !has_tls_listener(ret)) {
         ret->open = old.open;
         ret->certificates = old.certificates;
@@ -300,7 +293,7 @@ static void ways_of(const json_t *spec, struct security *ret)
     ret->iam |= old.iam;
 }
 
-void listeners_put_shut(const json_t *spec, struct buf *ret)
+void listeners_put_shut(const struct cluster_spec *spec, struct buf *ret)
 {
     struct security s;
 
@@ -318,12 +311,11 @@ void listeners_put_shut(const json_t *spec, struct buf *ret)
             buf_printf(ret, "%s\n", outer_ways[way].listener);
 }
 
-bool listeners_open_more(const json_t *spec, const json_t *next)
+bool listeners_open_more(const struct cluster_spec *spec, const json_t *next)
 {
-    struct security a, b;
+    struct security a = spec->security, b;
     bool of_tls;
 
-    security_of(spec, &a);
     security_of(next, &b);
     of_tls = has_tls_listener(&b) &&
              (!has_tls_listener(&a) || a.open != b.open || a.certificates != b.certificates);
@@ -339,7 +331,7 @@ static void put_controller(struct lists *l, json_t *o)
     set(o, "advertised.listeners", buf_text(&l->advertised));
 }
 
-void listeners_put(const json_t *spec, const struct process *p, const struct seat *seat,
+void listeners_put(const struct cluster_spec *spec, const struct process *p, const struct seat *seat,
                    const struct listener_domains *domains, json_t *o)
 {
     struct lists l = { .p = p, .seat = seat };
@@ -347,7 +339,7 @@ void listeners_put(const json_t *spec, const struct process *p, const struct sea
     struct security s;
 
     ways_of(spec, &s);
-    if (!json_object_get(spec, LISTENERS_APART) && !s.tls)
+    if (!spec->has_listeners_apart && !s.tls)
         return; /* as agents have them by themselves */
     if (p->kind == PROCESS_BROKER)
         put_broker(&l, spec, &s, domains, o);
@@ -372,14 +364,11 @@ void listeners_put(const json_t *spec, const struct process *p, const struct sea
 
 uint16_t listeners_port(const struct process *p)
 {
-    struct security s;
-
     if (p->kind == PROCESS_CONTROLLER)
         return LISTENERS_CONTROLLER_PORT;
-    if (!json_object_get(p->cluster->spec, LISTENERS_APART))
+    if (!cluster_get_spec(p->cluster)->has_listeners_apart)
         return LISTENERS_PLAINTEXT_PORT;
-    security_of(p->cluster->spec, &s);
-    return s.nodes ? LISTENERS_NODES_PORT : REPLICATION_PORT;
+    return cluster_get_spec(p->cluster)->security.nodes ? LISTENERS_NODES_PORT : REPLICATION_PORT;
 }
 
 void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const char *domain,

@@ -20,7 +20,6 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_NETWORK_LISTENERS_H
 #define KLAMM_CONTROLPLANE_FLEET_NETWORK_LISTENERS_H
 
-#include "api/rest/security.h"
 #include "common/buf.h"
 #include "controlplane/config/config.h"
 #include "controlplane/fleet/network/seats.h"
@@ -37,18 +36,11 @@ enum {
     LISTENERS_VPC_PORT = 14001,
 };
 
-/* A member of a cluster's spec that nobody is told of: brokers have a listener of their own. */
-#define LISTENERS_APART "listenersApart"
-
-/* The same, while an update opens other ways for clients: encryptionInfo and clientAuthentication
- * as they were. What they had is closed when the update is over. */
-#define LISTENERS_BEFORE "listenersBefore"
-
 /* Where klamm's own tools and other nodes reach the process, at its address of the subnet. */
 uint16_t listeners_port(const struct process *p);
 
 /* Adds the properties of a process of a cluster with `spec`. */
-void listeners_put(const json_t *spec, const struct process *p, const struct seat *seat,
+void listeners_put(const struct cluster_spec *spec, const struct process *p, const struct seat *seat,
                    const struct listener_domains *domains, json_t *properties);
 
 /* What clients call a broker: b-1.NAME.UUID.DOMAIN, or without a domain its address. */
@@ -68,7 +60,7 @@ enum listeners_outer {
 };
 
 const char *listeners_outer_name(enum listeners_outer way);
-bool listeners_outer_has(const json_t *spec, enum listeners_outer way);
+bool listeners_outer_has(const struct cluster_spec *spec, enum listeners_outer way);
 /* Returns the MSK port of that listener of a broker. */
 int listeners_outer_port(const struct process *p, enum listeners_outer way);
 /* What clients from outside call a broker: its address, or its name below `domain`. */
@@ -80,11 +72,11 @@ void listeners_outer_bootstrap(struct store *s, const struct cluster *c, enum li
 
 /* The names of listeners for clients that the cluster does not have, one a line: what a broker
  * still has of them is closed. */
-void listeners_put_shut(const json_t *spec, struct buf *ret);
+void listeners_put_shut(const struct cluster_spec *spec, struct buf *ret);
 
 /* Whether a broker has to be started anew for `next`: it opens a way that clients do not have yet,
  * or asks for other certificates. What is only closed is closed while it runs. */
-bool listeners_open_more(const json_t *spec, const json_t *next);
+bool listeners_open_more(const struct cluster_spec *spec, const json_t *next);
 
 /* host:port of all brokers that are to run, at a port for clients: new text in `ret`. */
 void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const char *domain,

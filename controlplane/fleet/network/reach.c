@@ -105,7 +105,7 @@ static bool is_attached(struct store *s, const struct node *n, const struct cidr
 static bool next_subnet(struct store *s, const struct config *config, const struct cluster *c,
                         size_t *position, struct vpc_subnet *ret)
 {
-    const json_t *ids = json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"), "clientSubnets");
+    const json_t *ids = cluster_get_spec(c)->subnets;
 
     while (config->network == CONFIG_ADDRESSES && *position < json_array_size(ids))
         if (vpcs_find_subnet(s, config, json_string_value(json_array_get(ids, (*position)++)), ret) &&

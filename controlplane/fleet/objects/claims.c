@@ -4,7 +4,6 @@
 #include "common/json.h"
 #include "common/log.h"
 #include "controlplane/objects/folder.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/marks.h"
 #include "controlplane/store/scram_users.h"
 #include "controlplane/store/touch.h"
@@ -220,9 +219,8 @@ const char *claims_find_stray_node(struct store *s, const char *uuid)
 
 static json_t *describe_configuration(struct store *s, const struct cluster *c)
 {
-    const json_t *info = json_object_get(c->spec, "configurationInfo");
-    const struct configuration *k = store_configuration(s, str_of(json_get_text_or_empty(info, "arn")));
-    long number = (long)json_integer_value(json_object_get(info, "revision"));
+    const struct configuration *k = store_configuration(s, str_of(cluster_get_spec(c)->configuration_arn));
+    long number = cluster_get_spec(c)->configuration_revision;
     const struct configuration_revision *r = k ? store_configuration_revision(k, number) : NULL;
 
     return r ? json_pack("{s:s, s:s, s:i, s:s}", "arn", k->arn, "name", k->name, "revision", r->number,
@@ -240,7 +238,7 @@ json_t *claim_describe(struct store *s, const struct cluster *c, const json_t *c
 
     if (!claim_get_copy(claim))
         json_object_set(o, "restoredFrom", json_object_get(json_object_get(claim, "restore"), "source"));
-    if (spec_is_express(c->spec))
+    if (cluster_get_spec(c)->is_express)
         json_object_update_new(o, json_pack("{s:O, s:O, s:s*, s:O*, s:o*}", "spec", c->spec, "tags", c->tags,
                                             "policy", c->policy, "users", scram_users_stored(s, c),
                                             "configuration", describe_configuration(s, c)));

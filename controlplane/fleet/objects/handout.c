@@ -9,19 +9,12 @@
 #include "controlplane/fleet/objects/restores.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/reconcile/plan.h"
-#include "controlplane/spec/storage_mode.h"
 
 static bool needs_store(struct store *s, const struct process *p, const json_t *claim)
 {
-    json_t *spec;
-    bool is_tiered;
-
     if (p->kind == PROCESS_CONTROLLER)
         return json_object_get(claim, "restore") != NULL;
-    spec = plan_spec_of(store_active_operation(s, p->cluster), p);
-    is_tiered = spec_is_tiered(spec);
-    json_decref(spec);
-    return is_tiered;
+    return plan_get_spec(store_active_operation(s, p->cluster), p).is_tiered;
 }
 
 /* Older brokers restore only the newest point, and all of it. */

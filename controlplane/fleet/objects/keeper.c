@@ -14,7 +14,6 @@
 #include "controlplane/fleet/objects/tasks.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/objects/objects.h"
-#include "controlplane/spec/storage_mode.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/event.h"
 #include "controlplane/store/marks.h"
@@ -186,7 +185,7 @@ static void follow_kms_key(struct object_keeper *k, const struct cluster *c, con
 /* O4: the backup can be older than a takeover of the folder. */
 static bool may_be_superseded(struct store *s, const struct cluster *c, const json_t *claim)
 {
-    return spec_is_express(c->spec) && claim_get_phase(claim) == FOLDER_ACTIVE &&
+    return cluster_get_spec(c)->is_express && claim_get_phase(claim) == FOLDER_ACTIVE &&
            json_integer_value(json_object_get(claim, "generation")) != store_generation(s);
 }
 
@@ -286,7 +285,7 @@ err_t object_keeper_look_at_cluster(struct object_keeper *k, struct cluster *c, 
         claims_set_phase(s, c->uuid, FOLDER_CHECKING);
     } else if (own) {
         follow_kms_key(k, c, own);
-    } else if (spec_is_tiered(c->spec)) {
+    } else if (cluster_get_spec(c)->is_tiered) {
         create_claim(k, c);
     }
     return advance_claim(k, c->uuid, ret_again_ms, reterr);

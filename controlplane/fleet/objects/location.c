@@ -8,7 +8,6 @@
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/objects/folder.h"
 #include "controlplane/objects/objects.h"
-#include "controlplane/spec/storage_mode.h"
 
 static bool has_moved(const struct objects_config *c, const char *from)
 {
@@ -82,7 +81,8 @@ err_t object_location_check(struct store *s, const struct config *config, struct
     list_each (node, store_clusters(s)) {
         const struct cluster *c = list_item(node, struct cluster, node);
 
-        if (!e && !objects_are_configured(config) && spec_is_tiered(c->spec) && !claims_find(s, c->uuid))
+        if (!e && !objects_are_configured(config) && cluster_get_spec(c)->is_tiered &&
+            !claims_find(s, c->uuid))
             e = why(reterr, ERR_CONFLICT, "object_store: required, because cluster %s uses it", c->name);
     }
     return e;

@@ -110,7 +110,7 @@ static const char *build_source(struct world *w, const char *spec, const char *a
 {
     json_t *item = json_array_get(w->replicator->clusters, 0);
 
-    store_set_json(&w->cluster->spec, load_json(spec));
+    store_replace_spec(w->cluster, load_json(spec));
     json_object_del(item, "clientAuthentication");
     if (authentication)
         json_object_set_new(item, "clientAuthentication", load_json(authentication));

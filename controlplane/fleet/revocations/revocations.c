@@ -211,7 +211,7 @@ static json_t *settings_of(const struct cluster *c)
         "{s:O*, s:O*, s:O*}", "encryptionInfo", json_object_get(c->spec, "encryptionInfo"),
         "clientAuthentication", json_object_get(c->spec, "clientAuthentication"),
         "connectivityInfo",
-        json_object_get(json_object_get(c->spec, "brokerNodeGroupInfo"), "connectivityInfo"));
+        cluster_get_spec(c)->connectivity);
 }
 
 /* The settings of an unfinished update are not recorded, since some brokers still lack its
@@ -221,7 +221,7 @@ bool revocations_lack_settings(const struct revocations *r, const struct cluster
     const json_t *entry = json_object_get(json_object_get(stored(r), "clusters"), c->uuid);
     json_auto_t *settings = settings_of(c);
 
-    return c->state != CLUSTER_UPDATING && !json_object_get(c->spec, LISTENERS_BEFORE) &&
+    return c->state != CLUSTER_UPDATING && !cluster_get_spec(c)->listeners_before &&
            !json_equal(settings, json_object_get(entry, "settings"));
 }
 
@@ -369,14 +369,6 @@ static void repeat_certificates(struct change *c, const json_t *theirs, int64_t 
     json_decref(authorities);
 }
 
-static void copy_member(json_t *to, const json_t *from, const char *member)
-{
-    if (json_object_get(from, member))
-        json_object_set_new(to, member, json_deep_copy(json_object_get(from, member)));
-    else
-        json_object_del(to, member);
-}
-
 static void repeat_settings(struct change *c, struct cluster *cluster, json_t *theirs)
 {
     const json_t *own = json_object_get(edit(c, "clusters"), cluster->uuid);
@@ -390,10 +382,11 @@ static void repeat_settings(struct change *c, struct cluster *cluster, json_t *t
     json_object_set(edit(c, "clusters"), cluster->uuid, theirs);
     if (same)
         return;
-    copy_member(cluster->spec, settings, "encryptionInfo");
-    copy_member(cluster->spec, settings, "clientAuthentication");
-    copy_member(json_object_get(cluster->spec, "brokerNodeGroupInfo"), settings,
-                "connectivityInfo");
+    store_set_spec(cluster, "encryptionInfo", json_deep_copy(json_object_get(settings, "encryptionInfo")));
+    store_set_spec(cluster, "clientAuthentication",
+                   json_deep_copy(json_object_get(settings, "clientAuthentication")));
+    store_set_spec(cluster, SPEC_GROUP ".connectivityInfo",
+                   json_deep_copy(json_object_get(settings, "connectivityInfo")));
     store_put_cluster(c->r->store, cluster);
     store_put_event(
         c->r->store, cluster->arn, "SECURITY_KEPT", json_deep_copy(settings),

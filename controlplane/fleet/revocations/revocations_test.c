@@ -56,18 +56,17 @@ static void put_spec(struct revocations *r, bool open)
 {
     struct cluster *c = store_cluster(r->store, str_of("arn"));
 
-    json_object_set_new(c->spec, "clientAuthentication",
-                        json_pack("{s:{s:b}}", "unauthenticated", "enabled", open));
+    store_set_spec(c, "clientAuthentication",
+                   json_pack("{s:{s:b}}", "unauthenticated", "enabled", open));
     store_put_cluster(r->store, c);
 }
 
 static bool is_open(struct revocations *r)
 {
-    int open = 0;
+    const struct cluster *c = store_cluster(r->store, str_of("arn"));
 
-    assert_int_equal(json_unpack(store_cluster(r->store, str_of("arn"))->spec, "{s:{s:{s:b}}}",
-                                 "clientAuthentication", "unauthenticated", "enabled", &open), 0);
-    return open;
+    assert_non_null(json_object_get(c->spec, "clientAuthentication"));
+    return cluster_get_spec(c)->security.open;
 }
 
 /* Creates an installation, and backs it up. */

@@ -21,10 +21,7 @@ enum { HASH_BYTES = 32, DAY_MS = 86400 * 1000 };
 
 bool admission_uses_iam(const struct cluster *c)
 {
-    struct security security;
-
-    security_of(c->spec, &security);
-    return security.nodes && security.iam;
+    return cluster_get_spec(c)->security.nodes && cluster_get_spec(c)->security.iam;
 }
 
 static json_t *text_of(struct buf *b)
@@ -75,7 +72,7 @@ bool admission_lets_in(const struct cluster *c, const json_t *connection,
         if (strcmp(json_get_text_or_empty(connection, "authentication"), names[way]) == 0) {
             *ret_way = way;
             return strcmp(json_get_text_or_empty(connection, "clusterArn"), c->arn) == 0 &&
-                   listeners_outer_has(c->spec, way) &&
+                   listeners_outer_has(cluster_get_spec(c), way) &&
                    !json_is_true(json_object_get(connection, "rejected"));
         }
     return false;
@@ -114,7 +111,7 @@ static bool has_vpc_ways(const struct cluster *c)
     bool ret = false;
 
     for (int way = 0; way < LISTENERS_VPC_WAYS; way++)
-        ret |= listeners_outer_has(c->spec, way);
+        ret |= listeners_outer_has(cluster_get_spec(c), way);
     return ret;
 }
 
@@ -124,10 +121,9 @@ static json_t *make(struct store *s, const struct config *config, const struct c
     json_t *o = json_object();
     OWNED_BUF shut = { 0 };
     OWNED_BUF routes = { 0 };
-    struct security security;
+    struct security security = cluster_get_spec(c)->security;
 
-    security_of(c->spec, &security);
-    listeners_put_shut(c->spec, &shut);
+    listeners_put_shut(cluster_get_spec(c), &shut);
     json_object_set_new(o, WANTED_SHUT, text_of(&shut));
     seats_put_routes(s, c, &routes);
     if (routes.n)

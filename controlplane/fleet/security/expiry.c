@@ -33,9 +33,8 @@ struct expiry *expiry_list(const struct ca *ca, struct store *s, size_t *ret_n)
 
     all[n++] = (struct expiry){ NULL, x509_expires_ms(ca_current(ca)) };
     list_each (node, store_clusters(s)) {
-        struct security security;
+        struct security security = cluster_get_spec(list_item(node, struct cluster, node))->security;
 
-        security_of(list_item(node, struct cluster, node)->spec, &security);
         for (size_t i = 0; security.certificates && i < json_array_size(security.authorities); i++) {
             const char *arn = json_string_value(json_array_get(security.authorities, i));
             const json_t *authority = store_document(s, DOCUMENT_AUTHORITY, arn);

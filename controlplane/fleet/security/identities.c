@@ -40,10 +40,9 @@ static void name_of(const struct process *p, char ret[NAME_BYTES])
 /* A cluster that has had them once has some to take back. */
 bool identities_needed(struct store *s, const struct cluster *c)
 {
-    struct security security;
+    const struct security *security = &cluster_get_spec(c)->security;
 
-    security_of(c->spec, &security);
-    return security.nodes || security.tls || document_of(s, c);
+    return security->nodes || security->tls || document_of(s, c);
 }
 
 /* Sealed under a name that says whose it is. */
@@ -453,10 +452,8 @@ static bool put_own(const struct identities *i, const json_t *document, const st
                     const json_t *identity, json_t *to)
 {
     json_t *authority = json_object_get(json_object_get(document, "authority"), "certificate");
-    struct security s;
 
-    security_of(p->cluster->spec, &s);
-    if (!s.nodes)
+    if (!cluster_get_spec(p->cluster)->security.nodes)
         return identity != NULL;
     json_object_set(to, WANTED_CLUSTER_PEM, authority);
     json_object_set_new(to, NODE_KEYS_FILE, node_keys_list_revoked(json_object_get(document, "keys")));

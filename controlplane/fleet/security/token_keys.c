@@ -24,14 +24,6 @@ static int64_t get_upgrade_time(struct store *s, int64_t now_ms)
     return list_empty(store_nodes(s)) ? 0 : now_ms;
 }
 
-static bool uses_iam(const struct cluster *c)
-{
-    struct security security;
-
-    security_of(c->spec, &security);
-    return security.iam;
-}
-
 /* Whether tokens of the generation before `next` can still be valid. */
 static bool predecessor_is_in_use(const json_t *next, int64_t now_ms)
 {
@@ -147,7 +139,7 @@ static struct broker_census take_census(struct store *s)
     list_each (node, store_clusters(s)) {
         struct cluster *c = list_item(node, struct cluster, node);
 
-        if (c->state == CLUSTER_DELETING || !uses_iam(c))
+        if (c->state == CLUSTER_DELETING || !cluster_get_spec(c)->security.iam)
             continue;
         list_each (at, &c->processes)
             count_broker(s, list_item(at, struct process, node), &census);
@@ -190,7 +182,7 @@ void token_keys_add_to_book(json_t *book, struct store *s, const uint8_t sealing
     json_t *sessions, *legacy_seal;
 
     derive_keys(s, sealing, now_ms, &issuer);
-    sessions = iam_token_sessions(&issuer, slot, issuer.upgraded_ms && uses_iam(c));
+    sessions = iam_token_sessions(&issuer, slot, issuer.upgraded_ms && cluster_get_spec(c)->security.iam);
     legacy_seal = legacy ? json_object_get(sessions, "legacySeal") : NULL;
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *next = json_array_get(all, i + 1);
@@ -199,7 +191,8 @@ void token_keys_add_to_book(json_t *book, struct store *s, const uint8_t sealing
 
         (void)snprintf(name, sizeof(name), "%lld", (long long)generation);
         /* The current generation is listed only if "seal" is needed for the legacy seal. */
-        if (next ? uses_iam(c) && predecessor_is_in_use(next, now_ms) : legacy_seal != NULL)
+        if (next ? cluster_get_spec(c)->security.iam && predecessor_is_in_use(next, now_ms)
+                 : legacy_seal != NULL)
             (void)json_object_set_new(json_object_get(sessions, "seals"), name,
                                       iam_token_slot_seal(&issuer, slot, generation));
     }
