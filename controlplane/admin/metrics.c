@@ -14,8 +14,9 @@
 #include "controlplane/fleet/trust.h"
 #include "controlplane/health/health_metrics.h"
 #include "controlplane/store/node_state.h"
+#include "controlplane/store/operations.h"
 
-enum { KINDS = 2, SEEN_UNKNOWN = SEEN_GONE + 1, SEEN_STATES, NUMBER_TEXT = 12, TYPES_MAX = 64 };
+enum { KINDS = 2, SEEN_UNKNOWN = SEEN_GONE + 1, SEEN_STATES, NUMBER_TEXT = 12 };
 
 static void put_clusters(struct store *s, struct metrics *m)
 {
@@ -112,42 +113,20 @@ static void put_brokers(struct store *s, struct metrics *m, const char *family, 
     }
 }
 
-struct tally {
-    const char *type, *state;
-    unsigned n;
-};
-
-static void count(struct tally all[TYPES_MAX], unsigned *n, const char *type, const char *state)
-{
-    unsigned i = 0;
-
-    while (i < *n && (strcmp(all[i].type, type) != 0 || strcmp(all[i].state, state) != 0))
-        i++;
-    if (i == TYPES_MAX)
-        return;
-    if (i == *n)
-        all[(*n)++] = (struct tally){ type, state, 0 };
-    all[i].n++;
-}
-
 static void put_operations(struct store *s, struct metrics *m)
 {
-    struct tally all[TYPES_MAX];
-    unsigned n = 0;
+    const char *type, *state;
+    json_t *states, *n;
 
-    list_each (node, store_operations(s)) {
-        const struct operation *o = list_item(node, struct operation, node);
-
-        count(all, &n, o->type, store_operation_state_name(o));
-    }
     metrics_family(m, "klamm_operations", "gauge",
                    "Number of cluster operations that klammd has on record, by type and state.");
-    for (unsigned i = 0; i < n; i++) {
-        struct metric_label l[] = { { "type", str_of(all[i].type) },
-                                    { "state", str_of(all[i].state) } };
+    json_object_foreach (store_count_operations(s), type, states)
+        json_object_foreach (states, state, n) {
+            struct metric_label l[] = { { "type", str_of(type) }, { "state", str_of(state) } };
 
-        metrics_sample(m, l, 2, all[i].n);
-    }
+            if (json_integer_value(n))
+                metrics_sample(m, l, 2, (double)json_integer_value(n));
+        }
 }
 
 static void put_nodes(struct store *s, struct metrics *m)

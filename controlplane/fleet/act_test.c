@@ -492,7 +492,7 @@ static void volumes_grow_by_themselves_as_their_policy_says(void **state)
     assert_true(grows_at(&w, 25));
     assert_int_equal(cluster_get_spec(w.cluster)->volume_gib, 50);
     assert_int_equal(w.cluster->state, CLUSTER_UPDATING);
-    o = list_item(store_operations(w.store)->next, struct operation, node);
+    o = w.cluster->newest;
     assert_string_equal(o->type, "UPDATE_BROKER_STORAGE");
     assert_string_equal(json_string_value(json_object_get(o->plan, "how")), "apply");
     assert_non_null(json_object_get(o->plan, "cause"));

@@ -18,6 +18,7 @@
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/store/operations.h"
 #include "controlplane/store/store_private.h"
 #include "tests/lib/fleet_world.h"
 #include "tests/lib/stores.h"
@@ -580,13 +581,13 @@ static bool all_running(const struct sim *s, const struct cluster *c)
 /* For how many operations a process was to be restarted. */
 static int asked_of(const struct sim *s, const struct process *p)
 {
+    OWNED(operation_cursor) cursor = operation_cursor_new(s->store, p->cluster->arn, NULL);
     int n = 0;
 
-    list_each(node, store_operations(s->store)) {
-        const struct operation *o = list_item(node, struct operation, node);
+    while (operation_cursor_next(cursor)) {
+        const struct operation *o = operation_cursor_read(cursor);
 
-        n += strcmp(o->cluster_arn, p->cluster->arn) == 0 && plan_covers(o, p) && plan_restarts(o) &&
-             p->added_ms <= o->created_ms;
+        n += plan_covers(o, p) && plan_restarts(o) && p->added_ms <= o->created_ms;
     }
     return n;
 }
@@ -656,7 +657,7 @@ static void check_configuration(const struct cluster *c, const char *wanted)
 
 static const struct operation *newest(const struct sim *s)
 {
-    return list_item(store_operations(s->store)->next, struct operation, node);
+    return store_cluster_named(s->store, str_of("c0"))->newest;
 }
 
 static unsigned s_asked; /* operations in all lives */

@@ -56,4 +56,7 @@ void rest_put_cluster_policy(struct call *c);
 void rest_get_cluster_policy(struct call *c);
 void rest_delete_cluster_policy(struct call *c);
 
+/* Call after reading operations. Refuses the call and returns false if the store is broken. */
+bool operations_check_read(struct call *c);
+
 #endif

@@ -2,12 +2,22 @@
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/serverless_view.h"
 #include "controlplane/msk/shape.h"
+#include "controlplane/store/operations.h"
+
+bool operations_check_read(struct call *c)
+{
+    const char *failure = store_get_failure(c->store);
+
+    if (failure)
+        call_refuse(c, 500, "InternalServerErrorException", "", "klammd cannot read its %s.", failure);
+    return !failure;
+}
 
 static struct operation *find_operation(struct call *c)
 {
     struct operation *o = store_operation(c->store, c->parameters[0]);
 
-    if (!o)
+    if (!o && operations_check_read(c))
         call_refuse(c, 404, "NotFoundException", "clusterOperationArn",
                     "The ARN that you supplied doesn't identify an existing cluster operation: "
                     "%.*s",
@@ -44,24 +54,24 @@ static void list(struct call *c, bool v2)
 {
     struct cluster *cluster = call_cluster(c);
     json_t *items = json_array();
-    unsigned left = 0;
+    OWNED(operation_cursor) cursor = NULL;
     struct page page;
 
     c->answer = json_pack("{s:o}", "clusterOperationInfoList", items);
     if (!cluster || !call_page(c, &page))
         return;
-    list_each (node, store_operations(c->store))
-        left++;
-    list_each(node, store_operations(c->store)) {
-        const struct operation *o = list_item(node, struct operation, node);
+    cursor = operation_cursor_new(c->store, cluster->arn, NULL);
+    while (!page.more && operation_cursor_next(cursor)) {
+        const struct operation *o =
+            page_take(&page, page_key_newest(c, cursor->number)) ? operation_cursor_read(cursor) : NULL;
 
-        if (strcmp(o->cluster_arn, cluster->arn) == 0 && page_take(&page, page_key_newest(c, left)))
+        if (o)
             json_array_append_new(items,
                                   v2 ? shape_operation_v2(c->store, o, shape_cluster_type(cluster), false)
                                      : shape_operation_v1(c->store, o));
-        left--;
     }
-    page_end(c, &page);
+    if (operations_check_read(c))
+        page_end(c, &page);
 }
 
 void rest_list_operations(struct call *c)

@@ -1,6 +1,8 @@
 #include "common/json.h"
 #include "controlplane/fleet/grow.h"
+#include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/scaling.h"
+#include "controlplane/store/operations.h"
 
 enum { PAGE_ITEMS_MAX = 50, RESOURCES_MAX = 50 };
 
@@ -215,7 +217,7 @@ static void put_not_scaled(struct call *c, const struct filter *f)
 
 void scaling_describe_activities(struct call *c)
 {
-    unsigned left = 0;
+    OWNED(operation_cursor) cursor = NULL;
     json_t *items;
     struct filter f;
     struct page page;
@@ -225,16 +227,13 @@ void scaling_describe_activities(struct call *c)
     items = json_object_get(c->answer, "ScalingActivities");
     if (!page.after.p && json_is_true(json_object_get(c->body, "IncludeNotScaledActivities")))
         put_not_scaled(c, &f);
-    list_each (node, store_operations(c->store))
-        left++;
-    list_each (node, store_operations(c->store)) {
-        const struct operation *o = list_item(node, struct operation, node);
-        const struct cluster *cluster = store_cluster(c->store, str_of(o->cluster_arn));
+    cursor = operation_cursor_new(c->store, f.resource, "cause");
+    while (!page.more && operation_cursor_next(cursor)) {
+        const struct cluster *cluster = store_cluster(c->store, str_of(cursor->cluster_arn));
 
-        if (cluster && json_object_get(o->plan, "cause") && fits(&f, cluster) &&
-            page_take(&page, page_key_newest(c, left)))
-            json_array_append_new(items, activity_item(c, cluster, o));
-        left--;
+        if (cluster && fits(&f, cluster) && page_take(&page, page_key_newest(c, cursor->number)))
+            json_array_append_new(items, activity_item(c, cluster, operation_cursor_read(cursor)));
     }
-    end(c, &page);
+    if (operations_check_read(c))
+        end(c, &page);
 }

@@ -1,6 +1,7 @@
 #include "controlplane/msk/serverless_view.h"
 
 #include "controlplane/store/elastic.h"
+#include "controlplane/store/operations.h"
 
 /* Where a request names its cluster. */
 enum subject { IN_PATH, IN_QUERY, BY_OPERATION };
@@ -43,16 +44,12 @@ bool serverless_hides_brokers(const struct call *c, const struct cluster *cluste
 bool serverless_hides_operation(const struct call *c, const struct operation *o)
 {
     const struct cluster *cluster = store_cluster(c->store, str_of(o->cluster_arn));
+    OWNED(operation_cursor) cursor = NULL;
 
     if (cluster || is_operator_view(c))
         return serverless_hides_brokers(c, cluster);
-    list_each (node, store_operations(c->store)) {
-        const struct operation *other = list_item(node, struct operation, node);
-
-        if (json_object_get(other->plan, ELASTIC) && strcmp(other->cluster_arn, o->cluster_arn) == 0)
-            return true;
-    }
-    return false;
+    cursor = operation_cursor_new(c->store, o->cluster_arn, ELASTIC);
+    return operation_cursor_next(cursor);
 }
 
 static bool is_subject_hidden(struct call *c, enum subject subject)

@@ -18,8 +18,10 @@ static int64_t rank_of(const struct process *p)
 }
 
 /* About something else than before: whatever is there now is where it begins. */
-static void begins(struct progress *g, const void *of, int64_t revision)
+static void begins(struct progress *g, const struct operation *o, int64_t revision)
 {
+    int64_t of = o ? o->serial : 0;
+
     if (g->at_ms && g->of == of && g->revision == revision)
         return;
     *g = (struct progress){ .of = of, .revision = revision, .left = INT64_MAX };

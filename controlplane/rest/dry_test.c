@@ -14,6 +14,7 @@
 #include "controlplane/rest/dry_examples.h"
 #include "controlplane/rest/routes.h"
 #include "controlplane/rest/services.h"
+#include "controlplane/store/operations.h"
 #include "controlplane/store/replicator.h"
 
 static const int64_t gib = 1 << 30;
@@ -192,6 +193,7 @@ static void put_cluster_state(struct buf *b, struct cluster *c)
 {
     buf_printf(b, "%s %d %s %s %d ", c->arn, c->state, c->current_version,
                c->state_message ? c->state_message : "", c->brokers_n);
+    buf_printf(b, "%s|", c->newest ? c->newest->arn : "-");
     put_json(b, c->spec);
     put_json(b, c->tags);
     put_json(b, c->scaling);
@@ -208,10 +210,12 @@ static void put_cluster_state(struct buf *b, struct cluster *c)
 
 static void put_memory(struct world *w, struct buf *b)
 {
+    OWNED(operation_cursor) cursor = operation_cursor_new(w->store, NULL, NULL);
+
     list_each(node, store_clusters(w->store))
         put_cluster_state(b, list_item(node, struct cluster, node));
-    list_each(node, store_operations(w->store)) {
-        const struct operation *o = list_item(node, struct operation, node);
+    while (operation_cursor_next(cursor)) {
+        const struct operation *o = store_operation(w->store, str_of(operation_cursor_read(cursor)->arn));
 
         buf_printf(b, "%s %s %d %s|", o->arn, o->type, o->state, o->step ? o->step : "");
         put_json(b, o->plan);

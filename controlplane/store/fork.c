@@ -33,6 +33,21 @@ static void copy_texts(struct cluster *to, const struct cluster *c)
     store_set_text(&to->policy_version, c->policy_version);
 }
 
+static void copy_operation(struct store *to, const struct operation *o)
+{
+    struct operation *p = store_operation_new(to, o->arn, o->cluster_arn, o->type);
+
+    p->state = o->state;
+    p->created_ms = o->created_ms;
+    p->ended_ms = o->ended_ms;
+    store_set_text(&p->step, o->step);
+    store_set_text(&p->error_code, o->error_code);
+    store_set_text(&p->error_message, o->error_message);
+    store_set_json(&p->source, json_deep_copy(o->source));
+    store_set_json(&p->target, json_deep_copy(o->target));
+    store_set_json(&p->plan, json_deep_copy(o->plan));
+}
+
 static void copy_cluster(struct store *to, struct cluster *c)
 {
     struct cluster *d =
@@ -48,21 +63,8 @@ static void copy_cluster(struct store *to, struct cluster *c)
     store_set_json(&d->verification, json_deep_copy(c->verification));
     list_each(node, &c->processes)
         copy_process(d, list_item(node, struct process, node));
-}
-
-static void copy_operation(struct store *to, const struct operation *o)
-{
-    struct operation *p = store_operation_new(to, o->arn, o->cluster_arn, o->type);
-
-    p->state = o->state;
-    p->created_ms = o->created_ms;
-    p->ended_ms = o->ended_ms;
-    store_set_text(&p->step, o->step);
-    store_set_text(&p->error_code, o->error_code);
-    store_set_text(&p->error_message, o->error_message);
-    store_set_json(&p->source, json_deep_copy(o->source));
-    store_set_json(&p->target, json_deep_copy(o->target));
-    store_set_json(&p->plan, json_deep_copy(o->plan));
+    if (store_active_operation(c->store, c))
+        copy_operation(to, c->newest);
 }
 
 static void copy_node(struct store *to, const struct node *n)
@@ -103,15 +105,10 @@ struct store *store_fork(struct store *s)
         to->documents[kind].by_name = json_deep_copy(s->documents[kind].by_name);
     to->identities = json_deep_copy(s->identities);
     to->strays = json_deep_copy(s->strays);
+    to->operations.serial = s->operations.serial;
     to->revision = to->stored_revision = s->revision;
     list_each(node, &s->clusters)
         copy_cluster(to, list_item(node, struct cluster, node));
-    for (struct list *n = s->operations.prev; n != &s->operations; n = n->prev) {
-        const struct operation *o = list_item(n, struct operation, node);
-
-        if (o->state <= OPERATION_IN_PROGRESS)
-            copy_operation(to, o);
-    }
     list_each(node, &s->nodes)
         copy_node(to, list_item(node, struct node, node));
     list_each(node, &s->configurations)

@@ -14,14 +14,19 @@ const char *store_cluster_state_name(enum cluster_state s)
     return names[s];
 }
 
-const char *store_operation_state_name(const struct operation *o)
+const char *store_name_operation_state(const char *type, enum operation_state state)
 {
     static const char *const updates[] = { "PENDING", "UPDATE_IN_PROGRESS", "UPDATE_COMPLETE",
                                            "UPDATE_FAILED" };
     static const char *const reboots[] = { "PENDING", "REBOOT_IN_PROGRESS", "REBOOT_COMPLETE",
                                            "REBOOT_FAILED" };
 
-    return strcmp(o->type, "REBOOT_NODE") == 0 ? reboots[o->state] : updates[o->state];
+    return strcmp(type, "REBOOT_NODE") == 0 ? reboots[state] : updates[state];
+}
+
+const char *store_operation_state_name(const struct operation *o)
+{
+    return store_name_operation_state(o->type, o->state);
 }
 
 const char *store_process_kind_name(enum process_kind k)
@@ -65,7 +70,10 @@ struct store *store_new(void)
     struct store *s = mem_new(struct store);
 
     list_init(&s->clusters);
-    list_init(&s->operations);
+    list_init(&s->operations.kept);
+    list_init(&s->operations.cached);
+    s->operations.counts = json_object();
+    s->operations.prefixes = json_object();
     list_init(&s->nodes);
     list_init(&s->configurations);
     list_init(&s->replicators);
@@ -83,11 +91,6 @@ struct list *store_rebalancing(struct store *s)
 struct list *store_clusters(struct store *s)
 {
     return &s->clusters;
-}
-
-struct list *store_operations(struct store *s)
-{
-    return &s->operations;
 }
 
 struct list *store_nodes(struct store *s)
@@ -122,11 +125,6 @@ struct cluster *store_cluster_named(struct store *s, struct str name)
             return c;
     }
     return NULL;
-}
-
-struct operation *store_operation(struct store *s, struct str arn)
-{
-    return map_get_str(&s->operations_by_arn, arn);
 }
 
 /* One at a time: the newest, if any. */
@@ -200,26 +198,6 @@ struct process *store_process_new(struct cluster *c, enum process_kind kind, int
     return p;
 }
 
-struct operation *store_operation_new(struct store *s, const char *arn, const char *cluster_arn,
-                                      const char *type)
-{
-    struct operation *o = mem_new(struct operation);
-    struct cluster *cluster = store_cluster(s, str_of(cluster_arn));
-
-    o->arn = mem_strdup(arn);
-    o->cluster_arn = mem_strdup(cluster_arn);
-    o->type = mem_strdup(type);
-    o->source = json_object();
-    o->target = json_object();
-    o->plan = json_object();
-    /* first in the ring: newest first */
-    list_push(s->operations.next, &o->node);
-    (void)map_set(&s->operations_by_arn, arn, strlen(arn), o);
-    if (cluster)
-        cluster->newest = o;
-    return o;
-}
-
 struct node *store_node_new(struct store *s, const char *name, const char *zone)
 {
     struct node *n = mem_new(struct node);
@@ -283,22 +261,6 @@ void cluster_forget(struct cluster *c)
     json_decref(c->scaling);
     json_decref(c->handed);
     mem_free(c);
-}
-
-void operation_forget(struct operation *o)
-{
-    list_remove(&o->node);
-    mem_free(o->arn);
-    mem_free(o->cluster_arn);
-    mem_free(o->type);
-    mem_free(o->step);
-    mem_free(o->error_code);
-    mem_free(o->error_message);
-    json_decref(o->source);
-    json_decref(o->target);
-    json_decref(o->plan);
-    mem_free(o->told.step);
-    mem_free(o);
 }
 
 void node_forget(struct node *n)

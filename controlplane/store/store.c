@@ -16,7 +16,7 @@
 /* So long another process (`klammd token create`) may hold the write lock. */
 enum { BUSY_MS = 5000, ROOM_BYTES = 1 << 20 };
 
-static void fail(struct store *s)
+void store_note_failure(struct store *s)
 {
     if (s->failed)
         return;
@@ -32,6 +32,11 @@ static void corrupt(struct store *s, const char *what)
     (void)why(&s->reason, ERR_CORRUPT, "database: cannot parse %s", what);
 }
 
+const char *store_get_failure(const struct store *s)
+{
+    return s->failed ? s->reason.text : NULL;
+}
+
 void store_run(struct store *s, const char *sql, const char *types, ...)
 {
     sqlite3_stmt *q = map_get_str(&s->statements, str_of(sql));
@@ -40,7 +45,7 @@ void store_run(struct store *s, const char *sql, const char *types, ...)
     if (s->failed || !s->db) /* a fork has none */
         return;
     if (!q && sqlite3_prepare_v2(s->db, sql, -1, &q, NULL)) {
-        fail(s);
+        store_note_failure(s);
         return;
     }
     (void)map_set(&s->statements, sql, strlen(sql), q);
@@ -53,7 +58,7 @@ void store_run(struct store *s, const char *sql, const char *types, ...)
     }
     va_end(args);
     if (sqlite3_step(q) != SQLITE_DONE)
-        fail(s);
+        store_note_failure(s);
     sqlite3_reset(q);
     sqlite3_clear_bindings(q);
 }
@@ -80,13 +85,13 @@ static void each(struct store *s, const char *sql, void (*row)(struct store *s, 
     if (s->failed)
         return;
     if (sqlite3_prepare_v2(s->db, sql, -1, &q, NULL)) {
-        fail(s);
+        store_note_failure(s);
         return;
     }
     while ((status = sqlite3_step(q)) == SQLITE_ROW && !s->failed)
         row(s, q);
     if (status != SQLITE_DONE)
-        fail(s);
+        store_note_failure(s);
     sqlite3_finalize(q);
 }
 
@@ -161,22 +166,8 @@ static void load_rebalance(struct store *s, sqlite3_stmt *q)
 
 static void load_operation(struct store *s, sqlite3_stmt *q)
 {
-    struct operation *o =
-        store_operation_new(s, row_text(q, "arn"), row_text(q, "cluster_arn"), row_text(q, "type"));
-
-    o->state = (enum operation_state)row_int(q, "state");
-    store_set_text(&o->step, row_text(q, "step"));
-    store_set_text(&o->error_code, row_text(q, "error_code"));
-    store_set_text(&o->error_message, row_text(q, "error_message"));
-    o->created_ms = row_int(q, "created_ms");
-    o->ended_ms = row_int(q, "ended_ms");
-    store_set_json(&o->source, json_loads(row_text(q, "source"), 0, NULL));
-    store_set_json(&o->target, json_loads(row_text(q, "target"), 0, NULL));
-    store_set_json(&o->plan, json_loads(row_text(q, "plan"), 0, NULL));
-    if (o->state > OPERATION_FAILED || !json_is_object(o->source) || !json_is_object(o->target) ||
-        !json_is_object(o->plan))
-        corrupt(s, o->arn);
-    event_told_operation(o);
+    if (!operations_load_row(s, q))
+        corrupt(s, row_text(q, "arn"));
 }
 
 static void load_configuration(struct store *s, sqlite3_stmt *q)
@@ -262,6 +253,9 @@ static bool has_table(struct store *s, const char *name)
            sqlite3_table_column_metadata(s->db, NULL, name, NULL, NULL, NULL, NULL, NULL, NULL) == SQLITE_OK;
 }
 
+/* Checks a column without the cost of building its JSON. */
+#define IS_OBJECT(column) "json_valid(" column ") AND ltrim(" column ") GLOB '{*'"
+
 static err_t load(struct store *s)
 {
     each(s, "SELECT arn, name, uuid, kafka_id, current_version, state, state_code, state_message,"
@@ -271,8 +265,8 @@ static err_t load(struct store *s)
     each(s, "SELECT cluster_arn, kind, node_id, host, zone, subnet_id, address, wanted, revision, seen,"
             " reason, added_ms, restart FROM process ORDER BY cluster_arn, kind, node_id", load_process);
     each(s, "SELECT cluster_arn, wish FROM rebalance", load_rebalance);
-    each(s, "SELECT arn, cluster_arn, type, state, step, error_code, error_message, created_ms, ended_ms,"
-            " source, target, plan FROM operation ORDER BY created_ms, rowid", load_operation);
+    each(s, "SELECT *, " IS_OBJECT("source") " AND " IS_OBJECT("target") " AND " IS_OBJECT("plan")
+            " AS has_objects FROM operation ORDER BY rowid DESC", load_operation);
     each(s, "SELECT name, zone, cpus, memory_bytes, disk_bytes, joined_ms, revision, removed_ms,"
             " installation FROM node ORDER BY name", load_node);
     each(s, "SELECT arn, name, description, kafka_versions, created_ms FROM configuration"
@@ -485,8 +479,7 @@ struct store *store_free(struct store *s)
         return NULL;
     while (!list_empty(&s->clusters))
         cluster_forget(list_item(s->clusters.next, struct cluster, node));
-    while (!list_empty(&s->operations))
-        operation_forget(list_item(s->operations.next, struct operation, node));
+    operations_done(&s->operations);
     while (!list_empty(&s->nodes))
         node_forget(list_item(s->nodes.next, struct node, node));
     while (!list_empty(&s->configurations))
@@ -499,7 +492,6 @@ struct store *store_free(struct store *s)
     map_done(&s->nodes_by_name);
     map_done(&s->clusters_by_arn);
     map_done(&s->clusters_by_uuid);
-    map_done(&s->operations_by_arn);
     agenda_done(&s->marks.clusters);
     agenda_done(&s->marks.nodes);
     placement_discard(s);
@@ -636,26 +628,6 @@ void store_put_process(struct store *s, const struct process *p)
     event_process(s, p);
 }
 
-void store_put_operation(struct store *s, const struct operation *o)
-{
-    char *source = json_dumps(o->source, JSON_COMPACT), *target = json_dumps(o->target, JSON_COMPACT),
-         *plan = json_dumps(o->plan, JSON_COMPACT);
-
-    INVARIANT(s->in_transaction);
-    store_run(s,
-        "INSERT INTO operation VALUES (?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT (arn) DO UPDATE SET"
-        " state = excluded.state, step = excluded.step, error_code = excluded.error_code,"
-        " error_message = excluded.error_message, ended_ms = excluded.ended_ms,"
-        " source = excluded.source, target = excluded.target, plan = excluded.plan",
-        "sssisssiisss", o->arn, o->cluster_arn, o->type, (int64_t)o->state, o->step, o->error_code,
-        o->error_message, o->created_ms, o->ended_ms, source, target, plan);
-    mem_free(source);
-    mem_free(target);
-    mem_free(plan);
-    marks_add_cluster(store_cluster(s, str_of(o->cluster_arn)));
-    event_operation(s, o);
-}
-
 void store_put_node(struct store *s, const struct node *n)
 {
     INVARIANT(s->in_transaction);
@@ -704,10 +676,13 @@ void store_remove_process(struct store *s, struct process *p)
 
 void store_remove_cluster(struct store *s, struct cluster *c)
 {
+    struct operation *newest = c->newest;
+
     INVARIANT(s->in_transaction);
     store_run(s, "DELETE FROM cluster WHERE arn = ?", "s", c->arn);
     event_cluster_gone(s, c);
     cluster_forget(c);
+    operations_release(s, newest);
 }
 
 int64_t store_revision(const struct store *s)

@@ -53,7 +53,7 @@ enum operation_state { OPERATION_PENDING, OPERATION_IN_PROGRESS, OPERATION_COMPL
 
 /* How far something has come since it was begun; of reconcile/progress.c alone, not stored. */
 struct progress {
-    const void *of;               /* the operation that it is measured for */
+    int64_t of;                   /* the serial of the operation that it is measured for; 0: none */
     int64_t revision;             /* what it is about: a newer one begins anew */
     int64_t at_ms;                /* when it came further last, by the monotonic clock; 0: never looked at */
     int64_t rank, left, bytes;    /* the best that was seen */
@@ -166,7 +166,9 @@ struct process {
 };
 
 struct operation {
-    struct list node;             /* newest first */
+    struct list node;             /* in struct operations: `cached` if `is_cached`, and otherwise `kept` */
+    bool is_cached;
+    int64_t serial;               /* unique in this store, unlike its address */
     char *arn, *cluster_arn, *type, *step, *error_code, *error_message;
     enum operation_state state;
     int64_t created_ms, ended_ms; /* ended 0: not yet */
@@ -249,6 +251,8 @@ bool store_has_room(struct store *s);
 const char *store_trouble(struct store *s);
 /* Nothing may be begun from here on, for a reason of the caller's. */
 void store_hold(struct store *s, const char *reason);
+/* Returns the reason if the store is broken, and otherwise NULL. */
+const char *store_get_failure(const struct store *s);
 /* NULL is fine. */
 struct store *store_free(struct store *s);
 DEFINE_OWNED(store)
@@ -258,13 +262,13 @@ DEFINE_OWNED(store)
 struct store *store_fork(struct store *s);
 
 struct list *store_clusters(struct store *s);
-struct list *store_operations(struct store *s);
 struct list *store_nodes(struct store *s);
 struct cluster *store_cluster(struct store *s, struct str arn);
 struct cluster *store_cluster_named(struct store *s, struct str name);
 struct cluster *store_cluster_by_uuid(struct store *s, struct str uuid);
 /* The clusters that may have a rebalance under way. Callers can remove those that have none. */
 struct list *store_rebalancing(struct store *s);
+/* May read the database. operations.h says how long the result is valid. */
 struct operation *store_operation(struct store *s, struct str arn);
 struct operation *store_active_operation(struct store *s, const struct cluster *c);
 struct node *store_node(struct store *s, struct str name);
@@ -313,7 +317,7 @@ void store_put_cluster(struct store *s, const struct cluster *c);
 /* cluster->scaling alone. */
 void store_put_scaling(struct store *s, const struct cluster *c);
 void store_put_process(struct store *s, const struct process *p);
-void store_put_operation(struct store *s, const struct operation *o);
+void store_put_operation(struct store *s, struct operation *o);
 void store_put_node(struct store *s, const struct node *n);
 /* Once, when it is new. */
 void store_put_configuration(struct store *s, const struct configuration *k);

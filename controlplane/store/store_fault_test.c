@@ -221,6 +221,7 @@ static void stored_values_out_of_range_are_corrupt(void **state)
     static const char *const harms[] = {
         "UPDATE cluster SET state = 9", "UPDATE cluster SET spec = '{'", "UPDATE cluster SET tags = '[]'",
         "UPDATE process SET seen = -1", "UPDATE process SET kind = 7",   "UPDATE operation SET state = 4",
+        "UPDATE operation SET plan = '{'", "UPDATE operation SET source = '[]', state = 2, cluster_arn = ''",
     };
 
     (void)state;

@@ -27,15 +27,26 @@ struct document_map { /* documents.h */
     void *watcher;
 };
 
+struct operations { /* operations.h */
+    struct list kept;   /* the unfinished ones, and each cluster's newest one */
+    struct list cached; /* least recently used first */
+    size_t cached_n;
+    struct map by_arn;  /* both lists */
+    int64_t serial;
+    json_t *counts;
+    json_t *prefixes; /* the set of their ARNs up to the first slash; a new region or account adds one */
+};
+
 struct store {
     sqlite3 *db; /* NULL: a fork, in memory alone */
     struct store *origin; /* of a fork: where what stays on disk is read */
-    struct list clusters, operations, nodes, configurations, replicators, rebalancing;
+    struct list clusters, nodes, configurations, replicators, rebalancing;
     struct map nodes_by_name; /* asked for of every process again and again */
     struct placement_index placement;
-    struct map clusters_by_arn, operations_by_arn;
+    struct map clusters_by_arn;
     struct map clusters_by_uuid; /* filled on demand */
     struct map statements;       /* of store_run, by their text */
+    struct operations operations;
     struct marks marks;
     struct document_map documents[DOCUMENT_KINDS_N];
     json_t *identities; /* by kind and name */
@@ -68,6 +79,16 @@ void documents_load_row(struct store *s, const char *id, json_t *document);
 
 /* Runs one statement; `types` has a letter per parameter: s text (NULL is null), i int64_t. */
 void store_run(struct store *s, const char *sql, const char *types, ...);
+
+/* Breaks the store with SQLite's last error. */
+void store_note_failure(struct store *s);
+
+const char *store_name_operation_state(const char *type, enum operation_state state);
+/* Takes the rows newest first, after the clusters. Returns false if the row is damaged. */
+bool operations_load_row(struct store *s, sqlite3_stmt *q);
+/* Makes `o`, which may be NULL, the most recent entry of the cache, unless it must stay in memory. */
+void operations_release(struct store *s, struct operation *o);
+void operations_done(struct operations *all);
 
 /* Opens or creates the file, and migrates it. Close `*ret` even after a failure. */
 err_t store_open_database(const char *path, sqlite3 **ret, struct why *reterr);
@@ -106,7 +127,6 @@ void replicators_free(struct store *s);
 /* Off their lists, and freed. */
 void cluster_forget(struct cluster *c);
 void process_forget(struct process *p);
-void operation_forget(struct operation *o);
 void node_forget(struct node *n);
 void configuration_forget(struct configuration *k);
 

@@ -121,6 +121,12 @@ enum step_type {
 };
 
 /* Whoever owns cluster i: a list of calls, one after the other. */
+/* The stored operations of one cluster. */
+struct operation_tally {
+    int all, active, completed_updates;
+    uint64_t key; /* a hash of the cluster's ARN and of the store's totals when they were counted */
+};
+
 struct user {
     enum step_type steps[STEPS];
     int n, at;
@@ -131,6 +137,7 @@ struct user {
     char arn[200], uuid[64], name[16], kafka_id[32];
     char version[32];    /* as last seen, with the number of completed updates */
     int completed;
+    struct operation_tally tally;
 };
 
 /* How often something was done to a process; for one cluster's kind and id. */
@@ -232,6 +239,7 @@ bool user_is_done(const struct user *u);
 
 /* fleet_check.c */
 void check_store(struct world *w);
+struct operation_tally count_operations(struct world *w, struct user *u, const char *arn);
 void check_touch(struct world *w, const struct cluster *c, const struct process *p);
 void check_runs(struct world *w, const struct agent *a, const struct slot *s);
 void check_stops(struct world *w, const struct agent *a, const struct slot *s);

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/map.h"
 #include "controlplane/reconcile/plan.h"
+#include "controlplane/store/operations.h"
 #include "tests/sim/fleet.h"
 
 static bool is_update(const struct operation *o)
@@ -11,19 +13,33 @@ static bool is_update(const struct operation *o)
     return strcmp(o->type, "CREATE_CLUSTER") != 0 && strcmp(o->type, "DELETE_CLUSTER") != 0;
 }
 
+/* Reading them after every commit would double the time of a run. */
+struct operation_tally count_operations(struct world *w, struct user *u, const char *arn)
+{
+    OWNED_MEM char *totals_text = json_dumps(store_count_operations(w->klammd.store), JSON_COMPACT);
+    uint64_t key = map_hash(map_hash(0, arn, strlen(arn)), totals_text, strlen(totals_text));
+    OWNED(operation_cursor) cursor = NULL;
+
+    if (u->tally.key == key)
+        return u->tally;
+    u->tally = (struct operation_tally){ .key = key };
+    cursor = operation_cursor_new(w->klammd.store, arn, NULL);
+    while (operation_cursor_next(cursor)) {
+        const struct operation *o = operation_cursor_read(cursor);
+
+        u->tally.all++;
+        u->tally.active += o->state <= OPERATION_IN_PROGRESS;
+        u->tally.completed_updates += o->state == OPERATION_COMPLETE && is_update(o);
+    }
+    return u->tally;
+}
+
 /* One operation at a time; a version of its own for each update that was completed, and for nothing else. */
 static void check_cluster(struct world *w, struct user *u, const struct cluster *c)
 {
-    int active = 0, completed = 0;
+    struct operation_tally tally = count_operations(w, u, c->arn);
+    int active = tally.active, completed = tally.completed_updates;
 
-    list_each(at, store_operations(w->klammd.store)) {
-        const struct operation *o = list_item(at, struct operation, node);
-
-        if (strcmp(o->cluster_arn, c->arn) != 0)
-            continue;
-        active += o->state <= OPERATION_IN_PROGRESS;
-        completed += o->state == OPERATION_COMPLETE && is_update(o);
-    }
     SIM_CHECK(&w->sim, active <= 1, "%s has %d operations under way", c->name, active);
     SIM_CHECK(&w->sim, active || c->state == CLUSTER_ACTIVE || c->state == CLUSTER_FAILED ||
               c->state == CLUSTER_HEALING, "%s is being updated by no operation", c->name);
@@ -255,13 +271,13 @@ static void tell_cluster(struct buf *b, const struct cluster *c)
 
 static void tell_operations(struct buf *b, const struct world *w, const struct user *u)
 {
-    for (struct list *at = store_operations(w->klammd.store)->prev; at != store_operations(w->klammd.store);
-         at = at->prev) {
-        const struct operation *o = list_item(at, struct operation, node);
+    OWNED(operation_cursor) cursor = operation_cursor_new(w->klammd.store, u->arn, NULL);
 
-        if (strcmp(o->cluster_arn, u->arn) == 0)
-            buf_printf(b, "  %s: %s %s\n", o->type, store_operation_state_name(o),
-                       o->error_code ? o->error_code : "");
+    while (operation_cursor_next(cursor)) {
+        const struct operation *o = operation_cursor_read(cursor);
+
+        buf_printf(b, "  %s: %s %s\n", o->type, store_operation_state_name(o),
+                   o->error_code ? o->error_code : "");
     }
 }
 

@@ -266,15 +266,6 @@ static int ask_for(struct world *w, int cluster, const struct cluster *c, enum s
     }
 }
 
-static int operations_of(struct world *w, const char *arn)
-{
-    int n = 0;
-
-    list_each(at, store_operations(w->klammd.store))
-        n += strcmp(list_item(at, struct operation, node)->cluster_arn, arn) == 0;
-    return n;
-}
-
 static void next_step(struct world *w, struct user *u)
 {
     u->at++;
@@ -297,7 +288,7 @@ void user_acts(struct world *w, int cluster)
     struct user *u = &w->users[cluster];
     enum step_type type = u->at < u->n ? u->steps[u->at] : STEP_TYPES;
     struct cluster *c = w->klammd.up ? store_cluster_named(w->klammd.store, str_of(u->name)) : NULL;
-    int operations = w->klammd.up ? operations_of(w, u->arn) : 0;
+    int operations = w->klammd.up ? count_operations(w, u, u->arn).all : 0;
 
     if (!w->klammd.up || type == STEP_TYPES)
         return;
@@ -337,17 +328,18 @@ void user_is_impatient(struct world *w, int cluster)
 {
     static const enum step_type some[] = { STEP_CONFIGURE, STEP_GROW, STEP_OUT, STEP_TYPE, STEP_REBOOT };
     enum step_type type = some[rng_below(&w->sim.rng, sizeof(some) / sizeof(some[0]))];
-    const struct user *u = &w->users[cluster];
+    struct user *u = &w->users[cluster];
     struct cluster *c = w->klammd.up ? store_cluster_named(w->klammd.store, str_of(u->name)) : NULL;
     bool is_active = c && c->state == CLUSTER_ACTIVE;
-    int before = c ? operations_of(w, u->arn) : 0, status;
+    int before = c ? count_operations(w, u, u->arn).all : 0, status;
 
     if (!c || (is_active && type == STEP_REBOOT) || list_empty(&c->processes))
         return;
     totals.impatient++;
     status = ask_for(w, cluster, c, type, is_active ? "KAAAAAAAAAAAAA" : c->current_version);
     SIM_CHECK(&w->sim, status == 400, "%s: an untimely call (%d) got %d", u->name, type, status);
-    SIM_CHECK(&w->sim, operations_of(w, u->arn) == before, "%s: an untimely call made an operation", u->name);
+    SIM_CHECK(&w->sim, count_operations(w, u, u->arn).all == before,
+              "%s: an untimely call made an operation", u->name);
 }
 
 /* Whatever is under way shall end; it may be too late for that. */
