@@ -11,7 +11,6 @@
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/fleet_internal.h"
-#include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/resize.h"
@@ -107,8 +106,6 @@ static err_t check_room(const struct turn *t, int32_t brokers, struct why *reter
     p.subnets_n = act_list_subnets(a, t->cluster, subnets);
     if (p.subnets_n != (unsigned)t->in.zones)
         return why(reterr, ERR_NOT_FOUND, "one of the cluster's subnets is no longer available");
-    if (a->config->network == CONFIG_HOST && !seats_have_room(a->store, a->config, added))
-        return why(reterr, ERR_BUSY, "all ports in the brokers.ports range of klammd.yaml are in use");
     return placement_new_cluster(&p, placed, reterr);
 }
 

@@ -160,6 +160,7 @@ struct placement act_placement(const struct act *a, const struct cluster *c)
     };
 
     p.nodes = capacity_nodes(a->store, a->config, c, &p.nodes_n);
+    seats_count_free(a->store, a->config, &p);
     restore_nodes_close_disconnected(a->store, c, &p);
     return p;
 }
@@ -172,8 +173,6 @@ static bool place_all(const struct act *a, struct cluster *c, struct placed *ret
 
     if (strays_are_unknown(a->store, reterr))
         return false;
-    if (a->config->network == CONFIG_HOST && !seats_have_room(a->store, a->config, p.controllers + p.brokers))
-        return !why(reterr, ERR_BUSY, "all ports in the brokers.ports range of klammd.yaml are in use");
     p.subnets = subnets;
     p.subnets_n = act_list_subnets(a, c, subnets);
     return placement_new_cluster(&p, ret, reterr) == ERR_OK;
@@ -333,7 +332,7 @@ static err_t act_replace(const struct act *a, struct cluster *c, const struct pr
     message = mem_printf("%s %d is being recreated on node %s, because node %s was removed.",
                          p->kind == PROCESS_BROKER ? "Broker" : "Controller", p->node_id, to->name, p->host);
     store_begin(a->store);
-    placement_set_host(p, to->name);
+    seats_move(a->store, a->config, p, to->name);
     store_set_text(&p->reason, NULL);
     p->seen = SEEN_NOTHING;
     act_touch(a->store, p);

@@ -5,6 +5,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "controlplane/fleet/capacity.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/node_state.h"
 #include "controlplane/store/placement.h"
@@ -145,13 +146,17 @@ static void check_room(struct check *c, const struct cluster *cluster)
     OWNED_MEM struct placement_node *nodes = capacity_nodes(s, c->all->config, cluster, &p.nodes_n);
     unsigned there = 0;
 
+    p.nodes = nodes;
+    seats_count_free(s, c->all->config, &p);
+    for (const struct process *it = placement_first_on(s, c->name); it; it = it->next_on_host)
+        if (it->cluster == cluster)
+            placement_free_block(&p, c->name);
     for (unsigned i = 0; i < p.nodes_n; i++) {
         const struct node *n = store_node(s, str_of(nodes[i].name));
 
         if (n && fleet_node_connected(n))
             nodes[there++] = nodes[i];
     }
-    p.nodes = nodes;
     p.nodes_n = there;
     (void)have_room(c, cluster, &p);
 }

@@ -5,9 +5,9 @@
 #include "common/json.h"
 #include "common/log.h"
 #include "controlplane/fleet/act_internal.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/marks.h"
-#include "controlplane/store/placement.h"
 #include "controlplane/store/temporary.h"
 
 enum { BROKERS_MAX = 1000000 };
@@ -152,7 +152,7 @@ void strays_move(const struct act *a, struct process *p, const struct node *n)
     log_event(LOG_WARN, "process_moved",
               "id=%s/%s-%d from=%s to=%s reason=\"it moved after the backup was taken\"", p->cluster->uuid,
               store_process_kind_name(p->kind), p->node_id, p->host, n->name);
-    placement_set_host(p, n->name);
+    seats_move(a->store, a->config, p, n->name);
     store_set_text(&p->zone, n->zone);
     strays_keep_drained(p);
     p->seen = SEEN_STARTING;

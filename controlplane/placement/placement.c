@@ -40,6 +40,25 @@ static int64_t fullest(const struct placement_node *n, const struct placement_am
     return most;
 }
 
+static bool has_ports(const struct placement *p, const struct placement_node *n)
+{
+    return !n->port_group || n->free_blocks > p->spare_blocks;
+}
+
+static void add_free_blocks(struct placement *p, unsigned group, int blocks)
+{
+    for (unsigned i = 0; group && i < p->nodes_n; i++)
+        if (p->nodes[i].port_group == group)
+            p->nodes[i].free_blocks += blocks;
+}
+
+void placement_free_block(struct placement *p, const char *host)
+{
+    for (unsigned i = 0; i < p->nodes_n; i++)
+        if (strcmp(p->nodes[i].name, host) == 0)
+            add_free_blocks(p, p->nodes[i].port_group, 1);
+}
+
 /* True when `a` suits better than `b`. */
 static bool better(const struct placement_node *a, const struct placement_node *b,
                    const struct placement_amount *need, bool controller)
@@ -90,9 +109,11 @@ static void say_lack(struct buf *b, const struct placement_node *n, const struct
         buf_printf(b, "%s has %lld of %lld MiB/s storage throughput free", n->name,
                    (long long)(n->has.throughput_mib - n->taken.throughput_mib),
                    (long long)n->has.throughput_mib);
-    else
+    else if (n->processes >= AGENT_PROCESSES_MAX)
         buf_printf(b, "%s runs %u processes, and the limit is %d", n->name, n->processes,
                    AGENT_PROCESSES_MAX);
+    else
+        buf_printf(b, "%s has too few free ports in brokers.ports", n->name);
 }
 
 static err_t refuse(const struct placement *p, const char *zone, bool controller, int32_t node_id,
@@ -142,13 +163,14 @@ err_t placement_choose(struct placement *p, const char *zone, bool controller, i
     for (unsigned i = 0; i < p->nodes_n; i++) {
         struct placement_node *n = &p->nodes[i];
 
-        if (strcmp(n->zone, zone) == 0 && !n->closed && fullest(n, need) <= PERMILLE &&
+        if (strcmp(n->zone, zone) == 0 && !n->closed && fullest(n, need) <= PERMILLE && has_ports(p, n) &&
             (!best || better(n, best, need, controller)))
             best = n;
     }
     if (!best)
         return refuse(p, zone, controller, node_id, reterr);
     count(best, need, controller);
+    add_free_blocks(p, best->port_group, -1);
     *ret = best;
     return ERR_OK;
 }

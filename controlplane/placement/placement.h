@@ -7,6 +7,7 @@
  *   P2  no node has more than AGENT_PROCESSES_MAX processes
  *   P3  no two processes have one address, so each has all ports for itself
  *   P4  nothing is placed on a closed node (cordoned, in maintenance or being drained)
+ *   P5  if processes share the address of their node, each gets a block of ports (fleet/network/seats.h)
  *
  * Of those that have room: the one with the fewest processes of this kind and cluster, then the one
  * that is the least full afterwards (by its fullest resource), then the fewest processes, then the name. */
@@ -32,6 +33,8 @@ struct placement_node {
     unsigned processes;
     unsigned brokers, controllers;      /* of the cluster that is placed */
     const char *closed;                 /* why it accepts nothing new, such as "cordoned"; NULL: it does */
+    unsigned port_group;                /* equal for nodes that share their ports; 0: ports are unlimited */
+    int free_blocks;                    /* of ports, in that group */
 };
 
 struct placement_subnet {
@@ -57,6 +60,7 @@ struct placement {
     int32_t last_id;                        /* ids of brokers go on from there: none is given twice */
     const char *instance_type;              /* of the brokers, for the sentence */
     struct placement_amount broker, controller; /* what one takes */
+    int spare_blocks;                       /* of ports, that must remain free beside each process */
     /* True when an address is in use by a process that still exists. */
     bool (*address_taken)(void *ctx, uint32_t address);
     void *ctx;
@@ -70,5 +74,8 @@ err_t placement_new_cluster(struct placement *p, struct placed *ret, struct why 
 /* A node of `zone` with room for one process, which is counted as placed there; errors as above. */
 err_t placement_choose(struct placement *p, const char *zone, bool controller, int32_t node_id,
                        struct placement_node **ret, struct why *reterr);
+
+/* Counts the block of a process that is about to leave the node `host` as free. */
+void placement_free_block(struct placement *p, const char *host);
 
 #endif

@@ -17,10 +17,10 @@ def at(parts, n):
     return "--cpus", "8", "--memory-gib", "32", "--storage-gib", "1000", "--address", f"{parts.network}.200.{n}"
 
 
-def start(parts, nodes):
+def start(parts, nodes, ports="21000-21999"):
     """Agents by name and zone, each at an address of its own."""
     with open(parts.dir / "klammd.yaml", "a", encoding="utf-8") as f:
-        f.write("brokers: {network: host, ports: 21000-21999}\n")
+        f.write(f"brokers: {{network: host, ports: {ports}}}\n")
     parts.start_klammd()
     for n, (name, zone) in enumerate(nodes):
         parts.start_agent(zone, name, at(parts, n + 1))
@@ -57,6 +57,29 @@ def brokers_keep_their_ports_on_another_node():
         return f"ACTIVE after {took * 1000:.0f} ms"
 
 
+def nodes_reuse_ports_and_a_process_that_moves_gets_free_ones():
+    """The range has six blocks, which is one cluster's need."""
+    with Parts() as parts:
+        start(parts, [(f"agent-{zone}", zone) for zone in ZONES], "21000-21099")
+        first, _ = active(parts, **request("first"))
+        parts.klamm("node", "cordon", "agent-a")
+        parts.start_agent("a", "agent-spare", at(parts, 9))
+        second, _ = active(parts, **request("second"))
+        before, others = (ways(parts, arn)["Tls"].split(",") for arn in (first, second))
+        port = before[0].split(":")[1]
+        assert others[0] == f"{parts.network}.200.9:{port}", (before, others)
+        records.through(tls(parts, ",".join(before)), "t")
+
+        parts.klamm("node", "drain", "agent-a")
+        after = ways(parts, first)["Tls"].split(",")
+        assert after[0].startswith(f"{parts.network}.200.9:") and after[0] != others[0], after
+        assert after[1:] == before[1:] and ways(parts, second)["Tls"].split(",") == others
+        assert in_sync(tls(parts, after[0]), "t") == 3
+        records.through(tls(parts, after[0]), "afterwards")
+        records.through(tls(parts, others[0]), "t")
+        assert "ports_conflict" not in parts.log("klammd")
+
+
 def in_ipv6_alone():
     """klammd, agents and brokers at ::1, where loopback has just been switched on."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
@@ -83,4 +106,5 @@ if __name__ == "__main__":
     if sys.argv[1:] == ["in_ipv6_alone"]:
         in_ipv6_alone()
     else:
-        run([brokers_keep_their_ports_on_another_node, an_installation_may_have_ipv6_alone], together=2)
+        run([brokers_keep_their_ports_on_another_node, nodes_reuse_ports_and_a_process_that_moves_gets_free_ones,
+             an_installation_may_have_ipv6_alone], together=2)

@@ -106,6 +106,7 @@ static err_t plan_clusters(const struct act *a, const char *node, json_t *moves,
         for (unsigned i = 0; earlier && i < placement.nodes_n; i++) {
             placement.nodes[i].taken = earlier[i].taken;
             placement.nodes[i].processes = earlier[i].processes;
+            placement.nodes[i].free_blocks = earlier[i].free_blocks;
         }
         mem_free(earlier);
         earlier = placement.nodes;

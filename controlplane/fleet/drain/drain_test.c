@@ -8,10 +8,13 @@
 #include "controlplane/fleet/drain/drain.h"
 #include "controlplane/fleet/drain/move.h"
 #include "controlplane/fleet/encryption/status.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/progress.h"
+#include "controlplane/reconcile/resize.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/copy.h"
+#include "controlplane/store/placement.h"
 #include "controlplane/store/temporary.h"
 
 enum { SEEDS = 1000, SEEDS_ON_DISK = 4, FAULTY_STEPS = 60, SETTLE_STEPS = 400, REPLICAS = 6 };
@@ -32,6 +35,7 @@ struct world {
     struct rng rng;
     struct replica_holder holders[2];
     int expected;           /* the number of replicas that must exist */
+    const char *advertised; /* by all nodes; NULL: each is known by its own address */
     const char *fails_on;   /* processes do not start on this node... */
     int32_t failing_id;     /* ...if they have this ID */
 };
@@ -77,7 +81,11 @@ static void connect_agents(struct world *w)
 static void add_node(struct world *w, const char *name)
 {
     struct node *n = store_node_new(w->store, name, (char[]){ name[0], 0 });
+    struct node_facts facts = { 0 };
 
+    (void)snprintf(facts.address, sizeof(facts.address), "fd00::%s", name);
+    (void)snprintf(facts.advertised, sizeof(facts.advertised), "%s", w->advertised ? w->advertised : "");
+    assert_ok(seats_take(w->store, n, &facts, NULL));
     n->cpus = 2;
     n->memory_bytes = 8 * gib;
     n->disk_bytes = 50 * gib;
@@ -169,12 +177,37 @@ static const char *execute_wish(struct world *w, const json_t *wish)
     return NULL;
 }
 
+static int get_ports(struct world *w, const struct process *p)
+{
+    struct seat seat;
+
+    assert_true(seats_find(w->store, p, &seat));
+    return seat.ports;
+}
+
+static void check_ports(struct world *w)
+{
+    list_each(at, &cluster_of(w)->processes) {
+        const struct process *p = list_item(at, struct process, node);
+
+        assert_in_range(get_ports(w, p), w->config.ports_first, w->config.ports_last);
+        for (struct list *next = at->next; next != &cluster_of(w)->processes; next = next->next) {
+            const struct process *other = list_item(next, struct process, node);
+
+            if (w->advertised || strcmp(p->host, other->host) == 0)
+                assert_int_not_equal(get_ports(w, p), get_ports(w, other));
+        }
+    }
+}
+
 static void take_step(struct world *w, bool everything)
 {
     struct cluster *c = cluster_of(w);
     const char *end = NULL;
 
     reconcile(w);
+    if (w->config.network == CONFIG_HOST)
+        check_ports(w);
     list_each(at, &c->processes)
         if (everything || rng_below(&w->rng, 2))
             obey(w, list_item(at, struct process, node));
@@ -218,7 +251,7 @@ static void create_cluster(struct world *w)
     reconcile(w);
     assert_int_equal(c->state, CLUSTER_ACTIVE);
     store_begin(w->store);
-    store_set_text(&list_item(c->processes.next, struct process, node)->host, "b1");
+    seats_move(w->store, &w->config, list_item(c->processes.next, struct process, node), "b1");
     store_put_process(w->store, list_item(c->processes.next, struct process, node));
     stores_commit(w->store);
 }
@@ -235,16 +268,21 @@ static struct store *fork_empty_store(void)
     return store_fork(empty);
 }
 
-static void init(struct world *w, uint64_t seed)
+/* With `blocks` of ports other than 0, the network mode is host. */
+static void init_network(struct world *w, uint64_t seed, int blocks, const char *advertised)
 {
     static char ids[3][4] = { "s-a", "s-b", "s-c" }, zones[3][2] = { "a", "b", "c" }, word[] = "x";
 
-    *w = (struct world){ .holders[0].replicas = REPLICAS, .expected = REPLICAS };
+    *w = (struct world){ .holders[0].replicas = REPLICAS, .expected = REPLICAS, .advertised = advertised };
     log_level_set(LOG_ERROR);
     rng_seed(&w->rng, seed);
     for (unsigned i = 0; i < 3; i++)
         w->config.subnets[i] = (struct subnet){ ids[i], zones[i], 0x7f100000 + (i << 8), 0xffffff00, NULL };
     w->config.subnets_n = 3;
+    if (blocks)
+        w->config.network = CONFIG_HOST;
+    w->config.ports_first = 20000;
+    w->config.ports_last = 20000 + blocks * SEATS_BLOCK - 1;
     w->config.region = w->config.account_id = word;
     w->config.cpu_overcommit = w->config.memory_overcommit = w->config.storage_overcommit = 1;
     w->dir = seed && seed <= SEEDS_ON_DISK ? test_dir() : NULL;
@@ -254,6 +292,11 @@ static void init(struct world *w, uint64_t seed)
     add_node(w, "b1");
     add_node(w, "c1");
     create_cluster(w);
+}
+
+static void init(struct world *w, uint64_t seed)
+{
+    init_network(w, seed, 0, NULL);
 }
 
 static void done(struct world *w)
@@ -494,7 +537,7 @@ static void advance_transfer(struct world *w, const char *id)
     struct transfer_view view;
 
     transfer_look(w->store, id, &view);
-    assert_ok(transfer_act(w->store, id, &view, TRANSFER_ADVANCE, "", NULL));
+    assert_ok(transfer_act(w->store, &w->config, id, &view, TRANSFER_ADVANCE, "", NULL));
 }
 
 static void a_controller_that_fails_on_the_target_is_started_again(void **state)
@@ -524,6 +567,89 @@ static void a_controller_that_fails_on_the_target_is_started_again(void **state)
     advance_transfer(&w, id);
     advance_transfer(&w, id);
     expect_reason(&w, "controller 10001 has moved to node a2");
+    done(&w);
+}
+
+/* Gives a process of another cluster the ports of `p` on `node`. */
+static void occupy_ports(struct world *w, const struct process *p, const char *node)
+{
+    OWNED_MEM char *name = mem_printf("other-%d", get_ports(w, p));
+    struct cluster *c = store_cluster_new(w->store, name, name, json_object(), json_object());
+
+    store_set_text(&c->uuid, name);
+    store_set_text(&store_process_new(c, PROCESS_CONTROLLER, 1)->address, "");
+    placement_set_host(list_item(c->processes.next, struct process, node), node);
+    store_begin(w->store);
+    store_put_document(w->store, DOCUMENT_SEATS, name, json_pack("{s:i}", "controller-1", get_ports(w, p)));
+    stores_commit(w->store);
+}
+
+static void a_broker_gets_other_ports_where_its_own_are_taken(void **state)
+{
+    (void)state;
+    for (int way = 0; way < 3; way++) { /* a drain, a drain that fails, and a replacement */
+        struct world w;
+        int before;
+
+        init_network(&w, 0, 3, NULL);
+        add_node(&w, "a2");
+        before = get_ports(&w, find_broker(&w, 1));
+        occupy_ports(&w, find_broker(&w, 1), "a2");
+        w.fails_on = way == 1 ? "a2" : NULL;
+        w.failing_id = 1;
+        if (way < 2) {
+            start_drain(&w);
+            assert_int_equal(settle(&w), way ? DRAIN_FAILED : DRAIN_DONE);
+        } else {
+            remove_node(&w, "a1");
+            take_step(&w, true);
+        }
+        assert_string_equal(find_broker(&w, 1)->host, way == 1 ? "a1" : "a2");
+        assert_int_equal(get_ports(&w, find_broker(&w, 1)) == before, way == 1);
+        assert_int_equal(json_object_size(store_document(w.store, DOCUMENT_SEATS, "one")), way < 2 ? 7 : 6);
+        done(&w);
+    }
+}
+
+static void a_move_needs_ports_for_the_temporary_broker(void **state)
+{
+    struct world w;
+
+    (void)state;
+    init_network(&w, 0, 3, NULL);
+    add_node(&w, "a2");
+    occupy_ports(&w, find_broker(&w, 2), "a2");
+    occupy_ports(&w, store_process(w.store, str_of("one/controller-10002")), "a2");
+    expect_refusal(&w, "a2 has too few free ports in brokers.ports");
+    done(&w);
+    init_network(&w, 0, 6, "gate");
+    add_node(&w, "a2");
+    expect_refusal(&w, "a2 has too few free ports in brokers.ports");
+    w.config.ports_last += SEATS_BLOCK;
+    start_drain(&w);
+    assert_int_equal(settle(&w), DRAIN_DONE);
+    done(&w);
+}
+
+static void brokers_are_not_added_beyond_the_range_of_ports(void **state)
+{
+    struct operation *o;
+    struct world w;
+
+    (void)state;
+    init_network(&w, 0, 8, "gate");
+    add_node(&w, "a2");
+    add_node(&w, "b2");
+    add_node(&w, "c2");
+    store_begin(w.store);
+    o = act_new_operation(&w.act, cluster_of(&w), RESIZE_INCREASE);
+    resize_plan(cluster_of(&w), o, 6, false, store_next_revision(w.store));
+    cluster_of(&w)->state = CLUSTER_UPDATING;
+    stores_commit(w.store);
+    take_step(&w, true);
+    assert_string_equal(o->error_code, "InsufficientCapacity");
+    assert_non_null(strstr(o->error_message, "c2 has too few free ports in brokers.ports"));
+    assert_int_equal(cluster_of(&w)->brokers_n, 3);
     done(&w);
 }
 
@@ -559,7 +685,7 @@ static void every_sequence_of_faults_ends_in_a_sound_cluster(void **state)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world w;
 
-        init(&w, seed);
+        init_network(&w, seed, seed % 4 ? 0 : 3, NULL);
         add_node(&w, "a2");
         start_drain(&w);
         for (int i = 0; i < FAULTY_STEPS; i++) {
@@ -581,4 +707,7 @@ TEST_MAIN(TEST(a_refusal_names_its_cause), TEST(a_busy_cluster_is_waited_for),
           TEST(a_cancellation_is_rolled_back_until_the_volume_is_deleted),
           TEST(a_restored_backup_does_not_delete_the_broker_a_second_time),
           TEST(a_controller_that_fails_on_the_target_is_started_again),
+          TEST(a_broker_gets_other_ports_where_its_own_are_taken),
+          TEST(a_move_needs_ports_for_the_temporary_broker),
+          TEST(brokers_are_not_added_beyond_the_range_of_ports),
           TEST(every_sequence_of_faults_ends_in_a_sound_cluster))

@@ -8,13 +8,13 @@
 #include "controlplane/fleet/drain/drain.h"
 #include "controlplane/fleet/drain/move.h"
 #include "controlplane/fleet/drain/target.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/reconcile/progress.h"
 #include "controlplane/store/event.h"
-#include "controlplane/store/placement.h"
 #include "controlplane/store/temporary.h"
 
 /* A member of the cluster's spec. */
@@ -111,7 +111,7 @@ static void want_process(struct context *x, struct process *p, enum process_want
 static void place_process(struct context *x, struct process *p, const char *host)
 {
     act_touch(x->store, p); /* the previous node's list changes too */
-    placement_set_host(p, host);
+    seats_move(x->store, x->act->config, p, host);
     store_set_text(&p->reason, NULL);
     p->wanted = WANTED_RUN;
     p->seen = SEEN_NOTHING;
@@ -140,6 +140,7 @@ static void end_move(struct context *x)
         act_touch(x->store, x->move.temporary); /* so that its agent forgets it too */
         store_remove_process(x->store, x->move.temporary);
     }
+    seats_end_reservation(x->store, x->move.process);
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         json_object_del(x->state, members[i]);
 }
@@ -279,12 +280,18 @@ static err_t begin_move(struct context *x, struct process *p, bool *ret_acted, s
     x->move.process = p;
     json_object_set_new(x->state, "process", json_integer(p->node_id));
     json_object_set_new(x->state, "to", json_string(placed.host));
+    seats_reserve(x->store, x->act->config, p, placed.host);
     if (p->kind == PROCESS_BROKER)
         add_temporary(x, &placed);
     else
         transfer_begin(x->store, p, placed.host);
     enter_phase(x, p->kind == PROCESS_BROKER ? MOVE_LAUNCH : MOVE_TRANSFER);
     return store_commit(x->store, reterr);
+}
+
+static bool can_take(struct context *x, const char *host, const struct process *p)
+{
+    return !was_removed(x->store, host) && seats_can_move(x->store, x->act->config, p, host);
 }
 
 /* The two brokers hold one broker's data between them, so the lost one joins the other if it can. */
@@ -298,10 +305,10 @@ static err_t replace_lost(struct context *x, const struct move_next *next, bool 
     struct placement_node *to;
     struct why reason;
 
-    if (was_removed(x->store, host)) {
+    if (!can_take(x, host, lost)) {
         if (!placement_choose(&placement, lost->zone, false, lost->node_id, &to, &reason)) {
             host = to->name;
-        } else if (!was_removed(x->store, x->move.node)) {
+        } else if (can_take(x, x->move.node, lost)) {
             host = x->move.node;
         } else {
             *ret_acted = false;

@@ -3,7 +3,6 @@
 #include "common/clock.h"
 #include "controlplane/fleet/act_internal.h"
 #include "controlplane/fleet/encryption/status.h"
-#include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/transfer/transfer.h"
 
 /* An agent has no open poll request for a moment after each response. */
@@ -67,8 +66,7 @@ static err_t place_temporary(const struct act *a, struct placement *placement, c
     struct placement_subnet subnet = act_get_subnet(a, p->subnet_id);
     err_t e;
 
-    if (a->config->network == CONFIG_HOST && !seats_have_room(a->store, a->config, 1))
-        return why(reterr, ERR_BUSY, "all ports in the brokers.ports range of klammd.yaml are in use");
+    one.spare_blocks = 1; /* the broker will run beside the temporary one */
     one.subnets = &subnet;
     one.subnets_n = 1;
     one.controllers = 0;
@@ -100,6 +98,7 @@ err_t target_choose(const struct act *a, struct placement *placement, const stru
     for (unsigned i = 0; i < placement->nodes_n && encryption_of_process(p)->state == ENCRYPTED_YES; i++)
         if (!placement->nodes[i].closed && encryption_check_node(a->store, placement->nodes[i].name, NULL))
             placement->nodes[i].closed = "unable to encrypt the moved volume";
+    placement_free_block(placement, p->host);
     e = p->kind == PROCESS_BROKER ? place_temporary(a, placement, p, ret, &reason)
                                   : placement_choose(placement, p->zone, true, p->node_id, &to, &reason);
     if (e)

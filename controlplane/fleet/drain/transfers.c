@@ -119,7 +119,7 @@ static err_t look(struct fleet *f, const char *id, bool *active, struct why *ret
             *active |= v.phase != PHASE_FAILED;
             return ERR_OK;
         }
-        e = transfer_act(f->store, id, &v, action, reason.text, reterr);
+        e = transfer_act(f->store, f->config, id, &v, action, reason.text, reterr);
         if (e)
             return e;
         if (c)

@@ -11,7 +11,6 @@
 #include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/store/copy.h"
 #include "controlplane/store/marks.h"
-#include "controlplane/store/placement.h"
 #include "controlplane/store/touch.h"
 
 /* A record: {phase, from, to, generation, wanted, cancel, failures, reason}. `wanted` is the desired state of
@@ -158,7 +157,8 @@ static void want(struct store *s, struct process *p, enum process_wanted wanted)
     store_touch_process(s, p);
 }
 
-static void advance(struct store *s, struct process *p, enum transfer_phase from, json_t *record)
+static void advance(struct store *s, const struct config *config, struct process *p, enum transfer_phase from,
+                    json_t *record)
 {
     json_t *wanted = json_object_get(record, "wanted");
     const char *to = json_get_text_or_empty(record, "to");
@@ -168,7 +168,7 @@ static void advance(struct store *s, struct process *p, enum transfer_phase from
     if (from == PHASE_STOP)
         json_object_set_new(wanted, "revision", json_integer(store_touch_node(s, store_node(s, str_of(to)))));
     if (from == PHASE_COPY) {
-        placement_set_host(p, to);
+        seats_move(s, config, p, to);
         json_object_del(record, "reason");
         want(s, p, WANTED_RUN);
     }
@@ -187,8 +187,9 @@ static void go_back(struct store *s, struct process *p, enum transfer_phase from
         want(s, p, WANTED_RUN);
 }
 
-err_t transfer_act(struct store *s, const char *id, const struct transfer_view *v,
-                   enum transfer_action action, const char *reason, struct why *reterr)
+err_t transfer_act(struct store *s, const struct config *config, const char *id,
+                   const struct transfer_view *v, enum transfer_action action, const char *reason,
+                   struct why *reterr)
 {
     json_t *record = json_deep_copy(json_object_get(transfer_all(s), id));
     struct process *p = store_process(s, str_of(id));
@@ -197,7 +198,7 @@ err_t transfer_act(struct store *s, const char *id, const struct transfer_view *
 
     store_begin(s);
     if (action == TRANSFER_ADVANCE) {
-        advance(s, p, v->phase, record);
+        advance(s, config, p, v->phase, record);
     } else {
         go_back(s, p, v->phase, record, action != TRANSFER_FORGET);
         json_object_set_new(record, "phase",

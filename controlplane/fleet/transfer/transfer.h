@@ -19,6 +19,7 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_TRANSFER_TRANSFER_H
 #define KLAMM_CONTROLPLANE_FLEET_TRANSFER_TRANSFER_H
 
+#include "controlplane/config/config.h"
 #include "controlplane/fleet/transfer/phase.h"
 #include "controlplane/store/store.h"
 
@@ -46,8 +47,9 @@ json_t *transfer_all(struct store *s);
 /* Fills in what the store knows, which is everything but `absent_ms`, `copied` and `copy_error`. */
 void transfer_look(struct store *s, const char *id, struct transfer_view *ret);
 /* Carries out an action in a transaction of its own. An error means that the store is broken. */
-err_t transfer_act(struct store *s, const char *id, const struct transfer_view *v,
-                   enum transfer_action action, const char *reason, struct why *reterr);
+err_t transfer_act(struct store *s, const struct config *config, const char *id,
+                   const struct transfer_view *v, enum transfer_action action, const char *reason,
+                   struct why *reterr);
 /* The node at one end of a transfer, and the revision of the controller's desired state there. */
 struct node *transfer_end(struct store *s, const char *id, bool target, int64_t *ret_revision);
 /* The desired state that gives node `n` an empty volume for a copy of `p`, which the caller owns; NULL if the
