@@ -9,10 +9,10 @@
 #include "agent/logs/shipper.h"
 #include "agent/metrics/collector.h"
 #include "agent/rebalance/job.h"
-#include "agent/replicators/replicators.h"
 #include "agent/report/link.h"
 #include "agent/report/self.h"
 #include "agent/supervise/process.h"
+#include "agent/tasks/tasks.h"
 #include "agent/topics/topics.h"
 #include "agent/transfer/transfers.h"
 
@@ -27,8 +27,7 @@ struct agent {
     bool driver_given; /* or auto */
     struct process *processes[AGENT_PROCESSES_MAX];
     unsigned processes_n;
-    char *replicator_program;
-    struct replicators *replicators;
+    struct tasks *tasks;
     struct jobs rebalances;
     struct topics topics;
     struct exams exams;

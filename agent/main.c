@@ -63,12 +63,13 @@ static struct process *find(struct agent *a, const char *id)
 
 static bool is_active(void *ctx, const char *id)
 {
-    const struct process *p = find(ctx, id);
+    struct agent *a = ctx;
+    const struct process *p = find(a, id);
     struct seen_process s;
     bool active;
 
     if (!p)
-        return false;
+        return tasks_contain(a->tasks, id);
     process_seen(p, &s);
     active = strcmp(s.state, "stopped") != 0 && strcmp(s.state, "gone") != 0;
     seen_done(&s);
@@ -156,7 +157,7 @@ static void on_wanted(void *ctx, const json_t *wanted)
     for (unsigned i = 0; i < a->processes_n; i++)
         process_take_objects(a->processes[i], wanted);
     volume_keys_wipe(json_object_get(wanted, "objectKeys"));
-    replicators_want(a->replicators, a->stopping ? NULL : json_object_get(wanted, AGENT_REPLICATORS));
+    tasks_want(a->tasks, a->stopping ? NULL : wanted);
     jobs_want(&a->rebalances, a->stopping ? NULL : json_object_get(wanted, "rebalances"));
     topics_want(&a->topics, a->stopping ? NULL : json_object_get(wanted, "asks"));
     exams_want(&a->exams, a->stopping ? NULL : json_object_get(wanted, "asks"));
@@ -179,14 +180,14 @@ static bool all_down(const struct agent *a, bool controllers)
     for (unsigned i = 0; i < a->processes_n; i++)
         if (process_is_controller(a->processes[i]) == controllers && !process_is_down(a->processes[i]))
             return false;
-    return controllers || replicators_are_down(a->replicators);
+    return controllers || tasks_are_down(a->tasks);
 }
 
-/* Replicators stop together with the brokers. */
+/* Tasks stop together with the brokers. */
 static void shut_down(struct agent *a, bool controllers)
 {
     if (!controllers)
-        replicators_shutdown(a->replicators);
+        tasks_shutdown(a->tasks);
     for (unsigned i = 0; i < a->processes_n; i++)
         if (process_is_controller(a->processes[i]) == controllers)
             process_shutdown(a->processes[i]);
@@ -224,7 +225,8 @@ static void on_changed(void *ctx)
 static const char *address(void *ctx, const char *id, uint16_t *ret_port,
                            const struct kf_security **ret_security)
 {
-    const struct process *p = find(ctx, id);
+    struct agent *a = ctx;
+    const struct process *p = find(a, id);
 
     return p ? process_address(p, ret_port, ret_security) : NULL;
 }
@@ -234,7 +236,8 @@ static const char *address_for_long(void *ctx, const char *id, uint16_t *ret_por
                                     struct kf_security **ret_security)
 {
     const struct kf_security *now;
-    const struct process *p = find(ctx, id);
+    struct agent *a = ctx;
+    const struct process *p = find(a, id);
 
     if (!p)
         return NULL;
@@ -312,7 +315,7 @@ static void check_hold(struct loop_timer *t)
     }
     for (unsigned i = 0; i < a->processes_n; i++)
         process_hold(a->processes[i], false);
-    replicators_start(a->replicators);
+    tasks_start(a->tasks);
 }
 
 /* Access may have been revoked while the agent was down, so klammd is asked before anything is launched. */
@@ -322,11 +325,8 @@ static err_t start_link(struct agent *a, struct link_options *o, struct why *ret
         process_hold(a->processes[i], true);
     a->hold.fire = check_hold;
     loop_timer_in(a->loop, &a->hold, HOLD_CHECK_MS);
-    a->replicator_program = replicators_locate_program(a->process_options.broker_program);
-    a->replicators = replicators_new(&(struct replicator_options){
-        &a->process_options, a->data_dir, a->replicator_program, a->installation, REPLICATOR_SILENCE_MS,
-        REPLICATOR_STOP_MS });
-    o->replicator_program = a->replicator_program;
+    a->tasks = tasks_new(&(struct task_options){ &a->process_options, a->data_dir, a->installation });
+    o->broker_program = a->process_options.broker_program;
     o->data_dir = a->data_dir;
     o->legacy = list_legacy(a);
     o->needs_identities = needs_identities(a);
@@ -353,14 +353,17 @@ static void send_report(struct loop_task *t)
     }
     if (a->link)
         link_describe(a->link, list_legacy(a), needs_identities(a));
-    if (a->link && !a->stopping) /* a stop for now is no news: the next agent starts them again */
-        link_report(a->link, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "processes", all, "node",
-                                       facts(a), AGENT_REPLICATORS, replicators_report(a->replicators),
-                                       "rebalances", jobs_seen(&a->rebalances), "answers",
-                                       json_incref(answers), "firewall", firewall_report(a->firewall),
-                                       "networks", interfaces_report(AGENT_NETWORKS_MAX)));
-    else
+    if (a->link && !a->stopping) { /* a stop for now is no news: the next agent starts them again */
+        json_t *report = json_pack("{s:o, s:o, s:o, s:O, s:o, s:o}", "processes", all, "node", facts(a),
+                                   "rebalances", jobs_seen(&a->rebalances), "answers", answers, "firewall",
+                                   firewall_report(a->firewall), "networks",
+                                   interfaces_report(AGENT_NETWORKS_MAX));
+
+        tasks_report(a->tasks, report);
+        link_report(a->link, report);
+    } else {
         json_decref(all);
+    }
     json_decref(answers);
     check_stopped(a);
 }
@@ -632,7 +635,7 @@ int main(int argc, char **argv)
     log_shipper_stop(a.log_shipper);
     link_stop(a.link);
     firewall_free(a.firewall, a.stopping && all_down(&a, false) && all_down(&a, true));
-    replicators_free(a.replicators);
+    tasks_free(a.tasks);
     self_close(&a.self);
     log_event(LOG_INFO, "agent_stopped", "processes=%u", a.processes_n);
     return e || a.removed ? 1 : 0;

@@ -21,7 +21,7 @@ static const json_t *find_role(const struct role_use *u)
 
 static bool trusts_service(const struct role_use *u, const json_t *role)
 {
-    const struct str account = str_of(u->config->account_id), source = str_of(u->replicator_arn);
+    const struct str account = str_of(u->config->account_id), source = str_of(u->owner_arn);
     const struct str service = str_of(SERVICE_PRINCIPAL), yes = str_of("true");
     const struct iam_key keys[] = {
         { str_of("aws:SourceAccount"), &account, 1 },

@@ -3,7 +3,7 @@
 #ifndef KLAMM_CONTROLPLANE_SERVICE_ROLE_H
 #define KLAMM_CONTROLPLANE_SERVICE_ROLE_H
 
-#include "controlplane/fleet/replicators/role.h"
+#include "controlplane/fleet/tasks/role.h"
 
 extern const struct role_functions service_role_functions;
 

@@ -10,7 +10,6 @@
 #include "controlplane/fleet/fleet.h"
 #include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/fleet/objects/location.h"
-#include "controlplane/fleet/replicators/runner.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/fleet/trust.h"
 #include "controlplane/health/monitor.h"
@@ -19,6 +18,7 @@
 #include "controlplane/msk/scram.h"
 #include "controlplane/room.h"
 #include "controlplane/service_role.h"
+#include "controlplane/task_drivers.h"
 
 err_t services_start(struct services *s, struct event_base *base, struct ca *ca, struct why *reterr)
 {
@@ -32,7 +32,7 @@ err_t services_start(struct services *s, struct event_base *base, struct ca *ca,
         return e;
     scram_start(api->store, config);
     api->fleet = fleet_new(base, api->store, ca, config);
-    replicators_set_role_functions(api->fleet, &service_role_functions);
+    tasks_set_drivers(api->fleet, task_drivers, &service_role_functions);
     s->health = health_monitor_new(base, api->store, api->fleet, config);
     s->autoscaler = autoscaler_new(base, api->store, api->fleet, config);
     api->metrics = metric_history_new(base, config->data_dir, config->metrics_bytes_max);

@@ -8,7 +8,7 @@
 #include "agent/logs/tail.h"
 #include "agent/report/http.h"
 #include "agent/supervise/journal.h"
-#include "api/agent/replicators.h"
+#include "api/agent/tasks.h"
 #include "common/clock.h"
 #include "common/fs.h"
 #include "common/log.h"
@@ -76,7 +76,7 @@ static void add_cluster(struct log_shipper *s, struct map *old, const char *clus
         struct source *source;
 
         if (strncmp(name, "broker-", 7) != 0 && strncmp(name, "controller-", 11) != 0 &&
-            strcmp(name, REPLICATOR_PROCESS_NAME) != 0)
+            !task_parse_name(name, &(int64_t){ 0 }))
             continue;
         source = map_remove(old, id, strlen(id));
         if (!source) {

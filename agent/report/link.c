@@ -21,7 +21,7 @@
 #include "api/agent/leader.h"
 #include "api/agent/messages.h"
 #include "api/agent/objects.h"
-#include "api/agent/replicators.h"
+#include "api/agent/tasks.h"
 #include "common/backoff.h"
 #include "common/clock.h"
 #include "common/hex.h"
@@ -386,8 +386,12 @@ static json_t *describe_agent(struct link *l)
     json_object_set_new(body, "objectStore", json_true());
     json_object_set_new(body, OBJECTS_S3_OPTIONS, json_true());
     json_object_set_new(body, OBJECTS_RESTORE_OPTIONS, json_true());
-    if (l->o.replicator_program && access(l->o.replicator_program, X_OK) == 0)
-        json_object_set_new(body, AGENT_REPLICATORS, json_true());
+    task_kinds_each(kind) {
+        OWNED_MEM char *program = task_locate_program(kind, l->o.broker_program);
+
+        if (access(program, X_OK) == 0)
+            json_object_set_new(body, kind->plural, json_true());
+    }
     json_object_set_new(body, "identities", link_identities_request(l->identities));
     pthread_mutex_lock(&l->lock);
     json_object_set_new(body, "legacy", json_deep_copy(l->legacy));

@@ -30,7 +30,7 @@ struct link_options {
     const char *data_dir;     /* for the journal of IAM identities (link_identities.h); kept */
     const char *name, *zone;  /* of the node; kept */
     const char *installation; /* identity.h; kept */
-    const char *replicator_program; /* polls say whether it exists; kept; may be NULL */
+    const char *broker_program; /* polls name the kinds of tasks whose programs are beside it; kept */
     json_t *legacy;           /* as for link_describe; taken over */
     bool needs_identities;
     /* {revision, processes}, borrowed; on the loop's thread. */

@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +15,7 @@
 #include "common/mem.h"
 
 enum { PERIOD_US = 100000, RECORD_BYTES_MAX = 8 * CGROUP_PATH_MAX };
+enum { KILL_ROUNDS = 10, MEMBERS_BYTES_MAX = 1 << 20 };
 
 #define TRIAL "klamm-trial"
 
@@ -270,6 +273,36 @@ err_t cgroup_adopt(const struct cgroups *c, const char *dir, const char *id,
         e = note(dir, wanted, reterr);
     cgroup_join_done(join);
     return e;
+}
+
+/* A process can fork after the list was read, so it is read again until it is empty, a few times at most. */
+static void kill_members(const char *group)
+{
+    OWNED_MEM char *path = mem_printf("%s/cgroup.procs", group);
+
+    for (int round = 0; round < KILL_ROUNDS; round++) {
+        OWNED_BUF members = { 0 };
+        char *end;
+
+        if (fs_read_proc(path, MEMBERS_BYTES_MAX, &members) || !members.n)
+            return;
+        for (const char *at = buf_text(&members); *at; at = end + (*end != '\0')) {
+            long pid = strtol(at, &end, 10);
+
+            if (pid > 1) /* a member in another PID namespace is listed as 0 */
+                (void)kill((pid_t)pid, SIGKILL);
+        }
+    }
+}
+
+void cgroup_kill(const char *dir)
+{
+    OWNED_BUF record = { 0 };
+    OWNED_MEM char *lines = mem_strdup(read_record(dir, &record) ? "" : buf_text(&record));
+
+    for (char *rest = lines, *group; (group = strsep(&rest, "\n"));)
+        if (strrchr(group, '/') && strncmp(strrchr(group, '/'), "/klamm-", 7) == 0)
+            kill_members(group);
 }
 
 err_t cgroup_remove(const char *dir, struct why *reterr)

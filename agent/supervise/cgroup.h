@@ -66,6 +66,9 @@ void cgroup_join_done(char *join[CGROUP_CONTROLLERS + 1]);
 err_t cgroup_adopt(const struct cgroups *c, const char *dir, const char *id,
                    const struct cgroup_limits *limits, pid_t pid, struct why *reterr);
 
+/* Sends SIGKILL to every process in the groups of `dir`. */
+void cgroup_kill(const char *dir);
+
 /* Nothing of it runs any more: its directories go, those of agents before too. */
 err_t cgroup_remove(const char *dir, struct why *reterr);
 

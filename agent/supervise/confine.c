@@ -174,6 +174,11 @@ err_t confinement_share_folder(struct confinement *c, int fd, gid_t group, struc
     return c->landlock_abi ? allow_path(c, path, STORE, reterr) : ERR_OK;
 }
 
+err_t confinement_allow_programs(const struct confinement *c, const char *path, struct why *reterr)
+{
+    return c->landlock_abi ? allow_path(c, path, LIST | RUN, reterr) : ERR_OK;
+}
+
 void confinement_done(struct confinement *c)
 {
     for (char **variable = c->environment; variable && *variable; variable++)
@@ -224,7 +229,7 @@ const char *confinement_enter(const struct confinement *c)
         return "dropping capabilities";
     if (c->landlock_abi && syscall(SYS_landlock_restrict_self, CONFINEMENT_RULESET_FD, 0) < 0)
         return "enforcing the Landlock ruleset";
-    return syscall_filter_install() ? NULL : "installing the seccomp filter";
+    return syscall_filter_install(c->has_children) ? NULL : "installing the seccomp filter";
 }
 
 struct isolation_report confinement_describe(const struct confinement *c)

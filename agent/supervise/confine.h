@@ -21,6 +21,7 @@ struct confinement {
     uid_t uid;         /* the agent's, unless has_own_user */
     bool has_own_user; /* switch to `uid`, and to the group of the same number */
     int landlock_abi;  /* 0: no Landlock */
+    bool has_children; /* it may start processes (syscall_filter.h) */
     /* Set by confinement_build. */
     int ruleset_fd;
     char **environment;
@@ -34,6 +35,8 @@ int confinement_probe_landlock(void);
 err_t confinement_build(struct confinement *c, const char *program, struct why *reterr);
 /* After confinement_build: also allows storing files below `fd`, as a member of `group`. */
 err_t confinement_share_folder(struct confinement *c, int fd, gid_t group, struct why *reterr);
+/* After confinement_build: also allows listing, reading and running the files below `path`. */
+err_t confinement_allow_programs(const struct confinement *c, const char *path, struct why *reterr);
 /* A zeroed confinement is fine. */
 void confinement_done(struct confinement *c);
 

@@ -30,8 +30,9 @@
 
 enum { X32_FIRST_CALL = 0x40000000 };
 
-bool syscall_filter_install(void)
+bool syscall_filter_install(bool allows_children)
 {
+    const unsigned on_child = allows_children ? SECCOMP_RET_ALLOW : SECCOMP_RET_ERRNO | EPERM;
     struct sock_filter steps[] = {
         LOAD(arch),
         FAIL_UNLESS(BPF_JEQ, NATIVE_ARCH, ENOSYS),
@@ -41,14 +42,16 @@ bool syscall_filter_install(void)
         FAIL_IF(BPF_JEQ, SYS_keyctl, EPERM),
         FAIL_IF(BPF_JEQ, SYS_request_key, EPERM),
 #ifdef SYS_fork
-        FAIL_IF(BPF_JEQ, SYS_fork, EPERM),
-        FAIL_IF(BPF_JEQ, SYS_vfork, EPERM),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fork, 1, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_vfork, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, on_child),
 #endif
         /* A filter cannot read the flags of clone3. The C library falls back on clone. */
         FAIL_IF(BPF_JEQ, SYS_clone3, ENOSYS),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_clone, 0, 3),
         LOAD(args[0]),
-        FAIL_UNLESS(BPF_JSET, ALLOWED_CLONES, EPERM),
+        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, ALLOWED_CLONES, 1, 0),
+        BPF_STMT(BPF_RET | BPF_K, on_child),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
     const struct sock_fprog program = { sizeof(steps) / sizeof(steps[0]), steps };
@@ -60,8 +63,9 @@ bool syscall_filter_install(void)
 
 #else
 
-bool syscall_filter_install(void)
+bool syscall_filter_install(bool allows_children)
 {
+    (void)allows_children;
     return true;
 }
 

@@ -9,7 +9,8 @@
 #include <stdbool.h>
 
 /* Async-signal-safe, and requires no_new_privs. Returns false with errno set. Succeeds without effect if the
- * kernel has no seccomp filters, and on architectures other than x86-64 and ARM64. */
-bool syscall_filter_install(void);
+ * kernel has no seccomp filters, and on architectures other than x86-64 and ARM64. With `allows_children`,
+ * the process can create processes, and its supervisor must kill them. */
+bool syscall_filter_install(bool allows_children);
 
 #endif

@@ -1,4 +1,4 @@
-/* status - what a klamm-replicator process reports. It rewrites its status file every second.
+/* status - what a klamm-replicator process reports (api/agent/tasks.h). It rewrites the file every second.
  *
  *   {generation, revision, startedMs, atMs, state: "STARTING" | "RUNNING" | "FENCED",
  *    problems: [problem], problemCount, source: side, target: side,
@@ -30,7 +30,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-enum { REPLICATOR_PROBLEMS_MAX = 200, REPLICATOR_STATUS_BYTES_MAX = 1 << 20 };
+enum { REPLICATOR_PROBLEMS_MAX = 200 };
 
 /* The most serious come first. The code is also MSK's stateInfo.code. */
 #define REPLICATOR_PROBLEMS(X)                                                                               \

@@ -56,7 +56,7 @@ static void finish(struct call *c, const json_t *told)
     doctor_certificates(&d, c->fleet);
     doctor_nodes(&d);
     doctor_clusters(&d);
-    doctor_replicators(&d);
+    doctor_tasks(&d);
     doctor_policies(&d);
     doctor_permissions(&d);
     doctor_secrets(&d);

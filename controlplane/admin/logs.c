@@ -179,12 +179,13 @@ static void finish_cluster(struct call *c, const struct log_query *q, const stru
 static void finish_replicator(struct call *c, const struct log_query *q, const struct log_page *page)
 {
     const struct replicator *r = rest_find_replicator(c);
+    const char *host = r ? r->owner.tasks[0]->host : NULL;
     json_t *warnings;
 
     if (!r)
         return;
     warnings = json_array();
-    warn_of_agent(r->host ? store_node(c->store, str_of(r->host)) : NULL, r->name, warnings);
+    warn_of_agent(host ? store_node(c->store, str_of(host)) : NULL, r->owner.name, warnings);
     warn_of_storage(c, q, page, warnings);
     answer_page(c, page, warnings);
 }
@@ -222,6 +223,6 @@ void rest_klamm_read_replicator_logs(struct call *c)
 
     if (!r)
         return;
-    q = read_query(c, r->id);
+    q = read_query(c, r->owner.id);
     logs_read(c, &q, finish_replicator);
 }

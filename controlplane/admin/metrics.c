@@ -7,10 +7,10 @@
 #include "controlplane/admin/control_plane.h"
 #include "controlplane/admin/discovery.h"
 #include "controlplane/admin/metrics_tokens.h"
-#include "controlplane/collect/replicator_page.h"
 #include "controlplane/fleet/agents.h"
 #include "controlplane/fleet/liveness.h"
 #include "controlplane/fleet/security/expiry.h"
+#include "controlplane/fleet/tasks/task_page.h"
 #include "controlplane/fleet/trust.h"
 #include "controlplane/health/health_metrics.h"
 #include "controlplane/store/node_state.h"
@@ -217,7 +217,7 @@ static void render(struct store *s, const struct config *config, struct fleet *f
     put_connections(s, m);
     put_work(fleet_get_counters(fleet), m);
     put_expiries(s, fleet_rotation(fleet)->ca, m);
-    replicator_page_put(s, fleet, m);
+    task_page_put(s, fleet, m);
     control_plane_put_metrics(control_plane, m);
     metrics_process(m);
 }

@@ -11,7 +11,7 @@
 #include "controlplane/fleet/strays.h"
 #include "controlplane/reconcile/node.h"
 #include "controlplane/store/node_state.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 #include "controlplane/store/reported.h"
 
 enum { LOST_NAMED_MAX = 50 };
@@ -73,19 +73,20 @@ static json_t *shape_processes(struct store *s, const struct node *n)
     return all;
 }
 
-static json_t *shape_replicators(struct store *s, const struct node *n)
+static json_t *shape_tasks(struct store *s, const struct node *n, const struct task_kind *kind)
 {
+    OWNED_MEM char *name = mem_printf("%sName", kind->name), *arn = mem_printf("%sArn", kind->name);
+    OWNED_MEM char *state = mem_printf("%sState", kind->name);
     json_t *all = json_array();
 
-    list_each(node, store_replicators(s)) {
-        const struct replicator *r = list_item(node, struct replicator, node);
+    for (const struct task *t = store_first_task_on(s, n->name); t; t = t->next_on_host) {
         json_t *o;
 
-        if (!r->host || strcmp(r->host, n->name) != 0)
+        if (t->owner->kind != kind)
             continue;
-        o = json_pack("{s:s, s:s, s:s}", "replicatorName", r->name, "replicatorArn", r->arn,
-                      "replicatorState", store_replicator_state_name(r->state));
-        add_reported(o, n, NULL, r->program_version);
+        o = json_pack("{s:s, s:s, s:s}", name, t->owner->name, arn, t->owner->arn, state,
+                      store_owner_state_name(t->owner->state));
+        add_reported(o, n, NULL, t->version);
         json_array_append_new(all, o);
     }
     return all;
@@ -153,7 +154,8 @@ static json_t *shape(struct call *c, const struct node *n, const struct placemen
     json_t *o = json_pack("{s:s, s:s, s:s, s:o, s:o}", "name", n->name, "zone", n->zone, "state", state,
                           "joinedTime", json_time(n->joined_ms), "processes", shape_processes(c->store, n));
 
-    json_object_set_new(o, "replicators", shape_replicators(c->store, n));
+    task_kinds_each(kind)
+        json_object_set_new(o, kind->plural, shape_tasks(c->store, n, kind));
     add_unknown(c->store, n, o);
     add_admin_state(c->store, n, o);
     if (n->removed_ms)

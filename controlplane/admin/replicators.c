@@ -3,7 +3,7 @@
 #include "api/replicator/status.h"
 #include "api/rest/member_tables.h"
 #include "common/log.h"
-#include "controlplane/fleet/replicators/replicators.h"
+#include "controlplane/fleet/tasks/tasks.h"
 #include "controlplane/msk/replicators.h"
 #include "controlplane/store/event.h"
 
@@ -39,12 +39,12 @@ static json_t *take_body(struct call *c, const struct member *table)
 void rest_klamm_describe_replicator_status(struct call *c)
 {
     const struct replicator *r = rest_find_replicator(c);
-    struct replicator_observation seen;
+    struct task_observation seen;
     const json_t *checked_id;
 
     if (!r)
         return;
-    seen = replicators_observe(c->fleet, r);
+    seen = tasks_observe(c->fleet, r->owner.tasks[0]);
     c->answer = seen.is_fresh && seen.status ? json_deep_copy(seen.status) : json_object();
     /* The result of an earlier check must not be taken for that of the requested one. */
     checked_id = json_object_get(json_object_get(c->answer, "cutover"), "id");
@@ -52,10 +52,10 @@ void rest_klamm_describe_replicator_status(struct call *c)
         json_object_del(c->answer, "cutover");
     json_object_update_new(
         c->answer,
-        json_pack("{s:s, s:s, s:s, s:o*, s:s*, s:o*, s:b, s:O*}", "replicatorArn", r->arn, "replicatorName",
-                  r->name, "replicatorState", store_replicator_state_name(r->state), "stateInfo",
-                  rest_shape_replicator_state_info(r), "node", seen.node, "reportedAt",
-                  seen.reported_ms ? json_time(seen.reported_ms) : NULL, "fresh",
+        json_pack("{s:s, s:s, s:s, s:o*, s:s*, s:o*, s:b, s:O*}", "replicatorArn", r->owner.arn,
+                  "replicatorName", r->owner.name, "replicatorState", store_owner_state_name(r->owner.state),
+                  "stateInfo", rest_shape_replicator_state_info(r), "node", r->owner.tasks[0]->host,
+                  "reportedAt", seen.reported_ms ? json_time(seen.reported_ms) : NULL, "fresh",
                   seen.is_fresh && seen.status, "cutoverId", json_object_get(r->cutover, "id")));
 }
 
@@ -133,12 +133,13 @@ static void store_resolutions(struct call *c, struct replicator *r, const json_t
     item = json_object_get(json_array_get(selected, 0), "topic");
     store_begin(c->store);
     store_set_json(&r->resolutions, tokens);
-    store_put_event(c->store, r->arn, "REPLICATOR_LOSS_ACCEPTED",
+    store_put_event(c->store, r->owner.arn, "REPLICATOR_LOSS_ACCEPTED",
                     json_pack("{s:O, s:O}", "topic", item, "problems", added),
                     "The loss of records was accepted for %zu problem%s of topic %s.", json_array_size(added),
                     json_array_size(added) == 1 ? "" : "s", json_string_value(item));
     rest_commit_replicator(c, r);
-    log_event(LOG_INFO, "replicator_resolve", "name=%s problems=%zu", r->name, json_array_size(added));
+    log_event(LOG_INFO, "replicator_resolve", "name=%s problems=%zu", r->owner.name,
+              json_array_size(added));
 }
 
 void rest_klamm_resolve_replicator_problems(struct call *c)
@@ -146,12 +147,12 @@ void rest_klamm_resolve_replicator_problems(struct call *c)
     struct replicator *r = rest_find_replicator(c);
     json_auto_t *selector = r ? take_body(c, resolve_members) : NULL;
     json_auto_t *selected = NULL;
-    struct replicator_observation seen;
+    struct task_observation seen;
     const json_t *problems;
 
     if (!r || !rest_check_replicator_runs(c, r, "resolve the problems of") || call_refused(c))
         return;
-    seen = replicators_observe(c->fleet, r);
+    seen = tasks_observe(c->fleet, r->owner.tasks[0]);
     if (!seen.is_fresh) {
         call_bad(c, "replicatorArn",
                  "The replicator has not reported recently, so its current problems are unknown.");
@@ -177,11 +178,11 @@ void rest_klamm_start_replicator_cutover(struct call *c)
     store_begin(c->store);
     id = store_next_revision(c->store);
     store_set_json(&r->cutover, json_pack("{s:I, s:I}", "id", id, "quietMs", seconds * 1000));
-    store_put_event(c->store, r->arn, "REPLICATOR_CUTOVER_STARTED",
+    store_put_event(c->store, r->owner.arn, "REPLICATOR_CUTOVER_STARTED",
                     json_pack("{s:I, s:I}", "cutoverId", id, "quietSeconds", seconds),
                     "A cutover check was started.");
     rest_commit_replicator(c, r);
-    log_event(LOG_INFO, "replicator_cutover_start", "name=%s", r->name);
+    log_event(LOG_INFO, "replicator_cutover_start", "name=%s", r->owner.name);
     c->answer = json_pack("{s:I}", "id", id);
 }
 
@@ -195,10 +196,10 @@ void rest_klamm_end_replicator_cutover(struct call *c)
     if (!json_object_size(r->cutover))
         return;
     store_begin(c->store);
-    store_put_event(c->store, r->arn, "REPLICATOR_CUTOVER_ENDED",
+    store_put_event(c->store, r->owner.arn, "REPLICATOR_CUTOVER_ENDED",
                     json_pack("{s:O}", "cutoverId", json_object_get(r->cutover, "id")),
                     "The cutover check was ended.");
     store_set_json(&r->cutover, json_object());
     rest_commit_replicator(c, r);
-    log_event(LOG_INFO, "replicator_cutover_end", "name=%s", r->name);
+    log_event(LOG_INFO, "replicator_cutover_end", "name=%s", r->owner.name);
 }

@@ -8,12 +8,12 @@
 #include "common/json.h"
 #include "common/map.h"
 #include "controlplane/collect/fallback.h"
-#include "controlplane/collect/replicator_recorder.h"
 #include "controlplane/collect/samples.h"
 #include "controlplane/fleet/fleet_internal.h"
+#include "controlplane/fleet/tasks/tasks.h"
 #include "controlplane/health/checks.h"
 
-enum { TICK_S = 1, FALLBACK_FROM_MS = METRICS_READ_UNTIL_MS + 7000 };
+enum { TICK_S = 1, FALLBACK_FROM_MS = METRICS_READ_UNTIL_MS + 7000, TASK_STEP_MS = 5000 };
 
 struct metric_intake {
     struct store *store;
@@ -24,7 +24,8 @@ struct metric_intake {
     /* In `minute`: the IDs of the brokers, and the UUIDs of the clusters, whose pages were read. */
     struct map delivered;
     bool has_filled_in;
-    struct replicator_recorder replicators;
+    struct fleet *fleet;
+    int64_t task_step;
 };
 
 static void enter_minute(struct metric_intake *in, int64_t now_ms)
@@ -167,7 +168,9 @@ static void on_tick(evutil_socket_t fd, short what, void *ctx)
     (void)fd;
     (void)what;
     enter_minute(in, now_ms);
-    replicator_recorder_update(&in->replicators, now_ms);
+    if (in->task_step != now_ms / TASK_STEP_MS)
+        tasks_record_metrics(in->fleet, in->history, now_ms);
+    in->task_step = now_ms / TASK_STEP_MS;
     if (in->has_filled_in || now_ms % METRICS_MINUTE_MS < FALLBACK_FROM_MS)
         return;
     in->has_filled_in = true;
@@ -185,8 +188,7 @@ struct metric_intake *metric_intake_new(struct event_base *base, struct store *s
     static const struct timeval interval = { TICK_S, 0 };
     struct metric_intake *in = mem_new(struct metric_intake);
 
-    *in = (struct metric_intake){ .store = s, .config = config, .history = history };
-    in->replicators = (struct replicator_recorder){ .store = s, .fleet = fleet, .history = history };
+    *in = (struct metric_intake){ .store = s, .config = config, .history = history, .fleet = fleet };
     in->timer = event_new(base, -1, EV_PERSIST, on_tick, in);
     event_add(in->timer, &interval);
     fleet_add_route(fleet, METRICS_PATH, handle_request, in);
@@ -198,7 +200,6 @@ struct metric_intake *metric_intake_free(struct metric_intake *in)
     if (!in)
         return NULL;
     event_free(in->timer);
-    replicator_recorder_done(&in->replicators);
     map_done(&in->delivered);
     mem_free(in);
     return NULL;

@@ -2,7 +2,7 @@
  *
  * An agent may report only on the processes of its own node. Near the end of each minute, the intake fills
  * in for the pages that no agent has delivered (fallback.h), and adds the metrics of tiered storage that
- * describe a whole cluster. It also records the replicators' metrics (replicator_recorder.h). */
+ * describe a whole cluster. It also records the metrics of tasks (fleet/tasks/driver.h). */
 #ifndef KLAMM_CONTROLPLANE_COLLECT_INTAKE_H
 #define KLAMM_CONTROLPLANE_COLLECT_INTAKE_H
 

@@ -3,8 +3,9 @@
 #include <string.h>
 
 #include "common/json.h"
-#include "controlplane/collect/replicator_recorder.h"
 #include "controlplane/collect/replicator_window.h"
+#include "controlplane/fleet/tasks/tasks.h"
+#include "controlplane/store/replicator.h"
 
 struct family {
     const char *name, *type;
@@ -22,67 +23,25 @@ static void put_figure(const struct family *f, const json_t *o, const struct met
         metrics_sample(m, labels, n, strstr(f->name, "_seconds") ? value / 1000 : value);
 }
 
-static void put_state(const struct family *f, const struct replicator *r, const json_t *status,
-                      struct metrics *m)
-{
-    struct metric_label l[] = { { "replicator", str_of(r->name) },
-                                { "state", str_of(store_replicator_state_name(r->state)) } };
-
-    (void)f;
-    (void)status;
-    metrics_sample(m, l, ARRAY_LEN(l), 1);
-}
-
-static void put_reporting(const struct family *f, const struct replicator *r, const json_t *status,
-                          struct metrics *m)
-{
-    (void)f;
-    if (r->state != REPLICATOR_DELETING && r->state != REPLICATOR_FAILED)
-        metrics_sample(m, &(struct metric_label){ "replicator", str_of(r->name) }, 1, status != NULL);
-}
-
-/* The state's code can be a problem that only klammd knows of, such as an unreadable secret. */
-static void put_problems(const struct family *f, const struct replicator *r, const json_t *status,
-                         struct metrics *m)
-{
-    const json_t *problems = json_object_get(status, f->key);
-    json_t *counts = json_object(), *count;
-    const char *code;
-
-    for (size_t i = 0; i < json_array_size(problems); i++) {
-        code = json_get_text_or_empty(json_array_get(problems, i), "code");
-        count = json_object_get(counts, code);
-        json_object_set_new(counts, code, json_integer(json_integer_value(count) + 1));
-    }
-    if (r->state_code && !json_object_get(counts, r->state_code))
-        json_object_set_new(counts, r->state_code, json_integer(1));
-    json_object_foreach (counts, code, count) {
-        struct metric_label l[] = { { "replicator", str_of(r->name) }, { "code", str_of(code) } };
-
-        metrics_sample(m, l, ARRAY_LEN(l), json_number_value(count));
-    }
-    json_decref(counts);
-}
-
 static void put_topic_count(const struct family *f, const struct replicator *r, const json_t *status,
                             struct metrics *m)
 {
     if (strcmp(json_get_text_or_empty(status, "state"), "RUNNING") == 0)
-        put_figure(f, status, &(struct metric_label){ "replicator", str_of(r->name) }, 1, m);
+        put_figure(f, status, &(struct metric_label){ "replicator", str_of(r->owner.name) }, 1, m);
 }
 
 static void put_total(const struct family *f, const struct replicator *r, const json_t *status,
                       struct metrics *m)
 {
-    put_figure(f, json_object_get(status, "totals"), &(struct metric_label){ "replicator", str_of(r->name) },
-               1, m);
+    put_figure(f, json_object_get(status, "totals"),
+               &(struct metric_label){ "replicator", str_of(r->owner.name) }, 1, m);
 }
 
 static void put_groups(const struct family *f, const struct replicator *r, const json_t *status,
                        struct metrics *m)
 {
-    put_figure(f, json_object_get(status, "groups"), &(struct metric_label){ "replicator", str_of(r->name) },
-               1, m);
+    put_figure(f, json_object_get(status, "groups"),
+               &(struct metric_label){ "replicator", str_of(r->owner.name) }, 1, m);
 }
 
 static void put_sides(const struct family *f, const struct replicator *r, const json_t *status,
@@ -92,7 +51,7 @@ static void put_sides(const struct family *f, const struct replicator *r, const 
                                             { "target", "targetKafkaClusterAlias" } };
 
     for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
-        struct metric_label l[] = { { "replicator", str_of(r->name) },
+        struct metric_label l[] = { { "replicator", str_of(r->owner.name) },
                                     { "side", str_of(sides[i][0]) },
                                     { "cluster_alias",
                                       str_of(json_get_text_or_empty(r->flow, sides[i][1])) } };
@@ -108,7 +67,7 @@ static void put_topics(const struct family *f, const struct replicator *r, const
 
     for (size_t i = 0; i < json_array_size(topics) && metrics_has_room(m); i++) {
         const json_t *topic = json_array_get(topics, i);
-        struct metric_label l[] = { { "replicator", str_of(r->name) },
+        struct metric_label l[] = { { "replicator", str_of(r->owner.name) },
                                     { "topic", str_of(json_get_text_or_empty(topic, "name")) } };
 
         put_figure(f, topic, l, ARRAY_LEN(l), m);
@@ -116,12 +75,6 @@ static void put_topics(const struct family *f, const struct replicator *r, const
 }
 
 static const struct family families[] = {
-    { "klamm_replicator_state", "gauge", put_state, NULL,
-      "Current state of each replicator, given by the state label. The value is always 1." },
-    { "klamm_replicator_reporting", "gauge", put_reporting, NULL,
-      "Whether klammd has a current status from the replicator's process." },
-    { "klamm_replicator_problems", "gauge", put_problems, "problems",
-      "Number of current problems, by code." },
     { "klamm_replicator_message_lag", "gauge", put_total, "messageLag",
       "Source offsets that are readable but not yet committed at the target." },
     { "klamm_replicator_latency_seconds", "gauge", put_total, "latencyMs",
@@ -152,14 +105,12 @@ static const struct family families[] = {
 
 void replicator_page_put(struct store *s, struct fleet *f, struct metrics *m)
 {
-    if (list_empty(store_replicators(s)))
-        return;
     for (const struct family *family = families; family < families + ARRAY_LEN(families); family++) {
         metrics_family(m, family->name, family->type, family->help);
         list_each(link, store_replicators(s)) {
             const struct replicator *r = list_item(link, struct replicator, node);
 
-            family->put(family, r, replicator_find_current_status(f, r), m);
+            family->put(family, r, tasks_find_current_status(f, r->owner.tasks[0]), m);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "api/agent/replicators.h"
+#include "api/agent/tasks.h"
 #include "common/json.h"
 #include "common/mem.h"
 
@@ -138,7 +138,7 @@ bool replicator_window_add(struct replicator_window *w, const json_t *status, in
         begin_minute(w, minute);
     /* The first status of a process that has run for long is only a baseline: an earlier klammd has counted
      * what it contains. */
-    if (w->last || age_ms <= REPLICATOR_STATUS_FRESH_MS)
+    if (w->last || age_ms <= TASK_STATUS_FRESH_MS)
         add_increases(w, is_same_run ? w->last : NULL, status);
     json_decref(w->last);
     w->last = json_incref((json_t *)(uintptr_t)status);

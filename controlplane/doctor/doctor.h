@@ -26,8 +26,8 @@ void doctor_clusters(struct doctor *d);
 void doctor_certificates(struct doctor *d, const struct fleet *f);
 /* Alarms that cannot be evaluated, and actions that cannot be performed. `alarms` may be NULL. */
 void doctor_alarms(struct doctor *d, struct alarms *alarms);
-/* Replicators that have failed or have a problem. */
-void doctor_replicators(struct doctor *d);
+/* Owners of tasks that have failed or have a problem. */
+void doctor_tasks(struct doctor *d);
 /* Stored IAM and resource policies that do not take effect as written. */
 void doctor_policies(struct doctor *d);
 /* Users or roles in an installation without strict_permissions. */

@@ -6,7 +6,7 @@
 #include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
 #include "controlplane/logs/service.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 enum { RECENT_MS = 3600 * 1000 };
 
@@ -34,10 +34,10 @@ static void check_delivery(struct doctor *d, const struct cluster *c)
     }
 }
 
-static void check_replicator_group(struct doctor *d, const struct replicator *r)
+static void check_task_group(struct doctor *d, const struct task_owner *o)
 {
-    OWNED_MEM char *subject = mem_printf("replicator %s", r->name);
-    const char *group = log_group_of_delivery(r->log_delivery);
+    OWNED_MEM char *subject = mem_printf("%s %s", o->kind->name, o->name);
+    const char *group = log_group_of_destinations(o->logs);
 
     if (group && !log_group_find(d->store, d->config, group))
         finding_add(d->findings, FINDING_WARNING, "logs", subject,
@@ -46,11 +46,22 @@ static void check_replicator_group(struct doctor *d, const struct replicator *r)
                     group);
 }
 
-static void report_replicator_bucket(struct doctor *d, const char *id, const char *reason)
+static const struct task_kind *find_kind_of_destination(const char *destination)
 {
-    const struct replicator *r = store_replicator_by_id(d->store, str_of(id));
-    OWNED_MEM char *subject =
-        r ? mem_printf("replicator %s", r->name) : mem_printf("deleted replicator %s", id);
+    task_kinds_each(kind) {
+        OWNED_MEM char *folder = mem_printf("/%s/", kind->log_folder);
+
+        if (strstr(destination, folder))
+            return kind;
+    }
+    return NULL;
+}
+
+static void report_task_bucket(struct doctor *d, const struct task_kind *kind, const char *id,
+                               const char *reason)
+{
+    const struct task_owner *o = store_find_owner(d->store, id);
+    OWNED_MEM char *subject = mem_printf("%s%s %s", o ? "" : "deleted ", kind->name, o ? o->name : id);
 
     finding_add(d->findings, FINDING_WARNING, "logs", subject,
                 "its log is not delivered to %s\n%s klammd keeps the lines for up to 15 days.", reason,
@@ -66,14 +77,15 @@ static void check_buckets(struct doctor *d, json_t *failures)
     json_object_foreach (failures, destination, failure) {
         const char *uuid = json_get_text_or_empty(failure, "cluster"),
                    *reason = json_get_text_or_empty(failure, "reason");
+        const struct task_kind *kind = find_kind_of_destination(destination);
         const char *name = NULL;
         OWNED_MEM char *subject = NULL;
 
         list_each(link, store_clusters(d->store))
             if (strcmp(list_item(link, struct cluster, node)->uuid, uuid) == 0)
                 name = list_item(link, struct cluster, node)->name;
-        if (!name && strstr(destination, "/" LOG_BUCKET_REPLICATORS "/")) {
-            report_replicator_bucket(d, uuid, reason);
+        if (!name && kind) {
+            report_task_bucket(d, kind, uuid, reason);
             continue;
         }
         subject = name ? mem_printf("cluster %s", name) : mem_printf("deleted cluster %s", uuid);
@@ -89,8 +101,8 @@ void doctor_logs(struct doctor *d, const struct log_service *logs, json_t *notic
 
     list_each(link, store_clusters(d->store))
         check_delivery(d, list_item(link, struct cluster, node));
-    list_each(link, store_replicators(d->store))
-        check_replicator_group(d, list_item(link, struct replicator, node));
+    list_each(link, store_owners(d->store))
+        check_task_group(d, list_item(link, struct task_owner, node));
     if (!s)
         return;
     check_buckets(d, log_service_get_delivery_failures(logs));

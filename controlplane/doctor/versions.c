@@ -4,7 +4,7 @@
 #include "common/json.h"
 #include "controlplane/doctor/doctor.h"
 #include "controlplane/fleet/fleet.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 #include "controlplane/store/reported.h"
 
 static void count_component(json_t *versions, const char *component, const char *version)
@@ -65,11 +65,13 @@ json_t *doctor_versions(struct doctor *d, const json_t *control_plane)
     }
     list_each (at, store_clusters(d->store))
         count_processes(d, list_item(at, struct cluster, node), versions);
-    list_each (at, store_replicators(d->store)) {
-        const struct replicator *r = list_item(at, struct replicator, node);
+    list_each (at, store_owners(d->store)) {
+        const struct task_owner *o = list_item(at, struct task_owner, node);
 
-        if (r->host)
-            count_component(versions, "replicator", describe_version(d, r->host, r->program_version));
+        for (int i = 0; i < o->tasks_n; i++)
+            if (o->tasks[i]->host)
+                count_component(versions, o->kind->name,
+                                describe_version(d, o->tasks[i]->host, o->tasks[i]->version));
     }
     return versions;
 }

@@ -19,7 +19,7 @@
 #include "controlplane/fleet/objects/handout.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/replicas.h"
-#include "controlplane/fleet/replicators/runner.h"
+#include "controlplane/fleet/tasks/runner.h"
 #include "controlplane/fleet/transfer/leftovers.h"
 #include "controlplane/fleet/wanted.h"
 #include "controlplane/reconcile/node.h"
@@ -130,7 +130,7 @@ static void poll_answer(struct poll *p)
         if (is_starting(p->fleet))
             json_object_set_new(wanted, "revision", json_integer(-1));
         json_object_set_new(wanted, "replicas", replicas_of_node(p->fleet->store, p->node));
-        replicator_runner_answer_poll(p->fleet->replicators, p->node, wanted);
+        task_runner_answer_poll(p->fleet->tasks, p->node, wanted);
         json_object_set(wanted, "revocations", newer_revocations(p));
         if (p->fleet->config->enforce_security_groups)
             json_object_set_new(wanted, "firewall",
@@ -366,7 +366,7 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
         for (struct process *p = placement_first_on(f->store, n->name); p; p = p->next_on_host)
             p->cluster->health_due_ms = 0;
         reported_take(f->store, n, o);
-        replicator_runner_take_report(f->replicators, n, o);
+        task_runner_take_report(f->tasks, n, o);
         if (act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
             replicas_take_report(f->store, n, processes, &verified, &reason) ||
@@ -521,7 +521,7 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     n->sends_logs = json_is_true(json_object_get(o, "logs"));
     n->transfers = json_is_true(json_object_get(o, "transfers"));
     n->administers = (int)json_integer_value(json_object_get(o, "administers"));
-    replicator_runner_take_poll(f->replicators, n, o);
+    task_runner_take_poll(f->tasks, n, o);
     hold_poll(f, n, r, o ? o : json_object(), revision);
 }
 

@@ -1,7 +1,6 @@
 #include "controlplane/fleet/capacity.h"
 
 #include "api/agent/rebalance.h"
-#include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/capacity/throughput.h"
 #include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/network/reach.h"
@@ -9,6 +8,7 @@
 #include "controlplane/store/marks.h"
 #include "controlplane/store/node_state.h"
 #include "controlplane/store/placement.h"
+#include "controlplane/store/tasks.h"
 
 static const int64_t gib = 1 << 30;
 
@@ -72,7 +72,8 @@ static bool describe_node(struct store *s, const struct config *config, const st
     for (const struct process *p = placement_first_on(s, it->name); p; p = p->next_on_host)
         if (p->seen != SEEN_GONE)
             take(ret, p, p->cluster == c);
-    capacity_reserve_replicators(s, ret);
+    for (const struct task *t = store_first_task_on(s, it->name); t; t = t->next_on_host)
+        ret->taken.memory_bytes += t->owner->memory_bytes;
     return true;
 }
 

@@ -8,7 +8,7 @@
 #include "controlplane/fleet/nodes/maintenance_loop.h"
 #include "controlplane/fleet/prove.h"
 #include "controlplane/fleet/replicas/verification.h"
-#include "controlplane/fleet/replicators/runner.h"
+#include "controlplane/fleet/tasks/runner.h"
 
 static void wake_for_objects(void *ctx)
 {
@@ -67,7 +67,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
         verification_restore(s, list_item(node, struct cluster, node), f->since_ms);
     firewalls_init(&f->firewalls, s, config);
     fleet_loop_start(f);
-    f->replicators = replicator_runner_new(f, fleet_wake, fleet_stop_broken);
+    f->tasks = task_runner_new(f, fleet_wake, fleet_stop_broken);
     return f;
 }
 
@@ -75,7 +75,7 @@ struct fleet *fleet_free(struct fleet *f)
 {
     if (!f)
         return NULL;
-    replicator_runner_free(f->replicators);
+    task_runner_free(f->tasks);
     object_keeper_done(&f->objects);
     maintenance_loop_done(f);
     asks_done(&f->asks);

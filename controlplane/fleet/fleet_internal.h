@@ -51,7 +51,7 @@ struct fleet {
     struct revocations revocations;
     struct key_delivery keys;
     struct object_keeper objects;
-    struct replicator_runner *replicators;
+    struct task_runner *tasks;
     uint8_t seal[SEAL_KEY_BYTES];
     struct {
         const char *path;

@@ -13,7 +13,7 @@
 #include "controlplane/store/marks.h"
 #include "controlplane/store/placement.h"
 #include "controlplane/store/replica.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 enum {
     ROUND_MS = 1000,
@@ -123,7 +123,7 @@ static bool has_processes(struct store *s, const struct node *n)
 
 static void watch_node(struct health_monitor *m, struct node *n, int64_t now_ms)
 {
-    bool watches_all = !list_empty(store_replicators(m->store)); /* a replicator can move to any node */
+    bool watches_all = !list_empty(store_owners(m->store)); /* a task can move to any node */
 
     m->counted_n += n->reported_ms != 0;
     if (!n->reported_ms && n->expected_ms < m->returned_ms + RETURN_MS - LIVENESS_TIMEOUT_MS &&

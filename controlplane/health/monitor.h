@@ -2,7 +2,7 @@
  *
  * If a node with processes has not reported for LIVENESS_PROBE_MS, the monitor answers its poll. An agent of
  * any release then reports and polls again, while a frozen or cut-off node is left without an open poll.
- * Time during which klammd could not receive reports does not count against a node. While replicators exist,
+ * Time during which klammd could not receive reports does not count against a node. While tasks exist,
  * nodes without processes are watched too.
  *
  * A healthy cluster is assessed every ten seconds, and within a second of a mark, a report or a missing

@@ -6,9 +6,9 @@
 
 #include "api/objects/key.h"
 #include "controlplane/objects/objects.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
-static struct log_bucket find_enabled_bucket(const json_t *destinations)
+struct log_bucket log_bucket_of_destinations(const json_t *destinations)
 {
     const json_t *s3 = json_object_get(destinations, "s3");
     const char *prefix = json_string_value(json_object_get(s3, "prefix"));
@@ -20,12 +20,7 @@ static struct log_bucket find_enabled_bucket(const json_t *destinations)
 
 struct log_bucket log_bucket_of_spec(const json_t *spec)
 {
-    return find_enabled_bucket(json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs"));
-}
-
-struct log_bucket log_bucket_of_delivery(const json_t *log_delivery)
-{
-    return find_enabled_bucket(json_object_get(log_delivery, "replicatorLogDelivery"));
+    return log_bucket_of_destinations(json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs"));
 }
 
 /* Whole paths are compared, because a directory store needs no bucket, and then has the clusters' folder
@@ -80,10 +75,9 @@ char *log_bucket_make_destination(const struct config *config, const struct clus
     return make_destination(config, log_bucket_of_spec(c->spec), "KafkaBrokerLogs", c->name, c->uuid);
 }
 
-char *log_bucket_make_replicator_destination(const struct config *config, const struct replicator *r)
+char *log_bucket_make_task_destination(const struct config *config, const struct task_owner *o)
 {
-    return make_destination(config, log_bucket_of_delivery(r->log_delivery), LOG_BUCKET_REPLICATORS,
-                            r->name, r->id);
+    return make_destination(config, log_bucket_of_destinations(o->logs), o->kind->log_folder, o->name, o->id);
 }
 
 char *log_bucket_get_name(const char *destination)

@@ -16,7 +16,7 @@ extern const char log_db_schema[];
 
 /* Lines from one process (api/agent/logs.h). */
 struct log_batch {
-    const char *cluster; /* its UUID, or a replicator's id */
+    const char *cluster; /* its UUID, or the id of a task's owner */
     const char *process; /* "broker-1" */
     const char *node;
     const char *group, *group_stream; /* ID and stream name; NULL: not delivered to a group */

@@ -11,7 +11,7 @@
 #include "controlplane/logs/bucket.h"
 #include "controlplane/objects/jobs.h"
 #include "controlplane/objects/objects.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 enum { ROUND_S = 1, FIRST_PAUSE_MS = 1000, PAUSE_MS_MAX = 30000 };
 
@@ -179,9 +179,9 @@ static void list_destinations(struct log_delivery *d)
         if (open)
             json_object_set_new(d->open, open, json_true());
     }
-    list_each(link, store_replicators(d->o.store)) {
-        const struct replicator *r = list_item(link, struct replicator, node);
-        OWNED_MEM char *open = log_bucket_make_replicator_destination(d->o.config, r);
+    list_each(link, store_owners(d->o.store)) {
+        const struct task_owner *o = list_item(link, struct task_owner, node);
+        OWNED_MEM char *open = log_bucket_make_task_destination(d->o.config, o);
 
         if (open)
             json_object_set_new(d->open, open, json_true());

@@ -46,7 +46,7 @@ int64_t log_group_oldest_ms(const json_t *group, int64_t now_ms)
     return days ? now_ms - days * 86400 * 1000 : 0;
 }
 
-static const char *find_enabled_group(const json_t *destinations)
+const char *log_group_of_destinations(const json_t *destinations)
 {
     const json_t *destination = json_object_get(destinations, "cloudWatchLogs");
 
@@ -57,10 +57,5 @@ static const char *find_enabled_group(const json_t *destinations)
 
 const char *log_group_of_spec(const json_t *spec)
 {
-    return find_enabled_group(json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs"));
-}
-
-const char *log_group_of_delivery(const json_t *log_delivery)
-{
-    return find_enabled_group(json_object_get(log_delivery, "replicatorLogDelivery"));
+    return log_group_of_destinations(json_object_get(json_object_get(spec, "loggingInfo"), "brokerLogs"));
 }

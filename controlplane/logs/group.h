@@ -27,7 +27,7 @@ int64_t log_group_oldest_ms(const json_t *group, int64_t now_ms);
 
 /* The group that loggingInfo in `spec` delivers broker logs to, or NULL if delivery is off. */
 const char *log_group_of_spec(const json_t *spec);
-/* The same for a replicator's logDelivery, which may be NULL. */
-const char *log_group_of_delivery(const json_t *log_delivery);
+/* The same for the `logs` of a task's owner, which may be NULL. */
+const char *log_group_of_destinations(const json_t *destinations);
 
 #endif

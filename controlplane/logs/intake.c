@@ -1,9 +1,8 @@
 #include "controlplane/logs/intake.h"
 
-#include "api/agent/replicators.h"
 #include "controlplane/logs/bucket.h"
 #include "controlplane/logs/group.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 static bool is_position(const json_t *o)
 {
@@ -66,39 +65,39 @@ static void set_destinations(struct store *s, const struct config *config, const
     b->group_stream = arena_printf(a, "%s-%s-Broker-%d", cluster->name, cluster->uuid, p->node_id);
 }
 
-static void set_replicator_destinations(struct store *s, const struct config *config,
-                                        const struct replicator *r, struct arena *a, struct log_batch *b)
+static void set_task_destinations(struct store *s, const struct config *config, const struct task *t,
+                                  struct arena *a, struct log_batch *b)
 {
-    const char *name = log_group_of_delivery(r->log_delivery);
+    const struct task_owner *o = t->owner;
+    const char *name = log_group_of_destinations(o->logs);
+    const char *stream = t->index ? arena_printf(a, "%s-%d", o->kind->title, t->index) : o->kind->title;
     const json_t *group = name ? log_group_find(s, config, name) : NULL;
-    OWNED_MEM char *queue = log_bucket_make_replicator_destination(config, r);
+    OWNED_MEM char *queue = log_bucket_make_task_destination(config, o);
 
-    b->cluster = arena_text(a, str_of(r->id));
-    b->process = REPLICATOR_PROCESS_NAME;
-    b->node = arena_text(a, str_of(r->host));
+    b->cluster = arena_text(a, str_of(o->id));
+    b->process = arena_text(a, str_of(strchr(t->id, '/') + 1));
+    b->node = arena_text(a, str_of(t->host));
     if (queue) {
         b->queue = arena_text(a, str_of(queue));
-        b->queue_stream = "Replicator";
+        b->queue_stream = stream;
     }
     if (!group)
         return;
     b->group = arena_text(a, str_of(log_group_id(group)));
-    b->group_stream = arena_printf(a, "%s-%s-Replicator", r->name, r->id);
+    b->group_stream = arena_printf(a, "%s-%s-%s", o->name, o->id, stream);
 }
 
 /* Returns false if the process is not placed on the node. */
 static bool route_batch(struct store *s, const struct config *config, const char *node, const char *id,
                         struct arena *a, struct log_batch *b)
 {
-    size_t n = strcspn(id, "/");
     const struct process *p = store_process(s, str_of(id));
-    const struct replicator *r =
-        strcmp(id + n, "/" REPLICATOR_PROCESS_NAME) == 0 ? store_replicator_by_id(s, str_make(id, n)) : NULL;
+    const struct task *t = store_find_task(s, node, id);
 
     if (p && strcmp(p->host, node) == 0)
         set_destinations(s, config, p, a, b);
-    else if (r && r->host && strcmp(r->host, node) == 0)
-        set_replicator_destinations(s, config, r, a, b);
+    else if (t)
+        set_task_destinations(s, config, t, a, b);
     else
         return false;
     return true;

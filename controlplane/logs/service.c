@@ -7,7 +7,7 @@
 #include "controlplane/logs/delivery.h"
 #include "controlplane/logs/group.h"
 #include "controlplane/logs/intake.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 enum { UPLOADS_MAX = 32, QUERIES_MAX = 32, MAINTAIN_EVERY_S = 5 };
 
@@ -178,8 +178,8 @@ static json_t *list_sinks(const struct log_service *s, int64_t now_ms)
     list_each(link, store_clusters(s->store))
         json_object_set_new(oldest, list_item(link, struct cluster, node)->uuid,
                             json_integer(now_ms - (int64_t)LOG_CLUSTER_RETENTION_DAYS * 86400 * 1000));
-    list_each(link, store_replicators(s->store))
-        json_object_set_new(oldest, list_item(link, struct replicator, node)->id,
+    list_each(link, store_owners(s->store))
+        json_object_set_new(oldest, list_item(link, struct task_owner, node)->id,
                             json_integer(now_ms - (int64_t)LOG_CLUSTER_RETENTION_DAYS * 86400 * 1000));
     json_object_foreach (store_documents(s->store, DOCUMENT_LOG_GROUP), id, document)
         if (strncmp(id, prefix, strlen(prefix)) == 0)

@@ -260,7 +260,7 @@ void rest_delete_cluster(struct call *c)
     }
     if (user) {
         call_bad(c, "clusterArn", "The cluster is used by replicator %s. Delete the replicator first.",
-                 user->name);
+                 user->owner.name);
         return;
     }
     if (copier) {

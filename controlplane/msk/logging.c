@@ -124,11 +124,13 @@ void logging_check_destination(struct call *c, const json_t *spec, struct cluste
 /* Every agent that can run a replicator can also deliver logs. */
 void logging_check_replicator(struct call *c, const json_t *log_delivery, const json_t *old)
 {
+    const json_t *after = json_object_get(log_delivery, "replicatorLogDelivery");
+    const json_t *before = json_object_get(old, "replicatorLogDelivery");
     struct log_change x = { .members = &log_members_of_replicators,
-                            .group = log_group_of_delivery(log_delivery),
-                            .old_group = log_group_of_delivery(old),
-                            .bucket = log_bucket_of_delivery(log_delivery),
-                            .old_bucket = log_bucket_of_delivery(old) };
+                            .group = log_group_of_destinations(after),
+                            .old_group = log_group_of_destinations(before),
+                            .bucket = log_bucket_of_destinations(after),
+                            .old_bucket = log_bucket_of_destinations(before) };
 
     check_group(c, &x);
     check_bucket(c, &x);

@@ -134,12 +134,12 @@ static void store_new_replicator(struct call *c, const char *arn, const json_t *
     store_begin(c->store);
     r = add_replicator(c, arn, request);
     json_object_update(r->flow, aliases);
-    store_put_event(c->store, r->arn, "REPLICATOR_CREATED", aliases,
-                    "Replicator %s was created to copy from %s to %s.", r->name, source, target);
+    store_put_event(c->store, r->owner.arn, "REPLICATOR_CREATED", aliases,
+                    "Replicator %s was created to copy from %s to %s.", r->owner.name, source, target);
     rest_commit_replicator(c, r);
-    log_event(LOG_INFO, "replicator_create", "name=%s source=%s target=%s", r->name, source, target);
-    c->answer = json_pack("{s:s, s:s, s:s}", "replicatorArn", r->arn, "replicatorName", r->name,
-                          "replicatorState", store_replicator_state_name(r->state));
+    log_event(LOG_INFO, "replicator_create", "name=%s source=%s target=%s", r->owner.name, source, target);
+    c->answer = json_pack("{s:s, s:s, s:s}", "replicatorArn", r->owner.arn, "replicatorName", r->owner.name,
+                          "replicatorState", store_owner_state_name(r->owner.state));
 }
 
 void rest_create_replicator(struct call *c)

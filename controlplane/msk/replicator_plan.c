@@ -1,15 +1,9 @@
 #include "controlplane/msk/replicator_plan.h"
 
 #include "controlplane/fleet/foresee_internal.h"
-#include "controlplane/fleet/replicators/replicators.h"
+#include "controlplane/fleet/tasks/plan.h"
+#include "controlplane/fleet/tasks/tasks.h"
 #include "controlplane/store/replicator.h"
-
-static void add_step(struct foresight *ret, const struct replicator *r, const char *action)
-{
-    json_array_append_new(ret->steps, json_pack("{s:s, s:s, s:s, s:s*}", "action", action, "process",
-                                                "replicator", "id", r->name, "node", r->host));
-    ret->seconds += strcmp(action, "launch") == 0 ? FORESEE_LAUNCH_S : FORESEE_APPLY_S;
-}
 
 static bool contains(const json_t *list, const json_t *value)
 {
@@ -21,7 +15,7 @@ static bool contains(const json_t *list, const json_t *value)
 
 static void add_losses(struct fleet *f, const struct replicator *r, struct foresight *ret)
 {
-    const json_t *problems = json_object_get(replicators_observe(f, r).status, "problems");
+    const json_t *problems = json_object_get(tasks_observe(f, r->owner.tasks[0]).status, "problems");
 
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
@@ -35,20 +29,19 @@ static void add_losses(struct fleet *f, const struct replicator *r, struct fores
 static void add_replicator(struct fleet *f, const struct replicator *old, const struct replicator *r,
                            struct foresight *ret)
 {
-    if (!old) {
-        add_step(ret, r, "launch");
-    } else if (r->state == REPLICATOR_DELETING && old->state != REPLICATOR_DELETING) {
-        add_step(ret, r, "remove");
-        if (old->state != REPLICATOR_FAILED)
+    const struct task *t = r->owner.tasks[0];
+
+    if (r->owner.state == OWNER_DELETING && old->owner.state != OWNER_DELETING) {
+        if (old->owner.state != OWNER_FAILED)
             foresee_risk(ret, FORESEE_MEDIUM,
                          "Replicator %s would stop copying. A new replicator cannot resume at its positions.",
-                         r->name);
+                         r->owner.name);
     } else if (strcmp(old->current_version, r->current_version) != 0) {
-        add_step(ret, r, "apply");
+        task_plan_add_step(ret, t, "apply");
     } else if (!json_equal(old->cutover, r->cutover)) {
-        add_step(ret, r, json_object_size(r->cutover) ? "verify" : "cancel");
+        task_plan_add_step(ret, t, json_object_size(r->cutover) ? "verify" : "cancel");
     } else if (!json_equal(old->resolutions, r->resolutions)) {
-        add_step(ret, r, "apply");
+        task_plan_add_step(ret, t, "apply");
         add_losses(f, r, ret);
     }
 }
@@ -57,7 +50,9 @@ void replicator_plan_add(struct fleet *f, struct store *before, struct store *fo
 {
     list_each(link, store_replicators(fork)) {
         const struct replicator *r = list_item(link, struct replicator, node);
+        const struct replicator *old = store_replicator(before, str_of(r->owner.arn));
 
-        add_replicator(f, store_replicator(before, str_of(r->arn)), r, ret);
+        if (old)
+            add_replicator(f, old, r, ret);
     }
 }

@@ -6,7 +6,7 @@
 
 struct fleet;
 
-/* Adds a step {action, process: "replicator", id: its name} and its risks for each changed replicator. */
+/* Adds the steps and risks of changed replicators that task_plan_add does not know of. */
 void replicator_plan_add(struct fleet *f, struct store *before, struct store *fork, struct foresight *ret);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "common/log.h"
 #include "controlplane/fleet/act.h"
-#include "controlplane/fleet/replicators/replicators.h"
+#include "controlplane/fleet/tasks/tasks.h"
 #include "controlplane/msk/logging.h"
 #include "controlplane/spec/validate_replicator.h"
 #include "controlplane/store/event.h"
@@ -29,33 +29,33 @@ struct replicator *rest_find_replicator(struct call *c)
 
 bool rest_check_replicator_runs(struct call *c, const struct replicator *r, const char *action)
 {
-    if (r->state == REPLICATOR_RUNNING || r->state == REPLICATOR_UPDATING)
+    if (r->owner.state == OWNER_RUNNING || r->owner.state == OWNER_UPDATING)
         return true;
     call_bad(c, "replicatorArn", "You can't %s a replicator in %s state.%s", action,
-             store_replicator_state_name(r->state),
-             r->state == REPLICATOR_FAILED ? " Delete it and create a new one." : "");
+             store_owner_state_name(r->owner.state),
+             r->owner.state == OWNER_FAILED ? " Delete it and create a new one." : "");
     return false;
 }
 
-void rest_commit_replicator(struct call *c, const struct replicator *r)
+void rest_commit_replicator(struct call *c, struct replicator *r)
 {
-    store_put_replicator(c->store, r);
+    store_put_owner(c->store, &r->owner);
     call_commit(c);
     if (!c->fork)
-        replicators_notify_change(c->fleet, r);
+        tasks_notify_change(c->fleet, &r->owner);
 }
 
 json_t *rest_shape_replicator_state_info(const struct replicator *r)
 {
-    if (!r->state_code && !r->state_message)
+    if (!r->owner.state_code && !r->owner.state_message)
         return NULL;
-    return json_pack("{s:s*, s:s*}", "code", r->state_code, "message", r->state_message);
+    return json_pack("{s:s*, s:s*}", "code", r->owner.state_code, "message", r->owner.state_message);
 }
 
 static json_t *shape_state(const struct replicator *r)
 {
-    return json_pack("{s:s, s:s}", "replicatorArn", r->arn, "replicatorState",
-                     store_replicator_state_name(r->state));
+    return json_pack("{s:s, s:s}", "replicatorArn", r->owner.arn, "replicatorState",
+                     store_owner_state_name(r->owner.state));
 }
 
 /* Returns the members that a description and a summary share, with `more`, which is taken over. */
@@ -63,8 +63,8 @@ static json_t *shape_replicator(const struct replicator *r, json_t *more)
 {
     json_t *o = shape_state(r);
 
-    json_object_update_new(o, json_pack("{s:s, s:s, s:b, s:s, s:o}", "replicatorName", r->name,
-                                        "replicatorResourceArn", r->arn, "isReplicatorReference", false,
+    json_object_update_new(o, json_pack("{s:s, s:s, s:b, s:s, s:o}", "replicatorName", r->owner.name,
+                                        "replicatorResourceArn", r->owner.arn, "isReplicatorReference", false,
                                         "currentVersion", r->current_version, "creationTime",
                                         json_time(r->created_ms)));
     json_object_update_new(o, more);
@@ -117,9 +117,10 @@ void rest_list_replicators(struct call *c)
     list_each(link, store_replicators(c->store)) {
         const struct replicator *r = list_item(link, struct replicator, node);
 
-        if (prefix.n && (strlen(r->name) < prefix.n || memcmp(r->name, prefix.p, prefix.n) != 0))
+        if (prefix.n && (strlen(r->owner.name) < prefix.n || memcmp(r->owner.name, prefix.p, prefix.n) != 0))
             continue;
-        if (page_take(&page, arena_printf(c->arena, "%016llx %s", (unsigned long long)r->created_ms, r->id)))
+        if (page_take(&page,
+                      arena_printf(c->arena, "%016llx %s", (unsigned long long)r->created_ms, r->owner.id)))
             json_array_append_new(items, shape_summary(r));
     }
     page_end(c, &page);
@@ -166,11 +167,11 @@ static void apply_update(struct call *c, struct replicator *r, json_t *flow, jso
     if (log_delivery)
         store_set_json(&r->log_delivery, json_incref(log_delivery));
     store_set_text(&r->current_version, version);
-    r->state = REPLICATOR_UPDATING;
-    store_put_event(c->store, r->arn, "REPLICATOR_UPDATED", json_pack("{s:O}", "changed", changed),
-                    "The settings of replicator %s were changed.", r->name);
+    r->owner.state = OWNER_UPDATING;
+    store_put_event(c->store, r->owner.arn, "REPLICATOR_UPDATED", json_pack("{s:O}", "changed", changed),
+                    "The settings of replicator %s were changed.", r->owner.name);
     rest_commit_replicator(c, r);
-    log_event(LOG_INFO, "replicator_update", "name=%s", r->name);
+    log_event(LOG_INFO, "replicator_update", "name=%s", r->owner.name);
     c->answer = shape_state(r);
 }
 
@@ -203,15 +204,15 @@ void rest_delete_replicator(struct call *c)
         check_version(c, r, call_query(c, "currentVersion", 0));
     if (!r || call_refused(c))
         return;
-    if (r->state != REPLICATOR_DELETING) {
+    if (r->owner.state != OWNER_DELETING) {
         store_begin(c->store);
-        r->state = REPLICATOR_DELETING;
-        store_set_text(&r->state_code, NULL);
-        store_set_text(&r->state_message, NULL);
-        store_put_event(c->store, r->arn, "REPLICATOR_DELETING", NULL, "Replicator %s is being deleted.",
-                        r->name);
+        r->owner.state = OWNER_DELETING;
+        store_set_text(&r->owner.state_code, NULL);
+        store_set_text(&r->owner.state_message, NULL);
+        store_put_event(c->store, r->owner.arn, "REPLICATOR_DELETING", NULL,
+                        "Replicator %s is being deleted.", r->owner.name);
         rest_commit_replicator(c, r);
-        log_event(LOG_INFO, "replicator_delete", "name=%s", r->name);
+        log_event(LOG_INFO, "replicator_delete", "name=%s", r->owner.name);
     }
     c->answer = shape_state(r);
 }

@@ -1,6 +1,6 @@
 /* replicators - MSK's operations on replicators.
  *
- * They only validate and store what is requested. controlplane/fleet/replicators runs the processes. */
+ * They only validate and store what is requested. controlplane/fleet/tasks runs the processes. */
 #ifndef KLAMM_CONTROLPLANE_MSK_REPLICATORS_H
 #define KLAMM_CONTROLPLANE_MSK_REPLICATORS_H
 
@@ -22,7 +22,7 @@ struct replicator *rest_find_replicator(struct call *c);
  * sentence "You can't ... a replicator". */
 bool rest_check_replicator_runs(struct call *c, const struct replicator *r, const char *action);
 /* Stores the replicator, commits the open transaction, and notifies the fleet unless this is a dry run. */
-void rest_commit_replicator(struct call *c, const struct replicator *r);
+void rest_commit_replicator(struct call *c, struct replicator *r);
 /* Returns a new object, or NULL if the replicator has no stateInfo. */
 json_t *rest_shape_replicator_state_info(const struct replicator *r);
 

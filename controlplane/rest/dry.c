@@ -4,6 +4,7 @@
 
 #include "common/log.h"
 #include "controlplane/fleet/foresee.h"
+#include "controlplane/fleet/tasks/plan.h"
 #include "controlplane/msk/replicator_plan.h"
 
 static bool is_signed(struct str names, const char *name)
@@ -78,6 +79,7 @@ static void answer(struct call *c, struct store *before)
 
     json_decref(c->answer);
     foresee(before, c->store, c->config, c->now_ms, &f);
+    task_plan_add(before, c->store, &f);
     replicator_plan_add(c->fleet, before, c->store, &f);
     add_notes(c->plan_notes, &f);
     c->answer = shape(c, &f);

@@ -8,6 +8,7 @@
 #include "controlplane/call/caller.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/fleet.h"
+#include "controlplane/fleet/tasks/tasks.h"
 #include "controlplane/msk/scaling.h"
 #include "controlplane/rest/dispatch.h"
 #include "controlplane/rest/dry.h"
@@ -18,6 +19,7 @@
 #include "controlplane/store/replicator.h"
 
 static const int64_t gib = 1 << 30;
+static const struct task_driver drivers[] = { { .kind = "replicator" }, { 0 } }; /* the loop never runs */
 
 /* A cluster of three brokers that runs, with 4 GiB on each, a second node in zone a, a configuration that
  * nobody uses, and a storage policy. */
@@ -80,9 +82,9 @@ static void put_replicator(struct world *w)
     store_set_text(&r->role_arn, "role");
     store_set_text(&r->current_version, "K1");
     json_object_set_new(r->cutover, "id", json_integer(1));
-    r->state = REPLICATOR_RUNNING;
+    r->owner.state = OWNER_RUNNING;
     store_begin(w->store);
-    store_put_replicator(w->store, r);
+    store_put_owner(w->store, &r->owner);
     stores_commit(w->store);
 }
 
@@ -153,6 +155,7 @@ static void init(struct world *w)
     w->base = event_base_new();
     assert_ok(ca_open(w->dir, &no_names, &w->ca, NULL));
     w->fleet = fleet_new(w->base, w->store, w->ca, &w->config);
+    tasks_set_drivers(w->fleet, drivers, NULL);
     list_each(node, store_nodes(w->store))
         list_item(node, struct node, node)->silent_since_ms = 1;
 }
@@ -228,7 +231,7 @@ static void put_memory(struct world *w, struct buf *b)
     list_each(node, store_replicators(w->store)) {
         const struct replicator *r = list_item(node, struct replicator, node);
 
-        buf_printf(b, "%s %d %s|", r->arn, r->state, r->current_version);
+        buf_printf(b, "%s %d %s|", r->owner.arn, r->owner.state, r->current_version);
         put_json(b, r->cutover);
     }
     list_each(node, store_configurations(w->store)) {

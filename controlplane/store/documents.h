@@ -51,6 +51,7 @@ struct store;
     K(SEATS, NAMED, "seats/", CLUSTER)                           \
     K(SECRET, ARN, "secretsmanager ", NOTHING)                   \
     K(SECRETS_CONVERSION, SINGLE, "conversion/secrets", NOTHING) \
+    K(TASKS, NAMED, "tasks/", NOTHING)                           \
     K(THROTTLES, SINGLE, "replica-throttles", NOTHING)           \
     K(TOKEN_KEYS, SINGLE, "token-keys", NOTHING)                 \
     K(TOPIC_VALUES, ARN, "kafka topic/", NOTHING)                \

@@ -4,6 +4,17 @@
 
 #include "common/mem.h"
 
+/* The events that klammd records for every kind of task. */
+#define TASK_EVENTS(prefix, name)                                                 \
+    { prefix "_RUNNING", "The creation or an update of the " name " finished." }, \
+    { prefix "_FAILED", "The creation of the " name " failed. Includes `code`." }, \
+    { prefix "_PLACED", "The " name " was assigned to a node." },                 \
+    { prefix "_MOVED", "The " name " moved to another node." },                   \
+    { prefix "_STOPPED", "The " name " was taken off its node." },                \
+    { prefix "_PROBLEM", "A problem appeared. Includes `code`." },                \
+    { prefix "_PROBLEM_CLEARED", "A problem ended. Includes `code`." },           \
+    { prefix "_DELETED", "The deletion of the " name " finished." }
+
 static const struct event_type types[] = {
     { "CLUSTER_CREATED", "The cluster was created." },
     { "CLUSTER_ACTIVE", "The cluster entered the state ACTIVE." },
@@ -141,19 +152,12 @@ static const struct event_type types[] = {
     { "CALL_REFUSED", "An API call was denied for lack of permission. Recorded at most once a minute." },
     { "REPLICATOR_CREATED", "The replicator was created." },
     { "REPLICATOR_UPDATED", "New settings were requested. `changed` lists the parameters." },
-    { "REPLICATOR_RUNNING", "The creation or an update of the replicator finished." },
-    { "REPLICATOR_FAILED", "The creation of the replicator failed. Includes `code`." },
-    { "REPLICATOR_PLACED", "The replicator was assigned to a node." },
-    { "REPLICATOR_MOVED", "The replicator moved to another node." },
-    { "REPLICATOR_STOPPED", "The replicator was taken off its node." },
-    { "REPLICATOR_PROBLEM", "A problem appeared. Includes `code`." },
-    { "REPLICATOR_PROBLEM_CLEARED", "A problem ended. Includes `code`." },
     { "REPLICATOR_LOSS_ACCEPTED", "A caller accepted a loss of records. Includes `topic` and `problems`." },
     { "REPLICATOR_CUTOVER_STARTED", "A cutover check was started." },
     { "REPLICATOR_CUTOVER_PHASE", "A cutover check reached a new phase." },
     { "REPLICATOR_CUTOVER_ENDED", "A cutover check was ended." },
     { "REPLICATOR_DELETING", "The deletion of the replicator started." },
-    { "REPLICATOR_DELETED", "The deletion of the replicator finished." },
+    TASK_EVENTS("REPLICATOR", "replicator"),
 };
 
 const struct event_type *event_types_list(size_t *ret_n)

@@ -100,7 +100,7 @@ struct store *store_fork(struct store *s)
     struct store *to = store_new();
 
     to->origin = s;
-    replicators_copy(to, s);
+    owners_copy(to, s);
     for (int kind = 0; kind < DOCUMENT_KINDS_N; kind++)
         to->documents[kind].by_name = json_deep_copy(s->documents[kind].by_name);
     to->identities = json_deep_copy(s->identities);

@@ -2,6 +2,7 @@
 
 #include "controlplane/store/placement.h"
 #include "controlplane/store/store_private.h"
+#include "controlplane/store/tasks.h"
 
 struct marks *store_marks(struct store *s)
 {
@@ -38,6 +39,13 @@ void marks_add_node_and_clusters(struct store *s, const struct node *n)
         marks_add_cluster(p->cluster);
 }
 
+void marks_add_task_nodes(struct store *s, const struct task_owner *o)
+{
+    for (int i = 0; i < o->tasks_n; i++)
+        if (o->tasks[i]->host)
+            marks_add_node(s, store_node(s, str_of(o->tasks[i]->host)));
+}
+
 void marks_note_cluster_change(const struct cluster *c)
 {
     struct cluster *changed = make_mutable(c);
@@ -53,6 +61,8 @@ void marks_note_node_change(struct store *s, const char *name)
     marks_add_node(s, store_node(s, str_of(name)));
     for (const struct process *p = placement_first_on(s, name); p; p = p->next_on_host)
         marks_note_cluster_change(p->cluster);
+    for (const struct task *t = store_first_task_on(s, name); t; t = t->next_on_host)
+        marks_add_task_nodes(s, t->owner);
 }
 
 void marks_note_global_change(struct store *s)

@@ -77,6 +77,7 @@ struct store *store_new(void)
     list_init(&s->nodes);
     list_init(&s->configurations);
     list_init(&s->replicators);
+    list_init(&s->owners);
     list_init(&s->rebalancing);
     agenda_init(&s->marks.clusters);
     agenda_init(&s->marks.nodes);

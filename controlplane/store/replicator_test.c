@@ -18,25 +18,25 @@ static struct replicator *put_example(struct store *s)
     store_set_text(&r->description, "text");
     store_set_text(&r->role_arn, "role");
     store_set_text(&r->current_version, "K1");
-    store_set_text(&r->state_code, "code");
-    store_set_text(&r->state_message, "message");
-    store_set_text(&r->host, "node-1");
+    store_set_text(&r->owner.state_code, "code");
+    store_set_text(&r->owner.state_message, "message");
+    store_set_task_host(s, r->owner.tasks[0], "node-1");
     store_set_json(&r->clusters, json_pack("[{s:s, s:{s:s}}, {s:s}]", "kafkaClusterAlias", "b",
                                            "amazonMskCluster", "mskClusterArn", "cluster",
                                            "kafkaClusterAlias", "a"));
     store_set_json(&r->flow,
                    json_pack("{s:s, s:s}", "sourceKafkaClusterAlias", "a", "targetKafkaClusterAlias", "b"));
-    json_object_set_new(r->log_delivery, "log", json_true());
+    json_object_set_new(r->log_delivery, "replicatorLogDelivery", json_true());
     json_object_set_new(r->tags, "tag", json_string("value"));
     json_array_append_new(r->resolutions, json_string("token"));
     json_object_set_new(r->cutover, "id", json_integer(3));
-    json_object_set_new(r->fleet, "own", json_true());
-    r->state = REPLICATOR_UPDATING;
+    json_object_set_new(r->owner.fleet, "own", json_true());
+    r->owner.state = OWNER_UPDATING;
     r->created_ms = 5;
-    r->generation = 6;
-    r->revision = 7;
+    r->owner.tasks[0]->generation = 6;
+    r->owner.tasks[0]->revision = 7;
     store_begin(s);
-    store_put_replicator(s, r);
+    store_put_owner(s, &r->owner);
     stores_commit(s);
     return r;
 }
@@ -47,7 +47,8 @@ static void check_example(struct store *s)
 
     assert_non_null(r);
     assert_ptr_equal(store_replicator_named(s, str_of("move")), r);
-    assert_ptr_equal(store_replicator_by_id(s, str_of("id-1")), r);
+    assert_ptr_equal(store_find_owner(s, "id-1"), &r->owner);
+    assert_ptr_equal(store_find_task(s, "node-1", "id-1/replicator"), r->owner.tasks[0]);
     assert_ptr_equal(store_replicator_using(s, "cluster"), r);
     assert_null(store_replicator_using(s, "other"));
     assert_null(store_replicator_cluster_arn(r, REPLICATOR_SOURCE));
@@ -55,18 +56,19 @@ static void check_example(struct store *s)
     assert_string_equal(r->description, "text");
     assert_string_equal(r->role_arn, "role");
     assert_string_equal(r->current_version, "K1");
-    assert_string_equal(r->state_code, "code");
-    assert_string_equal(r->state_message, "message");
-    assert_string_equal(r->host, "node-1");
-    assert_true(json_is_true(json_object_get(r->log_delivery, "log")));
+    assert_string_equal(r->owner.state_code, "code");
+    assert_string_equal(r->owner.state_message, "message");
+    assert_string_equal(r->owner.tasks[0]->host, "node-1");
+    assert_true(json_is_true(json_object_get(r->log_delivery, "replicatorLogDelivery")));
+    assert_true(json_is_true(r->owner.logs));
     assert_string_equal(json_string_value(json_object_get(r->tags, "tag")), "value");
     assert_string_equal(json_string_value(json_array_get(r->resolutions, 0)), "token");
     assert_int_equal(json_integer_value(json_object_get(r->cutover, "id")), 3);
-    assert_true(json_is_true(json_object_get(r->fleet, "own")));
-    assert_int_equal(r->state, REPLICATOR_UPDATING);
+    assert_true(json_is_true(json_object_get(r->owner.fleet, "own")));
+    assert_int_equal(r->owner.state, OWNER_UPDATING);
     assert_int_equal(r->created_ms, 5);
-    assert_int_equal(r->generation, 6);
-    assert_int_equal(r->revision, 7);
+    assert_int_equal(r->owner.tasks[0]->generation, 6);
+    assert_int_equal(r->owner.tasks[0]->revision, 7);
 }
 
 static void every_member_survives_a_restart_and_a_fork(void **state)
@@ -83,7 +85,7 @@ static void every_member_survives_a_restart_and_a_fork(void **state)
     fork = store_fork(s);
     check_example(fork);
     store_begin(fork);
-    store_remove_replicator(fork, store_replicator(fork, str_of(ARN)));
+    store_remove_owner(fork, store_find_owner(fork, "id-1"));
     stores_commit(fork);
     check_example(s);
 }
@@ -98,13 +100,14 @@ static void touching_gives_the_node_the_same_revision(void **state)
 
     (void)state;
     store_begin(s);
-    store_touch_replicator(s, r);
+    store_touch_task(s, r->owner.tasks[0]);
+    store_put_owner(s, &r->owner);
     stores_commit(s);
     revision = n->revision;
     assert_true(revision > 7);
     store_free(s);
     s = stores_open(dir);
-    assert_int_equal(store_replicator(s, str_of(ARN))->revision, revision);
+    assert_int_equal(store_replicator(s, str_of(ARN))->owner.tasks[0]->revision, revision);
 }
 
 static void count_event(void *ctx, const struct event *e)
@@ -122,10 +125,10 @@ static void events_outlive_the_replicator_for_a_limited_time(void **state)
 
     (void)state;
     store_begin(s);
-    store_remove_replicator(s, r);
+    store_remove_owner(s, &r->owner);
     store_events(s, ARN, 0, 10, count_event, &kept);
     store_run(s, "UPDATE event SET at_ms = at_ms - ?", "i", EVENT_GONE_MS + 1000);
-    store_remove_replicator(s, store_replicator_new(s, ARN "0", "other"));
+    store_remove_owner(s, &store_replicator_new(s, ARN "0", "other")->owner);
     store_events(s, ARN, 0, 10, count_event, &expired);
     stores_commit(s);
     assert_int_equal(kept, 1);

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "api/agent/replicators.h"
+#include "api/agent/tasks.h"
 #include "common/json.h"
 #include "common/printable.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 static void copy_version(const json_t *from, char ret[VERSION_BYTES])
 {
@@ -15,7 +15,6 @@ static void copy_version(const json_t *from, char ret[VERSION_BYTES])
 void reported_take(struct store *s, struct node *n, const json_t *report)
 {
     const json_t *node = json_object_get(report, "node"), *processes = json_object_get(report, "processes");
-    const json_t *replicators = json_object_get(report, AGENT_REPLICATORS);
 
     n->isolation = isolation_report_decode(json_object_get(node, "isolation"));
     copy_version(node, n->version);
@@ -28,12 +27,12 @@ void reported_take(struct store *s, struct node *n, const json_t *report)
             copy_version(seen, p->version);
         }
     }
-    for (size_t i = 0; i < json_array_size(replicators); i++) {
-        const json_t *seen = json_array_get(replicators, i);
-        struct replicator *r = store_replicator_by_id(s, str_of(json_get_text_or_empty(seen, "id")));
+    for (struct task *t = store_first_task_on(s, n->name); t; t = t->next_on_host) {
+        const json_t *items = json_object_get(report, t->owner->kind->plural);
+        const json_t *seen = task_find_item(items, t->owner->id, t->index);
 
-        if (r && r->host && strcmp(r->host, n->name) == 0)
-            copy_version(seen, r->program_version);
+        if (seen)
+            copy_version(seen, t->version);
     }
 }
 

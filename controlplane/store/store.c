@@ -258,6 +258,8 @@ static bool has_table(struct store *s, const char *name)
 
 static err_t load(struct store *s)
 {
+    const char *damaged;
+
     each(s, "SELECT arn, name, uuid, kafka_id, current_version, state, state_code, state_message,"
             " created_ms, brokers, spec, tags, policy, policy_version FROM cluster"
             " ORDER BY created_ms, arn", load_cluster);
@@ -280,6 +282,9 @@ static err_t load(struct store *s)
         each(s, "SELECT dataset FROM replica", load_position);
     if (has_table(s, "replicator"))
         each(s, "SELECT * FROM replicator ORDER BY created_ms, rowid", load_replicator);
+    damaged = owners_load(s);
+    if (damaged)
+        corrupt(s, damaged);
     return s->failed;
 }
 
@@ -477,6 +482,7 @@ struct store *store_free(struct store *s)
 {
     if (!s)
         return NULL;
+    owners_free(s);
     while (!list_empty(&s->clusters))
         cluster_forget(list_item(s->clusters.next, struct cluster, node));
     operations_done(&s->operations);
@@ -484,7 +490,6 @@ struct store *store_free(struct store *s)
         node_forget(list_item(s->nodes.next, struct node, node));
     while (!list_empty(&s->configurations))
         configuration_forget(list_item(s->configurations.next, struct configuration, node));
-    replicators_free(s);
     for (int kind = 0; kind < DOCUMENT_KINDS_N; kind++)
         json_decref(s->documents[kind].by_name);
     json_decref(s->identities);

@@ -40,9 +40,9 @@ struct operations { /* operations.h */
 struct store {
     sqlite3 *db; /* NULL: a fork, in memory alone */
     struct store *origin; /* of a fork: where what stays on disk is read */
-    struct list clusters, nodes, configurations, replicators, rebalancing;
+    struct list clusters, nodes, configurations, replicators, owners, rebalancing;
     struct map nodes_by_name; /* asked for of every process again and again */
-    struct placement_index placement;
+    struct placement_index placement, tasks;
     struct map clusters_by_arn;
     struct map clusters_by_uuid; /* filled on demand */
     struct map statements;       /* of store_run, by their text */
@@ -121,8 +121,17 @@ void placement_discard(struct store *s);
 
 /* Returns false if the row is damaged. */
 bool replicator_load_row(struct store *s, sqlite3_stmt *q);
-void replicators_copy(struct store *to, struct store *from);
-void replicators_free(struct store *s);
+
+struct task_kind;
+struct task_owner;
+
+/* store_owner_new for memory from mem_new. */
+void owner_init(struct store *s, struct task_owner *o, const struct task_kind *kind, const char *arn,
+                const char *name);
+/* After the documents. Returns NULL, or the ARN of a damaged one. */
+const char *owners_load(struct store *s);
+void owners_copy(struct store *to, struct store *from);
+void owners_free(struct store *s);
 
 /* Off their lists, and freed. */
 void cluster_forget(struct cluster *c);

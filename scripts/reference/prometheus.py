@@ -14,7 +14,8 @@ from common import ROOT, format_table
 
 # The first matching prefix of a path selects its table.
 TABLES = {"broker/controller/": "controller", "broker/net/": "requests", "broker/lag/": "lag", "broker/": "broker",
-          "controlplane/collect/replicator": "replicator", "controlplane/": "klammd", "agent/": "agent",
+          "controlplane/collect/replicator": "replicator", "controlplane/fleet/tasks/task_page.c": "replicator",
+          "controlplane/": "klammd", "agent/": "agent",
           "common/metrics/metrics_node.c": "node", "common/metrics/metrics_process.c": "process"}
 # The MBean of the `name` labels in a function or array that does not name a family before them. None: not labels.
 MBEANS: dict[str, dict[str, str | None]] = {
@@ -74,8 +75,10 @@ def list_literals(code: str) -> list[str]:
     return ["".join(re.findall(LITERAL, run["run"])) for run in runs if run["run"]]
 
 
-def read_families(path: Path) -> Iterator[Family]:
+def read_families(path: Path, table: str) -> Iterator[Family]:
     code = expand_macros(path)
+    if path.name == "task_page.c":  # its families are named after the kind of task
+        code = code.replace("%s", table)
     # A table without a column for the type leaves it to the call that takes the name from the table.
     shared_types = set(re.findall(r'metrics_(?:family|single)\(m, [^",]+, "(counter|gauge)"', code))
     waiting: list[Family] = []
@@ -116,7 +119,7 @@ def read_mbeans(path: Path) -> Iterator[tuple[str, str | None]]:
 
 
 def families(table: str) -> str:
-    found = [family for path in find_sources()[table] for family in read_families(path)]
+    found = [family for path in find_sources()[table] for family in read_families(path, table)]
     return format_table(("Metric", "Type", "Meaning"),
                         ((f"`{f.name}`", f.type, f.help) for f in sorted(found, key=lambda f: f.name)))
 

@@ -140,7 +140,7 @@ def options_become_requests_that_the_aws_sdk_reads_back():
         assert "DELETED" in expect(k, 0, "delete first-2") and not list_roles(k)
         assert "REPLICATOR_CREATED" in expect(k, 0, "events", arn)
     # The codes of the process itself are generated.
-    codes = re.findall(r'"(\w+Error\.\w+)"', (ROOT / "controlplane/fleet/replicators/trouble.h").read_text())
+    codes = re.findall(r'"(\w+Error\.\w+)"', (ROOT / "controlplane/fleet/tasks/trouble.h").read_text())
     page = (ROOT / "docs/reference/replicator.md").read_text()
     assert codes and not [code for code in codes if f"`{code}`" not in page], codes
 

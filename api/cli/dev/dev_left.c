@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/agent/task_kinds.h"
 #include "api/cli/dev/dev.h"
 #include "common/clock.h"
 #include "common/fs.h"
@@ -78,19 +79,19 @@ static bool has_agent(const struct dev *d, const char *broker)
     return found;
 }
 
-/* An isolated replicator has only relative paths in its command line. */
-static const char *find_replicator_path(const struct dev *d, pid_t pid, struct buf *command)
+/* An isolated task has only relative paths in its command line. */
+static const char *find_process_path(const struct dev *d, const char *program, pid_t pid, struct buf *command)
 {
-    OWNED_MEM char *link = mem_printf("/proc/%d/cwd", (int)pid);
+    OWNED_MEM char *link = mem_printf("/proc/%d/cwd", (int)pid), *word = mem_printf("/%s ", program);
+    const char *arguments = strstr(buf_text(command), word);
     char directory[PATH_MAX] = "";
 
-    if (strstr(buf_text(command), "/klamm-replicator --config ./") &&
-        readlink(link, directory, sizeof(directory) - 1) > 0)
+    if (arguments && strstr(arguments, " ./") && readlink(link, directory, sizeof(directory) - 1) > 0)
         buf_printf(command, " %s/", directory);
-    return below_agents(d, buf_text(command), "/klamm-replicator ");
+    return below_agents(d, buf_text(command), word);
 }
 
-static void find_left(const struct dev *d, const char *kind, struct left *ret)
+static void find_left(const struct dev *d, const char *program, const char *kind, struct left *ret)
 {
     DIR *all = opendir("/proc");
     OWNED_BUF command = { 0 };
@@ -98,9 +99,7 @@ static void find_left(const struct dev *d, const char *kind, struct left *ret)
 
     ret->n = 0;
     while (all && ret->n < LEFT_MAX && next_process(all, &pid, &command)) {
-        const char *broker = strcmp(kind, "/replicator/") == 0
-                                 ? find_replicator_path(d, pid, &command)
-                                 : below_agents(d, buf_text(&command), "/klamm-broker ");
+        const char *broker = find_process_path(d, program, pid, &command);
         unsigned long long started = broker && strstr(broker, kind) ? dev_start_time(pid) : 0;
 
         if (started && !has_agent(d, broker))
@@ -123,12 +122,12 @@ static unsigned signal_left(const struct left *l, int number)
     return n;
 }
 
-static void end_left(const struct dev *d, const char *kind, const char *name)
+static void end_left(const struct dev *d, const char *program, const char *kind, const char *name)
 {
     struct left l;
     int64_t deadline = clock_mono_ms() + LEFT_STOP_MS;
 
-    find_left(d, kind, &l);
+    find_left(d, program, kind, &l);
     if (!l.n)
         return;
     cli_fail(0, "found %u %s running without an agent (first: process %d); stopping %s", l.n, name,
@@ -140,9 +139,13 @@ static void end_left(const struct dev *d, const char *kind, const char *name)
 
 void dev_left_end(const struct dev *d)
 {
-    end_left(d, "/replicator/", "replicator(s)");
-    end_left(d, "/broker-", "broker(s)"); /* they hand over to a controller that still runs */
-    end_left(d, "/controller-", "controller(s)");
+    task_kinds_each(kind) {
+        OWNED_MEM char *folder = mem_printf("/%s", kind->name), *name = mem_printf("%s(s)", kind->name);
+
+        end_left(d, kind->program, folder, name);
+    }
+    end_left(d, "klamm-broker", "/broker-", "broker(s)"); /* they hand over to a controller that still runs */
+    end_left(d, "klamm-broker", "/controller-", "controller(s)");
 }
 
 /* --- who has an address --- */

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/agent/task_kinds.h"
 #include "api/cli/cli.h"
 #include "api/cli/print.h"
 #include "common/version.h"
@@ -33,9 +34,13 @@ static void add_text(json_t *node)
                    cli_text(p, "clusterName"));
         put_other_version(node, p, &text);
     }
-    json_array_foreach (json_object_get(node, "replicators"), i, p) {
-        buf_printf(&text, "%sreplicator %s", text.n ? ", " : "", cli_text(p, "replicatorName"));
-        put_other_version(node, p, &text);
+    task_kinds_each(kind) {
+        OWNED_MEM char *name = mem_printf("%sName", kind->name);
+
+        json_array_foreach (json_object_get(node, kind->plural), i, p) {
+            buf_printf(&text, "%s%s %s", text.n ? ", " : "", kind->name, cli_text(p, name));
+            put_other_version(node, p, &text);
+        }
     }
     json_array_foreach (json_object_get(node, "unknownProcesses"), i, p) {
         const char *slash = strchr(cli_text(p, "id"), '/');

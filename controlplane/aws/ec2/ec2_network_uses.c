@@ -1,7 +1,7 @@
-/* The use of VPCs, subnets and security groups by clusters, replicators and VPC connections. */
+/* The use of VPCs, subnets and security groups by clusters, tasks and VPC connections. */
 #include "controlplane/aws/ec2/ec2_networks.h"
 #include "controlplane/fleet/security/admission.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 static bool lists_id(const json_t *o, const char *member, const char *id)
 {
@@ -28,14 +28,14 @@ const char *ec2_find_user(struct call *c, const char *id)
         if (lists_id(group, "clientSubnets", id) || lists_id(group, "securityGroups", id))
             return arena_printf(c->arena, "cluster %s", cluster->name);
     }
-    list_each (node, store_replicators(c->store)) {
-        const struct replicator *r = list_item(node, struct replicator, node);
+    list_each (node, store_owners(c->store)) {
+        const struct task_owner *o = list_item(node, struct task_owner, node);
 
-        for (size_t i = 0; i < json_array_size(r->clusters); i++) {
-            const json_t *config = json_object_get(json_array_get(r->clusters, i), "vpcConfig");
+        for (size_t i = 0; i < json_array_size(o->networks); i++) {
+            const json_t *config = json_array_get(o->networks, i);
 
             if (lists_id(config, "subnetIds", id) || lists_id(config, "securityGroupIds", id))
-                return arena_printf(c->arena, "replicator %s", r->name);
+                return arena_printf(c->arena, "%s %s", o->kind->name, o->name);
         }
     }
     json_object_foreach (store_documents(c->store, DOCUMENT_VPC_CONNECTION), key, document) {

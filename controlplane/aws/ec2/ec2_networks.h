@@ -22,7 +22,7 @@ bool ec2_find_named_subnet(struct call *c, struct vpc_subnet *ret);
 void ec2_put_vpc(struct call *c, const char *id);
 void ec2_put_subnet(struct call *c, const char *id);
 
-/* Returns "cluster NAME", "replicator NAME" or "VPC connection ARN", in the arena, if one uses the VPC,
+/* Returns "cluster NAME", "KIND NAME" of a task or "VPC connection ARN", in the arena, if one uses the VPC,
  * subnet or security group; otherwise NULL. */
 const char *ec2_find_user(struct call *c, const char *id);
 

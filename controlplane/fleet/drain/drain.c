@@ -11,7 +11,7 @@
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/reconcile/wish.h"
 #include "controlplane/store/node_state.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 #include "controlplane/store/temporary.h"
 
 enum { AGAIN_MS = 500 };
@@ -246,11 +246,12 @@ static bool is_busy(struct store *s, struct cluster *c, struct why *ret)
  * busy, or ERR_CONFLICT if one of them can never be moved. */
 static err_t find_next_cluster(struct store *s, const char *node, struct cluster **ret, struct why *reterr)
 {
-    const struct replicator *r = store_replicator_on(s, node);
+    const struct task *t = store_first_task_on(s, node);
     err_t e = why(reterr, ERR_NOT_FOUND, "the node has no brokers or controllers");
 
-    if (r)
-        e = why(reterr, ERR_BUSY, "waiting for another node that can run replicator %s", r->name);
+    if (t)
+        e = why(reterr, ERR_BUSY, "waiting for another node that can run %s %s", t->owner->kind->name,
+                t->owner->name);
     list_each(at, store_clusters(s)) {
         *ret = list_item(at, struct cluster, node);
         if (!uses_node(s, *ret, node))

@@ -71,7 +71,7 @@ void firewalls_refresh(struct firewalls *f)
 /* Also brings the resolver up to date for this node. */
 static uint64_t hash_inputs(struct firewalls *f, const struct node *n)
 {
-    uint64_t hash = 0;
+    uint64_t hash = policy_hash_tasks(f->store, n->name);
 
     for (const struct process *p = placement_first_on(f->store, n->name); p; p = p->next_on_host) {
         firewalls_look_at_cluster(f, p->cluster);

@@ -11,7 +11,7 @@
 #include "controlplane/fleet/security/admission.h"
 #include "controlplane/fleet/transfer/transfer.h"
 #include "controlplane/store/placement.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 static const int client_ports[] = {
     LISTENERS_PLAINTEXT_PORT, LISTENERS_TLS_PORT,        LISTENERS_SCRAM_PORT,      LISTENERS_IAM_PORT,
@@ -22,7 +22,7 @@ static const int client_ports[] = {
 struct policy_resolver {
     struct store *store;
     const struct config *config;
-    /* By each group that a rule refers to: the addresses of the nodes of its clusters and replicators. */
+    /* By each group that a rule refers to: the addresses of the nodes of its clusters and tasks. */
     json_t *cluster_members;
     json_t *connections;     /* by cluster ARN: the list of its VPC connections */
     json_t *lists;           /* by digest: the list of ranges */
@@ -292,32 +292,65 @@ static void add_process(struct policy_resolver *r, const struct process *p, json
         json_pack("{s:s, s:s, s:o}", "cluster", p->cluster->name, "address", seat.host, "ports", ports));
 }
 
-/* Returns a new list of the groups of both sides. A vpcConfig without groups has the default group. */
-static json_t *list_replicator_groups(struct store *s, const struct config *config,
-                                      const struct replicator *r)
+/* Returns a new set. A network without groups has the default group. */
+static json_t *collect_owner_groups(struct store *s, const struct config *config, const struct task_owner *o)
 {
-    json_t *groups = json_array();
+    json_t *groups = json_object();
 
-    for (size_t i = 0; i < json_array_size(r->clusters); i++) {
-        const json_t *vpc = json_object_get(json_array_get(r->clusters, i), "vpcConfig");
+    for (size_t i = 0; i < json_array_size(o->networks); i++) {
+        const json_t *vpc = json_array_get(o->networks, i);
         const char *subnet = json_string_value(json_array_get(json_object_get(vpc, "subnetIds"), 0));
-        json_t *given = json_object_get(vpc, "securityGroupIds");
+        const json_t *given = json_object_get(vpc, "securityGroupIds");
 
-        if (json_array_size(given))
-            json_array_extend(groups, given);
-        else if (vpc)
-            json_array_append_new(groups, json_string(vpcs_of_subnet(s, config, subnet).default_group));
+        add_all(groups, given);
+        if (!json_array_size(given) && json_is_object(vpc))
+            json_object_set_new(groups, vpcs_of_subnet(s, config, subnet).default_group, json_true());
     }
     return groups;
 }
 
-static void index_replicator(struct policy_resolver *r, const struct replicator *replicator)
+/* Returns a new set. */
+static json_t *collect_task_addresses(struct store *s, const struct task_owner *o)
 {
-    json_auto_t *groups = list_replicator_groups(r->store, r->config, replicator);
+    json_t *set = json_object();
 
-    for (size_t i = 0; replicator->host && i < json_array_size(groups); i++)
-        add_all(json_object_get(r->cluster_members, json_string_value(json_array_get(groups, i))),
-                json_object_get(store_document(r->store, DOCUMENT_FIREWALL, replicator->host), "addresses"));
+    for (int i = 0; i < o->tasks_n; i++) {
+        const char *host = o->tasks[i]->host;
+
+        if (host)
+            add_all(set, json_object_get(store_document(s, DOCUMENT_FIREWALL, host), "addresses"));
+    }
+    return set;
+}
+
+static void add_task(struct policy_resolver *r, const struct task *t, json_t *policy)
+{
+    int port = t->owner->kind->port;
+    json_auto_t *groups = NULL, *name = NULL;
+    struct ip_range address;
+
+    if (!t->address || !ip_range_parse(t->address, &address) || ip_range_is_loopback(&address))
+        return;
+    groups = collect_owner_groups(r->store, r->config, t->owner);
+    r->nodes = collect_task_addresses(r->store, t->owner);
+    name = make_list(r, groups, port, NULL);
+    json_decref(r->nodes);
+    json_object_set(json_object_get(policy, "sources"), json_string_value(name),
+                    json_object_get(r->lists, json_string_value(name)));
+    json_object_set_new(json_object_get(policy, "processes"), t->id,
+                        json_pack("{s:s, s:s, s:[{s:i, s:i, s:O}]}", "cluster", t->owner->name, "address",
+                                  t->address, "ports", "port", t->port, "mskPort", port, "sources", name));
+}
+
+static void index_owner(struct policy_resolver *r, const struct task_owner *o)
+{
+    json_auto_t *groups = collect_owner_groups(r->store, r->config, o);
+    json_auto_t *addresses = collect_task_addresses(r->store, o);
+    const char *group;
+    json_t *unused;
+
+    json_object_foreach (groups, group, unused)
+        json_object_update(json_object_get(r->cluster_members, group), addresses);
 }
 
 static void index_members(struct policy_resolver *r)
@@ -342,8 +375,8 @@ static void index_members(struct policy_resolver *r)
                 json_object_update_new(json_object_get(r->cluster_members, id),
                                        collect_node_addresses(r->store, c));
     }
-    list_each (node, store_replicators(r->store))
-        index_replicator(r, list_item(node, struct replicator, node));
+    list_each (node, store_owners(r->store))
+        index_owner(r, list_item(node, struct task_owner, node));
 }
 
 struct policy_resolver *policy_resolver_new(struct store *s, const struct config *config)
@@ -392,6 +425,8 @@ json_t *policy_resolve(struct policy_resolver *r, const char *node)
         json_decref(r->nodes);
         json_decref(r->names);
     }
+    for (const struct task *t = store_first_task_on(r->store, node); t; t = t->next_on_host)
+        add_task(r, t, policy);
     firewall_digest(json_object_get(policy, "processes"), digest); /* it names the lists by digest */
     json_object_set_new(policy, "digest", json_string(digest));
     return policy;
@@ -420,6 +455,21 @@ uint64_t policy_hash_cluster(struct store *s, const struct config *config, struc
     return map_hash(map_hash(0, c->uuid, strlen(c->uuid)), text.p, text.n);
 }
 
+uint64_t policy_hash_tasks(struct store *s, const char *node)
+{
+    json_auto_t *inputs = json_array();
+    char digest[FIREWALL_DIGEST_BYTES];
+
+    for (const struct task *t = store_first_task_on(s, node); t; t = t->next_on_host)
+        if (t->address)
+            json_array_append_new(inputs, json_pack("[s, s, i, O, o]", t->id, t->address, t->port,
+                                                    t->owner->networks, collect_task_addresses(s, t->owner)));
+    if (!json_array_size(inputs))
+        return 0;
+    firewall_digest(inputs, digest);
+    return map_hash(0, digest, strlen(digest));
+}
+
 static bool has_other_members(struct store *s, const struct config *config, const struct cluster *c,
                               const char *group)
 {
@@ -431,12 +481,10 @@ static bool has_other_members(struct store *s, const struct config *config, cons
             if (strcmp(id, group) == 0)
                 return true;
     }
-    list_each (node, store_replicators(s)) {
-        json_t *groups = list_replicator_groups(s, config, list_item(node, struct replicator, node));
-        bool is_member = has_text(groups, group);
+    list_each (node, store_owners(s)) {
+        json_auto_t *groups = collect_owner_groups(s, config, list_item(node, struct task_owner, node));
 
-        json_decref(groups);
-        if (is_member)
+        if (json_object_get(groups, group))
             return true;
     }
     return json_array_size(json_object_get(store_document(s, DOCUMENT_EC2, group), "members")) > 0;

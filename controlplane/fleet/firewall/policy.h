@@ -4,11 +4,14 @@
  * groups that covers TCP and the port's number on MSK. A rule that refers to a group accepts its members:
  *
  *   - the ranges in `members` of the group's document (controlplane/aws/ec2/ec2.h);
- *   - the nodes of the clusters and replicators that have the group;
+ *   - the nodes of the clusters and tasks that have the group;
  *   - on a multi-VPC port only, the networks of that listener's VPC connections that have the group.
  *
  * On a multi-VPC port, the rules of the groups of these VPC connections apply too. Prefix lists match
- * nothing. Processes that listen on a loopback address are left out, since only their node can reach them. */
+ * nothing. Processes that listen on a loopback address are left out, since only their node can reach them.
+ *
+ * The port of a task is treated in the same way, with its owner in place of the cluster and the port number
+ * of its kind. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_FIREWALL_POLICY_H
 #define KLAMM_CONTROLPLANE_FLEET_FIREWALL_POLICY_H
 
@@ -16,7 +19,7 @@
 #include "controlplane/store/store.h"
 
 /* Indexes the members of groups, and caches lists. It must be replaced after a change of the groups, the
- * VPCs, the VPC connections, or the nodes of a cluster or a replicator. The addresses of a node are the
+ * VPCs, the VPC connections, or the nodes of a cluster or a task. The addresses of a node are the
  * member `addresses` of its DOCUMENT_FIREWALL. */
 struct policy_resolver;
 
@@ -31,6 +34,8 @@ json_t *policy_resolve(struct policy_resolver *r, const char *node);
 
 /* A hash of all that policies take from the cluster itself. */
 uint64_t policy_hash_cluster(struct store *s, const struct config *config, struct cluster *c);
+/* The same for the tasks that listen on the node; 0 if there are none. */
+uint64_t policy_hash_tasks(struct store *s, const char *node);
 
 /* False if the groups allow no machine other than the cluster's nodes to reach a port for clients. */
 bool policy_admits_clients(struct store *s, const struct config *config, const struct cluster *c);

@@ -319,6 +319,15 @@ static void a_new_member_changes_only_the_policies_that_refer_to_its_group(void 
     close_world(&w);
 }
 
+static void put_source_network(struct world *w, struct replicator *r, const char *vpc_config)
+{
+    store_set_json(&r->clusters, json_pack("[{s:s, s:o}, {s:s}]", "kafkaClusterAlias", "s", "vpcConfig",
+                                           load_json(vpc_config), "kafkaClusterAlias", "t"));
+    store_begin(w->store);
+    store_put_owner(w->store, &r->owner);
+    stores_commit(w->store);
+}
+
 static void the_node_of_a_replicator_is_a_member_of_its_groups(void **state)
 {
     struct replicator *r;
@@ -331,13 +340,16 @@ static void the_node_of_a_replicator_is_a_member_of_its_groups(void **state)
     (void)store_node_new(w.store, "b", "zone");
     report(&w, "b", "{'node': {'address': '10.0.0.7'}}");
     r = store_replicator_new(w.store, "arn:replicator/r/1", "r");
-    store_set_json(&r->clusters, load_json("[{'vpcConfig': {'securityGroupIds': ['sg-2']}}, {}]"));
+    store_set_text(&r->role_arn, "role");
+    store_set_text(&r->current_version, "K1");
+    store_set_json(&r->flow, load_json("{'sourceKafkaClusterAlias': 's', 'targetKafkaClusterAlias': 't'}"));
+    put_source_network(&w, r, "{'securityGroupIds': ['sg-2']}");
     assert_sources(&w, 9094, "10.1.0.1/32");
-    store_set_text(&r->host, "b");
+    store_set_task_host(w.store, r->owner.tasks[0], "b");
     assert_sources(&w, 9094, "10.0.0.7/32 10.1.0.1/32");
     assert_sources(&w, 9096, "10.1.0.1/32");
     assert_true(policy_admits_clients(w.store, &w.config, w.cluster));
-    store_set_json(&r->clusters, load_json("[{'vpcConfig': {'subnetIds': ['subnet-1']}}, {}]"));
+    put_source_network(&w, r, "{'subnetIds': ['subnet-1']}");
     assert_sources(&w, 9094, "10.1.0.1/32");
     assert_sources(&w, 9096, "10.0.0.7/32 10.1.0.1/32");
     close_world(&w);

@@ -7,7 +7,7 @@
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/store/node_state.h"
-#include "controlplane/store/replicator.h"
+#include "controlplane/store/tasks.h"
 
 static void add_step(struct foresight *f, const char *cluster, const char *action, const char *kind,
                      int32_t id, const char *node, const char *zone)
@@ -108,16 +108,14 @@ static void foresee_drain(struct store *fork, const struct node *n, struct fores
     json_decref(drain);
 }
 
-static void foresee_replicators(struct store *s, const struct node *n, struct foresight *f)
+static void foresee_tasks(struct store *s, const struct node *n, struct foresight *f)
 {
-    list_each (at, store_replicators(s)) {
-        const struct replicator *r = list_item(at, struct replicator, node);
+    for (const struct task *t = store_first_task_on(s, n->name); t; t = t->next_on_host) {
+        OWNED_MEM char *name = store_describe_task(t, t->owner->name);
 
-        if (r->host && strcmp(r->host, n->name) == 0)
-            foresee_risk(f, FORESEE_LOW,
-                         "Replicator %s moves to another node as soon as one can run it, and pauses for a "
-                         "few seconds.",
-                         r->name);
+        foresee_risk(f, FORESEE_LOW,
+                     "%s %s moves to another node as soon as one can run it, and pauses for a few seconds.",
+                     t->owner->kind->title, name);
     }
 }
 
@@ -133,6 +131,6 @@ void node_foresee(struct store *before, struct store *fork, struct foresight *re
             foresee_drain(fork, n, ret);
         if ((now.drain == NODE_DRAIN_RUNNING && old.drain != now.drain) ||
             (now.maintenance == NODE_MAINTENANCE_ENTERING && old.maintenance != now.maintenance))
-            foresee_replicators(fork, n, ret);
+            foresee_tasks(fork, n, ret);
     }
 }

@@ -5,8 +5,8 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_REPLICATORS_CLIENT_H
 #define KLAMM_CONTROLPLANE_FLEET_REPLICATORS_CLIENT_H
 
-#include "controlplane/fleet/replicators/role.h"
-#include "controlplane/fleet/replicators/trouble.h"
+#include "controlplane/fleet/tasks/role.h"
+#include "controlplane/fleet/tasks/trouble.h"
 
 /* Returns a new object, or NULL with the reason in `reterr`. The role must have been assumed. `ca_pem` holds
  * the CAs of this installation's brokers. Appends to `routes` (api/kafka/routes.h) the addresses of the

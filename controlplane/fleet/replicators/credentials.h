@@ -4,7 +4,7 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_REPLICATORS_CREDENTIALS_H
 #define KLAMM_CONTROLPLANE_FLEET_REPLICATORS_CREDENTIALS_H
 
-#include "controlplane/fleet/replicators/role.h"
+#include "controlplane/fleet/tasks/role.h"
 
 /* `root` is PEM, or the ARN of a secret that is PEM or {certificate}. It is trusted in addition to the CAs
  * that the side already has. */

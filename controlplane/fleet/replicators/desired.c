@@ -1,13 +1,10 @@
 #include "controlplane/fleet/replicators/desired.h"
 
-#include "api/agent/replicators.h"
-#include "common/base64.h"
 #include "common/json.h"
 #include "common/tls/store_cipher.h"
-#include "controlplane/fleet/capacity/replicator_memory.h"
 #include "controlplane/fleet/replicators/client.h"
 
-enum { CPUS = 2, CLOCK_TOLERANCE_MS = 60000 };
+enum { CLOCK_TOLERANCE_MS = 60000 };
 
 struct builder {
     const struct role_use *use;
@@ -25,7 +22,7 @@ static json_t *open_session(const struct builder *b, const json_t *session)
 
     if (age_ms < -CLOCK_TOLERANCE_MS || age_ms >= DESIRED_SESSION_RENEWAL_MS ||
         strcmp(json_get_text_or_empty(session, "roleId"), b->role_id) != 0 ||
-        seal_break(b->seal_key, b->replicator->arn, json_get_text_or_empty(session, "sealed"), &text))
+        seal_break(b->seal_key, b->use->owner_arn, json_get_text_or_empty(session, "sealed"), &text))
         return NULL;
     return json_loads(buf_text(&text), 0, NULL);
 }
@@ -33,7 +30,7 @@ static json_t *open_session(const struct builder *b, const json_t *session)
 static json_t *seal_session(const struct builder *b, const json_t *keys)
 {
     OWNED_MEM char *text = json_dumps(keys, JSON_COMPACT);
-    OWNED_MEM char *sealed = seal(b->seal_key, b->replicator->arn, slice_make(text, strlen(text)));
+    OWNED_MEM char *sealed = seal(b->seal_key, b->use->owner_arn, slice_make(text, strlen(text)));
 
     return json_pack("{s:s, s:I, s:s}", "roleId", b->role_id, "issuedMs", (json_int_t)b->use->now_ms,
                      "sealed", sealed);
@@ -45,7 +42,7 @@ static err_t add_session(struct builder *b, json_t *side, struct why *reterr)
 
     if (!b->session)
         b->session =
-            json_incref(json_object_get(json_object_get(b->replicator->fleet, "desired"), "session"));
+            json_incref(json_object_get(json_object_get(b->replicator->owner.fleet, "desired"), "session"));
     keys = open_session(b, b->session);
     if (!keys) {
         err_t e =
@@ -63,30 +60,16 @@ static json_t *build_settings(const struct replicator *r)
 {
     static const char *const members[] = { "targetCompressionType", "topicReplication",
                                            "consumerGroupReplication" };
-    json_t *spec = json_pack("{s:s, s:s, s:o}", "id", r->id, "name", r->name, "resolutions",
+    json_t *spec = json_pack("{s:s, s:s, s:o}", "id", r->owner.id, "name", r->owner.name, "resolutions",
                              json_deep_copy(r->resolutions));
 
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         json_object_set_new(spec, members[i], json_deep_copy(json_object_get(r->flow, members[i])));
-    if (r->state != REPLICATOR_CREATING)
+    if (r->owner.state != OWNER_CREATING)
         json_object_set_new(spec, "expectsState", json_true());
     if (json_object_size(r->cutover))
         json_object_set_new(spec, "cutover", json_deep_copy(r->cutover));
     return spec;
-}
-
-/* The digest is keyed, so that the store gives no means to test a guessed password. */
-static json_t *make_digest(const uint8_t seal_key[SEAL_KEY_BYTES], const struct desired *d)
-{
-    OWNED_MEM char *spec = json_dumps(d->spec, JSON_COMPACT | JSON_SORT_KEYS);
-    uint8_t key[SEAL_KEY_BYTES], partial[SEAL_KEY_BYTES], digest[SEAL_KEY_BYTES];
-    OWNED_BUF text = { 0 };
-
-    seal_derive(seal_key, str_of("replicator specs"), key);
-    seal_derive(key, str_of(spec), partial);
-    seal_derive(partial, str_of(d->routes ? d->routes : "none"), digest);
-    base64_put(&text, slice_make(digest, sizeof(digest)));
-    return json_string(buf_text(&text));
 }
 
 static void add_sides(struct builder *b, const char *ca_pem, struct desired *d)
@@ -110,7 +93,6 @@ void desired_build(struct desired *d, const struct role_use *u, const uint8_t se
 {
     struct builder b = { .use = u, .seal_key = seal_key, .replicator = r };
 
-    desired_done(d);
     if (u->functions->assume(u, &b.role_id, &d->trouble.why)) {
         d->trouble.code = TROUBLE_ROLE;
         return;
@@ -119,28 +101,5 @@ void desired_build(struct desired *d, const struct role_use *u, const uint8_t se
     add_sides(&b, ca_pem, d);
     if (d->trouble.code)
         store_set_json(&d->spec, NULL);
-    else
-        d->stored = json_pack("{s:o, s:O*}", "digest", make_digest(seal_key, d), "session", b.session);
-    json_decref(b.session);
-}
-
-void desired_done(struct desired *d)
-{
-    json_decref(d->spec);
-    json_decref(d->stored);
-    mem_free(d->routes);
-    *d = (struct desired){ 0 };
-}
-
-json_t *desired_encode(const struct desired *d, const struct replicator *r)
-{
-    json_t *spec = json_copy(d->spec), *item;
-
-    json_object_set_new(spec, "generation", json_integer(r->generation));
-    json_object_set_new(spec, "revision", json_integer(r->revision));
-    item = wanted_replicator_encode(&(struct wanted_replicator){
-        .id = r->id, .spec = spec, .cpus = CPUS, .memory_bytes = REPLICATOR_PEAK_BYTES,
-        .routes = d->routes });
-    json_decref(spec);
-    return item;
+    d->session = b.session;
 }

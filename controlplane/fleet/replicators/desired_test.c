@@ -95,13 +95,19 @@ static bool build_spec(struct world *w)
     static const struct role_functions functions = { assume_role, read_secret, start_session };
     static const uint8_t key[SEAL_KEY_BYTES] = { 1 };
     const struct role_use use = {
-        &functions, w->store, &w->config, "arn:role", w->replicator->arn, w->now_ms
+        &functions, w->store, &w->config, "arn:role", w->replicator->owner.arn, w->now_ms
     };
+    json_t *fleet = w->replicator->owner.fleet, *result;
     bool is_same;
 
+    desired_done(&w->desired);
     desired_build(&w->desired, &use, key, "the CA", w->replicator);
-    is_same = json_equal(w->desired.stored, json_object_get(w->replicator->fleet, "desired"));
-    json_object_set(w->replicator->fleet, "desired", w->desired.stored);
+    result = json_pack("{s:O*, s:s*, s:O*}", "spec", w->desired.spec, "routes", w->desired.routes, "session",
+                       w->desired.session);
+    is_same = json_equal(result, json_object_get(fleet, "desired"));
+    if (w->desired.spec)
+        json_object_set(fleet, "desired", result);
+    json_decref(result);
     return !is_same;
 }
 
@@ -165,7 +171,7 @@ static void a_session_is_reused_until_it_is_due(void **state)
     (void)state;
     open_world(&w);
     (void)build_source(&w, "{" IAM "}", NULL);
-    stored = json_dumps(w.desired.stored, 0);
+    stored = json_dumps(w.desired.session, 0);
     assert_null(strstr(stored, "hidden"));
     w.now_ms += DESIRED_SESSION_RENEWAL_MS - 1;
     assert_false(build_spec(&w));

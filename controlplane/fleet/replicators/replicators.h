@@ -1,36 +1,15 @@
-/* replicators - runs the replicators of the store: places them on nodes, builds their specs, and follows what
- * their processes report.
- *
- * The API stores what a caller has asked for: a new replicator (CREATING), new settings (UPDATING), a
- * deletion (DELETING), resolutions and a cutover. It records the event of that request, commits, and calls
- * replicators_notify_change. This module does the rest: it sets the node, the generation and the revision,
- * the states RUNNING and FAILED and the state's code and message, and it removes a deleted replicator from
- * the store. */
+/* replicators - the replicator as a kind of task (controlplane/fleet/tasks/driver.h). */
 #ifndef KLAMM_CONTROLPLANE_FLEET_REPLICATORS_REPLICATORS_H
 #define KLAMM_CONTROLPLANE_FLEET_REPLICATORS_REPLICATORS_H
 
-#include <jansson.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "controlplane/fleet/tasks/tasks.h"
 
-#include "common/err.h"
-
-struct fleet;
-struct replicator;
-
-/* The pointers are borrowed until control returns to the event loop. */
-struct replicator_observation {
-    const char *node;     /* NULL: the replicator is not placed */
-    const json_t *status; /* the latest of its current generation (api/replicator/status.h), or NULL */
-    int64_t reported_ms;  /* when that status arrived, by the wall clock; 0: there is none */
-    bool is_fresh;        /* the status describes the present: the process runs, and its node reports */
-};
-
-/* `r` may belong to a fork of the store. */
-struct replicator_observation replicators_observe(struct fleet *f, const struct replicator *r);
-
-/* Call it after committing any change of `r` to the fleet's store. */
-void replicators_notify_change(struct fleet *f, const struct replicator *r);
+void replicators_build_spec(const struct task_environment *e, const struct task_owner *o,
+                            struct desired *ret);
+int64_t replicators_hash_inputs(const struct task_environment *e, const struct task_owner *o);
+const json_t *replicators_find_wrong_cluster(const json_t *status);
+/* Records the phases of a cutover, and keeps the last one in the member `cutover` of the owner's `fleet`. */
+void replicators_note_cutover(const struct task *t, const json_t *status, int64_t now_ms, json_t *events);
 
 /* Checks that klammd could build a client configuration for `cluster`, an item of CreateReplicator's
  * kafkaClusters whose shape has been validated. The role must exist and trust kafka.amazonaws.com, a cluster
