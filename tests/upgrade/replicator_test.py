@@ -35,11 +35,11 @@ def add_topic(k, topics):
 
 def check_upgrade(*steps):
     with Installation() as k:
-        k.build = RELEASED
+        k.build, k.broker_program = RELEASED, RELEASED / "klamm-broker"
         k.start().create_clusters()
         k.start_copying()
         generation, processes = k.wait_for_node("agent-b")["generation"], k.list_processes()
-        k.build = BUILD
+        k.build, k.broker_program = BUILD, BUILD / "klamm-broker"
         for step in steps:
             step(k)
             add_topic(k, ["orders", step.__name__])
