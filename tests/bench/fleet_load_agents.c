@@ -372,7 +372,9 @@ static void init_agent(struct agent *a, int number, struct ca *ca, const char *r
     struct why reason;
     BIO *in;
 
-    *a = (struct agent){ .number = number, .revision = -1, .held = json_pack("{s:{}}", "revocations") };
+    *a = (struct agent){ .number = number,
+                         .revision = -1,
+                         .held = json_pack("{s:{}, s:{}}", "revocations", "identities") };
     a->metrics_due_ms = minute_ms + METRICS_READ_FROM_MS +
                         (int64_t)rng_below(&load.rng, METRICS_READ_UNTIL_MS - METRICS_READ_FROM_MS);
     a->metrics_due_ms += a->metrics_due_ms < now_ms ? METRICS_MINUTE_MS : 0;
