@@ -33,6 +33,6 @@ struct task_kind {
 /* Ends with a zeroed entry. Its file defines nothing else, so a test can link a table of its own. */
 extern const struct task_kind task_kinds[];
 
-#define task_kinds_each(kind) for (const struct task_kind *kind = task_kinds; (kind)->name; (kind)++)
+#define task_kinds_each(kind) for (const struct task_kind *(kind) = task_kinds; (kind)->name; (kind)++)
 
 #endif
