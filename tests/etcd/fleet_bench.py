@@ -23,7 +23,8 @@ from replicated import FIRST, Replicated
 
 LOAD = BUILD / "tests/bench/fleet_load"
 ACCOUNT = "123456789012"
-INIT_SETTINGS = "encryption_at_rest: on\nstrict_permissions: true\nenforce_security_groups: true\nbrokers:\n  network: host\n"
+INIT_SETTINGS = ("encryption_at_rest: on\nstrict_permissions: true\nenforce_security_groups: true\n"
+                 "brokers:\n  network: host\n")
 REST_S, COSTS, UPDATES = 60, 30, 300
 
 
@@ -109,9 +110,10 @@ def measure_rest(f: Fleet, label: str) -> None:
     cpu_s, before, lost = f.read_cpu_s(), f.count(), f.count_lost()
     time.sleep(REST_S)
     rates = {name: (value - before[name]) / REST_S for name, value in f.count().items()}
-    print(f"    {label}: {100 * (f.read_cpu_s() - cpu_s) / REST_S:.1f} % of a core, {f.read_memory_mib()} MiB; per second "
-          f"{rates['heartbeats']:.0f} heartbeats, {rates['polls']:.0f} polls, {rates['handshakes']:.0f} handshakes, "
-          f"{rates['bytes'] / 1e6:.2f} MB, {rates['failures']:.1f} failures; {f.count_lost() - lost} NODE_LOST events")
+    print(f"    {label}: {100 * (f.read_cpu_s() - cpu_s) / REST_S:.1f} % of a core, {f.read_memory_mib()} MiB; "
+          f"per second {rates['heartbeats']:.0f} heartbeats, {rates['polls']:.0f} polls, "
+          f"{rates['handshakes']:.0f} handshakes, {rates['bytes'] / 1e6:.2f} MB, {rates['failures']:.1f} failures; "
+          f"{f.count_lost() - lost} NODE_LOST events")
 
 
 def measure_updates(f: Fleet) -> None:
@@ -120,7 +122,8 @@ def measure_updates(f: Fleet) -> None:
     if f.clusters >= UPDATES:
         time.sleep(1)
         ms = f.call("update", UPDATES)
-        print(f"    {len(ms)} updates in a row: p50 {statistics.median(ms):.1f} ms, p99 {ms[len(ms) * 99 // 100]:.1f} ms")
+        print(f"    {len(ms)} updates in a row: p50 {statistics.median(ms):.1f} ms, "
+              f"p99 {ms[len(ms) * 99 // 100]:.1f} ms")
 
 
 def measure_failover(f: Fleet) -> None:

@@ -23,7 +23,8 @@ SPEC = json.dumps({
 def read_counters(parts):
     with urllib.request.urlopen(f"http://127.0.0.1:{parts.port}/metrics", timeout=60) as response:
         page = response.read().decode()
-    return {name: int(value) for name, value in re.findall(r"^klamm_(?:agent|reconcile)_(\w+)_total (\d+)$", page, re.M)}
+    counters = re.findall(r"^klamm_(?:agent|reconcile)_(\w+)_total (\d+)$", page, re.M)
+    return {name: int(value) for name, value in counters}
 
 
 def list_agent_connections(parts):
