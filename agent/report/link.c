@@ -428,7 +428,7 @@ static err_t send_poll(struct link *l, const struct http_call *call, json_t *des
 }
 
 /* One poll. ERR_OK: `*ret` says what is wanted, or (`*ret_status`) that the node was removed. ERR_AGAIN: poll
- * again at once. Whoever does not count, or cannot answer, gives way to the next server. */
+ * again at once. If the server fails or has been replaced, the next poll goes to the next server. */
 static err_t poll_once(struct link *l, json_t *description, int64_t revision, json_t **ret, long *ret_status,
                        struct why *reterr)
 {

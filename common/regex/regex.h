@@ -5,7 +5,7 @@
  *
  * RE2's syntax matches whole topic names or transactional ids. Sets are of ASCII characters. Any other
  * character in a text is matched by itself as a literal, and by the sets that have DEL, such as . and [^a].
- * What refuses an expression is told in the words of RE2/J, as Apache Kafka tells it.
+ * An invalid expression is reported with the message of RE2/J, as in Apache Kafka.
  *
  *   x y   x|y   x* x+ x? x{n,m} (lazy too)   (x) (?:x) (?i:x) (?P<n>x) (?<n>x)   . [a-z] [^a-z]
  *   \d \w \s \pL \p{Greek} [[:alpha:]]   ^ $ \A \z \b \B   \Q...\E   \t \x41 \x{41} \101
