@@ -93,7 +93,6 @@ static void list_sources(struct log_shipper *s)
 {
     OWNED_MEM char *clusters = NULL;
     struct map old = { 0 };
-    struct slice key;
     void *gone;
 
     if (fs_list(s->root, &clusters))
@@ -103,7 +102,7 @@ static void list_sources(struct log_shipper *s)
     s->sources_n = 0;
     for (const char *cluster = clusters; *cluster; cluster += strlen(cluster) + 1)
         add_cluster(s, &old, cluster);
-    for (size_t at = 0; map_next(&old, &at, &key, &gone);)
+    for (size_t at = 0; map_next(&old, &at, NULL, &gone);)
         free_source(gone);
     map_done(&old);
 }

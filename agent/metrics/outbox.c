@@ -96,11 +96,10 @@ static void release_share(struct outbox *b, struct part *p)
 static void drop_one_part(struct outbox *b)
 {
     struct share *largest = NULL;
-    struct slice key;
     struct part *p;
     void *s;
 
-    for (size_t at = 0; map_next(&b->shares, &at, &key, &s);)
+    for (size_t at = 0; map_next(&b->shares, &at, NULL, &s);)
         if (!largest || ((struct share *)s)->bytes > largest->bytes)
             largest = s;
     INVARIANT(largest);

@@ -279,10 +279,9 @@ static const char *name_histogram(const struct histogram *h)
 
 void page_scan_finish(struct page_scan *s)
 {
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&s->histograms, &at, &key, &value);) {
+    for (size_t at = 0; map_next(&s->histograms, &at, NULL, &value);) {
         struct histogram *h = value;
         struct series_id id = { .name = name_histogram(h) };
 

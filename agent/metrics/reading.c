@@ -4,6 +4,7 @@
 
 #include "api/agent/metrics.h"
 #include "common/buf.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 #include "common/rng.h"
 
@@ -80,12 +81,7 @@ void reading_put(struct reading *r, const char *name, enum series_kind kind, dou
 
 void reading_done(struct reading *r)
 {
-    struct slice key;
-    void *s;
-
-    for (size_t at = 0; map_next(&r->series, &at, &key, &s);)
-        mem_free(s);
-    map_done(&r->series);
+    map_free_values(&r->series);
     *r = (struct reading){ 0 };
 }
 

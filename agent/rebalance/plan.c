@@ -4,6 +4,7 @@
 
 #include "agent/rebalance/plan_internal.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 /* What a replica counts beside its bytes: this share of a mean one, and no less than so much. */
 #define COUNT_SHARE (1.0 / 16)
@@ -60,16 +61,8 @@ static err_t set_brokers(struct board *b, struct why *reterr)
 
 static int32_t index_of(const struct board *b, int32_t id)
 {
-    unsigned low = 0, high = b->brokers_n;
+    unsigned low = SEARCH_LOWER_BOUND(i, b->brokers_n, b->brokers[i].in->id < id);
 
-    while (low < high) {
-        unsigned middle = (low + high) / 2;
-
-        if (b->brokers[middle].in->id < id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
     return low < b->brokers_n && b->brokers[low].in->id == id ? (int32_t)low : BOARD_NOBODY;
 }
 

@@ -9,6 +9,7 @@
 #include "broker/server/replica_events.h"
 #include "broker/tiering/tiering_internal.h"
 #include "common/backoff.h"
+#include "common/map_values.h"
 
 enum {
     SCAN_MS = 250,
@@ -418,11 +419,9 @@ static void drop_obsolete(struct recovery *v)
     OWNED_MEM struct held **gone = mem_resize_array(NULL, v->held.n + 1, sizeof(struct held *));
     bool is_needed[ARRAY_LEN(v->tasks)] = { false };
     size_t n = 0;
-    void *value;
+    struct held *h;
 
-    for (size_t at = 0; map_next(&v->held, &at, NULL, &value);) {
-        struct held *h = value;
-
+    for (size_t at = 0; (h = map_next_value(&v->held, &at));) {
         if (!v->is_stopping && find_waiting(v, h))
             is_needed[h->uses_source] |= h->is_busy;
         else if (!h->is_busy || v->is_stopping)

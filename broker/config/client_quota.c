@@ -3,6 +3,7 @@
 #include "api/config/config_managed.h"
 #include "broker/security/iam_guard.h"
 #include "common/buf.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 struct limit {
@@ -262,20 +263,9 @@ int64_t client_quotas_most(const struct client_quotas *q, enum quota_kind kind, 
 
 /* --- begin and end --- */
 
-static void free_all(struct map *m)
-{
-    struct slice key;
-    void *value;
-
-    for (size_t at = 0; map_next(m, &at, &key, &value);)
-        mem_free(value);
-    map_done(m);
-    *m = (struct map){ 0 };
-}
-
 void client_quotas_clear(struct client_quotas *q)
 {
-    free_all(&q->limits);
+    map_free_values(&q->limits);
     memset(q->limited, 0, sizeof(q->limited));
 }
 
@@ -294,6 +284,6 @@ void client_quotas_init(struct client_quotas *q, unsigned samples, int64_t sampl
 
 void client_quotas_done(struct client_quotas *q)
 {
-    free_all(&q->limits);
-    free_all(&q->rates);
+    map_free_values(&q->limits);
+    map_free_values(&q->rates);
 }

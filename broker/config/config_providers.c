@@ -293,7 +293,6 @@ err_t config_providers_resolve(struct properties *p, struct properties *original
 {
     struct resolver r = { 0 };
     const char *at = properties_get(p, PREFIX);
-    struct slice key;
     void *provider;
     struct str name;
     err_t e = ERR_OK;
@@ -303,7 +302,7 @@ err_t config_providers_resolve(struct properties *p, struct properties *original
         e = add_provider(&r, p, name, reterr);
     if (!e)
         e = resolve_all(&r, p, originals, reterr);
-    for (size_t i = 0; map_next(&r.providers, &i, &key, &provider);)
+    for (size_t i = 0; map_next(&r.providers, &i, NULL, &provider);)
         regex_free(((struct provider *)provider)->allowlist);
     map_done(&r.providers);
     arena_done(&r.arena);

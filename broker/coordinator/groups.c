@@ -13,6 +13,7 @@
 #include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
+#include "common/map_values.h"
 
 enum { TIMERS_PER_TURN = 64, TIMERS_MS_PER_TURN = 5, DOUBT_MS = 30000, HOLD_MS = 100, HOLDS_MAX = 100 };
 
@@ -569,16 +570,11 @@ struct coordinator *coordinator_new(struct broker *b)
 
 struct coordinator *coordinator_free(struct coordinator *g)
 {
-    struct slice key;
-    void *value;
-
     if (!g)
         return NULL;
     shards_done(&g->shards);
     share_jobs_cancel_all(&g->share_jobs);
-    for (size_t at = 0; map_next(&g->refused_topics, &at, &key, &value);)
-        mem_free(value);
-    map_done(&g->refused_topics);
+    map_free_values(&g->refused_topics);
     ask_times_done(&g->waiting);
     ask_times_done(&g->held);
     mem_free(g);

@@ -3,6 +3,7 @@
 
 #include "broker/group/group_internal.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 enum { GROUP_NOT_FOUND_SINCE = 6 };
 
@@ -159,13 +160,10 @@ static struct group_listing list_classic(const struct group *group)
 
 bool groups_list(const struct groups *g, size_t *at, struct group_listing *ret)
 {
-    const struct group *group;
-    struct slice key;
-    void *value;
+    const struct group *group = map_next_value(&g->by_id, at);
 
-    if (!map_next(&g->by_id, at, &key, &value))
+    if (!group)
         return false;
-    group = value;
     *ret = group->share ? list_share(group)
            : group->streams ? list_streams(group)
            : group->consumer ? list_consumer(group) : list_classic(group);

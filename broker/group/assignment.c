@@ -4,6 +4,7 @@
 
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 static int compare_topic_ids(const struct uuid *a, const struct uuid *b)
 {
@@ -30,32 +31,12 @@ int32_t assignment_size(const struct assignment *a)
 /* Where the topic is or would be. */
 static int32_t topic_place(const struct assignment *a, const struct uuid *id)
 {
-    int32_t low = 0, high = a->n;
-
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-
-        if (compare_topic_ids(&a->topics[middle].id, id) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, a->n, compare_topic_ids(&a->topics[i].id, id) < 0);
 }
 
 static int32_t partition_place(const struct assigned_topic *t, int32_t partition)
 {
-    int32_t low = 0, high = t->n;
-
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-
-        if (t->partitions[middle] < partition)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, t->n, t->partitions[i] < partition);
 }
 
 const struct assigned_topic *assignment_topic(const struct assignment *a, const struct uuid *id)

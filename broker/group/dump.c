@@ -4,6 +4,7 @@
 
 #include "common/hex.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 static void check_books(const struct groups *g, const struct group *group)
 {
@@ -46,10 +47,9 @@ static size_t things_of(const struct group *group)
 void groups_check_next(struct groups *g)
 {
     size_t things = 0;
-    struct slice key;
     void *value;
 
-    if (map_next(&g->by_id, &g->check_at, &key, &value)) {
+    if (map_next(&g->by_id, &g->check_at, NULL, &value)) {
         check_books(g, value);
         things = things_of(value);
     } else {
@@ -60,13 +60,10 @@ void groups_check_next(struct groups *g)
 
 void groups_check(const struct groups *g)
 {
-    struct slice key;
-    void *value;
+    const struct group *group;
 
     group_timers_check(&g->timers);
-    for (size_t at = 0; map_next(&g->by_id, &at, &key, &value);) {
-        const struct group *group = value;
-
+    for (size_t at = 0; (group = map_next_value(&g->by_id, &at));) {
         check_books(g, group);
         if (group->consumer)
             consumer_check(group);
@@ -75,17 +72,6 @@ void groups_check(const struct groups *g)
         if (group->streams)
             streams_group_check(group);
     }
-}
-
-static int compare_ids(const void *a, const void *b)
-{
-    return str_cmp((*(struct group *const *)a)->id, (*(struct group *const *)b)->id);
-}
-
-static int compare_topics(const void *a, const void *b)
-{
-    return str_cmp((*(struct topic_offsets *const *)a)->topic,
-                   (*(struct topic_offsets *const *)b)->topic);
 }
 
 static int compare_members(const void *a, const void *b)
@@ -116,15 +102,10 @@ static void dump_topic(struct buf *ret, const struct group *group, const struct 
 
 static void dump_offsets(struct buf *ret, const struct group *group)
 {
-    size_t n = 0, count = group->offsets.topics.n;
-    const struct topic_offsets **sorted = mem_zero((count + 1) * sizeof(*sorted)), *t;
+    OWNED_MEM void **sorted = map_sort_values(&group->offsets.topics);
 
-    for (size_t at = 0; (t = offsets_next(&group->offsets, &at));)
-        sorted[n++] = t;
-    qsort(sorted, n, sizeof(*sorted), compare_topics);
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < group->offsets.topics.n; i++)
         dump_topic(ret, group, sorted[i]);
-    mem_free(sorted);
 }
 
 static void dump_classic_member(struct buf *ret, const struct group *group,
@@ -163,25 +144,20 @@ static void dump_classic(struct buf *ret, const struct group *group)
 
 void groups_dump(const struct groups *g, struct buf *ret)
 {
-    struct group **sorted = mem_zero((g->by_id.n + 1) * sizeof(*sorted));
-    struct slice key;
-    size_t n = 0;
-    void *value;
+    OWNED_MEM void **sorted = map_sort_values(&g->by_id);
 
-    for (size_t at = 0; map_next(&g->by_id, &at, &key, &value);)
-        sorted[n++] = value;
-    qsort(sorted, n, sizeof(*sorted), compare_ids);
-    for (size_t i = 0; i < n; i++) {
-        if (sorted[i]->share)
-            share_group_dump(sorted[i], ret);
-        else if (sorted[i]->streams)
-            streams_group_dump(sorted[i], ret);
-        else if (sorted[i]->classic)
-            dump_classic(ret, sorted[i]);
+    for (size_t i = 0; i < g->by_id.n; i++) {
+        const struct group *group = sorted[i];
+
+        if (group->share)
+            share_group_dump(group, ret);
+        else if (group->streams)
+            streams_group_dump(group, ret);
+        else if (group->classic)
+            dump_classic(ret, group);
         else
-            consumer_dump(sorted[i], ret);
-        dump_offsets(ret, sorted[i]);
-        txn_offsets_dump(sorted[i], ret);
+            consumer_dump(group, ret);
+        dump_offsets(ret, group);
+        txn_offsets_dump(group, ret);
     }
-    mem_free(sorted);
 }

@@ -19,16 +19,15 @@ struct groups *groups_new(const struct group_config *c)
 
 struct groups *groups_free(struct groups *g)
 {
-    struct slice key;
     void *value;
 
     if (!g)
         return NULL;
-    for (size_t at = 0; map_next(&g->by_id, &at, &key, &value);)
+    for (size_t at = 0; map_next(&g->by_id, &at, NULL, &value);)
         group_free(g, value);
     map_done(&g->by_id);
     INVARIANT(list_empty(&g->by_regex) && g->timers.n <= 2); /* of the shard itself */
-    for (size_t at = 0; map_next(&g->by_topic, &at, &key, &value);) {
+    for (size_t at = 0; map_next(&g->by_topic, &at, NULL, &value);) {
         INVARIANT(list_empty(value));
         mem_free(value);
     }
@@ -374,11 +373,10 @@ void groups_marked(struct groups *g, int64_t producer_id, bool commit, int64_t e
 static void drop_empty(struct groups *g)
 {
     struct group **empty = mem_zero((g->by_id.n + 1) * sizeof(*empty));
-    struct slice key;
     size_t n = 0;
     void *value;
 
-    for (size_t at = 0; map_next(&g->by_id, &at, &key, &value);)
+    for (size_t at = 0; map_next(&g->by_id, &at, NULL, &value);)
         if (group_has_nothing(value))
             empty[n++] = value;
     for (size_t i = 0; i < n; i++)
@@ -401,12 +399,11 @@ static void group_loaded(struct step *s, struct group *group)
 void groups_loaded(struct groups *g, const struct group_context *c, struct group_out *out)
 {
     struct step s = { .groups = g, .c = c, .out = out };
-    struct slice key;
     void *value;
 
     g->loaded = true;
     drop_empty(g);
-    for (size_t at = 0; map_next(&g->by_id, &at, &key, &value);)
+    for (size_t at = 0; map_next(&g->by_id, &at, NULL, &value);)
         group_loaded(&s, value);
     expire_begin(&s);
 }
@@ -477,10 +474,9 @@ static void abandon_group(struct step *s, struct group *group, int16_t error)
 void groups_abandon(struct groups *g, struct group_out *out, int16_t error)
 {
     struct step s = { .groups = g, .out = out };
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&g->by_id, &at, &key, &value);)
+    for (size_t at = 0; map_next(&g->by_id, &at, NULL, &value);)
         abandon_group(&s, value, error);
 }
 

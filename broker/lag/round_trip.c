@@ -4,6 +4,7 @@
 #include "broker/lag/probe.h"
 #include "broker/server/broker.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 enum { TIMEOUT_MS = 2 * LAG_PROBE_DISK_MS, REFUSAL_MS = 5 * 60 * 1000 };
 
@@ -61,8 +62,6 @@ struct lag_trip *lag_trip_new(struct broker *b, void (*done)(void *ctx), void *c
 
 struct lag_trip *lag_trip_free(struct lag_trip *t)
 {
-    void *refusal;
-
     if (!t)
         return NULL;
     for (struct leader_call *c = t->calls; c; c = c->next) {
@@ -72,9 +71,7 @@ struct lag_trip *lag_trip_free(struct lag_trip *t)
     txn_peers_free(t->peers);
     arena_done(&t->arena);
     map_done(&t->failed);
-    for (size_t at = 0; map_next(&t->refusals, &at, NULL, &refusal);)
-        mem_free(refusal);
-    map_done(&t->refusals);
+    map_free_values(&t->refusals);
     mem_free(t);
     return NULL;
 }

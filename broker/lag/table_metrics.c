@@ -2,6 +2,7 @@
 
 #include "broker/lag/table.h"
 #include "broker/net/monitoring.h"
+#include "common/search.h"
 
 enum { NEXT_SERIAL, LAST_SERIAL, NEXT_PARTITION }; /* in the cursor's `index` */
 enum { PARTITION_BYTES, OMITTED_PARTITIONS };      /* in the cursor's `sums` */
@@ -16,17 +17,7 @@ struct source {
 /* The first slot whose serial number is at least `serial`. */
 static size_t find_slot(const struct lag_table *t, uint64_t serial)
 {
-    size_t low = 0, high = t->slots_n;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (t->slots[middle].serial < serial)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, t->slots_n, t->slots[i].serial < serial);
 }
 
 /* Rows added after the step began are left out: one may replace a row that is already on the page. */

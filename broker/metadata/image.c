@@ -1,5 +1,6 @@
 #include "broker/metadata/image_internal.h"
 #include "broker/security/acl.h"
+#include "common/search.h"
 
 enum { PENDING_BYTES_MAX = 256 * 1024 * 1024 };
 
@@ -183,21 +184,12 @@ bool image_in_transaction(const struct image *i)
 
 size_t vec_find(const struct vec *v, vec_cmp cmp, const void *key, bool *ret_found)
 {
-    size_t low = 0, high = v->n;
-
     /* What comes in order goes to the end: loading a snapshot never searches. */
-    if (v->n && cmp(v->p[v->n - 1], key) < 0)
-        low = v->n;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
+    bool is_last = v->n && cmp(v->p[v->n - 1], key) < 0;
+    size_t at = is_last ? v->n : SEARCH_LOWER_BOUND(i, v->n, cmp(v->p[i], key) < 0);
 
-        if (cmp(v->p[mid], key) < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    *ret_found = low < v->n && cmp(v->p[low], key) == 0;
-    return low;
+    *ret_found = at < v->n && cmp(v->p[at], key) == 0;
+    return at;
 }
 
 void *vec_get(const struct vec *v, vec_cmp cmp, const void *key)

@@ -5,6 +5,7 @@
 #include "api/kafka/msg/partition_record.h"
 #include "api/kafka/msg/remove_topic_record.h"
 #include "api/kafka/msg/topic_record.h"
+#include "common/search.h"
 
 enum { PARTITION_ID_MAX = 100000, NO_LEADER_CHANGE = -2 };
 
@@ -45,18 +46,7 @@ const struct topic_state *image_topic_next(const struct image *i, size_t *at)
 
 size_t image_topics_after(const struct image *i, struct str name)
 {
-    size_t low = 0, high = i->topics.n;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        const struct topic_state *t = i->topics.p[middle];
-
-        if (str_cmp(str_of(t->name), name) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(at, i->topics.n, by_name(i->topics.p[at], &name) <= 0);
 }
 
 size_t image_topics_n(const struct image *i)

@@ -123,7 +123,6 @@ struct token_keys *token_keys_new(const char *secret_key)
 
 struct token_keys *token_keys_free(struct token_keys *t)
 {
-    struct slice id;
     void *e;
 
     if (!t)
@@ -133,7 +132,7 @@ struct token_keys *token_keys_free(struct token_keys *t)
     pthread_cond_signal(&t->wake);
     pthread_mutex_unlock(&t->lock);
     pthread_join(t->thread, NULL);
-    for (size_t at = 0; map_next(&t->entries, &at, &id, &e);)
+    for (size_t at = 0; map_next(&t->entries, &at, NULL, &e);)
         entry_free(e);
     map_done(&t->entries);
     pthread_cond_destroy(&t->wake);
@@ -161,11 +160,10 @@ static void see(struct token_keys *t, struct str id)
 static void forget_unseen(struct token_keys *t, struct arena *a)
 {
     struct entry **gone = arena_array(a, t->entries.n + 1, sizeof(struct entry *));
-    struct slice id;
     size_t n = 0;
     void *e;
 
-    for (size_t at = 0; map_next(&t->entries, &at, &id, &e);)
+    for (size_t at = 0; map_next(&t->entries, &at, NULL, &e);)
         if (((struct entry *)e)->round != t->round)
             gone[n++] = e;
     while (n--) {

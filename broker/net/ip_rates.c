@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "broker/net/accept_rate.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 struct ip_limit {
@@ -15,20 +16,9 @@ struct ip_held {
     int64_t until_ms;
 };
 
-static void free_values(struct map *m)
-{
-    struct slice key;
-    void *value;
-
-    for (size_t at = 0; map_next(m, &at, &key, &value);)
-        mem_free(value);
-    map_done(m);
-    *m = (struct map){ .seed = m->seed };
-}
-
 void ip_rates_clear(struct ip_rates *r)
 {
-    free_values(&r->limits);
+    map_free_values(&r->limits);
     r->has_default = false;
 }
 
@@ -62,7 +52,7 @@ static struct accept_rate *rate_of(struct ip_rates *r, const uint8_t *peer, uint
     if (a)
         return a;
     if (r->seen.n >= IP_RATES_ADDRESSES_MAX) /* all begin anew, as after ten seconds of silence */
-        free_values(&r->seen);
+        map_free_values(&r->seen);
     a = mem_new(struct accept_rate);
     (void)map_set(&r->seen, peer, peer_n, a);
     return a;
@@ -127,6 +117,6 @@ void ip_rates_done(struct ip_rates *r)
         let_go(r, oldest(r));
     if (r->loop)
         loop_timer_clear(r->loop, &r->close);
-    free_values(&r->limits);
-    free_values(&r->seen);
+    map_free_values(&r->limits);
+    map_free_values(&r->seen);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/config/tiering_config.h"
+#include "common/search.h"
 
 static void collect_packs(const struct point_reader *r, struct arena *a, struct point_keep *k)
 {
@@ -82,16 +83,8 @@ static err_t load_marker(const struct point_place *at, const struct point_entry 
 
 static struct kept_point *find_point(const struct point_history *h, const struct point_name *name)
 {
-    size_t low = 0, high = h->n;
+    size_t low = SEARCH_LOWER_BOUND(i, h->n, point_is_newer(&h->v[i]->name, name));
 
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (point_is_newer(&h->v[middle]->name, name))
-            low = middle + 1;
-        else
-            high = middle;
-    }
     return low < h->n && !point_is_newer(name, &h->v[low]->name) ? h->v[low] : NULL;
 }
 

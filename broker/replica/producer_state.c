@@ -1,6 +1,7 @@
 #include "broker/replica/producer_state.h"
 
 #include "common/invariant.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 struct kept_batch {
@@ -68,16 +69,6 @@ static struct producer *find_or_add(struct producer_state *s, int64_t id)
     return p;
 }
 
-static void drop_all(struct map *m)
-{
-    struct slice key;
-    void *value;
-
-    for (size_t at = 0; map_next(m, &at, &key, &value);)
-        mem_free(value);
-    map_done(m);
-}
-
 static void txn_free(struct txn *t)
 {
     list_remove(&t->node);
@@ -90,8 +81,8 @@ void producer_state_done(struct producer_state *s)
     lists_ready(s);
     list_each(node, &s->txns)
         txn_free(list_item(node, struct txn, node));
-    drop_all(&s->producers);
-    drop_all(&s->tickets);
+    map_free_values(&s->producers);
+    map_free_values(&s->tickets);
     s->next_offset = 0;
 }
 
@@ -443,10 +434,9 @@ static struct producer_view view(const struct producer *p)
 
 bool producer_state_next(const struct producer_state *s, size_t *at, struct producer_view *ret)
 {
-    struct slice key;
     void *value;
 
-    if (!map_next(&s->producers, at, &key, &value))
+    if (!map_next(&s->producers, at, NULL, &value))
         return false;
     *ret = view(value);
     return true;
@@ -496,10 +486,9 @@ static void check_producer(const struct producer *p)
 void producer_state_check(const struct producer_state *s)
 {
     int64_t first = -1, last = -1;
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&s->producers, &at, &key, &value);)
+    for (size_t at = 0; map_next(&s->producers, &at, NULL, &value);)
         check_producer(value);
     if (!s->txns.next)
         return;

@@ -22,10 +22,9 @@ static void replicas_topic_free(struct topic *t)
 
 void replicas_done(struct replicas *r)
 {
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&r->by_name, &at, &key, &value);)
+    for (size_t at = 0; map_next(&r->by_name, &at, NULL, &value);)
         replicas_topic_free(value);
     map_done(&r->by_name);
     map_done(&r->by_id);
@@ -95,7 +94,6 @@ struct partition *topic_add_partition(struct topic *t, int32_t index)
 
 struct partition *replicas_next(const struct replicas *r, struct replicas_walk *at)
 {
-    struct slice key;
     void *value;
 
     for (;;) {
@@ -107,7 +105,7 @@ struct partition *replicas_next(const struct replicas *r, struct replicas_walk *
         }
         at->partition = 0;
         at->current = NULL;
-        if (!map_next(&r->by_name, &at->topic, &key, &value))
+        if (!map_next(&r->by_name, &at->topic, NULL, &value))
             return NULL;
         at->current = value;
     }

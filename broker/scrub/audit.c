@@ -4,6 +4,7 @@
 #include "broker/log/files/txn_index.h"
 #include "broker/replica/producer_snapshot.h"
 #include "broker/replica/txn_marker.h"
+#include "common/map_values.h"
 
 /* Readers search forward from an offset entry, so a sparse index is only slow. */
 enum { FILE_BYTES_MAX = 256 * 1024 * 1024, UNINDEXED_BYTES_MAX = 4 * 1024 * 1024 };
@@ -69,11 +70,7 @@ err_t audit_load(struct audit *a, const struct scrub_job *job)
 
 void audit_done(struct audit *a)
 {
-    void *offset;
-
-    for (size_t at = 0; map_next(&a->last_markers, &at, NULL, &offset);)
-        mem_free(offset);
-    map_done(&a->last_markers);
+    map_free_values(&a->last_markers);
     buf_done(&a->offsets);
     buf_done(&a->times);
     buf_done(&a->aborted_file);

@@ -2,6 +2,7 @@
 
 #include "common/map.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 struct entry {
     struct str principal, host;
@@ -49,11 +50,10 @@ static void pattern_free(struct pattern *p)
 
 static void kind_done(struct kind *k)
 {
-    struct slice key;
     size_t at = 0;
     void *p;
 
-    while (map_next(&k->literals, &at, &key, &p))
+    while (map_next(&k->literals, &at, NULL, &p))
         pattern_free(p);
     map_done(&k->literals);
     for (size_t i = 0; i < k->prefixes_n; i++)
@@ -74,17 +74,7 @@ struct acls *acls_free(struct acls *a)
 /* How many prefixes are not behind `name` in the order. */
 static size_t prefixes_until(const struct kind *k, struct str name)
 {
-    size_t low = 0, high = k->prefixes_n;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (str_cmp(k->prefixes[middle]->name, name) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, k->prefixes_n, str_cmp(k->prefixes[i]->name, name) <= 0);
 }
 
 static struct pattern *find(const struct kind *k, int8_t pattern_type, struct str name)
@@ -158,17 +148,7 @@ static int compare_entry(const struct entry *e, const struct acl *acl)
 /* The number of entries that sort before `acl`. */
 static size_t count_entries_before(const struct pattern *p, const struct acl *acl)
 {
-    size_t low = 0, high = p->n;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (compare_entry(p->entries[middle], acl) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, p->n, compare_entry(p->entries[i], acl) < 0);
 }
 
 void acls_add(struct acls *a, const struct acl *acl)
@@ -319,17 +299,9 @@ static void apply_entry(const struct entry *e, const struct acl_client *who, enu
 static void look_at_principal(const struct pattern *p, const struct acl_client *named,
                               const struct acl_client *who, enum acl_operation operation, struct finding *ret)
 {
-    size_t low = 0, high = p->n;
+    size_t first = SEARCH_LOWER_BOUND(i, p->n, compare_principal(p->entries[i]->principal, named) < 0);
 
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (compare_principal(p->entries[middle]->principal, named) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    for (size_t i = low; i < p->n && !ret->denied && is_principal(p->entries[i]->principal, named); i++)
+    for (size_t i = first; i < p->n && !ret->denied && is_principal(p->entries[i]->principal, named); i++)
         apply_entry(p->entries[i], who, operation, ret);
 }
 
@@ -425,7 +397,6 @@ bool acls_allow_some(const struct acls *a, const struct acl_rules *rules,
 {
     const struct kind *k = &a->kinds[type];
     const struct pattern *all = k->wildcard;
-    struct slice key;
     size_t at = 0;
     void *p;
 
@@ -438,7 +409,7 @@ bool acls_allow_some(const struct acls *a, const struct acl_rules *rules,
         return false;
     if (says(all, who, operation, ACL_ALLOW))
         return true;
-    while (map_next(&k->literals, &at, &key, &p))
+    while (map_next(&k->literals, &at, NULL, &p))
         if (says(p, who, operation, ACL_ALLOW) && !says(p, who, operation, ACL_DENY) &&
             !denied_by_prefix(k, who, operation, ((struct pattern *)p)->name))
             return true;

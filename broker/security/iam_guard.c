@@ -112,11 +112,10 @@ static void forget_decisions(struct iam_guard *g)
 
 static void forget_subjects(struct iam_guard *g)
 {
-    struct slice name;
     size_t at = 0;
     void *s;
 
-    while (map_next(&g->subjects, &at, &name, &s))
+    while (map_next(&g->subjects, &at, NULL, &s))
         subject_free(s);
     map_done(&g->subjects);
     g->subjects = (struct map){ 0 };

@@ -4,6 +4,7 @@
 
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 void share_batches_done(struct share_batches *b)
 {
@@ -25,17 +26,7 @@ bool share_batch_legal(const struct share_batch *x)
 /* The first range that ends at or above `offset`; n when none. */
 static int32_t batch_place(const struct share_batches *b, int64_t offset)
 {
-    int32_t low = 0, high = b->n;
-
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-
-        if (b->v[middle].last < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, b->n, b->v[i].last < offset);
 }
 
 /* `with_n` ranges take the place of v[at..at+n). */

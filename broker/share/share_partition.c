@@ -5,6 +5,7 @@
 #include "broker/share/share_partition_internal.h"
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 struct share_partition *share_partition_new(void)
 {
@@ -43,17 +44,7 @@ struct share_partition *share_partition_free(struct share_partition *p)
 
 int32_t flight_place(const struct share_partition *p, int64_t offset)
 {
-    int32_t low = 0, high = p->n;
-
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-
-        if (p->v[middle]->last < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, p->n, p->v[i]->last < offset);
 }
 
 static void insert(struct share_partition *p, int32_t at, struct share_flight *f)

@@ -7,6 +7,7 @@
 #include "common/arena.h"
 #include "common/cursor.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 struct share_states *share_states_new(int32_t updates_max)
@@ -25,12 +26,11 @@ static void kept_free(struct share_kept *k)
 
 struct share_states *share_states_free(struct share_states *s)
 {
-    struct slice key;
     void *value;
 
     if (!s)
         return NULL;
-    for (size_t at = 0; map_next(&s->keys, &at, &key, &value);)
+    for (size_t at = 0; map_next(&s->keys, &at, NULL, &value);)
         kept_free(value);
     map_done(&s->keys);
     mem_free(s);
@@ -356,12 +356,9 @@ err_t share_states_apply(struct share_states *s, struct slice key, struct slice 
 int64_t share_states_needed(const struct share_states *s)
 {
     int64_t needed = INT64_MAX;
-    struct slice name;
-    void *value;
+    const struct share_kept *k;
 
-    for (size_t at = 0; map_next(&s->keys, &at, &name, &value);) {
-        const struct share_kept *k = value;
-
+    for (size_t at = 0; (k = map_next_value(&s->keys, &at));) {
         if (k->snapshot_offset < needed)
             needed = k->snapshot_offset;
     }

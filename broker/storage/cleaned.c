@@ -7,6 +7,7 @@
 #include "broker/server/flushing.h"
 #include "common/invariant.h"
 #include "common/log.h"
+#include "common/map_values.h"
 
 /* The checkpoint of one directory. */
 struct cleaned_file {
@@ -57,15 +58,12 @@ static bool is_current(const struct cleaned_file *f, const struct cleaned_log *k
 static uint64_t print(struct cleaned_file *f, struct buf *ret)
 {
     OWNED_BUF lines = { 0 };
-    struct slice key;
     uint64_t turn;
     int64_t n = 0;
-    void *value;
+    const struct cleaned_log *k;
 
     pthread_mutex_lock(&f->all->lock);
-    for (size_t at = 0; map_next(&f->all->logs, &at, &key, &value);) {
-        const struct cleaned_log *k = value;
-
+    for (size_t at = 0; (k = map_next_value(&f->all->logs, &at));) {
         if (k->dir != f->dir || k->first_dirty < 0)
             continue;
         offset_checkpoint_put(&lines, str_of(k->topic), k->index, k->first_dirty);
@@ -305,7 +303,6 @@ struct cleaned *cleaned_new(struct broker *b)
 
 struct cleaned *cleaned_free(struct cleaned *c)
 {
-    struct slice key;
     void *value;
 
     if (!c)
@@ -319,7 +316,7 @@ struct cleaned *cleaned_free(struct cleaned *c)
             (void)cleaned_write(c, f->dir, false);
         pthread_mutex_destroy(&f->writing);
     }
-    for (size_t at = 0; map_next(&c->logs, &at, &key, &value);) {
+    for (size_t at = 0; map_next(&c->logs, &at, NULL, &value);) {
         mem_free(((struct cleaned_log *)value)->topic);
         mem_free(value);
     }

@@ -4,6 +4,7 @@
 
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 void catalog_done(struct catalog *c)
 {
@@ -62,17 +63,7 @@ void catalog_insert(struct catalog *c, const struct remote_segment *s)
 /* The index of the first object that ends above `offset`. */
 static size_t skip_ended(const struct catalog *c, int64_t offset)
 {
-    size_t low = 0, high = c->n;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (c->v[middle].end <= offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, c->n, c->v[i].end <= offset);
 }
 
 void catalog_replace(struct catalog *c, int64_t after, struct catalog *listed)

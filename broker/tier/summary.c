@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/mem.h"
+#include "common/search.h"
 
 static int compare_transactions(const void *left, const void *right)
 {
@@ -31,18 +32,12 @@ void summary_done(struct summary *m)
 bool summary_is_aborted(const struct summary *m, const struct head *h)
 {
     struct aborted_txn batch = { .producer_id = h->producer_id, .last_offset = h->last };
-    size_t low = 0, high = m->aborted_n;
+    size_t low;
 
     if (!(h->attributes & HEAD_ATTR_TRANSACTIONAL) || (h->attributes & HEAD_ATTR_CONTROL))
         return false;
-    while (low < high) { /* the producer's next abort marker */
-        size_t middle = low + (high - low) / 2;
-
-        if (compare_transactions(&m->aborted[middle], &batch) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    /* the producer's next abort marker */
+    low = SEARCH_LOWER_BOUND(i, m->aborted_n, compare_transactions(&m->aborted[i], &batch) < 0);
     return low < m->aborted_n && m->aborted[low].producer_id == h->producer_id &&
            m->aborted[low].first_offset <= h->last;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/invariant.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 static const char *const state_names[TXN_STATES] = {
@@ -38,17 +39,14 @@ static void txn_free(struct txn *t)
 
 struct txns *txns_free(struct txns *x)
 {
-    struct slice key;
     void *value;
 
     if (!x)
         return NULL;
-    for (size_t at = 0; map_next(&x->ids, &at, &key, &value);)
+    for (size_t at = 0; map_next(&x->ids, &at, NULL, &value);)
         txn_free(value);
-    for (size_t at = 0; map_next(&x->topics, &at, &key, &value);)
-        mem_free(value);
     map_done(&x->ids);
-    map_done(&x->topics);
+    map_free_values(&x->topics);
     mem_free(x);
     return NULL;
 }
@@ -60,10 +58,7 @@ struct txn *txns_find(const struct txns *x, struct str id)
 
 struct txn *txns_next(const struct txns *x, size_t *at)
 {
-    struct slice key;
-    void *value;
-
-    return map_next(&x->ids, at, &key, &value) ? value : NULL;
+    return map_next_value(&x->ids, at);
 }
 
 struct txn *txns_find_or_add(struct txns *x, struct str id)
@@ -218,11 +213,6 @@ void txns_check(const struct txns *x)
     }
 }
 
-static int by_txn_id(const void *a, const void *b)
-{
-    return str_cmp((*(const struct txn *const *)a)->id, (*(const struct txn *const *)b)->id);
-}
-
 static void dump(const struct txn *t, struct buf *ret)
 {
     buf_printf(ret, "%.*s %s pid=%lld/%lld/%lld epoch=%d timeout=%d start=%lld update=%lld v=%d [",
@@ -236,13 +226,8 @@ static void dump(const struct txn *t, struct buf *ret)
 
 void txns_dump(const struct txns *x, struct buf *ret)
 {
-    OWNED_MEM const struct txn **sorted = mem_zero((x->ids.n + 1) * sizeof(*sorted));
-    const struct txn *t;
-    size_t n = 0;
+    OWNED_MEM void **sorted = map_sort_values(&x->ids);
 
-    for (size_t at = 0; (t = txns_next(x, &at));)
-        sorted[n++] = t;
-    qsort(sorted, n, sizeof(*sorted), by_txn_id);
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < x->ids.n; i++)
         dump(sorted[i], ret);
 }

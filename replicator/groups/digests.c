@@ -5,6 +5,8 @@
 
 #include <xxhash.h>
 
+#include "common/search.h"
+
 enum { FETCH_BYTES = 512 << 10, WINDOW_BYTES_MAX = 4 << 20 };
 
 void digest_reader_done(struct digest_reader *r)
@@ -104,17 +106,9 @@ static err_t fill_window(struct digest_reader *r, int64_t offset, struct why *re
 static const struct digest *search_window(const struct digest_reader *r, int64_t offset)
 {
     const struct digest *items = (const struct digest *)r->window.p;
-    size_t n = r->window.n / sizeof(*items), low = 0, high = n;
+    size_t n = r->window.n / sizeof(*items), at = SEARCH_LOWER_BOUND(i, n, items[i].end <= offset);
 
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (items[middle].end <= offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < n ? &items[low] : NULL;
+    return at < n ? &items[at] : NULL;
 }
 
 err_t digest_reader_find(struct digest_reader *r, int64_t *offset, int64_t until, struct digest *ret,

@@ -3,6 +3,7 @@
 #include "api/kafka/errors.h"
 #include "common/clock.h"
 #include "common/log.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 enum {
@@ -20,12 +21,7 @@ struct kept_position {
 
 static void forget_contents(struct ledger *l)
 {
-    struct slice key;
-    void *position;
-
-    for (size_t at = 0; map_next(&l->positions, &at, &key, &position);)
-        mem_free(position);
-    map_done(&l->positions);
+    map_free_values(&l->positions);
     l->positions = (struct map){ 0 };
     notes_done(&l->notes);
     json_decref(l->owner);

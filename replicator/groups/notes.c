@@ -1,6 +1,7 @@
 #include "replicator/groups/notes.h"
 
 #include "common/invariant.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 enum { NOTES_VERSION = 1, KIND_NOTE = 'n', KIND_MEMBER = 'm', KIND_SELECTION = 'f', KEY_HEAD_BYTES = 2 };
@@ -68,12 +69,7 @@ static bool decode_note_key(struct slice bytes, struct note_key *ret)
 
 void notes_done(struct notes *n)
 {
-    struct slice key;
-    void *note;
-
-    for (size_t at = 0; map_next(&n->offsets, &at, &key, &note);)
-        mem_free(note);
-    map_done(&n->offsets);
+    map_free_values(&n->offsets);
     map_done(&n->members);
     *n = (struct notes){ 0 };
 }

@@ -1,6 +1,7 @@
 #include "replicator/topics/config_rules.h"
 
 #include "api/config/config_keys.h"
+#include "common/map_values.h"
 #include "common/mem.h"
 
 #define UNLIMITED "9223372036854775807"
@@ -316,12 +317,9 @@ void config_history_confirm(struct config_history *h, const struct topic_setting
 
 void config_history_done(struct config_history *h)
 {
-    struct slice name;
-    void *value;
+    struct entry *e;
 
-    for (size_t at = 0; map_next(&h->by_name, &at, &name, &value);) {
-        struct entry *e = value;
-
+    for (size_t at = 0; (e = map_next_value(&h->by_name, &at));) {
         mem_free(e->source.value);
         mem_free(e->target.value);
         mem_free(e);

@@ -2,6 +2,7 @@
 
 #include "broker/group/group_internal.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 const struct consumer consumer_none = { .epoch = EPOCH_FIRST,
                                         .assignment_epoch = EPOCH_FIRST,
@@ -57,7 +58,6 @@ static void free_consumer_regex(struct consumer_regex *r)
 
 struct consumer *consumer_free(struct group_timers *ts, struct consumer *c)
 {
-    struct slice key;
     void *value;
 
     if (!c)
@@ -65,11 +65,11 @@ struct consumer *consumer_free(struct group_timers *ts, struct consumer *c)
     group_timer_clear(ts, &c->assign);
     group_timer_clear(ts, &c->resolve);
     list_remove(&c->by_regex);
-    for (size_t at = 0; map_next(&c->members, &at, &key, &value);)
+    for (size_t at = 0; map_next(&c->members, &at, NULL, &value);)
         consumer_member_free(ts, value);
-    for (size_t at = 0; map_next(&c->topics, &at, &key, &value);)
+    for (size_t at = 0; map_next(&c->topics, &at, NULL, &value);)
         consumer_topic_free(value);
-    for (size_t at = 0; map_next(&c->regexes, &at, &key, &value);)
+    for (size_t at = 0; map_next(&c->regexes, &at, NULL, &value);)
         free_consumer_regex(value);
     map_done(&c->members);
     map_done(&c->instances);
@@ -94,12 +94,11 @@ const struct consumer_member *consumer_instance(const struct consumer *c, struct
 
 struct consumer_member *consumer_member_next(const struct consumer *c, size_t *at)
 {
-    struct slice key;
-    void *value;
+    struct consumer_member *m;
 
-    while (map_next(&c->members, at, &key, &value))
-        if (((struct consumer_member *)value)->described)
-            return value;
+    while ((m = map_next_value(&c->members, at)))
+        if (m->described)
+            return m;
     return NULL;
 }
 

@@ -4,6 +4,7 @@
 
 #include "broker/group/group_internal.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 /* ---- check ---- */
 
@@ -46,12 +47,9 @@ static void check_member(const struct consumer *c, const struct consumer_member 
 
 static void check_topics(const struct consumer *c, int32_t names)
 {
-    struct slice key;
-    void *value;
+    const struct consumer_topic *t;
 
-    for (size_t at = 0; map_next(&c->topics, &at, &key, &value);) {
-        const struct consumer_topic *t = value;
-
+    for (size_t at = 0; (t = map_next_value(&c->topics, &at));) {
         INVARIANT(t->names_n >= 0 && t->regexes_n >= 0 && t->names_n + t->regexes_n > 0);
         INVARIANT(t->group->consumer == c && !list_empty(&t->by_topic));
         names -= t->names_n;
@@ -123,35 +121,11 @@ static void dump_regex(struct buf *ret, const struct group *group, const struct 
     buf_printf(ret, "\n");
 }
 
-static int compare_members(const void *a, const void *b)
-{
-    return str_cmp((*(struct consumer_member *const *)a)->id,
-                   (*(struct consumer_member *const *)b)->id);
-}
-
-static int compare_regexes(const void *a, const void *b)
-{
-    return str_cmp((*(struct consumer_regex *const *)a)->text,
-                   (*(struct consumer_regex *const *)b)->text);
-}
-
-static void **sorted_values(const struct map *m, int (*compare)(const void *, const void *))
-{
-    void **ret = mem_zero((m->n + 1) * sizeof(*ret)), *value;
-    struct slice key;
-    size_t n = 0;
-
-    for (size_t at = 0; map_next(m, &at, &key, &value);)
-        ret[n++] = value;
-    qsort(ret, n, sizeof(void *), compare);
-    return ret;
-}
-
 void consumer_dump(const struct group *group, struct buf *ret)
 {
     const struct consumer *c = group->consumer;
-    void **members = sorted_values(&c->members, compare_members);
-    void **regexes = sorted_values(&c->regexes, compare_regexes);
+    OWNED_MEM void **members = map_sort_values(&c->members);
+    OWNED_MEM void **regexes = map_sort_values(&c->regexes);
 
     buf_printf(ret, "group %.*s consumer epoch=%d hash=%llx assignment=%d at=%lld\n",
                STR_ARG(group->id), c->epoch, (unsigned long long)c->hash, c->assignment_epoch,
@@ -160,6 +134,4 @@ void consumer_dump(const struct group *group, struct buf *ret)
         dump_consumer_member(ret, group, members[i]);
     for (size_t i = 0; i < c->regexes.n; i++)
         dump_regex(ret, group, regexes[i]);
-    mem_free(members);
-    mem_free(regexes);
 }

@@ -142,14 +142,13 @@ static void put_members_gone(struct group_out *out, const struct group *group,
 
 void consumer_put_group_gone(struct group_out *out, const struct group *group)
 {
-    struct slice key;
     void *value;
 
     put_members_gone(out, group, GROUP_RECORD_CURRENT_MEMBER);
     put_members_gone(out, group, GROUP_RECORD_TARGET_MEMBER);
     group_record_put_group(out, GROUP_RECORD_TARGET, group->id, NULL);
     put_members_gone(out, group, GROUP_RECORD_MEMBER);
-    for (size_t at = 0; map_next(&group->consumer->regexes, &at, &key, &value);)
+    for (size_t at = 0; map_next(&group->consumer->regexes, &at, NULL, &value);)
         if (((const struct consumer_regex *)value)->resolved)
             consumer_put_regex_gone(out, group->id, ((const struct consumer_regex *)value)->text);
     group_record_put_group(out, GROUP_RECORD_PARTITION_METADATA, group->id, NULL);

@@ -4,15 +4,15 @@
 #include "broker/group/group_internal.h"
 #include "broker/group/topics_hash.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 enum { PAUSE_MS = 10000, WORK_PER_STEP = 500000, STEP_PAUSE_MS = 5 };
 
 static bool has_unresolved(const struct consumer *c)
 {
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&c->regexes, &at, &key, &value);)
+    for (size_t at = 0; map_next(&c->regexes, &at, NULL, &value);)
         if (!((const struct consumer_regex *)value)->resolved)
             return true;
     return false;
@@ -38,14 +38,11 @@ void consumer_arm_resolve(struct groups *g, const struct group_context *c, struc
 /* False: the scans go on in a later step. Internal topics match like others, as in Apache Kafka 4.3. */
 static bool continue_scans(const struct step *s, struct consumer *c, size_t *ret_found)
 {
-    struct slice key;
     size_t work = 0;
-    void *value;
+    struct consumer_regex *r;
 
     *ret_found = 0;
-    for (size_t at = 0; map_next(&c->regexes, &at, &key, &value);) {
-        struct consumer_regex *r = value;
-
+    for (size_t at = 0; (r = map_next_value(&c->regexes, &at));) {
         if (!regex_scan_continue(&r->scan, r->text, s->c->image, &work, WORK_PER_STEP))
             return false;
         *ret_found += (size_t)r->scan.found_n;
@@ -85,10 +82,9 @@ static bool resolve(struct step *s, const struct group *group, struct consumer_r
 /* What all of them find counts for the hash, in place of what they found before. */
 static int64_t hash_with(const struct step *s, const struct consumer *c, struct consumer_info *all)
 {
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&c->topics, &at, &key, &value);)
+    for (size_t at = 0; map_next(&c->topics, &at, NULL, &value);)
         if (((const struct consumer_topic *)value)->names_n)
             all->topics[all->topics_n++] = ((const struct consumer_topic *)value)->name;
     return topics_hash(s->c->image, all->topics, strs_normalize(all->topics, all->topics_n));
@@ -99,7 +95,6 @@ void consumer_resolve_due(struct step *s, struct group *group)
     struct consumer *c = group->consumer;
     struct consumer_info all = { 0 };
     bool changed = false;
-    struct slice key;
     size_t found;
     void *value;
 
@@ -112,7 +107,7 @@ void consumer_resolve_due(struct step *s, struct group *group)
     }
     c->regex_ms = s->c->now_ms;
     all.topics = arena_array(s->out->arena, found + c->topics.n, sizeof(*all.topics));
-    for (size_t at = 0; map_next(&c->regexes, &at, &key, &value);)
+    for (size_t at = 0; map_next(&c->regexes, &at, NULL, &value);)
         changed |= resolve(s, group, value, &all);
     INVARIANT((size_t)all.topics_n <= found);
     if (changed)

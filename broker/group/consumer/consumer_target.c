@@ -71,10 +71,9 @@ int64_t consumer_hash(const struct step *s, const struct consumer *c,
 {
     int32_t n = 0, most = (int32_t)c->topics.n + (with ? with->topics_n : 0);
     struct str *names = arena_array(s->out->arena, (size_t)most, sizeof(*names));
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&c->topics, &at, &key, &value);) {
+    for (size_t at = 0; map_next(&c->topics, &at, NULL, &value);) {
         const struct consumer_topic *t = value;
         int32_t by_name =
             t->names_n - (gone && strs_have(gone->info.topics, gone->info.topics_n, t->name));

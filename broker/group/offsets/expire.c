@@ -89,11 +89,10 @@ void expire_begin(struct step *s)
 void expire_due(struct step *s)
 {
     struct groups *g = s->groups;
-    struct slice key;
     void *value;
 
     for (int i = 0; i < GROUPS_PER_STEP && s->out->records_n < RECORDS_PER_STEP; i++) {
-        if (!map_next(&g->by_id, &g->expire_at, &key, &value)) {
+        if (!map_next(&g->by_id, &g->expire_at, NULL, &value)) {
             g->expire_at = 0;
             expire_begin(s);
             return;
@@ -148,14 +147,13 @@ void forget_due(struct step *s)
     struct list *topics = &s->groups->gone_topics;
     struct gone_topic *t =
         list_empty(topics) ? NULL : list_item(topics->next, struct gone_topic, node);
-    struct slice key;
     void *value;
 
     if (!t)
         return;
     for (int i = 0; i < GROUPS_PER_STEP && s->out->records_n < RECORDS_PER_STEP; i++) {
         if (image_topic(s->c->image, t->name) ||
-            !map_next(&s->groups->by_id, &t->at, &key, &value)) {
+            !map_next(&s->groups->by_id, &t->at, NULL, &value)) {
             free_gone(t);
             break;
         }

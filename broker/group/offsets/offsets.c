@@ -1,7 +1,9 @@
 #include "broker/group/offsets/offsets.h"
 
 #include "common/invariant.h"
+#include "common/map_values.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 static void entry_done(struct offset_entry *e)
 {
@@ -19,10 +21,9 @@ static void topic_offsets_free(struct topic_offsets *t)
 
 void offsets_done(struct offsets *o)
 {
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&o->topics, &at, &key, &value);)
+    for (size_t at = 0; map_next(&o->topics, &at, NULL, &value);)
         topic_offsets_free(value);
     map_done(&o->topics);
     *o = (struct offsets){ 0 };
@@ -31,17 +32,7 @@ void offsets_done(struct offsets *o)
 /* Where `partition` is or would be. */
 static int32_t offset_place(const struct topic_offsets *t, int32_t partition)
 {
-    int32_t low = 0, high = t->n;
-
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-
-        if (t->entries[middle].partition < partition)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH_LOWER_BOUND(i, t->n, t->entries[i].partition < partition);
 }
 
 static bool is_at(const struct topic_offsets *t, int32_t i, int32_t partition)
@@ -140,8 +131,5 @@ void offsets_check(const struct offsets *o)
 
 const struct topic_offsets *offsets_next(const struct offsets *o, size_t *at)
 {
-    struct slice key;
-    void *value;
-
-    return map_next(&o->topics, at, &key, &value) ? value : NULL;
+    return map_next_value(&o->topics, at);
 }

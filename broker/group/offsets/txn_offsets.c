@@ -183,10 +183,9 @@ void txn_offsets_drop(struct group *group)
 /* All groups are gone, and their offsets with them. */
 void txn_offsets_done(struct groups *g)
 {
-    struct slice key;
     void *value;
 
-    for (size_t at = 0; map_next(&g->producers, &at, &key, &value);) {
+    for (size_t at = 0; map_next(&g->producers, &at, NULL, &value);) {
         INVARIANT(list_empty(&((struct txn_producer *)value)->offsets));
         mem_free(value);
     }

@@ -9,6 +9,7 @@
 
 #include "broker/group/group_internal.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 typedef struct kf_share_group_state_partition_metadata_value_topic_partitions_info topic_info;
 
@@ -54,12 +55,11 @@ const struct share_member *share_member(const struct share_group *k, struct str 
 
 struct share_member *share_member_next(const struct share_group *k, size_t *at)
 {
-    struct slice key;
-    void *value;
+    struct share_member *m;
 
-    while (map_next(&k->members, at, &key, &value))
-        if (((struct share_member *)value)->described)
-            return value;
+    while ((m = map_next_value(&k->members, at)))
+        if (m->described)
+            return m;
     return NULL;
 }
 
@@ -89,17 +89,6 @@ static void member_tidy(struct groups *g, struct share_group *k, struct share_me
 
 /* ---- topics ---- */
 
-static void drop_names(struct share_group *k)
-{
-    struct slice key;
-    void *value;
-
-    for (size_t at = 0; map_next(&k->names, &at, &key, &value);)
-        mem_free(value);
-    map_done(&k->names);
-    k->names = (struct map){ 0 };
-}
-
 static void keep_name(struct share_group *k, const struct uuid *id, struct str name)
 {
     mem_free(map_set(&k->names, id->b, sizeof(id->b), mem_strndup(name.p ? name.p : "", name.n)));
@@ -114,15 +103,14 @@ struct str share_topic_name(const struct share_group *k, const struct uuid *topi
 
 struct share_group *share_group_free(struct group_timers *ts, struct share_group *k)
 {
-    struct slice key;
     void *value;
 
     if (!k)
         return NULL;
-    for (size_t at = 0; map_next(&k->members, &at, &key, &value);)
+    for (size_t at = 0; map_next(&k->members, &at, NULL, &value);)
         share_member_free(ts, value);
     map_done(&k->members);
-    drop_names(k);
+    map_free_values(&k->names);
     assignment_done(&k->initialized);
     assignment_done(&k->initializing);
     assignment_done(&k->deleting);
@@ -221,7 +209,7 @@ static void apply_partitions(struct share_group *k, const struct group_record_vi
     const struct kf_share_group_state_partition_metadata_value *v = r->value;
     struct assignment initializing = { 0 };
 
-    drop_names(k);
+    map_free_values(&k->names);
     assignment_done(&k->initialized);
     assignment_done(&k->initializing);
     assignment_done(&k->deleting);
@@ -338,12 +326,6 @@ static void dump_set(struct buf *ret, const char *name, const struct assignment 
     buf_put_text(ret, " ]");
 }
 
-static int by_dumped_share_id(const void *a, const void *b)
-{
-    return str_cmp((*(const struct share_member *const *)a)->id,
-                   (*(const struct share_member *const *)b)->id);
-}
-
 static void dump_share_member(struct buf *ret, const struct group *group,
                               const struct share_member *m)
 {
@@ -360,9 +342,7 @@ static void dump_share_member(struct buf *ret, const struct group *group,
 void share_group_dump(const struct group *group, struct buf *ret)
 {
     const struct share_group *k = group->share;
-    OWNED_MEM struct share_member **sorted = mem_zero((k->members.n + 1) * sizeof(*sorted));
-    struct share_member *m;
-    size_t n = 0;
+    OWNED_MEM void **sorted = map_sort_values(&k->members);
 
     buf_printf(ret, "group %.*s share epoch=%d assignment=%d hash=%llx", STR_ARG(group->id),
                k->epoch, k->assignment_epoch, (unsigned long long)k->hash);
@@ -370,9 +350,7 @@ void share_group_dump(const struct group *group, struct buf *ret)
     dump_set(ret, "initializing", &k->initializing);
     dump_set(ret, "deleting", &k->deleting);
     buf_put_text(ret, "\n");
-    for (size_t at = 0; (m = share_member_next(k, &at));)
-        sorted[n++] = m;
-    qsort(sorted, n, sizeof(struct share_member *), by_dumped_share_id);
-    for (size_t i = 0; i < n; i++)
-        dump_share_member(ret, group, sorted[i]);
+    for (size_t i = 0; i < k->members.n; i++)
+        if (((const struct share_member *)sorted[i])->described)
+            dump_share_member(ret, group, sorted[i]);
 }

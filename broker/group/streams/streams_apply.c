@@ -6,6 +6,7 @@
 
 #include "broker/group/group_internal.h"
 #include "common/invariant.h"
+#include "common/map_values.h"
 
 typedef struct kf_streams_group_member_metadata_value_key_value client_tag;
 typedef struct kf_streams_group_member_metadata_value_endpoint endpoint;
@@ -91,12 +92,11 @@ const struct streams_member *streams_member(const struct streams_group *k, struc
 
 struct streams_member *streams_member_next(const struct streams_group *k, size_t *at)
 {
-    struct slice key;
-    void *value;
+    struct streams_member *m;
 
-    while (map_next(&k->members, at, &key, &value))
-        if (((struct streams_member *)value)->described)
-            return value;
+    while ((m = map_next_value(&k->members, at)))
+        if (m->described)
+            return m;
     return NULL;
 }
 
@@ -142,12 +142,11 @@ static void drop_configs(struct streams_group *k)
 
 struct streams_group *streams_group_free(struct group_timers *ts, struct streams_group *k)
 {
-    struct slice key;
     void *value;
 
     if (!k)
         return NULL;
-    for (size_t at = 0; map_next(&k->members, &at, &key, &value);)
+    for (size_t at = 0; map_next(&k->members, &at, NULL, &value);)
         streams_member_free(ts, value);
     map_done(&k->members);
     group_timer_clear(ts, &k->delay);
@@ -383,12 +382,6 @@ static void dump_sets(struct buf *ret, const char *name, const struct task_sets 
     buf_put_text(ret, " ]");
 }
 
-static int by_dumped_member_id(const void *a, const void *b)
-{
-    return str_cmp((*(const struct streams_member *const *)a)->id,
-                   (*(const struct streams_member *const *)b)->id);
-}
-
 static void dump_streams_member(struct buf *ret, const struct group *group,
                                 const struct streams_member *m)
 {
@@ -404,9 +397,7 @@ static void dump_streams_member(struct buf *ret, const struct group *group,
 void streams_group_dump(const struct group *group, struct buf *ret)
 {
     const struct streams_group *k = group->streams;
-    OWNED_MEM struct streams_member **sorted = mem_zero((k->members.n + 1) * sizeof(*sorted));
-    struct streams_member *m;
-    size_t n = 0;
+    OWNED_MEM void **sorted = map_sort_values(&k->members);
 
     buf_printf(ret, "group %.*s streams epoch=%d assignment=%d validated=%d hash=%llx",
                STR_ARG(group->id), k->epoch, k->assignment_epoch, k->validated_epoch,
@@ -416,9 +407,7 @@ void streams_group_dump(const struct group *group, struct buf *ret)
     if (k->topology)
         kf_print(&kf_streams_group_topology_value_schema, 0, k->topology, ret);
     buf_put_text(ret, "\n");
-    for (size_t at = 0; (m = streams_member_next(k, &at));)
-        sorted[n++] = m;
-    qsort(sorted, n, sizeof(struct streams_member *), by_dumped_member_id);
-    for (size_t i = 0; i < n; i++)
-        dump_streams_member(ret, group, sorted[i]);
+    for (size_t i = 0; i < k->members.n; i++)
+        if (((const struct streams_member *)sorted[i])->described)
+            dump_streams_member(ret, group, sorted[i]);
 }

@@ -183,12 +183,11 @@ struct share_sessions *share_sessions_new(struct broker *b)
 
 struct share_sessions *share_sessions_free(struct share_sessions *x)
 {
-    struct slice key;
     void *value;
 
     if (!x)
         return NULL;
-    for (size_t at = 0; map_next(&x->by_member, &at, &key, &value); at = 0)
+    for (size_t at = 0; map_next(&x->by_member, &at, NULL, &value); at = 0)
         share_session_end(value);
     map_done(&x->by_member);
     mem_free(x);

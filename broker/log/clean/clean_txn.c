@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/map_values.h"
 #include "common/mem.h"
 
 enum { MARKER_BYTES_MAX = 4096 };
@@ -33,12 +34,7 @@ void clean_txns_init(struct clean_txns *t, struct slice entries, int64_t from)
 
 void clean_txns_done(struct clean_txns *t)
 {
-    struct slice key;
-    void *value;
-
-    for (size_t at = 0; map_next(&t->going, &at, &key, &value);)
-        mem_free(value);
-    map_done(&t->going);
+    map_free_values(&t->going);
     map_done(&t->committed);
     mem_free(t->aborted);
 }

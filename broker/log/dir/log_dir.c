@@ -16,6 +16,7 @@
 #include "common/fs.h"
 #include "common/invariant.h"
 #include "common/map.h"
+#include "common/map_values.h"
 
 /* FAR_LOOKS times the bytes between two looks (a few MiB) stays below FAR_BYTES. */
 enum { LIMIT_BYTES_MAX = 64, FAR_LOOKS = 64, FAR_BYTES = 1 << 30 };
@@ -265,16 +266,13 @@ static err_t start(struct log_dir *d, struct why *reterr)
 
 static void dir_release(struct log_dir *d)
 {
-    struct slice key;
     void *value;
     size_t at = 0;
 
-    while (map_next(&d->parts, &at, &key, &value))
+    while (map_next(&d->parts, &at, NULL, &value))
         part_release(value);
     map_done(&d->parts);
-    for (at = 0; map_next(&d->missing, &at, &key, &value);)
-        mem_free(value);
-    map_done(&d->missing);
+    map_free_values(&d->missing);
     buf_done(&d->starts);
     log_trash_free(d->trash);
     (void)fs_close(d->fs, d->lock_fd);

@@ -2,6 +2,7 @@
 
 #include "common/invariant.h"
 #include "common/mem.h"
+#include "common/search.h"
 
 void epochs_done(struct epochs *c)
 {
@@ -77,16 +78,8 @@ void epochs_prepend(struct epochs *c, const struct epochs *older, int64_t end)
 
 int32_t epochs_find(const struct epochs *c, int64_t offset, int64_t *ret_end)
 {
-    uint32_t low = 0, high = c->n;
+    uint32_t low = SEARCH_LOWER_BOUND(i, c->n, c->entries[i].start <= offset);
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (c->entries[middle].start <= offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
     *ret_end = low < c->n ? c->entries[low].start : INT64_MAX;
     return low ? c->entries[low - 1].epoch : -1;
 }
