@@ -15,16 +15,13 @@ static bool take_fault(struct work *w, const struct offsets_wish *o, int16_t err
 
 static bool ask_share(struct work *w, const struct offsets_wish *o)
 {
-    typedef struct
-        kf_describe_share_group_offsets_request_describe_share_group_offsets_request_group one;
     const struct kf_schema *schema =
         &kf_describe_share_group_offsets_request_describe_share_group_offsets_request_group_schema;
     const struct kf_describe_share_group_offsets_response *m;
     struct kf_describe_share_group_offsets_request q;
 
     kf_init(&kf_describe_share_group_offsets_request_schema, &q);
-    q.groups = arena_array(&w->arena, (size_t)o->groups_n, sizeof(one));
-    q.groups_n = o->groups_n;
+    KF_ALLOC_ARRAY(&w->arena, q.groups, o->groups_n);
     for (int32_t i = 0; i < o->groups_n; i++) {
         kf_init(schema, &q.groups[i]);
         q.groups[i].group_id = o->groups[i];
@@ -52,8 +49,7 @@ static bool ask_others(struct work *w, const struct offsets_wish *o)
     struct kf_offset_fetch_request q;
 
     kf_init(&kf_offset_fetch_request_schema, &q);
-    q.groups = arena_array(&w->arena, (size_t)o->groups_n, sizeof(*q.groups));
-    q.groups_n = o->groups_n;
+    KF_ALLOC_ARRAY(&w->arena, q.groups, o->groups_n);
     for (int32_t i = 0; i < o->groups_n; i++) {
         kf_init(&kf_offset_fetch_request_offset_fetch_request_group_schema, &q.groups[i]);
         q.groups[i].group_id = o->groups[i];

@@ -95,8 +95,7 @@ static bool fetch_min_isr(struct work *w, const stop_topic *topics, int32_t n, i
     struct kf_describe_configs_request q;
 
     kf_init(&kf_describe_configs_request_schema, &q);
-    q.resources = arena_array(&w->arena, (size_t)n, sizeof(*q.resources));
-    q.resources_n = n;
+    KF_ALLOC_ARRAY(&w->arena, q.resources, n);
     for (int32_t i = 0; i < n; i++)
         q.resources[i] = (struct kf_describe_configs_request_describe_configs_resource){
             .resource_type = TOPIC_RESOURCE,

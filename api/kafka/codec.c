@@ -94,6 +94,28 @@ void *message_new(struct arena *a, const struct kf_schema *s, size_t bytes)
     return m;
 }
 
+const struct kf_field *kf_find_field(const struct kf_schema *s, const char *name)
+{
+    for (const struct kf_field *f = s->fields()->v; f->name; f++)
+        if (strcmp(f->name, name) == 0)
+            return f;
+    return NULL;
+}
+
+void *kf_find_member(const struct kf_schema *s, void *msg, const char *name)
+{
+    const struct kf_field *f = kf_find_field(s, name);
+
+    return f ? (uint8_t *)msg + f->offset : NULL;
+}
+
+int16_t kf_get_error(const struct kf_schema *s, const void *msg)
+{
+    const struct kf_field *f = kf_find_field(s, "error_code");
+
+    return f ? *(const int16_t *)(const void *)((const uint8_t *)msg + f->offset) : 0;
+}
+
 size_t kf_element_size(const struct kf_field *f)
 {
     static const uint8_t sizes[] = {

@@ -79,4 +79,8 @@ int16_t kf_schema_max(const struct kf_schema *s);
 /* First flexible version; KF_MAX when none is. */
 int16_t kf_schema_flexible(const struct kf_schema *s);
 
+/* Makes `array`, a member of a message, `count` zeroed elements long, and sets the member that counts it. */
+#define KF_ALLOC_ARRAY(a, array, count) \
+    (array##_n = (count), (array) = arena_array((a), (size_t)array##_n, sizeof(*(array))))
+
 #endif

@@ -68,6 +68,12 @@ struct kf_schema {
 size_t kf_element_size(const struct kf_field *f);
 /* Whether the field of `msg` has its default value; a tagged one is not written then. */
 bool kf_is_default(const struct kf_field *f, const void *msg);
+/* A top-level field, by the name of its C member. NULL if the schema has no such field. */
+const struct kf_field *kf_find_field(const struct kf_schema *s, const char *name);
+/* The address of that member in `msg`, or NULL. */
+void *kf_find_member(const struct kf_schema *s, void *msg, const char *name);
+/* The top-level error_code of a response, or 0 if the schema has none. */
+int16_t kf_get_error(const struct kf_schema *s, const void *msg);
 
 #define KF_NULL .nullable = 1
 #define KF_NULL_SINCE(v) .nullable = 1 + (v)

@@ -158,24 +158,12 @@ static void end_pause(struct loop_timer *t)
     controller_answer_waiting(of(container_of(t, struct waiting, pause)->r));
 }
 
-/* Top-level error_code of a response; NULL when it has none. */
-static int16_t *error_of(const struct kf_schema *s, void *msg)
-{
-    const struct kf_fields *fields = s->fields();
-
-    for (unsigned n = 0; n < fields->n; n++) {
-        if (strcmp(fields->v[n].name, "error_code") == 0)
-            return (int16_t *)((uint8_t *)msg + fields->v[n].offset);
-    }
-    return NULL;
-}
-
 /* Kafka's brokers and clients look for the active controller again when they hear NOT_CONTROLLER.
  */
 static void refuse(struct request *r, const struct kf_schema *s)
 {
     void *msg = arena_alloc(r->arena, s->size);
-    int16_t *error = error_of(s, msg);
+    int16_t *error = kf_find_member(s, msg, "error_code");
 
     if (!error) {
         request_close(r, "this node is not the active controller");

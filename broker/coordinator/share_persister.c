@@ -62,15 +62,7 @@ static void answered_here(struct share_ask *a)
 
 /* ---- on another broker: the five requests, with one partition each ---- */
 
-static void *one(struct share_persist *p, const struct kf_schema *s)
-{
-    void *m = arena_alloc(&p->arena, kf_schema_size(s));
-
-    kf_init(s, m);
-    return m;
-}
-
-#define ONE(p, name) ((struct name *)one((p), &name##_schema))
+#define ONE(p, name) MESSAGE_NEW(&(p)->arena, name)
 
 #define REQUEST(p, request, topic_data, data, q, in)                             \
     struct request *q = ONE(p, request);                                       \
@@ -108,9 +100,7 @@ static const void *write_request(struct share_persist *p)
     in->leader_epoch = w->leader_epoch;
     in->start_offset = w->start;
     in->delivery_complete_count = w->complete_n;
-    in->state_batches_n = w->batches_n;
-    in->state_batches =
-        arena_array(&p->arena, (size_t)w->batches_n, sizeof(*in->state_batches));
+    KF_ALLOC_ARRAY(&p->arena, in->state_batches, w->batches_n);
     for (int32_t i = 0; i < w->batches_n; i++) {
         in->state_batches[i].first_offset = w->batches[i].first;
         in->state_batches[i].last_offset = w->batches[i].last;

@@ -163,8 +163,7 @@ static struct kf_add_partitions_to_txn_request *question(struct txn_verify *v)
     t->producer_id = v->what.producer_id;
     t->producer_epoch = v->what.epoch;
     t->verify_only = !v->add;
-    t->topics_n = v->what.topics_n;
-    t->topics = arena_array(v->arena, (size_t)t->topics_n, sizeof(*t->topics));
+    KF_ALLOC_ARRAY(v->arena, t->topics, v->what.topics_n);
     for (int32_t i = 0; i < t->topics_n; i++)
         t->topics[i] =
             (topic_out){ v->what.topics[i].name, (int32_t *)(uintptr_t)v->what.topics[i].partitions,

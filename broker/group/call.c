@@ -50,8 +50,7 @@ static const struct kf_schema *const responses[GROUP_APIS] = {
 void *group_call_response(struct group_call *call)
 {
     INVARIANT(call->api < GROUP_APIS && responses[call->api]);
-    call->response = arena_alloc(call->arena, kf_schema_size(responses[call->api]));
-    kf_init(responses[call->api], call->response);
+    call->response = message_new(call->arena, responses[call->api], kf_schema_size(responses[call->api]));
     return call->response;
 }
 
@@ -71,16 +70,13 @@ static void commit_error(struct group_call *call, int16_t error)
     const struct kf_offset_commit_request *q = call->request;
     struct kf_offset_commit_response *r = group_call_response(call);
 
-    r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
-    r->topics_n = q->topics_n;
+    KF_ALLOC_ARRAY(call->arena, r->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++) {
         const struct kf_offset_commit_request_offset_commit_request_topic *in = &q->topics[i];
 
         r->topics[i].name = in->name;
         r->topics[i].topic_id = in->topic_id;
-        r->topics[i].partitions =
-            arena_array(call->arena, (size_t)in->partitions_n, sizeof(*r->topics[i].partitions));
-        r->topics[i].partitions_n = in->partitions_n;
+        KF_ALLOC_ARRAY(call->arena, r->topics[i].partitions, in->partitions_n);
         for (int32_t k = 0; k < in->partitions_n; k++) {
             r->topics[i].partitions[k].partition_index = in->partitions[k].partition_index;
             r->topics[i].partitions[k].error_code = error;
@@ -93,15 +89,12 @@ static void txn_commit_error(struct group_call *call, int16_t error)
     const struct kf_txn_offset_commit_request *q = call->request;
     struct kf_txn_offset_commit_response *r = group_call_response(call);
 
-    r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
-    r->topics_n = q->topics_n;
+    KF_ALLOC_ARRAY(call->arena, r->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++) {
         const struct kf_txn_offset_commit_request_txn_offset_commit_request_topic *in = &q->topics[i];
 
         r->topics[i].name = in->name;
-        r->topics[i].partitions = arena_array(call->arena, (size_t)in->partitions_n,
-                                              sizeof(*r->topics[i].partitions));
-        r->topics[i].partitions_n = in->partitions_n;
+        KF_ALLOC_ARRAY(call->arena, r->topics[i].partitions, in->partitions_n);
         for (int32_t k = 0; k < in->partitions_n; k++) {
             r->topics[i].partitions[k].partition_index = in->partitions[k].partition_index;
             r->topics[i].partitions[k].error_code = error;
@@ -118,53 +111,17 @@ static void describe_error(struct group_call *call, int16_t error)
     r->group_state = r->protocol_type = r->protocol_data = str_make("", 0);
 }
 
-static void fetch_error(struct group_call *call, int16_t error)
+/* The other responses have one error code. Those that are entries of a list also name their group. */
+static void set_plain_error(struct group_call *call, int16_t error)
 {
-    struct kf_offset_fetch_response_offset_fetch_response_group *r = group_call_response(call);
+    void *r = group_call_response(call);
+    int16_t *error_code = kf_find_member(responses[call->api], r, "error_code");
+    struct str *group_id = kf_find_member(responses[call->api], r, "group_id");
 
-    r->group_id = call->group_id;
-    r->error_code = error;
-}
-
-static void delete_error(struct group_call *call, int16_t error)
-{
-    struct kf_delete_groups_response_deletable_group_result *r = group_call_response(call);
-
-    r->group_id = call->group_id;
-    r->error_code = error;
-}
-
-static void consumer_describe_error(struct group_call *call, int16_t error)
-{
-    struct kf_consumer_group_describe_response_described_group *r = group_call_response(call);
-
-    r->error_code = error;
-    r->group_id = call->group_id;
-}
-
-static void share_describe_error(struct group_call *call, int16_t error)
-{
-    struct kf_share_group_describe_response_described_group *r = group_call_response(call);
-
-    r->error_code = error;
-    r->group_id = call->group_id;
-}
-
-static void share_offsets_error(struct group_call *call, int16_t error)
-{
-    struct kf_describe_share_group_offsets_response_describe_share_group_offsets_response_group *r =
-        group_call_response(call);
-
-    r->error_code = error;
-    r->group_id = call->group_id;
-}
-
-static void streams_describe_error(struct group_call *call, int16_t error)
-{
-    struct kf_streams_group_describe_response_described_group *r = group_call_response(call);
-
-    r->error_code = error;
-    r->group_id = call->group_id;
+    INVARIANT(error_code);
+    *error_code = error;
+    if (group_id)
+        *group_id = call->group_id;
 }
 
 void group_call_error(struct group_call *call, int16_t error)
@@ -172,71 +129,16 @@ void group_call_error(struct group_call *call, int16_t error)
     call->failed = true;
     call->parts_n = 0;
     call->wanted_topics = NULL;
-    switch (call->api) {
-    case GROUP_JOIN:
+    if (call->api == GROUP_JOIN)
         join_error(call, error);
-        return;
-    case GROUP_SYNC:
-        ((struct kf_sync_group_response *)group_call_response(call))->error_code = error;
-        return;
-    case GROUP_HEARTBEAT:
-        ((struct kf_heartbeat_response *)group_call_response(call))->error_code = error;
-        return;
-    case GROUP_LEAVE:
-        ((struct kf_leave_group_response *)group_call_response(call))->error_code = error;
-        return;
-    case GROUP_OFFSET_COMMIT:
+    else if (call->api == GROUP_OFFSET_COMMIT)
         commit_error(call, error);
-        return;
-    case GROUP_TXN_OFFSET_COMMIT:
+    else if (call->api == GROUP_TXN_OFFSET_COMMIT)
         txn_commit_error(call, error);
-        return;
-    case GROUP_OFFSET_FETCH:
-        fetch_error(call, error);
-        return;
-    case GROUP_OFFSET_DELETE:
-        ((struct kf_offset_delete_response *)group_call_response(call))->error_code = error;
-        return;
-    case GROUP_DESCRIBE:
+    else if (call->api == GROUP_DESCRIBE)
         describe_error(call, error);
-        return;
-    case GROUP_DELETE:
-        delete_error(call, error);
-        return;
-    case GROUP_CONSUMER_HEARTBEAT:
-        ((struct kf_consumer_group_heartbeat_response *)group_call_response(call))->error_code =
-            error;
-        return;
-    case GROUP_CONSUMER_DESCRIBE:
-        consumer_describe_error(call, error);
-        return;
-    case GROUP_SHARE_HEARTBEAT:
-        ((struct kf_share_group_heartbeat_response *)group_call_response(call))->error_code = error;
-        return;
-    case GROUP_SHARE_DESCRIBE:
-        share_describe_error(call, error);
-        return;
-    case GROUP_SHARE_OFFSETS:
-        share_offsets_error(call, error);
-        return;
-    case GROUP_SHARE_ALTER:
-        ((struct kf_alter_share_group_offsets_response *)group_call_response(call))->error_code =
-            error;
-        return;
-    case GROUP_SHARE_FORGET:
-        ((struct kf_delete_share_group_offsets_response *)group_call_response(call))->error_code =
-            error;
-        return;
-    case GROUP_STREAMS_HEARTBEAT:
-        ((struct kf_streams_group_heartbeat_response *)group_call_response(call))->error_code =
-            error;
-        return;
-    case GROUP_STREAMS_DESCRIBE:
-        streams_describe_error(call, error);
-        return;
-    case GROUP_APIS:
-        return;
-    }
+    else
+        set_plain_error(call, error);
 }
 
 void call_park(struct group_call *call, struct group_call **place)

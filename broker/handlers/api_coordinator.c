@@ -124,9 +124,7 @@ void api_find_coordinator(struct broker *b, struct request *r)
         if (!m->error_code)
             m->error_message = str_of("NONE"); /* as Kafka says it in these versions */
     } else {
-        m->coordinators =
-            arena_array(r->arena, (size_t)q->coordinator_keys_n, sizeof(*m->coordinators));
-        m->coordinators_n = q->coordinator_keys_n;
+        KF_ALLOC_ARRAY(r->arena, m->coordinators, q->coordinator_keys_n);
     }
     for (int32_t i = 0; i < m->coordinators_n; i++) {
         kf_init(&kf_find_coordinator_response_coordinator_schema, &m->coordinators[i]);

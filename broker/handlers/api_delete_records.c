@@ -193,14 +193,12 @@ void api_delete_records(struct broker *b, struct request *r)
     d->b = b;
     d->r = r;
     d->m = m;
-    m->topics = arena_array(r->arena, (size_t)q->topics_n, sizeof(*m->topics));
-    m->topics_n = q->topics_n;
+    KF_ALLOC_ARRAY(r->arena, m->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++) {
         int32_t n = q->topics[i].partitions_n;
 
         m->topics[i].name = q->topics[i].name;
-        m->topics[i].partitions_n = n;
-        m->topics[i].partitions = arena_array(r->arena, (size_t)n, sizeof(*m->topics[i].partitions));
+        KF_ALLOC_ARRAY(r->arena, m->topics[i].partitions, n);
     }
     d->q = q;
     d->steps = (struct request_steps){ .step = delete_next, .finish = finish_deleting };

@@ -94,14 +94,12 @@ void api_describe_producers(struct broker *b, struct request *r)
     if (!q)
         return;
     m = MESSAGE_NEW(r->arena, kf_describe_producers_response);
-    m->topics_n = q->topics_n;
-    m->topics = arena_array(r->arena, (size_t)q->topics_n, sizeof(*m->topics));
+    KF_ALLOC_ARRAY(r->arena, m->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++) {
         int32_t n = q->topics[i].partition_indexes_n;
 
         m->topics[i].name = q->topics[i].name;
-        m->topics[i].partitions_n = n;
-        m->topics[i].partitions = arena_array(r->arena, (size_t)n, sizeof(*m->topics[i].partitions));
+        KF_ALLOC_ARRAY(r->arena, m->topics[i].partitions, n);
     }
     d = arena_new(r->arena, struct describing);
     *d = (struct describing){ .b = b, .r = r, .q = q, .m = m,

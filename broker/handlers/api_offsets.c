@@ -432,13 +432,10 @@ static struct kf_list_offsets_response *empty_answer(struct request *r,
 {
     struct kf_list_offsets_response *m = MESSAGE_NEW(r->arena, kf_list_offsets_response);
 
-    m->topics = arena_array(r->arena, (size_t)q->topics_n, sizeof(*m->topics));
-    m->topics_n = q->topics_n;
+    KF_ALLOC_ARRAY(r->arena, m->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++) {
         m->topics[i].name = q->topics[i].name;
-        m->topics[i].partitions_n = q->topics[i].partitions_n;
-        m->topics[i].partitions = arena_array(r->arena, (size_t)q->topics[i].partitions_n,
-                                              sizeof(*m->topics[i].partitions));
+        KF_ALLOC_ARRAY(r->arena, m->topics[i].partitions, q->topics[i].partitions_n);
     }
     return m;
 }
@@ -533,14 +530,12 @@ void api_offset_for_leader_epoch(struct broker *b, struct request *r)
     if (!q)
         return;
     m = MESSAGE_NEW(r->arena, kf_offset_for_leader_epoch_response);
-    m->topics = arena_array(r->arena, (size_t)q->topics_n, sizeof(*m->topics));
-    m->topics_n = q->topics_n;
+    KF_ALLOC_ARRAY(r->arena, m->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++) {
         int32_t n = q->topics[i].partitions_n;
 
         m->topics[i].topic = q->topics[i].topic;
-        m->topics[i].partitions_n = n;
-        m->topics[i].partitions = arena_array(r->arena, (size_t)n, sizeof(*m->topics[i].partitions));
+        KF_ALLOC_ARRAY(r->arena, m->topics[i].partitions, n);
     }
     l = arena_new(r->arena, struct epoch_listing);
     *l = (struct epoch_listing){ .next_turn.fire = resume_epochs, .b = b, .r = r, .q = q, .m = m };

@@ -702,8 +702,7 @@ void api_produce(struct broker *b, struct request *r)
     p->who = allow_asker(b, r);
     p->m = MESSAGE_NEW(r->arena, kf_produce_response);
     p->m->throttle_time_ms = throttle(b, r);
-    p->m->responses_n = p->q->topic_data_n;
-    p->m->responses = arena_array(r->arena, (size_t)p->q->topic_data_n, sizeof(*p->m->responses));
+    KF_ALLOC_ARRAY(r->arena, p->m->responses, p->q->topic_data_n);
     p->unknown.known = producers_known;
     list_init(&p->unknown.node);
     list_init(&p->blocked.by_partition);

@@ -107,8 +107,7 @@ static void put_topic(struct listing *l, struct str name, int32_t operations, in
     if (from > t->partitions_n) /* a cursor behind the end: there is no more */
         from = t->partitions_n;
     n = t->partitions_n - from < l->left ? t->partitions_n - from : l->left;
-    out->partitions = arena_array(l->r->arena, (size_t)n, sizeof(*out->partitions));
-    out->partitions_n = n;
+    KF_ALLOC_ARRAY(l->r->arena, out->partitions, n);
     for (int32_t i = 0; i < n; i++)
         put_partition(l, &t->partitions[from + i], from + i, &out->partitions[i]);
     l->left -= n;

@@ -226,9 +226,8 @@ static void resume_after_read(struct preload_wait *w)
 void lag_prober_start(struct lag_prober *p, struct broker *b, const struct kf_list_offsets_request *request,
                       struct arena *a, void (*done)(struct lag_prober *p))
 {
-    struct kf_list_offsets_response *m = arena_new(a, struct kf_list_offsets_response);
+    struct kf_list_offsets_response *m = MESSAGE_NEW(a, kf_list_offsets_response);
 
-    kf_init(&kf_list_offsets_response_schema, m);
     m->topics = arena_array(a, (size_t)request->topics_n + 1, sizeof(*m->topics));
     m->topics_n = request->topics_n;
     *p = (struct lag_prober){ .b = b, .request = request, .response = m, .done = done, .arena = a,

@@ -1,11 +1,10 @@
 #include "broker/net/throttle_field.h"
 
 #include "api/kafka/fields.h"
-#include "broker/security/refusal.h"
 
 static const struct kf_field *find_field(const struct kf_schema *s, int16_t version)
 {
-    const struct kf_field *f = refusal_field(s, "throttle_time_ms");
+    const struct kf_field *f = kf_find_field(s, "throttle_time_ms");
 
     return f && f->since <= version && version <= f->until ? f : NULL;
 }

@@ -2,7 +2,6 @@
 
 #include "api/kafka/api_keys.h"
 #include "api/kafka/fields.h"
-#include "broker/security/refusal.h"
 #include "tests/lib/test.h"
 
 enum { THROTTLE_MS = 0x01020304 };
@@ -10,7 +9,7 @@ enum { THROTTLE_MS = 0x01020304 };
 static void check_version(const struct kf_api *api, int16_t version)
 {
     const struct kf_schema *s = api->response;
-    const struct kf_field *f = refusal_field(s, "throttle_time_ms");
+    const struct kf_field *f = kf_find_field(s, "throttle_time_ms");
     bool has_field = f && version >= f->since;
     OWNED_ARENA a = { 0 };
     OWNED_BUF body = { 0 };

@@ -29,20 +29,6 @@ static void on_timer(struct loop_timer *t)
     step(container_of(t, struct broker, life_timer), (struct life_event){ .kind = LIFE_TIMER });
 }
 
-static bool registration_elsewhere(const void *answer)
-{
-    const struct kf_broker_registration_response *m = answer;
-
-    return m->error_code == KF_ERR_NOT_CONTROLLER;
-}
-
-static bool heartbeat_elsewhere(const void *answer)
-{
-    const struct kf_broker_heartbeat_response *m = answer;
-
-    return m->error_code == KF_ERR_NOT_CONTROLLER;
-}
-
 /* Whether the image holds the registration of this very process. */
 static bool is_registered(const struct broker *b)
 {
@@ -182,7 +168,7 @@ static void send_registration(struct broker *b)
     put_features(b, q);
     (void)link_send(b->link, &(struct link_call){
         .api_key = KF_API_BROKER_REGISTRATION, .message = q, .timeout_ms = CALL_MS_MAX,
-        .elsewhere = registration_elsewhere, .done = registration_done, .ctx = b,
+        .done = registration_done, .ctx = b,
     });
 }
 
@@ -236,7 +222,7 @@ static void register_after(struct broker *b)
     q->want_shut_down = true;
     (void)link_send(b->link, &(struct link_call){
         .api_key = KF_API_BROKER_HEARTBEAT, .message = q, .timeout_ms = CALL_MS_MAX,
-        .elsewhere = heartbeat_elsewhere, .done = farewell_done, .ctx = b,
+        .done = farewell_done, .ctx = b,
     });
 }
 
@@ -266,7 +252,7 @@ static void send_heartbeat(struct broker *b)
     q->want_shut_down = lifecycle_wants_stop(&b->life);
     (void)link_send(b->link, &(struct link_call){
         .api_key = KF_API_BROKER_HEARTBEAT, .message = q, .timeout_ms = CALL_MS_MAX,
-        .elsewhere = heartbeat_elsewhere, .done = heartbeat_done, .ctx = b,
+        .done = heartbeat_done, .ctx = b,
     });
 }
 

@@ -41,8 +41,8 @@ static struct item_fields find_item_fields(const struct kf_field *items, const c
 {
     if (items->kind == KF_STRING)
         return (struct item_fields){ 0 };
-    return (struct item_fields){ refusal_field(items->of, name), refusal_field(items->of, "topic_id"),
-                                 refusal_field(items->of, "resource_type") };
+    return (struct item_fields){ kf_find_field(items->of, name), kf_find_field(items->of, "topic_id"),
+                                 kf_find_field(items->of, "resource_type") };
 }
 
 /* Of what a config's resource is: its type for ACLs, 0 when there is none. */
@@ -124,7 +124,7 @@ struct items {
 static struct items look_at_items(const struct judging *j, uint8_t *request)
 {
     const struct judge_rule *r = j->rule;
-    struct items x = { .field = refusal_field(j->api->request, r->items) };
+    struct items x = { .field = kf_find_field(j->api->request, r->items) };
     struct item_fields fields;
     struct str *names;
     int32_t n;
@@ -217,18 +217,11 @@ const void *judge_request(struct judging *j, void *request)
 
         if (q->operation &&
             !is_allowed(j, q, q->type,
-                        q->name ? text_at(refusal_field(j->api->request, q->name), request)
+                        q->name ? text_at(kf_find_field(j->api->request, q->name), request)
                                 : (struct str){ 0 }))
             return judge_refuse(j, request, judge_error(q->type));
     }
     return r->items ? judge_items(j, request) : NULL;
-}
-
-static int16_t own_error(const struct kf_api *api, const uint8_t *answer)
-{
-    const struct kf_field *f = refusal_field(api->response, "error_code");
-
-    return f ? *(const int16_t *)(const void *)(answer + f->offset) : KF_ERR_NONE;
 }
 
 const void *judge_answer(struct judging *j, const void *answer)
@@ -238,7 +231,7 @@ const void *judge_answer(struct judging *j, const void *answer)
     if (!j->refused && !j->rule->answer)
         return answer;
     copy = memcpy(arena_alloc(j->arena, j->api->response->size), answer, j->api->response->size);
-    if (own_error(j->api, copy))
+    if (kf_get_error(j->api->response, copy))
         return copy;
     if (j->rule->answer)
         j->rule->answer(j, copy);
@@ -249,7 +242,7 @@ const void *judge_answer(struct judging *j, const void *answer)
 
 void judge_show(struct judging *j, void *answer, const char *items, struct judge_question q)
 {
-    const struct kf_field *f = refusal_field(j->api->response, items);
+    const struct kf_field *f = kf_find_field(j->api->response, items);
     int32_t *n = (int32_t *)(void *)((uint8_t *)answer + f->count_offset), kept = 0;
     uint8_t *v = *(uint8_t **)(void *)((uint8_t *)answer + f->offset);
     struct item_fields fields = find_item_fields(f, q.name);

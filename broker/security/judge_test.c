@@ -190,7 +190,7 @@ static void every_api_can_be_refused(void **state)
         void *q = message_new(&a, api->request, api->request->size);
 
         for (int each = 0; each < 2; each++) {
-            const struct kf_field *error = refusal_field(api->response, "error_code");
+            const struct kf_field *error = kf_find_field(api->response, "error_code");
             uint8_t *m = refusal_new(&a, api, api->max, q,
                                      KF_ERR_CLUSTER_AUTHORIZATION_FAILED, each);
             struct buf b = { 0 };

@@ -18,16 +18,6 @@ const char *refusal_text(int16_t error)
     }
 }
 
-const struct kf_field *refusal_field(const struct kf_schema *s, const char *name)
-{
-    const struct kf_fields *fields = s->fields();
-
-    for (unsigned i = 0; i < fields->n; i++)
-        if (strcmp(fields->v[i].name, name) == 0)
-            return &fields->v[i];
-    return NULL;
-}
-
 static bool is_one_of(const char *name, const char *const *names, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -81,7 +71,7 @@ static bool says(const struct kf_schema *s)
 
 static const struct kf_field *array_for(const struct kf_schema *from, const char *name)
 {
-    const struct kf_field *same = refusal_field(from, name);
+    const struct kf_field *same = kf_find_field(from, name);
     const struct kf_fields *fields = from->fields();
 
     if (same && same->is_array)
@@ -144,7 +134,7 @@ static const struct plan *plan_struct(const struct making *m, const struct kf_sc
     struct plan *p = plan_new(m, to);
 
     for (const struct kf_field *f = to->fields()->v; f->name; f++) {
-        const struct kf_field *same = f->is_array ? array_for(from, f->name) : refusal_field(from, f->name);
+        const struct kf_field *same = f->is_array ? array_for(from, f->name) : kf_find_field(from, f->name);
 
         if (f->since > m->version || f->until < m->version)
             continue;
@@ -195,7 +185,7 @@ static void mirror(struct arena *a, const struct plan *p, const uint8_t *in, uin
 void *refusal_new(struct arena *a, const struct kf_api *api, int16_t version, const void *request,
                   int16_t error, bool each)
 {
-    const struct kf_field *own = refusal_field(api->response, "error_code");
+    const struct kf_field *own = kf_find_field(api->response, "error_code");
     struct making making = { a, version, error, !own || each };
     uint8_t *m = arena_alloc(a, api->response->size);
 

@@ -19,7 +19,4 @@ void refusal_merge(struct arena *a, const struct kf_api *api, void *to, const vo
 /* "Topic authorization failed."; NULL for an error that is of another kind. */
 const char *refusal_text(int16_t error);
 
-/* NULL when the schema has no such field. */
-const struct kf_field *refusal_field(const struct kf_schema *s, const char *name);
-
 #endif

@@ -1,6 +1,8 @@
 #include "broker/server/controller_link.h"
 
 #include "api/kafka/channel.h"
+#include "api/kafka/errors.h"
+#include "api/kafka/fields.h"
 #include "api/kafka/msg/api_versions.h"
 #include "common/backoff.h"
 #include "common/log.h"
@@ -94,6 +96,13 @@ static void repeat(struct link_request *q)
     loop_timer_in(q->link->loop, &q->link->timer, BACKOFF_MS_MIN);
 }
 
+static bool says_not_controller(const struct link_call *c, const void *answer)
+{
+    if (c->elsewhere)
+        return c->elsewhere(answer);
+    return kf_get_error(kf_api(c->api_key)->response, answer) == KF_ERR_NOT_CONTROLLER;
+}
+
 static void answered(void *ctx, err_t e, const void *msg, int16_t version)
 {
     struct link_request *q = ctx;
@@ -105,7 +114,7 @@ static void answered(void *ctx, err_t e, const void *msg, int16_t version)
         request_free(q);
     else if (e == ERR_UNSUPPORTED)
         finish(q, e, NULL);
-    else if (e || (q->call.elsewhere && q->call.elsewhere(msg)))
+    else if (e || says_not_controller(&q->call, msg))
         repeat(q);
     else
         finish(q, ERR_OK, msg);

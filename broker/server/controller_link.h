@@ -17,7 +17,7 @@ struct link_call {
     int16_t api_key;
     const void *message;  /* kept until done or link_cancel */
     int64_t timeout_ms;
-    /* Whether the answer says NOT_CONTROLLER: then the call is repeated. */
+    /* Whether the answer says NOT_CONTROLLER: then the call is repeated. NULL: its error_code decides. */
     bool (*elsewhere)(const void *answer);
     /* `answer` is the decoded response, NULL when `e`; borrowed for the call. */
     void (*done)(void *ctx, err_t e, const void *answer);

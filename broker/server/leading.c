@@ -108,12 +108,9 @@ static void put_isr(struct leading *g, const struct leader_proposal *n, bool epo
                     struct kf_alter_partition_request_partition_data *ret)
 {
     if (epochs) {
-        ret->new_isr_with_epochs_n = n->isr_n;
-        ret->new_isr_with_epochs = arena_array(&g->arena, (size_t)n->isr_n,
-                                               sizeof(*ret->new_isr_with_epochs));
+        KF_ALLOC_ARRAY(&g->arena, ret->new_isr_with_epochs, n->isr_n);
     } else {
-        ret->new_isr_n = n->isr_n;
-        ret->new_isr = arena_array(&g->arena, (size_t)n->isr_n, sizeof(*ret->new_isr));
+        KF_ALLOC_ARRAY(&g->arena, ret->new_isr, n->isr_n);
     }
     for (int32_t i = 0; i < n->isr_n; i++) {
         if (epochs) {
@@ -173,13 +170,6 @@ static struct kf_alter_partition_request *request_of_all(struct leading *g)
         n++;
     }
     return q;
-}
-
-static bool elsewhere(const void *answer)
-{
-    const struct kf_alter_partition_response *m = answer;
-
-    return m->error_code == KF_ERR_NOT_CONTROLLER;
 }
 
 static void log_isr(const struct partition *p)
@@ -290,7 +280,7 @@ static void send_now(struct leading *g)
     }
     g->call = link_send(g->b->link, &(struct link_call){
         .api_key = KF_API_ALTER_PARTITION, .message = q, .timeout_ms = CALL_MS_MAX,
-        .elsewhere = elsewhere, .done = altered, .ctx = g,
+        .done = altered, .ctx = g,
     });
 }
 

@@ -14,13 +14,6 @@ void producer_ids_init(struct broker *b)
     list_init(&b->producer_ids.waiting);
 }
 
-static bool elsewhere(const void *answer_)
-{
-    const struct kf_allocate_producer_ids_response *m = answer_;
-
-    return m->error_code == KF_ERR_NOT_CONTROLLER;
-}
-
 static void finish(struct producer_id_wait *w, int16_t error, int64_t id)
 {
     list_remove(&w->node);
@@ -87,7 +80,7 @@ static void ask(struct broker *b)
     q->broker_epoch = b->life.epoch;
     (void)link_send(b->link, &(struct link_call){
         .api_key = KF_API_ALLOCATE_PRODUCER_IDS, .message = q, .timeout_ms = ALLOCATE_MS_MAX,
-        .elsewhere = elsewhere, .done = allocated, .ctx = b,
+        .done = allocated, .ctx = b,
     });
 }
 

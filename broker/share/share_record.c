@@ -76,8 +76,7 @@ void share_record_put_snapshot(const struct share_key *k, const struct share_kep
     v.delivery_complete_count = kept->complete_n;
     v.create_timestamp = kept->created_ms;
     v.write_timestamp = kept->written_ms;
-    v.state_batches_n = kept->batches.n;
-    v.state_batches = arena_array(&a, (size_t)kept->batches.n, sizeof(*v.state_batches));
+    KF_ALLOC_ARRAY(&a, v.state_batches, kept->batches.n);
     for (int32_t i = 0; i < kept->batches.n; i++) {
         const struct share_batch *b = &kept->batches.v[i];
 
@@ -102,8 +101,7 @@ void share_record_put_update(const struct share_key *k, int32_t snapshot_epoch,
     v.leader_epoch = w->leader_epoch;
     v.start_offset = w->start;
     v.delivery_complete_count = w->complete_n;
-    v.state_batches_n = w->batches_n;
-    v.state_batches = arena_array(&a, (size_t)w->batches_n, sizeof(*v.state_batches));
+    KF_ALLOC_ARRAY(&a, v.state_batches, w->batches_n);
     for (int32_t i = 0; i < w->batches_n; i++) {
         const struct share_batch *b = &w->batches[i];
 

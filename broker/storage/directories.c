@@ -355,13 +355,6 @@ static struct kf_assign_replicas_to_dirs_request *request_of_all(struct director
     return q;
 }
 
-static bool elsewhere(const void *answer)
-{
-    const struct kf_assign_replicas_to_dirs_response *m = answer;
-
-    return m->error_code == KF_ERR_NOT_CONTROLLER;
-}
-
 static void log_refusals(const directory_in *d)
 {
     for (int32_t t = 0; t < d->topics_n; t++)
@@ -413,7 +406,7 @@ static void send_now(struct directories *d)
         return;
     d->call = link_send(d->b->link, &(struct link_call){
         .api_key = KF_API_ASSIGN_REPLICAS_TO_DIRS, .message = request_of_all(d),
-        .timeout_ms = CALL_MS_MAX, .elsewhere = elsewhere, .done = assigned_done, .ctx = d,
+        .timeout_ms = CALL_MS_MAX, .done = assigned_done, .ctx = d,
     });
 }
 

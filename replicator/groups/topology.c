@@ -60,8 +60,7 @@ static void add_topic(struct topology *t, const json_t *copied)
     t->topics_n++;
     topic->names[REPLICATOR_SOURCE] = described->name;
     topic->names[REPLICATOR_TARGET] = arena_str(&t->arena, target_name);
-    topic->partitions_n = described->partitions_n;
-    topic->partitions = arena_array(&t->arena, (size_t)topic->partitions_n, sizeof(*topic->partitions));
+    KF_ALLOC_ARRAY(&t->arena, topic->partitions, described->partitions_n);
     for (int32_t i = 0; i < topic->partitions_n; i++)
         topic->partitions[i] = (struct replicated_partition){ .topic = topic, .index = i };
     fill_side(t, topic, REPLICATOR_SOURCE);

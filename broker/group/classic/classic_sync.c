@@ -191,8 +191,7 @@ static bool leave_all(struct step *s, struct group *group, const struct kf_leave
 {
     bool any = false;
 
-    r->members = arena_array(a, (size_t)q->members_n, sizeof(*r->members));
-    r->members_n = q->members_n;
+    KF_ALLOC_ARRAY(a, r->members, q->members_n);
     for (int32_t i = 0; i < q->members_n; i++) {
         r->members[i].member_id = q->members[i].member_id;
         r->members[i].group_instance_id = q->members[i].group_instance_id;

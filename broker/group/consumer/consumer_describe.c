@@ -24,8 +24,7 @@ static topic_out *put_topics(const struct step *s, struct arena *a, const struct
             continue;
         out->topic_id = t->id;
         out->topic_name = str_of(t->name);
-        out->partitions_n = from->topics[i].n;
-        out->partitions = arena_array(a, (size_t)from->topics[i].n, sizeof(int32_t));
+        KF_ALLOC_ARRAY(a, out->partitions, from->topics[i].n);
         memcpy(out->partitions, from->topics[i].partitions,
                (size_t)from->topics[i].n * sizeof(int32_t));
         (*ret_n)++;

@@ -212,8 +212,7 @@ static void keep_member(struct arena *a, const struct consumer_member *m, struct
     int32_t n = m->info.protocols.n;
 
     ret->id = arena_str(a, m->id);
-    ret->q.protocols = arena_array(a, (size_t)n, sizeof(*ret->q.protocols));
-    ret->q.protocols_n = n;
+    KF_ALLOC_ARRAY(a, ret->q.protocols, n);
     for (int32_t i = 0; i < n; i++) {
         struct slice from = m->info.protocols.p[i].metadata;
         struct str copy = arena_str(a, str_make((const char *)from.p, from.n));

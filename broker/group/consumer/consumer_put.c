@@ -12,9 +12,7 @@ static classic_value *classic_value_of(const struct consumer_info *i, struct are
     classic_value *c = arena_new(a, classic_value);
 
     c->session_timeout_ms = i->session_timeout_ms;
-    c->supported_protocols =
-        arena_array(a, (size_t)i->protocols.n, sizeof(*c->supported_protocols));
-    c->supported_protocols_n = i->protocols.n;
+    KF_ALLOC_ARRAY(a, c->supported_protocols, i->protocols.n);
     for (int32_t k = 0; k < i->protocols.n; k++) {
         c->supported_protocols[k].name = i->protocols.p[k].name;
         c->supported_protocols[k].metadata = i->protocols.p[k].metadata;

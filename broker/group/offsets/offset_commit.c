@@ -181,8 +181,7 @@ static void commit_topic(struct step *s, const struct group_call *call, topic_in
 
     out->name = in->name;
     out->topic_id = in->topic_id;
-    out->partitions = arena_array(call->arena, (size_t)in->partitions_n, sizeof(*out->partitions));
-    out->partitions_n = in->partitions_n;
+    KF_ALLOC_ARRAY(call->arena, out->partitions, in->partitions_n);
     for (int32_t i = 0; i < in->partitions_n; i++) {
         int16_t error = partition_error(s, call, t, &in->partitions[i]);
 
@@ -214,8 +213,7 @@ void offset_commit_topics(struct step *s, const struct group_call *call, commit_
     for (int32_t i = 0; i < q->topics_n; i++)
         partitions += (size_t)q->topics[i].partitions_n;
     accepted = arena_array(call->arena, partitions, sizeof(*accepted));
-    r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
-    r->topics_n = q->topics_n;
+    KF_ALLOC_ARRAY(call->arena, r->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++)
         commit_topic(s, call, &q->topics[i], refused, &r->topics[i], accepted, &accepted_n);
     put_accepted(s, q, accepted, accepted_n);

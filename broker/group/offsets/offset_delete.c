@@ -26,8 +26,7 @@ static void delete_topic(struct step *s, const struct group *group, topic_in *in
                          struct arena *a, topic_out *out)
 {
     out->name = in->name;
-    out->partitions_n = in->partitions_n;
-    out->partitions = arena_array(a, (size_t)in->partitions_n, sizeof(*out->partitions));
+    KF_ALLOC_ARRAY(a, out->partitions, in->partitions_n);
     for (int32_t i = 0; i < in->partitions_n; i++) {
         int32_t partition = in->partitions[i].partition_index;
 
@@ -67,8 +66,7 @@ void offset_delete_call(struct step *s, struct group_call *call)
     }
     s->out->group = group;
     r = group_call_response(call);
-    r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
-    r->topics_n = q->topics_n;
+    KF_ALLOC_ARRAY(call->arena, r->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++)
         delete_topic(s, group, &q->topics[i], group_subscribes(&subscribed, q->topics[i].name), call->arena,
                      &r->topics[i]);

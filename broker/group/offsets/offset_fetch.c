@@ -60,9 +60,7 @@ static void fetch_topic(const struct step *s, const struct group *group, const s
 
     out->name = in->name;
     out->topic_id = in->topic_id;
-    out->partitions_n = in->partition_indexes_n;
-    out->partitions =
-        arena_array(call->arena, (size_t)in->partition_indexes_n, sizeof(*out->partitions));
+    KF_ALLOC_ARRAY(call->arena, out->partitions, in->partition_indexes_n);
     for (int32_t i = 0; i < in->partition_indexes_n; i++) {
         const struct offset_entry *e =
             group && name.p ? offsets_get(&group->offsets, name, in->partition_indexes[i]) : NULL;
@@ -90,8 +88,7 @@ static void fetch_stored(const struct step *s, const struct group *group, const 
     out = &r->topics[r->topics_n++];
     out->name = arena_str(call->arena, t->topic);
     out->topic_id = known ? known->id : (struct uuid){ 0 };
-    out->partitions_n = t->n;
-    out->partitions = arena_array(call->arena, (size_t)t->n, sizeof(*out->partitions));
+    KF_ALLOC_ARRAY(call->arena, out->partitions, t->n);
     for (int32_t i = 0; i < t->n; i++) {
         if (!is_unstable(call, group, t->topic, t->entries[i].partition)) {
             put_entry(call->arena, &t->entries[i], &out->partitions[i]);
@@ -150,8 +147,7 @@ void offset_fetch_call(struct step *s, struct group_call *call)
     if (q->topics_n < 0) {
         fetch_all(s, group, call, r);
     } else {
-        r->topics = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->topics));
-        r->topics_n = q->topics_n;
+        KF_ALLOC_ARRAY(call->arena, r->topics, q->topics_n);
         for (int32_t i = 0; i < q->topics_n; i++)
             fetch_topic(s, group, call, &repeats, &q->topics[i], &r->topics[i]);
         repeats_done(&repeats);

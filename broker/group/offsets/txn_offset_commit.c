@@ -11,8 +11,7 @@ static void copy_topic(struct arena *a, txn_topic_in *in, topic_in *out)
 {
     kf_init(&kf_offset_commit_request_offset_commit_request_topic_schema, out);
     out->name = in->name;
-    out->partitions_n = in->partitions_n;
-    out->partitions = arena_array(a, (size_t)in->partitions_n, sizeof(*out->partitions));
+    KF_ALLOC_ARRAY(a, out->partitions, in->partitions_n);
     for (int32_t i = 0; i < in->partitions_n; i++) {
         kf_init(&kf_offset_commit_request_offset_commit_request_partition_schema, &out->partitions[i]);
         out->partitions[i].partition_index = in->partitions[i].partition_index;
@@ -32,8 +31,7 @@ static struct kf_offset_commit_request *plain(struct arena *a, txn_in *q)
     ret->generation_id_or_member_epoch = q->generation_id;
     ret->member_id = q->member_id;
     ret->group_instance_id = q->group_instance_id;
-    ret->topics_n = q->topics_n;
-    ret->topics = arena_array(a, (size_t)q->topics_n, sizeof(*ret->topics));
+    KF_ALLOC_ARRAY(a, ret->topics, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++)
         copy_topic(a, &q->topics[i], &ret->topics[i]);
     return ret;
@@ -42,14 +40,12 @@ static struct kf_offset_commit_request *plain(struct arena *a, txn_in *q)
 static void copy_results(struct arena *a, const struct kf_offset_commit_response *from,
                          struct kf_txn_offset_commit_response *to)
 {
-    to->topics_n = from->topics_n;
-    to->topics = arena_array(a, (size_t)from->topics_n, sizeof(*to->topics));
+    KF_ALLOC_ARRAY(a, to->topics, from->topics_n);
     for (int32_t i = 0; i < from->topics_n; i++) {
         txn_topic_out *t = &to->topics[i];
 
         t->name = from->topics[i].name;
-        t->partitions_n = from->topics[i].partitions_n;
-        t->partitions = arena_array(a, (size_t)t->partitions_n, sizeof(*t->partitions));
+        KF_ALLOC_ARRAY(a, t->partitions, from->topics[i].partitions_n);
         for (int32_t k = 0; k < t->partitions_n; k++) {
             t->partitions[k].partition_index = from->topics[i].partitions[k].partition_index;
             t->partitions[k].error_code = from->topics[i].partitions[k].error_code;

@@ -89,8 +89,7 @@ static void describe_share_member(const struct step *s, const struct share_group
         to->topic_id = t->id;
         to->topic_name =
             arena_str(a, known ? str_of(known->name) : share_topic_name(k, &t->id));
-        to->partitions_n = t->n;
-        to->partitions = arena_array(a, (size_t)t->n, sizeof(int32_t));
+        KF_ALLOC_ARRAY(a, to->partitions, t->n);
         memcpy(to->partitions, t->partitions, (size_t)t->n * sizeof(int32_t));
     }
 }
@@ -315,8 +314,7 @@ static void alter_topic(struct step *s, struct group_call *call, alter_topic_in 
     to->topic_name = in->topic_name;
     if (t)
         to->topic_id = t->id;
-    to->partitions_n = in->partitions_n;
-    to->partitions = arena_array(call->arena, (size_t)in->partitions_n, sizeof(*to->partitions));
+    KF_ALLOC_ARRAY(call->arena, to->partitions, in->partitions_n);
     for (int32_t i = 0; i < in->partitions_n; i++) {
         int32_t index = in->partitions[i].partition_index;
 
@@ -351,8 +349,7 @@ void share_alter_call(struct step *s, struct group_call *call)
         return;
     }
     r = group_call_response(call);
-    r->responses_n = q->topics_n;
-    r->responses = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->responses));
+    KF_ALLOC_ARRAY(call->arena, r->responses, q->topics_n);
     for (int32_t t = 0; t < q->topics_n; t++)
         alter_topic(s, call, &q->topics[t], &r->responses[t], &parts);
     changed = assignment_build(&parts);
@@ -419,8 +416,7 @@ static void put_forgotten(struct step *s, struct group *group, const struct assi
 static void forget_named(struct step *s, struct group_call *call, const struct share_group *k,
                          forget_in *q, forget_out *r, struct assignment *topics)
 {
-    r->responses = arena_array(call->arena, (size_t)q->topics_n, sizeof(*r->responses));
-    r->responses_n = q->topics_n;
+    KF_ALLOC_ARRAY(call->arena, r->responses, q->topics_n);
     for (int32_t i = 0; i < q->topics_n; i++) {
         const struct topic_state *t = image_topic(s->c->image, q->topics[i].topic_name);
 

@@ -421,8 +421,7 @@ static void put_assignment(struct arena *a, const struct assignment *from, beat_
         topic_out *out = &r->assignment->topic_partitions[r->assignment->topic_partitions_n++];
 
         out->topic_id = from->topics[i].id;
-        out->partitions_n = from->topics[i].n;
-        out->partitions = arena_array(a, (size_t)from->topics[i].n, sizeof(int32_t));
+        KF_ALLOC_ARRAY(a, out->partitions, from->topics[i].n);
         memcpy(out->partitions, from->topics[i].partitions,
                (size_t)from->topics[i].n * sizeof(int32_t));
     }

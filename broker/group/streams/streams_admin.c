@@ -206,8 +206,7 @@ static described_topology *put_topology(struct arena *a, const struct streams_gr
     const streams_topology *t = k->topology;
 
     ret->epoch = t->epoch;
-    ret->subtopologies_n = t->subtopologies_n;
-    ret->subtopologies = arena_array(a, (size_t)t->subtopologies_n, sizeof(*ret->subtopologies));
+    KF_ALLOC_ARRAY(a, ret->subtopologies, t->subtopologies_n);
     for (int32_t i = 0; i < t->subtopologies_n; i++) {
         const streams_subtopology *in = &t->subtopologies[i];
         described_subtopology *out = &ret->subtopologies[i];

@@ -399,8 +399,7 @@ static void put_missing(struct plan *p, const struct internal *i)
     out->name = i->info->name;
     out->num_partitions = i->partitions;
     out->replication_factor = i->info->replication_factor ? i->info->replication_factor : -1;
-    out->configs_n = i->info->topic_configs_n;
-    out->configs = arena_array(p->a, (size_t)out->configs_n, sizeof(*out->configs));
+    KF_ALLOC_ARRAY(p->a, out->configs, i->info->topic_configs_n);
     for (int32_t k = 0; k < out->configs_n; k++) {
         out->configs[k].name = i->info->topic_configs[k].key;
         out->configs[k].value = i->info->topic_configs[k].value;

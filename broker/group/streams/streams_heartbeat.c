@@ -367,8 +367,7 @@ static void put_statuses(struct streams_beat *b, beat_in *q, beat_out *r)
         streams_say(b, STREAMS_SHUTDOWN_APPLICATION,
                     arena_printf(b->call->arena, "Member %.*s requested a shutdown of the whole application.",
                                  STR_ARG(by)));
-    r->status_n = b->statuses_n;
-    r->status = arena_array(b->call->arena, (size_t)b->statuses_n, sizeof(*r->status));
+    KF_ALLOC_ARRAY(b->call->arena, r->status, b->statuses_n);
     if (b->statuses_n)
         memcpy(r->status, b->statuses, (size_t)b->statuses_n * sizeof(*r->status));
 }

@@ -282,8 +282,7 @@ void *tasks_write_epochs(struct arena *a, const struct tasks *t, enum task_kind 
         ret[i].partitions_n = plain[i].partitions_n;
         if (kind != TASKS_ACTIVE)
             continue;
-        ret[i].assignment_epochs_n = plain[i].partitions_n;
-        ret[i].assignment_epochs = arena_array(a, (size_t)plain[i].partitions_n, sizeof(int32_t));
+        KF_ALLOC_ARRAY(a, ret[i].assignment_epochs, plain[i].partitions_n);
         for (int32_t k = 0; k < plain[i].partitions_n; k++)
             ret[i].assignment_epochs[k] = (at++)->epoch;
     }

@@ -18,7 +18,7 @@ void api_join_group(struct broker *b, struct request *r)
     if (!q)
         return;
     if (q->protocols_n <= PROTOCOLS_MAX) {
-        group_ask_simple(b, r, GROUP_JOIN, q->group_id, q, &kf_join_group_response_schema);
+        group_ask_one(b, r, GROUP_JOIN, q->group_id, q, group_asks_reply);
         return;
     }
     m = MESSAGE_NEW(r->arena, kf_join_group_response);
@@ -32,8 +32,7 @@ void api_consumer_group_heartbeat(struct broker *b, struct request *r)
         REQUEST_DECODE(r, kf_consumer_group_heartbeat_request);
 
     if (q)
-        group_ask_simple(b, r, GROUP_CONSUMER_HEARTBEAT, q->group_id, q,
-                         &kf_consumer_group_heartbeat_response_schema);
+        group_ask_one(b, r, GROUP_CONSUMER_HEARTBEAT, q->group_id, q, group_asks_reply);
 }
 
 /* Since version 5 a member says by what protocol it thinks that the group has been balanced. */
@@ -45,7 +44,7 @@ void api_sync_group(struct broker *b, struct request *r)
     if (!q)
         return;
     if (r->api_version < PROTOCOL_SINCE || (q->protocol_type.p && q->protocol_name.p)) {
-        group_ask_simple(b, r, GROUP_SYNC, q->group_id, q, &kf_sync_group_response_schema);
+        group_ask_one(b, r, GROUP_SYNC, q->group_id, q, group_asks_reply);
         return;
     }
     m = MESSAGE_NEW(r->arena, kf_sync_group_response);
@@ -58,7 +57,7 @@ void api_heartbeat(struct broker *b, struct request *r)
     struct kf_heartbeat_request *q = REQUEST_DECODE(r, kf_heartbeat_request);
 
     if (q)
-        group_ask_simple(b, r, GROUP_HEARTBEAT, q->group_id, q, &kf_heartbeat_response_schema);
+        group_ask_one(b, r, GROUP_HEARTBEAT, q->group_id, q, group_asks_reply);
 }
 
 void api_leave_group(struct broker *b, struct request *r)
@@ -66,5 +65,5 @@ void api_leave_group(struct broker *b, struct request *r)
     struct kf_leave_group_request *q = REQUEST_DECODE(r, kf_leave_group_request);
 
     if (q)
-        group_ask_simple(b, r, GROUP_LEAVE, q->group_id, q, &kf_leave_group_response_schema);
+        group_ask_one(b, r, GROUP_LEAVE, q->group_id, q, group_asks_reply);
 }

@@ -10,45 +10,20 @@
 
 typedef struct kf_list_groups_response_listed_group listed;
 
-static void ask_each(struct group_asks *all, const struct str *ids, bool operations)
-{
-    for (int32_t i = 0; i < all->n; i++) {
-        all->asks[i].call.group_id = ids[i];
-        all->asks[i].call.operations = operations;
-    }
-    group_asks_begin(all);
-}
-
-static void reply_described(struct group_asks *all)
-{
-    struct kf_describe_groups_response *m = MESSAGE_NEW(all->r->arena, kf_describe_groups_response);
-
-    m->groups_n = all->n;
-    m->groups = arena_array(all->r->arena, (size_t)all->n, sizeof(*m->groups));
-    for (int32_t i = 0; i < all->n; i++)
-        m->groups[i] =
-            *(const struct kf_describe_groups_response_described_group *)all->asks[i].call.response;
-    request_reply(all->r, &kf_describe_groups_response_schema, m);
-}
-
 void api_describe_groups(struct broker *b, struct request *r)
 {
     struct kf_describe_groups_request *q = REQUEST_DECODE(r, kf_describe_groups_request);
-    struct group_asks *all;
 
-    if (!q)
-        return;
-    all = group_asks_new(b, r, GROUP_DESCRIBE, q->groups_n);
-    all->done = reply_described;
-    ask_each(all, q->groups, q->include_authorized_operations);
+    if (q)
+        group_ask_descriptions(b, r, GROUP_DESCRIBE, q->groups, q->groups_n,
+                               q->include_authorized_operations);
 }
 
 static void reply_deleted(struct group_asks *all)
 {
     struct kf_delete_groups_response *m = MESSAGE_NEW(all->r->arena, kf_delete_groups_response);
 
-    m->results_n = all->n;
-    m->results = arena_array(all->r->arena, (size_t)all->n, sizeof(*m->results));
+    KF_ALLOC_ARRAY(all->r->arena, m->results, all->n);
     for (int32_t i = 0; i < all->n; i++)
         m->results[i] =
             *(const struct kf_delete_groups_response_deletable_group_result *)all->asks[i]
@@ -63,9 +38,11 @@ static void delete_all(struct broker *b, struct request *r, const int16_t *error
     struct group_asks *all = group_asks_new(b, r, GROUP_DELETE, q->groups_names_n);
 
     all->done = reply_deleted;
-    for (int32_t i = 0; i < all->n; i++)
+    for (int32_t i = 0; i < all->n; i++) {
+        all->asks[i].call.group_id = q->groups_names[i];
         all->asks[i].refused = errors[i] == KF_ERR_COORDINATOR_NOT_AVAILABLE ? errors[i] : 0;
-    ask_each(all, q->groups_names, false);
+    }
+    group_asks_begin(all);
 }
 
 void api_delete_groups(struct broker *b, struct request *r)
@@ -76,31 +53,14 @@ void api_delete_groups(struct broker *b, struct request *r)
         share_forget_groups(b, r, q->groups_names, q->groups_names_n, delete_all, q);
 }
 
-static void reply_consumers(struct group_asks *all)
-{
-    struct kf_consumer_group_describe_response *m =
-        MESSAGE_NEW(all->r->arena, kf_consumer_group_describe_response);
-
-    m->groups_n = all->n;
-    m->groups = arena_array(all->r->arena, (size_t)all->n, sizeof(*m->groups));
-    for (int32_t i = 0; i < all->n; i++)
-        m->groups[i] =
-            *(const struct kf_consumer_group_describe_response_described_group *)all->asks[i]
-                 .call.response;
-    request_reply(all->r, &kf_consumer_group_describe_response_schema, m);
-}
-
 void api_consumer_group_describe(struct broker *b, struct request *r)
 {
     struct kf_consumer_group_describe_request *q =
         REQUEST_DECODE(r, kf_consumer_group_describe_request);
-    struct group_asks *all;
 
-    if (!q)
-        return;
-    all = group_asks_new(b, r, GROUP_CONSUMER_DESCRIBE, q->group_ids_n);
-    all->done = reply_consumers;
-    ask_each(all, q->group_ids, q->include_authorized_operations);
+    if (q)
+        group_ask_descriptions(b, r, GROUP_CONSUMER_DESCRIBE, q->group_ids, q->group_ids_n,
+                               q->include_authorized_operations);
 }
 
 /* Upper and lower case are one: the tools write states as they like. */

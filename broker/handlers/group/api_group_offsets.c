@@ -19,8 +19,7 @@ void api_offset_commit(struct broker *b, struct request *r)
     struct kf_offset_commit_request *q = REQUEST_DECODE(r, kf_offset_commit_request);
 
     if (q)
-        group_ask_simple(b, r, GROUP_OFFSET_COMMIT, q->group_id, q,
-                         &kf_offset_commit_response_schema);
+        group_ask_one(b, r, GROUP_OFFSET_COMMIT, q->group_id, q, group_asks_reply);
 }
 
 void api_offset_delete(struct broker *b, struct request *r)
@@ -28,17 +27,15 @@ void api_offset_delete(struct broker *b, struct request *r)
     struct kf_offset_delete_request *q = REQUEST_DECODE(r, kf_offset_delete_request);
 
     if (q)
-        group_ask_simple(b, r, GROUP_OFFSET_DELETE, q->group_id, q,
-                         &kf_offset_delete_response_schema);
+        group_ask_one(b, r, GROUP_OFFSET_DELETE, q->group_id, q, group_asks_reply);
 }
 
 /* ---- OffsetFetch: versions below 8 ask for one group, in other words ---- */
 
 static group_in *group_of_old(struct arena *a, const struct kf_offset_fetch_request *q)
 {
-    group_in *g = arena_new(a, group_in);
+    group_in *g = MESSAGE_NEW(a, kf_offset_fetch_request_offset_fetch_request_group);
 
-    kf_init(&kf_offset_fetch_request_offset_fetch_request_group_schema, g);
     g->group_id = q->group_id;
     g->topics_n = q->topics_n;
     g->topics = arena_array(a, q->topics_n < 0 ? 0 : (size_t)q->topics_n, sizeof(*g->topics));
@@ -52,8 +49,7 @@ static group_in *group_of_old(struct arena *a, const struct kf_offset_fetch_requ
 static void put_old_topic(struct arena *a, const topics_out *in, old_topic_out *out)
 {
     out->name = in->name;
-    out->partitions_n = in->partitions_n;
-    out->partitions = arena_array(a, (size_t)in->partitions_n, sizeof(*out->partitions));
+    KF_ALLOC_ARRAY(a, out->partitions, in->partitions_n);
     for (int32_t i = 0; i < in->partitions_n; i++) {
         out->partitions[i].partition_index = in->partitions[i].partition_index;
         out->partitions[i].committed_offset = in->partitions[i].committed_offset;
@@ -67,14 +63,12 @@ static void put_old_topic(struct arena *a, const topics_out *in, old_topic_out *
 static void put_old_errors(struct arena *a, const group_in *g, int16_t error,
                            struct kf_offset_fetch_response *m)
 {
-    m->topics_n = g->topics_n < 0 ? 0 : g->topics_n;
-    m->topics = arena_array(a, (size_t)m->topics_n, sizeof(*m->topics));
+    KF_ALLOC_ARRAY(a, m->topics, g->topics_n < 0 ? 0 : g->topics_n);
     for (int32_t i = 0; i < m->topics_n; i++) {
         old_topic_out *t = &m->topics[i];
 
         t->name = g->topics[i].name;
-        t->partitions_n = g->topics[i].partition_indexes_n;
-        t->partitions = arena_array(a, (size_t)t->partitions_n, sizeof(*t->partitions));
+        KF_ALLOC_ARRAY(a, t->partitions, g->topics[i].partition_indexes_n);
         for (int32_t k = 0; k < t->partitions_n; k++) {
             t->partitions[k].partition_index = g->topics[i].partition_indexes[k];
             t->partitions[k].committed_offset = t->partitions[k].committed_leader_epoch = -1;
@@ -119,8 +113,7 @@ static void reply_old(struct group_asks *all)
     } else if (g->error_code) {
         put_old_errors(all->r->arena, all->asks[0].call.request, g->error_code, m);
     } else {
-        m->topics_n = g->topics_n;
-        m->topics = arena_array(all->r->arena, (size_t)g->topics_n, sizeof(*m->topics));
+        KF_ALLOC_ARRAY(all->r->arena, m->topics, g->topics_n);
         for (int32_t i = 0; i < g->topics_n; i++)
             put_old_topic(all->r->arena, &g->topics[i], &m->topics[i]);
     }
@@ -131,8 +124,7 @@ static void reply_groups(struct group_asks *all)
 {
     struct kf_offset_fetch_response *m = MESSAGE_NEW(all->r->arena, kf_offset_fetch_response);
 
-    m->groups_n = all->n;
-    m->groups = arena_array(all->r->arena, (size_t)all->n, sizeof(*m->groups));
+    KF_ALLOC_ARRAY(all->r->arena, m->groups, all->n);
     for (int32_t i = 0; i < all->n; i++)
         m->groups[i] = *answer_of(all, i);
     request_reply(all->r, &kf_offset_fetch_response_schema, m);

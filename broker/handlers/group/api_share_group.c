@@ -13,7 +13,6 @@
 #include "broker/coordinator/groups_internal.h"
 #include "broker/coordinator/share_jobs.h"
 
-typedef struct kf_share_group_describe_response_described_group described;
 typedef struct kf_describe_share_group_offsets_response_describe_share_group_offsets_response_group
     offsets_out;
 typedef struct kf_describe_share_group_offsets_response_describe_share_group_offsets_response_partition
@@ -28,36 +27,16 @@ void api_share_group_heartbeat(struct broker *b, struct request *r)
     struct kf_share_group_heartbeat_request *q = REQUEST_DECODE(r, kf_share_group_heartbeat_request);
 
     if (q)
-        group_ask_simple(b, r, GROUP_SHARE_HEARTBEAT, q->group_id, q,
-                         &kf_share_group_heartbeat_response_schema);
-}
-
-static void reply_described(struct group_asks *all)
-{
-    struct kf_share_group_describe_response *m =
-        MESSAGE_NEW(all->r->arena, kf_share_group_describe_response);
-
-    m->groups_n = all->n;
-    m->groups = arena_array(all->r->arena, (size_t)all->n, sizeof(*m->groups));
-    for (int32_t i = 0; i < all->n; i++)
-        m->groups[i] = *(const described *)all->asks[i].call.response;
-    request_reply(all->r, &kf_share_group_describe_response_schema, m);
+        group_ask_one(b, r, GROUP_SHARE_HEARTBEAT, q->group_id, q, group_asks_reply);
 }
 
 void api_share_group_describe(struct broker *b, struct request *r)
 {
     struct kf_share_group_describe_request *q = REQUEST_DECODE(r, kf_share_group_describe_request);
-    struct group_asks *all;
 
-    if (!q)
-        return;
-    all = group_asks_new(b, r, GROUP_SHARE_DESCRIBE, q->group_ids_n);
-    all->done = reply_described;
-    for (int32_t i = 0; i < all->n; i++) {
-        all->asks[i].call.group_id = q->group_ids[i];
-        all->asks[i].call.operations = q->include_authorized_operations;
-    }
-    group_asks_begin(all);
+    if (q)
+        group_ask_descriptions(b, r, GROUP_SHARE_DESCRIBE, q->group_ids, q->group_ids_n,
+                               q->include_authorized_operations);
 }
 
 /* ---- requests that go on at share coordinators ---- */
@@ -163,8 +142,7 @@ static void reply_offsets(struct group_asks *all)
     struct kf_describe_share_group_offsets_response *m =
         MESSAGE_NEW(all->r->arena, kf_describe_share_group_offsets_response);
 
-    m->groups_n = all->n;
-    m->groups = arena_array(all->r->arena, (size_t)all->n, sizeof(*m->groups));
+    KF_ALLOC_ARRAY(all->r->arena, m->groups, all->n);
     for (int32_t i = 0; i < all->n; i++)
         m->groups[i] =
             *(const offsets_out *)allow_part_answer(judged[i], all->asks[i].call.response);
@@ -227,30 +205,18 @@ static void take_altered(struct share_job *j, struct group_call *call)
     tell(j, true);
 }
 
-static void reply_altered(struct group_asks *all)
-{
-    request_reply(all->r, &kf_alter_share_group_offsets_response_schema,
-                  all->asks[0].call.response);
-}
-
 static void alter(struct group_asks *all)
 {
-    pursue(all, SHARE_ASK_INITIALIZE, take_altered, reply_altered);
+    pursue(all, SHARE_ASK_INITIALIZE, take_altered, group_asks_reply);
 }
 
 void api_alter_share_group_offsets(struct broker *b, struct request *r)
 {
     struct kf_alter_share_group_offsets_request *q =
         REQUEST_DECODE(r, kf_alter_share_group_offsets_request);
-    struct group_asks *all;
 
-    if (!q)
-        return;
-    all = group_asks_new(b, r, GROUP_SHARE_ALTER, 1);
-    all->done = alter;
-    all->asks[0].call.group_id = q->group_id;
-    all->asks[0].call.request = q;
-    group_asks_begin(all);
+    if (q)
+        group_ask_one(b, r, GROUP_SHARE_ALTER, q->group_id, q, alter);
 }
 
 /* ---- DeleteShareGroupOffsets ---- */
@@ -271,30 +237,18 @@ static void take_forgotten(struct share_job *j, struct group_call *call)
     tell(j, false);
 }
 
-static void reply_forgotten(struct group_asks *all)
-{
-    request_reply(all->r, &kf_delete_share_group_offsets_response_schema,
-                  all->asks[0].call.response);
-}
-
 static void forget(struct group_asks *all)
 {
-    pursue(all, SHARE_ASK_DELETE, take_forgotten, reply_forgotten);
+    pursue(all, SHARE_ASK_DELETE, take_forgotten, group_asks_reply);
 }
 
 void api_delete_share_group_offsets(struct broker *b, struct request *r)
 {
     struct kf_delete_share_group_offsets_request *q =
         REQUEST_DECODE(r, kf_delete_share_group_offsets_request);
-    struct group_asks *all;
 
-    if (!q)
-        return;
-    all = group_asks_new(b, r, GROUP_SHARE_FORGET, 1);
-    all->done = forget;
-    all->asks[0].call.group_id = q->group_id;
-    all->asks[0].call.request = q;
-    group_asks_begin(all);
+    if (q)
+        group_ask_one(b, r, GROUP_SHARE_FORGET, q->group_id, q, forget);
 }
 
 /* ---- DeleteGroups ---- */

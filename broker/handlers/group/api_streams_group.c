@@ -11,7 +11,6 @@
 
 enum { REFUSED_MAX = 1000, REFUSALS_TOLD = 3, INTERVALS_REFUSED = 2 };
 
-typedef struct kf_streams_group_describe_response_described_group described;
 typedef struct kf_streams_group_heartbeat_response beat_out;
 
 /* A topic that the controller would not make: not asked for again until then. */
@@ -136,44 +135,19 @@ void api_streams_group_heartbeat(struct broker *b, struct request *r)
 {
     struct kf_streams_group_heartbeat_request *q =
         REQUEST_DECODE(r, kf_streams_group_heartbeat_request);
-    struct group_asks *all;
 
-    if (!q)
-        return;
-    all = group_asks_new(b, r, GROUP_STREAMS_HEARTBEAT, 1);
-    all->done = reply_heartbeat;
-    all->asks[0].call.group_id = q->group_id;
-    all->asks[0].call.request = q;
-    group_asks_begin(all);
+    if (q)
+        group_ask_one(b, r, GROUP_STREAMS_HEARTBEAT, q->group_id, q, reply_heartbeat);
 }
 
 /* ---- StreamsGroupDescribe ---- */
-
-static void reply_described(struct group_asks *all)
-{
-    struct kf_streams_group_describe_response *m =
-        MESSAGE_NEW(all->r->arena, kf_streams_group_describe_response);
-
-    m->groups_n = all->n;
-    m->groups = arena_array(all->r->arena, (size_t)all->n, sizeof(*m->groups));
-    for (int32_t i = 0; i < all->n; i++)
-        m->groups[i] = *(const described *)all->asks[i].call.response;
-    request_reply(all->r, &kf_streams_group_describe_response_schema, m);
-}
 
 void api_streams_group_describe(struct broker *b, struct request *r)
 {
     struct kf_streams_group_describe_request *q =
         REQUEST_DECODE(r, kf_streams_group_describe_request);
-    struct group_asks *all;
 
-    if (!q)
-        return;
-    all = group_asks_new(b, r, GROUP_STREAMS_DESCRIBE, q->group_ids_n);
-    all->done = reply_described;
-    for (int32_t i = 0; i < all->n; i++) {
-        all->asks[i].call.group_id = q->group_ids[i];
-        all->asks[i].call.operations = q->include_authorized_operations;
-    }
-    group_asks_begin(all);
+    if (q)
+        group_ask_descriptions(b, r, GROUP_STREAMS_DESCRIBE, q->group_ids, q->group_ids_n,
+                               q->include_authorized_operations);
 }

@@ -37,18 +37,13 @@ static struct partition *groups_partition(const struct txn_commit *c)
     return topic_partition(replicas_topic(&c->b->replicas, str_of(GROUPS_TOPIC)), c->index);
 }
 
-static void reply(struct group_asks *all)
-{
-    request_reply(all->r, &kf_txn_offset_commit_response_schema, all->asks[0].call.response);
-}
-
 static void begin(struct txn_commit *c)
 {
     c->all = group_asks_new(c->b, c->r, GROUP_TXN_OFFSET_COMMIT, 1);
     c->all->asks[0].call.group_id = c->q->group_id;
     c->all->asks[0].call.request = c->q;
     c->all->asks[0].call.ticket = c->ticket;
-    c->all->done = reply;
+    c->all->done = group_asks_reply;
 }
 
 static void commit(struct txn_commit *c)
@@ -72,7 +67,7 @@ static void refuse(struct txn_commit *c, int16_t error)
     begin(c);
     group_call_error(&c->all->asks[0].call, error);
     tell_unknown(c, c->all->asks[0].call.response);
-    reply(c->all);
+    group_asks_reply(c->all);
 }
 
 /* What may pass is told as COORDINATOR_LOAD_IN_PROGRESS, on which every client tries again and none

@@ -3,6 +3,8 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
+#include "api/kafka/fields.h"
+
 /* As Java's InetAddress.toString: a slash, IPv6 in eight groups without zeroes in front. */
 static struct str client_host(const struct request *r)
 {
@@ -94,19 +96,46 @@ void group_asks_begin(struct group_asks *all)
     request_steps_run(&all->steps, all->b->loop, all->r);
 }
 
-static void reply(struct group_asks *all)
-{
-    request_reply(all->r, all->ctx, all->asks[0].call.response);
-}
-
-void group_ask_simple(struct broker *b, struct request *r, enum group_api api, struct str group_id,
-                      const void *request, const struct kf_schema *response)
+void group_ask_one(struct broker *b, struct request *r, enum group_api api, struct str group_id,
+                   const void *request, void (*done)(struct group_asks *all))
 {
     struct group_asks *all = group_asks_new(b, r, api, 1);
 
     all->asks[0].call.group_id = group_id;
     all->asks[0].call.request = request;
-    all->ctx = (void *)(uintptr_t)response;
-    all->done = reply;
+    all->done = done;
+    group_asks_begin(all);
+}
+
+void group_asks_reply(struct group_asks *all)
+{
+    request_reply(all->r, kf_api(all->r->api_key)->response, all->asks[0].call.response);
+}
+
+static void reply_descriptions(struct group_asks *all)
+{
+    const struct kf_schema *s = kf_api(all->r->api_key)->response;
+    const struct kf_field *list = kf_find_field(s, "groups");
+    size_t size = kf_element_size(list);
+    uint8_t *m = message_new(all->r->arena, s, s->size);
+    uint8_t *groups = arena_array(all->r->arena, (size_t)all->n, size);
+
+    for (int32_t i = 0; i < all->n; i++)
+        memcpy(groups + (size_t)i * size, all->asks[i].call.response, size);
+    *(void **)(void *)(m + list->offset) = groups;
+    *(int32_t *)(void *)(m + list->count_offset) = all->n;
+    request_reply(all->r, s, m);
+}
+
+void group_ask_descriptions(struct broker *b, struct request *r, enum group_api api, const struct str *ids,
+                            int32_t n, bool operations)
+{
+    struct group_asks *all = group_asks_new(b, r, api, n);
+
+    for (int32_t i = 0; i < n; i++) {
+        all->asks[i].call.group_id = ids[i];
+        all->asks[i].call.operations = operations;
+    }
+    all->done = reply_descriptions;
     group_asks_begin(all);
 }

@@ -30,9 +30,14 @@ struct group_asks *group_asks_new(struct broker *b, struct request *r, enum grou
 /* Asks all, over several turns if necessary; parks the request until `done`. */
 void group_asks_begin(struct group_asks *all);
 
-/* A request that is one question, answered with the core's response as it is. */
-void group_ask_simple(struct broker *b, struct request *r, enum group_api api, struct str group_id,
-                      const void *request, const struct kf_schema *response);
+/* Asks the one question of a request. */
+void group_ask_one(struct broker *b, struct request *r, enum group_api api, struct str group_id,
+                   const void *request, void (*done)(struct group_asks *all));
+/* Responds to such a request with the core's response. */
+void group_asks_reply(struct group_asks *all);
+/* Responds to a request whose response has the list `groups`, with the core's description of each group. */
+void group_ask_descriptions(struct broker *b, struct request *r, enum group_api api, const struct str *ids,
+                            int32_t n, bool operations);
 
 /* What share coordinators keep of these share groups is deleted, then `then` is called with an error
  * each; the request is parked meanwhile. Groups of another kind have nothing there. */

@@ -37,8 +37,7 @@ static void put_nodes(struct acknowledging *k, struct kf_share_acknowledge_respo
             if (m->responses[t].partitions[i].error_code)
                 share_reply_node(k->b, k->r, m->responses[t].partitions[i].current_leader.leader_id,
                                  nodes, &n);
-    m->node_endpoints_n = n;
-    m->node_endpoints = arena_array(k->r->arena, (size_t)n, sizeof(*m->node_endpoints));
+    KF_ALLOC_ARRAY(k->r->arena, m->node_endpoints, n);
     for (int32_t i = 0; i < n; i++) {
         m->node_endpoints[i].node_id = nodes[i].id;
         m->node_endpoints[i].host = str_of(nodes[i].endpoint->host);
@@ -56,15 +55,12 @@ static void acknowledged(struct share_acks *a)
     const struct share_acks_entry *e = a->v;
 
     m->acquisition_lock_timeout_ms = share_lead_limits(k->b, a->group).lock_ms;
-    m->responses_n = k->q->topics_n;
-    m->responses = arena_array(k->r->arena, (size_t)k->q->topics_n, sizeof(*m->responses));
+    KF_ALLOC_ARRAY(k->r->arena, m->responses, k->q->topics_n);
     for (int32_t t = 0; t < k->q->topics_n; t++) {
         int32_t n = k->q->topics[t].partitions_n;
 
         m->responses[t].topic_id = k->q->topics[t].topic_id;
-        m->responses[t].partitions_n = n;
-        m->responses[t].partitions =
-            arena_array(k->r->arena, (size_t)n, sizeof(*m->responses[t].partitions));
+        KF_ALLOC_ARRAY(k->r->arena, m->responses[t].partitions, n);
         for (int32_t i = 0; i < n; i++)
             put_partition(k, e++, &m->responses[t].partitions[i]);
     }

@@ -80,9 +80,7 @@ static void put_partition(struct share_fetch *f, const struct result *in, partit
     out->error_code = in->error;
     out->acknowledge_error_code = in->ack_error;
     out->records = in->records;
-    out->acquired_records_n = in->acquired_n;
-    out->acquired_records =
-        arena_array(f->r->arena, (size_t)in->acquired_n, sizeof(*out->acquired_records));
+    KF_ALLOC_ARRAY(f->r->arena, out->acquired_records, in->acquired_n);
     for (int32_t i = 0; i < in->acquired_n; i++) {
         out->acquired_records[i].first_offset = in->acquired[i].first;
         out->acquired_records[i].last_offset = in->acquired[i].last;
@@ -122,8 +120,7 @@ static void put_nodes(struct share_fetch *f, struct kf_share_fetch_response *m)
             if (p->error_code || p->acknowledge_error_code)
                 share_reply_node(f->b, f->r, p->current_leader.leader_id, nodes, &n);
         }
-    m->node_endpoints_n = n;
-    m->node_endpoints = arena_array(f->r->arena, (size_t)n, sizeof(*m->node_endpoints));
+    KF_ALLOC_ARRAY(f->r->arena, m->node_endpoints, n);
     for (int32_t i = 0; i < n; i++) {
         m->node_endpoints[i].node_id = nodes[i].id;
         m->node_endpoints[i].host = str_of(nodes[i].endpoint->host);

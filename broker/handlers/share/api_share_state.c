@@ -104,7 +104,7 @@ static void begin(struct broker *b, struct asks *all)
     request_steps_run(&all->steps, b->loop, all->r);
 }
 
-/* The topics of every one of these requests: how many partitions, and the answers' shape. */
+/* The topics of every one of these requests: how many partitions. */
 #define COUNT(q, ret)                                \
     do {                                             \
         (ret) = 0;                                   \
@@ -112,45 +112,35 @@ static void begin(struct broker *b, struct asks *all)
             (ret) += (q)->topics[t].partitions_n;    \
     } while (0)
 
-#define SHAPE(all, q, m)                                                                      \
-    do {                                                                                      \
-        (m)->results_n = (q)->topics_n;                                                       \
-        (m)->results =                                                                        \
-            arena_array((all)->r->arena, (size_t)(q)->topics_n, sizeof(*(m)->results));       \
-        for (int32_t t = 0; t < (q)->topics_n; t++) {                                         \
-            (m)->results[t].topic_id = (q)->topics[t].topic_id;                               \
-            (m)->results[t].partitions_n = (q)->topics[t].partitions_n;                       \
-            (m)->results[t].partitions =                                                      \
-                arena_array((all)->r->arena, (size_t)(q)->topics[t].partitions_n,             \
-                            sizeof(*(m)->results[t].partitions));                             \
-        }                                                                                     \
-    } while (0)
-
-/* Walks requests' partitions `in`, answers' `out` and questions `a` side by side. */
-#define EACH(all, q, m, statement)                                                            \
-    do {                                                                                      \
-        struct share_ask *a = (all)->v;                                                       \
-        for (int32_t t = 0; t < (q)->topics_n; t++)                                           \
-            for (int32_t i = 0; i < (q)->topics[t].partitions_n; i++, a++) {                  \
-                (m)->results[t].partitions[i].partition = (q)->topics[t].partitions[i].partition; \
-                (m)->results[t].partitions[i].error_code = a->error;                          \
-                (m)->results[t].partitions[i].error_message = str_of(a->message);             \
-                statement;                                                                    \
-            }                                                                                 \
+/* Responds to a request of `api`. `statement` completes the result `out` of each question `a`. */
+#define REPLY(all, api, statement)                                                                \
+    do {                                                                                          \
+        const struct api##_request *q = (all)->q;                                                 \
+        struct api##_response *m = MESSAGE_NEW((all)->r->arena, api##_response);                  \
+        const struct share_ask *a = (all)->v;                                                     \
+                                                                                                  \
+        KF_ALLOC_ARRAY((all)->r->arena, m->results, q->topics_n);                                 \
+        for (int32_t t = 0; t < q->topics_n; t++) {                                               \
+            m->results[t].topic_id = q->topics[t].topic_id;                                       \
+            KF_ALLOC_ARRAY((all)->r->arena, m->results[t].partitions, q->topics[t].partitions_n); \
+            for (int32_t i = 0; i < q->topics[t].partitions_n; i++, a++) {                        \
+                struct api##_response_partition_result *out = &m->results[t].partitions[i];       \
+                                                                                                  \
+                out->partition = q->topics[t].partitions[i].partition;                            \
+                out->error_code = a->error;                                                       \
+                out->error_message = str_of(a->message);                                          \
+                statement;                                                                        \
+            }                                                                                     \
+        }                                                                                         \
+        done(all);                                                                                \
+        request_reply((all)->r, &api##_response_schema, m);                                       \
     } while (0)
 
 /* ---- initialise ---- */
 
 static void reply_initialized(struct asks *all)
 {
-    const struct kf_initialize_share_group_state_request *q = all->q;
-    struct kf_initialize_share_group_state_response *m =
-        MESSAGE_NEW(all->r->arena, kf_initialize_share_group_state_response);
-
-    SHAPE(all, q, m);
-    EACH(all, q, m, (void)0);
-    done(all);
-    request_reply(all->r, &kf_initialize_share_group_state_response_schema, m);
+    REPLY(all, kf_initialize_share_group_state, (void)0);
 }
 
 void api_initialize_share_group_state(struct broker *b, struct request *r)
@@ -182,9 +172,7 @@ static void put_batches(struct asks *all, const struct share_ask *a,
 {
     out->state_epoch = a->state_epoch;
     out->start_offset = a->start;
-    out->state_batches_n = a->batches.n;
-    out->state_batches =
-        arena_array(all->r->arena, (size_t)a->batches.n, sizeof(*out->state_batches));
+    KF_ALLOC_ARRAY(all->r->arena, out->state_batches, a->batches.n);
     for (int32_t i = 0; i < a->batches.n; i++) {
         out->state_batches[i].first_offset = a->batches.v[i].first;
         out->state_batches[i].last_offset = a->batches.v[i].last;
@@ -195,14 +183,7 @@ static void put_batches(struct asks *all, const struct share_ask *a,
 
 static void reply_read(struct asks *all)
 {
-    const struct kf_read_share_group_state_request *q = all->q;
-    struct kf_read_share_group_state_response *m =
-        MESSAGE_NEW(all->r->arena, kf_read_share_group_state_response);
-
-    SHAPE(all, q, m);
-    EACH(all, q, m, if (!a->error) put_batches(all, a, &m->results[t].partitions[i]));
-    done(all);
-    request_reply(all->r, &kf_read_share_group_state_response_schema, m);
+    REPLY(all, kf_read_share_group_state, if (!a->error) put_batches(all, a, out));
 }
 
 void api_read_share_group_state(struct broker *b, struct request *r)
@@ -228,14 +209,7 @@ void api_read_share_group_state(struct broker *b, struct request *r)
 
 static void reply_written(struct asks *all)
 {
-    const struct kf_write_share_group_state_request *q = all->q;
-    struct kf_write_share_group_state_response *m =
-        MESSAGE_NEW(all->r->arena, kf_write_share_group_state_response);
-
-    SHAPE(all, q, m);
-    EACH(all, q, m, (void)0);
-    done(all);
-    request_reply(all->r, &kf_write_share_group_state_response_schema, m);
+    REPLY(all, kf_write_share_group_state, (void)0);
 }
 
 static void read_write(struct asks *all,
@@ -279,14 +253,7 @@ void api_write_share_group_state(struct broker *b, struct request *r)
 
 static void reply_deleted(struct asks *all)
 {
-    const struct kf_delete_share_group_state_request *q = all->q;
-    struct kf_delete_share_group_state_response *m =
-        MESSAGE_NEW(all->r->arena, kf_delete_share_group_state_response);
-
-    SHAPE(all, q, m);
-    EACH(all, q, m, (void)0);
-    done(all);
-    request_reply(all->r, &kf_delete_share_group_state_response_schema, m);
+    REPLY(all, kf_delete_share_group_state, (void)0);
 }
 
 void api_delete_share_group_state(struct broker *b, struct request *r)
@@ -312,23 +279,17 @@ void api_delete_share_group_state(struct broker *b, struct request *r)
 static void put_summary(const struct share_ask *a,
                         struct kf_read_share_group_state_summary_response_partition_result *out)
 {
+    out->delivery_complete_count = a->error ? -1 : a->complete_n;
+    if (a->error)
+        return;
     out->state_epoch = a->state_epoch;
     out->leader_epoch = a->leader_epoch;
     out->start_offset = a->start;
-    out->delivery_complete_count = a->complete_n;
 }
 
 static void reply_summary(struct asks *all)
 {
-    const struct kf_read_share_group_state_summary_request *q = all->q;
-    struct kf_read_share_group_state_summary_response *m =
-        MESSAGE_NEW(all->r->arena, kf_read_share_group_state_summary_response);
-
-    SHAPE(all, q, m);
-    EACH(all, q, m, m->results[t].partitions[i].delivery_complete_count = -1;
-         if (!a->error) put_summary(a, &m->results[t].partitions[i]));
-    done(all);
-    request_reply(all->r, &kf_read_share_group_state_summary_response_schema, m);
+    REPLY(all, kf_read_share_group_state_summary, put_summary(a, out));
 }
 
 void api_read_share_group_state_summary(struct broker *b, struct request *r)

@@ -43,13 +43,6 @@ static struct kf_envelope_request envelope(const struct request *r, struct slice
     };
 }
 
-static bool not_the_controller(const void *answer)
-{
-    const struct kf_envelope_response *m = answer;
-
-    return m->error_code == KF_ERR_NOT_CONTROLLER;
-}
-
 /* A client's request on its way; in the request's arena. */
 struct forwarded {
     struct broker *b;
@@ -155,7 +148,7 @@ static void send_envelope(struct broker *b, struct request *r, struct forwarded 
     r->cancelled = forwarded_cancelled;
     f->call = link_send(b->forwarding, &(struct link_call){
         .api_key = KF_API_ENVELOPE, .message = &f->message, .timeout_ms = FORWARD_MS_MAX,
-        .elsewhere = not_the_controller, .done = forwarded_done, .ctx = f,
+        .done = forwarded_done, .ctx = f,
     });
 }
 
@@ -289,7 +282,7 @@ void forward_create_topics(struct broker *b, const struct request *r,
     w->message.client_host_address.p = w->peer;
     (void)link_send(b->forwarding, &(struct link_call){
         .api_key = KF_API_ENVELOPE, .message = &w->message, .timeout_ms = FORWARD_MS_MAX,
-        .elsewhere = not_the_controller, .done = wish_done, .ctx = w,
+        .done = wish_done, .ctx = w,
     });
 }
 

@@ -149,9 +149,7 @@ static topic_out *results(struct arena *a, const topic_in *in, int32_t n)
 
     for (int32_t i = 0; i < n; i++) {
         out[i].name = in[i].name;
-        out[i].results_by_partition_n = in[i].partitions_n;
-        out[i].results_by_partition = arena_array(a, (size_t)in[i].partitions_n,
-                                                  sizeof(*out[i].results_by_partition));
+        KF_ALLOC_ARRAY(a, out[i].results_by_partition, in[i].partitions_n);
         for (int32_t k = 0; k < in[i].partitions_n; k++)
             out[i].results_by_partition[k].partition_index = in[i].partitions[k];
     }
@@ -284,9 +282,7 @@ static void finish_adding(struct request_steps *s)
 static void from_broker(struct adding *all, const struct kf_add_partitions_to_txn_request *q)
 {
     all->q = q;
-    all->m->results_by_transaction =
-        arena_array(all->r->arena, (size_t)q->transactions_n, sizeof(transaction_out));
-    all->m->results_by_transaction_n = q->transactions_n;
+    KF_ALLOC_ARRAY(all->r->arena, all->m->results_by_transaction, q->transactions_n);
     all->steps = (struct request_steps){ .step = add_next_transaction, .finish = finish_adding };
     request_steps_run(&all->steps, all->b->loop, all->r);
 }

@@ -79,15 +79,13 @@ static void prepare_result(struct marking *k, const marker_in *in, marker_out *o
     struct arena *a = k->r->arena;
 
     out->producer_id = in->producer_id;
-    out->topics_n = in->topics_n;
-    out->topics = arena_array(a, (size_t)in->topics_n, sizeof(*out->topics));
+    KF_ALLOC_ARRAY(a, out->topics, in->topics_n);
     for (int32_t i = 0; i < in->topics_n; i++) {
         int32_t n = in->topics[i].partition_indexes_n;
 
         out->topics[i].name =
             arena_str(a, in->topics[i].name); /* the frame serves the next request */
-        out->topics[i].partitions_n = n;
-        out->topics[i].partitions = arena_array(a, (size_t)n, sizeof(*out->topics[i].partitions));
+        KF_ALLOC_ARRAY(a, out->topics[i].partitions, n);
     }
 }
 
@@ -147,8 +145,7 @@ void api_write_txn_markers(struct broker *b, struct request *r)
     k->r = r;
     k->waiting = 1;
     k->m = MESSAGE_NEW(r->arena, kf_write_txn_markers_response);
-    k->m->markers_n = q->markers_n;
-    k->m->markers = arena_array(r->arena, (size_t)q->markers_n, sizeof(*k->m->markers));
+    KF_ALLOC_ARRAY(r->arena, k->m->markers, q->markers_n);
     for (int32_t i = 0; i < q->markers_n; i++)
         prepare_result(k, &q->markers[i], &k->m->markers[i]);
     k->q = q;
