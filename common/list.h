@@ -45,4 +45,13 @@ static inline void list_remove(struct list *node)
     for (struct list *node = (head)->next, *node##_next = node->next; node != (head); \
          node = node##_next, node##_next = node->next)
 
+/* As list_item, but NULL if `node` is the head. */
+#define list_item_or_null(node, head, type, member) ((node) == (head) ? NULL : list_item(node, type, member))
+/* Declares `type *item`, and visits each item that is on the list by its `member`. The body may remove and
+ * free `item`. */
+#define list_each_item(item, head, type, member)                                                    \
+    for (type *item = list_item_or_null((head)->next, head, type, member), *item##_next;            \
+         item && (item##_next = list_item_or_null(item->member.next, head, type, member), true);    \
+         item = item##_next)
+
 #endif

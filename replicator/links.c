@@ -143,13 +143,11 @@ struct links *links_new(struct loop *loop, struct board *board, struct loop_task
 
 static void close_links(struct links *l, int64_t used_before_ms)
 {
-    list_each(node, &l->all) {
-        struct link *link = list_item(node, struct link, node);
-
+    list_each_item (link, &l->all, struct link, node) {
         if (link->used_ms >= used_before_ms)
             continue;
         map_remove(&l->by_key, link->key, strlen(link->key));
-        list_remove(node);
+        list_remove(&link->node);
         kf_channel_free(link->channel);
         mem_free(link);
     }

@@ -101,12 +101,9 @@ static void begin(struct admins *all, struct ask *ask)
 
 static struct admin *find(struct admins *all, int64_t id)
 {
-    list_each (node, &all->all) {
-        struct admin *a = list_item(node, struct admin, node);
-
+    list_each_item (a, &all->all, struct admin, node)
         if (a->ask.id == id)
             return a;
-    }
     return NULL;
 }
 
@@ -134,21 +131,16 @@ void admins_want(struct admins *all, const json_t *asks)
     for (size_t i = 0; i < json_array_size(asks) && i < ASKS_MAX; i++)
         want(all, json_array_get(asks, i));
     all->has_polled = true;
-    list_each (node, &all->all) {
-        struct admin *a = list_item(node, struct admin, node);
-
+    list_each_item (a, &all->all, struct admin, node)
         if (!a->listed && a->answer)
             admin_free(a);
-    }
 }
 
 void admins_answer(const struct admins *all, json_t *answers)
 {
     size_t bytes = 0;
 
-    for (struct list *n = all->all.next; n != &all->all; n = n->next) {
-        const struct admin *a = list_item(n, struct admin, node);
-
+    list_each_item (a, &all->all, const struct admin, node) {
         if (!a->answer || (bytes && bytes + a->answer_bytes > REPORT_ANSWERS_BYTES_MAX))
             continue;
         bytes += a->answer_bytes;

@@ -71,12 +71,9 @@ static void begin(struct exams *x, struct ask *a)
 
 static struct exam *find(struct exams *x, int64_t id)
 {
-    list_each (node, &x->all) {
-        struct exam *e = list_item(node, struct exam, node);
-
+    list_each_item (e, &x->all, struct exam, node)
         if (e->ask.id == id)
             return e;
-    }
     return NULL;
 }
 
@@ -103,20 +100,14 @@ void exams_want(struct exams *x, const json_t *asks)
         list_item(node, struct exam, node)->listed = false;
     for (size_t i = 0; i < json_array_size(asks) && i < ASKS_MAX; i++)
         want(x, json_array_get(asks, i));
-    list_each (node, &x->all) {
-        struct exam *e = list_item(node, struct exam, node);
-
+    list_each_item (e, &x->all, struct exam, node)
         if (!e->listed && e->answer)
             exam_free(e);
-    }
 }
 
 void exams_answer(const struct exams *x, json_t *answers)
 {
-    for (struct list *n = x->all.next; n != &x->all; n = n->next) {
-        const struct exam *e = list_item(n, struct exam, node);
-
+    list_each_item (e, &x->all, const struct exam, node)
         if (e->answer)
             json_array_append(answers, e->answer);
-    }
 }

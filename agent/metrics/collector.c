@@ -104,9 +104,7 @@ static void update_targets(struct collector *c, struct descriptions *d)
 {
     for (unsigned i = 0; i < d->n; i++)
         update_target(c, &d->all[i]);
-    list_each (node, &c->targets) {
-        struct target *t = list_item(node, struct target, node);
-
+    list_each_item (t, &c->targets, struct target, node) {
         if (t->is_listed)
             t->is_listed = false;
         else

@@ -149,9 +149,7 @@ void outbox_take(struct outbox *b, struct list *ret)
 {
     size_t samples_n = 0, bytes = 0, parts_n = 0;
 
-    list_each (node, &b->parts) {
-        struct part *p = list_item(node, struct part, node);
-
+    list_each_item (p, &b->parts, struct part, node) {
         samples_n += p->samples_n;
         bytes += p->bytes;
         if (parts_n++ && (samples_n > METRICS_REQUEST_SAMPLES_MAX || bytes > OUTBOX_REQUEST_BYTES ||
@@ -167,12 +165,9 @@ json_t *outbox_encode_request(struct list *parts, int64_t now_ms, int64_t offset
 {
     json_t *readings = json_array();
 
-    list_each (node, parts) {
-        const struct part *p = list_item(node, struct part, node);
-
+    list_each_item (p, parts, const struct part, node)
         (void)json_array_append_new(readings, json_pack("{s:s, s:I, s:b, s:o}", "process", p->process, "atMs",
                                                         (json_int_t)p->at_ms + offset_ms, "page", p->has_page,
                                                         "samples", json_loads(p->samples, 0, NULL)));
-    }
     return json_pack("{s:I, s:o}", "nowMs", (json_int_t)now_ms + offset_ms, "readings", readings);
 }

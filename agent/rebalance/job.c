@@ -153,9 +153,7 @@ static void begin(struct jobs *jobs, struct rebalance_wish *w)
 static struct job *find(struct jobs *jobs, const struct rebalance_wish *w, unsigned *ret_n)
 {
     *ret_n = 0;
-    list_each(node, &jobs->all) {
-        struct job *j = list_item(node, struct job, node);
-
+    list_each_item (j, &jobs->all, struct job, node) {
         if (strcmp(j->wish.cluster_id, w->cluster_id) == 0 && j->wish.id == w->id)
             return j;
         ++*ret_n;
@@ -203,9 +201,7 @@ void jobs_want(struct jobs *j, const json_t *rebalances)
         list_item(node, struct job, node)->wanted = false;
     for (size_t i = 0; i < json_array_size(rebalances); i++)
         want(j, json_array_get(rebalances, i));
-    list_each(node, &j->all) {
-        struct job *job = list_item(node, struct job, node);
-
+    list_each_item (job, &j->all, struct job, node) {
         if (job->wanted)
             continue;
         atomic_store(&job->stop, true);
@@ -218,11 +214,8 @@ json_t *jobs_seen(const struct jobs *j)
 {
     json_t *all = json_array();
 
-    for (const struct list *node = j->all.next; node != &j->all; node = node->next) {
-        const struct job *job = (const struct job *)((const char *)node - offsetof(struct job, node));
-
+    list_each_item (job, &j->all, const struct job, node)
         if (job->wanted && job->seen)
             json_array_append(all, job->seen);
-    }
     return all;
 }

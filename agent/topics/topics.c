@@ -74,12 +74,9 @@ static void begin(struct topics *t, struct ask *a)
 
 static struct topic_job *find(struct topics *t, int64_t id)
 {
-    list_each (node, &t->all) {
-        struct topic_job *j = list_item(node, struct topic_job, node);
-
+    list_each_item (j, &t->all, struct topic_job, node)
         if (j->ask.id == id)
             return j;
-    }
     return NULL;
 }
 
@@ -112,23 +109,17 @@ void topics_want(struct topics *t, const json_t *asks)
         list_item(node, struct topic_job, node)->listed = false;
     for (size_t i = 0; i < json_array_size(asks) && i < ASKS_MAX; i++)
         want(t, json_array_get(asks, i));
-    list_each (node, &t->all) {
-        struct topic_job *j = list_item(node, struct topic_job, node);
-
+    list_each_item (j, &t->all, struct topic_job, node)
         if (!j->listed)
             job_free(j);
-    }
 }
 
 json_t *topics_answers(const struct topics *t)
 {
     json_t *all = json_array();
 
-    for (struct list *n = t->all.next; n != &t->all; n = n->next) {
-        const struct topic_job *j = list_item(n, struct topic_job, node);
-
+    list_each_item (j, &t->all, const struct topic_job, node)
         if (j->answer)
             json_array_append(all, j->answer);
-    }
     return all;
 }

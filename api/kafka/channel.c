@@ -161,12 +161,9 @@ static void arm(struct kf_channel *c)
 {
     int64_t at = 0;
 
-    list_each(node, &c->calls) {
-        const struct call *call = list_item(node, struct call, node);
-
+    list_each_item (call, &c->calls, const struct call, node)
         if (call->deadline_ms && (!at || call->deadline_ms < at))
             at = call->deadline_ms;
-    }
     if (at)
         loop_timer_set(c->o.loop, &c->timer, at);
     else
@@ -766,12 +763,9 @@ void kf_channel_shorten_timeout(struct kf_channel *c, const void *ctx, int64_t t
 
     if (!c->up)
         return;
-    list_each(node, &c->calls) {
-        struct call *call = list_item(node, struct call, node);
-
+    list_each_item (call, &c->calls, struct call, node)
         if (call->ctx == ctx && call->done && (!call->deadline_ms || deadline_ms < call->deadline_ms))
             call->deadline_ms = deadline_ms;
-    }
     arm(c);
 }
 
@@ -784,10 +778,7 @@ bool kf_channel_has_undelivered(const struct kf_channel *c)
 
 void kf_channel_cancel(struct kf_channel *c, const void *ctx)
 {
-    list_each(node, &c->calls) {
-        struct call *call = list_item(node, struct call, node);
-
+    list_each_item (call, &c->calls, struct call, node)
         if (call->ctx == ctx && call->done != on_versions)
             call->done = NULL;
-    }
 }

@@ -27,12 +27,9 @@ static struct list files = { &files, &files };
 
 static struct file *find_file(const char *path)
 {
-    list_each (node, &files) {
-        struct file *f = list_item(node, struct file, node);
-
+    list_each_item (f, &files, struct file, node)
         if (strcmp(f->path, path) == 0)
             return f;
-    }
     return NULL;
 }
 

@@ -107,12 +107,9 @@ static err_t load_some(struct log_load *load)
 /* The oldest one that need not wait. */
 static struct log_load *next_load(struct log_loader *l)
 {
-    list_each(node, &l->loading) {
-        struct log_load *load = list_item(node, struct log_load, node);
-
+    list_each_item (load, &l->loading, struct log_load, node)
         if (!load->absent.job)
             return load;
-    }
     return NULL;
 }
 

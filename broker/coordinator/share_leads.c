@@ -106,11 +106,8 @@ static int16_t told(int16_t error)
 
 static void touch(struct share_lead *l)
 {
-    list_each (node, &l->subscribers) {
-        struct share_watch *w = list_item(node, struct share_watch, node);
-
+    list_each_item (w, &l->subscribers, struct share_watch, node)
         w->touched(w);
-    }
 }
 
 /* Called from within an append or a follower's fetch: who is woken looks at the end of the turn. */

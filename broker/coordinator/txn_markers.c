@@ -370,13 +370,10 @@ static void retry_due(struct loop_timer *t)
 void txn_markers_metadata(struct txn_markers *m)
 {
     txn_peers_review(m->connections);
-    list_each(peer_node, &m->peers)
-        list_each(node, &list_item(peer_node, struct marker_peer, node)->queue) {
-            struct txn_marker *k = list_item(node, struct txn_marker, node);
-
+    list_each_item (p, &m->peers, struct marker_peer, node)
+        list_each_item (k, &p->queue, struct txn_marker, node)
             if (has_leader_changed(k))
                 move(k, &m->parked);
-        }
     if (!list_empty(&m->parked))
         route_parked(m);
 }

@@ -193,16 +193,10 @@ void txn_peers_send(struct txn_peers *all, int32_t broker, struct txn_peer_call 
 
 void txn_peers_review(struct txn_peers *all)
 {
-    list_each(peer_node, &all->peers) {
-        struct txn_peer *p = list_item(peer_node, struct txn_peer, node);
-
-        list_each(node, &p->sent) {
-            struct txn_peer_call *c = list_item(node, struct txn_peer_call, node);
-
+    list_each_item (p, &all->peers, struct txn_peer, node)
+        list_each_item (c, &p->sent, struct txn_peer_call, node)
             if (p->channel && is_misdirected(c))
                 shorten_timeout(c);
-        }
-    }
 }
 
 void txn_peers_cancel(struct txn_peer_call *c)
@@ -248,9 +242,7 @@ struct txn_peers *txn_peers_free(struct txn_peers *all)
 {
     if (!all)
         return NULL;
-    list_each(node, &all->peers) {
-        struct txn_peer *p = list_item(node, struct txn_peer, node);
-
+    list_each_item (p, &all->peers, struct txn_peer, node) {
         kf_channel_free(p->channel);
         loop_undefer(all->b->loop, &p->work);
         drop_calls(&p->queued);

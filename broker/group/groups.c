@@ -217,9 +217,7 @@ static void note_topic(struct step *s, struct str name)
     for (struct list *node = readers ? readers->next : NULL; node && node != readers;
          node = node->next)
         list_item(node, struct consumer_topic, by_topic)->group->consumer->refresh = true;
-    list_each (node, &g->by_regex) {
-        struct consumer *k = list_item(node, struct consumer, by_regex);
-
+    list_each_item (k, &g->by_regex, struct consumer, by_regex) {
         k->regexes_stale = true;
         consumer_arm_resolve(g, s->c, k->resolve.group);
     }
@@ -415,9 +413,7 @@ void groups_appended(struct groups *g, const struct group_context *c, struct gro
         classic_replaced(out, true);
     for (int i = 0; i < out->records_n; i++)
         MUST(apply_group_record(g, &out->records[i], out->producer_id, end) == ERR_OK);
-    list_each (node, &out->answered) {
-        struct group_call *call = list_item(node, struct group_call, node);
-
+    list_each_item (call, &out->answered, struct group_call, node) {
         INVARIANT(call->required <= end);
         call->required = call->failed ? call->required : end;
     }
@@ -488,12 +484,9 @@ void groups_refused(struct groups *g, const struct group_context *c, struct grou
     int records_n = out->records_n;
 
     INVARIANT(error != KF_ERR_NONE);
-    list_each (node, &out->answered) {
-        struct group_call *call = list_item(node, struct group_call, node);
-
+    list_each_item (call, &out->answered, struct group_call, node)
         if (!call->failed)
             group_call_error(call, told);
-    }
     switch (out->then) {
     case GROUP_THEN_NOTHING:
         break;

@@ -106,12 +106,9 @@ static uint32_t leaving(const struct conn_limits *c)
 {
     uint32_t n = 0;
 
-    list_each(node, &c->listeners) {
-        const struct listener *l = list_item(node, struct listener, limited);
-
+    list_each_item (l, &c->listeners, const struct listener, limited)
         list_each(at, &l->conns)
             n += list_item(at, struct conn, node)->closing;
-    }
     return n;
 }
 
@@ -338,9 +335,7 @@ void conn_limits_apply(struct conn_limits *c, const struct config_levels *l)
     c->address_most = (uint32_t)broker_config_int(l, "max.connections.per.ip");
     c->rate_most = broker_config_int(l, "max.connection.creation.rate");
     read_overrides(c, broker_config_value(l, "max.connections.per.ip.overrides"));
-    list_each(node, &c->listeners) {
-        struct listener *one = list_item(node, struct listener, limited);
-
+    list_each_item (one, &c->listeners, struct listener, limited) {
         one->o.connections_max = (uint32_t)own_value(l, one->name, "max.connections");
         one->rate_most = own_value(l, one->name, "max.connection.creation.rate");
     }

@@ -115,9 +115,7 @@ static void idle_check(struct loop_timer *t)
     struct listener *l = container_of(t, struct listener, idle);
     int64_t limit = loop_now_ms(l->o.loop) - l->o.idle_ms_max;
 
-    list_each(node, &l->conns) {
-        struct conn *c = list_item(node, struct conn, node);
-
+    list_each_item (c, &l->conns, struct conn, node) {
         if (c->active_ms > limit) {
             loop_timer_set(l->o.loop, t, clock_after_ms(c->active_ms, l->o.idle_ms_max));
             return;
@@ -416,12 +414,9 @@ void listener_let_in(struct listener *l, const struct cidr *from, unsigned n)
     memcpy(l->let_in, from, n * sizeof(*from));
     l->let_in_n = n;
     l->chooses = true;
-    list_each (node, &l->conns) {
-        struct conn *c = list_item(node, struct conn, node);
-
+    list_each_item (c, &l->conns, struct conn, node)
         if (!listener_lets_in(l, c->peer, c->peer_n))
             conn_revoke(c, "the client's address is not in an allowed network");
-    }
 }
 
 uint16_t listener_port(const struct listener *l)

@@ -18,12 +18,9 @@ static void update_counter(struct request_counter *r, const struct meter_interva
 
 void request_counters_refresh(struct request_counters *c)
 {
-    list_each(node, &c->listeners) {
-        struct listener_counters *l = list_item(node, struct listener_counters, node);
-
+    list_each_item (l, &c->listeners, struct listener_counters, node)
         if (l->refresh)
             l->refresh(l->listener);
-    }
 }
 
 void request_counters_update(struct request_counters *c, int64_t elapsed_ns, int64_t busy_ns)
@@ -106,9 +103,7 @@ struct request_counters *request_counters_free(struct request_counters *c)
     loop_measure_turns(c->loop, NULL, NULL);
     for (int i = 0; i < REQUEST_KINDS; i++)
         mem_free(c->of[i]);
-    list_each(node, &c->listeners) {
-        struct listener_counters *l = list_item(node, struct listener_counters, node);
-
+    list_each_item (l, &c->listeners, struct listener_counters, node) {
         mem_free(l->name);
         mem_free(l);
     }

@@ -220,9 +220,7 @@ static void put_listeners(struct metrics *m, struct request_counters *c)
         put_listener_events(m, c, families[i][1], (enum listener_event)i, METER_ONE_MINUTE_RATE);
     }
     metrics_family(m, "klamm_connections", "gauge", "Open connections, by authentication method");
-    list_each(node, &c->listeners) {
-        const struct listener_counters *l = list_item(node, struct listener_counters, node);
-
+    list_each_item (l, &c->listeners, const struct listener_counters, node) {
         for (int i = 0; i < LOGIN_METHODS; i++) {
             struct metric_label labels[] = { { "listener", str_of(l->name) },
                                              { "authentication", str_of(methods[i]) } };

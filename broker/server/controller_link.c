@@ -186,9 +186,7 @@ static unsigned count_sent(struct controller_link *l)
 {
     unsigned n = 0;
 
-    list_each(node, &l->calls) {
-        struct link_request *q = list_item(node, struct link_request, node);
-
+    list_each_item (q, &l->calls, struct link_request, node) {
         n += q->sent;
         if (q->cancelled && !q->sent)
             request_free(q);
@@ -206,9 +204,7 @@ static void work(struct controller_link *l)
         dial(l);
     if (!l->channel && l->host)
         earlier(&next, l->redial_ms);
-    list_each(node, &l->calls) {
-        struct link_request *q = list_item(node, struct link_request, node);
-
+    list_each_item (q, &l->calls, struct link_request, node) {
         if (!q->sent && now >= q->deadline_ms) {
             finish(q, ERR_TIMEOUT, NULL);
             continue;

@@ -76,9 +76,7 @@ static void look_at_all(struct leading *g)
 {
     struct leader_context c = context(g);
 
-    list_each(node, &g->unsettled) {
-        struct partition *p = list_item(node, struct partition, unsettled);
-
+    list_each_item (p, &g->unsettled, struct partition, unsettled) {
         if (leader_settled(p->leader))
             list_remove(&p->unsettled);
         else
@@ -158,9 +156,7 @@ static struct kf_alter_partition_request *request_of_all(struct leading *g)
     q->broker_id = g->b->config->node_id;
     q->broker_epoch = g->b->life.epoch;
     q->topics = arena_array(&g->arena, PARTITIONS_MAX, sizeof(*q->topics));
-    list_each(node, &g->unsent) {
-        struct partition *p = list_item(node, struct partition, altering);
-
+    list_each_item (p, &g->unsent, struct partition, altering) {
         if (n == PARTITIONS_MAX)
             break;
         list_remove(&p->altering);

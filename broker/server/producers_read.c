@@ -409,12 +409,9 @@ static void finish(struct producers_reading *r, err_t e)
 /* The one that has had no turn for longest, of those that need not wait. */
 static struct producers_reading *next_reading(struct producers_reader *all)
 {
-    list_each(node, &all->all) {
-        struct producers_reading *r = list_item(node, struct producers_reading, node);
-
+    list_each_item (r, &all->all, struct producers_reading, node)
         if (!r->absent.job)
             return r;
-    }
     return NULL;
 }
 

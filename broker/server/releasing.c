@@ -63,12 +63,10 @@ static void begin(struct released *r)
 
 static void begin_flushed(struct broker *b)
 {
-    list_each(node, &b->releasing.logs) {
-        struct released *r = list_item(node, struct released, node);
-
+    list_each_item (r, &b->releasing.logs, struct released, node) {
         if (log_flushing(r->log))
             continue;
-        list_remove(node);
+        list_remove(&r->node);
         begin(r);
     }
 }
@@ -129,12 +127,10 @@ void releasing_replaced(struct broker *b, struct log_dir *d, struct log *l, cons
 
 void releasing_heir_flushed(struct broker *b, const struct partition *p)
 {
-    list_each(node, &b->releasing.replaced) {
-        struct released *r = list_item(node, struct released, node);
-
+    list_each_item (r, &b->releasing.replaced, struct released, node) {
         if (r->heir != p || log_recovery_point(p->log) < r->flushed)
             continue;
-        list_remove(node);
+        list_remove(&r->node);
         log_set_eager(p->log, p->topic->durable);
         let_go(r, true);
     }
@@ -142,12 +138,10 @@ void releasing_heir_flushed(struct broker *b, const struct partition *p)
 
 void releasing_heir_closes(struct broker *b, const struct partition *p, bool deleted)
 {
-    list_each(node, &b->releasing.replaced) {
-        struct released *r = list_item(node, struct released, node);
-
+    list_each_item (r, &b->releasing.replaced, struct released, node) {
         if (r->heir != p)
             continue;
-        list_remove(node);
+        list_remove(&r->node);
         let_go(r, deleted);
     }
 }
@@ -176,10 +170,8 @@ void releasing_end(struct broker *b)
     if (!b->releasing.logs.next)
         return;
     loop_undefer(b->loop, &b->releasing.ended);
-    list_each(node, &b->releasing.replaced) {
-        struct released *r = list_item(node, struct released, node);
-
-        list_remove(node);
+    list_each_item (r, &b->releasing.replaced, struct released, node) {
+        list_remove(&r->node);
         let_go(r, !log_sync(r->heir->log));
     }
     begin_flushed(b);

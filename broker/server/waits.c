@@ -156,12 +156,9 @@ void deletions_release(struct broker *b, struct partition *p)
     if (list_empty(&p->deletions))
         return;
     low = deletion_low_watermark(b, p);
-    list_each (node, &p->deletions) {
-        struct deletion_wait *w = list_item(node, struct deletion_wait, by_partition);
-
+    list_each_item (w, &p->deletions, struct deletion_wait, by_partition)
         if (w->required <= low)
             finish(w, KF_ERR_NONE, low);
-    }
 }
 
 void deletions_fail(struct partition *p, int16_t error)

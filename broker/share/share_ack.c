@@ -156,12 +156,9 @@ void flight_give_up(struct share_partition *p, struct share_flight *f, const str
 void share_partition_release(struct share_partition *p, uint64_t owner,
                              const struct share_limits *l)
 {
-    list_each (node, &p->locks) {
-        struct share_flight *f = list_item(node, struct share_flight, by_lock);
-
+    list_each_item (f, &p->locks, struct share_flight, by_lock)
         if (f->owner == owner)
             flight_give_up(p, f, l);
-    }
     share_partition_advance(p);
 }
 

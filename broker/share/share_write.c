@@ -52,13 +52,10 @@ struct share_outgoing share_partition_write_begin(struct share_partition *p)
     p->start_unsaved = false;
     out.number = p->written + 1;
     foresee(p, &out);
-    list_each (node, &p->writing) {
-        const struct share_flight *f = list_item(node, struct share_flight, by_pending);
-
+    list_each_item (f, &p->writing, const struct share_flight, by_pending)
         if (f->last >= out.start)
             share_batches_put(&out.batches, &(struct share_batch){ f->first, f->last, f->state,
                                                                    f->count });
-    }
     if (p->doubtful)
         say_acquired(p, &out);
     p->doubtful = false;

@@ -565,12 +565,9 @@ void moving_dir_failed(struct broker *b, const struct broker_dir *d)
 {
     if (!b->moving)
         return;
-    list_each (node, &b->moving->moves) {
-        struct move *m = list_item(node, struct move, node);
-
+    list_each_item (m, &b->moving->moves, struct move, node)
         if (m->to == d && m->p)
             give_up(m, true);
-    }
 }
 
 bool moving_view(const struct partition *p, const struct broker_dir *d, int64_t *ret_bytes,

@@ -99,9 +99,7 @@ static void reap_entries(struct loop_timer *timer)
 {
     struct remote_cache *c = container_of(timer, struct remote_cache, reap);
 
-    list_each(node, &c->retired) {
-        struct entry *e = list_item(node, struct entry, node);
-
+    list_each_item (e, &c->retired, struct entry, node) {
         remote_index_done(&e->visible.index);
         add_spare(c, e->memory);
         mem_free(e);

@@ -35,9 +35,7 @@ static void run_tick(struct loop_timer *timer)
 {
     struct tiering *all = container_of(timer, struct tiering, tick);
 
-    list_each(node, &all->partitions) {
-        struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &all->partitions, struct tier_partition, node) {
         tier_note_tick(&t->core);
         tier_check_progress(t);
         tier_schedule(t, 0);

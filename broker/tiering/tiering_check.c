@@ -96,12 +96,9 @@ static struct tier_partition *find_least_recent(const struct tiering *all)
 {
     struct tier_partition *found = NULL;
 
-    list_each(node, &all->partitions) {
-        struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &all->partitions, struct tier_partition, node)
         if (has_objects(t) && !t->core.wants_all && (!found || t->core.listed_ms < found->core.listed_ms))
             found = t;
-    }
     return found;
 }
 
@@ -125,11 +122,8 @@ static void relist_all(struct tier_check *c)
 {
     int64_t pages = 0, checks;
 
-    list_each(node, &c->all->partitions) {
-        struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &c->all->partitions, struct tier_partition, node)
         pages += has_objects(t) ? request_listing(t) : 0;
-    }
     checks = pages / RELIST_PAGES_PER_CHECK;
     c->is_store_suspect = false;
     c->relisting_ms = tier_now_ms(c->all) +
@@ -203,9 +197,7 @@ static void distribute_markers(struct tier_check *c)
         if (p && p->tier)
             catalog_push(&p->tier->scrub.listed, &(struct remote_segment){ .base = s->from, .end = s->to });
     }
-    list_each(node, &c->all->partitions) {
-        struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &c->all->partitions, struct tier_partition, node) {
         tier_note_markers(t);
         tier_recheck_losses(t);
     }

@@ -25,9 +25,7 @@ static void scan_leaders(struct loop_timer *timer)
     struct tiering *all = container_of(timer, struct tiering, scan);
     bool takes_sample = ++all->scans_n % SAMPLE_SCANS == 0;
 
-    list_each(node, &all->partitions) {
-        struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &all->partitions, struct tier_partition, node) {
         if (takes_sample) {
             t->uploaded_before[1] = t->uploaded_before[0];
             t->uploaded_before[0] = t->uploaded;

@@ -81,11 +81,8 @@ static int64_t count_failing(const struct tiering *all)
 {
     int64_t n = 0;
 
-    list_each(node, &all->partitions) {
-        const struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &all->partitions, const struct tier_partition, node)
         n += tier_is_failing(t) || t->backoff[LANE_DELETE].pause_ms;
-    }
     return n;
 }
 

@@ -327,9 +327,7 @@ void tiering_verify(struct broker *b)
         return;
     all->scrub->verification = (struct scrub_progress){ .running = true };
     all->scrub->progressed_ms = tier_now_ms(all);
-    list_each(node, &all->partitions) {
-        struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &all->partitions, struct tier_partition, node) {
         if (t->led_epoch < 0 || !t->p->log)
             continue;
         t->scrub.verify = TIER_VERIFY_LISTING;
@@ -376,9 +374,7 @@ void tier_put_scrub_metrics(const struct tiering *all, struct metrics *m)
     struct why ignored;
     int64_t lost_n = tiering_count_lost_backups(all->b, &ignored), queued_bytes = 0;
 
-    list_each(node, &all->partitions) {
-        const struct tier_partition *t = list_item(node, struct tier_partition, node);
-
+    list_each_item (t, &all->partitions, const struct tier_partition, node) {
         lost_n += tiering_count_lost_objects(t->p, &ignored);
         queued_bytes += t->scrub.unread.record_bytes;
     }

@@ -187,9 +187,7 @@ static struct job *find_overdue(struct jobs *p)
 {
     int64_t now_ms = loop_now_ms(p->loop);
 
-    list_each(node, &p->running) {
-        struct job *j = list_item(node, struct job, node);
-
+    list_each_item (j, &p->running, struct job, node) {
         if (!j->seen_ms)
             j->seen_ms = now_ms;
         if (j->patience_ms && now_ms - j->seen_ms >= j->patience_ms)

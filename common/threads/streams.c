@@ -79,9 +79,7 @@ static bool review_streams(struct streams *p, unsigned i, bool is_calm)
 {
     struct stream_thread *t = p->threads[i];
 
-    list_each(node, &t->streams) {
-        struct stream *s = list_item(node, struct stream, node);
-
+    list_each_item (s, &t->streams, struct stream, node) {
         s->window_busy_ns = 0;
         s->idle_windows++;
         if (i >= p->limit)

@@ -125,9 +125,7 @@ static bool start_probe(struct copier *c, bool has_other_work)
 
     if (t->has_begun || (t->was_probe && has_other_work))
         return false;
-    list_each(node, &c->ready) {
-        struct partition *p = list_item(node, struct partition, ready_node);
-
+    list_each_item (p, &c->ready, struct partition, ready_node) {
         if (!partition_is_suspect(p) || !can_build(c, p))
             continue;
         t->probe = p;
@@ -139,12 +137,9 @@ static bool start_probe(struct copier *c, bool has_other_work)
 
 static bool has_ordinary_input(const struct copier *c)
 {
-    list_each(node, &c->ready) {
-        const struct partition *p = list_item(node, struct partition, ready_node);
-
+    list_each_item (p, &c->ready, const struct partition, ready_node)
         if (!partition_is_suspect(p) && !p->troubles[TARGET].since_ms)
             return true;
-    }
     return false;
 }
 

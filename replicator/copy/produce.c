@@ -239,9 +239,7 @@ static bool produce_to_broker(struct copier *c, struct broker *b)
     struct why reason;
     err_t e;
 
-    list_each(node, &c->writing) {
-        struct partition *p = list_item(node, struct partition, writing_node);
-
+    list_each_item (p, &c->writing, struct partition, writing_node) {
         if ((r && r->bytes >= REQUEST_BYTES) || !can_send(c, p, b))
             continue;
         r = r ? r : request_new(c, b, receive_produce);

@@ -337,9 +337,7 @@ static void check_members(const struct classic *c)
 {
     int32_t joining = 0, syncing = 0, n = 0;
 
-    list_each (node, &c->members) {
-        const struct classic_member *m = list_item(node, struct classic_member, node);
-
+    list_each_item (m, &c->members, const struct classic_member, node) {
         n++;
         joining += m->joining;
         syncing += m->syncing;

@@ -73,12 +73,9 @@ void classic_member_out(struct step *s, struct group *group, struct classic_memb
 
 static void drop_absent_dynamic(struct step *s, struct group *group)
 {
-    list_each (node, &group->classic->members) {
-        struct classic_member *m = list_item(node, struct classic_member, node);
-
+    list_each_item (m, &group->classic->members, struct classic_member, node)
         if (!m->joining && !m->instance_id.p)
             classic_member_out(s, group, m, KF_ERR_UNKNOWN_MEMBER_ID);
-    }
 }
 
 /* The leader stays if it has joined, else it is any member that has. */
@@ -86,9 +83,7 @@ static bool elect_leader(struct classic *c)
 {
     if (c->leader && c->leader->joining)
         return true;
-    list_each (node, &c->members) {
-        struct classic_member *m = list_item(node, struct classic_member, node);
-
+    list_each_item (m, &c->members, struct classic_member, node) {
         if (!m->joining)
             continue;
         c->leader = m;
@@ -225,12 +220,9 @@ void classic_sync_over(struct step *s, struct group *group)
 
     if ((c->state != CLASSIC_COMPLETING && c->state != CLASSIC_STABLE) || !c->syncing_n)
         return;
-    list_each (node, &c->members) {
-        struct classic_member *m = list_item(node, struct classic_member, node);
-
+    list_each_item (m, &c->members, struct classic_member, node)
         if (m->syncing)
             classic_member_out(s, group, m, KF_ERR_UNKNOWN_MEMBER_ID);
-    }
     classic_prepare(s, group);
 }
 

@@ -165,13 +165,10 @@ void txn_offsets_tombstones(struct step *s, const struct group *group, struct st
 {
     if (topic.p && !map_get_str(&group->pending_by_topic, topic))
         return;
-    for (struct list *at = group->pending.next; at != &group->pending; at = at->next) {
-        const struct txn_offset *o = list_item(at, struct txn_offset, by_group);
-
+    list_each_item (o, &group->pending, const struct txn_offset, by_group)
         if ((!topic.p || str_eq(o->topic, topic)) &&
             !offsets_get(&group->offsets, o->topic, o->entry.partition))
             offset_tombstone(s, group, o->topic, o->entry.partition);
-    }
 }
 
 void txn_offsets_drop(struct group *group)
@@ -194,9 +191,7 @@ void txn_offsets_done(struct groups *g)
 
 void txn_offsets_check(const struct groups *g, const struct group *group)
 {
-    for (struct list *at = group->pending.next; at != &group->pending; at = at->next) {
-        const struct txn_offset *o = list_item(at, struct txn_offset, by_group);
-
+    list_each_item (o, &group->pending, const struct txn_offset, by_group) {
         INVARIANT(o->group == group && !list_empty(&o->by_producer));
         INVARIANT(map_get(&g->producers, &o->producer_id, sizeof(o->producer_id)));
     }
@@ -204,11 +199,8 @@ void txn_offsets_check(const struct groups *g, const struct group *group)
 
 void txn_offsets_dump(const struct group *group, struct buf *ret)
 {
-    for (struct list *at = group->pending.next; at != &group->pending; at = at->next) {
-        const struct txn_offset *o = list_item(at, struct txn_offset, by_group);
-
+    list_each_item (o, &group->pending, const struct txn_offset, by_group)
         buf_printf(ret, "group %.*s producer %lld topic %.*s-%d offset=%lld\n", STR_ARG(group->id),
                    (long long)o->producer_id, STR_ARG(o->topic), o->entry.partition,
                    (long long)o->entry.offset);
-    }
 }

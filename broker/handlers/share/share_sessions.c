@@ -94,11 +94,8 @@ static void release(struct share_session_part *part)
         return;
     limits = share_lead_limits(l->b, l->group);
     share_partition_release(l->core, part->session->owner, &limits);
-    list_each (node, &l->subscribers) {
-        struct share_watch *w = list_item(node, struct share_watch, node);
-
+    list_each_item (w, &l->subscribers, struct share_watch, node)
         w->touched(w);
-    }
     share_lead_changed(l);
 }
 
