@@ -312,9 +312,10 @@ static err_t write_new(struct fs *fs, const char *path, struct slice content, mo
     return e ? e : close_error;
 }
 
-static err_t replace_file(struct fs *fs, const char *path, struct slice content, mode_t mode, bool is_exact)
+static err_t replace_file(struct fs *fs, const char *path, const char *suffix, struct slice content,
+                          mode_t mode, bool is_exact)
 {
-    OWNED_MEM char *tmp = mem_printf("%s.tmp", path);
+    OWNED_MEM char *tmp = mem_printf("%s%s", path, suffix);
     OWNED_MEM char *dir = mem_strdup(path);
     char *slash = strrchr(dir, '/');
     err_t e;
@@ -335,12 +336,31 @@ static err_t replace_file(struct fs *fs, const char *path, struct slice content,
 
 err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t mode)
 {
-    return replace_file(fs, path, content, mode, false);
+    return replace_file(fs, path, ".tmp", content, mode, false);
+}
+
+err_t fs_replace_via(struct fs *fs, const char *path, const char *suffix, struct slice content, mode_t mode)
+{
+    return replace_file(fs, path, suffix, content, mode, false);
 }
 
 err_t fs_replace_shared(struct fs *fs, const char *path, struct slice content)
 {
-    return replace_file(fs, path, content, 0640, true);
+    return replace_file(fs, path, ".tmp", content, 0640, true);
+}
+
+bool fs_has_content(struct fs *fs, const char *path, struct slice content)
+{
+    OWNED_BUF old = { 0 };
+
+    return !fs_read_all(fs, path, content.n + 1, &old) && slice_eq(buf_slice(&old), content);
+}
+
+err_t fs_update_shared(struct fs *fs, const char *path, struct slice content, struct why *reterr)
+{
+    err_t e = fs_has_content(fs, path, content) ? ERR_OK : fs_replace_shared(fs, path, content);
+
+    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }
 
 static err_t read_file(struct fs *fs, const char *path, bool is_trusted, size_t limit, struct buf *ret)

@@ -106,7 +106,11 @@ err_t fs_sync_dir(struct fs *fs, const char *path);
 err_t fs_replace(struct fs *fs, const char *path, struct slice content, mode_t mode);
 /* fs_replace for a file that its group must be able to read: the mode is 0640, whatever the umask. */
 err_t fs_replace_shared(struct fs *fs, const char *path, struct slice content);
-/* The same of the real file system without a sync, for what is written again after a power cut: old or
+/* The same, unless the file already has this content. `reterr` names the file. */
+err_t fs_update_shared(struct fs *fs, const char *path, struct slice content, struct why *reterr);
+/* fs_replace for formats that prescribe the name of the temporary file: `path` and then `suffix`. */
+err_t fs_replace_via(struct fs *fs, const char *path, const char *suffix, struct slice content, mode_t mode);
+/* fs_replace of the real file system without a sync, for what is written again after a power cut: old or
  * new for whoever reads it meanwhile. The umask takes nothing from `mode`. */
 err_t fs_put(const char *path, struct slice content, mode_t mode);
 /* Replaces the content of an existing file in place. A concurrent reader can see a mix of old and new. */
@@ -124,6 +128,8 @@ err_t fs_remove_tree(struct fs *fs, const char *path);
  * for (const char *s = names; *s; s += strlen(s) + 1). The caller frees by mem_free. */
 err_t fs_list(const char *path, char **ret_names);
 bool fs_exists(const char *path);
+/* False if the file cannot be read. */
+bool fs_has_content(struct fs *fs, const char *path, struct slice content);
 /* -1 when it cannot be told. */
 int64_t fs_size(const char *path);
 int64_t fs_size_of(int fd); /* 0 when it cannot be told */

@@ -10,5 +10,7 @@
 /* `seen` is all zero before the first look. A file that is away is no change. Read the file after
  * the call: what changes while it is read has another look, and is read again. */
 bool fs_changed(const char *path, struct stat *seen);
+/* Whether two results of stat describe the same file with the same content. */
+bool fs_is_same_version(const struct stat *a, const struct stat *b);
 
 #endif

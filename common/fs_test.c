@@ -106,7 +106,26 @@ static void the_error_text_names_the_cause_of_a_failed_call(void **state)
     assert_string_equal(fs_error_text(ERR_IO), "I/O error");
 }
 
-TEST_MAIN(TEST(replace_gives_the_new_content_and_leaves_no_temporary),
+static void a_file_is_updated_only_when_its_content_differs(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+    OWNED_MEM char *path = mem_printf("%s/file", dir);
+    struct stat before, after;
+
+    (void)state;
+    assert_false(fs_has_content(fs_posix(), path, slice_make("", 0)));
+    assert_ok(fs_replace_via(fs_posix(), path, ".part", slice_make("abc", 3), 0644));
+    assert_false(fs_has_content(fs_posix(), path, slice_make("a", 1)));
+    assert_int_equal(stat(path, &before), 0);
+    assert_ok(fs_update_shared(fs_posix(), path, slice_make("abc", 3), NULL));
+    assert_int_equal(stat(path, &after), 0);
+    assert_int_equal(after.st_ino, before.st_ino);
+    assert_ok(fs_update_shared(fs_posix(), path, slice_make("ab", 2), NULL));
+    assert_true(fs_has_content(fs_posix(), path, slice_make("ab", 2)));
+}
+
+TEST_MAIN(TEST(a_file_is_updated_only_when_its_content_differs),
+          TEST(replace_gives_the_new_content_and_leaves_no_temporary),
           TEST(a_file_beyond_the_limit_is_refused_before_it_is_read),
           TEST(a_tree_is_removed_whole_and_a_link_is_not_followed), TEST(a_short_read_is_out_of_range),
           TEST(the_error_text_names_the_cause_of_a_failed_call))

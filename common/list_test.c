@@ -1,5 +1,6 @@
 #include "common/list.h"
 
+#include "common/list_take.h"
 #include "tests/lib/test.h"
 
 struct number {
@@ -38,4 +39,20 @@ static void items_are_visited_in_order_and_can_be_removed(void **state)
     assert_int_equal(join_digits(&odd), 13);
 }
 
-TEST_MAIN(TEST(items_are_visited_in_order_and_can_be_removed))
+static void taking_a_list_keeps_its_order(void **state)
+{
+    struct number first = { .value = 1 }, second = { .value = 2 };
+    struct list from, to;
+
+    (void)state;
+    list_init(&from);
+    list_push(&from, &first.node);
+    list_push(&from, &second.node);
+    list_take(&from, &to);
+    assert_true(list_empty(&from));
+    assert_int_equal(join_digits(&to), 12);
+    list_take(&from, &to);
+    assert_true(list_empty(&to));
+}
+
+TEST_MAIN(TEST(items_are_visited_in_order_and_can_be_removed), TEST(taking_a_list_keeps_its_order))

@@ -165,10 +165,7 @@ static void sift_down(struct loop *l, uint32_t i, struct loop_timer *t)
 void loop_timer_set(struct loop *l, struct loop_timer *t, int64_t at_ms)
 {
     loop_timer_clear(l, t);
-    if (l->heap_n == l->heap_capacity) {
-        l->heap_capacity = l->heap_capacity ? 2 * l->heap_capacity : 16;
-        l->heap = mem_resize_array(l->heap, l->heap_capacity, sizeof(struct loop_timer *));
-    }
+    MEM_MAKE_ROOM(l->heap, l->heap_n, l->heap_capacity, 16);
     t->at_ms = l->firing && at_ms <= l->now_ms ? l->now_ms + 1 : at_ms;
     sift_up(l, l->heap_n++, t);
 }

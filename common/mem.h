@@ -51,4 +51,13 @@ static inline void mem_owned_done(void *p)
 #define ARRAY_LEN(a) (sizeof(a) / sizeof((a)[0]))
 #define container_of(ptr, type, member) ((type *)((char *)(ptr) - offsetof(type, member)))
 
+/* Makes room for one more element in `array`, which holds `n`. `capacity` starts at `first`, then doubles. */
+#define MEM_MAKE_ROOM(array, n, capacity, first)                                        \
+    do {                                                                                \
+        if ((n) == (capacity)) {                                                        \
+            (capacity) = (capacity) ? 2 * (capacity) : (first);                         \
+            (array) = mem_resize_array((array), (size_t)(capacity), sizeof(*(array)));  \
+        }                                                                               \
+    } while (0)
+
 #endif

@@ -74,10 +74,7 @@ void properties_set(struct properties *p, const char *key, const char *value)
         e->value = mem_strdup(value);
         return;
     }
-    if (p->n == p->capacity) {
-        p->capacity = p->capacity ? 2 * p->capacity : 32;
-        p->entries = mem_resize_array(p->entries, p->capacity, sizeof(*p->entries));
-    }
+    MEM_MAKE_ROOM(p->entries, p->n, p->capacity, 32);
     p->entries[p->n++] = (struct entry){ mem_strdup(key), mem_strdup(value) };
     index_entry(p, p->n - 1);
 }

@@ -1,4 +1,4 @@
-/* text - prefix tests and sorting for strings. */
+/* text - prefix and suffix tests, and sorting for strings. */
 #ifndef KLAMM_COMMON_TEXT_H
 #define KLAMM_COMMON_TEXT_H
 
@@ -13,6 +13,12 @@ static inline bool text_has_prefix(const char *text, const char *prefix)
 static inline bool str_has_prefix(struct str s, const char *prefix)
 {
     return s.p && s.n >= strlen(prefix) && memcmp(s.p, prefix, strlen(prefix)) == 0;
+}
+
+/* The null str has no suffix. */
+static inline bool str_has_suffix(struct str s, const char *suffix)
+{
+    return s.p && s.n >= strlen(suffix) && memcmp(s.p + s.n - strlen(suffix), suffix, strlen(suffix)) == 0;
 }
 
 /* For qsort and bsearch on an array of `char *`. */

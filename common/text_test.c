@@ -26,4 +26,15 @@ static void texts_sort_bytewise(void **state)
     assert_string_equal(texts[2], "b");
 }
 
-TEST_MAIN(TEST(a_prefix_must_fit_in_the_text), TEST(texts_sort_bytewise))
+static void a_suffix_must_fit_into_the_text(void **state)
+{
+    (void)state;
+    assert_true(str_has_suffix(str_of("a.part"), ".part"));
+    assert_true(str_has_suffix(str_of(".part"), ".part"));
+    assert_false(str_has_suffix(str_of("part"), ".part"));
+    assert_false(str_has_suffix(str_make("a.part", 5), ".part"));
+    assert_false(str_has_suffix(str_of(NULL), ""));
+}
+
+TEST_MAIN(TEST(a_suffix_must_fit_into_the_text),
+          TEST(a_prefix_must_fit_in_the_text), TEST(texts_sort_bytewise))

@@ -126,7 +126,6 @@ static void begin(struct examination *x, unsigned part)
 static struct examination *examination_new(const struct examined *of)
 {
     struct examination *x = mem_new(struct examination);
-    pthread_condattr_t attributes;
 
     x->of = (struct examined){ mem_strdup(of->name),   mem_strdup(of->data_dir),
                                mem_strdup(of->limits), of->agent,
@@ -136,10 +135,7 @@ static struct examination *examination_new(const struct examined *of)
     x->open = PARTS;
     atomic_init(&x->users, 1);
     pthread_mutex_init(&x->lock, NULL);
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    pthread_cond_init(&x->changed, &attributes);
-    pthread_condattr_destroy(&attributes);
+    pthread_cond_init(&x->changed, NULL);
     return x;
 }
 
@@ -150,7 +146,7 @@ static void wait_for_all(struct examination *x)
 
     clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += EXAM_NODE_MS / 1000;
-    while (x->open && !pthread_cond_timedwait(&x->changed, &x->lock, &until))
+    while (x->open && !pthread_cond_clockwait(&x->changed, &x->lock, CLOCK_MONOTONIC, &until))
         ;
 }
 

@@ -1,15 +1,13 @@
 #include <stdio.h>
 
 #include "agent/rebalance/plan_internal.h"
+#include "api/kafka/ids.h"
 #include "common/invariant.h"
 #include "common/mem.h"
 
 bool board_holds(const struct board_partition *p, int32_t broker)
 {
-    for (int32_t i = 0; i < p->n; i++)
-        if (p->at[i] == broker)
-            return true;
-    return false;
+    return ids_has(p->at, p->n, broker);
 }
 
 int board_zones(const struct board *b, const struct board_partition *p, int slot, int32_t broker)

@@ -35,7 +35,7 @@ static bool wait_s(struct lookout *l, int s)
     until.tv_sec += s + s * jitter / 1024;
     pthread_mutex_lock(&l->lock);
     while (!atomic_load(&l->stop) && !l->soon && !late)
-        late = pthread_cond_timedwait(&l->changed, &l->lock, &until);
+        late = pthread_cond_clockwait(&l->changed, &l->lock, CLOCK_MONOTONIC, &until);
     l->soon = false;
     pthread_mutex_unlock(&l->lock);
     return late;
@@ -100,7 +100,6 @@ err_t lookout_start(struct servers *servers, const struct http_call *call, struc
                     struct why *reterr)
 {
     struct lookout *l = mem_new(struct lookout);
-    pthread_condattr_t attributes;
 
     l->servers = servers;
     l->call = *call;
@@ -108,10 +107,7 @@ err_t lookout_start(struct servers *servers, const struct http_call *call, struc
     l->call.timeout_s = CALL_S;
     l->client = http_new();
     pthread_mutex_init(&l->lock, NULL);
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    pthread_cond_init(&l->changed, &attributes);
-    pthread_condattr_destroy(&attributes);
+    pthread_cond_init(&l->changed, NULL);
     if (pthread_create(&l->thread, NULL, look_for_ever, l))
         return why(reterr, ERR_NOMEM, "cannot start a thread: %s", strerror(errno));
     *ret = l;

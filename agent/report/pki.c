@@ -126,9 +126,8 @@ static X509 *parse(const void *pem, size_t n)
 static bool has_content(const char *dir, const char *name, struct slice content)
 {
     OWNED_MEM char *path = mem_printf("%s/%s", dir, name);
-    OWNED_BUF text = { 0 };
 
-    return !fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &text) && slice_eq(buf_slice(&text), content);
+    return fs_has_content(fs_posix(), path, content);
 }
 
 void pki_forget_rotation(const char *identity_dir)

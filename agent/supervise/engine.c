@@ -125,15 +125,9 @@ err_t engine_write_properties(const struct wanted_process *w, const char *dir, s
 {
     OWNED_MEM char *path = mem_printf("%s/server.properties", dir);
     OWNED_BUF text = { 0 };
-    OWNED_BUF old = { 0 };
-    err_t e;
 
     engine_properties(w, dir, &text);
-    if (!fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &old) &&
-        slice_eq(buf_slice(&old), buf_slice(&text)))
-        return ERR_OK;
-    e = fs_replace_shared(fs_posix(), path, buf_slice(&text));
-    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+    return fs_update_shared(fs_posix(), path, buf_slice(&text), reterr);
 }
 
 bool engine_is_unmanaged(const char *dir)

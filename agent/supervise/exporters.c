@@ -8,8 +8,6 @@
 #include "common/metrics/metrics_node.h"
 #include "common/metrics/scrape.h"
 
-enum { FILE_BYTES_MAX = 4096 };
-
 void exporters_text(const char *address, const struct wanted_monitoring *w, struct buf *ret)
 {
     if (w->jmx)
@@ -22,15 +20,9 @@ static err_t write_file(const struct exporters *x, const char *address,
 {
     OWNED_MEM char *path = mem_printf("%s/monitoring", x->dir);
     OWNED_BUF text = { 0 };
-    OWNED_BUF old = { 0 };
-    err_t e;
 
     exporters_text(address, w, &text);
-    if (!fs_read_all(fs_posix(), path, FILE_BYTES_MAX, &old) &&
-        slice_eq(buf_slice(&old), buf_slice(&text)))
-        return ERR_OK;
-    e = fs_replace_shared(fs_posix(), path, buf_slice(&text));
-    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+    return fs_update_shared(fs_posix(), path, buf_slice(&text), reterr);
 }
 
 static void render(void *ctx, struct metrics *m)

@@ -8,17 +8,10 @@
 #include "common/tls/tls.h"
 #include "common/tls/tls_revoked.h"
 
-static bool says(const char *path, struct slice text)
-{
-    OWNED_BUF old = { 0 };
-
-    return !fs_read_all(fs_posix(), path, text.n + 1, &old) && slice_eq(buf_slice(&old), text);
-}
-
 static err_t write_one(const char *dir, const char *name, struct slice text, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/%s", dir, name);
-    err_t e = says(path, text) ? ERR_OK : fs_put(path, text, 0640);
+    err_t e = fs_has_content(fs_posix(), path, text) ? ERR_OK : fs_put(path, text, 0640);
 
     return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
 }

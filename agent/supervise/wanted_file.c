@@ -6,14 +6,6 @@
 #include "common/log.h"
 #include "common/mem.h"
 
-static bool says(const char *path, struct slice text)
-{
-    OWNED_BUF old = { 0 };
-
-    return !fs_read_all(fs_posix(), path, WANTED_BYTES_MAX, &old) &&
-           slice_eq(buf_slice(&old), text);
-}
-
 /* An older agent does not maintain the journal of identities. After a rollback, it must replace such files
  * with any that klammd offers, so it is shown the lowest revision. */
 static json_t *encode_stored(const struct wanted_process *w)
@@ -40,7 +32,7 @@ err_t wanted_file_keep(const char *dir, const struct wanted_process *w, struct w
     char *text = json_dumps(o, JSON_INDENT(1));
     err_t e = fs_mkdirs(fs_posix(), dir, 0700);
 
-    if (!e && !says(path, slice_make(text, strlen(text))))
+    if (!e && !fs_has_content(fs_posix(), path, slice_make(text, strlen(text))))
         e = fs_replace(fs_posix(), path, slice_make(text, strlen(text)), 0600);
     json_decref(o);
     mem_free(text);

@@ -2,35 +2,27 @@
 #include "agent/topics/topics_internal.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "api/kafka/ids.h"
 #include "common/mem.h"
+#include "common/text.h"
 
 typedef struct kf_metadata_response_metadata_response_topic topic_in;
 typedef struct kf_metadata_response_metadata_response_partition partition_in;
 
 static int by_name(const void *a, const void *b)
 {
-    const topic_in *const *x = a, *const *y = b;
-    size_t n = (*x)->name.n < (*y)->name.n ? (*x)->name.n : (*y)->name.n;
-    int c = memcmp((*x)->name.p, (*y)->name.p, n);
-
-    return c ? c : ((*x)->name.n > (*y)->name.n) - ((*x)->name.n < (*y)->name.n);
+    return str_cmp((*(const topic_in *const *)a)->name, (*(const topic_in *const *)b)->name);
 }
 
 /* Kafka's own topics are nobody's to manage here. */
 static bool is_listed(const topic_in *t, const struct ask *a)
 {
-    topic_in after = { .name = str_of(a->after ? a->after : "") };
-    const topic_in *x = t, *y = &after;
-
     if (t->error_code || t->is_internal || !t->name.n)
         return false;
-    if (a->prefix &&
-        (t->name.n < strlen(a->prefix) || memcmp(t->name.p, a->prefix, strlen(a->prefix)) != 0))
+    if (a->prefix && !str_has_prefix(t->name, a->prefix))
         return false;
-    return !a->after || by_name(&x, &y) > 0;
+    return !a->after || str_cmp(t->name, str_of(a->after)) > 0;
 }
 
 static int32_t replicas_of(const topic_in *t)

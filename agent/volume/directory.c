@@ -78,13 +78,8 @@ err_t volume_limit(struct fs *fs, const char *dir, int64_t bytes, struct why *re
     OWNED_MEM char *text =
         mem_printf("%s%lld\n", limit_is_stopped(dir) ? LIMIT_STOPPED_PREFIX : "", (long long)bytes);
     struct slice content = slice_make(text, strlen(text));
-    OWNED_BUF old = { 0 };
-    err_t e;
 
-    if (!fs_read_all(fs, path, 64, &old) && slice_eq(buf_slice(&old), content))
-        return ERR_OK;
-    e = fs_replace_shared(fs, path, content);
-    return e ? why(reterr, e, "%s: %s", path, err_text(e)) : ERR_OK;
+    return fs_update_shared(fs, path, content, reterr);
 }
 
 err_t volume_may_go(struct fs *fs, const char *data_dir, const struct volume_owner *o,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/kafka/errors.h"
+#include "api/kafka/ids.h"
 #include "api/kafka/resource.h"
 #include "common/map.h"
 
@@ -37,14 +38,6 @@ void view_scan_brokers(const struct kf_metadata_response *m, struct view_ids *re
         view_ids_add(ret, m->brokers[i].node_id);
 }
 
-static bool is_in_isr(const partition_in *p, int32_t node_id)
-{
-    for (int32_t i = 0; i < p->isr_nodes_n; i++)
-        if (p->isr_nodes[i] == node_id)
-            return true;
-    return false;
-}
-
 static struct scan_topic *add_topic(struct view_scan *s, const topic_in *t)
 {
     int32_t at = s->request.resources_n++;
@@ -69,7 +62,7 @@ static void add_under_replicated(struct view_scan *s, struct scan_topic *t, cons
     *to = (struct scan_partition){ p->partition_index, p->isr_nodes_n, 0,
                                    arena_array(&s->arena, p->replica_nodes_n, sizeof(int32_t)) };
     for (int32_t i = 0; i < p->replica_nodes_n; i++)
-        if (!is_in_isr(p, p->replica_nodes[i]))
+        if (!ids_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[i]))
             to->missing[to->missing_n++] = p->replica_nodes[i];
 }
 

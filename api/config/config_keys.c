@@ -9,6 +9,7 @@
 #include "api/config/config_security_rules.h"
 #include "common/mem.h"
 #include "common/slice.h"
+#include "common/text.h"
 
 enum { CHOICES_MAX = 256, RESET_MAX = 128 };
 
@@ -41,13 +42,6 @@ const struct config_key *config_client_metrics_key(const char *name)
                    sizeof(struct config_key), compare_name);
 }
 
-static bool ends_with(const char *text, const char *end)
-{
-    size_t n = strlen(text), m = strlen(end);
-
-    return n >= m && strcmp(text + n - m, end) == 0;
-}
-
 const struct config_key *config_broker_key_of(const char *name, const char **ret_base)
 {
     static const char prefix[] = "listener.name.";
@@ -63,7 +57,7 @@ const struct config_key *config_broker_key_of(const char *name, const char **ret
     if (dot)
         name = dot + 1;
     for (size_t i = 0; dot && i < ARRAY_LEN(of_mechanisms); i++)
-        if (ends_with(name, of_mechanisms[i]))
+        if (str_has_suffix(str_of(name), of_mechanisms[i]))
             name = of_mechanisms[i];
     if (dot && strstr(name, ".sasl.oauthbearer."))
         name = strstr(name, ".sasl.oauthbearer.") + 1;

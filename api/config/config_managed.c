@@ -24,13 +24,6 @@ static const char *const express_read_only[] = {
     "unclean.leader.election.enable",
 };
 
-static bool ends_with(const char *text, const char *suffix)
-{
-    size_t n = strlen(text), suffix_n = strlen(suffix);
-
-    return n >= suffix_n && strcmp(text + n - suffix_n, suffix) == 0;
-}
-
 static bool is_listener_limit(const char *listener_and_key)
 {
     static const char *const limits[] = { ".max.connections", ".max.connection.creation.rate",
@@ -61,7 +54,8 @@ bool config_managed_owns(const char *name)
     for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
         if (text_has_prefix(name, prefixes[i]))
             return true;
-    return text_has_prefix(name, "klamm.") && (ends_with(name, ".file") || ends_with(name, ".directory"));
+    return text_has_prefix(name, "klamm.") &&
+           (str_has_suffix(str_of(name), ".file") || str_has_suffix(str_of(name), ".directory"));
 }
 
 bool config_managed_is_fixed_on_express(const char *name)

@@ -3,9 +3,6 @@
 /* Names, types, bounds and defaults of Apache Kafka 4.3
  * of topics, in order of names; a synonym with *n is in another unit. */
 enum {
-    NON_EMPTY = CONFIG_NON_EMPTY,
-    DISTINCT = CONFIG_DISTINCT,
-    ANY_CASE = CONFIG_ANY_CASE,
     INTERNAL = CONFIG_INTERNAL,
     USED = CONFIG_USED,
     NOT_ZERO = CONFIG_NOT_ZERO,

@@ -116,7 +116,24 @@ static void headers_round_trip_and_api_versions_answers_with_header_0(void **sta
     assert_null(kf_api(INT16_MAX));
 }
 
-TEST_MAIN(TEST(every_message_survives_a_round_trip_in_every_version_and_no_truncation),
+static void members_are_found_by_name(void **state)
+{
+    OWNED_ARENA a = { 0 };
+    struct kf_create_topics_response *m = MESSAGE_NEW(&a, kf_create_topics_response);
+
+    (void)state;
+    KF_ALLOC_ARRAY(&a, m->topics, 2);
+    assert_int_equal(m->topics_n, 2);
+    m->topics[1].error_code = 41;
+    assert_ptr_equal(kf_find_member(&kf_create_topics_response_schema, m, "topics"), &m->topics);
+    assert_null(kf_find_member(&kf_create_topics_response_schema, m, "error_code"));
+    assert_int_equal(kf_get_error(&kf_create_topics_response_schema, m), 0);
+    assert_int_equal(kf_get_error(&kf_create_topics_response_creatable_topic_result_schema, &m->topics[1]),
+                     41);
+}
+
+TEST_MAIN(TEST(members_are_found_by_name),
+          TEST(every_message_survives_a_round_trip_in_every_version_and_no_truncation),
           TEST(a_version_outside_of_the_range_is_unsupported),
           TEST(a_count_beyond_the_bytes_that_are_there_takes_no_memory),
           TEST(an_unknown_tag_is_skipped_and_a_repeated_one_refused),

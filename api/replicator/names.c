@@ -6,6 +6,7 @@
 #include "common/endian.h"
 #include "common/mem.h"
 #include "common/regex/regex.h"
+#include "common/text.h"
 
 struct alias_suffix {
     char text[sizeof("-01234567")];
@@ -43,23 +44,11 @@ bool replicator_topic_came_from(struct str topic, const char *cluster_id)
     return memmem(topic.p, topic.n, suffix.text, sizeof(suffix.text)) != NULL;
 }
 
-static bool has_prefix(struct str text, const char *prefix)
-{
-    return text.n >= strlen(prefix) && str_is(str_make(text.p, strlen(prefix)), prefix);
-}
-
-static bool has_suffix(struct str text, const char *suffix)
-{
-    size_t n = strlen(suffix);
-
-    return text.n >= n && str_is(str_make(text.p + text.n - n, n), suffix);
-}
-
 bool replicator_topic_is_internal(struct str topic)
 {
-    return has_prefix(topic, "__") || has_prefix(topic, "mskr-offset-syncs.") ||
-           has_suffix(topic, ".checkpoints.internal") ||
-           (has_prefix(topic, "mm2-") && has_suffix(topic, ".internal"));
+    return str_has_prefix(topic, "__") || str_has_prefix(topic, "mskr-offset-syncs.") ||
+           str_has_suffix(topic, ".checkpoints.internal") ||
+           (str_has_prefix(topic, "mm2-") && str_has_suffix(topic, ".internal"));
 }
 
 char *replicator_target_topic(const struct replicator_spec *spec, struct str topic)

@@ -7,6 +7,7 @@
 #include "api/kafka/msg/fetch.h"
 #include "api/kafka/msg/fetch_snapshot.h"
 #include "common/clock.h"
+#include "common/list_take.h"
 
 enum {
     FETCH_IDS_SINCE = 13,
@@ -239,16 +240,8 @@ void raft_wake_fetches(struct controller *c)
 {
     struct list woken;
 
-    list_init(&woken);
-    while (!list_empty(&c->fetches)) {
-        struct list *n = c->fetches.next;
-
-        list_remove(n);
-        list_push(&woken, n);
-    }
-    list_each (n, &woken) {
-        struct parked *x = list_item(n, struct parked, node);
-
+    list_take(&c->fetches, &woken);
+    list_each_item (x, &woken, struct parked, node) {
         unpark(x);
         if (!try_fetch(c, x->r, x->q, false)) {
             /* Its time goes on from where it was. */

@@ -12,6 +12,7 @@
 #include "broker/coordinator/share_jobs.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/list_take.h"
 #include "common/log.h"
 #include "common/map_values.h"
 
@@ -205,18 +206,6 @@ static void arm(struct group_shard *sh)
         loop_timer_clear(sh->g->b->loop, &sh->timer);
     else if (!sh->timer.slot || sh->timer.at_ms != next)
         loop_timer_set(sh->g->b->loop, &sh->timer, next);
-}
-
-/* Moves the answers out before they are given: an answer may lead back here. */
-static void list_take(struct list *from, struct list *to)
-{
-    list_init(to);
-    while (!list_empty(from)) {
-        struct list *node = from->next;
-
-        list_remove(node);
-        list_push(to, node);
-    }
 }
 
 static void share_state_initialized(struct share_job *j)

@@ -4,6 +4,7 @@
 #include "broker/net/listener.h"
 #include "broker/server/broker.h"
 #include "common/backoff.h"
+#include "common/list_take.h"
 #include "common/log.h"
 
 enum {
@@ -50,13 +51,7 @@ static void fail_all(struct list *calls, err_t e)
 {
     struct list failed;
 
-    list_init(&failed);
-    while (!list_empty(calls)) {
-        struct list *node = calls->next;
-
-        list_remove(node);
-        list_push(&failed, node);
-    }
+    list_take(calls, &failed);
     while (!list_empty(&failed))
         finish(list_item(failed.next, struct txn_peer_call, node), e, NULL);
 }

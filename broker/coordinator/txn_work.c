@@ -1,6 +1,7 @@
 #include "broker/coordinator/txn_internal.h"
 #include "broker/coordinator/txn_markers.h"
 #include "common/invariant.h"
+#include "common/list_take.h"
 #include "common/log.h"
 
 enum { RETRY_MS = 50 };
@@ -70,18 +71,6 @@ static void let_go(struct txn_work *w)
     w->t->shell = NULL;
 }
 
-/* Asks that waited are taken off before they are told: they may come back at once. */
-static void take_waiting(struct txn_work *w, struct list *ret)
-{
-    list_init(ret);
-    while (!list_empty(&w->waiting)) {
-        struct list *node = w->waiting.next;
-
-        list_remove(node);
-        list_push(ret, node);
-    }
-}
-
 static void complete(struct txn_work *w)
 {
     struct txn_shard *sh = w->sh;
@@ -94,7 +83,7 @@ static void complete(struct txn_work *w)
         return;
     }
     let_go(w);
-    take_waiting(w, &waiting);
+    list_take(&w->waiting, &waiting);
     mem_free(w);
     while (!list_empty(&waiting)) {
         struct txn_ask *a = list_item(waiting.next, struct txn_ask, waiting);
@@ -117,7 +106,7 @@ void txn_work_stop(struct txn_work *w)
               "id=\"%.*s\" reason=\"fenced by a newer transaction coordinator\"", STR_ARG(w->t->id));
     txn_markers_cancel(w);
     w->stopped = true;
-    take_waiting(w, &waiting);
+    list_take(&w->waiting, &waiting);
     while (!list_empty(&waiting))
         txn_ask_fail(list_item(waiting.next, struct txn_ask, waiting),
                      KF_ERR_CONCURRENT_TRANSACTIONS);
@@ -128,7 +117,7 @@ void txn_work_drop(struct txn_work *w)
     struct list waiting;
 
     let_go(w);
-    take_waiting(w, &waiting);
+    list_take(&w->waiting, &waiting);
     mem_free(w);
     while (!list_empty(&waiting))
         txn_ask_fail(list_item(waiting.next, struct txn_ask, waiting), KF_ERR_NOT_COORDINATOR);

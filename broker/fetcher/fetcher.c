@@ -27,12 +27,9 @@ static void arm(struct fetcher_peer *p)
 
     if (!p->channel)
         at = p->redial_ms;
-    list_each(node, &p->asleep) {
-        const struct fetcher_partition *f = list_item(node, struct fetcher_partition, asleep);
-
+    list_each_item (f, &p->asleep, const struct fetcher_partition, asleep)
         if (f->wake_ms < at)
             at = f->wake_ms;
-    }
     if (at == INT64_MAX)
         loop_timer_clear(p->all->b->loop, &p->timer);
     else
@@ -64,10 +61,7 @@ void partition_fetch(struct fetcher_partition *f)
 
 static void forget(struct fetcher_peer *p, const struct partition *q)
 {
-    if (p->forgotten_n == p->forgotten_capacity) {
-        p->forgotten_capacity = p->forgotten_capacity ? 2 * p->forgotten_capacity : 16;
-        p->forgotten = mem_resize_array(p->forgotten, p->forgotten_capacity, sizeof(*p->forgotten));
-    }
+    MEM_MAKE_ROOM(p->forgotten, p->forgotten_n, p->forgotten_capacity, 16);
     p->forgotten[p->forgotten_n++] = (struct fetcher_forgotten){ q->topic->id, q->index };
 }
 
@@ -188,9 +182,7 @@ void peer_restart_session(struct fetcher_peer *p)
 {
     p->session_id = p->session_epoch = 0;
     p->forgotten_n = 0;
-    list_each(node, &p->partitions) {
-        struct fetcher_partition *f = list_item(node, struct fetcher_partition, node);
-
+    list_each_item (f, &p->partitions, struct fetcher_partition, node) {
         list_remove(&f->missed);
         off_changed(f);
         partition_in_session(f, false);
@@ -269,9 +261,7 @@ static void dial(struct fetcher_peer *p)
 
 static void wake_sleepers(struct fetcher_peer *p, int64_t now_ms)
 {
-    list_each(node, &p->asleep) {
-        struct fetcher_partition *f = list_item(node, struct fetcher_partition, asleep);
-
+    list_each_item (f, &p->asleep, struct fetcher_partition, asleep) {
         if (f->wake_ms > now_ms)
             continue;
         list_remove(&f->asleep);
@@ -322,12 +312,9 @@ static void peer_free(struct fetcher_peer *p)
 
 static struct fetcher_peer *peer_of(struct fetchers *all, int32_t broker_id, unsigned lane)
 {
-    list_each(node, &all->peers) {
-        struct fetcher_peer *p = list_item(node, struct fetcher_peer, node);
-
+    list_each_item (p, &all->peers, struct fetcher_peer, node)
         if (p->broker_id == broker_id && p->lane == lane)
             return p;
-    }
     return peer_new(all, broker_id, lane);
 }
 
@@ -339,12 +326,9 @@ static unsigned choose_lane(const struct fetchers *all, int32_t broker_id)
     for (unsigned lane = 0; lane < all->lanes && fewest; lane++) {
         unsigned n = 0;
 
-        list_each(node, &all->peers) {
-            const struct fetcher_peer *p = list_item(node, struct fetcher_peer, node);
-
+        list_each_item (p, &all->peers, const struct fetcher_peer, node)
             if (p->broker_id == broker_id && p->lane == lane)
                 n = p->partitions_n;
-        }
         if (n < fewest) {
             best = lane;
             fewest = n;
@@ -445,9 +429,7 @@ void fetcher_brokers_changed(struct broker *b)
 {
     if (!b->fetchers)
         return;
-    list_each(node, &b->fetchers->peers) {
-        struct fetcher_peer *p = list_item(node, struct fetcher_peer, node);
-
+    list_each_item (p, &b->fetchers->peers, struct fetcher_peer, node) {
         if (!p->partitions_n) {
             peer_free(p);
             continue;

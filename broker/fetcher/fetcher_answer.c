@@ -315,13 +315,10 @@ static void take_all(struct fetcher_peer *p, const struct kf_fetch_response *m)
  * answer to its next question, would wait for it until somebody writes. */
 static bool is_told_no_more(struct fetcher_peer *p)
 {
-    list_each(node, &p->missed) {
-        const struct fetcher_partition *f = list_item(node, struct fetcher_partition, missed);
-
+    list_each_item (f, &p->missed, const struct fetcher_partition, missed)
         if (f->state == FETCHER_ACTIVE && f->in_session && list_empty(&f->changed) &&
             f->told_by <= p->answered)
             return true;
-    }
     return false;
 }
 

@@ -4,7 +4,7 @@
 #include "broker/tiering/tiering.h"
 #include "common/log.h"
 
-enum { OPEN_MAX = 2, REPLICA_STATE_SINCE = 15 };
+enum { OPEN_MAX = 2 };
 
 typedef struct kf_fetch_request_fetch_topic topic_out;
 typedef struct kf_fetch_request_fetch_partition partition_out;

@@ -171,6 +171,8 @@ enum consumer_takeover consumer_takes_over(struct step *s, struct group *group,
                                            struct group_call *call);
 void consumer_upgraded(struct groups *g, const struct group_context *c,
                        const struct group_out *out);
+bool consumer_members_have(const struct consumer_member *const *v, int32_t n,
+                           const struct consumer_member *m);
 /* Whether the group is to be classic once `gone` are out; its records; what follows them. */
 bool consumer_may_downgrade(const struct step *s, const struct consumer *c,
                             const struct consumer_member *const *gone, int32_t n);

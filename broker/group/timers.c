@@ -41,10 +41,7 @@ static void sift_down(struct group_timers *ts, uint32_t i, struct group_timer *t
 static void insert(struct group_timers *ts, struct group_timer *t)
 {
     INVARIANT(!t->slot);
-    if (ts->n == ts->capacity) {
-        ts->capacity = ts->capacity ? 2 * ts->capacity : 16;
-        ts->heap = mem_resize_array(ts->heap, ts->capacity, sizeof(struct group_timer *));
-    }
+    MEM_MAKE_ROOM(ts->heap, ts->n, ts->capacity, 16);
     t->heap_ms = t->due_ms;
     sift_up(ts, ts->n++, t);
 }

@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "common/mem.h"
+#include "common/text.h"
 #include "common/utf8.h"
 
 enum { MAGIC = 0 };
@@ -45,11 +46,6 @@ static void put_id(struct buf *b, const struct uuid *id)
     put64(b, be64toh(half[1]));
 }
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void put_racks(struct buf *b, const struct image *image, const struct partition_state *p)
 {
     const char **racks = mem_zero(((size_t)p->replicas_n + 1) * sizeof(*racks));
@@ -61,7 +57,7 @@ static void put_racks(struct buf *b, const struct image *image, const struct par
         if (reg && reg->rack)
             racks[n++] = reg->rack;
     }
-    qsort(racks, (size_t)n, sizeof(*racks), compare);
+    qsort(racks, (size_t)n, sizeof(*racks), text_compare);
     put32(b, n);
     for (int32_t i = 0; i < n; i++)
         put_string(b, str_of(racks[i]));

@@ -22,7 +22,7 @@
 #include "common/invariant.h"
 
 enum {
-    SESSION_SINCE = 7, LEADER_HINT_SINCE = 12, IDS_SINCE = 13, STATE_SINCE = 15,
+    SESSION_SINCE = 7, IDS_SINCE = 13, STATE_SINCE = 15,
     FOLLOWERS_SERVE_SINCE = 11, READ_COMMITTED = 1, EPOCH_NEW = 0, EPOCH_NONE = -1, NODES_MAX = 64,
     HOLLOW_SPANS_MAX = 64,
     READS_MAX = 2000,   /* partitions that one response has records of; the others come first in the next */
@@ -657,14 +657,6 @@ static void wait_for_more(struct fetch *f)
         request_let_next(f->r);
 }
 
-static void refuse(struct request *r, int16_t error)
-{
-    struct kf_fetch_response *m = MESSAGE_NEW(r->arena, kf_fetch_response);
-
-    m->error_code = error;
-    request_reply(r, &kf_fetch_response_schema, m);
-}
-
 /* Another connection of the same client still waits on the session: it gets an answer. */
 static void end_older_wait(struct fetch_session *s)
 {
@@ -687,7 +679,7 @@ static bool known_session(struct broker *b, struct request *r, const struct kf_f
     else if (s->by_topic_id != (r->api_version >= IDS_SINCE))
         error = KF_ERR_FETCH_SESSION_TOPIC_ID_ERROR;
     if (error) {
-        refuse(r, error);
+        request_reply_error(r, error, NULL);
         return false;
     }
     end_older_wait(s);
@@ -724,7 +716,7 @@ static bool enter_session(struct fetch *f, const struct kf_fetch_request *q, int
         if (fits && fetch_session_charge(&b->sessions, f->session, loop_now_ms(b->loop)))
             return true;
         fetch_session_free(&b->sessions, f->session);
-        refuse(f->r, KF_ERR_FETCH_SESSION_ID_NOT_FOUND);
+        request_reply_error(f->r, KF_ERR_FETCH_SESSION_ID_NOT_FOUND, NULL);
         return false;
     }
     close_session(b, sessions ? q->session_id : 0);

@@ -37,26 +37,15 @@ void api_describe_user_scram_credentials(struct broker *b, struct request *r)
 
 void api_sasl_handshake(struct broker *b, struct request *r)
 {
-    struct kf_sasl_handshake_response *m;
-
     (void)b;
-    if (!REQUEST_DECODE(r, kf_sasl_handshake_request))
-        return;
-    m = MESSAGE_NEW(r->arena, kf_sasl_handshake_response);
-    m->error_code = KF_ERR_ILLEGAL_SASL_STATE;
-    request_reply(r, &kf_sasl_handshake_response_schema, m);
+    if (REQUEST_DECODE(r, kf_sasl_handshake_request))
+        request_reply_error(r, KF_ERR_ILLEGAL_SASL_STATE, NULL);
 }
 
 void api_sasl_authenticate(struct broker *b, struct request *r)
 {
-    struct kf_sasl_authenticate_response *m;
-
     (void)b;
-    if (!REQUEST_DECODE(r, kf_sasl_authenticate_request))
-        return;
-    m = MESSAGE_NEW(r->arena, kf_sasl_authenticate_response);
-    m->error_code = KF_ERR_ILLEGAL_SASL_STATE;
-    m->error_message =
-        (struct str)STR_LIT("SaslAuthenticate request received after successful authentication");
-    request_reply(r, &kf_sasl_authenticate_response_schema, m);
+    if (REQUEST_DECODE(r, kf_sasl_authenticate_request))
+        request_reply_error(r, KF_ERR_ILLEGAL_SASL_STATE,
+                            "SaslAuthenticate request received after successful authentication");
 }

@@ -660,12 +660,9 @@ struct chores *chores_begin(struct log *l)
 /* Entries of one index of aborted transactions go in in their order. */
 static bool is_behind(const struct chore *c, const struct list *refused)
 {
-    list_each(node, refused) {
-        const struct chore *o = list_item(node, struct chore, node);
-
+    list_each_item (o, refused, const struct chore, node)
         if (c->done == aborted_done && o->done == aborted_done && o->base == c->base)
             return true;
-    }
     return false;
 }
 
@@ -695,12 +692,9 @@ static void free_all(struct list *chores)
 /* One of `others` is to replace the same file, or has, by something newer. */
 static bool is_outdated(const struct chore *c, const struct list *others)
 {
-    list_each(node, others) {
-        const struct chore *o = list_item(node, struct chore, node);
-
+    list_each_item (o, others, const struct chore, node)
         if (c->name && o->name && !strcmp(c->name, o->name) && (int32_t)(o->turn - c->turn) > 0)
             return true;
-    }
     return false;
 }
 

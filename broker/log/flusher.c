@@ -364,9 +364,7 @@ static void tick(struct loop_timer *t)
     struct flusher *f = container_of(t, struct flusher, timer);
     int64_t now_ms = loop_now_ms(f->loop);
 
-    list_each(node, &f->dirty) {
-        struct log *l = list_item(node, struct log, flusher_node);
-
+    list_each_item (l, &f->dirty, struct log, flusher_node) {
         if (f->patient_n == PATIENT_MAX || !has_files_for(f, JOB_PATIENT))
             break;
         if (due(f, l, now_ms))

@@ -203,10 +203,7 @@ void *vec_get(const struct vec *v, vec_cmp cmp, const void *key)
 void vec_insert(struct vec *v, size_t at, void *item)
 {
     INVARIANT(at <= v->n);
-    if (v->n == v->capacity) {
-        v->capacity = v->capacity ? v->capacity * 2 : 8;
-        v->p = mem_resize_array(v->p, v->capacity, sizeof(*v->p));
-    }
+    MEM_MAKE_ROOM(v->p, v->n, v->capacity, 8);
     memmove(v->p + at + 1, v->p + at, (v->n - at) * sizeof(*v->p));
     v->p[at] = item;
     v->n++;

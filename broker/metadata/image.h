@@ -7,6 +7,7 @@
 #ifndef KLAMM_BROKER_METADATA_IMAGE_H
 #define KLAMM_BROKER_METADATA_IMAGE_H
 
+#include "api/kafka/ids.h"
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/map.h"
@@ -77,15 +78,6 @@ static inline int16_t registration_find_feature(const struct broker_registration
         if (strcmp(b->features[i].name, name) == 0)
             return b->features[i].max;
     return -1;
-}
-
-/* Whether one of those id arrays has `id`. */
-static inline bool ids_has(const int32_t *ids, int32_t n, int32_t id)
-{
-    for (int32_t i = 0; i < n; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
 }
 
 /* Whether broker `id` has reported its replica as damaged, or as lost with its directory. */

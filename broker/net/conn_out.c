@@ -1,5 +1,6 @@
 #include "api/kafka/api_keys.h"
 #include "api/kafka/codec_errors.h"
+#include "api/kafka/fields.h"
 #include "api/kafka/request_limits.h"
 #include "broker/net/conn.h"
 #include "broker/net/request_accounting.h"
@@ -203,6 +204,20 @@ void request_reply(struct request *r, const struct kf_schema *s, const void *msg
         return;
     }
     end_frame(r, b, at, 0);
+}
+
+void request_reply_error(struct request *r, int16_t error, const char *message)
+{
+    const struct kf_schema *s = kf_api(r->api_key)->response;
+    void *m = message_new(r->arena, s, kf_schema_size(s));
+    int16_t *error_code = kf_find_member(s, m, "error_code");
+    struct str *error_message = kf_find_member(s, m, "error_message");
+
+    INVARIANT(error_code);
+    *error_code = error;
+    if (error_message)
+        *error_message = str_of(message);
+    request_reply(r, s, m);
 }
 
 static void add_span(struct conn *c, const struct log_span *s)

@@ -129,7 +129,7 @@ static void wait_until(struct jwks_source *s, int64_t until_ms)
 {
     struct timespec until = { .tv_sec = until_ms / 1000, .tv_nsec = until_ms % 1000 * 1000000 };
 
-    (void)pthread_cond_timedwait(&s->wake, &s->lock, &until);
+    (void)pthread_cond_clockwait(&s->wake, &s->lock, CLOCK_MONOTONIC, &until);
 }
 
 /* False: it ends. */
@@ -213,7 +213,6 @@ static err_t prepare(const struct jwks_source_options *o, struct jwks_source **r
 {
     struct jwks_source *s = mem_new(struct jwks_source);
     struct why reason = { "" };
-    pthread_condattr_t clock;
     err_t e;
 
     s->o = *o;
@@ -221,10 +220,7 @@ static err_t prepare(const struct jwks_source_options *o, struct jwks_source **r
     s->starting = true;
     s->retry_ms = o->config->retry_ms;
     pthread_mutex_init(&s->lock, NULL);
-    pthread_condattr_init(&clock);
-    pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
-    pthread_cond_init(&s->wake, &clock);
-    pthread_condattr_destroy(&clock);
+    pthread_cond_init(&s->wake, NULL);
     e = o->config->path ? load_keys(s, &reason) : jwks_fetch_new(o->config->tls, &s->fetch, &reason);
     if (e) {
         discard(s);

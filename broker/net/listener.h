@@ -160,6 +160,9 @@ void request_refuse_too_large(struct request *r);
 /* Encodes header and body by the request's version and frees the request. An encoding
  * failure is ours: the connection is closed and the failure logged. */
 void request_reply(struct request *r, const struct kf_schema *s, const void *msg);
+/* Replies with defaults and the response's top-level error_code. `message` may be NULL, and is dropped if the
+ * response has no error_message. */
+void request_reply_error(struct request *r, int16_t error, const char *message);
 /* For Produce and Fetch, after `one_way` is set. A connection that has produced with acks=0 is never closed,
  * because its client would not resend anything. */
 void request_allow_reconnect(struct request *r);

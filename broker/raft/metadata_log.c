@@ -10,6 +10,7 @@
 #include "broker/log/files/names.h"
 #include "common/fs.h"
 #include "common/invariant.h"
+#include "common/text.h"
 
 enum { SNAPSHOT_NAME = 20 + 1 + 10, SNAPSHOTS_MAX = 4096 };
 static const int64_t segment_bytes_default = 1073741824;
@@ -35,13 +36,6 @@ static bool parse_name(const char *name, struct snapshot_id *ret)
     return true;
 }
 
-static bool ends_with(const char *name, const char *end)
-{
-    size_t n = strlen(name), k = strlen(end);
-
-    return n >= k && strcmp(name + n - k, end) == 0;
-}
-
 static void list_snapshot(struct metadata_log *m, const struct snapshot_id *id)
 {
     unsigned at = m->snapshots_n;
@@ -64,7 +58,7 @@ static err_t find_snapshots(struct metadata_log *m)
         struct snapshot_id id;
         OWNED_MEM char *path = mem_printf("%s/%s", m->dir, s);
 
-        if (ends_with(s, ".checkpoint.part") || ends_with(s, ".checkpoint.deleted"))
+        if (str_has_suffix(str_of(s), ".checkpoint.part") || str_has_suffix(str_of(s), ".checkpoint.deleted"))
             e = fs_unlink(m->fs, path);
         else if (parse_name(s, &id) && m->snapshots_n < SNAPSHOTS_MAX)
             list_snapshot(m, &id);

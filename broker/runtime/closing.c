@@ -45,10 +45,7 @@ static void collect(struct broker *b, struct closing *c)
     while ((p = replicas_next(&b->replicas, &at))) {
         if (!p->log)
             continue;
-        if (c->open_n == room) {
-            room = room ? 2 * room : 64;
-            c->open = mem_resize_array(c->open, room, sizeof(*c->open));
-        }
+        MEM_MAKE_ROOM(c->open, c->open_n, room, 64);
         c->open[c->open_n++] = p;
     }
 }

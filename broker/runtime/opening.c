@@ -95,20 +95,12 @@ static void add_topic(struct opening *o, const struct topic_state *t)
     };
 }
 
-static bool is_here(const struct broker *b, const struct partition_state *s)
-{
-    for (int32_t i = 0; i < s->replicas_n; i++)
-        if (s->replicas[i] == b->config->node_id)
-            return true;
-    return false;
-}
-
 static void add_replicas(struct opening *o, const struct topic_state *t)
 {
     bool known = false;
 
     for (int32_t i = 0; i < t->partitions_n; i++) {
-        if (!is_here(o->b, &t->partitions[i]))
+        if (!ids_has(t->partitions[i].replicas, t->partitions[i].replicas_n, o->b->config->node_id))
             continue;
         if (!known)
             add_topic(o, t);

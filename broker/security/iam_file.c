@@ -4,6 +4,7 @@
 
 #include "broker/security/iam_file_journal.h"
 #include "common/fs.h"
+#include "common/fs_changed.h"
 #include "common/log.h"
 
 struct iam_file {
@@ -15,13 +16,6 @@ struct iam_file {
     struct iam_journal *journal;     /* NULL: the book has none */
     err_t book_error, journal_error; /* of the last attempt to read each */
 };
-
-static bool is_same(const struct stat *a, const struct stat *b)
-{
-    return a->st_ino == b->st_ino && a->st_dev == b->st_dev && a->st_size == b->st_size &&
-           a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec &&
-           a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
-}
 
 /* What changes while it is read has another look than `seen`, and is read again. */
 static err_t read_book(struct iam_file *f, struct why *reterr)
@@ -109,12 +103,12 @@ static err_t follow_book(struct iam_file *f)
     if (stat(fs_local(f->path), &now) < 0)
         return ERR_NOT_FOUND;
     /* A failure that is not caused by the content, such as a lack of descriptors, is retried. */
-    if (is_same(&now, &f->seen) && f->book_error != ERR_IO && f->book_error != ERR_NOMEM)
+    if (fs_is_same_version(&now, &f->seen) && f->book_error != ERR_IO && f->book_error != ERR_NOMEM)
         return f->book_error;
     f->book_error = read_book(f, &reason);
     if (!f->book_error)
         log_event(LOG_INFO, "iam_file_read", "path=%s", f->path);
-    else if (!is_same(&now, &f->seen))
+    else if (!fs_is_same_version(&now, &f->seen))
         log_event(LOG_ERROR, "iam_file_refused", "reason=\"%s\" kept=\"the previously loaded identities\"",
                   reason.text);
     f->seen = now;

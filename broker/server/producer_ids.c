@@ -3,6 +3,7 @@
 #include "api/kafka/msg/allocate_producer_ids.h"
 #include "broker/server/broker.h"
 #include "broker/server/controller_link.h"
+#include "common/list_take.h"
 #include "common/log.h"
 
 enum { ALLOCATE_MS_MAX = 5000, PREFETCH_PART = 10 };
@@ -27,13 +28,7 @@ static void serve_waiting(struct broker *b, bool granted)
     struct producer_ids *ids = &b->producer_ids;
     struct list waiting;
 
-    list_init(&waiting);
-    while (!list_empty(&ids->waiting)) {
-        struct list *node = ids->waiting.next;
-
-        list_remove(node);
-        list_push(&waiting, node);
-    }
+    list_take(&ids->waiting, &waiting);
     while (!list_empty(&waiting)) {
         struct producer_id_wait *w = list_item(waiting.next, struct producer_id_wait, node);
         int64_t id = -1;

@@ -12,6 +12,7 @@
 #include "broker/replica/txn_marker.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/list_take.h"
 #include "common/log.h"
 
 enum {
@@ -389,11 +390,7 @@ static void finish(struct producers_reading *r, err_t e)
 {
     struct list waits;
 
-    list_init(&waits);
-    list_each(node, &r->waits) {
-        list_remove(node);
-        list_push(&waits, node);
-    }
+    list_take(&r->waits, &waits);
     unlist_reading(r);
     r->error = e;
     if (!e)

@@ -49,10 +49,7 @@ int32_t flight_place(const struct share_partition *p, int64_t offset)
 
 static void insert(struct share_partition *p, int32_t at, struct share_flight *f)
 {
-    if (p->n == p->capacity) {
-        p->capacity = p->capacity ? 2 * p->capacity : 8;
-        p->v = mem_resize_array(p->v, (size_t)p->capacity, sizeof(struct share_flight *));
-    }
+    MEM_MAKE_ROOM(p->v, p->n, p->capacity, 8);
     if (at < p->n)
         memmove(p->v + at + 1, p->v + at, (size_t)(p->n - at) * sizeof(struct share_flight *));
     p->v[at] = f;

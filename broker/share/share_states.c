@@ -9,6 +9,7 @@
 #include "common/invariant.h"
 #include "common/map_values.h"
 #include "common/mem.h"
+#include "common/text.h"
 
 struct share_states *share_states_new(int32_t updates_max)
 {
@@ -389,11 +390,6 @@ static void dump_one(const struct share_key *key, const struct share_kept *k, st
     buf_put_text(ret, " ]");
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 void share_states_dump(const struct share_states *s, struct buf *ret)
 {
     OWNED_MEM char **lines = mem_zero((s->keys.n + 1) * sizeof(*lines));
@@ -407,7 +403,7 @@ void share_states_dump(const struct share_states *s, struct buf *ret)
         dump_one(&key, k, &line);
         lines[n++] = mem_strdup(buf_text(&line));
     }
-    qsort(lines, n, sizeof(*lines), by_text);
+    qsort(lines, n, sizeof(*lines), text_compare);
     for (size_t i = 0; i < n; i++) {
         buf_printf(ret, "%s\n", lines[i]);
         mem_free(lines[i]);

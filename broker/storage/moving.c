@@ -13,8 +13,6 @@
 #include "broker/config/topic_config.h"
 #include "common/log.h"
 
-#define WINDOW "alter.log.dirs.replication.quota.window"
-
 enum {
     PIECE_BYTES = 1024 * 1024, /* at least one batch */
     RETRY_MS = 1000,

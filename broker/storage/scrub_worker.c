@@ -33,7 +33,7 @@ static bool wait_for_budget(struct scrub_worker *w, int64_t bytes)
 
         if (clock_mono_ns() >= due_ns)
             break;
-        (void)pthread_cond_timedwait(&w->changed, &w->lock, &due);
+        (void)pthread_cond_clockwait(&w->changed, &w->lock, CLOCK_MONOTONIC, &due);
     }
     return !w->cancelled;
 }
@@ -85,17 +85,13 @@ static void report_result(struct loop_task *t)
 struct scrub_worker *scrub_worker_new(struct loop *loop, void (*ended)(void *arg, err_t e), void *arg)
 {
     struct scrub_worker *w = mem_new(struct scrub_worker);
-    pthread_condattr_t monotonic;
 
     w->loop = loop;
     w->ended.run = report_result;
     w->report = ended;
     w->arg = arg;
     pthread_mutex_init(&w->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&w->changed, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    pthread_cond_init(&w->changed, NULL);
     return w;
 }
 

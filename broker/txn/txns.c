@@ -136,11 +136,7 @@ bool txn_add_partition(struct txn *t, const char *topic, int32_t index)
         at = partition_place(t, str_of(topic), index, &found);
     if (found)
         return false;
-    if (t->partitions_n == t->partitions_capacity) {
-        t->partitions_capacity = t->partitions_capacity ? 2 * t->partitions_capacity : 4;
-        t->partitions = mem_resize_array(t->partitions, (size_t)t->partitions_capacity,
-                                         sizeof(*t->partitions));
-    }
+    MEM_MAKE_ROOM(t->partitions, t->partitions_n, t->partitions_capacity, 4);
     memmove(t->partitions + at + 1, t->partitions + at,
             (size_t)(t->partitions_n - at) * sizeof(*t->partitions));
     t->partitions[at] = added;

@@ -38,10 +38,7 @@ struct regex_code *regex_emit(struct regex_builder *b, enum regex_op op)
         regex_fail(b, b->too_large);
         return &b->discarded;
     }
-    if (r->n == r->capacity) {
-        r->capacity = r->capacity ? 2 * r->capacity : 32;
-        r->code = mem_resize_array(r->code, (size_t)r->capacity, sizeof(*r->code));
-    }
+    MEM_MAKE_ROOM(r->code, r->n, r->capacity, 32);
     r->code[r->n] = (struct regex_code){ .op = op };
     return &r->code[r->n++];
 }

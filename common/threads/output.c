@@ -30,10 +30,7 @@ void output_done(struct output *o)
 
 static void push_range(struct output *o, const struct output_range *r)
 {
-    if (o->ranges_n == o->ranges_capacity) {
-        o->ranges_capacity = o->ranges_capacity ? 2 * o->ranges_capacity : 8;
-        o->ranges = mem_resize_array(o->ranges, o->ranges_capacity, sizeof(*o->ranges));
-    }
+    MEM_MAKE_ROOM(o->ranges, o->ranges_n, o->ranges_capacity, 8);
     o->ranges[o->ranges_n++] = *r;
     o->range_bytes += r->n;
 }

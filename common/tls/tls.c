@@ -21,14 +21,6 @@ enum {
     CHAIN_LENGTH_MAX = 10,
 };
 
-/* The oldest error is the cause, the younger ones are told by those who called. */
-static const char *reason_of(void)
-{
-    const char *text = ERR_reason_error_string(ERR_peek_error());
-
-    return text ? text : "unknown TLS error";
-}
-
 /* The next item of a comma separated list, without blanks around it. */
 static bool next_name(const char **at, char *ret, size_t size)
 {
@@ -67,7 +59,7 @@ static err_t set_protocols(SSL_CTX *c, const char *names, struct why *reterr)
                    "ssl.enabled.protocols lists no supported protocol; add TLSv1.2 or TLSv1.3");
     if (SSL_CTX_set_min_proto_version(c, low) && SSL_CTX_set_max_proto_version(c, high))
         return ERR_OK;
-    return why(reterr, ERR_INVALID, "cannot enable protocols %s: %s", names, reason_of());
+    return why(reterr, ERR_INVALID, "cannot enable protocols %s: %s", names, tls_describe_error());
 }
 
 static void put_name(struct buf *b, const char *name)
@@ -104,7 +96,7 @@ static err_t set_ciphers(SSL_CTX *c, const char *names, struct why *reterr)
         (new.n && !SSL_CTX_set_ciphersuites(c, buf_text(&new))) ||
         (!old.n && !SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION)) ||
         (!new.n && !SSL_CTX_set_max_proto_version(c, TLS1_2_VERSION)))
-        return why(reterr, ERR_INVALID, "cannot enable cipher suites %s: %s", names, reason_of());
+        return why(reterr, ERR_INVALID, "cannot enable cipher suites %s: %s", names, tls_describe_error());
     return ERR_OK;
 }
 
@@ -123,7 +115,8 @@ static err_t report_certificate(const X509 *x, struct why *reterr)
         return why(reterr, ERR_INVALID,
                    "the certificate of %s is signed with %s, which is too weak; reissue it with SHA-256",
                    subject, OBJ_nid2ln(X509_get_signature_nid(x)));
-    return why(reterr, ERR_INVALID, "the certificate of %s cannot be used: %s", subject, reason_of());
+    return why(reterr, ERR_INVALID, "the certificate of %s cannot be used: %s", subject,
+               tls_describe_error());
 }
 
 static err_t set_own(SSL_CTX *c, const struct tls_store *s, struct why *reterr)
@@ -154,7 +147,7 @@ static err_t set_trusted(SSL_CTX *c, const struct tls_store *s, bool server, str
     for (unsigned i = 0; i < s->n; i++)
         if (!X509_STORE_add_cert(all, s->certificates[i]) ||
             (server && !SSL_CTX_add_client_CA(c, s->certificates[i])))
-            return why(reterr, ERR_INVALID, "a trusted certificate cannot be used: %s", reason_of());
+            return why(reterr, ERR_INVALID, "a trusted certificate cannot be used: %s", tls_describe_error());
     return ERR_OK;
 }
 
@@ -187,7 +180,7 @@ err_t tls_context_new(const struct tls_options *o, SSL_CTX **ret, struct why *re
     err_t e;
 
     if (!c)
-        return why(reterr, ERR_NOMEM, "cannot create a TLS context: %s", reason_of());
+        return why(reterr, ERR_NOMEM, "cannot create a TLS context: %s", tls_describe_error());
     ERR_clear_error();
     set_habits(c, o);
     tls_groups_prefer(c, o->server);
@@ -199,7 +192,7 @@ err_t tls_context_new(const struct tls_options *o, SSL_CTX **ret, struct why *re
     if (!e && (!o->server || o->peer))
         e = set_trusted(c, o->trusted, o->server, reterr);
     if (!e && !tls_revoked_attach(c, o->trusted))
-        e = why(reterr, ERR_NOMEM, "cannot create a TLS context: %s", reason_of());
+        e = why(reterr, ERR_NOMEM, "cannot create a TLS context: %s", tls_describe_error());
     ERR_clear_error();
     if (e)
         c = tls_context_free(c);
@@ -287,7 +280,7 @@ static err_t refused(SSL *s, struct why *reterr)
         return why(reterr, ERR_UNAUTHENTICATED, "the certificate is not trusted: %s",
                    X509_verify_cert_error_string(verified));
     if (ERR_peek_error())
-        return why(reterr, ERR_UNAUTHENTICATED, "%s", reason_of());
+        return why(reterr, ERR_UNAUTHENTICATED, "%s", tls_describe_error());
     return why(reterr, ERR_CLOSED, "%s", error ? strerrordesc_np(error) : "the peer closed the connection");
 }
 

@@ -125,7 +125,7 @@ static bool next_block(struct str *left, struct buf *b, struct str *ret_name)
     return true;
 }
 
-static const char *reason_of(void)
+const char *tls_describe_error(void)
 {
     const char *text = ERR_reason_error_string(ERR_peek_error());
 
@@ -148,7 +148,8 @@ static err_t read_certificates(struct tls_store *s, struct str text, struct why 
         c = PEM_read_bio_X509_AUX(in, NULL, NULL, NULL);
         BIO_free(in);
         if (!c)
-            return why(reterr, ERR_INVALID, "certificate %u cannot be read: %s", s->n + 1, reason_of());
+            return why(reterr, ERR_INVALID, "certificate %u cannot be read: %s", s->n + 1,
+                       tls_describe_error());
         tls_store_add(s, c);
         if (s->n > TLS_STORE_CERTIFICATES_MAX)
             return why(reterr, ERR_INVALID, "too many certificates; the limit is %d",
@@ -174,7 +175,7 @@ static err_t read_crls(struct tls_store *s, struct str text, struct why *reterr)
         crl = PEM_read_bio_X509_CRL(in, NULL, NULL, NULL);
         BIO_free(in);
         if (!crl)
-            return why(reterr, ERR_INVALID, "CRL %u cannot be read: %s", s->crls_n + 1, reason_of());
+            return why(reterr, ERR_INVALID, "CRL %u cannot be read: %s", s->crls_n + 1, tls_describe_error());
         add_crl(s, crl);
     }
     return ERR_OK;
@@ -243,7 +244,7 @@ static err_t read_key(struct tls_store *s, struct str text, const char *password
         if (s->key)
             return ERR_OK;
         return why(reterr, ERR_INVALID, "the private key cannot be read%s: %s",
-                   encrypted ? " with ssl.key.password" : "", reason_of());
+                   encrypted ? " with ssl.key.password" : "", tls_describe_error());
     }
     return why(reterr, ERR_INVALID, "no private key in PEM format was found");
 }

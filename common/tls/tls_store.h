@@ -40,4 +40,7 @@ struct tls_store *tls_store_copy_trust(const struct tls_store *s);
 struct tls_store *tls_store_free(struct tls_store *s);
 DEFINE_OWNED(tls_store)
 
+/* The reason for the oldest error in OpenSSL's queue. Never NULL. */
+const char *tls_describe_error(void);
+
 #endif

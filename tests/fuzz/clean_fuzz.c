@@ -23,9 +23,9 @@ static const struct clean_seeds seeds = { 1, 2 };
 static bool fill(struct clean_map *m, const struct kf_batch *b)
 {
     OWNED_BUF scratch = { 0 };
-    struct clean_records records;
+    struct kf_records records;
     struct clean_record r;
-    err_t e = clean_records_open(b, &scratch, UNPACKED_MAX, &records);
+    err_t e = kf_records_open(b, &scratch, UNPACKED_MAX, &records);
 
     while (!e && !(e = clean_records_next(&records, &r))) {
         if (r.offset < m->base || (r.key.p && !clean_map_put(m, clean_hash(&seeds, r.key), r.offset)))
@@ -39,9 +39,9 @@ static bool fill(struct clean_map *m, const struct kf_batch *b)
 static void check_records(const struct clean_rules *r, const struct kf_batch *b, int32_t n)
 {
     OWNED_BUF scratch = { 0 };
-    struct clean_records records;
+    struct kf_records records;
     struct clean_record rec;
-    err_t e = clean_records_open(b, &scratch, UNPACKED_MAX, &records);
+    err_t e = kf_records_open(b, &scratch, UNPACKED_MAX, &records);
     int32_t found = 0;
 
     INVARIANT(!e);

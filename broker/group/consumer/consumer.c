@@ -289,7 +289,6 @@ void consumer_set_regex(struct groups *g, struct group *group, struct str text,
     }
     r->resolved = v != NULL;
     r->version = v ? v->version : 0;
-    r->resolved_ms = v ? v->timestamp : 0;
     regex_tidy(group, r);
 }
 

@@ -67,7 +67,7 @@ struct consumer_regex {
     bool resolved;      /* record 16 is there */
     struct str *topics; /* ascending */
     int32_t topics_n;
-    int64_t version, resolved_ms; /* of the metadata; wall clock */
+    int64_t version;              /* of the metadata */
     struct regex_scan scan;       /* soft: of the resolution under way */
 };
 

@@ -338,15 +338,6 @@ static int16_t leaving(const struct group *group, struct str id, struct str inst
     return m->info.classic ? KF_ERR_NONE : KF_ERR_UNKNOWN_MEMBER_ID;
 }
 
-static bool is_among(const struct consumer_member *const *gone, int32_t n,
-                     const struct consumer_member *m)
-{
-    for (int32_t i = 0; i < n; i++)
-        if (gone[i] == m)
-            return true;
-    return false;
-}
-
 void consumer_classic_leave_call(struct step *s, struct group *group, struct group_call *call)
 {
     const struct kf_leave_group_request *q = call->request;
@@ -361,7 +352,7 @@ void consumer_classic_leave_call(struct step *s, struct group *group, struct gro
     for (int32_t i = 0; i < n; i++) {
         int16_t error = leaving(group, in[i].member_id, in[i].group_instance_id, &m);
 
-        if (!error && is_among(gone, gone_n, m))
+        if (!error && consumer_members_have(gone, gone_n, m))
             error = KF_ERR_UNKNOWN_MEMBER_ID;
         if (!error)
             gone[gone_n++] = m;

@@ -156,11 +156,11 @@ void consumer_upgraded(struct groups *g, const struct group_context *c, const st
 
 /* ---- down ---- */
 
-static bool is_gone(const struct consumer_member *const *gone, int32_t n,
-                    const struct consumer_member *m)
+bool consumer_members_have(const struct consumer_member *const *v, int32_t n,
+                           const struct consumer_member *m)
 {
     for (int32_t i = 0; i < n; i++)
-        if (gone[i] == m)
+        if (v[i] == m)
             return true;
     return false;
 }
@@ -188,7 +188,7 @@ static void build(struct step *s, struct group *ret, const struct consumer *c,
     k->protocol_type = str_keep(str_of("consumer"));
     k->generation = c->epoch;
     for (size_t at = 0; (m = consumer_member_next(c, &at));)
-        if (!is_gone(gone, n, m))
+        if (!consumer_members_have(gone, n, m))
             classic_adopt(s, ret, m);
     INVARIANT(k->members_n == c->members_n - n);
     k->protocol = str_keep(classic_vote(k));
@@ -231,7 +231,7 @@ static struct protocols_kept *keep_protocols(struct arena *a, const struct group
     ret->group_id = arena_str(a, group->id);
     ret->members = arena_array(a, (size_t)group->consumer->members_n, sizeof(*ret->members));
     for (size_t at = 0; (m = consumer_member_next(group->consumer, &at));)
-        if (!is_gone(gone, n, m))
+        if (!consumer_members_have(gone, n, m))
             keep_member(a, m, &ret->members[ret->n++]);
     INVARIANT(ret->n == group->consumer->members_n - n);
     return ret;

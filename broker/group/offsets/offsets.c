@@ -56,10 +56,7 @@ static struct topic_offsets *topic_offsets_of(struct offsets *o, struct str topi
 static void open_place(struct topic_offsets *t, int32_t i)
 {
     INVARIANT(i >= 0 && i <= t->n && t->n <= t->capacity);
-    if (t->n == t->capacity) {
-        t->capacity = t->capacity ? 2 * t->capacity : 2;
-        t->entries = mem_resize_array(t->entries, (size_t)t->capacity, sizeof(*t->entries));
-    }
+    MEM_MAKE_ROOM(t->entries, t->n, t->capacity, 2);
     memmove(&t->entries[i + 1], &t->entries[i], (size_t)(t->n - i) * sizeof(*t->entries));
     t->n++;
 }

@@ -8,7 +8,7 @@
 #include "broker/group/topics_hash.h"
 #include "common/invariant.h"
 
-enum { HURRY_MS = 100, ASSIGNEES_MAX = 1000 };
+enum { HURRY_MS = 100 };
 
 typedef const struct kf_share_group_heartbeat_request beat_in;
 typedef struct kf_share_group_heartbeat_response beat_out;

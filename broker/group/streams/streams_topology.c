@@ -7,7 +7,6 @@
 #include "broker/metadata/topic_name.h"
 #include "common/invariant.h"
 
-typedef struct kf_streams_group_topology_value_topic_info topic_info;
 
 _Static_assert(sizeof(streams_topology) ==
                        sizeof(struct kf_streams_group_heartbeat_request_topology) &&

@@ -13,17 +13,13 @@ enum { PROTOCOL_SINCE = 5, PROTOCOLS_MAX = 64 };
 void api_join_group(struct broker *b, struct request *r)
 {
     struct kf_join_group_request *q = REQUEST_DECODE(r, kf_join_group_request);
-    struct kf_join_group_response *m;
 
     if (!q)
         return;
-    if (q->protocols_n <= PROTOCOLS_MAX) {
+    if (q->protocols_n <= PROTOCOLS_MAX)
         group_ask_one(b, r, GROUP_JOIN, q->group_id, q, group_asks_reply);
-        return;
-    }
-    m = MESSAGE_NEW(r->arena, kf_join_group_response);
-    m->error_code = KF_ERR_INVALID_REQUEST;
-    request_reply(r, &kf_join_group_response_schema, m);
+    else
+        request_reply_error(r, KF_ERR_INVALID_REQUEST, NULL);
 }
 
 void api_consumer_group_heartbeat(struct broker *b, struct request *r)
@@ -39,17 +35,13 @@ void api_consumer_group_heartbeat(struct broker *b, struct request *r)
 void api_sync_group(struct broker *b, struct request *r)
 {
     struct kf_sync_group_request *q = REQUEST_DECODE(r, kf_sync_group_request);
-    struct kf_sync_group_response *m;
 
     if (!q)
         return;
-    if (r->api_version < PROTOCOL_SINCE || (q->protocol_type.p && q->protocol_name.p)) {
+    if (r->api_version < PROTOCOL_SINCE || (q->protocol_type.p && q->protocol_name.p))
         group_ask_one(b, r, GROUP_SYNC, q->group_id, q, group_asks_reply);
-        return;
-    }
-    m = MESSAGE_NEW(r->arena, kf_sync_group_response);
-    m->error_code = KF_ERR_INCONSISTENT_GROUP_PROTOCOL;
-    request_reply(r, &kf_sync_group_response_schema, m);
+    else
+        request_reply_error(r, KF_ERR_INCONSISTENT_GROUP_PROTOCOL, NULL);
 }
 
 void api_heartbeat(struct broker *b, struct request *r)

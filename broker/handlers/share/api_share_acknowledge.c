@@ -103,15 +103,6 @@ static void read_acks(struct acknowledging *k)
         }
 }
 
-static void refuse(struct request *r, int16_t error, const char *message)
-{
-    struct kf_share_acknowledge_response *m = MESSAGE_NEW(r->arena, kf_share_acknowledge_response);
-
-    m->error_code = error;
-    m->error_message = str_of(message);
-    request_reply(r, &kf_share_acknowledge_response_schema, m);
-}
-
 static const char *fault(const struct kf_share_acknowledge_request *q)
 {
     if (!q->group_id.p || !q->group_id.n)
@@ -148,12 +139,12 @@ void api_share_acknowledge(struct broker *b, struct request *r)
     if (!q)
         return;
     if (!shares_enabled(b) || fault(q)) {
-        refuse(r, fault(q) ? KF_ERR_INVALID_REQUEST : KF_ERR_UNSUPPORTED_VERSION, fault(q));
+        request_reply_error(r, fault(q) ? KF_ERR_INVALID_REQUEST : KF_ERR_UNSUPPORTED_VERSION, fault(q));
         return;
     }
     error = enter(b, q, &s);
     if (error) {
-        refuse(r, error, NULL);
+        request_reply_error(r, error, NULL);
         return;
     }
     last = q->share_session_epoch == SHARE_EPOCH_LAST;

@@ -152,15 +152,6 @@ static void reply(struct share_fetch *f)
     request_reply(f->r, &kf_share_fetch_response_schema, m);
 }
 
-static void refuse(struct request *r, int16_t error, const char *message)
-{
-    struct kf_share_fetch_response *m = MESSAGE_NEW(r->arena, kf_share_fetch_response);
-
-    m->error_code = error;
-    m->error_message = str_of(message);
-    request_reply(r, &kf_share_fetch_response_schema, m);
-}
-
 /* ---- records ---- */
 
 static struct result *result_of(struct share_fetch *f, const struct uuid *topic, int32_t index,
@@ -511,7 +502,7 @@ void api_share_fetch(struct broker *b, struct request *r)
     if (!q)
         return;
     if (!shares_enabled(b) || fault(q)) {
-        refuse(r, fault(q) ? KF_ERR_INVALID_REQUEST : KF_ERR_UNSUPPORTED_VERSION, fault(q));
+        request_reply_error(r, fault(q) ? KF_ERR_INVALID_REQUEST : KF_ERR_UNSUPPORTED_VERSION, fault(q));
         return;
     }
     f = fetch_new(b, r, q);
@@ -528,7 +519,7 @@ void api_share_fetch(struct broker *b, struct request *r)
         return;
     }
     if (error) {
-        refuse(r, error, NULL);
+        request_reply_error(r, error, NULL);
         return;
     }
     f->session->waiting = f;

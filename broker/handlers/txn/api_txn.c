@@ -73,11 +73,7 @@ void api_end_txn(struct broker *b, struct request *r)
 
 static void answer_offsets(struct request *r, int16_t error)
 {
-    struct kf_add_offsets_to_txn_response *m =
-        MESSAGE_NEW(r->arena, kf_add_offsets_to_txn_response);
-
-    m->error_code = known_error(r, error);
-    request_reply(r, &kf_add_offsets_to_txn_response_schema, m);
+    request_reply_error(r, known_error(r, error), NULL);
 }
 
 static void offsets_added(struct txn_ask *a)

@@ -330,7 +330,6 @@ err_t log_clean_end(struct log *l, struct clean *c, err_t run, struct clean_resu
     err_t e = run;
 
     *ret = (struct clean_result){ .first_dirty = c->first_dirty, .keys = c->map.n,
-                                  .map_bytes = c->map.slots_n * CLEAN_SLOT,
                                   .read_bytes = c->read_bytes, .written_bytes = c->written_bytes };
     if (!e && !l)
         e = ERR_STALE;

@@ -70,7 +70,6 @@ err_t log_clean_run(struct clean *c);
 struct clean_result {
     int64_t first_dirty;    /* to be kept; as before when nothing came of it */
     uint64_t keys;          /* in the map */
-    uint64_t map_bytes;
     int64_t read_bytes, written_bytes, freed_bytes;
 };
 /* `l` NULL: the log is closed. Frees `c`. ERR_STALE: void. ERR_IO: half done, the log is broken. */

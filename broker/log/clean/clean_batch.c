@@ -9,23 +9,6 @@ enum { RECORD_BYTES_MIN = 7 };
 
 /* --- records --- */
 
-err_t clean_records_open(const struct kf_batch *b, struct buf *scratch, size_t limit,
-                         struct clean_records *ret)
-{
-    struct slice body = slice_make(b->bytes.p + KF_BATCH_HEADER, b->bytes.n - KF_BATCH_HEADER);
-    err_t e;
-
-    if (kf_batch_codec(b) != KF_CODEC_NONE) {
-        buf_clear(scratch);
-        e = kf_decompress(kf_batch_codec(b), body, limit, scratch);
-        if (e)
-            return e == ERR_UNSUPPORTED ? ERR_CORRUPT : e;
-        body = buf_slice(scratch);
-    }
-    *ret = (struct clean_records){ cursor_over(body), b->count, b->base_offset, b->base_timestamp };
-    return ERR_OK;
-}
-
 static void read_key_value(struct cursor *c, struct clean_record *ret)
 {
     static const uint8_t empty[1];
@@ -45,7 +28,7 @@ static void read_key_value(struct cursor *c, struct clean_record *ret)
         (void)cursor_take(c, (size_t)n);
 }
 
-err_t clean_records_next(struct clean_records *r, struct clean_record *ret)
+err_t clean_records_next(struct kf_records *r, struct clean_record *ret)
 {
     const uint8_t *begin = r->c.p;
     struct cursor c;
@@ -114,12 +97,12 @@ static void keep(struct kept *k, const struct clean_record *rec)
 static err_t sift(const struct clean_rules *r, const struct kf_batch *b, struct buf *scratch,
                   struct kept *k)
 {
-    struct clean_records records;
+    struct kf_records records;
     struct clean_record rec;
     err_t e;
 
     *k = (struct kept){ .max_timestamp = -1 };
-    e = clean_records_open(b, scratch, r->unpacked_bytes_max, &records);
+    e = kf_records_open(b, scratch, r->unpacked_bytes_max, &records);
     while (!e && !(e = clean_records_next(&records, &rec)))
         if ((b->attributes & KF_ATTR_CONTROL) || stays(r, b, &rec)) {
             keep(k, &rec);
@@ -155,8 +138,8 @@ static void put_empty(const struct kf_batch *b, struct buf *out)
 /* The same records with their timestamps counted from `base`. */
 static void rebase(const struct kf_batch *b, struct kept *k, int64_t base)
 {
-    struct clean_records records = { cursor_over(buf_slice(&k->bytes)), k->n, b->base_offset,
-                                     b->base_timestamp };
+    struct kf_records records = { cursor_over(buf_slice(&k->bytes)), k->n, b->base_offset,
+                                  b->base_timestamp, -1 };
     OWNED_BUF prefix = { 0 };
     struct buf out = { 0 };
     struct clean_record rec;

@@ -48,15 +48,7 @@ struct clean_record {
     struct slice bytes;  /* all of it, with its length */
     struct slice body;   /* from the offset delta on: what a new base timestamp does not change */
 };
-struct clean_records {
-    struct cursor c;
-    int32_t left;
-    int64_t base_offset, base_timestamp;
-};
-/* As kf_records_open. */
-err_t clean_records_open(const struct kf_batch *b, struct buf *scratch, size_t limit,
-                         struct clean_records *ret);
-/* ERR_OUT_OF_RANGE after the last, ERR_CORRUPT. */
-err_t clean_records_next(struct clean_records *r, struct clean_record *ret);
+/* `r` comes from kf_records_open. ERR_OUT_OF_RANGE after the last, ERR_CORRUPT. */
+err_t clean_records_next(struct kf_records *r, struct clean_record *ret);
 
 #endif

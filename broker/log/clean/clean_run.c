@@ -168,11 +168,11 @@ struct walk {
 static err_t walk_records(struct walk *w, const struct kf_batch *b)
 {
     struct clean *c = w->c;
-    struct clean_records records;
+    struct kf_records records;
     struct clean_record r;
     err_t e;
 
-    e = clean_records_open(b, &w->scratch, UNPACKED_BYTES_MAX, &records);
+    e = kf_records_open(b, &w->scratch, UNPACKED_BYTES_MAX, &records);
     while (!e && !(e = clean_records_next(&records, &r))) {
         if (!r.key.p || r.offset < c->first_dirty)
             continue;

@@ -7,8 +7,6 @@
 #include "common/limits.h"
 #include "common/mem.h"
 
-#include <fcntl.h>
-
 enum { CONTROL_SNAPSHOT_HEADER = 3, CONTROL_SNAPSHOT_FOOTER = 4 };
 
 void batch_file_begin(struct batch_file_writer *w, struct buf *out, int32_t epoch, int64_t now_ms)
@@ -170,36 +168,7 @@ err_t batch_file_read(struct fs *fs, const char *path, struct buf *ret, struct w
     return e ? why(reterr, e, "%.120s: %.240s", path, inner.text) : ERR_OK;
 }
 
-static err_t write_part(struct fs *fs, const char *part, struct slice content)
-{
-    err_t e, close_error;
-    int fd = -1;
-
-    e = fs_open(fs, part, O_WRONLY | O_CREAT | O_TRUNC, 0644, &fd);
-    if (e)
-        return e;
-    e = fs_pwrite(fs, fd, content.p, content.n, 0);
-    if (!e)
-        e = fs_sync(fs, fd, false);
-    close_error = fs_close(fs, fd);
-    return e ? e : close_error;
-}
-
 err_t batch_file_write(struct fs *fs, const char *path, struct slice content)
 {
-    OWNED_MEM char *part = mem_printf("%s.part", path);
-    OWNED_MEM char *dir = mem_strdup(path);
-    char *slash = strrchr(dir, '/');
-    err_t e;
-
-    e = write_part(fs, part, content);
-    if (!e)
-        e = fs_rename(fs, part, path);
-    if (e) { /* a full disk gets its room back */
-        fs_remove_temporary(fs, part);
-        return e;
-    }
-    if (slash)
-        slash[slash == dir] = '\0';
-    return fs_sync_dir(fs, slash ? dir : ".");
+    return fs_replace_via(fs, path, ".part", content, 0644);
 }

@@ -86,12 +86,10 @@ static int readers_of(const struct preload *p, dev_t device)
 /* The oldest one whose device has a reader to spare. */
 static struct preload_job *take(struct preload *p)
 {
-    list_each(node, &p->queued) {
-        struct preload_job *j = list_item(node, struct preload_job, node);
-
+    list_each_item (j, &p->queued, struct preload_job, node) {
         if (readers_of(p, j->part.device) < PRELOAD_THREADS / 2) {
-            list_remove(node);
-            list_push(&p->running, node);
+            list_remove(&j->node);
+            list_push(&p->running, &j->node);
             return j;
         }
     }
@@ -290,11 +288,8 @@ static int count_ahead(const struct list *jobs, dev_t device)
 {
     int n = 0;
 
-    list_each(node, jobs) {
-        const struct preload_job *j = list_item(node, struct preload_job, node);
-
+    list_each_item (j, jobs, const struct preload_job, node)
         n += !j->wait && j->part.device == device;
-    }
     return n;
 }
 

@@ -64,9 +64,7 @@ void log_trash_renamed(struct log_trash *t, const char *from)
     size_t n = strlen(from);
 
     pthread_mutex_lock(&t->lock);
-    list_each(node, &t->items) {
-        struct item *i = list_item(node, struct item, node);
-
+    list_each_item (i, &t->items, struct item, node) {
         /* They go with the directory, which is in the trash itself. */
         if (!strncmp(i->path, from, n) && i->path[n] == '/')
             item_free(t, i);
@@ -80,9 +78,7 @@ static char *take_due(struct log_trash *t, int64_t now_ms, bool all)
     char *path = NULL;
 
     pthread_mutex_lock(&t->lock);
-    list_each(node, &t->items) {
-        struct item *i = list_item(node, struct item, node);
-
+    list_each_item (i, &t->items, struct item, node) {
         if (!all && i->due_ms > now_ms)
             continue;
         path = i->path;
