@@ -16,12 +16,10 @@ static const struct cli_option secure_options[] = {
     { NULL, NULL, NULL },
 };
 
-static const struct cli_option no_options[] = { { NULL, NULL, NULL } };
-
 /* What is given, as UpdateSecurity wants it, into `body`. */
 static int read_options(struct cli *c, json_t *body)
 {
-    json_t *authentication = json_object(), *sasl = json_object(), *authorities = json_array();
+    json_auto_t *authentication = json_object(), *sasl = json_object(), *authorities = json_array();
     const char *mode = args_get(c->args, "client-broker"), *arn;
     int code = cli_add_switch(c, "unauthenticated", authentication, "unauthenticated");
 
@@ -42,9 +40,6 @@ static int read_options(struct cli *c, json_t *body)
     if (mode)
         json_object_set_new(body, "encryptionInfo",
                             json_pack("{s:{s:s}}", "encryptionInTransit", "clientBroker", mode));
-    json_decref(authentication);
-    json_decref(sasl);
-    json_decref(authorities);
     return code || json_object_size(body) ? code : cli_fail(CLI_USAGE,
                                                             "specify at least one of --client-broker, "
                                                             "--unauthenticated, --scram, --iam and "
@@ -53,35 +48,21 @@ static int read_options(struct cli *c, json_t *body)
 
 static int secure(struct cli *c)
 {
-    json_t *body = json_object();
+    json_auto_t *body = json_object();
     int code = read_options(c, body);
 
-    if (!code)
-        return follow_update(c, "PATCH", "/v1/clusters/%s/security", body);
-    json_decref(body);
-    return code;
+    return code ? code : follow_update(c, "PATCH", "/v1/clusters/{cluster}/security", json_incref(body));
+}
+
+static void print_secrets(const json_t *all)
+{
+    for (size_t i = 0; i < json_array_size(all); i++)
+        puts(json_string_value(json_array_get(all, i)));
 }
 
 static int scram_list(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *all = NULL, *secret;
-    size_t i;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
-
-    if (code)
-        return code;
-    target = rest_path("/v1/clusters/%s/scram-secrets", arn);
-    code = cli_call_pages(c, target, "secretArnList", &all);
-    if (code)
-        return code;
-    if (c->json)
-        cli_print_json(all);
-    else
-        json_array_foreach(all, i, secret) printf("%s\n", json_string_value(secret));
-    json_decref(all);
-    return CLI_OK;
+    return cli_show_pages(c, "/v1/clusters/{cluster}/scram-secrets", "secretArnList", print_secrets);
 }
 
 /* Each secret that was not taken is named with its reason. */
@@ -97,25 +78,15 @@ static int tell_failures(const json_t *answer)
 
 static int change_secrets(struct cli *c, const char *method)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *secrets = json_array(), *body = json_pack("{s:o}", "secretArnList", secrets),
-           *answer = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    json_auto_t *secrets = json_array(), *body = json_pack("{s:O}", "secretArnList", secrets), *answer = NULL;
+    int code;
 
     for (unsigned i = 1; i < c->args->positional_n; i++)
         json_array_append_new(secrets, json_string(c->args->positional[i]));
-    if (!code) {
-        target = rest_path("/v1/clusters/%s/scram-secrets", arn);
-        code = cli_call(c, method, target, body, &answer);
-    }
+    code = cli_call(c, method, "/v1/clusters/{cluster}/scram-secrets", body, &answer);
     if (!code && c->json)
         cli_print_json(answer);
-    if (!code)
-        code = tell_failures(answer);
-    json_decref(answer);
-    json_decref(body);
-    return code;
+    return code ? code : tell_failures(answer);
 }
 
 static int scram_add(struct cli *c)
@@ -133,13 +104,13 @@ const struct cli_command cli_access_commands[] = {
       "Calls UpdateSecurity. Settings that you omit are unchanged. Enabling a new listener causes one "
       "rolling restart.",
       1, 1, secure_options, false, secure },
-    { "scram list", "CLUSTER", "list the SCRAM secrets associated with a cluster", NULL, 1, 1, no_options,
+    { "scram list", "CLUSTER", "list the SCRAM secrets associated with a cluster", NULL, 1, 1, NULL,
       false, scram_list },
     { "scram add", "CLUSTER SECRET_ARN...", "associate Secrets Manager secrets with a cluster",
       "The user in each secret can then authenticate with SASL/SCRAM. The secret's name must start with "
       "AmazonMSK_, and its value must be JSON with a username and a password.",
-      2, ARGS_MAX, no_options, false, scram_add },
+      2, ARGS_MAX, NULL, false, scram_add },
     { "scram remove", "CLUSTER SECRET_ARN...", "disassociate secrets and revoke their users' access", NULL, 2,
-      ARGS_MAX, no_options, false, scram_remove },
+      ARGS_MAX, NULL, false, scram_remove },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

@@ -58,14 +58,9 @@ static int import_file(struct cli *c, const char *path, json_t **ret)
 {
     OWNED_BUF pem = { 0 };
     int code = cli_read_certificates(path, &pem);
-    json_t *body;
+    json_auto_t *body = json_pack("{s:s}", "certificates", buf_text(&pem));
 
-    if (code)
-        return code;
-    body = json_pack("{s:s}", "certificates", buf_text(&pem));
-    code = cli_call(c, "POST", "/klamm/v1/authorities", body, ret);
-    json_decref(body);
-    return code;
+    return code ? code : cli_call(c, "POST", "/klamm/v1/authorities", body, ret);
 }
 
 /* Stops at the first that is refused; those before it are imported, and importing them again
@@ -105,7 +100,7 @@ static int list(struct cli *c)
     return cli_list(c, "/klamm/v1/authorities", "authorities", columns);
 }
 
-static int show(struct cli *c)
+static void print_authority(const json_t *answer)
 {
     static const struct table_column fields[] = {
         { "arn", "certificateAuthorityArn" },
@@ -117,18 +112,14 @@ static int show(struct cli *c)
         { "expires", "notAfter" },
         { NULL, NULL },
     };
-    OWNED_MEM char *target = rest_path("/klamm/v1/authorities/%s", c->args->positional[0]);
-    json_t *answer = NULL;
-    int code = cli_call(c, "GET", target, NULL, &answer);
 
-    if (!code && c->json) {
-        cli_print_json(answer);
-    } else if (!code) {
-        print_fields(fields, answer);
-        printf("%s%s", cli_text(answer, "certificate"), cli_text(answer, "certificateChain"));
-    }
-    json_decref(answer);
-    return code;
+    print_fields(fields, answer);
+    printf("%s%s", cli_text(answer, "certificate"), cli_text(answer, "certificateChain"));
+}
+
+static int show(struct cli *c)
+{
+    return cli_show(c, "GET", "/klamm/v1/authorities/{1}", NULL, print_authority);
 }
 
 const struct cli_command cli_authority_commands[] = {

@@ -4,9 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/aws/sigv4.h"
 #include "api/cli/print.h"
 #include "api/rest/restore.h"
 #include "api/rest/unconfirmed.h"
+#include "common/invariant.h"
+#include "common/text.h"
+
+#define CLUSTER "{cluster}"
 
 const struct cli_option cli_common_options[] = {
     { "endpoint", "URL",
@@ -140,14 +145,48 @@ int cli_connect(struct cli *c)
     return cli_find_klammd(c, &reason) ? cli_fail(CLI_USAGE, "%s", reason.text) : CLI_OK;
 }
 
+static void expand_target(const struct cli *c, const char *target, struct buf *ret)
+{
+    for (const char *at; (at = strchr(target, '{')); target = strchr(at, '}') + 1) {
+        const char *value = text_has_prefix(at, CLUSTER) ? c->cluster_arn : c->args->positional[at[1] - '1'];
+
+        INVARIANT(value);
+        buf_put(ret, target, (size_t)(at - target));
+        uri_encode(str_of(value), false, ret);
+    }
+    buf_put_text(ret, target);
+}
+
+err_t cli_send(struct cli *c, const char *method, const char *target, const json_t *body, json_t **ret,
+               struct rest_refusal *reterr)
+{
+    OWNED_BUF expanded = { 0 };
+
+    expand_target(c, target, &expanded);
+    return rest_client_call(c->client, method, buf_text(&expanded), body, ret, reterr);
+}
+
+json_t *cli_try_get(struct cli *c, const char *path, const char *arn)
+{
+    OWNED_MEM char *target = rest_path(path, arn);
+    struct rest_refusal refusal;
+    json_t *answer = NULL;
+
+    return cli_send(c, "GET", target, NULL, &answer, &refusal) ? NULL : answer;
+}
+
 int cli_call(struct cli *c, const char *method, const char *target, const json_t *body,
              json_t **ret)
 {
     struct rest_refusal refusal;
     bool dry = c->dry && strcmp(method, "GET") != 0;
     json_t *plan = NULL;
-    err_t e = rest_client_call(c->client, method, target, body, dry ? &plan : ret, &refusal);
+    int code = strstr(target, CLUSTER) ? cli_resolve_cluster(c) : CLI_OK;
+    err_t e;
 
+    if (code)
+        return code;
+    e = cli_send(c, method, target, body, dry ? &plan : ret, &refusal);
     if (!e && dry)
         return cli_planned(c, plan);
     if (!e && ret && json_is_string(json_object_get(*ret, "warning")))
@@ -184,19 +223,74 @@ int cli_call_pages(struct cli *c, const char *target, const char *member, json_t
     return code;
 }
 
-int cli_list(struct cli *c, const char *target, const char *member, const struct table_column *columns)
+int cli_show(struct cli *c, const char *method, const char *target, const json_t *body,
+             void (*print)(const json_t *answer))
 {
-    json_t *rows;
+    json_auto_t *answer = NULL;
+    int code = cli_call(c, method, target, body, &answer);
+
+    if (!code)
+        (c->json ? cli_print_json : print)(answer);
+    return code;
+}
+
+int cli_show_member(struct cli *c, const char *method, const char *target, const json_t *body,
+                    const char *member)
+{
+    json_auto_t *answer = NULL;
+    int code = cli_call(c, method, target, body, &answer);
+
+    if (!code && c->json)
+        cli_print_json(answer);
+    else if (!code)
+        puts(cli_text(answer, member));
+    return code;
+}
+
+int cli_show_line(struct cli *c, const char *method, const char *target, const json_t *body,
+                  const char *format, ...)
+{
+    json_auto_t *answer = NULL;
+    int code = cli_call(c, method, target, body, &answer);
+    va_list ap;
+
+    va_start(ap, format);
+    if (!code && c->json)
+        cli_print_json(answer);
+    else if (!code)
+        vprintf(format, ap);
+    va_end(ap);
+    return code;
+}
+
+int cli_show_pages(struct cli *c, const char *target, const char *member, void (*print)(const json_t *all))
+{
+    json_auto_t *all = NULL;
+    int code = cli_call_pages(c, target, member, &all);
+
+    if (!code)
+        (c->json ? cli_print_json : print)(all);
+    return code;
+}
+
+int cli_list_with(struct cli *c, const char *target, const char *member, const struct table_column *columns,
+                  void (*complete)(json_t *row))
+{
+    json_auto_t *rows = NULL;
     int code = cli_call_pages(c, target, member, &rows);
 
-    if (code)
-        return code;
-    if (c->json)
+    for (size_t i = 0; complete && !c->json && i < json_array_size(rows); i++)
+        complete(json_array_get(rows, i));
+    if (!code && c->json)
         cli_print_json(rows);
-    else
+    else if (!code)
         print_table(columns, rows);
-    json_decref(rows);
-    return CLI_OK;
+    return code;
+}
+
+int cli_list(struct cli *c, const char *target, const char *member, const struct table_column *columns)
+{
+    return cli_list_with(c, target, member, columns, NULL);
 }
 
 int cli_find_cluster(struct cli *c, const char *name_or_arn, char **ret)
@@ -257,16 +351,25 @@ int cli_add_switch(struct cli *c, const char *option, json_t *to, const char *na
     return CLI_OK;
 }
 
-int cli_cluster_version(struct cli *c, char **ret_arn, char **ret_version)
+int cli_resolve_cluster(struct cli *c)
 {
-    json_t *info;
-    int code = cli_cluster_arn(c, c->args->positional[0], ret_arn);
+    if (c->cluster_arn || !c->args->positional_n)
+        return CLI_OK;
+    return cli_cluster_arn(c, c->args->positional[0], &c->cluster_arn);
+}
 
-    if (!code)
-        code = cli_describe(c, *ret_arn, &info);
-    if (code)
-        return code;
-    *ret_version = mem_strdup(cli_text(info, "currentVersion"));
-    json_decref(info);
+int cli_describe_named(struct cli *c, json_t **ret)
+{
+    int code = cli_resolve_cluster(c);
+
+    return code ? code : cli_describe(c, c->cluster_arn, ret);
+}
+
+int cli_read_number(const struct args *args, const char *name, int64_t least, int64_t most, int64_t *ret)
+{
+    struct why reason;
+
+    if (args_number(args, name, least, most, ret, &reason))
+        return cli_fail(CLI_USAGE, "%s", reason.text);
     return CLI_OK;
 }

@@ -29,7 +29,8 @@ struct cli {
     struct rest_client *client; /* of cli_connect */
     int64_t timeout_ms; /* of a call; 0: the client's own */
     /* How the answer of a change is shown to people, which a plan has too (`result`); NULL: it has none. */
-    void (*tell)(struct cli *c, const json_t *answer);
+    void (*tell)(const json_t *answer);
+    char *cluster_arn; /* set by cli_resolve_cluster */
     const volatile sig_atomic_t *stop; /* not NULL: cli_wait gives up when it is set */
 };
 
@@ -94,8 +95,28 @@ int cli_connect(struct cli *c);
 /* The same without a word: ERR_INVALID, and `reterr` says what is missing. */
 err_t cli_find_klammd(struct cli *c, struct why *reterr);
 
-/* One call. CLI_OK with `*ret` (may be NULL) the caller's, else the sentence has been said. */
+/* One call. CLI_OK with `*ret` (may be NULL) the caller's, else the sentence has been said.
+ *
+ * Every `target` in this file may have placeholders: {1}, {2} and {3} for the command's arguments, and
+ * {cluster} for the ARN of the cluster that the first argument names. */
 int cli_call(struct cli *c, const char *method, const char *target, const json_t *body, json_t **ret);
+/* Like rest_client_call, so it prints nothing. {cluster} requires an earlier cli_resolve_cluster. */
+err_t cli_send(struct cli *c, const char *method, const char *target, const json_t *body, json_t **ret,
+               struct rest_refusal *reterr);
+/* Returns the response for `path`, whose %s stands for `arn`, or NULL after any failure. Prints nothing. */
+json_t *cli_try_get(struct cli *c, const char *path, const char *arn);
+
+/* These make one call and print the response if -o asks for it. Otherwise, they pass it to `print`, print one
+ * of its members, or print a line by printf rules. */
+int cli_show(struct cli *c, const char *method, const char *target, const json_t *body,
+             void (*print)(const json_t *answer));
+int cli_show_member(struct cli *c, const char *method, const char *target, const json_t *body,
+                    const char *member);
+int cli_show_line(struct cli *c, const char *method, const char *target, const json_t *body,
+                  const char *format, ...) __attribute__((format(printf, 5, 6)));
+/* Like cli_show, for the array of cli_call_pages. */
+int cli_show_pages(struct cli *c, const char *target, const char *member, void (*print)(const json_t *all));
+
 /* Prints a plan, which is taken over: CLI_PLANNED. */
 int cli_planned(struct cli *c, json_t *plan);
 /* All pages of a list: the members of `member` in one array of the caller. */
@@ -103,14 +124,21 @@ int cli_call_pages(struct cli *c, const char *target, const char *member, json_t
 struct table_column;
 /* cli_call_pages, printed: a table of `columns` (print.h), or what the members are with -o json. */
 int cli_list(struct cli *c, const char *target, const char *member, const struct table_column *columns);
+/* The same. Only for the table, `complete` first adds members to each row. */
+int cli_list_with(struct cli *c, const char *target, const char *member, const struct table_column *columns,
+                  void (*complete)(json_t *row));
+/* Sets c->cluster_arn to that of the first argument, if there is one. Returns an exit code. */
+int cli_resolve_cluster(struct cli *c);
+/* Like args_number, but prints the error and returns an exit code. */
+int cli_read_number(const struct args *args, const char *name, int64_t least, int64_t most, int64_t *ret);
 
 /* The ARN of `name_or_arn`, the caller frees; CLI_NOT_FOUND has been said. */
 int cli_cluster_arn(struct cli *c, const char *name_or_arn, char **ret);
 /* --`option` on or off as {enabled} at `name` of `to`; nothing when it is not given. CLI_USAGE: neither. */
 int cli_add_switch(struct cli *c, const char *option, json_t *to, const char *name);
-/* Of the cluster that the first argument names: its ARN and its currentVersion, both the caller's. */
-int cli_cluster_version(struct cli *c, char **ret_arn, char **ret_version);
-/* The update of a cluster at `path` (with %s for its ARN), whose `member` is the command's second word,
+/* DescribeClusterV2's clusterInfo of the cluster that the first argument names. The caller frees it. */
+int cli_describe_named(struct cli *c, json_t **ret);
+/* The update of a cluster at `path` (with {cluster}), whose `member` is the command's second word,
  * followed to its end. Returns an exit code. */
 int cli_update_text(struct cli *c, const char *path, const char *member);
 /* DescribeClusterV2's clusterInfo, the caller's. */
@@ -128,9 +156,9 @@ int cli_read_certificates(const char *path, struct buf *ret);
 void cli_print_bootstrap(const json_t *answer);
 /* Prints the events at `path`, as --last and --follow ask. Returns an exit code. */
 int cli_show_events(struct cli *c, const char *path);
-/* Prints the log of one of the "clusters" or "replicators", as cli_log_options specify. */
+/* Prints the log at `path`, as cli_log_options specify. `find_arn` gives the value for its %s. */
 extern const struct cli_option cli_log_options[];
-int cli_show_logs(struct cli *c, const char *collection, int (*find_arn)(struct cli *, char **));
+int cli_show_logs(struct cli *c, const char *path, int (*find_arn)(struct cli *, char **));
 extern const struct cli_option cli_event_options[];
 
 static inline bool cli_is_express(const char *instance_type)

@@ -138,13 +138,9 @@ static int subnets_of(struct cli *c, json_t **ret)
 /* `provisioned` gets what options may leave out. */
 static int add_options(struct cli *c, json_t *provisioned)
 {
-    const char *configuration = args_get(c->args, "configuration");
     const char *client_broker = args_get(c->args, "client-broker"), *key = args_get(c->args, "kms-key");
     const json_t *group = json_object_get(provisioned, "brokerNodeGroupInfo");
-    OWNED_MEM char *arn = NULL;
-    int64_t revision = 0, throughput = 0;
-    struct why reason;
-    int code;
+    int64_t throughput = 0;
 
     if (client_broker || key)
         json_object_set_new(
@@ -152,20 +148,13 @@ static int add_options(struct cli *c, json_t *provisioned)
             json_pack("{s:o*, s:o*}", "encryptionInTransit",
                       client_broker ? json_pack("{s:s}", "clientBroker", client_broker) : NULL,
                       "encryptionAtRest", key ? json_pack("{s:s}", "dataVolumeKMSKeyId", key) : NULL));
-    if (args_number(c->args, "revision", 1, 1000000, &revision, &reason) ||
-        args_number(c->args, "throughput-mib", 1, 1000000, &throughput, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "throughput-mib", 1, 1000000, &throughput))
+        return CLI_USAGE;
     if (throughput)
         json_object_set_new(
             json_object_get(json_object_get(group, "storageInfo"), "ebsStorageInfo"), "provisionedThroughput",
             json_pack("{s:b, s:I}", "enabled", true, "volumeThroughput", (json_int_t)throughput));
-    if (!configuration)
-        return revision ? cli_fail(CLI_USAGE, "--revision requires --configuration") : CLI_OK;
-    code = configurations_find(c, configuration, &arn, revision ? NULL : &revision);
-    if (!code)
-        json_object_set_new(provisioned, "configurationInfo",
-                            json_pack("{s:s, s:I}", "arn", arn, "revision", (json_int_t)revision));
-    return code;
+    return configurations_add_info(c, provisioned);
 }
 
 static int add_storage_options(struct cli *c, json_t *provisioned)
@@ -204,13 +193,12 @@ static int request_of(struct cli *c, json_t **ret)
     OWNED_MEM char *newest = NULL;
     json_t *subnets = NULL, *tags = NULL, *provisioned;
     int64_t brokers, gib = 10;
-    struct why reason;
     int code = subnets_of(c, &subnets);
 
     brokers = (int64_t)json_array_size(subnets);
-    if (!code && (args_number(c->args, "brokers", 1, 1000, &brokers, &reason) ||
-                  args_number(c->args, "volume-gib", 1, 16384, &gib, &reason)))
-        code = cli_fail(CLI_USAGE, "%s", reason.text);
+    if (!code && (cli_read_number(c->args, "brokers", 1, 1000, &brokers) ||
+                  cli_read_number(c->args, "volume-gib", 1, 16384, &gib)))
+        code = CLI_USAGE;
     if (!code)
         code = cli_parse_tags(c, &tags);
     if (!code && !version)
@@ -264,19 +252,15 @@ static int created(struct cli *c, const char *arn)
  * describe them gets no warning, and no error either. */
 static void warn_if_open(struct cli *c, const char *arn)
 {
-    OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", arn), *remedy = NULL;
+    json_auto_t *answer = cli_try_get(c, "/api/v2/clusters/%s", arn);
+    const json_t *spec = cli_at(answer, "clusterInfo.provisioned");
     const char *name = c->args->positional[0];
-    struct rest_refusal refusal;
-    json_t *answer = NULL, *spec;
+    OWNED_MEM char *remedy = NULL;
 
-    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
-        return;
-    spec = json_object_get(json_object_get(answer, "clusterInfo"), "provisioned");
     if (spec && exposure_problem(spec)) {
         remedy = exposure_remedy(spec, name);
         fprintf(stderr, "klamm: warning: cluster %s %s. %s\n", name, exposure_problem(spec), remedy);
     }
-    json_decref(answer);
 }
 
 static int create(struct cli *c)
@@ -315,9 +299,7 @@ static int list(struct cli *c)
         { "CREATED", "creationTime" },
         { NULL, NULL },
     };
-    const char *prefix = args_get(c->args, "prefix");
-    OWNED_MEM char *target = prefix ? rest_query("/api/v2/clusters", "clusterNameFilter", prefix)
-                                    : mem_strdup("/api/v2/clusters");
+    OWNED_MEM char *target = rest_query("/api/v2/clusters", "clusterNameFilter", args_get(c->args, "prefix"));
 
     return cli_list(c, target, "clusterInfoList", columns);
 }
@@ -359,12 +341,10 @@ static int describe(struct cli *c)
         { "active operation", "activeOperationArn" },
         { NULL, NULL },
     };
-    OWNED_MEM char *arn = NULL;
-    json_t *info;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    json_auto_t *info = NULL;
+    int code = cli_describe_named(c, &info);
+    const char *arn = c->cluster_arn;
 
-    if (!code)
-        code = cli_describe(c, arn, &info);
     if (code)
         return code;
     if (c->json) {
@@ -378,7 +358,6 @@ static int describe(struct cli *c)
         json_object_set_new(info, "brokerLogs", log_delivery_summarize(info));
         print_fields(fields, info);
     }
-    json_decref(info);
     return CLI_OK;
 }
 
@@ -401,24 +380,13 @@ static int deleted(struct cli *c, const char *arn, json_t *answer)
 static int delete (struct cli *c)
 {
     const char *version = args_get(c->args, "current-version");
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *path = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *answer;
+    OWNED_MEM char *target = rest_query("/v1/clusters/{cluster}", "currentVersion", version);
+    json_auto_t *answer = NULL;
     int code = follow_check(c);
 
     if (!code)
-        code = cli_cluster_arn(c, c->args->positional[0], &arn);
-    if (code)
-        return code;
-    path = rest_path("/v1/clusters/%s", arn);
-    target = version ? rest_query(path, "currentVersion", version) : mem_strdup(path);
-    code = cli_call(c, "DELETE", target, NULL, &answer);
-    if (code)
-        return code;
-    code = deleted(c, arn, answer);
-    json_decref(answer);
-    return code;
+        code = cli_call(c, "DELETE", target, NULL, &answer);
+    return code ? code : deleted(c, c->cluster_arn, answer);
 }
 
 const struct cli_command cli_cluster_commands[] = {

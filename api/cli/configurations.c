@@ -53,6 +53,24 @@ int configurations_find(struct cli *c, const char *name_or_arn, char **ret_arn,
                                name_or_arn);
 }
 
+int configurations_add_info(struct cli *c, json_t *request)
+{
+    const char *name = args_get(c->args, "configuration");
+    OWNED_MEM char *arn = NULL;
+    int64_t revision = 0;
+    int code;
+
+    if (cli_read_number(c->args, "revision", 1, 1000000, &revision))
+        return CLI_USAGE;
+    if (!name)
+        return revision ? cli_fail(CLI_USAGE, "--revision requires --configuration") : CLI_OK;
+    code = configurations_find(c, name, &arn, revision ? NULL : &revision);
+    if (!code)
+        json_object_set_new(request, "configurationInfo",
+                            json_pack("{s:s, s:I}", "arn", arn, "revision", (json_int_t)revision));
+    return code;
+}
+
 /* The request's common part, out of --file and --description; the caller's. */
 static int request(struct cli *c, json_t **ret)
 {
@@ -71,7 +89,7 @@ static int request(struct cli *c, json_t **ret)
     return *ret ? CLI_OK : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
 }
 
-static int show(struct cli *c, json_t *answer)
+static void print_configuration(const json_t *answer)
 {
     static const struct table_column fields[] = {
         { "name", "name" },
@@ -83,12 +101,7 @@ static int show(struct cli *c, json_t *answer)
         { NULL, NULL },
     };
 
-    if (c->json)
-        cli_print_json(answer);
-    else
-        print_fields(fields, answer);
-    json_decref(answer);
-    return CLI_OK;
+    print_fields(fields, answer);
 }
 
 /* Warns about each property that Kafka 4 removed. `o` is a request or answer with serverProperties. */
@@ -127,38 +140,48 @@ static int check_file(struct cli *c)
     return CLI_OK;
 }
 
-static int create(struct cli *c)
+/* Sends a configuration or a revision. */
+static int send_properties(struct cli *c, const char *method, const char *target, const json_t *body)
 {
-    json_t *body, *answer = NULL;
-    int code = request(c, &body);
+    json_auto_t *answer = NULL;
+    int code = cli_call(c, method, target, body, &answer);
 
     if (code)
         return code;
+    warn_removed(body);
+    (c->json ? cli_print_json : print_configuration)(answer);
+    return CLI_OK;
+}
+
+static int create(struct cli *c)
+{
+    json_auto_t *body = NULL;
+    int code = request(c, &body);
+
     json_object_set_new(body, "name", json_string(c->args->positional[0]));
-    code = cli_call(c, "POST", "/v1/configurations", body, &answer);
+    return code ? code : send_properties(c, "POST", "/v1/configurations", body);
+}
+
+/* `path` has %s for the ARN of the configuration that the first argument names. The caller frees `*ret`. */
+static int build_path(struct cli *c, const char *path, char **ret, int64_t *ret_revision)
+{
+    OWNED_MEM char *arn = NULL;
+    int code = configurations_find(c, c->args->positional[0], &arn, ret_revision);
+
     if (!code)
-        warn_removed(body);
-    json_decref(body);
-    return code ? code : show(c, answer);
+        *ret = rest_path(path, arn);
+    return code;
 }
 
 static int update(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
     OWNED_MEM char *target = NULL;
-    json_t *body = NULL, *answer = NULL;
-    int code = configurations_find(c, c->args->positional[0], &arn, NULL);
+    json_auto_t *body = NULL;
+    int code = build_path(c, "/v1/configurations/%s", &target, NULL);
 
     if (!code)
         code = request(c, &body);
-    if (code)
-        return code;
-    target = rest_path("/v1/configurations/%s", arn);
-    code = cli_call(c, "PUT", target, body, &answer);
-    if (!code)
-        warn_removed(body);
-    json_decref(body);
-    return code ? code : show(c, answer);
+    return code ? code : send_properties(c, "PUT", target, body);
 }
 
 static int list(struct cli *c)
@@ -183,60 +206,46 @@ static int revisions(struct cli *c)
         { "DESCRIPTION", "description" },
         { NULL, NULL },
     };
-    OWNED_MEM char *arn = NULL;
     OWNED_MEM char *target = NULL;
-    int code = configurations_find(c, c->args->positional[0], &arn, NULL);
+    int code = build_path(c, "/v1/configurations/%s/revisions", &target, NULL);
 
-    if (code)
-        return code;
-    target = rest_path("/v1/configurations/%s/revisions", arn);
-    return cli_list(c, target, "revisions", columns);
+    return code ? code : cli_list(c, target, "revisions", columns);
+}
+
+static void print_properties(const json_t *answer)
+{
+    struct refusal refusal = { 0 };
+    OWNED_MEM char *text = configuration_text(cli_text(answer, "serverProperties"), &refusal);
+
+    printf("%s", text ? text : "");
 }
 
 static int describe(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL, *text = NULL;
-    OWNED_MEM char *target = NULL;
-    struct refusal refusal = { 0 };
+    OWNED_MEM char *path = NULL, *target = NULL;
+    json_auto_t *answer = NULL;
     int64_t revision = 0;
-    struct why reason;
-    json_t *answer = NULL;
-    int code;
+    int code = cli_read_number(c->args, "revision", 1, 1000000, &revision);
 
-    if (args_number(c->args, "revision", 1, 1000000, &revision, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = configurations_find(c, c->args->positional[0], &arn, revision ? NULL : &revision);
+    if (!code)
+        code = build_path(c, "/v1/configurations/%s/revisions", &path, revision ? NULL : &revision);
     if (code)
         return code;
-    target = rest_path("/v1/configurations/%s/revisions", arn);
-    mem_free(text);
-    text = mem_printf("%s/%lld", target, (long long)revision);
-    code = cli_call(c, "GET", text, NULL, &answer);
+    target = mem_printf("%s/%lld", path, (long long)revision);
+    code = cli_call(c, "GET", target, NULL, &answer);
     if (code)
         return code;
-    mem_free(text);
-    text = NULL;
-    if (c->json) {
-        cli_print_json(answer);
-    } else {
-        text = configuration_text(cli_text(answer, "serverProperties"), &refusal);
-        printf("%s", text ? text : "");
-    }
+    (c->json ? cli_print_json : print_properties)(answer);
     warn_removed(answer);
-    json_decref(answer);
     return CLI_OK;
 }
 
 static int delete(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
     OWNED_MEM char *target = NULL;
-    int code = configurations_find(c, c->args->positional[0], &arn, NULL);
+    int code = build_path(c, "/v1/configurations/%s", &target, NULL);
 
-    if (code)
-        return code;
-    target = rest_path("/v1/configurations/%s", arn);
-    return cli_call(c, "DELETE", target, NULL, NULL);
+    return code ? code : cli_call(c, "DELETE", target, NULL, NULL);
 }
 
 const struct cli_command cli_configuration_commands[] = {

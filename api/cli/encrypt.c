@@ -6,7 +6,7 @@
 #include "api/cli/follow.h"
 #include "api/cli/print.h"
 
-#define PATH "/klamm/v1/clusters/%s/encryption"
+#define PATH "/klamm/v1/clusters/{cluster}/encryption"
 
 const struct cli_option encrypt_options[] = {
     { "kms-key", "KEY",
@@ -18,31 +18,23 @@ const struct cli_option encrypt_options[] = {
 
 json_t *encrypt_get_state(struct cli *c, const char *cluster_arn)
 {
-    OWNED_MEM char *target = rest_path(PATH, cluster_arn);
-    struct rest_refusal refusal;
-    json_t *answer = NULL, *state;
+    json_auto_t *answer = cli_try_get(c, "/klamm/v1/clusters/%s/encryption", cluster_arn);
 
-    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
+    if (!answer)
         return json_pack("{s:s, s:s}", "state", "UNKNOWN", "summary",
                          "the call KlammDescribeEncryption failed or was denied");
-    state = json_pack("{s:s, s:s}", "state", cli_text(answer, "state"), "summary",
-                      cli_text(answer, "summary"));
-    json_decref(answer);
-    return state;
+    return json_pack("{s:s, s:s}", "state", cli_text(answer, "state"), "summary",
+                     cli_text(answer, "summary"));
 }
 
 json_t *encrypt_summarize(struct cli *c, const char *cluster_arn)
 {
-    json_t *answer = encrypt_get_state(c, cluster_arn), *text;
-    const char *state = cli_text(answer, "state");
+    json_auto_t *answer = encrypt_get_state(c, cluster_arn);
+    const char *state = cli_text(answer, "state"), *summary = cli_text(answer, "summary");
 
     if (strcmp(state, "ENCRYPTED") == 0)
-        text = json_string(cli_text(answer, "summary"));
-    else
-        text = json_sprintf("%s: %s", strcmp(state, "UNKNOWN") == 0 ? state : "NOT ENCRYPTED",
-                            cli_text(answer, "summary"));
-    json_decref(answer);
-    return text;
+        return json_string(summary);
+    return json_sprintf("%s: %s", strcmp(state, "UNKNOWN") == 0 ? state : "NOT ENCRYPTED", summary);
 }
 
 static json_t *describe_detail(const json_t *volume)
@@ -74,36 +66,19 @@ static void print_status(const json_t *status)
         printf("%s\n", cli_text(json_object_get(status, "problem"), "message"));
 }
 
-static int show_status(struct cli *c, const char *target)
-{
-    json_t *status;
-    int code = cli_call(c, "GET", target, NULL, &status);
-
-    if (code)
-        return code;
-    if (c->json)
-        cli_print_json(status);
-    else
-        print_status(status);
-    json_decref(status);
-    return CLI_OK;
-}
-
 int encrypt_run(struct cli *c)
 {
     const char *key = args_get(c->args, "kms-key");
-    OWNED_MEM char *arn = NULL, *target = NULL;
     json_t *body;
     int code;
 
     if (key && args_get(c->args, "status"))
         return cli_fail(CLI_USAGE, "--status cannot be combined with --kms-key");
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    if (args_get(c->args, "status"))
+        return cli_show(c, "GET", PATH, NULL, print_status);
+    code = cli_resolve_cluster(c);
     if (code)
         return code;
-    target = rest_path(PATH, arn);
-    if (args_get(c->args, "status"))
-        return show_status(c, target);
     body = json_pack("{s:s*}", "kmsKeyId", key);
-    return body ? follow_call(c, "PUT", target, body) : cli_fail(CLI_USAGE, "--kms-key is not valid UTF-8");
+    return body ? follow_call(c, "PUT", PATH, body) : cli_fail(CLI_USAGE, "--kms-key is not valid UTF-8");
 }

@@ -61,8 +61,8 @@ static int go_on(struct cli *c, const char *path, int64_t *last)
     for (;;) {
         OWNED_MEM char *target = mem_printf("%s?after=%lld", path, (long long)*last);
         struct rest_refusal refusal;
-        json_t *answer = NULL;
-        err_t e = rest_client_call(c->client, "GET", target, NULL, &answer, &refusal);
+        json_auto_t *answer = NULL;
+        err_t e = cli_send(c, "GET", target, NULL, &answer, &refusal);
 
         if (e && !cli_is_away(e))
             return cli_fail(cli_exit_of(e), "%s", refusal.why.text);
@@ -70,19 +70,16 @@ static int go_on(struct cli *c, const char *path, int64_t *last)
             print_events(c, json_object_get(answer, "events"), INT64_MAX, last);
         if (e || !json_object_get(answer, "nextToken"))
             (void)poll(NULL, 0, FOLLOW_MS);
-        if (!e)
-            json_decref(answer);
     }
 }
 
 int cli_show_events(struct cli *c, const char *path)
 {
     int64_t most = INT64_MAX, last = 0;
-    struct why reason;
     int code;
 
-    if (args_number(c->args, "last", 0, 1000000, &most, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "last", 0, 1000000, &most))
+        return CLI_USAGE;
     code = print_all(c, path, most, &last);
     if (code || !args_get(c->args, "follow"))
         return code;
@@ -91,13 +88,9 @@ int cli_show_events(struct cli *c, const char *path)
 
 static int events(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL, *path = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    int code = cli_resolve_cluster(c);
 
-    if (code)
-        return code;
-    path = rest_path("/klamm/v1/clusters/%s/events", arn);
-    return cli_show_events(c, path);
+    return code ? code : cli_show_events(c, "/klamm/v1/clusters/{cluster}/events");
 }
 
 const struct cli_command cli_event_commands[] = {

@@ -20,7 +20,7 @@ static bool ends_in(const char *text, const char *end)
 static int look(struct cli *c, const char *target, struct bar *bar, json_t **ret)
 {
     struct rest_refusal refusal;
-    err_t e = rest_client_call(c->client, "GET", target, NULL, ret, &refusal);
+    err_t e = cli_send(c, "GET", target, NULL, ret, &refusal);
 
     if (!e)
         return CLI_OK;
@@ -61,36 +61,19 @@ static void say(const json_t *operation, const json_t *cluster, struct bar *bar)
         bar_show(bar, done, all, line);
 }
 
-/* What `member` of the answer is, the caller's; NULL: the next look tells why. */
-static json_t *get(struct cli *c, const char *target, const char *member)
-{
-    struct rest_refusal refusal;
-    json_t *answer, *ret;
-
-    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
-        return NULL;
-    ret = json_incref(json_object_get(answer, member));
-    json_decref(answer);
-    return ret;
-}
-
 static void say_operation(struct cli *c, const json_t *o, struct bar *bar)
 {
-    OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", cli_text(o, "clusterArn"));
-    json_t *cluster = get(c, target, "clusterInfo");
+    json_auto_t *answer = cli_try_get(c, "/api/v2/clusters/%s", cli_text(o, "clusterArn"));
 
-    say(o, cluster, bar);
-    json_decref(cluster);
+    say(o, json_object_get(answer, "clusterInfo"), bar);
 }
 
 void follow_say_cluster(struct cli *c, const json_t *cluster, struct bar *bar)
 {
     const char *active = cli_text(cluster, "activeOperationArn");
-    OWNED_MEM char *target = rest_path("/v1/operations/%s", active);
-    json_t *o = *active ? get(c, target, "clusterOperationInfo") : NULL;
+    json_auto_t *answer = *active ? cli_try_get(c, "/v1/operations/%s", active) : NULL;
 
-    say(o, cluster, bar);
-    json_decref(o);
+    say(json_object_get(answer, "clusterOperationInfo"), cluster, bar);
 }
 
 static const struct table_column end_fields[] = {
@@ -141,11 +124,8 @@ int follow_describe(struct cli *c, const char *operation_arn)
 
 int follow_read_timeout(const struct cli *c, int64_t *ret)
 {
-    struct why reason;
-
     *ret = TIMEOUT_S;
-    return args_number(c->args, "timeout", 0, 1000000, ret, &reason) ? cli_fail(CLI_USAGE, "%s", reason.text)
-                                                                     : CLI_OK;
+    return cli_read_number(c->args, "timeout", 0, 1000000, ret);
 }
 
 int follow_check(const struct cli *c)
@@ -257,34 +237,22 @@ int follow_cluster(struct cli *c, const char *cluster_arn)
 
 int follow_call(struct cli *c, const char *method, const char *target, json_t *body)
 {
-    json_t *answer = NULL;
-    int code = body ? follow_check(c) : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
+    json_auto_t *owned = body, *answer = NULL;
+    int code = owned ? follow_check(c) : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
 
-    if (!code)
-        code = cli_call(c, method, target, body, &answer);
-    json_decref(body);
     if (code)
         return code;
-    if (!args_get(c->args, "no-wait"))
-        code = follow(c, cli_text(answer, "clusterOperationArn"));
-    else if (c->json)
-        cli_print_json(answer);
-    else
-        printf("%s\n", cli_text(answer, "clusterOperationArn"));
-    json_decref(answer);
-    return code;
+    if (args_get(c->args, "no-wait"))
+        return cli_show_member(c, method, target, owned, "clusterOperationArn");
+    code = cli_call(c, method, target, owned, &answer);
+    return code ? code : follow(c, cli_text(answer, "clusterOperationArn"));
 }
 
 int follow_update(struct cli *c, const char *method, const char *path, json_t *body)
 {
-    OWNED_MEM char *arn = NULL, *version = NULL, *target = NULL;
-    int code = cli_cluster_version(c, &arn, &version);
+    json_auto_t *owned = body, *cluster = NULL;
+    int code = cli_describe_named(c, &cluster);
 
-    if (code) {
-        json_decref(body);
-        return code;
-    }
-    json_object_set_new(body, "currentVersion", json_string(version));
-    target = rest_path(path, arn);
-    return follow_call(c, method, target, body);
+    json_object_set_new(owned, "currentVersion", json_string(cli_text(cluster, "currentVersion")));
+    return code ? code : follow_call(c, method, path, json_incref(owned));
 }

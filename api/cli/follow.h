@@ -21,7 +21,7 @@ int follow_read_timeout(const struct cli *c, int64_t *ret);
  * once on standard error. The end is printed; CLI_REFUSED when the operation failed, CLI_TIMEOUT when it
  * goes on. */
 int follow_call(struct cli *c, const char *method, const char *target, json_t *body);
-/* The same for an update of the cluster that the command names first: `path` has %s for its ARN, `body`,
+/* The same for an update of the cluster that the command names first: `path` has {cluster}, `body`,
  * which is taken, gets its current version. */
 int follow_update(struct cli *c, const char *method, const char *path, json_t *body);
 int follow(struct cli *c, const char *operation_arn);

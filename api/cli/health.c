@@ -20,46 +20,25 @@ static void add_text(json_t *cluster)
 
 json_t *cli_health_text(struct cli *c, const char *arn)
 {
-    OWNED_MEM char *target = rest_query("/klamm/v1/health", "clusterArn", arn);
-    struct rest_refusal refusal;
-    json_t *answer = NULL, *cluster, *text;
+    json_auto_t *answer = cli_try_get(c, "/klamm/v1/health?clusterArn=%s", arn);
+    json_t *cluster = json_array_get(json_object_get(answer, "clusters"), 0);
 
-    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
+    if (!answer)
         return json_string("unknown (run `klamm health` for the reason)");
-    cluster = json_array_get(json_object_get(answer, "clusters"), 0);
     add_text(cluster);
-    text = json_sprintf("%s: %s", cli_text(cluster, "severity"), cli_text(cluster, "text"));
-    json_decref(answer);
-    return text;
+    return json_sprintf("%s: %s", cli_text(cluster, "severity"), cli_text(cluster, "text"));
 }
 
 static int health(struct cli *c)
 {
     static const struct table_column columns[] = { { "CLUSTER", "clusterName" }, { "HEALTH", "severity" },
                                                    { "", "text" }, { NULL, NULL } };
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *clusters, *cluster;
-    size_t i;
-    int code = c->args->positional_n ? cli_cluster_arn(c, c->args->positional[0], &arn) : CLI_OK;
+    const char *target = c->args->positional_n ? "/klamm/v1/health?clusterArn={cluster}" : "/klamm/v1/health";
+    int code = cli_list_with(c, target, "clusters", columns, add_text);
 
-    if (code)
-        return code;
-    target = arn ? rest_query("/klamm/v1/health", "clusterArn", arn) : mem_strdup("/klamm/v1/health");
-    code = cli_call_pages(c, target, "clusters", &clusters);
-    if (code)
-        return code;
-    json_array_foreach (clusters, i, cluster)
-        if (!c->json)
-            add_text(cluster);
-    if (c->json)
-        cli_print_json(clusters);
-    else
-        print_table(columns, clusters);
-    if (!c->json && !arn)
+    if (!code && !c->json && !c->args->positional_n)
         cli_print_control_summary(c);
-    json_decref(clusters);
-    return CLI_OK;
+    return code;
 }
 
 static const char *const members[] = { "time", "in", "out", "messages", "cpu", "memory", "behind" };
@@ -82,32 +61,23 @@ static void add_newest(json_t *broker)
     }
 }
 
-static int figures(struct cli *c)
+static void print_figures(const json_t *answer)
 {
     static const struct table_column columns[] = {
         { "BROKER", "brokerId" },    { "IN MIB/S", "in" },   { "OUT MIB/S", "out" },
         { "MESSAGES/S", "messages" }, { "CPU CORES", "cpu" }, { "MEMORY MIB", "memory" },
         { "UNDER-REPLICATED", "behind" }, { NULL, NULL },
     };
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *answer = NULL, *broker;
-    size_t i;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    const json_t *brokers = json_object_get(answer, "brokers");
 
-    if (code)
-        return code;
-    target = rest_path("/klamm/v1/clusters/%s/figures", arn);
-    code = cli_call(c, "GET", target, NULL, &answer);
-    if (!code && c->json) {
-        cli_print_json(answer);
-    } else if (!code) {
-        json_array_foreach (json_object_get(answer, "brokers"), i, broker)
-            add_newest(broker);
-        print_table(columns, json_object_get(answer, "brokers"));
-    }
-    json_decref(answer);
-    return code;
+    for (size_t i = 0; i < json_array_size(brokers); i++)
+        add_newest(json_array_get(brokers, i));
+    print_table(columns, brokers);
+}
+
+static int figures(struct cli *c)
+{
+    return cli_show(c, "GET", "/klamm/v1/clusters/{cluster}/figures", NULL, print_figures);
 }
 
 const struct cli_command cli_health_commands[] = {

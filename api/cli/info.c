@@ -54,42 +54,14 @@ void cli_print_bootstrap(const json_t *answer)
 
 static int bootstrap(struct cli *c)
 {
-    const char *kind = args_get(c->args, "kind");
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *answer;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    const char *kind = args_get(c->args, "kind"), *target = "/v1/clusters/{cluster}/bootstrap-brokers";
+    json_auto_t *answer = NULL;
+    int code;
 
-    if (code)
-        return code;
-    target = rest_path("/v1/clusters/%s/bootstrap-brokers", arn);
+    if (!kind)
+        return cli_show(c, "GET", target, NULL, cli_print_bootstrap);
     code = cli_call(c, "GET", target, NULL, &answer);
-    if (code)
-        return code;
-    if (kind) {
-        code = print_kind(answer, kind);
-    } else if (c->json) {
-        cli_print_json(answer);
-    } else {
-        cli_print_bootstrap(answer);
-    }
-    json_decref(answer);
-    return code;
-}
-
-/* Lists what `format` names below a cluster, or everything below `format` when it has no cluster.
- */
-static int list_below(struct cli *c, const char *format, const char *member,
-                      const struct table_column *columns)
-{
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    int code = c->args->positional_n ? cli_cluster_arn(c, c->args->positional[0], &arn) : CLI_OK;
-
-    if (code)
-        return code;
-    target = arn ? rest_path(format, arn) : mem_strdup(format);
-    return cli_list(c, target, member, columns);
+    return code ? code : print_kind(answer, kind);
 }
 
 /* MSK has a type for brokers alone, and controllers' ids stand in their ARNs. */
@@ -121,26 +93,8 @@ static int nodes(struct cli *c)
         { "ADDED", "addedToClusterTime" },
         { NULL, NULL },
     };
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *rows, *row;
-    size_t i;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
 
-    if (code)
-        return code;
-    target = rest_path("/v1/clusters/%s/nodes", arn);
-    code = cli_call_pages(c, target, "nodeInfoList", &rows);
-    if (code)
-        return code;
-    if (c->json) {
-        cli_print_json(rows);
-    } else {
-        json_array_foreach(rows, i, row) add_row(row);
-        print_table(columns, rows);
-    }
-    json_decref(rows);
-    return CLI_OK;
+    return cli_list_with(c, "/v1/clusters/{cluster}/nodes", "nodeInfoList", columns, add_row);
 }
 
 static int operations(struct cli *c)
@@ -155,7 +109,7 @@ static int operations(struct cli *c)
         { NULL, NULL },
     };
 
-    return list_below(c, "/v1/clusters/%s/operations", "clusterOperationInfoList", columns);
+    return cli_list(c, "/v1/clusters/{cluster}/operations", "clusterOperationInfoList", columns);
 }
 
 static void print_pair(const json_t *pair)
@@ -213,24 +167,10 @@ static int versions(struct cli *c)
         { "VERSION", "version" }, { "STATUS", "status" }, { "FEATURE LEVEL", "release" },
         { "NOTE", "note" },       { NULL, NULL },
     };
-    json_t *rows, *row;
-    size_t i;
-    int code;
 
     if (args_get(c->args, "for"))
         return versions_for(c, args_get(c->args, "for"));
-    code = cli_call_pages(c, "/v1/kafka-versions", "kafkaVersions", &rows);
-    if (code)
-        return code;
-    if (c->json) {
-        cli_print_json(rows);
-    } else {
-        json_array_foreach (rows, i, row)
-            describe_version(row);
-        print_table(columns, rows);
-    }
-    json_decref(rows);
-    return CLI_OK;
+    return cli_list_with(c, "/v1/kafka-versions", "kafkaVersions", columns, describe_version);
 }
 
 static int types(struct cli *c)

@@ -37,22 +37,13 @@ int log_delivery_add(const struct cli *c, json_t *request)
 
 int log_delivery_keep_others(struct cli *c, json_t *request)
 {
-    json_t *logs = json_object_get(json_object_get(request, "loggingInfo"), "brokerLogs"), *cluster, *current;
-    OWNED_MEM char *arn = NULL;
-    int code;
+    json_t *logs = json_object_get(json_object_get(request, "loggingInfo"), "brokerLogs");
+    json_auto_t *cluster = NULL;
+    int code = logs ? cli_describe_named(c, &cluster) : CLI_OK;
+    json_auto_t *current = json_deep_copy(cli_at(cluster, "provisioned.loggingInfo.brokerLogs"));
 
-    if (!logs)
-        return CLI_OK;
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
-    if (!code)
-        code = cli_describe(c, arn, &cluster);
-    if (code)
-        return code;
-    current = json_deep_copy(cli_at(cluster, "provisioned.loggingInfo.brokerLogs"));
     json_object_update_missing(logs, current);
-    json_decref(current);
-    json_decref(cluster);
-    return CLI_OK;
+    return code;
 }
 
 json_t *log_delivery_summarize(const json_t *cluster)

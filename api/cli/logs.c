@@ -33,19 +33,11 @@ struct reader {
     json_t *warnings;   /* of the latest response */
 };
 
-static void add_parameter(char **target, const char *name, const char *value)
-{
-    char *longer = rest_query(*target, name, value);
-
-    mem_free(*target);
-    *target = longer;
-}
-
 static void add_number(char **target, const char *name, int64_t value)
 {
     OWNED_MEM char *text = mem_printf("%lld", (long long)value);
 
-    add_parameter(target, name, text);
+    rest_extend_query(target, name, text);
 }
 
 /* Returns -1 if the text is neither an age nor a time. */
@@ -82,18 +74,17 @@ static int add_processes(const struct args *args, const char *kind, char **targe
 
         if (!*id || id[strspn(id, "0123456789")])
             return cli_fail(CLI_USAGE, "--%s: '%s' must be a %s ID", kind, id, kind);
-        add_parameter(target, "process", process);
+        rest_extend_query(target, "process", process);
     }
     return CLI_OK;
 }
 
-static int build_target(struct reader *r, const char *collection, int (*find_arn)(struct cli *, char **))
+static int build_target(struct reader *r, const char *path, int (*find_arn)(struct cli *, char **))
 {
     const struct args *args = r->cli->args;
     const char *since = args_get(args, "since");
     int64_t start_ms = since ? parse_since(since, clock_wall_ms()) : 0;
     OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *path = mem_printf("/klamm/v1/%s/%%s/logs", collection);
     int code;
 
     if (start_ms < 0)
@@ -105,8 +96,7 @@ static int build_target(struct reader *r, const char *collection, int (*find_arn
     r->target = rest_path(path, arn);
     if (since)
         add_number(&r->target, "startTime", start_ms);
-    if (args_get(args, "filter"))
-        add_parameter(&r->target, "filterPattern", args_get(args, "filter"));
+    rest_extend_query(&r->target, "filterPattern", args_get(args, "filter"));
     code = add_processes(args, "broker", &r->target);
     return code ? code : add_processes(args, "controller", &r->target);
 }
@@ -116,8 +106,7 @@ static char *build_page_target(const struct reader *r, const char *token, int64_
     char *target = mem_strdup(r->target);
 
     add_number(&target, "limit", limit < PAGE_EVENTS ? limit : PAGE_EVENTS);
-    if (token)
-        add_parameter(&target, "nextToken", token);
+    rest_extend_query(&target, "nextToken", token);
     return target;
 }
 
@@ -168,7 +157,7 @@ static int print_stored(struct reader *r, int64_t last)
         json_t *page = NULL;
 
         if (last < 0)
-            add_parameter(&target, "startFromHead", "true");
+            rest_extend_query(&target, "startFromHead", "true");
         code = cli_call(r->cli, "GET", target, NULL, &page);
         if (code)
             break;
@@ -196,8 +185,8 @@ static int follow_logs(struct reader *r)
     for (;;) {
         OWNED_MEM char *target = build_page_target(r, r->follow_token, PAGE_EVENTS);
         struct rest_refusal refusal;
-        json_t *page = NULL;
-        err_t e = rest_client_call(r->cli->client, "GET", target, NULL, &page, &refusal);
+        json_auto_t *page = NULL;
+        err_t e = cli_send(r->cli, "GET", target, NULL, &page, &refusal);
 
         if (e && !cli_is_away(e))
             return cli_fail(cli_exit_of(e), "%s", refusal.why.text);
@@ -210,21 +199,18 @@ static int follow_logs(struct reader *r)
         }
         if (e || !json_object_get(page, "nextToken"))
             (void)poll(NULL, 0, FOLLOW_MS);
-        if (!e)
-            json_decref(page);
     }
 }
 
-int cli_show_logs(struct cli *c, const char *collection, int (*find_arn)(struct cli *, char **))
+int cli_show_logs(struct cli *c, const char *path, int (*find_arn)(struct cli *, char **))
 {
     struct reader r = { .cli = c };
     int64_t last = args_get(c->args, "since") ? -1 : DEFAULT_LAST;
-    struct why reason;
     int code;
 
-    if (args_number(c->args, "last", 0, LAST_MAX, &last, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = build_target(&r, collection, find_arn);
+    if (cli_read_number(c->args, "last", 0, LAST_MAX, &last))
+        return CLI_USAGE;
+    code = build_target(&r, path, find_arn);
     if (!code)
         code = print_stored(&r, last);
     if (!code && args_get(c->args, "follow"))
@@ -242,7 +228,7 @@ static int find_cluster_arn(struct cli *c, char **ret)
 
 static int show_logs(struct cli *c)
 {
-    return cli_show_logs(c, "clusters", find_cluster_arn);
+    return cli_show_logs(c, "/klamm/v1/clusters/%s/logs", find_cluster_arn);
 }
 
 const struct cli_command cli_log_commands[] = {

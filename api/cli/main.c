@@ -6,41 +6,24 @@
 #include "api/cli/help.h"
 #include "common/version.h"
 
-/* Prints and frees the text. */
-static int print_text(struct buf *text)
+/* Prints the help of a command, of a noun, or with neither, the overview. */
+static int print_help(const struct cli_command *k, const char *noun)
 {
-    fputs(buf_text(text), stdout);
-    buf_done(text);
+    OWNED_BUF text = { 0 };
+
+    if (k)
+        help_format_command(k, &text);
+    else if (noun)
+        help_format_noun(noun, &text);
+    else
+        help_format_overview(&text);
+    fputs(buf_text(&text), stdout);
     return CLI_OK;
-}
-
-static int print_help(void)
-{
-    struct buf text = { 0 };
-
-    help_format_overview(&text);
-    return print_text(&text);
-}
-
-static int print_noun_help(const char *noun)
-{
-    struct buf text = { 0 };
-
-    help_format_noun(noun, &text);
-    return print_text(&text);
 }
 
 static bool is_help(const char *word)
 {
     return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "help") == 0;
-}
-
-static int print_command_help(const struct cli_command *k)
-{
-    struct buf text = { 0 };
-
-    help_format_command(k, &text);
-    return print_text(&text);
 }
 
 /* How many of argv's words the command's own words take; 0: it is another command. */
@@ -81,7 +64,7 @@ static int run(const struct cli_command *k, int argc, char **argv, bool dry)
         return cli_fail(CLI_USAGE, "%s; run `klamm %s --help` to see the options", reason.text,
                         k->words);
     if (args_get(&args, "help"))
-        return print_command_help(k);
+        return print_help(k, NULL);
     if (args.positional_n < k->least || args.positional_n > k->most)
         return cli_fail(CLI_USAGE, "usage: klamm %s %s; add --help for details", k->words,
                         k->arguments);
@@ -94,6 +77,7 @@ static int run(const struct cli_command *k, int argc, char **argv, bool dry)
     if (!code)
         code = k->run(&c);
     rest_client_free(c.client);
+    mem_free(c.cluster_arn);
     return exit_of(&c, k, code);
 }
 
@@ -109,7 +93,7 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "--version") == 0)
         return version_print("klamm");
     if (is_help(argv[1]))
-        return argc > 2 && help_is_noun(argv[2]) ? print_noun_help(argv[2]) : print_help();
+        return print_help(NULL, argc > 2 && help_is_noun(argv[2]) ? argv[2] : NULL);
     for (unsigned i = 0; (k = cli_command_at(i)); i++) {
         int taken = words_taken(k, argc - 1, argv + 1);
 
@@ -117,7 +101,7 @@ int main(int argc, char **argv)
             return run(k, argc - 1 - taken, argv + 1 + taken, dry);
     }
     if (argc > 2 && is_help(argv[2]) && help_is_noun(argv[1]))
-        return print_noun_help(argv[1]);
+        return print_help(NULL, argv[1]);
     if (argc == 2 && help_is_noun(argv[1]))
         return cli_fail(CLI_USAGE, "'%s' requires a subcommand; run `klamm %s --help` to list them",
                         argv[1], argv[1]);

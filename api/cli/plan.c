@@ -55,7 +55,7 @@ int cli_planned(struct cli *c, json_t *plan)
         }
         print_steps(json_object_get(plan, "steps"));
         if (c->tell && json_object_get(plan, "result"))
-            c->tell(c, json_object_get(plan, "result"));
+            c->tell( json_object_get(plan, "result"));
         printf("dry run: nothing was changed\n");
     }
     json_decref(plan);

@@ -7,6 +7,8 @@
 #include "common/bar.h"
 #include "common/clock.h"
 
+#define PATH "/klamm/v1/clusters/{cluster}/rebalance"
+
 enum { FOLLOW_MS = 100, AWAY_MS_MAX = 60000 };
 
 static const struct cli_option rebalance_options[] = {
@@ -90,7 +92,7 @@ static int finish(const struct cli *c, const json_t *o)
 }
 
 /* Until it is over, `ret` being the caller's. klammd may start anew meanwhile: it is waited for. */
-static int follow_until(struct cli *c, const char *target, int64_t deadline, struct bar *bar, json_t **ret)
+static int follow_until(struct cli *c, int64_t deadline, struct bar *bar, json_t **ret)
 {
     bool planned = false;
     int64_t heard_ms = clock_mono_ms();
@@ -98,7 +100,7 @@ static int follow_until(struct cli *c, const char *target, int64_t deadline, str
     for (;; (void)poll(NULL, 0, FOLLOW_MS)) {
         struct rest_refusal refusal;
         json_t *o = NULL;
-        err_t e = rest_client_call(c->client, "GET", target, NULL, &o, &refusal);
+        err_t e = cli_send(c, "GET", PATH, NULL, &o, &refusal);
 
         if (!e)
             heard_ms = clock_mono_ms();
@@ -119,7 +121,7 @@ static int follow_until(struct cli *c, const char *target, int64_t deadline, str
     }
 }
 
-static int follow(struct cli *c, const char *target, int64_t seconds)
+static int follow(struct cli *c, int64_t seconds)
 {
     int64_t deadline = seconds < 0 ? INT64_MAX : clock_mono_ms() + seconds * 1000;
     struct bar bar;
@@ -127,7 +129,7 @@ static int follow(struct cli *c, const char *target, int64_t seconds)
     int code;
 
     bar_init(&bar);
-    code = follow_until(c, target, deadline, &bar, &o);
+    code = follow_until(c,  deadline, &bar, &o);
     bar_done(&bar);
     if (code == CLI_TIMEOUT)
         return cli_fail(code, "the rebalance is still running after %lld s; run `klamm rebalance %s "
@@ -142,26 +144,21 @@ static int follow(struct cli *c, const char *target, int64_t seconds)
 
 static int body_of(struct cli *c, bool dry, json_t **ret)
 {
-    json_t *drain = json_array();
+    json_auto_t *drain = json_array();
     int64_t rate = 0;
-    struct why reason;
     const char *id;
 
     for (unsigned i = 0; (id = args_nth(c->args, "drain", i)); i++) {
         char *end;
         long long n = strtoll(id, &end, 10);
 
-        if (!*id || *end || n < 0) {
-            json_decref(drain);
+        if (!*id || *end || n < 0)
             return cli_fail(CLI_USAGE, "--drain: '%s' must be a broker ID", id);
-        }
         json_array_append_new(drain, json_integer(n));
     }
-    if (args_number(c->args, "rate-mib", 1, 1 << 20, &rate, &reason)) {
-        json_decref(drain);
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    }
-    *ret = json_pack("{s:b, s:o}", "dryRun", dry, "drainBrokerIds", drain);
+    if (cli_read_number(c->args, "rate-mib", 1, 1 << 20, &rate))
+        return CLI_USAGE;
+    *ret = json_pack("{s:b, s:O}", "dryRun", dry, "drainBrokerIds", drain);
     if (rate)
         json_object_set_new(*ret, "rateMiB", json_integer(rate));
     return CLI_OK;
@@ -172,7 +169,7 @@ static bool returns_at_once(const struct cli *c)
     return args_get(c->args, "no-wait") || args_get(c->args, "no-follow");
 }
 
-static int begin(struct cli *c, const char *target, bool dry)
+static int begin(struct cli *c, bool dry)
 {
     bool status = args_get(c->args, "status") != NULL, cancel = args_get(c->args, "cancel") != NULL;
     json_t *body = NULL, *answer = NULL;
@@ -180,7 +177,7 @@ static int begin(struct cli *c, const char *target, bool dry)
 
     if (code)
         return code;
-    code = cli_call(c, status ? "GET" : cancel ? "DELETE" : "POST", target, body, &answer);
+    code = cli_call(c, status ? "GET" : cancel ? "DELETE" : "POST", PATH, body, &answer);
     json_decref(body);
     if (!code && c->json && returns_at_once(c))
         cli_print_json(answer);
@@ -190,25 +187,22 @@ static int begin(struct cli *c, const char *target, bool dry)
 
 static int rebalance(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL, *target = NULL;
     bool planned = false;
     int64_t seconds = -1;
-    struct why reason;
     int code;
 
-    if (args_number(c->args, "timeout", 0, 1000000, &seconds, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    if (cli_read_number(c->args, "timeout", 0, 1000000, &seconds))
+        return CLI_USAGE;
+    code = cli_resolve_cluster(c);
     if (code)
         return code;
-    target = rest_path("/klamm/v1/clusters/%s/rebalance", arn);
     if (c->dry && !args_get(c->args, "cancel") && !args_get(c->args, "status")) {
         c->dry = false; /* an agent makes the plan, move by move */
         rest_client_dry(c->client, false);
         planned = true;
     }
-    code = begin(c, target, planned);
-    return code || returns_at_once(c) ? code : follow(c, target, seconds);
+    code = begin(c,  planned);
+    return code || returns_at_once(c) ? code : follow(c,  seconds);
 }
 
 const struct cli_command cli_rebalance_commands[] = {

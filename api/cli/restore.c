@@ -152,7 +152,7 @@ static int list_points(struct cli *c)
     OWNED_MEM char *path = mem_printf(POINTS_PATH "?history=%s%s&" RESTORE_CHECK_TOKEN "=%s",
                                       has_history ? "true" : "false", checks ? "&check=true" : "",
                                       wait.token.text);
-    OWNED_MEM char *target = cluster ? rest_query(path, "cluster", cluster) : mem_strdup(path);
+    OWNED_MEM char *target = rest_query(path, "cluster", cluster);
     json_t *points = NULL;
     size_t failed_n;
 
@@ -260,13 +260,12 @@ static int build_request(const struct cli *c, json_t **ret)
     const char *file = args_get(c->args, "request");
     int64_t brokers = 0;
     json_error_t error;
-    struct why reason;
 
     *ret = file ? json_load_file(file, 0, &error) : json_object();
     if (!json_is_object(*ret))
         return cli_fail(CLI_USAGE, "--request: %s: %s", file, *ret ? "must contain an object" : error.text);
-    if (args_number(c->args, "brokers", 1, 1000, &brokers, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "brokers", 1, 1000, &brokers))
+        return CLI_USAGE;
     if (brokers)
         json_object_set_new(*ret, "numberOfBrokerNodes", json_integer(brokers));
     if (args_get(c->args, "rehearse"))
@@ -354,11 +353,11 @@ static int post_restore(struct cli *c, const json_t *point, const json_t *reques
 {
     const char *failed = find_failed_attempt(c, point);
     OWNED_MEM char *path = rest_query("/klamm/v1/restores", RESTORE_CHECK_TOKEN, token);
-    OWNED_MEM char *replacing = failed ? rest_query(path, RESTORE_REPLACES, failed) : NULL;
+    OWNED_MEM char *replacing = rest_query(path, RESTORE_REPLACES, failed);
     int code;
 
     if (!failed || c->dry)
-        return cli_call(c, "POST", failed ? replacing : path, request, ret);
+        return cli_call(c, "POST", replacing, request, ret);
     code = try_restore(c, replacing, request);
     if (!code)
         code = delete_failed_attempt(c, failed);

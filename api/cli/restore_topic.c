@@ -9,6 +9,8 @@
 #include "api/rest/restore.h"
 #include "common/clock.h"
 
+#define CLUSTER "/klamm/v1/clusters/{cluster}"
+
 enum {
     POLL_MS = 500,
     CONFIRM_MS = 5000, /* health and lagging brokers can be this outdated */
@@ -26,15 +28,14 @@ static const struct cli_option options[] = {
 
 /* A partition has no offsets until it has been filled. CLI_TIMEOUT: the cluster does not answer now. `id`
  * gets the topic's ID at first, and a topic with another ID counts as not found. */
-static int count_restored(struct cli *c, const char *topic_path, int64_t partitions_n, struct buf *id,
-                          int64_t *ret)
+static int count_restored(struct cli *c, int64_t partitions_n, struct buf *id, int64_t *ret)
 {
     *ret = 0;
     for (int64_t first = 0; first < partitions_n;) {
-        OWNED_MEM char *target = mem_printf("%s?firstPartition=%lld", topic_path, (long long)first);
+        OWNED_MEM char *target = mem_printf(CLUSTER "/topics/{3}?firstPartition=%lld", (long long)first);
         struct rest_refusal refusal;
         json_t *answer = NULL;
-        err_t e = rest_client_call(c->client, "GET", target, NULL, &answer, &refusal);
+        err_t e = cli_send(c, "GET", target, NULL, &answer, &refusal);
         const json_t *partitions = json_object_get(answer, "partitions");
         size_t n = json_array_size(partitions);
 
@@ -72,15 +73,11 @@ static bool names_topic(const char *message, const char *topic)
 }
 
 /* Brokers keep retrying a partition that they cannot fill, and report the reason in the cluster's health. */
-static void find_obstacle(struct cli *c, const char *arn, struct buf *ret)
+static void find_obstacle(struct cli *c, struct buf *ret)
 {
-    OWNED_MEM char *target = rest_query("/klamm/v1/health", "clusterArn", arn);
-    struct rest_refusal refusal;
-    const json_t *causes;
-    json_t *health = NULL;
+    json_auto_t *health = cli_try_get(c, "/klamm/v1/health?clusterArn=%s", c->cluster_arn);
+    const json_t *causes = json_object_get(json_array_get(json_object_get(health, "clusters"), 0), "causes");
 
-    (void)rest_client_call(c->client, "GET", target, NULL, &health, &refusal);
-    causes = json_object_get(json_array_get(json_object_get(health, "clusters"), 0), "causes");
     for (size_t i = 0; !ret->n && i < json_array_size(causes); i++) {
         const json_t *cause = json_array_get(causes, i);
 
@@ -88,7 +85,6 @@ static void find_obstacle(struct cli *c, const char *arn, struct buf *ret)
             names_topic(cli_text(cause, "message"), c->args->positional[2]))
             buf_put_text(ret, cli_text(cause, "message"));
     }
-    json_decref(health);
 }
 
 /* A broker gives advice only if retrying cannot help. */
@@ -105,11 +101,8 @@ static void show_progress(struct bar *bar, int64_t restored_n, int64_t partition
     bar_show(bar, (size_t)restored_n, (size_t)partitions_n, line);
 }
 
-static int wait_for_topic(struct cli *c, const char *arn, int64_t partitions_n, int64_t deadline_ms)
+static int wait_for_topic(struct cli *c, int64_t partitions_n, int64_t deadline_ms)
 {
-    OWNED_MEM char *cluster = rest_path("/klamm/v1/clusters/%s/topics", arn);
-    OWNED_MEM char *topic = rest_path("/%s", c->args->positional[2]);
-    OWNED_MEM char *path = mem_printf("%s%s", cluster, topic);
     int64_t seen_ms = clock_mono_ms(), hopeful_ms = seen_ms, restored_n = 0;
     OWNED_BUF obstacle = { 0 };
     OWNED_BUF id = { 0 };
@@ -119,13 +112,13 @@ static int wait_for_topic(struct cli *c, const char *arn, int64_t partitions_n, 
     bar_init(&bar);
     for (;; (void)poll(NULL, 0, POLL_MS)) {
         buf_clear(&obstacle);
-        code = count_restored(c, path, partitions_n, &id, &restored_n);
+        code = count_restored(c, partitions_n, &id, &restored_n);
         if (code != CLI_NOT_FOUND)
             seen_ms = clock_mono_ms();
         else if (clock_mono_ms() - seen_ms < (id.n ? CONFIRM_MS : REST_TIMEOUT_MS))
             code = CLI_TIMEOUT; /* a broker can lag behind the controller */
         if (!code && restored_n < partitions_n)
-            find_obstacle(c, arn, &obstacle);
+            find_obstacle(c,  &obstacle);
         if (!code)
             show_progress(&bar, restored_n, partitions_n, buf_text(&obstacle));
         if (!code && restored_n < partitions_n)
@@ -151,10 +144,9 @@ static int wait_for_topic(struct cli *c, const char *arn, int64_t partitions_n, 
 }
 
 /* Collects the messages of the topic's PARTITION_RESTORED events by partition. */
-static void read_events(struct cli *c, const char *arn, int64_t *last, json_t *messages)
+static void read_events(struct cli *c, int64_t *last, json_t *messages)
 {
-    OWNED_MEM char *path = rest_path("/klamm/v1/clusters/%s/events", arn);
-    OWNED_MEM char *target = mem_printf("%s?after=%lld", path, (long long)*last);
+    OWNED_MEM char *target = mem_printf(CLUSTER "/events?after=%lld", (long long)*last);
     json_t *events = NULL;
 
     (void)cli_call_pages(c, target, "events", &events);
@@ -175,7 +167,7 @@ static void read_events(struct cli *c, const char *arn, int64_t *last, json_t *m
 }
 
 /* klammd's check does not read tiered objects, so only the brokers know everything that was left out. */
-static void report_unreadable(struct cli *c, const char *arn, json_t *answer)
+static void report_unreadable(struct cli *c, json_t *answer)
 {
     size_t partitions_n = (size_t)json_integer_value(json_object_get(answer, "partitionCount"));
     json_t *messages = json_object(), *found = json_pack("{s:[]}", "warnings"), *message;
@@ -184,7 +176,7 @@ static void report_unreadable(struct cli *c, const char *arn, json_t *answer)
     const char *partition;
 
     for (;; (void)poll(NULL, 0, POLL_MS)) {
-        read_events(c, arn, &last, messages);
+        read_events(c,  &last, messages);
         if (json_object_size(messages) >= partitions_n || clock_mono_ms() >= deadline_ms)
             break;
     }
@@ -202,19 +194,19 @@ static void report_unreadable(struct cli *c, const char *arn, json_t *answer)
     json_decref(messages);
 }
 
-static int follow_restore(struct cli *c, const char *arn, json_t *answer, int64_t deadline_ms)
+static int follow_restore(struct cli *c, json_t *answer, int64_t deadline_ms)
 {
     bool waits = !args_get(c->args, "no-wait");
     int code = CLI_OK;
 
     restore_print_warnings(answer);
     if (waits) {
-        code = wait_for_topic(c, arn, json_integer_value(json_object_get(answer, "partitionCount")),
+        code = wait_for_topic(c,  json_integer_value(json_object_get(answer, "partitionCount")),
                               deadline_ms);
         json_object_set_new(answer, "status", json_string("ACTIVE"));
     }
     if (!code && waits && args_get(c->args, "partial"))
-        report_unreadable(c, arn, answer);
+        report_unreadable(c,  answer);
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
@@ -229,7 +221,6 @@ static int restore_topic(struct cli *c)
     json_t *request = json_pack("{s:s, s:s, s:s*, s:b}", "sourceTopicName", c->args->positional[1],
                                 "topicName", c->args->positional[2], "restorePointId",
                                 args_get(c->args, "point"), "partial", args_get(c->args, "partial") != NULL);
-    OWNED_MEM char *arn = NULL;
     OWNED_BUF time = { 0 };
     int64_t at_ms;
     struct restore_wait wait;
@@ -242,18 +233,15 @@ static int restore_topic(struct cli *c)
         json_object_set_new(request, "time", json_string(buf_text(&time)));
     if (!code)
         code = cli_add_topic_configs(c, request);
-    if (!code)
-        code = cli_cluster_arn(c, c->args->positional[0], &arn);
     if (!code) {
-        OWNED_MEM char *path = rest_path("/klamm/v1/clusters/%s/topic-restores", arn);
-        OWNED_MEM char *target = rest_query(path, RESTORE_CHECK_TOKEN, wait.token.text);
+        OWNED_MEM char *target = rest_query(CLUSTER "/topic-restores", RESTORE_CHECK_TOKEN, wait.token.text);
 
         do
             code = cli_call(c, "POST", target, request, &answer);
         while (restore_should_repeat(&wait, &code));
     }
     if (!code)
-        code = follow_restore(c, arn, answer, wait.deadline_ms);
+        code = follow_restore(c,  answer, wait.deadline_ms);
     json_decref(request);
     json_decref(answer);
     return code;

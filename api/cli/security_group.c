@@ -5,7 +5,6 @@
 #include "api/cli/print.h"
 
 #define GROUPS "/klamm/v1/security-groups"
-#define FIREWALL "/klamm/v1/clusters/%s/firewall"
 #define CLIENT_PORTS "9092-9098"
 
 static const struct cli_option rule_options[] = {
@@ -17,11 +16,7 @@ static const struct cli_option rule_options[] = {
 /* Returns NULL if klammd is older or the caller lacks the permission. */
 static json_t *fetch_firewall(struct cli *c, const char *cluster_arn)
 {
-    OWNED_MEM char *target = rest_path(FIREWALL, cluster_arn);
-    struct rest_refusal refusal;
-    json_t *answer = NULL;
-
-    return rest_client_call(c->client, "GET", target, NULL, &answer, &refusal) ? NULL : answer;
+    return cli_try_get(c, "/klamm/v1/clusters/%s/firewall", cluster_arn);
 }
 
 static void put_list(const json_t *list, struct buf *ret)
@@ -43,11 +38,9 @@ static json_t *summarize_firewall(const json_t *firewall)
 
 json_t *security_group_summarize(struct cli *c, const char *cluster_arn)
 {
-    json_t *firewall = fetch_firewall(c, cluster_arn);
-    json_t *text = firewall ? summarize_firewall(firewall) : json_string("unknown");
+    json_auto_t *firewall = fetch_firewall(c, cluster_arn);
 
-    json_decref(firewall);
-    return text;
+    return firewall ? summarize_firewall(firewall) : json_string("unknown");
 }
 
 static void warn_if_closed(const json_t *firewall)
@@ -129,17 +122,15 @@ static int list_groups(struct cli *c)
 static int change_rule(struct cli *c, bool is_added)
 {
     const char *source = args_get(c->args, "from"), *ports = args_get(c->args, "ports");
-    OWNED_MEM char *path = rest_path(GROUPS "/%s/rules", c->args->positional[0]);
-    OWNED_MEM char *with_source = NULL;
-    OWNED_MEM char *target = NULL;
+    OWNED_MEM char *target = mem_strdup(GROUPS "/{1}/rules");
 
     if (!source)
         return cli_fail(CLI_USAGE, "--from is required: an IP address, a CIDR range or a security group ID");
     ports = ports ? ports : CLIENT_PORTS;
     if (is_added)
-        return call_and_print(c, "POST", path, json_pack("{s:s, s:s}", "source", source, "ports", ports));
-    with_source = rest_query(path, "source", source);
-    target = rest_query(with_source, "ports", ports);
+        return call_and_print(c, "POST", target, json_pack("{s:s, s:s}", "source", source, "ports", ports));
+    rest_extend_query(&target, "source", source);
+    rest_extend_query(&target, "ports", ports);
     return call_and_print(c, "DELETE", target, NULL);
 }
 
@@ -155,41 +146,28 @@ static int revoke_source(struct cli *c)
 
 static int add_member(struct cli *c)
 {
-    OWNED_MEM char *target = rest_path(GROUPS "/%s/members", c->args->positional[0]);
-
-    return call_and_print(c, "POST", target, json_pack("{s:s}", "address", c->args->positional[1]));
+    return call_and_print(c, "POST", GROUPS "/{1}/members",
+                          json_pack("{s:s}", "address", c->args->positional[1]));
 }
 
 static int remove_member(struct cli *c)
 {
-    OWNED_MEM char *path = rest_path(GROUPS "/%s/members", c->args->positional[0]);
-    OWNED_MEM char *target = rest_query(path, "address", c->args->positional[1]);
-
-    return call_and_print(c, "DELETE", target, NULL);
+    return call_and_print(c, "DELETE", GROUPS "/{1}/members?address={2}", NULL);
 }
 
-static int show_status(struct cli *c)
+static void print_status(const json_t *firewall)
 {
     static const struct table_column columns[] = {
         { "NODE", "name" }, { "STATE", "state" }, { "REASON", "reason" }, { NULL, NULL }
     };
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *answer = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
 
-    if (code)
-        return code;
-    target = rest_path(FIREWALL, arn);
-    code = cli_call(c, "GET", target, NULL, &answer);
-    if (!code && c->json) {
-        cli_print_json(answer);
-    } else if (!code) {
-        print_table(columns, json_object_get(answer, "nodes"));
-        warn_if_closed(answer);
-    }
-    json_decref(answer);
-    return code;
+    print_table(columns, json_object_get(firewall, "nodes"));
+    warn_if_closed(firewall);
+}
+
+static int show_status(struct cli *c)
+{
+    return cli_show(c, "GET", "/klamm/v1/clusters/{cluster}/firewall", NULL, print_status);
 }
 
 const struct cli_command cli_security_group_commands[] = {

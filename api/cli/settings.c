@@ -7,6 +7,8 @@
 #include "api/rest/members.h"
 #include "common/fs.h"
 
+#define POLICY "/v1/clusters/{cluster}/policy"
+
 static const struct cli_option upgrade_options[] = { FOLLOW_OPTIONS, { NULL, NULL, NULL } };
 
 static const struct cli_option monitor_options[] = {
@@ -28,7 +30,7 @@ static const struct cli_option put_options[] = {
 
 static int upgrade(struct cli *c)
 {
-    return cli_update_text(c, "/v1/clusters/%s/version", "targetKafkaVersion");
+    return cli_update_text(c, "/v1/clusters/{cluster}/version", "targetKafkaVersion");
 }
 
 /* --`option` on or off as openMonitoring.prometheus.`member` of `body`. */
@@ -54,7 +56,7 @@ static int add_exporter(struct cli *c, const char *option, const char *member, j
 
 static int monitor(struct cli *c)
 {
-    json_t *body = json_object();
+    json_auto_t *body = json_object();
     int code = add_exporter(c, "jmx-exporter", "jmxExporter", body);
 
     if (!code)
@@ -68,46 +70,20 @@ static int monitor(struct cli *c)
     if (!code && !json_object_size(body))
         code = cli_fail(CLI_USAGE, "specify at least one of --level, --jmx-exporter, --node-exporter, "
                                    "--log-group, --no-log-group, --log-bucket and --no-log-bucket");
-    if (!code)
-        return follow_update(c, "PUT", "/v1/clusters/%s/monitoring", body);
-    json_decref(body);
-    return code;
-}
-
-/* One call below the cluster's /policy; `body` is taken, the answer the caller's. */
-static int call_policy(struct cli *c, const char *method, json_t *body, json_t **ret)
-{
-    OWNED_MEM char *arn = NULL, *target = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
-
-    if (!code) {
-        target = rest_path("/v1/clusters/%s/policy", arn);
-        code = cli_call(c, method, target, body, ret);
-    }
-    json_decref(body);
-    return code;
+    return code ? code : follow_update(c, "PUT", "/v1/clusters/{cluster}/monitoring", json_incref(body));
 }
 
 static int policy_show(struct cli *c)
 {
-    json_t *answer = NULL;
-    int code = call_policy(c, "GET", NULL, &answer);
-
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("%s\n", cli_text(answer, "policy"));
-    json_decref(answer);
-    return code;
+    return cli_show_member(c, "GET", POLICY, NULL, "policy");
 }
 
 static int policy_put(struct cli *c)
 {
     const char *path = args_get(c->args, "file"), *version = args_get(c->args, "current-version");
     OWNED_BUF text = { 0 };
-    json_t *body, *answer = NULL;
+    json_auto_t *body = NULL;
     err_t e;
-    int code;
 
     if (!path)
         return cli_fail(CLI_USAGE, "--file is required: specify a JSON file that contains the policy");
@@ -117,22 +93,12 @@ static int policy_put(struct cli *c)
     body = json_pack("{s:s, s:s*}", "policy", buf_text(&text), "currentVersion", version);
     if (!body)
         return cli_fail(CLI_USAGE, "--file: %s is not valid UTF-8", path);
-    code = call_policy(c, "PUT", body, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("%s\n", cli_text(answer, "currentVersion"));
-    json_decref(answer);
-    return code;
+    return cli_show_member(c, "PUT", POLICY, body, "currentVersion");
 }
 
 static int policy_delete(struct cli *c)
 {
-    json_t *answer = NULL;
-    int code = call_policy(c, "DELETE", NULL, &answer);
-
-    json_decref(answer);
-    return code;
+    return cli_call(c, "DELETE", POLICY, NULL, NULL);
 }
 
 const struct cli_command cli_settings_commands[] = {

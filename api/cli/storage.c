@@ -118,12 +118,11 @@ static int autoscale(struct cli *c)
     bool off = args_get(c->args, "off") != NULL;
     OWNED_MEM char *arn = NULL;
     int64_t percent = 60, max = 0;
-    struct why reason;
     int code;
 
-    if (args_number(c->args, "target", 10, 80, &percent, &reason) ||
-        args_number(c->args, "max-gib", 1, VOLUME_GIB_MAX, &max, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "target", 10, 80, &percent) ||
+        cli_read_number(c->args, "max-gib", 1, VOLUME_GIB_MAX, &max))
+        return CLI_USAGE;
     if (!off && !max)
         return cli_fail(CLI_USAGE,
                         "--max-gib is required: specify the maximum volume size in GiB");
@@ -201,16 +200,9 @@ static void print_remote(const json_t *bytes)
 /* False also if the caller may not describe the cluster. */
 static bool has_express_brokers(struct cli *c, const char *arn)
 {
-    OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", arn);
-    struct rest_refusal refusal;
-    json_t *answer = NULL;
-    bool is_express;
+    json_auto_t *answer = cli_try_get(c, "/api/v2/clusters/%s", arn);
 
-    if (rest_client_call(c->client, "GET", target, NULL, &answer, &refusal))
-        return false;
-    is_express = cli_is_express(cli_text(answer, "clusterInfo.provisioned.brokerNodeGroupInfo.instanceType"));
-    json_decref(answer);
-    return is_express;
+    return cli_is_express(cli_text(answer, "clusterInfo.provisioned.brokerNodeGroupInfo.instanceType"));
 }
 
 static void print_storage(const json_t *answer, bool is_express)
@@ -235,19 +227,13 @@ static void print_storage(const json_t *answer, bool is_express)
 
 static int storage(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
     json_t *answer = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    int code = cli_call(c, "GET", "/klamm/v1/clusters/{cluster}/storage", NULL, &answer);
 
-    if (code)
-        return code;
-    target = rest_path("/klamm/v1/clusters/%s/storage", arn);
-    code = cli_call(c, "GET", target, NULL, &answer);
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
-        print_storage(answer, has_express_brokers(c, arn));
+        print_storage(answer, has_express_brokers(c, c->cluster_arn));
     json_decref(answer);
     return code;
 }

@@ -3,71 +3,43 @@
 
 #include "api/cli/cli.h"
 
+#define PATH "/v1/tags/{cluster}"
+
 static int list(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *answer, *value;
+    json_auto_t *answer = NULL;
+    int code = cli_call(c, "GET", PATH, NULL, &answer);
+    json_t *tags = json_object_get(answer, "tags"), *value;
     const char *key;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
 
-    if (code)
-        return code;
-    target = rest_path("/v1/tags/%s", arn);
-    code = cli_call(c, "GET", target, NULL, &answer);
-    if (code)
-        return code;
-    if (c->json) {
-        cli_print_json(json_object_get(answer, "tags"));
-    } else {
-        json_object_foreach (json_object_get(answer, "tags"), key, value)
+    if (!code && c->json)
+        cli_print_json(tags);
+    else
+        json_object_foreach (tags, key, value)
             printf("%s=%s\n", key, json_string_value(value));
-    }
-    json_decref(answer);
-    return CLI_OK;
+    return code;
 }
 
 static int set(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *tags = json_object(), *body;
-    int code = CLI_OK;
+    json_auto_t *tags = json_object(), *body = json_pack("{s:O}", "tags", tags);
 
-    for (unsigned i = 1; i < c->args->positional_n && !code; i++) {
+    for (unsigned i = 1; i < c->args->positional_n; i++) {
         const char *tag = c->args->positional[i], *equals = strchr(tag, '=');
 
         if (!equals || equals == tag)
-            code = cli_fail(CLI_USAGE, "'%s' must be KEY=VALUE", tag);
-        else
-            json_object_setn_new(tags, tag, (size_t)(equals - tag), json_string(equals + 1));
+            return cli_fail(CLI_USAGE, "'%s' must be KEY=VALUE", tag);
+        json_object_setn_new(tags, tag, (size_t)(equals - tag), json_string(equals + 1));
     }
-    body = json_pack("{s:o}", "tags", tags);
-    if (!code)
-        code = cli_cluster_arn(c, c->args->positional[0], &arn);
-    if (!code) {
-        target = rest_path("/v1/tags/%s", arn);
-        code = cli_call(c, "POST", target, body, NULL);
-    }
-    json_decref(body);
-    return code;
+    return cli_call(c, "POST", PATH, body, NULL);
 }
 
 static int delete (struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    OWNED_MEM char *target = mem_strdup(PATH);
 
-    if (code)
-        return code;
-    target = rest_path("/v1/tags/%s", arn);
-    for (unsigned i = 1; i < c->args->positional_n; i++) {
-        char *longer = rest_query(target, "tagKeys", c->args->positional[i]);
-
-        mem_free(target);
-        target = longer;
-    }
+    for (unsigned i = 1; i < c->args->positional_n; i++)
+        rest_extend_query(&target, "tagKeys", c->args->positional[i]);
     return cli_call(c, "DELETE", target, NULL, NULL);
 }
 

@@ -9,6 +9,8 @@
 #include "api/cli/cli.h"
 #include "api/cli/print.h"
 
+#define PATH "/klamm/v1/clusters/{cluster}/top?limit=%lld"
+
 enum {
     LIMIT_DEFAULT = 10,
     REFRESH_MS = 2500, /* half the interval at which brokers compute their rates */
@@ -93,14 +95,14 @@ static int64_t fit_terminal(void)
 }
 
 /* Runs until it is interrupted, and waits for a klammd that restarts. `limit` 0 fits the terminal. */
-static int show_live(struct cli *c, const char *path, int64_t limit)
+static int show_live(struct cli *c, int64_t limit)
 {
     for (;;) {
         long long rows = limit ? limit : fit_terminal();
-        OWNED_MEM char *target = mem_printf("%s?limit=%lld", path, rows);
+        OWNED_MEM char *target = mem_printf(PATH, rows);
         struct rest_refusal refusal;
         json_t *answer = NULL;
-        err_t e = rest_client_call(c->client, "GET", target, NULL, &answer, &refusal);
+        err_t e = cli_send(c, "GET", target, NULL, &answer, &refusal);
         time_t now = time(NULL);
         char clock[16] = "";
         struct tm local;
@@ -121,23 +123,19 @@ static int show_live(struct cli *c, const char *path, int64_t limit)
 
 static int show_top(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *path = NULL;
     OWNED_MEM char *target = NULL;
     json_t *answer = NULL;
-    struct why reason;
     int64_t limit = 0;
     int code;
 
-    if (args_number(c->args, "limit", 1, TOP_ROWS_MAX, &limit, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    if (cli_read_number(c->args, "limit", 1, TOP_ROWS_MAX, &limit))
+        return CLI_USAGE;
+    code = cli_resolve_cluster(c);
     if (code)
         return code;
-    path = rest_path("/klamm/v1/clusters/%s/top", arn);
     if (!c->json && !args_get(c->args, "once") && isatty(STDOUT_FILENO))
-        return show_live(c, path, limit);
-    target = mem_printf("%s?limit=%lld", path, (long long)(limit ? limit : LIMIT_DEFAULT));
+        return show_live(c, limit);
+    target = mem_printf(PATH, (long long)(limit ? limit : LIMIT_DEFAULT));
     code = cli_call(c, "GET", target, NULL, &answer);
     if (code)
         return code;

@@ -52,9 +52,7 @@ static const struct cli_option wait_options[] = {
 
 static int reboot(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    int code = cli_resolve_cluster(c);
     json_t *ids;
 
     if (code)
@@ -62,41 +60,32 @@ static int reboot(struct cli *c)
     ids = json_array();
     for (unsigned i = 1; i < c->args->positional_n; i++)
         json_array_append_new(ids, json_string(c->args->positional[i]));
-    target = rest_path("/v1/clusters/%s/reboot-broker", arn);
-    return follow_call(c, "PUT", target, json_pack("{s:o}", "brokerIds", ids));
+    return follow_call(c, "PUT", "/v1/clusters/{cluster}/reboot-broker",
+                       json_pack("{s:o}", "brokerIds", ids));
 }
 
 static int restart(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    int code = cli_resolve_cluster(c);
 
-    if (code)
-        return code;
-    target = rest_path("/klamm/v1/clusters/%s/restart", arn);
-    return follow_call(c, "PUT", target, json_object());
+    return code ? code : follow_call(c, "PUT", "/klamm/v1/clusters/{cluster}/restart", json_object());
 }
 
 static int configure(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL, *version = NULL, *configuration = NULL;
-    OWNED_MEM char *target = NULL;
+    OWNED_MEM char *configuration = NULL;
+    json_auto_t *cluster = NULL;
     int64_t revision = 0;
-    struct why reason;
-    int code;
+    int code = cli_read_number(c->args, "revision", 1, 1000000, &revision);
 
-    if (args_number(c->args, "revision", 1, 1000000, &revision, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = cli_cluster_version(c, &arn, &version);
     if (!code)
-        code = configurations_find(c, c->args->positional[1], &configuration,
-                                   revision ? NULL : &revision);
+        code = cli_describe_named(c, &cluster);
+    if (!code)
+        code = configurations_find(c, c->args->positional[1], &configuration, revision ? NULL : &revision);
     if (code)
         return code;
-    target = rest_path("/v1/clusters/%s/configuration", arn);
-    return follow_call(c, "PUT", target,
-                       json_pack("{s:s, s:{s:s, s:I}}", "currentVersion", version,
+    return follow_call(c, "PUT", "/v1/clusters/{cluster}/configuration",
+                       json_pack("{s:s, s:{s:s, s:I}}", "currentVersion", cli_text(cluster, "currentVersion"),
                                  "configurationInfo", "arn", configuration, "revision",
                                  (json_int_t)revision));
 }
@@ -105,45 +94,40 @@ static int configure(struct cli *c)
 static int update_number(struct cli *c, const char *option, const char *format, const char *member,
                          json_t *more)
 {
-    json_t *body = more ? more : json_object();
+    json_auto_t *body = more ? more : json_object();
     int64_t n = 0;
-    struct why reason;
-    int code = CLI_OK;
 
-    if (args_number(c->args, option, 1, 1000000, &n, &reason))
-        code = cli_fail(CLI_USAGE, "%s", reason.text);
-    else if (!n)
-        code = cli_fail(CLI_USAGE, "--%s is required", option);
+    if (cli_read_number(c->args, option, 1, 1000000, &n))
+        return CLI_USAGE;
+    if (!n)
+        return cli_fail(CLI_USAGE, "--%s is required", option);
     json_object_set_new(body, member, json_integer(n));
-    if (!code)
-        return follow_update(c, "PUT", format, body);
-    json_decref(body);
-    return code;
+    return follow_update(c, "PUT", format, json_incref(body));
 }
 
 static int grow(struct cli *c)
 {
-    return update_number(c, "volume-gib", "/v1/clusters/%s/storage", "volumeSizeGB", NULL);
+    return update_number(c, "volume-gib", "/v1/clusters/{cluster}/storage", "volumeSizeGB", NULL);
 }
 
 static int set_throughput(struct cli *c)
 {
     bool off = args_get(c->args, "off") != NULL;
     int64_t mib = 0;
-    struct why reason;
 
-    if (args_number(c->args, "mib", 1, 1000000, &mib, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "mib", 1, 1000000, &mib))
+        return CLI_USAGE;
     if (off == (mib != 0))
         return cli_fail(CLI_USAGE, "specify either --mib or --off");
-    return follow_update(c, "PUT", "/v1/clusters/%s/storage",
+    return follow_update(c, "PUT", "/v1/clusters/{cluster}/storage",
                          json_pack("{s:{s:b, s:o*}}", "provisionedThroughput", "enabled", !off,
                                    "volumeThroughput", off ? NULL : json_integer(mib)));
 }
 
 static int enable_tiering(struct cli *c)
 {
-    return follow_update(c, "PUT", "/v1/clusters/%s/storage", json_pack("{s:s}", "storageMode", "TIERED"));
+    return follow_update(c, "PUT", "/v1/clusters/{cluster}/storage",
+                         json_pack("{s:s}", "storageMode", "TIERED"));
 }
 
 static int set_rebalancing(struct cli *c)
@@ -152,7 +136,7 @@ static int set_rebalancing(struct cli *c)
 
     if (strcmp(status, "ACTIVE") != 0 && strcmp(status, "PAUSED") != 0)
         return cli_fail(CLI_USAGE, "STATUS: '%s' must be ACTIVE or PAUSED", status);
-    return follow_update(c, "PUT", "/v1/clusters/%s/rebalancing",
+    return follow_update(c, "PUT", "/v1/clusters/{cluster}/rebalancing",
                          json_pack("{s:{s:s}}", "rebalancing", "status", status));
 }
 
@@ -160,16 +144,16 @@ static int scale(struct cli *c)
 {
     json_t *more;
     int64_t rate = 0;
-    struct why reason;
 
-    if (args_number(c->args, "rate-mib", 1, 1 << 20, &rate, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "rate-mib", 1, 1 << 20, &rate))
+        return CLI_USAGE;
     more = json_object();
     if (args_get(c->args, "no-rebalance"))
         json_object_set_new(more, "klammRebalance", json_false());
     if (rate)
         json_object_set_new(more, "klammRateMiB", json_integer(rate));
-    return update_number(c, "brokers", "/v1/clusters/%s/nodes/count", "targetNumberOfBrokerNodes", more);
+    return update_number(c, "brokers", "/v1/clusters/{cluster}/nodes/count", "targetNumberOfBrokerNodes",
+                         more);
 }
 
 int cli_update_text(struct cli *c, const char *path, const char *member)
@@ -182,44 +166,19 @@ int cli_update_text(struct cli *c, const char *path, const char *member)
 
 static int retype(struct cli *c)
 {
-    return cli_update_text(c, "/v1/clusters/%s/nodes/type", "targetInstanceType");
-}
-
-/* What `update` is asked for, by the names of the API; NULL: it has been said what is wrong, and
- * `ret_code` is what that ends with. */
-static json_t *changes(struct cli *c, int *ret_code)
-{
-    const char *version = args_get(c->args, "version"), *type = args_get(c->args, "type"),
-               *name = args_get(c->args, "configuration");
-    json_t *body = json_pack("{s:s*, s:s*}", "targetKafkaVersion", version, "targetInstanceType", type);
-    OWNED_MEM char *configuration = NULL;
-    int64_t revision = 0;
-    struct why reason;
-
-    *ret_code = body ? CLI_OK : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
-    if (body && args_number(c->args, "revision", 1, 1000000, &revision, &reason))
-        *ret_code = cli_fail(CLI_USAGE, "%s", reason.text);
-    else if (body && revision && !name)
-        *ret_code = cli_fail(CLI_USAGE, "--revision requires --configuration");
-    else if (body && name)
-        *ret_code = configurations_find(c, name, &configuration, revision ? NULL : &revision);
-    if (configuration)
-        json_object_set_new(body, "configurationInfo",
-                            json_pack("{s:s, s:I}", "arn", configuration, "revision", (json_int_t)revision));
-    if (!*ret_code && !json_object_size(body))
-        *ret_code = cli_fail(CLI_USAGE, "specify at least one of --version, --type and --configuration");
-    if (!*ret_code)
-        return body;
-    json_decref(body);
-    return NULL;
+    return cli_update_text(c, "/v1/clusters/{cluster}/nodes/type", "targetInstanceType");
 }
 
 static int update(struct cli *c)
 {
-    int code;
-    json_t *body = changes(c, &code);
+    json_auto_t *body = json_pack("{s:s*, s:s*}", "targetKafkaVersion", args_get(c->args, "version"),
+                                  "targetInstanceType", args_get(c->args, "type"));
+    int code =
+        body ? configurations_add_info(c, body) : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");
 
-    return body ? follow_update(c, "PATCH", "/klamm/v1/clusters/%s", body) : code;
+    if (!code && !json_object_size(body))
+        code = cli_fail(CLI_USAGE, "specify at least one of --version, --type and --configuration");
+    return code ? code : follow_update(c, "PATCH", "/klamm/v1/clusters/{cluster}", json_incref(body));
 }
 
 static int wait_for(struct cli *c)
@@ -234,16 +193,7 @@ static int describe(struct cli *c)
 
 static int cancel_operation(struct cli *c)
 {
-    OWNED_MEM char *target = rest_path("/klamm/v1/operations/%s", c->args->positional[0]);
-    json_t *answer = NULL;
-    int code = cli_call(c, "DELETE", target, NULL, &answer);
-
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("%s\n", cli_text(answer, "clusterOperationArn"));
-    json_decref(answer);
-    return code;
+    return cli_show_member(c, "DELETE", "/klamm/v1/operations/{1}", NULL, "clusterOperationArn");
 }
 
 const struct cli_command cli_update_commands[] = {

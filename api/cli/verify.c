@@ -10,6 +10,8 @@
 #include "common/clock.h"
 #include "common/json.h"
 
+#define PATH "/klamm/v1/clusters/{cluster}/verification"
+
 enum { FOLLOW_MS = 200, AWAY_MS_MAX = 60000, LOG_STEPS = 20 };
 
 static const struct cli_option verify_options[] = {
@@ -106,7 +108,7 @@ static int report_result(const struct cli *c, const json_t *o)
 }
 
 /* Replaces `*verification` by newer answers until it is over. klammd may restart meanwhile. */
-static int follow_verification(struct cli *c, const char *target, int64_t seconds, json_t **verification)
+static int follow_verification(struct cli *c, int64_t seconds, json_t **verification)
 {
     int64_t heard_ms = clock_mono_ms(), deadline = seconds < 0 ? INT64_MAX : heard_ms + seconds * 1000;
     struct rest_refusal refusal;
@@ -119,7 +121,7 @@ static int follow_verification(struct cli *c, const char *target, int64_t second
 
         show_progress(&bar, *verification);
         (void)poll(NULL, 0, FOLLOW_MS);
-        e = rest_client_call(c->client, "GET", target, NULL, &newer, &refusal);
+        e = cli_send(c, "GET", PATH, NULL, &newer, &refusal);
         if (e && (!cli_is_away(e) || clock_mono_ms() - heard_ms > AWAY_MS_MAX))
             break;
         if (e)
@@ -140,22 +142,15 @@ static int follow_verification(struct cli *c, const char *target, int64_t second
 
 static int verify_cluster(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
     json_t *verification = NULL;
     int64_t seconds = -1;
-    struct why reason;
     int code;
 
-    if (args_number(c->args, "timeout", 0, 1000000, &seconds, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
-    if (code)
-        return code;
-    target = rest_path("/klamm/v1/clusters/%s/verification", arn);
-    code = cli_call(c, args_get(c->args, "status") ? "GET" : "POST", target, NULL, &verification);
+    if (cli_read_number(c->args, "timeout", 0, 1000000, &seconds))
+        return CLI_USAGE;
+    code = cli_call(c, args_get(c->args, "status") ? "GET" : "POST", PATH, NULL, &verification);
     if (!code && !args_get(c->args, "no-wait"))
-        code = follow_verification(c, target, seconds, &verification);
+        code = follow_verification(c,  seconds, &verification);
     if (!code)
         code = report_result(c, verification);
     json_decref(verification);

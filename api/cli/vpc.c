@@ -21,19 +21,13 @@ static const struct cli_option allow_options[] = {
 /* --- klamm vpc open --- */
 
 /* The cluster's connectivityInfo as it is: a new object. */
-static int get_info(struct cli *c, const char *arn, json_t **ret)
+static int get_info(struct cli *c, json_t **ret)
 {
-    OWNED_MEM char *target = rest_path("/v1/clusters/%s", arn);
-    const json_t *found;
-    json_t *answer = NULL;
-    int code = cli_call(c, "GET", target, NULL, &answer);
+    json_auto_t *answer = NULL;
+    int code = cli_call(c, "GET", "/v1/clusters/{cluster}", NULL, &answer);
 
-    if (code)
-        return code;
-    found = json_object_get(json_object_get(answer, "clusterInfo"), "brokerNodeGroupInfo");
-    *ret = json_deep_copy(json_object_get(found, "connectivityInfo"));
-    json_decref(answer);
-    return CLI_OK;
+    *ret = json_deep_copy(cli_at(answer, "clusterInfo.brokerNodeGroupInfo.connectivityInfo"));
+    return code;
 }
 
 static json_t *object_in(json_t *o, const char *name)
@@ -76,26 +70,20 @@ static bool asks_for_any(const struct cli *c)
 
 static int vpc_open(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *version = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *info = NULL;
+    json_auto_t *cluster = NULL, *info = NULL;
     int code = asks_for_any(c)
-                   ? cli_cluster_version(c, &arn, &version)
+                   ? cli_describe_named(c, &cluster)
                    : cli_fail(CLI_USAGE, "specify at least one of --tls, --scram, --iam and --public");
 
     if (!code)
-        code = get_info(c, arn, &info);
+        code = get_info(c, &info);
     if (!code)
         code = change_ways(c, info);
-    if (code) {
-        json_decref(info);
+    if (code)
         return code;
-    }
-    target = rest_path("/v1/clusters/%s/connectivity", arn);
-    return follow_call(
-        c, "PUT", target,
-        json_pack("{s:s, s:o}", "currentVersion", version, "connectivityInfo", info));
+    return follow_call(c, "PUT", "/v1/clusters/{cluster}/connectivity",
+                       json_pack("{s:s, s:O}", "currentVersion", cli_text(cluster, "currentVersion"),
+                                 "connectivityInfo", info));
 }
 
 /* --- connections --- */
@@ -107,7 +95,7 @@ static int vpc_allow(struct cli *c)
                                            { "iam", "SASL_IAM" } };
     const char *way = args_get(c->args, "way"), *authentication = NULL;
     OWNED_MEM char *arn = NULL;
-    json_t *body, *answer = NULL;
+    json_auto_t *body = NULL;
     int code;
 
     for (size_t i = 0; way && i < ARRAY_LEN(ways); i++)
@@ -121,14 +109,7 @@ static int vpc_allow(struct cli *c)
     body = json_pack("{s:s, s:s, s:s, s:[], s:[]}", "targetClusterArn", arn, "authentication",
                      authentication, "vpcId", c->args->positional[1], "clientSubnets",
                      "securityGroups");
-    code = cli_call(c, "POST", "/v1/vpc-connection", body, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("%s\n", cli_text(answer, "vpcConnectionArn"));
-    json_decref(answer);
-    json_decref(body);
-    return code;
+    return cli_show_member(c, "POST", "/v1/vpc-connection", body, "vpcConnectionArn");
 }
 
 static int vpc_list(struct cli *c)
@@ -144,20 +125,14 @@ static int vpc_list(struct cli *c)
                                                           { "AUTHENTICATION", "authentication" },
                                                           { "OWNER", "owner" },
                                                           { NULL, NULL } };
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    int code;
 
     if (!c->args->positional_n)
         return cli_list(c, "/v1/vpc-connections", "vpcConnections", columns);
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
-    if (code)
-        return code;
-    target = rest_path("/v1/clusters/%s/client-vpc-connections", arn);
-    return cli_list(c, target, "clientVpcConnections", client_columns);
+    return cli_list(c, "/v1/clusters/{cluster}/client-vpc-connections", "clientVpcConnections",
+                    client_columns);
 }
 
-static int vpc_show(struct cli *c)
+static void print_connection(const json_t *answer)
 {
     static const struct table_column fields[] = { { "arn", "vpcConnectionArn" },
                                                   { "state", "state" },
@@ -166,43 +141,25 @@ static int vpc_show(struct cli *c)
                                                   { "cluster", "targetClusterArn" },
                                                   { "created", "creationTime" },
                                                   { NULL, NULL } };
-    OWNED_MEM char *target = rest_path("/v1/vpc-connection/%s", c->args->positional[0]);
-    json_t *answer = NULL;
-    int code = cli_call(c, "GET", target, NULL, &answer);
 
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        print_fields(fields, answer);
-    json_decref(answer);
-    return code;
+    print_fields(fields, answer);
+}
+
+static int vpc_show(struct cli *c)
+{
+    return cli_show(c, "GET", "/v1/vpc-connection/{1}", NULL, print_connection);
 }
 
 static int vpc_reject(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *body, *answer = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    json_auto_t *body = json_pack("{s:s}", "vpcConnectionArn", c->args->positional[1]);
 
-    if (code)
-        return code;
-    target = rest_path("/v1/clusters/%s/client-vpc-connection", arn);
-    body = json_pack("{s:s}", "vpcConnectionArn", c->args->positional[1]);
-    code = cli_call(c, "PUT", target, body, &answer);
-    json_decref(answer);
-    json_decref(body);
-    return code;
+    return cli_call(c, "PUT", "/v1/clusters/{cluster}/client-vpc-connection", body, NULL);
 }
 
 static int vpc_remove(struct cli *c)
 {
-    OWNED_MEM char *target = rest_path("/v1/vpc-connection/%s", c->args->positional[0]);
-    json_t *answer = NULL;
-    int code = cli_call(c, "DELETE", target, NULL, &answer);
-
-    json_decref(answer);
-    return code;
+    return cli_call(c, "DELETE", "/v1/vpc-connection/{1}", NULL, NULL);
 }
 
 const struct cli_command cli_vpc_commands[] = {

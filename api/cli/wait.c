@@ -28,7 +28,7 @@ static int look(struct cli *c, const char *arn, const char *state, struct bar *b
     OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", arn);
     struct rest_refusal refusal;
     json_t *answer = NULL;
-    err_t e = rest_client_call(c->client, "GET", target, NULL, &answer, &refusal);
+    err_t e = cli_send(c, "GET", target, NULL, &answer, &refusal);
     const json_t *cluster;
     const char *seen;
     int code = CLI_TIMEOUT;
@@ -88,13 +88,12 @@ static int wait_for(struct cli *c)
     bool deleted = wanted && strcmp(wanted, "deleted") == 0;
     OWNED_MEM char *arn = NULL;
     int64_t seconds = 600;
-    struct why reason;
     int code;
 
     if (wanted && !deleted && strcmp(wanted, "active") != 0)
         return cli_fail(CLI_USAGE, "--for: '%s' must be active or deleted", wanted);
-    if (args_number(c->args, "timeout", 0, 86400, &seconds, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "timeout", 0, 86400, &seconds))
+        return CLI_USAGE;
     code = deleted ? cli_find_cluster(c, c->args->positional[0], &arn)
                    : cli_cluster_arn(c, c->args->positional[0], &arn);
     if (code == CLI_NOT_FOUND && deleted)

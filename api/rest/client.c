@@ -440,6 +440,15 @@ char *rest_query(const char *path, const char *name, const char *value)
 {
     OWNED_BUF encoded = { 0 };
 
+    if (!value)
+        return mem_strdup(path);
     uri_encode(str_of(value), false, &encoded);
     return mem_printf("%s%c%s=%s", path, strchr(path, '?') ? '&' : '?', name, buf_text(&encoded));
+}
+
+void rest_extend_query(char **target, const char *name, const char *value)
+{
+    OWNED_MEM char *shorter = *target;
+
+    *target = rest_query(shorter, name, value);
 }

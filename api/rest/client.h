@@ -77,7 +77,10 @@ err_t rest_client_iam(struct rest_client *c, const char *action, json_t *paramet
 /* `path` with its %s replaced by `segment`, percent-encoded: rest_path("/v1/clusters/%s", arn). All
  * else in it stays as it is, other segments that are encoded already too. The caller frees. */
 char *rest_path(const char *path, const char *segment);
-/* `path` and a query parameter more, its value percent-encoded; the caller frees. */
+/* `path` and a query parameter more, its value percent-encoded; the caller frees. A NULL value adds
+ * nothing. */
 char *rest_query(const char *path, const char *name, const char *value);
+/* The same, but replaces `*target`. */
+void rest_extend_query(char **target, const char *name, const char *value);
 
 #endif

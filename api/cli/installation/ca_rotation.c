@@ -80,30 +80,23 @@ static int show_status(struct cli *c)
     return await_state(c, "", 0);
 }
 
+static void print_certificates(const json_t *status)
+{
+    (void)fputs(cli_text(status, "bundle"), stdout);
+}
+
 static int print_bundle(struct cli *c)
 {
-    json_t *status = NULL;
-    int code = cli_call(c, "GET", "/klamm/v1/ca", NULL, &status);
-
-    if (!code && c->json)
-        cli_print_json(status);
-    else if (!code)
-        (void)fputs(cli_text(status, "bundle"), stdout);
-    json_decref(status);
-    return code;
+    return cli_show(c, "GET", "/klamm/v1/ca", NULL, print_certificates);
 }
 
 static int start_rotation(struct cli *c)
 {
     int64_t wait_s = WAIT_S;
-    json_t *answer = NULL;
-    struct why reason;
-    int code;
+    int code = cli_read_number(c->args, "timeout", 0, WAIT_S_MAX, &wait_s);
 
-    if (args_number(c->args, "timeout", 0, WAIT_S_MAX, &wait_s, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = cli_call(c, "POST", "/klamm/v1/ca/rotation", NULL, &answer);
-    json_decref(answer);
+    if (!code)
+        code = cli_call(c, "POST", "/klamm/v1/ca/rotation", NULL, NULL);
     return code ? code : await_state(c, "OVERLAP", wait_s);
 }
 
@@ -111,12 +104,10 @@ static int retire_old_ca(struct cli *c)
 {
     const char *at = args_get(c->args, "at");
     json_t *body = json_pack("{s:b, s:s*}", "force", args_get(c->args, "force") != NULL, "retireTime", at);
-    json_t *answer = NULL;
-    int code = body ? cli_call(c, "POST", "/klamm/v1/ca/retirement", body, &answer)
+    int code = body ? cli_call(c, "POST", "/klamm/v1/ca/retirement", body, NULL)
                     : cli_fail(CLI_USAGE, "--at: the value is not a time");
 
     json_decref(body);
-    json_decref(answer);
     return code ? code : await_state(c, "NONE", at ? 0 : WAIT_S);
 }
 

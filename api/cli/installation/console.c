@@ -17,26 +17,20 @@ static int console(struct cli *c)
     return code;
 }
 
+static void print_operations(const json_t *answer)
+{
+    const json_t *operations = json_object_get(answer, "operations");
+
+    for (size_t i = 0; i < json_array_size(operations); i++)
+        puts(json_string_value(json_array_get(operations, i)));
+}
+
 static int permissions(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
-    json_t *answer = NULL, *operation;
-    size_t i;
-    int code = c->args->positional_n ? cli_cluster_arn(c, c->args->positional[0], &arn) : CLI_OK;
+    const char *target =
+        c->args->positional_n ? "/klamm/v1/permissions?clusterArn={cluster}" : "/klamm/v1/permissions";
 
-    if (code)
-        return code;
-    target = arn ? rest_query("/klamm/v1/permissions", "clusterArn", arn)
-                 : mem_strdup("/klamm/v1/permissions");
-    code = cli_call(c, "GET", target, NULL, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else
-        json_array_foreach (json_object_get(answer, "operations"), i, operation)
-            puts(json_string_value(operation));
-    json_decref(answer);
-    return code;
+    return cli_show(c, "GET", target, NULL, print_operations);
 }
 
 const struct cli_command cli_console_commands[] = {

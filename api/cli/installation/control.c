@@ -24,7 +24,7 @@ static const char *describe_endpoint(const json_t *endpoint)
     return json_is_true(json_object_get(endpoint, "leader")) ? "LEADER" : "FOLLOWER";
 }
 
-static void print_status(json_t *status)
+static void print_status(const json_t *status)
 {
     static const struct table_column members[] = {
         { "KLAMMD", "name" },     { "STATE", "state" },          { "ENDPOINT", "endpoint" },
@@ -61,14 +61,7 @@ static void print_status(json_t *status)
 
 static int show_status(struct cli *c)
 {
-    json_auto_t *status = NULL;
-    int code = cli_call(c, "GET", STATUS_PATH, NULL, &status);
-
-    if (!code && c->json)
-        cli_print_json(status);
-    else if (!code)
-        print_status(status);
-    return code;
+    return cli_show(c, "GET", STATUS_PATH, NULL, print_status);
 }
 
 static size_t count_matches(const json_t *list, const char *member, const json_t *value)
@@ -87,7 +80,7 @@ void cli_print_control_summary(struct cli *c)
     const json_t *members, *endpoints;
     struct rest_refusal ignored;
 
-    if (rest_client_call(c->client, "GET", STATUS_PATH, NULL, &status, &ignored) || !is_replicated(status))
+    if (cli_send(c, "GET", STATUS_PATH, NULL, &status, &ignored) || !is_replicated(status))
         return;
     members = json_object_get(status, "members");
     endpoints = json_object_get(json_object_get(status, "etcd"), "endpoints");
@@ -107,7 +100,7 @@ static bool has_leader(struct cli *c, const char *name)
     json_auto_t *status = NULL;
     struct rest_refusal ignored;
 
-    return !rest_client_call(c->client, "GET", STATUS_PATH, NULL, &status, &ignored) &&
+    return !cli_send(c, "GET", STATUS_PATH, NULL, &status, &ignored) &&
            strcmp(cli_text(status, "leader"), name) == 0;
 }
 

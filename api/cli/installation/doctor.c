@@ -149,7 +149,7 @@ static err_t call(struct cli *c, const char *target, int64_t timeout_ms, json_t 
     rest_client_free(c->client);
     c->client = NULL;
     e = cli_find_klammd(c, &reterr->why);
-    return e ? e : rest_client_call(c->client, "GET", target, NULL, ret, reterr);
+    return e ? e : cli_send(c, "GET", target, NULL, ret, reterr);
 }
 
 /* False: klammd is not there. What it has not said, and why, is a finding. */

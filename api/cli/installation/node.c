@@ -72,6 +72,18 @@ static void add_admin_state(json_t *node)
         json_object_set_new(node, "state", json_sprintf("%s,%s", state, admin));
 }
 
+static void complete_row(json_t *node)
+{
+    if (!json_object_get(node, "version") && !json_object_get(node, "removedTime"))
+        json_object_set_new(node, "version", json_string(VERSION_UNKNOWN)); /* klammd before 0.4.0 */
+    add_text(node);
+    add_admin_state(node);
+    add_use(node, "vcpus");
+    add_use(node, "memoryGiB");
+    add_use(node, "storageGiB");
+    add_use(node, "storageThroughputMiB");
+}
+
 static int list(struct cli *c)
 {
     static const struct table_column columns[] = {
@@ -82,61 +94,25 @@ static int list(struct cli *c)
         { "VERSION", "version" },     { "PROCESSES", "text" },
         { NULL, NULL },
     };
-    json_t *nodes, *node;
-    size_t i;
-    int code = cli_call_pages(c, "/klamm/v1/nodes", "nodes", &nodes);
 
-    if (code)
-        return code;
-    if (c->json) {
-        cli_print_json(nodes);
-    } else {
-        json_array_foreach (nodes, i, node) {
-            if (!json_object_get(node, "version") && !json_object_get(node, "removedTime"))
-                json_object_set_new(node, "version", json_string(VERSION_UNKNOWN)); /* klammd before 0.4.0 */
-            add_text(node);
-            add_admin_state(node);
-            add_use(node, "vcpus");
-            add_use(node, "memoryGiB");
-            add_use(node, "storageGiB");
-            add_use(node, "storageThroughputMiB");
-        }
-        print_table(columns, nodes);
-    }
-    json_decref(nodes);
-    return CLI_OK;
+    return cli_list_with(c, "/klamm/v1/nodes", "nodes", columns, complete_row);
 }
 
 /* The word alone: scripts hand it on. */
 static int token(struct cli *c)
 {
-    json_t *answer = NULL;
-    int code = cli_call(c, "POST", "/klamm/v1/nodes/token", NULL, &answer);
-
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        puts(cli_text(answer, "token"));
-    json_decref(answer);
-    return code;
+    return cli_show_member(c, "POST", "/klamm/v1/nodes/token", NULL, "token");
 }
 
 static int remove_node(struct cli *c)
 {
-    bool lost = args_get(c->args, "data-is-lost") != NULL;
-    OWNED_MEM char *target = rest_path(lost ? "/klamm/v1/nodes/%s?dataIsLost=true" : "/klamm/v1/nodes/%s",
-                                       c->args->positional[0]);
-    json_t *answer = NULL;
-    int code = cli_call(c, "DELETE", target, NULL, &answer);
+    const char *target =
+        args_get(c->args, "data-is-lost") ? "/klamm/v1/nodes/{1}?dataIsLost=true" : "/klamm/v1/nodes/{1}";
 
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("node %s was removed; any brokers and controllers that it hosted will be recreated on other "
-               "nodes (check with `klamm cluster list`)\n",
-               c->args->positional[0]);
-    json_decref(answer);
-    return code;
+    return cli_show_line(c, "DELETE", target, NULL,
+                         "node %s was removed; any brokers and controllers that it hosted will be recreated "
+                         "on other nodes (check with `klamm cluster list`)\n",
+                         c->args->positional[0]);
 }
 
 const struct cli_command cli_node_commands[] = {

@@ -84,7 +84,7 @@ static int await_end(struct cli *c, const struct watch *w, json_t **node, struct
         if (clock_mono_ms() >= deadline_ms)
             return CLI_TIMEOUT;
         (void)poll(NULL, 0, FOLLOW_MS);
-        e = rest_client_call(c->client, "GET", target, NULL, &newer, &refusal);
+        e = cli_send(c, "GET", target, NULL, &newer, &refusal);
         if (!e) {
             heard_ms = clock_mono_ms();
             json_decref(*node);
@@ -117,14 +117,12 @@ static int call_and_follow(struct cli *c, struct watch *w, const char *method, c
     OWNED_MEM char *target = rest_path(path, w->node);
     OWNED_MEM char *action = NULL;
     json_t *node = NULL;
-    struct why reason;
     struct bar bar;
     bool follows;
     int code;
 
-    if (args_number(c->args, "timeout", 0, TIMEOUT_S_MAX, &w->timeout_s, &reason))
-        code = cli_fail(CLI_USAGE, "%s", reason.text);
-    else
+    code = cli_read_number(c->args, "timeout", 0, TIMEOUT_S_MAX, &w->timeout_s);
+    if (!code)
         code = cli_call(c, method, target, body, &node);
     json_decref(body);
     if (code)
@@ -187,11 +185,10 @@ static int run_drain(struct cli *c)
 {
     bool cancel = args_get(c->args, "cancel") != NULL, status = args_get(c->args, "status") != NULL;
     struct watch w = { c->args->positional[0], "drain", "movesDone", "movesTotal", cancel || status, -1 };
-    struct why reason;
     int64_t rate = 0;
 
-    if (args_number(c->args, "rate-mib", 1, 1 << 20, &rate, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "rate-mib", 1, 1 << 20, &rate))
+        return CLI_USAGE;
     if (cancel + status + (rate != 0) > 1)
         return cli_fail(CLI_USAGE, "use only one of --rate-mib, --cancel and --status");
     if (status)
@@ -204,9 +201,8 @@ static int run_drain(struct cli *c)
 
 static int change_cordon(struct cli *c, const char *method)
 {
-    OWNED_MEM char *target = rest_path("/klamm/v1/nodes/%s/cordon", c->args->positional[0]);
     json_t *node = NULL;
-    int code = cli_call(c, method, target, NULL, &node);
+    int code = cli_call(c, method, "/klamm/v1/nodes/{1}/cordon", NULL, &node);
 
     if (!code)
         print_node(c, node, NULL);
@@ -229,9 +225,8 @@ static int run_events(struct cli *c)
     static const struct table_column columns[] = {
         { "TIME", "time" }, { "TYPE", "type" }, { "MESSAGE", "message" }, { NULL, NULL }
     };
-    OWNED_MEM char *target = rest_path("/klamm/v1/nodes/%s/events", c->args->positional[0]);
 
-    return cli_list(c, target, "events", columns);
+    return cli_list(c, "/klamm/v1/nodes/{1}/events", "events", columns);
 }
 
 const struct cli_command cli_node_operation_commands[] = {

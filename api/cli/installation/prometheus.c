@@ -9,17 +9,10 @@
 
 static int add_token(struct cli *c)
 {
-    json_t *body = json_pack("{s:s}", "name", c->args->positional[0]), *answer = NULL;
-    int code = body ? cli_call(c, "POST", TOKENS, body, &answer)
-                    : cli_fail(CLI_USAGE, "the token's name is not valid UTF-8");
+    json_auto_t *body = json_pack("{s:s}", "name", c->args->positional[0]);
 
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("%s\n", cli_text(answer, "token"));
-    json_decref(answer);
-    json_decref(body);
-    return code;
+    return body ? cli_show_member(c, "POST", TOKENS, body, "token")
+                : cli_fail(CLI_USAGE, "the token's name is not valid UTF-8");
 }
 
 static int list_tokens(struct cli *c)
@@ -33,16 +26,8 @@ static int list_tokens(struct cli *c)
 
 static int remove_token(struct cli *c)
 {
-    OWNED_MEM char *target = rest_path(TOKENS "/%s", c->args->positional[0]);
-    json_t *answer = NULL;
-    int code = cli_call(c, "DELETE", target, NULL, &answer);
-
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("removed metrics token %s\n", cli_text(answer, "name"));
-    json_decref(answer);
-    return code;
+    return cli_show_line(c, "DELETE", TOKENS "/{1}", NULL, "removed metrics token %s\n",
+                         c->args->positional[0]);
 }
 
 static void add_rows(const json_t *node, json_t *rows)

@@ -4,6 +4,8 @@
 #include "api/cli/cli.h"
 #include "api/cli/print.h"
 
+#define PATH "/klamm/v1/clusters/{cluster}/acls"
+
 enum { ACLS_MAX = 100 };
 
 #define RESOURCES                                                                                  \
@@ -55,7 +57,7 @@ static char *resource_of(const char *type, const char *name)
                                      : mem_strdup(*name ? name : "kafka-cluster");
 }
 
-static void print_acls(struct cli *c, const json_t *answer)
+static void print_rows(const json_t *acls)
 {
     static const struct table_column columns[] = {
         { "PRINCIPAL", "principal" },   { "HOST", "host" },
@@ -63,34 +65,29 @@ static void print_acls(struct cli *c, const json_t *answer)
         { "TYPE", "resourceType" },     { "PATTERN", "patternType" },
         { "RESOURCE", "resourceName" }, { NULL, NULL },
     };
+
+    if (json_array_size(acls))
+        print_table(columns, acls);
+}
+
+static void print_acls(const json_t *answer)
+{
     const json_t *acls = json_object_get(answer, "acls");
     json_int_t count = json_integer_value(json_object_get(answer, "count"));
 
-    (void)c;
-    if (json_array_size(acls))
-        print_table(columns, acls);
+    print_rows(acls);
     if (count > (json_int_t)json_array_size(acls))
         printf("and %lld more\n", (long long)(count - (json_int_t)json_array_size(acls)));
 }
 
 /* --- filters --- */
 
-static void add_parameter(char **target, const char *name, const char *value)
-{
-    char *longer = value ? rest_query(*target, name, value) : NULL;
-
-    if (!longer)
-        return;
-    mem_free(*target);
-    *target = longer;
-}
-
 static void add_resource_parameters(const char *type, const char *value, char **target)
 {
     OWNED_MEM char *name = resource_of(type, value);
 
-    add_parameter(target, "resourceType", type);
-    add_parameter(target, "resourceName", name);
+    rest_extend_query(target, "resourceType", type);
+    rest_extend_query(target, "resourceName", name);
 }
 
 /* What the options name, as parameters. A name: `pattern` says which ACLs it means. */
@@ -110,68 +107,37 @@ static int filter_of(struct cli *c, const char *pattern, char **target)
     }
     if (args_get(c->args, "prefixed"))
         pattern = "PREFIXED";
-    add_parameter(target, "patternType", name || args_get(c->args, "prefixed") ? pattern : NULL);
-    add_parameter(target, "principal", whole);
-    add_parameter(target, "operation", args_get(c->args, "operation"));
-    add_parameter(target, "host", args_get(c->args, "host"));
-    add_parameter(target, "permission", args_get(c->args, "deny") ? "DENY" : NULL);
+    rest_extend_query(target, "patternType", name || args_get(c->args, "prefixed") ? pattern : NULL);
+    rest_extend_query(target, "principal", whole);
+    rest_extend_query(target, "operation", args_get(c->args, "operation"));
+    rest_extend_query(target, "host", args_get(c->args, "host"));
+    rest_extend_query(target, "permission", args_get(c->args, "deny") ? "DENY" : NULL);
     return args_nth(c->args, "principal", 1) || args_nth(c->args, "operation", 1)
                ? cli_fail(CLI_USAGE, "specify at most one --principal and one --operation")
                : CLI_OK;
 }
 
-static int path_of(struct cli *c, char **ret)
-{
-    OWNED_MEM char *arn = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
-
-    if (!code)
-        *ret = rest_path("/klamm/v1/clusters/%s/acls", arn);
-    return code;
-}
-
 static int list(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    json_t *acls = NULL, *answer;
-    int code = path_of(c, &target);
+    OWNED_MEM char *target = mem_strdup(PATH);
+    int code = cli_resolve_cluster(c);
 
     if (!code)
         code = filter_of(c, "MATCH", &target);
-    if (!code)
-        code = cli_call_pages(c, target, "acls", &acls);
-    if (code)
-        return code;
-    answer = json_pack("{s:O}", "acls", acls);
-    if (c->json)
-        cli_print_json(acls);
-    else
-        print_acls(c, answer);
-    json_decref(answer);
-    json_decref(acls);
-    return CLI_OK;
+    return code ? code : cli_show_pages(c, target, "acls", print_rows);
 }
 
 /* Sends it, and prints the ACLs of the answer. */
 static int change(struct cli *c, const char *method, const char *target, const json_t *body)
 {
-    json_t *answer = NULL;
-    int code;
-
     c->tell = print_acls;
-    code = cli_call(c, method, target, body, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        print_acls(c, answer);
-    json_decref(answer);
-    return code;
+    return cli_show(c, method, target, body, print_acls);
 }
 
 static int remove_acls(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    int code = path_of(c, &target);
+    OWNED_MEM char *target = mem_strdup(PATH);
+    int code = cli_resolve_cluster(c);
 
     if (!code)
         code = filter_of(c, "LITERAL", &target);
@@ -205,25 +171,18 @@ static void add_resource(struct cli *c, const char *type, const char *name, json
 
 static int add(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    json_t *acls = json_array(), *body = json_pack("{s:o}", "acls", acls);
+    json_auto_t *acls = json_array(), *body = json_pack("{s:O}", "acls", acls);
     const char *name;
-    int code;
 
     for (unsigned r = 0; r < ARRAY_LEN(resources); r++)
         for (unsigned i = 0; (name = args_nth(c->args, resources[r].option, i)); i++)
             add_resource(c, resources[r].type, name, acls);
     if (!json_array_size(acls))
-        code = cli_fail(CLI_USAGE, "specify --principal, --operation and a resource, such as --topic");
-    else if (json_array_size(acls) > ACLS_MAX)
-        code = cli_fail(CLI_USAGE, "cannot add more than %d ACLs at once; split them across several commands",
+        return cli_fail(CLI_USAGE, "specify --principal, --operation and a resource, such as --topic");
+    if (json_array_size(acls) > ACLS_MAX)
+        return cli_fail(CLI_USAGE, "cannot add more than %d ACLs at once; split them across several commands",
                         ACLS_MAX);
-    else
-        code = path_of(c, &target);
-    if (!code)
-        code = change(c, "POST", target, body);
-    json_decref(body);
-    return code;
+    return change(c, "POST", PATH, body);
 }
 
 const struct cli_command cli_acl_commands[] = {

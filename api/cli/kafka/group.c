@@ -6,6 +6,9 @@
 #include "api/cli/print.h"
 #include "common/word.h"
 
+#define GROUPS "/klamm/v1/clusters/{cluster}/groups"
+#define GROUP GROUPS "/{2}"
+
 static const struct cli_option list_options[] = {
     { "prefix", "TEXT", "only groups whose name starts with TEXT" },
     { "state", "NAME", "only groups in this state, such as Stable or Empty" },
@@ -24,30 +27,6 @@ static const struct cli_option reset_options[] = {
     { "partition", "N", "reset only this partition of --topic; can be repeated" },
     { NULL, NULL, NULL },
 };
-
-static int path_of(struct cli *c, const char *below, char **ret)
-{
-    OWNED_MEM char *arn = NULL, *all = NULL, *one = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
-
-    if (code)
-        return code;
-    all = rest_path("/klamm/v1/clusters/%s/groups", arn);
-    one = c->args->positional_n > 1 ? rest_path("/%s", c->args->positional[1]) : mem_strdup("");
-    *ret = mem_printf("%s%s%s", all, one, below);
-    return CLI_OK;
-}
-
-static void add_parameter(struct cli *c, const char *option, const char *name, char **target)
-{
-    const char *value = args_get(c->args, option);
-    char *longer = value ? rest_query(*target, name, value) : NULL;
-
-    if (!longer)
-        return;
-    mem_free(*target);
-    *target = longer;
-}
 
 /* "3 h 20 min" tells more than milliseconds. */
 static void add_times(json_t *all)
@@ -95,13 +74,11 @@ static int list(struct cli *c)
         { "PROTOCOL", "protocolType" }, { NULL, NULL },
     };
     const char *order = args_get(c->args, "order");
-    OWNED_MEM char *target = NULL;
-    int code = path_of(c, "", &target);
+    OWNED_MEM char *target = mem_strdup(GROUPS);
 
-    if (code)
-        return code;
     for (const struct cli_option *o = list_options; o->name; o++)
-        add_parameter(c, o->name, strcmp(o->name, "topic") == 0 ? "topicName" : o->name, &target);
+        rest_extend_query(&target, strcmp(o->name, "topic") == 0 ? "topicName" : o->name,
+                          args_get(c->args, o->name));
     if (order && word_is(str_of(order), "lag"))
         return list_by_lag(c, target);
     return cli_list(c, target, "groups", columns);
@@ -145,14 +122,11 @@ static void print_group(json_t *group, json_t *partitions)
 
 static int describe(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
     json_t *group = NULL, *partitions = NULL;
-    int code = path_of(c, "", &target);
+    int code = cli_call(c, "GET", GROUP, NULL, &group);
 
     if (!code)
-        code = cli_call(c, "GET", target, NULL, &group);
-    if (!code)
-        code = cli_call_pages(c, target, "partitions", &partitions);
+        code = cli_call_pages(c, GROUP, "partitions", &partitions);
     if (!code && c->json) {
         json_object_set(group, "partitions", partitions);
         json_object_del(group, "nextToken");
@@ -167,7 +141,7 @@ static int describe(struct cli *c)
 
 /* --- changes --- */
 
-static void print_reset(struct cli *c, const json_t *answer)
+static void print_reset( const json_t *answer)
 {
     static const struct table_column columns[] = {
         { "TOPIC", "topicName" },
@@ -180,7 +154,6 @@ static void print_reset(struct cli *c, const json_t *answer)
     long long more = json_integer_value(json_object_get(answer, "count")) -
                      (long long)json_array_size(partitions);
 
-    (void)c;
     print_table(columns, partitions);
     if (more > 0)
         printf("and %lld more\n", more);
@@ -211,10 +184,9 @@ static int take_place(struct cli *c, json_t *body)
 {
     const char *to = args_get(c->args, "to");
     int64_t offset = -1;
-    struct why reason;
 
-    if (args_number(c->args, "offset", 0, INT64_MAX, &offset, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "offset", 0, INT64_MAX, &offset))
+        return CLI_USAGE;
     if (!to == (offset < 0))
         return cli_fail(CLI_USAGE, "specify exactly one of --to (earliest, latest or a time) and --offset");
     if (!to)
@@ -228,42 +200,20 @@ static int take_place(struct cli *c, json_t *body)
 static int reset(struct cli *c)
 {
     const char *topic = args_get(c->args, "topic");
-    OWNED_MEM char *target = NULL;
-    json_t *body = json_object(), *answer = NULL;
+    json_auto_t *body = json_object();
     int code = take_place(c, body);
 
     if (topic)
         json_object_set_new(body, "topicName", json_string(topic));
     if (!code)
         code = take_partitions(c, body);
-    if (!code)
-        code = path_of(c, "/offsets", &target);
     c->tell = print_reset;
-    if (!code)
-        code = cli_call(c, "PUT", target, body, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        print_reset(c, answer);
-    json_decref(answer);
-    json_decref(body);
-    return code;
+    return code ? code : cli_show(c, "PUT", GROUP "/offsets", body, print_reset);
 }
 
 static int delete_group(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    json_t *answer = NULL;
-    int code = path_of(c, "", &target);
-
-    if (!code)
-        code = cli_call(c, "DELETE", target, NULL, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("group %s was deleted\n", c->args->positional[1]);
-    json_decref(answer);
-    return code;
+    return cli_show_line(c, "DELETE", GROUP, NULL, "group %s was deleted\n", c->args->positional[1]);
 }
 
 const struct cli_command cli_group_commands[] = {

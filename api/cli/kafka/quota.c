@@ -5,6 +5,7 @@
 #include "api/cli/cli.h"
 #include "api/cli/print.h"
 
+#define PATH "/klamm/v1/clusters/{cluster}/quotas"
 #define ENTITY                                                                                \
     { "user", "NAME", "quotas for this user" },                                               \
     { "client-id", "NAME", "quotas for this client ID; with --user, for that combination" },  \
@@ -28,22 +29,13 @@ static const char *part_of(struct cli *c, unsigned i)
     return args_get(c->args, parts[i].defaults) ? "<default>" : args_get(c->args, parts[i].option);
 }
 
-static int path_of(struct cli *c, bool query, char **ret)
+static char *build_target(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    char *target = mem_strdup(PATH);
 
-    if (code)
-        return code;
-    *ret = rest_path("/klamm/v1/clusters/%s/quotas", arn);
-    for (unsigned i = 0; query && i < ARRAY_LEN(parts); i++)
-        if (part_of(c, i)) {
-            char *longer = rest_query(*ret, parts[i].member, part_of(c, i));
-
-            mem_free(*ret);
-            *ret = longer;
-        }
-    return CLI_OK;
+    for (unsigned i = 0; i < ARRAY_LEN(parts); i++)
+        rest_extend_query(&target, parts[i].member, part_of(c, i));
+    return target;
 }
 
 /* One row a quota. */
@@ -70,46 +62,25 @@ static void print_quotas(const json_t *entries)
     json_decref(rows);
 }
 
-static void print_one(struct cli *c, const json_t *answer)
+static void print_one( const json_t *answer)
 {
     json_t *entries = json_pack("[O]", answer);
 
-    (void)c;
     print_quotas(entries);
     json_decref(entries);
 }
 
 static int list(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    json_t *entries = NULL;
-    int code = path_of(c, true, &target);
+    OWNED_MEM char *target = build_target(c);
 
-    if (!code)
-        code = cli_call_pages(c, target, "quotas", &entries);
-    if (code)
-        return code;
-    if (c->json)
-        cli_print_json(entries);
-    else
-        print_quotas(entries);
-    json_decref(entries);
-    return CLI_OK;
+    return cli_show_pages(c, target, "quotas", print_quotas);
 }
 
 static int change(struct cli *c, const char *method, const char *target, const json_t *body)
 {
-    json_t *answer = NULL;
-    int code;
-
     c->tell = print_one;
-    code = cli_call(c, method, target, body, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        print_one(c, answer);
-    json_decref(answer);
-    return code;
+    return cli_show(c, method, target, body, print_one);
 }
 
 /* NAME=VALUE; the value `none` takes one away. */
@@ -135,9 +106,8 @@ static int take_quota(const char *word, json_t *to)
 
 static int set(struct cli *c)
 {
-    json_t *entity = json_object(), *quotas = json_object(),
-           *body = json_pack("{s:o, s:o}", "entity", entity, "quotas", quotas);
-    OWNED_MEM char *target = NULL;
+    json_t *entity = json_object(), *quotas = json_object();
+    json_auto_t *body = json_pack("{s:o, s:o}", "entity", entity, "quotas", quotas);
     int code = CLI_OK;
 
     for (unsigned i = 0; i < ARRAY_LEN(parts); i++)
@@ -145,20 +115,14 @@ static int set(struct cli *c)
             json_object_set_new(entity, parts[i].member, json_string(part_of(c, i)));
     for (unsigned i = 1; i < c->args->positional_n && !code; i++)
         code = take_quota(c->args->positional[i], quotas);
-    if (!code)
-        code = path_of(c, false, &target);
-    if (!code)
-        code = change(c, "PUT", target, body);
-    json_decref(body);
-    return code;
+    return code ? code : change(c, "PUT", PATH, body);
 }
 
 static int remove_quotas(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    int code = path_of(c, true, &target);
+    OWNED_MEM char *target = build_target(c);
 
-    return code ? code : change(c, "DELETE", target, NULL);
+    return change(c, "DELETE", target, NULL);
 }
 
 const struct cli_command cli_quota_commands[] = {

@@ -23,29 +23,14 @@ static const struct cli_option options[] = {
 /* Options by the names of the route's parameters. */
 static void add_parameters(struct cli *c, char **target)
 {
-    static const char *const names[][2] = { { "partition", "partition" },
-                                            { "offset", "offset" },
-                                            { "max", "maxResults" },
-                                            { "format", "format" },
-                                            { "max-bytes", "maxBytes" } };
-    const char *from = args_get(c->args, "from");
+    const char *from = args_get(c->args, "from"), *max = args_get(c->args, "max");
 
-    for (unsigned i = 0; i <= ARRAY_LEN(names); i++) {
-        bool place = i == ARRAY_LEN(names);
-        const char *value = place ? from : args_get(c->args, names[i][0]),
-                   *name = !place                                ? names[i][1]
-                           : from && strpbrk(from, "0123456789") ? "timestamp"
-                                                                 : "position";
-        char *longer;
-
-        if (!value && !place && strcmp(name, "maxResults") == 0)
-            value = "10";
-        longer = value ? rest_query(*target, name, value) : NULL;
-        if (!longer)
-            continue;
-        mem_free(*target);
-        *target = longer;
-    }
+    rest_extend_query(target, "partition", args_get(c->args, "partition"));
+    rest_extend_query(target, "offset", args_get(c->args, "offset"));
+    rest_extend_query(target, "maxResults", max ? max : "10");
+    rest_extend_query(target, "format", args_get(c->args, "format"));
+    rest_extend_query(target, "maxBytes", args_get(c->args, "max-bytes"));
+    rest_extend_query(target, from && strpbrk(from, "0123456789") ? "timestamp" : "position", from);
 }
 
 /* Text as it is, all else as JSON; what was cut off is said. */
@@ -84,26 +69,22 @@ static void print_record(const json_t *r)
     putchar('\n');
 }
 
+static void print_records(const json_t *answer)
+{
+    const json_t *records = json_object_get(answer, "records");
+
+    for (size_t i = 0; i < json_array_size(records); i++)
+        print_record(json_array_get(records, i));
+}
+
 static int read_records(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    json_t *answer = NULL, *r;
-    int code;
-    size_t i;
+    OWNED_MEM char *target = mem_strdup(CLI_TOPIC_PATH "/records");
 
     if (cli_wants_search(c))
         return cli_search_records(c);
-    code = cli_topic_path(c, "/records", &target);
-    if (code)
-        return code;
     add_parameters(c, &target);
-    code = cli_call(c, "GET", target, NULL, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        json_array_foreach(json_object_get(answer, "records"), i, r) print_record(r);
-    json_decref(answer);
-    return code;
+    return cli_show(c, "GET", target, NULL, print_records);
 }
 
 const struct cli_command cli_read_commands[] = {

@@ -18,19 +18,6 @@ static const struct cli_option produce_options[] = {
     { NULL, NULL, NULL },
 };
 
-int cli_topic_path(struct cli *c, const char *suffix, char **ret)
-{
-    OWNED_MEM char *arn = NULL, *topics = NULL, *topic = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
-
-    if (code)
-        return code;
-    topics = rest_path("/klamm/v1/clusters/%s/topics", arn);
-    topic = rest_path("/%s", c->args->positional[1]);
-    *ret = mem_printf("%s%s%s", topics, topic, suffix);
-    return CLI_OK;
-}
-
 static json_t *encode_bytes(const void *p, size_t n)
 {
     OWNED_BUF text = { 0 };
@@ -62,13 +49,12 @@ static int build_record(const struct args *args, json_t *body)
                *file = args_get(args, "value-file");
     json_t *headers = json_array();
     int64_t partition = -1;
-    struct why reason;
 
     json_object_set_new(body, "headers", headers);
     if ((value != NULL) + (file != NULL) + (args_get(args, "tombstone") != NULL) != 1)
         return cli_fail(CLI_USAGE, "specify exactly one of --value, --value-file and --tombstone");
-    if (args_number(args, "partition", 0, INT32_MAX, &partition, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(args, "partition", 0, INT32_MAX, &partition))
+        return CLI_USAGE;
     if (partition >= 0)
         json_object_set_new(body, "partition", json_integer(partition));
     if (key)
@@ -88,24 +74,18 @@ static int build_record(const struct args *args, json_t *body)
     return CLI_OK;
 }
 
+static void print_position(const json_t *answer)
+{
+    printf("the record was written to partition %s at offset %s\n", cli_text(answer, "partition"),
+           cli_text(answer, "offset"));
+}
+
 static int produce_record(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    json_t *body = json_object(), *answer = NULL;
+    json_auto_t *body = json_object();
     int code = build_record(c->args, body);
 
-    if (!code)
-        code = cli_topic_path(c, "/records", &target);
-    if (!code)
-        code = cli_call(c, "POST", target, body, &answer);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("the record was written to partition %s at offset %s\n", cli_text(answer, "partition"),
-               cli_text(answer, "offset"));
-    json_decref(body);
-    json_decref(answer);
-    return code;
+    return code ? code : cli_show(c, "POST", CLI_TOPIC_PATH "/records", body, print_position);
 }
 
 static void name_unknown_sizes(json_t *figures)
@@ -155,16 +135,12 @@ static void print_topic(json_t *topic)
 
 static int inspect_topic(struct cli *c)
 {
-    OWNED_MEM char *path = NULL;
     json_t *topic = NULL;
-    int code = cli_topic_path(c, "", &path);
-    json_int_t next;
+    int code = cli_call(c, "GET", CLI_TOPIC_PATH, NULL, &topic);
+    json_int_t next = json_integer_value(json_object_get(topic, "nextPartition"));
 
-    if (!code)
-        code = cli_call(c, "GET", path, NULL, &topic);
-    next = json_integer_value(json_object_get(topic, "nextPartition"));
     while (!code && next > 0) {
-        OWNED_MEM char *target = mem_printf("%s?firstPartition=%lld", path, (long long)next);
+        OWNED_MEM char *target = mem_printf(CLI_TOPIC_PATH "?firstPartition=%lld", (long long)next);
         json_t *page = NULL;
 
         code = cli_call(c, "GET", target, NULL, &page);

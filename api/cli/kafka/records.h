@@ -11,7 +11,7 @@ bool cli_wants_search(const struct cli *c);
 /* Runs `klamm topic read` with that operation. Returns an exit code. */
 int cli_search_records(struct cli *c);
 
-/* Sets `*ret` to the path of the topic that the arguments name, followed by `suffix`. The caller frees it. */
-int cli_topic_path(struct cli *c, const char *suffix, char **ret);
+/* The topic that the arguments name. */
+#define CLI_TOPIC_PATH "/klamm/v1/clusters/{cluster}/topics/{2}"
 
 #endif

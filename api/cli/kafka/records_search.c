@@ -7,6 +7,8 @@
 #include "api/cli/kafka/records.h"
 #include "common/base64.h"
 
+#define PATH CLI_TOPIC_PATH "/records/search"
+
 enum { RECORDS = 10, PAGE_RECORDS = 500, VALUE_BYTES = 1024, VALUE_BYTES_MAX = 128 << 10 };
 
 /* Options and the members of the API's filter. */
@@ -16,7 +18,6 @@ static const char *const filters[][2] = {
 
 struct reader {
     struct cli *cli;
-    const char *target;
     json_t *common;   /* the members of every request */
     json_t *problems; /* of the previous response, so that each is reported once */
     bool hex;
@@ -104,7 +105,7 @@ static int request_page(struct reader *r, json_t *body, int64_t max, bool retry,
     json_object_set_new(body, "maxResults", json_integer(max < PAGE_RECORDS ? max : PAGE_RECORDS));
     for (bool warned = false; retry; warned = true) {
         struct rest_refusal refusal;
-        err_t e = rest_client_call(r->cli->client, "POST", r->target, body, ret, &refusal);
+        err_t e = cli_send(r->cli, "POST", PATH, body, ret, &refusal);
 
         if (!e || !cli_is_away(e))
             return e ? cli_fail(cli_exit_of(e), "%s", refusal.why.text) : CLI_OK;
@@ -112,7 +113,7 @@ static int request_page(struct reader *r, json_t *body, int64_t max, bool retry,
             cli_fail(CLI_OK, "%s; retrying", refusal.why.text);
         sleep(1);
     }
-    return cli_call(r->cli, "POST", r->target, body, ret);
+    return cli_call(r->cli, "POST", PATH, body, ret);
 }
 
 /* Takes over `body`. */
@@ -147,11 +148,10 @@ static int build_start(const struct args *args, json_t *body)
 {
     const char *from = args_get(args, "from");
     int64_t partition = -1, offset = -1;
-    struct why reason;
 
-    if (args_number(args, "partition", 0, INT32_MAX, &partition, &reason) ||
-        args_number(args, "offset", 0, INT64_MAX, &offset, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(args, "partition", 0, INT32_MAX, &partition) ||
+        cli_read_number(args, "offset", 0, INT64_MAX, &offset))
+        return CLI_USAGE;
     if (partition >= 0)
         json_object_set_new(body, "partition", json_integer(partition));
     if (offset >= 0)
@@ -172,12 +172,11 @@ static int take_options(struct reader *r, int64_t *max)
     const char *format = args_get(args, "format");
     json_t *filter = json_object();
     int64_t max_bytes = VALUE_BYTES;
-    struct why reason;
 
     json_object_set_new(r->common, "filter", filter);
-    if (args_number(args, "max", 1, INT64_MAX, max, &reason) ||
-        args_number(args, "max-bytes", 1, VALUE_BYTES_MAX, &max_bytes, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(args, "max", 1, INT64_MAX, max) ||
+        cli_read_number(args, "max-bytes", 1, VALUE_BYTES_MAX, &max_bytes))
+        return CLI_USAGE;
     json_object_set_new(r->common, "maxBytes", json_integer(max_bytes));
     r->hex = format && strcmp(format, "hex") == 0;
     if (format && !r->hex && strcmp(format, "text") != 0)
@@ -196,15 +195,11 @@ int cli_search_records(struct cli *c)
     struct reader r = { .cli = c, .common = json_object() };
     bool follow = args_get(c->args, "follow") != NULL;
     int64_t max = follow ? INT64_MAX : RECORDS;
-    OWNED_MEM char *target = NULL;
     json_t *body = json_object();
     int code = take_options(&r, &max);
 
     if (!code)
         code = build_start(c->args, body);
-    if (!code)
-        code = cli_topic_path(c, "/records/search", &target);
-    r.target = target;
     if (!code)
         code = read_pages(&r, json_incref(body), max, follow);
     json_decref(body);

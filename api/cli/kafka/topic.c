@@ -6,6 +6,9 @@
 #include "api/rest/configuration.h"
 #include "api/rest/topic_spelling.h"
 
+#define TOPICS "/v1/clusters/{cluster}/topics"
+#define TOPIC TOPICS "/{2}"
+
 static const struct cli_option list_options[] = {
     { "prefix", "TEXT", "only topics whose name starts with TEXT" },
     { NULL, NULL, NULL },
@@ -26,20 +29,6 @@ static const struct cli_option update_options[] = {
     { NULL, NULL, NULL },
 };
 
-/* "/v1/clusters/ARN/topics/TOPIC" and what is below it; the caller frees. */
-static int path_of(struct cli *c, const char *below, char **ret)
-{
-    OWNED_MEM char *arn = NULL, *cluster = NULL, *topic = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
-
-    if (code)
-        return code;
-    cluster = rest_path("/v1/clusters/%s/topics", arn);
-    topic = c->args->positional_n > 1 ? rest_path("/%s", c->args->positional[1]) : mem_strdup("");
-    *ret = mem_printf("%s%s%s", cluster, topic, below);
-    return CLI_OK;
-}
-
 static int list(struct cli *c)
 {
     static const struct table_column columns[] = {
@@ -49,13 +38,8 @@ static int list(struct cli *c)
         { "OUT OF SYNC", "outOfSyncReplicaCount" },
         { NULL, NULL },
     };
-    const char *prefix = args_get(c->args, "prefix");
-    OWNED_MEM char *path = NULL, *target = NULL;
-    int code = path_of(c, "", &path);
+    OWNED_MEM char *target = rest_query(TOPICS, "topicNameFilter", args_get(c->args, "prefix"));
 
-    if (code)
-        return code;
-    target = prefix ? rest_query(path, "topicNameFilter", prefix) : mem_strdup(path);
     return cli_list(c, target, "topics", columns);
 }
 
@@ -77,105 +61,69 @@ int cli_add_topic_configs(struct cli *c, json_t *body)
     return CLI_OK;
 }
 
-/* Sends the body, which is taken over, and says what became of it. */
-static int change(struct cli *c, const char *method, const char *target, json_t *body,
-                  const char *done)
+/* Sends the body, and says what became of it. */
+static int change(struct cli *c, const char *method, const char *target, const json_t *body, const char *done)
 {
-    json_t *answer = NULL;
-    int code = cli_call(c, method, target, body, &answer);
-
-    json_decref(body);
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("topic %s was %s\n", c->args->positional[1], done);
-    json_decref(answer);
-    return code;
+    return cli_show_line(c, method, target, body, "topic %s was %s\n", c->args->positional[1], done);
 }
 
 static int create(struct cli *c)
 {
-    OWNED_MEM char *arn = NULL;
-    OWNED_MEM char *target = NULL;
     int64_t partitions = 1, replicas = 3;
-    struct why reason;
-    json_t *body;
+    json_auto_t *body = NULL;
     int code;
 
-    if (args_number(c->args, "partitions", 1, 1000000, &partitions, &reason) ||
-        args_number(c->args, "replicas", 1, 1000, &replicas, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
+    if (cli_read_number(c->args, "partitions", 1, 1000000, &partitions) ||
+        cli_read_number(c->args, "replicas", 1, 1000, &replicas))
+        return CLI_USAGE;
+    code = cli_resolve_cluster(c);
     if (code)
         return code;
     body = json_pack("{s:s, s:I, s:I}", "topicName", c->args->positional[1], "partitionCount",
                      (json_int_t)partitions, "replicationFactor", (json_int_t)replicas);
     code = cli_add_topic_configs(c, body);
-    if (code) {
-        json_decref(body);
-        return code;
-    }
-    target = rest_path("/v1/clusters/%s/topics", arn);
-    return change(c, "POST", target, body, "created");
+    return code ? code : change(c, "POST", TOPICS, body, "created");
 }
 
 /* klamm's own call, for MSK has none. */
 static int set_replicas(struct cli *c, int64_t replicas, int64_t rate)
 {
-    OWNED_MEM char *arn = NULL, *cluster = NULL, *topic = NULL, *target = NULL;
-    int code;
+    json_auto_t *body = json_pack("{s:I, s:o*}", "replicationFactor", (json_int_t)replicas, "rateMiB",
+                                  rate ? json_integer(rate) : NULL);
 
     if (args_get(c->args, "partitions") || args_get(c->args, "config"))
         return cli_fail(CLI_USAGE,
                         "--replicas cannot be combined with --partitions or --config; run two separate "
                         "commands");
-    code = cli_cluster_arn(c, c->args->positional[0], &arn);
-    if (code)
-        return code;
-    cluster = rest_path("/klamm/v1/clusters/%s", arn);
-    topic = rest_path("/topics/%s/replicas", c->args->positional[1]);
-    target = mem_printf("%s%s", cluster, topic);
-    return change(c, "PUT", target,
-                  json_pack("{s:I, s:o*}", "replicationFactor", (json_int_t)replicas, "rateMiB",
-                            rate ? json_integer(rate) : NULL),
-                  "updated");
+    return change(c, "PUT", "/klamm/v1/clusters/{cluster}/topics/{2}/replicas", body, "updated");
 }
 
 static int update(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
     int64_t partitions = 0, replicas = 0, rate = 0;
-    struct why reason;
-    json_t *body;
+    json_auto_t *body = json_object();
     int code;
 
-    if (args_number(c->args, "partitions", 1, 1000000, &partitions, &reason) ||
-        args_number(c->args, "replicas", 1, 1000, &replicas, &reason) ||
-        args_number(c->args, "rate-mib", 1, 1 << 20, &rate, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "partitions", 1, 1000000, &partitions) ||
+        cli_read_number(c->args, "replicas", 1, 1000, &replicas) ||
+        cli_read_number(c->args, "rate-mib", 1, 1 << 20, &rate))
+        return CLI_USAGE;
     if (replicas)
         return set_replicas(c, replicas, rate);
     if (rate)
         return cli_fail(CLI_USAGE, "--rate-mib requires --replicas");
-    code = path_of(c, "", &target);
+    code = cli_resolve_cluster(c);
     if (code)
         return code;
-    body = json_object();
     if (partitions)
         json_object_set_new(body, "partitionCount", json_integer(partitions));
     code = cli_add_topic_configs(c, body);
-    if (!code)
-        return change(c, "PUT", target, body, "updated");
-    json_decref(body);
-    return code;
+    return code ? code : change(c, "PUT", TOPIC, body, "updated");
 }
 
 static int delete_topic(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    int code = path_of(c, "", &target);
-
-    return code ? code : change(c, "DELETE", target, NULL, "deleted");
+    return change(c, "DELETE", TOPIC, NULL, "deleted");
 }
 
 /* --- describe --- */
@@ -245,17 +193,11 @@ static void print_topic(const json_t *topic, json_t *partitions)
 
 static int describe(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    OWNED_MEM char *below = NULL;
     json_t *topic = NULL, *partitions = NULL;
-    int code = path_of(c, "", &target);
+    int code = cli_call(c, "GET", TOPIC, NULL, &topic);
 
     if (!code)
-        code = path_of(c, "/partitions", &below);
-    if (!code)
-        code = cli_call(c, "GET", target, NULL, &topic);
-    if (!code)
-        code = cli_call_pages(c, below, "partitions", &partitions);
+        code = cli_call_pages(c, TOPIC "/partitions", "partitions", &partitions);
     if (!code && c->json) {
         json_object_set(topic, "partitions", partitions);
         cli_print_json(topic);

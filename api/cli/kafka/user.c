@@ -7,6 +7,8 @@
 #include "common/buf.h"
 #include "common/fs.h"
 
+#define USERS "/klamm/v1/clusters/{cluster}/users"
+
 static const struct cli_option add_options[] = {
     { "password-file", "FILE",
       "read the password from the first line of FILE (default: standard input)" },
@@ -18,69 +20,34 @@ static const struct table_column columns[] = {
     { "SOURCE", "source" }, { NULL, NULL }
 };
 
-static int path_of(struct cli *c, char **ret)
-{
-    OWNED_MEM char *arn = NULL, *all = NULL, *one = NULL;
-    int code = cli_cluster_arn(c, c->args->positional[0], &arn);
-
-    if (code)
-        return code;
-    all = rest_path("/klamm/v1/clusters/%s/users", arn);
-    one = c->args->positional_n > 1 ? rest_path("/%s", c->args->positional[1]) : mem_strdup("");
-    *ret = mem_printf("%s%s", all, one);
-    return CLI_OK;
-}
-
 static int list(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    int code = path_of(c, &target);
-
-    return code ? code : cli_list(c, target, "users", columns);
+    return cli_list(c, USERS, "users", columns);
 }
 
 /* --- changes --- */
 
-static int change(struct cli *c, const char *method, const char *target, const json_t *body,
-                  const char *done)
-{
-    json_t *answer = NULL;
-    int code = cli_call(c, method, target, body, &answer);
-
-    if (!code && c->json)
-        cli_print_json(answer);
-    else if (!code)
-        printf("user %s %s\n", c->args->positional[1], done);
-    json_decref(answer);
-    return code;
-}
-
 static int add(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
     OWNED_BUF line = { 0 };
     const char *password = "";
-    json_t *body = NULL;
+    json_auto_t *body = NULL;
     int code = cli_read_password(c, &line, &password);
 
     if (!code)
-        code = path_of(c, &target);
-    if (!code)
-        body = json_pack("{s:s}", "password", password);
-    if (!code && !body)
-        code = cli_fail(CLI_USAGE, "the password is not valid UTF-8");
-    if (!code)
-        code = change(c, "PUT", target, body, "can now authenticate");
-    json_decref(body);
-    return code;
+        code = cli_resolve_cluster(c);
+    if (code)
+        return code;
+    body = json_pack("{s:s}", "password", password);
+    if (!body)
+        return cli_fail(CLI_USAGE, "the password is not valid UTF-8");
+    return cli_show_line(c, "PUT", USERS "/{2}", body, "user %s can now authenticate\n",
+                         c->args->positional[1]);
 }
 
 static int remove_user(struct cli *c)
 {
-    OWNED_MEM char *target = NULL;
-    int code = path_of(c, &target);
-
-    return code ? code : change(c, "DELETE", target, NULL, "was removed");
+    return cli_show_line(c, "DELETE", USERS "/{2}", NULL, "user %s was removed\n", c->args->positional[1]);
 }
 
 const struct cli_command cli_user_commands[] = {

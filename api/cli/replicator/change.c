@@ -133,7 +133,7 @@ static bool is_role_in_use(struct cli *c, const char *role)
         OWNED_MEM char *target = rest_path(REPLICATORS_PATH "/%s", cli_text(one, "replicatorArn"));
         json_auto_t *description = NULL;
         struct rest_refusal refusal;
-        err_t e = rest_client_call(c->client, "GET", target, NULL, &description, &refusal);
+        err_t e = cli_send(c, "GET", target, NULL, &description, &refusal);
 
         if (e ? e != ERR_NOT_FOUND : strcmp(cli_text(description, "serviceExecutionRoleArn"), role) == 0)
             return true;
@@ -170,7 +170,7 @@ int cli_replicator_delete(struct cli *c)
     arn = cli_text(description, "replicatorArn");
     role = cli_text(description, "serviceExecutionRoleArn");
     path = rest_path(REPLICATORS_PATH "/%s", arn);
-    target = version ? rest_query(path, "currentVersion", version) : mem_strdup(path);
+    target = rest_query(path, "currentVersion", version);
     code = cli_call(c, "DELETE", target, NULL, &answer);
     if (!code && waits)
         code = await_deletion(c, arn, deadline_ms);

@@ -120,7 +120,7 @@ static int show_events(struct cli *c)
 
 static int show_logs(struct cli *c)
 {
-    return cli_show_logs(c, "replicators", lookup_arn);
+    return cli_show_logs(c, "/klamm/v1/replicators/%s/logs", lookup_arn);
 }
 
 const struct cli_command cli_replicator_commands[] = {

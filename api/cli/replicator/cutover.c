@@ -62,7 +62,7 @@ static int call_patiently(struct cutover *k, const char *method, const char *pat
 {
     for (;; (void)poll(NULL, 0, REPLICATOR_POLL_MS)) {
         struct rest_refusal refusal;
-        err_t e = rest_client_call(k->cli->client, method, path, body, ret, &refusal);
+        err_t e = cli_send(k->cli, method, path, body, ret, &refusal);
 
         if (!e)
             return CLI_OK;
@@ -143,14 +143,11 @@ static void end_check(struct cutover *k)
 static json_t *fetch_bootstrap(struct cli *c, const json_t *target)
 {
     const char *arn = cli_text(target, "amazonMskCluster.mskClusterArn");
-    OWNED_MEM char *path = rest_path("/v1/clusters/%s/bootstrap-brokers", arn);
-    struct rest_refusal refusal;
-    json_t *answer = NULL;
 
     if (!*arn)
         return json_pack("{s:s}", "bootstrapBrokerString",
                          cli_text(target, "apacheKafkaCluster.bootstrapBrokerString"));
-    return rest_client_call(c->client, "GET", path, NULL, &answer, &refusal) ? NULL : answer;
+    return cli_try_get(c, "/v1/clusters/%s/bootstrap-brokers", arn);
 }
 
 static void print_ready(const struct cutover *k, const json_t *target, const json_t *bootstrap)
@@ -239,11 +236,10 @@ int cli_replicator_cutover(struct cli *c)
     struct cutover k = { .cli = c };
     json_auto_t *request = json_object();
     int64_t quiet_s = 0;
-    struct why reason;
     int code = lookup_deadline(c, &k.deadline_ms);
 
-    if (!code && args_number(c->args, "quiet-period", 1, QUIET_S_MAX, &quiet_s, &reason))
-        code = cli_fail(CLI_USAGE, "%s", reason.text);
+    if (!code)
+        code = cli_read_number(c->args, "quiet-period", 1, QUIET_S_MAX, &quiet_s);
     if (!code)
         code = lookup_description(c, &k.description);
     if (code)

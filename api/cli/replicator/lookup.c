@@ -88,11 +88,10 @@ bool lookup_can_retry(err_t e)
 int lookup_deadline(const struct cli *c, int64_t *ret)
 {
     int64_t seconds = REPLICATOR_TIMEOUT_S;
-    struct why reason;
-    err_t e = args_number(c->args, "timeout", 0, 1000000, &seconds, &reason);
+    int code = cli_read_number(c->args, "timeout", 0, 1000000, &seconds);
 
     *ret = clock_mono_ms() + seconds * 1000;
-    return e ? cli_fail(CLI_USAGE, "%s", reason.text) : CLI_OK;
+    return code;
 }
 
 static void show_state(struct bar *bar, const json_t *description)
@@ -112,7 +111,7 @@ int lookup_wait(struct cli *c, const char *arn, const char *state, int64_t deadl
 
     for (bar_init(&bar);; (void)poll(NULL, 0, REPLICATOR_POLL_MS)) {
         json_auto_t *description = NULL;
-        err_t e = rest_client_call(c->client, "GET", target, NULL, &description, &refusal);
+        err_t e = cli_send(c, "GET", target, NULL, &description, &refusal);
 
         if (e ? !lookup_can_retry(e) : strcmp(cli_text(description, "replicatorState"), state) != 0) {
             bar_done(&bar);

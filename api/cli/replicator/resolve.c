@@ -11,13 +11,12 @@ static int build_filter(const struct cli *c, json_t **ret)
 {
     const char *topic = args_get(c->args, "topic");
     int64_t partition = -1;
-    struct why reason;
 
     if (!topic)
         return cli_fail(CLI_USAGE, "--topic is required; `klamm replicator status %s` lists the problems",
                         c->args->positional[0]);
-    if (args_number(c->args, "partition", 0, INT32_MAX, &partition, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "partition", 0, INT32_MAX, &partition))
+        return CLI_USAGE;
     *ret = json_pack("{s:s, s:o*, s:s*}", "topic", topic, "partition",
                      partition < 0 ? NULL : json_integer(partition), "code", args_get(c->args, "code"));
     return *ret ? CLI_OK : cli_fail(CLI_USAGE, "the arguments are not valid UTF-8");

@@ -11,6 +11,12 @@ static void add_side_name(json_t *row, const char *member, enum replicator_side 
     json_object_set_new(row, member, json_string(name));
 }
 
+static void add_side_names(json_t *row)
+{
+    add_side_name(row, "source", REPLICATOR_SOURCE);
+    add_side_name(row, "target", REPLICATOR_TARGET);
+}
+
 int cli_replicator_list(struct cli *c)
 {
     static const struct table_column columns[] = {
@@ -18,25 +24,9 @@ int cli_replicator_list(struct cli *c)
         { "TARGET", "target" },       { "CREATED", "creationTime" },  { NULL, NULL },
     };
     const char *prefix = args_get(c->args, "prefix");
-    OWNED_MEM char *target =
-        prefix ? rest_query(REPLICATORS_PATH, "replicatorNameFilter", prefix) : mem_strdup(REPLICATORS_PATH);
-    json_auto_t *rows = NULL;
-    json_t *row;
-    size_t i;
-    int code = cli_call_pages(c, target, "replicators", &rows);
+    OWNED_MEM char *target = rest_query(REPLICATORS_PATH, "replicatorNameFilter", prefix);
 
-    if (code)
-        return code;
-    if (c->json) {
-        cli_print_json(rows);
-        return CLI_OK;
-    }
-    json_array_foreach (rows, i, row) {
-        add_side_name(row, "source", REPLICATOR_SOURCE);
-        add_side_name(row, "target", REPLICATOR_TARGET);
-    }
-    print_table(columns, rows);
-    return CLI_OK;
+    return cli_list_with(c, target, "replicators", columns, add_side_names);
 }
 
 static json_t *summarize_login(const json_t *side)
