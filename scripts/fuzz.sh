@@ -35,10 +35,19 @@ run() {
             ! -name db.c ! -name file.c ! -name history.c)
         [ "$name" != replicator_state ] || more="replicator/copy/rebuild.c replicator/state/records.c
             replicator/state/runs.c"
-        if [ "$name" = replica ]; then # the parsers are instrumented; what they call comes from the usual build
+        [ "$name" != log_recovery ] || more=tests/lib/batches.c
+        parsers=
+        libraries=
+        case $name in
+        ec2_request) parsers=controlplane/permissions/models.c ;;
+        log_filter) parsers="agent/logs/lines.c controlplane/logs/query.c controlplane/logs/filter.c" ;;
+        replica) parsers="controlplane/config/edit.c controlplane/store/changes.c
+            controlplane/store/tables.c" ;;
+        esac
+        if [ -n "$parsers" ]; then # they are instrumented; what they call comes from the usual build
             make -s MODE=debug build/debug/libcontrolplane.a || exit 1
-            more="controlplane/config/edit.c controlplane/store/changes.c controlplane/store/tables.c
-                build/debug/libcontrolplane.a -lsqlite3"
+            more=$parsers
+            libraries="build/debug/libcontrolplane.a -lsqlite3"
             folders="common api" # the broker has a config_load too
         fi
         # shellcheck disable=SC2046,SC2086 # the sources are words
@@ -47,6 +56,7 @@ run() {
             $(find $folders controlplane/spec controlplane/call/form.c controlplane/aws/cloudwatch/wire*.c controlplane/aws/cloudwatch/shape*.c controlplane/backup/sealed.c controlplane/backup/contents.c agent/network/ruleset.c agent/network/connections.c \
                 agent/metrics/outbox.c agent/metrics/page_line.c agent/metrics/page_scan.c agent/metrics/reading.c \
                 -name '*.c' ! -name '*_test.c' ! -name main.c ! -path 'api/cli/*') \
+            $libraries \
             -lcurl -ljansson -lyaml -lssl -lcrypto -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lexpat -lm || exit 1
         echo "fuzzing $name for $seconds s"
         "$out/$name" -max_total_time="$seconds" -timeout=10 -artifact_prefix="$out/" "$out/corpus" \
