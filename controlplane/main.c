@@ -8,7 +8,6 @@
  *   klammd backup FILE ..., klammd restore FILE ...   controlplane/backup/backup.h */
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,7 +1,6 @@
 #include "controlplane/replicated.h"
 
 #include <curl/curl.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "common/invariant.h"

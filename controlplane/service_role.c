@@ -110,7 +110,7 @@ static err_t start_session(const struct role_use *u, int64_t expires_ms, json_t 
     struct call c = begin_call(u, &arena, &sts_service);
     struct iam_token token = { .principal = str_of(c.caller->arn), .role = str_of(u->role_arn),
                                .expires_ms = expires_ms };
-    json_t *credentials = session_new(&c, &token);
+    json_auto_t *credentials = session_new(&c, &token);
 
     if (!credentials)
         return why(reterr, ERR_INVALID, "No session of the role %.200s can be started: %s", u->role_arn,
@@ -118,7 +118,6 @@ static err_t start_session(const struct role_use *u, int64_t expires_ms, json_t 
     *ret = json_pack("{s:s, s:s, s:s}", "accessKeyId", json_get_text_or_empty(credentials, "AccessKeyId"),
                      "secretAccessKey", json_get_text_or_empty(credentials, "SecretAccessKey"),
                      "sessionToken", json_get_text_or_empty(credentials, "SessionToken"));
-    json_decref(credentials);
     return ERR_OK;
 }
 

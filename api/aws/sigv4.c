@@ -79,19 +79,6 @@ static struct str header(const struct sigv4_request *r, const char *lower)
     return str_make(NULL, 0);
 }
 
-/* Cuts off what stands before `separator`; all of it when there is none. */
-static struct str cut(struct str *s, char separator)
-{
-    const char *at = s->n ? memchr(s->p, separator, s->n) : NULL;
-    struct str head = str_make(s->p, at ? (size_t)(at - s->p) : s->n);
-
-    if (at)
-        *s = str_make(at + 1, s->n - head.n - 1);
-    else
-        *s = str_make(s->n ? s->p + s->n : s->p, 0); /* null stays null */
-    return head;
-}
-
 static struct str trim(struct str s)
 {
     while (s.n && (*s.p == ' ' || *s.p == '\t'))
@@ -105,7 +92,7 @@ static struct str trim(struct str s)
 static struct str parameter(struct str query, const char *name)
 {
     while (query.n) {
-        struct str value = cut(&query, '&'), key = cut(&value, '=');
+        struct str value = uri_cut(&query, '&'), key = uri_cut(&value, '=');
 
         if (str_is(key, name))
             return value;
@@ -125,7 +112,7 @@ static bool parse_scope(struct str s, struct sigv4_claim *ret)
             *parts[i] = str_make(s.p, (size_t)(escaped - s.p));
             s = str_make(escaped + 3, s.n - parts[i]->n - 3);
         } else {
-            *parts[i] = cut(&s, '/');
+            *parts[i] = uri_cut(&s, '/');
         }
         if (!parts[i]->n)
             return false;
@@ -151,7 +138,7 @@ static enum sigv4_verdict refuse_sigv4a(struct str text, struct sigv4_claim *ret
 static enum sigv4_verdict parse_header(struct str value, struct sigv4_claim *ret,
                                        struct why *reterr)
 {
-    struct str scope = { 0 }, algorithm = cut(&value, ' ');
+    struct str scope = { 0 }, algorithm = uri_cut(&value, ' ');
 
     if (str_is(algorithm, SIGV4A_ALGORITHM))
         return refuse_sigv4a(value, ret, reterr);
@@ -160,7 +147,7 @@ static enum sigv4_verdict parse_header(struct str value, struct sigv4_claim *ret
         return SIGV4_INCOMPLETE;
     }
     while (value.n) {
-        struct str part = trim(cut(&value, ',')), key = cut(&part, '=');
+        struct str part = trim(uri_cut(&value, ',')), key = uri_cut(&part, '=');
 
         if (str_is(key, "Credential"))
             scope = part;
@@ -250,7 +237,7 @@ static err_t put_query(struct buf *b, struct arena *a, struct str query)
     unsigned n = 0;
 
     while (query.n) {
-        struct str value = cut(&query, '&'), key = cut(&value, '=');
+        struct str value = uri_cut(&query, '&'), key = uri_cut(&value, '=');
         OWNED_BUF plain = { 0 }, coded = { 0 };
         size_t key_n;
 
@@ -291,7 +278,7 @@ static err_t put_headers(struct buf *b, const struct sigv4_request *r, struct st
     bool host = false;
 
     while (left.n) {
-        struct str name = cut(&left, ';');
+        struct str name = uri_cut(&left, ';');
         bool found = false;
 
         buf_printf(b, "%.*s:", STR_ARG(name));
@@ -340,7 +327,7 @@ static err_t put_path(struct buf *b, struct str path)
     unsigned n = 0;
 
     while (left.n) {
-        struct str s = cut(&left, '/');
+        struct str s = uri_cut(&left, '/');
 
         if (str_is(s, "..")) {
             n -= n > 0;

@@ -70,4 +70,7 @@ err_t uri_decode(struct str s, bool plus, struct buf *ret);
 /* RFC 3986 escapes all but the unreserved characters (and '/' when `keep_slash`), appended. */
 void uri_encode(struct str s, bool keep_slash, struct buf *ret);
 
+/* Removes and returns the part of `*s` before `separator`, or all of it if there is none. */
+struct str uri_cut(struct str *s, char separator);
+
 #endif

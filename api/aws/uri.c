@@ -41,3 +41,15 @@ void uri_encode(struct str s, bool keep_slash, struct buf *ret)
             buf_printf(ret, "%%%02X", (uint8_t)s.p[i]);
     }
 }
+
+struct str uri_cut(struct str *s, char separator)
+{
+    const char *at = s->n ? memchr(s->p, separator, s->n) : NULL;
+    struct str head = str_make(s->p, at ? (size_t)(at - s->p) : s->n);
+
+    if (at)
+        *s = str_make(at + 1, s->n - head.n - 1);
+    else
+        *s = str_make(s->n ? s->p + s->n : s->p, 0); /* null stays null */
+    return head;
+}

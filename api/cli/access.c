@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "api/cli/follow.h"
-#include "api/cli/print.h"
 
 static const struct cli_option secure_options[] = {
     { "client-broker", "MODE", "encryption between clients and brokers: TLS, TLS_PLAINTEXT or PLAINTEXT" },

@@ -328,13 +328,12 @@ int cli_cluster_arn(struct cli *c, const char *name_or_arn, char **ret)
 int cli_describe(struct cli *c, const char *arn, json_t **ret)
 {
     OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", arn);
-    json_t *answer;
+    json_auto_t *answer = NULL;
     int code = cli_call(c, "GET", target, NULL, &answer);
 
     if (code)
         return code;
     *ret = json_incref(json_object_get(answer, "clusterInfo"));
-    json_decref(answer);
     return *ret ? CLI_OK : cli_fail(CLI_REFUSED, "unexpected response from klammd: clusterInfo is missing");
 }
 

@@ -109,7 +109,8 @@ int cli_parse_tags(struct cli *c, json_t **ret)
 static int subnets_of(struct cli *c, json_t **ret)
 {
     const char *subnets = args_get(c->args, "subnets");
-    json_t *all, *subnet, *zones;
+    json_auto_t *all = NULL, *zones = NULL;
+    json_t *subnet;
     size_t i;
     int code;
 
@@ -130,8 +131,6 @@ static int subnets_of(struct cli *c, json_t **ret)
         json_object_set_new(zones, zone, json_true());
         json_array_append(*ret, json_object_get(subnet, "subnetId"));
     }
-    json_decref(zones);
-    json_decref(all);
     return CLI_OK;
 }
 
@@ -231,7 +230,7 @@ static int request_from(const char *path, const char *name, json_t **ret)
 /* The cluster as it is now, which it was created to be. */
 static int created(struct cli *c, const char *arn)
 {
-    json_t *info;
+    json_auto_t *info = NULL;
     int code = follow_cluster(c, arn);
 
     if (code == CLI_NOT_FOUND)
@@ -244,7 +243,6 @@ static int created(struct cli *c, const char *arn)
         cli_print_json(info);
     else
         printf("%s\n", arn);
-    json_decref(info);
     return CLI_OK;
 }
 
@@ -266,14 +264,13 @@ static void warn_if_open(struct cli *c, const char *arn)
 static int create(struct cli *c)
 {
     const char *file = args_get(c->args, "request");
-    json_t *request = NULL, *answer = NULL;
+    json_auto_t *request = NULL, *answer = NULL;
     int code = follow_check(c);
 
     if (!code)
         code = file ? request_from(file, c->args->positional[0], &request) : request_of(c, &request);
     if (!code)
         code = cli_call(c, "POST", "/api/v2/clusters", request, &answer);
-    json_decref(request);
     if (code)
         return code;
     warn_if_open(c, cli_text(answer, "clusterArn"));
@@ -284,7 +281,6 @@ static int create(struct cli *c)
         cli_print_json(answer);
     else
         printf("%s\n", cli_text(answer, "clusterArn"));
-    json_decref(answer);
     return code;
 }
 

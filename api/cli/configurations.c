@@ -109,19 +109,19 @@ static void warn_removed(const json_t *o)
 {
     struct refusal refusal = { 0 };
     OWNED_MEM char *text = configuration_text(cli_text(o, "serverProperties"), &refusal);
-    json_t *sentences = configuration_explain_removed(str_of(text ? text : ""));
+    json_auto_t *sentences = configuration_explain_removed(str_of(text ? text : ""));
 
     for (size_t i = 0; i < json_array_size(sentences); i++)
         fprintf(stderr, "klamm: warning: removed in Kafka 4: %s\n",
                 json_string_value(json_array_get(sentences, i)));
-    json_decref(sentences);
 }
 
 static int check_file(struct cli *c)
 {
     OWNED_MEM char *text = NULL;
     struct refusal refusal = { 0 };
-    json_t *body = NULL, *properties, *value;
+    json_auto_t *body = NULL, *properties = NULL;
+    json_t *value;
     const char *name;
     int code = request(c, &body);
 
@@ -131,12 +131,10 @@ static int check_file(struct cli *c)
     properties = text ? configuration_properties(str_of(text), &refusal) : NULL;
     if (properties)
         warn_removed(body);
-    json_decref(body);
     if (!properties)
         return cli_fail(CLI_REFUSED, "%s", refusal.why.text);
     json_object_foreach (properties, name, value)
         printf("%s=%s\n", name, json_string_value(value));
-    json_decref(properties);
     return CLI_OK;
 }
 

@@ -1,7 +1,6 @@
 /* klamm events */
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/cli/cli.h"
 #include "common/clock.h"
@@ -43,18 +42,6 @@ static void print_events(struct cli *c, const json_t *events, int64_t most, int6
     fflush(stdout);
 }
 
-static int print_all(struct cli *c, const char *path, int64_t most, int64_t *last)
-{
-    json_t *events;
-    int code = cli_call_pages(c, path, "events", &events);
-
-    if (code)
-        return code;
-    print_events(c, events, most, last);
-    json_decref(events);
-    return CLI_OK;
-}
-
 /* Page by page what is newer. klammd may start anew meanwhile: it is waited for. */
 static int go_on(struct cli *c, const char *path, int64_t *last)
 {
@@ -76,11 +63,13 @@ static int go_on(struct cli *c, const char *path, int64_t *last)
 int cli_show_events(struct cli *c, const char *path)
 {
     int64_t most = INT64_MAX, last = 0;
+    json_auto_t *all = NULL;
     int code;
 
     if (cli_read_number(c->args, "last", 0, 1000000, &most))
         return CLI_USAGE;
-    code = print_all(c, path, most, &last);
+    code = cli_call_pages(c, path, "events", &all);
+    print_events(c, all, most, &last);
     if (code || !args_get(c->args, "follow"))
         return code;
     return go_on(c, path, &last);

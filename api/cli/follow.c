@@ -5,15 +5,9 @@
 
 #include "api/cli/print.h"
 #include "common/clock.h"
+#include "common/text.h"
 
 enum { LOOK_MS = 100, TIMEOUT_S = 3600 };
-
-static bool ends_in(const char *text, const char *end)
-{
-    size_t n = strlen(text), m = strlen(end);
-
-    return n >= m && strcmp(text + n - m, end) == 0;
-}
 
 /* One look, `ret` the caller's. CLI_TIMEOUT: klammd is away, which is no reason to give up. A bar ends before
  * anything is said. */
@@ -85,7 +79,7 @@ static const struct table_column end_fields[] = {
 
 static bool failed(const json_t *o)
 {
-    return ends_in(cli_text(o, "operationState"), "_FAILED");
+    return str_has_suffix(str_of(cli_text(o, "operationState")), "_FAILED");
 }
 
 static int end(struct cli *c, json_t *o)
@@ -187,14 +181,12 @@ static int follow_end(struct cli *c, const char *operation_arn, json_t **ret)
 
 int follow(struct cli *c, const char *operation_arn)
 {
-    json_t *o;
+    json_auto_t *o = NULL;
     int code = follow_end(c, operation_arn, &o);
 
     if (code)
         return code;
-    code = end(c, o);
-    json_decref(o);
-    return code;
+    return end(c, o);
 }
 
 /* Of the cluster's newest operation, the caller's. */
@@ -203,7 +195,7 @@ static int newest(struct cli *c, const char *cluster_arn, char **ret)
     OWNED_MEM char *target = rest_path("/v1/clusters/%s/operations?maxResults=1", cluster_arn);
     int64_t seconds, began = clock_mono_ms();
     struct bar bar = { .terminal = false }; /* there is nothing to show yet */
-    json_t *answer;
+    json_auto_t *answer = NULL;
     int code = follow_read_timeout(c, &seconds);
 
     if (code)
@@ -214,7 +206,6 @@ static int newest(struct cli *c, const char *cluster_arn, char **ret)
         return code == CLI_TIMEOUT ? gave_up(seconds, "wait", cluster_arn) : code;
     *ret = mem_strdup(cli_text(json_array_get(json_object_get(answer, "clusterOperationInfoList"), 0),
                                "operationArn"));
-    json_decref(answer);
     return **ret ? CLI_OK : cli_fail(CLI_REFUSED,
                                      "unexpected response from klammd: the cluster has no operations");
 }
@@ -222,7 +213,7 @@ static int newest(struct cli *c, const char *cluster_arn, char **ret)
 int follow_cluster(struct cli *c, const char *cluster_arn)
 {
     OWNED_MEM char *operation = NULL;
-    json_t *o;
+    json_auto_t *o = NULL;
     int code = newest(c, cluster_arn, &operation);
 
     if (!code)
@@ -231,7 +222,6 @@ int follow_cluster(struct cli *c, const char *cluster_arn)
         return code;
     if (failed(o))
         code = end(c, o);
-    json_decref(o);
     return code;
 }
 

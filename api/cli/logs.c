@@ -148,7 +148,7 @@ static void note_page(struct reader *r, const json_t *page)
 static int print_stored(struct reader *r, int64_t last)
 {
     int64_t left = last < 0 ? INT64_MAX : last;
-    json_t *pages = json_array(); /* newest first */
+    json_auto_t *pages = json_array(); /* newest first */
     OWNED_MEM char *token = NULL;
     int code;
 
@@ -173,7 +173,6 @@ static int print_stored(struct reader *r, int64_t last)
     } while (*token && left > 0);
     for (size_t i = json_array_size(pages); !code && i > 0; i--)
         print_events(r, json_array_get(pages, i - 1));
-    json_decref(pages);
     return code;
 }
 

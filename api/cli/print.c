@@ -76,7 +76,7 @@ static void yaml_key(const char *key)
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     static const char *const words[] = { "true", "false", "null", "yes", "no", "on", "off", "y", "n" };
     bool bare = *key && !key[strspn(key, letters)];
-    json_t *name = json_string(key);
+    json_auto_t *name = json_string(key);
 
     for (unsigned i = 0; i < ARRAY_LEN(words); i++)
         bare = bare && strcasecmp(key, words[i]) != 0;
@@ -86,7 +86,6 @@ static void yaml_key(const char *key)
         json_dumpf(name, stdout, JSON_ENCODE_ANY);
     if (!bare)
         putchar(':');
-    json_decref(name);
 }
 
 /* The first member of an item stands on the line of its dash. */

@@ -125,11 +125,11 @@ static int follow(struct cli *c, int64_t seconds)
 {
     int64_t deadline = seconds < 0 ? INT64_MAX : clock_mono_ms() + seconds * 1000;
     struct bar bar;
-    json_t *o = NULL;
+    json_auto_t *o = NULL;
     int code;
 
     bar_init(&bar);
-    code = follow_until(c,  deadline, &bar, &o);
+    code = follow_until(c, deadline, &bar, &o);
     bar_done(&bar);
     if (code == CLI_TIMEOUT)
         return cli_fail(code, "the rebalance is still running after %lld s; run `klamm rebalance %s "
@@ -137,9 +137,7 @@ static int follow(struct cli *c, int64_t seconds)
                         (long long)seconds, c->args->positional[0]);
     if (code)
         return code;
-    code = finish(c, o);
-    json_decref(o);
-    return code;
+    return finish(c, o);
 }
 
 static int body_of(struct cli *c, bool dry, json_t **ret)
@@ -172,16 +170,14 @@ static bool returns_at_once(const struct cli *c)
 static int begin(struct cli *c, bool dry)
 {
     bool status = args_get(c->args, "status") != NULL, cancel = args_get(c->args, "cancel") != NULL;
-    json_t *body = NULL, *answer = NULL;
+    json_auto_t *body = NULL, *answer = NULL;
     int code = status || cancel ? CLI_OK : body_of(c, dry, &body);
 
     if (code)
         return code;
     code = cli_call(c, status ? "GET" : cancel ? "DELETE" : "POST", PATH, body, &answer);
-    json_decref(body);
     if (!code && c->json && returns_at_once(c))
         cli_print_json(answer);
-    json_decref(answer);
     return code;
 }
 
@@ -201,8 +197,8 @@ static int rebalance(struct cli *c)
         rest_client_dry(c->client, false);
         planned = true;
     }
-    code = begin(c,  planned);
-    return code || returns_at_once(c) ? code : follow(c,  seconds);
+    code = begin(c, planned);
+    return code || returns_at_once(c) ? code : follow(c, seconds);
 }
 
 const struct cli_command cli_rebalance_commands[] = {

@@ -105,7 +105,7 @@ static size_t count_verdicts(const json_t *points, const char *verdict)
 static int explain_absence(struct cli *c, const char *name)
 {
     OWNED_MEM char *arn = NULL;
-    json_t *cluster = NULL;
+    json_auto_t *cluster = NULL;
     const json_t *state;
     int code = cli_find_cluster(c, name, &arn);
 
@@ -118,7 +118,6 @@ static int explain_absence(struct cli *c, const char *name)
     if (!code && strcmp(cli_text(state, "code"), "Superseded") == 0)
         code = cli_fail(CLI_NOT_FOUND, "no restore point of '%s' was found. %s", name,
                         cli_text(state, "message"));
-    json_decref(cluster);
     return code;
 }
 
@@ -338,13 +337,12 @@ static int delete_failed_attempt(struct cli *c, const char *arn)
 /* A dry run, so that a restore that will be refused leaves the failed attempt and its logs. */
 static int try_restore(struct cli *c, const char *target, const json_t *request)
 {
-    json_t *plan = NULL;
+    json_auto_t *plan = NULL;
     int code;
 
     rest_client_dry(c->client, true);
     code = cli_call(c, "POST", target, request, &plan);
     rest_client_dry(c->client, false);
-    json_decref(plan);
     return code;
 }
 
@@ -370,7 +368,7 @@ static int request_restore(struct cli *c, json_t *request, int64_t at_ms, const 
     const char *source = c->args->positional[0], *all = POINTS_PATH "?history=true&check=false";
     OWNED_MEM char *target = strstr(source, ".point") ? mem_strdup(all) : rest_query(all, "cluster", source);
     const json_t *point = NULL;
-    json_t *points = NULL;
+    json_auto_t *points = NULL;
     int code = cli_call_pages(c, target, "restorePoints", &points);
 
     if (!code)
@@ -385,13 +383,12 @@ static int request_restore(struct cli *c, json_t *request, int64_t at_ms, const 
                                          : json_string(cli_text(point, "restorePointId")));
         code = post_restore(c, point, request, token, ret);
     }
-    json_decref(points);
     return code;
 }
 
 static int restore_cluster(struct cli *c)
 {
-    json_t *request = NULL, *answer = NULL;
+    json_auto_t *request = NULL, *answer = NULL;
     struct restore_wait wait;
     OWNED_BUF time = { 0 };
     int64_t at_ms;
@@ -408,8 +405,6 @@ static int restore_cluster(struct cli *c)
     }
     if (!code)
         code = follow_restore(c, answer);
-    json_decref(request);
-    json_decref(answer);
     return code;
 }
 

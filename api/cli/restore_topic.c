@@ -34,7 +34,7 @@ static int count_restored(struct cli *c, int64_t partitions_n, struct buf *id, i
     for (int64_t first = 0; first < partitions_n;) {
         OWNED_MEM char *target = mem_printf(CLUSTER "/topics/{3}?firstPartition=%lld", (long long)first);
         struct rest_refusal refusal;
-        json_t *answer = NULL;
+        json_auto_t *answer = NULL;
         err_t e = cli_send(c, "GET", target, NULL, &answer, &refusal);
         const json_t *partitions = json_object_get(answer, "partitions");
         size_t n = json_array_size(partitions);
@@ -45,7 +45,6 @@ static int count_restored(struct cli *c, int64_t partitions_n, struct buf *id, i
             buf_put_text(id, cli_text(answer, "topicId"));
         if (*cli_text(answer, "topicId") && strcmp(buf_text(id), cli_text(answer, "topicId")) != 0)
             e = ERR_NOT_FOUND;
-        json_decref(answer);
         if (e == ERR_NOT_FOUND)
             return CLI_NOT_FOUND;
         if (e && !cli_is_away(e))
@@ -147,7 +146,7 @@ static int wait_for_topic(struct cli *c, int64_t partitions_n, int64_t deadline_
 static void read_events(struct cli *c, int64_t *last, json_t *messages)
 {
     OWNED_MEM char *target = mem_printf(CLUSTER "/events?after=%lld", (long long)*last);
-    json_t *events = NULL;
+    json_auto_t *events = NULL;
 
     (void)cli_call_pages(c, target, "events", &events);
     for (size_t i = 0; i < json_array_size(events); i++) {
@@ -163,14 +162,14 @@ static void read_events(struct cli *c, int64_t *last, json_t *messages)
         if (strcmp(cli_text(e, "type"), "PARTITION_RESTORED") == 0 && !json_object_get(messages, partition))
             json_object_set(messages, partition, json_object_get(e, "message"));
     }
-    json_decref(events);
 }
 
 /* klammd's check does not read tiered objects, so only the brokers know everything that was left out. */
 static void report_unreadable(struct cli *c, json_t *answer)
 {
     size_t partitions_n = (size_t)json_integer_value(json_object_get(answer, "partitionCount"));
-    json_t *messages = json_object(), *found = json_pack("{s:[]}", "warnings"), *message;
+    json_auto_t *messages = json_object(), *found = json_pack("{s:[]}", "warnings");
+    json_t *message;
     json_t *warnings = json_object_get(found, "warnings");
     int64_t deadline_ms = clock_mono_ms() + EVENTS_MS, last = 0;
     const char *partition;
@@ -190,8 +189,6 @@ static void report_unreadable(struct cli *c, json_t *answer)
                                            partitions_n - json_object_size(messages)));
     restore_print_warnings(found);
     json_array_extend(json_object_get(answer, "warnings"), warnings);
-    json_decref(found);
-    json_decref(messages);
 }
 
 static int follow_restore(struct cli *c, json_t *answer, int64_t deadline_ms)
@@ -201,12 +198,12 @@ static int follow_restore(struct cli *c, json_t *answer, int64_t deadline_ms)
 
     restore_print_warnings(answer);
     if (waits) {
-        code = wait_for_topic(c,  json_integer_value(json_object_get(answer, "partitionCount")),
+        code = wait_for_topic(c, json_integer_value(json_object_get(answer, "partitionCount")),
                               deadline_ms);
         json_object_set_new(answer, "status", json_string("ACTIVE"));
     }
     if (!code && waits && args_get(c->args, "partial"))
-        report_unreadable(c,  answer);
+        report_unreadable(c, answer);
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
@@ -217,8 +214,8 @@ static int follow_restore(struct cli *c, json_t *answer, int64_t deadline_ms)
 
 static int restore_topic(struct cli *c)
 {
-    json_t *answer = NULL;
-    json_t *request = json_pack("{s:s, s:s, s:s*, s:b}", "sourceTopicName", c->args->positional[1],
+    json_auto_t *answer = NULL;
+    json_auto_t *request = json_pack("{s:s, s:s, s:s*, s:b}", "sourceTopicName", c->args->positional[1],
                                 "topicName", c->args->positional[2], "restorePointId",
                                 args_get(c->args, "point"), "partial", args_get(c->args, "partial") != NULL);
     OWNED_BUF time = { 0 };
@@ -241,9 +238,7 @@ static int restore_topic(struct cli *c)
         while (restore_should_repeat(&wait, &code));
     }
     if (!code)
-        code = follow_restore(c,  answer, wait.deadline_ms);
-    json_decref(request);
-    json_decref(answer);
+        code = follow_restore(c, answer, wait.deadline_ms);
     return code;
 }
 

@@ -5,6 +5,7 @@
 #include "api/cli/print.h"
 
 #define GROUPS "/klamm/v1/security-groups"
+#define FIREWALL "/klamm/v1/clusters/%s/firewall"
 #define CLIENT_PORTS "9092-9098"
 
 static const struct cli_option rule_options[] = {
@@ -12,12 +13,6 @@ static const struct cli_option rule_options[] = {
     { "ports", "PORTS", "TCP port or range, numbered as on MSK, or all (default: " CLIENT_PORTS ")" },
     { NULL, NULL, NULL },
 };
-
-/* Returns NULL if klammd is older or the caller lacks the permission. */
-static json_t *fetch_firewall(struct cli *c, const char *cluster_arn)
-{
-    return cli_try_get(c, "/klamm/v1/clusters/%s/firewall", cluster_arn);
-}
 
 static void put_list(const json_t *list, struct buf *ret)
 {
@@ -38,7 +33,7 @@ static json_t *summarize_firewall(const json_t *firewall)
 
 json_t *security_group_summarize(struct cli *c, const char *cluster_arn)
 {
-    json_auto_t *firewall = fetch_firewall(c, cluster_arn);
+    json_auto_t *firewall = cli_try_get(c, FIREWALL, cluster_arn);
 
     return firewall ? summarize_firewall(firewall) : json_string("unknown");
 }
@@ -57,10 +52,9 @@ static void warn_if_closed(const json_t *firewall)
 
 void security_group_warn_if_closed(struct cli *c, const char *cluster_arn)
 {
-    json_t *firewall = fetch_firewall(c, cluster_arn);
+    json_auto_t *firewall = cli_try_get(c, FIREWALL, cluster_arn);
 
     warn_if_closed(firewall);
-    json_decref(firewall);
 }
 
 /* One row for each rule, or a single row for a group without rules. */
@@ -86,7 +80,7 @@ static void print_groups(const struct cli *c, const json_t *answer)
         { NULL, NULL },
     };
     const json_t *groups = json_object_get(answer, "securityGroups");
-    json_t *rows;
+    json_auto_t *rows = NULL;
 
     if (c->json) {
         cli_print_json(groups ? groups : answer);
@@ -98,18 +92,16 @@ static void print_groups(const struct cli *c, const json_t *answer)
     for (size_t i = 0; i < json_array_size(groups); i++)
         append_rows(json_array_get(groups, i), rows);
     print_table(columns, rows);
-    json_decref(rows);
 }
 
 /* `body` is taken over. */
 static int call_and_print(struct cli *c, const char *method, const char *target, json_t *body)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int code = cli_call(c, method, target, body, &answer);
 
     if (!code)
         print_groups(c, answer);
-    json_decref(answer);
     json_decref(body);
     return code;
 }

@@ -3,7 +3,6 @@
 
 #include "api/cli/follow.h"
 #include "api/cli/log_delivery.h"
-#include "api/cli/print.h"
 #include "api/rest/members.h"
 #include "common/fs.h"
 
@@ -36,22 +35,14 @@ static int upgrade(struct cli *c)
 /* --`option` on or off as openMonitoring.prometheus.`member` of `body`. */
 static int add_exporter(struct cli *c, const char *option, const char *member, json_t *body)
 {
-    const char *value = args_get(c->args, option);
-    bool on = value && strcmp(value, "on") == 0;
-    json_t *open;
+    json_auto_t *given = json_object();
+    int code = cli_add_switch(c, option, given, "switch");
+    json_auto_t *change = json_pack("{s:{s:{s:{s:O}}}}", "openMonitoring", "prometheus", member,
+                                    "enabledInBroker", cli_at(given, "switch.enabled"));
 
-    if (!value)
-        return CLI_OK;
-    if (!on && strcmp(value, "off") != 0)
-        return cli_fail(CLI_USAGE, "--%s: '%s' must be on or off", option, value);
-    open = json_object_get(body, "openMonitoring");
-    if (!open) {
-        open = json_pack("{s:{}}", "prometheus");
-        json_object_set_new(body, "openMonitoring", open);
-    }
-    json_object_set_new(json_object_get(open, "prometheus"), member,
-                        json_pack("{s:b}", "enabledInBroker", on));
-    return CLI_OK;
+    if (change)
+        json_object_update_recursive(body, change);
+    return code;
 }
 
 static int monitor(struct cli *c)

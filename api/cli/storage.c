@@ -1,6 +1,5 @@
 /* klamm storage; klamm cluster autoscale */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/cli/cli.h"
@@ -66,34 +65,32 @@ static json_t *policy_of(const char *arn, const char *name, int64_t percent)
  */
 static int policy_name(struct cli *c, const char *arn, char **ret)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int code = call(c, "DescribeScalingPolicies", resource(arn), &answer);
     const char *name =
         cli_text(json_array_get(json_object_get(answer, "ScalingPolicies"), 0), "PolicyName");
 
     if (!code)
         *ret = mem_strdup(*name ? name : POLICY);
-    json_decref(answer);
     return code;
 }
 
 static int turn_off(struct cli *c, const char *arn)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int code = call(c, "DeregisterScalableTarget", resource(arn), &answer);
 
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
         printf("storage autoscaling is disabled for %s\n", c->args->positional[0]);
-    json_decref(answer);
     return code;
 }
 
 static int turn_on(struct cli *c, const char *arn, int64_t percent, int64_t max)
 {
     OWNED_MEM char *name = NULL;
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int code = policy_name(c, arn, &name);
 
     if (!code && c->dry)
@@ -109,7 +106,6 @@ static int turn_on(struct cli *c, const char *arn, int64_t percent, int64_t max)
         printf("storage autoscaling is enabled for %s: volumes grow when usage exceeds %lld %%, up to %lld "
                "GiB\n",
                c->args->positional[0], (long long)percent, (long long)max);
-    json_decref(answer);
     return code;
 }
 
@@ -227,14 +223,13 @@ static void print_storage(const json_t *answer, bool is_express)
 
 static int storage(struct cli *c)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int code = cli_call(c, "GET", "/klamm/v1/clusters/{cluster}/storage", NULL, &answer);
 
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
         print_storage(answer, has_express_brokers(c, c->cluster_arn));
-    json_decref(answer);
     return code;
 }
 

@@ -101,7 +101,7 @@ static int show_live(struct cli *c, int64_t limit)
         long long rows = limit ? limit : fit_terminal();
         OWNED_MEM char *target = mem_printf(PATH, rows);
         struct rest_refusal refusal;
-        json_t *answer = NULL;
+        json_auto_t *answer = NULL;
         err_t e = cli_send(c, "GET", target, NULL, &answer, &refusal);
         time_t now = time(NULL);
         char clock[16] = "";
@@ -115,7 +115,6 @@ static int show_live(struct cli *c, int64_t limit)
             printf("No data: %s\n", refusal.why.text);
         else
             print_top(answer);
-        json_decref(answer);
         (void)fflush(stdout);
         (void)poll(NULL, 0, REFRESH_MS);
     }
@@ -124,7 +123,7 @@ static int show_live(struct cli *c, int64_t limit)
 static int show_top(struct cli *c)
 {
     OWNED_MEM char *target = NULL;
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int64_t limit = 0;
     int code;
 
@@ -145,7 +144,6 @@ static int show_top(struct cli *c)
         print_top(answer);
     if (!json_array_size(json_object_get(answer, "brokers")))
         code = cli_fail(CLI_REFUSED, "no broker reported its rates");
-    json_decref(answer);
     return code;
 }
 

@@ -142,7 +142,7 @@ static int follow_verification(struct cli *c, int64_t seconds, json_t **verifica
 
 static int verify_cluster(struct cli *c)
 {
-    json_t *verification = NULL;
+    json_auto_t *verification = NULL;
     int64_t seconds = -1;
     int code;
 
@@ -150,10 +150,9 @@ static int verify_cluster(struct cli *c)
         return CLI_USAGE;
     code = cli_call(c, args_get(c->args, "status") ? "GET" : "POST", PATH, NULL, &verification);
     if (!code && !args_get(c->args, "no-wait"))
-        code = follow_verification(c,  seconds, &verification);
+        code = follow_verification(c, seconds, &verification);
     if (!code)
         code = report_result(c, verification);
-    json_decref(verification);
     return code;
 }
 

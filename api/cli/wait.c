@@ -27,7 +27,7 @@ static int look(struct cli *c, const char *arn, const char *state, struct bar *b
 {
     OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", arn);
     struct rest_refusal refusal;
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     err_t e = cli_send(c, "GET", target, NULL, &answer, &refusal);
     const json_t *cluster;
     const char *seen;
@@ -50,7 +50,6 @@ static int look(struct cli *c, const char *arn, const char *state, struct bar *b
         code = refuse(cluster, bar, seen);
     else
         follow_say_cluster(c, cluster, bar);
-    json_decref(answer);
     return code;
 }
 

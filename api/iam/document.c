@@ -139,7 +139,7 @@ err_t iam_policy_read(const json_t *document, enum iam_policy_kind kind, struct 
 err_t iam_policy_parse(struct str text, enum iam_policy_kind kind, struct iam_policy **ret,
                        struct why *reterr)
 {
-    json_t *document;
+    json_auto_t *document = NULL;
     err_t e;
 
     if (text.n > IAM_POLICY_BYTES_MAX)
@@ -149,7 +149,6 @@ err_t iam_policy_parse(struct str text, enum iam_policy_kind kind, struct iam_po
     document = json_loadb(text.p ? text.p : "", text.n, JSON_REJECT_DUPLICATES, NULL);
     e = document ? iam_policy_read(document, kind, ret, reterr)
                  : why(reterr, ERR_MALFORMED, "Syntax errors in policy.");
-    json_decref(document);
     return e;
 }
 

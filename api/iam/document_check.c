@@ -186,7 +186,7 @@ static err_t check_legacy(const json_t *s, struct why *reterr)
 
 static err_t check_sids(const json_t *d, struct why *reterr)
 {
-    json_t *seen = json_object();
+    json_auto_t *seen = json_object();
     err_t e = ERR_OK;
 
     for (size_t i = 0; !e && i < statements_n(d); i++) {
@@ -203,7 +203,6 @@ static err_t check_sids(const json_t *d, struct why *reterr)
                         "the regular expression [0-9A-Za-z]*");
         (void)json_object_set_new(seen, sid, json_true());
     }
-    json_decref(seen);
     return e;
 }
 

@@ -146,7 +146,7 @@ static json_t *text_of(struct str s)
 static err_t write_session(const struct iam_token *t, struct str secret, struct str region, int64_t now_ms,
                            struct buf *ret)
 {
-    json_t *o;
+    json_auto_t *o = NULL;
     char *text;
 
     if (t->expires_ms <= now_ms || t->expires_ms - now_ms > IAM_SESSION_MS_MAX)
@@ -167,7 +167,6 @@ static err_t write_session(const struct iam_token *t, struct str secret, struct 
     if (t->tags)
         (void)json_object_set(o, "tags", (json_t *)(uintptr_t)t->tags);
     text = json_dumps(o, JSON_COMPACT);
-    json_decref(o);
     if (!text)
         return ERR_INVALID;
     buf_put(ret, text, strlen(text) - 1);

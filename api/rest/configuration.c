@@ -1,7 +1,6 @@
 #include "api/rest/configuration.h"
 
 #include <stdint.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <openssl/evp.h>

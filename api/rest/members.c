@@ -314,3 +314,20 @@ bool members_check(const struct member *table, const json_t *in, struct refusal 
         *r = all;
     return !all.parameter[0];
 }
+
+size_t members_count_characters(const char *text)
+{
+    size_t n = 0;
+
+    for (; text && *text; text++)
+        n += (*text & 0xc0) != 0x80;
+    return n;
+}
+
+bool members_list_has(const json_t *list, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (str_is(str_of(json_string_value(json_array_get(list, i))), text))
+            return true;
+    return false;
+}

@@ -70,4 +70,9 @@ void reasons_add(char text[REASONS_BYTES], const char *sentence);
 bool refuse(struct refusal *reterr, const char *parameter, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* The number of characters in valid UTF-8, which is how the APIs measure lengths. 0 for NULL. */
+size_t members_count_characters(const char *text);
+/* Whether `list`, which may be NULL, has this string. */
+bool members_list_has(const json_t *list, const char *text);
+
 #endif

@@ -34,11 +34,10 @@ json_t *topic_spellings_parse(const char *text, json_error_t *reterr)
         spellings = json_object();
         left = str_of(strchr(text, '{') + 1);
         for (size_t i = 0; i < json_object_size(whole); i++) {
-            json_t *name = cut_value(&left, &spelling);
+            json_auto_t *name = cut_value(&left, &spelling);
 
             json_decref(cut_value(&left, &spelling));
             json_object_set_new(spellings, json_string_value(name), json_stringn(spelling.p, spelling.n));
-            json_decref(name);
         }
     } else if (whole) {
         *reterr = (json_error_t){ .line = 1, .column = 1, .text = "'{' expected" };
@@ -49,20 +48,17 @@ json_t *topic_spellings_parse(const char *text, json_error_t *reterr)
 
 const char *topic_spelling_quote(const char *text, struct arena *a)
 {
-    json_t *string = json_string(text);
+    json_auto_t *string = json_string(text);
     OWNED_MEM char *quoted = json_dumps(string, JSON_ENCODE_ANY);
 
-    json_decref(string);
     return arena_text(a, str_of(quoted));
 }
 
 bool topic_spelling_is_bare(const char *spelling)
 {
-    json_t *value = json_loads(spelling, JSON_DECODE_ANY, NULL);
-    bool bare = json_is_number(value) || json_is_boolean(value);
+    json_auto_t *value = json_loads(spelling, JSON_DECODE_ANY, NULL);
 
-    json_decref(value);
-    return bare;
+    return json_is_number(value) || json_is_boolean(value);
 }
 
 static const char *join_items(const json_t *items, struct arena *a)
@@ -81,7 +77,7 @@ static const char *join_items(const json_t *items, struct arena *a)
 
 const char *topic_spelling_text(const char *spelling, struct arena *a)
 {
-    json_t *value = json_loads(spelling, JSON_DECODE_ANY, NULL);
+    json_auto_t *value = json_loads(spelling, JSON_DECODE_ANY, NULL);
     const char *text = NULL;
 
     if (json_is_string(value))
@@ -90,7 +86,6 @@ const char *topic_spelling_text(const char *spelling, struct arena *a)
         text = arena_text(a, str_of(spelling));
     else if (json_is_array(value))
         text = join_items(value, a);
-    json_decref(value);
     return text;
 }
 

@@ -1,5 +1,6 @@
 /* ACLs of a cluster: klamm's own calls, for MSK has none. docs/reference/klamm-api.md. */
 #include "api/kafka/acl_names.h"
+#include "common/json.h"
 #include "common/net.h"
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/admin_handlers.h"
@@ -118,12 +119,10 @@ static const char *sentence_of(struct call *c, const json_t *acls)
 {
     const json_t *first = json_array_get(acls, 0);
     size_t n = json_array_size(acls);
-    const char *one = arena_printf(c->arena, "%s %s %s on %s %s",
-                                   json_string_value(json_object_get(first, "principal")),
-                                   json_string_value(json_object_get(first, "permission")),
-                                   json_string_value(json_object_get(first, "operation")),
-                                   json_string_value(json_object_get(first, "resourceType")),
-                                   json_string_value(json_object_get(first, "resourceName")));
+    const char *one =
+        arena_printf(c->arena, "%s %s %s on %s %s", json_get_text(first, "principal"),
+                     json_get_text(first, "permission"), json_get_text(first, "operation"),
+                     json_get_text(first, "resourceType"), json_get_text(first, "resourceName"));
 
     return n > 1 ? arena_printf(c->arena, "%s, and %zu more", one, n - 1) : one;
 }

@@ -72,11 +72,11 @@ static void refuse_early_retirement(struct call *c, const struct rotation_status
     const char *subject = json_string_value(json_object_get(first, "subject"));
     const char *reason = json_string_value(json_object_get(first, "reason"));
 
-    call_refuse(c, 409, "ConflictException", "",
-                "The old CA cannot be retired while the rotation is %s. It waits for %s: %s. "
-                "`klamm ca status` lists everything that it waits for.",
-                rotation_state_name(status->state), subject ? subject : "klammd",
-                reason ? reason : "it has not reissued the certificates yet");
+    call_conflict(c, "",
+                  "The old CA cannot be retired while the rotation is %s. It waits for %s: %s. "
+                  "`klamm ca status` lists everything that it waits for.",
+                  rotation_state_name(status->state), subject ? subject : "klammd",
+                  reason ? reason : "it has not reissued the certificates yet");
 }
 
 void rest_klamm_retire_ca(struct call *c)
@@ -94,8 +94,7 @@ void rest_klamm_retire_ca(struct call *c)
         return;
     rotation_describe(fleet_rotation(c->fleet), &status);
     if (status.state == ROTATION_NONE)
-        call_refuse(c, 409, "ConflictException", "",
-                    "No CA rotation is in progress. Start one with `klamm ca rotate`.");
+        call_conflict(c, "", "No CA rotation is in progress. Start one with `klamm ca rotate`.");
     else if (!time && !json_is_true(force) && status.state != ROTATION_OVERLAP)
         refuse_early_retirement(c, &status);
     json_decref(status.waits);

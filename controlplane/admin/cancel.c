@@ -1,7 +1,6 @@
 /* klamm's own call that ends an operation under way (docs/guides/operations.md). MSK has none for it. */
 #include "common/log.h"
 #include "controlplane/admin/admin_handlers.h"
-#include "controlplane/msk/shape.h"
 
 /* Beyond this point what was done cannot be taken back; NULL: it can. */
 static const char *why_not(const struct operation *o)
@@ -25,9 +24,9 @@ void rest_klamm_cancel_operation(struct call *c)
     const char *reason = o ? why_not(o) : NULL;
 
     if (!o) {
-        call_refuse(c, 404, "NotFoundException", "clusterOperationArn",
-                    "The ARN that you supplied doesn't identify an existing cluster operation: %.*s",
-                    STR_ARG(c->parameters[0]));
+        call_not_found(c, "clusterOperationArn",
+                       "The ARN that you supplied doesn't identify an existing cluster operation: %.*s",
+                       STR_ARG(c->parameters[0]));
         return;
     }
     if (reason) {

@@ -23,15 +23,14 @@ void rest_klamm_hand_over_leadership(struct call *c)
         return;
     }
     if (!c->member) {
-        call_refuse(c, 409, "ConflictException", "",
-                    "This klammd runs alone. See docs/guides/high-availability.md to add standbys.");
+        call_conflict(c, "", "This klammd runs alone. See docs/guides/high-availability.md to add standbys.");
         return;
     }
     e = member_hand_over(c->member, json_string_value(to), c->dry, successor, &reason);
     if (e == ERR_NOT_FOUND)
-        call_refuse(c, 404, "NotFoundException", "to", "%s", reason.text);
+        call_not_found(c, "to", "%s", reason.text);
     else if (e)
-        call_refuse(c, 409, "ConflictException", "", "%s", reason.text);
+        call_conflict(c, "", "%s", reason.text);
     else
         c->answer = json_pack("{s:s, s:s}", "from", c->config->etcd.name, "to", successor);
 }

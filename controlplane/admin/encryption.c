@@ -9,7 +9,6 @@
 #include "controlplane/fleet/encryption/status.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/msk/update.h"
-#include "controlplane/reconcile/plan.h"
 
 static json_t *describe_volume(const struct process *p)
 {
@@ -63,7 +62,7 @@ void rest_klamm_describe_encryption(struct call *c)
 /* Each node is named once. */
 static void check_nodes(struct call *c, const struct cluster *cluster)
 {
-    json_t *checked = json_object();
+    json_auto_t *checked = json_object();
     struct why reason;
 
     list_each (node, &cluster->processes) {
@@ -81,7 +80,6 @@ static void check_nodes(struct call *c, const struct cluster *cluster)
             continue;
         json_object_set_new(checked, p->host, json_true());
     }
-    json_decref(checked);
 }
 
 /* A key that the cluster names or uses cannot be replaced: Terraform would recreate the cluster, and a

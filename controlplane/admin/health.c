@@ -146,8 +146,7 @@ void rest_klamm_list_health(struct call *c)
 
     c->answer = json_pack("{s:o}", "clusters", items);
     if (only.p && !store_cluster(c->store, only))
-        call_refuse(c, 404, "NotFoundException", "clusterArn", "There is no such cluster: %.*s",
-                    STR_ARG(only));
+        call_not_found(c, "clusterArn", "There is no such cluster: %.*s", STR_ARG(only));
     if (call_refused(c) || !call_page(c, &page))
         return;
     list_each (node, store_clusters(c->store)) {

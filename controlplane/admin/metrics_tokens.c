@@ -6,6 +6,7 @@
 #include "common/hex.h"
 #include "common/rng.h"
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/call/documents.h"
 
 #define SCHEME "Bearer "
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -20,9 +21,7 @@ static json_t *get_tokens(struct store *s)
 /* Takes `tokens` over. */
 static void put_tokens(struct call *c, json_t *tokens)
 {
-    store_begin(c->store);
-    store_put_document(c->store, DOCUMENT_METRICS_TOKENS, "", json_pack("{s:o}", "tokens", tokens));
-    call_commit(c);
+    document_put_as(c, DOCUMENT_METRICS_TOKENS, "", json_pack("{s:o}", "tokens", tokens));
 }
 
 static void hash_token(const char *token, size_t n, char ret[HEX_BYTES])
@@ -78,7 +77,7 @@ void rest_klamm_create_metrics_token(struct call *c)
         return;
     }
     if (json_object_get(tokens, name))
-        call_refuse(c, 409, "ConflictException", "name", "A metrics token named %s already exists.", name);
+        call_conflict(c, "name", "A metrics token named %s already exists.", name);
     else if (json_object_size(tokens) >= METRICS_TOKENS_MAX)
         call_bad(c, "", "An installation can have at most %d metrics tokens.", METRICS_TOKENS_MAX);
     if (call_refused(c))
@@ -91,9 +90,7 @@ void rest_klamm_create_metrics_token(struct call *c)
     c->answer = describe_token(name, entry);
     if (!c->dry)
         json_object_set_new(c->answer, "token", json_string(token));
-    tokens = tokens ? json_deep_copy(tokens) : json_object();
-    json_object_set_new(tokens, name, entry);
-    put_tokens(c, tokens);
+    put_tokens(c, document_with(tokens, json_pack("{s:o}", name, entry)));
 }
 
 void rest_klamm_list_metrics_tokens(struct call *c)
@@ -110,14 +107,11 @@ void rest_klamm_delete_metrics_token(struct call *c)
 {
     const char *name = arena_printf(c->arena, "%.*s", STR_ARG(c->parameters[0]));
     const json_t *entry = json_object_get(get_tokens(c->store), name);
-    json_t *tokens;
 
     if (!entry) {
-        call_refuse(c, 404, "NotFoundException", "name", "No metrics token is named '%.80s'.", name);
+        call_not_found(c, "name", "No metrics token is named '%.80s'.", name);
         return;
     }
     c->answer = describe_token(name, entry);
-    tokens = json_deep_copy(get_tokens(c->store));
-    json_object_del(tokens, name);
-    put_tokens(c, tokens);
+    put_tokens(c, document_copy_without(get_tokens(c->store), name));
 }

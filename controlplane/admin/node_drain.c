@@ -9,17 +9,17 @@
 static void refuse_during_maintenance(struct call *c, const struct node *n)
 {
     if (node_state_in_maintenance(c->store, n->name))
-        call_refuse(c, 409, "ConflictException", "nodeName",
-                    "Node %s is in maintenance. End the maintenance before you drain the node.", n->name);
+        call_conflict(c, "nodeName",
+                      "Node %s is in maintenance. End the maintenance before you drain the node.", n->name);
     list_each (at, store_clusters(c->store)) {
         const struct cluster *cluster = list_item(at, struct cluster, node);
         const struct process *p = node_state_process_in_maintenance(c->store, cluster);
 
         if (p && !call_refused(c) && node_guard_covers(n->name, cluster))
-            call_refuse(c, 409, "ConflictException", "nodeName",
-                        "Node %s shares cluster %s with node %s, which is in maintenance. End that "
-                        "maintenance first.",
-                        n->name, cluster->name, p->host);
+            call_conflict(c, "nodeName",
+                          "Node %s shares cluster %s with node %s, which is in maintenance. End that "
+                          "maintenance first.",
+                          n->name, cluster->name, p->host);
     }
 }
 
@@ -29,7 +29,7 @@ void rest_klamm_drain_node(struct call *c)
     const json_t *rate = json_object_get(c->body, "rateMiB");
     struct act a = { c->store, c->config, c->now_ms };
     enum node_drain state;
-    json_t *moves = NULL;
+    json_auto_t *moves = NULL;
     struct why reason;
 
     if (!n)
@@ -38,8 +38,8 @@ void rest_klamm_drain_node(struct call *c)
     if (rate && (json_integer_value(rate) < 1 || json_integer_value(rate) > REBALANCE_RATE_MIB_MAX))
         call_bad(c, "rateMiB", "rateMiB: must be an integer from 1 to %d.", REBALANCE_RATE_MIB_MAX);
     if (drain_state_of(c->store, n->name) == DRAIN_CANCELLING)
-        call_refuse(c, 409, "ConflictException", "nodeName",
-                    "The previous drain of node %s is being cancelled. Retry when it has ended.", n->name);
+        call_conflict(c, "nodeName",
+                      "The previous drain of node %s is being cancelled. Retry when it has ended.", n->name);
     if (call_refused(c))
         return;
     state = node_state_get(c->store, n->name).drain;
@@ -49,12 +49,11 @@ void rest_klamm_drain_node(struct call *c)
     }
     refuse_during_maintenance(c, n);
     if (!call_refused(c) && drain_plan(&a, n, &moves, &reason))
-        call_refuse(c, 409, "ConflictException", "nodeName", "%s", reason.text);
+        call_conflict(c, "nodeName", "%s", reason.text);
     if (call_refused(c))
         return;
     store_begin(c->store);
     node_drain_start(&a, n, moves, json_integer_value(rate) << 20);
-    json_decref(moves);
     rest_commit_node(c);
 }
 

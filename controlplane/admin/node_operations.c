@@ -11,8 +11,8 @@ enum { ACCEPTED_MAX = 1000, NAMED_MAX = 20, REASONS_SHOWN_BYTES = 3000 };
 static bool refuse_if_draining(struct call *c, const struct node *n)
 {
     if (node_state_get(c->store, n->name).drain == NODE_DRAIN_RUNNING)
-        call_refuse(c, 409, "ConflictException", "nodeName",
-                    "Node %s is being drained. Wait for the drain to end, or cancel it.", n->name);
+        call_conflict(c, "nodeName", "Node %s is being drained. Wait for the drain to end, or cancel it.",
+                      n->name);
     return call_refused(c);
 }
 
@@ -91,8 +91,7 @@ static bool may_start(struct call *c, const struct node *n, const json_t *accept
     if (is_already_started(c, n, accepted))
         rest_klamm_describe_node(c);
     else if (node_guard_check_start(c->store, n->name, &reason))
-        call_refuse(c, 409, "ConflictException", "nodeName", "Node %s cannot enter maintenance now. %s",
-                    n->name, reason.text);
+        call_conflict(c, "nodeName", "Node %s cannot enter maintenance now. %s", n->name, reason.text);
     return !c->answer && !call_refused(c);
 }
 
@@ -108,10 +107,10 @@ static bool passes_guard(struct call *c, const json_t *results)
     length = (int)(reasons.n < REASONS_SHOWN_BYTES ? reasons.n : REASONS_SHOWN_BYTES);
     while ((text[length] & 0xc0) == 0x80) /* keeps the message valid UTF-8 */
         length--;
-    call_refuse(c, 409, "ConflictException", "nodeName",
-                "Node %s cannot be stopped safely. %.*s To accept the outage of a topic or of a whole "
-                "cluster, use --accept-unavailable CLUSTER/TOPIC or --accept-unavailable CLUSTER.",
-                c->checked_node, length, text);
+    call_conflict(c, "nodeName",
+                  "Node %s cannot be stopped safely. %.*s To accept the outage of a topic or of a whole "
+                  "cluster, use --accept-unavailable CLUSTER/TOPIC or --accept-unavailable CLUSTER.",
+                  c->checked_node, length, text);
     return false;
 }
 

@@ -203,10 +203,9 @@ struct node *rest_find_node(struct call *c, bool may_be_removed)
     struct node *n = store_node(c->store, c->parameters[0]);
 
     if (!n)
-        call_refuse(c, 404, "NotFoundException", "nodeName", "no node is named '%.*s'",
-                    STR_ARG(c->parameters[0]));
+        call_not_found(c, "nodeName", "no node is named '%.*s'", STR_ARG(c->parameters[0]));
     else if (n->removed_ms && !may_be_removed)
-        call_refuse(c, 409, "ConflictException", "nodeName", "Node %s was removed.", n->name);
+        call_conflict(c, "nodeName", "Node %s was removed.", n->name);
     return call_refused(c) ? NULL : n;
 }
 
@@ -399,11 +398,11 @@ void rest_klamm_remove_node(struct call *c)
     }
     e = fleet_remove_node(c->fleet, c->store, c->parameters[0], str_is(lost, "true"), &reason);
     if (e == ERR_NOT_FOUND)
-        call_refuse(c, 404, "NotFoundException", "nodeName", "%s", reason.text);
+        call_not_found(c, "nodeName", "%s", reason.text);
     else if (e == ERR_INVALID)
         call_bad(c, "dataIsLost", "%s", reason.text);
     else if (e)
-        call_refuse(c, 409, "ConflictException", "nodeName", "%s", reason.text);
+        call_conflict(c, "nodeName", "%s", reason.text);
     else
         conclude_removal(c);
 }

@@ -25,17 +25,6 @@ static json_t *shape(struct cluster *c)
     return o;
 }
 
-static bool is_broker_of(struct cluster *c, const json_t *id)
-{
-    list_each(at, &c->processes) {
-        const struct process *p = list_item(at, struct process, node);
-
-        if (p->kind == PROCESS_BROKER && json_is_integer(id) && json_integer_value(id) == p->node_id)
-            return true;
-    }
-    return false;
-}
-
 /* Refuses what is wrong. */
 static void read_options(struct call *c, struct cluster *cluster, struct rebalance_options *ret)
 {
@@ -54,7 +43,8 @@ static void read_options(struct call *c, struct cluster *cluster, struct rebalan
         call_bad(c, "drainBrokerIds", "drainBrokerIds: must be a list of at most %d broker IDs.",
                  REBALANCE_DRAIN_MAX);
     for (size_t i = 0; i < json_array_size(drain) && !call_refused(c); i++)
-        if (!is_broker_of(cluster, json_array_get(drain, i)))
+        if (!json_is_integer(json_array_get(drain, i)) ||
+            !update_has_broker(cluster, json_integer_value(json_array_get(drain, i))))
             call_bad(c, "drainBrokerIds",
                      "drainBrokerIds: the item at index %zu is not the ID of a broker in this cluster.", i);
 }
@@ -71,9 +61,9 @@ void rest_klamm_rebalance(struct call *c)
     if (call_refused(c))
         return;
     if (rebalance_under_way(cluster)) {
-        call_refuse(c, 409, "ConflictException", "clusterArn",
-                    "A rebalance of the cluster is already in progress. Wait for it to finish, or cancel "
-                    "it.");
+        call_conflict(c, "clusterArn",
+                      "A rebalance of the cluster is already in progress. Wait for it to finish, or cancel "
+                      "it.");
         return;
     }
     store_begin(c->store);
@@ -91,7 +81,7 @@ void rest_klamm_describe_rebalance(struct call *c)
     struct cluster *cluster = call_cluster(c);
 
     if (cluster && !cluster->rebalance)
-        call_refuse(c, 404, "NotFoundException", "clusterArn", "The cluster has never been rebalanced.");
+        call_not_found(c, "clusterArn", "The cluster has never been rebalanced.");
     else if (cluster)
         c->answer = shape(cluster);
 }
@@ -103,7 +93,7 @@ void rest_klamm_cancel_rebalance(struct call *c)
     if (!cluster)
         return;
     if (!rebalance_under_way(cluster)) {
-        call_refuse(c, 404, "NotFoundException", "clusterArn", "No rebalance of the cluster is in progress.");
+        call_not_found(c, "clusterArn", "No rebalance of the cluster is in progress.");
         return;
     }
     store_begin(c->store);

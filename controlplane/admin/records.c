@@ -119,8 +119,8 @@ static void finish(struct call *c, const json_t *answer)
 void rest_klamm_read_records(struct call *c)
 {
     json_t *with = json_pack("{s:o}", "topicName",
-                             json_stringn(c->parameters[1].p, c->parameters[1].n)),
-           *place = place_of_query(c);
+                             json_stringn(c->parameters[1].p, c->parameters[1].n));
+    json_auto_t *place = place_of_query(c);
     json_int_t partition = records_query_number(c, "partition", 0, INT32_MAX, -1);
 
     c->dry = false; /* a read is carried out anyway, so it must leave its event */
@@ -138,6 +138,5 @@ void rest_klamm_read_records(struct call *c)
     admin_take_place(c, place, false, with);
     if (json_object_get(with, "offset") && partition < 0)
         call_bad(c, "partition", "partition: is required when offset is specified.");
-    json_decref(place);
     admin_ask(c, ADMIN_READ_RECORDS, with, finish);
 }

@@ -7,6 +7,7 @@
 #include "common/json.h"
 #include "controlplane/admin/restore_request.h"
 #include "controlplane/admin/restore_verdict.h"
+#include "controlplane/call/documents.h"
 #include "controlplane/fleet/act.h"
 #include "controlplane/fleet/objects/claims.h"
 #include "controlplane/fleet/objects/survey.h"
@@ -33,14 +34,8 @@ struct restore {
 
 static void add_source(json_t *sources, const char *uuid)
 {
-    json_t *text = json_string(uuid);
-    bool is_listed = false;
-
-    for (size_t i = 0; i < json_array_size(sources); i++)
-        is_listed |= json_equal(json_array_get(sources, i), text);
-    if (!is_listed)
-        json_array_append(sources, text);
-    json_decref(text);
+    if (!members_list_has(sources, uuid))
+        json_array_append_new(sources, json_string(uuid));
 }
 
 /* `earlier` is a description or a claim. */
@@ -142,7 +137,6 @@ static void complete_cluster(struct call *c, struct cluster *cluster, void *ctx)
 {
     const struct restore *r = ctx;
     struct cluster_spec source;
-    json_t *detail;
 
     cluster_spec_parse(json_object_get(r->source, "spec"), &source);
     if (source.volume_gib > cluster_get_spec(cluster)->volume_gib)
@@ -151,9 +145,7 @@ static void complete_cluster(struct call *c, struct cluster *cluster, void *ctx)
     store_put_cluster(c->store, cluster);
     copy_users(c, cluster, r);
     create_claim(c, cluster, r);
-    detail = json_deep_copy(r->result);
-    json_object_del(detail, "unreadable");
-    store_put_event(c->store, cluster->arn, "RESTORE_STARTED", detail,
+    store_put_event(c->store, cluster->arn, "RESTORE_STARTED", document_copy_without(r->result, "unreadable"),
                     "The cluster is being restored from %s objects of cluster %s, as of %s.",
                     r->is_copy ? "a copy of the" : "the", json_get_text_or_empty(r->source, "name"),
                     json_get_text_or_empty(r->result, "restorePointTime"));
@@ -191,7 +183,7 @@ static const json_t *find_restorable_entry(struct call *c, bool is_copy)
                  "response, at most %d minutes ago.",
                  SURVEY_VALID_MS / 60000);
     else if (survey_check(fleet_objects(c->fleet), c->store, entry, is_copy, &reason))
-        call_refuse(c, 409, "ConflictException", "restorePointId", "%s", reason.text);
+        call_conflict(c, "restorePointId", "%s", reason.text);
     return call_refused(c) ? NULL : entry;
 }
 
@@ -235,13 +227,12 @@ static void add_risks(struct call *c, const struct restore *r)
 static void remove_failed_attempt(struct call *c, const struct restore *r)
 {
     struct str arn = call_query(c, RESTORE_REPLACES, 0);
-    json_t *failed = restore_list_failed(c->store, json_get_text_or_empty(r->entry, "folder"));
+    json_auto_t *failed = restore_list_failed(c->store, json_get_text_or_empty(r->entry, "folder"));
     struct cluster *attempt = NULL;
 
     for (size_t i = 0; arn.p && c->dry && i < json_array_size(failed); i++)
         if (str_is(arn, json_string_value(json_array_get(failed, i))))
             attempt = store_cluster(c->store, arn);
-    json_decref(failed);
     if (arn.p && !attempt)
         call_bad(c, RESTORE_REPLACES, RESTORE_REPLACES ": must be one of the failedRestores, in a dry run.");
     if (!attempt)
@@ -297,10 +288,10 @@ void rest_klamm_restore_cluster(struct call *c)
     r.query = make_query(c, &r);
     r.verdict = restore_require_verdict(c, r.query, json_object_get(r.source, "key"), r.is_partial);
     if (r.is_copy && json_object_get(r.verdict, "restoringTopic"))
-        call_refuse(c, 409, "ConflictException", "restorePointId",
-                    "The topic %s was being restored at that point, and a copy cannot complete it. Use "
-                    "another point, or select the other topics with --topics.",
-                    json_get_text_or_empty(r.verdict, "restoringTopic"));
+        call_conflict(c, "restorePointId",
+                      "The topic %s was being restored at that point, and a copy cannot complete it. Use "
+                      "another point, or select the other topics with --topics.",
+                      json_get_text_or_empty(r.verdict, "restoringTopic"));
     if (!call_refused(c))
         remove_failed_attempt(c, &r);
     if (!call_refused(c))

@@ -5,6 +5,7 @@
 
 #include "common/json.h"
 #include "controlplane/admin/restore_verdict.h"
+#include "controlplane/call/documents.h"
 #include "controlplane/call/later.h"
 #include "controlplane/fleet/objects/survey.h"
 #include "controlplane/objects/points.h"
@@ -29,14 +30,6 @@ static bool is_named(const json_t *source, struct str name)
            str_is(name, json_get_text_or_empty(earlier, "arn"));
 }
 
-static bool is_awaited(const struct listing *l, const json_t *query)
-{
-    for (size_t i = 0; i < json_array_size(l->queries); i++)
-        if (json_equal(json_array_get(l->queries, i), query))
-            return true;
-    return false;
-}
-
 /* A running cluster replaces its newest point while the caller repeats the request, so a repeatable check
  * selects the newest point itself. */
 static json_t *make_query(struct call *c, const struct listing *l, const json_t *entry)
@@ -52,7 +45,7 @@ static json_t *make_query(struct call *c, const struct listing *l, const json_t 
 static const char *describe_verdict(struct call *c, const struct listing *l, const json_t *query, json_t *to)
 {
     const struct verdicts *all = fleet_objects(c->fleet)->verdicts;
-    const json_t *verdict = verdicts_find(all, query, !is_awaited(l, query));
+    const json_t *verdict = verdicts_find(all, query, !document_list_has(l->queries, query));
     const json_t *alternative = json_object_get(verdict, "alternative");
     const json_t *point = json_object_get(verdict, "point");
     bool is_checking = verdicts_is_checking(all, query);
@@ -80,8 +73,8 @@ static const char *describe_verdict(struct call *c, const struct listing *l, con
 
 static json_t *describe_point(struct call *c, const struct listing *l, const json_t *entry)
 {
-    json_t *source = survey_describe_source(c->store, entry), *query = make_query(c, l, entry);
-    json_t *failed = restore_list_failed(c->store, json_get_text_or_empty(entry, "folder"));
+    json_auto_t *source = survey_describe_source(c->store, entry), *query = make_query(c, l, entry);
+    json_auto_t *failed = restore_list_failed(c->store, json_get_text_or_empty(entry, "folder"));
     json_t *earlier = json_object_get(source, "restoredFrom");
     json_t *o = json_pack(
         "{s:s, s:o, s:s, s:s, s:b, s:O*, s:O*, s:O*}", "restorePointId", json_get_text_or_empty(entry, "id"),
@@ -96,9 +89,6 @@ static json_t *describe_point(struct call *c, const struct listing *l, const jso
         survey_check(fleet_objects(c->fleet), c->store, entry, false, &obstacle))
         reason = obstacle.text;
     json_object_update_new(o, json_pack("{s:b, s:s*}", "restorable", !reason, "reason", reason));
-    json_decref(failed);
-    json_decref(query);
-    json_decref(source);
     return o;
 }
 
@@ -131,7 +121,7 @@ static bool needs_check(struct call *c, const struct listing *l, const json_t *e
 
 static void add_entry(struct call *c, struct listing *l, json_t *entry)
 {
-    json_t *source = survey_describe_source(c->store, entry);
+    json_auto_t *source = survey_describe_source(c->store, entry);
 
     if (!l->cluster.p || is_named(source, l->cluster)) {
         json_array_append(l->entries, entry);
@@ -142,7 +132,6 @@ static void add_entry(struct call *c, struct listing *l, json_t *entry)
             json_array_append_new(l->queries, query);
         }
     }
-    json_decref(source);
 }
 
 static void check_entries(void *ctx, const json_t *entries, const char *reason)
@@ -176,11 +165,10 @@ static bool read_switch(struct call *c, const char *name, bool *ret)
 void rest_klamm_list_restore_points(struct call *c)
 {
     struct listing options = { .cluster = call_query(c, "cluster", 0) }, *l;
-    json_t *scratch = json_object();
+    json_auto_t *scratch = json_object();
     bool checks;
 
     (void)restore_add_token(c, scratch); /* only to refuse a bad one before the survey */
-    json_decref(scratch);
     (void)read_switch(c, "history", &options.has_history);
     if (read_switch(c, "check", &checks))
         options.check = checks ? CHECK_ALL : CHECK_NONE;

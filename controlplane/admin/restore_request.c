@@ -64,12 +64,11 @@ static void drop_connectivity(json_t *body, json_t *warnings)
 
 static void name_kms_key(json_t *body)
 {
-    json_t *info = json_pack("{s:{s:{s:O}}}", "encryptionInfo", "encryptionAtRest", "dataVolumeKMSKeyId",
-                             json_object_get(body, SPEC_VOLUME_KMS_KEY));
+    json_auto_t *info = json_pack("{s:{s:{s:O}}}", "encryptionInfo", "encryptionAtRest", "dataVolumeKMSKeyId",
+                                  json_object_get(body, SPEC_VOLUME_KMS_KEY));
 
     if (info)
         json_object_update_recursive(body, info);
-    json_decref(info);
 }
 
 static void apply_overrides(struct call *c, json_t *body)

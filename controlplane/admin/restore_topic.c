@@ -62,10 +62,10 @@ static const json_t *find_claim(struct call *c, const struct cluster *cluster)
     if (!cluster_get_spec(cluster)->is_express)
         call_bad(c, "clusterArn", "Only Express clusters have restore points.");
     else if (claim_get_phase(claim) != FOLDER_ACTIVE)
-        call_refuse(c, 409, "ConflictException", "clusterArn", "The cluster is not running.");
+        call_conflict(c, "clusterArn", "The cluster is not running.");
     else if (json_object_get(claim, "key") &&
              object_keeper_unwrap_key(fleet_objects(c->fleet), json_object_get(claim, "key"), key, &reason))
-        call_refuse(c, 409, "ConflictException", "clusterArn", "%s", reason.text);
+        call_conflict(c, "clusterArn", "%s", reason.text);
     explicit_bzero(key, sizeof(key));
     return call_refused(c) ? NULL : claim;
 }
@@ -120,14 +120,13 @@ static int64_t find_default_retention_ms(struct store *s, const struct cluster *
         int64_t unit_ms;
     } keys[] = { { "log.retention.ms", 1 }, { "log.retention.minutes", MINUTE_MS },
                  { "log.retention.hours", HOUR_MS } };
-    json_t *description = claim_describe(s, cluster, claim);
+    json_auto_t *description = claim_describe(s, cluster, claim);
     OWNED(properties) p = NULL;
     err_t e = properties_parse(
         str_of(json_get_text_or_empty(json_object_get(description, "configuration"), "properties")), &p,
         NULL);
     int64_t n;
 
-    json_decref(description);
     for (size_t i = 0; !e && i < ARRAY_LEN(keys); i++)
         if (properties_get(p, keys[i].name) && config_parse_int64(properties_get(p, keys[i].name), &n))
             return __builtin_mul_overflow(n, keys[i].unit_ms, &n) ? -1 : n;
@@ -165,8 +164,8 @@ static void finish_restore(struct call *c, const json_t *answer)
 
     if (strstr(json_get_text_or_empty(answer, "message"),
                "Unknown topic config name: " RESTORE_FROM_PROPERTY))
-        call_refuse(c, 409, "ConflictException", "clusterArn",
-                    "The cluster is too old to restore a topic. Upgrade its nodes, and restart it.");
+        call_conflict(c, "clusterArn",
+                      "The cluster is too old to restore a topic. Upgrade its nodes, and restart it.");
     else
         rest_finish_topic_change(c, answer);
     if (call_refused(c))
@@ -219,7 +218,7 @@ void rest_klamm_restore_topic(struct call *c)
     const char *source = admin_text(c, c->body, "sourceTopicName", true);
     bool is_partial = restore_read_flag(c, "partial");
     const json_t *claim, *verdict;
-    json_t *query;
+    json_auto_t *query = NULL;
 
     check_members(c);
     (void)admin_text(c, c->body, "topicName", true);
@@ -234,5 +233,4 @@ void rest_klamm_restore_topic(struct call *c)
         call_refused(c) ? NULL : restore_require_verdict(c, query, json_object_get(claim, "key"), is_partial);
     if (verdict)
         create_topic(c, claim, query, verdict);
-    json_decref(query);
 }

@@ -50,10 +50,9 @@ json_t *restore_list_failed(struct store *s, const char *folder)
 
 static const char *format_time_text(struct call *c, const json_t *point)
 {
-    json_t *time = restore_format_time(point);
+    json_auto_t *time = restore_format_time(point);
     const char *text = arena_printf(c->arena, "%s", json_string_value(time));
 
-    json_decref(time);
     return text;
 }
 
@@ -168,11 +167,10 @@ static const json_t *await_verdict(struct call *c, const json_t *query, const js
 
 const json_t *restore_require_verdict(struct call *c, const json_t *query, const json_t *key, bool is_partial)
 {
-    json_t *own = json_deep_copy(query);
+    json_auto_t *own = json_deep_copy(query);
     bool has_token = restore_add_token(c, own);
     const json_t *verdict = call_refused(c) ? NULL : await_verdict(c, own, key);
 
-    json_decref(own);
     if (call_refused(c))
         return NULL;
     if (!verdict)
@@ -183,11 +181,9 @@ const json_t *restore_require_verdict(struct call *c, const json_t *query, const
         call_refuse(c, 503, "ServiceUnavailableException", "", "%s",
                     restore_explain_verdict(c, query, verdict));
     else if (!json_object_get(verdict, "point") || json_object_get(verdict, "lacksTopic"))
-        call_refuse(c, 404, "NotFoundException", "restorePointId", "%s",
-                    restore_explain_verdict(c, query, verdict));
+        call_not_found(c, "restorePointId", "%s", restore_explain_verdict(c, query, verdict));
     else if (json_object_get(verdict, "problem") || (!is_partial && !points_is_complete(verdict)))
-        call_refuse(c, 409, "ConflictException", "restorePointId", "%s",
-                    restore_explain_verdict(c, query, verdict));
+        call_conflict(c, "restorePointId", "%s", restore_explain_verdict(c, query, verdict));
     return call_refused(c) ? NULL : verdict;
 }
 

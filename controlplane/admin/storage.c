@@ -2,9 +2,7 @@
  * CloudWatch. */
 #include "common/clock.h"
 #include "controlplane/admin/admin_handlers.h"
-#include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/capacity/throughput.h"
-#include "controlplane/fleet/grow.h"
 #include "controlplane/fleet/liveness.h"
 #include "controlplane/health/checks.h"
 

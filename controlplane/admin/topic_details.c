@@ -1,13 +1,12 @@
 /* KlammListTopicUsage and KlammDescribeTopic: the sizes, offsets and effective configuration of topics. */
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/records.h"
+#include "controlplane/call/documents.h"
 
 static void copy_answer(struct call *c, const json_t *answer)
 {
-    if (!admin_is_good(c, answer))
-        return;
-    c->answer = json_deep_copy(answer);
-    json_object_del(c->answer, "id");
+    if (admin_is_good(c, answer))
+        c->answer = document_copy_without(answer, "id");
 }
 
 void rest_klamm_list_topic_usage(struct call *c)

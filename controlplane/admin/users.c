@@ -8,6 +8,7 @@
 #include "common/json.h"
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/admin_handlers.h"
+#include "controlplane/call/documents.h"
 #include "controlplane/msk/scram.h"
 
 static json_t *shape(const char *key, const json_t *user)
@@ -138,12 +139,11 @@ void rest_klamm_list_users(struct call *c)
 /* `answer` may be NULL. */
 static void refuse_unknown(struct call *c, const json_t *answer)
 {
-    call_refuse(c, 404, "NotFoundException", "username", "The cluster has no user '%.256s'.%s",
-                arena_text(c->arena, c->parameters[1]),
-                json_get_text(answer, "message")
-                    ? " Users that were created through the Kafka protocol were not "
-                      "checked, because the agents run an older release."
-                    : "");
+    call_not_found(
+        c, "username", "The cluster has no user '%.256s'.%s", arena_text(c->arena, c->parameters[1]),
+        json_get_text(answer, "message") ? " Users that were created through the Kafka protocol were not "
+                                           "checked, because the agents run an older release."
+                                         : "");
 }
 
 /* The arguments for an agent; NULL if no user can have the name in the path. */
@@ -183,7 +183,7 @@ void rest_klamm_describe_user(struct call *c)
 
 static void refuse_secret(struct call *c, const char *key)
 {
-    call_refuse(c, 409, "ConflictException", "username",
+    call_conflict(c, "username",
                 "This user is defined by the secret %s. To change the user, update the secret. To remove "
                 "the user, disassociate the secret from the cluster.", key);
 }
@@ -191,19 +191,16 @@ static void refuse_secret(struct call *c, const char *key)
 static void put(struct call *c, const struct cluster *cluster, const char *name,
                 const char *password)
 {
-    json_t *all = json_deep_copy(scram_associated(c, cluster)),
-           *user = scram_credential_for(c, cluster, scram_own_key(c, name), name, password);
+    const char *key = scram_own_key(c, name);
+    json_t *user = scram_credential_for(c, cluster, key, name, password);
 
     if (!user) {
-        json_decref(all);
         call_refuse(c, 500, "InternalServerErrorException", "",
                     "The SCRAM credential could not be computed.");
         return;
     }
-    all = all ? all : json_object();
-    json_object_set_new(all, scram_own_key(c, name), user);
-    c->answer = shape(scram_own_key(c, name), user);
-    scram_keep(c, cluster, all);
+    c->answer = shape(key, user);
+    scram_keep(c, cluster, document_with(scram_associated(c, cluster), json_pack("{s:o}", key, user)));
     admin_event(c, "USER_SET", json_pack("{s:s}", "username", name), "The password of user %s was set.",
                 name);
     c->handed = cluster;
@@ -294,7 +291,6 @@ void rest_klamm_delete_user(struct call *c)
     struct cluster *cluster = call_cluster(c);
     const char *name = arena_text(c->arena, c->parameters[1]), *key = NULL;
     const json_t *user = cluster ? find(c, cluster, name, &key) : NULL;
-    json_t *all;
 
     c->given = named_user(c);
     if (cluster && !c->given)
@@ -305,9 +301,7 @@ void rest_klamm_delete_user(struct call *c)
         return;
     json_object_set_new(c->given, "own", json_boolean(user));
     if (user) {
-        all = json_deep_copy(scram_associated(c, cluster));
-        json_object_del(all, key);
-        scram_keep(c, cluster, all);
+        scram_keep(c, cluster, document_copy_without(scram_associated(c, cluster), key));
         record_deletion(c);
         c->handed = cluster;
     }

@@ -36,7 +36,7 @@ void rest_klamm_verify_cluster(struct call *c)
         return;
     }
     if (verification_is_running(cluster)) {
-        call_refuse(c, 409, "ConflictException", "clusterArn",
+        call_conflict(c, "clusterArn",
                     "A verification of the cluster is already running. To see its progress, run `klamm "
                     "cluster verify %s --status`.", cluster->name);
         return;
@@ -54,8 +54,7 @@ void rest_klamm_describe_verification(struct call *c)
     const struct cluster *cluster = call_cluster(c);
 
     if (cluster && !cluster->verification)
-        call_refuse(c, 404, "NotFoundException", "clusterArn",
-                    "No verification has been recorded for this cluster.");
+        call_not_found(c, "clusterArn", "No verification has been recorded for this cluster.");
     else if (cluster)
         c->answer = describe_verification(cluster);
 }

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "common/yaml.h"
 #include "controlplane/backup/contents.h"
 #include "controlplane/backup/sealed.h"
 #include "controlplane/config/config.h"
@@ -52,7 +51,7 @@ static void add_about(struct contents *c, const char *config_file, const char *d
                       const struct store_copy *s)
 {
     char host[256] = "";
-    json_t *about;
+    json_auto_t *about = NULL;
     char *text;
 
     (void)gethostname(host, sizeof(host) - 1);
@@ -60,7 +59,6 @@ static void add_about(struct contents *c, const char *config_file, const char *d
                       data_dir, "clusters", (json_int_t)s->clusters, "nodes", (json_int_t)s->nodes);
     text = json_dumps(about, JSON_INDENT(1));
     buf_put_text(&contents_add(c, CONTENTS_ABOUT)->text, text ? text : "{}");
-    json_decref(about);
     mem_free(text);
 }
 

@@ -362,7 +362,7 @@ static void say_age(struct buf *b, int64_t made_ms)
 static char *say(const struct restore *r)
 {
     const struct contents_file *f = contents_find(&r->contents, CONTENTS_ABOUT);
-    json_t *about = f ? json_loadb((const char *)f->text.p, f->text.n, 0, NULL) : NULL;
+    json_auto_t *about = f ? json_loadb((const char *)f->text.p, f->text.n, 0, NULL) : NULL;
     const char *host = json_string_value(json_object_get(about, "host"));
     long long clusters = json_integer_value(json_object_get(about, "clusters"));
     long long nodes = json_integer_value(json_object_get(about, "nodes"));
@@ -403,7 +403,6 @@ static char *say(const struct restore *r)
         config ? config : "klammd.yaml",
         r->o->undo_revocations ? "Other credentials and listeners that you revoked since then work again."
                                : "Other credentials and listeners that you revoked since then stay revoked.");
-    json_decref(about);
     return mem_strdup(buf_text(&b));
 }
 

@@ -43,8 +43,9 @@ static const struct iam_policy *keep(struct read *r, const char *text, enum iam_
 /* A KMS key's policy is of one key alone, as a role's is of one role: its resource says nothing. */
 static const struct iam_policy *keep_strict(struct read *r, const char *text)
 {
-    json_t *document = json_loads(text, 0, NULL), *all = json_object_get(document, "Statement"),
-           *statements = json_is_array(all) ? json_incref(all) : json_pack("[O*]", all), *s;
+    json_auto_t *document = json_loads(text, 0, NULL);
+    json_t *all = json_object_get(document, "Statement"), *s;
+    json_auto_t *statements = json_is_array(all) ? json_incref(all) : json_pack("[O*]", all);
     const struct iam_policy *ret;
     char *without;
     size_t i;
@@ -54,10 +55,8 @@ static const struct iam_policy *keep_strict(struct read *r, const char *text)
         json_object_del(s, "Resource");
         json_object_del(s, "NotResource");
     }
-    json_decref(statements);
     without = json_dumps(document, JSON_COMPACT);
     ret = keep(r, without ? without : "", IAM_TRUST_POLICY);
-    json_decref(document);
     mem_free(without);
     return ret;
 }
@@ -67,7 +66,7 @@ static void read_policies(struct call *c, const struct deed *d, struct read *r)
     const struct caller *who = c->caller;
     const json_t *owner = who->user ? who->user : who->role, *text;
     const char *account = c->config->account_id;
-    json_t *texts = access_policies(c->store, account, owner);
+    json_auto_t *texts = access_policies(c->store, account, owner);
     size_t i;
 
     if (who->administrator)
@@ -75,7 +74,6 @@ static void read_policies(struct call *c, const struct deed *d, struct read *r)
             texts, json_string(access_policy_text(access_managed("AdministratorAccess"))));
     r->all = arena_array(c->arena, json_array_size(texts) + 3, sizeof(struct iam_policy *));
     json_array_foreach(texts, i, text)(void) keep(r, json_string_value(text), IAM_IDENTITY_POLICY);
-    json_decref(texts);
     r->policies.identity = (const struct iam_policy *const *)r->all;
     r->policies.identity_n = r->n;
     r->policies.boundary = keep(r, access_boundary(c->store, account, owner), IAM_IDENTITY_POLICY);

@@ -43,16 +43,12 @@ struct str call_query(struct call *c, const char *name, unsigned n)
     struct str left = c->query;
 
     while (left.n) {
-        const char *end = memchr(left.p, '&', left.n);
-        struct str pair = str_make(left.p, end ? (size_t)(end - left.p) : left.n);
-        const char *equals = pair.n ? memchr(pair.p, '=', pair.n) : NULL;
-        struct str key = str_make(pair.p, equals ? (size_t)(equals - pair.p) : pair.n);
+        struct str encoded = uri_cut(&left, '&'), key = uri_cut(&encoded, '=');
         OWNED_BUF value = { 0 };
 
-        left = end ? str_make(end + 1, left.n - pair.n - 1) : str_make(left.p, 0);
         if (!str_is(key, name) || n--)
             continue;
-        if (equals && uri_decode(str_make(equals + 1, pair.n - key.n - 1), true, &value))
+        if (uri_decode(encoded, true, &value))
             call_bad(c, name, "The query parameter %s contains invalid percent-encoding.", name);
         return arena_str(c->arena, str_make(value.p ? (char *)value.p : "", value.n));
     }
@@ -70,9 +66,9 @@ struct cluster *call_cluster(struct call *c)
                  "One or more of the parameters are not valid: clusterArn '%.*s' is not a cluster ARN.",
                  STR_ARG(c->parameters[0]));
     else
-        call_refuse(c, 404, "NotFoundException", "clusterArn",
-                    "The ARN that you supplied doesn't identify an existing cluster: %.*s",
-                    STR_ARG(c->parameters[0]));
+        call_not_found(c, "clusterArn",
+                       "The ARN that you supplied doesn't identify an existing cluster: %.*s",
+                       STR_ARG(c->parameters[0]));
     return NULL;
 }
 
@@ -166,7 +162,7 @@ bool page_take(struct page *p, const char *key)
 void page_end(struct call *c, const struct page *p)
 {
     if (p->more)
-        json_object_set_new(c->answer, "nextToken", page_token_print(p->last));
+        json_object_set_new(c->answer, p->token ? p->token : "nextToken", page_token_print(p->last));
 }
 
 const char *page_key_newest(struct call *c, unsigned left)

@@ -108,6 +108,8 @@ void call_refuse(struct call *c, int status, const char *type, const char *param
                  const char *format, ...) __attribute__((format(printf, 5, 6)));
 #define call_bad(c, parameter, ...)                                                                \
     call_refuse(c, 400, "BadRequestException", parameter, __VA_ARGS__)
+#define call_not_found(c, ...) call_refuse(c, 404, "NotFoundException", __VA_ARGS__)
+#define call_conflict(c, ...) call_refuse(c, 409, "ConflictException", __VA_ARGS__)
 static inline bool call_refused(const struct call *c)
 {
     return c->error_type != NULL;
@@ -132,6 +134,7 @@ struct page {
     int taken;
     const char *last;    /* key of the last item taken */
     bool more;
+    const char *token;   /* the answer's member for the token; NULL: nextToken */
 };
 /* Refuses a maxResults or nextToken that klammd did not make. */
 bool call_page(struct call *c, struct page *ret);

@@ -1,7 +1,7 @@
 #include "controlplane/call/caller.h"
 
 #include "common/json.h"
-#include "common/log.h"
+#include "controlplane/call/documents.h"
 #include "controlplane/call/sts_session.h"
 #include "controlplane/store/access.h"
 
@@ -14,16 +14,10 @@ bool caller_sealing_key(struct call *c, uint8_t ret[SEAL_KEY_BYTES])
         const struct config *of;
         uint8_t key[SEAL_KEY_BYTES];
     } known;
-    struct why reason;
 
     if (known.of != c->config) {
-        if (seal_key(c->config->data_dir, known.key, &reason)) {
-            log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
-            call_refuse(c, 500, "ServiceFailure", "",
-                        "klammd cannot load the encryption key that protects its stored keys and secrets. "
-                        "See the klammd log for the cause.");
+        if (!document_load_sealing_key(c, "ServiceFailure", known.key))
             return false;
-        }
         known.of = c->config;
     }
     memcpy(ret, known.key, SEAL_KEY_BYTES);
@@ -120,7 +114,5 @@ void caller_seen(struct call *c, const struct sigv4_claim *claim)
 
 void caller_forget(struct call *c, const char *key_id)
 {
-    store_begin(c->store);
-    store_put_document(c->store, DOCUMENT_ACCESS_KEY_USE, key_id, NULL);
-    call_commit(c);
+    document_put_as(c, DOCUMENT_ACCESS_KEY_USE, key_id, NULL);
 }

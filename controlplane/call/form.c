@@ -7,16 +7,6 @@
 
 #define LIST "member"
 
-/* Cuts off what stands before `separator`; all of it when there is none. */
-static struct str cut(struct str *s, char separator)
-{
-    const char *at = s->n ? memchr(s->p, separator, s->n) : NULL;
-    struct str head = str_make(s->p, at ? (size_t)(at - s->p) : s->n);
-
-    *s = at ? str_make(at + 1, s->n - head.n - 1) : str_make(s->p, 0);
-    return head;
-}
-
 static bool is_number(const char *text)
 {
     return *text && !text[strspn(text, "0123456789")];
@@ -28,7 +18,7 @@ static bool is_number(const char *text)
 static err_t put(json_t *o, struct str name, const char *value, unsigned depth_max)
 {
     for (unsigned depth = 0; depth < depth_max; depth++) {
-        struct str part = cut(&name, '.');
+        struct str part = uri_cut(&name, '.');
         json_t *next;
 
         if (!part.n)
@@ -51,7 +41,7 @@ static err_t put(json_t *o, struct str name, const char *value, unsigned depth_m
 
 static err_t put_pair(json_t *o, struct str pair, unsigned depth_max)
 {
-    struct str name = cut(&pair, '=');
+    struct str name = uri_cut(&pair, '=');
     OWNED_BUF plain_name = { 0 };
     OWNED_BUF value = { 0 };
 
@@ -118,7 +108,7 @@ json_t *form_read_limited(struct str form, unsigned pairs_max, unsigned depth_ma
     err_t e = ERR_OK;
 
     for (unsigned n = 0; !e && form.n; n++) {
-        struct str pair = cut(&form, '&');
+        struct str pair = uri_cut(&form, '&');
 
         if (n == pairs_max)
             e = why(reterr, ERR_TOO_LARGE, "The request has more than %u parameters.", pairs_max);
@@ -138,11 +128,9 @@ json_t *form_read_limited(struct str form, unsigned pairs_max, unsigned depth_ma
 
 static bool is_utf8(struct str s)
 {
-    json_t *text = json_stringn(s.p ? s.p : "", s.n);
-    bool good = text != NULL;
+    json_auto_t *text = json_stringn(s.p ? s.p : "", s.n);
 
-    json_decref(text);
-    return good;
+    return text != NULL;
 }
 
 /* Always well-formed: what is not UTF-8 (refusals quote it) becomes character references byte by

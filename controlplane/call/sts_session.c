@@ -2,7 +2,6 @@
 
 #include "common/base64.h"
 #include "controlplane/call/documents.h"
-#include "controlplane/call/service.h"
 #include "controlplane/fleet/security/token_keys.h"
 #include "controlplane/store/access.h"
 #include "controlplane/store/copy.h"

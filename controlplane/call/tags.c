@@ -5,8 +5,7 @@
 #include "common/json.h"
 #include "common/text.h"
 #include "controlplane/call/documents.h"
-
-enum { KEY_BYTES_MAX = 128, VALUE_BYTES_MAX = 256 };
+#include "controlplane/spec/validate.h"
 
 #define refuse_tags(c, rules, type, ...) \
     call_refuse(c, 400, choose_type(rules, (rules)->type), (rules)->member, __VA_ARGS__)
@@ -40,18 +39,12 @@ static void read_tag(struct call *c, const struct tag_rules *rules, const char *
                      json_t *ret)
 {
     bool is_reserved = !rules->allows_reserved && text_has_prefix(key, "aws:");
-    int shown = (int)strnlen(key, KEY_BYTES_MAX);
+    struct refusal refusal;
 
-    while (((unsigned char)key[shown] & 0xc0) == 0x80) /* the message must remain valid UTF-8 */
-        shown--;
     if (is_reserved && rules->reserved_message)
         refuse_tags(c, rules, invalid, "%s", rules->reserved_message);
-    else if (is_reserved || !*key || key[shown])
-        refuse_tags(c, rules, invalid, "%s: key '%.*s' must have 1 to %d characters%s.", rules->member, shown,
-                    key, KEY_BYTES_MAX, rules->allows_reserved ? "" : " and must not begin with aws:");
-    else if (!value || strlen(value) > VALUE_BYTES_MAX)
-        refuse_tags(c, rules, invalid, "%s: the value of '%s' must be a string of at most %d characters.",
-                    rules->member, key, VALUE_BYTES_MAX);
+    else if (!validate_tag(rules->member, key, value, rules->allows_reserved, &refusal))
+        refuse_tags(c, rules, invalid, "%s", refusal.why.text);
     else if (delete_other_spellings(rules, ret, key))
         refuse_tags(c, rules, invalid, "Duplicate tag keys found. Tag keys are case-insensitive.");
     else

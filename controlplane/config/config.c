@@ -562,7 +562,7 @@ err_t config_load(const char *path, struct config **ret, struct why *reterr)
 {
     OWNED(config) c = mem_new(struct config);
     struct why reason;
-    json_t *root = NULL;
+    json_auto_t *root = NULL;
     err_t e = yaml_load(path, &root, reterr);
 
     if (e)
@@ -582,7 +582,6 @@ err_t config_load(const char *path, struct config **ret, struct why *reterr)
         e = etcd_config_read(&c->etcd, json_object_get(root, "etcd"), path, &reason);
     if (!e)
         c->shared_settings = etcd_config_print_shared(root);
-    json_decref(root);
     if (e)
         return why(reterr, e, "%s: %s", path, reason.text);
     *ret = c;

@@ -83,11 +83,10 @@ static void answer_get(struct http_request *r, struct str path, const char *regi
 
 static void sign_in(struct http_request *r, const char *region)
 {
-    json_t *body = json_loadb((const char *)r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
+    json_auto_t *body = json_loadb((const char *)r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
     const char *word = json_string_value(json_object_get(body, "link"));
     json_t *keys = links_take(str_of(word ? word : ""), clock_mono_ms());
 
-    json_decref(body);
     http_answer_header(r, "Cache-Control", "no-store");
     if (keys) {
         json_object_set_new(keys, "region", json_string(region));

@@ -59,7 +59,7 @@ static void examine_process(struct store *s, const struct process *p, json_t *no
 
 void doctor_isolation(struct doctor *d, json_t *notices)
 {
-    json_t *found = json_array(), *merged;
+    json_auto_t *found = json_array(), *merged = NULL;
 
     list_each (node, store_clusters(d->store)) {
         struct cluster *c = list_item(node, struct cluster, node);
@@ -69,6 +69,4 @@ void doctor_isolation(struct doctor *d, json_t *notices)
     }
     merged = findings_sorted(found);
     json_array_extend(notices, merged);
-    json_decref(merged);
-    json_decref(found);
 }

@@ -2,7 +2,6 @@
 
 #include "common/buf.h"
 #include "common/log.h"
-#include "common/rng.h"
 #include "common/uuid.h"
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/aws/ec2/ec2_networks.h"
@@ -121,8 +120,7 @@ static const char *check(struct call *c, const json_t *provisioned, json_t **ret
         update_check_object_store(c, spec.is_express ? "instanceType" : "storageMode");
     rest_check_authorities(c, *ret_spec, NULL);
     if (name && store_cluster_named(c->store, str_of(name)))
-        call_refuse(c, 409, "ConflictException", "clusterName",
-                    "A resource with this name already exists.");
+        call_conflict(c, "clusterName", "A resource with this name already exists.");
     logging_check_destination(c, *ret_spec, NULL);
     encryption_prepare_cluster(c, *ret_spec);
     return call_refused(c) ? NULL : name;

@@ -32,15 +32,9 @@ static struct configuration *find(struct call *c)
         call_bad(c, "arn", "Invalid Configuration ARN. '%.*s' is not the ARN of an MSK configuration.",
                  STR_ARG(c->parameters[0]));
     else if (!k)
-        call_refuse(c, 404, "NotFoundException", "arn",
-                    "The ARN that you supplied doesn't identify an existing configuration: %.*s",
-                    STR_ARG(c->parameters[0]));
+        call_not_found(c, "arn", "The ARN that you supplied doesn't identify an existing configuration: %.*s",
+                       STR_ARG(c->parameters[0]));
     return k;
-}
-
-static void refuse_as(struct call *c, const struct refusal *refusal)
-{
-    call_bad(c, refusal->parameter, "%s", refusal->why.text);
 }
 
 /* serverProperties as text that a configuration may have; the caller frees. NULL: refused. */
@@ -49,13 +43,12 @@ static char *properties_of(struct call *c, const json_t *versions)
     const char *base64 = json_string_value(json_object_get(c->body, "serverProperties"));
     struct refusal refusal = { 0 };
     char *text = base64 ? configuration_text(base64, &refusal) : NULL;
-    json_t *properties = text ? configuration_properties(str_of(text), &refusal) : NULL;
+    json_auto_t *properties = text ? configuration_properties(str_of(text), &refusal) : NULL;
 
     if (base64 && !properties)
-        refuse_as(c, &refusal);
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (text && !configuration_check_removed(str_of(text), versions, &refusal))
-        refuse_as(c, &refusal);
-    json_decref(properties);
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (!call_refused(c))
         return text;
     mem_free(text);
@@ -70,9 +63,9 @@ static char *text_of(struct call *c, const struct member *table, const json_t *v
     struct refusal refusal = { 0 };
 
     if (!members_check(table, c->body, &refusal))
-        refuse_as(c, &refusal);
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (named && !configuration_name(c->body, &refusal))
-        refuse_as(c, &refusal);
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
     return properties_of(c, versions);
 }
 
@@ -114,8 +107,7 @@ void rest_create_configuration(struct call *c)
     if (!text)
         return;
     if (store_configuration_named(c->store, name))
-        call_refuse(c, 409, "ConflictException", "name",
-                    "A resource with this name already exists.");
+        call_conflict(c, "name", "A resource with this name already exists.");
     else if (store_configurations_n(c->store) >= CONFIGURATIONS_MAX)
         call_bad(c, "name",
                  "The account has reached the limit of %d configurations. Delete one, then try again.",
@@ -167,8 +159,7 @@ static const struct configuration_revision *find_revision(struct call *c,
         *text && !*end ? store_configuration_revision(k, number) : NULL;
 
     if (!r)
-        call_refuse(c, 404, "NotFoundException", "revision",
-                    "The configuration has no revision '%.32s'.", text);
+        call_not_found(c, "revision", "The configuration has no revision '%.32s'.", text);
     return r;
 }
 
@@ -320,7 +311,7 @@ static void check_against_cluster(struct call *c, const struct cluster *cluster,
 
 void configuration_check_authorizer(struct call *c, const struct cluster_spec *spec, bool on_network)
 {
-    json_t *properties = wanted_configured(c->store, spec);
+    json_auto_t *properties = wanted_configured(c->store, spec);
     const char *allowed = json_string_value(json_object_get(properties, "allow.everyone.if.no.acl.found"));
 
     if (allowed && strcmp(allowed, "false") == 0 && !spec->security.nodes && !on_network)
@@ -328,17 +319,15 @@ void configuration_check_authorizer(struct call *c, const struct cluster_spec *s
                  "The configuration sets allow.everyone.if.no.acl.found=false, which would have no effect: "
                  "in the loopback network mode, a cluster enforces ACLs only if "
                  "encryptionInTransit.inCluster is true.");
-    json_decref(properties);
 }
 
 void configuration_check_storage_mode(struct call *c, const struct cluster_spec *spec)
 {
-    json_t *properties = wanted_configured(c->store, spec);
+    json_auto_t *properties = wanted_configured(c->store, spec);
     struct refusal refusal;
 
     if (!storage_mode_check_properties(spec, properties, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-    json_decref(properties);
 }
 
 json_t *configuration_wanted(struct call *c, const struct cluster *cluster, const json_t *info)
@@ -362,8 +351,8 @@ json_t *configuration_wanted(struct call *c, const struct cluster *cluster, cons
 void rest_update_cluster_configuration(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
-    json_t *info = cluster ? configuration_wanted(c, cluster, json_object_get(c->body, "configurationInfo"))
-                           : NULL;
+    json_auto_t *info =
+        cluster ? configuration_wanted(c, cluster, json_object_get(c->body, "configurationInfo")) : NULL;
     struct operation *o;
 
     if (info && is_the_same(info, json_object_get(cluster->spec, "configurationInfo")))
@@ -376,5 +365,4 @@ void rest_update_cluster_configuration(struct call *c)
         update_touch(c, o, "restart", NULL, true);
         update_answer(c, cluster, o);
     }
-    json_decref(info);
 }

@@ -33,12 +33,9 @@ static bool opens_more(const json_t *now, const json_t *next)
 
 bool rest_opens_ways(const struct cluster *cluster, const json_t *given)
 {
-    json_t *now = shape_connectivity(cluster), *next = changed(cluster, given);
-    bool ret = opens_more(now, next);
+    json_auto_t *now = shape_connectivity(cluster), *next = changed(cluster, given);
 
-    json_decref(now);
-    json_decref(next);
-    return ret;
+    return opens_more(now, next);
 }
 
 static void restart_brokers(struct call *c, struct cluster *cluster, struct operation *o)
@@ -66,13 +63,11 @@ static void set(struct call *c, struct cluster *cluster, const json_t *given)
 /* Whether what has no ACL is nobody's. */
 static bool is_closed(struct call *c, const struct cluster_spec *spec)
 {
-    json_t *properties = wanted_configured(c->store, spec);
+    json_auto_t *properties = wanted_configured(c->store, spec);
     const char *open =
         json_string_value(json_object_get(properties, "allow.everyone.if.no.acl.found"));
-    bool ret = open && strcasecmp(open, "false") == 0;
 
-    json_decref(properties);
-    return ret;
+    return open && strcasecmp(open, "false") == 0;
 }
 
 void rest_check_public(struct call *c, const json_t *json)
@@ -100,7 +95,7 @@ void rest_check_public(struct call *c, const json_t *json)
 static void check(struct call *c, const struct cluster *cluster, const json_t *given)
 {
     const char *type = cluster_get_spec(cluster)->type_name;
-    json_t *now = shape_connectivity(cluster), *next = changed(cluster, given), *whole;
+    json_auto_t *now = shape_connectivity(cluster), *next = changed(cluster, given), *whole = NULL;
     struct refusal refusal = { 0 };
     struct security_vpc vpc;
 
@@ -113,9 +108,6 @@ static void check(struct call *c, const struct cluster *cluster, const json_t *g
                  "connectivity.", type);
     whole = cluster_spec_copy_with(cluster->spec, SPEC_GROUP ".connectivityInfo", json_incref(next));
     rest_check_public(c, whole);
-    json_decref(whole);
-    json_decref(now);
-    json_decref(next);
 }
 
 /* Terraform says after each creation what the cluster shall be like, so the same is no mistake. */
@@ -123,7 +115,7 @@ void rest_update_connectivity(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
     struct refusal refusal = { 0 };
-    json_t *given = cluster ? validate_connectivity(c->body, &refusal) : NULL;
+    json_auto_t *given = cluster ? validate_connectivity(c->body, &refusal) : NULL;
 
     if (cluster && !given)
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
@@ -131,5 +123,4 @@ void rest_update_connectivity(struct call *c)
         check(c, cluster, given);
     if (!call_refused(c))
         set(c, cluster, given);
-    json_decref(given);
 }

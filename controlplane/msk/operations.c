@@ -18,10 +18,10 @@ static struct operation *find_operation(struct call *c)
     struct operation *o = store_operation(c->store, c->parameters[0]);
 
     if (!o && operations_check_read(c))
-        call_refuse(c, 404, "NotFoundException", "clusterOperationArn",
-                    "The ARN that you supplied doesn't identify an existing cluster operation: "
-                    "%.*s",
-                    STR_ARG(c->parameters[0]));
+        call_not_found(c, "clusterOperationArn",
+                       "The ARN that you supplied doesn't identify an existing cluster operation: "
+                       "%.*s",
+                       STR_ARG(c->parameters[0]));
     return o;
 }
 

@@ -69,8 +69,7 @@ static struct cluster *with_policy(struct call *c)
     struct cluster *cluster = call_cluster(c);
 
     if (cluster && !cluster->policy)
-        call_refuse(c, 404, "NotFoundException", "clusterArn", "The cluster %s has no policy.",
-                    cluster->name);
+        call_not_found(c, "clusterArn", "The cluster %s has no policy.", cluster->name);
     return call_refused(c) ? NULL : cluster;
 }
 

@@ -15,10 +15,7 @@
 
 static bool check_role(struct call *c, const char *arn)
 {
-    const char *slash = strrchr(arn, '/');
-    const json_t *role = slash ? access_find(c->store, "role", slash + 1) : NULL;
-
-    if (role && strcmp(entity_arn(c, &entity_role, role), arn) == 0)
+    if (entity_find_role(c, arn))
         return true;
     call_bad(c, "serviceExecutionRoleArn",
              "serviceExecutionRoleArn: '%s' is not the ARN of an existing IAM role. Create a role that "
@@ -85,8 +82,7 @@ static void check_name_and_quota(struct call *c, const char *name)
     list_each(link, store_replicators(c->store))
         count++;
     if (store_replicator_named(c->store, str_of(name)))
-        call_refuse(c, 409, "ConflictException", "replicatorName",
-                    "A replicator with the name %s already exists.", name);
+        call_conflict(c, "replicatorName", "A replicator with the name %s already exists.", name);
     else if (count >= REPLICATORS_MAX)
         call_bad(c, "", "The installation has reached its limit of %d replicators. Delete one first.",
                  REPLICATORS_MAX);

@@ -1,17 +1,10 @@
 #include "controlplane/msk/replicator_plan.h"
 
+#include "controlplane/call/documents.h"
 #include "controlplane/fleet/foresee_internal.h"
 #include "controlplane/fleet/tasks/plan.h"
 #include "controlplane/fleet/tasks/tasks.h"
 #include "controlplane/store/replicator.h"
-
-static bool contains(const json_t *list, const json_t *value)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_equal(json_array_get(list, i), value))
-            return true;
-    return false;
-}
 
 static void add_losses(struct fleet *f, const struct replicator *r, struct foresight *ret)
 {
@@ -20,7 +13,7 @@ static void add_losses(struct fleet *f, const struct replicator *r, struct fores
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
 
-        if (contains(r->resolutions, json_object_get(problem, "token")))
+        if (document_list_has(r->resolutions, json_object_get(problem, "token")))
             foresee_risk(ret, FORESEE_HIGH, "The loss would be accepted: %s",
                          json_string_value(json_object_get(problem, "message")));
     }

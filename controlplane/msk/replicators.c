@@ -22,8 +22,8 @@ struct replicator *rest_find_replicator(struct call *c)
                  "One or more of the parameters are not valid: replicatorArn '%s' is not a replicator ARN.",
                  arn);
     else if (!r)
-        call_refuse(c, 404, "NotFoundException", "replicatorArn",
-                    "The ARN that you supplied doesn't identify an existing replicator: %s", arn);
+        call_not_found(c, "replicatorArn",
+                       "The ARN that you supplied doesn't identify an existing replicator: %s", arn);
     return r;
 }
 

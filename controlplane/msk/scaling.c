@@ -327,7 +327,7 @@ static void put_scaling_policy(struct call *c)
 void scaling_begin(struct call *c, struct cluster *cluster)
 {
     json_t *target = new_target(c), *policy = new_policy(c, cluster, "storage");
-    json_t *in = json_pack("{s:i}", "TargetValue", SCALING_STANDARD);
+    json_auto_t *in = json_pack("{s:i}", "TargetValue", SCALING_STANDARD);
 
     json_object_update_new(target, json_pack("{s:i, s:i, s:{s:b, s:b, s:b}}", "min", 1, "max",
                                              STORAGE_GIB_MAX, "suspended", "DynamicScalingInSuspended", 0,
@@ -338,7 +338,6 @@ void scaling_begin(struct call *c, struct cluster *cluster)
     json_object_set_new(cluster->scaling, "target", target);
     json_object_set_new(cluster->scaling, "policy", policy);
     store_put_scaling(c->store, cluster);
-    json_decref(in);
 }
 
 static void delete_scaling_policy(struct call *c)

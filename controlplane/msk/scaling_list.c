@@ -32,7 +32,7 @@ static bool begin(struct call *c, const char *answer, struct filter *ret, struct
     *ret = (struct filter){ target_text(c, "ResourceId", false),
                             target_text(c, "ScalableDimension", false), list_of(c, "ResourceIds"),
                             list_of(c, "PolicyNames") };
-    *ret_page = (struct page){ .max = PAGE_ITEMS_MAX };
+    *ret_page = (struct page){ .max = PAGE_ITEMS_MAX, .token = "NextToken" };
     if (max && (!json_is_integer(max) || json_integer_value(max) < 1 ||
                 json_integer_value(max) > PAGE_ITEMS_MAX))
         target_bad(c, "MaxResults: must be an integer from 1 to %d.", PAGE_ITEMS_MAX);
@@ -48,22 +48,9 @@ static bool begin(struct call *c, const char *answer, struct filter *ret, struct
     return !call_refused(c);
 }
 
-static void end(struct call *c, const struct page *p)
-{
-    if (p->more)
-        json_object_set_new(c->answer, "NextToken", page_token_print(p->last));
-}
-
 static bool is_among(const json_t *list, const char *text)
 {
-    bool found = !list;
-
-    for (size_t i = 0; i < json_array_size(list) && !found; i++) {
-        const char *one = json_string_value(json_array_get(list, i));
-
-        found = one && strcmp(one, text) == 0;
-    }
-    return found;
+    return !list || members_list_has(list, text);
 }
 
 static bool fits(const struct filter *f, const struct cluster *cluster)
@@ -109,7 +96,7 @@ void scaling_describe_targets(struct call *c)
             json_array_append_new(json_object_get(c->answer, "ScalableTargets"),
                                   target_item(cluster));
     }
-    end(c, &page);
+    page_end(c, &page);
 }
 
 static json_t *policy_item(const struct cluster *cluster)
@@ -143,7 +130,7 @@ void scaling_describe_policies(struct call *c)
             json_array_append_new(json_object_get(c->answer, "ScalingPolicies"),
                                   policy_item(cluster));
     }
-    end(c, &page);
+    page_end(c, &page);
 }
 
 /* --- activities: the operations that a policy began --- */
@@ -235,5 +222,5 @@ void scaling_describe_activities(struct call *c)
             json_array_append_new(items, activity_item(c, cluster, operation_cursor_read(cursor)));
     }
     if (operations_check_read(c))
-        end(c, &page);
+        page_end(c, &page);
 }

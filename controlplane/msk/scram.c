@@ -10,7 +10,6 @@
 #include "common/json.h"
 #include "common/log.h"
 #include "common/rng.h"
-#include "common/text.h"
 #include "controlplane/aws/secrets/secrets.h"
 #include "controlplane/store/scram_users.h"
 
@@ -127,15 +126,13 @@ void scram_keep(struct call *c, const struct cluster *cluster, json_t *all)
 /* Returns why the secret defines no user, or NULL after adding it to `all`. */
 static const char *add_entry(struct call *c, const struct cluster *cluster, const char *arn, json_t *all)
 {
-    json_t *owners = scram_name_owners(all), *entry = scram_examine_secret(c, cluster, arn, owners);
+    json_auto_t *owners = scram_name_owners(all), *entry = scram_examine_secret(c, cluster, arn, owners);
     const char *problem = json_get_text(entry, "problem");
 
     if (problem)
         problem = arena_printf(c->arena, "%s", problem);
     else
         json_object_set(all, arn, entry);
-    json_decref(entry);
-    json_decref(owners);
     return problem;
 }
 
@@ -255,21 +252,16 @@ void rest_disassociate_scram_secrets(struct call *c)
 void rest_list_scram_secrets(struct call *c)
 {
     const struct cluster *cluster = call_cluster(c);
-    json_t *all = cluster ? (json_t *)(uintptr_t)scram_associated(c, cluster) : NULL,
-           *items = json_array(), *user;
-    const char **arns = arena_alloc(c->arena, (json_object_size(all) + 1) * sizeof(*arns)), *arn;
+    size_t n;
+    const char **arns = document_list_keys(c, cluster ? scram_associated(c, cluster) : NULL, "", &n);
+    json_t *items = json_array();
     struct page page;
-    size_t n = 0;
 
     c->answer = json_pack("{s:o}", "secretArnList", items);
     if (!cluster || !call_page(c, &page))
         return;
-    json_object_foreach (all, arn, user)
-        if (!scram_is_own(arn))
-            arns[n++] = arn;
-    qsort(arns, n, sizeof(*arns), text_compare);
     for (size_t i = 0; i < n; i++)
-        if (page_take(&page, arns[i]))
+        if (!scram_is_own(arns[i]) && page_take(&page, arns[i]))
             json_array_append_new(items, json_string(arns[i]));
     page_end(c, &page);
 }

@@ -62,10 +62,9 @@ json_t *scram_examine_secret(struct call *c, const struct cluster *cluster, cons
         /* Terraform may associate a secret before it has stored the value. */
         entry = json_pack("{s:s}", "versionId", "");
     } else if (secret_read(c, arn, &plain, &version)) {
-        json_t *value = json_loadb((const char *)plain.p, plain.n, 0, NULL);
+        json_auto_t *value = json_loadb((const char *)plain.p, plain.n, 0, NULL);
 
         entry = entry_from_value(c, cluster, arn, value, owners);
-        json_decref(value);
         OPENSSL_cleanse(plain.p, plain.n);
     }
     /* This failure may pass. Without a source, the entry is examined again after the next change. */
@@ -140,13 +139,12 @@ static void put_events(struct store *s, const struct cluster *cluster, json_t *e
 static void follow_cluster(struct call *c, const struct cluster *cluster, bool upgrading)
 {
     json_t *stored = scram_users_stored(c->store, cluster), *entries = json_deep_copy(stored), *old;
-    json_t *owners = scram_name_owners(stored);
+    json_auto_t *owners = scram_name_owners(stored);
     const char *key;
 
     json_object_foreach (stored, key, old)
         if (!is_up_to_date(c, key, old))
             json_object_set_new(entries, key, next_entry(c, cluster, key, old, owners, upgrading));
-    json_decref(owners);
     if (!entries || !scram_seal(c, cluster, entries) || json_equal(entries, stored)) {
         json_decref(entries);
         return;

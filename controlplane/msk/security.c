@@ -4,7 +4,6 @@
  * wanted is closed when all brokers have the new ones, without a restart
  * (controlplane/fleet/network/listeners.h). */
 #include "api/rest/security.h"
-#include "controlplane/call/documents.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
@@ -31,10 +30,9 @@ static json_t *both(const json_t *spec, bool with_null)
 
 static void refuse_same(struct call *c, const json_t *spec)
 {
-    json_t *now = both(spec, false);
+    json_auto_t *now = both(spec, false);
     OWNED_MEM char *text = json_dumps(now, JSON_COMPACT);
 
-    json_decref(now);
     call_bad(c, "clientAuthentication",
              "The request does not include any updates to the security setting of the cluster. Verify the "
              "request, then try again. The current settings are %s.",
@@ -55,14 +53,6 @@ static void check_plaintext_stays(struct call *c, const struct cluster_spec *spe
             "cannot be turned off: use TLS_PLAINTEXT instead of TLS.");
 }
 
-static bool has_text(const json_t *list, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(json_string_value(json_array_get(list, i)), text) == 0)
-            return true;
-    return false;
-}
-
 void rest_check_authorities(struct call *c, const json_t *spec, const json_t *old)
 {
     struct security s, before;
@@ -73,7 +63,7 @@ void rest_check_authorities(struct call *c, const json_t *spec, const json_t *ol
         const char *arn = json_string_value(json_array_get(s.authorities, i));
         const json_t *authority = store_document(c->store, DOCUMENT_AUTHORITY, arn);
 
-        if (has_text(before.authorities, arn))
+        if (members_list_has(before.authorities, arn))
             continue;
         if (!authority)
             call_bad(c, "certificateAuthorityArnList",
@@ -126,7 +116,7 @@ void rest_update_security(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
     struct refusal refusal = { 0 };
-    json_t *wanted, *now;
+    json_auto_t *wanted = NULL, *now = NULL;
 
     if (!cluster)
         return;
@@ -144,6 +134,4 @@ void rest_update_security(struct call *c)
         rest_check_authorities(c, wanted, cluster->spec);
     if (!call_refused(c))
         set(c, cluster, wanted);
-    json_decref(now);
-    json_decref(wanted);
 }

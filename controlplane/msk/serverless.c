@@ -17,7 +17,7 @@ static void refuse_all(struct call *c, const struct refusal *r)
 static void check_authentication(struct call *c, const json_t *in)
 {
     struct refusal refusal = { 0 };
-    json_t *given = members_take(members_serverless, in, &refusal);
+    json_auto_t *given = members_take(members_serverless, in, &refusal);
     const json_t *sasl = json_object_get(json_object_get(given, "clientAuthentication"), "sasl");
 
     refuse_all(c, &refusal);
@@ -25,7 +25,6 @@ static void check_authentication(struct call *c, const json_t *in)
         call_bad(c, "clientAuthentication",
                  "clientAuthentication: a serverless cluster supports only IAM authentication, so iam must "
                  "be enabled.");
-    json_decref(given);
 }
 
 /* One of vpcConfigs, with the security group that it has when it names none. */

@@ -12,7 +12,6 @@
 #include "controlplane/reconcile/resize.h"
 #include "controlplane/scaling/storage.h"
 #include "controlplane/spec/storage_mode.h"
-#include "controlplane/spec/validate.h"
 #include "controlplane/spec/validate_throughput.h"
 #include "controlplane/store/elastic.h"
 
@@ -158,7 +157,7 @@ void rest_update_broker_storage(struct call *c)
     const json_t *infos = json_object_get(c->body, "targetBrokerEBSVolumeInfo");
     struct refusal refusal = { 0 };
     const char *id;
-    json_t *info;
+    json_auto_t *info = NULL;
 
     if (!cluster || !check_has_ebs(c, cluster))
         return;
@@ -176,7 +175,6 @@ void rest_update_broker_storage(struct call *c)
                  "kafkaBrokerNodeId: '%.32s' must be All, because all broker volumes are expanded together.",
                  id ? id : "");
     set_storage(c, cluster, info);
-    json_decref(info);
 }
 
 /* Clients of MSK repeat the current volume settings next to a new storage mode. */
@@ -223,7 +221,7 @@ void rest_update_storage(struct call *c)
     struct cluster *cluster = update_cluster(c, true);
     struct refusal refusal = { 0 };
     const char *mode;
-    json_t *in;
+    json_auto_t *in = NULL;
 
     if (!cluster || !check_has_ebs(c, cluster))
         return;
@@ -243,7 +241,6 @@ void rest_update_storage(struct call *c)
         call_bad(c, "storageMode",
                  "The request does not include any updates to the EBS volumes of the cluster. Verify the "
                  "request, then try again. storageMode: the cluster already uses %s.", mode);
-    json_decref(in);
 }
 
 static bool check_count(struct call *c, const struct cluster *cluster, const json_t *wanted)

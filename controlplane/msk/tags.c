@@ -17,9 +17,9 @@ static const json_t *tags_of(struct call *c)
     if (replicator)
         return replicator->tags;
     if (!cluster && !connection)
-        call_refuse(c, 404, "NotFoundException", "resourceArn",
-                    "The ARN that you supplied doesn't identify an existing resource: %.*s",
-                    STR_ARG(c->parameters[0]));
+        call_not_found(c, "resourceArn",
+                       "The ARN that you supplied doesn't identify an existing resource: %.*s",
+                       STR_ARG(c->parameters[0]));
     return cluster ? cluster->tags : json_object_get(connection, "tags");
 }
 
@@ -49,8 +49,7 @@ static void set_tags(struct call *c, json_t *tags)
         return;
     }
     store_begin(c->store);
-    json_decref(cluster->tags);
-    cluster->tags = tags;
+    store_set_json(&cluster->tags, tags);
     store_put_cluster(c->store, cluster);
     call_commit(c);
 }

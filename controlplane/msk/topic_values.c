@@ -89,7 +89,7 @@ void topic_values_keep(struct store *s, const char *arn_prefix, const char *topi
 {
     OWNED_MEM char *arn = mem_printf("%s%s", arn_prefix, topic);
     const json_t *before = find_document(s, arn);
-    json_t *bare = copy_member(replace ? NULL : before, "bare");
+    json_auto_t *bare = copy_member(replace ? NULL : before, "bare");
     json_t *kept = copy_member(replace ? NULL : before, "spellings"), *spelling;
     const char *name;
 
@@ -108,7 +108,6 @@ void topic_values_keep(struct store *s, const char *arn_prefix, const char *topi
     } else if (before) {
         store_put_document(s, DOCUMENT_TOPIC_VALUES, arn, NULL);
     }
-    json_decref(bare);
     json_decref(kept);
 }
 

@@ -8,6 +8,7 @@
 #include "api/rest/restore.h"
 #include "api/rest/topic_spelling.h"
 #include "common/properties.h"
+#include "common/text.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/topic_values.h"
 #include "controlplane/store/event.h"
@@ -32,8 +33,7 @@ static const struct {
 static void refuse_read(struct call *c, const char *error, const char *message)
 {
     if (strcmp(error, "UNKNOWN_TOPIC_OR_PARTITION") == 0)
-        call_refuse(c, 404, "NotFoundException", "topicName",
-                    "The topic doesn't exist in the cluster.");
+        call_not_found(c, "topicName", "The topic doesn't exist in the cluster.");
     else if (strcmp(error, "INVALID_TOPIC_EXCEPTION") == 0)
         call_bad(c, "topicName", "%s", message);
     else
@@ -381,9 +381,7 @@ static void finish_describe(struct call *c, const json_t *answer)
  * agent, which no AWS SDK does. */
 static bool accepts_arrays(const struct call *c)
 {
-    static const char go[] = "Go-http-client/";
-
-    return !c->user_agent || strncmp(c->user_agent, go, sizeof(go) - 1) != 0;
+    return !c->user_agent || !text_has_prefix(c->user_agent, "Go-http-client/");
 }
 
 void rest_describe_topic(struct call *c)

@@ -105,7 +105,7 @@ void update_answer(struct call *c, struct cluster *cluster, struct operation *o)
     fleet_wake(c->fleet);
 }
 
-static bool has_broker(struct cluster *cluster, long id)
+bool update_has_broker(struct cluster *cluster, long id)
 {
     list_each(node, &cluster->processes) {
         const struct process *p = list_item(node, struct process, node);
@@ -131,7 +131,7 @@ static json_t *broker_ids(struct call *c, struct cluster *cluster)
         char *end = NULL;
         long id = text ? strtol(text, &end, 10) : 0;
 
-        if (!text || !*text || *end || !has_broker(cluster, id))
+        if (!text || !*text || *end || !update_has_broker(cluster, id))
             call_bad(c, "brokerIds", "brokerIds: '%.32s' is not the ID of a broker in this cluster.",
                      text ? text : "");
         for (size_t k = 0; k < i; k++)

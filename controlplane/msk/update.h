@@ -39,4 +39,6 @@ void rest_check_authorities(struct call *c, const json_t *spec, const json_t *ol
 /* A new operation of a cluster, stored in the open transaction. */
 struct operation *rest_new_operation(struct call *c, const struct cluster *cluster, const char *type);
 
+bool update_has_broker(struct cluster *cluster, long id);
+
 #endif

@@ -3,7 +3,6 @@
 #include "controlplane/msk/configurations.h"
 #include "controlplane/msk/msk_handlers.h"
 #include "controlplane/msk/update.h"
-#include "controlplane/reconcile/plan.h"
 
 void rest_list_kafka_versions(struct call *c)
 {
@@ -56,12 +55,11 @@ static void refuse_target(struct call *c, const char *target, const char *now)
 {
     bool needs_migration = kafka_version_is_zookeeper(now) && kafka_version_release(target) &&
                            !kafka_version_is_zookeeper(target);
-    json_t *targets = list_targets(now);
+    json_auto_t *targets = list_targets(now);
     OWNED_BUF all = { 0 };
 
     for (size_t i = 0; i < json_array_size(targets); i++)
         buf_printf(&all, "%s%s", i ? ", " : "", json_string_value(json_array_get(targets, i)));
-    json_decref(targets);
     call_bad(c, "targetKafkaVersion",
              "Unsupported KafkaVersion [%.64s]. Valid values: [%s]. The cluster runs %s and can only be "
              "upgraded to a newer version.%s", target, buf_text(&all), now,
@@ -98,7 +96,7 @@ void rest_update_kafka_version(struct call *c)
     struct cluster *cluster = update_cluster(c, true);
     const char *target = json_string_value(json_object_get(c->body, "targetKafkaVersion"));
     const json_t *info = json_object_get(c->body, "configurationInfo");
-    json_t *configuration = NULL;
+    json_auto_t *configuration = NULL;
 
     if (!cluster)
         return;
@@ -107,5 +105,4 @@ void rest_update_kafka_version(struct call *c)
         configuration = configuration_wanted(c, cluster, info);
     if (!call_refused(c) && update_partitions_fit(c, cluster, NULL, "targetKafkaVersion"))
         upgrade(c, cluster, target, configuration);
-    json_decref(configuration);
 }

@@ -23,7 +23,7 @@ static const char *state_of(struct call *c, const json_t *connection)
         store_cluster(c->store, str_of(json_get_text(connection, "clusterArn")));
     enum listeners_outer way;
 
-    if (json_is_true(json_object_get(connection, "rejected")))
+    if (json_get_bool(connection, "rejected"))
         return "REJECTED";
     return cluster && cluster->state != CLUSTER_DELETING &&
                    admission_lets_in(cluster, connection, &way) &&
@@ -35,12 +35,9 @@ static const char *state_of(struct call *c, const json_t *connection)
 /* What all answers tell of it. */
 static json_t *told(struct call *c, const char *arn, const json_t *connection)
 {
-    json_t *o =
-        json_pack("{s:s, s:s, s:O, s:o}", "vpcConnectionArn", arn, "state", state_of(c, connection),
-                  "authentication", json_object_get(connection, "authentication"), "creationTime",
-                  json_time(json_integer_value(json_object_get(connection, "createdMs"))));
-
-    return o;
+    return json_pack("{s:s, s:s, s:O, s:o}", "vpcConnectionArn", arn, "state", state_of(c, connection),
+                     "authentication", json_object_get(connection, "authentication"), "creationTime",
+                     json_time(json_get_int(connection, "createdMs")));
 }
 
 static json_t *told_to_client(struct call *c, const char *arn, const json_t *connection)
@@ -125,22 +122,18 @@ void rest_create_vpc_connection(struct call *c)
 {
     struct refusal refusal = { 0 }, of_tags = { 0 };
     struct cluster *cluster = target(c);
-    json_t *tags = validate_tags(json_object_get(c->body, "tags"), &of_tags), *connection;
+    json_auto_t *tags = validate_tags(json_object_get(c->body, "tags"), &of_tags), *connection = NULL;
 
     if (!members_check(members_vpc_connection, c->body, &refusal))
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
     if (!tags)
         call_bad(c, of_tags.parameter, "%s", of_tags.why.text);
-    if (call_refused(c)) {
-        json_decref(tags);
-        return;
-    }
-    connection = new_connection(c, cluster, tags);
-    check(c, cluster, connection);
     if (call_refused(c))
-        json_decref(connection);
-    else
-        keep_new(c, cluster, connection);
+        return;
+    connection = new_connection(c, cluster, json_incref(tags));
+    check(c, cluster, connection);
+    if (!call_refused(c))
+        keep_new(c, cluster, json_incref(connection));
 }
 
 /* --- one --- */
@@ -153,9 +146,9 @@ static const json_t *named(struct call *c, const char **ret_arn)
     *ret_arn = arena_text(c->arena, c->parameters[0]);
     found = vpc_connection_find(c, *ret_arn);
     if (!found)
-        call_refuse(c, 404, "NotFoundException", "arn",
-                    "The ARN that you supplied doesn't identify an existing VPC connection: %.200s",
-                    *ret_arn);
+        call_not_found(c, "arn",
+                       "The ARN that you supplied doesn't identify an existing VPC connection: %.200s",
+                       *ret_arn);
     return found;
 }
 

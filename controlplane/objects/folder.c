@@ -32,7 +32,7 @@ static bool find_description(void *arg, struct str name, int64_t bytes)
 static err_t parse_description(const char *key, const char *text, size_t n, json_t **ret, struct why *reterr)
 {
     json_t *o = json_loadb(text, n, 0, NULL);
-    json_int_t version = json_integer_value(json_object_get(o, "version"));
+    json_int_t version = json_get_int(o, "version");
 
     if (version == FOLDER_DESCRIPTION_VERSION && folder_is_name(json_get_text_or_empty(o, "owner"))) {
         *ret = o;
@@ -69,8 +69,7 @@ err_t folder_read_description(struct object_store *s, const char *folder, json_t
 static err_t check_owner(const json_t *stored, const json_t *claim, struct why *reterr)
 {
     if (!stored || json_equal(json_object_get(stored, "owner"), json_object_get(claim, "owner")) ||
-        json_integer_value(json_object_get(stored, "epoch")) <
-            json_integer_value(json_object_get(claim, "epoch")))
+        json_get_int(stored, "epoch") < json_get_int(claim, "epoch"))
         return ERR_OK;
     return why(reterr, ERR_CONFLICT, "%s", json_get_text_or_empty(stored, "arn"));
 }
@@ -80,14 +79,13 @@ err_t folder_write_description(struct object_store *s, const char *folder, const
 {
     OWNED_MEM char *key = mem_printf(FOLDER_ROOT "%s/" DESCRIPTION, folder);
     OWNED_MEM char *text = json_dumps(description, JSON_COMPACT | JSON_SORT_KEYS);
-    json_t *stored = NULL;
+    json_auto_t *stored = NULL;
     err_t e = folder_read_description(s, folder, &stored, reterr);
 
     if (!e || e == ERR_NOT_FOUND || e == ERR_CORRUPT)
         e = check_owner(stored, description, reterr);
     if (!e && !json_equal(stored, description))
         e = object_put_bytes(s, key, slice_make(text, strlen(text)), reterr);
-    json_decref(stored);
     return e;
 }
 
@@ -139,12 +137,11 @@ err_t folder_purge(struct object_store *s, const char *folder, const json_t *cla
 {
     OWNED_MEM char *description = mem_printf(FOLDER_ROOT "%s/" DESCRIPTION, folder);
     struct purge p = { .store = s, .spared = description, .path = FOLDER_ROOT };
-    json_t *stored = NULL;
+    json_auto_t *stored = NULL;
     err_t e = folder_read_description(s, folder, &stored, reterr);
 
     if (!e || e == ERR_NOT_FOUND)
         e = check_owner(stored, claim, reterr);
-    json_decref(stored);
     if (e)
         return e;
     (void)purge_child(&p, str_of(folder), -1);

@@ -71,7 +71,7 @@ err_t points_list(struct object_store *s, const char *folder, json_t *to, struct
     err_t e = list_store_ids(h.place.store, &ids, reterr);
 
     for (size_t at = 0; !e && at < ids.n; at += sizeof(struct uuid)) {
-        json_t *points = json_array();
+        json_auto_t *points = json_array();
 
         memcpy(&h.place.store_id, ids.p + at, sizeof(struct uuid));
         e = load_history(&h, reterr);
@@ -79,7 +79,6 @@ err_t points_list(struct object_store *s, const char *folder, json_t *to, struct
             json_array_append_new(points, describe_point(&h, i));
         if (h.points_n)
             json_array_append(to, points);
-        json_decref(points);
     }
     release_history(&h);
     return e;
@@ -90,22 +89,21 @@ static err_t open_history(struct object_store *s, const json_t *query, const uin
                           struct history *ret, struct why *reterr)
 {
     const char *id = json_get_text_or_empty(query, "storeId");
-    json_t *all = json_array();
+    json_auto_t *all = json_array();
     err_t e = *id ? ERR_OK : points_list(s, json_get_text_or_empty(query, "folder"), all, reterr);
     json_int_t newest_ms = -1;
 
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *point = json_array_get(json_array_get(all, i), 0);
 
-        if (json_integer_value(json_object_get(point, "timeMs")) > newest_ms) {
-            newest_ms = json_integer_value(json_object_get(point, "timeMs"));
+        if (json_get_int(point, "timeMs") > newest_ms) {
+            newest_ms = json_get_int(point, "timeMs");
             id = json_get_text_or_empty(point, "storeId");
         }
     }
     *ret = (struct history){ .place = { open_folder(s, json_get_text_or_empty(query, "folder")), key } };
     if (!e && uuid_parse(str_of(id), &ret->place.store_id))
         e = load_history(ret, reterr);
-    json_decref(all);
     return e;
 }
 
@@ -139,8 +137,7 @@ static const char *explain_no_match(const json_t *query)
 
 static struct point_scope read_scope(const json_t *query)
 {
-    return (struct point_scope){ json_string_value(json_object_get(query, "topics")),
-                                 json_is_true(json_object_get(query, "isSingleTopic")) };
+    return (struct point_scope){ json_get_text(query, "topics"), json_get_bool(query, "isSingleTopic") };
 }
 
 /* --- checks --- */
@@ -294,14 +291,14 @@ static err_t check_point(const struct history *h, size_t index, const struct poi
 
 bool points_is_complete(const json_t *verdict)
 {
-    return json_object_get(verdict, "gapCount") &&
-           !json_integer_value(json_object_get(verdict, "gapCount")) && !json_object_get(verdict, "problem");
+    return json_object_get(verdict, "gapCount") && !json_get_int(verdict, "gapCount") &&
+           !json_object_get(verdict, "problem");
 }
 
 static err_t find_alternative(const struct history *h, size_t index, const struct point_scope *scope,
                               struct map *verified, json_t *verdict, struct why *reterr)
 {
-    json_t *other = NULL;
+    json_auto_t *other = NULL;
     err_t e = ERR_OK;
 
     while (!e && !points_is_complete(other) && ++index < h->points_n)
@@ -310,7 +307,6 @@ static err_t find_alternative(const struct history *h, size_t index, const struc
         json_object_set(json_object_get(other, "point"), "topicCount", json_object_get(other, "topicCount"));
         json_object_set(verdict, "alternative", json_object_get(other, "point"));
     }
-    json_decref(other);
     return e;
 }
 
@@ -364,7 +360,7 @@ static const char *find_other_id(const struct point_reader *r, const char *topic
 
 static err_t find_namesake(const struct history *h, const char *topics, json_t **ret, struct why *reterr)
 {
-    json_t *ids = json_object();
+    json_auto_t *ids = json_object();
     err_t e = ERR_OK;
 
     for (size_t i = 0; !e && i < h->points_n && !*ret; i++) {
@@ -376,7 +372,6 @@ static err_t find_namesake(const struct history *h, const char *topics, json_t *
             *ret = json_pack("{s:s, s:o}", "topicName", name, "point", describe_point(h, i));
         point_close(r);
     }
-    json_decref(ids);
     return e;
 }
 
@@ -421,7 +416,7 @@ err_t points_check(struct object_store *s, const json_t *query, const uint8_t *k
 {
     struct map verified = { 0 };
     const char *topics = read_scope(query).topics;
-    json_t *verdict = NULL, *namesake = NULL;
+    json_auto_t *verdict = NULL, *namesake = NULL;
     struct history h;
     err_t e = open_history(s, query, key, &h, reterr);
 
@@ -431,14 +426,11 @@ err_t points_check(struct object_store *s, const json_t *query, const uint8_t *k
     for (int attempt = 0; !e && attempt < CHECK_ATTEMPTS && (!verdict || is_outdated(&h, verdict));
          attempt++) {
         e = check_selection(&h, query, &verified, &verdict, reterr);
-        if (!e && h.points_n &&
-            (!points_is_complete(verdict) || json_is_true(json_object_get(verdict, "isTransient"))))
+        if (!e && h.points_n && (!points_is_complete(verdict) || json_get_bool(verdict, "isTransient")))
             e = load_history(&h, reterr);
     }
     json_object_set(verdict, "namesake", namesake);
     *ret = e ? NULL : json_incref(verdict);
-    json_decref(namesake);
-    json_decref(verdict);
     map_done(&verified);
     release_history(&h);
     return e;

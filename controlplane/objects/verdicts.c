@@ -151,14 +151,13 @@ static err_t run_check(void *ctx, struct object_store *store, struct why *reterr
 /* A result that others would reuse must not contradict a later one. */
 static void correct_shared_check(const struct check *c)
 {
-    json_t *query = json_copy(c->query);
+    json_auto_t *query = json_copy(c->query);
     struct check *shared = json_object_del(query, RESTORE_CHECK_TOKEN) ? NULL : find_check(c->all, query);
 
     if (shared && !shared->is_running) {
         json_decref(shared->verdict);
         shared->verdict = json_incref(c->verdict);
     }
-    json_decref(query);
 }
 
 static void finish_check(void *ctx, err_t e, const char *reason)

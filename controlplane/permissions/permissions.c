@@ -134,7 +134,7 @@ static bool check_resource(struct call *c, const struct permission *row, const c
     const struct condition_key *lists[] = { row->keys, permission_service_keys(d.action), NULL };
     struct resource r;
     size_t n = 1;
-    json_t *tags;
+    json_auto_t *tags = NULL;
     bool allowed;
 
     resource_find(c, row->resource, id, &r);
@@ -156,7 +156,6 @@ static bool check_resource(struct call *c, const struct permission *row, const c
         add_keys(c, &d, lists[i], &r);
     allowed = !call_refused(c) && allow_each_spelling(c, &d, tags, repeats) &&
               allow_stored_spelling(c, &d, tags, &r);
-    json_decref(tags);
     json_decref(r.attributes);
     return allowed;
 }
@@ -164,7 +163,7 @@ static bool check_resource(struct call *c, const struct permission *row, const c
 static bool check_row(struct call *c, const struct permission *row)
 {
     unsigned repeats = 0;
-    json_t *ids;
+    json_auto_t *ids = NULL;
     size_t i = 0;
     bool allowed;
 
@@ -175,7 +174,6 @@ static bool check_row(struct call *c, const struct permission *row)
     do /* a request without an identifier is checked once */
         allowed = check_resource(c, row, json_string_value(json_array_get(ids, i)), &repeats);
     while (allowed && ++i < json_array_size(ids));
-    json_decref(ids);
     return allowed;
 }
 

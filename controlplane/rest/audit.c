@@ -53,11 +53,10 @@ static bool append(const char *path, const char *line, size_t n)
 
 void audit_call(const char *path, const struct http_request *r, const struct call *c)
 {
-    json_t *o = path ? line_of(r, c) : NULL;
+    json_auto_t *o = path ? line_of(r, c) : NULL;
     char *text = o ? json_dumps(o, JSON_COMPACT) : NULL;
     OWNED_BUF line = { 0 };
 
-    json_decref(o);
     if (!text)
         return;
     buf_printf(&line, "%s\n", text);

@@ -63,12 +63,11 @@ static void add_alarm_operations(const struct call *c, json_t *operations)
     static const char *const names[] = { "PutMetricAlarm", "DeleteAlarms" };
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        json_t *body = json_pack("{s:s, s:[s]}", "AlarmName", "*", "AlarmNames", "*");
+        json_auto_t *body = json_pack("{s:s, s:[s]}", "AlarmName", "*", "AlarmNames", "*");
         struct call asked = make_probe(c, &cloudwatch_service, body);
 
         if (permissions_check(&asked, names[i]))
             json_array_append_new(operations, json_string(names[i]));
-        json_decref(body);
     }
 }
 

@@ -11,16 +11,6 @@ struct route_match {
     bool has_other_method;                      /* no route matches, but one has this path */
 };
 
-/* One segment of the path, up to the next '/'. */
-static struct str cut_segment(struct str *path)
-{
-    const char *slash = path->n ? memchr(path->p, '/', path->n) : NULL;
-    struct str s = str_make(path->p, slash ? (size_t)(slash - path->p) : path->n);
-
-    *path = slash ? str_make(slash + 1, path->n - s.n - 1) : str_make(path->p + path->n, 0);
-    return s;
-}
-
 /* The path is cut before it is unescaped: an ARN's own slashes are %2F. */
 static bool match_pattern(const char *pattern, struct str path, struct str *ret_parameters)
 {
@@ -29,7 +19,7 @@ static bool match_pattern(const char *pattern, struct str path, struct str *ret_
 
     path = str_make(path.p + 1, path.n - 1);
     while (p.n && path.n) {
-        struct str want = cut_segment(&p), got = cut_segment(&path);
+        struct str want = uri_cut(&p, '/'), got = uri_cut(&path, '/');
 
         if (!str_is(want, "{}")) {
             if (!str_eq(want, got))

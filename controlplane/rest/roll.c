@@ -89,11 +89,10 @@ static void try_part(struct call *c, const struct part *part, json_t *body, stru
 static void try_one(struct call *c, const struct part *part, json_t *members, const json_t *version,
                     struct sum *sum)
 {
-    json_t *body = take(part, members, version);
+    json_auto_t *body = take(part, members, version);
 
     if (body)
         try_part(c, part, body, sum);
-    json_decref(body);
 }
 
 static void try_all(struct call *c, json_t *members, struct sum *sum)
@@ -162,7 +161,7 @@ void rest_klamm_update_cluster(struct call *c)
 {
     struct cluster *cluster = update_cluster(c, true);
     struct sum sum = { 0, NULL, json_object(), json_object(), json_object(), false };
-    json_t *members = json_copy(c->body), *spec = NULL;
+    json_auto_t *members = json_copy(c->body), *spec = NULL;
     struct store *store = c->store;
 
     json_object_del(members, "currentVersion");
@@ -176,8 +175,6 @@ void rest_klamm_update_cluster(struct call *c)
     }
     if (!call_refused(c))
         begin(c, cluster, &sum, spec);
-    json_decref(members);
-    json_decref(spec);
     json_decref(sum.source);
     json_decref(sum.target);
     json_decref(sum.plan);

@@ -153,11 +153,10 @@ static void reply_cbor(struct http_request *r, const struct call *c)
                                                    { NULL, NULL, false } };
     static const struct shape error = { .type = SHAPE_STRUCTURE, .members = members };
     /* This protocol requires a namespace in the type. */
-    json_t *value = json_pack("{s:s, s:s}", "__type", "klamm#" CODE, "message", c->why.text);
+    json_auto_t *value = json_pack("{s:s, s:s}", "__type", "klamm#" CODE, "message", c->why.text);
     OWNED_BUF body = { 0 };
 
     wire_cbor_print(&error, value, &body);
-    json_decref(value);
     http_answer_header(r, "Smithy-Protocol", "rpc-v2-cbor");
     http_reply(r, c->status, NULL, "application/cbor", buf_slice(&body));
 }

@@ -105,8 +105,7 @@ bool policy_check(const char *text, struct refusal *r)
 {
     size_t n = strlen(text);
     json_error_t error;
-    json_t *o;
-    bool good;
+    json_auto_t *o = NULL;
 
     if (n > POLICY_BYTES_MAX)
         return wrong(r, "policy: the size is %zu bytes, but at most %d are allowed.", n,
@@ -115,7 +114,5 @@ bool policy_check(const char *text, struct refusal *r)
     if (!o)
         return wrong(r, "policy: invalid JSON at line %d, column %d: %s", error.line,
                       error.column, error.text);
-    good = check_document(o, r);
-    json_decref(o);
-    return good;
+    return check_document(o, r);
 }

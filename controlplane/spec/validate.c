@@ -54,15 +54,19 @@ const char *validate_cluster_name(const json_t *in, struct refusal *r)
     return NULL;
 }
 
-static bool check_tag(const char *key, const json_t *value, struct refusal *r)
+bool validate_tag(const char *member, const char *key, const char *value, bool allows_reserved,
+                  struct refusal *r)
 {
-    if (!*key || strlen(key) > TAG_KEY_MAX || strncmp(key, "aws:", 4) == 0)
-        return refuse(r, "tags",
-                      "tags: key '%.128s' must have 1 to %d characters and must not begin with aws:.",
-                      key, TAG_KEY_MAX);
-    return (json_is_string(value) && json_string_length(value) <= TAG_VALUE_MAX) ||
-           refuse(r, "tags", "tags: the value of '%.128s' must be a string of at most %d characters.",
-                  key, TAG_VALUE_MAX);
+    int shown = (int)strnlen(key, TAG_KEY_MAX);
+
+    while (((unsigned char)key[shown] & 0xc0) == 0x80) /* the message must remain valid UTF-8 */
+        shown--;
+    if (!*key || key[shown] || (!allows_reserved && strncmp(key, "aws:", 4) == 0))
+        return refuse(r, member, "%s: key '%.*s' must have 1 to %d characters%s.", member, shown, key,
+                      TAG_KEY_MAX, allows_reserved ? "" : " and must not begin with aws:");
+    return (value && strlen(value) <= TAG_VALUE_MAX) ||
+           refuse(r, member, "%s: the value of '%s' must be a string of at most %d characters.", member, key,
+                  TAG_VALUE_MAX);
 }
 
 json_t *validate_tags(const json_t *tags, struct refusal *r)
@@ -83,7 +87,7 @@ json_t *validate_tags(const json_t *tags, struct refusal *r)
         return NULL;
     }
     json_object_foreach((json_t *)(uintptr_t)tags, key, value) {
-        if (!check_tag(key, value, &one))
+        if (!validate_tag("tags", key, json_string_value(value), false, &one))
             refusal_add(&all, &one);
     }
     if (!all.parameter[0])
@@ -261,14 +265,13 @@ static bool check_network_type(const json_t *group, struct refusal *r)
 
 static bool check_logging(const json_t *in, struct refusal *r)
 {
-    json_t *others = json_deep_copy(AT(in, "loggingInfo"));
+    json_auto_t *others = json_deep_copy(AT(in, "loggingInfo"));
     OWNED_BUF what = { 0 };
     bool is_unsupported;
 
     json_object_del(json_object_get(others, "brokerLogs"), "cloudWatchLogs");
     json_object_del(json_object_get(others, "brokerLogs"), "s3");
     is_unsupported = find_enabled(others, &what);
-    json_decref(others);
     if (is_unsupported)
         return refuse(r, "loggingInfo",
                       "loggingInfo: %s: this kind of log delivery is not supported by klamm. Only "
@@ -361,7 +364,8 @@ json_t *validate_monitoring(const json_t *in, const json_t *now, struct refusal 
     static const char *const names[] = { "enhancedMonitoring", "openMonitoring", "loggingInfo" };
     static const rule_fn rules[] = { check_logging, check_log_bucket, NULL };
     struct refusal all = { 0 };
-    json_t *given = members_take(members_monitoring, in, &all), *before, *change;
+    json_auto_t *given = members_take(members_monitoring, in, &all), *before = NULL;
+    json_t *change;
 
     check_all(rules, given, &all);
     before = validate_monitoring_of(now);
@@ -369,10 +373,8 @@ json_t *validate_monitoring(const json_t *in, const json_t *now, struct refusal 
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (json_equal(AT(before, names[i]), AT(change, names[i])))
             json_object_del(change, names[i]);
-    json_decref(before);
     if (!all.parameter[0] && !json_object_size(change))
         refuse_same_monitoring(given, &all);
-    json_decref(given);
     if (!all.parameter[0])
         return change;
     json_decref(change);

@@ -28,6 +28,9 @@ json_t *validate_provisioned(const json_t *in, const struct validate_vpc *vpc,
 const char *validate_cluster_name(const json_t *in, struct refusal *reterr);
 /* A copy of a map of at most 50 tags; a missing one is an empty map. NULL when refused. */
 json_t *validate_tags(const json_t *tags, struct refusal *reterr);
+/* The rule for one tag of any service, in the request's `member`. `value` is NULL if it is not a string. */
+bool validate_tag(const char *member, const char *key, const char *value, bool allows_reserved,
+                  struct refusal *reterr);
 
 /* UpdateConnectivity: a new object with what is given of connectivityInfo and zookeeperAccess; NULL when
  * refused, as for a request that gives nothing. */

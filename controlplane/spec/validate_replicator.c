@@ -110,15 +110,6 @@ static bool is_equal(const char *a, const char *b)
     return a && b && strcmp(a, b) == 0;
 }
 
-static size_t count_characters(const char *text)
-{
-    size_t n = 0;
-
-    for (; text && *text; text++)
-        n += (*text & 0xc0) != 0x80;
-    return n;
-}
-
 static void check_name(const char *name, struct refusal *all)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-";
@@ -132,7 +123,7 @@ static void check_name(const char *name, struct refusal *all)
 
 static void check_description(const char *description, struct refusal *all)
 {
-    if (count_characters(description) > DESCRIPTION_MAX)
+    if (members_count_characters(description) > DESCRIPTION_MAX)
         ADD_REFUSAL(all, "description", "description must have at most %d characters.", DESCRIPTION_MAX);
 }
 
@@ -149,7 +140,7 @@ static bool check_expression(const char *member, const char *text, bool is_for_t
     struct replicator_filter *filter = NULL;
     struct why reason;
 
-    if (!*text || count_characters(text) > max)
+    if (!*text || members_count_characters(text) > max)
         return refuse(r, member, "%s: each expression must have 1 to %zu characters.", member, max);
     if (is_for_topics && (!is_visible_ascii(text[0]) || !is_visible_ascii(text[strlen(text) - 1])))
         return refuse(r, member,

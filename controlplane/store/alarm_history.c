@@ -45,18 +45,13 @@ bool store_list_alarm_items(struct store *s, const struct alarm_item_filter *f,
                             void (*take)(void *ctx, const struct alarm_item *item), void *ctx)
 {
     const char *sql = f->ascending ? SELECT_ITEMS " LIMIT ?7" : SELECT_ITEMS " DESC LIMIT ?7";
-    sqlite3_stmt *q = NULL;
+    int64_t after = f->ascending ? f->after : 0, before = f->after && !f->ascending ? f->after : INT64_MAX;
+    sqlite3_stmt *q = row_prepare(s->db, sql, "iiiissi", after, before, (int64_t)f->from_ms,
+                                  (int64_t)f->to_ms, f->alarm_name, f->type, (int64_t)f->max);
     int result;
 
-    if (!s->db || sqlite3_prepare_v2(s->db, sql, -1, &q, NULL))
+    if (!q)
         return false;
-    sqlite3_bind_int64(q, 1, f->ascending ? f->after : 0);
-    sqlite3_bind_int64(q, 2, f->after && !f->ascending ? f->after : INT64_MAX);
-    sqlite3_bind_int64(q, 3, f->from_ms);
-    sqlite3_bind_int64(q, 4, f->to_ms);
-    sqlite3_bind_text(q, 5, f->alarm_name, -1, SQLITE_STATIC);
-    sqlite3_bind_text(q, 6, f->type, -1, SQLITE_STATIC);
-    sqlite3_bind_int(q, 7, f->max);
     while ((result = sqlite3_step(q)) == SQLITE_ROW)
         take_row(q, take, ctx);
     sqlite3_finalize(q);

@@ -1,7 +1,5 @@
 #include "controlplane/store/certificate.h"
 
-#include <stdarg.h>
-
 #include "common/invariant.h"
 #include "controlplane/store/migrate.h"
 #include "controlplane/store/row.h"
@@ -46,33 +44,20 @@ void store_remove_certificates(struct store *s, const char *authority)
     store_run(s, "DELETE FROM certificate WHERE authority = ?", "s", authority);
 }
 
-/* The first row of a SELECT, for the caller to finalize; `types` as store_run has them. */
-static err_t first_row(struct store *s, sqlite3_stmt **ret, const char *sql, const char *types, ...)
+/* Returns ERR_NOT_FOUND after the last row. `q` is NULL if it could not be prepared. */
+static err_t next_row(sqlite3 *db, sqlite3_stmt *q)
 {
-    sqlite3 *db = s->db ? s->db : s->origin->db;
-    va_list args;
-    int status;
+    int status = q ? sqlite3_step(q) : SQLITE_ERROR;
 
-    *ret = NULL;
-    if (sqlite3_prepare_v2(db, sql, -1, ret, NULL))
-        return store_error(db);
-    va_start(args, types);
-    for (int i = 0; types[i]; i++) {
-        if (types[i] == 's')
-            sqlite3_bind_text(*ret, i + 1, va_arg(args, const char *), -1, SQLITE_TRANSIENT);
-        else
-            sqlite3_bind_int64(*ret, i + 1, va_arg(args, int64_t));
-    }
-    va_end(args);
-    status = sqlite3_step(*ret);
     return status == SQLITE_ROW ? ERR_OK : status == SQLITE_DONE ? ERR_NOT_FOUND : store_error(db);
 }
 
 err_t store_certificate(struct store *s, const char *arn, char **ret_pem, int64_t *ret_revoked_ms)
 {
-    sqlite3_stmt *q;
-    err_t e = first_row(s, &q, "SELECT pem, revoked_ms FROM certificate WHERE arn = ? AND pem != ''", "s",
-                        arn);
+    sqlite3 *db = s->db ? s->db : s->origin->db;
+    sqlite3_stmt *q =
+        row_prepare(db, "SELECT pem, revoked_ms FROM certificate WHERE arn = ? AND pem != ''", "s", arn);
+    err_t e = next_row(db, q);
 
     if (!e) {
         *ret_pem = mem_strdup(row_text(q, "pem"));
@@ -85,11 +70,11 @@ err_t store_certificate(struct store *s, const char *arn, char **ret_pem, int64_
 err_t store_certificate_requested(struct store *s, const char *authority, const char *request,
                                   int64_t since_ms, char **ret_arn)
 {
-    sqlite3_stmt *q;
-    err_t e = first_row(s, &q,
-                        "SELECT arn FROM certificate WHERE authority = ? AND request = ?"
-                        " AND issued_ms > ?",
-                        "ssi", authority, request, since_ms);
+    sqlite3 *db = s->db ? s->db : s->origin->db;
+    sqlite3_stmt *q =
+        row_prepare(db, "SELECT arn FROM certificate WHERE authority = ? AND request = ? AND issued_ms > ?",
+                    "ssi", authority, request, since_ms);
+    err_t e = next_row(db, q);
 
     if (!e)
         *ret_arn = mem_strdup(row_text(q, "arn"));
@@ -99,26 +84,21 @@ err_t store_certificate_requested(struct store *s, const char *authority, const 
 
 err_t store_revoked_serials(struct store *s, const char *authority, json_t **ret)
 {
-    json_t *serials = json_array();
-    sqlite3_stmt *q;
-    err_t e = first_row(s, &q, "SELECT arn FROM certificate WHERE authority = ? AND revoked_ms > 0", "s",
-                        authority);
+    sqlite3 *db = s->db ? s->db : s->origin->db;
+    sqlite3_stmt *q =
+        row_prepare(db, "SELECT arn FROM certificate WHERE authority = ? AND revoked_ms > 0", "s", authority);
+    json_auto_t *serials = json_array();
+    err_t e;
 
-    while (!e) {
+    while (!(e = next_row(db, q))) {
         const char *serial = strrchr(row_text(q, "arn"), '/');
-        int status;
 
         if (serial)
             json_array_append_new(serials, json_string(serial + 1));
-        status = sqlite3_step(q);
-        if (status != SQLITE_ROW)
-            e = status == SQLITE_DONE ? ERR_NOT_FOUND : store_error(sqlite3_db_handle(q));
     }
     sqlite3_finalize(q);
-    if (e != ERR_NOT_FOUND) {
-        json_decref(serials);
+    if (e != ERR_NOT_FOUND)
         return e;
-    }
-    *ret = serials;
+    *ret = json_incref(serials);
     return ERR_OK;
 }

@@ -11,6 +11,8 @@
 #include "controlplane/store/row.h"
 #include "controlplane/store/store_private.h"
 
+#define SELECT_EVENTS "SELECT number, at_ms, type, message, detail FROM event WHERE cluster_arn = ?"
+
 enum { MESSAGE_BYTES = 1023 };
 
 const char *store_advice(const char *error_code)
@@ -76,7 +78,7 @@ static json_t *with_actor(const struct store *s, json_t *detail)
 /* Owned by the store from here on: `detail`. */
 static void put(struct store *s, const char *arn, const char *type, json_t *given, const char *message)
 {
-    json_t *detail = with_actor(s, given);
+    json_auto_t *detail = with_actor(s, given);
     char *text = detail ? json_dumps(detail, JSON_COMPACT) : NULL;
 
     INVARIANT(s->in_transaction);
@@ -85,7 +87,6 @@ static void put(struct store *s, const char *arn, const char *type, json_t *give
               "sisss", arn, clock_wall_ms(), type, message, text ? text : "{}");
     prune(s, arn, type);
     mem_free(text);
-    json_decref(detail);
 }
 
 /* At most MESSAGE_BYTES of `text`, and no half of a character: JSON would not have it. */
@@ -132,37 +133,28 @@ static void take_row(sqlite3_stmt *q, void (*take)(void *ctx, const struct event
     json_decref(e.detail);
 }
 
+/* Finalizes `q`, which may be NULL. */
+static void take_rows(sqlite3_stmt *q, void (*take)(void *ctx, const struct event *e), void *ctx)
+{
+    while (q && sqlite3_step(q) == SQLITE_ROW)
+        take_row(q, take, ctx);
+    sqlite3_finalize(q);
+}
+
 void store_events(struct store *s, const char *cluster_arn, int64_t after, int max,
                   void (*take)(void *ctx, const struct event *e), void *ctx)
 {
-    sqlite3_stmt *q = NULL;
+    static const char sql[] = SELECT_EVENTS " AND number > ? ORDER BY number LIMIT ?";
 
-    if (!s->db || sqlite3_prepare_v2(s->db, "SELECT number, at_ms, type, message, detail FROM event WHERE"
-                                            " cluster_arn = ? AND number > ? ORDER BY number LIMIT ?",
-                                     -1, &q, NULL))
-        return;
-    sqlite3_bind_text(q, 1, cluster_arn, -1, SQLITE_TRANSIENT);
-    sqlite3_bind_int64(q, 2, after);
-    sqlite3_bind_int(q, 3, max);
-    while (sqlite3_step(q) == SQLITE_ROW)
-        take_row(q, take, ctx);
-    sqlite3_finalize(q);
+    take_rows(row_prepare(s->db, sql, "sii", cluster_arn, after, (int64_t)max), take, ctx);
 }
 
 void store_events_of_type(struct store *s, const char *cluster_arn, const char *prefix,
                           void (*take)(void *ctx, const struct event *e), void *ctx)
 {
-    sqlite3_stmt *q = NULL;
+    static const char sql[] = SELECT_EVENTS " AND instr(type, ?) = 1 ORDER BY number";
 
-    if (!s->db || sqlite3_prepare_v2(s->db, "SELECT number, at_ms, type, message, detail FROM event WHERE"
-                                            " cluster_arn = ? AND instr(type, ?) = 1 ORDER BY number",
-                                     -1, &q, NULL))
-        return;
-    sqlite3_bind_text(q, 1, cluster_arn, -1, SQLITE_TRANSIENT);
-    sqlite3_bind_text(q, 2, prefix, -1, SQLITE_TRANSIENT);
-    while (sqlite3_step(q) == SQLITE_ROW)
-        take_row(q, take, ctx);
-    sqlite3_finalize(q);
+    take_rows(row_prepare(s->db, sql, "ss", cluster_arn, prefix), take, ctx);
 }
 
 /* --- clusters --- */

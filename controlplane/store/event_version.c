@@ -15,7 +15,7 @@ static void report_removed(struct store *s, const struct cluster *c)
     long number = cluster_get_spec(c)->configuration_revision;
     const struct configuration_revision *r = k ? store_configuration_revision(k, number) : NULL;
     OWNED_BUF text = { 0 };
-    json_t *sentences;
+    json_auto_t *sentences = NULL;
     size_t n = 0;
 
     if (!r)
@@ -30,7 +30,6 @@ static void report_removed(struct store *s, const struct cluster *c)
                         json_pack("{s:s, s:i}", "configurationArn", arn, "configurationRevision", r->number),
                         "Revision %d of configuration %s sets properties that Kafka 4 removed.%s", r->number,
                         k->name, buf_text(&text));
-    json_decref(sentences);
 }
 
 void event_record_creation(struct store *s, const struct cluster *c)

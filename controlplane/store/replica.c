@@ -108,12 +108,9 @@ err_t replica_save_copy(struct replica *r, const char *path, struct why *reterr)
 
 static char *read_text(sqlite3 *db, const char *sql, const char *key)
 {
-    sqlite3_stmt *q = NULL;
-    char *text = NULL;
+    sqlite3_stmt *q = row_prepare(db, sql, "s", key);
+    char *text = q && sqlite3_step(q) == SQLITE_ROW ? mem_strdup(row_text(q, "content")) : NULL;
 
-    if (!sqlite3_prepare_v2(db, sql, -1, &q, NULL) && !sqlite3_bind_text(q, 1, key, -1, SQLITE_STATIC) &&
-        sqlite3_step(q) == SQLITE_ROW)
-        text = mem_strdup(row_text(q, "content"));
     sqlite3_finalize(q);
     return text;
 }

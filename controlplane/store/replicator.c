@@ -1,7 +1,6 @@
 #include "controlplane/store/replicator.h"
 
 #include "api/agent/tasks.h"
-#include "controlplane/store/event.h"
 #include "controlplane/store/row.h"
 #include "controlplane/store/store_private.h"
 

@@ -1,5 +1,6 @@
 #include "controlplane/store/row.h"
 
+#include <stdarg.h>
 #include <string.h>
 
 #include "common/invariant.h"
@@ -35,4 +36,22 @@ struct slice row_bytes(sqlite3_stmt *q, const char *column)
 sqlite3_value *row_value(sqlite3_stmt *q, const char *column)
 {
     return sqlite3_column_value(q, place_in_row(q, column));
+}
+
+sqlite3_stmt *row_prepare(sqlite3 *db, const char *sql, const char *types, ...)
+{
+    sqlite3_stmt *q = NULL;
+    va_list args;
+
+    if (!db || sqlite3_prepare_v2(db, sql, -1, &q, NULL))
+        return NULL;
+    va_start(args, types);
+    for (int i = 0; types[i]; i++) {
+        if (types[i] == 's')
+            sqlite3_bind_text(q, i + 1, va_arg(args, const char *), -1, SQLITE_TRANSIENT);
+        else
+            sqlite3_bind_int64(q, i + 1, va_arg(args, int64_t));
+    }
+    va_end(args);
+    return q;
 }

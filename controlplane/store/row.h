@@ -16,4 +16,8 @@ struct slice row_bytes(sqlite3_stmt *q, const char *column);
 /* Lives until the next step. */
 sqlite3_value *row_value(sqlite3_stmt *q, const char *column);
 
+/* Prepares a statement and binds its parameters, one for each letter of `types`: s for text, which may be
+ * NULL, and i for an int64_t. Returns NULL on failure, or if `db` is NULL. */
+sqlite3_stmt *row_prepare(sqlite3 *db, const char *sql, const char *types, ...);
+
 #endif

@@ -40,7 +40,7 @@ json_t *scram_users_stored(struct store *s, const struct cluster *c)
 
 static void seal_entry(const uint8_t sealing[SEAL_KEY_BYTES], const char *name, json_t *entry)
 {
-    json_t *verifier = json_object();
+    json_auto_t *verifier = json_object();
     OWNED_MEM char *text = NULL;
     OWNED_MEM char *sealed = NULL;
 
@@ -51,7 +51,6 @@ static void seal_entry(const uint8_t sealing[SEAL_KEY_BYTES], const char *name, 
     text = json_dumps(verifier, JSON_COMPACT);
     sealed = seal(sealing, name, slice_make(text, strlen(text)));
     json_object_set_new(entry, "sealed", json_string(sealed));
-    json_decref(verifier);
 }
 
 err_t scram_users_seal(const char *data_dir, const struct cluster *c, json_t *entries, struct why *reterr)

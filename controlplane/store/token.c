@@ -30,15 +30,11 @@ bool store_take_token(struct store *s, const char *token_hash, const char *taker
 bool store_find_token(struct store *s, const char *token_hash, int64_t *ret_expires_ms,
                       char **ret_taker)
 {
-    sqlite3_stmt *q = NULL;
-    bool found;
+    sqlite3_stmt *q =
+        row_prepare(s->db, "SELECT expires_ms, taker FROM token WHERE hash = ?", "s", token_hash);
+    bool found = q && sqlite3_step(q) == SQLITE_ROW;
 
     *ret_taker = NULL;
-    if (sqlite3_prepare_v2(s->db, "SELECT expires_ms, taker FROM token WHERE hash = ?", -1, &q,
-                           NULL))
-        return false;
-    sqlite3_bind_text(q, 1, token_hash, -1, SQLITE_STATIC);
-    found = sqlite3_step(q) == SQLITE_ROW;
     if (found) {
         *ret_expires_ms = row_int(q, "expires_ms");
         store_set_text(ret_taker, row_text(q, "taker"));

@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -165,7 +164,8 @@ static int start_agent(struct dev *d, unsigned i)
 
 static int create_cluster(struct dev *d)
 {
-    json_t *subnets = json_array(), *request, *answer;
+    json_t *subnets = json_array();
+    json_auto_t *request = NULL, *answer = NULL;
     int code;
 
     for (unsigned i = 0; i < d->zones_n; i++)
@@ -179,12 +179,10 @@ static int create_cluster(struct dev *d)
         "clientAuthentication", "unauthenticated", "enabled", 1, "sasl", "scram", "enabled", d->secure,
         "iam", "enabled", d->secure);
     code = cli_call(d->cli, "POST", "/api/v2/clusters", request, &answer);
-    json_decref(request);
     if (code)
         return code;
     d->arn = mem_strdup(cli_text(answer, "clusterArn"));
     d->created = true;
-    json_decref(answer);
     return CLI_OK;
 }
 
@@ -207,7 +205,7 @@ static int find_or_create_cluster(struct dev *d)
 int dev_get_bootstrap(struct dev *d)
 {
     OWNED_MEM char *target = rest_path("/v1/clusters/%s/bootstrap-brokers", d->arn);
-    json_t *answer;
+    json_auto_t *answer = NULL;
     int code = cli_call(d->cli, "GET", target, NULL, &answer);
 
     if (code)
@@ -216,7 +214,6 @@ int dev_get_bootstrap(struct dev *d)
     d->tls = mem_strdup(cli_text(answer, "bootstrapBrokerStringTls"));
     d->scram = mem_strdup(cli_text(answer, "bootstrapBrokerStringSaslScram"));
     d->iam = mem_strdup(cli_text(answer, "bootstrapBrokerStringSaslIam"));
-    json_decref(answer);
     return CLI_OK;
 }
 

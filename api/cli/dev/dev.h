@@ -118,4 +118,11 @@ int dev_clients(struct dev *d);
 /* dev_print.c: endpoint, files, bootstrap string and what to paste. */
 void dev_print(const struct dev *d, const char *record, int64_t took_ms);
 
+/* The `nth` address of the bootstrap string, round and round. */
+void dev_get_address(const char *bootstrap, unsigned nth, char host[64], uint16_t *port);
+/* Writes `n` random characters, at most 64, from an alphabet of 32, and a NUL. */
+void dev_make_random(const char *alphabet, size_t n, char *ret);
+/* Replaces the file `name` of the data directory. Returns an exit code. */
+int dev_write_file(const struct dev *d, const char *name, struct slice text);
+
 #endif

@@ -5,8 +5,8 @@
 
 #include "api/cli/dev/dev.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/tls/tls_store.h"
-#include "common/rng.h"
 
 enum { PEM_BYTES_MAX = 64 * 1024, PASSWORD_N = 24 };
 
@@ -18,10 +18,8 @@ enum { PEM_BYTES_MAX = 64 * 1024, PASSWORD_N = 24 };
 static int write_client_file(const struct dev *d, const char *name, struct slice text)
 {
     OWNED_MEM char *below = mem_printf("clients/%s", name);
-    OWNED_MEM char *path = dev_path(d, below);
-    err_t e = fs_replace(fs_posix(), path, text, 0600);
 
-    return e ? cli_fail(CLI_USAGE, "%s: %s", path, err_text(e)) : CLI_OK;
+    return dev_write_file(d, below, text);
 }
 
 /* Java keeps only one entry for each name. */
@@ -117,47 +115,38 @@ static int call_json(const struct dev *d, const char *service, const char *opera
 static int new_secret(const struct dev *d, const char *password, char **ret_arn)
 {
     OWNED_MEM char *value = mem_printf("{\"username\":\"dev\",\"password\":\"%s\"}", password);
-    json_t *key = NULL, *secret = NULL;
+    json_auto_t *key = NULL, *secret = NULL;
     int code = call_json(d, "kms", "TrentService.CreateKey", json_object(), &key);
 
     if (!code)
         code = call_json(d, "secretsmanager", "secretsmanager.CreateSecret",
                          json_pack("{s:s, s:s, s:s}", "Name", "AmazonMSK_dev", "SecretString", value,
-                                   "KmsKeyId",
-                                   json_string_value(json_object_get(
-                                       json_object_get(key, "KeyMetadata"), "Arn"))),
+                                   "KmsKeyId", json_get_text(json_object_get(key, "KeyMetadata"), "Arn")),
                          &secret);
     if (!code)
-        *ret_arn = mem_strdup(json_string_value(json_object_get(secret, "ARN")));
-    json_decref(key);
-    json_decref(secret);
+        *ret_arn = mem_strdup(json_get_text(secret, "ARN"));
     return code;
 }
 
 /* Once: a later run finds the file and the user. */
 static int make_user(const struct dev *d)
 {
-    static const char letters[] = "abcdefghijklmnopqrstuvwxyz234567";
     OWNED_MEM char *file = dev_path(d, "clients/scram.properties");
     OWNED_MEM char *target = rest_path("/v1/clusters/%s/scram-secrets", d->arn);
     OWNED_MEM char *arn = NULL;
     OWNED_MEM char *lines = NULL;
     char password[PASSWORD_N + 1] = "";
-    uint8_t bytes[PASSWORD_N];
-    json_t *body;
+    json_auto_t *body = NULL;
     int code;
 
     if (fs_exists(file))
         return CLI_OK;
-    rng_system(bytes, sizeof(bytes));
-    for (int i = 0; i < PASSWORD_N; i++)
-        password[i] = letters[bytes[i] & 31];
+    dev_make_random("abcdefghijklmnopqrstuvwxyz234567", PASSWORD_N, password);
     code = new_secret(d, password, &arn);
     if (code)
         return code;
     body = json_pack("{s:[s]}", "secretArnList", arn);
     code = cli_call(d->cli, "POST", target, body, NULL);
-    json_decref(body);
     lines = mem_printf("sasl.mechanism=SCRAM-SHA-512\n"
                        "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule "
                        "required username=\"dev\" password=\"%s\";\n", password);

@@ -16,10 +16,10 @@ char *dev_path(const struct dev *d, const char *name)
     return mem_printf("%s/%s", d->dir, name);
 }
 
-static int write_file(const struct dev *d, const char *name, const struct buf *text, mode_t mode)
+int dev_write_file(const struct dev *d, const char *name, struct slice text)
 {
     OWNED_MEM char *path = dev_path(d, name);
-    err_t e = fs_replace(fs_posix(), path, buf_slice(text), mode);
+    err_t e = fs_replace(fs_posix(), path, text, 0600);
 
     return e ? cli_fail(CLI_USAGE, "%s: %s", path, err_text(e)) : CLI_OK;
 }
@@ -167,8 +167,7 @@ static int load_settings(const struct dev *d, json_t **ret)
 
 static int choose_settings(struct dev *d, const struct args *args)
 {
-    json_t *saved;
-    struct why reason;
+    json_auto_t *saved = NULL;
     int code = load_settings(d, &saved);
 
     if (!code)
@@ -180,33 +179,31 @@ static int choose_settings(struct dev *d, const struct args *args)
         code = choose(args, saved, "network", "127.16", &d->network);
     if (!code)
         code = choose(args, saved, "cluster", "dev", &d->cluster);
-    json_decref(saved);
     if (!code)
         code = split_zones(d);
     if (!code)
         code = check_network(d);
     d->brokers = d->zones_n;
-    if (!code && (args_number(args, "port", 1, 65533, &d->port, &reason) ||
-                  args_number(args, "brokers", 1, 60, &d->brokers, &reason)))
-        code = cli_fail(CLI_USAGE, "%s", reason.text);
+    if (!code && (cli_read_number(args, "port", 1, 65533, &d->port) ||
+                  cli_read_number(args, "brokers", 1, 60, &d->brokers)))
+        code = CLI_USAGE;
     d->endpoint = mem_printf("http://127.0.0.1:%d", (int)d->port);
     return code;
 }
 
 static int save_settings(const struct dev *d)
 {
-    json_t *o = json_pack("{s:s, s:s, s:s, s:s, s:I}", "region", d->region, "zones", d->zones, "network",
-                          d->network, "cluster", d->cluster, "port", (json_int_t)d->port);
+    json_auto_t *o = json_pack("{s:s, s:s, s:s, s:s, s:I}", "region", d->region, "zones", d->zones, "network",
+                               d->network, "cluster", d->cluster, "port", (json_int_t)d->port);
     char *json = json_dumps(o, JSON_INDENT(2));
     OWNED_BUF text = { 0 };
 
     buf_printf(&text, "%s\n", json);
     free(json);
-    json_decref(o);
-    return write_file(d, "dev.json", &text, 0600);
+    return dev_write_file(d, "dev.json", buf_slice(&text));
 }
 
-static void random_text(const char *alphabet, size_t n, char *ret)
+void dev_make_random(const char *alphabet, size_t n, char *ret)
 {
     uint8_t bytes[64];
 
@@ -227,18 +224,18 @@ static int make_credentials(const struct dev *d, char **ret_key_id)
     struct why reason;
 
     if (!fs_exists(path)) {
-        random_text("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567", KEY_ID_RANDOM, id);
-        random_text("abcdefghijklmnopqrstuvwxyzABCDEF", SECRET_LENGTH, secret);
+        dev_make_random("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567", KEY_ID_RANDOM, id);
+        dev_make_random("abcdefghijklmnopqrstuvwxyzABCDEF", SECRET_LENGTH, secret);
         buf_printf(&file, "[default]\naws_access_key_id = AKIA%s\naws_secret_access_key = %s\n", id,
                    secret);
-        if (write_file(d, "credentials", &file, 0600))
+        if (dev_write_file(d, "credentials", buf_slice(&file)))
             return CLI_USAGE;
     }
     if (credentials_find(path, "default", &c, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
     *ret_key_id = mem_strdup(c->access_key);
     buf_printf(&bare, "%s\n", c->secret);
-    return write_file(d, "secret", &bare, 0600);
+    return dev_write_file(d, "secret", buf_slice(&bare));
 }
 
 /* A directory of an older release keeps its permission checks, so that its IAM users are not locked out. */
@@ -256,10 +253,9 @@ static void put_object_store(const struct dev *d, struct buf *y)
 {
     OWNED_MEM char *path = dev_path(d, "objects");
     OWNED_MEM char *url = mem_printf("file://%s", path);
-    json_t *text = json_string(url);
+    json_auto_t *text = json_string(url);
     OWNED_MEM char *quoted = json_dumps(text, JSON_ENCODE_ANY);
 
-    json_decref(text);
     (void)fs_mkdirs(fs_posix(), path, 0700); /* the cluster that needs a missing directory reports it */
     if (quoted)
         buf_printf(y, "object_store:\n  endpoint: %s\n", quoted);
@@ -289,7 +285,7 @@ static int write_yaml(const struct dev *d, const char *key_id)
         buf_put_text(&y, "encryption_at_rest: required\n");
     put_object_store(d, &y);
     buf_printf(&y, "credentials:\n  - access_key_id: %s\n    secret_file: secret\n", key_id);
-    return write_file(d, "klammd.yaml", &y, 0600);
+    return dev_write_file(d, "klammd.yaml", buf_slice(&y));
 }
 
 static int write_env(const struct dev *d)
@@ -305,7 +301,7 @@ static int write_env(const struct dev *d)
         "export AWS_SHARED_CREDENTIALS_FILE=%s\nunset AWS_PROFILE AWS_ACCESS_KEY_ID "
         "AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN\n",
         d->endpoint, d->endpoint, d->region, d->region, quoted);
-    return write_file(d, "env", &env, 0600);
+    return dev_write_file(d, "env", buf_slice(&env));
 }
 
 int dev_files_prepare(struct dev *d, const struct args *args)

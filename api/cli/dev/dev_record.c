@@ -19,13 +19,18 @@ struct attempt {
     char first[VALUE_MAX]; /* the oldest record that could be read */
 };
 
-/* The first of the bootstrap string's addresses. */
-static void first_address(const char *bootstrap, char host[64], uint16_t *port)
+void dev_get_address(const char *bootstrap, unsigned nth, char host[64], uint16_t *port)
 {
-    size_t n = strcspn(bootstrap, ":");
+    const char *p = bootstrap;
+    size_t n;
 
-    snprintf(host, 64, "%.*s", (int)n, bootstrap);
-    *port = (uint16_t)strtol(bootstrap + n + (bootstrap[n] == ':'), NULL, 10);
+    for (; nth; nth--) {
+        p += strcspn(p, ",");
+        p = *p ? p + 1 : bootstrap;
+    }
+    n = strcspn(p, ":");
+    (void)snprintf(host, 64, "%.*s", (int)(n < 63 ? n : 63), p);
+    *port = (uint16_t)strtoul(p + n + (p[n] == ':'), NULL, 10);
 }
 
 /* The value of the record at `offset`, found in the batches of one fetch. */
@@ -103,7 +108,7 @@ static err_t check_brokers(const char *bootstrap, struct why *reterr)
         char host[64];
         uint16_t port;
 
-        first_address(p, host, &port);
+        dev_get_address(p, 0, host, &port);
         e = check_broker(host, port, wanted, reterr);
     }
     return e;
@@ -117,7 +122,7 @@ err_t dev_dial_any(const struct dev *d, int64_t timeout_ms, struct kf_client **r
         char host[64];
         uint16_t port;
 
-        first_address(p, host, &port);
+        dev_get_address(p, 0, host, &port);
         e = kf_client_new(host, port, timeout_ms, ret, reterr);
     }
     return e;
@@ -132,7 +137,7 @@ static err_t dial_leader(const char *bootstrap, struct kf_client **ret, struct w
     uint16_t port;
     err_t e;
 
-    first_address(bootstrap, first, &port);
+    dev_get_address(bootstrap, 0, first, &port);
     e = kf_client_new(first, port, CALL_MS, &any, reterr);
     if (e)
         return e;
@@ -168,12 +173,10 @@ static err_t attempt(struct dev *d, struct attempt *t, struct why *reterr)
 static bool is_in_maintenance(struct dev *d)
 {
     OWNED_MEM char *target = rest_path("/api/v2/clusters/%s", d->arn);
-    json_t *answer = NULL;
-    bool ret = !cli_call(d->cli, "GET", target, NULL, &answer) &&
-               strcmp(cli_text(answer, "clusterInfo.state"), "MAINTENANCE") == 0;
+    json_auto_t *answer = NULL;
 
-    json_decref(answer);
-    return ret;
+    return !cli_call(d->cli, "GET", target, NULL, &answer) &&
+           strcmp(cli_text(answer, "clusterInfo.state"), "MAINTENANCE") == 0;
 }
 
 int dev_record(struct dev *d, char **ret_report)

@@ -9,7 +9,6 @@
 #include "api/kafka/client.h"
 #include "api/kafka/msg/metadata.h"
 #include "common/clock.h"
-#include "common/fs.h"
 
 enum { CALL_MS = 5000, SYNC_MS = 60000, BACK_MS = 60000, WARM_RECORDS = 100, SETTLE_MS = 1000, TURN_MS = 20,
        TIMES_MAX = 1000 };
@@ -35,7 +34,7 @@ static int open_dev(struct failover *f, struct cli *c)
 {
     const char *given = args_get(c->args, "data-dir");
     OWNED_MEM char *path = NULL;
-    json_t *saved;
+    json_auto_t *saved = NULL;
 
     f->dev.cli = c;
     f->dev.dir = realpath(given ? given : "var/dev", NULL);
@@ -49,7 +48,6 @@ static int open_dev(struct failover *f, struct cli *c)
     f->dev.endpoint = mem_printf("http://127.0.0.1:%s", cli_text(saved, "port"));
     f->dev.region = mem_strdup(json_object_get(saved, "region") ? cli_text(saved, "region")
                                                                 : DEV_DEFAULT_REGION);
-    json_decref(saved);
     return dev_connect(&f->dev);
 }
 
@@ -246,14 +244,13 @@ static int failover(struct cli *c)
 {
     static struct failover f;
     struct dev_process victim;
-    struct why reason;
     int code;
 
     f.victim = c->args->positional[0];
     f.times = 1;
     f.dev.lock_fd = -1;
-    if (args_number(c->args, "times", 1, TIMES_MAX, &f.times, &reason))
-        return cli_fail(CLI_USAGE, "%s", reason.text);
+    if (cli_read_number(c->args, "times", 1, TIMES_MAX, &f.times))
+        return CLI_USAGE;
     if (strchr(f.victim, '/'))
         return cli_fail(CLI_USAGE, "VICTIM: '%s' must be broker-N, controller-N, agent-ZONE or klammd",
                         f.victim);

@@ -1,11 +1,13 @@
 #include "api/cli/dev/load.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "api/cli/dev/dev.h"
 #include "api/kafka/batch.h"
 #include "api/kafka/client.h"
 #include "common/clock.h"
@@ -40,31 +42,9 @@ struct load {
     struct writer writers[LOAD_PARTITIONS];
 };
 
-static void pause_ms(int64_t ms)
-{
-    struct timespec t = { ms / 1000, ms % 1000 * 1000000 };
-
-    nanosleep(&t, NULL);
-}
-
 static int print_value(const struct writer *w, int64_t i, char ret[VALUE_MAX])
 {
     return snprintf(ret, VALUE_MAX, "%08x %d %lld", w->load->run, w->partition, (long long)i);
-}
-
-/* The `nth` address of the bootstrap string, round and round. */
-static void address(const char *bootstrap, unsigned nth, char host[64], uint16_t *port)
-{
-    const char *p = bootstrap;
-    size_t n;
-
-    for (; nth; nth--) {
-        p += strcspn(p, ",");
-        p = *p ? p + 1 : bootstrap;
-    }
-    n = strcspn(p, ":");
-    (void)snprintf(host, 64, "%.*s", (int)(n < 63 ? n : 63), p);
-    *port = (uint16_t)strtoul(p + n + (p[n] == ':'), NULL, 10);
 }
 
 /* Asks one broker for the leader and dials it. */
@@ -77,7 +57,7 @@ static err_t dial_leader(struct writer *w, unsigned attempt, struct why *reterr)
     uint16_t port;
     err_t e;
 
-    address(w->load->bootstrap, attempt, first, &port);
+    dev_get_address(w->load->bootstrap, attempt, first, &port);
     e = kf_client_new(first, port, DIAL_MS, &any, reterr);
     if (!e)
         e = kf_client_leader(any, w->load->topic, w->partition, &a, &host, &port, reterr);
@@ -124,10 +104,10 @@ static void *write_for_ever(void *ctx)
 
         /* Never another record before this one is there: what is acknowledged stands in order. */
         while (write_once(w, i, attempt++, &offset) && !atomic_load(&w->load->stop))
-            pause_ms(RETRY_MS);
+            poll(NULL, 0, RETRY_MS);
         if (offset >= 0)
             count(w, offset);
-        pause_ms(PACE_MS);
+        poll(NULL, 0, PACE_MS);
     }
     w->leader = kf_client_free(w->leader);
     return NULL;
@@ -278,7 +258,7 @@ static err_t read_back(struct writer *w, struct why *reterr)
             break;
         if (e) {
             w->leader = kf_client_free(w->leader);
-            pause_ms(RETRY_MS);
+            poll(NULL, 0, RETRY_MS);
         }
     }
     w->leader = kf_client_free(w->leader);

@@ -103,11 +103,11 @@ static int start_rotation(struct cli *c)
 static int retire_old_ca(struct cli *c)
 {
     const char *at = args_get(c->args, "at");
-    json_t *body = json_pack("{s:b, s:s*}", "force", args_get(c->args, "force") != NULL, "retireTime", at);
+    json_auto_t *body =
+        json_pack("{s:b, s:s*}", "force", args_get(c->args, "force") != NULL, "retireTime", at);
     int code = body ? cli_call(c, "POST", "/klamm/v1/ca/retirement", body, NULL)
                     : cli_fail(CLI_USAGE, "--at: the value is not a time");
 
-    json_decref(body);
     return code ? code : await_state(c, "NONE", at ? 0 : WAIT_S);
 }
 

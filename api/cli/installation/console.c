@@ -6,14 +6,13 @@
 /* The link alone: `xdg-open $(klamm console)`. */
 static int console(struct cli *c)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int code = cli_call(c, "POST", "/klamm/v1/console/links", NULL, &answer);
 
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)
         printf("%s%s\n", rest_client_endpoint(c->client), cli_text(answer, "path"));
-    json_decref(answer);
     return code;
 }
 

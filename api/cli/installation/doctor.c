@@ -95,16 +95,15 @@ static void print(const json_t *findings, const json_t *notices, const json_t *l
 
 static int end(struct cli *c, json_t *findings, json_t *notices, json_t *looked)
 {
-    json_t *sorted = findings_sorted(findings);
-    json_t *all = json_pack("{s:O, s:o, s:O}", "findings", sorted, "notices", notices, "lookedAt", looked);
+    json_auto_t *sorted = findings_sorted(findings);
+    json_auto_t *all =
+        json_pack("{s:O, s:o, s:O}", "findings", sorted, "notices", notices, "lookedAt", looked);
     int code = json_array_size(sorted) ? CLI_REFUSED : CLI_OK;
 
     if (c->json)
         cli_print_json(all);
     else
         print(sorted, notices, looked);
-    json_decref(all);
-    json_decref(sorted);
     json_decref(looked);
     json_decref(findings);
     return code;
@@ -156,7 +155,7 @@ static err_t call(struct cli *c, const char *target, int64_t timeout_ms, json_t 
 static bool ask_klammd(struct cli *c, json_t *findings, json_t *notices, json_t **ret_looked)
 {
     struct rest_refusal refusal = { 0 };
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     err_t e = call(c, "/health", ALIVE_MS, NULL, &refusal);
 
     if (e && !c->client) {
@@ -176,7 +175,6 @@ static bool ask_klammd(struct cli *c, json_t *findings, json_t *notices, json_t 
     findings_take(findings, json_object_get(answer, "findings"));
     findings_take(notices, json_object_get(answer, "notices"));
     *ret_looked = e ? json_object() : json_incref(json_object_get(answer, "lookedAt"));
-    json_decref(answer);
     return true;
 }
 

@@ -102,8 +102,8 @@ static void listen_to_all(struct looker *all)
 
 static void judge(struct looker *l, json_t *findings, json_t *looked)
 {
-    json_t *o = json_loadb((const char *)l->said.p, l->said.n, 0, NULL),
-           *at = json_object_get(o, l->looked);
+    json_auto_t *o = json_loadb((const char *)l->said.p, l->said.n, 0, NULL);
+    json_t *at = json_object_get(o, l->looked);
 
     if (o) {
         findings_take(findings, json_object_get(o, "findings"));
@@ -122,7 +122,6 @@ static void judge(struct looker *l, json_t *findings, json_t *looked)
                     "this klamm command.",
                     DOCTOR_HOST_MS / 1000);
     }
-    json_decref(o);
 }
 
 void doctor_host(const struct args *args, json_t *findings, json_t **ret_looked)

@@ -116,7 +116,7 @@ static int call_and_follow(struct cli *c, struct watch *w, const char *method, c
 {
     OWNED_MEM char *target = rest_path(path, w->node);
     OWNED_MEM char *action = NULL;
-    json_t *node = NULL;
+    json_auto_t *node = NULL;
     struct bar bar;
     bool follows;
     int code;
@@ -142,7 +142,6 @@ static int call_and_follow(struct cli *c, struct watch *w, const char *method, c
     /* A status that was too late to follow the operation reports the same outcome. */
     if (!code && (follows || (strcmp(method, "GET") == 0 && !args_get(c->args, "no-wait"))))
         code = check_outcome(w, node, action);
-    json_decref(node);
     return code;
 }
 
@@ -201,12 +200,11 @@ static int run_drain(struct cli *c)
 
 static int change_cordon(struct cli *c, const char *method)
 {
-    json_t *node = NULL;
+    json_auto_t *node = NULL;
     int code = cli_call(c, method, "/klamm/v1/nodes/{1}/cordon", NULL, &node);
 
     if (!code)
         print_node(c, node, NULL);
-    json_decref(node);
     return code;
 }
 

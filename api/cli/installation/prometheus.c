@@ -53,7 +53,8 @@ static int list_targets(struct cli *c)
         { "CLUSTER", "clusterName" },       { "TYPE", "kind" }, { "ID", "id" }, { "NODE", "node" },
         { "KAFKA METRICS", "jmxExporter" }, { "MACHINE METRICS", "nodeExporter" }, { NULL, NULL },
     };
-    json_t *nodes, *node, *rows;
+    json_auto_t *nodes = NULL, *rows = NULL;
+    json_t *node;
     size_t i;
     int code = cli_call_pages(c, "/klamm/v1/nodes", "nodes", &nodes);
 
@@ -66,8 +67,6 @@ static int list_targets(struct cli *c)
         cli_print_json(rows);
     else
         print_table(columns, rows);
-    json_decref(rows);
-    json_decref(nodes);
     return CLI_OK;
 }
 

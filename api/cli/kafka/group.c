@@ -54,7 +54,7 @@ static int list_by_lag(struct cli *c, const char *target)
         { "GROUP", "groupId" }, { "STATE", "state" },   { "TYPE", "type" }, { "MEMBERS", "memberCount" },
         { "LAG", "lag" },       { "TIME LAG", "behind" }, { NULL, NULL },
     };
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int code = cli_call(c, "GET", target, NULL, &answer);
 
     if (!code && c->json) {
@@ -63,7 +63,6 @@ static int list_by_lag(struct cli *c, const char *target)
         add_times(json_object_get(answer, "groups"));
         print_table(columns, json_object_get(answer, "groups"));
     }
-    json_decref(answer);
     return code;
 }
 
@@ -122,7 +121,7 @@ static void print_group(json_t *group, json_t *partitions)
 
 static int describe(struct cli *c)
 {
-    json_t *group = NULL, *partitions = NULL;
+    json_auto_t *group = NULL, *partitions = NULL;
     int code = cli_call(c, "GET", GROUP, NULL, &group);
 
     if (!code)
@@ -134,8 +133,6 @@ static int describe(struct cli *c)
     } else if (!code) {
         print_group(group, partitions);
     }
-    json_decref(group);
-    json_decref(partitions);
     return code;
 }
 
@@ -161,22 +158,19 @@ static void print_reset( const json_t *answer)
 
 static int take_partitions(struct cli *c, json_t *body)
 {
-    json_t *list = json_array();
+    json_auto_t *list = json_array();
     const char *text;
 
     for (unsigned i = 0; (text = args_nth(c->args, "partition", i)); i++) {
         char *end;
         long n = strtol(text, &end, 10);
 
-        if (end == text || *end || n < 0) {
-            json_decref(list);
+        if (end == text || *end || n < 0)
             return cli_fail(CLI_USAGE, "--partition: '%s' must be a number", text);
-        }
         json_array_append_new(list, json_integer(n));
     }
     if (json_array_size(list))
         json_object_set(body, "partitions", list);
-    json_decref(list);
     return CLI_OK;
 }
 

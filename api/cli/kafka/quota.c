@@ -64,10 +64,9 @@ static void print_quotas(const json_t *entries)
 
 static void print_one( const json_t *answer)
 {
-    json_t *entries = json_pack("[O]", answer);
+    json_auto_t *entries = json_pack("[O]", answer);
 
     print_quotas(entries);
-    json_decref(entries);
 }
 
 static int list(struct cli *c)

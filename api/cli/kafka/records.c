@@ -135,25 +135,23 @@ static void print_topic(json_t *topic)
 
 static int inspect_topic(struct cli *c)
 {
-    json_t *topic = NULL;
+    json_auto_t *topic = NULL;
     int code = cli_call(c, "GET", CLI_TOPIC_PATH, NULL, &topic);
     json_int_t next = json_integer_value(json_object_get(topic, "nextPartition"));
 
     while (!code && next > 0) {
         OWNED_MEM char *target = mem_printf(CLI_TOPIC_PATH "?firstPartition=%lld", (long long)next);
-        json_t *page = NULL;
+        json_auto_t *page = NULL;
 
         code = cli_call(c, "GET", target, NULL, &page);
         json_array_extend(json_object_get(topic, "partitions"), json_object_get(page, "partitions"));
         next = json_integer_value(json_object_get(page, "nextPartition"));
-        json_decref(page);
     }
     json_object_del(topic, "nextPartition");
     if (!code && c->json)
         cli_print_json(topic);
     else if (!code)
         print_topic(topic);
-    json_decref(topic);
     return code;
 }
 

@@ -195,14 +195,13 @@ int cli_search_records(struct cli *c)
     struct reader r = { .cli = c, .common = json_object() };
     bool follow = args_get(c->args, "follow") != NULL;
     int64_t max = follow ? INT64_MAX : RECORDS;
-    json_t *body = json_object();
+    json_auto_t *body = json_object();
     int code = take_options(&r, &max);
 
     if (!code)
         code = build_start(c->args, body);
     if (!code)
         code = read_pages(&r, json_incref(body), max, follow);
-    json_decref(body);
     json_decref(r.common);
     json_decref(r.problems);
     return code;

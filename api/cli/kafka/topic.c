@@ -193,7 +193,7 @@ static void print_topic(const json_t *topic, json_t *partitions)
 
 static int describe(struct cli *c)
 {
-    json_t *topic = NULL, *partitions = NULL;
+    json_auto_t *topic = NULL, *partitions = NULL;
     int code = cli_call(c, "GET", TOPIC, NULL, &topic);
 
     if (!code)
@@ -204,8 +204,6 @@ static int describe(struct cli *c)
     } else if (!code) {
         print_topic(topic, partitions);
     }
-    json_decref(topic);
-    json_decref(partitions);
     return code;
 }
 

@@ -5,7 +5,6 @@
 #include "api/cli/password.h"
 #include "api/cli/print.h"
 #include "common/buf.h"
-#include "common/fs.h"
 
 #define USERS "/klamm/v1/clusters/{cluster}/users"
 

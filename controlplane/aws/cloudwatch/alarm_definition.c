@@ -66,7 +66,7 @@ static err_t check_actions(const json_t *d, struct why *reterr)
 
 static err_t check_period(const json_t *holder, struct why *reterr)
 {
-    if (json_integer_value(json_object_get(holder, "Period")) % 60 == 0)
+    if (json_get_int(holder, "Period") % 60 == 0)
         return ERR_OK;
     return why(
         reterr, ERR_UNSUPPORTED,
@@ -147,11 +147,10 @@ static err_t read_rule(const json_t *d, struct alarm_rule *r, struct why *reterr
     const json_t *to_alarm = json_object_get(d, "DatapointsToAlarm");
 
     *r = (struct alarm_rule){
-        .periods = (unsigned)json_integer_value(json_object_get(d, "EvaluationPeriods")),
+        .periods = (unsigned)json_get_int(d, "EvaluationPeriods"),
         .threshold = json_number_value(json_object_get(d, "Threshold")),
         .comparison = alarm_find_name(alarm_comparison_names, ALARM_COMPARISONS, comparison),
-        .missing = missing ? alarm_find_name(alarm_missing_names, ALARM_TREATMENTS, missing)
-                           : ALARM_MISSING,
+        .missing = missing ? alarm_find_name(alarm_missing_names, ALARM_TREATMENTS, missing) : ALARM_MISSING,
     };
     r->to_alarm = to_alarm ? (unsigned)json_integer_value(to_alarm) : r->periods;
     if (r->comparison == ALARM_COMPARISONS)
@@ -197,7 +196,7 @@ static bool hides_gaps(const json_t *queries)
         if (expression && strcasestr(expression, "FILL"))
             return true;
         if (statistic && (strcmp(statistic, "Sum") == 0 || strcmp(statistic, "SampleCount") == 0) &&
-            json_integer_value(json_object_get(stat, "Period")) > 60)
+            json_get_int(stat, "Period") > 60)
             return true;
     }
     return false;
@@ -208,8 +207,8 @@ static err_t make_plan(const json_t *d, const char *account_id, struct alarm_rul
 {
     const char *statistic =
         json_get_text(d, json_object_get(d, "Statistic") ? "Statistic" : "ExtendedStatistic");
-    json_t *queries = has_metrics(d) ? json_incref(json_object_get(d, "Metrics"))
-                                     : json_pack("[o]", make_query(d, "metric", statistic));
+    json_auto_t *queries = has_metrics(d) ? json_incref(json_object_get(d, "Metrics"))
+                                          : json_pack("[o]", make_query(d, "metric", statistic));
     struct metric_plan *plan = NULL;
     err_t e = metric_plan_new(queries, account_id, &plan, reterr);
 
@@ -223,7 +222,6 @@ static err_t make_plan(const json_t *d, const char *account_id, struct alarm_rul
         json_array_append_new(queries, make_query(d, "samples", "SampleCount"));
         e = metric_plan_new(queries, account_id, &plan, reterr);
     }
-    json_decref(queries);
     *ret = e ? metric_plan_free(plan) : plan;
     return e;
 }

@@ -40,14 +40,6 @@ static json_t *describe_alarm(struct call *c, const char *arn)
     return o;
 }
 
-static bool contains(const json_t *list, const json_t *value)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_equal(json_array_get(list, i), value))
-            return true;
-    return false;
-}
-
 static bool wants_metric_alarms(const struct call *c)
 {
     const json_t *types = json_object_get(c->body, "AlarmTypes");
@@ -77,7 +69,8 @@ static bool passes_filters(const struct call *c, const json_t *alarm)
                  *state = json_object_get(c->body, "StateValue");
     const char *action_prefix = allow_member(c, "ActionPrefix");
 
-    return (!json_array_size(names) || contains(names, json_object_get(definition, "AlarmName"))) &&
+    return (!json_array_size(names) ||
+            document_list_has(names, json_object_get(definition, "AlarmName"))) &&
            (!state || json_equal(state, json_object_get(alarm, "state"))) &&
            (!action_prefix || has_action_with_prefix(definition, action_prefix));
 }
@@ -122,7 +115,7 @@ static bool watches_metric(const struct call *c, const json_t *definition)
             return false;
     }
     for (size_t i = 0; i < json_array_size(own); i++)
-        if (!contains(wanted, json_array_get(own, i)))
+        if (!document_list_has(wanted, json_array_get(own, i)))
             return false;
     return json_array_size(wanted) == json_array_size(own);
 }

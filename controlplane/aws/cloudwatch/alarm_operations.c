@@ -29,7 +29,7 @@ static size_t count_alarms(struct call *c)
 
 static void create_alarm(struct call *c, const char *arn, json_t *definition)
 {
-    json_t *tags = tags_add(c, &tag_rules, NULL);
+    json_auto_t *tags = tags_add(c, &tag_rules, NULL);
 
     if (count_alarms(c) >= ALARMS_MAX)
         target_refuse(c, "LimitExceeded", "The limit of %d alarms has been reached.", ALARMS_MAX);
@@ -44,7 +44,6 @@ static void create_alarm(struct call *c, const char *arn, json_t *definition)
         record_configuration(c, definition, "Create", "createdAlarm", "created");
         call_commit(c);
     }
-    json_decref(tags);
 }
 
 /* In a transaction. As in CloudWatch, an update changes neither the state nor the tags. */
@@ -93,11 +92,10 @@ static void change_named_alarms(struct call *c,
     store_begin(c->store);
     json_array_foreach (json_object_get(c->body, "AlarmNames"), i, name) {
         const char *arn = alarm_format_arn(c, json_string_value(name));
-        json_t *definition = json_deep_copy(json_object_get(document_find(c, arn), "definition"));
+        json_auto_t *definition = json_deep_copy(json_object_get(document_find(c, arn), "definition"));
 
         if (definition)
             change(c, arn, definition);
-        json_decref(definition);
     }
     call_commit(c);
 }
@@ -137,8 +135,7 @@ static void set_alarm_state(struct call *c)
                                    allow_member(c, "StateReason"),
                                    allow_member(c, "StateReasonData") };
     const json_t *alarm = document_find(c, arn);
-    json_t *data =
-        change.reason_data ? json_loads(change.reason_data, JSON_DECODE_ANY, NULL) : NULL;
+    json_auto_t *data = change.reason_data ? json_loads(change.reason_data, JSON_DECODE_ANY, NULL) : NULL;
 
     if (!alarm)
         target_refuse(c, "ResourceNotFound", "The alarm %s does not exist.",
@@ -147,7 +144,6 @@ static void set_alarm_state(struct call *c)
         target_refuse(c, "InvalidFormat", "StateReasonData must be JSON.");
     else if (strcmp(state, json_get_text(alarm, "state")) != 0)
         alarms_set_state(c->alarms, arn, &change, c->now_ms);
-    json_decref(data);
 }
 
 /* Returns ResourceARN. Refuses the call unless that is the ARN of an existing alarm. */

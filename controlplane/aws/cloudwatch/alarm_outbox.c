@@ -7,7 +7,6 @@
 #include "common/json.h"
 #include "common/log.h"
 #include "common/text.h"
-#include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarm_store.h"
 #include "controlplane/aws/cloudwatch/webhook_post.h"
 

@@ -3,7 +3,6 @@
 #include "common/log.h"
 #include "controlplane/aws/cloudwatch/alarm_definition.h"
 #include "controlplane/aws/cloudwatch/alarm_notice.h"
-#include "controlplane/aws/cloudwatch/alarm_store.h"
 #include "controlplane/aws/cloudwatch/webhook_post.h"
 #include "controlplane/store/copy.h"
 
@@ -61,17 +60,16 @@ static json_t *make_notice(const struct config *config, const char *trouble, int
 {
     json_t *reason = trouble ? json_sprintf("Alarms cannot change state or notify: %s", trouble)
                              : json_string("Alarms are evaluated again.");
-    json_t *alarm = json_pack(
+    json_auto_t *alarm = json_pack(
         "{s:o, s:s, s:o, s:I, s:I, s:{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:f, s:s}}", "arn",
         json_sprintf("arn:aws:cloudwatch:%s:%s:alarm:" ALARM_NAME, config->region, config->account_id),
-        "state", trouble ? "ALARM" : "OK", "reason", reason, "state_ms", (json_int_t)changed_ms,
-        "updated_ms", (json_int_t)changed_ms, "definition", "AlarmName", ALARM_NAME, "AlarmDescription",
+        "state", trouble ? "ALARM" : "OK", "reason", reason, "state_ms", (json_int_t)changed_ms, "updated_ms",
+        (json_int_t)changed_ms, "definition", "AlarmName", ALARM_NAME, "AlarmDescription",
         "Built into klammd. It is raised while klammd.db cannot be changed.", "Namespace", "Klamm",
         "MetricName", "AlarmsSuspended", "Statistic", "Maximum", "Period", CHECK_MS / 1000,
         "EvaluationPeriods", 1, "Threshold", 0.0, "ComparisonOperator", "GreaterThanThreshold");
     json_t *notice = alarm_make_notice(config, alarm, trouble ? "OK" : "ALARM");
 
-    json_decref(alarm);
     return notice;
 }
 
@@ -79,10 +77,9 @@ static void notify(struct alarm_watchdog *w, unsigned i, const char *trouble)
 {
     struct receiver *r = &w->receivers[i];
     OWNED_MEM char *id = mem_printf(ALARM_NAME "-%lld", (long long)r->changed_ms);
-    json_t *notice = make_notice(w->config, trouble, r->changed_ms);
+    json_auto_t *notice = make_notice(w->config, trouble, r->changed_ms);
 
     r->post = webhook_post_new(&w->config->webhooks.all[i], id, notice);
-    json_decref(notice);
 }
 
 static void check_store(struct alarm_watchdog *w, int64_t now_ms)

@@ -16,14 +16,13 @@ struct deferred_call {
 static void run_job(void *ctx, struct metric_reader *reader)
 {
     struct deferred_call *d = ctx;
-    json_t *result;
+    json_auto_t *result = NULL;
 
     d->job.reader = reader;
     result = d->run(&d->job);
     arena_done(&d->job.arena);
     if (result)
         wire_print_result(d->wire, result, &d->encoded);
-    json_decref(result);
 }
 
 static void send_answer(void *ctx)

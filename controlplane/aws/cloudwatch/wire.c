@@ -210,7 +210,7 @@ static json_t *make_message(const char *message)
 void wire_print_error(enum wire_protocol protocol, const struct wire_error *e, const char *message,
                       const char *request_id, struct buf *ret)
 {
-    json_t *body;
+    json_auto_t *body = NULL;
 
     if (protocol == WIRE_QUERY) {
         buf_printf(ret, "<ErrorResponse xmlns=\"" XML_NAMESPACE "\"><Error><Type>%s</Type><Code>%s</Code>",
@@ -227,5 +227,4 @@ void wire_print_error(enum wire_protocol protocol, const struct wire_error *e, c
         print_json(&error_shape, body, ret);
     else
         wire_cbor_print(&error_shape, body, ret);
-    json_decref(body);
 }

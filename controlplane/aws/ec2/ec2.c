@@ -19,7 +19,7 @@ const char *ec2_text(struct call *c, const char *name)
     json_t *text = value.p ? json_stringn(value.p, value.n) : NULL;
 
     if (value.p && !text)
-        call_refuse(c, 400, "InvalidParameterValue", "", "%s: must be valid UTF-8.", name);
+        ec2_refuse_value(c, "%s: must be valid UTF-8.", name);
     json_decref(text);
     return text ? arena_text(c->arena, value) : NULL;
 }
@@ -68,8 +68,8 @@ static void check_filters(struct call *c, const struct ec2_question *q)
             return;
         }
         if (!known_filter(q->filters, name))
-            call_refuse(c, 400, "InvalidParameterValue", "", "The filter '%.*s' is invalid",
-                        (int)(name.n < FILTER_TEXT_MAX ? name.n : FILTER_TEXT_MAX), name.p);
+            ec2_refuse_value(c, "The filter '%.*s' is invalid",
+                             (int)(name.n < FILTER_TEXT_MAX ? name.n : FILTER_TEXT_MAX), name.p);
     }
 }
 
@@ -81,10 +81,9 @@ static void take_page(struct call *c, struct ec2_question *q)
     long n = max ? strtol(max, &end, 10) : PAGE_MOST;
 
     if (max && (!*max || *end || n < PAGE_LEAST || n > PAGE_MOST))
-        call_refuse(
-            c, 400, "InvalidParameterValue", "",
-            "Value ( %.32s ) for parameter maxResults is invalid. Expecting a value of %d to %d.",
-            max, PAGE_LEAST, PAGE_MOST);
+        ec2_refuse_value(
+            c, "Value ( %.32s ) for parameter maxResults is invalid. Expecting a value of %d to %d.", max,
+            PAGE_LEAST, PAGE_MOST);
     else if (max && q->ids)
         call_refuse(c, 400, "InvalidParameterCombination", "",
                     "The parameter %s cannot be used with the parameter maxResults",
@@ -102,13 +101,14 @@ void ec2_begin(struct call *c, struct ec2_question *q)
            ec2_numbered(c, q->id_parameter, q->ids).p)
         q->ids++;
     if (q->ids == QUERY_VALUES_MAX)
-        call_refuse(c, 400, "InvalidParameterValue", "", "%s: at most %d values are allowed.",
-                    q->id_parameter, QUERY_VALUES_MAX - 1);
+        ec2_refuse_value(c, "%s: at most %d values are allowed.", q->id_parameter, QUERY_VALUES_MAX - 1);
     if (q->paged)
         take_page(c, q);
     else
         q->max = QUERY_VALUES_MAX;
     check_filters(c, q);
+    if (q->set)
+        buf_printf(&c->xml, "<%s>", q->set);
 }
 
 /* '*' is any text and '?' any character, '\' takes the next one as it is. */
@@ -235,8 +235,8 @@ void ec2_item(struct call *c, struct ec2_question *q, const struct ec2_attribute
 
 void ec2_end(struct call *c, struct ec2_question *q)
 {
-    OWNED_BUF token = { 0 };
-
+    if (q->set)
+        buf_printf(&c->xml, "</%s>", q->set);
     for (unsigned i = 0; i < q->ids; i++) {
         struct str id = ec2_numbered(c, q->id_parameter, i);
 
@@ -245,10 +245,9 @@ void ec2_end(struct call *c, struct ec2_question *q)
                         (int)(id.n < FILTER_TEXT_MAX ? id.n : FILTER_TEXT_MAX), id.p);
     }
     if (q->more) {
-        json_t *text = page_token_print(q->last);
+        json_auto_t *text = page_token_print(q->last);
 
         ec2_put(&c->xml, "nextToken", json_string_value(text));
-        json_decref(text);
     }
 }
 
@@ -297,7 +296,5 @@ const char *ec2_new_id(struct call *c, const char *prefix)
 
 void ec2_keep(struct call *c, const char *id, json_t *document)
 {
-    store_begin(c->store);
-    store_put_document(c->store, DOCUMENT_EC2, id, document);
-    call_commit(c);
+    document_put_as(c, DOCUMENT_EC2, id, document);
 }

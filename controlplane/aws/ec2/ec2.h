@@ -20,6 +20,7 @@
 #ifndef KLAMM_CONTROLPLANE_AWS_EC2_EC2_H
 #define KLAMM_CONTROLPLANE_AWS_EC2_EC2_H
 
+#include "controlplane/call/documents.h"
 #include "controlplane/call/service.h"
 
 enum { QUERY_VALUES_MAX = 200, QUERY_FILTERS_MAX = 20, EC2_ITEMS_MAX = 100, EC2_RULES_MAX = 200 };
@@ -32,6 +33,7 @@ struct ec2_attribute {
 
 /* What a call asks for: the ids it names, filters, a page. */
 struct ec2_question {
+    const char *set;            /* the element around the items; NULL: the caller writes it */
     const char *id_parameter;   /* "SubnetId"; NULL: the call names none */
     unsigned id_at;             /* which attribute that is: 0, the id, unless it is another one */
     const char *missing;        /* error code for an id that is not there */
@@ -53,6 +55,10 @@ void ec2_end(struct call *c, struct ec2_question *q);
 /* Appends the contents of an item, for a response that holds a single resource. */
 void ec2_put_elements(struct buf *b, const struct ec2_attribute *a, const json_t *tags,
                       const struct buf *xml);
+
+#define ec2_refuse_value(c, ...) target_refuse(c, "InvalidParameterValue", __VA_ARGS__)
+#define ec2_refuse_missing(c, name) \
+    target_refuse(c, "MissingParameter", "The request must contain the parameter " name)
 
 /* Name.1, Name.2, ...; the i-th from 0 on, null when there is none. */
 struct str ec2_numbered(struct call *c, const char *name, unsigned i);
@@ -109,14 +115,11 @@ void ec2_describe_route_tables(struct call *c);
 void ec2_describe_security_groups(struct call *c);
 void ec2_describe_security_group_rules(struct call *c);
 void ec2_describe_tags(struct call *c);
-void ec2_describe_ingress_anew(struct call *c);
-void ec2_describe_egress_anew(struct call *c);
+void ec2_update_rule_descriptions(struct call *c);
 void ec2_create_security_group(struct call *c);
 void ec2_delete_security_group(struct call *c);
-void ec2_authorize_ingress(struct call *c);
-void ec2_authorize_egress(struct call *c);
-void ec2_revoke_ingress(struct call *c);
-void ec2_revoke_egress(struct call *c);
+void ec2_authorize_rules(struct call *c);
+void ec2_revoke_rules(struct call *c);
 void ec2_modify_rules(struct call *c);
 void ec2_create_tags(struct call *c);
 void ec2_delete_tags(struct call *c);

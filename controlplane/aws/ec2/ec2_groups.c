@@ -1,4 +1,5 @@
 /* Security groups: created, described and deleted. */
+#include "common/json.h"
 #include "controlplane/aws/ec2/ec2.h"
 
 #include "common/log.h"
@@ -56,7 +57,7 @@ static void look_at_name(struct call *c, const char *id, json_t *group, void *ct
     struct search *s = ctx;
 
     s->n++;
-    if (strcmp(json_string_value(json_object_get(group, "name")), s->name) == 0 &&
+    if (strcmp(json_get_text(group, "name"), s->name) == 0 &&
         strcmp(vpcs_of_group(c->store, c->config, id), s->vpc) == 0)
         s->id = id;
 }
@@ -92,8 +93,8 @@ enum { GROUP_ATTRIBUTES = 7, RULE_ATTRIBUTES = 4 };
 /* What filters look at in a rule: "ip-permission.cidr", "egress.ip-permission.group-id". */
 static void rule_attributes(struct call *c, const json_t *is, struct ec2_attribute *ret)
 {
-    const char *kind = json_string_value(json_object_get(is, "kind"));
-    const char *prefix = json_is_true(json_object_get(is, "egress")) ? "egress." : "";
+    const char *kind = json_get_text(is, "kind");
+    const char *prefix = json_get_bool(is, "egress") ? "egress." : "";
     const char *source = strcmp(kind, "cidrIpv4") == 0       ? "cidr"
                          : strcmp(kind, "cidrIpv6") == 0     ? "ipv6-cidr"
                          : strcmp(kind, "prefixListId") == 0 ? "prefix-list-id"
@@ -101,12 +102,10 @@ static void rule_attributes(struct call *c, const json_t *is, struct ec2_attribu
     const struct {
         const char *name, *value;
     } all[RULE_ATTRIBUTES] = {
-        { source, json_string_value(json_object_get(is, "source")) },
-        { "protocol", json_string_value(json_object_get(is, "protocol")) },
-        { "from-port",
-          arena_printf(c->arena, "%d", (int)json_integer_value(json_object_get(is, "from"))) },
-        { "to-port",
-          arena_printf(c->arena, "%d", (int)json_integer_value(json_object_get(is, "to"))) },
+        { source, json_get_text(is, "source") },
+        { "protocol", json_get_text(is, "protocol") },
+        { "from-port", arena_printf(c->arena, "%d", (int)json_get_int(is, "from")) },
+        { "to-port", arena_printf(c->arena, "%d", (int)json_get_int(is, "to")) },
     };
 
     for (unsigned i = 0; i < RULE_ATTRIBUTES; i++)
@@ -119,13 +118,12 @@ static void group_item(struct call *c, const char *id, json_t *group, void *q)
 {
     json_t *rules = json_object_get(group, "rules"), *rule;
     const char *vpc = vpcs_of_group(c->store, c->config, id);
-    const char *name = json_string_value(json_object_get(group, "name"));
+    const char *name = json_get_text(group, "name");
     const struct ec2_attribute own[GROUP_ATTRIBUTES] = {
         { "groupId", "group-id", id },
         { "", NULL, strcmp(vpc, c->config->vpc_id) == 0 ? name : id }, /* GroupName is for the default VPC */
         { "groupName", "group-name", name },
-        { "groupDescription", "description",
-          json_string_value(json_object_get(group, "description")) },
+        { "groupDescription", "description", json_get_text(group, "description") },
         { "vpcId", "vpc-id", vpc },
         { "ownerId", "owner-id", c->config->account_id },
         { "securityGroupArn", NULL,
@@ -159,16 +157,12 @@ void ec2_describe_security_groups(struct call *c)
     static const char *const filters[] = { "group-id", "group-name", "description",       "vpc-id",
                                            "owner-id", OF_RULES(""), OF_RULES("egress."), NULL };
     bool by_name = call_query(c, "GroupName.1", 0).p && !call_query(c, "GroupId.1", 0).p;
-    struct ec2_question q = { .id_parameter = by_name ? "GroupName" : "GroupId",
-                              .id_at = by_name,
-                              .missing = "InvalidGroup.NotFound",
-                              .filters = filters,
+    struct ec2_question q = { .set = "securityGroupInfo", .id_parameter = by_name ? "GroupName" : "GroupId",
+                              .id_at = by_name, .missing = "InvalidGroup.NotFound", .filters = filters,
                               .paged = true };
 
     ec2_begin(c, &q);
-    buf_put_text(&c->xml, "<securityGroupInfo>");
     ec2_each_group(c, group_item, &q);
-    buf_put_text(&c->xml, "</securityGroupInfo>");
     ec2_end(c, &q);
 }
 
@@ -178,15 +172,12 @@ static void check_new(struct call *c, const char *name, const char *description,
     struct vpc found;
 
     if (!name || !*name)
-        call_refuse(c, 400, "MissingParameter", "",
-                    "The request must contain the parameter groupName");
+        ec2_refuse_missing(c, "groupName");
     if (!description || !*description)
-        call_refuse(c, 400, "MissingParameter", "",
-                    "The request must contain the parameter groupDescription");
+        ec2_refuse_missing(c, "groupDescription");
     if ((name && strlen(name) > TEXT_MAX) || (description && strlen(description) > TEXT_MAX) ||
         (name && strncmp(name, "sg-", 3) == 0))
-        call_refuse(
-            c, 400, "InvalidParameterValue", "",
+        ec2_refuse_value(c,
             "groupName and groupDescription must have at most %d characters, and groupName must not begin "
             "with sg-.",
             TEXT_MAX);
@@ -238,9 +229,8 @@ static void look_at_rules(struct call *c, const char *id, json_t *group, void *c
     json_object_foreach (json_object_get(group, "rules"), rule_id, rule) {
         const json_t *is = json_object_get(rule, "is");
 
-        if (strcmp(id, use->group) != 0 &&
-            strcmp(json_string_value(json_object_get(is, "kind")), "group") == 0 &&
-            strcmp(json_string_value(json_object_get(is, "source")), use->group) == 0)
+        if (strcmp(id, use->group) != 0 && strcmp(json_get_text(is, "kind"), "group") == 0 &&
+            strcmp(json_get_text(is, "source"), use->group) == 0)
             use->user = id;
     }
 }
@@ -273,9 +263,7 @@ void ec2_delete_security_group(struct call *c)
                     user);
     if (call_refused(c))
         return;
-    store_begin(c->store);
-    store_put_document(c->store, DOCUMENT_EC2, id, NULL);
-    call_commit(c);
+    ec2_keep(c, id, NULL);
     log_event(LOG_INFO, "security_group_delete", "id=%s", id);
     buf_put_text(&c->xml, "<return>true</return>");
     ec2_put(&c->xml, "groupId", id);

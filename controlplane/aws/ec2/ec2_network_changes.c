@@ -57,12 +57,11 @@ static const char *read_cidr(struct call *c, const char *range_error, struct cid
     uint32_t a;
 
     if (!text || !*text) {
-        call_refuse(c, 400, "MissingParameter", "", "The request must contain the parameter cidrBlock");
+        ec2_refuse_missing(c, "cidrBlock");
         return NULL;
     }
     if (!cidr_parse(str_of(text), ret)) {
-        call_refuse(c, 400, "InvalidParameterValue", "",
-                    "CidrBlock: '%.80s' must be an IPv4 CIDR block, such as 10.0.0.0/16.", text);
+        ec2_refuse_value(c, "CidrBlock: '%.80s' must be an IPv4 CIDR block, such as 10.0.0.0/16.", text);
         return NULL;
     }
     if (ret->bits < PREFIX_MIN || ret->bits > PREFIX_MAX)
@@ -86,7 +85,7 @@ static json_t *make_default_group(struct call *c, const char *id, const char *vp
 void ec2_create_vpc(struct call *c)
 {
     const char *id = ec2_new_id(c, "vpc-"), *group = ec2_new_id(c, "sg-"), *cidr;
-    json_t *tags = ec2_specified_tags(c);
+    json_auto_t *tags = ec2_specified_tags(c);
     struct cidr range;
     size_t n;
 
@@ -96,13 +95,11 @@ void ec2_create_vpc(struct call *c)
     if (n > EC2_VPCS_MAX)
         call_refuse(c, 400, "VpcLimitExceeded", "", "The maximum number of VPCs has been reached: %d.",
                     EC2_VPCS_MAX);
-    if (call_refused(c)) {
-        json_decref(tags);
+    if (call_refused(c))
         return;
-    }
     store_begin(c->store);
     store_put_document(c->store, DOCUMENT_EC2, id,
-                       json_pack("{s:s, s:s, s:s, s:o}", VPCS_TYPE, "vpc", "cidr", cidr, "defaultGroup",
+                       json_pack("{s:s, s:s, s:s, s:O}", VPCS_TYPE, "vpc", "cidr", cidr, "defaultGroup",
                                  group, "tags", tags));
     store_put_document(c->store, DOCUMENT_EC2, group, make_default_group(c, group, id));
     call_commit(c);
@@ -143,7 +140,7 @@ static const char *read_zone(struct call *c)
         call_refuse(c, 400, "InvalidParameterCombination", "",
                     "Specify either AvailabilityZone or AvailabilityZoneId, not both.");
     else if (zone && !vpcs_find_zone(c->config, zone))
-        call_refuse(c, 400, "InvalidParameterValue", "",
+        ec2_refuse_value(c,
                     "Value (%.64s) for parameter %s is invalid. Subnets can be created only in these zones: "
                     "%s.",
                     zone, has_name ? "availabilityZone" : "availabilityZoneId", buf_text(&zones));
@@ -172,7 +169,7 @@ void ec2_create_subnet(struct call *c)
     const char *id = ec2_new_id(c, "subnet-"), *cidr, *zone;
     const struct vpc_subnet *all;
     struct cidr range;
-    json_t *document;
+    json_auto_t *document = NULL;
     struct vpc vpc;
     size_t n;
 
@@ -191,11 +188,9 @@ void ec2_create_subnet(struct call *c)
     document = json_pack("{s:s, s:s, s:s, s:s*, s:o}", VPCS_TYPE, "subnet", "cidr", cidr, "zone",
                          zone ? zone : choose_zone(c, vpc.id, all, n), "vpc", vpc.is_default ? NULL : vpc.id,
                          "tags", ec2_specified_tags(c));
-    if (call_refused(c)) {
-        json_decref(document);
+    if (call_refused(c))
         return;
-    }
-    ec2_keep(c, id, document);
+    ec2_keep(c, id, json_incref(document));
     log_event(LOG_INFO, "subnet_create", "id=%s vpc=%s cidr=%s", id, vpc.id, cidr);
     ec2_put_subnet(c, id);
 }
@@ -294,8 +289,8 @@ static void store_attribute(struct call *c, const char *id, const struct attribu
         name = a->name;
         value = a->values[strcasecmp(text, a->values[1]) == 0];
         if (strcasecmp(text, value) != 0)
-            call_refuse(c, 400, "InvalidParameterValue", "", "%s: '%.32s' must be %s or %s.", a->parameter,
-                        text, a->values[0], a->values[1]);
+            ec2_refuse_value(c, "%s: '%.32s' must be %s or %s.", a->parameter, text, a->values[0],
+                             a->values[1]);
     }
     if (given != 1)
         call_refuse(c, 400, "InvalidParameterCombination", "", "Specify exactly one attribute to modify.");

@@ -1,19 +1,10 @@
 /* The use of VPCs, subnets and security groups by clusters, tasks and VPC connections. */
 #include "controlplane/aws/ec2/ec2_networks.h"
-#include "controlplane/fleet/security/admission.h"
 #include "controlplane/store/tasks.h"
 
 static bool lists_id(const json_t *o, const char *member, const char *id)
 {
-    const json_t *list = json_object_get(o, member);
-
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *item = json_string_value(json_array_get(list, i));
-
-        if (item && strcmp(item, id) == 0)
-            return true;
-    }
-    return false;
+    return members_list_has(json_object_get(o, member), id);
 }
 
 const char *ec2_find_user(struct call *c, const char *id)

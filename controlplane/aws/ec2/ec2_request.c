@@ -12,7 +12,7 @@ static const json_t *check_list(struct call *c, const json_t *parent, const char
     const json_t *list = json_object_get(parent, name);
 
     if (json_array_size(list) > most)
-        call_refuse(c, 400, "InvalidParameterValue", "", "%s: at most %u items are allowed.", name, most);
+        ec2_refuse_value(c, "%s: at most %u items are allowed.", name, most);
     for (size_t i = 0; i < json_array_size(list); i++)
         if (!json_get_text(json_array_get(list, i), required))
             call_refuse(c, 400, "MissingParameter", "", "Each item of %s must contain the parameter %s", name,
@@ -27,8 +27,7 @@ static void check_unsupported(struct call *c, const json_t *parent, const char *
     const char *value = json_get_text(parent, name);
 
     if (value && *value && (!allowed || strcmp(value, allowed) != 0))
-        call_refuse(c, 400, "InvalidParameterValue", "", "%s: '%.80s' is not supported by klamm. %s", name,
-                    value, advice);
+        ec2_refuse_value(c, "%s: '%.80s' is not supported by klamm. %s", name, value, advice);
 }
 
 static void check_source_group(struct call *c, const json_t *pair)
@@ -92,13 +91,11 @@ static void check_tags(struct call *c)
     const char *given = json_get_text(specification, "ResourceType");
 
     if (given && strcmp(given, type) != 0)
-        call_refuse(c, 400, "InvalidParameterValue", "",
-                    "'%.80s' is not a valid taggable resource type for this operation.", given);
+        ec2_refuse_value(c, "'%.80s' is not a valid taggable resource type for this operation.", given);
     (void)check_list(c, specification, "Tag", "Key", UINT32_MAX);
     (void)check_list(c, c->body, "Tag", "Key", UINT32_MAX);
     if (json_array_size(json_object_get(c->body, "ResourceId")) > QUERY_VALUES_MAX)
-        call_refuse(c, 400, "InvalidParameterValue", "", "ResourceId: at most %d values are allowed.",
-                    QUERY_VALUES_MAX);
+        ec2_refuse_value(c, "ResourceId: at most %d values are allowed.", QUERY_VALUES_MAX);
 }
 
 bool ec2_check_request(struct call *c)
@@ -111,6 +108,6 @@ bool ec2_check_request(struct call *c)
     if (dry_run && strcasecmp(dry_run, "true") == 0)
         call_refuse(c, 412, "DryRunOperation", "", "Request would have succeeded, but DryRun flag is set.");
     else if (dry_run && strcasecmp(dry_run, "false") != 0)
-        call_refuse(c, 400, "InvalidParameterValue", "", "DryRun: '%.32s' must be true or false.", dry_run);
+        ec2_refuse_value(c, "DryRun: '%.32s' must be true or false.", dry_run);
     return !call_refused(c);
 }

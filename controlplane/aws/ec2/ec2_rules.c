@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "common/json.h"
-#include "common/text.h"
 #include "controlplane/fleet/network/vpcs.h"
 
 enum { RULES_MAX = EC2_RULES_MAX, DESCRIPTION_MAX = 255, PORT_MAX = 65535 };
@@ -49,11 +48,9 @@ static const char *protocol_of(struct call *c, const char *prefix)
             return names[i].told;
     number = strtol(lower, &end, 10);
     if (!given || !*given)
-        call_refuse(c, 400, "MissingParameter", "",
-                    "The request must contain the parameter ipProtocol");
+        ec2_refuse_missing(c, "ipProtocol");
     else if (*end || number < 0 || number > 255)
-        call_refuse(c, 400, "InvalidParameterValue", "",
-                    "Invalid value '%.32s' for IP protocol. Unknown protocol.", given);
+        ec2_refuse_value(c, "Invalid value '%.32s' for IP protocol. Unknown protocol.", given);
     return lower;
 }
 
@@ -67,12 +64,10 @@ static int port_of(struct call *c, const char *prefix, const char *name, const c
     if (strcmp(protocol, "-1") == 0)
         return -1; /* all ports, whatever is said */
     if (text && (!*text || *end || port < -1 || port > PORT_MAX))
-        call_refuse(c, 400, "InvalidParameterValue", "",
-                    "%s: '%.32s' must be an integer from -1 to %d.", name, text, PORT_MAX);
+        ec2_refuse_value(c, "%s: '%.32s' must be an integer from -1 to %d.", name, text, PORT_MAX);
     else if (!text && needed)
-        call_refuse(
-            c, 400, "InvalidParameterValue", "",
-            "Invalid value 'Must specify both from and to ports with TCP/UDP.' for portRange.");
+        ec2_refuse_value(c,
+                         "Invalid value 'Must specify both from and to ports with TCP/UDP.' for portRange.");
     return (int)port;
 }
 
@@ -106,14 +101,14 @@ static void check_source(struct call *c, const struct source *s, const char *val
 {
     if ((s == &sources[0] && !is_cidr(value, AF_INET, 32)) ||
         (s == &sources[1] && !is_cidr(value, AF_INET6, 128)))
-        call_refuse(c, 400, "InvalidParameterValue", "", "CIDR block %.80s is malformed", value);
+        ec2_refuse_value(c, "CIDR block %.80s is malformed", value);
     else if (s == &sources[3] && !ec2_group(c, value))
         call_refuse(c, 400, "InvalidGroup.NotFound", "",
                     "The security group '%.80s' does not exist", value);
     else if (s == &sources[3])
         check_same_vpc(c, value);
     else if (!*value || strlen(value) > DESCRIPTION_MAX)
-        call_refuse(c, 400, "InvalidParameterValue", "", "%s: '%.80s' is invalid.", s->item, value);
+        ec2_refuse_value(c, "%s: '%.80s' is invalid.", s->item, value);
 }
 
 /* `prefix` has protocol and ports, `value` is what `s` says. */
@@ -127,8 +122,7 @@ static json_t *read_rule(struct call *c, bool egress, const char *prefix, const 
 
     check_source(c, s, value);
     if (description && strlen(description) > DESCRIPTION_MAX)
-        call_refuse(c, 400, "InvalidParameterValue", "", "Description: must have at most %d characters.",
-                    DESCRIPTION_MAX);
+        ec2_refuse_value(c, "Description: must have at most %d characters.", DESCRIPTION_MAX);
     rule = ec2_rule_new(egress, protocol, from, to, s->kind, value);
     if (description)
         json_object_set_new(rule, "description", json_string(description));
@@ -179,7 +173,7 @@ static json_t *read_permissions(struct call *c, bool egress)
 
 static void put_source(struct call *c, const json_t *rule, const struct source *s, struct buf *b)
 {
-    const char *description = json_string_value(json_object_get(rule, "description"));
+    const char *description = json_get_text(rule, "description");
 
     buf_put_text(b, "<item>");
     if (s == &sources[3])
@@ -202,8 +196,8 @@ static bool is_same_range(const json_t *is, const json_t *other)
 
 static void put_ports(struct call *c, const json_t *is, struct buf *b)
 {
-    ec2_put(b, "ipProtocol", json_string_value(json_object_get(is, "protocol")));
-    if (strcmp(json_string_value(json_object_get(is, "protocol")), "-1") == 0)
+    ec2_put(b, "ipProtocol", json_get_text(is, "protocol"));
+    if (strcmp(json_get_text(is, "protocol"), "-1") == 0)
         return;
     ec2_put(b, "fromPort", arena_printf(c->arena, "%d", (int)json_get_int(is, "from")));
     ec2_put(b, "toPort", arena_printf(c->arena, "%d", (int)json_get_int(is, "to")));
@@ -222,8 +216,7 @@ static void put_permission(struct call *c, json_t *rules, const json_t *is, stru
         json_object_foreach (rules, id, rule) {
             const json_t *its = json_object_get(rule, "is");
 
-            if (is_same_range(its, is) &&
-                strcmp(json_string_value(json_object_get(its, "kind")), sources[s].kind) == 0)
+            if (is_same_range(its, is) && strcmp(json_get_text(its, "kind"), sources[s].kind) == 0)
                 put_source(c, rule, &sources[s], b);
         }
         buf_printf(b, "</%s>", sources[s].told);
@@ -251,7 +244,7 @@ void ec2_put_permissions(struct call *c, const json_t *group, bool egress, struc
     json_object_foreach (rules, id, rule) {
         const json_t *is = json_object_get(rule, "is");
 
-        if (json_is_true(json_object_get(is, "egress")) == egress && is_first(rules, id, is))
+        if (json_get_bool(is, "egress") == egress && is_first(rules, id, is))
             put_permission(c, rules, is, b);
     }
     buf_printf(b, "</%s>", name);
@@ -259,10 +252,10 @@ void ec2_put_permissions(struct call *c, const json_t *group, bool egress, struc
 
 static void put_reference(struct call *c, const char *group_id, const json_t *is, struct buf *b)
 {
-    if (strcmp(json_string_value(json_object_get(is, "kind")), "group") != 0)
+    if (strcmp(json_get_text(is, "kind"), "group") != 0)
         return;
     buf_put_text(b, "<referencedGroupInfo>");
-    ec2_put(b, "groupId", json_string_value(json_object_get(is, "source")));
+    ec2_put(b, "groupId", json_get_text(is, "source"));
     ec2_put(b, "userId", c->config->account_id);
     ec2_put(b, "vpcId", vpcs_of_group(c->store, c->config, group_id));
     buf_put_text(b, "</referencedGroupInfo>");
@@ -270,9 +263,7 @@ static void put_reference(struct call *c, const char *group_id, const json_t *is
 
 static const char *source_if(const json_t *is, const char *kind)
 {
-    return strcmp(json_string_value(json_object_get(is, "kind")), kind) == 0
-               ? json_string_value(json_object_get(is, "source"))
-               : NULL;
+    return strcmp(json_get_text(is, "kind"), kind) == 0 ? json_get_text(is, "source") : NULL;
 }
 
 static void rule_item(struct call *c, struct ec2_question *q, const char *group_id, const char *id,
@@ -283,16 +274,14 @@ static void rule_item(struct call *c, struct ec2_question *q, const char *group_
         { "securityGroupRuleId", "security-group-rule-id", id },
         { "groupId", "group-id", group_id },
         { "groupOwnerId", NULL, c->config->account_id },
-        { "isEgress", NULL, json_is_true(json_object_get(is, "egress")) ? "true" : "false" },
-        { "ipProtocol", NULL, json_string_value(json_object_get(is, "protocol")) },
-        { "fromPort", NULL,
-          arena_printf(c->arena, "%d", (int)json_integer_value(json_object_get(is, "from"))) },
-        { "toPort", NULL,
-          arena_printf(c->arena, "%d", (int)json_integer_value(json_object_get(is, "to"))) },
+        { "isEgress", NULL, json_get_bool(is, "egress") ? "true" : "false" },
+        { "ipProtocol", NULL, json_get_text(is, "protocol") },
+        { "fromPort", NULL, arena_printf(c->arena, "%d", (int)json_get_int(is, "from")) },
+        { "toPort", NULL, arena_printf(c->arena, "%d", (int)json_get_int(is, "to")) },
         { "cidrIpv4", NULL, source_if(is, "cidrIpv4") },
         { "cidrIpv6", NULL, source_if(is, "cidrIpv6") },
         { "prefixListId", NULL, source_if(is, "prefixListId") },
-        { "description", NULL, json_string_value(json_object_get(rule, "description")) },
+        { "description", NULL, json_get_text(rule, "description") },
         { "securityGroupRuleArn", NULL,
           arena_printf(c->arena, "arn:aws:ec2:%s:%s:security-group-rule/%s", c->config->region,
                        c->config->account_id, id) },
@@ -307,13 +296,10 @@ static void rule_item(struct call *c, struct ec2_question *q, const char *group_
 
 static void group_rules(struct call *c, const char *group_id, json_t *group, void *q)
 {
-    json_t *rules = json_object_get(group, "rules"), *rule;
-    const char **ids = arena_alloc(c->arena, (json_object_size(rules) + 1) * sizeof(*ids)), *id;
-    size_t n = 0;
+    json_t *rules = json_object_get(group, "rules");
+    size_t n;
+    const char **ids = document_list_keys(c, rules, "", &n);
 
-    json_object_foreach (rules, id, rule)
-        ids[n++] = id;
-    qsort(ids, n, sizeof(*ids), text_compare);
     for (size_t i = 0; i < n; i++)
         rule_item(c, q, group_id, ids[i], json_object_get(rules, ids[i]));
 }
@@ -321,15 +307,12 @@ static void group_rules(struct call *c, const char *group_id, json_t *group, voi
 void ec2_describe_security_group_rules(struct call *c)
 {
     static const char *const filters[] = { "group-id", "security-group-rule-id", NULL };
-    struct ec2_question q = { .id_parameter = "SecurityGroupRuleId",
-                              .missing = "InvalidSecurityGroupRuleId.NotFound",
-                              .filters = filters,
+    struct ec2_question q = { .set = "securityGroupRuleSet", .id_parameter = "SecurityGroupRuleId",
+                              .missing = "InvalidSecurityGroupRuleId.NotFound", .filters = filters,
                               .paged = true };
 
     ec2_begin(c, &q);
-    buf_put_text(&c->xml, "<securityGroupRuleSet>");
     ec2_each_group(c, group_rules, &q);
-    buf_put_text(&c->xml, "</securityGroupRuleSet>");
     ec2_end(c, &q);
 }
 
@@ -349,8 +332,8 @@ static const char *find_same(json_t *rules, const json_t *is)
 /* The rules are added to `group`, a copy; their ids in `ret_ids`. */
 static void add_rules(struct call *c, json_t *group, json_t *wanted, json_t *ret_ids)
 {
-    json_t *rules = json_object_get(group, "rules"),
-           *tags = ec2_specified_tags(c), *rule;
+    json_t *rules = json_object_get(group, "rules"), *rule;
+    json_auto_t *tags = ec2_specified_tags(c);
     size_t i;
 
     json_array_foreach(wanted, i, rule)
@@ -362,56 +345,54 @@ static void add_rules(struct call *c, json_t *group, json_t *wanted, json_t *ret
             call_refuse(c, 400, "InvalidPermission.Duplicate", "",
                         "the specified rule \"peer: %.80s, %s, from port: %d, to port: %d, ALLOW\" "
                         "already exists",
-                        json_string_value(json_object_get(is, "source")),
-                        json_string_value(json_object_get(is, "protocol")),
-                        (int)json_integer_value(json_object_get(is, "from")),
-                        (int)json_integer_value(json_object_get(is, "to")));
+                        json_get_text(is, "source"), json_get_text(is, "protocol"),
+                        (int)json_get_int(is, "from"), (int)json_get_int(is, "to"));
         json_object_set_new(rule, "tags", json_deep_copy(tags));
         json_object_set(rules, id, rule);
         json_array_append_new(ret_ids, json_string(id));
     }
-    json_decref(tags);
     if (json_object_size(rules) > RULES_MAX)
         call_refuse(c, 400, "RulesPerSecurityGroupLimitExceeded", "",
                     "The maximum number of rules per security group has been reached: %d.",
                     RULES_MAX);
 }
 
-static void authorize(struct call *c, bool egress)
+static bool is_for_egress(const struct call *c)
 {
+    return strstr(c->operation->name, "Egress");
+}
+
+/* Stores a changed copy of the group, unless the call is refused. */
+static void save_group(struct call *c, const char *id, json_t *group)
+{
+    if (call_refused(c))
+        return;
+    ec2_keep(c, id, json_incref(group));
+    buf_put_text(&c->xml, "<return>true</return>");
+}
+
+void ec2_authorize_rules(struct call *c)
+{
+    bool egress = is_for_egress(c);
     const char *id;
-    json_t *group = ec2_named_group(c, &id), *wanted = read_permissions(c, egress),
-           *ids = json_array(), *one;
+    json_auto_t *group = json_deep_copy(ec2_named_group(c, &id)), *wanted = read_permissions(c, egress);
+    json_auto_t *ids = json_array();
+    json_t *one;
     struct ec2_question all = { .max = RULES_MAX };
     size_t i;
 
     if (!json_array_size(wanted))
-        call_refuse(c, 400, "MissingParameter", "",
-                    "The request must contain the parameter ipPermissions");
-    group = group ? json_deep_copy(group) : NULL;
+        ec2_refuse_missing(c, "ipPermissions");
     if (group)
         add_rules(c, group, wanted, ids);
-    if (!call_refused(c)) {
-        ec2_keep(c, id, json_incref(group));
-        buf_put_text(&c->xml, "<return>true</return><securityGroupRuleSet>");
-        json_array_foreach(ids, i, one)
-            rule_item(c, &all, id, json_string_value(one),
-                      json_object_get(json_object_get(group, "rules"), json_string_value(one)));
-        buf_put_text(&c->xml, "</securityGroupRuleSet>");
-    }
-    json_decref(ids);
-    json_decref(wanted);
-    json_decref(group);
-}
-
-void ec2_authorize_ingress(struct call *c)
-{
-    authorize(c, false);
-}
-
-void ec2_authorize_egress(struct call *c)
-{
-    authorize(c, true);
+    save_group(c, id, group);
+    if (call_refused(c))
+        return;
+    buf_put_text(&c->xml, "<securityGroupRuleSet>");
+    json_array_foreach(ids, i, one)
+        rule_item(c, &all, id, json_string_value(one),
+                  json_object_get(json_object_get(group, "rules"), json_string_value(one)));
+    buf_put_text(&c->xml, "</securityGroupRuleSet>");
 }
 
 /* Each direction has its own IAM action, so an ID must not reach a rule of the other direction. */
@@ -419,7 +400,7 @@ static json_t *find_by_id(struct call *c, json_t *rules, const char *id, bool eg
 {
     json_t *rule = json_object_get(rules, id);
 
-    if (rule && json_is_true(json_object_get(json_object_get(rule, "is"), "egress")) == egress)
+    if (rule && json_get_bool(json_object_get(rule, "is"), "egress") == egress)
         return rule;
     call_refuse(c, 400, "InvalidSecurityGroupRuleId.NotFound", "",
                 "The security group rule ID '%.80s' does not exist", id);
@@ -438,17 +419,16 @@ static unsigned remove_named(struct call *c, json_t *rules, bool egress)
     return n;
 }
 
-static void revoke(struct call *c, bool egress)
+void ec2_revoke_rules(struct call *c)
 {
+    bool egress = is_for_egress(c);
     const char *id, *same;
-    json_t *group = ec2_named_group(c, &id), *given = read_permissions(c, egress), *rule, *rules;
+    json_auto_t *group = json_deep_copy(ec2_named_group(c, &id)), *given = read_permissions(c, egress);
+    json_t *rules = json_object_get(group, "rules"), *rule;
     size_t i;
 
-    group = group ? json_deep_copy(group) : NULL;
-    rules = json_object_get(group, "rules");
     if (group && !remove_named(c, rules, egress) && !json_array_size(given))
-        call_refuse(c, 400, "MissingParameter", "",
-                    "The request must contain the parameter ipPermissions");
+        ec2_refuse_missing(c, "ipPermissions");
     json_array_foreach(given, i, rule)
     {
         same = group ? find_same(rules, json_object_get(rule, "is")) : NULL;
@@ -458,22 +438,7 @@ static void revoke(struct call *c, bool egress)
             call_refuse(c, 400, "InvalidPermission.NotFound", "",
                         "The specified rule does not exist in this security group.");
     }
-    if (!call_refused(c)) {
-        ec2_keep(c, id, json_incref(group));
-        buf_put_text(&c->xml, "<return>true</return>");
-    }
-    json_decref(given);
-    json_decref(group);
-}
-
-void ec2_revoke_ingress(struct call *c)
-{
-    revoke(c, false);
-}
-
-void ec2_revoke_egress(struct call *c)
-{
-    revoke(c, true);
+    save_group(c, id, group);
 }
 
 /* What SecurityGroupRule.N.SecurityGroupRule. says; NULL: refused. */
@@ -497,10 +462,9 @@ static json_t *read_change(struct call *c, bool egress, const char *prefix)
 void ec2_modify_rules(struct call *c)
 {
     const char *id, *rule_id;
-    json_t *group = ec2_named_group(c, &id), *rules;
+    json_auto_t *group = json_deep_copy(ec2_named_group(c, &id));
+    json_t *rules = json_object_get(group, "rules");
 
-    group = group ? json_deep_copy(group) : NULL;
-    rules = json_object_get(group, "rules");
     for (unsigned i = 1; group && i <= EC2_ITEMS_MAX; i++) {
         const char *at = arena_printf(c->arena, "SecurityGroupRule.%u.", i);
         json_t *old, *rule;
@@ -514,18 +478,14 @@ void ec2_modify_rules(struct call *c)
                         "The security group rule ID '%.80s' does not exist", rule_id);
             continue;
         }
-        rule = read_change(c, json_is_true(json_object_get(json_object_get(old, "is"), "egress")),
+        rule = read_change(c, json_get_bool(json_object_get(old, "is"), "egress"),
                            arena_printf(c->arena, "%sSecurityGroupRule.", at));
         if (rule) {
             json_object_set(rule, "tags", json_object_get(old, "tags"));
             json_object_set_new(rules, rule_id, rule);
         }
     }
-    if (!call_refused(c)) {
-        ec2_keep(c, id, json_incref(group));
-        buf_put_text(&c->xml, "<return>true</return>");
-    }
-    json_decref(group);
+    save_group(c, id, group);
 }
 
 static void describe_by_id(struct call *c, json_t *rules, bool egress)
@@ -535,12 +495,11 @@ static void describe_by_id(struct call *c, json_t *rules, bool egress)
 
     json_array_foreach(json_object_get(c->body, "SecurityGroupRuleDescription"), i, item)
     {
-        const char *id = json_string_value(json_object_get(item, "SecurityGroupRuleId"));
+        const char *id = json_get_text(item, "SecurityGroupRuleId");
         json_t *rule = find_by_id(c, rules, id, egress), *description = json_object_get(item, "Description");
 
         if (json_string_length(description) > DESCRIPTION_MAX)
-            call_refuse(c, 400, "InvalidParameterValue", "", "Description: must have at most %d characters.",
-                        DESCRIPTION_MAX);
+            ec2_refuse_value(c, "Description: must have at most %d characters.", DESCRIPTION_MAX);
         else if (rule && description)
             json_object_set(rule, "description", description);
         else if (rule)
@@ -550,14 +509,14 @@ static void describe_by_id(struct call *c, json_t *rules, bool egress)
 
 /* UpdateSecurityGroupRuleDescriptions: IpPermissions name the rules and say what their descriptions
  * become. */
-static void describe_anew(struct call *c, bool egress)
+void ec2_update_rule_descriptions(struct call *c)
 {
+    bool egress = is_for_egress(c);
     const char *id, *same;
-    json_t *group = ec2_named_group(c, &id), *given = read_permissions(c, egress), *rule, *rules;
+    json_auto_t *group = json_deep_copy(ec2_named_group(c, &id)), *given = read_permissions(c, egress);
+    json_t *rules = json_object_get(group, "rules"), *rule;
     size_t i;
 
-    group = group ? json_deep_copy(group) : NULL;
-    rules = json_object_get(group, "rules");
     if (group)
         describe_by_id(c, rules, egress);
     json_array_foreach(given, i, rule)
@@ -572,20 +531,5 @@ static void describe_anew(struct call *c, bool egress)
             call_refuse(c, 400, "InvalidPermission.NotFound", "",
                         "The specified rule does not exist in this security group.");
     }
-    if (!call_refused(c)) {
-        ec2_keep(c, id, json_incref(group));
-        buf_put_text(&c->xml, "<return>true</return>");
-    }
-    json_decref(given);
-    json_decref(group);
-}
-
-void ec2_describe_ingress_anew(struct call *c)
-{
-    describe_anew(c, false);
-}
-
-void ec2_describe_egress_anew(struct call *c)
-{
-    describe_anew(c, true);
+    save_group(c, id, group);
 }

@@ -74,16 +74,14 @@ static void check_ids(struct call *c)
     struct str id;
 
     for (; (id = ec2_numbered(c, "ResourceId", n)).p && n < QUERY_VALUES_MAX; n++) {
-        json_t *document = copy_of(c, arena_text(c->arena, id), &kept, &tags);
+        json_auto_t *document = copy_of(c, arena_text(c->arena, id), &kept, &tags);
 
         if (!document)
             call_refuse(c, 400, "InvalidID", "", "The ID '%.80s' is not valid",
                         arena_text(c->arena, id));
-        json_decref(document);
     }
     if (!n)
-        call_refuse(c, 400, "MissingParameter", "",
-                    "The request must contain the parameter resourceIdSet");
+        ec2_refuse_missing(c, "resourceIdSet");
 }
 
 /* `change` is called with the tags of each resource that is named, and what it makes of them is
@@ -113,13 +111,11 @@ static void set(json_t *tags, const json_t *wanted)
 
 void ec2_create_tags(struct call *c)
 {
-    json_t *wanted = tags_add(c, &tag_rules, NULL);
+    json_auto_t *wanted = tags_add(c, &tag_rules, NULL);
 
     if (!json_object_size(wanted))
-        call_refuse(c, 400, "MissingParameter", "",
-                    "The request must contain the parameter tagSet");
+        ec2_refuse_missing(c, "tagSet");
     change_all(c, wanted, set);
-    json_decref(wanted);
 }
 
 /* All of them when none is named. */
@@ -168,19 +164,17 @@ static void tell_group(struct call *c, const char *id, json_t *group, void *q)
 void ec2_describe_tags(struct call *c)
 {
     static const char *const filters[] = { "resource-id", "resource-type", "key", "value", NULL };
-    struct ec2_question q = { .filters = filters };
+    struct ec2_question q = { .set = "tagSet", .filters = filters };
     size_t subnets_n, vpcs_n;
     const struct vpc_subnet *subnets = ec2_list_subnets(c, &subnets_n);
     const struct vpc *vpcs = ec2_list_vpcs(c, &vpcs_n);
 
     ec2_begin(c, &q);
     q.max = UINT32_MAX; /* in one page */
-    buf_put_text(&c->xml, "<tagSet>");
     ec2_each_group(c, tell_group, &q);
     for (size_t i = 0; i < subnets_n; i++)
         tell(c, &q, subnets[i].id, "subnet", ec2_tags_of(c, subnets[i].id));
     for (size_t i = 0; i < vpcs_n; i++)
         tell(c, &q, vpcs[i].id, "vpc", ec2_tags_of(c, vpcs[i].id));
-    buf_put_text(&c->xml, "</tagSet>");
     ec2_end(c, &q);
 }

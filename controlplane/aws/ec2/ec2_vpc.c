@@ -56,7 +56,7 @@ bool ec2_find_named_vpc(struct call *c, struct vpc *ret)
     if (id)
         call_refuse(c, 400, "InvalidVpcID.NotFound", "", "The vpc ID '%.80s' does not exist", id);
     else
-        call_refuse(c, 400, "MissingParameter", "", "The request must contain the parameter vpcId");
+        ec2_refuse_missing(c, "vpcId");
     return false;
 }
 
@@ -69,7 +69,7 @@ bool ec2_find_named_subnet(struct call *c, struct vpc_subnet *ret)
     if (id)
         call_refuse(c, 400, "InvalidSubnetID.NotFound", "", "The subnet ID '%.80s' does not exist", id);
     else
-        call_refuse(c, 400, "MissingParameter", "", "The request must contain the parameter subnetId");
+        ec2_refuse_missing(c, "subnetId");
     return false;
 }
 
@@ -185,22 +185,17 @@ void ec2_describe_subnets(struct call *c)
                                            "ipv6-cidr-block-association.association-id",
                                            "ipv6-cidr-block-association.state",
                                            NULL };
-    struct ec2_question q = { .id_parameter = "SubnetId",
-                              .missing = "InvalidSubnetID.NotFound",
-                              .filters = filters,
-                              .paged = true };
-    json_t *counts = count_processes(c);
+    struct ec2_question q = { .set = "subnetSet", .id_parameter = "SubnetId",
+                              .missing = "InvalidSubnetID.NotFound", .filters = filters, .paged = true };
+    json_auto_t *counts = count_processes(c);
     size_t n;
     const struct vpc_subnet *all = ec2_list_subnets(c, &n);
 
     ec2_begin(c, &q);
-    buf_put_text(&c->xml, "<subnetSet>");
     for (size_t i = 0; i < n; i++)
         subnet_item(c, &q, &all[i], all[i].is_configured ? arena_printf(c->arena, "%04zu", i) : all[i].id,
                     counts);
-    buf_put_text(&c->xml, "</subnetSet>");
     ec2_end(c, &q);
-    json_decref(counts);
 }
 
 static void vpc_item(struct call *c, struct ec2_question *q, const struct vpc *vpc)
@@ -257,18 +252,14 @@ void ec2_describe_vpcs(struct call *c)
                                            "ipv6-cidr-block-association.association-id",
                                            "ipv6-cidr-block-association.state",
                                            NULL };
-    struct ec2_question q = { .id_parameter = "VpcId",
-                              .missing = "InvalidVpcID.NotFound",
-                              .filters = filters,
-                              .paged = true };
+    struct ec2_question q = { .set = "vpcSet", .id_parameter = "VpcId", .missing = "InvalidVpcID.NotFound",
+                              .filters = filters, .paged = true };
     size_t n;
     const struct vpc *all = ec2_list_vpcs(c, &n);
 
     ec2_begin(c, &q);
-    buf_put_text(&c->xml, "<vpcSet>");
     for (size_t i = 0; i < n; i++)
         vpc_item(c, &q, &all[i]);
-    buf_put_text(&c->xml, "</vpcSet>");
     ec2_end(c, &q);
 }
 
@@ -286,7 +277,7 @@ void ec2_describe_vpc_attribute(struct call *c)
     if (!ec2_find_named_vpc(c, &vpc))
         return;
     if (!name) {
-        call_refuse(c, 400, "MissingParameter", "", "The request must contain the parameter attribute");
+        ec2_refuse_missing(c, "attribute");
         return;
     }
     for (unsigned i = 0; i < ARRAY_LEN(attributes); i++)
@@ -298,8 +289,7 @@ void ec2_describe_vpc_attribute(struct call *c)
                        name);
             return;
         }
-    call_refuse(c, 400, "InvalidParameterValue", "", "Value (%.80s) for parameter attribute is invalid.",
-                name);
+    ec2_refuse_value(c, "Value (%.80s) for parameter attribute is invalid.", name);
 }
 
 static void zone_item(struct call *c, struct ec2_question *q, const char *zone)
@@ -327,17 +317,14 @@ void ec2_describe_zones(struct call *c)
                                            "zone-type",  "opt-in-status",  "group-long-name",
                                            "message",    "parent-zone-id", "parent-zone-name",
                                            NULL };
-    struct ec2_question q = { .id_parameter =
-                                  call_query(c, "ZoneId.1", 0).p ? "ZoneId" : "ZoneName",
-                              .missing = "InvalidParameterValue",
-                              .filters = filters };
+    struct ec2_question q = { .set = "availabilityZoneInfo",
+                              .id_parameter = call_query(c, "ZoneId.1", 0).p ? "ZoneId" : "ZoneName",
+                              .missing = "InvalidParameterValue", .filters = filters };
 
     ec2_begin(c, &q);
-    buf_put_text(&c->xml, "<availabilityZoneInfo>");
     for (unsigned i = 0; i < c->config->subnets_n; i++)
         if (vpcs_find_zone(c->config, c->config->subnets[i].zone) == &c->config->subnets[i])
             zone_item(c, &q, c->config->subnets[i].zone);
-    buf_put_text(&c->xml, "</availabilityZoneInfo>");
     ec2_end(c, &q);
 }
 

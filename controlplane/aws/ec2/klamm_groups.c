@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/ip_range.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/ec2/ec2.h"
 #include "controlplane/fleet/network/vpcs.h"
@@ -57,7 +58,7 @@ static json_t *copy_group(struct call *c, const char **ret_id)
     *ret_id = arena_text(c->arena, c->parameters[0]);
     group = strlen(*ret_id) == c->parameters[0].n ? ec2_group(c, *ret_id) : NULL;
     if (!group)
-        call_refuse(c, 404, "NotFoundException", "groupId", "The security group does not exist.");
+        call_not_found(c, "groupId", "The security group does not exist.");
     return call_refused(c) ? NULL : json_deep_copy(group);
 }
 
@@ -71,13 +72,6 @@ static void store_group(struct call *c, const char *id, json_t *group)
     c->answer = describe_group(c, id, group);
     ec2_keep(c, id, group);
     log_event(LOG_INFO, "security_group_change", "id=%s", id);
-}
-
-static const char *read_member(struct call *c, const char *name)
-{
-    const json_t *value = json_object_get(c->body, name);
-
-    return json_is_string(value) ? json_string_value(value) : "";
 }
 
 static const char *read_query(struct call *c, const char *name)
@@ -141,14 +135,13 @@ static const char *find_rule(struct call *c, const json_t *group, const json_t *
     json_t *rule;
 
     json_object_foreach (json_object_get(group, "rules"), id, rule) {
-        json_t *is = json_copy(json_object_get(rule, "is"));
+        json_auto_t *is = json_copy(json_object_get(rule, "is"));
         const char *range = normalize_range(c, json_string_value(json_object_get(is, "source")));
         bool is_equal;
 
         if (range)
             json_object_set_new(is, "source", json_string(range));
         is_equal = json_equal(is, json_object_get(wanted, "is"));
-        json_decref(is);
         if (is_equal)
             return arena_printf(c->arena, "%s", id);
     }
@@ -159,13 +152,13 @@ void rest_klamm_allow_ingress(struct call *c)
 {
     const char *id;
     json_t *group = copy_group(c, &id), *rules = json_object_get(group, "rules");
-    json_t *rule = group ? parse_rule(c, id, read_member(c, "source"), read_member(c, "ports")) : NULL;
+    const char *source = json_get_text_or_empty(c->body, "source");
+    json_auto_t *rule = group ? parse_rule(c, id, source, json_get_text_or_empty(c->body, "ports")) : NULL;
 
     if (rule && !find_rule(c, group, rule))
         json_object_set(rules, ec2_new_id(c, "sgr-"), rule);
     if (json_object_size(rules) > EC2_RULES_MAX)
         call_bad(c, "groupId", "A security group can have at most %d rules.", EC2_RULES_MAX);
-    json_decref(rule);
     store_group(c, id, group);
 }
 
@@ -173,15 +166,14 @@ void rest_klamm_revoke_ingress(struct call *c)
 {
     const char *id;
     json_t *group = copy_group(c, &id);
-    json_t *rule = group ? parse_rule(c, id, read_query(c, "source"), read_query(c, "ports")) : NULL;
+    json_auto_t *rule = group ? parse_rule(c, id, read_query(c, "source"), read_query(c, "ports")) : NULL;
     const char *found = rule ? find_rule(c, group, rule) : NULL;
 
     if (rule && !found)
-        call_refuse(c, 404, "NotFoundException", "source",
-                    "The security group has no rule with exactly this source and these ports.");
+        call_not_found(c, "source",
+                       "The security group has no rule with exactly this source and these ports.");
     for (; found; found = find_rule(c, group, rule))
         json_object_del(json_object_get(group, "rules"), found);
-    json_decref(rule);
     store_group(c, id, group);
 }
 
@@ -199,8 +191,7 @@ static void change_members(struct call *c, const char *given, bool is_added)
     else if (is_added)
         json_array_append_new(members, json_string(range));
     else if (group && json_array_size(members) == json_array_size(old))
-        call_refuse(c, 404, "NotFoundException", "address", "%s is not a member of the security group.",
-                    range);
+        call_not_found(c, "address", "%s is not a member of the security group.", range);
     if (json_array_size(members) > MEMBERS_MAX)
         call_bad(c, "address", "A security group can have at most %d members. Use a CIDR range.",
                  MEMBERS_MAX);
@@ -210,7 +201,7 @@ static void change_members(struct call *c, const char *given, bool is_added)
 
 void rest_klamm_add_security_group_member(struct call *c)
 {
-    change_members(c, read_member(c, "address"), true);
+    change_members(c, json_get_text_or_empty(c->body, "address"), true);
 }
 
 void rest_klamm_remove_security_group_member(struct call *c)

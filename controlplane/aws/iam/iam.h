@@ -56,12 +56,16 @@ unsigned entity_size(const char *policy);
 const char *entity_member(struct call *c, const struct entity_kind *k, const char *suffix);
 /* The one that the body's name names; NULL: refused. */
 const json_t *entity_named(struct call *c, const struct entity_kind *k);
+/* Returns the role with this ARN, or NULL. */
+const json_t *entity_find_role(struct call *c, const char *arn);
 /* Refuses when one has the name already. */
 void entity_check_free(struct call *c, const struct entity_kind *k, const char *name);
 /* Refuses when there are as many as there may be. */
 void entity_check_quota(struct call *c, const struct entity_kind *k);
 const char *entity_arn(struct call *c, const struct entity_kind *k, const json_t *document);
 
+/* Returns its key in the store, in the arena, or NULL if `document` is NULL. */
+const char *entity_key(struct call *c, const json_t *document);
 /* In a transaction of its own. Takes `document` over. */
 void entity_put(struct call *c, const struct entity_kind *k, json_t *document);
 /* `document` with these members (taken over) in place of its own. */
@@ -78,7 +82,6 @@ const char **entity_names(struct call *c, const char *kind, size_t *ret_n);
 /* MaxItems and Marker; entity_page_end says in the answer whether there is more. */
 bool entity_page(struct call *c, struct page *ret);
 void entity_page_end(struct call *c, const struct page *p);
-bool entity_has(const json_t *list, const char *text);
 /* A copy with or without it. */
 json_t *entity_list_with(const json_t *list, const char *text);
 json_t *entity_list_without(const json_t *list, const char *text);
@@ -135,6 +138,8 @@ void iam_list_versions(struct call *c, const struct entity_kind *k);
 void iam_delete_version(struct call *c, const struct entity_kind *k);
 void iam_set_default(struct call *c, const struct entity_kind *k);
 /* iam_keys.c */
+/* `user` is its entity_key. */
+unsigned iam_count_keys(struct call *c, const char *user);
 void iam_create_key(struct call *c, const struct entity_kind *k);
 void iam_list_keys(struct call *c, const struct entity_kind *k);
 void iam_update_key(struct call *c, const struct entity_kind *k);

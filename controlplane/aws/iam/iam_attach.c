@@ -1,6 +1,7 @@
 /* Managed policies of users, groups and roles, and the boundaries of users and roles. */
 #include "common/json.h"
 #include "controlplane/aws/iam/iam_members.h"
+#include "controlplane/call/documents.h"
 
 enum { ATTACHED_MOST = 10, ARN_MOST = 2048 };
 
@@ -25,7 +26,7 @@ void iam_attach(struct call *c, const struct entity_kind *k)
 
     if (arn && !access_policy(c->store, c->config->account_id, arn))
         entity_missing(c, "Policy %s does not exist or is not attachable.", arn);
-    if (arn && !entity_has(attached_of(document), arn) &&
+    if (arn && !members_list_has(attached_of(document), arn) &&
         json_array_size(attached_of(document)) >= ATTACHED_MOST)
         entity_full(c, "Cannot exceed quota for PoliciesPer%s: %d", k->element, ATTACHED_MOST);
     if (!call_refused(c))
@@ -38,7 +39,7 @@ void iam_detach(struct call *c, const struct entity_kind *k)
     const json_t *document = entity_named(c, k);
     const char *arn = policy_arn(c, "PolicyArn");
 
-    if (arn && !entity_has(attached_of(document), arn))
+    if (arn && !members_list_has(attached_of(document), arn))
         entity_missing(c, "Policy %s was not found.", arn);
     if (!call_refused(c))
         entity_change(
@@ -82,7 +83,6 @@ void iam_put_boundary(struct call *c, const struct entity_kind *k)
 void iam_delete_boundary(struct call *c, const struct entity_kind *k)
 {
     const json_t *document = entity_named(c, k);
-    json_t *without;
 
     if (!document)
         return;
@@ -91,9 +91,7 @@ void iam_delete_boundary(struct call *c, const struct entity_kind *k)
                        json_get_text(document, "name"));
         return;
     }
-    without = json_deep_copy(document);
-    json_object_del(without, "boundary");
-    entity_put(c, k, without);
+    entity_put(c, k, document_copy_without(document, "boundary"));
 }
 
 /* --- the other way round --- */
@@ -107,7 +105,7 @@ static bool uses(const json_t *document, const char *arn, const char *usage)
 {
     const char *boundary = json_get_text(document, "boundary");
 
-    return (strcmp(usage, "PermissionsBoundary") != 0 && entity_has(attached_of(document), arn)) ||
+    return (strcmp(usage, "PermissionsBoundary") != 0 && members_list_has(attached_of(document), arn)) ||
            (strcmp(usage, "PermissionsPolicy") != 0 && boundary && strcmp(boundary, arn) == 0);
 }
 

@@ -8,8 +8,6 @@
 
 #include "api/aws/sigv4.h"
 #include "common/json.h"
-#include "common/rng.h"
-#include "common/text.h"
 #include "controlplane/call/new_policy.h"
 
 enum { PATH_MAX_CHARACTERS = 512, DOCUMENT_MAX = 131072, PAGE_MOST = 1000, PAGE_USUAL = 100 };
@@ -48,15 +46,6 @@ static const char *spoken(struct call *c, const char *member)
     return arena_printf(c->arena, "%c%s", tolower((unsigned char)*member), member + 1);
 }
 
-static unsigned characters(const char *text)
-{
-    unsigned n = 0;
-
-    for (; *text; text++)
-        n += ((unsigned char)*text & 0xc0) != 0x80;
-    return n;
-}
-
 const char *entity_text(struct call *c, const char *member, unsigned most, bool required)
 {
     const json_t *o = json_object_get(c->body, member);
@@ -69,7 +58,7 @@ const char *entity_text(struct call *c, const char *member, unsigned most, bool 
                        "1 validation error detected: Value at '%s' failed to satisfy constraint: "
                        "Member must not be null",
                        spoken(c, member));
-    else if (text && characters(text) > most)
+    else if (text && members_count_characters(text) > most)
         entity_invalid(c,
                        "1 validation error detected: Value '%.80s' at '%s' failed to satisfy "
                        "constraint: Member must have length less than or equal to %u",
@@ -210,14 +199,27 @@ const char *entity_arn(struct call *c, const struct entity_kind *k, const json_t
     return arena_printf(c->arena, "%s", arn);
 }
 
+const json_t *entity_find_role(struct call *c, const char *arn)
+{
+    const char *name = strrchr(arn, '/');
+    const json_t *role = name ? access_find(c->store, "role", name + 1) : NULL;
+
+    return role && strcmp(entity_arn(c, &entity_role, role), arn) == 0 ? role : NULL;
+}
+
 /* --- keeping --- */
+
+const char *entity_key(struct call *c, const json_t *document)
+{
+    OWNED_MEM char *key = document ? access_name(json_get_text(document, "name")) : NULL;
+
+    return key ? arena_printf(c->arena, "%s", key) : NULL;
+}
 
 void entity_put(struct call *c, const struct entity_kind *k, json_t *document)
 {
-    OWNED_MEM char *name = access_name(json_get_text(document, "name"));
-
     store_begin(c->store);
-    store_put_identity(c->store, k->key, name, document);
+    store_put_identity(c->store, k->key, entity_key(c, document), document);
     call_commit(c);
 }
 
@@ -260,11 +262,10 @@ json_t *entity_told(struct call *c, const struct entity_kind *k, const json_t *d
 {
     const json_t *tags = json_object_get(document, "tags");
     const char *boundary = json_get_text(document, "boundary");
-    json_t *told =
-        json_pack("{s:s, s:s, s:s, s:s, s:o}", "Path", json_get_text(document, "path"),
-                  entity_member(c, k, "Name"), json_get_text(document, "name"), entity_member(c, k, "Id"),
-                  json_get_text(document, "id"), "Arn", entity_arn(c, k, document), "CreateDate",
-                  entity_time(json_integer_value(json_object_get(document, "created"))));
+    json_t *told = json_pack(
+        "{s:s, s:s, s:s, s:s, s:o}", "Path", json_get_text(document, "path"), entity_member(c, k, "Name"),
+        json_get_text(document, "name"), entity_member(c, k, "Id"), json_get_text(document, "id"), "Arn",
+        entity_arn(c, k, document), "CreateDate", entity_time(json_get_int(document, "created")));
 
     if (k == &entity_role)
         tell_role(told, document);
@@ -283,14 +284,7 @@ json_t *entity_told(struct call *c, const struct entity_kind *k, const json_t *d
 
 const char **entity_names(struct call *c, const char *kind, size_t *ret_n)
 {
-    json_t *all = store_identities(c->store, kind), *document;
-    const char **names = arena_array(c->arena, json_object_size(all) + 1, sizeof(*names)), *name;
-
-    *ret_n = 0;
-    json_object_foreach (all, name, document)
-        names[(*ret_n)++] = arena_printf(c->arena, "%s", name);
-    qsort(names, *ret_n, sizeof(*names), text_compare);
-    return names;
+    return document_list_keys(c, store_identities(c->store, kind), "", ret_n);
 }
 
 bool entity_page(struct call *c, struct page *ret)
@@ -308,15 +302,6 @@ void entity_page_end(struct call *c, const struct page *p)
     json_object_set_new(c->answer, "IsTruncated", json_boolean(p->more));
     if (p->more)
         json_object_set_new(c->answer, "Marker", page_token_print(p->last));
-}
-
-bool entity_has(const json_t *list, const char *text)
-{
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(list, i, item) if (strcmp(json_string_value(item), text) == 0) return true;
-    return false;
 }
 
 json_t *entity_list_with(const json_t *list, const char *text)

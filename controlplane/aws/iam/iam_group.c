@@ -9,19 +9,12 @@ static const json_t *groups_of(const json_t *user)
     return json_object_get(user, "groups");
 }
 
-static const char *key_of(struct call *c, const json_t *group)
-{
-    OWNED_MEM char *key = group ? access_name(json_get_text(group, "name")) : NULL;
-
-    return key ? arena_printf(c->arena, "%s", key) : NULL;
-}
-
 void iam_add_user(struct call *c, const struct entity_kind *k)
 {
     const json_t *user = entity_named(c, &entity_user), *group = entity_named(c, k);
-    const char *key = key_of(c, group);
+    const char *key = entity_key(c, group);
 
-    if (key && !entity_has(groups_of(user), key) && json_array_size(groups_of(user)) >= GROUPS_MOST)
+    if (key && !members_list_has(groups_of(user), key) && json_array_size(groups_of(user)) >= GROUPS_MOST)
         entity_full(c, "Cannot exceed quota for GroupsPerUser: %d", GROUPS_MOST);
     if (!call_refused(c))
         entity_change(c, &entity_user, user,
@@ -31,9 +24,9 @@ void iam_add_user(struct call *c, const struct entity_kind *k)
 void iam_remove_user(struct call *c, const struct entity_kind *k)
 {
     const json_t *user = entity_named(c, &entity_user), *group = entity_named(c, k);
-    const char *key = key_of(c, group);
+    const char *key = entity_key(c, group);
 
-    if (user && key && !entity_has(groups_of(user), key))
+    if (user && key && !members_list_has(groups_of(user), key))
         entity_missing(c, "User %s is not in group %s.", json_get_text(user, "name"),
                        json_get_text(group, "name"));
     if (!call_refused(c))
@@ -44,7 +37,7 @@ void iam_remove_user(struct call *c, const struct entity_kind *k)
 void iam_get_group(struct call *c, const struct entity_kind *k)
 {
     const json_t *group = entity_named(c, k);
-    const char *key = key_of(c, group), **names;
+    const char *key = entity_key(c, group), **names;
     json_t *users;
     struct page page;
     size_t n;
@@ -57,7 +50,7 @@ void iam_get_group(struct call *c, const struct entity_kind *k)
     for (size_t i = 0; i < n; i++) {
         const json_t *user = access_find(c->store, "user", names[i]);
 
-        if (entity_has(groups_of(user), key) && page_take(&page, names[i]))
+        if (members_list_has(groups_of(user), key) && page_take(&page, names[i]))
             json_array_append_new(users, entity_told(c, &entity_user, user, false));
     }
     entity_page_end(c, &page);

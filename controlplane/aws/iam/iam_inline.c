@@ -66,13 +66,11 @@ void iam_get_inline(struct call *c, const struct entity_kind *k)
 void iam_delete_inline(struct call *c, const struct entity_kind *k)
 {
     const json_t *document = entity_named(c, k);
-    json_t *policies;
+    const char *name = json_get_text(c->body, "PolicyName");
 
-    if (!named(c, k, document))
-        return;
-    policies = json_deep_copy(policies_of(document));
-    json_object_del(policies, json_get_text(c->body, "PolicyName"));
-    entity_change(c, k, document, json_pack("{s:o}", "inline", policies));
+    if (named(c, k, document))
+        entity_change(c, k, document,
+                      json_pack("{s:o}", "inline", document_copy_without(policies_of(document), name)));
 }
 
 void iam_list_inline(struct call *c, const struct entity_kind *k)

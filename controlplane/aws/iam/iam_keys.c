@@ -4,8 +4,10 @@
 
 #include "common/json.h"
 #include "common/log.h"
-#include "common/rng.h"
 #include "controlplane/call/caller.h"
+#include "controlplane/call/documents.h"
+
+#define SECRET_ALPHABET "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
 enum { KEYS_MOST = 2, SECRET_CHARACTERS = 40, ID_MOST = 128 };
 
@@ -19,26 +21,7 @@ static const json_t *user_of(struct call *c, const struct entity_kind *k)
     return c->caller->user;
 }
 
-static const char *key_of(struct call *c, const json_t *user)
-{
-    OWNED_MEM char *key = access_name(json_get_text(user, "name"));
-
-    return arena_printf(c->arena, "%s", key);
-}
-
-static const char *new_secret(struct call *c)
-{
-    static const char letters[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    uint8_t random[SECRET_CHARACTERS];
-
-    rng_system(random, sizeof(random));
-    for (unsigned i = 0; i < sizeof(random); i++)
-        random[i] = (uint8_t)letters[random[i] % 64];
-    return arena_printf(c->arena, "%.*s", SECRET_CHARACTERS, (const char *)random);
-}
-
-static unsigned keys_of(struct call *c, const char *user)
+unsigned iam_count_keys(struct call *c, const char *user)
 {
     unsigned n = 0;
     const char *id;
@@ -51,26 +34,25 @@ static unsigned keys_of(struct call *c, const char *user)
 
 static json_t *told(const char *id, const json_t *user, const json_t *key)
 {
-    return json_pack(
-        "{s:O, s:s, s:s, s:o}", "UserName", json_object_get(user, "name"), "AccessKeyId", id,
-        "Status", json_is_true(json_object_get(key, "active")) ? "Active" : "Inactive",
-        "CreateDate", entity_time(json_integer_value(json_object_get(key, "created"))));
+    return json_pack("{s:O, s:s, s:s, s:o}", "UserName", json_object_get(user, "name"), "AccessKeyId", id,
+                     "Status", json_get_bool(key, "active") ? "Active" : "Inactive", "CreateDate",
+                     entity_time(json_get_int(key, "created")));
 }
 
 void iam_create_key(struct call *c, const struct entity_kind *k)
 {
     const json_t *user = user_of(c, k);
-    const char *name = user ? key_of(c, user) : "", *id, *secret;
+    const char *name = user ? entity_key(c, user) : "", *id, *secret;
     uint8_t sealing[SEAL_KEY_BYTES];
     OWNED_MEM char *sealed = NULL;
     json_t *key, *answer;
 
-    if (user && keys_of(c, name) >= KEYS_MOST)
+    if (user && iam_count_keys(c, name) >= KEYS_MOST)
         entity_full(c, "Cannot exceed quota for AccessKeysPerUser: %d", KEYS_MOST);
     if (call_refused(c) || !caller_sealing_key(c, sealing))
         return;
     id = entity_id(c, "AKIA", 16);
-    secret = new_secret(c);
+    secret = document_make_random(c, SECRET_ALPHABET, SECRET_CHARACTERS);
     sealed = seal(sealing, id, slice_make(secret, strlen(secret)));
     key = json_pack("{s:s, s:I, s:b, s:s}", "user", name, "created",
                     (json_int_t)c->now_ms / 1000 * 1000, "active", 1, "secret", sealed);
@@ -87,7 +69,7 @@ void iam_list_keys(struct call *c, const struct entity_kind *k)
 {
     const json_t *user = user_of(c, k);
     json_t *list = json_array(), *key;
-    const char *name = user ? key_of(c, user) : "", *id;
+    const char *name = user ? entity_key(c, user) : "", *id;
 
     c->answer = json_pack("{s:o, s:b}", "AccessKeyMetadata", list, "IsTruncated", false);
     json_object_foreach (store_identities(c->store, "access-key"), id, key)
@@ -104,7 +86,7 @@ static const char *named(struct call *c, const struct entity_kind *k)
     if (call_refused(c))
         return NULL;
     key = access_key(c->store, id);
-    if (!key || strcmp(json_get_text(key, "user"), key_of(c, user)) != 0)
+    if (!key || strcmp(json_get_text(key, "user"), entity_key(c, user)) != 0)
         entity_missing(c, "The Access Key with id %s cannot be found.", id);
     return call_refused(c) ? NULL : id;
 }
@@ -156,8 +138,7 @@ void iam_key_last_used(struct call *c, const struct entity_kind *k)
     told = json_pack("{s:s, s:s}", "ServiceName", last ? json_get_text(last, "service") : "N/A", "Region",
                      last ? json_get_text(last, "region") : "N/A");
     if (last)
-        json_object_set_new(told, "LastUsedDate",
-                            entity_time(json_integer_value(json_object_get(last, "at"))));
+        json_object_set_new(told, "LastUsedDate", entity_time(json_get_int(last, "at")));
     c->answer = json_pack("{s:O, s:o}", "UserName", json_object_get(user, "name"),
                           "AccessKeyLastUsed", told);
 }

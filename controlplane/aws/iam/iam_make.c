@@ -49,21 +49,19 @@ static void take_boundary(struct call *c, json_t *document)
 /* Takes `document` over. */
 static void store_new(struct call *c, const struct entity_kind *k, json_t *document)
 {
-    OWNED_MEM char *key = access_name(json_get_text(document, "name"));
-
     store_begin(c->store);
     if (is_principal(k))
         drop_stale_grants(c, k, document);
-    store_put_identity(c->store, k->key, key, document);
+    store_put_identity(c->store, k->key, entity_key(c, document), document);
     call_commit(c);
 }
 
 void iam_create(struct call *c, const struct entity_kind *k)
 {
     const char *name = entity_name(c, entity_member(c, k, "Name"), k->name_most, true);
-    json_t *document = json_pack("{s:s, s:s, s:s, s:I}", "name", name ? name : "", "path",
-                                 entity_path(c, "Path", "/"), "id", entity_id(c, k->prefix, 17),
-                                 "created", (json_int_t)c->now_ms);
+    json_auto_t *document =
+        json_pack("{s:s, s:s, s:s, s:I}", "name", name ? name : "", "path", entity_path(c, "Path", "/"), "id",
+                  entity_id(c, k->prefix, 17), "created", (json_int_t)c->now_ms);
 
     if (k->tags)
         json_object_set_new(document, "tags", tags_add(c, k->tags, NULL));
@@ -73,11 +71,9 @@ void iam_create(struct call *c, const struct entity_kind *k)
         take_boundary(c, document);
     entity_check_free(c, k, name);
     entity_check_quota(c, k);
-    if (call_refused(c)) {
-        json_decref(document);
+    if (call_refused(c))
         return;
-    }
-    store_new(c, k, document);
+    store_new(c, k, json_incref(document));
     c->answer = json_pack("{s:o}", k->element, entity_told(c, k, document, true));
     log_event(LOG_INFO, "identity_created", "arn=%s", entity_arn(c, k, document));
 }
@@ -142,7 +138,7 @@ static void rename_in_users(struct call *c, const char *old, const char *name)
                      *groups = json_object_get(user, "groups");
         json_t *others;
 
-        if (!entity_has(groups, old))
+        if (!members_list_has(groups, old))
             continue;
         others = entity_list_without(groups, old);
         json_array_append_new(others, json_string(name));
@@ -197,19 +193,7 @@ static bool is_in_any(struct call *c, const char *kind, const char *member, cons
     const char *other;
 
     json_object_foreach (store_identities(c->store, kind), other, one)
-        if (entity_has(json_object_get(one, member), key))
-            return true;
-    return false;
-}
-
-static bool has_keys(struct call *c, const char *name)
-{
-    OWNED_MEM char *user = access_name(name);
-    json_t *key;
-    const char *id;
-
-    json_object_foreach (store_identities(c->store, "access-key"), id, key)
-        if (strcmp(json_get_text(key, "user"), user) == 0)
+        if (members_list_has(json_object_get(one, member), key))
             return true;
     return false;
 }
@@ -225,7 +209,7 @@ static void check_unused(struct call *c, const struct entity_kind *k, const json
         entity_conflict(c, "Cannot delete entity, must detach all policies first.");
     else if (json_object_size(json_object_get(document, "inline")))
         entity_conflict(c, "Cannot delete entity, must delete policies first.");
-    else if (k == &entity_user && has_keys(c, name))
+    else if (k == &entity_user && iam_count_keys(c, entity_key(c, document)))
         entity_conflict(c, "Cannot delete entity, must delete access keys first.");
     else if (json_array_size(json_object_get(document, "groups")) ||
              (k == &entity_group && is_in_any(c, "user", "groups", name)))
@@ -235,20 +219,16 @@ static void check_unused(struct call *c, const struct entity_kind *k, const json
 void iam_delete(struct call *c, const struct entity_kind *k)
 {
     const json_t *document = entity_named(c, k);
-    OWNED_MEM char *key = NULL;
-    json_t *removed;
+    json_auto_t *removed = json_deep_copy(document);
 
     if (document)
         check_unused(c, k, document);
     if (call_refused(c))
         return;
-    key = access_name(json_get_text(document, "name"));
     log_event(LOG_INFO, "identity_deleted", "arn=%s", entity_arn(c, k, document));
     store_begin(c->store);
-    removed = json_deep_copy(document);
-    store_remove_identity(c->store, k->key, key);
+    store_remove_identity(c->store, k->key, entity_key(c, removed));
     if (is_principal(k))
         access_unbind(c->store, c->config->account_id, k->key, removed);
     call_commit(c);
-    json_decref(removed);
 }

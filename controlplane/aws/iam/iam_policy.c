@@ -40,7 +40,7 @@ static unsigned count(struct call *c, const char *arn, bool boundary)
             const char *set = json_get_text(one, "boundary");
 
             n += boundary ? set && strcmp(set, arn) == 0
-                          : entity_has(json_object_get(one, "attached"), arn);
+                          : members_list_has(json_object_get(one, "attached"), arn);
         }
     return n;
 }
@@ -58,14 +58,13 @@ static json_t *told(struct call *c, const json_t *policy, bool whole)
 {
     const char *arn = arn_of(c, policy);
     const json_t *tags = json_object_get(policy, "tags");
-    json_t *o = json_pack(
-        "{s:O, s:O*, s:s, s:O, s:O, s:i, s:i, s:b, s:o, s:o}", "PolicyName",
-        json_object_get(policy, "name"), "PolicyId", json_object_get(policy, "id"), "Arn", arn,
-        "Path", json_object_get(policy, "path"), "DefaultVersionId",
-        json_object_get(policy, "default"), "AttachmentCount", (int)count(c, arn, false),
-        "PermissionsBoundaryUsageCount", (int)count(c, arn, true), "IsAttachable", 1, "CreateDate",
-        entity_time(json_integer_value(json_object_get(policy, "created"))), "UpdateDate",
-        entity_time(json_integer_value(json_object_get(policy, "updated"))));
+    json_t *o = json_pack("{s:O, s:O*, s:s, s:O, s:O, s:i, s:i, s:b, s:o, s:o}", "PolicyName",
+                          json_object_get(policy, "name"), "PolicyId", json_object_get(policy, "id"), "Arn",
+                          arn, "Path", json_object_get(policy, "path"), "DefaultVersionId",
+                          json_object_get(policy, "default"), "AttachmentCount", (int)count(c, arn, false),
+                          "PermissionsBoundaryUsageCount", (int)count(c, arn, true), "IsAttachable", 1,
+                          "CreateDate", entity_time(json_get_int(policy, "created")), "UpdateDate",
+                          entity_time(json_get_int(policy, "updated")));
 
     if (whole)
         json_object_set(o, "Description", json_object_get(policy, "description"));

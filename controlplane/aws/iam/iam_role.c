@@ -47,13 +47,6 @@ static const json_t *roles_of(const json_t *profile)
     return json_object_get(profile, "roles");
 }
 
-static const char *key_of(struct call *c, const json_t *role)
-{
-    OWNED_MEM char *key = role ? access_name(json_get_text(role, "name")) : NULL;
-
-    return key ? arena_printf(c->arena, "%s", key) : NULL;
-}
-
 void iam_add_role(struct call *c, const struct entity_kind *k)
 {
     const json_t *profile = entity_named(c, k), *role = entity_named(c, &entity_role);
@@ -61,15 +54,15 @@ void iam_add_role(struct call *c, const struct entity_kind *k)
     if (profile && json_array_size(roles_of(profile)))
         entity_full(c, "Cannot exceed quota for InstanceSessionsPerInstanceProfile: 1");
     if (!call_refused(c))
-        entity_change(c, k, profile, json_pack("{s:[s]}", "roles", key_of(c, role)));
+        entity_change(c, k, profile, json_pack("{s:[s]}", "roles", entity_key(c, role)));
 }
 
 void iam_remove_role(struct call *c, const struct entity_kind *k)
 {
     const json_t *profile = entity_named(c, k), *role = entity_named(c, &entity_role);
-    const char *key = key_of(c, role);
+    const char *key = entity_key(c, role);
 
-    if (profile && key && !entity_has(roles_of(profile), key))
+    if (profile && key && !members_list_has(roles_of(profile), key))
         entity_missing(c, "The role with name %s cannot be found.", json_get_text(role, "name"));
     if (!call_refused(c))
         entity_change(c, k, profile, json_pack("{s:[]}", "roles"));
@@ -78,7 +71,7 @@ void iam_remove_role(struct call *c, const struct entity_kind *k)
 void iam_list_profiles_of_role(struct call *c, const struct entity_kind *k)
 {
     const json_t *role = entity_named(c, k);
-    const char *key = key_of(c, role), **names;
+    const char *key = entity_key(c, role), **names;
     json_t *list = json_array();
     size_t n;
 
@@ -87,7 +80,7 @@ void iam_list_profiles_of_role(struct call *c, const struct entity_kind *k)
     for (size_t i = 0; key && i < n; i++) {
         const json_t *profile = access_find(c->store, "instance-profile", names[i]);
 
-        if (entity_has(roles_of(profile), key))
+        if (members_list_has(roles_of(profile), key))
             json_array_append_new(list, entity_told(c, &entity_profile, profile, false));
     }
 }

@@ -6,7 +6,6 @@
 #include "controlplane/aws/iam/sts.h"
 #include "controlplane/call/caller.h"
 #include "controlplane/call/form.h"
-#include "controlplane/call/sts_session.h"
 
 enum { SECONDS_LEAST = 900, SECONDS_MOST = 43200, SECONDS_USUAL = 3600, CHAIN_MOST = 3600 };
 enum { POLICY_ARNS_MAX = 10, EXTERNAL_ID_MAX = 1224, NAME_MAX_CHARACTERS = 64 };
@@ -56,14 +55,6 @@ static json_t *session_policy(struct call *c)
 }
 
 /* --- the role --- */
-
-static const json_t *role_of(struct call *c, const char *arn)
-{
-    const char *name = strrchr(arn, '/');
-    const json_t *role = name ? access_find(c->store, "role", name + 1) : NULL;
-
-    return role && strcmp(entity_arn(c, &entity_role, role), arn) == 0 ? role : NULL;
-}
 
 static int64_t end_of(struct call *c, const json_t *role)
 {
@@ -124,8 +115,8 @@ static void issue_for_role(struct call *c, const json_t *role, struct iam_token 
 void sts_assume_role(struct call *c)
 {
     const char *arn = entity_text(c, "RoleArn", 2048, true), *session = read_name(c, "RoleSessionName", true);
-    const json_t *role = arn ? role_of(c, arn) : NULL;
-    json_t *policy = session_policy(c), *tags = json_object(), *transitive = json_array();
+    const json_t *role = arn ? entity_find_role(c, arn) : NULL;
+    json_auto_t *policy = session_policy(c), *tags = json_object(), *transitive = json_array();
     struct iam_token t = { .role = str_of(arn), .policy = policy };
 
     t.source_identity = str_of(read_source_identity(c));
@@ -138,7 +129,4 @@ void sts_assume_role(struct call *c)
     t.transitive = json_array_size(transitive) ? transitive : NULL;
     if (!call_refused(c) && role) /* the permission check refuses a role that does not exist */
         issue_for_role(c, role, &t, session);
-    json_decref(policy);
-    json_decref(tags);
-    json_decref(transitive);
 }

@@ -48,7 +48,7 @@ static void read_transitive_keys(struct call *c, json_t *tags, json_t *transitiv
         if (!key)
             refuse_value(c, "The transitive tag key '%.128s' must be included in the requested tags.",
                          given ? given : "");
-        else if (!entity_has(transitive, key))
+        else if (!members_list_has(transitive, key))
             (void)json_array_append_new(transitive, json_string(key));
     }
 }

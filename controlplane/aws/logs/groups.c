@@ -10,7 +10,7 @@ void logs_create_group(struct call *c)
     const char *name = logs_text(c, "logGroupName", 1, LOG_GROUP_NAME_BYTES_MAX);
     const char *class = logs_text(c, "logGroupClass", 0, 64);
     bool is_protected = target_bool(c, "deletionProtectionEnabled", false);
-    json_t *tags = logs_merge_tags(c, NULL);
+    json_auto_t *tags = logs_merge_tags(c, NULL);
     size_t groups_n;
 
     logs_refuse_member(c, "kmsKeyId", "log events are stored without encryption");
@@ -30,7 +30,6 @@ void logs_create_group(struct call *c)
                           json_pack("{s:s, s:s, s:I, s:O, s:i, s:b}", "name", name, "id", document_uuid(c),
                                     "created_ms", (json_int_t)c->now_ms, "tags", tags, "retention_days", 0,
                                     "protected", is_protected));
-    json_decref(tags);
 }
 
 void logs_delete_group(struct call *c)

@@ -9,15 +9,6 @@ static const json_t *find_member(const struct call *c, const char *member)
     return json_is_null(value) ? NULL : value;
 }
 
-static size_t count_characters(const char *text)
-{
-    size_t n = 0;
-
-    for (; *text; text++)
-        n += ((uint8_t)*text & 0xc0) != 0x80;
-    return n;
-}
-
 const char *logs_text(struct call *c, const char *member, size_t min, size_t max)
 {
     const json_t *value = find_member(c, member);
@@ -25,7 +16,7 @@ const char *logs_text(struct call *c, const char *member, size_t min, size_t max
 
     if (value && !text)
         target_refuse(c, "SerializationException", "%s must be a string.", member);
-    else if (text && (count_characters(text) < min || count_characters(text) > max))
+    else if (text && (members_count_characters(text) < min || members_count_characters(text) > max))
         logs_invalid(c, "%s must have %zu to %zu characters.", member, min, max);
     else
         return text;

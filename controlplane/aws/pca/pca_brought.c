@@ -33,8 +33,7 @@ static json_t *told(struct call *c, const char *arn)
                             "subject", subject, "issues", json_object_get(a, "key") != NULL);
 
     if (json_object_get(a, "certificate"))
-        json_object_set_new(ret, "notAfter",
-                            json_time(json_integer_value(json_object_get(a, "notAfterMs"))));
+        json_object_set_new(ret, "notAfter", json_time(json_get_int(a, "notAfterMs")));
     return ret;
 }
 
@@ -76,8 +75,7 @@ void rest_klamm_describe_authority(struct call *c)
 
     if (strncmp(arn, prefix, strlen(prefix)) != 0 || !document_find(c, arn) ||
         pca_is_over(c, arn)) {
-        call_refuse(c, 404, "NotFoundException", "certificateAuthorityArn",
-                    "The certificate authority %s was not found.", arn);
+        call_not_found(c, "certificateAuthorityArn", "The certificate authority %s was not found.", arn);
         return;
     }
     pca_advance(c, arn);
@@ -141,18 +139,15 @@ static const char *keep(struct call *c, X509 *own, json_t *members)
 {
     const char *arn = arena_printf(c->arena, "%s%s", pca_prefix(c), document_uuid(c)),
                *algorithm = x509_key_algorithm(X509_get0_pubkey(own));
-    json_t *a = json_pack(
+    json_auto_t *a = json_pack(
         "{s:s, s:s, s:I, s:I, s:{s:s, s:s, s:o}, s:s, s:{}, s:{s:O, s:O}}", "type",
-        x509_is_own(own) ? "ROOT" : "SUBORDINATE", "state", "ACTIVE", "created",
-        (json_int_t)c->now_ms, "changed", (json_int_t)c->now_ms, "configuration", "KeyAlgorithm",
-        algorithm, "SigningAlgorithm",
-        x509_signs_with(algorithm, "SHA256WITHRSA") ? "SHA256WITHRSA" : "SHA256WITHECDSA",
-        "Subject", x509_subject(X509_get_subject_name(own)), "usage", "GENERAL_PURPOSE",
-        "tags", "given", "certificate",
+        x509_is_own(own) ? "ROOT" : "SUBORDINATE", "state", "ACTIVE", "created", (json_int_t)c->now_ms,
+        "changed", (json_int_t)c->now_ms, "configuration", "KeyAlgorithm", algorithm, "SigningAlgorithm",
+        x509_signs_with(algorithm, "SHA256WITHRSA") ? "SHA256WITHRSA" : "SHA256WITHECDSA", "Subject",
+        x509_subject(X509_get_subject_name(own)), "usage", "GENERAL_PURPOSE", "tags", "given", "certificate",
         json_object_get(members, "certificate"), "chain", json_object_get(members, "chain"));
 
     document_put(c, arn, document_with(a, members));
-    json_decref(a);
     log_event(LOG_INFO, "authority_brought", "arn=%s", arn);
     return arn;
 }
@@ -183,7 +178,7 @@ static void take(struct call *c, struct tls_store *all)
 
 void rest_klamm_import_authority(struct call *c)
 {
-    const char *text = json_string_value(json_object_get(c->body, "certificates"));
+    const char *text = json_get_text(c->body, "certificates");
     OWNED(tls_store) all = NULL;
     struct why reason;
 

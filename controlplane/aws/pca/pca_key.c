@@ -6,6 +6,7 @@
 #include "common/json.h"
 #include "common/log.h"
 #include "controlplane/aws/pca/pca.h"
+#include "controlplane/call/documents.h"
 #include "controlplane/store/seal.h"
 
 /* An RSA key that a thread makes. The list is that of klammd's loop alone. Who asks for more keys
@@ -97,26 +98,13 @@ static EVP_PKEY *made(struct call *c, const char *arn, const char *algorithm)
     return NULL;
 }
 
-static bool master(struct call *c, uint8_t ret[SEAL_KEY_BYTES])
-{
-    struct why reason;
-
-    if (!seal_key(c->config->data_dir, ret, &reason))
-        return true;
-    log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
-    call_refuse(c, 500, "RequestFailedException", "",
-                "klammd cannot load the encryption key that protects its stored keys and secrets. See the "
-                "klammd log for the cause.");
-    return false;
-}
-
 static char *sealed(struct call *c, const char *arn, const EVP_PKEY *key)
 {
     uint8_t sealing[SEAL_KEY_BYTES];
     OWNED_BUF der = { 0 };
     char *ret;
 
-    if (!master(c, sealing))
+    if (!document_load_sealing_key(c, "RequestFailedException", sealing))
         return NULL;
     x509_put_key(&der, key);
     ret = seal(sealing, arn, buf_slice(&der));
@@ -162,7 +150,7 @@ EVP_PKEY *pca_key(struct call *c, const char *arn)
     OWNED_BUF der = { 0 };
     EVP_PKEY *key = NULL;
 
-    if (!master(c, sealing))
+    if (!document_load_sealing_key(c, "RequestFailedException", sealing))
         return NULL;
     if (!seal_break(sealing, arn, json_get_text_or_empty(document_find(c, arn), "key"), &der))
         key = x509_read_key(buf_slice(&der));

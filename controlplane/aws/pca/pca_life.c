@@ -100,7 +100,7 @@ static const char *made_before(struct call *c, const char *request)
         const json_t *a = document_find(c, arns[i]);
 
         if (strcmp(json_get_text_or_empty(a, "request"), request) == 0 && !pca_is(c, arns[i], "DELETED") &&
-            json_integer_value(json_object_get(a, "created")) > c->now_ms - PCA_AGAIN_MS)
+            json_get_int(a, "created") > c->now_ms - PCA_AGAIN_MS)
             return arns[i];
     }
     return NULL;
@@ -132,7 +132,7 @@ void pca_create(struct call *c)
                            : NULL,
                *usage = one_of(c, c->body, "UsageMode", usages, usages[0]),
                *request = pca_request(c), *arn = made_before(c, request);
-    json_t *tags;
+    json_auto_t *tags = NULL;
 
     check_configuration(c, json_object_get(c->body, "CertificateAuthorityConfiguration"));
     check_revocation(c);
@@ -140,7 +140,6 @@ void pca_create(struct call *c)
     tags = pca_read_first_tags(c);
     if (!call_refused(c) && !arn)
         arn = make(c, type, usage, request, json_incref(tags));
-    json_decref(tags);
     if (!call_refused(c))
         c->answer = json_pack("{s:s}", PCA_ARN, arn);
 }
@@ -156,24 +155,21 @@ static void tell_certificate(const json_t *a, json_t *to)
         return;
     json_object_set(to, "Serial", json_object_get(a, "serial"));
     for (unsigned i = 0; i < ARRAY_LEN(times); i++)
-        json_object_set_new(to, times[i][0],
-                            target_seconds(json_integer_value(json_object_get(a, times[i][1]))));
+        json_object_set_new(to, times[i][0], target_seconds(json_get_int(a, times[i][1])));
 }
 
 static json_t *told(struct call *c, const char *arn)
 {
     const json_t *a = document_find(c, arn);
-    json_int_t until_ms = json_integer_value(json_object_get(a, "deletionMs"));
+    json_int_t until_ms = json_get_int(a, "deletionMs");
     json_t *ret = json_pack(
-        "{s:s, s:s, s:o, s:o, s:O, s:s, s:O, s:{s:{s:b}, s:{s:b}}, s:O*, s:O}", "Arn", arn,
-        "OwnerAccount", c->config->account_id, "CreatedAt",
-        target_seconds(json_integer_value(json_object_get(a, "created"))), "LastStateChangeAt",
-        target_seconds(json_integer_value(json_object_get(a, "changed"))), "Type",
-        json_object_get(a, "type"), "Status", authority_state(a, c->now_ms),
-        "CertificateAuthorityConfiguration", json_object_get(a, "configuration"),
-        "RevocationConfiguration", "CrlConfiguration", "Enabled", 0, "OcspConfiguration", "Enabled",
-        0, "KeyStorageSecurityStandard", json_object_get(a, "standard"), "UsageMode",
-        json_object_get(a, "usage"));
+        "{s:s, s:s, s:o, s:o, s:O, s:s, s:O, s:{s:{s:b}, s:{s:b}}, s:O*, s:O}", "Arn", arn, "OwnerAccount",
+        c->config->account_id, "CreatedAt", target_seconds(json_get_int(a, "created")), "LastStateChangeAt",
+        target_seconds(json_get_int(a, "changed")), "Type", json_object_get(a, "type"), "Status",
+        authority_state(a, c->now_ms), "CertificateAuthorityConfiguration",
+        json_object_get(a, "configuration"), "RevocationConfiguration", "CrlConfiguration", "Enabled", 0,
+        "OcspConfiguration", "Enabled", 0, "KeyStorageSecurityStandard", json_object_get(a, "standard"),
+        "UsageMode", json_object_get(a, "usage"));
 
     tell_certificate(a, ret);
     if (until_ms)
@@ -208,8 +204,7 @@ void pca_list(struct call *c)
             pca_advance(c, arns[i]);
             json_array_append_new(list, told(c, arns[i]));
         }
-    if (page.more)
-        json_object_set_new(c->answer, "NextToken", page_token_print(page.last));
+    page_end(c, &page);
 }
 
 /* --- changing --- */

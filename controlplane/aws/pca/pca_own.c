@@ -122,12 +122,10 @@ static void check_own(struct call *c, const json_t *a, X509 *own)
 
 static bool has_certificate(const struct buf *text)
 {
-    struct tls_store *s = NULL;
+    OWNED(tls_store) s = NULL;
     struct why reason;
-    err_t e = tls_store_from_pem(str_make((char *)text->p, text->n), NULL, NULL, &s, &reason);
 
-    tls_store_free(s);
-    return !e;
+    return !tls_store_from_pem(str_make((char *)text->p, text->n), NULL, NULL, &s, &reason);
 }
 
 /* Both texts as one; in any order, and with the authority's own twice. */

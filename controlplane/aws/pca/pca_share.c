@@ -1,7 +1,5 @@
-#include <stdlib.h>
 
 #include "common/json.h"
-#include "common/text.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/call/new_policy.h"
 #include "controlplane/call/tags.h"
@@ -13,21 +11,17 @@ enum { PAGE_MAX = 1000 };
 static json_t *page_of(struct call *c, const json_t *all,
                        json_t *(*tell)(const char *key, json_t *value))
 {
-    const char **keys = arena_alloc(c->arena, (json_object_size(all) + 1) * sizeof(*keys)), *key;
-    json_t *list = json_array(), *value;
+    size_t n;
+    const char **keys = document_list_keys(c, all, "", &n);
+    json_t *list = json_array();
     struct page page;
-    size_t n = 0;
 
     if (!document_page(c, "MaxResults", PAGE_MAX, "NextToken", "InvalidNextTokenException", &page))
         return list;
-    json_object_foreach ((json_t *)(uintptr_t)all, key, value)
-        keys[n++] = key;
-    qsort(keys, n, sizeof(*keys), text_compare);
     for (size_t i = 0; i < n; i++)
         if (page_take(&page, keys[i]))
             json_array_append_new(list, tell(keys[i], json_object_get(all, keys[i])));
-    if (page.more)
-        json_object_set_new(c->answer, "NextToken", page_token_print(page.last));
+    page_end(c, &page);
     return list;
 }
 
@@ -107,13 +101,9 @@ void pca_put_policy(struct call *c)
 void pca_delete_policy(struct call *c)
 {
     const char *arn = pca_find_kept(c, "ResourceArn");
-    json_t *a;
 
-    if (!arn || !json_object_get(document_find(c, arn), "policy"))
-        return;
-    a = json_deep_copy(document_find(c, arn));
-    json_object_del(a, "policy");
-    document_put(c, arn, a);
+    if (arn && json_object_get(document_find(c, arn), "policy"))
+        document_put(c, arn, document_copy_without(document_find(c, arn), "policy"));
 }
 
 /* --- permissions --- */
@@ -131,23 +121,12 @@ static const char *permission_named(struct call *c)
                                           account ? account : c->config->account_id);
 }
 
-static bool has_action(const json_t *actions, const char *name)
-{
-    for (size_t i = 0; i < json_array_size(actions); i++) {
-        const char *action = json_string_value(json_array_get(actions, i));
-
-        if (action && strcmp(action, name) == 0)
-            return true;
-    }
-    return false;
-}
-
 static void check_actions(struct call *c)
 {
     const json_t *actions = json_object_get(c->body, "Actions");
 
-    if (json_array_size(actions) != 3 || !has_action(actions, "IssueCertificate") ||
-        !has_action(actions, "GetCertificate") || !has_action(actions, "ListPermissions"))
+    if (json_array_size(actions) != 3 || !members_list_has(actions, "IssueCertificate") ||
+        !members_list_has(actions, "GetCertificate") || !members_list_has(actions, "ListPermissions"))
         target_bad(c,
                    "Permissions must contain all three actions [IssueCertificate, GetCertificate, "
                    "ListPermissions] for ACM to perform renewals.");
@@ -201,14 +180,10 @@ void pca_delete_permission(struct call *c)
 {
     const char *arn = pca_find_kept(c, PCA_ARN), *name = permission_named(c);
     const json_t *old = arn ? json_object_get(document_find(c, arn), "permissions") : NULL;
-    json_t *permissions;
 
     if (name && arn && !json_object_get(old, name))
         target_refuse(c, "ResourceNotFoundException",
                       "Could not find a Permission for specified CA.");
-    if (call_refused(c))
-        return;
-    permissions = json_deep_copy(old);
-    json_object_del(permissions, name);
-    put_permissions(c, arn, permissions);
+    if (!call_refused(c))
+        put_permissions(c, arn, document_copy_without(old, name));
 }

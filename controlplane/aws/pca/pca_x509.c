@@ -7,6 +7,7 @@
 #include <openssl/rsa.h>
 #include <openssl/x509v3.h>
 
+#include "api/rest/members.h"
 #include "common/invariant.h"
 
 /* --- keys --- */
@@ -196,16 +197,6 @@ static const struct name_part *part_of(const char *member)
     return NULL;
 }
 
-/* UTF-8, which jansson has seen to. */
-static size_t characters_in(const char *text)
-{
-    size_t n = 0;
-
-    for (; *text; text++)
-        n += (*text & 0xc0) != 0x80;
-    return n;
-}
-
 static bool check_part(const char *member, const json_t *value, struct why *reterr)
 {
     static const char printable[] =
@@ -217,7 +208,7 @@ static bool check_part(const char *member, const json_t *value, struct why *rete
         (void)why(reterr, ERR_INVALID, "Subject: %s is not supported by klamm.", member);
     else if (!text)
         (void)why(reterr, ERR_INVALID, "Subject: %s must be a string.", member);
-    else if (characters_in(text) > p->most || (p->nid == NID_countryName && strlen(text) != 2))
+    else if (members_count_characters(text) > p->most || (p->nid == NID_countryName && strlen(text) != 2))
         (void)why(reterr, ERR_INVALID, "Subject: %s must have %s%u characters.", member,
                   p->nid == NID_countryName ? "" : "at most ", p->most);
     else if (p->printable && text[strspn(text, printable)])

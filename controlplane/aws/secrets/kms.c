@@ -59,18 +59,17 @@ static const char *make_key(struct call *c, const char *manager, const char *des
 static json_t *metadata(struct call *c, const char *arn)
 {
     const json_t *key = document_find(c, arn);
-    json_t *m = json_pack("{s:s, s:s, s:s, s:o, s:b, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:[s], s:b}",
-                          "AWSAccountId", c->config->account_id, "KeyId", strrchr(arn, '/') + 1, "Arn", arn,
-                          "CreationDate", target_seconds(json_integer_value(json_object_get(key, "created"))),
-                          "Enabled", is_in(key, "Enabled"), "Description", json_get_text(key, "description"),
-                          "KeyUsage", "ENCRYPT_DECRYPT", "KeyState", json_get_text(key, "state"), "Origin",
-                          "AWS_KMS", "KeyManager", json_get_text(key, "manager"), "CustomerMasterKeySpec",
-                          "SYMMETRIC_DEFAULT", "KeySpec", "SYMMETRIC_DEFAULT", "EncryptionAlgorithms",
-                          "SYMMETRIC_DEFAULT", "MultiRegion", false);
+    json_t *m =
+        json_pack("{s:s, s:s, s:s, s:o, s:b, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:[s], s:b}", "AWSAccountId",
+                  c->config->account_id, "KeyId", strrchr(arn, '/') + 1, "Arn", arn, "CreationDate",
+                  target_seconds(json_get_int(key, "created")), "Enabled", is_in(key, "Enabled"),
+                  "Description", json_get_text(key, "description"), "KeyUsage", "ENCRYPT_DECRYPT", "KeyState",
+                  json_get_text(key, "state"), "Origin", "AWS_KMS", "KeyManager",
+                  json_get_text(key, "manager"), "CustomerMasterKeySpec", "SYMMETRIC_DEFAULT", "KeySpec",
+                  "SYMMETRIC_DEFAULT", "EncryptionAlgorithms", "SYMMETRIC_DEFAULT", "MultiRegion", false);
 
     if (is_in(key, "PendingDeletion"))
-        json_object_set_new(m, "DeletionDate",
-                            target_seconds(json_integer_value(json_object_get(key, "deletionMs"))));
+        json_object_set_new(m, "DeletionDate", target_seconds(json_get_int(key, "deletionMs")));
     return m;
 }
 
@@ -109,7 +108,7 @@ static const char *policy_given(struct call *c)
 
 static const char *description_given(struct call *c)
 {
-    const char *text = json_string_value(json_object_get(c->body, "Description"));
+    const char *text = json_get_text(c->body, "Description");
 
     if (text && strlen(text) > DESCRIPTION_MAX)
         target_bad(c, "Description: must have at most %d characters.", DESCRIPTION_MAX);
@@ -118,16 +117,12 @@ static const char *description_given(struct call *c)
 
 static void create_key(struct call *c)
 {
-    json_t *tags = tags_add(c, &kms_tags, NULL);
+    json_auto_t *tags = tags_add(c, &kms_tags, NULL);
     const char *policy = policy_given(c), *description = description_given(c),
                *arn;
 
     check_kind(c);
-    if (call_refused(c)) {
-        json_decref(tags);
-        return;
-    }
-    arn = make_key(c, "CUSTOMER", description, policy, tags);
+    arn = call_refused(c) ? NULL : make_key(c, "CUSTOMER", description, policy, json_incref(tags));
     if (arn)
         c->answer = json_pack("{s:o}", "KeyMetadata", metadata(c, arn));
 }
@@ -139,8 +134,7 @@ static const char *unless_over(struct call *c, const char *arn)
 {
     const json_t *key = document_find(c, arn);
 
-    if (!key || !is_in(key, "PendingDeletion") ||
-        json_integer_value(json_object_get(key, "deletionMs")) > c->now_ms)
+    if (!key || !is_in(key, "PendingDeletion") || json_get_int(key, "deletionMs") > c->now_ms)
         return key ? arn : NULL;
     if (store_has_room(c->store) && sober_is_steady(c->store)) {
         kms_drop_aliases(c, arn);
@@ -271,10 +265,7 @@ static bool asks_for_own_keys(struct call *c)
 {
     const json_t *owners = json_object_get(c->body, "ResourceOwners");
 
-    for (size_t i = 0; i < json_array_size(owners); i++)
-        if (str_is(str_of(json_string_value(json_array_get(owners, i))), "SELF"))
-            return true;
-    return !json_array_size(owners);
+    return !json_array_size(owners) || members_list_has(owners, "SELF");
 }
 
 static void list_keys(struct call *c)
@@ -367,7 +358,7 @@ static void set_rotation(struct call *c, json_int_t days)
     if (!arn || !kms_rotate_if_due(c, arn, "KMSInternalException"))
         return;
     members = json_pack("{s:I}", "rotationDays", days);
-    if (!json_integer_value(json_object_get(document_find(c, arn), "rotationDays")))
+    if (!json_get_int(document_find(c, arn), "rotationDays"))
         json_object_set_new(members, "periodStartMs", json_integer(c->now_ms));
     change(c, arn, members);
 }

@@ -76,4 +76,7 @@ void kms_list_aliases(struct call *c);
 /* All aliases of a key, which goes. */
 void kms_drop_aliases(struct call *c, const char *key_arn);
 
+/* Checks the policy of a key or a secret. Returns the text to store, or NULL if the call was refused. */
+const char *kms_accept_policy(struct call *c, const char *policy);
+
 #endif

@@ -1,5 +1,5 @@
 /* Names of keys. */
-#include "common/log.h"
+#include "common/json.h"
 #include "controlplane/aws/secrets/kms.h"
 
 enum { NAME_BYTES_MAX = 256 };
@@ -52,8 +52,7 @@ static const char *key_given(struct call *c)
     if (id && strstr(id, "alias/"))
         target_bad(c, "TargetKeyId: an alias must refer to a key, not to an alias.");
     arn = id && !call_refused(c) ? kms_find(c, id, "NotFoundException") : NULL;
-    if (arn && strcmp(json_string_value(json_object_get(document_find(c, arn), "state")),
-                      "PendingDeletion") == 0)
+    if (arn && strcmp(json_get_text(document_find(c, arn), "state"), "PendingDeletion") == 0)
         target_refuse(c, "KMSInvalidStateException", "%s is pending deletion.", arn);
     return call_refused(c) ? NULL : arn;
 }
@@ -61,8 +60,7 @@ static const char *key_given(struct call *c)
 static void put(struct call *c, const char *alias, const char *key)
 {
     const json_t *old = document_find(c, alias);
-    json_int_t now_ms = (json_int_t)c->now_ms,
-               created = old ? json_integer_value(json_object_get(old, "created")) : now_ms;
+    json_int_t now_ms = (json_int_t)c->now_ms, created = old ? json_get_int(old, "created") : now_ms;
 
     document_put(
         c, alias,
@@ -110,14 +108,11 @@ static void tell(struct call *c, json_t *list, const char *arn)
 {
     const json_t *alias = document_find(c, arn);
 
-    json_array_append_new(
-        list, json_pack("{s:s, s:s, s:s, s:o, s:o}", "AliasName", strstr(arn, ":alias/") + 1,
-                        "AliasArn", arn, "TargetKeyId",
-                        strrchr(json_string_value(json_object_get(alias, "target")), '/') + 1,
-                        "CreationDate",
-                        target_seconds(json_integer_value(json_object_get(alias, "created"))),
-                        "LastUpdatedDate",
-                        target_seconds(json_integer_value(json_object_get(alias, "updated")))));
+    json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:o, s:o}", "AliasName",
+                                          strstr(arn, ":alias/") + 1, "AliasArn", arn, "TargetKeyId",
+                                          strrchr(json_get_text(alias, "target"), '/') + 1, "CreationDate",
+                                          target_seconds(json_get_int(alias, "created")), "LastUpdatedDate",
+                                          target_seconds(json_get_int(alias, "updated"))));
 }
 
 void kms_list_aliases(struct call *c)
@@ -134,8 +129,7 @@ void kms_list_aliases(struct call *c)
         return;
     arns = document_list(c, DOCUMENT_KMS, kms_arn(c, "alias", ""), &n);
     for (size_t i = 0; i < n; i++)
-        if ((!key || strcmp(json_string_value(json_object_get(document_find(c, arns[i]), "target")),
-                            key) == 0) &&
+        if ((!key || strcmp(json_get_text(document_find(c, arns[i]), "target"), key) == 0) &&
             page_take(&page, arns[i]))
             tell(c, list, arns[i]);
     if (page.more) {
@@ -150,7 +144,6 @@ void kms_drop_aliases(struct call *c, const char *key_arn)
     const char **arns = document_list(c, DOCUMENT_KMS, kms_arn(c, "alias", ""), &n);
 
     for (size_t i = 0; i < n; i++)
-        if (strcmp(json_string_value(json_object_get(document_find(c, arns[i]), "target")),
-                   key_arn) == 0)
+        if (strcmp(json_get_text(document_find(c, arns[i]), "target"), key_arn) == 0)
             document_remove(c, arns[i]);
 }

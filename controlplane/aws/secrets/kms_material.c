@@ -8,25 +8,12 @@
 
 enum { DAY_MS = 86400 * 1000 };
 
-static bool load_sealing_key(struct call *c, const char *type, uint8_t ret[SEAL_KEY_BYTES])
-{
-    struct why reason;
-
-    if (!seal_key(c->config->data_dir, ret, &reason))
-        return true;
-    log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
-    call_refuse(c, 500, type, "",
-                "klammd cannot load the encryption key that protects its stored keys and secrets. See the "
-                "klammd log for the cause.");
-    return false;
-}
-
 json_t *kms_new_material(struct call *c, const char *arn, const char *type)
 {
     uint8_t bytes[SEAL_KEY_BYTES], sealing[SEAL_KEY_BYTES];
     OWNED_MEM char *sealed = NULL;
 
-    if (!load_sealing_key(c, type, sealing))
+    if (!document_load_sealing_key(c, type, sealing))
         return NULL;
     rng_system(bytes, sizeof(bytes));
     sealed = seal(sealing, arn, slice_make(bytes, sizeof(bytes)));
@@ -64,7 +51,7 @@ bool kms_material(struct call *c, const char *arn, size_t generation, const char
     uint8_t sealing[SEAL_KEY_BYTES];
     OWNED_BUF plain = { 0 };
 
-    if (!check_usable(c, arn, type) || !load_sealing_key(c, type, sealing))
+    if (!check_usable(c, arn, type) || !document_load_sealing_key(c, type, sealing))
         return false;
     if (!sealed || seal_break(sealing, arn, sealed, &plain) || plain.n != SEAL_KEY_BYTES) {
         target_refuse(c, type,

@@ -9,15 +9,14 @@
 static bool covers_key(const json_t *statement, const char *arn)
 {
     const char *element = json_object_get(statement, "Resource") ? "Resource" : "NotResource";
-    json_t *document = json_pack("{s:{s:s, s:s, s:O}}", "Statement", "Effect", "Allow", "Action", "*",
-                                 element, json_object_get(statement, element));
+    json_auto_t *document = json_pack("{s:{s:s, s:s, s:O}}", "Statement", "Effect", "Allow", "Action", "*",
+                                      element, json_object_get(statement, element));
     const struct iam_request request = { .action = str_of("kms:DescribeKey"), .resource = str_of(arn) };
     OWNED(iam_policy) policy = NULL;
     const struct iam_policy *policies[1];
     struct why reason;
     err_t e = iam_policy_read(document, IAM_IDENTITY_POLICY, &policy, &reason);
 
-    json_decref(document);
     if (e)
         return false;
     policies[0] = policy;
@@ -52,21 +51,28 @@ static void check_lockout(struct call *c, const char *arn, const json_t *key)
                       "apply it anyway, set BypassPolicyLockoutSafetyCheck.");
 }
 
-bool kms_set_policy(struct call *c, const char *arn, json_t *key, const char *policy)
+const char *kms_accept_policy(struct call *c, const char *policy)
 {
-    bool bypass = target_bool(c, "BypassPolicyLockoutSafetyCheck", false);
     struct refusal refusal = { 0 };
     struct why reason;
 
     if (!policy_check(policy, &refusal)) {
         target_refuse(c, MALFORMED, "%s", refusal.why.text);
-        return false;
+        return NULL;
     }
     policy = new_policy_accept(c, policy, IAM_RESOURCE_POLICY, &reason);
+    if (!policy)
+        target_refuse(c, MALFORMED, "%s", reason.text);
+    return policy;
+}
+
+bool kms_set_policy(struct call *c, const char *arn, json_t *key, const char *policy)
+{
+    bool bypass = target_bool(c, "BypassPolicyLockoutSafetyCheck", false);
+
+    policy = kms_accept_policy(c, policy);
     if (policy)
         check_resources(c, arn, policy);
-    else
-        target_refuse(c, MALFORMED, "%s", reason.text);
     if (call_refused(c))
         return false;
     json_object_set_new(key, "policy", json_string(policy));

@@ -133,6 +133,5 @@ void secret_list(struct call *c)
         json_object_set_new(more, "SecretVersionsToStages", secret_stages(secret));
         json_array_append_new(list, secret_told(c, arns[i], more));
     }
-    if (page.more)
-        json_object_set_new(c->answer, "NextToken", page_token_print(page.last));
+    page_end(c, &page);
 }

@@ -50,13 +50,10 @@ static const char *read_excluded(struct call *c)
 {
     const json_t *given = json_object_get(c->body, "ExcludeCharacters");
     const char *text = json_string_value(given);
-    size_t characters = 0;
 
     if (!given || json_is_null(given))
         return "";
-    for (const char *p = text; p && *p; p++)
-        characters += (*p & 0xc0) != 0x80;
-    if (text && characters <= EXCLUDED_MAX)
+    if (text && members_count_characters(text) <= EXCLUDED_MAX)
         return text;
     target_bad(c, "ExcludeCharacters must be a string of at most %d characters.", EXCLUDED_MAX);
     return "";

@@ -1,10 +1,7 @@
 /* The resource policy of a secret. */
 #include "api/iam/public.h"
+#include "controlplane/aws/secrets/kms.h"
 #include "controlplane/aws/secrets/secrets.h"
-#include "controlplane/call/new_policy.h"
-#include "controlplane/spec/policy.h"
-
-#define MALFORMED "MalformedPolicyDocumentException"
 
 /* Returns the ARN of the request's secret, or NULL if the call was refused. */
 static const char *find_secret(struct call *c, bool deleted, const char *unknown_policy_error)
@@ -28,7 +25,7 @@ void secret_get_policy(struct call *c)
 
 static void refuse_public(struct call *c, const char *policy)
 {
-    json_t *document = json_loads(policy, 0, NULL);
+    json_auto_t *document = json_loads(policy, 0, NULL);
     size_t statement;
 
     if (iam_policy_is_public(document, &statement))
@@ -37,23 +34,6 @@ static void refuse_public(struct call *c, const char *policy)
                       "access to the secret. Name specific principals, or add a condition that limits them, "
                       "such as aws:PrincipalAccount.",
                       statement);
-    json_decref(document);
-}
-
-/* Returns the text to store, or NULL if the call was refused. */
-static const char *accept_policy(struct call *c, const char *policy)
-{
-    struct refusal refusal = { 0 };
-    struct why reason;
-
-    if (!policy_check(policy, &refusal)) {
-        target_refuse(c, MALFORMED, "%s", refusal.why.text);
-        return NULL;
-    }
-    policy = new_policy_accept(c, policy, IAM_RESOURCE_POLICY, &reason);
-    if (!policy)
-        target_refuse(c, MALFORMED, "%s", reason.text);
-    return policy;
 }
 
 void secret_put_policy(struct call *c)
@@ -63,7 +43,7 @@ void secret_put_policy(struct call *c)
     bool block = target_bool(c, "BlockPublicPolicy", false);
 
     if (policy)
-        policy = accept_policy(c, policy);
+        policy = kms_accept_policy(c, policy);
     else
         secret_wrong(c, "ResourcePolicy: must be a string.");
     if (policy && block)
@@ -77,12 +57,9 @@ void secret_put_policy(struct call *c)
 void secret_delete_policy(struct call *c)
 {
     const char *arn = find_secret(c, false, "InvalidParameterException");
-    json_t *secret;
 
     if (!arn)
         return;
-    secret = json_deep_copy(document_find(c, arn));
-    json_object_del(secret, "policy");
-    document_put(c, arn, secret);
+    document_put(c, arn, document_copy_without(document_find(c, arn), "policy"));
     c->answer = secret_told(c, arn, json_object());
 }

@@ -1,6 +1,7 @@
 /* The values of a secret, and which one is current. */
 #include <openssl/crypto.h>
 
+#include "common/json.h"
 #include "controlplane/aws/secrets/secrets.h"
 
 enum { VALUE_BYTES_MAX = 65536, VERSIONS_MAX = 100, TOKEN_MIN = 32, TOKEN_MAX = 64 };
@@ -12,12 +13,7 @@ static json_t *stages_of(const json_t *version)
 
 static bool has_stage(const json_t *version, const char *stage)
 {
-    const json_t *s;
-    size_t i;
-
-    json_array_foreach(stages_of(version), i,
-                       s) if (strcmp(json_string_value(s), stage) == 0) return true;
-    return false;
+    return members_list_has(stages_of(version), stage);
 }
 
 const char *secret_version_at(const json_t *secret, const char *stage)
@@ -79,8 +75,8 @@ bool secret_is_given(struct call *c)
 /* The text of the value as it was sent: bytes are base64 there. */
 static const char *value_given(struct call *c, bool *ret_binary)
 {
-    const char *text = json_string_value(json_object_get(c->body, "SecretString")),
-               *bytes = json_string_value(json_object_get(c->body, "SecretBinary"));
+    const char *text = json_get_text(c->body, "SecretString"),
+               *bytes = json_get_text(c->body, "SecretBinary");
 
     *ret_binary = !text;
     if (text && bytes)
@@ -112,12 +108,11 @@ static bool unseal(struct call *c, const char *arn, const char *id, const json_t
                    struct buf *ret)
 {
     uint8_t key[SEAL_KEY_BYTES];
-    const char *key_arn = json_string_value(json_object_get(version, "key"));
-    size_t generation = (size_t)json_integer_value(json_object_get(version, "generation"));
+    const char *key_arn = json_get_text(version, "key");
+    size_t generation = (size_t)json_get_int(version, "generation");
 
     if (kms_material(c, key_arn, generation, "DecryptionFailure", key) &&
-        seal_break(key, place_of(c, arn, id), json_string_value(json_object_get(version, "sealed")),
-                   ret))
+        seal_break(key, place_of(c, arn, id), json_get_text(version, "sealed"), ret))
         target_refuse(
             c, "DecryptionFailure",
             "Secrets Manager can't decrypt the protected secret text using the provided KMS key.");
@@ -127,7 +122,7 @@ static bool unseal(struct call *c, const char *arn, const char *id, const json_t
 static bool unseal_for_caller(struct call *c, const char *arn, const char *id, const json_t *version,
                               struct buf *ret)
 {
-    const struct kms_secret_use use = { json_string_value(json_object_get(version, "key")), NULL, arn, id };
+    const struct kms_secret_use use = { json_get_text(version, "key"), NULL, arn, id };
 
     /* A deleted key has no policy; unseal reports that it is gone. */
     if (document_find(c, use.key) && !kms_allow_for_secret(c, "kms:Decrypt", &use))
@@ -297,7 +292,7 @@ const char *secret_current_key(struct call *c, const char *arn)
     const char *id = secret_current(c, arn);
     const json_t *versions = json_object_get(document_find(c, arn), "versions");
 
-    return id ? json_string_value(json_object_get(json_object_get(versions, id), "key")) : NULL;
+    return id ? json_get_text(json_object_get(versions, id), "key") : NULL;
 }
 
 bool secret_read(struct call *c, const char *arn, struct buf *ret, const char **ret_id)
@@ -319,14 +314,12 @@ void secret_get_value(struct call *c)
 
     if (!version || !unseal_for_caller(c, arn, id, version, &plain))
         return;
-    c->answer = secret_told(
-        c, arn,
-        json_pack("{s:s, s:o, s:O, s:o}", "VersionId", id,
-                  json_is_true(json_object_get(version, "binary")) ? "SecretBinary"
-                                                                   : "SecretString",
-                  json_stringn(plain.n ? (const char *)plain.p : "", plain.n), "VersionStages",
-                  stages_of(version), "CreatedDate",
-                  target_seconds(json_integer_value(json_object_get(version, "created")))));
+    c->answer = secret_told(c, arn,
+                            json_pack("{s:s, s:o, s:O, s:o}", "VersionId", id,
+                                      json_get_bool(version, "binary") ? "SecretBinary" : "SecretString",
+                                      json_stringn(plain.n ? (const char *)plain.p : "", plain.n),
+                                      "VersionStages", stages_of(version), "CreatedDate",
+                                      target_seconds(json_get_int(version, "created"))));
 }
 
 void secret_list_versions(struct call *c)
@@ -340,12 +333,10 @@ void secret_list_versions(struct call *c)
     list = json_array();
     json_object_foreach (json_object_get(document_find(c, arn), "versions"), id, version)
         if (all || json_array_size(stages_of(version)))
-            json_array_append_new(
-                list,
-                json_pack("{s:s, s:O, s:o, s:[O]}", "VersionId", id, "VersionStages",
-                          stages_of(version), "CreatedDate",
-                          target_seconds(json_integer_value(json_object_get(version, "created"))),
-                          "KmsKeyIds", json_object_get(version, "key")));
+            json_array_append_new(list, json_pack("{s:s, s:O, s:o, s:[O]}", "VersionId", id, "VersionStages",
+                                                  stages_of(version), "CreatedDate",
+                                                  target_seconds(json_get_int(version, "created")),
+                                                  "KmsKeyIds", json_object_get(version, "key")));
     c->answer = secret_told(c, arn, json_pack("{s:o}", "Versions", list));
 }
 

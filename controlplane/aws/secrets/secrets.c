@@ -1,7 +1,6 @@
 #include "controlplane/aws/secrets/secrets.h"
 
 #include "common/log.h"
-#include "common/rng.h"
 #include "controlplane/store/sober.h"
 
 enum {
@@ -134,12 +133,9 @@ static void take_settings(struct call *c, const char *arn, json_t *secret)
 static const char *new_arn(struct call *c, const char *name)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
-    char suffix[SUFFIX];
+    const char *suffix = document_make_random(c, letters, SUFFIX - 1);
 
-    rng_system(suffix, sizeof(suffix));
-    for (unsigned i = 0; i < sizeof(suffix); i++)
-        suffix[i] = letters[(uint8_t)suffix[i] % (sizeof(letters) - 1)];
-    return arena_printf(c->arena, "%s%s-%.6s", prefix_of(c), name, suffix);
+    return arena_printf(c->arena, "%s%s-%s", prefix_of(c), name, suffix);
 }
 
 /* With the body's value if it has one. Takes `secret` over. */
@@ -262,13 +258,10 @@ static void delete_secret(struct call *c)
 static void restore_secret(struct call *c)
 {
     const char *arn = secret_find(c, true);
-    json_t *secret;
 
     if (!arn)
         return;
-    secret = json_deep_copy(document_find(c, arn));
-    json_object_del(secret, "deletionMs");
-    document_put(c, arn, secret);
+    document_put(c, arn, document_copy_without(document_find(c, arn), "deletionMs"));
     c->answer = secret_told(c, arn, json_object());
 }
 

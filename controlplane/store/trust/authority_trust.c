@@ -85,7 +85,7 @@ static void put_crl(struct bundle *b, X509_CRL *crl, const X509_NAME *issuer)
 static err_t put_revoked(struct bundle *b, const char *arn, const json_t *authority)
 {
     OWNED(tls_store) chain = NULL;
-    json_t *serials = NULL;
+    json_auto_t *serials = NULL;
     err_t e = store_revoked_serials(b->store, arn, &serials);
 
     if (json_array_size(serials))
@@ -97,7 +97,6 @@ static err_t put_revoked(struct bundle *b, const char *arn, const json_t *author
             add_serial(crl, json_string_value(json_array_get(serials, i)));
         put_crl(b, crl, X509_get_subject_name(chain->certificates[0]));
     }
-    json_decref(serials);
     return e;
 }
 
@@ -215,11 +214,10 @@ void authority_trust_remove(struct store *s, const char *arn, int64_t now_ms)
 {
     const json_t *authority = store_document(s, DOCUMENT_AUTHORITY, arn);
     const char *pem = json_string_value(json_object_get(authority, "certificate"));
-    json_t *revoked = NULL;
+    json_auto_t *revoked = NULL;
 
     if (pem && (store_revoked_serials(s, arn, &revoked) || json_array_size(revoked)))
         store_revoke_certificate_by_text(s, pem, now_ms, "CESSATION_OF_OPERATION");
-    json_decref(revoked);
     store_remove_certificates(s, arn);
     store_put_document(s, DOCUMENT_AUTHORITY, arn, NULL);
 }
