@@ -71,6 +71,9 @@ struct aws_service {
     const char *message_member; /* of a refusal in the target protocol */
     const char *xml_namespace;  /* of the query protocols */
 
+    /* The error for a dry-run header that is not signed; NULL: SignatureDoesNotMatch. */
+    const char *unsigned_dry_run;
+
     const struct aws_operation *operations;
     const struct permission *permissions;
     const struct model_member *models;

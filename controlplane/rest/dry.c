@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "api/aws/sigv4.h"
 #include "common/log.h"
 #include "controlplane/fleet/foresee.h"
 #include "controlplane/fleet/tasks/plan.h"
@@ -10,22 +11,22 @@
 static bool is_signed(struct str names, const char *name)
 {
     while (names.n) {
-        const char *end = memchr(names.p, ';', names.n);
-        size_t n = end ? (size_t)(end - names.p) : names.n;
+        struct str one = uri_cut(&names, ';');
 
-        if (n == strlen(name) && strncasecmp(names.p, name, n) == 0)
+        if (one.n == strlen(name) && strncasecmp(one.p, name, one.n) == 0)
             return true;
-        names = end ? str_make(end + 1, names.n - n - 1) : str_make(names.p, 0);
     }
     return false;
 }
 
 void dry_read_header(struct call *c, const char *value, struct str signed_headers)
 {
+    const char *error = c->service->unsigned_dry_run;
+
     if (!value)
         return;
     if (!is_signed(signed_headers, DRY_HEADER))
-        call_refuse(c, 403, c->service->protocol->errors.wrong_signature, "",
+        call_refuse(c, 403, error ? error : "SignatureDoesNotMatch", "",
                     "The header " DRY_HEADER " must be signed. Include it in SignedHeaders.");
     c->dry = strcmp(value, "true") == 0;
     if (!c->dry && strcmp(value, "false") != 0)

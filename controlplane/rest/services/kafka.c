@@ -246,4 +246,5 @@ const struct aws_service kafka_service = {
     .id = 0, .signing_name = "kafka", .title = "MSK", .protocol = &path_protocol,
     .operations = kafka_routes, .permissions = permissions, .models = kafka_models,
     .affects_access = AWS_ACCESS_ALWAYS, .has_dry_runs = true, .admit = admit_call, .adapt_error = errors_fit,
+    .unsigned_dry_run = "InvalidSignatureException",
 };

@@ -43,5 +43,5 @@ const struct aws_service scaling_service = {
     .id = 3, .signing_name = "application-autoscaling", .title = "Application Auto Scaling",
     .protocol = &target_protocol, .target_prefix = "AnyScaleFrontendService.", .message_member = "Message",
     .operations = scaling_operations, .permissions = permissions, .models = scaling_models,
-    .has_dry_runs = true,
+    .has_dry_runs = true, .unsigned_dry_run = "InvalidSignatureException",
 };

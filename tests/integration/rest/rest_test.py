@@ -1115,6 +1115,26 @@ def test_a_dry_run_answers_with_the_plan_and_does_nothing():
     gone(arn)
 
 
+def test_each_service_keeps_its_error_for_an_unsigned_dry_run_header():
+    def add_header(request, **_):
+        request.headers["x-klamm-dry-run"] = "true"
+
+    for service, operation, members, code in (
+            ("kafka", "list_clusters", {}, "InvalidSignatureException"),
+            ("application-autoscaling", "describe_scalable_targets", {"ServiceNamespace": "kafka"},
+             "InvalidSignatureException"),
+            ("kms", "list_keys", {}, "SignatureDoesNotMatch"),
+            ("secretsmanager", "list_secrets", {}, "SignatureDoesNotMatch"),
+            ("acm-pca", "list_certificate_authorities", {}, "SignatureDoesNotMatch"),
+            ("logs", "describe_log_groups", {}, "SignatureDoesNotMatch"),
+            ("ec2", "describe_vpcs", {}, "SignatureDoesNotMatch"),
+            ("sts", "get_caller_identity", {}, "SignatureDoesNotMatch")):
+        c = boto3.client(service, endpoint_url=K.endpoint, region_name=REGION, aws_access_key_id=KEY,
+                         aws_secret_access_key=K.secret)
+        c.meta.events.register("before-send", add_header)  # after the request was signed
+        refused(getattr(c, operation), code, "must be signed", **members)
+
+
 def test_the_dry_run_header_must_be_signed():
     arn = client().create_cluster(**v1("dry-signed"))["ClusterArn"]
     active(arn)
