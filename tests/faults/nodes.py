@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 import uuid
 from pathlib import Path
 
@@ -98,8 +99,19 @@ class Node:
         return self.process is not None and self.process.poll() is None
 
     def signal(self, number):
+        """After SIGSTOP, waits until all threads have stopped: one can still be deleting or writing a file."""
         if self.running():
             self.process.send_signal(number)
+        deadline = time.monotonic() + 30
+        while number == signal.SIGSTOP and self.running() and not self._is_stopped():
+            assert time.monotonic() < deadline, f"{self.host} does not stop"
+            time.sleep(0.001)
+
+    def _is_stopped(self):
+        try:
+            return os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT) is not None
+        except ChildProcessError:
+            return False
 
     def kill(self):
         self.signal(signal.SIGKILL)
