@@ -119,7 +119,9 @@ static void poll_answer(struct poll *p)
     if (p->node->removed_ms) {
         refuse_removed(r, p->node);
     } else if (!p->body) {
-        answer_heartbeat(p->node, r, heartbeats_have_ended(p->node) || has_news(p));
+        answer_heartbeat(p->node, r,
+                         p->node->heartbeat.is_poll_due || has_news(p) ||
+                             heartbeats_claim_poll(p->node, &p->fleet->paced_ms));
     } else {
         wanted = wanted_of_node(p->fleet->store, &p->fleet->identities, p->node);
         object_handout_answer_poll(&p->fleet->objects, p->node, p->body, wanted);
@@ -156,7 +158,7 @@ void fleet_answer_poll(struct node *n)
 void fleet_answer_all_polls(struct fleet *f)
 {
     list_each(node, store_nodes(f->store)) {
-        heartbeats_end(list_item(node, struct node, node));
+        list_item(node, struct node, node)->heartbeat.is_poll_due = true;
         fleet_answer_poll(list_item(node, struct node, node));
     }
 }

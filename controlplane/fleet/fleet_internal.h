@@ -32,11 +32,13 @@ struct fleet {
     } steps;
     struct fleet_counters counters;
     int64_t since_ms; /* its start, by the monotonic clock */
+    int64_t paced_ms; /* of heartbeats_claim_poll */
     int64_t term; /* 0: a single klammd */
     struct asks asks;
     struct list proofs; /* of prove.c */
     struct list handings; /* of handing.c */
     json_t *unconfirmed;  /* of handing.c: changes for unconfirmed_store */
+    int64_t unconfirmed_due_ms;
     struct list copies;   /* of transfers.c */
     struct list maintenance_attempts; /* of nodes/maintenance_loop.c */
     bool held;          /* store_trouble: nothing is begun or taken from a report */

@@ -8,7 +8,8 @@
 #include "controlplane/fleet/security/unconfirmed.h"
 #include "controlplane/store/marks.h"
 
-enum { AWAY_MS = 5000, LOOK_MS = 250 };
+/* The record of unconfirmed processes is written whole. That may take 1 / RECORDS_SHARE of the time. */
+enum { AWAY_MS = 5000, LOOK_MS = 250, RECORDS_SHARE = 20 };
 
 /* What a call needs of one cluster. */
 struct demand {
@@ -136,10 +137,12 @@ static void record(struct fleet *f, const struct process *p, int64_t revision, e
 
 static void store_records(struct fleet *f)
 {
+    int64_t began_ms = clock_mono_ms();
     struct why why;
 
     if (!f->held && unconfirmed_store(f->store, f->unconfirmed, &why))
         fleet_stop_broken(&why);
+    f->unconfirmed_due_ms = began_ms + RECORDS_SHARE * (clock_mono_ms() - began_ms);
 }
 
 /* Returns whether the call should wait for `c`. With `ret`, adds the unconfirmed processes to that list. */
@@ -266,10 +269,11 @@ int64_t handing_follow_cluster(struct fleet *f, struct cluster *c)
 
 int64_t handings_look(struct fleet *f)
 {
-    store_records(f);
+    if (clock_mono_ms() >= f->unconfirmed_due_ms || !list_empty(&f->handings))
+        store_records(f);
     list_each (node, &f->handings)
         end_if_over(f, list_item(node, struct handing, node));
-    return list_empty(&f->handings) ? 0 : LOOK_MS;
+    return list_empty(&f->handings) && !json_object_size(f->unconfirmed) ? 0 : LOOK_MS;
 }
 
 void handings_done(struct fleet *f)

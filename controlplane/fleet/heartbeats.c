@@ -29,9 +29,14 @@ void heartbeats_end(struct node *n)
     n->heartbeat.until_ms = 0;
 }
 
-bool heartbeats_have_ended(const struct node *n)
+bool heartbeats_claim_poll(const struct node *n, int64_t *paced_ms)
 {
-    return clock_mono_ms() >= n->heartbeat.until_ms;
+    int64_t now_ms = clock_mono_ms(), step_ms = 1000 / HEARTBEATS_POLLS_PER_S;
+
+    if (now_ms < n->heartbeat.until_ms || *paced_ms - now_ms >= HEARTBEATS_POLLS_BURST * step_ms)
+        return false;
+    *paced_ms = (*paced_ms > now_ms ? *paced_ms : now_ms) + step_ms;
+    return true;
 }
 
 /* A member that is absent or invalid keeps its value. */

@@ -96,14 +96,25 @@ char *seal_print_key(const char *pem)
 
 err_t seal_key(const char *data_dir, uint8_t ret[SEAL_KEY_BYTES], struct why *reterr)
 {
+    /* OpenSSL takes milliseconds to parse a private key, and every cluster needs this one at a start. */
+    static _Thread_local struct {
+        uint8_t digest[SHA256_DIGEST_LENGTH], key[SEAL_KEY_BYTES];
+    } last;
+    uint8_t digest[SHA256_DIGEST_LENGTH];
     OWNED_MEM char *path = mem_printf("%s/pki/ca.key", data_dir);
     OWNED_BUF pem = { 0 };
     err_t e = fs_read_all(fs_posix(), path, PEM_BYTES_MAX, &pem);
 
     if (e)
         return why(reterr, e, "%s: %s", path, fs_error_text(e));
-    if (!seal_parse_key(buf_text(&pem), ret))
+    MUST(EVP_Digest(pem.p, pem.n, digest, NULL, EVP_sha256(), NULL));
+    if (memcmp(digest, last.digest, sizeof(digest)) == 0 || seal_parse_key(buf_text(&pem), last.key)) {
+        memcpy(last.digest, digest, sizeof(digest));
+        memcpy(ret, last.key, SEAL_KEY_BYTES);
+    } else {
+        memset(&last, 0, sizeof(last));
         e = why(reterr, ERR_INVALID, "%s: does not contain a private key", path);
+    }
     OPENSSL_cleanse(pem.p, pem.n);
     return e;
 }

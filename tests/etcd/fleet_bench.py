@@ -32,6 +32,9 @@ class Fleet(Replicated):
     def __init__(self, clusters: int, agents: int, build: Path = BUILD) -> None:
         super().__init__(etcd_members=3)
         self.clusters, self.agents, self.build = clusters, agents, build
+        secret = (self.dir / "secret").read_text()
+        for path in self.dir / "secret", self.dir / "credentials":  # a new one would be a revocation in every cluster
+            path.write_text(path.read_text().replace(secret, "0" * len(secret)))
         with self.configs[FIRST].open("a") as config:
             config.write(INIT_SETTINGS)
 
@@ -97,8 +100,8 @@ def prepare_data(cache: Path, clusters: int, agents: int) -> Path:
             until(lambda: f.klamm("node", "events", "n0", ok=False).returncode == 0, 900, "klammd responds")
             f.allow({"IpRanges": [{"CidrIp": "172.16.0.0/12"}]})
             f.start_load()
-            assert f.await_agents_back(30 + agents // 50)
-            until(lambda: f.count()["settled"] == agents, 30 + agents // 50, "rest", 1)
+            assert f.await_agents_back(30 + agents // 20)
+            until(lambda: f.count()["settled"] == agents, 30 + agents // 20, "rest", 1)
             time.sleep(6)  # until the health events of the start have been cleared
             f.children[FIRST].terminate()
             f.children[FIRST].wait()
