@@ -547,7 +547,7 @@ static void deliver_answer(struct link *l, json_t *answer, const json_t *descrip
     while (tag && report && servers_changes(l->servers) == changes) {
         json_auto_t *current = describe_agent(l);
 
-        if (!json_equal(current, description))
+        if (!heartbeat_is_same_poll(description, current))
             break;
         link_loan_offer(&l->loan, true);
         if (!send_heartbeat(l, heartbeat_encode(tag, before, report)))

@@ -23,6 +23,23 @@ bool heartbeat_is_same_report(const json_t *before, const json_t *report)
     return json_equal(a, b);
 }
 
+static json_t *copy_remembered_members(const json_t *poll)
+{
+    json_t *copy = json_deep_copy(poll);
+
+    json_object_del(copy, "identities");
+    json_object_del(copy, "firewallSources");
+    return copy;
+}
+
+bool heartbeat_is_same_poll(const json_t *before, const json_t *poll)
+{
+    json_auto_t *a = copy_remembered_members(before);
+    json_auto_t *b = copy_remembered_members(poll);
+
+    return json_equal(a, b);
+}
+
 static void add_if_changed(json_t *to, const json_t *before, const json_t *now, const char *member)
 {
     json_t *value = json_object_get(now, member);

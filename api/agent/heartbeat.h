@@ -29,6 +29,8 @@ enum { HEARTBEAT_STATUS_NEEDS_SEALED = 428 };
 
 /* Whether a heartbeat can stand for `report`. Either argument may be NULL, and is then not the same. */
 bool heartbeat_is_same_report(const json_t *before, const json_t *report);
+/* The same for a poll. `identities` and `firewallSources` only shape an answer, and do not count. */
+bool heartbeat_is_same_poll(const json_t *before, const json_t *poll);
 
 /* Returns a new heartbeat. The two reports must be the same. */
 json_t *heartbeat_encode(json_int_t tag, const json_t *before, const json_t *report);

@@ -20,6 +20,14 @@ enum liveness liveness_of(const struct node *n, int64_t now_ms)
     return LIVENESS_UNREACHABLE;
 }
 
+void liveness_extend(struct node *n, int64_t as_of_ms, int64_t by_ms, int64_t now_ms)
+{
+    int64_t since_ms = n->reported_ms > n->expected_ms ? n->reported_ms : n->expected_ms;
+
+    if (as_of_ms - since_ms < LIVENESS_TIMEOUT_MS)
+        n->expected_ms = since_ms + by_ms < now_ms ? since_ms + by_ms : now_ms;
+}
+
 bool liveness_is_current(const struct node *n, int64_t now_ms)
 {
     return liveness_of(n, now_ms) == LIVENESS_CURRENT;

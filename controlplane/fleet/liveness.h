@@ -22,6 +22,8 @@ enum liveness {
 
 /* `n` may be NULL. All times are of the monotonic clock. */
 enum liveness liveness_of(const struct node *n, int64_t now_ms);
+/* Extends the timeout, at most to a whole one from `now_ms`, unless it had expired at `as_of_ms`. */
+void liveness_extend(struct node *n, int64_t as_of_ms, int64_t by_ms, int64_t now_ms);
 bool liveness_is_current(const struct node *n, int64_t now_ms);
 /* Whether the agent has an open poll, or is between two polls, and its reports are not overdue. */
 bool liveness_is_connected(const struct node *n, int64_t now_ms);

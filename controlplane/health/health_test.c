@@ -155,6 +155,21 @@ static void only_a_recent_report_makes_a_node_current(void **state)
     assert_int_equal(liveness_of(&n, 50001), LIVENESS_AWAITED);
 }
 
+static void a_delay_of_klammd_extends_only_a_timeout_that_has_not_expired(void **state)
+{
+    struct node n = { .expected_ms = 1000, .reported_ms = 20000 };
+
+    (void)state;
+    liveness_extend(&n, 29000, 2000, 31100);
+    assert_int_equal(liveness_of(&n, 31999), LIVENESS_AWAITED);
+    assert_int_equal(liveness_of(&n, 32000), LIVENESS_UNREACHABLE);
+    liveness_extend(&n, 32000, 2000, 34100);
+    assert_int_equal(liveness_of(&n, 34100), LIVENESS_UNREACHABLE);
+    n.reported_ms = 40000;
+    liveness_extend(&n, 40000, 60000, 45000);
+    assert_int_equal(liveness_of(&n, 45000 + LIVENESS_TIMEOUT_MS), LIVENESS_UNREACHABLE);
+}
+
 /* --- assessment --- */
 
 static void a_lost_host_is_critical_and_its_figures_are_not_used(void **state)

@@ -17,6 +17,7 @@
 
 enum {
     ROUND_MS = 1000,
+    LATE_MS = 20,
     STALL_MS = 4000,
     HEALTHY_MS = 10000, /* between assessments of a healthy cluster that nothing has marked */
     RETURN_MS = 3000,   /* after the first report of one node, to wait for that of the others */
@@ -141,19 +142,22 @@ static void watch_node(struct health_monitor *m, struct node *n, int64_t now_ms)
     fleet_answer_poll(n);
 }
 
-/* A node that is unreachable stays so when klammd stalls; any other node gets a new timeout. */
+/* A node that is unreachable stays so when klammd stalls; any other node gets a new timeout. A busy klammd
+ * asks for reports and reads them late, so the delay of its own timer does not count against a node. */
 static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
 {
     bool has_stalled = now_ms - m->ticked_ms > STALL_MS;
+    int64_t late_ms = now_ms - m->ticked_ms - ROUND_MS / m->slices;
     unsigned i = 0;
 
     list_each (node, store_nodes(m->store)) {
         struct node *n = list_item(node, struct node, node);
         bool is_in_slice = i++ % m->slices == m->slice;
 
-        if (is_held || (is_in_slice && !n->expected_ms) ||
-            (has_stalled && liveness_of(n, m->ticked_ms) != LIVENESS_UNREACHABLE))
+        if (is_held || (is_in_slice && !n->expected_ms))
             n->expected_ms = now_ms;
+        else if (late_ms > LATE_MS && n->expected_ms)
+            liveness_extend(n, m->ticked_ms, has_stalled ? LIVENESS_TIMEOUT_MS + late_ms : late_ms, now_ms);
         if (!is_held && is_in_slice)
             watch_node(m, n, now_ms);
     }

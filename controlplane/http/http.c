@@ -127,15 +127,6 @@ static void on_close(void *ctx)
     request_free(r);
 }
 
-/* A large response leaves as several records: the last would wait 40 ms for the other side's kernel to
- * acknowledge the others. */
-static void send_at_once(struct evhttp_request *raw)
-{
-    static const int on = 1;
-
-    (void)setsockopt(bufferevent_getfd(buffer_of(raw)), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-}
-
 static void on_request(struct evhttp_request *raw, void *ctx)
 {
     struct http_server *s = ctx;
@@ -155,7 +146,6 @@ static void on_request(struct evhttp_request *raw, void *ctx)
     r->body = slice_make(n ? evbuffer_pullup(in, -1) : (const uint8_t *)"", n);
     r->peer = s->o.tls ? peer_name(raw, r->peer_name) : NULL;
     make_id(r->id);
-    send_at_once(raw);
     guard_serving(s->guard, evhttp_request_get_connection(raw), on_close, r);
     s->o.handle(r);
 }
@@ -194,6 +184,20 @@ static unsigned strangers_max(void)
     return limit.rlim_cur < 16 ? 4 : (unsigned)limit.rlim_cur / 4;
 }
 
+/* Connections inherit these. Without TCP_NODELAY, the last record of a large response waits 40 ms for an
+ * acknowledgement. Without keepalive, a parked request outlives a machine that has lost power. */
+static void set_socket_options(int fd)
+{
+    static const int on = 1, idle_s = 5, pause_s = 2, times = 3;
+
+    _Static_assert(5 + 2 * 3 == HTTP_ALIVE_S, "as http.h says");
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &pause_s, sizeof(pause_s));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof(times));
+}
+
 /* Bound here: libevent resolves no 127.0.0.1 on a machine whose other addresses are all of IPv6. */
 static struct evhttp_bound_socket *bind_to(struct evhttp *http, const struct http_server_options *o)
 {
@@ -207,6 +211,8 @@ static struct evhttp_bound_socket *bind_to(struct evhttp *http, const struct htt
         return NULL;
     fd = net_listen(at, BACKLOG);
     freeaddrinfo(at);
+    if (fd >= 0)
+        set_socket_options(fd);
     return fd < 0 ? NULL : evhttp_accept_socket_with_handle(http, fd);
 }
 
@@ -394,18 +400,6 @@ static void on_watch(evutil_socket_t fd, short what, void *ctx)
         evhttp_connection_free(evhttp_request_get_connection(r->raw)); /* on_close is called */
 }
 
-/* A machine that burns down says nothing: the kernel asks it. */
-static void ask_for_signs_of_life(int fd)
-{
-    static const int on = 1, idle_s = 5, pause_s = 2, times = 3;
-
-    _Static_assert(5 + 2 * 3 == HTTP_ALIVE_S, "as http.h says");
-    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &pause_s, sizeof(pause_s));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof(times));
-}
-
 void http_park(struct http_request *r, void *parked, void (*cancelled)(struct http_request *r))
 {
     struct bufferevent *b = buffer_of(r->raw);
@@ -415,7 +409,6 @@ void http_park(struct http_request *r, void *parked, void (*cancelled)(struct ht
     (void)evbuffer_drain(input, evbuffer_get_length(input)); /* a KiB, for as long as it waits */
     r->parked = parked;
     r->cancelled = cancelled;
-    ask_for_signs_of_life(bufferevent_getfd(b));
     if (r->watch)
         event_free(r->watch);
     r->watch = event_new(bufferevent_get_base(b), bufferevent_getfd(b), EV_READ, on_watch, r);

@@ -249,7 +249,7 @@ static void continue_after_report(struct evhttp_request *r, void *ctx)
     if (!response)
         return;
     set_flag(&a->is_back, true, &load.back);
-    set_flag(&a->is_settled, a->tag && json_equal(a->held, a->asked), &load.settled);
+    set_flag(&a->is_settled, a->tag && heartbeat_is_same_poll(a->asked, a->held), &load.settled);
     (a->is_settled ? send_heartbeat : send_poll)(a);
     if (a->has_changed)
         set_timer(a->side_timer, REPORT_AFTER_MS);
