@@ -12,6 +12,7 @@
 #include "common/invariant.h"
 #include "common/mem.h"
 #include "common/net_curl.h"
+#include "common/tls/tls_groups.h"
 
 enum { POLL_MS = 1000 };
 
@@ -84,6 +85,7 @@ static CURLcode on_tls(CURL *h, void *tls, void *ctx)
     SSL_CTX_set_options(tls, SSL_OP_CLEANSE_PLAINTEXT);
     SSL_CTX_set_mode(tls, SSL_MODE_NO_AUTO_CHAIN); /* klammd has the CA, and parsing it is slow */
     SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, verify);
+    tls_groups_prefer(tls, false);
     return CURLE_OK;
 }
 

@@ -18,6 +18,7 @@
 #include "common/clock.h"
 #include "common/json.h"
 #include "common/rng.h"
+#include "common/tls/tls_groups.h"
 #include "controlplane/fleet/security/ca.h"
 #include "tests/bench/fleet_load.h"
 
@@ -406,6 +407,7 @@ int fleet_agents(const char *data_dir, int n, int ports_n, char **ports)
     load.ports_n = ports_n;
     rng_seed(&load.rng, 1);
     SSL_CTX_set_mode(load.tls, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    tls_groups_prefer(load.tls, false);
     if (ca_open(data_dir, (const char *[]){ "127.0.0.1", NULL }, &ca, &reason))
         fleet_die(reason.text);
     request = make_signing_request();
