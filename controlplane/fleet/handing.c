@@ -34,7 +34,8 @@ struct handing {
 struct handing_mark handing_mark(const struct store *s)
 {
     return (struct handing_mark){ store_revision(s), store_access_revision(s),
-                                  store_documents_revision(s, DOCUMENT_KINDS_N), clock_wall_ms(),
+                                  store_documents_revision(s, DOCUMENT_KINDS_N),
+                                  store_documents_revision(s, DOCUMENT_IDENTITIES), clock_wall_ms(),
                                   clock_mono_ms() };
 }
 
@@ -129,6 +130,20 @@ static void add_demand(struct fleet *f, struct handing *h, const struct cluster 
     h->demands[h->demands_n++] = d;
 }
 
+/* Most calls change no cluster's files, and must not cost a visit to every cluster. */
+static void add_demands(struct fleet *f, struct handing *h, bool is_late)
+{
+    const struct cluster *named = h->delivered_arn ? store_cluster(f->store, str_of(h->delivered_arn)) : NULL;
+
+    if (is_late || f->held || h->changes_identities ||
+        store_documents_revision(f->store, DOCUMENT_IDENTITIES) != h->mark.identities) {
+        list_each (node, store_clusters(f->store))
+            add_demand(f, h, list_item(node, struct cluster, node));
+    } else if (named) {
+        add_demand(f, h, named);
+    }
+}
+
 static void record(struct fleet *f, const struct process *p, int64_t revision, enum unconfirmed_reason reason)
 {
     if (!f->held && revision != INT64_MAX)
@@ -206,10 +221,8 @@ static void end_if_over(struct fleet *f, struct handing *h)
 
     if (!h->is_planned && !is_processed(f, h) && !is_late)
         return;
-    if (!h->is_planned) {
-        list_each (node, store_clusters(f->store))
-            add_demand(f, h, list_item(node, struct cluster, node));
-    }
+    if (!h->is_planned)
+        add_demands(f, h, is_late);
     h->is_planned = true;
     if (!is_late && check_demands(f, h, NULL))
         return;

@@ -19,7 +19,7 @@ struct handing;
 
 /* The state before an API call. */
 struct handing_mark {
-    int64_t revision, access, resources; /* of the store */
+    int64_t revision, access, resources, identities; /* of the store */
     int64_t wall_ms, mono_ms;
 };
 

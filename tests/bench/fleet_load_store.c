@@ -12,7 +12,7 @@
 #include "controlplane/store/store.h"
 #include "tests/bench/fleet_load.h"
 
-enum { OPERATIONS = 5, PROCESSES = 6, FIRST_PORT = 20000, PORTS = 16, WINDOW_MS = 200 };
+enum { OPERATIONS = 5, PROCESSES = 6, FIRST_PORT = 20000, PORTS = 16, WINDOW_MS = 200, PAUSE_MS = 50 };
 
 void fleet_format_address(int node, char ret[FLEET_ADDRESS_BYTES])
 {
@@ -205,7 +205,7 @@ int fleet_calls(int argc, char **argv)
     struct why reason;
 
     if (!n || rest_client_new(&config, &c, &reason))
-        fleet_die("calls ENDPOINT KEY_ID SECRET REGION describe|list|update|cost N ACCOUNT CLUSTERS PID");
+        fleet_die("calls ENDPOINT KEY_ID SECRET REGION describe|list|update|paced|cost N ACCOUNT CLUSTERS PID");
     for (int i = 0; i < n; i++) {
         int at = (int)(n > clusters ? i % clusters : (long)i * clusters / n);
         OWNED_MEM char *arn = mem_printf("arn:aws:kafka:us-east-1:%s:cluster/cluster-%d/"
@@ -218,6 +218,8 @@ int fleet_calls(int argc, char **argv)
                              ? call(c, "GET", "/v1/clusters?maxResults=100", NULL)
                          : strcmp(argv[4], "cost") == 0 ? measure_cost(c, arn, update, argv[8])
                                                         : call(c, "PUT", update, growth(c, arn)));
+        if (strcmp(argv[4], "paced") == 0)
+            usleep(PAUSE_MS * 1000);
     }
     rest_client_free(c);
     return 0;

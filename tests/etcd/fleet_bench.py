@@ -122,10 +122,10 @@ def measure_rest(f: Fleet, label: str) -> None:
 def measure_updates(f: Fleet) -> None:
     print(f"    CPU of one update: {statistics.median(costs := f.call('cost', COSTS)):.1f} ms "
           f"(quartiles {costs[len(costs) // 4]:.1f} and {costs[len(costs) * 3 // 4]:.1f})")
-    if f.clusters >= UPDATES:
+    for what, label in (("paced", "50 ms apart"), ("update", "in a row")) if f.clusters >= UPDATES else ():
         time.sleep(1)
-        ms = f.call("update", UPDATES)
-        print(f"    {len(ms)} updates in a row: p50 {statistics.median(ms):.1f} ms, "
+        ms = f.call(what, UPDATES)
+        print(f"    {len(ms)} updates {label}: p50 {statistics.median(ms):.1f} ms, "
               f"p99 {ms[len(ms) * 99 // 100]:.1f} ms")
 
 
