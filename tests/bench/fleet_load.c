@@ -5,8 +5,8 @@
  *   fleet_load agents DATA_DIR NODES PORT...
  *       runs the agents of all nodes against the klammds at these ports of 127.0.0.1, and prints counters
  *   fleet_load calls ENDPOINT KEY_ID SECRET REGION describe|list|update|paced|cost N ACCOUNT CLUSTERS PID
- *       makes N calls, one after the other, and prints the milliseconds of each. `cost` prints the CPU time
- *       that process PID spends because of an update. `paced` pauses for 50 ms after each update */
+ *       makes N calls, one after the other and for at most 30 s, and prints the milliseconds of each. `paced`
+ *       pauses for 50 ms after each update. `cost` prints the CPU time that process PID spends on one */
 #include "tests/bench/fleet_load.h"
 
 #include <stdio.h>

@@ -12,7 +12,7 @@
 #include "controlplane/store/store.h"
 #include "tests/bench/fleet_load.h"
 
-enum { OPERATIONS = 5, PROCESSES = 6, FIRST_PORT = 20000, PORTS = 16, WINDOW_MS = 200, PAUSE_MS = 50 };
+enum { OPERATIONS = 5, PROCESSES = 6, FIRST_PORT = 20000, PORTS = 16, WINDOW_MS = 200, PAUSE_MS = 50, CALLS_MS_MAX = 30000 };
 
 void fleet_format_address(int node, char ret[FLEET_ADDRESS_BYTES])
 {
@@ -201,12 +201,13 @@ int fleet_calls(int argc, char **argv)
     struct rest_client_config config = { .endpoint = argv[0], .region = argv[3],
                                          .credentials = &credentials };
     int n = argc == 9 ? (int)strtol(argv[5], NULL, 10) : 0, clusters = n ? (int)strtol(argv[7], NULL, 10) : 1;
+    int64_t end_ms = clock_mono_ms() + CALLS_MS_MAX;
     struct rest_client *c;
     struct why reason;
 
     if (!n || rest_client_new(&config, &c, &reason))
         fleet_die("calls ENDPOINT KEY_ID SECRET REGION describe|list|update|paced|cost N ACCOUNT CLUSTERS PID");
-    for (int i = 0; i < n; i++) {
+    for (int i = 0; i < n && clock_mono_ms() < end_ms; i++) {
         int at = (int)(n > clusters ? i % clusters : (long)i * clusters / n);
         OWNED_MEM char *arn = mem_printf("arn:aws:kafka:us-east-1:%s:cluster/cluster-%d/"
                                          "00000000-0000-4000-a000-%012d-1", argv[6], at, at);
