@@ -60,11 +60,14 @@ class Fleet(Replicated):
         return self.count()["back"] == self.agents
 
     def await_rest(self) -> None:
-        """Agents never settle with a release that has no heartbeats."""
-        end = time.monotonic() + 15 + self.agents / 200
-        time.sleep(11)
-        while self.count()["settled"] < self.agents and time.monotonic() < end:
-            time.sleep(0.5)
+        """Waits for the end of the paced polls that follow a start. A release without heartbeats polls for ever."""
+        end, polls = time.monotonic() + 15 + self.agents / 20, 0
+        time.sleep(6)
+        while time.monotonic() < end:
+            time.sleep(5)
+            before, polls = polls, self.count()["polls"]
+            if not self.count()["settled"] or polls - before <= 5 + self.agents / 50:
+                break
 
     def read_cpu_s(self) -> float:
         fields = Path(f"/proc/{self.children[FIRST].pid}/stat").read_text().rsplit(")", 1)[1].split()
