@@ -25,7 +25,7 @@ LOAD = BUILD / "tests/bench/fleet_load"
 ACCOUNT = "123456789012"
 INIT_SETTINGS = ("encryption_at_rest: on\nstrict_permissions: true\nenforce_security_groups: true\n"
                  "brokers:\n  network: host\n")
-REST_S, COSTS, UPDATES = 60, 30, 300
+REST_S, COSTS, UPDATES = 60, 60, 300
 
 
 class Fleet(Replicated):
