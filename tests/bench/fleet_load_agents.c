@@ -53,6 +53,7 @@ static struct {
     char **ports;
     struct agent *agents;
     int n, ports_n;
+    int leader; /* -1: unknown. A real agent learns it from a standby (agent/report/leader_watch.h) */
     long dialing, back, settled, polls, reports, heartbeats, handshakes, bytes, failures;
 } load;
 
@@ -122,9 +123,12 @@ static json_t *take_response(struct agent *a, struct evhttp_request *r)
     set_flag(&a->is_dialing, false, &load.dialing);
     if (in && get_status(r) == 200) {
         load.bytes += (long)evbuffer_get_length(in);
+        load.leader = (int)a->server;
         return json_loadb((const char *)evbuffer_pullup(in, -1), evbuffer_get_length(in), 0, NULL);
     }
     load.failures++;
+    if (load.leader == (int)a->server)
+        load.leader = -1;
     set_flag(&a->is_back, false, &load.back);
     set_flag(&a->is_settled, false, &load.settled);
     a->server = (a->server + 1) % (unsigned)load.ports_n;
@@ -149,6 +153,8 @@ static void redial(evutil_socket_t fd, short what, void *ctx)
     if (a->poll)
         evhttp_connection_free(a->poll); /* libevent cannot reconnect a TLS connection */
     set_flag(&a->is_dialing, true, &load.dialing);
+    if (load.leader >= 0)
+        a->server = (unsigned)load.leader;
     a->poll = dial(a);
     send_poll(a);
 }
