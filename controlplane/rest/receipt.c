@@ -49,6 +49,7 @@ bool receipt_replay(const struct receipt *t, struct call *c, struct handing_mark
     mark->wall_ms = json_integer_value(json_object_get(o, "timeMs"));
     mark->access -= json_is_true(json_object_get(o, "changedAccess"));
     mark->resources--;
+    mark->identities--;
     log_event(LOG_INFO, "call_replayed", "receipt=%.16s", t->id);
     return true;
 }
