@@ -58,7 +58,6 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     list_init(&f->maintenance_attempts);
     list_init(&f->copies);
     f->lost = (struct lost){ .fleet = f, .store = s, .config = config };
-    list_init(&f->lost.checks);
     f->throttles = (struct throttles){ .store = s, .fleet = f, .ask = fleet_ask };
     list_init(&f->throttles.checks);
     list_each(node, store_nodes(s))

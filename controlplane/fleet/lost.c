@@ -4,17 +4,18 @@
 
 #include "common/clock.h"
 #include "common/log.h"
+#include "common/map_values.h"
 #include "controlplane/fleet/capacity.h"
 #include "controlplane/fleet/network/seats.h"
-#include "controlplane/reconcile/node.h"
 #include "controlplane/store/node_state.h"
 #include "controlplane/store/placement.h"
 
-enum { AGAIN_MS = 10000 };
+/* A look visits every node, and the loss of a zone makes a third of them due at once. Looks may therefore
+ * take only 1 / SHARE of the time, after a burst of BURST_MS / SHARE. */
+enum { AGAIN_MS = 10000, SHARE = 10, BURST_MS = 2000 };
 
 /* Of one node. */
 struct check {
-    struct list node;
     struct lost *all;
     char *name;
     unsigned waits; /* for so many answers */
@@ -27,13 +28,7 @@ struct check {
 
 static struct check *find(struct lost *l, const char *name)
 {
-    list_each (node, &l->checks) {
-        struct check *c = list_item(node, struct check, node);
-
-        if (strcmp(c->name, name) == 0)
-            return c;
-    }
-    return NULL;
+    return map_get_str(&l->checks, str_of(name));
 }
 
 static struct check *begin_check(struct lost *l, const char *name)
@@ -41,13 +36,12 @@ static struct check *begin_check(struct lost *l, const char *name)
     struct check *c = mem_new(struct check);
 
     *c = (struct check){ .all = l, .name = mem_strdup(name) };
-    list_push(&l->checks, &c->node);
+    (void)map_set(&l->checks, name, strlen(name), c);
     return c;
 }
 
 static void check_free(struct check *c)
 {
-    list_remove(&c->node);
     mem_free(c->name);
     mem_free(c->said);
     mem_free(c);
@@ -182,7 +176,7 @@ static void look(struct check *c, struct cluster *cluster)
         else if (p->kind == PROCESS_BROKER && lives(cluster) && !c->keep)
             ask(c, cluster, p);
     }
-    if (any && lives(cluster))
+    if (any && lives(cluster) && !c->keep)
         check_room(c, cluster);
 }
 
@@ -198,8 +192,9 @@ static void look_at(struct lost *l, const struct node *n, int64_t now_ms)
     c->again_ms = now_ms + AGAIN_MS;
     c->keep = false;
     c->waits = 1;
-    list_each (node, store_clusters(l->store))
-        look(c, list_item(node, struct cluster, node));
+    for (const struct process *p = placement_first_on(l->store, n->name); p; p = p->next_on_host)
+        if (!p->next_on_host || p->next_on_host->cluster != p->cluster)
+            look(c, p->cluster);
     c->waits--;
     end_of_look(c);
 }
@@ -209,13 +204,15 @@ static int64_t due_ms(struct lost *l, const struct node *n, const struct check *
 {
     int64_t since_ms = c && c->resumed_ms > n->silent_since_ms ? c->resumed_ms : n->silent_since_ms;
     int64_t lost_at = since_ms + l->config->lost_after_s * 1000;
-    const struct process *one;
+    const struct process *p = placement_first_on(l->store, n->name);
 
     if (n->removed_ms || n->session)
         return 0;
     if (now_ms < lost_at)
         return lost_at;
-    if (!placement_first_on(l->store, n->name) || !reconcile_placed_on(store_clusters(l->store), n, &one))
+    while (p && p->seen == SEEN_GONE)
+        p = p->next_on_host;
+    if (!p)
         return 0;
     return c && c->again_ms > lost_at ? c->again_ms : lost_at;
 }
@@ -247,14 +244,21 @@ int64_t lost_look(struct lost *l, const struct node *n, int64_t now_ms)
     c = find(l, n->name);
     due = due_ms(l, n, c, now_ms);
     if (!due && c && !c->waits)
-        check_free(c);
-    if (due && due <= now_ms)
-        look_at(l, n, now_ms);
-    return !due ? 0 : due > now_ms ? due - now_ms : AGAIN_MS;
+        check_free(map_remove(&l->checks, n->name, strlen(n->name)));
+    if (!due || due > now_ms)
+        return due ? due - now_ms : 0;
+    if (l->paced_ms - now_ms > BURST_MS) /* another delay each time, so that every node gets its turn */
+        return 1 + (int64_t)(map_hash((uint64_t)now_ms, n->name, strlen(n->name)) % AGAIN_MS);
+    look_at(l, n, now_ms);
+    l->paced_ms = (l->paced_ms > now_ms ? l->paced_ms : now_ms) + SHARE * (clock_mono_ms() - now_ms);
+    return AGAIN_MS;
 }
 
 void lost_done(struct lost *l)
 {
-    while (!list_empty(&l->checks))
-        check_free(list_item(l->checks.next, struct check, node));
+    struct check *c;
+
+    for (size_t at = 0; (c = map_next_value(&l->checks, &at));)
+        check_free(c);
+    map_done(&l->checks);
 }

@@ -16,13 +16,15 @@
 #ifndef KLAMM_CONTROLPLANE_FLEET_LOST_H
 #define KLAMM_CONTROLPLANE_FLEET_LOST_H
 
+#include "common/map.h"
 #include "controlplane/fleet/agents.h"
 
 struct lost {
     struct fleet *fleet;
     struct store *store;
     const struct config *config;
-    struct list checks; /* list_init */
+    struct map checks; /* by node name */
+    int64_t paced_ms;
 };
 
 /* When to look at the node again; 0: when it is marked. */
