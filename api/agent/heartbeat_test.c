@@ -44,5 +44,18 @@ static void any_other_change_needs_a_report(void **state)
     assert_false(heartbeat_is_same_report(NULL, NULL));
 }
 
-TEST_MAIN(TEST(a_heartbeat_has_only_the_measurements_that_have_changed),
+static void a_new_cursor_needs_no_poll_but_a_new_certificate_does(void **state)
+{
+    json_auto_t *before = json_pack("{s:i, s:{s:s}}", "certificates", 1, "identities", "cursor", "a:1");
+    json_auto_t *poll = json_pack("{s:i, s:{s:s}, s:[s]}", "certificates", 1, "identities", "cursor", "b:1",
+                                  "firewallSources", "list");
+
+    (void)state;
+    assert_true(heartbeat_is_same_poll(before, poll));
+    json_object_set_new(poll, "certificates", json_integer(2));
+    assert_false(heartbeat_is_same_poll(before, poll));
+}
+
+TEST_MAIN(TEST(a_new_cursor_needs_no_poll_but_a_new_certificate_does),
+          TEST(a_heartbeat_has_only_the_measurements_that_have_changed),
           TEST(any_other_change_needs_a_report))

@@ -459,6 +459,7 @@ static void growth_that_may_be_part_of_a_retention_cycle_is_only_a_warning(void 
 }
 
 TEST_MAIN(TEST(only_a_recent_report_makes_a_node_current),
+          TEST(a_delay_of_klammd_extends_only_a_timeout_that_has_not_expired),
           TEST(a_lost_host_is_critical_and_its_figures_are_not_used),
           TEST(a_broker_that_serves_without_its_agent_is_a_warning), TEST(without_reports_health_is_never_ok),
           TEST(the_view_of_an_isolated_broker_is_not_trusted),

@@ -12,7 +12,8 @@
 #include "controlplane/store/store.h"
 #include "tests/bench/fleet_load.h"
 
-enum { OPERATIONS = 5, PROCESSES = 6, FIRST_PORT = 20000, PORTS = 16, WINDOW_MS = 200, PAUSE_MS = 50, QUIET_MS = 4000, CALLS_MS_MAX = 30000 };
+enum { OPERATIONS = 5, PROCESSES = 6, FIRST_PORT = 20000, PORTS = 16 };
+enum { WINDOW_MS = 200, PAUSE_MS = 50, QUIET_MS = 4000, CALLS_MS_MAX = 30000 };
 
 void fleet_format_address(int node, char ret[FLEET_ADDRESS_BYTES])
 {
@@ -221,7 +222,7 @@ int fleet_calls(int argc, char **argv)
                                                         : call(c, "PUT", update, growth(c, arn)));
         if (strcmp(argv[4], "paced") == 0)
             usleep(PAUSE_MS * 1000);
-        if (strcmp(argv[4], "cost") == 0) /* as in a large fleet, each update finds its nodes at rest */
+        if (strcmp(argv[4], "cost") == 0) /* each update finds its nodes at rest */
             usleep((useconds_t)(QUIET_MS * 1000 / clusters));
     }
     rest_client_free(c);

@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import random
+import signal
 import struct
 import sys
 import threading
@@ -157,14 +158,18 @@ def brokers_are_rebooted_one_after_the_other_under_a_producer():
     with Cluster() as c, Load(c.bootstrap) as load:
         until(lambda: load.count >= 600, 30, "records flow")
         before, version = c.pids(), c.version()
+        agent = c.parts.children["agent-b"]
+        agent.send_signal(signal.SIGSTOP)  # otherwise the reboot can end before the second call
         arn = c.client.reboot_broker(ClusterArn=c.arn, BrokerIds=["2"])["ClusterOperationArn"]
-        info = c.info()  # of one moment: a reboot takes a second
+        info = c.info()
         assert info["State"] == "REBOOTING_BROKER" and info["ActiveOperationArn"] == arn, info
         try:
             c.client.reboot_broker(ClusterArn=c.arn, BrokerIds=["1"])
             raise AssertionError("a second operation was taken")
         except c.client.exceptions.BadRequestException as error:
             assert "REBOOTING_BROKER" in str(error), error
+        finally:
+            agent.send_signal(signal.SIGCONT)
         o = c.finished(arn, "REBOOT_COMPLETE")
         assert o["OperationType"] == "REBOOT_NODE"
         assert [s["StepName"] for s in o["OperationSteps"]] == ["INITIALIZE_UPDATE", "REBOOT_BROKER_2",
